@@ -6,6 +6,8 @@ set_tests_properties(nemesis.checker PROPERTIES
 # Preloaded into the broker, it is the disk beneath it. Not below a sanitizer, which wants to be first.
 add_library(faulty_disk SHARED disk/faulty_disk.cc)
 target_link_libraries(faulty_disk PRIVATE tern_options ${CMAKE_DL_LIBS})
+add_library(jumping_clock SHARED clock/jumping_clock.cc)
+target_link_libraries(jumping_clock PRIVATE tern_options ${CMAKE_DL_LIBS})
 if(NOT TERN_SANITIZE)
   add_test(NAME nemesis.power_loss COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/power_loss_test.py)
   set_tests_properties(nemesis.power_loss PROPERTIES

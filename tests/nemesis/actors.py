@@ -145,6 +145,11 @@ class Prober(Client):
             self.unsubscribe(topic)
             self._next = self.world.now() + self.random.uniform(0, 0.3)
 
+    def on_refused(self, message):
+        """A full disk takes nothing, so nothing is owed: it is said again."""
+        if message == self._sent:
+            self._sent = None
+
     def vanish(self):
         super().vanish()
         self.voice.vanish()
@@ -168,6 +173,10 @@ class Voice(Client):
         super().act(now)
         if self.state == AWAY:
             self.connect(now)
+
+    def on_finished(self, out, reason):
+        if reason >= 0x80:
+            self._prober.on_refused(out.message)
 
     def shunned(self):
         return self._prober.link and self._prober.link.node

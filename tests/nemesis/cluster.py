@@ -2,6 +2,7 @@
 
 import contextlib
 
+from jumping_clock import JumpingClock
 import network
 from nodes import Node
 from support import haproxy
@@ -25,11 +26,20 @@ class Cluster:
             node.stay_away()
         self.cuts = set()  # (number of the sender, of the receiver)
         self.weak = set()  # numbers of nodes whose lines are slow or lossy
+        self._clocks = {}  # by node
 
     @property
     def members(self):
         """Without those that have not come yet, or have left."""
         return [node for node in self.nodes if node.member]
+
+    def give_clocks(self, library):
+        """Before start(): each node has a time of day of its own."""
+        self._clocks = {node: JumpingClock(library, node.process) for node in self.nodes}
+
+    def set_clock(self, node, offset_s):
+        self.world.tell("clock", node.name, offset_s=offset_s)
+        self._clocks[node].set(offset_s)
 
     def start(self):
         for node in self.members:
@@ -57,19 +67,27 @@ class Cluster:
         """Whoever needs a majority of what this member keeps has one without it, whoever else dies then: so it is
         for each that lives, as one that has just come may know an older membership."""
         try:
-            return all(self._has_copies_besides(node, other) for other in self.members)
+            return all(node.name not in copies or len(copies) > 2 for asked in self.members for copies in self._copies(asked))
+        except OSError:
+            return False
+
+    def has_all_copies(self):
+        """Any one member could lose its disk."""
+        try:
+            return all(len(copies) > 2 for asked in self.members for copies in self._copies(asked))
         except OSError:
             return False
 
     @staticmethod
-    def _has_copies_besides(node, asked):
+    def _copies(asked):
+        """Of the directory and of each shard: the names of the nodes that have it whole and vote."""
         members = asked.ask("/api/v1/cluster/members")["members"]
         names = {one["name"] for one in members}
         kept = [{one["name"] for one in members if one.get("keeps")}]
         # Copies on disks that are gone have no node's name.
         kept += [{copy["node"] for copy in shard["copies"] if copy.get("votes") and not copy.get("copying")} & names
                  for shard in asked.ask("/api/v1/cluster/shards")["shards"]]
-        return all(node.name not in copies or len(copies) > 2 for copies in kept)
+        return kept
 
     def cut(self, sender, receiver):
         if (sender, receiver) not in self.cuts:
@@ -110,8 +128,9 @@ class Front:
 
     name, up, leaving, place = "haproxy", True, False, contextlib.nullcontext()
 
-    def __init__(self, nodes):
-        self._proxy = haproxy.HAProxy([node.process for node in nodes])
+    def __init__(self, cluster):
+        self._proxy = haproxy.HAProxy([node.process for node in cluster.nodes],
+                                      cluster.network and [place.name for place in cluster.network.places])
         self.port = self._proxy.port
 
     def close(self):

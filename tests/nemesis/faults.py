@@ -8,18 +8,20 @@ and takes no time away from the clients.
 from support.broker_process import SLOWNESS
 from world import Stuck
 
-KINDS = ("kill", "leader", "pause", "all", "rolling", "cut", "slow", "lossy", "full", "lost", "join", "leave")
+KINDS = ("kill", "leader", "pause", "all", "rolling", "cut", "slow", "lossy", "full", "lost", "join", "leave", "clock")
 OF_NETWORK = frozenset(("cut", "slow", "lossy"))  # these need network.py
 LATER = 3  # nodes that can join
 HEAL_DEADLINE_S = 90.0  # clients of a node that leaves have 30
 POLL_S = 0.1
+JUMPS_S = (0, 2, 60, 3600, 400 * 86400)
 
 
 class Faults:
-    """kinds: some of KINDS; pace_s: mean time between the end of a fault and the next one."""
+    """kinds: some of KINDS; pace_s: mean time between the end of a fault and the next one; overlap: the share of
+    faults after which the next one does not wait until all nodes are ready."""
 
-    def __init__(self, world, cluster, kinds, pace_s):
-        self.world, self.cluster, self.kinds, self.pace_s = world, cluster, kinds, pace_s
+    def __init__(self, world, cluster, kinds, pace_s, overlap):
+        self.world, self.cluster, self.kinds, self.pace_s, self.overlap = world, cluster, kinds, pace_s, overlap
         self.random = world.random
         self.count = 0
         self._whole = True  # all nodes were ready when last seen, and nothing was done to them since
@@ -51,9 +53,12 @@ class Faults:
         yield from self._pass(self.random.expovariate(1 / self.pace_s))
         self.count += 1
         yield from getattr(self, "_" + kind)()
-        if self.random.random() < 0.7:
+        if self._lets_heal():
             yield from self._until_ready()
-        # Else the next fault meets a cluster that has not got over this one.
+
+    def _lets_heal(self):
+        """Else the next fault meets a cluster that has not got over this one."""
+        return self.random.random() >= self.overlap
 
     def _kill(self):
         self._kill_one(self.random.choice(self.cluster.members))
@@ -76,7 +81,7 @@ class Faults:
             return
         node.pause(**self._facts(node))
         self._whole = False
-        yield from self._pass(self.random.choice((0.1, 0.5, 1.0, 2.0, 4.0, 10.0)) * self.random.uniform(0.5, 1))
+        yield from self._pass(0.1 * 300 ** self.random.random())  # up to 30 s, half of them within a lease
         node.resume()
 
     def _all(self):
@@ -103,6 +108,11 @@ class Faults:
         yield from self._until(lambda: self.cluster.has_copies_besides(node), f"others to have what {node.name} has", POLL_S)
         self._kill_one(node)
         node.lose_disk()
+        if self._lets_heal():
+            yield from self._until(lambda: node.up, f"{node.name} to start")
+            began = self.world.now()
+            yield from self._until(lambda: node.ready() and self.cluster.has_all_copies(), "three copies again", POLL_S)
+            self.world.tell("copied", node.name, took_s=self.world.now() - began)
 
     def _join(self):
         """A node comes that has an empty disk, or the one that it has left with. One at a time: so many as found a
@@ -165,6 +175,11 @@ class Faults:
         node.disk.fill(True)
         yield from self._pass(self.random.choice((0.5, 2.0, 6.0)))
         node.disk.fill(False)
+
+    def _clock(self):
+        """A node's time of day jumps, and stays wrong through all that follows."""
+        self.cluster.set_clock(self.random.choice(self.cluster.members), self.random.choice(JUMPS_S) * self.random.choice((-1, 1)))
+        yield
 
     # The calm
 

@@ -17,8 +17,7 @@ class FaultyDisk:
         """Before its first start."""
         self._data = broker.data_dir
         self._undo, self._fail, self._full = (os.path.join(broker.folder, name) for name in ("undo", "fail", "full"))
-        broker.env.update({"LD_PRELOAD": self.library, "TERN_DISK_FOLDER": self._data, "TERN_DISK_FAIL": self._fail,
-                           "TERN_DISK_FULL": self._full})
+        broker.preload(self.library, TERN_DISK_FOLDER=self._data, TERN_DISK_FAIL=self._fail, TERN_DISK_FULL=self._full)
         if self.forgets:
             broker.env["TERN_DISK_UNDO"] = self._undo
 

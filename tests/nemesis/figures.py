@@ -3,14 +3,18 @@ whole cluster, and when one is told to leave
 
     publish   until a message for durable sessions that was sent afterwards through another node is acknowledged
     gap       the longest time without a message for a subscriber of everything whose connection is another node's
+    unanswered  where the next fault came before any acknowledgement: how long there had been none
+
+and for each lost disk, from the start of its node until no copy is missing. Behind a balancer nobody knows whose a
+connection is, so there is only the last.
 """
 
 import collections
+import math
 
 from history import NODE_FAULTS
 
 FAULTS = {"kill": "kill -9", "pause": "SIGSTOP", "term": "SIGTERM", "leave": "leaving"}
-WATCHED_S = 15.0  # after the fault
 WATCHED = ("s-eph", "s-dur")
 
 
@@ -29,30 +33,26 @@ class Figures:
 
 def _gather(history, found):
     nodes = {event.conn: event.info.get("node") for event in history if event.kind == "connect"}
-    standing = set()
+    standing, direct = set(), "haproxy" not in nodes.values()
     for place, event in enumerate(history):
         if event.kind == "suback":
             standing.add(event.conn)
-        if event.kind in FAULTS and event.info.get("whole"):
+        if event.kind == "copied":
+            found["lost disk"]["copied"].append(event.info["took_s"])
+        if event.kind in FAULTS and event.info.get("whole") and direct:
             name = FAULTS[event.kind] + (" of the leading node" if event.info["leads"] else " of another node")
-            publish, gap = _felt(history, place, nodes, frozenset(standing))
-            if publish is not None:
-                found[name]["publish"].append(publish)
-            if gap is not None:
-                found[name]["gap"].append(gap)
+            for what, seconds in _felt(history, place, nodes, frozenset(standing)).items():
+                found[name][what].append(seconds)
 
 
 def _felt(history, place, nodes, standing):
-    """Seconds until the next acknowledgement elsewhere, and the longest gap; None: it cannot be told, such as when
-    the next fault comes first."""
+    """Seconds, by the names of the file comment."""
     hit, sent, publish = history[place], set(), None
     last, gap = {}, None
     for event in history[place:]:
         after = event.at - hit.at
-        if after > (WATCHED_S if publish is None else publish + 1):
+        if (publish is not None and after > publish + 1) or (event.kind in NODE_FAULTS and event is not hit):
             break
-        if event.kind in NODE_FAULTS and event is not hit:
-            return (publish, gap) if publish is not None else (None, None)
         if nodes.get(event.conn, hit.client) == hit.client:
             continue
         if event.kind == "send" and event.message.qos and event.message.topic.startswith("n/"):
@@ -62,9 +62,12 @@ def _felt(history, place, nodes, standing):
         elif event.kind == "got" and event.client in WATCHED and event.conn in standing:
             gap = max(gap or 0.0, event.at - last.get(event.conn, hit.at))
             last[event.conn] = event.at
-    return publish, gap
+    if publish is None:
+        return {"unanswered": after} if sent else {}
+    return {"publish": publish} if gap is None else {"publish": publish, "gap": gap}
 
 
 def _summary(values):
     values = sorted(values)
-    return {"count": len(values), "p50_ms": round(values[len(values) // 2] * 1000), "max_ms": round(values[-1] * 1000)}
+    return {"count": len(values), "p50_ms": round(values[len(values) // 2] * 1000),
+            "p99_ms": round(values[math.ceil(0.99 * len(values)) - 1] * 1000), "max_ms": round(values[-1] * 1000)}

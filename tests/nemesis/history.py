@@ -20,6 +20,8 @@ entered before the first byte leaves, what it gets when it has read it.
     pause, resume, term, left, cut, mended         of a node, see nodes.py and cluster.py
     slow, lossy                                    its line to the others, until it is mended
     full                                           its disk, for a while
+    clock                                          its time of day is {offset_s} ahead; this excuses nothing
+    copied                                         {took_s} after its start with an empty disk no copy is missing
     join, leave                                    a node comes to the cluster, or is told to go for good
     fault       a packet that the protocol does not allow here, or a client that waited in vain; {text}
     drained     everything was answered and quiet, all durable sessions were connected

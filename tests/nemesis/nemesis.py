@@ -11,11 +11,12 @@ now and then files cannot grow for a while. Of these a cluster takes `forgetful`
 
 --cluster 3 runs several nodes that are one broker, with clients that go from one to another (through HAProxy
 with --haproxy). --fault says what happens to them, several with commas; --kills counts these faults:
-`kill`, -9 of a random node; `leader`, of the one that leads; `pause`, SIGSTOP for up to 10 s; `all`, all are
+`kill`, -9 of a random node; `leader`, of the one that leads; `pause`, SIGSTOP for up to 30 s; `all`, all are
 killed at once; `rolling`, SIGTERM one after the other; `cut`, packets are lost between nodes, one way or both;
 `slow` and `lossy`, what one of them sends the others comes late, or some of it not at all; `full`, the files of one
 cannot grow for a while; `lost`, a node comes back with an empty disk; `join`, one more node comes, with an empty disk
-or with the one that it has left with; `leave`, a node is told to go for good.
+or with the one that it has left with; `leave`, a node is told to go for good; `clock`, the time of day of one jumps by
+up to 400 days (libjumping_clock.so, which lies beside the other library); `everything`, all of these.
 
 --seconds ends the killing earlier or, with --kills 0, is the length of an undisturbed run. --acts N does that
 N times to the same nodes, each time with new clients that are judged by themselves, so a run can last as long
@@ -117,7 +118,7 @@ class Killer:
 class Run:
     def __init__(self, options):
         self.options = options
-        self.world = World(options.seed)
+        self.world = World(options.seed, options.rest)
         self.cluster = None
         settings, program = {**SETTINGS, **dict(options.set)}, os.environ.get("TERNMQ")
         if options.cluster:
@@ -126,10 +127,13 @@ class Run:
             self.cluster = Cluster(self.world, options.cluster, settings, program, bool(faults.OF_NETWORK & set(options.fault)),
                                    self._disk, later)
             self.world.nodes = self.cluster.nodes
+            if "clock" in options.fault:
+                self.cluster.give_clocks(options.clock_library)
         else:
             self.world.nodes = [Node(self.world, "node-0", settings, program, self._disk())]
         self.figures = Figures()
         self.events = 0  # in the histories of acts that are over
+        self.earlier = []  # violations in them
         self._shown_at = 0.0
 
     def _disk(self):
@@ -142,16 +146,17 @@ class Run:
         world = self.world
         if self.cluster:
             self.cluster.start()
-            world.front = Front(world.nodes) if self.options.haproxy else None
+            world.front = Front(self.cluster) if self.options.haproxy else None
         else:
             world.nodes[0].start()
+        violations = []
         for act in range(self.options.acts):
+            if violations:
+                self._set_aside(act, violations)
             if act:
                 self.events += len(world.history)
                 say_farewell(world, self._settle)
             violations = self._act()
-            if violations:
-                break
         numbers = {}
         if not violations:
             wrong, numbers = account.run(world, self._settle)
@@ -168,6 +173,13 @@ class Run:
         self._drain()
         self.figures.add(world.history)
         return check(world.history)
+
+    def _set_aside(self, act, violations):
+        """Tells what an act has found before its history is forgotten: the hours after it may find more."""
+        show(violations, self.world.history)
+        self.earlier += violations
+        if self.options.history:
+            write(f"{self.options.history}.{act}", self.world.history)
 
     def keep_logs(self, folder):
         os.makedirs(folder, exist_ok=True)
@@ -196,7 +208,7 @@ class Run:
 
     def _kill(self):
         options, world = self.options, self.world
-        killer = (faults.Faults(world, self.cluster, options.fault, options.pace) if self.cluster
+        killer = (faults.Faults(world, self.cluster, options.fault, options.pace, options.overlap) if self.cluster
                   else Killer(world, world.nodes[0], options))
         end = world.now() + options.seconds if options.seconds else float("inf")
         while (killer.count < options.kills or not options.kills) and world.now() < end:
@@ -244,7 +256,7 @@ class Run:
 
 def report(run, violations, numbers, seed):
     world = run.world
-    kinds = collections.Counter(f"{one.promise} {one.kind}" for one in violations)
+    kinds = collections.Counter(f"{one.promise} {one.kind}" for one in run.earlier + violations)
     disks = [node.disk for node in world.nodes if node.disk]
     return {"seed": seed, "kills": run.kills, "writes lost with the power": sum(disk.lost for disk in disks),
             "of them torn": sum(disk.torn for disk in disks), "seconds": round(world.now(), 1),
@@ -264,23 +276,31 @@ def show(violations, history):
             print(f"... {count - SHOWN} more: {kind}")
 
 
+def write(path, lines):
+    with open(path, "w", encoding="utf-8") as file:
+        file.writelines(f"{line}\n" for line in lines)
+
+
 def arguments():
     parser = argparse.ArgumentParser(description="kill -9 in a loop under load; see the file comment")
     parser.add_argument("--kills", type=int, default=20)
     parser.add_argument("--seconds", type=float, default=0)
     parser.add_argument("--acts", type=int, default=1, help="how often --kills and --seconds are gone through")
     parser.add_argument("--pace", type=float, default=0.6, help="mean seconds from a start to the next kill")
+    parser.add_argument("--overlap", type=float, default=0.3, help="share of a cluster's faults that come before it is whole again")
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--report", help="write the JSON report to this file, too")
-    parser.add_argument("--history", help="write the whole history to this file")
+    parser.add_argument("--history", help="write the last act's history to this file, that of act N with violations to FILE.N")
     parser.add_argument("--logs", help="keep the nodes' logs, and cores, in this folder")
     parser.add_argument("--set", action="append", default=[], type=lambda text: tuple(text.split("=", 1)),
                         help="KEY=VALUE for the broker's configuration")
     parser.add_argument("--disk", default="", help="forgetful, failing, full, or several with commas")
     parser.add_argument("--cluster", type=int, default=0, metavar="NODES", help="run several nodes that are one broker")
-    parser.add_argument("--fault", default="kill,leader,pause", help=", ".join(faults.KINDS) + ", several with commas")
+    parser.add_argument("--fault", default="kill,leader,pause", help=", ".join(faults.KINDS) + ", several with commas, or everything")
     parser.add_argument("--haproxy", action="store_true", help="all clients of the cluster go through HAProxy")
     parser.add_argument("--load", type=float, default=1.0, help="factor for what is published: 1 is 500 messages a second")
+    parser.add_argument("--rest", type=float, default=0.0, metavar="SECONDS",
+                        help="clients act in bursts so far apart, which leaves the machine room for other work")
     options = parser.parse_args()
     options.disk = [word for word in options.disk.split(",") if word]
     _check_cluster(parser, options)
@@ -289,6 +309,9 @@ def arguments():
         parser.error("--disk takes forgetful, failing and full")
     if (options.disk or "full" in options.fault) and not os.path.exists(options.library):
         parser.error(f"{options.library} is not built: TERN_FAULTY_DISK names the library")
+    options.clock_library = os.path.join(os.path.dirname(options.library), "libjumping_clock.so")
+    if "clock" in options.fault and not os.path.exists(options.clock_library):
+        parser.error(f"{options.clock_library} is not built")
     if not options.kills and not options.seconds:
         options.seconds = 10
     if options.seed is None:
@@ -297,12 +320,12 @@ def arguments():
 
 
 def _check_cluster(parser, options):
-    options.fault = options.fault.split(",")
+    options.fault = list(faults.KINDS) if options.fault == "everything" else options.fault.split(",")
     if set(options.fault) - set(faults.KINDS):
         parser.error(f"--fault takes {', '.join(faults.KINDS)}")
     networked = faults.OF_NETWORK & set(options.fault)
-    if options.haproxy and (networked or not haproxy.program()):
-        parser.error("--haproxy needs HAProxy, and does not go with cut, slow and lossy")
+    if options.haproxy and not haproxy.program():
+        parser.error("--haproxy needs HAProxy")
     if not options.cluster:
         options.fault = []
     elif set(options.disk) - {"forgetful"}:
@@ -328,15 +351,14 @@ def main():
         if violations:
             print(f"--- the end of the broker's log\n{run.log_tail()}\n---")
         print(text)
-        for path, content in ((options.report, text), (options.history, "\n".join(map(str, run.world.history)))):
+        for path, lines in ((options.report, [text]), (options.history, run.world.history)):
             if path:
-                with open(path, "w", encoding="utf-8") as file:
-                    file.write(content + "\n")
+                write(path, lines)
         if options.logs:
             run.keep_logs(options.logs)
     finally:
         run.close()
-    return 2 if stuck else 1 if violations else 0
+    return 2 if stuck else 1 if violations or run.earlier else 0
 
 
 if __name__ == "__main__":

@@ -26,9 +26,11 @@ class Stuck(Exception):
 
 class World:
     """front: a proxy that all clients go through, or None
-    patience_s: how long clients of a cluster wait for a node that says nothing; 0: for ever"""
+    patience_s: how long clients of a cluster wait for a node that says nothing; 0: for ever
+    rest_s: how long all clients do nothing before each round"""
 
-    def __init__(self, seed):
+    def __init__(self, seed, rest_s=0.0):
+        self.rest_s = rest_s
         self.random = random.Random(seed)
         self.history = []
         self.nodes = []
@@ -53,6 +55,8 @@ class World:
             self.last_news = self.history[-1].at
 
     def round(self, wait_s=0.004):
+        if self.rest_s:
+            time.sleep(self.rest_s)
         for key, mask in self.selector.select(wait_s):
             if mask & selectors.EVENT_WRITE:
                 self.touched.add(key.data)

@@ -155,6 +155,10 @@ class BrokerProcess:
 
     # Life
 
+    def preload(self, library, **env):
+        """From the next start on this library stands between the broker and the system; env: what it is told."""
+        self.env.update(env, LD_PRELOAD=f"{self.env.get('LD_PRELOAD', '')} {library}".strip())
+
     def start(self, ready=True):
         """Starts the broker; with ready, waits until it accepts clients. A port that was taken between
         choosing and binding is tried again with another."""

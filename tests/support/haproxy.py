@@ -37,13 +37,14 @@ def program():
 
 
 class HAProxy:
-    """brokers: BrokerProcesses that have their ports."""
+    """brokers: BrokerProcesses that have their ports; namespaces: the name of each one's network namespace, if they have such."""
 
-    def __init__(self, brokers):
+    def __init__(self, brokers, namespaces=None):
         self.port = free_port()
         self.folder = tempfile.mkdtemp(prefix="ternmq-haproxy-")
         self.log_path = os.path.join(self.folder, "log")
         servers = "\n".join(f"    server tern-{number} 127.0.0.1:{broker.port} check port {broker.admin_port}"
+                            + (f" namespace {namespaces[number]}" if namespaces else "")
                             for number, broker in enumerate(brokers))
         path = os.path.join(self.folder, "haproxy.cfg")
         with open(path, "w", encoding="utf-8") as file:
