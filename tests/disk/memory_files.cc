@@ -47,6 +47,8 @@ class MemoryFile : public File {
       inode_->now.resize(end);
     }
     std::copy(all.begin(), all.end(), inode_->now.begin() + static_cast<std::ptrdiff_t>(offset));
+    inode_->written_first = std::min(inode_->written_first, offset);
+    inode_->written_end = std::max(inode_->written_end, end);
     return asked;
   }
 
@@ -63,7 +65,10 @@ class MemoryFile : public File {
     const Status asked = files_.Ask(MemoryFiles::Step::kSync, Name());
     const std::scoped_lock lock(files_.mutex_);
     if (asked.ok()) {
-      inode_->durable = inode_->now;
+      const std::size_t end = std::exchange(inode_->written_end, 0);
+      const std::size_t first = std::min(std::exchange(inode_->written_first, SIZE_MAX), end);
+      inode_->durable.resize(inode_->now.size());
+      std::copy_n(inode_->now.data() + first, end - first, inode_->durable.data() + first);
     } else {
       files_.SurviveLocked(*inode_, MemoryFiles::Survivors::kRandom, files_.random_);
     }

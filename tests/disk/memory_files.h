@@ -60,6 +60,8 @@ class MemoryFiles : public Files {
   struct Inode {
     std::vector<std::uint8_t> now;
     std::vector<std::uint8_t> durable;
+    // What was written since the last sync lies in [first, end).
+    std::size_t written_first = SIZE_MAX, written_end = 0;
   };
   using Tree = std::map<std::string, std::shared_ptr<Inode>>;
   struct NameChange {

@@ -14,6 +14,7 @@ namespace {
 constexpr int kLooksAfterRefusal = 16;
 
 SharedBytes Joined(const std::vector<SharedBytes>& pieces) {
+  if (pieces.size() == 1) return pieces.front();
   std::vector<std::uint8_t> all;
   for (const SharedBytes& piece : pieces) {
     all.insert(all.end(), piece.bytes().begin(), piece.bytes().end());
@@ -30,10 +31,11 @@ class SimulatedWindow : public CreditHome {
  public:
   SimulatedWindow(std::shared_ptr<const Identity> sender, const LaneLimits& limits)
       : from(std::move(sender)), window(limits) {}
-  void Return(std::size_t frames, std::size_t bytes) override { window.Return(frames, bytes); }
+  void Return(std::size_t frames, std::size_t bytes) override;
 
   std::shared_ptr<const Identity> from;
   LaneWindow window;
+  std::weak_ptr<SimulatedLane> lane;
 };
 
 class SimulatedLink : public Link {
@@ -62,6 +64,7 @@ class SimulatedChannel : public Channel {
   void Start() override {
     running = true;
     net_.listening_[options.listen] = this;
+    net_.StirAll();
   }
   void Stop() override;
   void SetPeers(std::vector<Peer> peers) override;
@@ -87,7 +90,7 @@ class SimulatedChannel : public Channel {
   SimulatedNet& net_;
 };
 
-class SimulatedLane {
+class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
  public:
   SimulatedLane(SimulatedNet& net, SimulatedChannel& sender, std::string to, Lane lane)
       : net_(net),
@@ -105,10 +108,16 @@ class SimulatedLane {
   }
   [[nodiscard]] const std::shared_ptr<SimulatedWindow>& window() const { return window_; }
 
+  // Something may be able to happen on it now.
+  void Stir() {
+    if (!std::exchange(stirred_, true)) net_.stirred_.push_back(shared_from_this());
+  }
+  void Rest() { stirred_ = false; }
+
   bool Step() {
     if (from_ == nullptr || !from_->running) return false;
     if (net_.paused_.contains(from_node_) || net_.paused_.contains(to_node_)) return false;
-    if (net_.held_.contains({from_node_, to_node_, lane_.kind})) return false;
+    if (!net_.held_.empty() && net_.held_.contains({from_node_, to_node_, lane_.kind})) return false;
     if (to_ == nullptr) return Dial();
     switch (net_.random_() % 4) {
       case 0:
@@ -126,6 +135,7 @@ class SimulatedLane {
   void End() {
     if (to_ == nullptr) return;
     SimulatedChannel* const to = std::exchange(to_, nullptr);
+    Stir();
     totals.dropped += queue.Close();
     written_.clear();
     grants_.clear();
@@ -173,6 +183,7 @@ class SimulatedLane {
     to_ = to;
     window_ = std::make_shared<SimulatedWindow>(
         std::make_shared<const Identity>(from_->options.self), to->options.limits.Of(lane_.kind));
+    window_->lane = weak_from_this();
     queue.Open(welcome.credit,
                std::min(welcome.frame_bytes_max, from_->options.limits.frame_bytes));
     ++totals.ups;
@@ -244,16 +255,23 @@ class SimulatedLane {
   std::deque<SharedBytes> written_;
   std::deque<peer::Grant> grants_;
   int looks_ = 0;
+  bool stirred_ = false;
 
  public:
   LaneQueue queue;
   LaneTotals totals;
 };
 
+void SimulatedWindow::Return(std::size_t frames, std::size_t bytes) {
+  window.Return(frames, bytes);
+  if (const auto alive = lane.lock()) alive->Stir();
+}
+
 SendResult SimulatedLink::Send(Lane lane, FrameKind kind, SharedBytes bytes) {
   const std::shared_ptr<SimulatedLane>& found = lanes.at(lane);
   const SendResult result = found->queue.Add(kind, std::move(bytes));
   if (result == SendResult::kFull) ++found->totals.full;
+  found->Stir();
   return result;
 }
 
@@ -287,6 +305,7 @@ void SimulatedChannel::SetPeers(std::vector<Peer> peers) {
   for (const auto& [node, address] : addresses) {
     if (!links.contains(node)) AddLink(node);
   }
+  net_.StirAll();
 }
 
 void SimulatedChannel::AddLink(const std::string& node) {
@@ -345,13 +364,28 @@ std::unique_ptr<Channel> SimulatedNet::NewChannel(const ChannelOptions& options)
 }
 
 bool SimulatedNet::Step() {
-  const std::vector<std::shared_ptr<SimulatedLane>> lanes = lanes_;
-  if (lanes.empty()) return false;
-  const std::size_t first = random_() % lanes.size();
-  for (std::size_t i = 0; i < lanes.size(); ++i) {
-    if (lanes[(first + i) % lanes.size()]->Step()) return true;
+  while (!stirred_.empty()) {
+    std::swap(stirred_[random_() % stirred_.size()], stirred_.back());
+    const std::shared_ptr<SimulatedLane> lane = stirred_.back();
+    if (lane->Step()) return true;
+    lane->Rest();
+    stirred_.pop_back();
   }
   return false;
+}
+
+void SimulatedNet::StirAll() {
+  for (const auto& lane : lanes_) lane->Stir();
+}
+
+void SimulatedNet::Resume(const std::string& node) {
+  paused_.erase(node);
+  StirAll();
+}
+
+void SimulatedNet::Release(const std::string& from, const std::string& to, LaneClass kind) {
+  held_.erase({from, to, kind});
+  StirAll();
 }
 
 void SimulatedNet::Cut(const std::string& from, const std::string& to) {
@@ -361,6 +395,7 @@ void SimulatedNet::Cut(const std::string& from, const std::string& to) {
 
 void SimulatedNet::Heal(const std::string& from, const std::string& to) {
   cut_.erase({from, to});
+  StirAll();
 }
 
 void SimulatedNet::Break(const std::string& from, const std::string& to) {

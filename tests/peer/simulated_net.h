@@ -40,14 +40,12 @@ class SimulatedNet {
   void Break(const std::string& from, const std::string& to);
   // A process that stands still: nothing moves on streams to and from it, and none ends by itself.
   void Pause(const std::string& node) { paused_.insert(node); }
-  void Resume(const std::string& node) { paused_.erase(node); }
+  void Resume(const std::string& node);
   // A slow connection: nothing moves on the lanes of this class from one node to another.
   void Hold(const std::string& from, const std::string& to, LaneClass kind) {
     held_.emplace(from, to, kind);
   }
-  void Release(const std::string& from, const std::string& to, LaneClass kind) {
-    held_.erase({from, to, kind});
-  }
+  void Release(const std::string& from, const std::string& to, LaneClass kind);
   // Sees each frame before its receiver does and may change it. No real lane does that.
   using Tamper = std::function<void(const Identity& from, Lane lane, Frame& frame)>;
   void SetTamper(Tamper tamper) { tamper_ = std::move(tamper); }
@@ -59,10 +57,12 @@ class SimulatedNet {
   [[nodiscard]] bool IsCut(const std::string& from, const std::string& to) const {
     return cut_.contains({from, to});
   }
+  void StirAll();
 
   std::mt19937_64 random_;
   std::map<std::string, SimulatedChannel*> listening_;  // by address
   std::vector<std::shared_ptr<SimulatedLane>> lanes_;
+  std::vector<std::shared_ptr<SimulatedLane>> stirred_;  // on the others nothing can happen
   std::set<std::pair<std::string, std::string>> cut_;
   std::set<std::string> paused_;
   std::set<std::tuple<std::string, std::string, LaneClass>> held_;

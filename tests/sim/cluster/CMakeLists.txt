@@ -3,7 +3,7 @@ add_library(cluster_sim_lib STATIC actor.cc node.cc nodes.cc run.cc scenario.cc
   scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_states.cc scene.cc unrepaired.cc)
 target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node disk_testing peer_testing)
 
-add_executable(cluster_sim cluster_sim.cc)
+add_executable(cluster_sim cluster_sim.cc memory_tables.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_sim_lib)
 
 tern_test(cluster_sim LIBS cluster_sim_lib SOURCES runs_test.cc scenario_test.cc OPTIMISED)

@@ -8,7 +8,7 @@
 //   cluster_sim --unrepaired [SEED]       plays all without each of their repairs
 //   before any of these: --fault NAME plants a fault, --trace and --log as above; --sections N
 //   divides the store, instead of what the seed says; --moving has nodes join and leave, and
-//   parts of the store move between them
+//   parts of the store move between them; --brief makes runs of few, long steps
 //
 // Exit codes: 0 all promises held (or all faults caught), 1 not so, 2 usage.
 #include <algorithm>
@@ -26,10 +26,10 @@ namespace tern::sim::cluster {
 namespace {
 
 std::uint16_t sections = 0;  // 0: as drawn
-bool moving = false;
+Plan (*draw)(std::uint64_t) = &Plan::Draw;
 
 Plan PlanOf(std::uint64_t seed, Fault fault) {
-  Plan plan = moving ? Plan::DrawMoving(seed) : Plan::Draw(seed);
+  Plan plan = draw(seed);
   plan.fault = fault;
   if (sections != 0) plan.sections = std::min(sections, plan.shards);
   return plan;
@@ -92,7 +92,9 @@ int Main(int argc, char** argv) {
     if (word == "--trace") {
       trace = true;
     } else if (word == "--moving") {
-      moving = true;
+      draw = &Plan::DrawMoving;
+    } else if (word == "--brief") {
+      draw = &Plan::DrawBrief;
     } else if (word == "--log") {
       log::SetLevel(log::Level::kInfo);
     } else if (word == "--fault" && i + 1 < argc) {

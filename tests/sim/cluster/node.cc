@@ -1,16 +1,16 @@
 #include "tests/sim/cluster/node.h"
 
 #include <stdlib.h>
-#include <sys/socket.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <utility>
 
-#include "broker/net/tcp_pipe.h"
 #include "broker/replica/leader/placement.h"
+#include "cluster/raft/describe.h"
 #include "storage/base/check.h"
+#include "storage/base/log.h"
+#include "tests/sim/mqtt/sockets.h"
 #include "tests/sim/mqtt/virtual_time.h"
 
 namespace tern::sim::cluster {
@@ -20,8 +20,8 @@ using mqtt::OnVirtualTime;
 using mqtt::SetVirtualTime;
 using mqtt::VirtualTime;
 
-// Small: a sync copies a segment.
-constexpr std::uint64_t kSegmentBytes = 256U << 10U;
+// Small: a crash copies all segments.
+constexpr std::uint64_t kSegmentBytes = 128U << 10U;
 
 // What happens while a process stands still that has just read its clock.
 std::function<void()> at_next_look;
@@ -72,6 +72,19 @@ std::unique_ptr<peer::Channel> OpenPort(peer::SimulatedNet& net, const node::Mem
   return net.NewChannel(options);
 }
 
+// What whoever asks why a cluster hangs wants to know first.
+void LogLastState(const life::Member& member, group::Host& host) {
+  const std::string name = member.NameOf(member.self());
+  for (std::uint64_t number = 0; host.Find(raft::GroupId(number)) != nullptr; ++number) {
+    const raft::Core& core = host.Find(raft::GroupId(number))->core();
+    log::Info("last state", {{"node", name},
+                             {"group", number},
+                             {"replica", core.config().self.raw()},
+                             {"is", raft::Describe(core.GetStatus())},
+                             {"of", raft::Describe(core.LatestMembership())}});
+  }
+}
+
 }  // namespace
 
 Disk::Disk(const std::string& node) {
@@ -111,6 +124,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
       io_(0) {
   const Status opened = home::DataDirectory::Open(
       disk_.files, DirectoryOptions(disk, membership, options.fault, rng_), data_);
+  if (!opened.ok()) log::Error(opened.sentence());
   TERN_CHECK(opened.ok(), "what a crash leaves can be opened");
   const journal::Boot& boot = data_->journal().boot();
   node::ClusterNode::Options cluster;
@@ -202,6 +216,7 @@ void Node::AddReactor(std::uint32_t number) {
 }
 
 Node::~Node() {
+  LogLastState(store_->cluster()->member(), *groups_->host());
   const Micros now = VirtualTime();
   disk_.files.SetHook([](disk::MemoryFiles::Step, const std::string&) -> Status {
     return {Status::Kind::kIo, "the process is gone"};
@@ -226,13 +241,8 @@ Node::~Node() {
 }
 
 int Node::Open() {
-  std::array<int, 2> ends{};
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) {
-    return -1;
-  }
   const std::size_t at = rng_.Below(reactors_.size());
-  reactors_[at]->Adopt(std::make_unique<net::TcpPipe>(ends[1]), net::PeerAddress(), *sessions_[at]);
-  return ends[0];
+  return mqtt::sockets::Connect(*reactors_[at], *sessions_[at]);
 }
 
 void Node::Turn() {

@@ -64,7 +64,7 @@ class Node {
 
   // It had its first lease, so its listeners are open.
   [[nodiscard]] bool listens() const { return listens_; }
-  // The client's end of a new connection; -1 if it was refused.
+  // The client's end of a new connection.
   [[nodiscard]] int Open();
   void Turn();
   // In its next turn the process stands still while `meanwhile` runs: it has just looked whether it

@@ -17,6 +17,8 @@ using mqtt::Kind;
 constexpr Micros kSilence = 2 * kSecond;
 // How often a node that does not come up asks whether it has a place still.
 constexpr Micros kLookEvery = 2 * kSecond;
+// Where steps are so long, clients have their turn in more of them.
+constexpr Micros kLongStep = 10 * kMillisecond;
 constexpr std::uint64_t kFramesMax = 40;  // that move in a step
 
 // Fault::kLinksUntold.
@@ -67,8 +69,9 @@ void Nodes::Step() {
   });
   for (std::uint64_t left = rng_.Below(kFramesMax); left > 0 && net_.Step(); --left) {
   }
+  const double turns = options_.step_max < kLongStep ? 0.2 : 0.6;
   for (const auto& client : clients_) {
-    if (rng_.Chance(0.2)) client->Turn();
+    if (rng_.Chance(turns)) client->Turn();
   }
   Show();
 }

@@ -177,6 +177,20 @@ Plan Plan::DrawMoving(std::uint64_t seed) {
   return plan;
 }
 
+Plan Plan::DrawBrief(std::uint64_t seed) {
+  Rng rng(seed ^ 0x6272696566ULL);
+  Plan plan = rng.Chance(0.05) ? DrawMoving(seed) : Draw(seed);
+  plan.shards = std::min<std::uint16_t>(plan.shards, plan.sections == 2 ? 4 : 3);
+  plan.length = rng.Between(7, 12) * kSecond + plan.later * 4 * kSecond;
+  plan.calm_max = rng.Between(1, 4) * kSecond;
+  plan.step_max = rng.Between(15, 35) * kMillisecond;
+  plan.disk_turns = std::max(plan.disk_turns, 0.5);
+  plan.checkpoint_ms /= 2;
+  plan.pace.leave *= 3;
+  plan.pace.back *= 3;
+  return plan;
+}
+
 std::string Describe(const Plan& plan) {
   std::string out = "seed " + std::to_string(plan.seed) + ": " +
                     std::to_string(plan.length / kSecond) + " s, " + std::to_string(plan.shards) +

@@ -52,6 +52,9 @@ struct Plan {
   // The same with up to five nodes, of which some join and some leave; in three sections, which
   // move between them, or in one.
   static Plan DrawMoving(std::uint64_t seed);
+  // Either of them in a twentieth of the steps, for searches: all is slow, so that leases and
+  // elections take few steps, and trouble comes thick.
+  static Plan DrawBrief(std::uint64_t seed);
 };
 
 [[nodiscard]] std::string Describe(const Plan& plan);

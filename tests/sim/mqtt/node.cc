@@ -1,11 +1,9 @@
 #include "tests/sim/mqtt/node.h"
 
-#include <sys/socket.h>
 
-#include <array>
 #include <utility>
 
-#include "broker/net/tcp_pipe.h"
+#include "tests/sim/mqtt/sockets.h"
 #include "tests/sim/mqtt/virtual_time.h"
 
 namespace tern::sim::mqtt {
@@ -115,13 +113,8 @@ Node::~Node() {
 }
 
 int Node::Open() {
-  std::array<int, 2> ends{};
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) {
-    return -1;
-  }
   const std::size_t at = rng_.Below(reactors_.size());
-  reactors_[at]->Adopt(std::make_unique<net::TcpPipe>(ends[1]), net::PeerAddress(), *sessions_[at]);
-  return ends[0];
+  return sockets::Connect(*reactors_[at], *sessions_[at]);
 }
 
 void Node::Turn(Micros now) {

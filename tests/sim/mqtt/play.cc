@@ -8,6 +8,7 @@ namespace tern::sim::mqtt {
 namespace {
 
 constexpr std::uint64_t kDrainSteps = 400'000;  // at most
+constexpr Micros kDrainTime = 300 * kSecond;    // likewise
 
 }  // namespace
 
@@ -23,15 +24,18 @@ void Play::Tell(Kind kind, const std::string& who, const std::string& words) {
 void Play::Drain(Micros quiet) {
   draining_ = true;
   last_news = now_;
-  for (std::uint64_t step = 0; step < kDrainSteps; ++step) {
+  const Micros end = now_ + kDrainTime;
+  Micros look_at = now_;
+  for (std::uint64_t step = 0; step < kDrainSteps && now_ < end; ++step) {
     Step();
     // Nothing is left to do but to wait: time may fly.
-    if (step % 64 != 0 || !AllIdle()) continue;
+    if ((step % 64 != 0 && now_ < look_at) || !AllIdle()) continue;
     if (now_ - last_news > quiet) {
       Tell(Kind::kDrained, "run");
       return Show();
     }
     now_ += 50 * kMillisecond;
+    look_at = now_ + 30 * kMillisecond;
   }
   std::string waiting = "the broker never came to rest:";
   for (const auto& client : clients_) {

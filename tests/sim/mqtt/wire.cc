@@ -1,13 +1,8 @@
 #include "tests/sim/mqtt/wire.h"
 
-#include <sys/socket.h>
-#include <unistd.h>
-
-#include <array>
-#include <cerrno>
-
 #include "broker/mqtt/encoder.h"
 #include "broker/mqtt/packets.h"
+#include "tests/sim/mqtt/sockets.h"
 
 namespace tern::sim::mqtt {
 
@@ -25,20 +20,8 @@ template void Wire::Send(const tern::mqtt::Disconnect&, tern::mqtt::Version);
 
 void Wire::Pump() {
   if (fd_ < 0) return;
-  if (!out_.empty()) {
-    const ssize_t n = ::send(fd_, out_.data(), out_.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (n > 0) out_.erase(out_.begin(), out_.begin() + n);
-  }
-  std::array<std::uint8_t, 65536> bytes;
-  while (true) {
-    const ssize_t n = ::recv(fd_, bytes.data(), bytes.size(), MSG_DONTWAIT);
-    if (n > 0) {
-      in_.insert(in_.end(), bytes.begin(), bytes.begin() + n);
-      continue;
-    }
-    over_ = n == 0 || errno != EAGAIN;
-    return;
-  }
+  if (!out_.empty() && sockets::Send(fd_, out_)) out_.clear();
+  over_ = !sockets::Receive(fd_, in_);
 }
 
 bool Wire::Take(tern::mqtt::Frame& frame) {
@@ -55,7 +38,7 @@ bool Wire::Take(tern::mqtt::Frame& frame) {
 
 void Wire::Close() {
   if (fd_ < 0) return;
-  ::close(fd_);
+  sockets::Close(fd_);
   fd_ = -1;
 }
 

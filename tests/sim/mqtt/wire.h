@@ -1,4 +1,4 @@
-// One client's end of a socket pair: bytes and packets, no rules.
+// One client's end of a connection: bytes and packets, no rules.
 #pragma once
 
 #include <cstdint>
@@ -12,13 +12,13 @@ namespace tern::sim::mqtt {
 
 class Wire {
  public:
-  // Owns `fd`, which is non-blocking.
+  // Owns `fd`, an end of sockets.h.
   Wire(int fd, std::uint32_t number) : fd_(fd), number_(number) {}
   ~Wire() { Close(); }
   Wire(const Wire&) = delete;
   Wire& operator=(const Wire&) = delete;
 
-  // Sends what the socket takes now; the rest waits for Pump().
+  // It goes with the next Pump().
   template <typename Packet>
   void Send(const Packet& packet, tern::mqtt::Version version);
   // Reads what has come and writes what waits.
