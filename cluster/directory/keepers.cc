@@ -26,6 +26,15 @@ class Planner {
     for (std::uint16_t i = 0; i < placement_.shards().size(); ++i) {
       if (auto change = Mend(ShardNumber(i))) return change;
     }
+    // Who leaves loses its vote in the directory with its first replica; who comes gets one with
+    // its last.
+    const auto keeps = [this](NodeId node) { return placement_.Keeps(node); };
+    if (!std::ranges::all_of(chosen_, keeps)) return std::nullopt;
+    for (std::uint16_t i = 0; i < placement_.shards().size(); ++i) {
+      for (const Seat& seat : placement_.shards()[i].seats) {
+        if (!Stays(seat.node)) return Withdraw(ShardNumber(i), seat);
+      }
+    }
     return std::nullopt;
   }
 
@@ -70,9 +79,6 @@ class Planner {
       if (place.On(node) != nullptr) continue;
       if (filling_ >= kFillingMax || !IsUp(node)) return std::nullopt;
       return PlaceChange{PlaceChange::Kind::kAssign, shard, node, raft::kNoReplica};
-    }
-    for (const Seat& seat : place.seats) {
-      if (!Stays(seat.node)) return Withdraw(shard, seat);
     }
     return std::nullopt;
   }

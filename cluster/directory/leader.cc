@@ -152,9 +152,12 @@ void Leader::MoveShards() {
                                    return duties_.HasCaughtUp(shard, replica);
                                  });
   if (!change) return;
-  // Whoever leads a shard does not leave it: somebody else sees to that.
-  const bool own = change->kind == PlaceChange::Kind::kWithdraw && change->node == self_;
-  if (own) return duties_.StepAside();
+  if (change->kind == PlaceChange::Kind::kWithdraw) {
+    // Whoever leads a shard does not leave it: somebody else sees to that.
+    if (change->node == self_) return duties_.StepAside();
+    // A node without seats may go, so no group may count on its vote any more.
+    if (!duties_.Unseat(*change)) return;
+  }
   moving_ = duties_.Propose(PlaceEntry{*change});
 }
 

@@ -51,6 +51,8 @@ class Leader {
     virtual void Answer(NodeId node, const LeaseAnswer& answer) = 0;
     // Of shards that all lie on the same nodes, and are led by this one as well.
     [[nodiscard]] virtual bool HasCaughtUp(ShardNumber shard, raft::ReplicaId replica) const = 0;
+    // Of these, too: has a replica leave its group. Asked in each tick until it has, for good.
+    [[nodiscard]] virtual bool Unseat(const PlaceChange& withdrawal) = 0;
     // This node is in the way of what comes next while it leads: another one shall.
     virtual void StepAside() = 0;
   };

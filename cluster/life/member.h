@@ -134,6 +134,9 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
                                  raft::ReplicaId replica) const override {
     return seating_.HasCaughtUp(shard, replica);
   }
+  [[nodiscard]] bool Unseat(const directory::PlaceChange& withdrawal) override {
+    return seating_.Unseat(withdrawal);
+  }
   void StepAside() override { static_cast<void>(HandOver()); }
   // DirectoryMachine::Owner
   void OnApplied(const directory::Applied& applied, raft::LogIndex index) override;

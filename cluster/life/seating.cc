@@ -58,12 +58,26 @@ void Seating::Turn() {
     Change(GroupOf(shard), OfShard(shard), may_remove, shards[shard].highest);
     if (KeptApart()) TellNews(shard);
   }
+  unseated_.reset();
+}
+
+bool Seating::Unseat(const directory::PlaceChange& withdrawal) {
+  unseated_ = withdrawal;
+  const raft::GroupId id = GroupOf(withdrawal.shard.raw());
+  const group::HostedGroup& group = *host_->Find(id);
+  return group.Leads() && !group.core().LatestMembership().IsMember(withdrawal.replica) &&
+         !Committed(*host_, id).IsMember(withdrawal.replica);
+}
+
+bool Seating::Keeps(directory::NodeId node) const {
+  return directory_.placement().Keeps(node, OfVoters()) && !(unseated_ && unseated_->node == node);
 }
 
 Seated Seating::OfShard(std::size_t shard) const {
   const raft::GroupId group = GroupOf(shard);
   Seated wanted;
   for (const directory::Seat& seat : directory_.placement().shards()[shard].seats) {
+    if (unseated_ && unseated_->shard.raw() == shard && unseated_->node == seat.node) continue;
     if (seat.leaving) {
       // Whoever was no member yet becomes one first. Else somebody who knows an older directory
       // could still make it one, when everybody thinks that it has left.
@@ -110,8 +124,7 @@ Seated Seating::OfDirectory() const {
   for (const auto& [id, node] : directory_.nodes().all()) {
     if (node.Gone()) continue;
     const raft::ReplicaId replica(id.raw());
-    const bool votes =
-        directory_.placement().Keeps(id, OfVoters()) && (now.IsVoter(replica) || VotesInAll(id));
+    const bool votes = Keeps(id) && (now.IsVoter(replica) || VotesInAll(id));
     (votes ? wanted.voters : wanted.learners).push_back(replica);
   }
   return wanted;
@@ -129,7 +142,7 @@ bool Seating::VotesInAll(directory::NodeId node) const {
 
 bool Seating::MustWait() const {
   return std::ranges::any_of(Committed(*host_, kDirectory).voters, [this](raft::ReplicaId voter) {
-    return !directory_.placement().Keeps(directory::NodeId(voter.raw()), OfVoters());
+    return !Keeps(directory::NodeId(voter.raw()));
   });
 }
 

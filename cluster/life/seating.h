@@ -3,7 +3,8 @@
 // the shards as well, but for those of other sections of the store.
 //
 //   a node comes     learner of group 0 -> learner of each shard -> votes there -> votes in group 0
-//   a keeper leaves  only learns in group 0 -> leaves each shard -> leaves group 0 when it has gone
+//   a keeper leaves  only learns in group 0 -> leaves each shard, and only then loses its seat
+//                    there -> leaves group 0 when it has gone
 //
 // In this order whoever may lead the directory may always lead every shard of the first section,
 // which is all of them in most stores. One change in a group at a time; each turn looks at what is
@@ -53,6 +54,8 @@ class Seating {
   // A learner of the directory has become a voter of the shard, for good. So whoever the directory
   // says keeps the shards does.
   [[nodiscard]] bool HasCaughtUp(directory::ShardNumber shard, raft::ReplicaId replica) const;
+  // The next Turn() does as if this seat were withdrawn. True: its group has done so, for good.
+  [[nodiscard]] bool Unseat(const directory::PlaceChange& withdrawal);
   // What those keep who vote in the directory: the first section, or all shards.
   [[nodiscard]] directory::Section OfVoters() const {
     return {0, KeptApart() ? sections_ : std::uint16_t{1}};
@@ -68,6 +71,8 @@ class Seating {
   void TellNews(std::size_t shard) const;
   [[nodiscard]] bool MayVote(raft::GroupId group, const directory::Seat& seat) const;
   [[nodiscard]] Seated OfDirectory() const;
+  // What voters of the directory have to, and it is not about to give any of it up.
+  [[nodiscard]] bool Keeps(directory::NodeId node) const;
   // Its vote in each of these shards, which it keeps, is committed.
   [[nodiscard]] bool VotesInAll(directory::NodeId node) const;
   // Somebody may still lead the directory who is to leave the shards.
@@ -77,6 +82,7 @@ class Seating {
   const std::uint16_t sections_;
   const Tell tell_;
   group::Host* host_ = nullptr;
+  std::optional<directory::PlaceChange> unseated_;
 };
 
 }  // namespace tern::life

@@ -67,6 +67,7 @@ class DirectoryLeader : public testing::Test, public Leader::Duties {
   }
 
   [[nodiscard]] bool HasCaughtUp(ShardNumber, raft::ReplicaId) const override { return caught_up; }
+  [[nodiscard]] bool Unseat(const PlaceChange&) override { return unseated; }
   void StepAside() override { stepped_aside = true; }
 
   void CommitProposed() {
@@ -104,6 +105,7 @@ class DirectoryLeader : public testing::Test, public Leader::Duties {
   raft::LogIndex index;
   std::optional<Leader> leader;
   bool refusing = false;
+  bool unseated = true;
   bool caught_up = true;
   bool stepped_aside = false;
   std::vector<std::vector<std::uint8_t>> proposed;
@@ -269,6 +271,11 @@ TEST_F(DirectoryLeader, WhoLeavesIsReplacedFirstThenGoesForGood) {
   Run(2000, four);
   EXPECT_TRUE(directory.placement().Keeps(NodeId(2))) << "nobody can take its place yet";
   caught_up = true;
+  unseated = false;
+  Run(2000, four);
+  EXPECT_TRUE(directory.placement().Keeps(NodeId(4))) << "it comes to all before the other goes";
+  EXPECT_TRUE(directory.placement().Keeps(NodeId(2))) << "the groups count on its votes (G1)";
+  unseated = true;
   Run(2000, four);
   EXPECT_EQ(directory.placement().SeatsOn(NodeId(2)), 0U);
   EXPECT_TRUE(directory.placement().Keeps(NodeId(4)));
