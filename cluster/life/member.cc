@@ -1,6 +1,7 @@
 #include "cluster/life/member.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "cluster/life/duties.h"
 #include "cluster/life/words.h"
@@ -14,7 +15,6 @@ constexpr raft::GroupId kGroup(0);
 // How often a node asks to be registered, and one that is proposed waits for its entry.
 constexpr std::uint64_t kRegisterMs = 200;
 constexpr std::uint64_t kLeadMs = 50;
-constexpr std::size_t kQuestionsMax = 4096;
 
 }  // namespace
 
@@ -345,8 +345,8 @@ void Member::Confirm(std::uint64_t round) {
   static_cast<void>(host_->Read(kGroup, raft::ReadId(last_read_)));
 }
 
+// None is dropped: whoever asks waits for the answer before he asks again, and that is the bound.
 void Member::Confirm(std::function<void()> confirmed) {
-  if (questions_.size() >= kQuestionsMax) return;
   questions_.push_back({++last_read_, 0, std::move(confirmed), std::nullopt});
   static_cast<void>(host_->Read(kGroup, raft::ReadId(last_read_)));
 }
@@ -368,17 +368,21 @@ void Member::OnOffice(bool leads, raft::Term term) {
   if (!leads) questions_.clear();
 }
 
+// It holds for all that were asked before, too, of which the core may have refused some.
 void Member::OnConfirmed(raft::ReadId read, raft::LogIndex index) {
-  for (Question& question : questions_) {
-    if (question.number == read.raw()) question.index = index;
-  }
+  auto at = std::ranges::upper_bound(questions_, read.raw(), {}, &Question::number);
+  while (at != questions_.begin() && !(--at)->index) at->index = index;
 }
 
 // Questions are answered in their order, and when what was committed then is applied.
 void Member::TellConfirmed() {
-  while (!questions_.empty() && questions_.front().index && *questions_.front().index <= applied_) {
-    const Question question = std::move(questions_.front());
-    questions_.erase(questions_.begin());
+  const auto open = std::ranges::find_if(questions_, [this](const Question& question) {
+    return !question.index || *question.index > applied_;
+  });
+  const std::vector<Question> due(std::make_move_iterator(questions_.begin()),
+                                  std::make_move_iterator(open));
+  questions_.erase(questions_.begin(), open);
+  for (const Question& question : due) {
     if (question.confirmed) {
       question.confirmed();
     } else if (leader_) {

@@ -463,7 +463,9 @@ void StoreLeader::ScanRetained(net::ConnectionHandle connection, std::uint32_t s
                                std::string_view filter, std::string_view cursor,
                                std::uint32_t count) {
   const auto answer = [this, connection, scan, filter = std::string(filter),
-                       cursor = std::string(cursor), count] {
+                       cursor = std::string(cursor), count, office = parts_.office] {
+    // The values have left with the office, and the next one is asked again (G7).
+    if (office != parts_.office) return;
     const RetainedView::Page page = parts_.retained.Scan(filter, cursor, count, parts_.now_ms);
     parts_.events.OnRetainedPage(connection, scan, page.messages, page.next);
   };
