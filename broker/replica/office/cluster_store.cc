@@ -314,6 +314,9 @@ void ClusterStore::Leave() {
 void ClusterStore::GoOnLeaving() {
   if (member_.over() && over_ms_ == 0) over_ms_ = aligned_ms_;
   if (!member_.leads()) return member_.Farewell();
+  if (led_in_ == raft::Term(0)) led_in_ = member_.term();
+  // It was handed back by one that ends, too, and would be for ever.
+  if (led_in_ != member_.term()) member_.Farewell();
   last_ = !member_.HandOver();
 }
 

@@ -266,8 +266,10 @@ class ClusterStore final : public session::Store,
   std::vector<std::vector<directory::NodeId>> leaders_;
   // Since when the home of each section could win its groups; 0: it has them, or is not known.
   std::vector<std::uint64_t> vacant_since_ms_;
+  std::map<raft::GroupId, life::Campaigns> campaigns_;
   directory::Node::Duty duty_ = directory::Node::Duty::kFull;  // as told
   bool leaving_ = false;
+  raft::Term led_in_;          // in which it first led the directory since then
   bool last_ = false;          // and nobody is there to lead after this node
   std::uint64_t over_ms_ = 0;  // since when its life is over; 0: it is not
   std::uint64_t aligned_ms_ = 0;
