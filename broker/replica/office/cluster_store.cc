@@ -189,6 +189,7 @@ void ClusterStore::Receive() {
     sections_[number]->store().SetMayLead(lives && home);
   }
   SeekOffice();
+  leads_.Set(std::ranges::count_if(sections_, [](const auto& each) { return each->leads(); }));
   for (const auto& section : sections_) section->Run();
 }
 

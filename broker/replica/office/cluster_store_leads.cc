@@ -173,10 +173,10 @@ void ClusterStore::OnOffice(std::uint32_t number, bool begun) {
     // Not before this node itself has left the leader before.
     if (section.term() == member_.term().raw()) section.Lead();
   } else {
-    const raft::GroupId first(number + 1);
-    if (section.Expect(host_->Find(first)->core().GetStatus().term.raw())) section.Lead();
+    // The store hears a little later that the group is lost. That term is another one's office.
+    const raft::Status first = host_->Find(raft::GroupId(number + 1))->core().GetStatus();
+    if (first.role == raft::Role::kLeader && section.Expect(first.term.raw())) section.Lead();
   }
-  leads_.Set(std::ranges::count_if(sections_, [](const auto& each) { return each->leads(); }));
 }
 
 }  // namespace tern::replica

@@ -87,7 +87,10 @@ class Section::Answers final : public session::StoreEvents {
   template <typename Call>
   void Tell(net::ConnectionHandle connection, const Call& call) {
     const NodeNumber number = NodeOf(connection);
-    if (number == section_.environment_.self) return call(section_.proxy_);
+    if (number == section_.environment_.self) {
+      if (section_.there_ == nullptr) call(section_.proxy_);
+      return;
+    }
     const auto node = section_.nodes_.find(number);
     // A node that is gone has no clients; one that speaks to another leader asks that one.
     if (node == section_.nodes_.end() || node->second.events == nullptr) return;
@@ -162,6 +165,7 @@ void Section::Attach(StoreLeader& store, Neighbours& neighbours) {
 // ---- Turns ------------------------------------------------------------------------------------
 
 void Section::Run() {
+  ServeWhenStoresAreKnown();
   here_->Run();
   if (!store_->leads()) return;
   store_->KnowRoutes(KnowsRoutes());
@@ -234,6 +238,14 @@ void Section::Lead() {
   if (std::exchange(leads_, true)) return;
   log::Info("this node leads the store", {{"section", environment_.number}, {"term", term_}});
   neighbours_->OfficeBegins(environment_.number, term_);
+  ServeWhenStoresAreKnown();
+}
+
+// What a node publishes that knows no filters yet comes to all sections, and only the first one
+// that has members of a shared group may choose one (G2).
+void Section::ServeWhenStoresAreKnown() {
+  if (!leads_ || serves_ || there_ != nullptr || !neighbours_->KnowsStores()) return;
+  serves_ = true;
   for (auto& [number, node] : nodes_) Serve(number, node);
   proxy_.SetWay(here_.get());
 }
@@ -242,7 +254,9 @@ void Section::Resign() {
   if (!std::exchange(leads_, false)) return;
   log::Info("this node leads the store no more",
             {{"section", environment_.number}, {"term", term_}});
-  proxy_.SetWay(nullptr);
+  serves_ = false;
+  // The next leader may have been heard of before the groups knew.
+  if (there_ == nullptr) proxy_.SetWay(nullptr);
   here_->Forget();
   neighbours_->OfficeEnds(environment_.number);
   for (auto& [number, node] : nodes_) {
@@ -272,7 +286,7 @@ bool Section::KnowsRoutes() const {
 }
 
 void Section::OpenDoorsWhenAllAreHere() {
-  const bool all = leads_ && std::ranges::all_of(nodes_, [](const auto& entry) {
+  const bool all = serves_ && std::ranges::all_of(nodes_, [](const auto& entry) {
                      return !entry.second.up || entry.second.resumed;
                    });
   if (all) store_->OpenDoors();
@@ -284,12 +298,12 @@ void Section::Begin(NodeNumber number, const std::string& name) {
   Node& node = nodes_[number];
   node = {};
   node.name = name;
-  if (leads_) Serve(number, node);
+  if (serves_) Serve(number, node);
 }
 
 void Section::End(NodeNumber number) {
   const auto ended = nodes_.extract(number);
-  if (leads_ && !ended.empty() && number != environment_.self) {
+  if (serves_ && !ended.empty() && number != environment_.self) {
     environment_.port.Resign(ended.mapped().name, requests_);
   }
 }

@@ -94,8 +94,7 @@ class Section final : private wire::Taker {
   void Approach(const std::string& name);
   // Leaves the office before.
   void Leave();
-  // Hears of an office.
-  void Meet(std::uint64_t term);
+  void ServeWhenStoresAreKnown();
   void Serve(NodeNumber number, Node& node);
   [[nodiscard]] bool KnowsRoutes() const;
   void OpenDoorsWhenAllAreHere();
@@ -112,9 +111,9 @@ class Section final : private wire::Taker {
   std::unique_ptr<WayThere> there_;  // null: it is led here or nowhere
   std::uint64_t incarnation_ = 0;
   std::uint64_t term_ = 0;        // of the newest office that this node knows of
-  std::uint64_t first_term_ = 0;  // of the one before which nobody was let in; 0: somebody was
   std::uint64_t last_epoch_ = 0;  // of the streams that this node writes
   bool leads_ = false;
+  bool serves_ = false;  // and takes requests
 };
 
 }  // namespace tern::replica
