@@ -1,1 +1,1 @@
-tern_test(life LIBS tern_life SOURCES admission_test.cc duties_test.cc founding_test.cc seating_test.cc)
+tern_test(life LIBS tern_life SOURCES admission_test.cc campaigns_test.cc duties_test.cc founding_test.cc seating_test.cc)

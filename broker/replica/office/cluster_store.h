@@ -34,6 +34,7 @@
 #include "broker/replica/office/neighbours.h"
 #include "broker/replica/office/section.h"
 #include "cluster/group/host.h"
+#include "cluster/life/campaigns.h"
 #include "cluster/life/member.h"
 #include "cluster/snapshot/transfers.h"
 #include "cluster/wire/group_transport.h"

@@ -10,7 +10,7 @@ namespace {
 constexpr raft::GroupId kDirectory(0);
 
 // How long the home of a section has to win its groups before others try.
-constexpr std::uint64_t kPatienceMs = 100;
+constexpr std::uint64_t kPatienceMs = 50;
 // After which a node that has come back may have the directory again.
 constexpr std::uint64_t kSettledMs = 3000;
 
@@ -55,11 +55,14 @@ void ClusterStore::AlignGroups(std::uint32_t section) {
     if (elsewhere) continue;
     raft::Core& core = host_->Find(group)->core();
     const raft::Status status = core.GetStatus();
-    vacant |= status.leader == raft::kNoReplica;
-    if (status.leader == raft::kNoReplica &&
-        (home == member_.self() || SomebodyHasToCampaign(section))) {
+    const bool led = status.leader != raft::kNoReplica;
+    const bool is_home = home == member_.self();
+    vacant |= !led;
+    if (led) campaigns_[group].Led(status.term);
+    if (!led && campaigns_[group].MayStand(status.term, is_home, aligned_ms_) &&
+        (is_home || SomebodyHasToCampaign(section))) {
       core.Campaign();
-    } else if (status.role == raft::Role::kLeader && home.raw() != 0 && home != member_.self() &&
+    } else if (status.role == raft::Role::kLeader && home.raw() != 0 && !is_home &&
                !status.transfer_to) {
       static_cast<void>(core.Transfer(SeatOf(home, group)));
     } else {
@@ -67,7 +70,7 @@ void ClusterStore::AlignGroups(std::uint32_t section) {
     }
     host_->Touch(group);
   }
-  if (section != 0 && (!vacant || vacant_since_ms_[section] == 0)) {
+  if (!vacant || vacant_since_ms_[section] == 0) {
     vacant_since_ms_[section] = vacant ? aligned_ms_ : 0;
   }
 }
@@ -160,7 +163,7 @@ void ClusterStore::SeekOffice() {
   // Whoever led before is not waited for by the groups of the shards either.
   if (led_by_.raw() != 0 && led_by_ != leader) HastenElections(led_by_, 1, sections());
   led_by_ = leader;
-  vacant_since_ms_.front() = aligned_ms_;
+  vacant_since_ms_.front() = aligned_ms_ = 0;  // Its time to win them begins now.
   if (leader != member_.self()) return section.Follow(name, term);
   if (section.Expect(term) && section.store().leads()) section.Lead();
 }
