@@ -65,16 +65,8 @@ struct Node {
     port = std::make_unique<wire::StreamPort>(
         *channel, kLane, [this](std::function<void()> task) { tasks.push_back(std::move(task)); });
     neighbours = std::make_unique<Neighbours>(Neighbours::Environment{
-        NodeNumber(number),
-        *port,
-        index,
-        publisher,
-        frames,
-        counters,
-        [this](const session::Ticket& ticket) { answers.OnPublished(ticket, true); },
-        {},
-        1,
-        [this](const Source&) { return clients_are_new; }});
+        NodeNumber(number), *port, index, publisher, frames, counters,
+        [this](const session::Ticket& ticket) { answers.OnPublished(ticket, true); }});
     neighbours->Begin(1);
   }
   ~Node() { channel->Stop(); }
@@ -122,7 +114,6 @@ struct Node {
   std::deque<std::function<void()>> tasks;
   std::unique_ptr<peer::Channel> channel;
   std::unique_ptr<wire::StreamPort> port;
-  bool clients_are_new = false;
   std::unique_ptr<Neighbours> neighbours;
 };
 
@@ -213,28 +204,6 @@ TEST_F(NeighboursTest, AnItemOfAnOutboxReachesClientsOnceWhicheverLeaderSendsIt_
   Steps();
   EXPECT_EQ(a_.reactors.topics, (std::vector<std::string>{"t/1", "t/2", "t/3", "t/2"}));
   EXPECT_EQ(b_.answers.published, (std::vector<std::uint64_t>{1, 2, 2, 3, 2}));
-}
-
-// The node has started again meanwhile. Its clients may have read a newer retained value.
-TEST_F(NeighboursTest, AnItemFromBeforeAllClientsReachesNone_G7) {
-  a_.Subscribe("t/#");
-  Meet();
-  const session::SlotPick slot{};
-  const auto publish = [&](std::uint64_t number, bool earlier) {
-    b_.neighbours->Publish(NodeNumber(0), Message("t/" + std::to_string(number), mqtt::QoS::k2), {},
-                           {&slot, 1}, b_.index.Now(), {{}, number},
-                           {SourceId(1), number, 1, earlier});
-  };
-  a_.clients_are_new = true;
-  publish(1, true);
-  publish(2, false);
-  Steps();
-  EXPECT_EQ(a_.reactors.topics, std::vector<std::string>{"t/2"});
-  a_.clients_are_new = false;
-  publish(3, true);
-  Steps();
-  EXPECT_EQ(a_.reactors.topics, (std::vector<std::string>{"t/2", "t/3"}));
-  EXPECT_EQ(b_.answers.published, (std::vector<std::uint64_t>{1, 2, 3}));
 }
 
 TEST_F(NeighboursTest, AMessageReachesTheReactorsThereAndIsConfirmed) {

@@ -1,5 +1,6 @@
 #include "broker/replica/leader/outbox_sender.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "broker/replica/shard/will_owner.h"
@@ -12,7 +13,9 @@ namespace tern::replica {
 void OutboxSender::AnswerWhenSent(std::uint64_t number, const session::Ticket& ticket,
                                   const session::Origin& origin) {
   for (; last_number_ < number; ++last_number_) sending_.push_back({last_number_ + 1});
-  if (Sending* sending = Find(number); sending != nullptr && sending->step != Step::kDone) {
+  const auto trimming = std::ranges::find(trimming_, number, &Sending::number);
+  Sending* const sending = trimming == trimming_.end() ? Find(number) : &*trimming;
+  if (sending != nullptr && (sending->step != Step::kDone || sending->retains)) {
     sending->ticket = ticket;
     sending->origin = origin;
     return;
@@ -28,7 +31,7 @@ OutboxSender::Sending* OutboxSender::Find(std::uint64_t number) {
 Source OutboxSender::SourceOf(std::uint64_t number) const {
   // What is trimmed is so on the next leader, too.
   const auto& items = shard_->outbox().items();
-  return {id_, number, worker_.tells_oldest ? items.front().number : 0, number <= restored_up_to_};
+  return {id_, number, worker_.tells_oldest ? items.front().number : 0};
 }
 
 const ShardOutbox::Item& OutboxSender::ItemOf(std::uint64_t number) const {
@@ -41,11 +44,11 @@ void OutboxSender::Restore() {
   const ShardOutbox& outbox = shard_->outbox();
   last_number_ = outbox.items().empty() ? outbox.last_number() : outbox.items().front().number - 1;
   trimmed_up_to_ = last_number_;
-  restored_up_to_ = outbox.last_number();
 }
 
 void OutboxSender::Abandon() {
   sending_.clear();
+  trimming_.clear();
   next_ = 0;
   fetching_ = {};
 }
@@ -55,16 +58,30 @@ void OutboxSender::Flush() {
     sending_.push_back({last_number_ + 1});
   }
   while (next_ < sending_.size() && Advance(sending_[next_])) ++next_;
+  Trim();
+}
 
+void OutboxSender::Trim() {
+  const auto& items = shard_->outbox().items();
+  while (!trimming_.empty() && (items.empty() || trimming_.front().number < items.front().number)) {
+    const session::Ticket ticket = trimming_.front().ticket;
+    trimming_.pop_front();
+    if (ticket.number != 0) worker_.events.OnPublished(ticket, true);
+  }
+  auto urgency = Proposals::Urgency::kLazy;
   std::uint64_t done = trimmed_up_to_;
   while (!sending_.empty() && sending_.front().step == Step::kDone) {
     done = sending_.front().number;
+    if (sending_.front().retains) {
+      trimming_.push_back(sending_.front());
+      urgency = Proposals::Urgency::kNow;
+    }
     sending_.pop_front();
     --next_;
   }
   if (done == trimmed_up_to_) return;
   trimmed_up_to_ = done;
-  proposals_.Add(TrimOutboxEntry{done}, OtherProposal{}, Proposals::Urgency::kLazy);
+  proposals_.Add(TrimOutboxEntry{done}, OtherProposal{}, urgency);
 }
 
 bool OutboxSender::Advance(Sending& sending) {
@@ -107,6 +124,7 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
     return;
   }
   sending.step = Step::kRetaining;
+  sending.retains = true;
   target_.RetainFor(worker_.waiters.Begin({{}, this, sending.number}), SourceOf(sending.number),
                     message);
 }
@@ -160,7 +178,8 @@ void OutboxSender::OnArrived(std::uint64_t number) {
 
 void OutboxSender::Finish(Sending& sending) {
   sending.step = Step::kDone;
-  if (sending.ticket.number != 0) worker_.events.OnPublished(sending.ticket, true);
+  if (sending.retains || sending.ticket.number == 0) return;
+  worker_.events.OnPublished(sending.ticket, true);
 }
 
 // Of QoS 2 messages the connection is kept, too, and what a member left has no publisher.

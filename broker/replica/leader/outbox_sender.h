@@ -7,7 +7,9 @@
 // In the order of their numbers; an item with RETAIN lets the next one wait until its value is
 // applied, so that nobody sees the topic go back (G4, G7). Entries that come of an item carry its
 // number: shards that have it already take it as nothing, so that an item that is sent again after
-// a crash is there once (G2, G6). Home: the worker.
+// a crash is there once (G2, G6). Whoever has subscribed meanwhile gets it then, so one with RETAIN
+// is answered when its trim is applied: else it could follow a value that was published after its
+// PUBREC (G7). Home: the worker.
 #pragma once
 
 #include <cstdint>
@@ -84,12 +86,14 @@ class OutboxSender {
     std::uint64_t number;
     Step step = Step::kNew;
     bool picked = false;
+    bool retains = false;
     session::Ticket ticket = {};
     session::Origin origin = {};
   };
 
   // False: what is behind it has to wait.
   [[nodiscard]] bool Advance(Sending& sending);
+  void Trim();
   void Fetch(std::uint64_t number);
   void Begin(Sending& sending, const ShardOutbox::Item& item);
   void Publish(Sending& sending, const ShardOutbox::Item& item);
@@ -106,12 +110,12 @@ class OutboxSender {
   OutboxTarget& target_;
   const SourceId id_;
   const Shard* shard_ = nullptr;
-  std::deque<Sending> sending_;       // by number, without gaps; what is not trimmed
-  std::uint64_t last_number_ = 0;     // that is in sending_
-  std::uint64_t trimmed_up_to_ = 0;   // proposed
-  std::uint64_t restored_up_to_ = 0;  // what the last leader has left
-  std::size_t next_ = 0;              // of sending_: those before are under way or done
-  SessionId fetching_;                // who has left the message that is awaited; 0: none is
+  std::deque<Sending> sending_;      // by number, without gaps; what is not trimmed
+  std::deque<Sending> trimming_;     // with RETAIN, until their trim is applied
+  std::uint64_t last_number_ = 0;    // that is in sending_
+  std::uint64_t trimmed_up_to_ = 0;  // proposed
+  std::size_t next_ = 0;             // of sending_: those before are under way or done
+  SessionId fetching_;               // who has left the message that is awaited; 0: none is
 };
 
 }  // namespace tern::replica

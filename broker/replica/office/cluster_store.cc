@@ -78,11 +78,8 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
       clients_(MakeClients()),
       vacant_since_ms_(environment.record.sections) {
   for (std::uint32_t number = 0; number < environment.record.sections; ++number) {
-    sections_.push_back(std::make_unique<Section>(Section::Environment{
-        number, self_, port_, *clients_, parts.counters, [this] {
-          return std::ranges::any_of(
-              sections_, [](const auto& section) { return section->proxy().HasLetInAnybody(); });
-        }}));
+    sections_.push_back(std::make_unique<Section>(
+        Section::Environment{number, self_, port_, *clients_, parts.counters}));
   }
   wire::GroupTransport::Options options;
   options.post = [this](peer::Batch batch) {
@@ -131,13 +128,9 @@ void ClusterStore::Attach(const std::vector<StoreLeader*>& leaders, group::Host&
   const auto led = [this](std::uint32_t section, const std::string& node, std::uint64_t term) {
     if (section != 0) sections_[section]->Follow(node, term);
   };
-  const auto older = [this](const Source& item) {
-    const auto shard = static_cast<std::uint32_t>(item.id.raw() - 1);
-    return sections_[shard % sections()]->IsOlderThanClients();
-  };
   neighbours_ = std::make_unique<Neighbours>(
       Neighbours::Environment{self_, port_, parts_.index, parts_.publisher, parts_.frames,
-                              parts_.counters, published, led, sections(), older});
+                              parts_.counters, published, led, sections()});
   for (std::uint32_t number = 0; number < sections(); ++number) {
     StoreLeader& store = *leaders[number];
     Section& section = *sections_[number];

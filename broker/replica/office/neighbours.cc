@@ -25,7 +25,6 @@ enum class Kind : std::uint8_t {
 };
 
 constexpr std::uint8_t kPlain = 1;
-constexpr std::uint8_t kEarlier = 2;
 
 // QoS 0 for a node that is so far behind is dropped.
 constexpr std::size_t kBacklogMax = std::size_t{64} << 20;
@@ -346,7 +345,7 @@ void Neighbours::Publish(NodeNumber number, const mqtt::MessageView& message,
   }
   out.Put(origin.connection.raw());
   out.Put(origin.client_hash);
-  out.Put(static_cast<std::uint8_t>((plain ? kPlain : 0U) | (item.earlier ? kEarlier : 0U)));
+  out.Put(static_cast<std::uint8_t>(plain ? kPlain : 0U));
   out.Put(static_cast<std::uint32_t>(groups.size()));
   for (const std::string& group : groups) out.PutText(group);
   Write(out, message);
@@ -359,8 +358,7 @@ bool Neighbours::TakeItem(const Source& item) {
   std::uint64_t& newest = items_[item.id];
   if (item.number <= newest) return false;
   newest = item.number;
-  // All who were to get it are gone. Others must not see it behind what has come since (G7).
-  return !item.earlier || !environment_.is_older_than_clients(item);
+  return true;
 }
 
 void Neighbours::Remember(Node& node, net::ConnectionHandle connection) {
@@ -527,9 +525,7 @@ mqtt::QoS Neighbours::ReadMessage(FieldReader& in, bool is_item) {
   session::Origin origin;
   origin.connection = net::ConnectionHandle::FromRaw(in.Get<std::uint64_t>());
   origin.client_hash = in.Get<std::uint32_t>();
-  const auto flags = in.Get<std::uint8_t>();
-  bool plain = (flags & kPlain) != 0;
-  item.earlier = (flags & kEarlier) != 0;
+  bool plain = (in.Get<std::uint8_t>() & kPlain) != 0;
   std::vector<routing::Slot> groups;
   for (std::uint32_t left = in.GetCount(2); left > 0; --left) {
     const std::string_view group = in.GetText();

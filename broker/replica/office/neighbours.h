@@ -60,8 +60,6 @@ class Neighbours final : private wire::Taker {
     std::function<void(std::uint32_t section, const std::string& node, std::uint64_t term)> led =
         {};
     std::uint32_t sections = 1;
-    // Whether all clients here have come since the office began that sends this item.
-    std::function<bool(const Source& item)> is_older_than_clients = {};
   };
 
   explicit Neighbours(const Environment& environment);

@@ -204,7 +204,7 @@ std::string Section::leader() const {
 void Section::Follow(const std::string& node, std::uint64_t term) {
   if (term <= term_) return;
   Leave();
-  Meet(term);
+  term_ = term;
   environment_.port.Listen(
       node, events_,
       stream::Receiver(events_, stream::Term(term), {}, stream::Receiver::Memory::kEvery), *this);
@@ -225,13 +225,8 @@ void Section::Approach(const std::string& name) {
 bool Section::Expect(std::uint64_t term) {
   if (term < term_) return false;
   if (term > term_) Leave();
-  Meet(term);
-  return there_ == nullptr;
-}
-
-void Section::Meet(std::uint64_t term) {
-  if (term_ == 0 && !environment_.anybody_here()) first_term_ = term;
   term_ = term;
+  return there_ == nullptr;
 }
 
 void Section::Lead() {
@@ -316,7 +311,7 @@ void Section::Resumed(NodeNumber number) {
 void Section::EndLife() {
   Leave();
   proxy_.Forget();
-  term_ = first_term_ = 0;
+  term_ = 0;
 }
 
 }  // namespace tern::replica

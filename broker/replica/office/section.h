@@ -9,7 +9,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -30,8 +29,6 @@ class Section final : private wire::Taker {
     wire::StreamPort& port;
     session::StoreEvents& clients;  // of this node
     session::Counters& counters;
-    // Some client of this node is connected, whichever section it belongs to.
-    std::function<bool()> anybody_here;
   };
 
   explicit Section(const Environment& environment);
@@ -62,8 +59,6 @@ class Section final : private wire::Taker {
   void Lead();
   void Resign();
   [[nodiscard]] std::uint64_t term() const { return term_; }
-  // Nobody who is connected here was before this office began.
-  [[nodiscard]] bool IsOlderThanClients() const { return term_ == first_term_; }
   [[nodiscard]] bool leads() const { return leads_; }
   // The node that leads it; empty: this one, or nobody.
   [[nodiscard]] std::string leader() const;

@@ -43,10 +43,6 @@ net::ConnectionHandle StoreProxy::ConnectionOf(std::string_view client_id) const
   return found == connections_.end() ? net::ConnectionHandle() : found->first;
 }
 
-bool StoreProxy::HasLetInAnybody() const {
-  return std::ranges::any_of(connections_, [](const auto& entry) { return entry.second.granted; });
-}
-
 void StoreProxy::Send() {
   const std::vector<std::uint8_t> request = writer_.Take();
   if (way_ != nullptr) way_->Send(request);

@@ -95,7 +95,6 @@ class StoreProxy final : public session::StoreEvents {
                       std::span<const session::MessageRef> messages,
                       const std::optional<std::string>& next) override;
 
-  [[nodiscard]] bool HasLetInAnybody() const;
   // Who is connected here with this identifier; nothing: nobody. Looks at every client.
   [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const;
 

@@ -56,8 +56,6 @@ struct Source {
   // The lowest number of a message of this source that may come again. 0: not told (version 1), and
   // then another member of a shared group may be picked for a message that comes again.
   std::uint64_t oldest = 0;
-  // It came in an earlier office than that of whoever sends it. Not in the log.
-  bool earlier = false;
 };
 // An enqueue has the number of its message times this, plus which of the message's entries in its
 // shard it is.
