@@ -4,7 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <algorithm>
+#include <map>
+#include <optional>
 #include <random>
 #include <vector>
 
@@ -75,32 +76,42 @@ TEST(Founding, NobodyGoesOnBeforeAllHaveConsented) {
   EXPECT_FALSE(nodes[1].card().complete) << "it has not heard tern-2";
 }
 
-// ATTACKS 36: six empty nodes that expect three, and a bad moment of DNS.
-TEST(Founding, OfSixNodesThatExpectThreeNoTwoClustersCome) {
+// ATTACKS 36: six empty nodes that expect three, a bad moment of DNS, and restarts. In how many of
+// 300 runs a node belongs to two clusters.
+int RunsWithANodeInTwoClusters(bool consent_is_kept) {
+  int runs = 0;
   for (unsigned seed = 0; seed < 300; ++seed) {
-    SCOPED_TRACE(seed);
     std::mt19937 random(seed);
-    std::vector<Founding> nodes = Nodes(6);
+    std::vector<std::optional<Founding>> nodes(6);
+    for (int i = 0; i < 6; ++i) nodes[i].emplace(CardOf(i), ClusterOf(i));
     for (int i = 0; i < 300; ++i) {
-      const std::size_t from = random() % 6;
-      const std::size_t to = random() % 6;
-      if (from == to) continue;
-      static_cast<void>(nodes[to].Heard(nodes[from].card()));
-      static_cast<void>(nodes[from].Heard(nodes[to].card()));
-    }
-    std::vector<Record> founded;
-    for (const Founding& node : nodes) {
-      if (node.card().complete) founded.push_back(*node.card().record);
-    }
-    for (const Record& one : founded) {
-      for (const Record& other : founded) {
-        const bool disjoint = std::ranges::none_of(one.founders, [&](const Founder& founder) {
-          return std::ranges::count(other.founders, founder) > 0;
-        });
-        EXPECT_TRUE(one == other || disjoint) << "a node is in two clusters";
+      const int from = static_cast<int>(random() % 6);
+      const int to = static_cast<int>(random() % 6);
+      const Card card = nodes[from]->card();
+      if (from != to) {
+        static_cast<void>(nodes[to]->Heard(card));
+        static_cast<void>(nodes[from]->Heard(nodes[to]->card()));
+      } else if (!card.complete) {
+        nodes[from].emplace(consent_is_kept ? card : CardOf(from), ClusterOf(from));
       }
     }
+    std::map<std::string, Record> cluster_of;
+    bool twice = false;
+    for (const auto& node : nodes) {
+      if (!node->card().complete) continue;
+      const Record& record = *node->card().record;
+      for (const Founder& founder : record.founders) {
+        twice |= cluster_of.try_emplace(founder.name, record).first->second != record;
+      }
+    }
+    runs += twice ? 1 : 0;
   }
+  return runs;
+}
+
+TEST(Founding, SixEmptyNodesExpect3) {
+  EXPECT_EQ(RunsWithANodeInTwoClusters(true), 0);
+  EXPECT_GT(RunsWithANodeInTwoClusters(false), 0) << "without the repair";
 }
 
 TEST(Founding, AConsentIsForEver) {

@@ -117,7 +117,8 @@ class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
   bool Step() {
     if (from_ == nullptr || !from_->running) return false;
     if (net_.paused_.contains(from_node_) || net_.paused_.contains(to_node_)) return false;
-    if (!net_.held_.empty() && net_.held_.contains({from_node_, to_node_, lane_.kind})) return false;
+    if (!net_.held_.empty() && net_.held_.contains({from_node_, to_node_, lane_.kind}))
+      return false;
     if (to_ == nullptr) return Dial();
     switch (net_.random_() % 4) {
       case 0:

@@ -1,15 +1,17 @@
 # Whole clusters on virtual time, with the clients and the judge of tests/sim/mqtt.
 add_library(cluster_sim_lib STATIC actor.cc node.cc nodes.cc run.cc scenario.cc
-  scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_states.cc scene.cc unrepaired.cc)
+  scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_states.cc scene.cc unrepaired.cc)
 target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node disk_testing peer_testing)
 
 add_executable(cluster_sim cluster_sim.cc memory_tables.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_sim_lib)
 
-tern_test(cluster_sim LIBS cluster_sim_lib SOURCES runs_test.cc scenario_test.cc OPTIMISED)
+tern_test(cluster_sim LIBS cluster_sim_lib SOURCES found_test.cc runs_test.cc scenario_test.cc OPTIMISED)
 
 # Each schedule is noticed without its repairs. A sanitizer would see nothing here that it does not see above.
 if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.unrepaired COMMAND cluster_sim --unrepaired)
   set_tests_properties(cluster_sim.unrepaired PROPERTIES LABELS "unit" TIMEOUT 300)
+  add_test(NAME cluster_sim.brief COMMAND cluster_sim --brief --seeds 1 500)
+  set_tests_properties(cluster_sim.brief PROPERTIES LABELS "unit" TIMEOUT 600)
 endif()

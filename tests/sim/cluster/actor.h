@@ -15,6 +15,8 @@ class Actor final : public mqtt::Client {
 
   // Before its first connection.
   void LeavesWill(const std::string& topic, int qos);
+  void Speaks(tern::mqtt::Version version) { version_ = version; }
+  void AnswersWithin(Micros delay) { ack_delay_ = delay; }
 
   void Wants(const std::string& filter, int qos = 2);
   // As soon as it is connected. What was said is in the socket when this returns.
@@ -33,6 +35,7 @@ class Actor final : public mqtt::Client {
   [[nodiscard]] bool subscribed() const { return Settled(); }
   // Everything that it said is acknowledged.
   [[nodiscard]] bool heard() const { return up() && flow_.empty() && to_say_.empty(); }
+  [[nodiscard]] int got() const { return got_; }  // messages
   [[nodiscard]] bool Idle() const override;
 
  private:
@@ -43,10 +46,12 @@ class Actor final : public mqtt::Client {
   };
 
   void Act() override;
+  void OnGot() override { ++got_; }
   void SayAll();
 
   std::deque<Saying> to_say_;
   std::optional<WillToGive> will_;
+  int got_ = 0;
   bool moves_ = false;
   bool dead_ = false;
 };

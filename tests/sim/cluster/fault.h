@@ -15,10 +15,12 @@ enum class Fault : std::uint8_t {
   kClockReadBefore,  // whether the lease is good is asked of a clock that was read before the match
   kClientsKept,      // who was declared down keeps its connections
   kLinksUntold,      // nobody tells the directory which nodes it cannot reach
+  kLagUntold,        // a node gets its lease however little it has applied
   // Routes.
-  kNoBarrier,       // SUBACK waits for no other node
-  kOnlyFirstWaits,  // nor does that of a filter which the node had before
-  kNoCatchAll,      // what is published before the store's filters are known is for nobody
+  kNoBarrier,         // SUBACK waits for no other node
+  kOnlyFirstWaits,    // nor does that of a filter which the node had before
+  kNoCatchAll,        // what is published before the store's filters are known is for nobody
+  kRoutesUnrestored,  // a new leader tells only the filters that are subscribed from then on
   // Owners.
   kOwnerForgotten,  // an identifier is given away while its older connection still acts
   kDoorsOpen,       // a new leader grants before all nodes have told who is connected
@@ -27,21 +29,32 @@ enum class Fault : std::uint8_t {
   kOutboxUnnumbered,  // what a shard publishes itself is not recognised when it comes again
   kRetainedUnstored,  // a retained message is matched before its value is stored
   kStatesUncompared,  // replicas do not look whether they have the same state
+  kLeadersTime,       // entries have the time of the leader's clock, not the shard's own
+  // Limits.
+  kQueuePushesBack,     // a publisher is not read while a queue that it fills is full
+  kUnreleasedPushBack,  // nor while a window of its QoS 2 messages waits for PUBREL
 };
-inline constexpr std::array<std::string_view, 14> kFaultNames = {"none",
-                                                                 "no-lease",
-                                                                 "clock-read-before",
-                                                                 "clients-kept",
-                                                                 "links-untold",
-                                                                 "no-barrier",
-                                                                 "only-first-waits",
-                                                                 "no-catch-all",
-                                                                 "owner-forgotten",
-                                                                 "doors-open",
-                                                                 "answer-before-sync",
-                                                                 "outbox-unnumbered",
-                                                                 "retained-unstored",
-                                                                 "states-uncompared"};
+inline constexpr std::array<std::string_view, 19> kFaultNames = {
+    "none",
+    "no-lease",
+    "clock-read-before",
+    "clients-kept",
+    "links-untold",
+    "lag-untold",
+    "no-barrier",
+    "only-first-waits",
+    "no-catch-all",
+    "routes-unrestored",
+    "owner-forgotten",
+    "doors-open",
+    "answer-before-sync",
+    "outbox-unnumbered",
+    "retained-unstored",
+    "states-uncompared",
+    "leaders-time",
+    "queue-pushes-back",
+    "unreleased-push-back",
+};
 
 [[nodiscard]] constexpr std::string_view Name(Fault fault) {
   return kFaultNames[static_cast<std::size_t>(fault)];

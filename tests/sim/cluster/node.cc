@@ -16,7 +16,6 @@
 namespace tern::sim::cluster {
 namespace {
 
-using mqtt::OnVirtualTime;
 using mqtt::SetVirtualTime;
 using mqtt::VirtualTime;
 
@@ -149,7 +148,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   };
   store_ = std::make_unique<replica::StoreWorker>(
       replica::StoreWorker::Environment{epochs_, index_, options_.settings, rng_.Next(),
-                                        OnVirtualTime(), &environment, options_.queue_memory},
+                                        OnItsClock(), &environment, options_.queue_memory},
       [this](net::Loop& loop, group::Transport* transport) { return MakeGroups(loop, transport); });
   store_->Guard(authority_.GateOn(store_->loop()));
   for (std::uint32_t number = 0; number < options_.reactors; ++number) AddReactor(number);
@@ -172,8 +171,8 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
   limits.proposed_bytes = limits.unstored_bytes = limits.append_bytes = kSegmentBytes / 6;
   const replica::Backing backing{*data_, io_, checkpoints, limits};
   const replica::Seats seats{*transport, cluster_->environment().record, cluster_->id()};
-  auto groups = Lacks(Fault::kOutboxUnnumbered)
-                    ? std::make_unique<UnnumberedGroups>(loop, backing, seats)
+  auto groups = Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLeadersTime)
+                    ? std::make_unique<CarelessGroups>(loop, backing, seats, options_.fault)
                     : std::make_unique<replica::ShardGroups>(loop, backing, seats);
   groups_ = groups.get();
   return groups;
@@ -181,7 +180,7 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
 
 void Node::AddReactor(std::uint32_t number) {
   net::ReactorOptions options;
-  options.loop = OnVirtualTime();
+  options.loop = OnItsClock();
   options.limits.output_high_water = options_.settings.output_high_water;
   options.limits.output_low_water = options_.settings.output_high_water / 4;
   options.limits.output_bytes_max = options_.settings.max_output_bytes;
@@ -232,11 +231,6 @@ Node::~Node() {
   store_->Join();
   io_.Stop();
   data_->Close();
-  disk_.files.SetHook(nullptr);
-  // What was written and not synced is there or not: a process was killed, or a machine.
-  disk_.files.Crash(
-      rng_.Chance(0.5) ? disk::MemoryFiles::Survivors::kAll : disk::MemoryFiles::Survivors::kNone,
-      1);
   SetVirtualTime(now);
 }
 
@@ -255,7 +249,7 @@ void Node::Turn() {
   turn_began_ms = of_another;
   if (rng_.Chance(options_.disk_turns)) data_->journal().Turn();
   if (rng_.Chance(options_.disk_turns)) io_.RunOne();
-  listens_ = !stops_ && (listens_ || Lacks(Fault::kNoLease) || cluster_->licence().Good());
+  listens_ = !stops_ && (listens_ || Lacks(Fault::kNoLease) || serves());
   const bool empty =
       std::ranges::all_of(reactors_, [](const auto& reactor) { return reactor->load() == 0; });
   if (stops_ && empty && !std::exchange(leaves_, true)) store_->cluster()->Leave();
@@ -281,9 +275,33 @@ void Node::TurnStore() {
     for (const auto& section : store_->leaders().sections()) section->OpenDoors();
   }
   store_->loop().RunTurn(0);
+  if (Lacks(Fault::kQueuePushesBack) || Lacks(Fault::kUnreleasedPushBack)) PushBack("client");
   if (Lacks(Fault::kNoCatchAll)) {
     index_.Apply(routing::Change::Remove("#", replica::StoreLeader::CatchAll()));
   }
+}
+
+void Node::PushBack(const std::string& client_id) {
+  const replica::StoreLeader& leader = store_->leaders().OfClient(client_id);
+  const replica::SessionRecord* const record = leader.FindSession(client_id);
+  net::Connection* const connection = reactors_.front()->Find(leader.ConnectionOf(client_id));
+  if (record == nullptr || connection == nullptr) return;
+  const bool full = Lacks(Fault::kQueuePushesBack)
+                        ? record->queue.messages().size() >= options_.settings.max_queued_messages
+                        : record->received.size() >= options_.settings.receive_maximum;
+  if (full) {
+    connection->PauseReading(net::PauseCause::kRate);
+  } else {
+    connection->ResumeReading(net::PauseCause::kRate);
+  }
+}
+
+net::LoopOptions Node::OnItsClock() const {
+  net::LoopOptions options = mqtt::OnVirtualTime();
+  if (options_.restarts_an_hour_ahead && data_->journal().boot().number > 1) {
+    options.clock_ns = []() noexcept { return mqtt::VirtualClockNs() + 3600 * kSecond * 1000; };
+  }
+  return options;
 }
 
 void Node::ForgetOwnerOf(const std::string& client_id) {

@@ -34,8 +34,8 @@
 
 namespace tern::sim::cluster {
 
-// Outlives processes. The journal is in memory and forgets; the tables are real files, as RocksDB
-// wants them.
+// Outlives processes. The journal is in memory and forgets; the tables belong to a real folder,
+// as RocksDB wants it.
 struct Disk {
   explicit Disk(const std::string& node);
   ~Disk();
@@ -52,7 +52,8 @@ struct NodeOptions {
   std::uint32_t reactors = 1;
   std::uint64_t queue_memory = 0;
   std::uint64_t checkpoint_ms = 10'000;
-  double disk_turns = 0.5;  // how often the disk gets on, in a step
+  double disk_turns = 0.5;              // how often the disk gets on, in a step
+  bool restarts_an_hour_ahead = false;  // by the clock of its loops
   Fault fault = Fault::kNone;
 };
 
@@ -64,6 +65,7 @@ class Node {
 
   // It had its first lease, so its listeners are open.
   [[nodiscard]] bool listens() const { return listens_; }
+  [[nodiscard]] bool serves() const { return cluster_->licence().Good(); }
   // The client's end of a new connection.
   [[nodiscard]] int Open();
   void Turn();
@@ -106,6 +108,9 @@ class Node {
   std::unique_ptr<replica::ShardGroups> MakeGroups(net::Loop& loop, group::Transport* transport);
   void AddReactor(std::uint32_t number);
   void TurnStore();
+  // Fault::kQueuePushesBack and Fault::kUnreleasedPushBack, for a client of this leading node.
+  void PushBack(const std::string& client_id);
+  [[nodiscard]] net::LoopOptions OnItsClock() const;
 
   Disk& disk_;
   const NodeOptions options_;

@@ -2,10 +2,7 @@
 
 #include <algorithm>
 #include <utility>
-#include <variant>
 
-#include "cluster/life/words.h"
-#include "cluster/wire/group_transport.h"
 #include "tests/sim/mqtt/virtual_time.h"
 
 namespace tern::sim::cluster {
@@ -17,26 +14,20 @@ using mqtt::Kind;
 constexpr Micros kSilence = 2 * kSecond;
 // How often a node that does not come up asks whether it has a place still.
 constexpr Micros kLookEvery = 2 * kSecond;
+// So long the program tries to let its clients go and to say goodbye.
+constexpr Micros kGoodbye = 4 * kSecond;
 // Where steps are so long, clients have their turn in more of them.
 constexpr Micros kLongStep = 10 * kMillisecond;
 constexpr std::uint64_t kFramesMax = 40;  // that move in a step
-
-// Fault::kLinksUntold.
-void LeaveOutLinks(const peer::Identity&, peer::Lane, peer::Frame& frame) {
-  if (frame.kind != wire::kLifeFrame) return;
-  auto word = life::DecodeWord(frame.bytes);
-  auto* const question = word ? std::get_if<directory::LeaseQuestion>(&*word) : nullptr;
-  if (question == nullptr) return;
-  question->unreachable.clear();
-  frame.bytes = life::EncodeWord(*word);
-}
 
 }  // namespace
 
 Nodes::Nodes(const Options& options, Rng rng, bool trace)
     : Play(trace), options_(options), rng_(rng), net_(rng_.Next()) {
   mqtt::SetVirtualTime(0);
-  if (options_.each.fault == Fault::kLinksUntold) net_.SetTamper(&LeaveOutLinks);
+  if (const Fault fault = options_.each.fault; fault != Fault::kNone) {
+    net_.SetTamper([fault](const auto&, auto, peer::Frame& frame) { LeaveOut(fault, frame); });
+  }
   life::Record founding{cluster_, options_.shards, {}, options_.sections};
   for (std::uint32_t place = 0; place < options_.count + options_.later; ++place) {
     const std::string name = "tern-" + std::to_string(place);
@@ -91,14 +82,16 @@ void Nodes::Turn(std::size_t place) {
   }
   host.node->Turn();
   if (host.node->left()) host.node->BeginStop();
-  if (host.node->stopped()) {
+  if (host.node->stopped() || now_ >= host.end_by) {
     host.outside = host.node->left();
     End(place);
     host.start_at = now_ + host.away;
     if (host.outside) Empty(place);
     return;
   }
-  if (!host.node->listens() && now_ >= host.look_at) {
+  // Clients of a frozen node hear nothing, and that is no sign that all is done.
+  if (host.node->listens() && !host.node->serves()) last_news = now_;
+  if (!host.node->serves() && now_ >= host.look_at) {
     host.look_at = now_ + kLookEvery;
     if (Ask(place).loss != life::Loss::kNone) {
       // The others have given its place away while it was dead.
@@ -133,6 +126,7 @@ void Nodes::Start(std::size_t place) {
   host.node = std::make_unique<Node>(net_, *host.disk, node::Membership{*host.record, host.self},
                                      options_.each, rng_.Fork());
   host.look_at = now_ + kLookEvery;
+  host.end_by = UINT64_MAX;
   host.lives_ended = 0;
   host.leads = false;
 }
@@ -144,6 +138,11 @@ void Nodes::End(std::size_t place) {
     client->Cut([&](const mqtt::Wire& wire) { return homes_[wire.number()] == place; });
   }
   host.node.reset();
+  // Only now is the thread gone that makes segments of the journal ahead.
+  host.disk->files.SetHook(nullptr);
+  // What was written and not synced is there or not: a process was killed, or a machine.
+  using Survivors = disk::MemoryFiles::Survivors;
+  host.disk->files.Crash(rng_.Chance(0.5) ? Survivors::kAll : Survivors::kNone, 1);
   host.still_until = 0;
   net_.Resume(NameOf(place));
 }
@@ -192,6 +191,7 @@ void Nodes::Stop(std::size_t place, Micros away) {
   ++crashes_;
   Tell(Kind::kCrash, NameOf(place) + " is stopped");
   host.away = away;
+  host.end_by = std::min(host.end_by, now_ + kGoodbye);
   host.node->BeginStop();
 }
 

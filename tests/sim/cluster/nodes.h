@@ -89,11 +89,12 @@ class Nodes : public mqtt::Play {
     std::optional<life::Record> record;  // of those who were there when it came; nothing: it asks
     bool outside = false;
     std::unique_ptr<Node> node;
-    Micros start_at = 0;     // while there is no node
-    Micros look_at = 0;      // it looks whether it has a place still, if it does not come up
-    Micros away = 0;         // after a stop that is under way
-    Micros still_since = 0;  // while it is paused and the others have not heard of it
-    Micros still_until = 0;  // 0: it is not paused
+    Micros start_at = 0;         // while there is no node
+    Micros look_at = 0;          // it looks whether it has a place still, if it does not come up
+    Micros away = 0;             // after a stop that is under way
+    Micros end_by = UINT64_MAX;  // that stop, whatever is left to say
+    Micros still_since = 0;      // while it is paused and the others have not heard of it
+    Micros still_until = 0;      // 0: it is not paused
     std::uint64_t lives_ended = 0;
     bool leads = false;
   };

@@ -23,6 +23,7 @@ void RunSeeds(std::uint64_t first, std::uint64_t count, Plan (*draw)(std::uint64
                                   << verdicts.front().promise << " " << verdicts.front().kind
                                   << ": " << verdicts.front().text << "\nsee it with: cluster_sim "
                                   << (draw == &Plan::DrawMoving ? "--moving " : "")
+                                  << (draw == &Plan::DrawBrief ? "--brief " : "")
                                   << "--trace --log --seed " << seed;
   }
 }
@@ -43,6 +44,11 @@ TEST(ClusterSimulation, NodesJoinAndLeaveAndAllPromisesAreKept) {
   RunSeeds(1, kSanitized ? 1 : 3, &Plan::DrawMoving);
 }
 
+TEST(ClusterSimulation, BriefRunsKeepAllPromises) {
+  log::SetLevel(log::Level::kError);
+  RunSeeds(1, kSanitized ? 3 : 20, &Plan::DrawBrief);
+}
+
 // What a sanitizer would see in them it sees above.
 #ifndef TERN_SIM_SANITIZED
 TEST(ClusterSimulation, FreshSeedsKeepAllPromises) {
@@ -52,6 +58,7 @@ TEST(ClusterSimulation, FreshSeedsKeepAllPromises) {
   std::printf("fresh seeds %llu to %llu\n", static_cast<unsigned long long>(first),
               static_cast<unsigned long long>(first + kFreshSeeds - 1));
   RunSeeds(first, kFreshSeeds);
+  RunSeeds(first, kFreshSeeds, &Plan::DrawBrief);
 }
 #endif
 

@@ -13,8 +13,8 @@ namespace tern::sim::cluster {
 const std::vector<Scenario>& Scenarios() {
   static const std::vector<Scenario> all = [] {
     std::vector<Scenario> scenarios;
-    for (const auto& part :
-         {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios()}) {
+    for (const auto& part : {LifeScenarios(), OwnerScenarios(), MessageScenarios(),
+                             StateScenarios(), LimitScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());
     }
     return scenarios;
@@ -30,8 +30,14 @@ const Scenario* FindScenario(std::string_view name) {
 
 std::vector<mqtt::Verdict> Play(const Scenario& scenario, std::uint64_t seed, Fault fault,
                                 bool trace) {
+  Nodes::Options options;
+  options.count = scenario.nodes;
+  options.step_max = 2 * kMillisecond;
+  options.each.disk_turns = 0.8;
+  options.each.fault = fault;
+  if (scenario.prepare != nullptr) scenario.prepare(options);
   try {
-    Scene scene(scenario.nodes, seed, fault, trace);
+    Scene scene(options, seed, trace);
     scenario.play(scene);
     return scene.Finish();
   } catch (const Unreached& unreached) {

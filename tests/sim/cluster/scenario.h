@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tests/sim/cluster/fault.h"
+#include "tests/sim/cluster/nodes.h"
 #include "tests/sim/mqtt/judge.h"
 
 namespace tern::sim::cluster {
@@ -28,12 +29,14 @@ struct Scenario {
   std::uint32_t nodes;
   std::vector<Repair> repairs;
   void (*play)(Scene& scene);
+  void (*prepare)(Nodes::Options& options) = nullptr;
 };
 
 [[nodiscard]] std::vector<Scenario> LifeScenarios();
 [[nodiscard]] std::vector<Scenario> OwnerScenarios();
 [[nodiscard]] std::vector<Scenario> MessageScenarios();
 [[nodiscard]] std::vector<Scenario> StateScenarios();
+[[nodiscard]] std::vector<Scenario> LimitScenarios();
 
 // All of the above.
 [[nodiscard]] const std::vector<Scenario>& Scenarios();

@@ -75,6 +75,35 @@ void OneLinkOfThree(Scene& s) {
             [&] { return first.heard() && second.heard(); });
 }
 
+// Whatever it is told waits until it has applied as much of the directory as who tells it.
+void AppliesNothing(Scene& s) {
+  const Place hung = s.other(0);
+  Actor& subscriber = s.Enter("subscriber", s.leader());
+  s.Until("it is there", [&] { return subscriber.up(); });
+  s.Hold(s.leader(), hung, LaneClass::kAppend);
+  s.Hold(s.leader(), hung, LaneClass::kSnapshot);
+  s.Kill(s.other(1), 100 * kMillisecond);  // Its next life is an entry.
+  s.Run(kSecond);
+  subscriber.Wants("t");
+  s.Promise("G3", "SUBACK comes", [&] { return subscriber.subscribed(); });
+}
+
+// The session expires after an hour.
+void NextLeaderIsAnHourAhead(Scene& s) {
+  Actor& away = s.Enter("away", s.leader(), Scene::Session::kDurable);
+  away.Wants("t");
+  Actor& publisher = s.Enter("publisher", s.leader());
+  s.Until("it has subscribed", [&] { return away.subscribed(); });
+  away.Dies();
+  for (const Place node : {s.other(0), s.other(1), s.leader()}) {
+    s.Kill(node);
+    s.Until("it is back", [&] { return s.AllServe(); });
+  }
+  publisher.Says("t", 1);
+  s.Run(3 * kSecond);
+  away.Returns();
+}
+
 }  // namespace
 
 std::vector<Scenario> LifeScenarios() {
@@ -99,6 +128,17 @@ std::vector<Scenario> LifeScenarios() {
        3,
        {{Fault::kLinksUntold, "G3 waits in vain"}},
        OneLinkOfThree},
+      {"hung-apply-live-heartbeat",
+       "it goes on asking for its lease, and every barrier waits for it (5)",
+       3,
+       {{Fault::kLagUntold, "G3 waits in vain"}},
+       AppliesNothing},
+      {"new-leader-clock-plus-1-h",
+       "by its clock the time of a session is over (31)",
+       3,
+       {{Fault::kLeadersTime, "G1 session lost"}},
+       NextLeaderIsAnHourAhead,
+       [](Nodes::Options& options) { options.each.restarts_an_hour_ahead = true; }},
   };
 }
 

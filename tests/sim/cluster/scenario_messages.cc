@@ -29,6 +29,21 @@ void TwoFirstSubscribers(Scene& s) {
   s.Run(100 * kMillisecond);
 }
 
+void LeaderDiesBeforeItTellsTheRoute(Scene& s) {
+  Actor& subscriber = s.Enter("subscriber", s.leader(), Session::kDurable);
+  Actor& one = s.Enter("one", s.other(0));
+  Actor& two = s.Enter("two", s.other(1));
+  s.Until("all are there", [&] { return subscriber.up() && one.up() && two.up(); });
+  for (const std::size_t other : {0U, 1U}) s.Hold(s.leader(), s.other(other), LaneClass::kMessages);
+  subscriber.Wants("t");
+  s.Run(200 * kMillisecond);
+  s.Expect(!subscriber.subscribed(), "the subscription is in the log and nowhere else");
+  s.Kill(s.leader(), 10 * kSecond);
+  s.Until("it has subscribed again", [&] { return subscriber.subscribed(); });
+  one.Says("t", 1);
+  two.Says("t", 1);
+}
+
 // The log of the leader of before goes on elsewhere; it has not heard yet what the next one wants.
 void DeposedLeaderMatchesNothing(Scene& s) {
   Actor& subscriber = s.Enter("subscriber", s.other(0), Session::kDurable);
@@ -113,6 +128,11 @@ std::vector<Scenario> MessageScenarios() {
        3,
        {{Fault::kOnlyFirstWaits, "G3 missed: second"}, {Fault::kNoBarrier, "G3 missed: second"}},
        TwoFirstSubscribers},
+      {"crash-between-shard-and-route",
+       "to the next leader the filter is not new, and no other node has heard of it (8)",
+       3,
+       {{Fault::kRoutesUnrestored, "G1 lost"}},
+       LeaderDiesBeforeItTellsTheRoute},
       {"empty-match-on-deposed-leader",
        "it leads no more and knows nobody's filters (14)",
        3,

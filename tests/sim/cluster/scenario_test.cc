@@ -33,7 +33,7 @@ std::vector<std::string_view> Names() {
 
 INSTANTIATE_TEST_SUITE_P(All, ClusterSchedule, ::testing::ValuesIn(Names()), [](const auto& test) {
   std::string name(test.param);
-  for (char& c : name) c = c == '-' ? '_' : c;
+  for (char& c : name) c = c == '-' || c == '.' ? '_' : c;
   return name;
 });
 

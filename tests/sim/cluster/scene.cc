@@ -8,19 +8,10 @@ namespace {
 // Longer than a lease and an election together.
 constexpr Micros kQuiet = 5 * kSecond;
 
-Nodes::Options OptionsOf(std::uint32_t nodes, Fault fault) {
-  Nodes::Options options;
-  options.count = nodes;
-  options.step_max = 2 * kMillisecond;
-  options.each.disk_turns = 0.8;
-  options.each.fault = fault;
-  return options;
-}
-
 }  // namespace
 
-Scene::Scene(std::uint32_t nodes, std::uint64_t seed, Fault fault, bool trace)
-    : Nodes(OptionsOf(nodes, fault), Rng(seed), trace), chance_(seed + 1) {
+Scene::Scene(const Options& options, std::uint64_t seed, bool trace)
+    : Nodes(options, Rng(seed), trace), chance_(seed + 1) {
   Until("all nodes serve", [this] { return AllServe(); });
   for (Place node = 0; node < count(); ++node) {
     if (Leads(node)) {

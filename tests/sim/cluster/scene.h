@@ -21,7 +21,7 @@ class Scene final : private Nodes {
   enum class Session : std::uint8_t { kEphemeral, kDurable };
 
   // All nodes serve and one leads the store. Throws Unreached, as everything here does that waits.
-  Scene(std::uint32_t nodes, std::uint64_t seed, Fault fault, bool trace);
+  Scene(const Options& options, std::uint64_t seed, bool trace);
 
   // Who leads, and the others in the order of their numbers, as it was when the scene began.
   [[nodiscard]] Place leader() const { return leader_; }
@@ -50,6 +50,10 @@ class Scene final : private Nodes {
 
   // Nodes.
   void Kill(Place node, Micros away = kSecond) { Nodes::Kill(node, away); }
+  using Nodes::Dismiss;
+  using Nodes::IsOutside;
+  using Nodes::Stop;
+  [[nodiscard]] bool Lives(Place node) const { return At(node) != nullptr; }
   void Pause(Place node) { Nodes::Pause(node, kUntilResumed); }
   void Resume(Place node) { Nodes::Resume(node); }
   // See Node::LoseQueueOf().
@@ -66,6 +70,8 @@ class Scene final : private Nodes {
   void Cut(Place one, Place other) { Nodes::Cut(one, other, true, kUntilResumed - now_); }
   void Hold(Place from, Place to, peer::LaneClass kind);
   void Release();
+  using Nodes::Heal;
+  using Nodes::net;
 
   // Mends everything, has everybody finish, and judges what the clients saw.
   [[nodiscard]] std::vector<mqtt::Verdict> Finish();

@@ -9,6 +9,8 @@
 #include "broker/replica/store_link.h"
 #include "broker/session/route_feed.h"
 #include "broker/session/sessions.h"
+#include "cluster/peer/frame.h"
+#include "tests/sim/cluster/fault.h"
 
 namespace tern::sim::cluster {
 
@@ -46,13 +48,22 @@ class HastyStoreLink final : public replica::StoreLink {
   session::Sessions* sessions_ = nullptr;
 };
 
-// Writes no number beside what an outbox has sent.
-class UnnumberedGroups final : public replica::ShardGroups {
+// Changes what is proposed: Fault::kOutboxUnnumbered or Fault::kLeadersTime.
+class CarelessGroups final : public replica::ShardGroups {
  public:
-  using ShardGroups::ShardGroups;
+  CarelessGroups(net::Loop& loop, const replica::Backing& backing, const replica::Seats& seats,
+                 Fault fault)
+      : ShardGroups(loop, backing, seats), clock_(loop), fault_(fault) {}
 
   raft::Refusal Propose(std::uint32_t shard, std::span<const SharedBytes> commands,
                         group::Tag first_tag, group::Urgency urgency) override;
+
+ private:
+  const net::Loop& clock_;
+  const Fault fault_;
 };
+
+// Leaves out of a frame between nodes what one with this fault would not have said.
+void LeaveOut(Fault fault, peer::Frame& frame);
 
 }  // namespace tern::sim::cluster

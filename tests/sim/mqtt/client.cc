@@ -12,9 +12,6 @@ namespace {
 
 using tern::mqtt::PacketType;
 using tern::mqtt::QoS;
-using tern::mqtt::Version;
-
-constexpr Version kVersion = Version::k5;
 
 std::string PayloadOf(const Message& message) {
   return message.publisher + " " + std::to_string(message.qos) + " " +
@@ -119,7 +116,7 @@ void Client::SendConnect(const std::optional<WillToGive>& will) {
   event.clean = clean_;
   event.durable = durable_;
   tern::mqtt::Connect connect;
-  connect.version = kVersion;
+  connect.version = version_;
   connect.clean_start = clean_;
   connect.client_id = name_;
   connect.properties.session_expiry_s = durable_ ? expiry_s_ : 0;
@@ -134,7 +131,7 @@ void Client::SendConnect(const std::optional<WillToGive>& will) {
     connect.will->qos = static_cast<QoS>(will->message.qos);
     connect.will->delay_s = will->delay_s;
   }
-  wire_->Send(connect, kVersion);
+  wire_->Send(connect, version_);
 }
 
 Message Client::Publish(const std::string& topic, int qos, bool retain, bool empty) {
@@ -161,7 +158,7 @@ void Client::SendPublish(Wire& wire, const Outgoing& out, bool dup) {
   publish.qos = static_cast<QoS>(out.message.qos);
   publish.dup = dup;
   publish.retain = out.retain;
-  wire.Send(publish, kVersion);
+  wire.Send(publish, version_);
 }
 
 void Client::Subscribe(const std::string& filter, int qos) {
@@ -185,19 +182,19 @@ void Client::Ask(bool subscribe, const std::string& filter) {
     tern::mqtt::Subscribe packet;
     packet.packet_id = packet_id;
     packet.subscriptions = tern::mqtt::Subscriptions(std::span(&wanted, 1));
-    wire_->Send(packet, kVersion);
+    wire_->Send(packet, version_);
   } else {
     const std::string_view gone = filter;
     tern::mqtt::Unsubscribe packet;
     packet.packet_id = packet_id;
     packet.filters = tern::mqtt::TopicFilters(std::span(&gone, 1));
-    wire_->Send(packet, kVersion);
+    wire_->Send(packet, version_);
   }
 }
 
 void Client::Leave() {
   Tell(Kind::kDisconnect, *wire_);
-  wire_->Send(tern::mqtt::Disconnect{}, kVersion);
+  wire_->Send(tern::mqtt::Disconnect{}, version_);
   state_ = State::kLeaving;
 }
 
@@ -264,6 +261,8 @@ void Client::Take(Wire& wire, const tern::mqtt::Frame& frame) {
       if (&wire == wire_.get()) TakeSubscribed(frame);
       return;
     case PacketType::kDisconnect:
+      // It has crossed the client's own, which the close behind it then does not answer.
+      if (&wire == wire_.get() && state_ == State::kLeaving) Ended(wire, false);
       return;
     default:
       Fault(wire, "unexpected packet");
@@ -271,7 +270,7 @@ void Client::Take(Wire& wire, const tern::mqtt::Frame& frame) {
 }
 
 void Client::TakeConnack(const tern::mqtt::Frame& frame) {
-  const auto connack = tern::mqtt::DecodeConnack(frame, kVersion);
+  const auto connack = tern::mqtt::DecodeConnack(frame, version_);
   if (!connack.ok() || state_ != State::kConnecting) return Fault(*wire_, "bad CONNACK");
   if (connack->reason != tern::mqtt::Reason::kSuccess) {
     retry_at_ = stage_.now() + 50 * kMillisecond;
@@ -312,7 +311,7 @@ void Client::TakeUp(bool present) {
 }
 
 void Client::TakePublish(Wire& wire, const tern::mqtt::Frame& frame) {
-  const auto publish = tern::mqtt::DecodePublish(frame, kVersion, tern::mqtt::Sender::kServer);
+  const auto publish = tern::mqtt::DecodePublish(frame, version_, tern::mqtt::Sender::kServer);
   if (!publish.ok()) return Fault(wire, "malformed PUBLISH");
   const bool empty = publish->payload.empty();
   const auto message = empty ? std::nullopt : MessageOf(publish->topic, publish->payload);
@@ -341,7 +340,7 @@ void Client::TakePublish(Wire& wire, const tern::mqtt::Frame& frame) {
 }
 
 void Client::TakeAck(Wire& wire, const tern::mqtt::Frame& frame) {
-  const auto ack = tern::mqtt::DecodeAck(frame, kVersion);
+  const auto ack = tern::mqtt::DecodeAck(frame, version_);
   if (!ack.ok()) return Fault(wire, "malformed acknowledgement");
   if (&wire != wire_.get()) return OnOldAck(wire, *ack);
   if (state_ == State::kLeaving) return;
@@ -387,12 +386,12 @@ void Client::TakeSubscribed(const tern::mqtt::Frame& frame) {
   std::uint16_t packet_id = 0;
   bool good = true;
   if (suback) {
-    const auto answer = tern::mqtt::DecodeSuback(frame, kVersion);
+    const auto answer = tern::mqtt::DecodeSuback(frame, version_);
     if (!answer.ok()) return Fault(*wire_, "malformed SUBACK");
     packet_id = answer->packet_id;
     good = answer->codes[0] <= 2;
   } else {
-    const auto answer = tern::mqtt::DecodeUnsuback(frame, kVersion);
+    const auto answer = tern::mqtt::DecodeUnsuback(frame, version_);
     if (!answer.ok()) return Fault(*wire_, "malformed UNSUBACK");
     packet_id = answer->packet_id;
   }
@@ -423,7 +422,7 @@ void Client::SendAck(Wire& wire, PacketType type, std::uint16_t packet_id) {
   tern::mqtt::Ack ack;
   ack.type = type;
   ack.packet_id = packet_id;
-  wire.Send(ack, kVersion);
+  wire.Send(ack, version_);
 }
 
 std::uint16_t Client::NextPacketId() {

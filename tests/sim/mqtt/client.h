@@ -104,6 +104,7 @@ class Client {
   std::string name_;
   bool durable_;
   bool clean_;
+  tern::mqtt::Version version_ = tern::mqtt::Version::k5;
   std::uint32_t expiry_s_ = 3600;
   State state_ = State::kAway;
   std::size_t window_ = 8;

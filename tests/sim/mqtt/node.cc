@@ -1,6 +1,5 @@
 #include "tests/sim/mqtt/node.h"
 
-
 #include <utility>
 
 #include "tests/sim/mqtt/sockets.h"

@@ -1,0 +1,165 @@
+// Schedules in which the program once failed, written down so that no seed has to find them again.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "broker/replica/leader/placement.h"
+#include "cluster/wire/group_transport.h"
+#include "cluster/wire/raft_message.h"
+#include "storage/base/log.h"
+#include "tests/sim/cluster/scenario.h"
+#include "tests/sim/cluster/scene.h"
+
+namespace tern::sim::cluster {
+namespace {
+
+using peer::LaneClass;
+using Session = Scene::Session;
+
+void ExpectHarmless(void (*play)(Scene&), void (*prepare)(Nodes::Options&) = nullptr) {
+  log::SetLevel(log::Level::kError);
+  const auto verdicts = Play({"", "", 3, {}, play, prepare}, 1);
+  ASSERT_TRUE(verdicts.empty()) << verdicts.front().kind << ": " << verdicts.front().text;
+}
+
+// From now on, the messages of cores that `is_lost` picks are unreadable.
+void Lose(Scene& s, const std::function<bool(const raft::Message&)>& is_lost) {
+  s.net().SetTamper([is_lost](const peer::Identity&, peer::Lane, peer::Frame& frame) {
+    if (frame.kind != wire::kRaftFrame) return;
+    if (is_lost(*wire::DecodeMessage(frame.bytes))) frame.bytes = {};
+  });
+}
+
+bool IsOfShard(const raft::Message& message) {
+  return message.group != raft::GroupId(0);
+}
+
+TEST(OnceFound, SlowDisksAndLinksElectLeaders) {
+  ExpectHarmless(
+      [](Scene& s) {
+        s.Kill(s.leader(), 60 * kSecond);
+        s.Promise("G1", "another one leads",
+                  [&] { return s.Leads(s.other(0)) || s.Leads(s.other(1)); });
+      },
+      [](Nodes::Options& options) { options.step_max = 60 * kMillisecond; });
+}
+
+TEST(OnceFound, NodesDoNotLeaveWhileShardsCountOnTheirVotes_G1) {
+  ExpectHarmless([](Scene& s) {
+    Actor& client = s.Enter("client", s.leader(), Session::kDurable);
+    s.Until("it is there", [&] { return client.up(); });
+    Lose(s, IsOfShard);
+    for (const std::size_t other : {0U, 1U}) {
+      s.Dismiss(s.other(other), s.leader());
+      s.Run(2 * kSecond);
+    }
+    s.net().SetTamper(nullptr);
+    client.Wants("t");
+    s.Promise("G1", "the last node serves alone", [&] {
+      return s.IsOutside(s.other(0)) && s.IsOutside(s.other(1)) && client.subscribed();
+    });
+  });
+}
+
+TEST(OnceFound, TwoNodesThatEndDoNotHandTheLeadToAndFro) {
+  ExpectHarmless([](Scene& s) {
+    s.Stop(2, 0);  // The first two are each other's first choice.
+    s.Until("it has ended", [&] { return !s.Lives(2); });
+    s.Until("it is back", [&] { return s.AllServe(); });
+    const Scene::Place first = s.Leads(0) ? 0 : 1;
+    s.Stop(first, 60 * kSecond);
+    s.Until("it hands over", [&] { return !s.Leads(first); });
+    s.Stop(1 - first, 60 * kSecond);
+    s.Promise(
+        "G9", "one of them ends", [&] { return !s.Lives(0) || !s.Lives(1); }, 2 * kSecond);
+  });
+}
+
+// The leader loses its shards and wins them again, while it leads the directory all the time.
+TEST(OnceFound, WhatAnOfficeLeavesToTheNextOneOfItsNodeArrives_G3) {
+  ExpectHarmless([](Scene& s) {
+    Actor& subscriber = s.Enter("subscriber", s.other(0));
+    subscriber.Wants("t");
+    Actor& publisher = s.Enter("publisher", s.leader(), Session::kDurable);
+    s.Until("both are there", [&] { return subscriber.subscribed() && publisher.up(); });
+    Lose(s, [](const raft::Message& message) {
+      return IsOfShard(message) && message.type != raft::MessageType::kAppend;
+    });
+    publisher.Says("t", 2);
+    s.Until("the office ends", [&] { return !s.Leads(s.leader()); });
+    s.net().SetTamper(nullptr);
+  });
+}
+
+TEST(OnceFound, TheNextLeaderDoesNotBringAnAnsweredValueBack_G7) {
+  ExpectHarmless(
+      [](Scene& s) {
+        Actor& writer = s.Enter("writer", s.other(0), Session::kDurable);
+        Actor& newer = s.Enter("newer", s.other(0));
+        Actor& reader = s.Enter("reader", s.other(1));
+        s.Until("all are there", [&] { return writer.up() && newer.up() && reader.up(); });
+        const mqtt::Place before = s.story_size();
+        writer.Says("r", 2, true);
+        s.Until("it has its PUBREC", [&] { return s.Happened(mqtt::Kind::kAcked, before); });
+        const raft::GroupId silent(replica::ShardOf("writer", 8) + 1ULL);
+        Lose(s, [silent](const raft::Message& message) { return message.group == silent; });
+        newer.Says("r", 1, true);
+        s.Until("there is a newer value", [&] { return newer.heard(); });
+        reader.Wants("r");
+        s.Until("it is read", [&] { return reader.got() == 1; });
+        s.Kill(s.leader());
+        s.net().SetTamper(nullptr);
+        s.Run(5 * kSecond);
+        reader.Remembers("r");
+      },
+      [](Nodes::Options& options) { options.shards = 8; });
+}
+
+TEST(OnceFound, AReadThatOutlastsItsOfficeIsAskedAgain_G7) {
+  ExpectHarmless(
+      [](Scene& s) {
+        Actor& writer = s.Enter("writer", s.leader());
+        writer.Says("r", 1, true);
+        s.Until("there is a value", [&] { return writer.heard(); });
+        Lose(s, IsOfShard);
+        s.Run(900 * kMillisecond);
+        // So many that one waits for its majority when the office ends.
+        std::vector<Actor*> readers;
+        s.Until("the office ends", [&] {
+          readers.push_back(&s.Enter("reader-" + std::to_string(readers.size()), s.leader()));
+          readers.back()->Wants("r");
+          return !s.Leads(s.leader());
+        });
+        s.net().SetTamper(nullptr);
+        s.Promise("G7", "all have it", [&] { return std::ranges::all_of(readers, &Actor::got); });
+      },
+      [](Nodes::Options& options) { options.step_max = 15 * kMillisecond; });
+}
+
+// More than the core takes at once.
+TEST(OnceFound, AFleetThatSubscribesAtOnceGetsItsValues_G7_G9) {
+  ExpectHarmless(
+      [](Scene& s) {
+        Actor& writer = s.Enter("writer", s.leader());
+        writer.Says("r", 1, true);
+        std::vector<Actor*> fleet;
+        while (fleet.size() < raft::Limits().pending_reads + 10) {
+          fleet.push_back(&s.Enter("device-" + std::to_string(fleet.size()), s.leader()));
+        }
+        s.Until("all are there",
+                [&] { return writer.heard() && std::ranges::all_of(fleet, &Actor::up); });
+        for (const std::size_t other : {0U, 1U}) {
+          s.Hold(s.other(other), s.leader(), LaneClass::kConfirm);
+        }
+        for (Actor* device : fleet) device->Wants("r");
+        s.Run(300 * kMillisecond);
+        s.Release();
+        s.Promise("G7", "all have it", [&] { return std::ranges::all_of(fleet, &Actor::got); });
+      },
+      [](Nodes::Options& options) { options.step_max = 15 * kMillisecond; });
+}
+
+}  // namespace
+}  // namespace tern::sim::cluster
