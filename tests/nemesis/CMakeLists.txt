@@ -26,4 +26,13 @@ if(TARGET ternmq)
   tern_nemesis_test(cluster --cluster 3 --load 0.3 --fault kill,leader,pause,join,leave --kills 15 --seconds 40 --seed 1)
   # A minute where there is a free core.
   set_tests_properties(nemesis.cluster PROPERTIES TIMEOUT 900)
+  if(NOT TERN_SANITIZE)
+    tern_nemesis_test(everything --cluster 3 --haproxy --load 0.2 --rest 0.05 --set cluster.shards=4 --fault everything
+      --kills 100000 --acts 3 --seconds 100 --seed 1)
+    set_tests_properties(nemesis.everything PROPERTIES LABELS "integration;slow" TIMEOUT 1200)
+    add_test(NAME nemesis.wrong_clock COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/wrong_clock_test.py)
+    set_tests_properties(nemesis.wrong_clock PROPERTIES
+      ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;TERN_JUMPING_CLOCK=$<TARGET_FILE:jumping_clock>;PYTHONDONTWRITEBYTECODE=1"
+      LABELS "integration" TIMEOUT 300)
+  endif()
 endif()

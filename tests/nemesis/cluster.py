@@ -60,8 +60,11 @@ class Cluster:
         return None
 
     def join(self, node):
-        """It finds the others by those that are there now, as by a name that stands for all of them."""
-        node.join([one.process.settings["cluster.advertise"] for one in self.members])
+        """All find each other by those that are there now, as by a name that stands for all of them: a founder that
+        loses its disk may be the last one."""
+        node.join()
+        for each in self.members:
+            each.process.settings["cluster.seeds"] = [one.process.settings["cluster.advertise"] for one in self.members]
 
     def has_copies_besides(self, node):
         """Whoever needs a majority of what this member keeps has one without it, whoever else dies then: so it is

@@ -39,6 +39,11 @@ class Faults:
         except StopIteration:
             self._running = None
 
+    @property
+    def busy(self):
+        """In the middle of a fault, such as between two words to a node that is to leave."""
+        return self._running is not None
+
     def calm(self):
         """Takes back what lasts: everything runs and is linked again."""
         self.cluster.mend()

@@ -1,9 +1,10 @@
 """How long a fault is felt, from the history of a run: for each kill -9, SIGSTOP and SIGTERM of a node of a
 whole cluster, and when one is told to leave
 
-    publish   until a message for durable sessions that was sent afterwards through another node is acknowledged
-    gap       the longest time without a message for a subscriber of everything whose connection is another node's
+    publish     until a message for durable sessions is acknowledged that a client of another node sends afterwards
+    moved       the same where no publisher was on another node: they wait until their older connections have surely ended
     unanswered  where the next fault came before any acknowledgement: how long there had been none
+    gap         the longest time without a message for a subscriber of everything whose connection is another node's
 
 and for each lost disk, from the start of its node until no copy is missing. Behind a balancer nobody knows whose a
 connection is, so there is only the last.
@@ -35,7 +36,7 @@ def _gather(history, found):
     nodes = {event.conn: event.info.get("node") for event in history if event.kind == "connect"}
     standing, direct = set(), "haproxy" not in nodes.values()
     for place, event in enumerate(history):
-        if event.kind == "suback":
+        if event.kind == "suback" or (event.kind == "connack" and event.client not in WATCHED):
             standing.add(event.conn)
         if event.kind == "copied":
             found["lost disk"]["copied"].append(event.info["took_s"])
@@ -48,7 +49,7 @@ def _gather(history, found):
 def _felt(history, place, nodes, standing):
     """Seconds, by the names of the file comment."""
     hit, sent, publish = history[place], set(), None
-    last, gap = {}, None
+    last, gap, name = {}, None, "moved"
     for event in history[place:]:
         after = event.at - hit.at
         if (publish is not None and after > publish + 1) or (event.kind in NODE_FAULTS and event is not hit):
@@ -57,6 +58,8 @@ def _felt(history, place, nodes, standing):
             continue
         if event.kind == "send" and event.message.qos and event.message.topic.startswith("n/"):
             sent.add(event.message)
+            if event.conn in standing:
+                name = "publish"
         elif event.kind == "acked" and publish is None and event.message in sent:
             publish = after
         elif event.kind == "got" and event.client in WATCHED and event.conn in standing:
@@ -64,7 +67,7 @@ def _felt(history, place, nodes, standing):
             last[event.conn] = event.at
     if publish is None:
         return {"unanswered": after} if sent else {}
-    return {"publish": publish} if gap is None else {"publish": publish, "gap": gap}
+    return {name: publish} if gap is None else {name: publish, "gap": gap}
 
 
 def _summary(values):

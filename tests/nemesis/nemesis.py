@@ -65,6 +65,7 @@ class Killer:
     such as an acknowledgement; sometimes while the node is still starting."""
 
     MOMENTS = ("now", "now", "acked", "got", "connack", "suback", "send", "gone")
+    busy = False  # a kill takes no time
 
     def __init__(self, world, node, options):
         self.world, self.node, self.pace_s, self.disk = world, node, options.pace, options.disk
@@ -211,7 +212,7 @@ class Run:
         killer = (faults.Faults(world, self.cluster, options.fault, options.pace, options.overlap) if self.cluster
                   else Killer(world, world.nodes[0], options))
         end = world.now() + options.seconds if options.seconds else float("inf")
-        while (killer.count < options.kills or not options.kills) and world.now() < end:
+        while killer.busy or ((killer.count < options.kills or not options.kills) and world.now() < end):
             self._turn()
             if options.kills:
                 killer.act(world.now())

@@ -9,6 +9,7 @@ import signal
 import time
 
 from support.broker_process import SLOWNESS, BrokerProcess, free_port
+from world import Stuck
 
 
 class Node:
@@ -77,10 +78,9 @@ class Node:
         self.member = False
         self.process.port, self.process.admin_port = free_port(), free_port()
 
-    def join(self, seeds):
+    def join(self):
         """Comes to the cluster with what it has: nothing, or the disk that it has left with."""
         self.world.tell("join", self.name)
-        self.process.settings["cluster.seeds"] = seeds
         self.member, self._restart_at = True, self.world.now()
 
     def leave(self, through, **info):
@@ -159,7 +159,8 @@ class Node:
             self.world.round()
             if self.settled():
                 return
-        raise AssertionError(f"{self.name} was not ready after {deadline_s} s\n{self.process.log_tail()}")
+        self.world.tell("fault", self.name, text=f"not ready after {deadline_s} s")
+        raise Stuck(self.name)
 
     def settled(self):
         """It serves clients and will go on, or does not belong to the cluster."""
