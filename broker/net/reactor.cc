@@ -199,6 +199,8 @@ void Reactor::EndClosing() {
     Connection* connection = FindAny(handle);
     if (connection == nullptr) continue;
     connection->state_ &= ~Connection::kInClosing;
+    // Nobody would be left to drop its last answers if the next licence is of another life (G8).
+    if (frozen_) connection->state_ |= Connection::kDead;
     if ((connection->state_ & Connection::kTold) == 0) TurnAgain();
     connection->TellClosed();
     if ((connection->state_ & Connection::kDead) != 0) Destroy(*connection);

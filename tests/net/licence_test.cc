@@ -60,6 +60,20 @@ TEST_F(FrozenReactor, AnAnswerMadeBeforeTheLicenceEndedDoesNotLeaveAfterIt) {
   }));
 }
 
+TEST_F(FrozenReactor, LastWordsDoNotWaitForTheNextLicence_G5_G8) {
+  Link* link = Connect();
+  Turn(2);
+  licence_->SetUntil(0);
+  link->connection->Append(AsBytes("answer"));
+  link->connection->CloseAfterFlush(CloseCause::kTakenOver);
+  Turn(2);
+  licence_->SetUntil(kNever);
+  Turn(5);
+  EXPECT_EQ(link->far->Receive(), "");
+  EXPECT_EQ(link->handler.closed, CloseCause::kTakenOver);
+  EXPECT_EQ(connections(), 0);
+}
+
 TEST_F(FrozenReactor, ClosesConnectionsAllTheSame) {
   Link* link = Connect();
   Turn(2);
