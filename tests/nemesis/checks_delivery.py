@@ -99,7 +99,8 @@ def _in_trouble(tables, first, until):
 def overtaken(tables):
     """A first copy came behind that of a later message of its publisher, topic and QoS (G4).
 
-    What was sent before the SUBACK, and is sent again because it was not acknowledged, may do that."""
+    What was sent before the SUBACK, or was on its way when an UNSUBSCRIBE came, and is sent again because it was not
+    acknowledged, may do that."""
     for session in tables.sessions:
         if any(subscription.shared for subscription in session.subscriptions):
             continue
@@ -118,9 +119,9 @@ def overtaken(tables):
 def _sent_to_subscriber(tables, session, message):
     if message not in tables.sent:
         return False
-    first = tables.sent[message].first
+    first, last = tables.sent[message].first, tables.sent[message].sends[-1]
     return any(one.since < first and (one.left is None or first < one.left) and matches(one.filter, message.topic)
-               for one in session.granted())
+               and (last == first or one.leaving is None or last < one.leaving) for one in session.granted())
 
 
 def groups(tables):

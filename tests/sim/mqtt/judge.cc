@@ -119,14 +119,16 @@ class Court {
     }
   }
 
-  // Sent when the SUBACK had come. What was on its way before that, and is sent again because it
-  // was not acknowledged, may come behind what was sent later.
+  // Sent when the SUBACK had come. What was on its way before that, or when an UNSUBSCRIBE came,
+  // and is sent again because it was not acknowledged, may come behind what was sent later.
   [[nodiscard]] bool SentToSubscriber(const Session& session, const Message& message) const {
     const auto sent = ledger_.sent.find(message);
     if (sent == ledger_.sent.end()) return false;
     const Place first = sent->second.first;
     return std::any_of(
         session.subscriptions.begin(), session.subscriptions.end(), [&](const Subscription& one) {
+          const Place last = sent->second.sends.back();
+          if (last != first && one.leaving && *one.leaving < last) return false;
           return one.since && *one.since < first && (!one.left || first < *one.left) &&
                  Matches(one.filter, message.topic);
         });

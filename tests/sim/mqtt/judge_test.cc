@@ -148,6 +148,18 @@ TEST_F(JudgeDelivery, FirstCopiesDoNotOvertake) {
   EXPECT_EQ(t_.Found(), Kinds{"overtaken"});
 }
 
+TEST_F(JudgeDelivery, WhatAnUnsubscribeCrossedMayComeLateWhenItIsSentAgain) {
+  t_.Tell(Kind::kSend, "p", p_, M(1));
+  for (const Kind kind : {Kind::kUnsubscribe, Kind::kUnsuback})
+    t_.Tell(kind, "s", s_).filter = "n/#";
+  t_.Subscribes("s", s_, "n/#");
+  for (const std::uint32_t number : {2, 1}) {
+    t_.Publishes(p_, M(number));
+    t_.Gets("s", s_, M(number));
+  }
+  EXPECT_EQ(t_.Found(), Kinds{});
+}
+
 TEST_F(JudgeDelivery, WhatWasSentBeforeTheSubackMayComeLate) {
   t_.Tell(Kind::kSend, "p", p_, M(1, 1, "o/1"));
   t_.Subscribes("s", s_, "o/#");
