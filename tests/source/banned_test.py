@@ -15,7 +15,8 @@ BANNED = [
     (r"\b(?:strcpy|strcat|strncpy|strncat|stpcpy|gets)\s*\(", "std::string", None, ()),
     (r"\bstrtok\s*\(", "std::string_view::find", None, ()),
     (r"(?<![\w.>:])(?:std::)?(?:rand|srand|drand48)\s*\(", "<random> with a seed that is handed in", None, ()),
-    (r"\b(?:gettimeofday|ftime)\s*\(", "the time that is handed in, or std::chrono in a shell", None, ()),
+    (r"\b(?:gettimeofday|ftime)\s*\(", "the time that is handed in, or std::chrono in a shell", None,
+     ("tests/nemesis/clock",)),  # defines it, for libraries
     (r"(?<![\w.>:])(?:std::)?(?:localtime|gmtime|asctime|ctime)\s*\(", "fmt::gmtime, which is safe in threads", None, ()),
     (r"(?<![\w.>:])(?:std::)?(?:atoi|atol|atoll|atof)\s*\(", "std::from_chars, which reports errors", None, ()),
     (r"\bstd::regex\b", "plain code: std::regex is slow and recursive", None, ()),
@@ -38,7 +39,7 @@ def main():
         checked += 1
         code = tree.code_only((top / path).read_text())
         for pattern, instead, suffixes, fine in rules:
-            if (suffixes and path.suffix not in suffixes) or path.parts[0] in fine:
+            if (suffixes and path.suffix not in suffixes) or any(path.is_relative_to(folder) for folder in fine):
                 continue
             for match in pattern.finditer(code):
                 line = code.count("\n", 0, match.start()) + 1
