@@ -68,12 +68,14 @@ TEST(OnceFound, TwoNodesThatEndDoNotHandTheLeadToAndFro) {
     s.Stop(2, 0);  // The first two are each other's first choice.
     s.Until("it has ended", [&] { return !s.Lives(2); });
     s.Until("it is back", [&] { return s.AllServe(); });
-    const Scene::Place first = s.Leads(0) ? 0 : 1;
-    s.Stop(first, 60 * kSecond);
-    s.Until("it hands over", [&] { return !s.Leads(first); });
-    s.Stop(1 - first, 60 * kSecond);
+    // Whoever hands over takes no goodbye; here none gets through by luck either.
+    s.net().SetTamper([](const peer::Identity&, peer::Lane, peer::Frame& frame) {
+      if (frame.kind == wire::kLifeFrame) frame = {wire::kRaftFrame, {}};
+    });
+    s.Stop(0, 60 * kSecond);
+    s.Stop(1, 60 * kSecond);
     s.Promise(
-        "G9", "one of them ends", [&] { return !s.Lives(0) || !s.Lives(1); }, 2 * kSecond);
+        "G9", "one of them ends", [&] { return !s.Lives(0) || !s.Lives(1); }, 1500 * kMillisecond);
   });
 }
 
