@@ -275,10 +275,12 @@ void ClusterStore::OnNodes() {
       if (replica != raft::kNoReplica) transport_->SetReplica(group, replica, node.name);
     }
   }
-  environment_.channel.SetPeers(std::move(peers));
-  // A log that is read again may not have come to this node's admission yet.
+  // A log may not have come to this node's admission yet. The peers that it was told then are
+  // newer, and whoever sends it the rest may be among those alone.
   const directory::Node* const self = directory.nodes().Find(member_.self());
-  if (self == nullptr || std::exchange(duty_, self->duty) == self->duty) return;
+  if (self == nullptr) return;
+  environment_.channel.SetPeers(std::move(peers));
+  if (std::exchange(duty_, self->duty) == self->duty) return;
   if (environment_.on_duty) environment_.on_duty(self->duty);
 }
 

@@ -63,6 +63,33 @@ TEST(OnceFound, NodesDoNotLeaveWhileShardsCountOnTheirVotes_G1) {
   });
 }
 
+TEST(OnceFound, ANewcomerKeepsItsPeersWhileItLearnsTheirPast) {
+  ExpectHarmless(
+      [](Scene& s) {
+        s.Join(3);
+        for (Scene::Place founder = 0; founder < 3; ++founder) {
+          s.Until("all serve", [&] { return s.AllServe(); });
+          s.Dismiss(founder, founder);
+          s.Until("it has left", [&] { return s.IsOutside(founder); });
+        }
+        // For a while it hears of the founding and no more, as from a log that comes in parts.
+        s.net().SetTamper([](const peer::Identity&, peer::Lane, peer::Frame& frame) {
+          if (frame.kind != wire::kRaftFrame) return;
+          raft::Message message = *wire::DecodeMessage(frame.bytes);
+          message.commit = std::min(message.commit, raft::LogIndex(2));
+          frame.bytes = wire::EncodeMessage(message);
+        });
+        s.Join(4);
+        s.Run(2 * kSecond);
+        s.net().SetTamper(nullptr);
+        s.Promise("G8", "it comes up", [&] { return s.AllServe(); });
+      },
+      [](Nodes::Options& options) {
+        options.later = 2;
+        options.each.checkpoint_ms = 3'600'000;
+      });
+}
+
 TEST(OnceFound, TwoNodesThatEndDoNotHandTheLeadToAndFro) {
   ExpectHarmless([](Scene& s) {
     s.Stop(2, 0);  // The first two are each other's first choice.

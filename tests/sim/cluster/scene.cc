@@ -24,8 +24,11 @@ Scene::Scene(const Options& options, std::uint64_t seed, bool trace)
 
 bool Scene::AllServe() const {
   bool led = false;
+  std::size_t members = 0;
+  for (Place node = 0; node < count(); ++node) members += IsOutside(node) ? 0 : 1;
   for (Place node = 0; node < count(); ++node) {
-    if (At(node) == nullptr || !At(node)->listens() || At(node)->nodes_up() != count()) {
+    if (IsOutside(node)) continue;
+    if (At(node) == nullptr || !At(node)->listens() || At(node)->nodes_up() != members) {
       return false;
     }
     led = led || Leads(node);

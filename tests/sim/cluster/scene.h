@@ -27,7 +27,7 @@ class Scene final : private Nodes {
   [[nodiscard]] Place leader() const { return leader_; }
   [[nodiscard]] Place other(std::size_t which) const { return others_[which]; }
   [[nodiscard]] bool Leads(Place node) const { return At(node) != nullptr && At(node)->leads(); }
-  // All live, are up, and one leads.
+  // All members live, are up, and one leads.
   [[nodiscard]] bool AllServe() const;
   // Something of that kind, since there were `before` events.
   [[nodiscard]] mqtt::Place story_size() const { return story.size(); }
@@ -52,6 +52,7 @@ class Scene final : private Nodes {
   void Kill(Place node, Micros away = kSecond) { Nodes::Kill(node, away); }
   using Nodes::Dismiss;
   using Nodes::IsOutside;
+  using Nodes::Join;
   using Nodes::Stop;
   [[nodiscard]] bool Lives(Place node) const { return At(node) != nullptr; }
   void Pause(Place node) { Nodes::Pause(node, kUntilResumed); }
@@ -70,7 +71,6 @@ class Scene final : private Nodes {
   void Cut(Place one, Place other) { Nodes::Cut(one, other, true, kUntilResumed - now_); }
   void Hold(Place from, Place to, peer::LaneClass kind);
   void Release();
-  using Nodes::Heal;
   using Nodes::net;
 
   // Mends everything, has everybody finish, and judges what the clients saw.
