@@ -175,7 +175,7 @@ class Voice(Client):
             self.connect(now)
 
     def on_finished(self, out, reason):
-        if reason >= 0x80:
+        if reason == 0x97 and self.world.counts.get("full"):
             self._prober.on_refused(out.message)
 
     def shunned(self):

@@ -195,6 +195,19 @@ class Delivery(unittest.TestCase):
             self.story.gets("s", self.s, message(number))
         self.assertEqual(self.found(), ["overtaken"])
 
+    def test_what_is_sent_again_may_come_late_only_across_an_unsubscribe(self):
+        for crossed, expected in ((False, ["overtaken"]), (True, [])):
+            self.setUp()
+            self.story.sends(self.p, message(1))
+            if crossed:
+                for kind in ("unsubscribe", "unsuback"):
+                    self.story.tell(kind, "s", self.s, filter="n/#")
+                self.story.subscribes("s", self.s, "n/#")
+            for number in (2, 1):
+                self.story.publishes(self.p, message(number), again=number == 1)
+                self.story.gets("s", self.s, message(number))
+            self.assertEqual(self.found(), expected)
+
     def test_other_topics_and_qos_may_overtake_and_so_may_second_copies(self):
         for one in (message(1), message(2), message(1, qos=2), message(1, topic="n/2/0")):
             self.story.publishes(self.p, one)
