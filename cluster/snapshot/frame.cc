@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::uint8_t kFormat = 1;
 constexpr std::size_t kMarkBytes = 24;
+constexpr std::size_t kResumeBytes = 16;
 
 bool IsPiece(FrameType type) {
   return type == FrameType::kPiece || type == FrameType::kEnd;
@@ -25,6 +26,7 @@ bool IsMark(FrameType type) {
 
 bool FitsBody(FrameType type, std::size_t size) {
   if (IsMark(type)) return size == kMarkBytes;
+  if (type == FrameType::kResume) return size == kResumeBytes;
   return (size != 0) == (IsPiece(type) || type == FrameType::kOffer);
 }
 
@@ -53,7 +55,7 @@ std::optional<Frame> DecodeFrame(const SharedBytes& bytes) {
   const std::span<const std::uint8_t> in = bytes.bytes();
   if (in.size() < kFrameHeaderBytes || in[4] != kFormat) return std::nullopt;
   const auto type = static_cast<FrameType>(in[5]);
-  if (type < FrameType::kOffer || type > FrameType::kWanted) return std::nullopt;
+  if (type < FrameType::kOffer || type > FrameType::kResume) return std::nullopt;
   if (GetLittle<std::uint32_t>(in.data()) != ChecksumOf(in, type)) return std::nullopt;
   const bool reserved_is_zero =
       GetLittle<std::uint16_t>(&in[6]) == 0 && GetLittle<std::uint32_t>(&in[12]) == 0;
@@ -76,6 +78,18 @@ StateMark MarkOf(const Frame& frame) {
   TERN_CHECK(body.size() == kMarkBytes, "a frame's body fits its type");
   return {raft::ReplicaId(GetLittle<std::uint64_t>(&body[0])),
           raft::LogIndex(GetLittle<std::uint64_t>(&body[8])), GetLittle<std::uint64_t>(&body[16])};
+}
+
+SharedBytes EncodeResume(raft::GroupId group, TransferId transfer, const ResumePoint& point) {
+  std::array<std::uint8_t, kResumeBytes> body{};
+  PutLittle(PutLittle(body.data(), point.term.raw()), point.pieces);
+  return EncodeFrame(FrameType::kResume, group, transfer, body);
+}
+
+ResumePoint ResumePointOf(const Frame& frame) {
+  const std::span<const std::uint8_t> body = frame.body.bytes();
+  TERN_CHECK(body.size() == kResumeBytes, "a frame's body fits its type");
+  return {raft::Term(GetLittle<std::uint64_t>(&body[0])), GetLittle<std::uint64_t>(&body[8])};
 }
 
 }  // namespace tern::snapshot

@@ -29,6 +29,7 @@ enum class FrameType : std::uint8_t {
   kRefused = 7,
   kCompared = 8,
   kWanted = 9,
+  kResume = 10,
 };
 
 struct Frame {
@@ -46,6 +47,15 @@ struct StateMark {
   std::uint64_t hash = 0;
 };
 
+// The body of kResume. A leader's next process uses the same names for its transfers, but not in
+// the same term.
+struct ResumePoint {
+  raft::Term term;
+  std::uint64_t pieces = 0;  // of the transfer, that lie before the one that comes next
+};
+
+// How long both ends keep a transfer whose lane is broken.
+inline constexpr std::uint64_t kResumeWithinMs = 10'000;
 inline constexpr std::size_t kFrameHeaderBytes = 24;
 
 // `group` is below 2^32. The body is copied.
@@ -56,5 +66,8 @@ inline constexpr std::size_t kFrameHeaderBytes = 24;
 // One of the frames that belong to no transfer. `mark`: of a frame that DecodeFrame() took.
 [[nodiscard]] SharedBytes EncodeMark(FrameType type, raft::GroupId group, const StateMark& mark);
 [[nodiscard]] StateMark MarkOf(const Frame& frame);
+[[nodiscard]] SharedBytes EncodeResume(raft::GroupId group, TransferId transfer,
+                                       const ResumePoint& point);
+[[nodiscard]] ResumePoint ResumePointOf(const Frame& frame);
 
 }  // namespace tern::snapshot

@@ -19,31 +19,31 @@ Receiver::Receiver(peer::Channel& channel, const wire::GroupTransport& transport
 bool Receiver::Take(const std::string& node, const Frame& frame) {
   if (frame.type == FrameType::kOffer) {
     TakeOffer(node, frame);
-    return true;
+  } else if (frame.type == FrameType::kResume) {
+    TakeResume(node, frame);
+  } else if (Transfer* const transfer = Find(node, frame); transfer && !transfer->whole) {
+    if (frame.type != FrameType::kWithdrawn) return TakePiece(*transfer, frame);
+    transfer->over = true;
   }
-  const auto found = transfers_.find(frame.group);
-  if (found == transfers_.end()) return true;
-  Transfer& transfer = found->second;
-  // What comes after a refusal was sent before the leader heard of it.
-  if (transfer.node != node || transfer.id != frame.transfer || transfer.over || transfer.whole) {
-    return true;
-  }
-  if (frame.type != FrameType::kWithdrawn) return TakePiece(transfer, frame);
-  transfer.over = true;
   return true;
 }
 
+// What comes after a refusal was sent before the leader heard of it.
+Receiver::Transfer* Receiver::Find(const std::string& node, const Frame& frame) {
+  const auto found = transfers_.find(frame.group);
+  if (found == transfers_.end()) return nullptr;
+  Transfer& transfer = found->second;
+  return transfer.node == node && transfer.id == frame.transfer && !transfer.over ? &transfer
+                                                                                  : nullptr;
+}
+
 void Receiver::TakeOffer(const std::string& node, const Frame& frame) {
-  const auto refuse = [&] {
-    counters_.refused.Add();
-    Say(node, FrameType::kRefused, frame.group, frame.transfer);
-  };
   auto message = wire::DecodeMessage(frame.body);
   const group::HostedGroup* const group = host_.Find(frame.group);
   if (!message || message->type != raft::MessageType::kSnapshot || message->group != frame.group ||
       group == nullptr || message->to != group->core().config().self ||
       transport_.NodeOf(message->group, message->from) != node) {
-    return refuse();
+    return Refuse(node, frame);
   }
   if (!host_.Needs(*message)) {
     // The core says what it has, or that it follows a newer leader.
@@ -56,7 +56,7 @@ void Receiver::TakeOffer(const std::string& node, const Frame& frame) {
   if (older != transfers_.end() && !older->second.whole) older->second.over = true;
   if (older != transfers_.end() || host_.Installing(frame.group) ||
       transfers_.size() >= options_.at_once) {
-    return refuse();
+    return Refuse(node, frame);
   }
   log::Info(
       "a group takes its state from another node",
@@ -65,8 +65,27 @@ void Receiver::TakeOffer(const std::string& node, const Frame& frame) {
                                            group::IoTask(host_.run_io(), wake_)});
 }
 
+void Receiver::TakeResume(const std::string& node, const Frame& frame) {
+  Transfer* const transfer = Find(node, frame);
+  if (transfer == nullptr) return Refuse(node, frame);
+  if (transfer->whole) return;
+  const ResumePoint point = ResumePointOf(frame);
+  if (point.term != transfer->message.term || point.pieces > transfer->pieces) {
+    return Refuse(*transfer);
+  }
+  transfer->repeated = transfer->pieces - point.pieces;
+  if (std::exchange(transfer->broken_ms, std::nullopt)) counters_.resumed.Add();
+}
+
 bool Receiver::TakePiece(Transfer& transfer, const Frame& frame) {
+  // The lane was open again before the leader heard that it broke: this lies behind a gap.
+  if (transfer.broken_ms) return true;
+  if (transfer.repeated > 0) {
+    --transfer.repeated;
+    return true;
+  }
   if (transfer.task.Busy()) return false;
+  ++transfer.pieces;
   const auto bytes = frame.body.bytes();
   if (transfer.chunk.empty() && frame.type == FrameType::kEnd) {
     Write(transfer, std::make_shared<SharedBytes>(frame.body), bytes);
@@ -121,6 +140,10 @@ bool Receiver::Advance(Transfer& transfer) {
     transfer.over = true;
     return Discard(transfer);
   }
+  if (transfer.broken_ms && !transfer.whole) {
+    if (now_ms_ >= *transfer.broken_ms + kResumeWithinMs) Refuse(transfer);
+    return true;
+  }
   if (now_ms_ < transfer.next_word_ms) return true;
   transfer.next_word_ms = now_ms_ + options_.word_ms;
   Say(transfer.node, FrameType::kTaking, transfer.group, transfer.id);
@@ -154,6 +177,11 @@ void Receiver::Refuse(Transfer& transfer) {
   Say(transfer.node, FrameType::kRefused, transfer.group, transfer.id);
 }
 
+void Receiver::Refuse(const std::string& node, const Frame& frame) {
+  counters_.refused.Add();
+  Say(node, FrameType::kRefused, frame.group, frame.transfer);
+}
+
 // What does not get there is said again, or the leader finds out by itself.
 void Receiver::Say(const std::string& node, FrameType word, raft::GroupId group, TransferId id) {
   const std::shared_ptr<peer::Link> link = channel_.Find(node);
@@ -164,7 +192,7 @@ void Receiver::Say(const std::string& node, FrameType word, raft::GroupId group,
 
 void Receiver::LaneDown(const std::string& node) {
   for (auto& [group, transfer] : transfers_) {
-    if (transfer.node == node && !transfer.whole) transfer.over = true;
+    if (transfer.node == node && !transfer.broken_ms) transfer.broken_ms = now_ms_;
   }
 }
 

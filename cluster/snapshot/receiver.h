@@ -6,8 +6,8 @@
 //
 // In brackets: on the I/O pool, one chunk of a transfer at a time; what came meanwhile waits with
 // its lane's credit. Nothing of a state counts before it is whole, so whatever goes wrong before
-// that (a damaged chunk, a broken lane, another leader, no room) ends the transfer and leaves what
-// was there. The leader is told and sends it anew.
+// that (a damaged chunk, another leader, no room) ends the transfer and leaves what was there. The
+// leader is told and sends it anew. One whose lane breaks waits a while to be resumed.
 //
 // Home thread: the host's.
 #pragma once
@@ -16,6 +16,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -34,6 +35,7 @@ struct ReceiverCounters {
   Gauge under_way;
   Counter taken;    // whole states handed to the host
   Counter refused;  // offers, and transfers that ended before they were whole
+  Counter resumed;  // transfers that went on after a broken lane
   Counter bytes;    // of chunks
 };
 
@@ -76,9 +78,15 @@ class Receiver {
     bool over = false;                     // but for the task that still runs
     bool whole = false;                    // the host has it
     std::uint64_t next_word_ms = 0;
+    std::uint64_t pieces = 0;                               // that were taken
+    std::uint64_t repeated = 0;                             // so many of them come again
+    std::optional<std::uint64_t> broken_ms = std::nullopt;  // since when it waits to be resumed
   };
 
+  // The one that this frame belongs to, unless it is over.
+  [[nodiscard]] Transfer* Find(const std::string& node, const Frame& frame);
   void TakeOffer(const std::string& node, const Frame& frame);
+  void TakeResume(const std::string& node, const Frame& frame);
   [[nodiscard]] bool TakePiece(Transfer& transfer, const Frame& frame);
   // `chunk` is a part of what `owner` holds.
   void Write(Transfer& transfer, std::shared_ptr<const void> owner,
@@ -88,6 +96,7 @@ class Receiver {
   bool HandOver(Transfer& transfer);
   bool Discard(Transfer& transfer);
   void Refuse(Transfer& transfer);
+  void Refuse(const std::string& node, const Frame& frame);
   void Say(const std::string& node, FrameType word, raft::GroupId group, TransferId id);
 
   peer::Channel& channel_;

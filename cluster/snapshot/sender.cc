@@ -74,6 +74,7 @@ bool Sender::Advance(Transfer& transfer) {
                                                options_.frame_bytes);
     Read(transfer);
   }
+  if (!Repeat(transfer)) return true;
   if (transfer.stage == Stage::kReading) {
     const auto status = transfer.task.Take();
     if (!status) return true;
@@ -96,19 +97,51 @@ void Sender::Read(Transfer& transfer) {
 
 // While the lane has no room it is tried in each turn; OnRoom() asks for one.
 void Sender::Queue(Transfer& transfer) {
-  const std::shared_ptr<peer::Link> link = channel_.Find(transfer.node);
   const SharedBytes& frame = transfer.source->frame();
-  const peer::SendResult result =
-      link ? link->Send(kLane, kSnapshotFrame, frame) : peer::SendResult::kDown;
+  const peer::SendResult result = Put(transfer, frame);
   if (result == peer::SendResult::kFull) return;
+  if (result == peer::SendResult::kDown) return Rewind(transfer);
   if (result != peer::SendResult::kQueued) return Pause(transfer);
-  link->Flush(kLane);
-  counters_.bytes.Add(frame.size());
+  if (transfer.frames++ > 0) transfer.kept.push_back(frame);
+  if (transfer.kept.size() > options_.pieces_kept) transfer.kept.pop_front();
+  transfer.broken_ms.reset();
   Report(transfer, raft::SnapshotReport::kProgress);
   if (!transfer.source->last()) return Read(transfer);
   counters_.sent.Add();
   transfer.stage = Stage::kSent;
   transfer.source.reset();
+}
+
+peer::SendResult Sender::Put(const Transfer& transfer, const SharedBytes& frame) {
+  const std::shared_ptr<peer::Link> link = channel_.Find(transfer.node);
+  if (!link) return peer::SendResult::kDown;
+  const peer::SendResult result = link->Send(kLane, kSnapshotFrame, frame);
+  if (result != peer::SendResult::kQueued) return result;
+  link->Flush(kLane);
+  counters_.bytes.Add(frame.size());
+  return result;
+}
+
+void Sender::Rewind(Transfer& transfer) {
+  if (transfer.kept.empty()) return Pause(transfer);
+  if (!transfer.broken_ms) transfer.broken_ms = now_ms_;
+  const ResumePoint point{transfer.wanted.term, transfer.frames - 1 - transfer.kept.size()};
+  transfer.again = transfer.kept;
+  transfer.again.push_front(EncodeResume(transfer.wanted.group, transfer.id, point));
+}
+
+bool Sender::Repeat(Transfer& transfer) {
+  for (; !transfer.again.empty(); transfer.again.pop_front()) {
+    const peer::SendResult result = Put(transfer, transfer.again.front());
+    if (result == peer::SendResult::kQueued) continue;
+    if (now_ms_ < *transfer.broken_ms + kResumeWithinMs) {
+      Report(transfer, raft::SnapshotReport::kProgress);
+    } else if (result != peer::SendResult::kFull) {
+      Pause(transfer);
+    }
+    return false;
+  }
+  return true;
 }
 
 void Sender::Hear(const std::string& node, const Frame& frame) {
@@ -127,7 +160,7 @@ void Sender::Hear(const std::string& node, const Frame& frame) {
 
 void Sender::LaneDown(const std::string& node) {
   for (const auto& one : transfers_) {
-    if (one->node == node && IsUnderWay(*one)) Pause(*one);
+    if (one->node == node && IsUnderWay(*one)) Rewind(*one);
   }
 }
 
@@ -135,18 +168,16 @@ void Sender::Pause(Transfer& transfer) {
   counters_.failed.Add();
   transfer.stage = Stage::kPausing;
   transfer.until_ms = now_ms_ + options_.retry_ms;
+  transfer.kept.clear();
+  transfer.again.clear();
   transfer.source.reset();
 }
 
+// If it does not get there, the next offer says the same.
 void Sender::Withdraw(const Transfer& transfer) {
-  if (!transfer.source) return;
-  if (const std::shared_ptr<peer::Link> link = channel_.Find(transfer.node)) {
-    // If it does not get there, the next offer says the same.
-    static_cast<void>(
-        link->Send(kLane, kSnapshotFrame,
-                   EncodeFrame(FrameType::kWithdrawn, transfer.wanted.group, transfer.id)));
-    link->Flush(kLane);
-  }
+  if (!transfer.source && transfer.again.empty()) return;
+  static_cast<void>(
+      Put(transfer, EncodeFrame(FrameType::kWithdrawn, transfer.wanted.group, transfer.id)));
 }
 
 void Sender::Report(const Transfer& transfer, raft::SnapshotReport report) {

@@ -6,16 +6,17 @@
 //
 // A transfer lasts as long as the core waits for it: it is looked at in each turn, so whatever ends
 // the wait (another leader, a member that is gone, a follower that got on by itself) ends the
-// transfer. After a broken lane the state is sent from the beginning, and as it is then: the log
-// that the follower needs after it is shorter, and nobody has to hold an old state for somebody who
-// may never come back. What a replica that mends has asked for lasts until it breaks: that one asks
-// again.
+// transfer. After a broken lane the last pieces, as many as a lane can lose, are sent again and the
+// rest follows. If it stays broken the transfer is given up: nobody holds an old state for somebody
+// who may never come back. A replica that mends asks again then.
 //
 // Home thread: the host's.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,7 @@ class Sender {
   struct Options {
     std::size_t at_once = 2;
     std::size_t frame_bytes = 256 * 1024;
+    std::size_t pieces_kept = 32;  // the lane's queue and its window
     std::uint64_t retry_ms = 500;
   };
 
@@ -68,8 +70,12 @@ class Sender {
     group::IoTask task;
     Stage stage = Stage::kWaiting;
     std::shared_ptr<Source> source = nullptr;
-    std::uint64_t until_ms = 0;  // kPausing
-    bool mends = false;          // the follower wants it, not the core
+    std::uint64_t until_ms = 0;          // kPausing
+    bool mends = false;                  // the follower wants it, not the core
+    std::uint64_t frames = 0;            // queued for the first time: the offer, then pieces
+    std::deque<SharedBytes> kept = {};   // the last pieces
+    std::deque<SharedBytes> again = {};  // to be queued before anything new
+    std::optional<std::uint64_t> broken_ms = std::nullopt;  // first break since something new went
   };
 
   [[nodiscard]] static bool IsUnderWay(const Transfer& transfer) {
@@ -80,6 +86,10 @@ class Sender {
   bool Advance(Transfer& transfer);
   void Read(Transfer& transfer);
   void Queue(Transfer& transfer);
+  [[nodiscard]] peer::SendResult Put(const Transfer& transfer, const SharedBytes& frame);
+  void Rewind(Transfer& transfer);
+  // True when nothing is left to be sent again.
+  [[nodiscard]] bool Repeat(Transfer& transfer);
   void Pause(Transfer& transfer);
   void Withdraw(const Transfer& transfer);
   void Report(const Transfer& transfer, raft::SnapshotReport report);

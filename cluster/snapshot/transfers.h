@@ -13,8 +13,9 @@
 //       [this](std::function<void()> task) { loop_.PostCall(std::move(task)); });
 //   and in each turn: host.Receive(now); ... transfers_->Turn(now); ... host.Submit();
 //
-// Memory: one frame for each transfer that is sent, the lane's queue and window, one chunk for each
-// that is received. Heartbeats and entries have connections of their own and wait for none of it.
+// Memory: the last pieces of each transfer that is sent, the lane's queue and window, one chunk for
+// each that is received. Heartbeats and entries have connections of their own and wait for none of
+// it.
 //
 // Life: made before Channel::Start(); ends all it does by itself when the host stops; dropped after
 // Channel::Stop(). The tables outlive what is in the I/O pool. Home thread: the host's.

@@ -43,6 +43,16 @@ TEST(SnapshotFrame, MarksComeBack) {
   }
 }
 
+TEST(SnapshotFrame, AResumePointComesBack) {
+  const auto frame =
+      DecodeFrame(EncodeResume(raft::GroupId(7), TransferId(9), {raft::Term(3), 1ULL << 40}));
+  ASSERT_TRUE(frame);
+  EXPECT_EQ(ResumePointOf(*frame).term, raft::Term(3));
+  EXPECT_EQ(ResumePointOf(*frame).pieces, 1ULL << 40);
+  EXPECT_FALSE(
+      DecodeFrame(EncodeFrame(FrameType::kResume, raft::GroupId(7), TransferId(9), kBody)));
+}
+
 TEST(SnapshotFrame, DamageIsSeenButInAPiecesBodyWhoseChunkHasItsOwnChecksum) {
   for (const FrameType type : {FrameType::kOffer, FrameType::kPiece}) {
     const SharedBytes good = EncodeFrame(type, raft::GroupId(7), TransferId(9), kBody);

@@ -114,24 +114,116 @@ TEST_F(SnapshotTransfers, AReplicaWithAnEmptyDiskJoinsAndIsPromoted) {
   EXPECT_TRUE(cluster_->Agree(1));
 }
 
-TEST_F(SnapshotTransfers, ABrokenLaneBeginsItAnew) {
-  Begin(Options());
-  Node& absent = LeaveBehind();
-  absent.Start(cluster_->Founders());
-  for (int breaks = 0; breaks < 6; ++breaks) {
-    const std::uint64_t before = absent.transfers().received().bytes.Value();
-    ASSERT_TRUE(cluster_->Until([&] {
-      return absent.transfers().received().bytes.Value() > before + 2000 ||
-             absent.host().installed().Value() > 0;
-    }));
-    const std::string leader = cluster_->Leader(1)->name();
-    // The lane with the state, and then the one with the answers.
-    if (breaks % 2 == 0) cluster_->net().Break(leader, absent.name());
-    if (breaks % 2 == 1) cluster_->net().Break(absent.name(), leader);
+// A follower that has a part of a state, which is far more than a lane holds.
+class BrokenTransfers : public SnapshotTransfers {
+ protected:
+  void BeginTransfer(const ClusterOptions& options = Options()) {
+    Begin(options);
+    absent_ = &LeaveBehind(1, 900);
+    // These go in pieces, so that a break may fall within a chunk.
+    ASSERT_TRUE(cluster_->CommitMany(1, "large", 0, 10, 9000));
+    WaitForCompaction(1);
+    leader_ = cluster_->Leader(1);
+    absent_->Start(cluster_->Founders());
+    GetFurther();
+    failed_before_ = leader_->transfers().sent().failed.Value();
   }
-  EXPECT_GT(cluster_->Leader(1)->transfers().sent().failed.Value(), 0u);
+  void GetFurther() {
+    const std::uint64_t before = received().bytes.Value();
+    ASSERT_TRUE(
+        cluster_->Until([&] { return received().bytes.Value() > before + 10'000 || Installed(); }));
+  }
+  // The lane and the follower's window are full when it breaks.
+  void BreakFullLane() {
+    absent_->SetIoGate([] { return false; });
+    cluster_->Pass(500);
+    cluster_->net().Break(leader_->name(), absent_->name());
+    cluster_->Pass(20);
+    absent_->SetIoGate(nullptr);
+  }
+  void CutFor(std::uint64_t ms) {
+    cluster_->net().Cut(leader_->name(), absent_->name());
+    cluster_->Pass(ms);
+    cluster_->net().Heal(leader_->name(), absent_->name());
+  }
+  [[nodiscard]] const ReceiverCounters& received() const { return absent_->transfers().received(); }
+  [[nodiscard]] bool Installed() const { return absent_->host().installed().Value() > 0; }
+  [[nodiscard]] bool BegunAnew() const {
+    return leader_->transfers().sent().failed.Value() > failed_before_ ||
+           received().refused.Value() > 0;
+  }
+
+  Node* absent_ = nullptr;
+  Node* leader_ = nullptr;
+  std::uint64_t failed_before_ = 0;
+};
+
+// Begun anew each time, it would never end.
+TEST_F(BrokenTransfers, GoOnWhereTheyWereHoweverOftenTheLanesBreak) {
+  BeginTransfer();
+  for (int breaks = 0; !Installed(); ++breaks) {
+    ASSERT_FALSE(BegunAnew()) << breaks;
+    if (breaks % 3 == 0) BreakFullLane();
+    if (breaks % 3 == 1) cluster_->net().Break(leader_->name(), absent_->name());
+    if (breaks % 3 == 2) cluster_->net().Break(absent_->name(), leader_->name());
+    GetFurther();
+  }
+  EXPECT_GT(received().resumed.Value(), 10u);
   EXPECT_TRUE(cluster_->Agree(1));
-  EXPECT_EQ(absent.host().installed().Value(), 1u);
+}
+
+TEST_F(BrokenTransfers, WaitForTheirLane) {
+  BeginTransfer();
+  CutFor(kResumeWithinMs - 500);
+  EXPECT_TRUE(cluster_->Agree(1));
+  EXPECT_EQ(received().resumed.Value(), 1u);
+  EXPECT_FALSE(BegunAnew());
+}
+
+TEST_F(BrokenTransfers, AreGivenUpByBothEndsWhenItStaysBroken) {
+  BeginTransfer();
+  CutFor(kResumeWithinMs + 500);
+  EXPECT_EQ(received().under_way.Value(), 0);
+  EXPECT_EQ(leader_->transfers().sent().wanted.Value(), 0);
+  EXPECT_TRUE(cluster_->Agree(1));
+  EXPECT_EQ(received().resumed.Value(), 0u);
+}
+
+TEST_F(BrokenTransfers, BeginAnewWhenMoreIsLostThanWasKept) {
+  ClusterOptions options = Options();
+  options.sender.pieces_kept = 4;
+  BeginTransfer(options);
+  BreakFullLane();
+  EXPECT_TRUE(cluster_->Agree(1));
+  EXPECT_TRUE(BegunAnew());
+  EXPECT_EQ(received().resumed.Value(), 0u);
+}
+
+// As from the leader's next process, whose offer was lost: two states must not become one.
+TEST_F(BrokenTransfers, AreNotResumedInAnotherTerm) {
+  BeginTransfer();
+  cluster_->net().SetTamper([](const peer::Identity&, peer::Lane lane, peer::Frame& frame) {
+    const auto word = lane == kLane ? DecodeFrame(frame.bytes) : std::nullopt;
+    if (!word || word->type != FrameType::kResume) return;
+    const ResumePoint point = ResumePointOf(*word);
+    frame.bytes = EncodeResume(word->group, word->transfer, {point.term.Next(), point.pieces});
+  });
+  BreakFullLane();
+  EXPECT_TRUE(cluster_->Agree(1));
+  EXPECT_TRUE(BegunAnew());
+  EXPECT_EQ(received().resumed.Value(), 0u);
+}
+
+// An older version passes over a frame that it does not know.
+TEST_F(BrokenTransfers, BeginAnewForAFollowerThatCannotResume) {
+  BeginTransfer();
+  cluster_->net().SetTamper([](const peer::Identity&, peer::Lane lane, peer::Frame& frame) {
+    const auto word = lane == kLane ? DecodeFrame(frame.bytes) : std::nullopt;
+    if (word && word->type == FrameType::kResume) frame.bytes = frame.bytes.Slice(0, 1);
+  });
+  BreakFullLane();
+  EXPECT_TRUE(cluster_->Agree(1));
+  EXPECT_TRUE(BegunAnew());
 }
 
 TEST_F(SnapshotTransfers, ADamagedFrameIsNeverTaken) {
