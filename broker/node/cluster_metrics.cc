@@ -12,6 +12,25 @@ double LeaseSeconds(const net::Licence& licence) {
   return static_cast<double>(std::max(licence.until_ms(), now_ms) - now_ms) * 1e-3;
 }
 
+void AddTransfers(Metrics& metrics, const snapshot::Transfers& transfers) {
+  constexpr std::string_view kOpen = "ternmq_snapshots";
+  constexpr std::string_view kOpenHelp =
+      "Whole states of shards that this node has to send, or is receiving.";
+  metrics.AddGauge(kOpen, kOpenHelp, {{"direction", "out"}}, transfers.sent().wanted);
+  metrics.AddGauge(kOpen, kOpenHelp, {{"direction", "in"}}, transfers.received().under_way);
+  constexpr std::string_view kBytes = "ternmq_snapshot_bytes_total";
+  constexpr std::string_view kBytesHelp = "Bytes of whole states of shards, sent and received.";
+  metrics.AddCounter(kBytes, kBytesHelp, {{"direction", "out"}}, transfers.sent().bytes);
+  metrics.AddCounter(kBytes, kBytesHelp, {{"direction", "in"}}, transfers.received().bytes);
+  metrics.AddCounter("ternmq_snapshots_resumed_total",
+                     "Times that a state on its way to this node went on after a broken link.", {},
+                     transfers.received().resumed);
+  metrics.AddCounter(
+      "ternmq_snapshots_failed_total",
+      "States that this node gave up sending, or that were refused; they begin anew.", {},
+      transfers.sent().failed);
+}
+
 }  // namespace
 
 void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
@@ -34,13 +53,17 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
       "ternmq_declared_down_total",
       "Times that this node was declared down while it ran; its clients were let go.", {},
       member.lives_ended);
+  metrics.AddGauge(
+      "ternmq_cluster_reads_waiting",
+      "Leases and retained reads that wait until a majority confirms that this node leads.", {},
+      member.reads);
   metrics.AddGauge("ternmq_store_leader",
                    "Sections of the store in which this node serves all others.", {},
                    store.leads());
   metrics.AddGauge("ternmq_store_unanswered",
                    "Requests of this node's clients that the store has not answered.", {},
                    [&store] { return static_cast<double>(store.unanswered()); });
-  const snapshot::ComparisonCounters& compared = store.compared();
+  const snapshot::ComparisonCounters& compared = store.transfers().compared();
   constexpr std::string_view kDiffer = "ternmq_replicas_differ_total";
   constexpr std::string_view kDifferHelp =
       "Times that a shard's replica on this node had another state than others: this one is wrong "
@@ -50,6 +73,7 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
   metrics.AddGauge("ternmq_replicas_mending",
                    "Shards whose replica on this node waits for the state of the others.", {},
                    compared.mending);
+  AddTransfers(metrics, store.transfers());
   metrics.AddHistogram("ternmq_barrier_seconds",
                        "How long SUBACKs waited until all nodes knew the subscription.", {},
                        store.neighbours().barrier_seconds());

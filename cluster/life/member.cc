@@ -82,6 +82,7 @@ void Member::Turn(std::uint64_t now_ms) {
   const raft::Status status = host_->Find(kGroup)->core().GetStatus();
   office_ = {status.role, status.term, status.leader};
   applied_ = status.applied;
+  gauges_.reads.Set(std::ssize(questions_));
   if (in_office_ != (leader_ != nullptr)) {
     leader_.reset();
     if (in_office_) {

@@ -41,6 +41,7 @@ struct MemberGauges {
   Gauge down;           // nodes that are not, and may come back
   Gauge leads;          // 1: this node leads the directory
   Gauge formats;        // version that all nodes write
+  Gauge reads;          // that wait for a majority
   Counter leases_lost;  // times that this node's lease ran out
   Counter lives_ended;  // times that this node was declared down
 };

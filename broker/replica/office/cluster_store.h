@@ -123,9 +123,7 @@ class ClusterStore final : public session::Store,
   [[nodiscard]] std::int64_t unanswered() const;
   [[nodiscard]] const Neighbours& neighbours() const { return *neighbours_; }
   [[nodiscard]] const life::Member& member() const { return member_; }
-  [[nodiscard]] const snapshot::ComparisonCounters& compared() const {
-    return transfers_->compared();
-  }
+  [[nodiscard]] const snapshot::Transfers& transfers() const { return *transfers_; }
   // The node that leads the section of this client; empty: none that is known.
   [[nodiscard]] std::string LeaderOf(std::string_view client_id) const;
   // Who is connected to this node with this identifier; nothing: nobody. Looks at every client.

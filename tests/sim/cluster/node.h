@@ -97,7 +97,7 @@ class Node {
   void LoseQueueOf(const std::string& client_id);
   // What it has found out about its replicas' states since it was started.
   [[nodiscard]] const snapshot::ComparisonCounters& compared() const {
-    return store_->cluster()->compared();
+    return store_->cluster()->transfers().compared();
   }
 
  private:
