@@ -28,7 +28,6 @@ class Wire {
   // The broker has closed, and all that it sent is taken.
   [[nodiscard]] bool over() const { return over_; }
   [[nodiscard]] bool closed() const { return fd_ < 0; }
-  [[nodiscard]] std::size_t unsent() const { return out_.size(); }
   void Close();
   [[nodiscard]] std::uint32_t number() const { return number_; }  // of the connection
 
