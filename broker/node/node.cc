@@ -376,6 +376,7 @@ admin::Health Node::Ready() const {
     return {false, "this node has no lease: it cannot reach enough of its cluster"};
   }
   if (cluster_ != nullptr && cluster_->draining()) {
+    // Balancers look for the word "drained": deploy/proxy/haproxy.cfg.
     return {false, "this node is drained: its clients go to the others"};
   }
   if (disk_.full()) return {false, "the device of the data directory is full"};

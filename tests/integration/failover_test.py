@@ -10,7 +10,7 @@ import unittest
 import paho.mqtt.client as paho
 
 from harness import Program, main, needs, ternmq_only, wait_for
-from raw_client import unique
+from raw_client import Closed, RawClient, unique
 from support import haproxy
 from support.broker_process import SLOWNESS
 from support.cluster import Cluster, leading
@@ -39,6 +39,14 @@ LoadPlugin mqtt
 def newcomer(nodes, before):
     """The node that has more connections than it had; None as long as there is none."""
     return next((node for node, had in zip(nodes, before) if node.metric("ternmq_connections") > had), None)
+
+
+def lets_in(proxy):
+    try:
+        RawClient(proxy.port).close()
+        return True
+    except (Closed, ConnectionError):
+        return False
 
 
 class Connected:
@@ -119,6 +127,32 @@ class FailoverTest(unittest.TestCase):
                 seen = len(got)
                 wait_for(lambda: len(got) > seen + 20, "collectd to go on", 60)
             self.assertEqual(set(got), {"collectd/sea/uptime/uptime"})
+
+
+@ternmq_only
+@unittest.skipUnless(haproxy.program(), "HAProxy is not installed")
+class NotReadyTest(unittest.TestCase):
+    """What HAProxy does, with the checks of deploy/proxy/haproxy.cfg, to the clients of a node that is not ready."""
+
+    def test_a_drained_node_gets_no_clients_and_lets_its_own_go_itself(self):
+        with Cluster(3) as nodes, haproxy.HAProxy(nodes[:1]) as proxy:
+            # They go for some seconds, far longer than HAProxy needs to notice.
+            clients = [self.enterContext(RawClient(proxy.port, deadline_s=60)) for _ in range(30)]
+            self.assertEqual(nodes[1].post("/api/v1/cluster/members/tern-0/drain")[0], 200)
+            for client in clients:
+                client.expect_closed(reason=0x9C)
+            self.assertEqual(proxy.thrown_out(), [])
+            self.assertFalse(lets_in(proxy))
+            self.assertEqual(nodes[1].post("/api/v1/cluster/members/tern-0/resume")[0], 200)
+            wait_for(lambda: lets_in(proxy), "it to get clients again", 30)
+
+    def test_clients_of_a_node_without_a_lease_are_thrown_out_G8(self):
+        with Cluster(3) as nodes, haproxy.HAProxy(nodes[:1]) as proxy, RawClient(proxy.port, deadline_s=30) as client:
+            port = client.socket.getsockname()[1]
+            for node in nodes[1:]:
+                node.kill()
+            client.expect_closed()
+            wait_for(lambda: port in proxy.thrown_out(), "HAProxy to say that it was its doing")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,8 @@
 """HAProxy in front of several brokers, as deploy/proxy/haproxy.cfg has it, but quicker to notice."""
 
 import os
+import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -9,6 +11,7 @@ import tempfile
 
 from support.broker_process import die_with_parent, free_port, wait_for
 
+_SHIPPED = pathlib.Path(__file__).resolve().parents[2] / "deploy/proxy/haproxy.cfg"
 _CONFIGURATION = """
 global
     maxconn 2000
@@ -22,10 +25,12 @@ defaults
 frontend mqtt
     bind 127.0.0.1:{port}
     default_backend ternmq
+    log stdout format raw daemon
+    log-format "ended %cp %ts"
+    option dontlog-normal
 backend ternmq
     balance leastconn
-    option httpchk GET /readyz
-    http-check expect status 200
+{checks}
     default-server inter 200ms fall 2 rise 1 on-marked-down shutdown-sessions
 {servers}
 """
@@ -46,15 +51,22 @@ class HAProxy:
         servers = "\n".join(f"    server tern-{number} 127.0.0.1:{broker.port} check port {broker.admin_port}"
                             + (f" namespace {namespaces[number]}" if namespaces else "")
                             for number, broker in enumerate(brokers))
+        checks = "\n".join(re.findall(r"^ +(?:option httpchk|http-check) .*", _SHIPPED.read_text(), re.MULTILINE))
         path = os.path.join(self.folder, "haproxy.cfg")
         with open(path, "w", encoding="utf-8") as file:
-            file.write(_CONFIGURATION.format(port=self.port, servers=servers))
+            file.write(_CONFIGURATION.format(port=self.port, checks=checks, servers=servers))
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen([program(), "-db", "-f", path], stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, start_new_session=True, preexec_fn=die_with_parent)
+        self._log = open(self.log_path, encoding="utf-8", errors="replace")
         wait_for(self._accepts, "HAProxy to listen")
 
+    def thrown_out(self):
+        """The ports of the clients whose connections it has ended since the last call, because their node was down."""
+        return [int(port) for port in re.findall(r"^ended (\d+) D", self._log.read(), re.MULTILINE)]
+
     def close(self):
+        self._log.close()
         try:
             os.killpg(self.process.pid, signal.SIGKILL)
         except ProcessLookupError:
