@@ -27,9 +27,8 @@ if(TARGET ternmq)
   # A minute where there is a free core.
   set_tests_properties(nemesis.cluster PROPERTIES TIMEOUT 900)
   if(NOT TERN_SANITIZE)
-    # Without join and leave, which the test above has: see "What long runs have shown" in docs/promises.md.
     tern_nemesis_test(five_minutes --cluster 3 --haproxy --load 0.2 --rest 0.05 --set cluster.shards=4
-      --fault kill,leader,pause,cut,all,rolling,slow,lossy,full,lost,clock --kills 100000 --acts 3 --seconds 100 --seed 1)
+      --fault everything --kills 100000 --acts 3 --seconds 100 --seed 1)
     set_tests_properties(nemesis.five_minutes PROPERTIES LABELS "integration;slow" TIMEOUT 1200)
     add_test(NAME nemesis.wrong_clock COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/wrong_clock_test.py)
     set_tests_properties(nemesis.wrong_clock PROPERTIES

@@ -439,6 +439,16 @@ class Wills(unittest.TestCase):
                 self.story.gets("s", self.s, self.will)
             self.assertEqual(self.found(), [])
 
+    def test_the_balancer_excuses_only_the_connection_that_it_has_ended(self):
+        for other, expected in ((0, []), (1, ["will unwanted"])):
+            self.setUp()
+            conn = self.mortal()
+            self.story.tell("disconnect", "m", conn)
+            self.story.gone("m", conn)
+            self.story.tell("thrown out", "haproxy", conn + other)
+            self.story.gets("s", self.s, self.will)
+            self.assertEqual(self.found(), expected)
+
     def test_after_a_resume_in_time(self):
         conn = self.story.opens("m", will=self.will, delay_s=5)
         self.story.gone("m", conn, by="client")

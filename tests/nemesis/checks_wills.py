@@ -52,7 +52,7 @@ def _expected(tables, connections, at):
 
 
 def _killed(tables, connection):
-    """The end of the connection may have been the end of the process: what the client sent before it
-    noticed, its DISCONNECT too, reached nobody."""
-    return any(tables.history[place].kind in NODE_FAULTS
-               for place in range(connection.opened, connection.gone))
+    """The end of the connection was the balancer's doing, or may have been the end of the process: what the client
+    sent before it noticed, its DISCONNECT too, reached nobody."""
+    return connection.number in tables.thrown_out or any(tables.history[place].kind in NODE_FAULTS
+                                                         for place in range(connection.opened, connection.gone))

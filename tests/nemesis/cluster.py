@@ -135,6 +135,11 @@ class Front:
         self._proxy = haproxy.HAProxy([node.process for node in cluster.nodes],
                                       cluster.network and [place.name for place in cluster.network.places])
         self.port = self._proxy.port
+        self._world = cluster.world
+
+    def act(self):
+        for port in self._proxy.thrown_out():
+            self._world.tell("thrown out", self.name, self._world.at_port.get(port, 0))
 
     def close(self):
         self._proxy.close()

@@ -8,10 +8,11 @@ and takes no time away from the clients.
 from support.broker_process import SLOWNESS
 from world import Stuck
 
-KINDS = ("kill", "leader", "pause", "all", "rolling", "cut", "slow", "lossy", "full", "lost", "join", "leave", "clock")
+KINDS = ("kill", "leader", "pause", "hang", "all", "rolling", "cut", "slow", "lossy", "full", "lost", "join", "leave", "clock")
 OF_NETWORK = frozenset(("cut", "slow", "lossy"))  # these need network.py
 LATER = 3  # nodes that can join
 HEAL_DEADLINE_S = 90.0  # clients of a node that leaves have 30
+HANG_S = 5.0
 POLL_S = 0.1
 JUMPS_S = (0, 2, 60, 3600, 400 * 86400)
 
@@ -81,12 +82,19 @@ class Faults:
             self._whole = False
 
     def _pause(self):
-        node = self.random.choice(self.cluster.members)
-        if not node.up:
+        """Up to 30 s, half of the times within a lease."""
+        yield from self._pause_one(self.random.choice(self.cluster.members), 0.1 * 300 ** self.random.random())
+
+    def _hang(self):
+        """The leading node, for so long that the others have to go on without it."""
+        yield from self._pause_one(self.cluster.leading(), HANG_S)
+
+    def _pause_one(self, node, seconds):
+        if not node or not node.up:
             return
         node.pause(**self._facts(node))
         self._whole = False
-        yield from self._pass(0.1 * 300 ** self.random.random())  # up to 30 s, half of them within a lease
+        yield from self._pass(seconds)
         node.resume()
 
     def _all(self):

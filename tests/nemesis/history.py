@@ -7,6 +7,7 @@ entered before the first byte leaves, what it gets when it has read it.
     connect     conn opens with {clean, durable, expiry_s}, and with a will: message, {delay_s}
     connack     {present, reason}
     gone        the connection has ended; {by: "client" | "broker"}
+    thrown out  the balancer says that it has ended conn itself; before or after the client's "gone"
     disconnect  DISCONNECT is sent
     subscribe, suback, unsubscribe, unsuback       {filter, qos}; the suback has what was granted
     send        a PUBLISH of message; {retain, again, empty}
@@ -160,6 +161,7 @@ class Tables:
         self.ended, self.faults, self.vain = [], [], []
         several = len({event.client for event in history if event.kind == "start"}) > 1
         self.failovers = [place for place, event in enumerate(history) if several and event.kind in NODE_FAULTS]
+        self.thrown_out = {event.conn for event in history if event.kind == "thrown out"}
         self._firsts = collections.defaultdict(list)  # topic -> places of those sends
         self._told = None
         self._matching = {}  # filter -> topics

@@ -11,8 +11,8 @@ now and then files cannot grow for a while. Of these a cluster takes `forgetful`
 
 --cluster 3 runs several nodes that are one broker, with clients that go from one to another (through HAProxy
 with --haproxy). --fault says what happens to them, several with commas; --kills counts these faults:
-`kill`, -9 of a random node; `leader`, of the one that leads; `pause`, SIGSTOP for up to 30 s; `all`, all are
-killed at once; `rolling`, SIGTERM one after the other; `cut`, packets are lost between nodes, one way or both;
+`kill`, -9 of a random node; `leader`, of the one that leads; `pause`, SIGSTOP for up to 30 s; `hang`, for 5 s of the one that leads;
+`all`, all are killed at once; `rolling`, SIGTERM one after the other; `cut`, packets are lost between nodes, one way or both;
 `slow` and `lossy`, what one of them sends the others comes late, or some of it not at all; `full`, the files of one
 cannot grow for a while; `lost`, a node comes back with an empty disk; `join`, one more node comes, with an empty disk
 or with the one that it has left with; `leave`, a node is told to go for good; `clock`, the time of day of one jumps by

@@ -39,6 +39,7 @@ class World:
         self.selector = selectors.DefaultSelector()
         self.touched = set()  # links with bytes to write
         self.connections = 0
+        self.at_port = {}  # a client's port -> number of the last connection from there
         self.retained = {}  # topic -> what readers may wait for, see RetainedWriter
         self.draining = False
         self.counts = {}  # kind of event -> how many
@@ -65,6 +66,8 @@ class World:
         now = self.now()
         for node in self.nodes:
             node.act(now)
+        if self.front:
+            self.front.act()
         for actor in list(self.actors):
             actor.act(now)
         touched, self.touched = self.touched, set()
@@ -95,7 +98,7 @@ class Link:
         self.socket.setblocking(False)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         world.connections += 1
-        self.number = world.connections
+        self.number = world.at_port[self.socket.getsockname()[1]] = world.connections
         self.closed = False
         self.heard = self.asked = world.now()  # when something came, and when the owner asked for it
         self._in, self._out = bytearray(), bytearray()
