@@ -31,8 +31,9 @@ if(TARGET ternmq)
       --fault everything --kills 100000 --acts 3 --seconds 100 --seed 1)
     set_tests_properties(nemesis.five_minutes PROPERTIES LABELS "integration;slow" TIMEOUT 1200)
     add_test(NAME nemesis.wrong_clock COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/wrong_clock_test.py)
-    set_tests_properties(nemesis.wrong_clock PROPERTIES
-      ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;TERN_JUMPING_CLOCK=$<TARGET_FILE:jumping_clock>;PYTHONDONTWRITEBYTECODE=1"
+    add_test(NAME nemesis.nodes COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/nodes_test.py)
+    set_tests_properties(nemesis.wrong_clock nemesis.nodes PROPERTIES
+      ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;TERN_FAULTY_DISK=$<TARGET_FILE:faulty_disk>;TERN_JUMPING_CLOCK=$<TARGET_FILE:jumping_clock>;PYTHONDONTWRITEBYTECODE=1"
       LABELS "integration" TIMEOUT 300)
   endif()
 endif()

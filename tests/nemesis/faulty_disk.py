@@ -10,6 +10,7 @@ class FaultyDisk:
     def __init__(self, library, forgets):
         self.library, self.forgets = library, forgets
         self.failing = self.full = False
+        self.was_full = False  # at some time since the process was started
         self.lost = self.torn = 0  # writes, so far
         self._data = self._undo = self._fail = self._full = None
 
@@ -23,6 +24,7 @@ class FaultyDisk:
 
     def before_start(self, random):
         """The machine has been without power since the process ended."""
+        self.was_full = self.full
         if self.forgets:
             lost, torn = lose_power(self._data, self._undo, random)
             self.lost, self.torn = self.lost + lost, self.torn + torn
@@ -33,6 +35,7 @@ class FaultyDisk:
 
     def fill(self, on):
         self.full = on
+        self.was_full |= on
         _switch(self._full, on)
 
 
