@@ -110,6 +110,7 @@ void Incoming::Greet(const SharedBytes& message) {
   } else {
     peer_ = std::make_shared<const Identity>(hello->from);
     lane_ = hello->lane;
+    window_.emplace(board_->options.limits.Of(lane_.kind));  // Report() may come from now on.
     arrivals_.Introduced(shared_from_this());
   }
   if (refusal != nullptr) return Refuse(EncodeAnswer(answer));
@@ -117,7 +118,6 @@ void Incoming::Greet(const SharedBytes& message) {
     const std::scoped_lock lock(mutex_);
     state_ = State::kUp;
     StartWrite(EncodeAnswer(answer));
-    window_.emplace(board_->options.limits.Of(lane_.kind));
     ++totals_.ups;
     StartRead();
   }
