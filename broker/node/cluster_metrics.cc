@@ -1,6 +1,8 @@
 #include "broker/node/cluster_metrics.h"
 
 #include <algorithm>
+#include <numeric>
+#include <string>
 
 namespace tern::node {
 namespace {
@@ -10,6 +12,50 @@ using admin::Metrics;
 double LeaseSeconds(const net::Licence& licence) {
   const std::uint64_t now_ms = licence.NowMs();
   return static_cast<double>(std::max(licence.until_ms(), now_ms) - now_ms) * 1e-3;
+}
+
+void AddStreams(Metrics& metrics, const peer::Channel& channel, peer::LaneClass kind) {
+  using Lane = peer::LaneReport;
+  const auto sum = [&channel, kind](auto of) {
+    return [&channel, kind, of] {
+      double all = 0;
+      for (const Lane& lane : channel.Report().lanes) {
+        if (lane.lane.kind != kind || lane.direction != peer::Direction::kTo) continue;
+        all += static_cast<double>(of(lane));
+      }
+      return all;
+    };
+  };
+  const std::string name(peer::Name(kind));
+  for (const bool up : {true, false}) {
+    metrics.AddGauge("ternmq_cluster_streams", "Streams from this node to the others.",
+                     {{"class", name}, {"state", up ? "up" : "down"}},
+                     sum([up](const Lane& lane) { return lane.up == up; }));
+  }
+  metrics.AddGauge("ternmq_cluster_queued_bytes", "Bytes that wait to be sent to other nodes.",
+                   {{"class", name}}, sum([](const Lane& lane) { return lane.queued_bytes; }));
+}
+
+void AddChannel(Metrics& metrics, const peer::Channel& channel) {
+  for (std::size_t kind = 1; kind <= peer::kLaneClasses; ++kind) {
+    AddStreams(metrics, channel, static_cast<peer::LaneClass>(kind));
+  }
+  for (const bool here : {true, false}) {
+    metrics.AddCounter("ternmq_cluster_refusals_total",
+                       "Streams that this node or another refused; the log says why.",
+                       {{"by", here ? "this" : "other"}}, [&channel, here] {
+                         const peer::ChannelReport report = channel.Report();
+                         const peer::RefusalCounts& counts =
+                             here ? report.refused : report.refused_us;
+                         return static_cast<double>(std::reduce(counts.begin(), counts.end()));
+                       });
+  }
+  metrics.AddCounter("ternmq_cluster_garbage_total",
+                     "gRPC calls at the cluster's port on which came what no node sends.", {},
+                     [&channel] {
+                       const peer::ChannelReport report = channel.Report();
+                       return static_cast<double>(report.garbage + report.broken);
+                     });
 }
 
 void AddTransfers(Metrics& metrics, const snapshot::Transfers& transfers) {
@@ -73,6 +119,7 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
   metrics.AddGauge("ternmq_replicas_mending",
                    "Shards whose replica on this node waits for the state of the others.", {},
                    compared.mending);
+  AddChannel(metrics, node.environment().channel);
   AddTransfers(metrics, store.transfers());
   metrics.AddHistogram("ternmq_barrier_seconds",
                        "How long SUBACKs waited until all nodes knew the subscription.", {},

@@ -174,6 +174,15 @@ class MembersTest(unittest.TestCase):
             with RawClient(drained.port) as client:
                 client.publish_acked("t", b"m")
 
+    def test_metrics_show_the_streams_to_a_dead_node(self):
+        with Cluster(3) as nodes:
+            def streams():
+                return [nodes[0].metric("ternmq_cluster_streams", state=state, **{"class": "append"}) for state in ("up", "down")]
+
+            wait_for(lambda: streams() == [2, 0], "streams to both others", 30)
+            nodes[2].kill()
+            wait_for(lambda: streams() == [1, 1], "one of them to be down", 30)
+
     def test_a_node_that_was_alone_founds_a_cluster_with_its_data(self):
         settings = cluster_settings(2)
         with BrokerProcess(settings={"node.name": "tern-0"}) as alone:
