@@ -14,8 +14,8 @@ import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1]))
 
-from support.broker_process import BrokerProcess  # noqa: E402
 from support.certificates import Authority  # noqa: E402
+from support.cluster import Cluster  # noqa: E402
 
 
 def configuration(program):
@@ -50,12 +50,12 @@ def metrics(text):
 
 
 def live_metrics(program):
-    """/metrics of a broker with a TLS listener and a service that knows clients, so that all metrics are there."""
+    """/metrics of a cluster's node with a TLS listener and a service that knows clients, so that all metrics are there."""
     with tempfile.TemporaryDirectory(prefix="ternmq-reference-") as folder:
         cert, key = Authority(folder).issue("server", "localhost")
-        with BrokerProcess(program=program, settings={"auth.http.url": "http://127.0.0.1:9/"},
-                           listener={"type": "mqtts", "tls": {"cert": cert, "key": key}}) as broker:
-            status, body = broker.get("/metrics")
+        with Cluster(2, {"auth.http.url": "http://127.0.0.1:9/"}, program=program,
+                     listener={"type": "mqtts", "tls": {"cert": cert, "key": key}}) as nodes:
+            status, body = nodes[0].get("/metrics")
     if status != 200:
         sys.exit(f"/metrics answered {status}")
     return body

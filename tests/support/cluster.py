@@ -32,10 +32,11 @@ def newcomer_settings(number, host="127.0.0.1"):
 
 
 class Cluster:
-    """Starts when entered, is ready then, and leaves no process behind. A row of BrokerProcesses."""
+    """Starts when entered, is ready then, and leaves no process behind. A row of BrokerProcesses;
+    `process`: further arguments of the founders'."""
 
-    def __init__(self, count, settings=None):
-        self.nodes = [BrokerProcess(settings={**(settings or {}), **own}) for own in cluster_settings(count)]
+    def __init__(self, count, settings=None, **process):
+        self.nodes = [BrokerProcess(settings={**(settings or {}), **own}, **process) for own in cluster_settings(count)]
 
     def __getitem__(self, number):
         return self.nodes[number]
