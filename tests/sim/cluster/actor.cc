@@ -4,8 +4,8 @@
 
 namespace tern::sim::cluster {
 
-void Actor::LeavesWill(const std::string& topic, int qos) {
-  will_ = WillToGive{{name_, topic, qos, 1}, 0};
+void Actor::LeavesWill(const std::string& topic, int qos, bool retain) {
+  will_ = WillToGive{{name_, topic, qos, 1}, 0, retain};
 }
 
 void Actor::Wants(const std::string& filter, int qos) {

@@ -146,6 +146,40 @@ TEST(OnceFound, TheNextLeaderDoesNotBringAnAnsweredValueBack_G7) {
       [](Nodes::Options& options) { options.shards = 8; });
 }
 
+// Fails: see "Known not to hold" in docs/promises.md.
+TEST(OnceFound, DISABLED_TheNextLeaderDoesNotBringARetainedWillBack_G7) {
+  ExpectHarmless(
+      [](Scene& s) {
+        Actor& writer = s.Enter("writer", s.other(0));
+        writer.LeavesWill("w/1", 1, true);
+        Actor& newer = s.Enter("newer", s.other(0));
+        Actor& reader = s.Enter("reader", s.other(1));
+        s.Until("all are there", [&] { return writer.up() && newer.up() && reader.up(); });
+        s.Run(2 * kSecond);
+        const raft::GroupId of_writer(replica::ShardOf("writer", 8) + 1ULL);
+        const raft::GroupId of_topic(replica::ShardOf("w/1", 8) + 1ULL);
+        s.Expect(of_writer != of_topic, "they are in two shards");
+        // Its trim never gets into the log.
+        bool stored = false;
+        Lose(s, [&](const raft::Message& message) {
+          stored |= message.group == of_topic && !message.entries.empty();
+          return stored && message.group == of_writer;
+        });
+        writer.Dies();
+        s.Until("the will is stored", [&] { return stored; });
+        s.Run(100 * kMillisecond);
+        newer.Says("w/1", 1, true);
+        s.Until("there is a newer value", [&] { return newer.heard(); });
+        reader.Wants("w/1");
+        s.Until("it is read", [&] { return reader.got() == 1; });
+        s.Kill(s.leader());
+        s.net().SetTamper(nullptr);
+        s.Run(5 * kSecond);
+        s.Promise("G7", "nothing follows the newer value", [&] { return reader.got() == 1; });
+      },
+      [](Nodes::Options& options) { options.shards = 8; });
+}
+
 TEST(OnceFound, AReadThatOutlastsItsOfficeIsAskedAgain_G7) {
   ExpectHarmless(
       [](Scene& s) {

@@ -130,6 +130,7 @@ void Client::SendConnect(const std::optional<WillToGive>& will) {
     connect.will->payload = Bytes(payload);
     connect.will->qos = static_cast<QoS>(will->message.qos);
     connect.will->delay_s = will->delay_s;
+    connect.will->retain = will->retain;
   }
   wire_->Send(connect, version_);
 }

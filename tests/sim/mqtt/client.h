@@ -71,6 +71,7 @@ class Client {
   struct WillToGive {
     Message message;
     std::uint32_t delay_s = 0;
+    bool retain = false;
   };
   struct Outgoing {
     std::uint16_t packet_id = 0;
