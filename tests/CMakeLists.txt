@@ -7,7 +7,7 @@ set(TERN_PYTHON /usr/bin/python3)
 # All of them run under address sanitizer too (tests/suites), those labelled tsan, which is for
 # subjects with threads, under thread sanitizer as well. Fuzzers add themselves to fuzz_tests, label fuzz.
 #
-# For the sanitizers the cases themselves are compiled without optimisation, which takes a third of the
+# The cases themselves are compiled without optimisation, which takes a third of the
 # time; what they test is optimised as ever. OPTIMISED is for cases that compute much.
 add_custom_target(unit_tests)
 add_custom_target(tsan_tests)
@@ -16,7 +16,7 @@ function(tern_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "OPTIMISED" "" "LIBS;SOURCES;LABELS")
   add_executable(${name}_test ${arg_SOURCES})
   target_link_libraries(${name}_test PRIVATE tern_options ${arg_LIBS} GTest::gtest GTest::gmock GTest::gtest_main)
-  if(TERN_SANITIZE AND NOT arg_OPTIMISED)
+  if(NOT arg_OPTIMISED)
     target_compile_options(${name}_test PRIVATE -O0)
   endif()
   gtest_discover_tests(${name}_test TEST_PREFIX ${name}. DISCOVERY_TIMEOUT 60 TEST_LIST ${name}_cases
