@@ -229,6 +229,8 @@ class Run:
         self._settle("everything to be answered", until=lambda: all(actor.idle() for actor in world.actors))
         # What is still missing after one quiet second may be late; it is lost after many.
         for quiet_s in (1, 3, 15):
+            # The last client may have died just now, and nobody has listened while the history was checked.
+            world.last_news = world.now()
             self._settle(f"{quiet_s} s without news", until=lambda: world.now() - world.last_news > quiet_s * SLOWNESS)
             world.tell("drained", "run")
             if not check(world.history):
