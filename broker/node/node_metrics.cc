@@ -177,6 +177,10 @@ void AddStoreCounters(Metrics& metrics, const replica::StoreCounters& counters) 
                    counters.retained_bytes);
   metrics.AddCounter("ternmq_wills_published_total", "Will messages published.", {},
                      counters.wills_published);
+  metrics.AddGauge(
+      "ternmq_connects_behind_wills",
+      "CONNECTs that wait until the retained will of the connection before is published.", {},
+      counters.claims_behind_wills);
   metrics.AddCounter("ternmq_sessions_expired_total", "Durable sessions that expired.", {},
                      counters.sessions_expired);
 }

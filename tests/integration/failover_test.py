@@ -2,6 +2,7 @@
 is killed: nothing that was acknowledged is lost (G1), and the subscriber's session is where it was. And a
 program that people run, collectd, which finds its way by itself."""
 
+import collections
 import os
 import tempfile
 import threading
@@ -10,7 +11,7 @@ import unittest
 import paho.mqtt.client as paho
 
 from harness import Program, main, needs, ternmq_only, wait_for
-from raw_client import Closed, RawClient, unique
+from raw_client import CONNACK, PUBACK, Closed, RawClient, connect_packet, unique
 from support import haproxy
 from support.broker_process import SLOWNESS
 from support.cluster import Cluster, leading
@@ -127,6 +128,37 @@ class FailoverTest(unittest.TestCase):
                 seen = len(got)
                 wait_for(lambda: len(got) > seen + 20, "collectd to go on", 60)
             self.assertEqual(set(got), {"collectd/sea/uptime/uptime"})
+
+
+@ternmq_only
+class PresenceTest(unittest.TestCase):
+    """Devices leave "offline" as a retained will, and say "online" as soon as they are connected."""
+
+    DEVICES = 300
+
+    def come_online(self, node):
+        devices = [self.enterContext(RawClient(node.port, client_id=f"status/{number}", connect=False, deadline_s=30))
+                   for number in range(self.DEVICES)]
+        for device in devices:
+            will = {"topic": device.client_id, "payload": b"offline", "qos": 1, "retain": True}
+            device.send(connect_packet(device.client_id, will=will))
+            device.publish(device.client_id, b"online", qos=1, retain=True)
+        for device in devices:
+            device.expect(CONNACK, reason=0)
+            device.expect(PUBACK)
+
+    def test_a_fleet_whose_node_dies_ends_online_G6_G7(self):
+        with Cluster(3) as nodes:
+            dying = wait_for(lambda: leading(nodes), "a node to lead")
+            others = [node for node in nodes if node is not dying]
+            self.come_online(dying)
+            dying.kill()
+            self.come_online(others[0])
+            wait_for(lambda: sum(node.metric("ternmq_wills_published_total") for node in others) >= self.DEVICES, "the wills")
+            with RawClient(others[1].port) as reader:
+                reader.subscribe("status/#")
+                values = collections.Counter(reader.expect_publish().payload for _ in range(self.DEVICES))
+            self.assertEqual(values, {b"online": self.DEVICES})
 
 
 @ternmq_only

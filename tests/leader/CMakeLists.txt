@@ -11,7 +11,6 @@ tern_test(leader
     ../replica/shared_group_test.cc
     ../replica/will_matrix_test.cc
     ../shard/likely_entry.cc
-    ../shard/table_rig.cc
     comparing_test.cc
     leader_under_test.cc
     paging_test.cc
@@ -19,6 +18,7 @@ tern_test(leader
     sections_test.cc
     retained_room_test.cc
     retained_store_test.cc
+    retained_wills_test.cc
     session_import_test.cc
     shard_machine_test.cc
     store_comparison_test.cc

@@ -11,6 +11,7 @@ tern_library(tern_leader
     retained_in_log.cc
     retained_store.cc
     retained_view.cc
+    retained_wills.cc
     retaining.cc
     session_import.cc
     shard_leader.cc

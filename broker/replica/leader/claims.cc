@@ -37,7 +37,8 @@ void Claims::Begin(LedClient& client, session::ClaimRequest request) {
   client.owner = request.connection;
   worker_.owners.Set(request.connection, client);
   client.recorded = request.expiry_s > 0 || request.will || client.session != nullptr ||
-                    client.in_log > 0 || shard_->sessions().FindClient(client.id) != nullptr;
+                    client.in_log > 0 || shard_->sessions().FindClient(client.id) != nullptr ||
+                    RetainedWillOf(client);
   if (client.recorded) {
     ProposeOpen(client, request);
     return;
@@ -68,12 +69,37 @@ void Claims::OnApplied(const OpenProposal& proposal, const Applied& applied) {
   LedClient& client = *proposal.client;
   if (applied.durable && client.session == nullptr) BeginSession(client, applied.session);
   if (client.owner != proposal.connection) return;  // It has ended meanwhile.
-  client.open = true;
   client.recorded = applied.session != SessionId(0);
-  worker_.events.OnClaimed(proposal.connection, {applied.session_present, applied.durable});
+  const Opened opened{
+      proposal.connection, {applied.session_present, applied.durable}, proposal.window};
+  const auto will = RetainedWillOf(client);
+  if (!will) return Grant(client, opened);
+  const bool first = behind_wills_.insert_or_assign(*will, opened).second;
+  if (first) worker_.store_counters.claims_behind_wills.Add(1);
+}
+
+std::optional<std::uint64_t> Claims::RetainedWillOf(const LedClient& client) {
+  wills_.Follow(shard_->outbox());
+  return wills_.Of(client.id.view());
+}
+
+void Claims::Grant(LedClient& client, const Opened& opened) {
+  client.open = true;
+  worker_.events.OnClaimed(opened.connection, opened.answer);
   if (client.session == nullptr) return;
   worker_.lists.SetConnected(*client.session, true);
-  feeder_.Open(*client.session, proposal.window);
+  feeder_.Open(*client.session, opened.window);
+}
+
+void Claims::Flush() {
+  const ShardOutbox& outbox = shard_->outbox();
+  wills_.Follow(outbox);
+  while (!behind_wills_.empty() && behind_wills_.begin()->first <= outbox.trimmed_up_to()) {
+    const Opened opened = behind_wills_.extract(behind_wills_.begin()).mapped();
+    worker_.store_counters.claims_behind_wills.Add(-1);
+    LedClient* const client = worker_.owners.Find(opened.connection);
+    if (client != nullptr && client->owner == opened.connection) Grant(*client, opened);
+  }
 }
 
 void Claims::End(LedClient& client, const session::EndRequest& request) {
@@ -88,13 +114,16 @@ void Claims::End(LedClient& client, const session::EndRequest& request) {
     worker_.events.OnEnded(connection);
     return;
   }
+  // It was never accepted [MQTT-3.1.2-8]. With a will for each try that gives up, a fleet would
+  // keep the outbox as long as it is.
+  const bool gave_up = !client.open && RetainedWillOf(client);
   Disconnect(client);
   if (client.recorded) {
     CloseEntry close;
     close.client_id = client.id.view();
     close.connection = ConnectionId(connection.raw());
     close.incarnation = worker_.lives.Of(connection);
-    close.publish_will = request.publish_will;
+    close.publish_will = request.publish_will && !gave_up;
     close.expiry_s = request.expiry_s;
     close.sent_up_to = request.sent_up_to;
     ++client.in_log;
@@ -250,6 +279,9 @@ void Claims::Abandon() {
     if (client.session != nullptr) EndSession(client);
   }
   clients_.clear();
+  wills_ = {};
+  worker_.store_counters.claims_behind_wills.Add(-std::ssize(behind_wills_));
+  behind_wills_.clear();
 }
 
 }  // namespace tern::replica

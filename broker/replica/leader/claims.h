@@ -3,6 +3,7 @@
 //
 //   claim: nobody owns the identifier -> an entry opens it, granted when that is applied
 //          somebody does -> the owner is told (OnTakenOver); the entry follows its End
+//          its last will has RETAIN and is in the outbox -> granted when that is trimmed
 //   end:   an entry closes it; the shard publishes, keeps or drops the will and the session
 //
 // Clients of whom the shard keeps nothing (no session, no will) cost no entry: their claims are
@@ -15,10 +16,13 @@
 #include <unordered_map>
 #include <unordered_set>
 
+#include <map>
+#include <optional>
 #include "broker/replica/leader/feeder.h"
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/office.h"
 #include "broker/replica/leader/proposals.h"
+#include "broker/replica/leader/retained_wills.h"
 #include "broker/replica/leader/worker_parts.h"
 #include "broker/replica/shard/shard.h"
 #include "broker/routing/keyed_hash.h"
@@ -46,6 +50,9 @@ class Claims {
   void OnApplied(const CloseProposal& proposal);
   // Sessions that an entry ended are no more.
   void OnEnded(const Applied& applied);
+
+  // The end of a turn: grants the claims whose wills are trimmed.
+  void Flush();
 
   // An entry that named this client is applied; the client may be gone afterwards.
   void LeaveLog(LedClient& client);
@@ -85,8 +92,17 @@ class Claims {
     bool operator()(std::string_view a, const LedClient& b) const noexcept { return b.id == a; }
   };
 
+  // A claim whose entry is applied.
+  struct Opened {
+    net::ConnectionHandle connection;
+    session::ClaimAnswer answer;
+    std::uint32_t window;
+  };
+
   [[nodiscard]] LedClient& FindOrMake(const SharedText& id);
   void Begin(LedClient& client, session::ClaimRequest request);
+  [[nodiscard]] std::optional<std::uint64_t> RetainedWillOf(const LedClient& client);
+  void Grant(LedClient& client, const Opened& opened);
   void Disconnect(LedClient& client);
   void GoOn(LedClient& client);
   void ProposeOpen(LedClient& client, const session::ClaimRequest& request);
@@ -102,6 +118,8 @@ class Claims {
   const Shard* shard_ = nullptr;
   std::unordered_set<LedClient, HashOfId, SameId> clients_;
   std::unordered_map<SessionId, LedSession*> sessions_;
+  RetainedWills wills_;
+  std::map<std::uint64_t, Opened> behind_wills_;  // by the number of the will
 };
 
 }  // namespace tern::replica

@@ -41,8 +41,7 @@ const ShardOutbox::Item& OutboxSender::ItemOf(std::uint64_t number) const {
 }
 
 void OutboxSender::Restore() {
-  const ShardOutbox& outbox = shard_->outbox();
-  last_number_ = outbox.items().empty() ? outbox.last_number() : outbox.items().front().number - 1;
+  last_number_ = shard_->outbox().trimmed_up_to();
   trimmed_up_to_ = last_number_;
 }
 
@@ -62,8 +61,7 @@ void OutboxSender::Flush() {
 }
 
 void OutboxSender::Trim() {
-  const auto& items = shard_->outbox().items();
-  while (!trimming_.empty() && (items.empty() || trimming_.front().number < items.front().number)) {
+  while (!trimming_.empty() && trimming_.front().number <= shard_->outbox().trimmed_up_to()) {
     const session::Ticket ticket = trimming_.front().ticket;
     trimming_.pop_front();
     if (ticket.number != 0) worker_.events.OnPublished(ticket, true);
@@ -110,7 +108,9 @@ void OutboxSender::OnFetched(SessionId session) {
 }
 
 void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
-  if (IsWill(item)) {
+  const mqtt::MessageView& message = item.message->view();
+  sending.retains = item.group.empty() && message.retain;
+  if (item.is_will()) {
     if (!MayPublish(item)) {
       worker_.counters.Drop(session::DropReason::kNotAuthorized);
       Finish(sending);
@@ -118,13 +118,11 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
     }
     worker_.store_counters.wills_published.Add();
   }
-  const mqtt::MessageView& message = item.message->view();
-  if (!item.group.empty() || !message.retain || !worker_.settings.retain_available) {
+  if (!sending.retains || !worker_.settings.retain_available) {
     Publish(sending, item);
     return;
   }
   sending.step = Step::kRetaining;
-  sending.retains = true;
   target_.RetainFor(worker_.waiters.Begin({{}, this, sending.number}), SourceOf(sending.number),
                     message);
 }
@@ -180,11 +178,6 @@ void OutboxSender::Finish(Sending& sending) {
   sending.step = Step::kDone;
   if (sending.retains || sending.ticket.number == 0) return;
   worker_.events.OnPublished(sending.ticket, true);
-}
-
-// Of QoS 2 messages the connection is kept, too, and what a member left has no publisher.
-bool OutboxSender::IsWill(const ShardOutbox::Item& item) {
-  return !item.client_id.empty() && item.connection == ConnectionId(0);
 }
 
 bool OutboxSender::MayPublish(const ShardOutbox::Item& item) const {

@@ -99,7 +99,6 @@ class OutboxSender {
   void Publish(Sending& sending, const ShardOutbox::Item& item);
   void LogPicks(Sending& sending, std::span<const ShardOutbox::Item::Pick> picks);
   void Finish(Sending& sending);
-  [[nodiscard]] static bool IsWill(const ShardOutbox::Item& item);
   // May the owner of a will still publish it?
   [[nodiscard]] bool MayPublish(const ShardOutbox::Item& item) const;
   [[nodiscard]] Sending* Find(std::uint64_t number);

@@ -167,6 +167,7 @@ void ShardLeader::FlushOutbox() {
 
 void ShardLeader::Flush() {
   if (!leads_) return;
+  claims_.Flush();
   feeder_.Flush();
   proposals_.Flush();
 }

@@ -6,9 +6,10 @@
 namespace tern::replica {
 
 struct StoreCounters {
-  Gauge sessions;       // durable, connected or not
-  Gauge subscriptions;  // durable
-  Gauge queued;         // deliveries that durable sessions are owed
+  Gauge sessions;             // durable, connected or not
+  Gauge subscriptions;        // durable
+  Gauge queued;               // deliveries that durable sessions are owed
+  Gauge claims_behind_wills;  // see RetainedWills
   Gauge retained;
   Gauge retained_bytes;
   Gauge queue_memory;  // bytes of queued messages that are in memory

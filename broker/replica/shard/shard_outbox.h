@@ -60,6 +60,10 @@ class ShardOutbox {
 
     // Its message has to be read first: Shard::NeedsPage().
     [[nodiscard]] bool away() const { return !message; }
+    // Of QoS 2 messages the connection is kept, too, and what a member left has no publisher.
+    [[nodiscard]] bool is_will() const {
+      return !client_id.empty() && connection == ConnectionId(0);
+    }
   };
 
   explicit ShardOutbox(YoungRows& young) : young_(young) {}
@@ -91,6 +95,7 @@ class ShardOutbox {
 
   // Of all that were ever in it.
   [[nodiscard]] std::uint64_t last_number() const { return last_number_; }
+  [[nodiscard]] std::uint64_t trimmed_up_to() const { return last_number_ - items_.size(); }
   // By rising number.
   [[nodiscard]] const std::deque<Item>& items() const { return items_; }
 

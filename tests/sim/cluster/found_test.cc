@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <memory>
 #include "broker/replica/leader/placement.h"
 #include "cluster/wire/group_transport.h"
 #include "cluster/wire/raft_message.h"
@@ -146,36 +147,59 @@ TEST(OnceFound, TheNextLeaderDoesNotBringAnAnsweredValueBack_G7) {
       [](Nodes::Options& options) { options.shards = 8; });
 }
 
-// Fails: see "Known not to hold" in docs/promises.md.
-TEST(OnceFound, DISABLED_TheNextLeaderDoesNotBringARetainedWillBack_G7) {
+// The will of `device`, of QoS 1, is stored and sent, and its trim does not get into the log.
+void ReconnectsWithoutTrim(Scene& s, Actor& device) {
+  device.LeavesWill("w/1", 1, true);
+  s.Until("it is there", [&] { return device.up(); });
+  s.Run(2 * kSecond);
+  const raft::GroupId of_device(replica::ShardOf(device.name(), 8) + 1ULL);
+  const raft::GroupId of_topic(replica::ShardOf("w/1", 8) + 1ULL);
+  s.Expect(of_device != of_topic, "they are in two shards");
+  const auto stored = std::make_shared<bool>(false);
+  Lose(s, [=](const raft::Message& message) {
+    *stored |= message.group == of_topic && !message.entries.empty();
+    return *stored && message.group == of_device;
+  });
+  s.Lead(device, s.other(0));
+  device.Moves();
+  s.Until("the will is stored", [&] { return *stored; });
+  s.Run(100 * kMillisecond);
+}
+
+TEST(OnceFound, TheNextLeaderDoesNotSendARetainedWillAfterItsClientIsBack_G7) {
   ExpectHarmless(
       [](Scene& s) {
+        Actor& reader = s.Enter("reader", s.other(1));
         Actor& writer = s.Enter("writer", s.other(0));
-        writer.LeavesWill("w/1", 1, true);
+        ReconnectsWithoutTrim(s, writer);
+        writer.Says("w/1", 2, true);
+        s.Run(100 * kMillisecond);
+        reader.Wants("w/1");
+        s.Until("a value is read", [&] { return reader.got() == 1; });
+        s.Kill(s.leader());
+        s.net().SetTamper(nullptr);
+        s.Until("there is a newer value", [&] { return writer.heard(); });
+        s.Run(5 * kSecond);
+        s.Promise("G7", "it ends with the newer value", [&] { return s.LastGot(reader).qos == 2; });
+      },
+      [](Nodes::Options& options) { options.shards = 8; });
+}
+
+// Between two publishers the live order is not promised (docs/promises.md); what is stored is.
+TEST(OnceFound, TheNextLeaderDoesNotStoreARetainedWillAgain_G7) {
+  ExpectHarmless(
+      [](Scene& s) {
         Actor& newer = s.Enter("newer", s.other(0));
         Actor& reader = s.Enter("reader", s.other(1));
-        s.Until("all are there", [&] { return writer.up() && newer.up() && reader.up(); });
-        s.Run(2 * kSecond);
-        const raft::GroupId of_writer(replica::ShardOf("writer", 8) + 1ULL);
-        const raft::GroupId of_topic(replica::ShardOf("w/1", 8) + 1ULL);
-        s.Expect(of_writer != of_topic, "they are in two shards");
-        // Its trim never gets into the log.
-        bool stored = false;
-        Lose(s, [&](const raft::Message& message) {
-          stored |= message.group == of_topic && !message.entries.empty();
-          return stored && message.group == of_writer;
-        });
-        writer.Dies();
-        s.Until("the will is stored", [&] { return stored; });
-        s.Run(100 * kMillisecond);
-        newer.Says("w/1", 1, true);
+        ReconnectsWithoutTrim(s, s.Enter("writer", s.other(0)));
+        newer.Says("w/1", 2, true);
         s.Until("there is a newer value", [&] { return newer.heard(); });
-        reader.Wants("w/1");
-        s.Until("it is read", [&] { return reader.got() == 1; });
         s.Kill(s.leader());
         s.net().SetTamper(nullptr);
         s.Run(5 * kSecond);
-        s.Promise("G7", "nothing follows the newer value", [&] { return reader.got() == 1; });
+        reader.Wants("w/1");
+        s.Until("it is read", [&] { return reader.got() == 1; });
+        s.Promise("G7", "it ends with the newer value", [&] { return s.LastGot(reader).qos == 2; });
       },
       [](Nodes::Options& options) { options.shards = 8; });
 }

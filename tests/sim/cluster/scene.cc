@@ -6,7 +6,7 @@ namespace tern::sim::cluster {
 namespace {
 
 // Longer than a lease and an election together.
-constexpr Micros kQuiet = 5 * kSecond;
+constexpr Micros kQuietAfterScene = 5 * kSecond;
 
 }  // namespace
 
@@ -34,6 +34,15 @@ bool Scene::AllServe() const {
     led = led || Leads(node);
   }
   return led;
+}
+
+mqtt::Message Scene::LastGot(const Actor& actor) const {
+  std::optional<mqtt::Message> last;
+  for (const mqtt::Event& event : story.events()) {
+    if (event.kind == mqtt::Kind::kGot && event.client == actor.name()) last = event.message;
+  }
+  Expect(last.has_value(), actor.name() + " has got a message");
+  return *last;
 }
 
 bool Scene::Happened(mqtt::Kind kind, mqtt::Place before) const {
@@ -110,7 +119,7 @@ void Scene::Release() {
 std::vector<mqtt::Verdict> Scene::Finish() {
   Release();
   Heal();
-  Drain(kQuiet);
+  Drain(kQuietAfterScene);
   std::vector<mqtt::Verdict> verdicts = std::move(broken_);
   for (mqtt::Verdict& verdict : mqtt::Judge(story)) verdicts.push_back(std::move(verdict));
   return verdicts;

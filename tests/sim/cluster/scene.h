@@ -38,6 +38,9 @@ class Scene final : private Nodes {
   // Where its next connection goes.
   void Lead(const Actor& actor, Place to) { next_[actor.name()] = to; }
 
+  // The last message that it was given, as its publisher sent it.
+  [[nodiscard]] mqtt::Message LastGot(const Actor& actor) const;
+
   // Time.
   void Run(Micros duration);
   // False if it does not come to that.
