@@ -10,7 +10,7 @@ namespace {
 
 using mqtt::Reason;
 
-constexpr const char* kRule = "auth.password_file";
+constexpr const char* kPasswordFileRule = "auth.password_file";
 
 Verdict LetIn(std::string_view provider, std::string user_name, const Credentials& credentials,
               bool verified) {
@@ -49,8 +49,8 @@ bool PasswordProvider::Takes(const Credentials& credentials) const {
 
 void PasswordProvider::Ask(const std::shared_ptr<const Credentials>& credentials, Reply reply) {
   if (!credentials->user_name || !credentials->password) {
-    return reply(
-        {Reason::kBadUserNameOrPassword, "a user name and a password are needed", kRule, nullptr});
+    return reply({Reason::kBadUserNameOrPassword, "a user name and a password are needed",
+                  kPasswordFileRule, nullptr});
   }
   auto check = [credentials, reply, provider = name()] {
     const auto& users = credentials->access->passwords->users;
@@ -59,7 +59,8 @@ void PasswordProvider::Ask(const std::shared_ptr<const Credentials>& credentials
     const PasswordHash& hash = known ? user->second : NobodysHash();
     if (!CheckPassword(hash, *credentials->password) || !known) {
       return reply({Reason::kBadUserNameOrPassword,
-                    known ? "the password is wrong" : "there is no such user", kRule, nullptr});
+                    known ? "the password is wrong" : "there is no such user", kPasswordFileRule,
+                    nullptr});
     }
     Verdict verdict = LetIn(provider, *credentials->user_name, *credentials, true);
     auto identity = std::make_shared<Identity>(*verdict.identity);
@@ -68,7 +69,8 @@ void PasswordProvider::Ask(const std::shared_ptr<const Credentials>& credentials
     reply(std::move(verdict));
   };
   if (!pool_.Submit(std::move(check))) {
-    reply({Reason::kServerBusy, "too many passwords wait to be checked", kRule, nullptr});
+    reply(
+        {Reason::kServerBusy, "too many passwords wait to be checked", kPasswordFileRule, nullptr});
   }
 }
 

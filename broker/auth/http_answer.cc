@@ -16,14 +16,12 @@ namespace {
 using Json = nlohmann::json;
 using mqtt::Reason;
 
-constexpr const char* kRule = "auth.http";
-
 Verdict Unavailable(std::string_view why) {
-  return {Reason::kServerUnavailable, why, kRule, nullptr};
+  return {Reason::kServerUnavailable, why, kHttpRule, nullptr};
 }
 
 Verdict Denied() {
-  return {Reason::kBadUserNameOrPassword, "the service denied the client", kRule, nullptr};
+  return {Reason::kBadUserNameOrPassword, "the service denied the client", kHttpRule, nullptr};
 }
 
 Verdict Allow(const Json& answer, const Credentials& credentials) {

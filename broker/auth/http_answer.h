@@ -22,6 +22,9 @@
 
 namespace tern::auth {
 
+// What a verdict of the service names as its rule.
+inline constexpr const char* kHttpRule = "auth.http";
+
 [[nodiscard]] std::string HttpQuestion(const Credentials& credentials);
 
 // `verdict.identity` is for the client identifier in `credentials`.

@@ -21,7 +21,6 @@ namespace {
 
 using mqtt::Reason;
 
-constexpr const char* kRule = "auth.http";
 constexpr std::size_t kAnswerBytesMax = std::size_t{64} << 10;
 
 std::uint64_t NowMs() {
@@ -173,7 +172,7 @@ class HttpProvider::Driver {
     if (!breaker_.MayAsk(now_ms)) {
       provider_.counters_.refused.Add();
       return question.reply({Reason::kServerUnavailable,
-                             "the service has failed and is left alone for a while", kRule,
+                             "the service has failed and is left alone for a while", kHttpRule,
                              nullptr});
     }
     auto request = std::make_unique<Request>();
@@ -246,7 +245,7 @@ class HttpProvider::Driver {
     const std::uint64_t now_ms = NowMs();
     Verdict verdict;
     if (trouble != nullptr) {
-      verdict = {Reason::kServerUnavailable, "the service did not answer", kRule, nullptr};
+      verdict = {Reason::kServerUnavailable, "the service did not answer", kHttpRule, nullptr};
     } else {
       verdict = ReadHttpAnswer(status, request.answer, *request.question.credentials);
     }
@@ -298,7 +297,8 @@ HttpProvider::~HttpProvider() {
 void HttpProvider::Ask(const std::shared_ptr<const Credentials>& credentials, Reply reply) {
   if (waiting_.fetch_add(1, std::memory_order_relaxed) >= settings_.max_queued) {
     waiting_.fetch_sub(1, std::memory_order_relaxed);
-    return reply({Reason::kServerBusy, "too many clients wait for the service", kRule, nullptr});
+    return reply(
+        {Reason::kServerBusy, "too many clients wait for the service", kHttpRule, nullptr});
   }
   {
     const std::lock_guard lock(mutex_);

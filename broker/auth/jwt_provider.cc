@@ -12,7 +12,7 @@ namespace {
 
 using mqtt::Reason;
 
-constexpr const char* kRule = "auth.jwt";
+constexpr const char* kJwtRule = "auth.jwt";
 
 std::int64_t SystemClock() {
   return std::time(nullptr);
@@ -29,7 +29,7 @@ bool JwtProvider::Takes(const Credentials& credentials) const {
 
 void JwtProvider::Ask(const std::shared_ptr<const Credentials>& credentials, Reply reply) {
   if (!pool_.Submit([this, credentials, reply] { reply(Check(*credentials)); })) {
-    reply({Reason::kServerBusy, "too many credentials wait to be checked", kRule, nullptr});
+    reply({Reason::kServerBusy, "too many credentials wait to be checked", kJwtRule, nullptr});
   }
 }
 
@@ -37,9 +37,10 @@ Verdict JwtProvider::Check(const Credentials& credentials) const {
   const std::int64_t now_s = clock_s_();
   CheckedToken checked =
       CheckToken(*credentials.password, *credentials.access->jwt, settings_, now_s);
-  if (!checked.token) return {Reason::kBadUserNameOrPassword, checked.why, kRule, nullptr};
+  if (!checked.token) return {Reason::kBadUserNameOrPassword, checked.why, kJwtRule, nullptr};
   if (checked.token->client_id && *checked.token->client_id != credentials.client_id) {
-    return {Reason::kNotAuthorized, "the token is for another client identifier", kRule, nullptr};
+    return {Reason::kNotAuthorized, "the token is for another client identifier", kJwtRule,
+            nullptr};
   }
   auto identity = std::make_shared<Identity>();
   identity->user_name = std::move(checked.token->user_name);

@@ -16,6 +16,7 @@
 #include "broker/auth/identity.h"
 #include "broker/auth/lines.h"
 #include "broker/mqtt/protocol.h"
+#include "storage/base/fields.h"
 
 namespace tern::auth {
 
@@ -27,14 +28,10 @@ constexpr std::size_t kNonceBytesMax = 256;
 
 using Key = std::array<std::uint8_t, kKeyBytes>;
 
-std::span<const std::uint8_t> Octets(std::string_view text) {
-  return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
-}
-
 Key Hmac(std::span<const std::uint8_t> key, std::string_view text) {
   Key mac{};
   unsigned size = 0;
-  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), Octets(text).data(), text.size(),
+  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), AsBytes(text).data(), text.size(),
        mac.data(), &size);
   return mac;
 }
@@ -164,7 +161,7 @@ bool ScramExchange::First(std::string_view message, std::string& answer) {
     return Refuse("the first message is malformed");
   }
   const std::string_view header = message.substr(0, message.size() - rest.size());
-  channel_ = EncodeBase64(Octets(header));
+  channel_ = EncodeBase64(AsBytes(header));
   auth_message_ = rest;
 
   const auto name = TakeAttribute(rest, 'n');

@@ -27,7 +27,7 @@ bool HoldsList(const Setting<Struct>& setting) {
   return IsList(setting.field(scratch));
 }
 
-std::string Quoted(const std::string& text) {
+std::string YamlString(const std::string& text) {
   std::string quoted = "\"";
   for (const char c : text) {
     if (c == '"' || c == '\\') quoted += '\\';
@@ -46,12 +46,12 @@ std::string Yaml(const Setting<Struct>& setting, const Struct& from) {
     std::string list = "[";
     for (const std::string& text : **texts) {
       if (list.size() > 1) list += ", ";
-      list += Quoted(text);
+      list += YamlString(text);
     }
     return list + ']';
   }
   if (HoldsList(setting)) return '[' + value + ']';
-  return HoldsText(setting) ? Quoted(value) : value;
+  return HoldsText(setting) ? YamlString(value) : value;
 }
 
 std::string OriginOf(const Loaded& loaded, const std::string& key) {

@@ -35,7 +35,7 @@ const AckRules& RulesOf(PacketType type) noexcept {
   return kAckRules[0];
 }
 
-bool FlagsAllowed(const Frame& frame, Version version) noexcept {
+bool AckFlagsAllowed(const Frame& frame, Version version) noexcept {
   if (frame.type() != PacketType::kPubrel) return frame.flags() == 0;
   // 3.1 lets a client set DUP when it sends PUBREL again.
   return frame.flags() == 0x02 || (version == Version::k31 && frame.flags() == 0x0A);
@@ -43,7 +43,7 @@ bool FlagsAllowed(const Frame& frame, Version version) noexcept {
 
 // What all six begin with.
 PacketId ReadPacketId(Reader& in, const Frame& frame, Version version) noexcept {
-  if (!FlagsAllowed(frame, version)) {
+  if (!AckFlagsAllowed(frame, version)) {
     in.Fail(Reason::kMalformedPacket, RulesOf(frame.type()).flags);
   }
   const PacketId id = in.U16();

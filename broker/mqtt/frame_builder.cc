@@ -34,10 +34,6 @@ Layout LayoutOf(const MessageView& message, const FrameBuilder::Variant& variant
   return layout;
 }
 
-std::uint8_t* PutId(std::uint8_t* out, Property property) noexcept {
-  return PutByte(out, static_cast<std::uint8_t>(property));
-}
-
 std::uint8_t* PutProperties(std::uint8_t* out, const MessageView& message,
                             const FrameBuilder::Variant& variant, std::size_t size) noexcept {
   out = PutVarint(out, size);

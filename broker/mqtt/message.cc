@@ -11,10 +11,6 @@ std::uint8_t* PutText(std::uint8_t* out, std::string_view text) noexcept {
   return PutBytes(out, AsBytes(text));
 }
 
-std::uint8_t* PutId(std::uint8_t* out, Property property) noexcept {
-  return PutByte(out, static_cast<std::uint8_t>(property));
-}
-
 constexpr PropertySet kForwardedSet{Property::kPayloadFormatIndicator, Property::kContentType,
                                     Property::kResponseTopic, Property::kCorrelationData};
 

@@ -10,6 +10,7 @@
 #include <span>
 #include <string_view>
 
+#include "broker/mqtt/properties.h"
 #include "broker/mqtt/protocol.h"
 #include "broker/mqtt/result.h"
 #include "broker/mqtt/utf8.h"
@@ -147,5 +148,9 @@ class Reader {
   const std::uint8_t* end_;
   Malformed error_;
 };
+
+inline std::uint8_t* PutId(std::uint8_t* out, Property property) noexcept {
+  return PutByte(out, static_cast<std::uint8_t>(property));
+}
 
 }  // namespace tern::mqtt

@@ -21,9 +21,6 @@ namespace {
 
 using peer::Meeting;
 
-constexpr auto kPause = std::chrono::milliseconds(100);
-constexpr auto kTellEvery = std::chrono::seconds(5);
-
 // What the cluster says of this disk; kNone: nothing yet.
 life::Loss AskForLoss(const config::Cluster& cluster, Meeting& meeting, const life::Card& card) {
   const life::Newcomer self{card.self, card.record->shards, FormatsOf(cluster),
@@ -59,16 +56,16 @@ void BeginAnew(const config::Settings& settings, disk::Files& files, const life:
   if (const Status open = Meeting::OpenToAsk(TlsFilesOf(settings.cluster), meeting); !open.ok()) {
     throw std::runtime_error(open.sentence());
   }
-  auto tell_at = std::chrono::steady_clock::now() + kTellEvery;
+  auto tell_at = std::chrono::steady_clock::now() + kMeetingTellEvery;
   while (AskForLoss(settings.cluster, *meeting, card) == life::Loss::kNone) {
     if (stopped()) throw Stopped();
     if (std::chrono::steady_clock::now() >= tell_at) {
-      tell_at += kTellEvery;
+      tell_at += kMeetingTellEvery;
       log::Info(who +
                 " and joins as a new one when that cluster confirms it; until then nothing "
                 "here is touched");
     }
-    std::this_thread::sleep_for(kPause);
+    std::this_thread::sleep_for(kMeetingPause);
   }
   const Status status = home::SetAside(files, card.self.disk, kCardFile);
   if (!status.ok()) RefuseDirectory(status.sentence());

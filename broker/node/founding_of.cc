@@ -22,10 +22,6 @@ namespace {
 
 using peer::Meeting;
 
-constexpr auto kPause = std::chrono::milliseconds(100);
-constexpr auto kPatience = std::chrono::milliseconds(500);
-constexpr auto kTellEvery = std::chrono::seconds(5);
-
 template <typename Id>
 Id DrawId() {
   std::random_device device;
@@ -130,7 +126,8 @@ std::vector<Meeting::Place> AskAll(Meeting& meeting, Assembly& assembly,
   std::vector<Meeting::Place> members;
   for (const Meeting::Place& place : places) {
     Meeting::Bytes answer;
-    switch (meeting.Ask(place, Meeting::Subject::kFound, assembly.Show(), kPatience, answer)) {
+    switch (
+        meeting.Ask(place, Meeting::Subject::kFound, assembly.Show(), kMeetingPatience, answer)) {
       case Meeting::Outcome::kAnswered:
         if (const auto card = life::DecodeCard(answer)) {
           assembly.Hear(*card);
@@ -182,7 +179,8 @@ life::Card FoundWithData(const config::Cluster& cluster, disk::Files& files) {
   for (const Meeting::Place& place : Resolve(cluster.seeds)) {
     // No card is shown: those who still meet must not count on this node.
     Meeting::Bytes answer;
-    const auto outcome = meeting->Ask(place, Meeting::Subject::kFound, {}, kPatience, answer);
+    const auto outcome =
+        meeting->Ask(place, Meeting::Subject::kFound, {}, kMeetingPatience, answer);
     if (outcome != Meeting::Outcome::kOver) continue;
     RefuseDirectory(files.Describe("journal") + ": node " + identity.node +
                     " has data of its own, and the node at " + place.address +
@@ -260,7 +258,7 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
   if (!status.ok()) throw std::runtime_error("cluster.listen: " + status.sentence());
   log::Info("founding a cluster",
             {{"node", self.name}, {"address", self.address}, {"expect", settings.cluster.expect}});
-  auto tell_at = std::chrono::steady_clock::now() + kTellEvery;
+  auto tell_at = std::chrono::steady_clock::now() + kMeetingTellEvery;
   while (!assembly.Done()) {
     if (stopped()) throw Stopped();
     const auto members = AskAll(*meeting, assembly, Resolve(settings.cluster.seeds));
@@ -272,10 +270,10 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
     static_cast<void>(AskAll(*meeting, assembly, assembly.Founders()));
     if (assembly.Done()) break;
     if (std::chrono::steady_clock::now() >= tell_at) {
-      tell_at += kTellEvery;
+      tell_at += kMeetingTellEvery;
       log::Info("waiting for other nodes", {{"missing", assembly.Missing()}});
     }
-    std::this_thread::sleep_for(kPause);
+    std::this_thread::sleep_for(kMeetingPause);
   }
   log::Info("the cluster is founded", {{"nodes", assembly.record().founders.size()}});
   return Membership{assembly.record(), self};

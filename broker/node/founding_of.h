@@ -6,12 +6,19 @@
 #include <optional>
 #include <string>
 
+#include <chrono>
 #include "broker/config/settings.h"
 #include "cluster/life/record.h"
 #include "cluster/peer/channel.h"
 #include "storage/disk/files.h"
 
 namespace tern::node {
+
+// A node that starts asks its seeds in rounds: how long it waits for one of them, how long between
+// two rounds, and how often it logs what it waits for.
+inline constexpr auto kMeetingPatience = std::chrono::milliseconds(500);
+inline constexpr auto kMeetingPause = std::chrono::milliseconds(100);
+inline constexpr auto kMeetingTellEvery = std::chrono::seconds(5);
 
 // What this node has agreed to, and its own part in it.
 struct Membership {

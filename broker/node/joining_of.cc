@@ -14,8 +14,6 @@ namespace {
 
 using peer::Meeting;
 
-constexpr auto kPatience = std::chrono::milliseconds(500);
-
 }  // namespace
 
 std::vector<Meeting::Place> Resolve(const std::vector<config::HostPort>& seeds) {
@@ -49,8 +47,8 @@ Meeting::Place PlaceAt(const std::string& address) {
 std::optional<life::Admission> AskToJoin(Meeting& meeting, const Meeting::Place& place,
                                          const life::Newcomer& newcomer) {
   Meeting::Bytes answer;
-  const Meeting::Outcome outcome = meeting.Ask(place, Meeting::Subject::kJoin,
-                                               life::EncodeNewcomer(newcomer), kPatience, answer);
+  const Meeting::Outcome outcome = meeting.Ask(
+      place, Meeting::Subject::kJoin, life::EncodeNewcomer(newcomer), kMeetingPatience, answer);
   if (outcome == Meeting::Outcome::kNobody) return std::nullopt;
   if (outcome == Meeting::Outcome::kAnswered) return life::DecodeAdmission(answer);
   return life::Admission{"node " + newcomer.self.name + " (" + newcomer.self.address +

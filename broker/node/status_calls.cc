@@ -14,7 +14,7 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 
 // A sum of gauges that different threads write may be read half-way through a change.
-std::uint32_t Shown(std::int64_t gauge) {
+std::uint32_t ShownGauge(std::int64_t gauge) {
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(gauge, 0, UINT32_MAX));
 }
 
@@ -42,14 +42,14 @@ void AddMessages(const StatusSources& sources, v1::NodeStatus& status) {
 
 void AddStore(const StatusSources& sources, v1::NodeStatus& status) {
   const replica::StoreLeaders& store = sources.calls.store().leaders();
-  status.set_sessions(Shown(store.Sum(&replica::StoreCounters::sessions)));
-  status.set_queued(Shown(store.Sum(&replica::StoreCounters::queued)));
-  status.set_retained(Shown(store.Sum(&replica::StoreCounters::retained)));
+  status.set_sessions(ShownGauge(store.Sum(&replica::StoreCounters::sessions)));
+  status.set_queued(ShownGauge(store.Sum(&replica::StoreCounters::queued)));
+  status.set_retained(ShownGauge(store.Sum(&replica::StoreCounters::retained)));
   std::int64_t unapplied = 0;
   for (std::uint32_t shard = 0; shard < sources.groups.shards(); ++shard) {
     unapplied += sources.groups.gauges(shard).unapplied.Value();
   }
-  status.set_unapplied(Shown(unapplied));
+  status.set_unapplied(ShownGauge(unapplied));
 }
 
 void Show(const StatusSources& sources, v1::NodeStatus& status) {
@@ -70,7 +70,7 @@ void Show(const StatusSources& sources, v1::NodeStatus& status) {
   for (const auto& sessions : sources.calls.reactors()) {
     connected += sessions->counters().connected.Value();
   }
-  status.set_connections(Shown(connected));
+  status.set_connections(ShownGauge(connected));
   AddStore(sources, status);
   AddMessages(sources, status);
 }

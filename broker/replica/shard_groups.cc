@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "broker/replica/office/cluster_store.h"
+#include "cluster/directory/placement.h"
 #include "storage/disk/data_dir_lock.h"
 
 namespace tern::replica {
 namespace {
 
-constexpr raft::GroupId kDirectory(0);
 // Where the I/O pool has no place for a page, it is asked again after this.
 constexpr std::uint64_t kPageAgainMs = 20;
 
@@ -39,7 +39,7 @@ void ShardGroups::Add(std::uint32_t shard, std::unique_ptr<group::Machine> machi
 }
 
 void ShardGroups::AddDirectory(std::unique_ptr<group::Machine> machine) {
-  AddGroup(kDirectory, std::move(machine));
+  AddGroup(directory::kGroup, std::move(machine));
 }
 
 void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> machine) {

@@ -10,8 +10,6 @@
 namespace tern::routing {
 namespace {
 
-constexpr std::size_t kCacheLine = 64;
-
 bool IsCut(std::size_t bytes) noexcept {
   return !kSanitized && bytes >= ArrayPool::kSmallestCut && bytes <= ArrayPool::kLargestCut;
 }

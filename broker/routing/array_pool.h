@@ -16,6 +16,8 @@
 
 namespace tern::routing {
 
+inline constexpr std::size_t kCacheLine = 64;
+
 class ArrayPool {
  public:
   // The arrays that are cut from chunks. A smaller one would have a chunk to itself for too long,

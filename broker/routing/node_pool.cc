@@ -8,8 +8,6 @@
 namespace tern::routing {
 namespace {
 
-constexpr std::size_t kCacheLine = 64;
-
 constexpr std::size_t RoundUp(std::size_t bytes, std::size_t unit) noexcept {
   return (bytes + unit - 1) / unit * unit;
 }

@@ -14,23 +14,19 @@ constexpr std::uint8_t kReplicasMax = 7;
 
 // ---- writing ----
 
-void PutId(FieldWriter& out, const std::array<std::uint8_t, 16>& id) {
-  for (const std::uint8_t byte : id) out.Put(byte);
-}
-
 void PutTexts(FieldWriter& out, const std::vector<std::string_view>& texts) {
   out.Put(static_cast<std::uint32_t>(texts.size()));
   for (const std::string_view text : texts) out.PutText(text);
 }
 
 void PutFields(FieldWriter& out, const FoundEntry& found) {
-  PutId(out, found.cluster);
+  out.Append(found.cluster);
   out.Put(found.shards);
   out.Put(found.replicas);
   out.Put(static_cast<std::uint32_t>(found.founders.size()));
   for (const FoundEntry::Founder& founder : found.founders) {
     out.PutText(founder.name);
-    PutId(out, founder.disk);
+    out.Append(founder.disk);
     out.PutText(founder.address);
     out.Put(founder.version.raw());
   }
@@ -39,7 +35,7 @@ void PutFields(FieldWriter& out, const FoundEntry& found) {
 void PutFields(FieldWriter& out, const RegisterEntry& entry) {
   const Registration& registration = entry.registration;
   out.PutText(registration.name);
-  PutId(out, registration.disk);
+  out.Append(registration.disk);
   out.PutText(registration.address);
   out.Put(registration.boot.number);
   out.Put(registration.boot.nonce);
@@ -93,7 +89,7 @@ void PutFields(FieldWriter& out, const SettingEntry& setting) {
 
 void PutFields(FieldWriter& out, const AdmitEntry& admit) {
   out.PutText(admit.newcomer.name);
-  PutId(out, admit.newcomer.disk);
+  out.Append(admit.newcomer.disk);
   out.PutText(admit.newcomer.address);
   out.Put(admit.newcomer.version.raw());
 }
@@ -112,12 +108,6 @@ Number GetNumber(FieldReader& in) {
   return Number(in.Get<typename Number::raw_type>());
 }
 
-std::array<std::uint8_t, 16> GetId(FieldReader& in) {
-  std::array<std::uint8_t, 16> id{};
-  for (std::uint8_t& byte : id) byte = in.Get<std::uint8_t>();
-  return id;
-}
-
 // A value of an enumeration whose values are 1 to `last`.
 template <typename Value>
 Value GetValue(FieldReader& in, Value last) {
@@ -134,13 +124,13 @@ std::vector<std::string_view> GetTexts(FieldReader& in) {
 
 void GetFields(FieldReader& in, FoundEntry& found) {
   constexpr std::size_t kFounderBytesMin = 2 + 16 + 2 + 2;
-  found.cluster = GetId(in);
+  in.Fill(found.cluster);
   found.shards = in.Get<std::uint16_t>();
   found.replicas = in.Get<std::uint8_t>();
   found.founders.resize(in.GetCount(kFounderBytesMin));
   for (FoundEntry::Founder& founder : found.founders) {
     founder.name = in.GetText();
-    founder.disk = GetId(in);
+    in.Fill(founder.disk);
     founder.address = in.GetText();
     founder.version = GetNumber<FormatVersion>(in);
   }
@@ -152,7 +142,7 @@ void GetFields(FieldReader& in, FoundEntry& found) {
 void GetFields(FieldReader& in, RegisterEntry& entry) {
   Registration& registration = entry.registration;
   registration.name = in.GetText();
-  registration.disk = GetId(in);
+  in.Fill(registration.disk);
   registration.address = in.GetText();
   registration.boot.number = in.Get<std::uint64_t>();
   registration.boot.nonce = in.Get<std::uint64_t>();
@@ -208,7 +198,7 @@ void GetFields(FieldReader& in, SettingEntry& setting) {
 
 void GetFields(FieldReader& in, AdmitEntry& admit) {
   admit.newcomer.name = in.GetText();
-  admit.newcomer.disk = GetId(in);
+  in.Fill(admit.newcomer.disk);
   admit.newcomer.address = in.GetText();
   admit.newcomer.version = GetNumber<FormatVersion>(in);
 }

@@ -9,10 +9,10 @@ namespace {
 // Replicas that are being filled at one time: each costs a copy of its shard.
 constexpr std::size_t kFillingMax = 4;
 
-class Planner {
+class KeeperPlanner {
  public:
-  Planner(const Placement& placement, std::size_t keepers, std::span<const Candidate> candidates,
-          const HasCaughtUp& has_caught_up)
+  KeeperPlanner(const Placement& placement, std::size_t keepers,
+                std::span<const Candidate> candidates, const HasCaughtUp& has_caught_up)
       : placement_(placement), candidates_(candidates), has_caught_up_(has_caught_up) {
     for (const ShardPlace& place : placement.shards()) {
       filling_ += place.seats.size() - place.Voters();
@@ -99,7 +99,7 @@ class Planner {
 std::optional<PlaceChange> NextChange(const Placement& placement, std::size_t keepers,
                                       std::span<const Candidate> candidates,
                                       const HasCaughtUp& has_caught_up) {
-  return Planner(placement, keepers, candidates, has_caught_up).Next();
+  return KeeperPlanner(placement, keepers, candidates, has_caught_up).Next();
 }
 
 }  // namespace tern::directory

@@ -24,6 +24,9 @@
 
 namespace tern::directory {
 
+// The Raft group of the directory itself. Those of the shards follow it.
+inline constexpr raft::GroupId kGroup(0);
+
 struct Seat {
   raft::ReplicaId replica;
   NodeId node;

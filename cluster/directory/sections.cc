@@ -19,10 +19,10 @@ struct Share {
 
 using Shares = std::map<NodeId, Share>;  // only of nodes that have something
 
-class Planner {
+class SectionPlanner {
  public:
-  Planner(const Placement& placement, std::uint16_t sections, std::size_t keepers,
-          std::span<const Candidate> candidates)
+  SectionPlanner(const Placement& placement, std::uint16_t sections, std::size_t keepers,
+                 std::span<const Candidate> candidates)
       : placement_(placement), keepers_(keepers), candidates_(candidates), sections_(sections) {
     for (std::size_t shard = 0; shard < placement.shards().size(); ++shard) {
       for (const Seat& seat : placement.shards()[shard].seats) {
@@ -41,10 +41,11 @@ class Planner {
   }
 
   [[nodiscard]] std::optional<SectionChange> Next() const {
-    for (const auto step : {&Planner::GiveUp, &Planner::Release, &Planner::Fill}) {
+    for (const auto step :
+         {&SectionPlanner::GiveUp, &SectionPlanner::Release, &SectionPlanner::Fill}) {
       for (std::size_t number = 0; number < sections_.size(); ++number) {
         const std::optional<NodeId> node = (this->*step)(number);
-        if (node) return Change(number, *node, step == &Planner::Fill);
+        if (node) return Change(number, *node, step == &SectionPlanner::Fill);
       }
     }
     return Balance();
@@ -231,7 +232,7 @@ class Match {
 std::optional<SectionChange> NextChange(const Placement& placement, std::uint16_t sections,
                                         std::size_t keepers,
                                         std::span<const Candidate> candidates) {
-  return Planner(placement, sections, keepers, candidates).Next();
+  return SectionPlanner(placement, sections, keepers, candidates).Next();
 }
 
 std::vector<std::vector<NodeId>> LeadersOf(const Placement& placement, std::uint16_t sections,

@@ -16,20 +16,10 @@ constexpr std::uint8_t kFirstVersion = 1;
 constexpr std::uint8_t kVotes = 1;
 constexpr std::uint8_t kLeaves = 2;
 
-template <typename Id>
-void PutId(FieldWriter& out, const Id& id) {
-  out.Append(id);
-}
-
-template <typename Id>
-void GetId(FieldReader& in, Id& id) {
-  for (std::uint8_t& byte : id) byte = in.Get<std::uint8_t>();
-}
-
 void Put(FieldWriter& out, const Node& node) {
   out.Put(node.id.raw());
   out.PutText(node.name);
-  PutId(out, node.disk);
+  out.Append(node.disk);
   out.PutText(node.address);
   out.Put(node.incarnation.raw());
   out.Put(node.boot.number);
@@ -43,7 +33,7 @@ Node GetNode(FieldReader& in) {
   Node node;
   node.id = NodeId(in.Get<std::uint64_t>());
   node.name = in.GetText();
-  GetId(in, node.disk);
+  in.Fill(node.disk);
   node.address = in.GetText();
   node.incarnation = Incarnation(in.Get<std::uint64_t>());
   node.boot.number = in.Get<std::uint64_t>();
@@ -81,7 +71,7 @@ std::vector<std::uint8_t> Directory::Encode() const {
   FieldWriter out;
   out.Put(leaving ? kStateVersion : kFirstVersion);
   out.Put(replicas_);
-  PutId(out, cluster_);
+  out.Append(cluster_);
   out.Put(static_cast<std::uint32_t>(nodes_.all().size()));
   for (const auto& [id, node] : nodes_.all()) Put(out, node);
   out.Put(static_cast<std::uint32_t>(placement_.shards().size()));
@@ -126,7 +116,7 @@ Status Directory::Decode(std::span<const std::uint8_t> bytes) {
   }
   in.Demand(version >= kFirstVersion);
   replicas_ = in.Get<std::uint8_t>();
-  GetId(in, cluster_);
+  in.Fill(cluster_);
   for (std::uint32_t left = in.GetCount(60); left > 0 && in.ok(); --left) {
     Node node = GetNode(in);
     in.Demand(nodes_.Find(node.id) == nullptr);

@@ -8,14 +8,9 @@
 namespace tern::life {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kAdmissionVersion = 1;
 // From which version on nodes know of others that came later.
 constexpr directory::FormatVersion kAdmits(2);
-
-template <typename Id>
-void GetId(FieldReader& in, Id& id) {
-  for (std::uint8_t& byte : id) byte = in.Get<std::uint8_t>();
-}
 
 std::string Text(const std::string& name, const std::string& address) {
   return "node " + name + " (" + address + ")";
@@ -37,7 +32,7 @@ Record RecordOf(const directory::Directory& directory, std::uint16_t sections) {
 
 std::vector<std::uint8_t> EncodeNewcomer(const Newcomer& newcomer) {
   FieldWriter out;
-  out.Put(kVersion);
+  out.Put(kAdmissionVersion);
   out.PutText(newcomer.self.name);
   out.Append(newcomer.self.disk);
   out.PutText(newcomer.self.address);
@@ -49,14 +44,14 @@ std::vector<std::uint8_t> EncodeNewcomer(const Newcomer& newcomer) {
 
 std::optional<Newcomer> DecodeNewcomer(std::span<const std::uint8_t> bytes) {
   FieldReader in(bytes);
-  in.Demand(in.Get<std::uint8_t>() == kVersion);
+  in.Demand(in.Get<std::uint8_t>() == kAdmissionVersion);
   Newcomer newcomer;
   newcomer.self.name = in.GetText();
-  GetId(in, newcomer.self.disk);
+  in.Fill(newcomer.self.disk);
   newcomer.self.address = in.GetText();
   newcomer.shards = in.Get<std::uint16_t>();
   newcomer.version = directory::FormatVersion(in.Get<std::uint16_t>());
-  GetId(in, newcomer.cluster);
+  in.Fill(newcomer.cluster);
   in.Demand(!newcomer.self.name.empty() && !newcomer.self.address.empty());
   if (!in.Complete()) return std::nullopt;
   return newcomer;
@@ -64,7 +59,7 @@ std::optional<Newcomer> DecodeNewcomer(std::span<const std::uint8_t> bytes) {
 
 std::vector<std::uint8_t> EncodeAdmission(const Admission& admission) {
   FieldWriter out;
-  out.Put(kVersion);
+  out.Put(kAdmissionVersion);
   out.PutText(admission.refusal);
   out.Put(static_cast<std::uint8_t>(admission.loss));
   out.Put(static_cast<std::uint8_t>(admission.record.has_value()));
@@ -74,7 +69,7 @@ std::vector<std::uint8_t> EncodeAdmission(const Admission& admission) {
 
 std::optional<Admission> DecodeAdmission(std::span<const std::uint8_t> bytes) {
   FieldReader in(bytes);
-  in.Demand(in.Get<std::uint8_t>() == kVersion);
+  in.Demand(in.Get<std::uint8_t>() == kAdmissionVersion);
   Admission admission;
   admission.refusal = in.GetText();
   admission.loss = static_cast<Loss>(in.Get<std::uint8_t>());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "cluster/directory/placement.h"
 #include "cluster/life/duties.h"
 #include "cluster/life/words.h"
 #include "storage/base/check.h"
@@ -11,7 +12,6 @@
 namespace tern::life {
 namespace {
 
-constexpr raft::GroupId kGroup(0);
 // How often a node asks to be registered, and one that is proposed waits for its entry.
 constexpr std::uint64_t kRegisterMs = 200;
 constexpr std::uint64_t kLeadMs = 50;
@@ -66,7 +66,7 @@ bool Member::Keeps(NodeId node) const {
       return seat != nullptr && seat->voter && !seat->leaving;
     });
   }
-  const auto meta = host_->Find(kGroup)->AppliedMeta();
+  const auto meta = host_->Find(directory::kGroup)->AppliedMeta();
   return placement.Keeps(node) && meta && meta->membership.IsVoter(raft::ReplicaId(node.raw()));
 }
 
@@ -79,7 +79,7 @@ bool Member::MayLead(const directory::Node& node) const {
 
 void Member::Turn(std::uint64_t now_ms) {
   now_ms_ = now_ms;
-  const raft::Status status = host_->Find(kGroup)->core().GetStatus();
+  const raft::Status status = host_->Find(directory::kGroup)->core().GetStatus();
   office_ = {status.role, status.term, status.leader};
   applied_ = status.applied;
   gauges_.reads.Set(std::ssize(questions_));
@@ -115,7 +115,7 @@ void Member::Turn(std::uint64_t now_ms) {
 
 void Member::Lead(std::uint64_t now_ms) {
   if (!directory_.founded()) return Found();
-  const raft::Status status = host_->Find(kGroup)->core().GetStatus();
+  const raft::Status status = host_->Find(directory::kGroup)->core().GetStatus();
   leader_->OnApplied(applied_, status.committed, now_ms);
   if (now_ms < led_ms_ + kLeadMs) return;
   led_ms_ = now_ms;
@@ -125,19 +125,19 @@ void Member::Lead(std::uint64_t now_ms) {
 }
 
 bool Member::HandOver() {
-  const raft::Membership& members = host_->Find(kGroup)->core().LatestMembership();
+  const raft::Membership& members = host_->Find(directory::kGroup)->core().LatestMembership();
   for (const NodeId id : directory_.nodes().Up()) {
     const raft::ReplicaId replica(id.raw());
     if (id == self_ || !members.IsVoter(replica)) continue;
     if (!MayLead(*directory_.nodes().Find(id))) continue;
-    static_cast<void>(host_->Core(kGroup)->Transfer(replica));
+    static_cast<void>(host_->Core(directory::kGroup)->Transfer(replica));
     return true;
   }
   return false;
 }
 
 void Member::Found() {
-  const raft::Status status = host_->Find(kGroup)->core().GetStatus();
+  const raft::Status status = host_->Find(directory::kGroup)->core().GetStatus();
   if (status.applied < status.last) return;  // It is on its way.
   directory::FoundEntry found;
   found.cluster = options_.record.cluster;
@@ -249,7 +249,7 @@ void Member::Ask(NodeId node, directory::Node::Duty duty) {
 }
 
 bool Member::MayGo() const {
-  const raft::Membership& members = host_->Find(kGroup)->core().LatestMembership();
+  const raft::Membership& members = host_->Find(directory::kGroup)->core().LatestMembership();
   return life::MayGo(directory_, self_, members.IsVoter(raft::ReplicaId(self_.raw())));
 }
 
@@ -337,19 +337,20 @@ std::optional<raft::LogIndex> Member::Propose(const directory::Entry& entry) {
   }
   const std::vector<std::uint8_t> bytes = directory::EncodeEntry(entry);
   const SharedBytes command[] = {SharedBytes::Copy(bytes)};
-  if (host_->Propose(kGroup, command, group::Tag(1)) != raft::Refusal::kNone) return std::nullopt;
-  return host_->Find(kGroup)->core().GetStatus().last;
+  if (host_->Propose(directory::kGroup, command, group::Tag(1)) != raft::Refusal::kNone)
+    return std::nullopt;
+  return host_->Find(directory::kGroup)->core().GetStatus().last;
 }
 
 void Member::Confirm(std::uint64_t round) {
   questions_.push_back({++last_read_, round, nullptr, std::nullopt});
-  static_cast<void>(host_->Read(kGroup, raft::ReadId(last_read_)));
+  static_cast<void>(host_->Read(directory::kGroup, raft::ReadId(last_read_)));
 }
 
 // None is dropped: whoever asks waits for the answer before he asks again, and that is the bound.
 void Member::Confirm(std::function<void()> confirmed) {
   questions_.push_back({++last_read_, 0, std::move(confirmed), std::nullopt});
-  static_cast<void>(host_->Read(kGroup, raft::ReadId(last_read_)));
+  static_cast<void>(host_->Read(directory::kGroup, raft::ReadId(last_read_)));
 }
 
 void Member::Answer(NodeId node, const directory::LeaseAnswer& answer) {

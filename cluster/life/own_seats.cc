@@ -1,11 +1,11 @@
 #include "cluster/life/own_seats.h"
 
+#include "cluster/directory/placement.h"
 #include "storage/base/log.h"
 
 namespace tern::life {
 namespace {
 
-constexpr raft::GroupId kDirectory(0);
 // A replica that no group ever has.
 constexpr raft::ReplicaId kNobody(UINT64_MAX);
 
@@ -37,7 +37,7 @@ void OwnSeats::Turn(bool registered) {
 }
 
 void OwnSeats::Forget(raft::GroupId group) {
-  const group::HostedGroup& directory = *host_->Find(kDirectory);
+  const group::HostedGroup& directory = *host_->Find(directory::kGroup);
   const raft::LogIndex applied = directory.core().GetStatus().applied;
   const raft::LogIndex since = without_seat_.try_emplace(group, applied).first->second;
   if (directory.Checkpointed() < since) return host_->HastenCheckpoint();

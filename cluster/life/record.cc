@@ -7,7 +7,7 @@
 namespace tern::life {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kRecordVersion = 1;
 constexpr std::uint8_t kHasRecord = 1;
 constexpr std::uint8_t kComplete = 2;
 constexpr std::uint8_t kCameLater = 4;  // the record has numbers of nodes
@@ -28,11 +28,6 @@ void GetShards(FieldReader& in, Of& of) {
   of.sections = static_cast<std::uint16_t>((both >> kShardsBits) + 1U);
 }
 
-template <typename Id>
-void GetId(FieldReader& in, Id& id) {
-  for (std::uint8_t& byte : id) byte = in.Get<std::uint8_t>();
-}
-
 void Put(FieldWriter& out, const Founder& founder) {
   out.PutText(founder.name);
   out.Append(founder.disk);
@@ -42,7 +37,7 @@ void Put(FieldWriter& out, const Founder& founder) {
 Founder GetFounder(FieldReader& in) {
   Founder founder;
   founder.name = in.GetText();
-  GetId(in, founder.disk);
+  in.Fill(founder.disk);
   founder.address = in.GetText();
   in.Demand(!founder.name.empty() && !founder.address.empty());
   return founder;
@@ -72,7 +67,7 @@ void PutRecord(FieldWriter& out, const Record& record) {
 
 std::vector<std::uint8_t> EncodeCard(const Card& card) {
   FieldWriter out;
-  out.Put(kVersion);
+  out.Put(kRecordVersion);
   Put(out, card.self);
   out.Put(card.expect);
   PutShards(out, card);
@@ -87,7 +82,7 @@ std::vector<std::uint8_t> EncodeCard(const Card& card) {
 
 Record GetRecord(FieldReader& in, bool numbered) {
   Record record;
-  GetId(in, record.cluster);
+  in.Fill(record.cluster);
   GetShards(in, record);
   in.Demand(record.sections <= record.shards);
   for (std::uint32_t left = in.GetCount(22); left > 0 && in.ok(); --left) {
@@ -105,7 +100,7 @@ Record GetRecord(FieldReader& in, bool numbered) {
 
 std::optional<Card> DecodeCard(std::span<const std::uint8_t> bytes) {
   FieldReader in(bytes);
-  in.Demand(in.Get<std::uint8_t>() == kVersion);
+  in.Demand(in.Get<std::uint8_t>() == kRecordVersion);
   Card card;
   card.self = GetFounder(in);
   card.expect = in.Get<std::uint16_t>();

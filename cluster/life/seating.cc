@@ -1,13 +1,13 @@
 #include "cluster/life/seating.h"
 
 #include <algorithm>
+#include "cluster/directory/placement.h"
 
 namespace tern::life {
 namespace {
 
 using Kind = raft::MembershipChange::Kind;
 
-constexpr raft::GroupId kDirectory(0);
 // Of the leader's log, that a learner may lack when it is given a vote.
 constexpr std::uint64_t kLagMax = 64;
 
@@ -50,7 +50,7 @@ std::optional<raft::MembershipChange> NextChange(const raft::Membership& now,
 
 void Seating::Turn() {
   if (!directory_.founded()) return;
-  Change(kDirectory, OfDirectory(), true);
+  Change(directory::kGroup, OfDirectory(), true);
   const bool must_wait = MustWait();
   const auto& shards = directory_.placement().shards();
   for (std::size_t shard = 0; shard < shards.size(); ++shard) {
@@ -119,7 +119,7 @@ void Seating::Change(raft::GroupId group, const Seated& wanted, bool may_remove,
 }
 
 Seated Seating::OfDirectory() const {
-  const raft::Membership& now = host_->Find(kDirectory)->core().LatestMembership();
+  const raft::Membership& now = host_->Find(directory::kGroup)->core().LatestMembership();
   Seated wanted;
   for (const auto& [id, node] : directory_.nodes().all()) {
     if (node.Gone()) continue;
@@ -141,9 +141,9 @@ bool Seating::VotesInAll(directory::NodeId node) const {
 }
 
 bool Seating::MustWait() const {
-  return std::ranges::any_of(Committed(*host_, kDirectory).voters, [this](raft::ReplicaId voter) {
-    return !Keeps(directory::NodeId(voter.raw()));
-  });
+  return std::ranges::any_of(
+      Committed(*host_, directory::kGroup).voters,
+      [this](raft::ReplicaId voter) { return !Keeps(directory::NodeId(voter.raw())); });
 }
 
 bool Seating::HasCaughtUp(directory::ShardNumber shard, raft::ReplicaId replica) const {

@@ -12,12 +12,12 @@
 namespace tern::peer {
 namespace {
 
-constexpr char kMethod[] = "/ternmq.link.v1.Link/Meet";
+constexpr char kMeetMethod[] = "/ternmq.link.v1.Link/Meet";
 constexpr char kJoinMethod[] = "/ternmq.link.v1.Link/Join";  // grpc_rpc.cc
 // A larger message is no card.
 constexpr int kBytesMax = 64 * 1024;
 
-Meeting::Bytes ToBytes(const grpc::ByteBuffer& buffer) {
+Meeting::Bytes ToMeetingBytes(const grpc::ByteBuffer& buffer) {
   Meeting::Bytes bytes;
   std::vector<grpc::Slice> slices;
   if (!buffer.Valid() || !buffer.Dump(&slices).ok()) return bytes;
@@ -42,7 +42,7 @@ class Visit : public grpc::ServerGenericBidiReactor {
   }
   void OnReadDone(bool ok) override {
     if (!ok) return Finish(grpc::Status(grpc::INVALID_ARGUMENT, ""));
-    answered_ = ToBuffer(answer_(ToBytes(question_)));
+    answered_ = ToBuffer(answer_(ToMeetingBytes(question_)));
     StartWriteAndFinish(&answered_, grpc::WriteOptions(), grpc::Status::OK);
   }
   void OnDone() override { delete this; }
@@ -84,7 +84,7 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + patience);
     grpc::CompletionQueue queue;
-    const char* const method = subject == Subject::kFound ? kMethod : kJoinMethod;
+    const char* const method = subject == Subject::kFound ? kMeetMethod : kJoinMethod;
     const auto call = stub.PrepareUnaryCall(&context, method, ToBuffer(question), &queue);
     grpc::ByteBuffer answered;
     grpc::Status status;
@@ -99,14 +99,14 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
     if (silent) return Outcome::kNobody;
     // Somebody is there and knows no such question.
     if (!status.ok()) return Outcome::kOver;
-    answer = ToBytes(answered);
+    answer = ToMeetingBytes(answered);
     return Outcome::kAnswered;
   }
 
  private:
   grpc::ServerGenericBidiReactor* CreateReactor(
       grpc::GenericCallbackServerContext* context) override {
-    return new Visit(answer_, context->method() == kMethod);
+    return new Visit(answer_, context->method() == kMeetMethod);
   }
 
   const Answer answer_;

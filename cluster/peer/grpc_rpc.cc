@@ -23,7 +23,7 @@
 namespace tern::peer {
 namespace {
 
-constexpr char kMethod[] = "/ternmq.link.v1.Link/Open";
+constexpr char kOpenMethod[] = "/ternmq.link.v1.Link/Open";
 constexpr char kQuestionMethod[] = "/ternmq.link.v1.Link/Join";  // as grpc_meeting.cc asks it
 // A connection carries the streams of one class; a few more may still be ending.
 constexpr int kStreamsPerConnectionMax = 64;
@@ -187,7 +187,7 @@ class OutgoingCall : public GrpcCall<grpc::GenericClientAsyncReaderWriter> {
  public:
   OutgoingCall(EventQueue& events, const std::shared_ptr<grpc::Channel>& channel, Event& started)
       : GrpcCall(events), channel_(channel) {
-    stream_ = grpc::GenericStub(channel_).PrepareCall(&context_, kMethod, events.get());
+    stream_ = grpc::GenericStub(channel_).PrepareCall(&context_, kOpenMethod, events.get());
     stream_->StartCall(&started);
   }
   // The stream lies in the memory of the call, which the context holds.
@@ -228,7 +228,7 @@ class IncomingCall : public GrpcCall<grpc::GenericServerAsyncReaderWriter> {
   }
   std::string Error() const override { return {}; }
   [[nodiscard]] Purpose GetPurpose() const {
-    if (context_.method() == kMethod) return Purpose::kLane;
+    if (context_.method() == kOpenMethod) return Purpose::kLane;
     return context_.method() == kQuestionMethod ? Purpose::kQuestion : Purpose::kOther;
   }
 

@@ -83,6 +83,10 @@ class FieldReader {
   }
   [[nodiscard]] std::string_view GetText() { return AsText(GetSpan(Get<std::uint16_t>())); }
   [[nodiscard]] std::span<const std::uint8_t> GetBytes() { return GetSpan(Get<std::uint32_t>()); }
+  // What Append() wrote: as many bytes as `bytes` has.
+  void Fill(std::span<std::uint8_t> bytes) {
+    for (std::uint8_t& byte : bytes) byte = Get<std::uint8_t>();
+  }
   // The count of a list whose items take at least `item_bytes` each: what cannot be there fails
   // before anybody makes room for it.
   [[nodiscard]] std::uint32_t GetCount(std::size_t item_bytes) {

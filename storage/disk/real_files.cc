@@ -16,7 +16,7 @@
 namespace tern::disk {
 namespace {
 
-Status::Kind KindOf(int error) {
+Status::Kind StatusKindOf(int error) {
   switch (error) {
     case ENOENT:
       return Status::Kind::kNotFound;
@@ -33,7 +33,7 @@ Status::Kind KindOf(int error) {
 }
 
 Status Failed(const std::string& path, const char* what, int error) {
-  return {KindOf(error), path + ": " + what + ": " + std::strerror(error)};
+  return {StatusKindOf(error), path + ": " + what + ": " + std::strerror(error)};
 }
 
 class RealFile : public File {

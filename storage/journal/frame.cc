@@ -9,7 +9,7 @@
 namespace tern::journal {
 namespace {
 
-constexpr std::array<std::uint8_t, 4> kMagic = {'F', 'R', 'A', 'M'};
+constexpr std::array<std::uint8_t, 4> kFrameMagic = {'F', 'R', 'A', 'M'};
 
 std::uint32_t HeaderChecksum(std::uint64_t salt, const std::uint8_t* header) {
   std::array<std::uint8_t, 8> salt_bytes;
@@ -21,7 +21,7 @@ std::optional<FrameHeader> ParseFrameHeader(const SegmentKey& segment,
                                             std::span<const std::uint8_t> bytes) {
   if (bytes.size() < kFrameHeaderBytes) return std::nullopt;
   const std::uint8_t* const in = bytes.data();
-  if (std::memcmp(in, kMagic.data(), kMagic.size()) != 0) return std::nullopt;
+  if (std::memcmp(in, kFrameMagic.data(), kFrameMagic.size()) != 0) return std::nullopt;
   if (GetLittle<std::uint64_t>(in + 16) != segment.number.raw()) return std::nullopt;
   if (GetLittle<std::uint32_t>(in + 4) != HeaderChecksum(segment.salt, in)) return std::nullopt;
   FrameHeader header;
@@ -51,7 +51,7 @@ std::uint32_t ExtendRecordsChecksum(std::uint32_t checksum,
 std::array<std::uint8_t, kFrameHeaderBytes> EncodeFrameHeader(const SegmentKey& segment,
                                                               const FrameHeader& header) {
   std::array<std::uint8_t, kFrameHeaderBytes> bytes{};
-  std::memcpy(bytes.data(), kMagic.data(), kMagic.size());
+  std::memcpy(bytes.data(), kFrameMagic.data(), kFrameMagic.size());
   std::uint8_t* out = PutLittle(bytes.data() + 8, header.bytes);
   out = PutLittle(out, header.records);
   out = PutLittle(out, segment.number.raw());

@@ -9,7 +9,7 @@
 namespace tern::journal {
 namespace {
 
-constexpr std::array<std::uint8_t, 8> kMagic = {'T', 'E', 'R', 'N', 'J', 'R', 'N', 'L'};
+constexpr std::array<std::uint8_t, 8> kSegmentMagic = {'T', 'E', 'R', 'N', 'J', 'R', 'N', 'L'};
 constexpr std::size_t kNumberDigits = 16;
 constexpr std::string_view kSegmentSuffix = ".seg";
 constexpr std::string_view kSparePrefix = "spare-";
@@ -27,7 +27,7 @@ std::optional<std::uint64_t> ParseNumber(std::string_view digits, int base) {
 
 std::array<std::uint8_t, kSegmentHeaderBytes> EncodeSegmentHeader(const SegmentHeader& header) {
   std::array<std::uint8_t, kSegmentHeaderBytes> bytes{};
-  std::memcpy(bytes.data(), kMagic.data(), kMagic.size());
+  std::memcpy(bytes.data(), kSegmentMagic.data(), kSegmentMagic.size());
   PutLittle(bytes.data() + 8, kSegmentVersion);
   std::uint8_t* out = PutLittle(bytes.data() + 16, header.key.number.raw());
   PutLittle(out, header.key.salt);
@@ -40,7 +40,8 @@ std::array<std::uint8_t, kSegmentHeaderBytes> EncodeSegmentHeader(const SegmentH
 Status DecodeSegmentHeader(std::span<const std::uint8_t> bytes, const std::string& name,
                            SegmentHeader& header) {
   const std::uint8_t* const in = bytes.data();
-  if (bytes.size() < kCheckedBytes + 4 || std::memcmp(in, kMagic.data(), kMagic.size()) != 0 ||
+  if (bytes.size() < kCheckedBytes + 4 ||
+      std::memcmp(in, kSegmentMagic.data(), kSegmentMagic.size()) != 0 ||
       GetLittle<std::uint32_t>(in + kCheckedBytes) != Crc32c({in, kCheckedBytes})) {
     return {Status::Kind::kCorrupt, name + ": the header at offset 0 is damaged"};
   }

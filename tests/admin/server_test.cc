@@ -144,9 +144,9 @@ TEST_F(AdminServer, HandsTheApiWhatItIsAsked) {
   EXPECT_THAT(Request(*server, "GET /api/v1"), StartsWith("HTTP/1.1 404 "));
   EXPECT_THAT(Request(*server, "GET /api/v12"), StartsWith("HTTP/1.1 404 "));
 
-  const std::string json = "Content-Type: application/json\r\n";
+  const std::string content_type = "Content-Type: application/json\r\n";
   const std::string body = R"({"topic":"t","text":"x"})";
-  const std::string head = "POST /api/v1/publish HTTP/1.1\r\nHost: localhost\r\n" + json;
+  const std::string head = "POST /api/v1/publish HTTP/1.1\r\nHost: localhost\r\n" + content_type;
   EXPECT_THAT(Exchange(server->port(),
                        head + "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body),
               EndsWith("{\"matched\":true}\n"));

@@ -6,7 +6,7 @@
 namespace tern {
 namespace {
 
-constexpr std::uint64_t kStart = 1'000'000;
+constexpr std::uint64_t kFilled = 1'000'000;
 
 int TakeAll(TokenBucket& bucket, const Rate& rate, std::uint64_t now_ms) {
   int taken = 0;
@@ -16,71 +16,71 @@ int TakeAll(TokenBucket& bucket, const Rate& rate, std::uint64_t now_ms) {
 
 TEST(TokenBucket, GivesItsBurstAndThenItsRate) {
   const Rate rate{.per_second = 10, .burst = 25};
-  TokenBucket bucket(rate, kStart);
-  EXPECT_EQ(TakeAll(bucket, rate, kStart), 25);
-  EXPECT_EQ(TakeAll(bucket, rate, kStart + 99), 0);
-  EXPECT_EQ(TakeAll(bucket, rate, kStart + 100), 1);
-  EXPECT_EQ(TakeAll(bucket, rate, kStart + 1100), 10);
-  EXPECT_EQ(TakeAll(bucket, rate, kStart + 1'000'000), 25) << "never more than the burst";
+  TokenBucket bucket(rate, kFilled);
+  EXPECT_EQ(TakeAll(bucket, rate, kFilled), 25);
+  EXPECT_EQ(TakeAll(bucket, rate, kFilled + 99), 0);
+  EXPECT_EQ(TakeAll(bucket, rate, kFilled + 100), 1);
+  EXPECT_EQ(TakeAll(bucket, rate, kFilled + 1100), 10);
+  EXPECT_EQ(TakeAll(bucket, rate, kFilled + 1'000'000), 25) << "never more than the burst";
 }
 
 TEST(TokenBucket, LosesNothingToSmallSteps) {
   const Rate rate{.per_second = 3, .burst = 3};
-  TokenBucket bucket(rate, kStart);
-  EXPECT_EQ(TakeAll(bucket, rate, kStart), 3);
+  TokenBucket bucket(rate, kFilled);
+  EXPECT_EQ(TakeAll(bucket, rate, kFilled), 3);
   int taken = 0;
-  for (std::uint64_t ms = 1; ms <= 100'000; ++ms) taken += TakeAll(bucket, rate, kStart + ms);
+  for (std::uint64_t ms = 1; ms <= 100'000; ++ms) taken += TakeAll(bucket, rate, kFilled + ms);
   EXPECT_EQ(taken, 300);
 }
 
 TEST(TokenBucket, ABurstBelowTheRateIsTheRate) {
   const Rate rate{.per_second = 7};
-  TokenBucket bucket(rate, kStart);
-  EXPECT_EQ(TakeAll(bucket, rate, kStart), 7);
+  TokenBucket bucket(rate, kFilled);
+  EXPECT_EQ(TakeAll(bucket, rate, kFilled), 7);
 }
 
 TEST(TokenBucket, ADebtIsPaidWithTime) {
   const Rate rate{.per_second = 1000, .burst = 2000};
-  TokenBucket bucket(rate, kStart);
-  bucket.Spend(rate, 2000, kStart);
+  TokenBucket bucket(rate, kFilled);
+  bucket.Spend(rate, 2000, kFilled);
   EXPECT_EQ(bucket.DebtMs(rate), 0u);
-  bucket.Spend(rate, 500, kStart);
+  bucket.Spend(rate, 500, kFilled);
   EXPECT_EQ(bucket.DebtMs(rate), 500u);
-  bucket.Spend(rate, 0, kStart + 200);
+  bucket.Spend(rate, 0, kFilled + 200);
   EXPECT_EQ(bucket.DebtMs(rate), 300u);
-  bucket.Spend(rate, 0, kStart + 500);
+  bucket.Spend(rate, 0, kFilled + 500);
   EXPECT_EQ(bucket.DebtMs(rate), 0u);
 }
 
 TEST(TokenBucket, ADebtIsRoundedUpSoThatItIsPaidThen) {
   const Rate rate{.per_second = 3, .burst = 3};
-  TokenBucket bucket(rate, kStart);
-  bucket.Spend(rate, 4, kStart);
+  TokenBucket bucket(rate, kFilled);
+  bucket.Spend(rate, 4, kFilled);
   const std::uint64_t wait = bucket.DebtMs(rate);
-  bucket.Spend(rate, 0, kStart + wait);
+  bucket.Spend(rate, 0, kFilled + wait);
   EXPECT_EQ(bucket.DebtMs(rate), 0u);
 }
 
 TEST(TokenBucket, NoLimitIsNoLimit) {
   TokenBucket bucket;
   const Rate none{};
-  bucket.Spend(none, UINT64_MAX, kStart);
+  bucket.Spend(none, UINT64_MAX, kFilled);
   EXPECT_EQ(bucket.DebtMs(none), 0u);
-  EXPECT_EQ(TakeAll(bucket, none, kStart), 1'000'000);
+  EXPECT_EQ(TakeAll(bucket, none, kFilled), 1'000'000);
 }
 
 TEST(TokenBucket, TimeThatGoesBackGivesNothing) {
   const Rate rate{.per_second = 10};
-  TokenBucket bucket(rate, kStart);
-  EXPECT_EQ(TakeAll(bucket, rate, kStart), 10);
-  EXPECT_EQ(TakeAll(bucket, rate, kStart - 5000), 0);
+  TokenBucket bucket(rate, kFilled);
+  EXPECT_EQ(TakeAll(bucket, rate, kFilled), 10);
+  EXPECT_EQ(TakeAll(bucket, rate, kFilled - 5000), 0);
 }
 
 TEST(TokenBucket, HugeRatesDoNotOverflow) {
   const Rate rate{.per_second = UINT64_MAX, .burst = UINT64_MAX};
-  TokenBucket bucket(rate, kStart);
-  bucket.Spend(rate, UINT64_MAX, kStart);
-  bucket.Spend(rate, 1, kStart + 1'000'000'000);
+  TokenBucket bucket(rate, kFilled);
+  bucket.Spend(rate, UINT64_MAX, kFilled);
+  bucket.Spend(rate, 1, kFilled + 1'000'000'000);
   EXPECT_EQ(bucket.DebtMs(rate), 0u);
 }
 

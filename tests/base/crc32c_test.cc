@@ -6,13 +6,10 @@
 #include <random>
 #include <string_view>
 #include <vector>
+#include "storage/base/fields.h"
 
 namespace tern {
 namespace {
-
-std::span<const std::uint8_t> Bytes(std::string_view text) {
-  return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
-}
 
 // The examples of RFC 3720, appendix B.4.
 TEST(Crc32c, GivesTheExamplesOfTheStandard) {
@@ -22,7 +19,7 @@ TEST(Crc32c, GivesTheExamplesOfTheStandard) {
   EXPECT_EQ(Crc32c(bytes), 0x62A8AB43u);
   for (std::size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<std::uint8_t>(i);
   EXPECT_EQ(Crc32c(bytes), 0x46DD794Eu);
-  EXPECT_EQ(Crc32c(Bytes("123456789")), 0xE3069283u);
+  EXPECT_EQ(Crc32c(AsBytes("123456789")), 0xE3069283u);
   EXPECT_EQ(Crc32c({}), 0u);
 }
 

@@ -3,13 +3,10 @@
 #include <gtest/gtest.h>
 
 #include <string_view>
+#include "storage/base/fields.h"
 
 namespace tern {
 namespace {
-
-std::span<const std::uint8_t> Bytes(std::string_view text) {
-  return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
-}
 
 std::string_view Text(const SharedBytes& bytes) {
   return {reinterpret_cast<const char*>(bytes.bytes().data()), bytes.size()};
@@ -19,7 +16,7 @@ TEST(SharedBytes, SliceOutlivesTheWhole) {
   SharedBytes slice;
   EXPECT_FALSE(slice);
   {
-    const SharedBytes whole = SharedBytes::Copy(Bytes("topic/payload"));
+    const SharedBytes whole = SharedBytes::Copy(AsBytes("topic/payload"));
     slice = whole.Slice(6, 7);
     const SharedBytes copy = slice;
     EXPECT_EQ(Text(copy), "payload");
@@ -28,7 +25,7 @@ TEST(SharedBytes, SliceOutlivesTheWhole) {
 }
 
 TEST(SharedBytes, MovedFromIsEmpty) {
-  SharedBytes a = SharedBytes::Copy(Bytes("x"));
+  SharedBytes a = SharedBytes::Copy(AsBytes("x"));
   const SharedBytes b = std::move(a);
   EXPECT_EQ(a.size(), 0u);  // NOLINT(bugprone-use-after-move): the moved-from state is defined.
   EXPECT_EQ(Text(b), "x");

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <random>
+#include "tests/directory/disks.h"
 
 namespace tern::directory {
 namespace {
@@ -13,12 +14,6 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::Pair;
-
-DiskId Disk(std::uint8_t number) {
-  DiskId disk{};
-  disk[0] = number;
-  return disk;
-}
 
 Entry Founding(std::size_t nodes) {
   static const std::string names[] = {"tern-0", "tern-1", "tern-2", "tern-3", "tern-4"};

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <optional>
+#include "tests/directory/disks.h"
 
 namespace tern::directory {
 namespace {
@@ -13,12 +14,6 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 using Life = Node::Life;
-
-DiskId Disk(std::uint64_t number) {
-  DiskId disk{};
-  disk[0] = static_cast<std::uint8_t>(number);
-  return disk;
-}
 
 // A cluster of three founders whose directory commits what is proposed at once, unless it is held.
 class DirectoryLeader : public testing::Test, public Leader::Duties {

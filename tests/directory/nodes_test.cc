@@ -2,6 +2,7 @@
 #include "cluster/directory/nodes.h"
 
 #include <gtest/gtest.h>
+#include "tests/directory/disks.h"
 
 namespace tern::directory {
 namespace {
@@ -9,12 +10,6 @@ namespace {
 using Life = Node::Life;
 
 constexpr FormatVersion kVersion{1};
-
-DiskId Disk(std::uint8_t number) {
-  DiskId disk{};
-  disk[0] = number;
-  return disk;
-}
 
 class DirectoryNodes : public testing::Test {
  protected:

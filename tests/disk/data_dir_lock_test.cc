@@ -12,7 +12,7 @@
 namespace tern::disk {
 namespace {
 
-using Kind = DataDirError::Kind;
+using LockError = DataDirError::Kind;
 using testing::HasSubstr;
 
 class DataDirLocking : public testing::Test {
@@ -54,7 +54,7 @@ TEST_F(DataDirLocking, TheSecondProcessIsRefusedAndToldWhoHasIt) {
   const DataDirLock lock(folder_);
   const auto error = ErrorOf(folder_);
   ASSERT_TRUE(error);
-  EXPECT_EQ(error->kind(), Kind::kLocked);
+  EXPECT_EQ(error->kind(), LockError::kLocked);
   EXPECT_EQ(std::string(error->what()), "data directory " + folder_.string() +
                                             ": is in use by another ternmq (pid " +
                                             std::to_string(getpid()) + ")");
@@ -89,11 +89,11 @@ TEST_F(DataDirLocking, AFileInItsPlaceIsNoDirectory) {
   std::ofstream(folder_ / "file") << "x";
   const auto error = ErrorOf(folder_ / "file");
   ASSERT_TRUE(error);
-  EXPECT_EQ(error->kind(), Kind::kNotADirectory);
+  EXPECT_EQ(error->kind(), LockError::kNotADirectory);
   EXPECT_THAT(error->what(), HasSubstr("is not a directory"));
   const auto below = ErrorOf(folder_ / "file" / "data");
   ASSERT_TRUE(below);
-  EXPECT_EQ(below->kind(), Kind::kNotADirectory);
+  EXPECT_EQ(below->kind(), LockError::kNotADirectory);
 }
 
 TEST_F(DataDirLocking, ADirectoryWithoutPermissionIsNotWritable) {
@@ -106,10 +106,10 @@ TEST_F(DataDirLocking, ADirectoryWithoutPermissionIsNotWritable) {
   ASSERT_EQ(root ? seteuid(0) : 0, 0);
   ASSERT_EQ(chmod(folder_.c_str(), 0700), 0);
   ASSERT_TRUE(error);
-  EXPECT_EQ(error->kind(), Kind::kNotWritable);
+  EXPECT_EQ(error->kind(), LockError::kNotWritable);
   EXPECT_THAT(error->what(), HasSubstr("is not writable"));
   ASSERT_TRUE(below);
-  EXPECT_EQ(below->kind(), Kind::kNotWritable);
+  EXPECT_EQ(below->kind(), LockError::kNotWritable);
   EXPECT_THAT(below->what(), HasSubstr("cannot be created: Permission denied"));
 }
 

@@ -10,6 +10,7 @@
 #include <map>
 #include <set>
 
+#include "tests/base/text.h"
 #include "tests/disk/memory_files.h"
 #include "tests/group/host_thread.h"
 
@@ -20,10 +21,6 @@ using raft::GroupId;
 using raft::ReplicaId;
 constexpr std::chrono::seconds kPatience{60};
 constexpr std::size_t kSegmentBytes = 1U << 20U;
-
-SharedBytes Text(const std::string& text) {
-  return SharedBytes::Copy({reinterpret_cast<const std::uint8_t*>(text.data()), text.size()});
-}
 
 // What a machine tells the test, which reads it from another thread.
 struct Board {

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <thread>
 #include <utility>
+#include "tests/base/text.h"
 
 namespace tern::group {
 namespace {
@@ -14,10 +15,6 @@ namespace {
 namespace fs = std::filesystem;
 using raft::GroupId;
 using raft::ReplicaId;
-
-SharedBytes Text(const std::string& text) {
-  return SharedBytes::Copy({reinterpret_cast<const std::uint8_t*>(text.data()), text.size()});
-}
 
 std::map<std::string, std::uintmax_t> Listing(const fs::path& folder) {
   std::map<std::string, std::uintmax_t> files;

@@ -17,7 +17,7 @@ using disk::MemoryFiles;
 using Survivors = MemoryFiles::Survivors;
 using Step = MemoryFiles::Step;
 
-constexpr std::uint64_t kSegmentBytes = 12 * 1024;
+constexpr std::uint64_t kSmallSegmentBytes = 12 * 1024;
 constexpr Identity kIdentity = {7};
 
 // One process: recovers, works until the hook stops it, and remembers what was durable.
@@ -36,7 +36,7 @@ void Live(MemoryFiles& files, std::uint64_t seed, std::size_t submissions,
   if (!life.recovered.ok()) return;
   life.work = std::make_unique<Workload>(seed, life.recovery.groups);
   InlineSupply supply(
-      SegmentMaker(files, kIdentity, kSegmentBytes, life.recovery.spares, seed + 1));
+      SegmentMaker(files, kIdentity, kSmallSegmentBytes, life.recovery.spares, seed + 1));
   Writer writer(supply, life.recovery, 64 * 1024);
   life.ended = writer.Start({life.recovery.boot.number + 1, seed});
   if (!life.ended.ok()) return;
@@ -193,7 +193,7 @@ TEST(CrashOfTheJournal, SegmentsAreRecycledAndTheirOldFramesNeverCount) {
 std::unique_ptr<Workload> MakeSealed(MemoryFiles& files, std::size_t submissions) {
   Recovery recovery;
   EXPECT_TRUE(Recover(files, kIdentity, recovery).ok());
-  InlineSupply supply(SegmentMaker(files, kIdentity, kSegmentBytes, {}, 1));
+  InlineSupply supply(SegmentMaker(files, kIdentity, kSmallSegmentBytes, {}, 1));
   Writer writer(supply, recovery, 64 * 1024);
   EXPECT_TRUE(writer.Start({1, 1}).ok());
   auto work = std::make_unique<Workload>(3, Picture());
@@ -287,8 +287,8 @@ TEST(FullDevice, RefusesTheNextSegmentAndGoesOnWhenThereIsRoom) {
   MemoryFiles files;
   Recovery recovery;
   ASSERT_TRUE(Recover(files, kIdentity, recovery).ok());
-  InlineSupply supply(SegmentMaker(files, kIdentity, kSegmentBytes, {}, 1));
-  files.SetCapacity(2 * kSegmentBytes + 100);
+  InlineSupply supply(SegmentMaker(files, kIdentity, kSmallSegmentBytes, {}, 1));
+  files.SetCapacity(2 * kSmallSegmentBytes + 100);
   Writer writer(supply, recovery, 64 * 1024);
   ASSERT_TRUE(writer.Start({1, 1}).ok());
   Workload work(9, Picture());

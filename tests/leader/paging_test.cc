@@ -21,8 +21,6 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::SizeIs;
 
-constexpr std::uint32_t kForever = mqtt::kSessionNeverExpires;
-
 std::vector<std::string> Numbers(int from, int to) {
   std::vector<std::string> numbers;
   for (int i = from; i <= to; ++i) numbers.push_back(std::to_string(i));
@@ -36,7 +34,7 @@ class Paging : public testing::Test {
   StoreRig& rig() { return *rig_; }
 
   ConnectionHandle Come(std::string_view id, std::uint32_t window = 100) {
-    return rig().Claim(id, {.expiry_s = kForever, .window = window});
+    return rig().Claim(id, {.expiry_s = mqtt::kSessionNeverExpires, .window = window});
   }
   void Subscriber(std::string_view id, std::string_view filter, QoS qos = QoS::k1) {
     const auto connection = Come(id);
@@ -136,7 +134,8 @@ TEST_F(Paging, APageOfASessionThatHasEndedIsNobodys) {
     Hold();
     rig().End(Come("c"));
     if (read_before) host().ReadPages();
-    const auto anew = rig().Claim("c", {.clean_start = true, .expiry_s = kForever});
+    const auto anew =
+        rig().Claim("c", {.clean_start = true, .expiry_s = mqtt::kSessionNeverExpires});
     // The rows go with the session.
     host().Checkpoint();
     GoOn();
@@ -277,7 +276,7 @@ TEST(QueueMemory, EachShardMayHaveWhatOthersDoNotNeed_G9) {
   });
   auto& led = static_cast<LedStore&>(rig.tested());
   const auto queue = [&](const std::string& id, int messages) {
-    const auto connection = rig.Claim(id, {.expiry_s = kForever, .window = 10});
+    const auto connection = rig.Claim(id, {.expiry_s = mqtt::kSessionNeverExpires, .window = 10});
     rig.Subscribe(connection, id, QoS::k1);
     rig.End(connection);
     for (int i = 0; i < messages; ++i) rig.Publish(id, std::string(900, 'x'), QoS::k1);

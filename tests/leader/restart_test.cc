@@ -16,7 +16,6 @@ namespace {
 
 using mqtt::QoS;
 
-constexpr std::uint32_t kForever = mqtt::kSessionNeverExpires;
 // More entries than any of the things below takes.
 constexpr std::size_t kSteps = 16;
 
@@ -36,12 +35,14 @@ class Restart : public testing::Test {
 
   ConnectionHandle Subscriber(const std::string& id, std::string_view filter, QoS qos,
                               std::uint32_t window = 100) {
-    const auto connection = rig().Claim(id, {.expiry_s = kForever, .window = window});
+    const auto connection =
+        rig().Claim(id, {.expiry_s = mqtt::kSessionNeverExpires, .window = window});
     rig().Subscribe(connection, filter, qos);
     return connection;
   }
   std::vector<std::string> DrainAgain(const std::string& id) {
-    const auto connection = rig().Claim(id, {.expiry_s = kForever, .window = 100});
+    const auto connection =
+        rig().Claim(id, {.expiry_s = mqtt::kSessionNeverExpires, .window = 100});
     EXPECT_TRUE(rig().session_present(connection));
     auto drained = rig().Drain(connection);
     rig().End(connection);
@@ -86,11 +87,11 @@ TEST_F(Restart, Qos2OfADurablePublisherIsDeliveredOnce_G2) {
       NewRig();
       const std::string id = Name(entries);
       rig().End(Subscriber(id, "t", QoS::k2));
-      auto publisher = rig().Claim("publisher", {.expiry_s = kForever});
+      auto publisher = rig().Claim("publisher", {.expiry_s = mqtt::kSessionNeverExpires});
       ReceiveQos2(publisher, "t", retain);
       CrashAfter(entries);
       // It has no answer, or it lost it: it sends the message again.
-      publisher = rig().Claim("publisher", {.expiry_s = kForever});
+      publisher = rig().Claim("publisher", {.expiry_s = mqtt::kSessionNeverExpires});
       ReceiveQos2(publisher, "t", retain);
       EXPECT_EQ(DrainAgain(id), std::vector<std::string>{"m"});
       EXPECT_EQ(rig().Retained().size(), retain ? 1U : 0U);
@@ -134,7 +135,7 @@ TEST_F(Restart, WhatMayHaveBeenSentComesAgainWithDupAndItsNumber_MQTT_4_4_0_1) {
   for (int i = 0; i < 8; ++i) rig().Publish("t", std::to_string(i), QoS::k1);
   EXPECT_EQ(rig().TakeDeliveries(before).size(), 2U);
   led().Restart();
-  const auto after = rig().Claim("c", {.expiry_s = kForever, .window = 100});
+  const auto after = rig().Claim("c", {.expiry_s = mqtt::kSessionNeverExpires, .window = 100});
   const auto delivered = rig().TakeDeliveries(after);
   ASSERT_EQ(delivered.size(), 8U);
   for (std::size_t i = 0; i < delivered.size(); ++i) {
@@ -153,7 +154,7 @@ TEST_F(Restart, APubrecThatWasAnsweredIsNotForgotten_G2) {
   rig().store().Received(before, delivered[0].sequence);
   ASSERT_TRUE(rig().TakeDeliveries(before).at(0).release);
   led().Restart();
-  const auto after = rig().Claim("c", {.expiry_s = kForever});
+  const auto after = rig().Claim("c", {.expiry_s = mqtt::kSessionNeverExpires});
   const auto again = rig().TakeDeliveries(after);
   ASSERT_EQ(again.size(), 1U);
   EXPECT_TRUE(again[0].release);

@@ -7,11 +7,6 @@
 namespace tern::mqtt::testing {
 namespace {
 
-std::string Escaped(std::span<const std::uint8_t> bytes) {
-  return testing::Escaped(
-      std::string_view(reinterpret_cast<const char*>(bytes.data()), bytes.size()));
-}
-
 std::string Number(std::uint64_t value) {
   return std::to_string(value);
 }
@@ -51,6 +46,10 @@ std::string Codes(std::span<const std::uint8_t> codes) {
 }
 
 }  // namespace
+
+std::string Escaped(std::span<const std::uint8_t> bytes) {
+  return Escaped(std::string_view(reinterpret_cast<const char*>(bytes.data()), bytes.size()));
+}
 
 std::string Escaped(std::string_view text) {
   std::string out;

@@ -16,6 +16,7 @@ using Fields = std::map<std::string, std::string>;
 
 // Letters, digits and most signs as they are, everything else (blanks too) as \xNN.
 std::string Escaped(std::string_view text);
+std::string Escaped(std::span<const std::uint8_t> bytes);
 std::string Printed(const Fields& fields);
 
 Fields FieldsOf(const Connect& packet);

@@ -54,15 +54,6 @@ class EchoService final : public HandlerFactory {
   };
 };
 
-bool Until(const std::function<bool()>& fact) {
-  const auto deadline = std::chrono::steady_clock::now() + kDeadline;
-  while (!fact()) {
-    if (std::chrono::steady_clock::now() > deadline) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
-  return true;
-}
-
 // A running node: reactors, one listener.
 class Node {
  public:

@@ -18,7 +18,7 @@ void PostBrief(Loop& loop, Function function) {
   loop.PostBrief(std::make_unique<CallTask<Function>>(std::move(function)));
 }
 
-bool Wait(std::future<void> done) {
+bool Happens(std::future<void> done) {
   return done.wait_for(kDeadline) == std::future_status::ready;
 }
 
@@ -65,8 +65,8 @@ TEST_F(GuestTurn, ATaskForASleepingLoopRunsOnTheThreadThatPostsIt) {
       }
       posted.set_value();
     });
-    ASSERT_TRUE(Wait(ran.get_future()));
-    ASSERT_TRUE(Wait(posted.get_future()));
+    ASSERT_TRUE(Happens(ran.get_future()));
+    ASSERT_TRUE(Happens(posted.get_future()));
   }
   EXPECT_GT(guest_turns(), 0u);
 }
@@ -84,11 +84,11 @@ TEST_F(GuestTurn, NoWakeUpIsLostBetweenGuestsAndOthers) {
     }
   };
   host_.PostCall([&] { play(20000); });
-  EXPECT_TRUE(Wait(done.get_future()));
+  EXPECT_TRUE(Happens(done.get_future()));
   Stop();
 }
 
-struct Alarm final : TimerOwner {
+struct GuestAlarm final : TimerOwner {
   void OnTimer(Timer&, std::uint64_t) override { fired.set_value(); }
   Timer timer{*this};
   std::promise<void> fired;
@@ -96,9 +96,9 @@ struct Alarm final : TimerOwner {
 
 // The host sleeps without end, so that only its guest can know of the timer.
 TEST_F(GuestTurn, ATimerThatAGuestArmsWakesTheLoop) {
-  Alarm alarm;
+  GuestAlarm alarm;
   guest_.PostCall([&] { PostBrief(host_, [&] { host_.ArmAfter(alarm.timer, 5); }); });
-  EXPECT_TRUE(Wait(alarm.fired.get_future()));
+  EXPECT_TRUE(Happens(alarm.fired.get_future()));
   Stop();
 }
 
@@ -112,7 +112,7 @@ TEST_F(GuestTurn, ALoopEndsWhenItsGuestFindsTheRequestToStop) {
       PostBrief(loop, [] {});
       posted.set_value();
     });
-    ASSERT_TRUE(Wait(posted.get_future()));
+    ASSERT_TRUE(Happens(posted.get_future()));
     loop.Join();
   }
 }
@@ -139,7 +139,7 @@ TEST_F(GuestTurn, HooksSeeTheirLoopAwakeInEveryTurn) {
   for (int i = 0; i < 2000; ++i) {
     std::promise<void> ran;
     guest_.PostCall([&] { PostBrief(host_, [&] { ran.set_value(); }); });
-    ASSERT_TRUE(Wait(ran.get_future()));
+    ASSERT_TRUE(Happens(ran.get_future()));
   }
   Stop();
   EXPECT_EQ(hook.wrong, 0);

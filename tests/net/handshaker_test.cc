@@ -14,17 +14,8 @@
 namespace tern::net {
 namespace {
 
-bool Until(const std::function<bool()>& fact) {
-  const auto deadline = std::chrono::steady_clock::now() + kDeadline;
-  while (!fact()) {
-    if (std::chrono::steady_clock::now() > deadline) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
-  return true;
-}
-
 // Echoes, and remembers whom it has met.
-class EchoService final : public HandlerFactory {
+class GreetedService final : public HandlerFactory {
  public:
   Handler* MakeHandler(Connection& connection) override {
     const std::lock_guard lock(mutex_);
@@ -95,7 +86,7 @@ class HandshakerTest : public ::testing::Test {
     });
   }
 
-  EchoService service_;
+  GreetedService service_;
   Reactor reactor_{0, SoonOver()};
   Handshaker handshaker_{0, {&reactor_}};
   Acceptor acceptor_{{&reactor_}, {}, {&handshaker_}};

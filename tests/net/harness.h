@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include <thread>
 #include "broker/net/reactor.h"
 #include "tests/net/sockets.h"
 
@@ -145,6 +146,16 @@ inline InputResult ParseUnits(std::span<const std::uint8_t> bytes,
     if (!on_unit(bytes.subspan(at - size, size))) break;
   }
   return {at, 0};
+}
+
+// Waits for what another thread brings about. False at the deadline.
+inline bool Until(const std::function<bool()>& fact) {
+  const auto deadline = std::chrono::steady_clock::now() + kDeadline;
+  while (!fact()) {
+    if (std::chrono::steady_clock::now() > deadline) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return true;
 }
 
 }  // namespace tern::net

@@ -19,7 +19,6 @@ using mqtt::QoS;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-constexpr std::uint32_t kForever = mqtt::kSessionNeverExpires;
 // More entries than any of the things below takes.
 constexpr std::size_t kSteps = 16;
 
@@ -34,7 +33,8 @@ class Failover : public testing::Test {
     proxied().Settle();
   }
   ConnectionHandle Subscriber(const std::string& id, std::string_view filter, QoS qos) {
-    const auto connection = rig().Claim(id, {.expiry_s = kForever, .window = 100});
+    const auto connection =
+        rig().Claim(id, {.expiry_s = mqtt::kSessionNeverExpires, .window = 100});
     rig().Subscribe(connection, filter, qos);
     return connection;
   }
@@ -86,7 +86,7 @@ TEST_F(Failover, WhatAConnectionHasHadDoesNotComeAgain_MQTT_4_4_0_1) {
   EXPECT_EQ(rig().queued(), 3);
   // On another connection the two that were not acknowledged come again, as repeats.
   rig().End(client);
-  const auto again = rig().Claim("c", {.expiry_s = kForever, .window = 100});
+  const auto again = rig().Claim("c", {.expiry_s = mqtt::kSessionNeverExpires, .window = 100});
   EXPECT_TRUE(rig().session_present(again));
   const auto repeated = rig().TakeDeliveries(again);
   EXPECT_THAT(Payloads(repeated), ElementsAre("b", "c", "d"));
@@ -98,7 +98,7 @@ TEST_F(Failover, Qos2IsDeliveredOnceWhoeverDies_G2) {
     SCOPED_TRACE(entries);
     NewRig();
     const auto subscriber = Subscriber("c" + std::to_string(entries), "t", QoS::k2);
-    const auto publisher = rig().Claim("publisher", {.expiry_s = kForever});
+    const auto publisher = rig().Claim("publisher", {.expiry_s = mqtt::kSessionNeverExpires});
     ReceiveQos2(publisher, "t");
     FailOverAfter(entries);
     EXPECT_THAT(rig().published, ElementsAre(1));
@@ -130,7 +130,7 @@ TEST_F(Failover, OneMemberOfAGroupGetsAQos2MessageWhoeverDies_G2) {
       }
       const auto alone = Subscriber("alone" + std::to_string(entries), "t", QoS::k2);
       if (durable) {
-        ReceiveQos2(rig().Claim("publisher", {.expiry_s = kForever}), "t");
+        ReceiveQos2(rig().Claim("publisher", {.expiry_s = mqtt::kSessionNeverExpires}), "t");
       } else {
         rig().PublishAsked("t", "m", QoS::k2, 1);
       }
@@ -153,7 +153,7 @@ TEST_F(Failover, ClaimsAndSubscriptionsAreAnsweredByTheNextLeader_G3_G5) {
     SCOPED_TRACE(entries);
     NewRig();
     const auto old = Subscriber("c", "old", QoS::k1);
-    const auto other = rig().Claim("other", {.expiry_s = kForever});
+    const auto other = rig().Claim("other", {.expiry_s = mqtt::kSessionNeverExpires});
     session::Subscription asked;
     asked.text = asked.filter = "new";
     asked.options.qos = QoS::k1;
@@ -161,7 +161,7 @@ TEST_F(Failover, ClaimsAndSubscriptionsAreAnsweredByTheNextLeader_G3_G5) {
     session::ClaimRequest claim;
     claim.connection = net::ConnectionHandle(0, 99, 1);
     claim.client_id = SharedText("c");
-    claim.expiry_s = kForever;
+    claim.expiry_s = mqtt::kSessionNeverExpires;
     claim.window = 10;
     rig().store().Claim(std::move(claim));
     FailOverAfter(entries);
@@ -192,7 +192,7 @@ TEST_F(Failover, TheNextConnectionInASlotEndsToo_G5) {
   const auto name = [](std::uint32_t slot) { return "c" + std::to_string(slot); };
   NewRig();
   for (std::uint32_t slot = 0; slot < kSlots; ++slot) {
-    claim(in_slot(slot, 1), "older-" + name(slot), kForever);
+    claim(in_slot(slot, 1), "older-" + name(slot), mqtt::kSessionNeverExpires);
   }
   proxied().Settle();
   for (std::uint32_t slot = 0; slot < kSlots; ++slot) {
@@ -237,9 +237,11 @@ TEST_F(Failover, TheClientsOfADeadNodeAreGoneAndTheirWillsFire_G6) {
   proxied().LoseClients();
   proxied().Settle();
   rig().Publish("t", "m", QoS::k1);
-  const auto watcher = rig().Claim("watcher", {.expiry_s = kForever, .window = 100});
+  const auto watcher =
+      rig().Claim("watcher", {.expiry_s = mqtt::kSessionNeverExpires, .window = 100});
   EXPECT_EQ(rig().TakeDeliveries(watcher).size(), 1U);
-  const auto again = rig().Claim("durable", {.expiry_s = kForever, .window = 100});
+  const auto again =
+      rig().Claim("durable", {.expiry_s = mqtt::kSessionNeverExpires, .window = 100});
   EXPECT_TRUE(rig().session_present(again));
   EXPECT_THAT(Payloads(rig().TakeDeliveries(again)), ElementsAre("m"));
   EXPECT_FALSE(rig().ended(mortal));
@@ -259,8 +261,9 @@ TEST_F(Failover, WhoWaitedOnADeadNodeDoesNotComeNext_G5_G6) {
   const auto again = rig().Claim("c", {.expiry_s = 10});
   EXPECT_TRUE(rig().claimed(again));
   EXPECT_FALSE(rig().session_present(again)) << "nobody has been connected for eleven seconds";
-  EXPECT_THAT(rig().Drain(rig().Claim("watcher", {.expiry_s = kForever, .window = 100})),
-              ElementsAre("will"));
+  EXPECT_THAT(
+      rig().Drain(rig().Claim("watcher", {.expiry_s = mqtt::kSessionNeverExpires, .window = 100})),
+      ElementsAre("will"));
 }
 
 TEST_F(Failover, ARetainedValueThatWasAcknowledgedIsSeen_G7) {

@@ -6,8 +6,6 @@
 namespace tern::peer {
 namespace {
 
-constexpr Lane kConfirm{LaneClass::kConfirm};
-constexpr Lane kAppend{LaneClass::kAppend};
 constexpr Lane kSnapshot{LaneClass::kSnapshot};
 constexpr Lane kMessages1{LaneClass::kMessages, 1};
 

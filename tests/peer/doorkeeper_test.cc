@@ -6,7 +6,7 @@
 namespace tern::peer {
 namespace {
 
-Identity Node(const std::string& name, std::uint64_t incarnation = 5, std::uint64_t boot = 5) {
+Identity NodeNamed(const std::string& name, std::uint64_t incarnation = 5, std::uint64_t boot = 5) {
   return {"a", name, Incarnation(incarnation), {boot, 77}};
 }
 
@@ -28,36 +28,36 @@ class DoorkeeperTest : public testing::Test {
   }
 
   Limits limits_;
-  Doorkeeper door_{Node("tern-1"), limits_};
+  Doorkeeper door_{NodeNamed("tern-1"), limits_};
 };
 
 TEST_F(DoorkeeperTest, APeerIsWelcomeAndToldItsCredit) {
-  const Answer answer = door_.Judge(From(Node("tern-2")));
+  const Answer answer = door_.Judge(From(NodeNamed("tern-2")));
   const auto& welcome = std::get<Welcome>(answer);
   EXPECT_EQ(welcome.version, 1u);
-  EXPECT_EQ(welcome.from, Node("tern-1"));
+  EXPECT_EQ(welcome.from, NodeNamed("tern-1"));
   EXPECT_EQ(welcome.credit.frames, limits_.Of(LaneClass::kAppend).window_frames);
   EXPECT_EQ(welcome.frame_bytes_max, limits_.frame_bytes);
 }
 
 TEST_F(DoorkeeperTest, RefusalsNameBothSides) {
-  Hello other_cluster = From(Node("tern-2"));
+  Hello other_cluster = From(NodeNamed("tern-2"));
   other_cluster.from.cluster = "b";
   EXPECT_EQ(Said(other_cluster), "node tern-1 of cluster a refused tern-2: it is of cluster b");
-  EXPECT_EQ(Said(From(Node("tern-9"))),
+  EXPECT_EQ(Said(From(NodeNamed("tern-9"))),
             "node tern-1 of cluster a refused tern-9: it is no member that this node knows of");
-  EXPECT_EQ(Said(From(Node("tern-1"))),
+  EXPECT_EQ(Said(From(NodeNamed("tern-1"))),
             "node tern-1 of cluster a refused tern-1: that is this node's own name");
-  EXPECT_EQ(Said(From(Node("tern-2", 3))),
+  EXPECT_EQ(Said(From(NodeNamed("tern-2", 3))),
             "node tern-1 of cluster a refused tern-2: its incarnation 3 is over, it must register "
             "again");
-  Hello lost = From(Node("tern-2"));
+  Hello lost = From(NodeNamed("tern-2"));
   lost.to = "tern-3";
   EXPECT_EQ(Said(lost), "node tern-1 of cluster a refused tern-2: it meant to reach tern-3");
 }
 
 TEST_F(DoorkeeperTest, VersionsMustMeet) {
-  Hello hello = From(Node("tern-2"));
+  Hello hello = From(NodeNamed("tern-2"));
   hello.version_min = 2;
   hello.version_max = 4;
   EXPECT_EQ(Said(hello),
@@ -73,7 +73,7 @@ TEST_F(DoorkeeperTest, VersionsMustMeet) {
 }
 
 TEST_F(DoorkeeperTest, LanesMustBeThere) {
-  Hello hello = From(Node("tern-2"));
+  Hello hello = From(NodeNamed("tern-2"));
   hello.lane = {LaneClass::kMessages, 1};
   EXPECT_NE(Said(hello), "");
   hello.lane = {static_cast<LaneClass>(9), 0};
@@ -86,30 +86,30 @@ TEST_F(DoorkeeperTest, LanesMustBeThere) {
 
 // ATTACKS.md 35: a volume that was put back in time, and copies of one disk.
 TEST_F(DoorkeeperTest, ADiskThatWentBackInTimeIsNoticed) {
-  EXPECT_EQ(Said(From(Node("tern-2", 5, 8))), "");
-  EXPECT_EQ(Said(From(Node("tern-2", 5, 7))),
+  EXPECT_EQ(Said(From(NodeNamed("tern-2", 5, 8))), "");
+  EXPECT_EQ(Said(From(NodeNamed("tern-2", 5, 7))),
             "node tern-1 of cluster a refused tern-2: its start 7 is older than one seen before, "
             "8; its disk went back in time");
-  Hello copy = From(Node("tern-2", 5, 8));
+  Hello copy = From(NodeNamed("tern-2", 5, 8));
   copy.from.boot.nonce = 78;
   EXPECT_EQ(Said(copy),
             "node tern-1 of cluster a refused tern-2: another process has the same start 8; they "
             "run on copies of one disk");
-  EXPECT_EQ(Said(From(Node("tern-2", 6, 9))), "");
-  EXPECT_FALSE(door_.StillWelcome(Node("tern-2", 5, 8)));
-  EXPECT_TRUE(door_.StillWelcome(Node("tern-2", 6, 9)));
+  EXPECT_EQ(Said(From(NodeNamed("tern-2", 6, 9))), "");
+  EXPECT_FALSE(door_.StillWelcome(NodeNamed("tern-2", 5, 8)));
+  EXPECT_TRUE(door_.StillWelcome(NodeNamed("tern-2", 6, 9)));
 }
 
 TEST_F(DoorkeeperTest, WhoIsRefusedIsNotRemembered) {
-  Hello hello = From(Node("tern-2", 5, 100));
+  Hello hello = From(NodeNamed("tern-2", 5, 100));
   hello.from.cluster = "b";
   EXPECT_NE(Said(hello), "");
-  EXPECT_EQ(Said(From(Node("tern-2", 5, 5))), "");
+  EXPECT_EQ(Said(From(NodeNamed("tern-2", 5, 5))), "");
 }
 
 TEST_F(DoorkeeperTest, TheAnswerIsJudgedToo) {
   Welcome welcome;
-  welcome.from = Node("tern-2");
+  welcome.from = NodeNamed("tern-2");
   EXPECT_FALSE(door_.JudgeWelcome("tern-2", welcome));
   EXPECT_EQ(door_.JudgeWelcome("tern-3", welcome)->reason, RefusalReason::kWrongNode);
   welcome.version = 2;

@@ -17,9 +17,6 @@
 namespace tern::peer {
 namespace {
 
-constexpr Lane kConfirm{LaneClass::kConfirm};
-constexpr Lane kAppend{LaneClass::kAppend};
-
 int PortOf(const std::string& address) {
   return std::stoi(address.substr(address.rfind(':') + 1));
 }
@@ -44,15 +41,15 @@ void Throw(int port, const std::string& bytes) {
 }
 
 // One that knows how to open a stream and then says what it likes.
-class Stranger {
+class RawCaller {
  public:
-  explicit Stranger(const std::string& address) {
+  explicit RawCaller(const std::string& address) {
     ChannelOptions options;
     EXPECT_TRUE(Rpc::Open(options, rpc_).ok());
     thread_ = std::thread([this] { rpc_->Poll(); });
     line_ = rpc_->NewLine(address);
   }
-  ~Stranger() {
+  ~RawCaller() {
     Run([this] {
       for (const auto& talk : talks_) talk->call->Cancel();
     });
@@ -209,7 +206,7 @@ TEST_F(GrpcChannelTest, StreamsThatAreNoneOfOursAreCounted) {
   Open(b_, "tern-2");
   Meet();
   ASSERT_TRUE(Linked());
-  Stranger stranger(a_.address);
+  RawCaller stranger(a_.address);
   stranger.Say({Text("hello?")});
   stranger.Say({Text(std::string(100'000, 'x'))});
   stranger.Say({Text("")});
@@ -224,7 +221,7 @@ TEST_F(GrpcChannelTest, AMemberThatBreaksTheRulesIsCutOff) {
   Meet();
   ASSERT_TRUE(Linked());
   a_.recorder.Hold(true);
-  Stranger stranger(a_.address);
+  RawCaller stranger(a_.address);
   stranger.Say({HelloOf("tern-3", "tern-1"), Text("no row of frames")});
   EXPECT_TRUE(network_.Eventually([&] { return a_.channel->Report().broken == 1; }));
   EXPECT_TRUE(network_.Eventually([&] { return a_.recorder.Has("down from tern-3 append 0"); }));
@@ -242,7 +239,7 @@ TEST_F(GrpcChannelTest, WhoSaysNothingIsCutOffAndNoMoreThanSomeWait) {
   options_.handshakes_max = 2;
   Open(a_, "tern-1");
   a_.channel->Start();
-  Stranger stranger(a_.address);
+  RawCaller stranger(a_.address);
   for (int i = 0; i < 5; ++i) stranger.Say({});
   EXPECT_TRUE(network_.Eventually([&] { return a_.channel->Report().garbage == 5; }));
   // There is room again.

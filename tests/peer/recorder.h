@@ -11,13 +11,14 @@
 #include <vector>
 
 #include "cluster/peer/channel.h"
+#include "tests/base/text.h"
 #include "tests/peer/simulated_net.h"
 
 namespace tern::peer {
 
-inline SharedBytes Text(const std::string& text) {
-  return SharedBytes::Copy({reinterpret_cast<const std::uint8_t*>(text.data()), text.size()});
-}
+inline constexpr Lane kAppend{LaneClass::kAppend};
+
+inline constexpr Lane kConfirm{LaneClass::kConfirm};
 
 inline std::string ToText(const SharedBytes& bytes) {
   return {bytes.bytes().begin(), bytes.bytes().end()};

@@ -173,11 +173,11 @@ std::vector<RefusalCase> Requests() {
   };
 }
 
-std::string CaseName(const ::testing::TestParamInfo<RefusalCase>& info) {
+std::string RefusalName(const ::testing::TestParamInfo<RefusalCase>& info) {
   return std::string(info.param.name);
 }
-INSTANTIATE_TEST_SUITE_P(Messages, RaftRefusals, ::testing::ValuesIn(Messages()), CaseName);
-INSTANTIATE_TEST_SUITE_P(Requests, RaftRefusals, ::testing::ValuesIn(Requests()), CaseName);
+INSTANTIATE_TEST_SUITE_P(Messages, RaftRefusals, ::testing::ValuesIn(Messages()), RefusalName);
+INSTANTIATE_TEST_SUITE_P(Requests, RaftRefusals, ::testing::ValuesIn(Requests()), RefusalName);
 
 TEST(RaftBoots, AnOlderProcessIsRefusedAlsoAfterOurOwnRestart) {
   Harness group(3);

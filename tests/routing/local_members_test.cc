@@ -16,7 +16,7 @@ struct Member {
   std::uint64_t id = 0;
 };
 
-void Moved(Member& member, std::uint32_t position) {
+void MemberMoved(Member& member, std::uint32_t position) {
   *member.position = position;
 }
 
@@ -24,17 +24,17 @@ TEST(LocalMembers, PicksAmongTheConnectedOnesByOrdinal) {
   LocalMembers<Member> local;
   std::uint32_t places[3];
   const Slot slot(3);
-  local.Add(slot, Stamp(2), {&places[0], 0}, false, Moved);
-  local.Add(slot, Stamp(2), {&places[1], 1}, true, Moved);
-  EXPECT_EQ(local.Add(slot, Stamp(2), {&places[2], 2}, true, Moved), (MemberCounts{2, 3}));
+  local.Add(slot, Stamp(2), {&places[0], 0}, false, MemberMoved);
+  local.Add(slot, Stamp(2), {&places[1], 1}, true, MemberMoved);
+  EXPECT_EQ(local.Add(slot, Stamp(2), {&places[2], 2}, true, MemberMoved), (MemberCounts{2, 3}));
   EXPECT_EQ(local.Pick(slot, Stamp(2), 0, true)->id, 1u);
   EXPECT_EQ(local.Pick(slot, Stamp(2), 1, true)->id, 2u);
   EXPECT_EQ(local.Pick(slot, Stamp(2), 2, true)->id, 1u) << "an old ordinal wraps";
   EXPECT_EQ(local.Pick(slot, Stamp(2), 5, false)->id, 0u);
   EXPECT_EQ(local.Pick(slot, Stamp(1), 0, true), nullptr) << "picked for the slot's former owner";
   EXPECT_EQ(local.Pick(Slot(4), Stamp(2), 0, true), nullptr);
-  EXPECT_EQ(local.SetConnected(slot, places[1], false, Moved), (MemberCounts{1, 3}));
-  EXPECT_EQ(local.SetConnected(slot, places[2], false, Moved), (MemberCounts{0, 3}));
+  EXPECT_EQ(local.SetConnected(slot, places[1], false, MemberMoved), (MemberCounts{1, 3}));
+  EXPECT_EQ(local.SetConnected(slot, places[2], false, MemberMoved), (MemberCounts{0, 3}));
   EXPECT_NE(local.Pick(slot, Stamp(2), 0, true), nullptr) << "nobody is connected: any member";
 }
 
@@ -64,20 +64,21 @@ TEST(LocalMembers, AgreesWithAMapUnderRandomChanges) {
     if (what == 0 || live.empty()) {
       live.push_back({next_id++, slot, random.Below(2) == 0, std::make_unique<std::uint32_t>()});
       const Live& added = live.back();
-      EXPECT_EQ(local.Add(slot, Stamp(0), {added.position.get(), added.id}, added.connected, Moved),
-                counts(slot));
+      EXPECT_EQ(
+          local.Add(slot, Stamp(0), {added.position.get(), added.id}, added.connected, MemberMoved),
+          counts(slot));
     } else {
       std::swap(live[random.Below(static_cast<std::uint32_t>(live.size()))], live.back());
       Live& member = live.back();
       if (what == 1) {
         member.connected = random.Below(2) == 0;
-        EXPECT_EQ(local.SetConnected(member.slot, *member.position, member.connected, Moved),
+        EXPECT_EQ(local.SetConnected(member.slot, *member.position, member.connected, MemberMoved),
                   counts(member.slot));
       } else {
         const Slot of = member.slot;
         const auto kept = std::move(member.position);
         live.pop_back();
-        EXPECT_EQ(local.Remove(of, *kept, Moved), counts(of));
+        EXPECT_EQ(local.Remove(of, *kept, MemberMoved), counts(of));
       }
     }
     for (const Live& member : live) {

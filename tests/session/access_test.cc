@@ -322,7 +322,7 @@ TEST_F(AccessTest, AMemberOfAGroupThatMayNotReadDoesNotSwallowMessages) {
   EXPECT_THAT(Payloads(two), IsEmpty());
 }
 
-mqtt::Connect WithWill(std::string_view topic, Version version = Version::k5) {
+mqtt::Connect WithWillOn(std::string_view topic, Version version = Version::k5) {
   mqtt::Connect connect;
   connect.version = version;
   connect.client_id = "w";
@@ -336,25 +336,25 @@ TEST_F(AccessTest, AWillToWhatMayNotBeWrittenIsRefusedWithItsConnect) {
   for (const auto& [version, code] :
        {std::pair{Version::k5, Reason::kNotAuthorized}, {Version::k311, Reason::kNotAuthorized}}) {
     Peer& peer = rig_->Open(version);
-    peer.Send(WithWill("other/will", version));
+    peer.Send(WithWillOn("other/will", version));
     const auto connack = peer.TakeConnack();
     ASSERT_TRUE(connack.has_value());
     EXPECT_EQ(connack->reason, code);
     EXPECT_TRUE(peer.closed());
   }
-  rig_->Connect(WithWill("w/will"));
+  rig_->Connect(WithWillOn("w/will"));
 }
 
 TEST_F(AccessTest, AWillIsAskedAboutAgainWhenItIsPublished) {
   Start(kAll);
   Peer& watcher = rig_->Connect("watcher");
   watcher.Subscribe("#", QoS::k0);
-  Peer& dying = rig_->Connect(WithWill("will"));
+  Peer& dying = rig_->Connect(WithWillOn("will"));
   rig_->UseAccess(With("topic read #\n"));
   dying.Close();
   EXPECT_THAT(watcher.TakePublishes(), IsEmpty());
   rig_->UseAccess(With(kAll));
-  rig_->Connect(WithWill("will")).Close();
+  rig_->Connect(WithWillOn("will")).Close();
   EXPECT_EQ(watcher.TakePublishes().size(), 1u);
 }
 
@@ -362,9 +362,9 @@ TEST_F(AccessTest, AReaderOfWillsNeedsTheRightToo) {
   Start(std::string(kByClient) + "pattern write #\n");
   Peer& watcher = rig_->Connect("watcher");
   watcher.Subscribe("#", QoS::k0);
-  rig_->Connect(WithWill("secret/will")).Close();
+  rig_->Connect(WithWillOn("secret/will")).Close();
   EXPECT_THAT(watcher.TakePublishes(), IsEmpty());
-  rig_->Connect(WithWill("watcher/will")).Close();
+  rig_->Connect(WithWillOn("watcher/will")).Close();
   EXPECT_EQ(watcher.TakePublishes().size(), 1u);
 }
 

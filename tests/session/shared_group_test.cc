@@ -155,7 +155,7 @@ TEST_P(SharedGroup, LosesAndRepeatsNothingAtRandom_MQTT_4_8_2_5) {
   }
 }
 
-std::string NameOf(const testing::TestParamInfo<SharedStrategy>& info) {
+std::string StrategyName(const testing::TestParamInfo<SharedStrategy>& info) {
   std::string name;
   for (const char c : routing::Name(static_cast<routing::SharedStrategy>(info.param))) {
     if (c != '_') name += c;
@@ -167,7 +167,7 @@ INSTANTIATE_TEST_SUITE_P(Strategies, SharedGroup,
                          testing::Values(SharedStrategy::kRoundRobin, SharedStrategy::kRandom,
                                          SharedStrategy::kSticky, SharedStrategy::kHashClient,
                                          SharedStrategy::kHashTopic, SharedStrategy::kLocalFirst),
-                         NameOf);
+                         StrategyName);
 
 }  // namespace
 }  // namespace tern::session

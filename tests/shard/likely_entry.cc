@@ -8,8 +8,8 @@ namespace tern::replica {
 
 namespace {
 
-constexpr std::uint64_t kClients = 5;
-constexpr std::uint64_t kTopics = 4;
+constexpr std::uint64_t kLikelyClients = 5;
+constexpr std::uint64_t kLikelyTopics = 4;
 
 }  // namespace
 
@@ -160,11 +160,11 @@ Source LikelyEntry::AnySource() {
 }
 
 std::string_view LikelyEntry::Client() {
-  return Keep("client " + std::to_string(Below(kClients)));
+  return Keep("client " + std::to_string(Below(kLikelyClients)));
 }
 
 std::string_view LikelyEntry::Filter() {
-  return Keep("t/" + std::to_string(Below(kTopics)));
+  return Keep("t/" + std::to_string(Below(kLikelyTopics)));
 }
 
 std::string_view LikelyEntry::Keep(std::string text) {

@@ -17,7 +17,7 @@
 namespace tern::replica {
 namespace {
 
-constexpr table::ShardId kShard(3);
+constexpr table::ShardId kSlicedShard(3);
 constexpr StatePlace kBeginning{StatePart::kSessions, {}};
 constexpr StatePlace kEnd{StatePart::kRest, {}};
 
@@ -39,7 +39,7 @@ void Apply(Shard& shard, const std::vector<std::uint8_t>& entry) {
 }
 
 void Checkpoint(Shard& shard, table::Engine& engine) {
-  table::Batch batch = engine.NewBatch(kShard);
+  table::Batch batch = engine.NewBatch(kSlicedShard);
   shard.Checkpoint(batch);
   batch.SetState({1, 1, {}});
   ASSERT_TRUE(engine.Commit(std::move(batch)).ok());
@@ -62,7 +62,7 @@ TEST(Slices, AreTheSameWhereverMessagesAre) {
       away->LetGo(0);
       if (step % 200 == 0) {
         away = std::make_unique<Shard>(ShardLimits());
-        ASSERT_TRUE(away->Load(tables.engine(), kShard, false).ok());
+        ASSERT_TRUE(away->Load(tables.engine(), kSlicedShard, false).ok());
       }
     }
     were_away += away->totals().queued_bytes < here.totals().queued_bytes ? 1 : 0;

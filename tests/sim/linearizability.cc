@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::uint64_t kForever = std::numeric_limits<std::uint64_t>::max();
 
-struct Cluster {
+struct ValueCluster {
   std::optional<std::uint64_t> write_start;
   std::uint64_t first_end = kForever;
   std::uint64_t last_start = 0;
@@ -28,7 +28,7 @@ std::string Text(std::uint32_t key, std::uint64_t value) {
 }
 
 std::optional<std::string> FindInRegister(std::uint32_t key,
-                                          const std::map<std::uint64_t, Cluster>& clusters) {
+                                          const std::map<std::uint64_t, ValueCluster>& clusters) {
   struct Stretch {
     std::uint64_t low, high, value;
   };
@@ -69,7 +69,7 @@ std::optional<std::string> FindInRegister(std::uint32_t key,
 }  // namespace
 
 std::optional<std::string> FindAnomaly(const std::vector<Operation>& history) {
-  std::map<std::uint32_t, std::map<std::uint64_t, Cluster>> registers;
+  std::map<std::uint32_t, std::map<std::uint64_t, ValueCluster>> registers;
   for (const Operation& operation : history) {
     auto& clusters = registers[operation.key];
     if (clusters.empty()) {
@@ -78,11 +78,11 @@ std::optional<std::string> FindAnomaly(const std::vector<Operation>& history) {
       clusters[0].first_end = 0;
     }
     if (operation.is_write) {
-      Cluster& cluster = clusters[operation.value];
+      ValueCluster& cluster = clusters[operation.value];
       cluster.write_start = operation.start;
       cluster.Add(operation);
     } else if (operation.end) {
-      Cluster& cluster = clusters[operation.value];
+      ValueCluster& cluster = clusters[operation.value];
       cluster.read = true;
       cluster.earliest_read_end = std::min(cluster.earliest_read_end, *operation.end);
       cluster.Add(operation);

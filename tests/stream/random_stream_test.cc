@@ -9,11 +9,12 @@
 
 #include "cluster/stream/receiver.h"
 #include "cluster/stream/sender.h"
+#include "tests/base/text.h"
 
 namespace tern::stream {
 namespace {
 
-constexpr StreamId kStream{1};
+constexpr StreamId kRandomStream{1};
 constexpr std::uint64_t kRecords = 200;
 
 enum class Planted : std::uint8_t {
@@ -22,10 +23,6 @@ enum class Planted : std::uint8_t {
   kAnswersTooEarly,      // what is taken is answered before it is committed
   kMarkTooEarly,  // a leader begins before it has applied its log, and apply looks at no mark
 };
-
-SharedBytes Text(const std::string& text) {
-  return SharedBytes::Copy({reinterpret_cast<const std::uint8_t*>(text.data()), text.size()});
-}
 
 struct Logged {
   Writer writer;
@@ -91,7 +88,7 @@ class Shard {
     const Mark early = mark_;
     while (!proposed_.empty()) Commit();
     ++term_;
-    receiver_.emplace(kStream, term_, planted_ == Planted::kMarkTooEarly ? early : mark_,
+    receiver_.emplace(kRandomStream, term_, planted_ == Planted::kMarkTooEarly ? early : mark_,
                       Receiver::Memory::kSome);
     if (!same_node) {
       inbox_.clear();
@@ -103,7 +100,8 @@ class Shard {
       // As if it were open still: it takes the next record for the next one.
       const auto* next = inbox_.empty() ? nullptr : std::get_if<Record>(&inbox_.front());
       if (next != nullptr) {
-        static_cast<void>(receiver_->Receive(Open{kStream, 0, Writer{1, 0}, term_, next->number}));
+        static_cast<void>(
+            receiver_->Receive(Open{kRandomStream, 0, Writer{1, 0}, term_, next->number}));
       }
     }
   }
@@ -138,7 +136,7 @@ std::string RunSeed(std::uint64_t seed, Planted planted) {
   std::mt19937_64 random(seed);
   Shard shard(random, planted);
   shard.Elect(false);
-  Sender sender(kStream, Writer{1, 0}, SenderLimits{16, 1000});
+  Sender sender(kRandomStream, Writer{1, 0}, SenderLimits{16, 1000});
   std::uint64_t pushed = 0;
   std::size_t checked = 0;
   bool connected = false;

@@ -3,6 +3,7 @@
 
 #include "cluster/stream/receiver.h"
 #include "cluster/stream/sender.h"
+#include "tests/base/text.h"
 
 namespace tern::stream {
 namespace {
@@ -11,9 +12,6 @@ constexpr StreamId kStream{7};
 constexpr Term kTerm{3};
 constexpr Writer kWriter{5, 0};
 
-SharedBytes Text(const std::string& text) {
-  return SharedBytes::Copy({reinterpret_cast<const std::uint8_t*>(text.data()), text.size()});
-}
 std::string ToText(const SharedBytes& bytes) {
   return {bytes.bytes().begin(), bytes.bytes().end()};
 }

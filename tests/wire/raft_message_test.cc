@@ -6,6 +6,7 @@
 #include <random>
 
 #include "storage/journal/record.h"
+#include "tests/base/text.h"
 
 namespace tern::wire {
 namespace {
@@ -17,10 +18,6 @@ using raft::Message;
 using raft::MessageType;
 using raft::ReplicaId;
 using raft::Term;
-
-SharedBytes Text(const std::string& text) {
-  return SharedBytes::Copy({reinterpret_cast<const std::uint8_t*>(text.data()), text.size()});
-}
 
 bool Same(const SharedBytes& a, const SharedBytes& b) {
   return std::equal(a.bytes().begin(), a.bytes().end(), b.bytes().begin(), b.bytes().end());

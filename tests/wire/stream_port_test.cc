@@ -6,6 +6,7 @@
 
 #include <random>
 
+#include "tests/base/text.h"
 #include "tests/peer/simulated_net.h"
 
 namespace tern::wire {
@@ -15,10 +16,6 @@ constexpr peer::Lane kLane{peer::LaneClass::kMessages};
 constexpr stream::StreamId kStream{1};
 constexpr stream::StreamId kOther{2};
 constexpr stream::Term kTerm{5};
-
-SharedBytes Text(const std::string& text) {
-  return SharedBytes::Copy({reinterpret_cast<const std::uint8_t*>(text.data()), text.size()});
-}
 
 // A node whose loop is the test: what is posted runs when it is told to.
 struct Node : Taker {

@@ -13,6 +13,7 @@
 
 #include "cluster/group/host.h"
 #include "cluster/wire/group_transport.h"
+#include "tests/base/text.h"
 #include "tests/disk/memory_files.h"
 
 namespace tern::wire {
@@ -26,10 +27,6 @@ using raft::ReplicaId;
 constexpr std::size_t kNodes = 3;
 constexpr std::uint32_t kGroups = 2;
 constexpr std::size_t kSegmentBytes = 1U << 20U;
-
-SharedBytes Text(const std::string& text) {
-  return SharedBytes::Copy({reinterpret_cast<const std::uint8_t*>(text.data()), text.size()});
-}
 
 template <typename Condition>
 bool Eventually(Condition condition) {

@@ -17,7 +17,7 @@
 namespace tern::ctl {
 namespace {
 
-constexpr const char* kPageRows = "1000";
+constexpr const char* kExportRows = "1000";
 // Of one request, about; one message may be larger.
 constexpr std::size_t kRequestBytes = std::size_t{1} << 20;
 constexpr std::size_t kSessionsMax = 500;  // of one request
@@ -61,7 +61,7 @@ class Exporter {
     ForEachPage("/export/retained", {{"cursor", ""}}, [this](const Json& page) {
       for (const Json& message : page.at("messages")) writer_.Retained(message);
     });
-    ForEachPage("/sessions", {{"limit", kPageRows}, {"cursor", ""}}, [this](const Json& page) {
+    ForEachPage("/sessions", {{"limit", kExportRows}, {"cursor", ""}}, [this](const Json& page) {
       for (const Json& session : page.at("sessions")) {
         // Others end with their connections.
         if (session.at("session_expiry_s") != 0) Export(session.at("client_id"));

@@ -10,7 +10,7 @@
 namespace tern::ctl {
 namespace {
 
-constexpr long kTimeoutMs = 5000;
+constexpr long kHealthTimeoutMs = 5000;
 constexpr std::size_t kBodyBytesMax = 64 * 1024;
 
 struct Check {
@@ -46,7 +46,7 @@ Check Ask(const std::string& endpoint, std::string name) {
   const std::string url = "http://" + endpoint + "/" + name + "z";
   std::string body;
   curl_easy_setopt(curl.get(), CURLOPT_URL, url.c_str());
-  curl_easy_setopt(curl.get(), CURLOPT_TIMEOUT_MS, kTimeoutMs);
+  curl_easy_setopt(curl.get(), CURLOPT_TIMEOUT_MS, kHealthTimeoutMs);
   curl_easy_setopt(curl.get(), CURLOPT_NOSIGNAL, 1L);
   // What stands between here and the web has no part in this.
   curl_easy_setopt(curl.get(), CURLOPT_PROXY, "");
@@ -69,7 +69,7 @@ std::string Table(const std::vector<Check>& checks) {
   return text;
 }
 
-std::string Json(const std::string& endpoint, const std::vector<Check>& checks) {
+std::string AsJson(const std::string& endpoint, const std::vector<Check>& checks) {
   nlohmann::ordered_json json;
   json["endpoint"] = endpoint;
   for (const Check& check : checks) {
@@ -85,7 +85,7 @@ Answer Health(const std::string& endpoint, bool live_only, Output output) {
   std::vector<Check> checks{Ask(endpoint, "live")};
   if (!live_only) checks.push_back(Ask(endpoint, "ready"));
   Answer answer;
-  answer.output = output == Output::kJson ? Json(endpoint, checks) : Table(checks);
+  answer.output = output == Output::kJson ? AsJson(endpoint, checks) : Table(checks);
   for (const Check& check : checks) {
     if (check.ok) continue;
     answer.exit_code = kFailed;

@@ -20,17 +20,18 @@ using session::ClientFacts;
 // Places that one slice looks at; most of them may be empty.
 constexpr std::uint32_t kSlicePlaces = 1000;
 
-struct Slice {
+struct ClientSlice {
   std::vector<ClientFacts> clients;
   std::uint32_t next = 0;  // place to go on from
   bool done = false;       // there is none
 };
 
 // On the reactor.
-Slice ReadClients(const session::Sessions& sessions, std::uint32_t from, std::uint32_t wanted) {
+ClientSlice ReadClients(const session::Sessions& sessions, std::uint32_t from,
+                        std::uint32_t wanted) {
   const auto clients = sessions.clients();
   const std::size_t end = std::min<std::size_t>(clients.size(), from + std::size_t{kSlicePlaces});
-  Slice slice;
+  ClientSlice slice;
   for (slice.next = from; slice.next < end && slice.clients.size() < wanted; ++slice.next) {
     if (clients[slice.next] == nullptr) continue;
     if (auto facts = clients[slice.next]->Facts()) slice.clients.push_back(std::move(*facts));

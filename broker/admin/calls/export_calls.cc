@@ -22,8 +22,8 @@ using Kind = Outcome::Kind;
 
 // Retained messages that are looked at in one turn, and fewer where each may be large: all of them
 // are in memory at once.
-constexpr std::uint32_t kSliceMessages = 16;
-constexpr std::uint64_t kSliceBytes = std::uint64_t{16} << 20;
+constexpr std::uint32_t kExportSliceMessages = 16;
+constexpr std::uint64_t kExportSliceBytes = std::uint64_t{16} << 20;
 
 void ShowSession(const replica::SessionRecord& record, v1::StoredSession& session) {
   session.set_client_id(record.client_id);
@@ -59,7 +59,7 @@ std::optional<Begun> Begin(const replica::StoreLeaders& leader, const std::strin
   return begun;
 }
 
-std::optional<QueuePlace> ParsePlace(const std::string& cursor, std::uint32_t shards) {
+std::optional<QueuePlace> ParseQueuePlace(const std::string& cursor, std::uint32_t shards) {
   const auto bytes = ParseCursor(cursor);
   if (!bytes) return std::nullopt;
   FieldReader reader(*bytes);
@@ -94,7 +94,7 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
     answer.mutable_session()->Swap(&(*begun)->session);
     place = (*begun)->place;
   } else {
-    place = ParsePlace(request.cursor(), store.leaders().shards());
+    place = ParseQueuePlace(request.cursor(), store.leaders().shards());
     if (!place) return {Kind::kInvalid, "cursor: this is none"};
   }
   std::size_t bytes = 0;
@@ -114,13 +114,13 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
   return {};
 }
 
-struct Slice {
+struct MessageSlice {
   std::vector<v1::StoredMessage> messages;
   std::optional<std::string> next;
 };
 
-Slice ReadMessages(const StoreClient::RetainedPage& page) {
-  Slice slice;
+MessageSlice ReadMessages(const StoreClient::RetainedPage& page) {
+  MessageSlice slice;
   for (const session::MessageRef& message : page.messages) {
     // The broker's own values are made anew.
     if (message->view().topic.starts_with('$')) continue;
@@ -135,8 +135,8 @@ Outcome ExportRetained(NodeCalls& node, const v1::ExportRetainedRequest& request
   const auto place = ParseCursor(request.cursor());
   if (!place) return {Kind::kInvalid, "cursor: this is none"};
   std::optional<std::string> from(AsText(*place));
-  const auto count = static_cast<std::uint32_t>(
-      std::clamp<std::uint64_t>(kSliceBytes / node.settings().max_packet_size, 1, kSliceMessages));
+  const auto count = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(
+      kExportSliceBytes / node.settings().max_packet_size, 1, kExportSliceMessages));
   for (std::size_t bytes = 0; from && bytes < kExportBytes;) {
     auto slice = ScanRetained(node, "#", *from, count, ReadMessages);
     if (!slice) return TooSlow();

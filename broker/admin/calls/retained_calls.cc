@@ -16,7 +16,7 @@ namespace v1 = ternmq::admin::v1;
 using Kind = Outcome::Kind;
 
 // Messages of one page of the store; the tree bounds the steps to them.
-constexpr std::uint32_t kSliceMessages = 100;
+constexpr std::uint32_t kSliceTopics = 100;
 // Larger payloads are for subscribers: one answer is in memory as a whole, several times over.
 constexpr std::size_t kPayloadBytesMax = std::size_t{16} << 20;
 
@@ -32,13 +32,13 @@ void ShowHead(const mqtt::MessageView& message, Shown& shown) {
   shown.set_publisher(std::string(auth::ReadPublisher(message.publisher).client_id));
 }
 
-struct Slice {
+struct TopicSlice {
   std::vector<v1::RetainedTopic> topics;
   std::optional<std::string> next;
 };
 
-Slice ReadTopics(const StoreClient::RetainedPage& page) {
-  Slice slice;
+TopicSlice ReadTopics(const StoreClient::RetainedPage& page) {
+  TopicSlice slice;
   for (const session::MessageRef& message : page.messages) {
     v1::RetainedTopic& shown = slice.topics.emplace_back();
     ShowHead(message->view(), shown);
@@ -65,7 +65,7 @@ Outcome List(NodeCalls& node, const v1::ListRetainedRequest& request,
   while (from) {
     const std::uint32_t wanted = page.wanted();
     if (wanted == 0) break;
-    auto slice = ScanRetained(node, filter, *from, std::min(wanted, kSliceMessages), ReadTopics);
+    auto slice = ScanRetained(node, filter, *from, std::min(wanted, kSliceTopics), ReadTopics);
     if (!slice) return TooSlow();
     page.Took(slice->topics.size());
     for (v1::RetainedTopic& topic : slice->topics) answer.add_topics()->Swap(&topic);
@@ -82,7 +82,7 @@ struct Found {
   bool there = false;
 };
 
-Found Read(const StoreClient::RetainedPage& page) {
+Found ReadValue(const StoreClient::RetainedPage& page) {
   Found found;
   if (page.messages.empty()) return found;
   const session::MessageRef& message = page.messages.front();
@@ -113,7 +113,7 @@ Outcome NoMessage(const std::string& topic) {
 // A topic name is a filter that matches this topic alone.
 Outcome Get(NodeCalls& node, const std::string& topic, v1::RetainedMessage& answer) {
   if (mqtt::TopicNameRule(topic) != nullptr) return NoMessage(topic);
-  auto found = ScanRetained(node, topic, {}, 1, Read);
+  auto found = ScanRetained(node, topic, {}, 1, ReadValue);
   if (!found) return TooSlow();
   if (!found->there) return NoMessage(topic);
   answer.Swap(&found->shown);
@@ -142,7 +142,7 @@ class Waiting {
   mqtt::Reason reason_ = mqtt::Reason::kSuccess;
 };
 
-Outcome Delete(NodeCalls& node, const std::string& topic) {
+Outcome DeleteRetained(NodeCalls& node, const std::string& topic) {
   v1::RetainedMessage before;
   const Outcome there = Get(node, topic, before);
   if (!there.done() && there.kind() != Kind::kTooLarge) return there;
@@ -185,7 +185,7 @@ void AddRetainedCalls(NodeCalls& node, CallTable& table) {
       [&node](const auto& request, auto& answer) { return Get(node, request.topic(), answer); });
   table.Add<v1::DeleteRetainedRequest, v1::DeleteRetainedResponse>(
       "DeleteRetained",
-      [&node](const auto& request, auto&) { return Delete(node, request.topic()); });
+      [&node](const auto& request, auto&) { return DeleteRetained(node, request.topic()); });
 }
 
 }  // namespace tern::admin

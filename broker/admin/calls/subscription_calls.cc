@@ -34,12 +34,13 @@ struct Place {
   std::uint32_t place = 0;  // and of the subscription among the client's
 };
 
-struct Slice {
+struct SubscriptionSlice {
   std::vector<v1::Subscription> found;
   Place next;
 };
 
-v1::Subscription& AddTo(Slice& slice, std::string_view client_id, std::string_view filter) {
+v1::Subscription& AddTo(SubscriptionSlice& slice, std::string_view client_id,
+                        std::string_view filter) {
   v1::Subscription& row = slice.found.emplace_back();
   row.set_client_id(std::string(client_id));
   row.set_filter(std::string(filter));
@@ -47,9 +48,9 @@ v1::Subscription& AddTo(Slice& slice, std::string_view client_id, std::string_vi
 }
 
 // On the reactor. `only`: the place is of this client, and no other is asked for; empty: all.
-Slice ReadEphemeral(const session::Sessions& sessions, const SubscriptionQuery& query, Place from,
-                    std::uint32_t wanted, std::string_view only) {
-  Slice slice;
+SubscriptionSlice ReadEphemeral(const session::Sessions& sessions, const SubscriptionQuery& query,
+                                Place from, std::uint32_t wanted, std::string_view only) {
+  SubscriptionSlice slice;
   const auto clients = sessions.clients();
   for (std::uint32_t steps = 0; from.slot < clients.size(); ++from.slot, from.place = 0) {
     session::Client* client = clients[from.slot].get();
@@ -80,9 +81,9 @@ Slice ReadEphemeral(const session::Sessions& sessions, const SubscriptionQuery& 
 }
 
 // On the store's loop.
-Slice ReadDurable(const replica::StoreLeaders& leader, const SubscriptionQuery& query,
-                  const Place& from, std::uint32_t wanted, std::string_view only) {
-  Slice slice;
+SubscriptionSlice ReadDurable(const replica::StoreLeaders& leader, const SubscriptionQuery& query,
+                              const Place& from, std::uint32_t wanted, std::string_view only) {
+  SubscriptionSlice slice;
   const auto& all = leader.shard(from.home).sessions().all();
   std::uint32_t steps = 0;
   for (auto at = all.lower_bound(from.client_id); at != all.end(); ++at) {
@@ -182,7 +183,7 @@ class Lister {
   }
 
  private:
-  std::optional<Slice> Read(const Place& place, std::uint32_t wanted) {
+  std::optional<SubscriptionSlice> Read(const Place& place, std::uint32_t wanted) {
     const std::string& only = request_.client_id();
     if (place.home >= shards_) {
       session::Sessions& sessions = *node_.reactors()[place.home - shards_];

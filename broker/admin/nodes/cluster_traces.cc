@@ -24,12 +24,12 @@ constexpr std::uint32_t kEventsAtOnce = 1000;
 // What clocks of different nodes may differ by without a later event being shown first.
 constexpr std::int64_t kSkewUs = 200'000;
 
-struct Name {
+struct TraceName {
   std::uint32_t events_max = 0;
   std::vector<std::pair<std::string, std::string>> traces;  // node, and its name for the trace
 };
 
-std::string TextOf(const Name& name) {
+std::string TextOf(const TraceName& name) {
   FieldWriter writer;
   writer.Put(name.events_max);
   for (const auto& [node, trace_id] : name.traces) {
@@ -40,17 +40,17 @@ std::string TextOf(const Name& name) {
 }
 
 // Without traces: this is no name.
-Name ParseName(const std::string& text) {
+TraceName ParseName(const std::string& text) {
   const auto bytes = ParseCursor(text);
   if (!bytes) return {};
   FieldReader reader(*bytes);
-  Name name;
+  TraceName name;
   name.events_max = reader.Get<std::uint32_t>();
   while (reader.left() > 0) {
     std::string node(reader.GetText());
     name.traces.emplace_back(std::move(node), reader.GetText());
   }
-  return reader.ok() ? name : Name();
+  return reader.ok() ? name : TraceName();
 }
 
 Outcome NoTrace(const std::string& trace_id) {
@@ -65,7 +65,7 @@ Outcome Start(Nodes& nodes, const v1::StartTraceRequest& request, v1::Trace& ans
   std::vector<Nodes::Errand<v1::StartTraceRequest, v1::Trace>> errands;
   for (const Nodes::Place& place : *places) errands.push_back({place.name, request});
   nodes.Run("StartTrace", errands);
-  Name name;
+  TraceName name;
   Outcome refused = TooSlow();
   for (auto& errand : errands) {
     if (errand.outcome.done()) {
@@ -154,7 +154,7 @@ std::optional<std::vector<std::uint32_t>> ParsePlaces(const std::string& cursor,
 }
 
 Outcome Read(Nodes& nodes, const v1::ReadTraceRequest& request, v1::ReadTraceResponse& answer) {
-  const Name name = ParseName(request.trace_id());
+  const TraceName name = ParseName(request.trace_id());
   if (name.traces.empty()) return NoTrace(request.trace_id());
   auto places = ParsePlaces(request.cursor(), name.traces.size());
   if (!places) return {Kind::kInvalid, "cursor: this is none"};

@@ -10,7 +10,7 @@ namespace tern::replica {
 namespace {
 
 // Messages that are passed over by one entry.
-constexpr std::uint64_t kAtOnce = 4096;
+constexpr std::uint64_t kPassedAtOnce = 4096;
 
 // No topic filter reaches it: what begins with $ is matched by no wildcard, and U+0000 is in none.
 mqtt::MessageView ForNobody(mqtt::QoS qos) {
@@ -83,7 +83,7 @@ bool SessionImport::PassOverTo(std::uint16_t packet_id) {
     EnqueueEntry passed;
     passed.message = message;
     AcknowledgeEntry finished;
-    for (std::uint64_t n = std::min({left, room, kAtOnce}); n > 0; --n, --left) {
+    for (std::uint64_t n = std::min({left, room, kPassedAtOnce}); n > 0; --n, --left) {
       passed.targets.push_back({session_.id, mqtt::QoS::k1, false, {}, {}});
       finished.items.push_back({session_.id, next_++, AcknowledgeEntry::What::kFinished});
     }

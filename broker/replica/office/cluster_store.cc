@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/replica/leader/placement.h"
+#include "cluster/directory/placement.h"
 #include "cluster/directory/sections.h"
 #include "cluster/life/duties.h"
 #include "storage/base/log.h"
@@ -12,7 +13,6 @@ namespace tern::replica {
 namespace {
 
 constexpr peer::Lane kLane{peer::LaneClass::kMessages};
-constexpr raft::GroupId kDirectory(0);
 
 // How often this node looks whether groups are led where they should be.
 constexpr std::uint64_t kAlignMs = 50;
@@ -31,7 +31,7 @@ NodeNumber NumberOf(directory::NodeId node) {
 }
 
 raft::ReplicaId ReplicaOf(directory::NodeId node, raft::GroupId group, const life::Record& record) {
-  if (group == kDirectory || !record.OfFounders()) return raft::ReplicaId(node.raw());
+  if (group == directory::kGroup || !record.OfFounders()) return raft::ReplicaId(node.raw());
   const std::size_t nodes = record.founders.size();
   const std::size_t first = (group.raw() - 1) % nodes;
   return raft::ReplicaId((node.raw() - 1 + nodes - first) % nodes + 1);
@@ -170,7 +170,7 @@ void ClusterStore::Receive() {
   const std::uint64_t now_ms = environment_.licence.NowMs();
   member_.Turn(now_ms);
   transfers_->Turn(now_ms);
-  port_.SetDirectoryIndex(host_->Find(kDirectory)->core().GetStatus().applied.raw());
+  port_.SetDirectoryIndex(host_->Find(directory::kGroup)->core().GetStatus().applied.raw());
   if (now_ms >= aligned_ms_ + kAlignMs) {
     aligned_ms_ = now_ms;
     Align();

@@ -3,11 +3,10 @@
 #include <utility>
 
 #include "broker/replica/office/cluster_store.h"
+#include "cluster/directory/placement.h"
 
 namespace tern::replica {
 namespace {
-
-constexpr raft::GroupId kDirectory(0);
 
 // How long the home of a section has to win its groups before others try.
 constexpr std::uint64_t kPatienceMs = 50;
@@ -130,13 +129,13 @@ void ClusterStore::PeerDown(const std::string& name) {
     return other != node->id && directory.placement().Keeps(other, member_.OfVoters());
   });
   if (led && next != up.end() && *next == member_.self()) {
-    host_->Find(kDirectory)->core().Campaign();
-    host_->Touch(kDirectory);
+    host_->Find(directory::kGroup)->core().Campaign();
+    host_->Touch(directory::kGroup);
   }
 }
 
 raft::ReplicaId ClusterStore::SeatOf(directory::NodeId node, raft::GroupId group) const {
-  if (group == kDirectory) return raft::ReplicaId(node.raw());
+  if (group == directory::kGroup) return raft::ReplicaId(node.raw());
   const directory::ShardNumber shard(static_cast<std::uint16_t>(group.raw() - 1));
   const directory::ShardPlace* const place = member_.directory().placement().Find(shard);
   const directory::Seat* const seat = place == nullptr ? nullptr : place->On(node);

@@ -9,7 +9,7 @@
 namespace tern::replica {
 namespace {
 
-enum class Kind : std::uint8_t {
+enum class EventKind : std::uint8_t {
   kClaimed = 1,
   kTakenOver = 2,
   kEnded = 3,
@@ -29,10 +29,10 @@ constexpr std::uint8_t kMatched = 1;
 constexpr std::uint8_t kMore = 1;
 constexpr std::uint8_t kQosMask = 3;
 constexpr std::uint8_t kRepeated = 4;
-constexpr std::uint8_t kRetain = 8;
+constexpr std::uint8_t kRetainFlag = 8;
 constexpr std::uint8_t kSameMessage = 16;
 
-void Begin(FieldWriter& out, Kind kind, net::ConnectionHandle connection) {
+void Begin(FieldWriter& out, EventKind kind, net::ConnectionHandle connection) {
   out.Put(static_cast<std::uint8_t>(kind));
   out.Put(connection.raw());
 }
@@ -66,58 +66,58 @@ class EventReader {
 
  private:
   void ReadOne() {
-    const auto kind = static_cast<Kind>(in_.Get<std::uint8_t>());
+    const auto kind = static_cast<EventKind>(in_.Get<std::uint8_t>());
     const auto connection = ReadConnection(in_);
     switch (kind) {
-      case Kind::kClaimed: {
+      case EventKind::kClaimed: {
         const auto flags = in_.Get<std::uint8_t>();
         in_.Demand((flags & ~(kPresent | kDurable)) == 0);
         if (!in_.ok()) return;
         return events_.OnClaimed(connection, {(flags & kPresent) != 0, (flags & kDurable) != 0});
       }
-      case Kind::kTakenOver:
+      case EventKind::kTakenOver:
         if (in_.ok()) events_.OnTakenOver(connection);
         return;
-      case Kind::kEnded:
+      case EventKind::kEnded:
         if (in_.ok()) events_.OnEnded(connection);
         return;
-      case Kind::kSubscribed: {
+      case EventKind::kSubscribed: {
         const auto codes = ReadCodes(in_);
         if (in_.ok()) events_.OnSubscribed(connection, codes);
         return;
       }
-      case Kind::kUnsubscribed: {
+      case EventKind::kUnsubscribed: {
         const auto codes = ReadCodes(in_);
         if (in_.ok()) events_.OnUnsubscribed(connection, codes);
         return;
       }
-      case Kind::kPublished: {
+      case EventKind::kPublished: {
         const auto number = in_.Get<std::uint64_t>();
         const auto flags = in_.Get<std::uint8_t>();
         in_.Demand(flags <= kMatched);
         if (in_.ok()) events_.OnPublished({connection, number}, flags != 0);
         return;
       }
-      case Kind::kRetainedSet: {
+      case EventKind::kRetainedSet: {
         const auto number = in_.Get<std::uint64_t>();
         const auto reason = static_cast<mqtt::Reason>(in_.Get<std::uint8_t>());
         if (in_.ok()) events_.OnRetainedSet({connection, number}, reason);
         return;
       }
-      case Kind::kQos2Released: {
+      case EventKind::kQos2Released: {
         const auto packet_id = in_.Get<std::uint16_t>();
         const auto reason = static_cast<mqtt::Reason>(in_.Get<std::uint8_t>());
         if (in_.ok()) events_.OnQos2Released(connection, packet_id, reason);
         return;
       }
-      case Kind::kDelivery:
+      case EventKind::kDelivery:
         return ReadDelivery(connection);
-      case Kind::kRelease: {
+      case EventKind::kRelease: {
         const auto sequence = in_.Get<std::uint64_t>();
         if (in_.ok()) events_.OnRelease(connection, sequence);
         return;
       }
-      case Kind::kRetainedPage:
+      case EventKind::kRetainedPage:
         return ReadPage(connection);
     }
     in_.Demand(false);
@@ -127,10 +127,11 @@ class EventReader {
     session::Delivery delivery;
     delivery.sequence = in_.Get<std::uint64_t>();
     const auto flags = in_.Get<std::uint8_t>();
-    in_.Demand(flags <= (kQosMask | kRepeated | kRetain | kSameMessage) && (flags & kQosMask) <= 2);
+    in_.Demand(flags <= (kQosMask | kRepeated | kRetainFlag | kSameMessage) &&
+               (flags & kQosMask) <= 2);
     delivery.qos = static_cast<mqtt::QoS>(flags & kQosMask);
     delivery.duplicate = (flags & kRepeated) != 0;
-    delivery.retain = (flags & kRetain) != 0;
+    delivery.retain = (flags & kRetainFlag) != 0;
     delivery.expiry_s = in_.Get<std::uint32_t>();
     std::vector<std::uint32_t> identifiers(in_.GetCount(4));
     for (std::uint32_t& identifier : identifiers) identifier = in_.Get<std::uint32_t>();
@@ -162,57 +163,57 @@ class EventReader {
 }  // namespace
 
 void EventWriter::OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) {
-  Begin(out_, Kind::kClaimed, connection);
+  Begin(out_, EventKind::kClaimed, connection);
   out_.Put(static_cast<std::uint8_t>((answer.session_present ? kPresent : 0U) |
                                      (answer.durable ? kDurable : 0U)));
 }
 
 void EventWriter::OnTakenOver(net::ConnectionHandle connection) {
-  Begin(out_, Kind::kTakenOver, connection);
+  Begin(out_, EventKind::kTakenOver, connection);
 }
 
 void EventWriter::OnEnded(net::ConnectionHandle connection) {
-  Begin(out_, Kind::kEnded, connection);
+  Begin(out_, EventKind::kEnded, connection);
 }
 
 void EventWriter::OnSubscribed(net::ConnectionHandle connection,
                                std::span<const mqtt::Reason> codes) {
-  Begin(out_, Kind::kSubscribed, connection);
+  Begin(out_, EventKind::kSubscribed, connection);
   WriteCodes(out_, codes);
 }
 
 void EventWriter::OnUnsubscribed(net::ConnectionHandle connection,
                                  std::span<const mqtt::Reason> codes) {
-  Begin(out_, Kind::kUnsubscribed, connection);
+  Begin(out_, EventKind::kUnsubscribed, connection);
   WriteCodes(out_, codes);
 }
 
 void EventWriter::OnPublished(session::Ticket ticket, bool matched) {
-  Begin(out_, Kind::kPublished, ticket.connection);
+  Begin(out_, EventKind::kPublished, ticket.connection);
   out_.Put(ticket.number);
   out_.Put(static_cast<std::uint8_t>(matched ? kMatched : 0U));
 }
 
 void EventWriter::OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) {
-  Begin(out_, Kind::kRetainedSet, ticket.connection);
+  Begin(out_, EventKind::kRetainedSet, ticket.connection);
   out_.Put(ticket.number);
   out_.Put(static_cast<std::uint8_t>(reason));
 }
 
 void EventWriter::OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                                  mqtt::Reason reason) {
-  Begin(out_, Kind::kQos2Released, connection);
+  Begin(out_, EventKind::kQos2Released, connection);
   out_.Put(packet_id);
   out_.Put(static_cast<std::uint8_t>(reason));
 }
 
 void EventWriter::OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) {
   const bool same = last_ && last_.get() == delivery.message.get();
-  Begin(out_, Kind::kDelivery, connection);
+  Begin(out_, EventKind::kDelivery, connection);
   out_.Put(delivery.sequence);
   out_.Put(static_cast<std::uint8_t>(
       static_cast<unsigned>(delivery.qos) | (delivery.duplicate ? kRepeated : 0U) |
-      (delivery.retain ? kRetain : 0U) | (same ? kSameMessage : 0U)));
+      (delivery.retain ? kRetainFlag : 0U) | (same ? kSameMessage : 0U)));
   out_.Put(delivery.expiry_s);
   out_.Put(static_cast<std::uint32_t>(delivery.subscription_identifiers.size()));
   for (const std::uint32_t identifier : delivery.subscription_identifiers) out_.Put(identifier);
@@ -222,14 +223,14 @@ void EventWriter::OnDelivery(net::ConnectionHandle connection, const session::De
 }
 
 void EventWriter::OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) {
-  Begin(out_, Kind::kRelease, connection);
+  Begin(out_, EventKind::kRelease, connection);
   out_.Put(sequence);
 }
 
 void EventWriter::OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
                                  std::span<const session::MessageRef> messages,
                                  const std::optional<std::string>& next) {
-  Begin(out_, Kind::kRetainedPage, connection);
+  Begin(out_, EventKind::kRetainedPage, connection);
   out_.Put(scan);
   out_.Put(static_cast<std::uint8_t>(next ? kMore : 0U));
   out_.PutBytes(AsBytes(next.value_or("")));

@@ -16,7 +16,7 @@ using routing::Destination;
 constexpr stream::StreamId kStream{1};
 
 // Operations of a record; FORMAT.md has their fields.
-enum class Kind : std::uint8_t {
+enum class WordKind : std::uint8_t {
   kBegin = 1,
   kRoute = 2,
   kEnd = 3,
@@ -24,10 +24,10 @@ enum class Kind : std::uint8_t {
   kItem = 5,
 };
 
-constexpr std::uint8_t kPlain = 1;
+constexpr std::uint8_t kPlainFlag = 1;
 
 // QoS 0 for a node that is so far behind is dropped.
-constexpr std::size_t kBacklogMax = std::size_t{64} << 20;
+constexpr std::size_t kNeighbourBacklogMax = std::size_t{64} << 20;
 constexpr std::size_t kEnumerated = 10'000;
 
 // Records of QoS 0 that are confirmed at once; until then their sender keeps them.
@@ -146,7 +146,7 @@ void Neighbours::WriteRoute(FieldWriter& out, Whose whose, const routing::Enumer
                             : destination.kind() == Destination::Kind::kReactor;
   });
   if (wanted.total == 0 && !even_none) return;
-  out.Put(static_cast<std::uint8_t>(Kind::kRoute));
+  out.Put(static_cast<std::uint8_t>(WordKind::kRoute));
   out.Put(whose.raw());
   out.PutText(filter.share);
   out.PutText(filter.filter);
@@ -157,7 +157,7 @@ void Neighbours::WriteRoute(FieldWriter& out, Whose whose, const routing::Enumer
 // All that there is, between a beginning and an end.
 void Neighbours::Tell(Node& node, Whose whose) {
   FieldWriter& out = node.stream->out();
-  out.Put(static_cast<std::uint8_t>(Kind::kBegin));
+  out.Put(static_cast<std::uint8_t>(WordKind::kBegin));
   out.Put(whose.raw());
   out.Put(whose.of_store() ? stores_[whose.section()].term : std::uint64_t{0});
   routing::EnumerateCursor cursor;
@@ -167,7 +167,7 @@ void Neighbours::Tell(Node& node, Whose whose) {
       node.stream->Operation();
     });
   }
-  out.Put(static_cast<std::uint8_t>(Kind::kEnd));
+  out.Put(static_cast<std::uint8_t>(WordKind::kEnd));
   out.Put(whose.raw());
 }
 
@@ -324,7 +324,7 @@ void Neighbours::Publish(NodeNumber number, const mqtt::MessageView& message,
     return;
   }
   Node& node = found->second;
-  if (message.qos == mqtt::QoS::k0 && node.stream->backlog() > kBacklogMax) {
+  if (message.qos == mqtt::QoS::k0 && node.stream->backlog() > kNeighbourBacklogMax) {
     environment_.counters.Drop(session::DropReason::kHandoffFull);
     return;
   }
@@ -337,15 +337,15 @@ void Neighbours::Publish(NodeNumber number, const mqtt::MessageView& message,
   }
   FieldWriter& out = node.stream->out();
   if (item.oldest == 0) {
-    out.Put(static_cast<std::uint8_t>(Kind::kMessage));
+    out.Put(static_cast<std::uint8_t>(WordKind::kMessage));
   } else {
-    out.Put(static_cast<std::uint8_t>(Kind::kItem));
+    out.Put(static_cast<std::uint8_t>(WordKind::kItem));
     out.Put(item.id.raw());
     out.Put(item.number);
   }
   out.Put(origin.connection.raw());
   out.Put(origin.client_hash);
-  out.Put(static_cast<std::uint8_t>(plain ? kPlain : 0U));
+  out.Put(static_cast<std::uint8_t>(plain ? kPlainFlag : 0U));
   out.Put(static_cast<std::uint32_t>(groups.size()));
   for (const std::string& group : groups) out.PutText(group);
   Write(out, message);
@@ -372,7 +372,7 @@ void Neighbours::Remember(Node& node, net::ConnectionHandle connection) {
 
 // An end that was told before says nothing new.
 void Neighbours::AskWhetherThere(Node& node) {
-  node.stream->out().Put(static_cast<std::uint8_t>(Kind::kEnd));
+  node.stream->out().Put(static_cast<std::uint8_t>(WordKind::kEnd));
   node.stream->out().Put(Whose::Node().raw());
 }
 
@@ -436,19 +436,19 @@ Neighbours::Content Neighbours::Read(NodeNumber number, Node& node,
   FieldReader in(bytes);
   Content content = Content::kQos0;
   while (in.ok() && in.left() > 0) {
-    const auto kind = static_cast<Kind>(in.Get<std::uint8_t>());
-    if (kind == Kind::kMessage || kind == Kind::kItem) {
-      if (ReadMessage(in, kind == Kind::kItem) != mqtt::QoS::k0) content = Content::kAwaited;
+    const auto kind = static_cast<WordKind>(in.Get<std::uint8_t>());
+    if (kind == WordKind::kMessage || kind == WordKind::kItem) {
+      if (ReadMessage(in, kind == WordKind::kItem) != mqtt::QoS::k0) content = Content::kAwaited;
       continue;
     }
     content = Content::kAwaited;
-    if (kind == Kind::kRoute) {
+    if (kind == WordKind::kRoute) {
       ReadRoute(in, number, node);
-    } else if (kind == Kind::kBegin) {
+    } else if (kind == WordKind::kBegin) {
       const Whose whose = ReadWhose(in);
       const auto term = in.Get<std::uint64_t>();
       if (in.ok()) ReadBegin(whose, term, node);
-    } else if (kind == Kind::kEnd) {
+    } else if (kind == WordKind::kEnd) {
       const Whose whose = ReadWhose(in);
       if (in.ok()) ReadEnd(whose, node);
     } else {
@@ -525,7 +525,7 @@ mqtt::QoS Neighbours::ReadMessage(FieldReader& in, bool is_item) {
   session::Origin origin;
   origin.connection = net::ConnectionHandle::FromRaw(in.Get<std::uint64_t>());
   origin.client_hash = in.Get<std::uint32_t>();
-  bool plain = (in.Get<std::uint8_t>() & kPlain) != 0;
+  bool plain = (in.Get<std::uint8_t>() & kPlainFlag) != 0;
   std::vector<routing::Slot> groups;
   for (std::uint32_t left = in.GetCount(2); left > 0; --left) {
     const std::string_view group = in.GetText();

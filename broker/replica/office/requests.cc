@@ -12,7 +12,7 @@
 namespace tern::replica {
 namespace {
 
-enum class Kind : std::uint8_t {
+enum class RequestKind : std::uint8_t {
   kClaim = 1,
   kEnd = 2,
   kSubscribe = 3,
@@ -40,7 +40,7 @@ constexpr std::uint8_t kFirstFlag = 1;
 constexpr std::uint8_t kSecondFlag = 2;
 constexpr std::uint8_t kThirdFlag = 4;
 
-void Begin(FieldWriter& out, Kind kind) {
+void Begin(FieldWriter& out, RequestKind kind) {
   out.Put(static_cast<std::uint8_t>(kind));
 }
 
@@ -221,52 +221,52 @@ void ReadResume(FieldReader& in, Office& office) {
 }
 
 void ReadOne(FieldReader& in, Office& office) {
-  switch (static_cast<Kind>(in.Get<std::uint8_t>())) {
-    case Kind::kClaim:
+  switch (static_cast<RequestKind>(in.Get<std::uint8_t>())) {
+    case RequestKind::kClaim:
       return ReadClaim(in, office);
-    case Kind::kEnd:
+    case RequestKind::kEnd:
       return ReadEnd(in, office);
-    case Kind::kSubscribe:
+    case RequestKind::kSubscribe:
       return ReadSubscribe(in, office);
-    case Kind::kUnsubscribe:
+    case RequestKind::kUnsubscribe:
       return ReadUnsubscribe(in, office);
-    case Kind::kPublish:
+    case RequestKind::kPublish:
       return ReadPublish(in, office, Form::kPlain);
-    case Kind::kNumberedPublish:
+    case RequestKind::kNumberedPublish:
       return ReadPublish(in, office, Form::kNumbered);
-    case Kind::kStorePublish:
+    case RequestKind::kStorePublish:
       return ReadPublish(in, office, Form::kOfStore);
-    case Kind::kReceiveQos2:
+    case RequestKind::kReceiveQos2:
       return ReadReceiveQos2(in, office);
-    case Kind::kReleaseQos2: {
+    case RequestKind::kReleaseQos2: {
       const net::ConnectionHandle connection = ReadConnection(in);
       const auto packet_id = in.Get<std::uint16_t>();
       if (in.ok()) office.ReleaseQos2(connection, packet_id);
       return;
     }
-    case Kind::kFinished: {
+    case RequestKind::kFinished: {
       const net::ConnectionHandle connection = ReadConnection(in);
       const auto sequence = in.Get<std::uint64_t>();
       if (in.ok()) office.Finished(connection, sequence);
       return;
     }
-    case Kind::kReceived: {
+    case RequestKind::kReceived: {
       const net::ConnectionHandle connection = ReadConnection(in);
       const auto sequence = in.Get<std::uint64_t>();
       if (in.ok()) office.Received(connection, sequence);
       return;
     }
-    case Kind::kRetain:
+    case RequestKind::kRetain:
       return ReadRetain(in, office, Form::kPlain);
-    case Kind::kNumberedRetain:
+    case RequestKind::kNumberedRetain:
       return ReadRetain(in, office, Form::kNumbered);
-    case Kind::kStoreRetain:
+    case RequestKind::kStoreRetain:
       return ReadRetain(in, office, Form::kOfStore);
-    case Kind::kScan:
+    case RequestKind::kScan:
       return ReadScan(in, office);
-    case Kind::kResume:
+    case RequestKind::kResume:
       return ReadResume(in, office);
-    case Kind::kResumed: {
+    case RequestKind::kResumed: {
       const auto node = in.Get<std::uint32_t>();
       in.Demand(node < kNodesMax);
       if (in.ok()) office.Resumed(NodeNumber(node));
@@ -279,7 +279,7 @@ void ReadOne(FieldReader& in, Office& office) {
 }  // namespace
 
 void RequestWriter::Claim(session::ClaimRequest request) {
-  Begin(out_, Kind::kClaim);
+  Begin(out_, RequestKind::kClaim);
   out_.Put(request.connection.raw());
   out_.PutText(request.client_id);
   out_.Put(Flags(request.clean_start, request.will.has_value()));
@@ -294,7 +294,7 @@ void RequestWriter::Claim(session::ClaimRequest request) {
 }
 
 void RequestWriter::End(const session::EndRequest& request) {
-  Begin(out_, Kind::kEnd);
+  Begin(out_, RequestKind::kEnd);
   out_.Put(request.connection.raw());
   out_.Put(Flags(request.publish_will, request.expiry_s.has_value()));
   out_.Put(request.expiry_s.value_or(0));
@@ -303,7 +303,7 @@ void RequestWriter::End(const session::EndRequest& request) {
 
 void RequestWriter::Subscribe(net::ConnectionHandle connection,
                               std::vector<session::Subscription> subscriptions) {
-  Begin(out_, Kind::kSubscribe);
+  Begin(out_, RequestKind::kSubscribe);
   out_.Put(connection.raw());
   out_.Put(static_cast<std::uint32_t>(subscriptions.size()));
   for (const session::Subscription& subscription : subscriptions) {
@@ -315,7 +315,7 @@ void RequestWriter::Subscribe(net::ConnectionHandle connection,
 
 void RequestWriter::Unsubscribe(net::ConnectionHandle connection,
                                 std::vector<std::string> filters) {
-  Begin(out_, Kind::kUnsubscribe);
+  Begin(out_, RequestKind::kUnsubscribe);
   out_.Put(connection.raw());
   out_.Put(static_cast<std::uint32_t>(filters.size()));
   for (const std::string& filter : filters) out_.PutText(filter);
@@ -330,7 +330,8 @@ void RequestWriter::Publish(routing::Destination, const mqtt::MessageView&, cons
 void RequestWriter::PublishUnmatched(const mqtt::MessageView& message, const SharedBytes&,
                                      const session::Origin& origin, const Unmatched& unmatched,
                                      session::Ticket ticket, RequestNumber number) {
-  constexpr Kind kKinds[] = {Kind::kPublish, Kind::kNumberedPublish, Kind::kStorePublish};
+  constexpr RequestKind kKinds[] = {RequestKind::kPublish, RequestKind::kNumberedPublish,
+                                    RequestKind::kStorePublish};
   const Form form = FormOf(ticket, number);
   Begin(out_, kKinds[static_cast<std::size_t>(form)]);
   WriteNumber(out_, form, number);
@@ -350,7 +351,7 @@ void RequestWriter::PublishUnmatched(const mqtt::MessageView& message, const Sha
 void RequestWriter::ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
                                 const mqtt::MessageView& message, const SharedBytes&,
                                 session::Ticket ticket) {
-  Begin(out_, Kind::kReceiveQos2);
+  Begin(out_, RequestKind::kReceiveQos2);
   WriteTicket(out_, {origin.connection, ticket.number});
   out_.Put(origin.client_hash);
   out_.Put(packet_id);
@@ -358,19 +359,19 @@ void RequestWriter::ReceiveQos2(const session::Origin& origin, std::uint16_t pac
 }
 
 void RequestWriter::ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) {
-  Begin(out_, Kind::kReleaseQos2);
+  Begin(out_, RequestKind::kReleaseQos2);
   out_.Put(connection.raw());
   out_.Put(packet_id);
 }
 
 void RequestWriter::Finished(net::ConnectionHandle connection, std::uint64_t sequence) {
-  Begin(out_, Kind::kFinished);
+  Begin(out_, RequestKind::kFinished);
   out_.Put(connection.raw());
   out_.Put(sequence);
 }
 
 void RequestWriter::Received(net::ConnectionHandle connection, std::uint64_t sequence) {
-  Begin(out_, Kind::kReceived);
+  Begin(out_, RequestKind::kReceived);
   out_.Put(connection.raw());
   out_.Put(sequence);
 }
@@ -382,7 +383,8 @@ void RequestWriter::SetRetained(const mqtt::MessageView& message, const SharedBy
 
 void RequestWriter::Retain(const mqtt::MessageView& message, const SharedBytes&,
                            session::Ticket ticket, RequestNumber number) {
-  constexpr Kind kKinds[] = {Kind::kRetain, Kind::kNumberedRetain, Kind::kStoreRetain};
+  constexpr RequestKind kKinds[] = {RequestKind::kRetain, RequestKind::kNumberedRetain,
+                                    RequestKind::kStoreRetain};
   const Form form = FormOf(ticket, number);
   Begin(out_, kKinds[static_cast<std::size_t>(form)]);
   WriteNumber(out_, form, number);
@@ -393,7 +395,7 @@ void RequestWriter::Retain(const mqtt::MessageView& message, const SharedBytes&,
 void RequestWriter::ScanRetained(net::ConnectionHandle connection, std::uint32_t scan,
                                  std::string_view filter, std::string_view cursor,
                                  std::uint32_t count) {
-  Begin(out_, Kind::kScan);
+  Begin(out_, RequestKind::kScan);
   out_.Put(connection.raw());
   out_.Put(scan);
   out_.Put(count);
@@ -402,7 +404,7 @@ void RequestWriter::ScanRetained(net::ConnectionHandle connection, std::uint32_t
 }
 
 void RequestWriter::Resume(const ResumeRequest& request) {
-  Begin(out_, Kind::kResume);
+  Begin(out_, RequestKind::kResume);
   out_.Put(request.connection.raw());
   out_.PutText(request.client_id);
   out_.Put(Flags(request.durable));
@@ -416,7 +418,7 @@ void RequestWriter::Resume(const ResumeRequest& request) {
 }
 
 void RequestWriter::Resumed(NodeNumber node) {
-  Begin(out_, Kind::kResumed);
+  Begin(out_, RequestKind::kResumed);
   out_.Put(node.raw());
 }
 

@@ -16,7 +16,7 @@ constexpr std::uint8_t kCountsVersion = 2;
 // Of an item of the outbox with picks.
 constexpr std::uint8_t kPicksVersion = 2;
 constexpr std::uint8_t kDurable = 1;
-constexpr std::uint8_t kWill = 2;
+constexpr std::uint8_t kHasWill = 2;
 constexpr std::uint8_t kResumed = 4;
 constexpr std::uint8_t kQosBits = 3;
 constexpr std::uint8_t kRetain = 4;
@@ -125,7 +125,7 @@ Status DecodeRow(std::string_view value, ShardCounts& counts) {
 std::string_view EncodeRow(FieldWriter& out, const SessionRecord& record) {
   Begin(out);
   out.Put(static_cast<std::uint8_t>((record.durable ? kDurable : 0U) |
-                                    (record.will != nullptr ? kWill : 0U) |
+                                    (record.will != nullptr ? kHasWill : 0U) |
                                     (record.resumed ? kResumed : 0U)));
   out.Put(record.id.raw());
   out.Put(record.connection.raw());
@@ -146,7 +146,7 @@ std::string_view EncodeRow(FieldWriter& out, const SessionRecord& record) {
 Status DecodeRow(std::string_view value, SessionRecord& record) {
   return DecodeFields("a session", value, [&](FieldReader& in) {
     const auto flags = in.Get<std::uint8_t>();
-    in.Demand(flags <= (kDurable | kWill | kResumed));
+    in.Demand(flags <= (kDurable | kHasWill | kResumed));
     record.durable = (flags & kDurable) != 0;
     record.resumed = (flags & kResumed) != 0;
     record.id = SessionId(in.Get<std::uint64_t>());
@@ -159,7 +159,7 @@ Status DecodeRow(std::string_view value, SessionRecord& record) {
     record.will_at_ms = in.Get<std::uint64_t>();
     record.last_replay = in.Get<std::uint64_t>();
     record.user_name = in.GetText();
-    if ((flags & kWill) == 0) return;
+    if ((flags & kHasWill) == 0) return;
     record.will = std::make_unique<KeptWill>();
     record.will->delay_s = in.Get<std::uint32_t>();
     record.will->owner = AsText(in.GetBytes());

@@ -16,7 +16,7 @@ table::SessionNumber Number(SessionId session) {
   return table::SessionNumber(session.raw());
 }
 
-Status Damaged(std::string_view what) {
+Status DamagedQueue(std::string_view what) {
   return {Status::Kind::kCorrupt,
           "the rows of a queue do not fit each other: " + std::string(what)};
 }
@@ -126,7 +126,7 @@ Status SessionQueue::Bring(std::uint64_t sequence, std::string_view value) {
   if (message.cost != MessageCost(message.message->view()) ||
       message.grouped == message.group().empty()) {
     message.message = {};
-    return Damaged("a message is not what its block says");
+    return DamagedQueue("a message is not what its block says");
   }
   young_.totals.queued_bytes += message.cost;
   away_up_to_ = std::min(away_up_to_, sequence - 1);
@@ -158,7 +158,7 @@ Status SessionQueue::LoadBlock(std::uint64_t block, std::string_view value) {
 Status SessionQueue::FinishLoad() {
   const std::span<const QueuedMessage> all = messages_.view();
   if (!all.empty() && all.back().sequence > last_sequence_) {
-    return Damaged("a message has a number that was not given yet");
+    return DamagedQueue("a message has a number that was not given yet");
   }
   young_.totals.queued += all.size();
   Recount();

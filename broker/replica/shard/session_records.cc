@@ -11,10 +11,6 @@ namespace {
 // About what the rows of a record take that is changed.
 constexpr std::uint64_t kRowBytes = 192;
 
-table::SessionNumber NumberOf(const SessionRecord& record) {
-  return table::SessionNumber(record.id.raw());
-}
-
 std::string ReplayKey(const SessionRecord& record, const KeptReplay& replay) {
   return table::SessionPartKey(NumberOf(record), replay.number);
 }

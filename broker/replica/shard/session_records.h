@@ -212,4 +212,9 @@ class SessionRecords {
   std::vector<std::pair<SessionId, std::vector<std::uint64_t>>> given_gone_;  // of their queues
 };
 
+// Under which its rows are kept.
+inline table::SessionNumber NumberOf(const SessionRecord& record) {
+  return table::SessionNumber(record.id.raw());
+}
+
 }  // namespace tern::replica

@@ -14,15 +14,11 @@ using table::Table;
 
 constexpr std::size_t kNumberBytes = 8;
 
-table::SessionNumber NumberOf(const SessionRecord& record) {
-  return table::SessionNumber(record.id.raw());
-}
-
 bool Has(std::uint8_t parts, Part part) {
   return (parts & static_cast<std::uint8_t>(part)) != 0;
 }
 
-Status Damaged(std::string_view what) {
+Status DamagedSessions(std::string_view what) {
   return {Status::Kind::kCorrupt,
           "the rows of the sessions do not fit each other: " + std::string(what)};
 }
@@ -145,10 +141,12 @@ Status SessionRecords::Load(const table::Engine& engine, table::ShardId shard,
 Status SessionRecords::LoadRecord(std::string_view client_id, std::string_view value) {
   auto record = std::make_unique<SessionRecord>(young_);
   if (Status status = DecodeRow(value, *record); !status.ok()) return status;
-  if (record->id.raw() > last_id_) return Damaged("a session has a number that was not given yet");
+  if (record->id.raw() > last_id_)
+    return DamagedSessions("a session has a number that was not given yet");
   record->client_id = client_id;
   record->row.Loaded();
-  if (!by_id_.emplace(record->id, record.get()).second) return Damaged("two have one number");
+  if (!by_id_.emplace(record->id, record.get()).second)
+    return DamagedSessions("two have one number");
   young_.totals.sessions += record->durable ? 1 : 0;
   const std::string_view key = record->client_id;
   by_client_.emplace_hint(by_client_.end(), key, std::move(record));
@@ -157,7 +155,7 @@ Status SessionRecords::LoadRecord(std::string_view client_id, std::string_view v
 
 Status SessionRecords::FindForRow(std::string_view key, SessionRecord*& record) const {
   record = FindSession(SessionId(table::BigAt(key, 0).value_or(0)));
-  return record != nullptr ? Status() : Damaged("a row belongs to no session");
+  return record != nullptr ? Status() : DamagedSessions("a row belongs to no session");
 }
 
 Status SessionRecords::LoadSubscription(std::string_view key, std::string_view value) {
@@ -165,7 +163,7 @@ Status SessionRecords::LoadSubscription(std::string_view key, std::string_view v
   if (Status status = FindForRow(key, record); !status.ok()) return status;
   KeptSubscription subscription;
   if (Status status = DecodeRow(value, subscription.options); !status.ok()) return status;
-  if (key.size() == kNumberBytes) return Damaged("a subscription has no filter");
+  if (key.size() == kNumberBytes) return DamagedSessions("a subscription has no filter");
   subscription.row.Loaded();
   auto& all = record->subscriptions;
   all.emplace_hint(all.end(), key.substr(kNumberBytes), subscription);
@@ -178,7 +176,7 @@ Status SessionRecords::LoadReceived(std::string_view key, std::string_view value
   if (Status status = FindForRow(key, record); !status.ok()) return status;
   ReceivedQos2 received;
   if (Status status = DecodeRow(value, received); !status.ok()) return status;
-  if (key.size() != kNumberBytes + 2) return Damaged("a packet identifier has 2 bytes");
+  if (key.size() != kNumberBytes + 2) return DamagedSessions("a packet identifier has 2 bytes");
   const auto high = static_cast<std::uint8_t>(key[kNumberBytes]);
   const auto low = static_cast<std::uint8_t>(key[kNumberBytes + 1]);
   received.row.Loaded();
@@ -193,7 +191,7 @@ Status SessionRecords::LoadReplay(std::string_view key, std::string_view value) 
   if (Status status = DecodeRow(value, replay); !status.ok()) return status;
   replay.number = table::BigAt(key, kNumberBytes).value_or(0);
   if (key.size() != 2 * kNumberBytes || replay.number > record->last_replay) {
-    return Damaged("a replay has a number that was not given yet");
+    return DamagedSessions("a replay has a number that was not given yet");
   }
   replay.row.Loaded();
   record->replays.push_back(std::move(replay));
@@ -209,7 +207,7 @@ Status SessionRecords::LoadQueueIndex(std::string_view key, std::string_view val
     record->queue.LoadHead(head);
     return {};
   }
-  if (key.size() != 2 * kNumberBytes) return Damaged("a block of a queue has no number");
+  if (key.size() != 2 * kNumberBytes) return DamagedSessions("a block of a queue has no number");
   return record->queue.LoadBlock(table::BigAt(key, kNumberBytes).value_or(0), value);
 }
 

@@ -48,14 +48,14 @@ TEST(Upgrade, TheSubprotocolMqttIsPreferredWhereverItStands) {
   EXPECT_EQ(answered("Sec-WebSocket-Protocol: MQTT"), "none") << "names have a case";
 }
 
-struct Case {
+struct UpgradeCase {
   const char* what;
   std::string request;
   std::uint16_t status;
 };
 
 TEST(Upgrade, EachBadRequestHasItsAnswer) {
-  const Case cases[] = {
+  const UpgradeCase cases[] = {
       {"no HTTP", "hello\r\n\r\n", 400},
       {"malformed field", With("Host: broker", "Host : broker"), 400},
       {"HTTP/1.0", With("HTTP/1.1", "HTTP/1.0"), 505},
@@ -84,7 +84,7 @@ TEST(Upgrade, EachBadRequestHasItsAnswer) {
       {"no subprotocol [MQTT-6.0.0-3]", With("Sec-WebSocket-Protocol: mqtt\r\n", ""), 400},
       {"another subprotocol", With("Protocol: mqtt", "Protocol: chat, mqtt5"), 400},
   };
-  for (const Case& one : cases) {
+  for (const UpgradeCase& one : cases) {
     const UpgradeAnswer answer = AnswerUpgrade(one.request, {});
     EXPECT_EQ(answer.status, one.status) << one.what << ": " << answer.why;
     EXPECT_FALSE(answer.accepted()) << one.what;

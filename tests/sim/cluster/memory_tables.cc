@@ -78,6 +78,10 @@ Status Engine::Commit(Batch batch) {
   return {};
 }
 
+MemoryUse Engine::Memory() const {
+  return {};
+}
+
 Status Engine::Flush() {
   return {};
 }
