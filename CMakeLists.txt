@@ -14,7 +14,12 @@ option(TERN_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(TERN_WERROR "Treat compiler warnings as errors" ON)
 option(TERN_COVERAGE "Instrument for gcov" OFF)
 option(TERN_SUITES "Have the sanitizer and fuzzing suites as tests of this build" OFF)
-option(TERN_PRECOMPILED "Parse the headers of the standard library and of GoogleTest once (clang only)" OFF)
+
+# Where a preset asks for a unity build, a target is one translation unit: headers are read and
+# templates instantiated once, which more than halves the time.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+# No object knows where its clone is, so ccache serves one clone with the work of another.
+add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
 
 find_program(CCACHE ccache)
 if(CCACHE)
@@ -28,10 +33,6 @@ if(TERN_SANITIZE)
 endif()
 if(TERN_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
-endif()
-if(TERN_PRECOMPILED)
-  # All users of a precompiled header must agree in these. Without the time in it, ccache knows it again.
-  add_compile_options(-fPIC -pthread "SHELL:-Xclang -fno-pch-timestamp")
 endif()
 if(TERN_COVERAGE)
   add_compile_options(--coverage -fprofile-update=atomic)
@@ -48,6 +49,8 @@ target_compile_options(tern_options INTERFACE
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # g++ 12 reports null dereferences and array bounds that inlining of the standard library makes up.
   target_compile_options(tern_options INTERFACE -Wno-null-dereference -Wduplicated-cond -Wlogical-op)
+  # In a unity build it takes every source for a header.
+  target_compile_options(tern_options INTERFACE $<$<BOOL:${CMAKE_UNITY_BUILD}>:-Wno-subobject-linkage>)
 endif()
 
 find_package(Threads REQUIRED)
@@ -91,7 +94,4 @@ if(BUILD_TESTING)
   else()
     message(NOTICE "no GoogleTest here: the tests are left out")
   endif()
-endif()
-if(TERN_PRECOMPILED OR TERN_SUITES)
-  include(precompiled.cmake)
 endif()

@@ -17,5 +17,7 @@ add_custom_command(OUTPUT ${described}.cc
 add_library(tern_proto STATIC ternmq/admin/v1/admin.proto ternmq/link/v1/link.proto ${described}.cc)
 protobuf_generate(TARGET tern_proto LANGUAGE cpp PROTOC_OUT_DIR ${generated}
   IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})
+# What protoc writes has the same private names in every file.
+set_target_properties(tern_proto PROPERTIES UNITY_BUILD OFF)
 target_include_directories(tern_proto SYSTEM PUBLIC ${generated})
 target_link_libraries(tern_proto PUBLIC protobuf::libprotobuf)

@@ -28,3 +28,5 @@ tern_library(tern_net
   LIBS Threads::Threads)
 
 add_subdirectory(tls)
+# The simulator links its own in the place of this, so it is an object of its own.
+set_source_files_properties(poller.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

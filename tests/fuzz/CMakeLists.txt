@@ -3,8 +3,8 @@
 # tern_fuzz(NAME LIBS ... SOURCES ... [RUNS 20000])
 #
 # In the fuzz preset (clang, libFuzzer) NAME_fuzz is the fuzzer, and the test fuzz.NAME runs it a little
-# over the kept corpus in corpus/NAME, each time the same way (a gate must be repeatable). In every
-# other build NAME_replay runs the corpus once, so that what was found stays found with any compiler:
+# over the kept corpus in corpus/NAME, each time the same way (a gate must be repeatable). Without
+# sanitizers NAME_replay runs the corpus once, so that what was found stays found with any compiler:
 # the test fuzz_corpus.NAME. To search for longer, with a new seed each time:
 #   build/fuzz/bin/NAME_fuzz -jobs=2 build/fuzz/found/NAME tests/fuzz/corpus/NAME
 # What crashes becomes a file of the corpus and, where it shows a rule, a case of the unit tests.
@@ -26,7 +26,7 @@ function(tern_fuzz name)
       COMMAND ${name}_fuzz -seed=1 -runs=${arg_RUNS} -max_total_time=120 -timeout=20 -artifact_prefix=${found}/ ${found} ${corpus})
     set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz TIMEOUT 600)
     add_dependencies(fuzz_tests ${name}_fuzz)
-  else()
+  elseif(NOT TERN_SANITIZE)
     add_executable(${name}_replay ${arg_SOURCES} replay_main.cc)
     target_link_libraries(${name}_replay PRIVATE tern_options ${arg_LIBS})
     add_test(NAME fuzz_corpus.${name} COMMAND ${name}_replay ${corpus})

@@ -1,4 +1,4 @@
-add_library(tls_testing STATIC certificates.cc tls_client.cc)
+add_library(tls_testing STATIC certificates.cc tls_client.cc ../sockets.cc)
 target_link_libraries(tls_testing PUBLIC tern_options tern_tls GTest::gtest)
 
 tern_test(tls
@@ -14,5 +14,4 @@ tern_test(tls
     server_name_test.cc
     tls_connection_test.cc
     tls_pipe_test.cc
-    ../sockets.cc
   LABELS tsan)
