@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/replica/leader/placement.h"
 #include "tests/leader/led_store.h"
 #include "tests/replica/store_rig.h"
 
@@ -46,6 +47,13 @@ class ComingBack : public testing::Test {
     request.connection = connection;
     request.publish_will = true;
     rig_.store().End(request);
+  }
+
+  // One turn, and all that it has proposed.
+  void Commit() {
+    led().leader().Flush();
+    while (led().host().ApplyOne()) {
+    }
   }
 
   std::vector<ConnectionHandle> ConnectAll(bool with_will) {
@@ -95,6 +103,28 @@ TEST_F(ComingBack, NorWhenTheNextLeaderFindsItInTheOutbox_G7) {
   led().ApplyOnly(kDevices);
   led().Restart();
   ExpectAllToEndOnline(ConnectAll(true));
+}
+
+TEST_F(ComingBack, WillsShareCommitsAndKeepTheirOrder_G6_G9) {
+  constexpr std::size_t kAtOnce = 256;
+  const ConnectionHandle watcher = rig_.Claim("watcher", {.expiry_s = 100, .window = 1000});
+  ++connections_;
+  rig_.Subscribe(watcher, "#", mqtt::QoS::k1);
+  std::vector<std::string> topics;
+  std::vector<ConnectionHandle> all;
+  for (std::uint32_t device = 0; all.size() <= kAtOnce; ++device) {
+    if (ShardOf(Device(device), LedStore::kShards) != 0) continue;
+    topics.push_back(Device(device));
+    all.push_back(Connect(device, true));
+  }
+  led().Settle();
+  for (const ConnectionHandle connection : all) Break(connection);
+  Commit();  // their ends
+  Commit();
+  EXPECT_EQ(led().store_counters().retained.Value(), kAtOnce);
+  std::vector<std::string> got;
+  for (const Delivered& will : rig_.TakeDeliveries(watcher)) got.push_back(will.topic);
+  EXPECT_EQ(got, topics);
 }
 
 TEST_F(ComingBack, WhoGivesUpWaitingLeavesNoSecondWill_G6_G9) {

@@ -3,12 +3,24 @@
 #include <algorithm>
 #include <memory>
 
+#include <set>
 #include "broker/replica/shard/will_owner.h"
 #include "storage/base/check.h"
 #include "storage/base/fields.h"
 #include "storage/base/log.h"
 
 namespace tern::replica {
+
+namespace {
+
+// Items whose values are on their way to the logs together.
+constexpr std::size_t kRetainedAtOnce = 256;
+
+bool Retains(const ShardOutbox::Item& item) {
+  return item.group.empty() && item.message->view().retain;
+}
+
+}  // namespace
 
 void OutboxSender::AnswerWhenSent(std::uint64_t number, const session::Ticket& ticket,
                                   const session::Origin& origin) {
@@ -91,6 +103,9 @@ bool OutboxSender::Advance(Sending& sending) {
       return false;
     }
     Begin(sending, item);
+    if (sending.step == Step::kRetaining) RetainAhead();
+  } else if (sending.step == Step::kRetained) {
+    Publish(sending, ItemOf(sending.number));
   }
   // What comes behind a value or a pick that is on its way to the log waits for it.
   return sending.step != Step::kRetaining && sending.step != Step::kPicking;
@@ -109,7 +124,7 @@ void OutboxSender::OnFetched(SessionId session) {
 
 void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
   const mqtt::MessageView& message = item.message->view();
-  sending.retains = item.group.empty() && message.retain;
+  sending.retains = Retains(item);
   if (item.is_will()) {
     if (!MayPublish(item)) {
       worker_.counters.Drop(session::DropReason::kNotAuthorized);
@@ -125,6 +140,19 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
   sending.step = Step::kRetaining;
   target_.RetainFor(worker_.waiters.Begin({{}, this, sending.number}), SourceOf(sending.number),
                     message);
+}
+
+// The clients of a dead node wait for their wills (RetainedWills): not a commit for each of them.
+void OutboxSender::RetainAhead() {
+  const std::size_t end = std::min(sending_.size(), next_ + kRetainedAtOnce);
+  if (end == next_ + 1) return;
+  std::set<std::string_view> topics;
+  for (std::size_t place = next_; place < end; ++place) {
+    Sending& sending = sending_[place];
+    const ShardOutbox::Item& item = ItemOf(sending.number);
+    if (item.away() || !topics.insert(item.message->view().topic).second) return;
+    if (sending.step == Step::kNew && Retains(item)) Begin(sending, item);
+  }
 }
 
 void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
@@ -167,10 +195,12 @@ void OutboxSender::OnPicked(std::uint64_t number) {
 void OutboxSender::OnArrived(std::uint64_t number) {
   Sending* sending = Find(number);
   TERN_CHECK(sending != nullptr, "an item is under way until it has arrived");
-  if (sending->step == Step::kRetaining) {
+  if (sending->step != Step::kRetaining) {
+    Finish(*sending);
+  } else if (sending == &sending_[next_]) {
     Publish(*sending, ItemOf(number));
   } else {
-    Finish(*sending);
+    sending->step = Step::kRetained;
   }
 }
 

@@ -5,11 +5,11 @@
 //                                              (-> picks in other sections are applied -> ...)
 //
 // In the order of their numbers; an item with RETAIN lets the next one wait until its value is
-// applied, so that nobody sees the topic go back (G4, G7). Entries that come of an item carry its
-// number: shards that have it already take it as nothing, so that an item that is sent again after
-// a crash is there once (G2, G6). Whoever has subscribed meanwhile gets it then, so one with RETAIN
-// is answered when its trim is applied: else it could follow a value that was published after its
-// PUBREC (G7). Home: the worker.
+// applied, so that nobody sees the topic go back (G4, G7). Values of different topics share that
+// wait. Entries that come of an item carry its number: shards that have it already take it as
+// nothing, so that an item that is sent again after a crash is there once (G2, G6). Whoever has
+// subscribed meanwhile gets it then, so one with RETAIN is answered when its trim is applied: else
+// it could follow a value that was published after its PUBREC (G7). Home: the worker.
 #pragma once
 
 #include <cstdint>
@@ -81,7 +81,7 @@ class OutboxSender {
   void Abandon();
 
  private:
-  enum class Step : std::uint8_t { kNew, kRetaining, kPicking, kPublishing, kDone };
+  enum class Step : std::uint8_t { kNew, kRetaining, kRetained, kPicking, kPublishing, kDone };
   struct Sending {
     std::uint64_t number;
     Step step = Step::kNew;
@@ -96,6 +96,7 @@ class OutboxSender {
   void Trim();
   void Fetch(std::uint64_t number);
   void Begin(Sending& sending, const ShardOutbox::Item& item);
+  void RetainAhead();
   void Publish(Sending& sending, const ShardOutbox::Item& item);
   void LogPicks(Sending& sending, std::span<const ShardOutbox::Item::Pick> picks);
   void Finish(Sending& sending);
