@@ -27,6 +27,7 @@
 #include <utility>
 #include <vector>
 
+#include <optional>
 #include "broker/net/licence.h"
 #include "broker/net/loop.h"
 #include "broker/replica/leader/other_sections.h"
@@ -234,6 +235,9 @@ class ClusterStore final : public session::Store,
   void SeekOffice();
   // Nothing comes from that node any more; it may live all the same.
   void PeerDown(const std::string& node);
+  void TakeSecondLooks();
+  // `led`: the directory, and no election has begun since.
+  void Suspect(const directory::Node& node, bool led);
   // In each `step`th group from this one on that it leads, as far as this node knows.
   void HastenElections(directory::NodeId node, std::uint64_t first_group, std::uint64_t step);
   // kNoReplica: it has none in that group.
@@ -266,6 +270,11 @@ class ClusterStore final : public session::Store,
   // Since when the home of each section could win its groups; 0: it has them, or is not known.
   std::vector<std::uint64_t> vacant_since_ms_;
   std::map<raft::GroupId, life::Campaigns> campaigns_;
+  struct SecondLook {
+    std::uint64_t at_ms;
+    std::optional<raft::Term> led_in;  // the directory
+  };
+  std::map<directory::NodeId, SecondLook> second_looks_;
   directory::Node::Duty duty_ = directory::Node::Duty::kFull;  // as told
   bool leaving_ = false;
   raft::Term led_in_;          // in which it first led the directory since then

@@ -12,6 +12,8 @@ namespace {
 constexpr std::uint64_t kPatienceMs = 50;
 // After which a node that has come back may have the directory again.
 constexpr std::uint64_t kSettledMs = 3000;
+// After a broken link: by then a process that was dying is dead, and its last words are read.
+constexpr std::uint64_t kSecondLookMs = 100;
 
 }  // namespace
 
@@ -37,6 +39,7 @@ void ClusterStore::Align() {
   } else if (duty_ == directory::Node::Duty::kLeaving && member_.MayGo()) {
     environment_.on_left();
   }
+  TakeSecondLooks();
   for (std::uint32_t section = 0; section < sections(); ++section) AlignGroups(section);
   BringDirectoryHome();
 }
@@ -110,23 +113,42 @@ bool ClusterStore::SomebodyHasToCampaign(std::uint32_t section) const {
 }
 
 void ClusterStore::PeerDown(const std::string& name) {
-  const directory::Directory& directory = member_.directory();
-  const directory::Node* const node = directory.nodes().FindName(name);
+  const directory::Node* const node = member_.directory().nodes().FindName(name);
   if (node == nullptr) return;
+  const bool led = member_.leader() == node->id;
+  SecondLook& look = second_looks_[node->id];
+  look.at_ms = environment_.licence.NowMs() + kSecondLookMs;
+  if (led) look.led_in = member_.term();
+  Suspect(*node, led);
+  aligned_ms_ = 0;
+}
+
+// The sockets of a process close one by one. At the first look its port may still be open, other
+// lanes may still bring signs of life, and the other voters may not have noticed yet.
+void ClusterStore::TakeSecondLooks() {
+  std::erase_if(second_looks_, [this](const auto& entry) {
+    const auto& [id, look] = entry;
+    if (aligned_ms_ < look.at_ms) return false;
+    const directory::Node* const node = member_.directory().nodes().Find(id);
+    if (node != nullptr && !member_.over() && !IsLinked(id))
+      Suspect(*node, look.led_in == member_.term());
+    return true;
+  });
+}
+
+void ClusterStore::Suspect(const directory::Node& node, bool led) {
   if (environment_.find_end) {
-    const auto ended = [this, number = replica::NumberOf(node->id),
-                        life = node->incarnation.raw()] {
+    const auto ended = [this, number = replica::NumberOf(node.id), life = node.incarnation.raw()] {
       neighbours_->ProcessEnded(number, life);
     };
-    environment_.find_end(node->address, [this, ended] { parts_.loop.PostCall(ended); });
+    environment_.find_end(node.address, [this, ended] { parts_.loop.PostCall(ended); });
   }
-  const bool led = member_.leader() == node->id;
-  HastenElections(node->id, 0, 1);
-  aligned_ms_ = 0;
+  HastenElections(node.id, 0, 1);
+  const directory::Directory& directory = member_.directory();
   // One does not wait for chance to choose among the others.
   const std::vector<directory::NodeId> up = directory.nodes().Up();
   const auto next = std::ranges::find_if(up, [&](directory::NodeId other) {
-    return other != node->id && directory.placement().Keeps(other, member_.OfVoters());
+    return other != node.id && directory.placement().Keeps(other, member_.OfVoters());
   });
   if (led && next != up.end() && *next == member_.self()) {
     host_->Find(directory::kGroup)->core().Campaign();

@@ -47,6 +47,25 @@ TEST(OnceFound, SlowDisksAndLinksElectLeaders) {
       [](Nodes::Options& options) { options.step_max = 60 * kMillisecond; });
 }
 
+TEST(OnceFound, AFirstPreVoteInVainCostsNoElectionTimeout) {
+  ExpectHarmless([](Scene& s) {
+    // Several times, because a timeout may be short by chance.
+    for (int round = 0; round < 5; ++round) {
+      s.Until("all serve", [&] { return s.AllServe(); });
+      s.Run(2 * kSecond);
+      Lose(s, [](const raft::Message&) { return true; });
+      for (Scene::Place node = 0; node < 3; ++node) {
+        if (s.Leads(node)) s.Kill(node, 3 * kSecond);
+      }
+      s.Run(50 * kMillisecond);
+      s.net().SetTamper(nullptr);
+      s.Promise(
+          "G1", "another one leads", [&] { return s.Leads(0) || s.Leads(1) || s.Leads(2); },
+          300 * kMillisecond);
+    }
+  });
+}
+
 TEST(OnceFound, NodesDoNotLeaveWhileShardsCountOnTheirVotes_G1) {
   ExpectHarmless([](Scene& s) {
     Actor& client = s.Enter("client", s.leader(), Session::kDurable);
