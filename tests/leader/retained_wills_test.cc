@@ -102,7 +102,12 @@ TEST_F(ComingBack, NorWhenTheNextLeaderFindsItInTheOutbox_G7) {
   LoseAll();
   led().ApplyOnly(kDevices);
   led().Restart();
-  ExpectAllToEndOnline(ConnectAll(true));
+  led().leader().KnowRoutes(false);  // so nothing leaves its outboxes
+  const auto all = ConnectAll(true);
+  led().Settle();
+  for (const ConnectionHandle connection : all) EXPECT_FALSE(rig_.claimed(connection));
+  led().leader().KnowRoutes(true);
+  ExpectAllToEndOnline(all);
 }
 
 TEST_F(ComingBack, WillsShareCommitsAndKeepTheirOrder_G6_G9) {
