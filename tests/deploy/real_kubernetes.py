@@ -75,7 +75,8 @@ DNS = """.:53 {{
 
 def plugins():
     """Where the network plugins of containers are."""
-    return next((folder for folder in (f"{INSTALLED}/bin", "/usr/lib/cni", "/opt/cni/bin") if os.path.exists(f"{folder}/bridge")), None)
+    folders = (f"{INSTALLED}/bin", f"{INSTALLED}/lib/cni", "/usr/lib/cni", "/opt/cni/bin")
+    return next((folder for folder in folders if os.path.exists(f"{folder}/bridge")), None)
 
 
 def why_not():
