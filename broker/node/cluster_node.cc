@@ -7,9 +7,9 @@
 #include <stdexcept>
 #include <utility>
 
+#include "broker/config/field.h"
 #include "cluster/peer/nobody_listens.h"
 #include "storage/base/log.h"
-#include "storage/home/identity.h"
 
 namespace tern::node {
 
@@ -22,16 +22,10 @@ std::size_t FrameBytes(const config::Settings& settings) {
 std::unique_ptr<peer::Channel> OpenClusterPort(const config::Settings& settings,
                                                const Membership& membership,
                                                const journal::Boot& boot, life::FrontDesk& desk) {
-  const life::Record& record = membership.record;
-  const directory::NodeId id = record.IdAt(*record.PlaceOf(membership.self.name));
-  const bool came_later = !record.OfFounders();
   peer::ChannelOptions options;
-  options.self = {home::ToText(record.cluster),
-                  membership.self.name,
-                  peer::Incarnation(came_later ? id.raw() : 1),
-                  {boot.number, boot.nonce}};
-  options.listen =
-      settings.cluster.listen.host + ":" + std::to_string(settings.cluster.listen.port);
+  options.self = IdentityOf(membership, {boot.number, boot.nonce});
+  options.listen = FormatHostPort(settings.cluster.listen);
+  options.advertise = membership.self.address;
   options.tls = TlsFilesOf(settings.cluster);
   options.answer = [&desk](std::span<const std::uint8_t> question) {
     return desk.Answer(question);

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/config/field.h"
 #include "broker/node/card_file.h"
 #include "broker/node/coming_back.h"
 #include "broker/node/joining_of.h"
@@ -28,10 +29,6 @@ Id DrawId() {
   Id id{};
   for (std::uint8_t& byte : id) byte = static_cast<std::uint8_t>(device());
   return id;
-}
-
-std::string Text(const config::HostPort& address) {
-  return address.host + ":" + std::to_string(address.port);
 }
 
 // One founding from this node's side. The port's threads and this one meet under the mutex.
@@ -169,7 +166,7 @@ life::Card FoundWithData(const config::Cluster& cluster, disk::Files& files) {
   const Status status = home::ReadIdentity(files, identity);
   if (!status.ok()) RefuseDirectory(status.sentence());
   life::Card card;
-  card.self = {identity.node, identity.directory, Text(cluster.advertise), {}};
+  card.self = {identity.node, identity.directory, FormatHostPort(cluster.advertise), {}};
   card.expect = 1;
   card.shards = static_cast<std::uint16_t>(identity.shards);
   std::unique_ptr<Meeting> meeting;
@@ -200,6 +197,13 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
 
 }  // namespace
 
+peer::Identity IdentityOf(const Membership& membership, peer::Boot boot) {
+  const life::Record& record = membership.record;
+  const directory::NodeId id = record.IdAt(*record.PlaceOf(membership.self.name));
+  return {home::ToText(record.cluster), membership.self.name,
+          peer::Incarnation(record.OfFounders() ? 1 : id.raw()), boot};
+}
+
 peer::TlsFiles TlsFilesOf(const config::Cluster& cluster) {
   return {cluster.tls.ca, cluster.tls.cert, cluster.tls.key};
 }
@@ -207,9 +211,14 @@ peer::TlsFiles TlsFilesOf(const config::Cluster& cluster) {
 std::optional<Membership> JoinCluster(const config::Settings& settings, disk::Files& files,
                                       const std::function<bool()>& stopped) {
   std::optional<Membership> membership = FindCluster(settings, files, stopped);
-  if (membership && membership->record.sections != settings.cluster.store_leaders) {
+  if (!membership) return std::nullopt;
+  // The data directory has the address of its first start.
+  life::Record& record = membership->record;
+  membership->self.address = FormatHostPort(settings.cluster.advertise);
+  record.founders[*record.PlaceOf(membership->self.name)].address = membership->self.address;
+  if (record.sections != settings.cluster.store_leaders) {
     log::Warn("cluster.store_leaders is another one than the cluster was founded with, which holds",
-              {{"here", settings.cluster.store_leaders}, {"founded", membership->record.sections}});
+              {{"here", settings.cluster.store_leaders}, {"founded", record.sections}});
   }
   return membership;
 }
@@ -242,8 +251,10 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
   if (card && card->complete) return Membership{*card->record, card->self};
   if (!card) {
     card.emplace();
-    card->self = {
-        settings.node.name, DrawId<directory::DiskId>(), Text(settings.cluster.advertise), {}};
+    card->self = {settings.node.name,
+                  DrawId<directory::DiskId>(),
+                  FormatHostPort(settings.cluster.advertise),
+                  {}};
     card->expect = settings.cluster.expect;
     card->shards = settings.cluster.shards;
     card->sections = settings.cluster.store_leaders;
@@ -253,7 +264,7 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
   Assembly assembly(files, *std::move(card));
   std::unique_ptr<Meeting> meeting;
   const Status status = Meeting::Open(
-      Text(settings.cluster.listen), TlsFilesOf(settings.cluster),
+      FormatHostPort(settings.cluster.listen), TlsFilesOf(settings.cluster),
       [&assembly](const Meeting::Bytes& question) { return assembly.Answer(question); }, meeting);
   if (!status.ok()) throw std::runtime_error("cluster.listen: " + status.sentence());
   log::Info("founding a cluster",

@@ -2,11 +2,11 @@
 // directory, or founded now together with the others, or joined.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
 
-#include <chrono>
 #include "broker/config/settings.h"
 #include "cluster/life/record.h"
 #include "cluster/peer/channel.h"
@@ -35,6 +35,9 @@ struct Stopped {};
 [[nodiscard]] std::optional<Membership> JoinCluster(const config::Settings& settings,
                                                     disk::Files& files,
                                                     const std::function<bool()>& stopped);
+
+// How this process introduces itself to the others.
+[[nodiscard]] peer::Identity IdentityOf(const Membership& membership, peer::Boot boot);
 
 [[nodiscard]] peer::TlsFiles TlsFilesOf(const config::Cluster& cluster);
 

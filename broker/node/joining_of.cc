@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "cluster/peer/hello.h"
 #include "storage/disk/data_dir_lock.h"
 
 namespace tern::node {
@@ -61,6 +62,16 @@ directory::FormatVersion FormatsOf(const config::Cluster& cluster) {
   return cluster.formats == 0 ? life::kUnderstood : directory::FormatVersion(cluster.formats);
 }
 
+PlaceWatch::PlaceWatch(const config::Cluster& cluster, const Membership& membership,
+                       peer::Boot boot)
+    : cluster_(cluster), membership_(membership) {
+  peer::Hello notice;
+  notice.from = IdentityOf(membership, boot);
+  notice.address = membership.self.address;
+  const SharedBytes bytes = peer::EncodeHello(notice);
+  notice_.assign(bytes.bytes().begin(), bytes.bytes().end());
+}
+
 void PlaceWatch::Look() {
   if (std::chrono::steady_clock::now() < next_) return;
   std::unique_ptr<Meeting> meeting;
@@ -71,10 +82,12 @@ void PlaceWatch::Look() {
   for (const life::Founder& other : record.founders) places.push_back(PlaceAt(other.address));
   for (const Meeting::Place& place : places) {
     const std::optional<life::Admission> admission = AskToJoin(*meeting, place, self);
-    // All else is between the channels, which say in the log what they refuse.
-    if (admission && admission->loss != life::Loss::kNone) {
+    if (!admission) continue;
+    if (admission->loss != life::Loss::kNone) {
       throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);
     }
+    Meeting::Bytes none;
+    meeting->Ask(place, Meeting::Subject::kNotice, notice_, kMeetingPatience, none);
   }
   next_ = std::chrono::steady_clock::now() + kPause;
 }

@@ -29,12 +29,12 @@ namespace tern::node {
                                                        const life::Newcomer& newcomer);
 
 // A node that may not serve asks the others whether it has a place at all: while it was away, or
-// stood still, it may have left, or another disk may have got its name.
+// stood still, it may have left, or another disk may have got its name. And it tells them where it
+// is: when all nodes have moved at once, only the seeds lead from one to another.
 class PlaceWatch {
  public:
-  // Both outlive it.
-  PlaceWatch(const config::Cluster& cluster, const Membership& membership)
-      : cluster_(cluster), membership_(membership) {}
+  // `cluster` and `membership` outlive it.
+  PlaceWatch(const config::Cluster& cluster, const Membership& membership, peer::Boot boot);
 
   // Asks if it is time to; may take a moment. Throws disk::DataDirError if there is no place for
   // this data directory any more.
@@ -43,6 +43,7 @@ class PlaceWatch {
  private:
   const config::Cluster& cluster_;
   const Membership& membership_;
+  peer::Meeting::Bytes notice_;
   std::chrono::steady_clock::time_point next_ = std::chrono::steady_clock::now() + kPause;
   static constexpr auto kPause = std::chrono::seconds(2);
 };

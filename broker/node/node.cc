@@ -71,7 +71,10 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
              [this](net::Loop& loop, group::Transport* transport) {
                return MakeGroups(loop, transport);
              }) {
-  if (cluster_ != nullptr) place_.emplace(settings.cluster, *storage.membership());
+  if (cluster_ != nullptr) {
+    const journal::Boot& boot = storage.data().journal().boot();
+    place_.emplace(settings.cluster, *storage.membership(), peer::Boot{boot.number, boot.nonce});
+  }
   store_.Guard(authority_.GateOn(store_.loop()));
   std::uint32_t count = ReactorCount(settings.node);
   std::uint32_t first = 0;

@@ -18,7 +18,7 @@ struct Board {
   Board(ChannelOptions channel_options, std::unique_ptr<Rpc> channel_rpc)
       : options(std::move(channel_options)),
         rpc(std::move(channel_rpc)),
-        doorkeeper(options.self, options.limits) {}
+        doorkeeper(options.self, options.limits, options.advertise) {}
 
   // nullptr if nobody wants the frames of that class.
   [[nodiscard]] Owner* OwnerOf(Lane lane) const {

@@ -107,18 +107,16 @@ class GrpcChannel : public Channel, public Arrivals {
   std::shared_ptr<Link> Find(std::string_view node) override {
     const std::scoped_lock lock(mutex_);
     const auto found = peers_.find(node);
-    return found == peers_.end() ? nullptr : found->second.link;
+    return found == peers_.end() ? nullptr : found->second;
   }
   ChannelReport Report() const override;
 
  private:
-  struct Entry {
-    Peer peer;
-    std::shared_ptr<PeerLink> link;
-  };
+  using Links = std::map<std::string, std::shared_ptr<PeerLink>, std::less<>>;
 
   bool Arrived() override;
   void Greeted() override { --greeting_; }
+  void Heard() override { Reconcile(); }
   void Introduced(const std::shared_ptr<Incoming>& incoming) override;
   void Gone(const std::shared_ptr<Incoming>& incoming) override;
 
@@ -132,7 +130,7 @@ class GrpcChannel : public Channel, public Arrivals {
   mutable std::mutex mutex_;
   std::condition_variable closed_;
   // Under mutex_.
-  std::map<std::string, Entry, std::less<>> peers_;
+  Links peers_;
   std::vector<std::shared_ptr<PeerLink>> leaving_;  // removed, still ending
   std::set<std::shared_ptr<Incoming>> introduced_;
   bool running_ = false;
@@ -148,25 +146,15 @@ class GrpcChannel : public Channel, public Arrivals {
 };
 
 void GrpcChannel::SetPeers(std::vector<Peer> peers) {
-  {
-    const std::scoped_lock lock(board_->mutex);
-    board_->doorkeeper.SetPeers(peers);
+  const std::scoped_lock lock(mutex_, board_->mutex);
+  board_->doorkeeper.SetPeers(peers);
+  Links next;
+  for (const Peer& peer : peers) {
+    auto before = peers_.extract(peer.node);
+    next[peer.node] =
+        before ? std::move(before.mapped()) : std::make_shared<PeerLink>(board_, peer.node);
   }
-  const std::scoped_lock lock(mutex_);
-  std::map<std::string, Entry, std::less<>> next;
-  for (Peer& peer : peers) {
-    Entry entry;
-    if (const auto before = peers_.find(peer.node); before != peers_.end()) {
-      entry.link = std::move(before->second.link);
-      peers_.erase(before);
-    } else {
-      entry.link = std::make_shared<PeerLink>(board_, peer.node);
-    }
-    std::string node = peer.node;
-    entry.peer = std::move(peer);
-    next.emplace(std::move(node), std::move(entry));
-  }
-  for (auto& [node, entry] : peers_) leaving_.push_back(std::move(entry.link));
+  for (auto& [node, link] : peers_) leaving_.push_back(std::move(link));
   peers_ = std::move(next);
   if (running_ && !stopped_) {
     board_->rpc->Post([this] { Reconcile(); });
@@ -179,15 +167,13 @@ void GrpcChannel::Reconcile() {
   std::vector<std::shared_ptr<PeerLink>> leave;
   std::vector<std::pair<std::shared_ptr<PeerLink>, std::string>> dial;
   {
-    const std::scoped_lock lock(mutex_);
+    const std::scoped_lock lock(mutex_, board_->mutex);
     std::erase_if(leaving_, [](const auto& link) { return link->Closed(); });
     leave = leaving_;
     for (const auto& link : leave) dialled_.erase(link->node());
-    for (const auto& [node, entry] : peers_) {
-      std::string& address = dialled_[node];
-      if (address == entry.peer.address) continue;
-      address = entry.peer.address;
-      dial.emplace_back(entry.link, address);
+    for (const auto& [node, link] : peers_) {
+      const std::string address = board_->doorkeeper.AddressOf(node);
+      if (std::exchange(dialled_[node], address) != address) dial.emplace_back(link, address);
     }
   }
   for (const auto& link : leave) link->Close();
@@ -245,7 +231,7 @@ void GrpcChannel::CloseAll() {
   {
     const std::scoped_lock lock(mutex_);
     links = leaving_;
-    for (const auto& [node, entry] : peers_) links.push_back(entry.link);
+    for (const auto& [node, link] : peers_) links.push_back(link);
   }
   for (const auto& link : links) link->Close();
   const std::set<std::shared_ptr<Incoming>> incoming = incoming_;
@@ -278,7 +264,7 @@ void GrpcChannel::Stop() {
 
 void GrpcChannel::DropAll() {
   const std::scoped_lock lock(mutex_);
-  for (const auto& [node, entry] : peers_) entry.link->Drop();
+  for (const auto& [node, link] : peers_) link->Drop();
   for (const auto& link : leaving_) link->Drop();
   leaving_.clear();
   for (const auto& incoming : incoming_) incoming->Drop();
@@ -290,7 +276,7 @@ ChannelReport GrpcChannel::Report() const {
   ChannelReport report;
   {
     const std::scoped_lock lock(mutex_);
-    for (const auto& [node, entry] : peers_) entry.link->Report(report.lanes);
+    for (const auto& [node, link] : peers_) link->Report(report.lanes);
     for (const auto& incoming : introduced_) report.lanes.push_back(incoming->Report());
   }
   const std::scoped_lock lock(board_->mutex);

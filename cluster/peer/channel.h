@@ -106,7 +106,7 @@ class Channel {
   virtual void Stop() = 0;
 
   // Replaces the set of peers; those that stay keep their streams unless their address or their
-  // least incarnation says otherwise. Any thread.
+  // least incarnation says otherwise. An address holds until that peer tells its own. Any thread.
   virtual void SetPeers(std::vector<Peer> peers) = 0;
   // nullptr if it is no peer. Any thread.
   [[nodiscard]] virtual std::shared_ptr<Link> Find(std::string_view node) = 0;
@@ -126,6 +126,9 @@ struct TlsFiles {
 struct ChannelOptions {
   Identity self;
   std::string listen = "127.0.0.1:0";
+  // host:port. Peers that this channel reaches dial it there from then on; empty: they are not
+  // told.
+  std::string advertise;
   TlsFiles tls;
   Limits limits;
   // Pause before dialling again: the first, doubled each time up to the last, less up to a half by

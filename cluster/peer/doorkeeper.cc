@@ -36,11 +36,16 @@ void Doorkeeper::SetPeers(std::span<const Peer> peers) {
   for (const Peer& peer : peers) {
     Known& known = next[peer.node];
     known.incarnation_min = peer.incarnation_min;
-    const auto before = peers_.find(peer.node);
+    known.address = peer.address;
+    const auto found = peers_.find(peer.node);
+    if (found == peers_.end()) continue;
+    const Known& before = found->second;
     // Another disk of that name counts its starts anew.
-    const bool same =
-        before != peers_.end() && before->second.incarnation_min == peer.incarnation_min;
-    if (same) known.boot = before->second.boot;
+    if (before.incarnation_min == peer.incarnation_min) known.boot = before.boot;
+    if (before.address_from && *before.address_from >= peer.incarnation_min) {
+      known.address = before.address;
+      known.address_from = before.address_from;
+    }
   }
   peers_ = std::move(next);
 }
@@ -48,6 +53,7 @@ void Doorkeeper::SetPeers(std::span<const Peer> peers) {
 Hello Doorkeeper::Introduce(std::string_view to, Lane lane) const {
   Hello hello;
   hello.from = self_;
+  hello.address = address_;
   hello.to = to;
   hello.lane = lane;
   return hello;
@@ -78,6 +84,7 @@ Answer Doorkeeper::Judge(const Hello& hello) {
                   "there is no lane " + std::to_string(hello.lane.number) + " of class " +
                       std::to_string(static_cast<unsigned>(hello.lane.kind)) + " here");
   }
+  TakeAddress(hello);
   Welcome welcome;
   welcome.version = std::min(hello.version_max, kVersionMax);
   welcome.from = self_;
@@ -85,6 +92,22 @@ Answer Doorkeeper::Judge(const Hello& hello) {
   welcome.credit = {lane.window_frames, lane.window_bytes};
   welcome.frame_bytes_max = limits_.frame_bytes;
   return welcome;
+}
+
+void Doorkeeper::TakeNotice(const Hello& notice) {
+  if (!JudgeIdentity(notice.from)) TakeAddress(notice);
+}
+
+void Doorkeeper::TakeAddress(const Hello& hello) {
+  if (hello.address.empty()) return;
+  Known& known = peers_.at(hello.from.node);
+  known.address = hello.address;
+  known.address_from = hello.from.incarnation;
+}
+
+std::string Doorkeeper::AddressOf(std::string_view node) const {
+  const auto found = peers_.find(node);
+  return found == peers_.end() ? std::string() : found->second.address;
 }
 
 std::optional<Refusal> Doorkeeper::JudgeWelcome(std::string_view to, const Welcome& welcome) {

@@ -1,7 +1,9 @@
 // Who may talk to us: judges the introductions of both ends of a stream.
 //
 // Remembers the newest process seen of each peer, so an older one (a disk that was put back in
-// time) or a second one from a copy of its disk is refused. Pure; the channel locks.
+// time) or a second one from a copy of its disk is refused. And remembers where each has said that
+// it is: a node that has moved cannot put that into the directory before the others reach it. Pure;
+// the channel locks.
 #pragma once
 
 #include <map>
@@ -18,7 +20,9 @@ namespace tern::peer {
 
 class Doorkeeper {
  public:
-  Doorkeeper(Identity self, const Limits& limits) : self_(std::move(self)), limits_(limits) {}
+  // `address`: where this process is reached; empty: it tells nobody.
+  Doorkeeper(Identity self, const Limits& limits, std::string address = {})
+      : self_(std::move(self)), address_(std::move(address)), limits_(limits) {}
 
   // Whoever is not among them is refused from now on.
   void SetPeers(std::span<const Peer> peers);
@@ -26,10 +30,15 @@ class Doorkeeper {
   [[nodiscard]] Hello Introduce(std::string_view to, Lane lane) const;
   // What somebody who dialled us is told.
   [[nodiscard]] Answer Judge(const Hello& hello);
+  // Believes a notice of somebody who would be let in, and passes over any other.
+  void TakeNotice(const Hello& notice);
   // Whether `welcome` came from the node that we meant to reach. A refusal here is ours.
   [[nodiscard]] std::optional<Refusal> JudgeWelcome(std::string_view to, const Welcome& welcome);
   // Whether a stream from `identity` that was accepted before would be accepted still.
   [[nodiscard]] bool StillWelcome(const Identity& identity) const;
+  // Where a peer is to be dialled: what it has said itself, which is never older than what
+  // SetPeers() says of it, else that. Empty if it is no peer.
+  [[nodiscard]] std::string AddressOf(std::string_view node) const;
 
   [[nodiscard]] const Identity& self() const { return self_; }
 
@@ -37,13 +46,18 @@ class Doorkeeper {
   struct Known {
     Incarnation incarnation_min;
     std::optional<Boot> boot;
+    std::string address;
+    std::optional<Incarnation> address_from;  // which has said so; nothing: SetPeers() has
   };
 
   [[nodiscard]] std::optional<Refusal> JudgeIdentity(const Identity& identity);
+  // Of a peer that is let in.
+  void TakeAddress(const Hello& hello);
   [[nodiscard]] Refusal Refuse(RefusalReason reason, std::string_view node,
                                std::string_view because) const;
 
   Identity self_;
+  std::string address_;
   const Limits& limits_;
   std::map<std::string, Known, std::less<>> peers_;
 };

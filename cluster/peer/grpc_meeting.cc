@@ -7,13 +7,12 @@
 #include <grpcpp/server_builder.h>
 
 #include "cluster/peer/grpc_credentials.h"
+#include "cluster/peer/grpc_methods.h"
 #include "cluster/peer/meeting.h"
 
 namespace tern::peer {
 namespace {
 
-constexpr char kMeetMethod[] = "/ternmq.link.v1.Link/Meet";
-constexpr char kJoinMethod[] = "/ternmq.link.v1.Link/Join";  // grpc_rpc.cc
 // A larger message is no card.
 constexpr int kBytesMax = 64 * 1024;
 
@@ -28,6 +27,11 @@ Meeting::Bytes ToMeetingBytes(const grpc::ByteBuffer& buffer) {
 grpc::ByteBuffer ToBuffer(const Meeting::Bytes& bytes) {
   const grpc::Slice slice(bytes.data(), bytes.size());
   return {&slice, 1};
+}
+
+const char* MethodOf(Meeting::Subject subject) {
+  if (subject == Meeting::Subject::kFound) return kMeetMethod;
+  return subject == Meeting::Subject::kJoin ? kJoinMethod : kOpenMethod;
 }
 
 // One question and its answer; ends itself.
@@ -84,8 +88,8 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + patience);
     grpc::CompletionQueue queue;
-    const char* const method = subject == Subject::kFound ? kMeetMethod : kJoinMethod;
-    const auto call = stub.PrepareUnaryCall(&context, method, ToBuffer(question), &queue);
+    const auto call =
+        stub.PrepareUnaryCall(&context, MethodOf(subject), ToBuffer(question), &queue);
     grpc::ByteBuffer answered;
     grpc::Status status;
     call->StartCall();

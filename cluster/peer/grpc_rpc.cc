@@ -16,6 +16,7 @@
 #include <optional>
 
 #include "cluster/peer/grpc_credentials.h"
+#include "cluster/peer/grpc_methods.h"
 #include "cluster/peer/rpc.h"
 #include "storage/base/check.h"
 #include "storage/base/log.h"
@@ -23,8 +24,6 @@
 namespace tern::peer {
 namespace {
 
-constexpr char kOpenMethod[] = "/ternmq.link.v1.Link/Open";
-constexpr char kQuestionMethod[] = "/ternmq.link.v1.Link/Join";  // as grpc_meeting.cc asks it
 // A connection carries the streams of one class; a few more may still be ending.
 constexpr int kStreamsPerConnectionMax = 64;
 constexpr int kNameLookMs = 500;
@@ -229,7 +228,7 @@ class IncomingCall : public GrpcCall<grpc::GenericServerAsyncReaderWriter> {
   std::string Error() const override { return {}; }
   [[nodiscard]] Purpose GetPurpose() const {
     if (context_.method() == kOpenMethod) return Purpose::kLane;
-    return context_.method() == kQuestionMethod ? Purpose::kQuestion : Purpose::kOther;
+    return context_.method() == kJoinMethod ? Purpose::kQuestion : Purpose::kOther;
   }
 
  private:

@@ -57,6 +57,7 @@ SharedBytes EncodeHello(const Hello& hello) {
   out.set_version_min(hello.version_min);
   out.set_version_max(hello.version_max);
   PutIdentity(hello.from, out);
+  out.set_address(hello.address);
   out.set_to(hello.to);
   out.set_lane_class(static_cast<std::uint32_t>(hello.lane.kind));
   out.set_lane_number(hello.lane.number);
@@ -68,13 +69,14 @@ std::optional<Hello> DecodeHello(std::span<const std::uint8_t> bytes) {
   if (!Decode(bytes, in)) return std::nullopt;
   constexpr std::uint32_t kByteMax = std::numeric_limits<std::uint8_t>::max();
   std::optional<Identity> from = TakeIdentity(in);
-  if (!from || !IsName(in.to()) || in.lane_class() > kByteMax || in.lane_number() > kByteMax) {
-    return std::nullopt;
-  }
+  if (!from || in.lane_class() > kByteMax || in.lane_number() > kByteMax) return std::nullopt;
+  if (!in.to().empty() && !IsName(in.to())) return std::nullopt;
+  if (Readable(in.address()) != in.address()) return std::nullopt;
   Hello hello;
   hello.version_min = in.version_min();
   hello.version_max = in.version_max();
   hello.from = *std::move(from);
+  hello.address = in.address();
   hello.to = in.to();
   hello.lane = {static_cast<LaneClass>(in.lane_class()),
                 static_cast<std::uint8_t>(in.lane_number())};

@@ -24,8 +24,11 @@ struct Hello {
   std::uint32_t version_min = kVersionMin;
   std::uint32_t version_max = kVersionMax;
   Identity from;
-  std::string to;
+  std::string address;  // where `from` is reached; empty: it does not say
+  std::string to;       // empty: a notice, which tells the address to whoever is there
   Lane lane;
+
+  [[nodiscard]] bool IsNotice() const { return to.empty(); }
 };
 
 struct Welcome {
@@ -39,7 +42,8 @@ using Answer = std::variant<Welcome, Refusal>;
 
 [[nodiscard]] SharedBytes EncodeHello(const Hello& hello);
 [[nodiscard]] SharedBytes EncodeAnswer(const Answer& answer);
-// Nothing if the bytes are no such message, a name in it is no name, or a number does not fit.
+// Nothing if the bytes are no such message, a name or an address in it is none, or a number does
+// not fit.
 // Versions and lane are only read, not judged.
 [[nodiscard]] std::optional<Hello> DecodeHello(std::span<const std::uint8_t> bytes);
 [[nodiscard]] std::optional<Answer> DecodeAnswer(std::span<const std::uint8_t> bytes);

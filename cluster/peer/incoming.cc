@@ -98,6 +98,7 @@ void Incoming::Greet(const SharedBytes& message) {
     board_->CountGarbage();
     return End();
   }
+  if (hello->IsNotice()) return TakeNotice(*hello);
   Answer answer;
   {
     const std::scoped_lock lock(board_->mutex);
@@ -123,6 +124,16 @@ void Incoming::Greet(const SharedBytes& message) {
   }
   told_up_ = true;
   if (Owner* owner = board_->OwnerOf(lane_)) owner->OnUp(*peer_, lane_, Direction::kFrom);
+  arrivals_.Heard();
+}
+
+void Incoming::TakeNotice(const Hello& notice) {
+  {
+    const std::scoped_lock lock(board_->mutex);
+    board_->doorkeeper.TakeNotice(notice);
+  }
+  End();
+  arrivals_.Heard();
 }
 
 void Incoming::AnswerQuestion(const SharedBytes& question) {

@@ -28,6 +28,8 @@ class Arrivals {
   virtual bool Arrived() = 0;
   // It has said so, or never will.
   virtual void Greeted() = 0;
+  // It may have told a new address.
+  virtual void Heard() = 0;
   // It is welcome; an older stream of the same peer and lane ends.
   virtual void Introduced(const std::shared_ptr<Incoming>& incoming) = 0;
   virtual void Gone(const std::shared_ptr<Incoming>& incoming) = 0;
@@ -60,6 +62,7 @@ class Incoming : public CreditHome, public std::enable_shared_from_this<Incoming
 
   void Greet(const SharedBytes& message);
   void AnswerQuestion(const SharedBytes& question);
+  void TakeNotice(const Hello& notice);
   void Refuse(SharedBytes last);
   void Receive(const SharedBytes& message);
   void Broken(const char* why);

@@ -39,8 +39,9 @@ class Meeting {
     std::string host;     // for which a certificate there has to be
   };
   enum class Subject : std::uint8_t {
-    kFound,  // of those who meet
-    kJoin,   // of a node of a cluster: ChannelOptions::answer
+    kFound,   // of those who meet
+    kJoin,    // of a node of a cluster: ChannelOptions::answer
+    kNotice,  // to such a node: a Hello that is a notice, which gets no answer
   };
   virtual Outcome Ask(const Place& place, Subject subject, const Bytes& question,
                       std::chrono::milliseconds patience, Bytes& answer) = 0;

@@ -30,10 +30,11 @@ bool Same(const SharedBytes& a, const SharedBytes& b) {
 void Introductions(const SharedBytes& bytes) {
   if (const auto hello = peer::DecodeHello(bytes.bytes())) {
     Expect(peer::IsName(hello->from.node) && peer::IsName(hello->from.cluster) &&
-               peer::IsName(hello->to),
+               (hello->IsNotice() || peer::IsName(hello->to)),
            "names are names");
     const auto again = peer::DecodeHello(peer::EncodeHello(*hello).bytes());
-    Expect(again && again->from == hello->from && again->lane == hello->lane,
+    Expect(again && again->from == hello->from && again->address == hello->address &&
+               again->lane == hello->lane,
            "an introduction comes back");
   }
   if (const auto answer = peer::DecodeAnswer(bytes.bytes())) {

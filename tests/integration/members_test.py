@@ -3,11 +3,12 @@
 import json
 import os
 import signal
+import socket
 import unittest
 
 from harness import BrokerProcess, main, ternmq_only, wait_for
 from raw_client import PUBACK, RawClient, unique
-from support.cluster import Cluster, cluster_settings
+from support.cluster import Cluster, cluster_settings, newcomer_settings
 
 LONG = {"session_expiry_interval": 3600}
 
@@ -32,6 +33,21 @@ def keepers(node):
 
 def await_keepers(node, names):
     wait_for(lambda: keepers(node) == sorted(names), f"{names} to keep the sessions", 60)
+
+
+def move(node):
+    """Kills it; it will have another address."""
+    node.kill()
+    node.settings.update({**newcomer_settings(0), "node.name": node.settings["node.name"]})
+
+
+def has_ipv6():
+    try:
+        with socket.socket(socket.AF_INET6) as probe:
+            probe.bind(("::1", 0))
+        return True
+    except OSError:
+        return False
 
 
 class Meter:
@@ -195,6 +211,65 @@ class MembersTest(unittest.TestCase):
                 await_keepers(alone, ["tern-0", "tern-1"])
                 meter.publish(second)
                 meter.read(second)
+
+
+@ternmq_only
+class AddressTest(unittest.TestCase):
+    """Nodes come back with another `cluster.advertise`, as pods do that tell their IP address."""
+
+    def assert_one_broker(self, nodes, meter):
+        addresses = {node.settings["node.name"]: node.settings["cluster.advertise"] for node in nodes}
+        for node in nodes:
+            node.await_ready(60)
+        for node in nodes:
+            wait_for(lambda: {name: one["address"] for name, one in members(node).items()} == addresses, "the new addresses", 30)
+            meter.publish(node)
+        meter.read(nodes[0])
+
+    def test_one_moves_while_another_is_away_G1(self):
+        with Cluster(3) as nodes:
+            meter = Meter(nodes[0])
+            meter.publish(nodes[0])
+            nodes[2].kill()
+            move(nodes[1])
+            meter.publish(nodes[1].start_again().await_ready(60))
+            # The only other one that is left is not where the last one has known it.
+            nodes[0].kill()
+            meter.publish(nodes[2].start_again().await_ready(60))
+            nodes[0].start_again()
+            self.assert_one_broker(nodes, meter)
+
+    def test_all_move_at_once_and_meet_by_their_seeds_G1(self):
+        with Cluster(3) as nodes:
+            meter = Meter(nodes[0])
+            meter.publish(nodes[0])
+            for node in nodes:
+                move(node)
+            for node in nodes:
+                node.settings["cluster.seeds"] = [each.settings["cluster.advertise"] for each in nodes]
+                node.start_again()
+            self.assert_one_broker(nodes, meter)
+
+    def test_a_newcomer_that_told_a_wrong_address_is_put_right(self):
+        with Cluster(2) as nodes:
+            meter = Meter(nodes[0])
+            wrong = {"cluster.advertise": newcomer_settings(2)["cluster.advertise"]}
+            third = BrokerProcess(settings={**nodes[0].settings, **newcomer_settings(2), **wrong})
+            nodes.nodes.append(third.start(ready=False))
+            wait_for(lambda: "linked with a node" in third.log(), "it to have its place", 30)
+            wait_for(lambda: wrong["cluster.advertise"] in nodes[0].log(), "the others to say where they look for it", 30)
+            meter.publish(nodes[1])
+            move(third)
+            third.start_again()
+            self.assert_one_broker(nodes, meter)
+
+    @unittest.skipUnless(has_ipv6(), "no IPv6 on the loopback")
+    def test_ipv6(self):
+        nodes = Cluster(2)
+        for node in nodes:
+            node.settings = json.loads(json.dumps(node.settings).replace("127.0.0.1", "[::1]"))
+        with nodes:
+            self.assert_one_broker(nodes, Meter(nodes[0]))
 
 
 if __name__ == "__main__":

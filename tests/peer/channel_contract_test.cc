@@ -215,6 +215,20 @@ TEST_P(ChannelContract, APeerThatComesBackIsLinkedAgain) {
   EXPECT_EQ(again.recorder.Frames("tern-1")[0], "new");
 }
 
+TEST_P(ChannelContract, APeerIsDialledWhereItSaysThatItIs) {
+  Node& a = Make("tern-1");
+  // Ports are not known before a channel is open: it says that of another one, which knows nobody.
+  Node& elsewhere = Make("tern-3");
+  elsewhere.channel->Start();
+  options_.advertise = elsewhere.address;
+  Node& b = Make("tern-2");
+  Meet(a, b);
+  const auto reason = static_cast<std::size_t>(RefusalReason::kWrongNode);
+  EXPECT_TRUE(
+      network_->Eventually([&] { return elsewhere.channel->Report().refused[reason] > 0; }));
+  EXPECT_TRUE(network_->Eventually([&] { return !a.channel->Find("tern-2")->Up(kConfirm); }));
+}
+
 // Whoever numbers what it sends relies on this: between up and down lies one unbroken row.
 TEST_P(ChannelContract, ALaneIsUpBeforeItsFramesAndDownAfterThem) {
   Node& a = Make("tern-1");

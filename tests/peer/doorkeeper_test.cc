@@ -17,8 +17,8 @@ class DoorkeeperTest : public testing::Test {
     door_.SetPeers(peers);
   }
 
-  Hello From(const Identity& identity) const {
-    return Doorkeeper(identity, limits_).Introduce("tern-1", {LaneClass::kAppend});
+  Hello From(const Identity& identity, const std::string& address = {}) const {
+    return Doorkeeper(identity, limits_, address).Introduce("tern-1", {LaneClass::kAppend});
   }
   // What is said to it; empty if it is let in.
   std::string Said(const Hello& hello) {
@@ -119,11 +119,39 @@ TEST_F(DoorkeeperTest, TheAnswerIsJudgedToo) {
   EXPECT_EQ(door_.JudgeWelcome("tern-2", welcome)->reason, RefusalReason::kCluster);
 }
 
+TEST_F(DoorkeeperTest, APeerKnowsBestWhereItIs) {
+  EXPECT_EQ(Said(From(NodeNamed("tern-2"))), "");
+  EXPECT_EQ(door_.AddressOf("tern-2"), "h:1") << "an older version does not say";
+  EXPECT_EQ(Said(From(NodeNamed("tern-2"), "new:1")), "");
+  EXPECT_EQ(door_.AddressOf("tern-2"), "new:1");
+  // A directory that is catching up goes through the addresses of the past.
+  const Peer earlier[] = {{"tern-2", "between:1", Incarnation(5)}};
+  door_.SetPeers(earlier);
+  EXPECT_EQ(door_.AddressOf("tern-2"), "new:1");
+  const Peer replaced[] = {{"tern-2", "successor:1", Incarnation(6)}};
+  door_.SetPeers(replaced);
+  EXPECT_EQ(door_.AddressOf("tern-2"), "successor:1");
+}
+
+TEST_F(DoorkeeperTest, OnlyWhoWouldBeLetInIsBelievedAnAddress) {
+  door_.TakeNotice(From(NodeNamed("tern-2"), "new:1"));
+  Identity foreign = NodeNamed("tern-2");
+  foreign.cluster = "b";
+  for (const Identity& stranger : {foreign, NodeNamed("tern-2", 3), NodeNamed("tern-2", 5, 4),
+                                   NodeNamed("tern-1"), NodeNamed("tern-9")}) {
+    door_.TakeNotice(From(stranger, "wrong:1"));
+    EXPECT_NE(Said(From(stranger, "wrong:1")), "");
+    EXPECT_NE(door_.AddressOf(stranger.node), "wrong:1");
+  }
+  EXPECT_EQ(door_.AddressOf("tern-2"), "new:1");
+}
+
 TEST(Hello, ComesBack) {
   Hello hello;
   hello.version_min = 1;
   hello.version_max = 3;
   hello.from = {"cluster", "tern-1", Incarnation(UINT64_MAX), {UINT64_MAX, 1}};
+  hello.address = "[::1]:7883";
   hello.to = "tern-2";
   hello.lane = {LaneClass::kMessages, 7};
   const std::optional<Hello> back = DecodeHello(EncodeHello(hello).bytes());
@@ -132,6 +160,9 @@ TEST(Hello, ComesBack) {
   EXPECT_EQ(back->from, hello.from);
   EXPECT_EQ(back->to, "tern-2");
   EXPECT_EQ(back->lane, hello.lane);
+  EXPECT_EQ(back->address, hello.address);
+  hello.address = "a\nlevel=error:1";
+  EXPECT_FALSE(DecodeHello(EncodeHello(hello).bytes()));
 }
 
 TEST(Hello, AnswersComeBack) {

@@ -55,7 +55,9 @@ class SimulatedLink : public Link {
 class SimulatedChannel : public Channel {
  public:
   SimulatedChannel(SimulatedNet& net, const ChannelOptions& channel_options)
-      : options(channel_options), doorkeeper(options.self, options.limits), net_(net) {}
+      : options(channel_options),
+        doorkeeper(options.self, options.limits, options.advertise),
+        net_(net) {}
   ~SimulatedChannel() override { Stop(); }
 
   void SetOwner(LaneClass kind, Owner* owner) override {
@@ -75,6 +77,8 @@ class SimulatedChannel : public Channel {
   ChannelReport Report() const override;
 
   Owner* OwnerOf(Lane lane) const { return owners[static_cast<std::size_t>(lane.kind) - 1]; }
+  // Dials a peer anew if the doorkeeper knows it elsewhere.
+  void Follow(const std::string& node);
 
   const ChannelOptions options;
   Doorkeeper doorkeeper;
@@ -176,6 +180,7 @@ class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
     }
     const Welcome& welcome = std::get<Welcome>(answer);
     EndOlder(to);
+    to->Follow(from_node_);
     if (const auto ours = from_->doorkeeper.JudgeWelcome(to_node_, welcome)) {
       ++from_->report.refused[static_cast<std::size_t>(ours->reason)];
       looks_ = kLooksAfterRefusal;
@@ -284,7 +289,7 @@ bool SimulatedLink::Up(Lane lane) const {
 void SimulatedChannel::SetPeers(std::vector<Peer> peers) {
   doorkeeper.SetPeers(peers);
   std::map<std::string, std::string> next;
-  for (const Peer& peer : peers) next[peer.node] = peer.address;
+  for (const Peer& peer : peers) next[peer.node] = doorkeeper.AddressOf(peer.node);
   const std::vector<std::shared_ptr<SimulatedLane>> lanes = net_.lanes_;
   for (const auto& lane : lanes) {
     if (lane->Touches(this) && lane->to_node() == options.self.node && lane->window() != nullptr &&
@@ -306,6 +311,13 @@ void SimulatedChannel::SetPeers(std::vector<Peer> peers) {
   for (const auto& [node, address] : addresses) {
     if (!links.contains(node)) AddLink(node);
   }
+  net_.StirAll();
+}
+
+void SimulatedChannel::Follow(const std::string& node) {
+  const std::string address = doorkeeper.AddressOf(node);
+  if (std::exchange(addresses.at(node), address) == address) return;
+  for (const auto& [lane, simulated] : links.at(node)->lanes) simulated->End();
   net_.StirAll();
 }
 
