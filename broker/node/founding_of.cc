@@ -50,16 +50,31 @@ class Assembly {
     const std::scoped_lock lock(mutex_);
     if (too_late_) return;
     const std::string clash = founding_.Heard(other);
-    if (!clash.empty()) Tell(other.self.name, "no cluster can be founded: " + clash);
+    if (!clash.empty()) {
+      complaints_.Tell(PlaceAt(other.self.address), "no cluster can be founded: " + clash);
+    }
     KeepWhatIsNew();
   }
   void Shown(const std::string& node) {
     const std::scoped_lock lock(mutex_);
     founding_.Shown(node);
   }
-  void TellOnce(const std::string& who, const std::string& sentence) {
+  void Complain(const Meeting::Place& place, const std::string& sentence) {
     const std::scoped_lock lock(mutex_);
-    Tell(who, sentence);
+    complaints_.Tell(place, sentence);
+  }
+  // A node that is just closing its port looks for a moment like one with a wrong certificate.
+  void CountHandshake(const Meeting::Place& place, const Meeting::Reply& reply) {
+    constexpr std::uint64_t kFailuresTold = 5;
+    const std::scoped_lock lock(mutex_);
+    std::uint64_t& failures = failed_handshakes_[place.address];
+    failures = reply.outcome == Meeting::Outcome::kNoHandshake ? failures + 1 : 0;
+    if (failures != kFailuresTold) return;
+    complaints_.Tell(place, Text(founding_.card().self) + " gets no connection with the node at " +
+                                place.address +
+                                ", which listens; compare cluster.tls, the certificates' names and "
+                                "dates, and the clocks of both: " +
+                                reply.error);
   }
   // Somebody at `address` is a node of a cluster already. False: not of the one that this node has
   // agreed to found.
@@ -99,9 +114,6 @@ class Assembly {
   [[nodiscard]] life::Record record() { return *founding_.card().record; }
 
  private:
-  void Tell(const std::string& who, const std::string& sentence) {
-    if (std::exchange(told_[who], sentence) != sentence) log::Error(sentence);
-  }
   // Nobody sees a consent that a crash could take back.
   void KeepWhatIsNew() {
     if (!founding_.card().record || (kept_ && *kept_ == founding_.card())) return;
@@ -113,7 +125,8 @@ class Assembly {
   std::mutex mutex_;
   life::Founding founding_;
   std::optional<life::Card> kept_;
-  std::map<std::string, std::string> told_;
+  Complaints complaints_;
+  std::map<std::string, std::uint64_t> failed_handshakes_;  // in a row, by address
   bool too_late_ = false;
 };
 
@@ -122,11 +135,12 @@ std::vector<Meeting::Place> AskAll(Meeting& meeting, Assembly& assembly,
                                    const std::vector<Meeting::Place>& places) {
   std::vector<Meeting::Place> members;
   for (const Meeting::Place& place : places) {
-    Meeting::Bytes answer;
-    switch (
-        meeting.Ask(place, Meeting::Subject::kFound, assembly.Show(), kMeetingPatience, answer)) {
+    const Meeting::Reply reply =
+        meeting.Ask(place, Meeting::Subject::kFound, assembly.Show(), kMeetingPatience);
+    assembly.CountHandshake(place, reply);
+    switch (reply.outcome) {
       case Meeting::Outcome::kAnswered:
-        if (const auto card = life::DecodeCard(answer)) {
+        if (const auto card = life::DecodeCard(reply.answer)) {
           assembly.Hear(*card);
           assembly.Shown(card->self.name);
         }
@@ -135,6 +149,7 @@ std::vector<Meeting::Place> AskAll(Meeting& meeting, Assembly& assembly,
         if (!assembly.Over(place.address)) members.push_back(place);
         break;
       case Meeting::Outcome::kNobody:
+      case Meeting::Outcome::kNoHandshake:
         break;
     }
   }
@@ -149,7 +164,7 @@ std::optional<Membership> ComeLater(disk::Files& files, Meeting& meeting, Assemb
   for (const Meeting::Place& place : members) {
     const auto admission = AskToJoin(meeting, place, {card.self, card.shards, formats, {}});
     if (!admission) continue;
-    if (!admission->refusal.empty()) assembly.TellOnce("the cluster", admission->refusal);
+    assembly.Complain(place, admission->refusal);
     if (!admission->record) continue;
     card.record = admission->record;
     card.complete = true;
@@ -158,6 +173,26 @@ std::optional<Membership> ComeLater(disk::Files& files, Meeting& meeting, Assemb
     return Membership{*card.record, card.self};
   }
   return std::nullopt;
+}
+
+// A node that can ask the others and cannot be dialled by them would get a place and never serve.
+// So it dials its own port first, by the name that they will use.
+void AwaitOwnCertificate(Meeting& meeting, const config::Cluster& cluster,
+                         const life::Founder& self, const std::function<bool()>& stopped) {
+  if (cluster.tls.ca.empty()) return;
+  constexpr auto kPatience = std::chrono::seconds(2);
+  const Meeting::Place own{FormatHostPort(cluster.listen), cluster.advertise.host};
+  for (bool told = false;; std::this_thread::sleep_for(kMeetingPause)) {
+    const Meeting::Reply reply = meeting.Ask(own, Meeting::Subject::kFound, {}, kPatience);
+    if (reply.outcome != Meeting::Outcome::kNoHandshake) return;
+    if (stopped()) throw Stopped();
+    if (std::exchange(told, true)) continue;
+    log::Error(Text(self) +
+               " waits for a certificate that others can take: cluster.tls.cert has to be signed "
+               "by cluster.tls.ca, made for the host of cluster.advertise, and valid by this "
+               "machine's clock: " +
+               reply.error);
+  }
 }
 
 // A node that was alone founds a cluster with what it has; the others come to it.
@@ -175,10 +210,9 @@ life::Card FoundWithData(const config::Cluster& cluster, disk::Files& files) {
   }
   for (const Meeting::Place& place : Resolve(cluster.seeds)) {
     // No card is shown: those who still meet must not count on this node.
-    Meeting::Bytes answer;
-    const auto outcome =
-        meeting->Ask(place, Meeting::Subject::kFound, {}, kMeetingPatience, answer);
-    if (outcome != Meeting::Outcome::kOver) continue;
+    const Meeting::Reply reply =
+        meeting->Ask(place, Meeting::Subject::kFound, {}, kMeetingPatience);
+    if (reply.outcome != Meeting::Outcome::kOver) continue;
     RefuseDirectory(files.Describe("journal") + ": node " + identity.node +
                     " has data of its own, and the node at " + place.address +
                     " belongs to a cluster with other data; start with an empty folder "
@@ -267,6 +301,7 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
       FormatHostPort(settings.cluster.listen), TlsFilesOf(settings.cluster),
       [&assembly](const Meeting::Bytes& question) { return assembly.Answer(question); }, meeting);
   if (!status.ok()) throw std::runtime_error("cluster.listen: " + status.sentence());
+  AwaitOwnCertificate(*meeting, settings.cluster, self, stopped);
   log::Info("founding a cluster",
             {{"node", self.name}, {"address", self.address}, {"expect", settings.cluster.expect}});
   auto tell_at = std::chrono::steady_clock::now() + kMeetingTellEvery;

@@ -6,8 +6,10 @@
 #include <chrono>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "cluster/peer/hello.h"
+#include "storage/base/log.h"
 #include "storage/disk/data_dir_lock.h"
 
 namespace tern::node {
@@ -47,19 +49,24 @@ Meeting::Place PlaceAt(const std::string& address) {
 
 std::optional<life::Admission> AskToJoin(Meeting& meeting, const Meeting::Place& place,
                                          const life::Newcomer& newcomer) {
-  Meeting::Bytes answer;
-  const Meeting::Outcome outcome = meeting.Ask(
-      place, Meeting::Subject::kJoin, life::EncodeNewcomer(newcomer), kMeetingPatience, answer);
-  if (outcome == Meeting::Outcome::kNobody) return std::nullopt;
-  if (outcome == Meeting::Outcome::kAnswered) return life::DecodeAdmission(answer);
-  return life::Admission{"node " + newcomer.self.name + " (" + newcomer.self.address +
-                             ") is not taken in: the cluster's node at " + place.address +
+  const Meeting::Reply reply =
+      meeting.Ask(place, Meeting::Subject::kJoin, life::EncodeNewcomer(newcomer), kMeetingPatience);
+  if (reply.outcome == Meeting::Outcome::kAnswered) return life::DecodeAdmission(reply.answer);
+  if (reply.outcome != Meeting::Outcome::kOver) return std::nullopt;
+  return life::Admission{Text(newcomer.self) + " is not taken in: the cluster's node at " +
+                             place.address +
                              " runs a version that knows no later nodes; upgrade it first",
                          life::Loss::kNone, std::nullopt};
 }
 
 directory::FormatVersion FormatsOf(const config::Cluster& cluster) {
   return cluster.formats == 0 ? life::kUnderstood : directory::FormatVersion(cluster.formats);
+}
+
+void Complaints::Tell(const Meeting::Place& place, const std::string& sentence) {
+  // A node that has not made up its mind yet says nothing between two refusals.
+  if (sentence.empty() || std::exchange(told_[place.address], sentence) == sentence) return;
+  log::Error(sentence, {{"other", place.address}});
 }
 
 PlaceWatch::PlaceWatch(const config::Cluster& cluster, const Membership& membership,
@@ -86,8 +93,8 @@ void PlaceWatch::Look() {
     if (admission->loss != life::Loss::kNone) {
       throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);
     }
-    Meeting::Bytes none;
-    meeting->Ask(place, Meeting::Subject::kNotice, notice_, kMeetingPatience, none);
+    complaints_.Tell(place, admission->refusal);
+    meeting->Ask(place, Meeting::Subject::kNotice, notice_, kMeetingPatience);
   }
   next_ = std::chrono::steady_clock::now() + kPause;
 }

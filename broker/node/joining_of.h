@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -28,6 +29,17 @@ namespace tern::node {
                                                        const peer::Meeting::Place& place,
                                                        const life::Newcomer& newcomer);
 
+// Logs what stands between this node and others, with their addresses. They are asked again and
+// again, so each sentence is logged only when it is news.
+class Complaints {
+ public:
+  // An empty sentence is none.
+  void Tell(const peer::Meeting::Place& place, const std::string& sentence);
+
+ private:
+  std::map<std::string, std::string> told_;  // by address
+};
+
 // A node that may not serve asks the others whether it has a place at all: while it was away, or
 // stood still, it may have left, or another disk may have got its name. And it tells them where it
 // is: when all nodes have moved at once, only the seeds lead from one to another.
@@ -44,6 +56,7 @@ class PlaceWatch {
   const config::Cluster& cluster_;
   const Membership& membership_;
   peer::Meeting::Bytes notice_;
+  Complaints complaints_;
   std::chrono::steady_clock::time_point next_ = std::chrono::steady_clock::now() + kPause;
   static constexpr auto kPause = std::chrono::seconds(2);
 };

@@ -12,8 +12,8 @@ constexpr std::uint8_t kAdmissionVersion = 1;
 // From which version on nodes know of others that came later.
 constexpr directory::FormatVersion kAdmits(2);
 
-std::string Text(const std::string& name, const std::string& address) {
-  return "node " + name + " (" + address + ")";
+std::string Text(const directory::Node& node) {
+  return life::Text({node.name, node.disk, node.address, node.id});
 }
 
 Record RecordOf(const directory::Directory& directory, std::uint16_t sections) {
@@ -82,7 +82,7 @@ std::optional<Admission> DecodeAdmission(std::span<const std::uint8_t> bytes) {
 Admission Receive(const directory::Directory& directory, std::uint16_t sections,
                   const Newcomer& newcomer) {
   const directory::Nodes& nodes = directory.nodes();
-  const std::string who = Text(newcomer.self.name, newcomer.self.address);
+  const std::string who = Text(newcomer.self);
   const auto refuse = [&](const std::string& because) {
     return Admission{who + " is not taken in: " + because, Loss::kNone, std::nullopt};
   };
@@ -90,20 +90,22 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
   if (newcomer.cluster != directory::ClusterId() && newcomer.cluster != directory.cluster()) {
     return refuse("its data directory is of another cluster");
   }
-  if (const directory::Node* const known = nodes.FindDisk(newcomer.self.disk)) {
-    if (!known->Gone()) return {{}, Loss::kNone, RecordOf(directory, sections)};
+  const directory::Node* const known = nodes.FindDisk(newcomer.self.disk);
+  if (known != nullptr && known->Gone()) {
     return {who + ": " + std::string(Sentence(directory::NodeRefusal::kGone)),
             known->life == directory::Node::Life::kLeft ? Loss::kLeft : Loss::kReplaced,
             std::nullopt};
   }
+  if (newcomer.version < nodes.CommonVersion()) {
+    return refuse("it knows formats up to " + std::to_string(newcomer.version.raw()) +
+                  ", and the cluster writes " + std::to_string(nodes.CommonVersion().raw()) +
+                  "; upgrade the node");
+  }
+  if (known != nullptr) return {{}, Loss::kNone, RecordOf(directory, sections)};
   for (const auto& [id, node] : nodes.all()) {
     if (!node.Gone() && node.version < kAdmits) {
-      return refuse(Text(node.name, node.address) +
-                    " runs a version that knows no later nodes; upgrade it first");
+      return refuse(Text(node) + " runs a version that knows no later nodes; upgrade it first");
     }
-  }
-  if (newcomer.version < nodes.CommonVersion()) {
-    return refuse(std::string(Sentence(directory::NodeRefusal::kTooOld)));
   }
   const std::size_t shards = directory.placement().shards().size();
   if (newcomer.shards != shards) {
@@ -112,7 +114,7 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
   }
   const directory::Node* const namesake = nodes.FindName(newcomer.self.name);
   if (namesake != nullptr && namesake->life != directory::Node::Life::kDown) {
-    return refuse(Text(namesake->name, namesake->address) +
+    return refuse(Text(*namesake) +
                   " has this name and is not down; it takes the place when that has ended; or give "
                   "each a name of its own with node.name");
   }

@@ -6,8 +6,7 @@
 namespace tern::life {
 
 std::string Founding::Clash(const Card& other) const {
-  const std::string both = "node " + card_.self.name + " (" + card_.self.address + ") and node " +
-                           other.self.name + " (" + other.self.address + ") ";
+  const std::string both = Text(card_.self) + " and " + Text(other.self) + " ";
   if (other.self.name == card_.self.name) {
     return both + "have one name; give each its own with node.name";
   }

@@ -25,6 +25,11 @@ struct Founder {
   friend bool operator==(const Founder&, const Founder&) = default;
 };
 
+// For sentences: "node NAME (ADDRESS)".
+[[nodiscard]] inline std::string Text(const Founder& node) {
+  return "node " + node.name + " (" + node.address + ")";
+}
+
 struct Record {
   directory::ClusterId cluster{};
   std::uint16_t shards = 0;

@@ -7,7 +7,7 @@
 #include <grpcpp/server_builder.h>
 
 #include "cluster/peer/grpc_credentials.h"
-#include "cluster/peer/grpc_methods.h"
+#include "cluster/peer/grpc_setup.h"
 #include "cluster/peer/meeting.h"
 
 namespace tern::peer {
@@ -32,6 +32,19 @@ grpc::ByteBuffer ToBuffer(const Meeting::Bytes& bytes) {
 const char* MethodOf(Meeting::Subject subject) {
   if (subject == Meeting::Subject::kFound) return kMeetMethod;
   return subject == Meeting::Subject::kJoin ? kJoinMethod : kOpenMethod;
+}
+
+Meeting::Outcome OutcomeOf(const grpc::Status& status) {
+  using Outcome = Meeting::Outcome;
+  if (status.ok()) return Outcome::kAnswered;
+  if (status.error_code() == grpc::DEADLINE_EXCEEDED) return Outcome::kNobody;
+  // Somebody is there and knows no such question.
+  if (status.error_code() != grpc::UNAVAILABLE) return Outcome::kOver;
+  // gRPC has one code for all that keeps a connection from coming about.
+  for (const char* words : {"Failed to connect to remote host", "DNS resolution failed"}) {
+    if (status.error_message().find(words) != std::string::npos) return Outcome::kNobody;
+  }
+  return Outcome::kNoHandshake;
 }
 
 // One question and its answer; ends itself.
@@ -59,7 +72,7 @@ class Visit : public grpc::ServerGenericBidiReactor {
 
 class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
  public:
-  explicit GrpcMeeting(Answer answer) : answer_(std::move(answer)) {}
+  explicit GrpcMeeting(Answer answer) : answer_(std::move(answer)) { SetUpGrpc(); }
   ~GrpcMeeting() override {
     if (server_) server_->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(1));
   }
@@ -77,8 +90,8 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
     return {Status::Kind::kIo, "cannot listen on " + address + " for other nodes"};
   }
 
-  Outcome Ask(const Place& place, Subject subject, const Bytes& question,
-              std::chrono::milliseconds patience, Bytes& answer) override {
+  Reply Ask(const Place& place, Subject subject, const Bytes& question,
+            std::chrono::milliseconds patience) override {
     grpc::ChannelArguments arguments;
     arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
@@ -98,13 +111,7 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
     bool ok = false;
     queue.Next(&tag, &ok);
     queue.Shutdown();
-    const bool silent =
-        status.error_code() == grpc::UNAVAILABLE || status.error_code() == grpc::DEADLINE_EXCEEDED;
-    if (silent) return Outcome::kNobody;
-    // Somebody is there and knows no such question.
-    if (!status.ok()) return Outcome::kOver;
-    answer = ToMeetingBytes(answered);
-    return Outcome::kAnswered;
+    return {OutcomeOf(status), ToMeetingBytes(answered), status.error_message()};
   }
 
  private:

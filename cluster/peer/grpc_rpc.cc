@@ -1,8 +1,6 @@
 // The streams of a channel over gRPC. They go through the generic API: messages are bytes, and no
 // generated code stands between a frame and the wire.
-#include <absl/synchronization/mutex.h>
 #include <grpc/grpc.h>
-#include <grpc/support/log.h>
 #include <grpcpp/alarm.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/async_generic_service.h>
@@ -16,10 +14,9 @@
 #include <optional>
 
 #include "cluster/peer/grpc_credentials.h"
-#include "cluster/peer/grpc_methods.h"
+#include "cluster/peer/grpc_setup.h"
 #include "cluster/peer/rpc.h"
 #include "storage/base/check.h"
-#include "storage/base/log.h"
 
 namespace tern::peer {
 namespace {
@@ -30,11 +27,6 @@ constexpr int kNameLookMs = 500;
 
 int Milliseconds(std::chrono::milliseconds value) {
   return static_cast<int>(value.count());
-}
-
-// gRPC's own words go where ours go. What matters of them comes as the status of a stream, too.
-void LogLine(gpr_log_func_args* args) {
-  log::Debug("gRPC says", {{"text", args->message}, {"file", args->file}});
 }
 
 SharedBytes ToBytes(const grpc::ByteBuffer& buffer) {
@@ -358,9 +350,7 @@ class GrpcRpc : public Rpc {
 }  // namespace
 
 Status Rpc::Open(const ChannelOptions& options, std::unique_ptr<Rpc>& rpc) {
-  gpr_set_log_function(LogLine);
-  // Debian's build of it looks for deadlocks at each lock that gRPC takes.
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  SetUpGrpc();
   auto opened = std::make_unique<GrpcRpc>(options);
   Status status = opened->Listen();
   if (status.ok()) rpc = std::move(opened);

@@ -31,8 +31,9 @@ class Meeting {
 
   enum class Outcome : std::uint8_t {
     kAnswered,
-    kNobody,  // nobody is reached there
-    kOver,    // somebody is there who has no answer to that: for a card, a node of a cluster
+    kNobody,       // nobody is reached there
+    kNoHandshake,  // somebody listens, and no connection comes about: most likely a matter of TLS
+    kOver,         // somebody is there who has no answer to that: for a card, a node of a cluster
   };
   struct Place {
     std::string address;  // host:port, or a number and port that `host` stands for
@@ -43,8 +44,13 @@ class Meeting {
     kJoin,    // of a node of a cluster: ChannelOptions::answer
     kNotice,  // to such a node: a Hello that is a notice, which gets no answer
   };
-  virtual Outcome Ask(const Place& place, Subject subject, const Bytes& question,
-                      std::chrono::milliseconds patience, Bytes& answer) = 0;
+  struct Reply {
+    Outcome outcome = Outcome::kNobody;
+    Bytes answer;       // if it is kAnswered
+    std::string error;  // if not: gRPC's words, for people
+  };
+  virtual Reply Ask(const Place& place, Subject subject, const Bytes& question,
+                    std::chrono::milliseconds patience) = 0;
 };
 
 }  // namespace tern::peer

@@ -75,7 +75,8 @@ class UpgradeTest(unittest.TestCase):
             late.stop()
             late.settings["cluster.formats"] = OLDER
             late.start_again()
-            wait_for(lambda: "upgrade the node" in late.log_tail(), "the reason why the node waits", 60)
+            reason = f"it knows formats up to {OLDER}, and the cluster writes {NEWER}; upgrade the node"
+            wait_for(lambda: reason in late.log_tail(), "the reason why the node waits", 60)
             self.assertTrue(late.alive())
 
 

@@ -101,7 +101,8 @@ TEST_F(Admitting, WhatDoesNotFitIsNamed) {
   EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal, HasSubstr("of another cluster"));
   newcomer = Coming("d", 4);
   newcomer.version = FormatVersion(1);
-  EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal, HasSubstr("upgrade the node"));
+  EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal,
+              HasSubstr("formats up to 1, and the cluster writes 5; upgrade the node"));
   Found();  // None of them has said that it is newer.
   EXPECT_THAT(Receive(directory, kSectionsHere, Coming("d", 4)).refusal,
               HasSubstr("upgrade it first"));

@@ -1,4 +1,4 @@
-// What can be called at the cluster's port.
+// What channel and meeting have in common, which have the cluster's port one after the other.
 #pragma once
 
 namespace tern::peer {
@@ -6,5 +6,8 @@ namespace tern::peer {
 inline constexpr char kOpenMethod[] = "/ternmq.link.v1.Link/Open";  // a lane, or a notice
 inline constexpr char kJoinMethod[] = "/ternmq.link.v1.Link/Join";  // ChannelOptions::answer
 inline constexpr char kMeetMethod[] = "/ternmq.link.v1.Link/Meet";  // while there is no cluster
+
+// Before gRPC is used; any thread, any number of times. Its own words go to our log from then on.
+void SetUpGrpc();
 
 }  // namespace tern::peer

@@ -1,0 +1,24 @@
+#include "cluster/peer/grpc_setup.h"
+
+#include <absl/synchronization/mutex.h>
+#include <grpc/support/log.h>
+
+#include "storage/base/log.h"
+
+namespace tern::peer {
+namespace {
+
+// What matters of it comes as the status of a call, too.
+void LogLine(gpr_log_func_args* args) {
+  log::Debug("gRPC says", {{"text", args->message}, {"file", args->file}});
+}
+
+}  // namespace
+
+void SetUpGrpc() {
+  gpr_set_log_function(LogLine);
+  // Debian's build of it looks for deadlocks at each lock that gRPC takes.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+}
+
+}  // namespace tern::peer
