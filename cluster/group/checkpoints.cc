@@ -22,6 +22,7 @@ bool Checkpoints::Due(std::uint64_t now_ms, std::uint64_t log_bytes,
 
 std::optional<std::uint64_t> Checkpoints::NextLook(std::uint64_t now_ms) const {
   if (task_.Waits()) return now_ms + kOfferAgainMs;
+  if (stage_ == Stage::kEnding) return now_ms;
   if (Running()) return std::nullopt;
   std::optional<std::uint64_t> next;
   if (options_.interval_ms != 0) next = std::max(begun_ms_ + options_.interval_ms, not_before_ms_);
@@ -41,19 +42,18 @@ void Checkpoints::Begin(std::uint64_t now_ms, const std::vector<HostedGroup*>& g
   if (!parts_.empty()) stage_ = Stage::kNext;
 }
 
-Status Checkpoints::Continue(std::uint64_t now_ms, std::vector<Done>& done) {
+Status Checkpoints::Continue(std::uint64_t now_ms, std::optional<Done>& done) {
   if (const std::optional<Status> status = task_.Take()) {
     if (!status->ok()) {
       GiveUp(now_ms, *status);
       return *status;
     }
-    if (stage_ == Stage::kFlushing) {
-      EndRound(now_ms, done);
-    } else {
-      stage_ = Stage::kNext;
-    }
+    stage_ = stage_ == Stage::kFlushing ? Stage::kEnding : Stage::kNext;
   }
   if (stage_ == Stage::kNext) StartNext();
+  if (stage_ != Stage::kEnding) return {};
+  done = EndPart();
+  if (parts_.empty()) EndRound(now_ms);
   return {};
 }
 
@@ -72,16 +72,18 @@ void Checkpoints::StartNext() {
   task_.Begin([this] { return engine_.Flush(); });
 }
 
-void Checkpoints::EndRound(std::uint64_t now_ms, std::vector<Done>& done) {
+std::optional<Checkpoints::Done> Checkpoints::EndPart() {
+  Part part = std::move(parts_.back());
+  parts_.pop_back();
+  if (!part.meta) return std::nullopt;
+  part.group->CheckpointDone(true);
+  counters_.groups.Add();
+  return Done{part.group, *std::move(part.meta)};
+}
+
+void Checkpoints::EndRound(std::uint64_t now_ms) {
   stage_ = Stage::kIdle;
   not_before_ms_ = 0;
-  for (Part& part : parts_) {
-    if (!part.meta) continue;
-    part.group->CheckpointDone(true);
-    done.push_back({part.group, *std::move(part.meta)});
-    counters_.groups.Add();
-  }
-  parts_.clear();
   counters_.rounds.Add();
   counters_.seconds.Observe(static_cast<double>(now_ms - begun_ms_) * 1e-3);
   if (counters_.blocked.Value() != 0) log::Info("there is room for checkpoints again");

@@ -68,26 +68,28 @@ class Checkpoints {
 
   // Takes those that have something; ends at once where none has. Not while one is running.
   void Begin(std::uint64_t now_ms, const std::vector<HostedGroup*>& groups);
-  // Goes on as far as it can. At the end of a round its groups are in `done`, with what their
-  // checkpoints are called: their log can go. An error is fatal, except kFull, which is told once
-  // and then waits for its retry.
+  // Goes on as far as it can. At the end of a round its groups come in `done`, with what their
+  // checkpoints are called: their log can go. One with each call, because letting go of all logs in
+  // one turn can take longer than an election timeout. An error is fatal, except kFull, which is
+  // told once and then waits for its retry.
   struct Done {
     HostedGroup* group;
     raft::SnapshotMeta meta;
   };
-  Status Continue(std::uint64_t now_ms, std::vector<Done>& done);
+  Status Continue(std::uint64_t now_ms, std::optional<Done>& done);
 
   [[nodiscard]] const CheckpointCounters& counters() const { return counters_; }
 
  private:
-  enum class Stage : std::uint8_t { kIdle, kNext, kCommitting, kFlushing };
+  enum class Stage : std::uint8_t { kIdle, kNext, kCommitting, kFlushing, kEnding };
   struct Part {
     HostedGroup* group;
     std::optional<raft::SnapshotMeta> meta;  // of what was committed
   };
 
   void StartNext();
-  void EndRound(std::uint64_t now_ms, std::vector<Done>& done);
+  [[nodiscard]] std::optional<Done> EndPart();
+  void EndRound(std::uint64_t now_ms);
   void GiveUp(std::uint64_t now_ms, const Status& status);
 
   table::Engine& engine_;

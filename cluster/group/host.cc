@@ -332,13 +332,13 @@ void Host::RunCheckpoints() {
     BeginRound();
   }
   if (!checkpoints_.Running()) return;
-  std::vector<Checkpoints::Done> done;
+  std::optional<Checkpoints::Done> done;
   const Status status = checkpoints_.Continue(now_ms_, done);
-  if (!done.empty()) CompactLogs(done);
+  if (done) CompactLogs(*done);
   if (!status.ok() && status.kind() != Status::Kind::kFull) Fail(status);
 }
 
-void Host::CompactLogs(const std::vector<Checkpoints::Done>& done) {
+void Host::CompactLogs(const Checkpoints::Done& done) {
   const CheckpointOptions& options = options_.checkpoints;
   // What is kept for absent members keeps all segments after it, whoever wrote them. When those
   // have grown to twice what they should take, nobody is waited for.
@@ -347,11 +347,11 @@ void Host::CompactLogs(const std::vector<Checkpoints::Done>& done) {
   const bool grown = segments > 4 && (segments - 4) * segment / 2 > options.log_bytes_max;
   const std::uint64_t keep =
       grown ? 0 : std::min(options.keep_bytes_max, options.log_bytes_max / 4) / slots_.size();
-  for (const Checkpoints::Done& one : done) {
-    one.group->Compact(one.meta, keep);
-    MarkWritten(slots_.at(one.group->id()));
-  }
+  done.group->Compact(done.meta, keep);
+  MarkWritten(slots_.at(done.group->id()));
   for (auto& [id, slot] : slots_) {
+    // The others have their turn, or come with the last one.
+    if (checkpoints_.Running() && slot.group.get() != done.group) continue;
     if (slot.group->CompactAgain(keep)) MarkWritten(slot);
     Measure(slot);
   }

@@ -192,7 +192,7 @@ class Host : private journal::Owner {
   [[nodiscard]] bool MayInstall() const;
   void RunCheckpoints();
   void BeginRound();
-  void CompactLogs(const std::vector<Checkpoints::Done>& done);
+  void CompactLogs(const Checkpoints::Done& done);
   void LeaveOffices();
   void Touch(Slot& slot);
   void MarkWritten(Slot& slot);

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <future>
 #include <map>
 #include <set>
 
@@ -429,6 +430,30 @@ TEST_F(ClusterOfOne, ACheckpointComesByTimeAlone) {
   Begin(1);
   ASSERT_TRUE(WaitForLeadership(1));
   EXPECT_EQ(boards_[1].With([](Board& board) { return board.replayed; }), 0u);
+}
+
+// With a minute of entries in each log, all of them in one turn took longer than a lease.
+TEST_F(ClusterOfOne, ACheckpointLetsGoOfOneLogInATurn) {
+  constexpr std::uint32_t kGroups = 4;
+  options_.checkpoints.interval_ms = 0;
+  Begin(kGroups);
+  for (std::uint32_t group = 1; group <= kGroups; ++group) {
+    ASSERT_TRUE(WaitForLeadership(group));
+    Propose(group, 1);
+    ASSERT_TRUE(WaitForAnswers(group, 1));
+  }
+  std::set<std::uint64_t> seen;
+  std::promise<void> over;
+  HostThread::Task look = [&](Host& host) {
+    seen.insert(host.checkpoint_counters().groups.Value());
+    if (host.checkpoint_counters().rounds.Value() != 0) return over.set_value();
+    thread_->Post(look);
+  };
+  thread_->Post(look);
+  thread_->Post([](Host& host) { host.HastenCheckpoint(); });
+  over.get_future().wait();
+  End();
+  EXPECT_EQ(seen, (std::set<std::uint64_t>{0, 1, 2, 3, 4}));
 }
 
 TEST_F(ClusterOfOne, APoolWithoutAPlaceIsAskedAgain) {
