@@ -117,9 +117,13 @@ void AddClientScenarios(CLI::App& app, Settings& settings) {
 
   CLI::App* idle =
       AddScenario(app, settings, Scenario::kIdle, "Hold idle connections; memory for each");
-  idle->add_option("-c,--clients", settings.clients, "Connections");
-  idle->add_flag("--subscribe", settings.with_subscription, "Each subscribes to its own topic");
-  idle->add_flag("--durable", settings.durable, "Sessions outlive connections");
+  CLI::App* reconnect = AddScenario(app, settings, Scenario::kReconnect,
+                                    "Hold connections that you break; time until each is back");
+  for (CLI::App* sub : {idle, reconnect}) {
+    sub->add_option("-c,--clients", settings.clients, "Connections");
+    sub->add_flag("--subscribe", settings.with_subscription, "Each subscribes to its own topic");
+    sub->add_flag("--durable", settings.durable, "Sessions outlive connections");
+  }
 
   CLI::App* subscribe =
       AddScenario(app, settings, Scenario::kSubscribe, "Subscribe to new filters; time to SUBACK");

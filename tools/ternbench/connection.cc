@@ -122,7 +122,7 @@ void Connection::Lose(const std::string& why) {
   Close();
   if (erasing_) {
     state_ = State::kErased;
-    scene_.control.Note("session of " + options_.client_id + " not erased: " + why);
+    scene_.control.Note("a session was not erased: " + why);
     return;
   }
   OnLost(endpoint_.name + ": " + why);
@@ -276,6 +276,7 @@ void Connection::OnFirstPacket(const Packet& packet) {
     return;
   }
   state_ = State::kUp;
+  session_present_ = (packet.body[0] & 1U) != 0;
   receive_maximum_ = ConnackReceiveMaximum(options_.version, packet);
   if (!erasing_) {
     OnConnected();

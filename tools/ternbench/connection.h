@@ -82,6 +82,8 @@ class Connection {
   }
   [[nodiscard]] std::size_t OutputBytes() const noexcept { return out_size_ - out_sent_; }
   [[nodiscard]] std::uint16_t ReceiveMaximum() const noexcept { return receive_maximum_; }
+  // As the last CONNACK said.
+  [[nodiscard]] bool SessionPresent() const noexcept { return session_present_; }
   void SetClientId(std::string id) { options_.client_id = std::move(id); }
   // Closes and reports `why` with the client's name and the broker's.
   void Lose(const std::string& why);
@@ -110,6 +112,7 @@ class Connection {
   int fd_ = -1;
   State state_ = State::kClosed;
   bool ready_ = false;
+  bool session_present_ = false;
   bool erasing_ = false;
   bool pump_wanted_ = false;
   bool flush_wanted_ = false;

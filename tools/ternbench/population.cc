@@ -28,7 +28,7 @@ ConnectOptions OptionsFor(const Settings& settings, char role, std::uint64_t num
   options.password = settings.password;
   if (settings.durable) {
     // 3.1.1 has one flag for both; what an earlier run left under this name is wanted by nobody.
-    options.clean = settings.version == Version::k5;
+    options.clean = settings.version == Version::k5 && settings.scenario != Scenario::kReconnect;
     options.session_expiry_s = kDurableExpirySeconds;
   }
   return options;
@@ -100,6 +100,11 @@ void AddClient(Scene& scene, const Places& places, std::uint64_t number, Populat
   if (settings.scenario == Scenario::kIdle) {
     auto client = std::make_unique<IdleClient>(scene, place, std::move(options), topic);
     population.to_open.push_back(client.get());
+    population.others.push_back(std::move(client));
+  } else if (settings.scenario == Scenario::kReconnect) {
+    auto client = std::make_unique<ReturningClient>(scene, place, std::move(options), topic);
+    population.to_open.push_back(client.get());
+    population.senders.push_back({client.get(), number});
     population.others.push_back(std::move(client));
   } else if (settings.scenario == Scenario::kSubscribe) {
     auto client = std::make_unique<SubscribeClient>(scene, place, std::move(options), topic);

@@ -43,6 +43,9 @@ void Progress::Print(std::uint64_t now_ns, const Counts& counts,
   if (HasFlows(settings_)) {
     std::fprintf(stderr, "  %.0f published/s  %.0f delivered/s",
                  rate(counts.published, last_.published), rate(counts.delivered, last_.delivered));
+  } else if (settings_.scenario == Scenario::kReconnect) {
+    std::fprintf(stderr, "  %llu lost  %llu back", static_cast<unsigned long long>(counts.losses),
+                 static_cast<unsigned long long>(counts.requests));
   } else if (settings_.scenario != Scenario::kIdle) {
     std::fprintf(stderr, "  %.0f requests/s", rate(counts.requests, last_.requests));
   }

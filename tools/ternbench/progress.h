@@ -18,6 +18,8 @@ struct Counts {
   std::uint64_t acknowledged = 0;
   std::uint64_t delivered = 0;
   std::uint64_t requests = 0;
+  std::uint64_t losses = 0;
+  std::uint64_t failed_tries = 0;
 };
 
 class Progress {

@@ -42,7 +42,8 @@ std::string Time(double nanoseconds) {
 
 std::string LoadText(const Settings& settings) {
   char text[64];
-  if (settings.scenario == Scenario::kIdle) return "none";
+  if (settings.scenario == Scenario::kIdle || settings.scenario == Scenario::kReconnect)
+    return "none";
   if (settings.rate > 0) {
     std::snprintf(text, sizeof text, "open loop, %.0f/s", settings.rate);
   } else {
@@ -83,6 +84,11 @@ void Throughput(std::string& text, const Settings& settings, const Result& resul
   const std::uint64_t work = Work(settings, result);
   if (settings.scenario == Scenario::kIdle) {
     Line(text, "held         %llu connections", Number(work));
+    return;
+  }
+  if (settings.scenario == Scenario::kReconnect) {
+    Line(text, "came back    %llu times, after %llu tries that failed", Number(work),
+         Number(result.failed_tries));
     return;
   }
   Line(text, "throughput   %.0f/s (%s), %llu in the interval",

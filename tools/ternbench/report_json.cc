@@ -115,6 +115,7 @@ std::string ReportJson(const Settings& settings, const Result& result) {
   json["own"] = {{"cpu_s", result.own_cpu_s},
                  {"cpu_us_per_work", CostOf(settings, result).own_us_per_work}};
   json["faults"] = FaultsJson(result);
+  json["failed_tries"] = result.failed_tries;
   json["stalls"] = result.stalls;
   json["backlog"] = result.backlog;
   json["errors"] = result.errors;

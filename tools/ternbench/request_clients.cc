@@ -1,6 +1,8 @@
 #include "tools/ternbench/request_clients.h"
 
+#include <algorithm>
 #include <array>
+#include <functional>
 #include <utility>
 
 namespace tern::bench {
@@ -160,6 +162,48 @@ void IdleClient::OnPacket(const Packet& packet) {
     return;
   }
   MarkReady();
+}
+
+void ReturningClient::OnConnected() {
+  if (set_up_ && scene_.settings.durable && !SessionPresent()) {
+    scene_.control.Note("a client came back, and its session was gone");
+  }
+  if (!scene_.settings.with_subscription || SessionPresent()) return Arrive();
+  Append(SubscribeTo(Options().version, 1, scene_.settings.subscriber_qos, topic_));
+}
+
+void ReturningClient::OnPacket(const Packet& packet) {
+  if (packet.Type() == kSuback && SubackCode(packet) < 0x80) return Arrive();
+  Lose("SUBSCRIBE refused: " + ReasonText(Version::k5, SubackCode(packet)));
+}
+
+void ReturningClient::Arrive() {
+  if (!std::exchange(set_up_, true)) return MarkReady();
+  if (!lost_ns_) return Lose("a SUBACK that nobody asked for");
+  scene_.RecordLatency(*std::exchange(lost_ns_, std::nullopt));
+  scene_.counters.requests.Add();
+}
+
+void ReturningClient::OnLost(const std::string& why) {
+  constexpr unsigned kDoublingsMax = 3;
+  if (!set_up_) return scene_.control.Fail(why);
+  const std::uint64_t now_ns = scene_.loop.Now();
+  if (lost_ns_) {
+    scene_.counters.failed_tries.Add();
+  } else {
+    scene_.counters.losses.Add();
+    lost_ns_ = now_ns;
+    tries_ = 0;
+  }
+  const std::uint64_t pause_ns = kSecond << std::min(tries_++, kDoublingsMax);
+  due_ns_ = now_ns + pause_ns - std::hash<std::string>{}(Options().client_id) % (pause_ns / 2);
+}
+
+void ReturningClient::LookForStall(std::uint64_t now_ns) {
+  if (!lost_ns_ || now_ns < due_ns_) return;
+  if (IsOpen()) return Lose("no answer");
+  due_ns_ = now_ns + ToNs(scene_.settings.stall_s);
+  Open();
 }
 
 }  // namespace tern::bench

@@ -1,7 +1,9 @@
-// Clients without messages: ones that connect over and over, subscribe over and over, or just stay.
+// Clients without messages: ones that connect over and over, subscribe over and over, just stay, or
+// come back when they lose their connection.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "tools/ternbench/packet_ids.h"
@@ -82,6 +84,36 @@ class IdleClient final : public Connection {
 
  private:
   const std::string topic_;
+};
+
+// Stays as an IdleClient does, and comes back as client libraries do when its connection is lost:
+// after a second, then with pauses that double up to eight, each shorter by up to a half. Its
+// latency is from the loss to the last answer. A durable session that is not there then is an
+// error.
+class ReturningClient final : public Sender {
+ public:
+  ReturningClient(Scene& scene, const Endpoint& endpoint, ConnectOptions options, std::string topic)
+      : Sender(scene, endpoint, std::move(options)), topic_(std::move(topic)) {}
+
+  [[nodiscard]] bool Settled() const noexcept override { return !lost_ns_; }
+  void LookForStall(std::uint64_t now_ns) override;
+
+ protected:
+  // It is the broker that says when.
+  [[nodiscard]] bool CanSend() const noexcept override { return false; }
+  void Send(std::uint64_t) override {}
+  void OnConnected() override;
+  void OnPacket(const Packet& packet) override;
+  void OnLost(const std::string& why) override;
+
+ private:
+  void Arrive();
+
+  const std::string topic_;
+  bool set_up_ = false;
+  std::optional<std::uint64_t> lost_ns_;  // nothing: it is not away
+  std::uint64_t due_ns_ = 0;              // the next try; while one is under way, its end
+  unsigned tries_ = 0;                    // since the loss
 };
 
 }  // namespace tern::bench

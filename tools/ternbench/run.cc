@@ -33,6 +33,8 @@ Counts SumOf(const std::vector<std::unique_ptr<Worker>>& workers) {
     sum.acknowledged += counters.acknowledged.Value();
     sum.delivered += counters.delivered.Value();
     sum.requests += counters.requests.Value();
+    sum.losses += counters.losses.Value();
+    sum.failed_tries += counters.failed_tries.Value();
   }
   return sum;
 }
@@ -118,6 +120,10 @@ class Conductor {
     result_.connected = all.connected;
     result_.published_in_all = all.published;
     result_.delivered_in_all = all.delivered;
+    result_.failed_tries = all.failed_tries;
+    if (all.losses > all.requests) {
+      control_.Note(std::to_string(all.losses - all.requests) + " clients have not come back");
+    }
     for (const auto& worker : workers_) {
       result_.latency.Merge(worker->Latency());
       result_.faults += worker->CountFaults();
@@ -172,6 +178,7 @@ std::uint64_t Work(const Settings& settings, const Result& result) {
     case Scenario::kPublish:
       return result.acknowledged;
     case Scenario::kConnect:
+    case Scenario::kReconnect:
     case Scenario::kSubscribe:
       return result.requests;
     case Scenario::kIdle:
@@ -187,6 +194,8 @@ std::string WorkName(const Settings& settings) {
       return "message";
     case Scenario::kConnect:
       return "connect + close";
+    case Scenario::kReconnect:
+      return "return";
     case Scenario::kSubscribe:
       return "subscription";
     case Scenario::kIdle:

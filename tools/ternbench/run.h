@@ -38,6 +38,7 @@ struct Result {
   std::optional<ProcessSample> broker_at_end;    // when it ended
 
   Faults faults;
+  std::uint64_t failed_tries = 0;  // of clients that came back
   std::uint64_t stalls = 0;
   std::uint64_t backlog = 0;
   std::map<std::string, std::uint64_t> errors;

@@ -21,7 +21,9 @@ struct Counters {
   Counter published;     // PUBLISH packets handed to the socket
   Counter acknowledged;  // of them, finished by PUBACK, PUBCOMP or the ping behind them
   Counter delivered;     // PUBLISH packets received
-  Counter requests;      // finished CONNECT + close, or SUBSCRIBE
+  Counter requests;      // finished CONNECT + close, SUBSCRIBE, or return after a loss
+  Counter losses;        // of connections whose clients are to come back
+  Counter failed_tries;  // to come back
 };
 
 struct Scene {

@@ -15,6 +15,8 @@ std::string_view Name(Scenario scenario) {
       return "connect";
     case Scenario::kIdle:
       return "idle";
+    case Scenario::kReconnect:
+      return "reconnect";
     case Scenario::kPublish:
       return "publish";
     case Scenario::kSubscribe:

@@ -13,7 +13,16 @@
 
 namespace tern::bench {
 
-enum class Scenario { kConnect, kIdle, kPublish, kSubscribe, kOneToOne, kFanIn, kFanOut };
+enum class Scenario {
+  kConnect,
+  kIdle,
+  kReconnect,
+  kPublish,
+  kSubscribe,
+  kOneToOne,
+  kFanIn,
+  kFanOut
+};
 std::string_view Name(Scenario scenario);
 
 // How to speak TLS.
@@ -44,7 +53,7 @@ struct Settings {
   unsigned publishers = 1;   // in each flow
   unsigned subscribers = 1;  // in each flow; 0 in the publish scenario
   unsigned topics = 1;       // of each publisher, used in turn
-  unsigned clients = 1;      // connect, idle, subscribe: connections, or connections at once
+  unsigned clients = 1;      // without flows: connections, or connections at once
   unsigned qos = 0;
   unsigned subscriber_qos = 0;  // of the subscriptions
   std::uint64_t payload_bytes = 64;
@@ -63,7 +72,7 @@ struct Settings {
   double drain_s = 10;      // bound on waiting for what is still on its way at the end
   double stall_s = 3;       // no delivery for so long with a full window is a stall
 
-  bool with_subscription = false;  // connect, idle
+  bool with_subscription = false;  // connect, idle, reconnect
   bool unsubscribe = false;        // subscribe: remove each filter again
   bool no_disconnect = false;      // connect: close without DISCONNECT
   unsigned source_addresses = 0;   // 127.x.y.z addresses to connect from; 0: as many as are needed

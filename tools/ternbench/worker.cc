@@ -11,7 +11,7 @@ constexpr std::size_t kConnectsAtOnce = 64;
 constexpr std::uint64_t kStallLookEvery = 100 * kMillisecond;
 constexpr std::uint64_t kLinger = 50 * kMillisecond;  // for deliveries that nobody asked for
 constexpr std::uint64_t kQuietQos0 = kSecond;  // nothing for so long: the rest of QoS 0 is lost
-constexpr std::uint64_t kEraseTimeout = 10 * kSecond;
+constexpr std::uint64_t kEraseTimeout = 10 * kSecond;  // in which no session is erased
 
 // The receive buffer holds at least two of the largest packets of the run.
 std::size_t ReadBytes(const Settings& settings) {
@@ -187,13 +187,15 @@ void Worker::CloseAll() {
 
 void Worker::EraseSessions() {
   const std::vector<Connection*>& clients = population_.to_open;
-  const std::uint64_t deadline = NowNs() + kEraseTimeout;
+  std::uint64_t deadline = NowNs() + kEraseTimeout;
   std::size_t begun = 0;
   std::size_t erased = 0;
   while (erased < clients.size() && NowNs() < deadline) {
     while (begun < clients.size() && begun - erased < kConnectsAtOnce) clients[begun++]->Erase();
     Turn();
-    while (erased < begun && clients[erased]->Erased()) ++erased;
+    for (; erased < begun && clients[erased]->Erased(); ++erased) {
+      deadline = scene_.loop.Now() + kEraseTimeout;
+    }
   }
   if (erased < clients.size()) control_.Note("not all durable sessions could be erased in time");
 }
