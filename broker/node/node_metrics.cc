@@ -177,6 +177,9 @@ void AddStoreCounters(Metrics& metrics, const replica::StoreCounters& counters) 
                    counters.retained_bytes);
   metrics.AddCounter("ternmq_wills_published_total", "Will messages published.", {},
                      counters.wills_published);
+  metrics.AddGauge("ternmq_connects_queued",
+                   "CONNECTs that wait for their turn at the store that this node leads.", {},
+                   counters.claims_queued);
   metrics.AddGauge(
       "ternmq_connects_behind_wills",
       "CONNECTs that wait until the retained will of the connection before is published.", {},
@@ -255,6 +258,9 @@ void Node::RegisterMetrics() {
   AddSessionCounters(metrics_, store_.counters());
   AddSessionCounters(metrics_, calls_->client().counters());
   for (const auto& reactor : reactors_) AddReactorCounters(metrics_, *reactor);
+  metrics_.AddHistogram("ternmq_store_turn_seconds",
+                        "Length of a turn of the store's thread, which also renews the lease.", {},
+                        store_.loop().loop_counters().turn_seconds);
   for (const auto& section : store_.leaders().sections()) {
     AddStoreCounters(metrics_, section->store_counters());
   }

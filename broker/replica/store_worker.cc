@@ -20,8 +20,9 @@ std::unique_ptr<ClusterStore> MakeCluster(const ClusterEnvironment* environment,
 StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make_hosting)
     : loop_(0, "store", environment.loop),
       publishers_(MakePublishers(environment)),
-      cluster_(MakeCluster(environment.cluster, {loop_, environment.index, *publishers_.front(),
-                                                 frames_, counters_, events_})),
+      cluster_(
+          MakeCluster(environment.cluster, {loop_, environment.index, *publishers_.front(), frames_,
+                                            counters_, events_, environment.slice_items})),
       hosting_(make_hosting(loop_, cluster_ == nullptr ? nullptr : &cluster_->transport())),
       leaders_(MakeLeaders(environment), hosting_->shards()),
       reader_(environment.epochs.Register()),
@@ -63,7 +64,7 @@ StoreLeaders::Sections StoreWorker::MakeLeaders(const Environment& environment) 
     sections.push_back(std::make_unique<StoreLeader>(LeaderEnvironment{
         answers, environment.index, environment.settings, *publishers_[section], frames_, counters_,
         *hosting_, hosting_->shards(), Incarnation(hosting_->boot()),
-        environment.queue_memory / count, section, count}));
+        environment.queue_memory / count, section, count, environment.slice_items}));
   }
   return sections;
 }
@@ -138,7 +139,8 @@ bool StoreWorker::OnTurn(std::uint64_t now_ms) {
   outbox_.Flush();
   events_.Flush();
   reader_.Quiet();
-  return false;
+  return std::ranges::any_of(sections, &StoreLeader::busy) ||
+         (cluster_ != nullptr && cluster_->busy());
 }
 
 void StoreWorker::Advance(std::uint64_t now_ms) {

@@ -44,6 +44,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
     net::LoopOptions loop = {};
     const ClusterEnvironment* cluster = nullptr;  // null: a cluster of one
     std::uint64_t queue_memory = config::Storage().queue_memory;
+    std::size_t slice_items = kSliceItems;
   };
   // Makes what hosts the groups of the shards, on this loop; with the way to other nodes, if there
   // are any.

@@ -8,6 +8,7 @@ tern_test(office
     ../replica/shared_group_test.cc
     ../replica/will_matrix_test.cc
     failover_test.cc
+    large_office_test.cc
     neighbours_test.cc
     office_under_test.cc
     store_proxy_test.cc)

@@ -21,6 +21,8 @@ using routing::Change;
 using routing::Destination;
 
 constexpr peer::Lane kLane{peer::LaneClass::kMessages};
+constexpr std::size_t kSlice = 10;
+constexpr int kMany = 100;  // filters, which are several slices
 
 // Takes what is published to reactors of a node.
 class Reactors final : public session::HandoffReceiver {
@@ -65,18 +67,29 @@ struct Node {
     port = std::make_unique<wire::StreamPort>(
         *channel, kLane, [this](std::function<void()> task) { tasks.push_back(std::move(task)); });
     neighbours = std::make_unique<Neighbours>(Neighbours::Environment{
-        NodeNumber(number), *port, index, publisher, frames, counters,
-        [this](const session::Ticket& ticket) { answers.OnPublished(ticket, true); }});
+        NodeNumber(number),
+        *port,
+        index,
+        publisher,
+        frames,
+        counters,
+        [this](const session::Ticket& ticket) { answers.OnPublished(ticket, true); },
+        {},
+        1,
+        kSlice});
     neighbours->Begin(1);
   }
   ~Node() { channel->Stop(); }
 
-  void Turn(std::uint64_t now_ms) {
+  void Read() {
     while (!tasks.empty()) {
       const auto task = std::move(tasks.front());
       tasks.pop_front();
       task();
     }
+  }
+  void Turn(std::uint64_t now_ms) {
+    Read();
     neighbours->Flush(now_ms);
     port->Flush();
     outbox.Flush();
@@ -99,6 +112,15 @@ struct Node {
       }
     }
     return destinations;
+  }
+  // Filters "0" to "99".
+  void AddMany(Destination destination) {
+    for (int i = 0; i < kMany; ++i) index.Apply(Change::Add(std::to_string(i), destination));
+  }
+  [[nodiscard]] int CountMany(Destination destination) {
+    int count = 0;
+    for (int i = 0; i < kMany; ++i) count += Match(std::to_string(i)).contains(destination) ? 1 : 0;
+    return count;
   }
 
   const std::string name;
@@ -130,8 +152,8 @@ class NeighboursTest : public testing::Test {
     b_.neighbours->Add(NodeNumber(0), a_.name, 1, true);
     Steps();
   }
-  void Steps() {
-    for (int i = 0; i < 600; ++i) {
+  void Steps(int count = 600) {
+    for (int i = 0; i < count; ++i) {
       net_.Step();
       now_ms_ += 1;
       a_.Turn(now_ms_);
@@ -374,6 +396,61 @@ TEST_F(NeighboursTest, UntilTheStoreHasToldItsFiltersEverythingIsForIt_G1) {
   EXPECT_TRUE(a_.Match("durable").empty());
   EXPECT_TRUE(a_.Match("other").contains(StoreLeader::Elsewhere()));
   EXPECT_TRUE(a_.Match("anything").empty());
+}
+
+TEST_F(NeighboursTest, ANodeIsHeardWhenItsLastSliceIsThere_G3) {
+  a_.AddMany(Destination::Reactor(0));
+  a_.neighbours->Add(NodeNumber(1), b_.name, 1, true);
+  b_.neighbours->Add(NodeNumber(0), a_.name, 1, true);
+  std::set<int> counts;
+  for (int step = 0; step < 2000 && !b_.neighbours->Heard(NodeNumber(0)); ++step) {
+    // It would ask for a confirmation with what looks like the end.
+    a_.neighbours->Await([] {});
+    EXPECT_FALSE(a_.neighbours->Acquainted(NodeNumber(1)));
+    Steps(1);
+    counts.insert(b_.CountMany(kA));
+  }
+  EXPECT_TRUE(b_.neighbours->Heard(NodeNumber(0)));
+  EXPECT_EQ(b_.CountMany(kA), kMany);
+  EXPECT_GE(counts.size(), 5u) << "a slice at a time";
+  Steps();
+  EXPECT_TRUE(a_.neighbours->Acquainted(NodeNumber(1)));
+}
+
+TEST_F(NeighboursTest, AnOfficeThatEndsBeforeAllIsToldLeavesTheCatchAll_G3) {
+  Meet();
+  a_.AddMany(StoreLeader::Self());
+  a_.neighbours->OfficeBegins(0, 5);
+  a_.neighbours->OfficeEnds(0);
+  Steps();
+  EXPECT_LT(b_.CountMany(StoreLeader::Elsewhere()), kMany);
+  EXPECT_TRUE(b_.Match("anything").contains(StoreLeader::CatchAll()));
+}
+
+TEST_F(NeighboursTest, TheSweepOfANodesRoutesSparesThoseOfItsNextLife_G3) {
+  a_.AddMany(Destination::Reactor(0));
+  Meet();
+  ASSERT_EQ(b_.CountMany(kA), kMany);
+  b_.neighbours->Remove(NodeNumber(0));
+  EXPECT_GT(b_.CountMany(kA), kMany / 2) << "one slice has gone";
+  for (int i = 0; i < kMany; i += 2) {
+    a_.index.Apply(Change::Remove(std::to_string(i), Destination::Reactor(0)));
+  }
+  a_.neighbours->Begin(2);
+  a_.neighbours->Add(NodeNumber(1), b_.name, 1, true);
+  b_.neighbours->Add(NodeNumber(0), a_.name, 2, true);
+  // What it is told comes while the sweep stands still.
+  for (int step = 0; step < 2000 && !b_.neighbours->Heard(NodeNumber(0)); ++step) {
+    net_.Step();
+    a_.Turn(++now_ms_);
+    b_.Read();
+    b_.port->Flush();
+  }
+  ASSERT_TRUE(b_.neighbours->Heard(NodeNumber(0)) && b_.neighbours->busy());
+  Steps();
+  EXPECT_FALSE(b_.neighbours->busy());
+  for (int i = 0; i < kMany; ++i)
+    EXPECT_EQ(b_.Match(std::to_string(i)).contains(kA), i % 2 == 1) << i;
 }
 
 // A leader that hears late of its end drops its own filters when the next one has told its.

@@ -109,6 +109,7 @@ void ProxiedStore::Lead() {
   }
   host_.Receive(0);
   leader_->SetMayLead(true);
+  while (leader_->busy()) leader_->Flush();
   EXPECT_TRUE(leader_->leads());
   proxy_.SetWay(way_.get());
   leader_->OpenDoors();
@@ -135,7 +136,7 @@ void ProxiedStore::Settle() {
   do {
     TakeAnswers();
     leader_->Flush();
-  } while (host_.ApplyOne() || !answers_.empty());
+  } while (host_.ApplyOne() || !answers_.empty() || leader_->busy());
 }
 
 void ProxiedStore::ApplyOnly(std::size_t entries) {
@@ -144,6 +145,12 @@ void ProxiedStore::ApplyOnly(std::size_t entries) {
     TakeAnswers();
     leader_->Flush();
   }
+}
+
+void ProxiedStore::ApplyUnheard() {
+  do {
+    leader_->Flush();
+  } while (host_.ApplyOne() || leader_->busy());
 }
 
 void ProxiedStore::FailOver() {

@@ -29,6 +29,8 @@ class ProxiedStore final : public TestedStore {
 
   // Applies so many entries of what is under way and of what comes of it, and no more.
   void ApplyOnly(std::size_t entries);
+  // Applies all of it, and sends no answer yet.
+  void ApplyUnheard();
   // The leader dies; answers that it had not sent are lost. The next one has what is committed and
   // is told the rest.
   void FailOver();

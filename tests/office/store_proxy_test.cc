@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace tern::replica {
@@ -75,6 +76,30 @@ TEST_F(StoreProxyTest, AnswersForForgottenConnectionsAreTaken_G5) {
   proxy_.OnEnded(kClient);
   EXPECT_THAT(clients_.told, ElementsAre("claimed", "ended"));
   EXPECT_EQ(proxy_.unanswered().Value(), 0);
+}
+
+TEST_F(StoreProxyTest, EndsBeyondTheWindowWaitAndNothingOvertakesThem_G4_G9) {
+  constexpr std::uint32_t kWindow = kSliceItems / 2;
+  const auto end = [this](std::uint32_t slot) { proxy_.End({{0, slot, 1}, false, {}, 0}); };
+  for (std::uint32_t slot = 0; slot < kWindow; ++slot) {
+    leader_.bytes.clear();
+    end(slot);
+    ASSERT_FALSE(leader_.bytes.empty());
+  }
+  const std::size_t of_an_end = std::exchange(leader_.bytes, {}).size();
+  end(kWindow);
+  proxy_.ReleaseQos2({0, 5000, 1}, 7);
+  end(kWindow + 1);
+  EXPECT_TRUE(leader_.bytes.empty());
+  proxy_.OnEnded({0, 0, 1});
+  EXPECT_GT(std::exchange(leader_.bytes, {}).size(), of_an_end) << "and the request behind it";
+
+  Leader next;
+  proxy_.SetWay(&next);
+  EXPECT_GE(std::exchange(next.bytes, {}).size(), kWindow * of_an_end);
+  proxy_.OnEnded({0, 1, 1});
+  EXPECT_GT(next.bytes.size(), of_an_end) << "the last end, and that all is resumed";
+  EXPECT_TRUE(leader_.bytes.empty());
 }
 
 // The admin API does.

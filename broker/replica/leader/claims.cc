@@ -62,10 +62,12 @@ void Claims::ProposeOpen(LedClient& client, const session::ClaimRequest& request
     open.will = WillFields{request.will->delay_s, request.will->message->view(), owner};
   }
   ++client.in_log;
+  ++worker_.claims_in_log;
   proposals_.Add(open, OpenProposal{&client, request.connection, request.window});
 }
 
 void Claims::OnApplied(const OpenProposal& proposal, const Applied& applied) {
+  --worker_.claims_in_log;
   LedClient& client = *proposal.client;
   if (applied.durable && client.session == nullptr) BeginSession(client, applied.session);
   if (client.owner != proposal.connection) return;  // It has ended meanwhile.
@@ -246,14 +248,19 @@ void Claims::EraseIfIdle(LedClient& client) {
   if (client.idle()) clients_.erase(clients_.find(client.id.view()));
 }
 
-void Claims::Restore() {
-  for (const auto& [client_id, record] : shard_->sessions().all()) {
+bool Claims::Restore(Slice& slice) {
+  const auto& all = shard_->sessions().all();
+  auto next = restored_ ? all.upper_bound(*restored_) : all.begin();
+  for (; next != all.end() && !slice.spent(); ++next) {
+    const auto& [client_id, record] = *next;
+    restored_ = client_id;
+    slice.Spend(1 + record->subscriptions.size());
     if (!record->durable) continue;
-    LedClient& client = FindOrMake(SharedText(client_id));
-    LedSession& session = BeginSession(client, record->id);
+    LedSession& session = BeginSession(FindOrMake(SharedText(client_id)), record->id);
     RestoreSubscriptions(session, *record);
-    feeder_.Touch(session);  // for the count of what is queued
+    feeder_.Count(session, record->queue.messages().size());
   }
+  return next == all.end();
 }
 
 void Claims::RestoreSubscriptions(LedSession& session, const SessionRecord& record) {
@@ -267,21 +274,24 @@ void Claims::RestoreSubscriptions(LedSession& session, const SessionRecord& reco
   worker_.store_counters.subscriptions.Add(static_cast<std::int64_t>(record.subscriptions.size()));
 }
 
-void Claims::Abandon() {
+bool Claims::Abandon(Slice& slice) {
   const auto leave = [this](net::ConnectionHandle connection) {
     worker_.owners.Clear(connection);
     if (!worker_.lives.clustered()) worker_.events.OnTakenOver(connection);
   };
-  for (const LedClient& of_set : clients_) {
-    auto& client = const_cast<LedClient&>(of_set);
+  for (; !clients_.empty(); clients_.erase(clients_.begin())) {
+    if (slice.spent()) return false;
+    auto& client = const_cast<LedClient&>(*clients_.begin());
+    slice.Spend(client.session == nullptr ? 1 : 1 + client.session->subscriptions.size());
     if (client.owner) leave(client.owner);
     if (client.waiting != nullptr) leave(client.waiting->connection);
     if (client.session != nullptr) EndSession(client);
   }
-  clients_.clear();
+  restored_.reset();
   wills_ = {};
   worker_.store_counters.claims_behind_wills.Add(-std::ssize(behind_wills_));
   behind_wills_.clear();
+  return true;
 }
 
 }  // namespace tern::replica

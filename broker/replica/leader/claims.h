@@ -11,13 +11,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <unordered_set>
 
-#include <map>
-#include <optional>
 #include "broker/replica/leader/feeder.h"
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/office.h"
@@ -68,11 +69,12 @@ class Claims {
     return found == clients_.end() ? net::ConnectionHandle() : found->owner;
   }
 
-  // All sessions as the shard has them, nobody connected. Nothing is here before.
-  void Restore();
-  // Everything goes. In a cluster of one whoever is connected is told to close; else it is for the
-  // next leader to resume them.
-  void Abandon();
+  // The next sessions as the shard has them, nobody connected; true when all are here. Nothing is
+  // here before the first call, and the shard does not change until the last.
+  [[nodiscard]] bool Restore(Slice& slice);
+  // The next clients go; true when nothing is left. In a cluster of one whoever is connected is
+  // told to close; else it is for the next leader to resume them.
+  [[nodiscard]] bool Abandon(Slice& slice);
 
  private:
   // Keyed, because clients choose their identifiers.
@@ -118,6 +120,7 @@ class Claims {
   const Shard* shard_ = nullptr;
   std::unordered_set<LedClient, HashOfId, SameId> clients_;
   std::unordered_map<SessionId, LedSession*> sessions_;
+  std::optional<std::string> restored_;  // the last client identifier that Restore() has seen
   RetainedWills wills_;
   std::map<std::uint64_t, Opened> behind_wills_;  // by the number of the will
 };

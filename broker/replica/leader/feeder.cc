@@ -66,6 +66,11 @@ void Feeder::Forget(LedSession& session) {
   std::erase_if(asked_, [&](const auto& asked) { return asked.second.session == &session; });
 }
 
+void Feeder::Abandon() {
+  touched_.clear();
+  asked_.clear();
+}
+
 void Feeder::Touch(LedSession& session) {
   if (std::exchange(session.feed.dirty, true)) return;
   touched_.push_back(&session);

@@ -45,6 +45,10 @@ class Feeder {
   void Resume(LedSession& session, const ResumeRequest& request);
   // The session is about to go.
   void Forget(LedSession& session);
+  // The office is over: nobody is fed any more, and pages that were asked for are passed over.
+  void Abandon();
+  // So many of its messages count as queued from now on.
+  void Count(LedSession& session, std::uint64_t owed);
 
   void Finished(LedSession& session, std::uint64_t sequence);
   void Received(LedSession& session, std::uint64_t sequence);
@@ -71,7 +75,6 @@ class Feeder {
   void AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count);
   void ProposePage(LedSession& session, const KeptReplay& kept, const RetainedView::Page& page);
   [[nodiscard]] RetainedView::Page ScanPage(const KeptReplay& kept) const;
-  void Count(LedSession& session, std::uint64_t owed);
   void CountFinished(LedSession& session);
   [[nodiscard]] static bool HasRoom(const LedSession& session);
   [[nodiscard]] static bool InFlight(const LedSession& session, std::uint64_t sequence);

@@ -67,6 +67,15 @@ void RetainedStore::Erase(std::string_view topic) {
   if (const auto handle = tree_.Erase(topic)) Release(*handle);
 }
 
+bool RetainedStore::Clear(Slice& slice) {
+  for (; !values_.empty() && !slice.spent(); slice.Spend(1)) {
+    if (const session::MessageRef last = values_.back().message) Erase(last->view().topic);
+    values_.pop_back();
+  }
+  free_.clear();  // Some of these places are gone.
+  return values_.empty();
+}
+
 void RetainedStore::Share(const session::MessageRef& message) {
   const auto handle = tree_.Find(message->view().topic);
   if (handle) values_[*handle].message = message;

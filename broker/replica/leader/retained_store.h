@@ -14,6 +14,7 @@
 
 #include "broker/mqtt/message.h"
 #include "broker/mqtt/protocol.h"
+#include "broker/replica/leader/slice.h"
 #include "broker/replica/shard/limits.h"
 #include "broker/routing/retained_tree.h"
 #include "broker/session/message.h"
@@ -58,6 +59,8 @@ class RetainedStore {
   [[nodiscard]] Page Scan(std::string_view filter, std::string_view cursor, std::uint32_t count,
                           std::int64_t now_ms) const;
 
+  // Removes the next values; true when none is left.
+  [[nodiscard]] bool Clear(Slice& slice);
   // Removes values whose time is over.
   void Expire(std::int64_t now_ms);
   // Only the first of them; returns its topic, or nothing when there is none.

@@ -69,6 +69,9 @@ class RetainedView {
   // Another leader goes on: what was seen and not logged is gone, and no entry comes back.
   void Forget();
 
+  // After it: the next values go; true when none is left.
+  [[nodiscard]] bool Clear(Slice& slice) { return store_.Clear(slice); }
+
   // Values whose time is over go.
   void Expire(std::int64_t now_ms) {
     while (ExpireFirst(now_ms)) {

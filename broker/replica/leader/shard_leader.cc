@@ -59,35 +59,44 @@ void ShardLeader::LeadershipLost() {
   target_.ElectionChanged();
 }
 
+bool ShardLeader::Restore(Slice& slice) {
+  if (!std::exchange(time_runs_, true)) {
+    // A new shard begins with the loop's time; any other goes on where it stood.
+    const auto stood_at_ms = static_cast<std::int64_t>(shard_->now_ms());
+    offset_ms_ = stood_at_ms == 0 ? 0 : stood_at_ms - worker_.now_ms;
+  }
+  if (!claims_.Restore(slice)) return false;
+  const auto& values = shard_->retained().values();
+  auto next = values.upper_bound(restored_);
+  for (; next != values.end() && !slice.spent(); ++next) {
+    const auto& [topic, value] = *next;
+    worker_.retained.Put(topic, value.message, LoopTime(value.expires_at_ms));
+    restored_ = topic;
+    slice.Spend(1);
+  }
+  return next == values.end();
+}
+
 void ShardLeader::TakeOffice() {
   leads_ = true;
   passing_time_ = false;
   comparing_.Begin();
-  // A new shard begins with the loop's time; any other goes on where it stood.
-  const auto stood_at_ms = static_cast<std::int64_t>(shard_->now_ms());
-  offset_ms_ = stood_at_ms == 0 ? 0 : stood_at_ms - worker_.now_ms;
   Advance();
   worker_.earlier_picks.Add(*shard_);
   outbox_.Restore();
-  claims_.Restore();
   // Nobody is connected by a connection of a life of a node that is over.
   for (const Incarnation incarnation : shard_->Lives()) {
     if (!worker_.lives.IsAlive(incarnation)) Lose(incarnation);
   }
-  for (const auto& [topic, value] : shard_->retained().values()) {
-    worker_.retained.Put(topic, value.message, LoopTime(value.expires_at_ms));
-  }
 }
 
 void ShardLeader::LeaveOffice() {
-  leads_ = false;
+  leads_ = time_runs_ = false;
+  restored_.clear();
   returning_ += proposals_.Clear();
-  claims_.Abandon();
+  feeder_.Abandon();
   outbox_.Abandon();
   paging_.Abandon();
-  for (const auto& [topic, value] : shard_->retained().values()) {
-    worker_.retained.Put(topic, {}, 0);
-  }
 }
 
 // ---- Time -------------------------------------------------------------------------------------
@@ -99,7 +108,7 @@ std::uint64_t ShardLeader::ShardTime() const {
 std::int64_t ShardLeader::LoopTime(std::uint64_t shard_ms) const {
   if (shard_ms >= static_cast<std::uint64_t>(INT64_MAX)) return INT64_MAX;
   const std::int64_t offset_ms =
-      leads_ ? offset_ms_ : static_cast<std::int64_t>(shard_->now_ms()) - worker_.now_ms;
+      time_runs_ ? offset_ms_ : static_cast<std::int64_t>(shard_->now_ms()) - worker_.now_ms;
   return static_cast<std::int64_t>(shard_ms) - offset_ms;
 }
 

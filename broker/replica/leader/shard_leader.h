@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "broker/replica/leader/claims.h"
 #include "broker/replica/leader/comparing.h"
@@ -60,9 +61,13 @@ class ShardLeader {
   void Read(Shard& shard);
   void LeadershipGained();
   void LeadershipLost();
-  // The offices of all shards begin and end together (StoreLeader).
+  // The offices of all shards begin and end together (StoreLeader). While it is elected: Restore()
+  // until that is true, then TakeOffice(). LeaveOffice(), also where that did not come about; then
+  // Abandon() until that is true.
+  [[nodiscard]] bool Restore(Slice& slice);
   void TakeOffice();
   void LeaveOffice();
+  [[nodiscard]] bool Abandon(Slice& slice) { return claims_.Abandon(slice); }
   // The connections of an incarnation of a node are over.
   void Lose(Incarnation incarnation);
   void OnApplied(group::Tag tag, const Applied& applied);
@@ -138,6 +143,9 @@ class ShardLeader {
   bool elected_ = false;
   std::size_t returning_ = 0;  // entries of an earlier office that are not applied yet
   bool leads_ = false;
+  // From the first Restore() on: shard time runs, and the last retained topic that readers have.
+  bool time_runs_ = false;
+  std::string restored_;
   bool passing_time_ = false;   // an entry of that is in the log
   std::int64_t offset_ms_ = 0;  // shard time less loop time
 };

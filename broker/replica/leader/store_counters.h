@@ -9,6 +9,7 @@ struct StoreCounters {
   Gauge sessions;             // durable, connected or not
   Gauge subscriptions;        // durable
   Gauge queued;               // deliveries that durable sessions are owed
+  Gauge claims_queued;        // see ClaimQueue
   Gauge claims_behind_wills;  // see RetainedWills
   Gauge retained;
   Gauge retained_bytes;

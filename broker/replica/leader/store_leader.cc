@@ -29,7 +29,8 @@ StoreLeader::StoreLeader(const LeaderEnvironment& environment)
     : parts_(environment, Self(environment.section)),
       shards_(MakeShards()),
       publishing_(parts_, shards_),
-      retaining_(parts_, shards_) {}
+      retaining_(parts_, shards_),
+      slice_items_(environment.slice_items) {}
 
 StoreLeader::~StoreLeader() = default;
 
@@ -72,42 +73,64 @@ void StoreLeader::SetMayLead(bool may_lead) {
   ElectionChanged();
 }
 
+bool StoreLeader::Elected() const {
+  return may_lead_ && std::ranges::all_of(shards_, &ShardLeader::elected);
+}
+
 void StoreLeader::ElectionChanged() {
-  const bool all = may_lead_ && std::all_of(shards_.begin(), shards_.end(),
-                                            [](const auto& shard) { return shard->elected(); });
-  if (all == in_office_) return;
-  in_office_ = all;
-  if (all) {
-    doors_open_ = !parts_.lives.clustered();
-    for (const auto& shard : shards_) shard->TakeOffice();
-    if (observer_.office) observer_.office(true);
-    return;
+  const bool holds = stage_ == Stage::kRestoring || stage_ == Stage::kInOffice;
+  if (Elected() == holds) return;
+  if (holds) LeaveOffice();
+  ChangeOffice();
+}
+
+void StoreLeader::ChangeOffice() {
+  // Nobody waits for the heartbeats of a node that is alone.
+  Slice slice(parts_.lives.clustered() ? slice_items_ : SIZE_MAX);
+  if (stage_ == Stage::kAbandoning) {
+    const auto abandon = [&slice](const auto& shard) { return shard->Abandon(slice); };
+    if (!std::ranges::all_of(shards_, abandon) || !parts_.retained.Clear(slice)) return;
+    stage_ = Stage::kOut;
   }
-  if (observer_.office) observer_.office(false);
+  if (!Elected()) return;
+  stage_ = Stage::kRestoring;
+  const auto restore = [&slice](const auto& shard) { return shard->Restore(slice); };
+  if (!std::ranges::all_of(shards_, restore)) return;
+  stage_ = Stage::kInOffice;
+  doors_open_ = !parts_.lives.clustered();
+  for (const auto& shard : shards_) shard->TakeOffice();
+  if (observer_.office) observer_.office(true);
+}
+
+void StoreLeader::LeaveOffice() {
+  const bool led = std::exchange(stage_, Stage::kAbandoning) == Stage::kInOffice;
+  if (led && observer_.office) observer_.office(false);
   for (const auto& shard : shards_) shard->LeaveOffice();
   parts_.waiters = Waiters();
   ++parts_.office;
   parts_.earlier_picks.Forget();
   parts_.retained.Forget();
-  early_claims_.clear();
+  parts_.claims_in_log = 0;
+  queued_claims_.DropIf([](net::ConnectionHandle) { return true; });
+  last_early_claim_.reset();
   early_subscribes_.clear();
   early_unsubscribes_.clear();
 }
 
 void StoreLeader::OpenDoors() {
-  if (!in_office_ || doors_open_) return;
+  if (!leads() || doors_open_) return;
   doors_open_ = true;
+  last_early_claim_ = queued_claims_.last();
   TakeEarlyRequests();
-  for (const auto& shard : shards_) shard->claims().CloseUnresumed();
 }
 
 void StoreLeader::LoseNode(NodeNumber node, Incarnation incarnation) {
-  if (!in_office_) return;
+  if (!leads()) return;
   for (const auto& shard : shards_) shard->Lose(incarnation);
   const auto is_lost = [node](net::ConnectionHandle connection) {
     return NodeOf(connection) == node;
   };
-  std::erase_if(early_claims_, [&](const auto& claim) { return is_lost(claim.connection); });
+  queued_claims_.DropIf(is_lost);
   std::erase_if(early_subscribes_, [&](const auto& early) { return is_lost(early.first); });
   std::erase_if(early_unsubscribes_, [&](const auto& early) { return is_lost(early.first); });
   const auto lost = parts_.owners.Of(FirstReactorOf(node), FirstReactorOf(node) + kReactorsPerNode);
@@ -120,12 +143,12 @@ void StoreLeader::LoseNode(NodeNumber node, Incarnation incarnation) {
 }
 
 void StoreLeader::Resume(const ResumeRequest& request) {
-  if (!in_office_) return;
+  if (!leads()) return;
   ShardOfClient(request.client_id).claims().Resume(request);
 }
 
 void StoreLeader::Resumed(NodeNumber node) {
-  if (in_office_ && observer_.resumed) observer_.resumed(node);
+  if (leads() && observer_.resumed) observer_.resumed(node);
 }
 
 // ---- Turns ------------------------------------------------------------------------------------
@@ -149,8 +172,10 @@ std::optional<std::int64_t> StoreLeader::NextDeadline() const {
 }
 
 void StoreLeader::Flush() {
-  if (!in_office_) return;
+  if (stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning) ChangeOffice();
+  if (!leads()) return;
   if (doors_open_) TakeEarlyRequests();
+  claims_in_turn_ = 0;
   retaining_.Flush();
   // First all outboxes: what they send becomes entries of any shard.
   for (const auto& shard : shards_) shard->FlushOutbox();
@@ -182,16 +207,30 @@ void StoreLeader::LetGo() {
   parts_.store_counters.queue_memory.Set(static_cast<std::int64_t>(bytes));
 }
 
+// What is in the log is applied in one turn if it is committed at once, on every replica.
+bool StoreLeader::TakesClaim() const {
+  return leads() && doors_open_ && std::max(claims_in_turn_, parts_.claims_in_log) < slice_items_;
+}
+
+void StoreLeader::TakeClaim(session::ClaimRequest request) {
+  ++claims_in_turn_;
+  ShardLeader& shard = ShardOfClient(request.client_id);
+  shard.claims().Claim(std::move(request));
+}
+
 void StoreLeader::TakeEarlyRequests() {
-  for (session::ClaimRequest& request : std::exchange(early_claims_, {})) {
-    Claim(std::move(request));
-  }
+  while (!queued_claims_.empty() && TakesClaim()) TakeClaim(queued_claims_.Pop());
   for (auto& [connection, subscriptions] : std::exchange(early_subscribes_, {})) {
     Subscribe(connection, std::move(subscriptions));
   }
   for (auto& [connection, filters] : std::exchange(early_unsubscribes_, {})) {
     Unsubscribe(connection, std::move(filters));
   }
+  // A claim that the leader before has logged and not granted comes again. Its connection is not
+  // resumed, and has not ended either: its will must stay (G6).
+  if (!last_early_claim_ || !queued_claims_.IsThrough(*last_early_claim_)) return;
+  last_early_claim_.reset();
+  for (const auto& shard : shards_) shard->claims().CloseUnresumed();
 }
 
 // ---- Clients ----------------------------------------------------------------------------------
@@ -216,12 +255,8 @@ const SessionRecord* StoreLeader::FindSession(std::string_view client_id) const 
 }
 
 void StoreLeader::Claim(session::ClaimRequest request) {
-  if (!in_office_ || !doors_open_) {
-    early_claims_.push_back(std::move(request));
-    return;
-  }
-  ShardLeader& shard = ShardOfClient(request.client_id);
-  shard.claims().Claim(std::move(request));
+  if (queued_claims_.empty() && TakesClaim()) return TakeClaim(std::move(request));
+  queued_claims_.Push(std::move(request));
 }
 
 void StoreLeader::End(const session::EndRequest& request) {
@@ -231,9 +266,7 @@ void StoreLeader::End(const session::EndRequest& request) {
     client->shard.claims().End(*client, request);
     return;
   }
-  std::erase_if(early_claims_, [connection](const session::ClaimRequest& claim) {
-    return claim.connection == connection;
-  });
+  queued_claims_.Drop(connection);
   parts_.events.OnEnded(connection);
 }
 
@@ -288,7 +321,7 @@ void StoreLeader::PublishUnmatched(const mqtt::MessageView& message,
                                    const SharedBytes& shared_payload, const session::Origin& origin,
                                    const Unmatched& unmatched, session::Ticket ticket,
                                    RequestNumber number) {
-  if (!in_office_) return;  // The next leader is asked again.
+  if (!leads()) return;  // The next leader is asked again.
   session::Publication publication(message, shared_payload, origin, parts_.frames);
   const std::uint32_t waiter =
       ticket.number == 0 ? Waiters::kNobody : parts_.waiters.Begin({ticket, nullptr, 0});

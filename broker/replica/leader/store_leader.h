@@ -30,6 +30,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/replica/leader/claim_queue.h"
 #include "broker/replica/leader/office.h"
 #include "broker/replica/leader/publishing.h"
 #include "broker/replica/leader/retaining.h"
@@ -65,7 +66,12 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   // For the group of this shard, which is of this section; once for each.
   [[nodiscard]] std::unique_ptr<ShardMachine> MakeMachine(std::uint32_t shard);
   // In office: whoever is served now gets true answers.
-  [[nodiscard]] bool leads() const { return in_office_; }
+  [[nodiscard]] bool leads() const { return stage_ == Stage::kInOffice; }
+  // Flush() has left something for the next turn, which should come at once.
+  [[nodiscard]] bool busy() const {
+    return stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning ||
+           (!queued_claims_.empty() && TakesClaim());
+  }
 
   // A cluster of several nodes. Before the first turn.
   void BecomeCluster();
@@ -177,6 +183,9 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
                routing::Stamp stamp) override;
 
  private:
+  // What it keeps beside the shards' states is made and taken apart in slices.
+  enum class Stage : std::uint8_t { kOut, kRestoring, kInOffice, kAbandoning };
+
   // WorkerTarget
   void ElectionChanged() override;
   void RetainFor(std::uint32_t waiter, const Source& source,
@@ -205,6 +214,12 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   // Groups that have a member for this message already.
   [[nodiscard]] std::vector<routing::Slot> Had(const Source& source,
                                                std::span<const ShardOutbox::Item::Pick> picks);
+  [[nodiscard]] bool Elected() const;
+  void LeaveOffice();
+  // The next slice of kRestoring or kAbandoning, and what follows when that is over.
+  void ChangeOffice();
+  [[nodiscard]] bool TakesClaim() const;
+  void TakeClaim(session::ClaimRequest request);
   void TakeEarlyRequests();
   void CompareNextSlice();
   void Close(std::uint32_t waiter);
@@ -215,10 +230,14 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   Retaining retaining_;
   Observer observer_;
   bool may_lead_ = true;
-  bool in_office_ = false;
+  std::size_t slice_items_;
+  Stage stage_ = Stage::kOut;
   bool doors_open_ = true;
-  std::vector<session::ClaimRequest> early_claims_;  // until the doors are open
-  // Changes of subscriptions, likewise.
+  ClaimQueue queued_claims_{parts_.store_counters.claims_queued};
+  std::size_t claims_in_turn_ = 0;
+  // The last claim that came before the doors opened, until it has been taken.
+  std::optional<std::uint64_t> last_early_claim_;
+  // Changes of subscriptions, until the doors are open.
   std::vector<std::pair<net::ConnectionHandle, std::vector<session::Subscription>>>
       early_subscribes_;
   std::vector<std::pair<net::ConnectionHandle, std::vector<std::string>>> early_unsubscribes_;

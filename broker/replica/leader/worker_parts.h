@@ -15,6 +15,7 @@
 #include "broker/replica/leader/owner_table.h"
 #include "broker/replica/leader/retained_view.h"
 #include "broker/replica/leader/shard_host.h"
+#include "broker/replica/leader/slice.h"
 #include "broker/replica/leader/store_counters.h"
 #include "broker/replica/leader/subscriber_lists.h"
 #include "broker/replica/leader/waiters.h"
@@ -43,6 +44,7 @@ struct LeaderEnvironment {
   // shards whose numbers leave n.
   std::uint32_t section = 0;
   std::uint32_t sections = 1;
+  std::size_t slice_items = kSliceItems;
 };
 
 struct WorkerParts {
@@ -88,8 +90,9 @@ struct WorkerParts {
   // There are other replicas, and all understand CompareEntry.
   bool compares = false;
   session::Tracer tracer;
-  OwnerTable<LedClient> owners;  // waiting claims included
-  std::int64_t now_ms = 0;       // of the loop
+  OwnerTable<LedClient> owners;   // waiting claims included
+  std::size_t claims_in_log = 0;  // proposed in this office, and not applied
+  std::int64_t now_ms = 0;        // of the loop
 
   // For what a waiter waits for outside of this section. Its connection is none.
   [[nodiscard]] session::Ticket TicketOf(std::uint32_t waiter) const {

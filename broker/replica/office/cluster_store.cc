@@ -79,7 +79,7 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
       vacant_since_ms_(environment.record.sections) {
   for (std::uint32_t number = 0; number < environment.record.sections; ++number) {
     sections_.push_back(std::make_unique<Section>(
-        Section::Environment{number, self_, port_, *clients_, parts.counters}));
+        Section::Environment{number, self_, port_, *clients_, parts.counters, parts.slice_items}));
   }
   wire::GroupTransport::Options options;
   options.post = [this](peer::Batch batch) {
@@ -130,7 +130,7 @@ void ClusterStore::Attach(const std::vector<StoreLeader*>& leaders, group::Host&
   };
   neighbours_ = std::make_unique<Neighbours>(
       Neighbours::Environment{self_, port_, parts_.index, parts_.publisher, parts_.frames,
-                              parts_.counters, published, led, sections()});
+                              parts_.counters, published, led, sections(), parts_.slice_items});
   for (std::uint32_t number = 0; number < sections(); ++number) {
     StoreLeader& store = *leaders[number];
     Section& section = *sections_[number];
@@ -193,6 +193,10 @@ void ClusterStore::Flush() {
     sections_[SectionOf(ticket)]->store().Reached(ticket);
   }
   for (const auto& section : sections_) section->Flush(now_ms);
+}
+
+bool ClusterStore::busy() const {
+  return neighbours_->busy() || std::ranges::any_of(sections_, &Section::busy);
 }
 
 void ClusterStore::Send() {
@@ -294,7 +298,8 @@ std::string ClusterStore::Ask(std::string_view name, directory::Node::Duty duty)
 
 bool ClusterStore::IsLinked(directory::NodeId node) const {
   const std::shared_ptr<peer::Link> link = environment_.channel.Find(member_.NameOf(node));
-  return link && link->Up(kLane) && neighbours_->Heard(replica::NumberOf(node));
+  // Both ways, or a node would be brought up and then let go, because others have not heard it yet.
+  return link && link->Up(kLane) && neighbours_->Acquainted(replica::NumberOf(node));
 }
 
 void ClusterStore::AwaitRoutes(net::ConnectionHandle connection) {

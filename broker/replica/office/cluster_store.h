@@ -84,6 +84,7 @@ class ClusterStore final : public session::Store,
     mqtt::FrameBuilder& frames;
     session::Counters& counters;
     session::StoreEvents& clients;  // of this node
+    std::size_t slice_items;
   };
 
   ClusterStore(const ClusterEnvironment& environment, const Parts& parts);
@@ -109,6 +110,8 @@ class ClusterStore final : public session::Store,
   void Receive();
   void Flush();
   void Send();
+  // Something is left for the next turn, which should come at once.
+  [[nodiscard]] bool busy() const;
 
   // Has a node drain, serve again, or leave for good. A sentence that says why not; empty: it was
   // asked to, and does it when the directory says so.

@@ -28,7 +28,6 @@ constexpr std::uint8_t kPlainFlag = 1;
 
 // QoS 0 for a node that is so far behind is dropped.
 constexpr std::size_t kNeighbourBacklogMax = std::size_t{64} << 20;
-constexpr std::size_t kEnumerated = 10'000;
 
 // Records of QoS 0 that are confirmed at once; until then their sender keeps them.
 constexpr std::size_t kUntoldRecords = 64;
@@ -59,15 +58,12 @@ bool SamePlace(net::ConnectionHandle a, net::ConnectionHandle b) {
   return a.reactor() == b.reactor() && a.slot() == b.slot();
 }
 
-std::string NameOf(std::string_view share, std::string_view filter) {
-  std::string name(share);
-  return name.append("/").append(filter);
-}
-
 }  // namespace
 
 Neighbours::Neighbours(const Environment& environment)
-    : environment_(environment), stores_(environment.sections) {
+    : environment_(environment),
+      old_routes_(environment.index, environment.slice_items),
+      stores_(environment.sections) {
   for (std::uint32_t section = 0; section < stores_.size(); ++section) SetCatchAll(section);
 }
 
@@ -80,8 +76,7 @@ void Neighbours::Begin(std::uint64_t incarnation) {
   incarnation_ = incarnation;
   // While this node was not one of them the store may have been asked for more.
   for (std::uint32_t section = 0; section < stores_.size(); ++section) {
-    stores_[section].told.reset();
-    stores_[section].told_all = false;
+    stores_[section].telling = stores_[section].told_all = false;
     SetCatchAll(section);
   }
 }
@@ -102,7 +97,6 @@ void Neighbours::Add(NodeNumber number, const std::string& name, std::uint64_t i
                                                   stream::Writer{incarnation_, node.id},
                                                   stream::Term(incarnation));
   Tell(node, Whose::Node());
-  node.full_set = node.stream->last();
   for (std::uint32_t section = 0; section < stores_.size(); ++section) {
     if (stores_[section].in_office) Tell(node, Whose::Store(section));
   }
@@ -123,7 +117,8 @@ void Neighbours::Remove(NodeNumber number) {
     if (each.ticket.number != 0) environment_.published(each.ticket);
   }
   nodes_.erase(found);
-  Prune(NodeAt(number), [](const auto&) { return true; });
+  old_routes_.Doubt(NodeAt(number));
+  old_routes_.Sweep(NodeAt(number));
 }
 
 void Neighbours::ProcessEnded(NodeNumber number, std::uint64_t incarnation) {
@@ -137,21 +132,26 @@ bool Neighbours::Heard(NodeNumber number) const {
   return found != nodes_.end() && found->second.heard;
 }
 
+bool Neighbours::Acquainted(NodeNumber number) const {
+  return Heard(number) && nodes_.at(number).stream->answered() >= nodes_.at(number).full_set;
+}
+
 // ---- What this node wants ---------------------------------------------------------------------
 
-void Neighbours::WriteRoute(FieldWriter& out, Whose whose, const routing::EnumeratedFilter& filter,
+bool Neighbours::WriteRoute(FieldWriter& out, Whose whose, const routing::EnumeratedFilter& filter,
                             bool even_none) const {
   const routing::SharedDestination wanted = Sum(filter, [whose](Destination destination) {
     return whose.of_store() ? destination == StoreLeader::Self(whose.section())
                             : destination.kind() == Destination::Kind::kReactor;
   });
-  if (wanted.total == 0 && !even_none) return;
+  if (wanted.total == 0 && !even_none) return false;
   out.Put(static_cast<std::uint8_t>(WordKind::kRoute));
   out.Put(whose.raw());
   out.PutText(filter.share);
   out.PutText(filter.filter);
   out.Put(wanted.connected);
   out.Put(wanted.total);
+  return true;
 }
 
 // All that there is, between a beginning and an end.
@@ -160,15 +160,31 @@ void Neighbours::Tell(Node& node, Whose whose) {
   out.Put(static_cast<std::uint8_t>(WordKind::kBegin));
   out.Put(whose.raw());
   out.Put(whose.of_store() ? stores_[whose.section()].term : std::uint64_t{0});
-  routing::EnumerateCursor cursor;
-  while (!cursor.done) {
-    environment_.index.Enumerate(cursor, kEnumerated, [&](const routing::EnumeratedFilter& each) {
-      WriteRoute(out, whose, each, false);
-      node.stream->Operation();
-    });
+  node.telling[whose] = {};
+  TellSlice(node, whose);
+}
+
+// The next one waits for its answer, so the other node's turns are as short as these.
+void Neighbours::TellSlice(Node& node, Whose whose) {
+  FieldWriter& out = node.stream->out();
+  routing::EnumerateCursor& cursor = node.telling.at(whose);
+  // Most of the index is other nodes' and sections', and passing that over costs little.
+  constexpr int kLooksMax = 16;
+  Slice slice(environment_.slice_items);
+  const auto tell = [&](const routing::EnumeratedFilter& each) {
+    if (WriteRoute(out, whose, each, false)) slice.Spend(1);
+    node.stream->Operation();
+  };
+  for (int looks = 0; looks < kLooksMax && !slice.spent() && !cursor.done; ++looks) {
+    environment_.index.Enumerate(cursor, environment_.slice_items, tell);
   }
-  out.Put(static_cast<std::uint8_t>(WordKind::kEnd));
-  out.Put(whose.raw());
+  if (cursor.done) {
+    node.telling.erase(whose);
+    out.Put(static_cast<std::uint8_t>(WordKind::kEnd));
+    out.Put(whose.raw());
+    if (!whose.of_store()) node.full_set = node.stream->last();
+  }
+  node.last_slice = node.stream->last();
 }
 
 void Neighbours::RouteChanged(std::string_view share, std::string_view filter) {
@@ -268,9 +284,9 @@ void Neighbours::OfficeBegins(std::uint32_t section, std::uint64_t term) {
   // If not, another one has begun after it, which this node will hear of.
   if (term >= store.term) {
     store.term = term;
-    store.told.reset();
-    store.told_all = false;
-    Prune(StoreLeader::Elsewhere(section), [](const auto&) { return true; });
+    store.telling = store.told_all = false;
+    old_routes_.Doubt(StoreLeader::Elsewhere(section));
+    old_routes_.Sweep(StoreLeader::Elsewhere(section));
   }
   SetCatchAll(section);
   for (auto& [number, node] : nodes_) Tell(node, Whose::Store(section));
@@ -279,26 +295,8 @@ void Neighbours::OfficeBegins(std::uint32_t section, std::uint64_t term) {
 void Neighbours::OfficeEnds(std::uint32_t section) {
   stores_[section].in_office = false;
   SetCatchAll(section);
-}
-
-void Neighbours::Prune(Destination destination,
-                       const std::function<bool(const routing::EnumeratedFilter&)>& is_over) {
-  std::vector<std::pair<std::string, std::string>> over;
-  routing::EnumerateCursor cursor;
-  while (!cursor.done) {
-    over.clear();
-    environment_.index.Enumerate(cursor, kEnumerated, [&](const routing::EnumeratedFilter& each) {
-      const auto is_it = [destination](Destination other) { return other == destination; };
-      if (Sum(each, is_it).total != 0 && is_over(each)) over.emplace_back(each.share, each.filter);
-    });
-    for (const auto& [share, filter] : over) {
-      if (share.empty()) {
-        environment_.index.Apply(routing::Change::Remove(filter, destination));
-      } else {
-        environment_.index.Apply(routing::Change::Shared(share, filter, destination, 0, 0));
-      }
-    }
-  }
+  // Its filters are leaving the index. With an end, the others would take a part for the whole.
+  for (auto& [number, node] : nodes_) node.telling.erase(Whose::Store(section));
 }
 
 // ---- Messages ---------------------------------------------------------------------------------
@@ -370,8 +368,9 @@ void Neighbours::Remember(Node& node, net::ConnectionHandle connection) {
   node.unconfirmed.push_back({record, {connection, 0}});
 }
 
-// An end that was told before says nothing new.
+// An end that was told before says nothing new. One that is still to come will do as well.
 void Neighbours::AskWhetherThere(Node& node) {
+  if (node.telling.contains(Whose::Node())) return;
   node.stream->out().Put(static_cast<std::uint8_t>(WordKind::kEnd));
   node.stream->out().Put(Whose::Node().raw());
 }
@@ -387,7 +386,9 @@ void Neighbours::Confirm(Node& node) {
 
 void Neighbours::Flush(std::uint64_t now_ms) {
   now_ms_ = now_ms;
+  old_routes_.Turn();
   for (auto& [number, node] : nodes_) {
+    if (node.TakesSlice()) TellSlice(node, node.telling.begin()->first);
     node.stream->Flush(now_ms);
     Confirm(node);
     if (node.untold.records > 0 && now_ms >= node.untold.since_ms + kUntoldMs) TellTaken(node);
@@ -404,6 +405,11 @@ void Neighbours::Flush(std::uint64_t now_ms) {
                                   std::make_move_iterator(ends_.end()));
   ends_.erase(arrived, ends_.end());
   for (const Barrier& end : over) end.known();
+}
+
+bool Neighbours::busy() const {
+  return old_routes_.busy() ||
+         std::ranges::any_of(nodes_, [](const auto& entry) { return entry.second.TakesSlice(); });
 }
 
 // ---- What other nodes say ---------------------------------------------------------------------
@@ -471,9 +477,10 @@ void Neighbours::ReadBegin(Whose whose, std::uint64_t term, Node& node) {
   node.store_terms[section] = term;
   store.term = std::max(store.term, term);
   if (!Believes(node, section)) return;
-  store.told.emplace();
+  store.telling = true;
   store.told_all = false;
   SetCatchAll(section);
+  old_routes_.Doubt(StoreLeader::Elsewhere(section));
   if (environment_.led) environment_.led(section, node.name, term);
 }
 
@@ -484,11 +491,8 @@ void Neighbours::ReadEnd(Whose whose, Node& node) {
   }
   const std::uint32_t section = whose.section();
   Store& store = stores_[section];
-  if (!Believes(node, section) || !store.told) return;
-  Prune(StoreLeader::Elsewhere(section), [&store](const routing::EnumeratedFilter& filter) {
-    return !store.told->contains(NameOf(filter.share, filter.filter));
-  });
-  store.told.reset();
+  if (!Believes(node, section) || !std::exchange(store.telling, false)) return;
+  old_routes_.Sweep(StoreLeader::Elsewhere(section));
   store.told_all = true;
   SetCatchAll(section);
 }
@@ -504,15 +508,13 @@ void Neighbours::ReadRoute(FieldReader& in, NodeNumber number, const Node& node)
   if (whose.of_store() && !Believes(node, whose.section())) return;
   const Destination destination =
       whose.of_store() ? StoreLeader::Elsewhere(whose.section()) : NodeAt(number);
-  if (whose.of_store() && stores_[whose.section()].told) {
-    stores_[whose.section()].told->insert(NameOf(share, filter));
+  const routing::ChangeResult placed = environment_.index.Apply(
+      !share.empty() ? routing::Change::Shared(share, filter, destination, connected, total)
+      : total != 0   ? routing::Change::Add(filter, destination)
+                     : routing::Change::Remove(filter, destination));
+  if (total != 0 && placed.status == routing::ChangeStatus::kDone) {
+    old_routes_.Keep(destination, placed.slot);
   }
-  if (share.empty()) {
-    environment_.index.Apply(total != 0 ? routing::Change::Add(filter, destination)
-                                        : routing::Change::Remove(filter, destination));
-    return;
-  }
-  environment_.index.Apply(routing::Change::Shared(share, filter, destination, connected, total));
 }
 
 mqtt::QoS Neighbours::ReadMessage(FieldReader& in, bool is_item) {

@@ -19,7 +19,8 @@
 // section (its catch-all).
 //
 // The index is the only memory of routes: what is told is looked up there at that moment, so it
-// does not matter in which order threads report their changes. Home: the worker.
+// does not matter in which order threads report their changes, or that all routes are told in
+// slices with changes in between. Home: the worker.
 #pragma once
 
 #include <algorithm>
@@ -28,8 +29,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -37,6 +36,8 @@
 #include <vector>
 
 #include "broker/replica/leader/node_lives.h"
+#include "broker/replica/leader/slice.h"
+#include "broker/replica/office/old_routes.h"
 #include "broker/routing/index.h"
 #include "broker/session/publisher.h"
 #include "broker/session/store.h"
@@ -60,6 +61,7 @@ class Neighbours final : private wire::Taker {
     std::function<void(std::uint32_t section, const std::string& node, std::uint64_t term)> led =
         {};
     std::uint32_t sections = 1;
+    std::size_t slice_items = kSliceItems;
   };
 
   explicit Neighbours(const Environment& environment);
@@ -77,6 +79,8 @@ class Neighbours final : private wire::Taker {
   void ProcessEnded(NodeNumber node, std::uint64_t incarnation);
   // It has told all that it wants.
   [[nodiscard]] bool Heard(NodeNumber node) const;
+  // And has confirmed all that this one wants.
+  [[nodiscard]] bool Acquainted(NodeNumber node) const;
   // The filters of every section of the store are known here.
   [[nodiscard]] bool KnowsStores() const {
     return std::ranges::none_of(stores_, &Store::catch_all);
@@ -111,6 +115,8 @@ class Neighbours final : private wire::Taker {
   [[nodiscard]] bool TakeItem(const Source& item);
 
   void Flush(std::uint64_t now_ms);
+  // It has left something for the next turn, which should come at once.
+  [[nodiscard]] bool busy() const;
 
   // Any thread: how long those that waited for routes did.
   [[nodiscard]] const Histogram& barrier_seconds() const { return barrier_seconds_; }
@@ -127,6 +133,7 @@ class Neighbours final : private wire::Taker {
     [[nodiscard]] constexpr std::uint8_t raw() const { return raw_; }
     [[nodiscard]] constexpr bool of_store() const { return raw_ >= 2; }
     [[nodiscard]] constexpr std::uint32_t section() const { return raw_ - 2U; }
+    constexpr bool operator<(const Whose& other) const { return raw_ < other.raw_; }
 
    private:
     std::uint8_t raw_;
@@ -148,12 +155,18 @@ class Neighbours final : private wire::Taker {
     std::uint64_t incarnation;
     bool up = false;
     bool heard = false;
-    bool ended = false;                      // its process, as long as nothing comes from it
-    std::uint64_t full_set = 0;              // the record that ends what it is told first
+    bool ended = false;                   // its process, as long as nothing comes from it
+    std::uint64_t full_set = UINT64_MAX;  // the record that ends what it is told first
+    std::map<Whose, routing::EnumerateCursor> telling;  // what is begun and not ended
+    std::uint64_t last_slice = 0;  // the record of it that has to be answered before the next one
     std::vector<std::uint64_t> store_terms;  // of its offices, by section; 0: it has none
     std::unique_ptr<wire::OutStream> stream;
     std::deque<Unconfirmed> unconfirmed;
     Untold untold;
+
+    [[nodiscard]] bool TakesSlice() const {
+      return !telling.empty() && stream->answered() >= last_slice;
+    }
   };
   struct Barrier {
     std::uint64_t since_ms = 0;
@@ -174,15 +187,17 @@ class Neighbours final : private wire::Taker {
   [[nodiscard]] std::vector<std::string> GroupsOf(std::span<const session::SlotPick> slots,
                                                   routing::Stamp stamp) const;
   void Tell(Node& node, Whose whose);
-  void WriteRoute(FieldWriter& out, Whose whose, const routing::EnumeratedFilter& filter,
+  void TellSlice(Node& node, Whose whose);
+  // False: there was nothing to write.
+  bool WriteRoute(FieldWriter& out, Whose whose, const routing::EnumeratedFilter& filter,
                   bool even_none) const;
   void Change(Whose whose, std::string_view share, std::string_view filter);
   // What this node knows of a section.
   struct Store {
     bool catch_all = false;
-    bool in_office = false;                     // here
-    std::uint64_t term = 0;                     // of the newest office that has told its filters
-    std::optional<std::set<std::string>> told;  // while it tells them, on another node
+    bool in_office = false;  // here
+    std::uint64_t term = 0;  // of the newest office that has told its filters
+    bool telling = false;    // on another node: it has begun to, and not ended
     bool told_all = false;
   };
   [[nodiscard]] Whose ReadWhose(FieldReader& in) const;
@@ -194,9 +209,6 @@ class Neighbours final : private wire::Taker {
   void ReadEnd(Whose whose, Node& node);
   // Everything that is published here goes to a section while its filters are not known.
   void SetCatchAll(std::uint32_t section);
-  // Takes out of the index what `is_over` says of the filters of a destination.
-  void Prune(routing::Destination destination,
-             const std::function<bool(const routing::EnumeratedFilter&)>& is_over);
   // That a message without a ticket is under way.
   static void Remember(Node& node, net::ConnectionHandle connection);
   // The confirmation of what `node` was sent comes at once, even if it is all of QoS 0.
@@ -205,6 +217,7 @@ class Neighbours final : private wire::Taker {
   [[nodiscard]] bool Arrived(const Barrier& barrier) const;
 
   const Environment environment_;
+  OldRoutes old_routes_;
   std::uint64_t incarnation_ = 0;
   std::uint64_t last_id_ = 0;
   std::map<NodeNumber, Node> nodes_;

@@ -117,6 +117,7 @@ class Section::WayHere final : public StoreProxy::Way {
     const bool readable = ReadRequests(requests, store_);
     TERN_CHECK(readable, "what this node wrote it can read");
   }
+  [[nodiscard]] bool busy() const { return !asked_.text().empty(); }
   // The store leads no more: the next one is asked all of it.
   void Forget() { asked_.Clear(); }
 
@@ -147,7 +148,7 @@ Section::Section(const Environment& environment)
     : environment_(environment),
       requests_(kRequests + 2 * environment.number),
       events_(kEvents + 2 * environment.number),
-      proxy_(environment.self, environment.clients),
+      proxy_(environment.self, environment.clients, environment.slice_items),
       answers_(std::make_unique<Answers>(*this)) {}
 
 Section::~Section() = default;
@@ -180,6 +181,10 @@ void Section::Flush(std::uint64_t now_ms) {
   there_->Flush(now_ms);
   // The store there has left its office and begun another one in the same term.
   if (there_->broken()) Approach(there_->node());
+}
+
+bool Section::busy() const {
+  return here_->busy();
 }
 
 void Section::Take(const std::string& name, const stream::Record& record) {

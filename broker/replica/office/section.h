@@ -29,6 +29,7 @@ class Section final : private wire::Taker {
     wire::StreamPort& port;
     session::StoreEvents& clients;  // of this node
     session::Counters& counters;
+    std::size_t slice_items;
   };
 
   explicit Section(const Environment& environment);
@@ -67,6 +68,8 @@ class Section final : private wire::Taker {
   void Run();
   // The end of a turn.
   void Flush(std::uint64_t now_ms);
+  // Answers have let requests go that the store here has not seen yet: Run() is due.
+  [[nodiscard]] bool busy() const;
 
   [[nodiscard]] StoreLeader& store() { return *store_; }
   [[nodiscard]] StoreProxy& proxy() { return proxy_; }

@@ -9,6 +9,7 @@ namespace tern::replica {
 
 void StoreProxy::SetWay(Way* way) {
   way_ = way;
+  ends_.Reset();
   if (way_ != nullptr) Resume();
 }
 
@@ -17,17 +18,18 @@ void StoreProxy::Resume() {
     if (!connection.granted) continue;
     writer_.Resume({handle, connection.client_id, connection.durable, connection.window,
                     connection.sent_up_to, connection.unfinished});
-    way_->Send(writer_.Take());
+    Send();
   }
-  for (const auto& [order, request] : waiting_) way_->Send(request);
+  for (const auto& [order, kept] : waiting_) Pass(kept.request, kept.answer == Answer::kEnded);
   // Last: what a connection waits for tells, too, that it is there.
   writer_.Resumed(self_);
-  way_->Send(writer_.Take());
+  Send();
 }
 
 void StoreProxy::Forget() {
   connections_.clear();
   waiting_.clear();
+  ends_.Reset();
   unanswered_.Set(0);
 }
 
@@ -44,8 +46,11 @@ net::ConnectionHandle StoreProxy::ConnectionOf(std::string_view client_id) const
 }
 
 void StoreProxy::Send() {
-  const std::vector<std::uint8_t> request = writer_.Take();
-  if (way_ != nullptr) way_->Send(request);
+  Pass(writer_.Take(), false);
+}
+
+void StoreProxy::Pass(std::span<const std::uint8_t> request, bool is_end) {
+  if (way_ != nullptr && ends_.Pass(request, is_end)) way_->Send(request);
 }
 
 void StoreProxy::SendOwed(net::ConnectionHandle connection, Answer answer, std::uint64_t number) {
@@ -54,9 +59,10 @@ void StoreProxy::SendOwed(net::ConnectionHandle connection, Answer answer, std::
   Answered(connection, answer, number);
   // The admin API asks without having claimed anything.
   connections_[connection].owed.push_back({answer, number, ++last_order_});
-  const auto kept = waiting_.emplace_hint(waiting_.end(), last_order_, std::move(request));
+  const auto kept =
+      waiting_.emplace_hint(waiting_.end(), last_order_, Waiting{std::move(request), answer});
   unanswered_.Add(1);
-  if (way_ != nullptr) way_->Send(kept->second);
+  Pass(kept->second.request, answer == Answer::kEnded);
 }
 
 bool StoreProxy::Answered(net::ConnectionHandle connection, Answer answer, std::uint64_t number) {
@@ -178,6 +184,7 @@ void StoreProxy::OnTakenOver(net::ConnectionHandle connection) {
 }
 
 void StoreProxy::OnEnded(net::ConnectionHandle connection) {
+  ends_.Answered([this](std::span<const std::uint8_t> request) { way_->Send(request); });
   if (!Answered(connection, Answer::kEnded, 0)) return;
   // One that was forgotten, because the node was declared down, has nothing else.
   if (const auto ended = connections_.extract(connection)) {

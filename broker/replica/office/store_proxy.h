@@ -20,6 +20,8 @@
 #include <unordered_map>
 #include <vector>
 
+#include "broker/replica/leader/slice.h"
+#include "broker/replica/office/end_window.h"
 #include "broker/replica/office/requests.h"
 #include "broker/session/store.h"
 #include "storage/base/counter.h"
@@ -36,7 +38,9 @@ class StoreProxy final : public session::StoreEvents {
     virtual void Send(std::span<const std::uint8_t> requests) = 0;
   };
 
-  StoreProxy(NodeNumber self, session::StoreEvents& clients) : self_(self), clients_(clients) {}
+  // Half a slice of ends, as those of all nodes come together.
+  StoreProxy(NodeNumber self, session::StoreEvents& clients, std::size_t slice_items = kSliceItems)
+      : self_(self), clients_(clients), ends_((slice_items + 1) / 2) {}
 
   // Another leader, or (null) none: then requests wait. Never called from within Way::Send().
   void SetWay(Way* way);
@@ -117,6 +121,10 @@ class StoreProxy final : public session::StoreEvents {
     std::uint64_t number;  // of the ticket, packet or scan; else 0
     std::uint64_t order;   // in waiting_
   };
+  struct Waiting {
+    std::vector<std::uint8_t> request;
+    Answer answer;
+  };
   struct Connection {
     SharedText client_id;
     std::uint32_t window = 0;
@@ -133,6 +141,7 @@ class StoreProxy final : public session::StoreEvents {
   // Sends what the writer has; keeps it when an answer is owed.
   void Send();
   void SendOwed(net::ConnectionHandle connection, Answer answer, std::uint64_t number);
+  void Pass(std::span<const std::uint8_t> request, bool is_end);
   // Whether somebody waits for that answer.
   bool Answered(net::ConnectionHandle connection, Answer answer, std::uint64_t number);
   [[nodiscard]] Connection* Find(net::ConnectionHandle connection);
@@ -141,9 +150,10 @@ class StoreProxy final : public session::StoreEvents {
   const NodeNumber self_;
   session::StoreEvents& clients_;
   Way* way_ = nullptr;
+  EndWindow ends_;
   RequestWriter writer_;
   std::unordered_map<net::ConnectionHandle, Connection> connections_;
-  std::map<std::uint64_t, std::vector<std::uint8_t>> waiting_;  // in the order of the requests
+  std::map<std::uint64_t, Waiting> waiting_;  // in the order of the requests
   std::uint64_t last_order_ = 0;
   bool numbers_ = false;
   Gauge unanswered_;

@@ -148,7 +148,8 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   };
   store_ = std::make_unique<replica::StoreWorker>(
       replica::StoreWorker::Environment{epochs_, index_, options_.settings, rng_.Next(),
-                                        OnItsClock(), &environment, options_.queue_memory},
+                                        OnItsClock(), &environment, options_.queue_memory,
+                                        options_.slice_items},
       [this](net::Loop& loop, group::Transport* transport) { return MakeGroups(loop, transport); });
   store_->Guard(authority_.GateOn(store_->loop()));
   for (std::uint32_t number = 0; number < options_.reactors; ++number) AddReactor(number);

@@ -21,6 +21,7 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.step_max = plan.step_max;
   options.each.reactors = plan.reactors;
   options.each.queue_memory = plan.queue_memory;
+  options.each.slice_items = plan.slice_items;
   options.each.checkpoint_ms = plan.checkpoint_ms;
   options.each.disk_turns = plan.disk_turns;
   options.each.fault = plan.fault;
@@ -162,6 +163,8 @@ Plan Plan::Draw(std::uint64_t seed) {
   plan.pace.ack_delay = rng.Chance(0.5) ? rng.Below(40 * kMillisecond) : 0;
   if (rng.Chance(0.5)) plan.sections = static_cast<std::uint16_t>(rng.Between(1, 3));
   plan.sections = std::min(plan.sections, plan.shards);
+  // The few sessions and filters of a run are as many turns of work as a fleet's.
+  if (rng.Chance(0.5)) plan.slice_items = rng.Between(2, 12);
   return plan;
 }
 
@@ -196,7 +199,7 @@ std::string Describe(const Plan& plan) {
                     std::to_string(plan.length / kSecond) + " s, " + std::to_string(plan.shards) +
                     " shards in " + std::to_string(plan.sections) + " sections, " +
                     std::to_string(plan.reactors) + " reactors, " + std::to_string(plan.later) +
-                    " later nodes, trouble:";
+                    " later nodes, slices of " + std::to_string(plan.slice_items) + ", trouble:";
   for (int kind = 0; kind < kTroubles; ++kind) {
     if ((plan.trouble >> kind & 1U) != 0) out.append(" ").append(kNames[kind]);
   }

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/replica/leader/slice.h"
 #include "tests/sim/cluster/fault.h"
 #include "tests/sim/mqtt/cast.h"
 #include "tests/sim/mqtt/judge.h"
@@ -44,6 +45,7 @@ struct Plan {
   std::uint16_t shards = 4;
   std::uint16_t sections = 1;
   std::uint64_t queue_memory = 0;
+  std::size_t slice_items = replica::kSliceItems;
   std::uint64_t checkpoint_ms = 10'000;
   mqtt::Pace pace;
   Fault fault = Fault::kNone;

@@ -1,0 +1,60 @@
+// Keeps a fleet that loses its connections at once from reaching the store's leader at once, where
+// its ends would be one long turn (leader/slice.h), and again on each replica that applies them.
+//
+// Only so many ends are unanswered. The next one waits, and all requests behind it, because their
+// order matters; no end is answered later for that. Bounded as the requests are. Home: the worker.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <span>
+#include <vector>
+
+namespace tern::replica {
+
+class EndWindow {
+ public:
+  using Request = std::span<const std::uint8_t>;
+
+  explicit EndWindow(std::size_t size) : size_(size) {}
+
+  // True: it goes now. False: a copy waits here.
+  [[nodiscard]] bool Pass(Request request, bool is_end) {
+    if (held_.empty() && Enter(is_end)) return true;
+    held_.push_back({{request.begin(), request.end()}, is_end});
+    return false;
+  }
+  // An end is answered: `send` gets the requests that go now.
+  template <typename Send>
+  void Answered(const Send& send) {
+    if (unanswered_ > 0) --unanswered_;
+    for (; !held_.empty() && Enter(held_.front().is_end); held_.pop_front()) {
+      send(held_.front().request);
+    }
+  }
+  // Nothing that was sent will be answered.
+  void Reset() {
+    held_.clear();
+    unanswered_ = 0;
+  }
+
+ private:
+  struct Held {
+    std::vector<std::uint8_t> request;
+    bool is_end;
+  };
+
+  bool Enter(bool is_end) {
+    if (!is_end) return true;
+    if (unanswered_ == size_) return false;
+    ++unanswered_;
+    return true;
+  }
+
+  const std::size_t size_;
+  std::size_t unanswered_ = 0;
+  std::deque<Held> held_;
+};
+
+}  // namespace tern::replica
