@@ -62,7 +62,7 @@ struct Effective {
 [[nodiscard]] std::vector<Effective> EffectiveSettings(const Loaded& loaded);
 
 // All settings as a Markdown table (key, type and range, default, reload, meaning): --help-config,
-// and the reference in docs/configuration.md.
+// and the reference in deploy/docs/configuration.md.
 [[nodiscard]] std::string Reference();
 
 // A key whose value differs between two settings, and whether a running broker can take it over.

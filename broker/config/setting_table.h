@@ -1,7 +1,7 @@
 // The table of all settings: each row says key, form, range, whether it can change at run time,
 // whether this version has it, and what it means. Loading, --check, the effective configuration and
-// the reference in docs/configuration.md are all driven by it; a new setting is one member in
-// settings.h and one row here. Defaults are those of a default-constructed Settings.
+// the reference in deploy/docs/configuration.md are all driven by it; a new setting is one member
+// in settings.h and one row here. Defaults are those of a default-constructed Settings.
 #pragma once
 
 #include <span>

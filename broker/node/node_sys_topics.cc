@@ -1,5 +1,5 @@
 // Which counters of which thread make up which value under $SYS/broker/. The names are Mosquitto's,
-// and only those are here whose meaning is the same; docs/monitoring.md lists
+// and only those are here whose meaning is the same; deploy/docs/monitoring.md lists
 // what is left out.
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 #   docker build -f deploy/container/Dockerfile -t ternmq .        (from the top of the repository)
 #   docker run --read-only -v ternmq:/var/lib/ternmq -v ./ternmq.yaml:/etc/ternmq/ternmq.yaml:ro -p 1883:1883 ternmq
 #
-# It runs as user 10001 and writes to /var/lib/ternmq only. docs/install.md says more.
+# It runs as user 10001 and writes to /var/lib/ternmq only. deploy/docs/install.md says more.
 ARG BASE=debian:bookworm-slim
 
 FROM ${BASE} AS build

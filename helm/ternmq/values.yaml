@@ -2,12 +2,12 @@
 
 # Nodes, which are one broker: 1, 3 or 5. Three bear the loss of one, five that of two; 2 and 4 are taken, too, but bear
 # no more than 1 and 3 do. The nodes of the first installation keep the sessions; later ones serve clients, and become
-# keepers where there are fewer than three. docs/install.md says how to change the number.
+# keepers where there are fewer than three. deploy/docs/install.md says how to change the number.
 replicaCount: 1
 
 cluster:
   # Mutual TLS between the nodes of several. Without it whoever reaches port 7883 may speak as a node: set it, or
-  # networkPolicy. Choose before the first installation; docs/install.md says how to change it later.
+  # networkPolicy. Choose before the first installation; deploy/docs/install.md says how to change it later.
   tls:
     # A secret with tls.crt, tls.key and ca.crt. The certificate is for NAME-0.NAME-headless, NAME-1.NAME-headless ...,
     # where NAME is the stateful set's. Take an authority of its own: any certificate of it makes a node.

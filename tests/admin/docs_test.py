@@ -1,4 +1,4 @@
-"""The table of calls in docs/admin-api.md is what the API says of itself.
+"""The table of calls in deploy/docs/admin-api.md is what the API says of itself.
 
 Usage: docs_test.py SOURCE_DIR TERNMQ [--update]      --update writes the page anew
 """
@@ -28,7 +28,7 @@ def calls(document):
 
 def main():
     top, program = pathlib.Path(sys.argv[1]), str(pathlib.Path(sys.argv[2]).resolve())
-    page = top / "docs/admin-api.md"
+    page = top / "deploy/docs/admin-api.md"
     before = page.read_text()
     with BrokerProcess(program=program) as broker:
         status, body = broker.get("/api/v1/openapi.json")

@@ -96,9 +96,9 @@ def main():
     alerts = severities((folder / "alerts.rules.yml").read_text())
     wrong = [f"{name} has no case in alerts_test.py" for name in sorted(alerts.keys() - CASES.keys())]
     wrong += [f"alerts_test.py has a case for {name}, which is no alert" for name in sorted(CASES.keys() - alerts.keys())]
-    pages = re.findall(r"^## (Ternmq\w+)$", (top / "docs/runbooks.md").read_text(), re.MULTILINE)
-    wrong += [f"docs/runbooks.md has no page for {name}" for name in sorted(alerts.keys() - set(pages))]
-    wrong += [f"docs/runbooks.md has a page for {name}, which is no alert" for name in sorted(set(pages) - alerts.keys())]
+    pages = re.findall(r"^## (Ternmq\w+)$", (top / "deploy/docs/runbooks.md").read_text(), re.MULTILINE)
+    wrong += [f"deploy/docs/runbooks.md has no page for {name}" for name in sorted(alerts.keys() - set(pages))]
+    wrong += [f"deploy/docs/runbooks.md has a page for {name}, which is no alert" for name in sorted(set(pages) - alerts.keys())]
     if wrong:
         sys.exit("\n".join(wrong))
     if shutil.which("promtool") is None:

@@ -1,5 +1,5 @@
-"""The keys that pages name exist: ternmq has every key of its own that README.md and docs/ name, and Mosquitto every key of
-the left column of the table in docs/mosquitto.md."""
+"""The keys that pages name exist: ternmq has every key of its own that README.md and deploy/docs/ name, and Mosquitto every key of
+the left column of the table in deploy/docs/mosquitto.md."""
 
 import pathlib
 import re
@@ -16,11 +16,11 @@ TOP = HERE.parents[1]
 MOSQUITTO = shutil.which("mosquitto") or shutil.which("mosquitto", path="/usr/sbin")
 
 
-PAGES = [TOP / "README.md", *sorted((TOP / "docs").glob("*.md"))]
+PAGES = [TOP / "README.md", *sorted((TOP / "deploy/docs").glob("*.md"))]
 
 
 def rows():
-    page = (TOP / "docs/mosquitto.md").read_text()
+    page = (TOP / "deploy/docs/mosquitto.md").read_text()
     table = page[page.index("<!-- mosquitto.conf: "):]
     table = table[:table.index("<!-- end -->")]
     return re.findall(r"^\| (`.*?) \| (.*) \|$", table, re.MULTILINE)

@@ -1,5 +1,5 @@
 """The admin API of a running node: what it shows of real clients, what it does to them, who may ask, and
-what bad requests are answered with. docs/admin-api.md describes it."""
+what bad requests are answered with. deploy/docs/admin-api.md describes it."""
 
 import base64
 import os

@@ -6,7 +6,7 @@ import tempfile
 from harness import (BrokerTest, OwnBrokerTest, Program, free_port, main, mosquitto_pub, mosquitto_sub, needs, run,
                      wait_for)
 
-# What a broker has of Mosquitto's names; docs/monitoring.md lists them, and those that are missing.
+# What a broker has of Mosquitto's names; deploy/docs/monitoring.md lists them, and those that are missing.
 LOADS = ["bytes/received", "bytes/sent", "connections", "publish/dropped", "publish/received", "publish/sent", "sockets"]
 NAMES = {
     "version", "uptime", "clients/total", "clients/maximum", "clients/connected", "clients/active",

@@ -3,7 +3,7 @@
 Usage: folders_test.py SOURCE_DIR
 
 A row of the table begins with | `folder/` |. Every folder below storage/, cluster/ and broker/ that
-holds C++ needs one, and so does every folder directly below tests/ and every top folder.
+holds C++ needs one, and so does every folder directly below tests/ and every top folder. The top level is fixed.
 """
 
 import pathlib
@@ -11,6 +11,9 @@ import re
 import sys
 
 import tree
+
+TOP_LEVEL = {"broker", "cluster", "storage", "proto", "deploy", "helm", "tests", "tools", "CMakeLists.txt", "CMakePresets.json",
+             "README.md", "ARCHITECTURE.md", "LICENSE"}
 
 
 def main():
@@ -31,6 +34,8 @@ def main():
     all_folders = {str(parent) for path in tree.files(top) for parent in path.parents}
     wrong = [f"ARCHITECTURE.md: {folder}/ is in the table but not there" for folder in sorted(named - all_folders)]
     wrong += [f"ARCHITECTURE.md: {folder}/ is missing in the table" for folder in sorted(here - named)]
+    top_level = {path.parts[0] for path in tree.files(top) if not path.parts[0].startswith(".")}
+    wrong += [f"{name} does not belong to the top level" for name in sorted(top_level - TOP_LEVEL)]
     tree.report(wrong, len(here), "folders")
 
 

@@ -1,4 +1,4 @@
-"""Links in Markdown lead somewhere, README.md lists every page of docs/, and whoever names such a page names one that
+"""Links in Markdown lead somewhere, README.md lists every page of deploy/docs/, and whoever names such a page names one that
 is there.
 
 Usage: pages_test.py SOURCE_DIR
@@ -11,7 +11,7 @@ import sys
 import tree
 
 LINK = re.compile(r"(?<!!)\[[^\]]*\]\(([^)\s]+)\)")
-NAMED = re.compile(r"\bdocs/[\w./-]+\.md\b")
+NAMED = re.compile(r"\b(?:deploy/)?docs/[\w./-]+\.md\b")
 
 
 def prose(text):
@@ -53,7 +53,7 @@ def main():
             elif anchor and anchor not in anchors(target.read_text()):
                 wrong.append(f"{path}: {link}: there is no such heading")
     listed = set(LINK.findall((top / "README.md").read_text()))
-    wrong += [f"README.md does not list {page.relative_to(top)}" for page in sorted((top / "docs").glob("*.md"))
+    wrong += [f"README.md does not list {page.relative_to(top)}" for page in sorted((top / "deploy/docs").glob("*.md"))
               if str(page.relative_to(top)) not in listed]
     tree.report(wrong, checked, "links")
 

@@ -1,4 +1,4 @@
-"""The tables of all settings (docs/configuration.md) and of all metrics (docs/monitoring.md) are what the program says
+"""The tables of all settings (deploy/docs/configuration.md) and of all metrics (deploy/docs/monitoring.md) are what the program says
 itself, and promtool finds nothing wrong with the metrics.
 
 Usage: reference_test.py SOURCE_DIR TERNMQ [--update]      --update writes the tables anew
@@ -74,8 +74,8 @@ def main():
     top, program = pathlib.Path(sys.argv[1]), str(pathlib.Path(sys.argv[2]).resolve())
     live = live_metrics(program)
     wrong = False
-    for page, name, content in (("docs/configuration.md", "configuration", configuration(program)),
-                                ("docs/monitoring.md", "metrics", metrics(live))):
+    for page, name, content in (("deploy/docs/configuration.md", "configuration", configuration(program)),
+                                ("deploy/docs/monitoring.md", "metrics", metrics(live))):
         before, after = (top / page).read_text(), with_section(top / page, name, content)
         if "--update" in sys.argv:
             (top / page).write_text(after)

@@ -130,7 +130,7 @@ class Descriptions(unittest.TestCase):
             self.assertEqual((checked.returncode, checked.stderr), (0, ""))
 
     def test_the_docs_are_true(self):
-        with open(os.path.join(TOP, "docs/ternctl.md"), encoding="utf-8") as file:
+        with open(os.path.join(TOP, "deploy/docs/ternctl.md"), encoding="utf-8") as file:
             page = file.read()
         self.described(page, re.findall(r"^\| `([a-z].*?)` \|", page, re.MULTILINE))
 

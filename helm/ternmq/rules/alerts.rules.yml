@@ -1,4 +1,4 @@
-# Each alert has a page in docs/runbooks.md under its own name. `critical` wakes somebody up,
+# Each alert has a page in deploy/docs/runbooks.md under its own name. `critical` wakes somebody up,
 # `warning` waits until morning. Numbers that depend on a fleet's size are meant to be changed.
 groups:
   - name: ternmq

@@ -204,7 +204,8 @@ TEST(OnceFound, TheNextLeaderDoesNotSendARetainedWillAfterItsClientIsBack_G7) {
       [](Nodes::Options& options) { options.shards = 8; });
 }
 
-// Between two publishers the live order is not promised (docs/promises.md); what is stored is.
+// Between two publishers the live order is not promised (deploy/docs/promises.md); what is stored
+// is.
 TEST(OnceFound, TheNextLeaderDoesNotStoreARetainedWillAgain_G7) {
   ExpectHarmless(
       [](Scene& s) {
