@@ -41,10 +41,10 @@ Meeting::Outcome OutcomeOf(const grpc::Status& status) {
   // Somebody is there and knows no such question.
   if (status.error_code() != grpc::UNAVAILABLE) return Outcome::kOver;
   // gRPC has one code for all that keeps a connection from coming about.
-  for (const char* words : {"Failed to connect to remote host", "DNS resolution failed"}) {
-    if (status.error_message().find(words) != std::string::npos) return Outcome::kNobody;
+  for (const char* words : {"handshake failed", "verification check failed", "Socket closed"}) {
+    if (status.error_message().find(words) != std::string::npos) return Outcome::kNoHandshake;
   }
-  return Outcome::kNoHandshake;
+  return Outcome::kNobody;
 }
 
 // One question and its answer; ends itself.

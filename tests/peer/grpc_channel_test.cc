@@ -10,6 +10,7 @@
 #include <random>
 
 #include "cluster/peer/doorkeeper.h"
+#include "cluster/peer/meeting.h"
 #include "cluster/peer/rpc.h"
 #include "tests/net/tls/certificates.h"
 #include "tests/peer/recorder.h"
@@ -248,6 +249,18 @@ TEST_F(GrpcChannelTest, WhoSaysNothingIsCutOffAndNoMoreThanSomeWait) {
   b_.channel->SetPeers({{"tern-1", a_.address, {}}});
   b_.channel->Start();
   EXPECT_TRUE(Linked());
+}
+
+// A node that took that for a wrong certificate of its own would wait for ever.
+TEST(Meeting, AnAddressThatCannotBeDialledIsNobodys) {
+  std::unique_ptr<Meeting> meeting;
+  ASSERT_TRUE(Meeting::OpenToAsk({}, meeting).ok());
+  // The kernel refuses the second one itself: TCP has no multicast.
+  for (const char* address : {"127.0.0.1:1", "224.0.0.1:1"}) {
+    const Meeting::Reply reply =
+        meeting->Ask({address, "h"}, Meeting::Subject::kFound, {}, std::chrono::seconds(10));
+    EXPECT_EQ(reply.outcome, Meeting::Outcome::kNobody) << reply.error;
+  }
 }
 
 TEST_F(GrpcChannelTest, APortThatIsTakenIsAnError) {

@@ -2,7 +2,7 @@
 // its ends would be one long turn (leader/slice.h), and again on each replica that applies them.
 //
 // Only so many ends are unanswered. The next one waits, and all requests behind it, because their
-// order matters; no end is answered later for that. Bounded as the requests are. Home: the worker.
+// order matters. Bounded as the requests are. Home: the worker.
 #pragma once
 
 #include <cstddef>
