@@ -79,14 +79,15 @@ PlaceWatch::PlaceWatch(const config::Cluster& cluster, const Membership& members
   notice_.assign(bytes.bytes().begin(), bytes.bytes().end());
 }
 
-void PlaceWatch::Look() {
-  if (std::chrono::steady_clock::now() < next_) return;
+std::vector<life::Record> PlaceWatch::Look() {
+  if (std::chrono::steady_clock::now() < next_) return {};
   std::unique_ptr<Meeting> meeting;
-  if (!Meeting::OpenToAsk(TlsFilesOf(cluster_), meeting).ok()) return;
+  if (!Meeting::OpenToAsk(TlsFilesOf(cluster_), meeting).ok()) return {};
   const life::Record& record = membership_.record;
   const life::Newcomer self{membership_.self, record.shards, FormatsOf(cluster_), record.cluster};
   std::vector<Meeting::Place> places = Resolve(cluster_.seeds);
   for (const life::Founder& other : record.founders) places.push_back(PlaceAt(other.address));
+  std::vector<life::Record> records;
   for (const Meeting::Place& place : places) {
     const std::optional<life::Admission> admission = AskToJoin(*meeting, place, self);
     if (!admission) continue;
@@ -94,9 +95,11 @@ void PlaceWatch::Look() {
       throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);
     }
     complaints_.Tell(place, admission->refusal);
+    if (admission->record) records.push_back(*admission->record);
     meeting->Ask(place, Meeting::Subject::kNotice, notice_, kMeetingPatience);
   }
   next_ = std::chrono::steady_clock::now() + kPause;
+  return records;
 }
 
 }  // namespace tern::node

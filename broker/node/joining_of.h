@@ -49,8 +49,9 @@ class PlaceWatch {
   PlaceWatch(const config::Cluster& cluster, const Membership& membership, peer::Boot boot);
 
   // Asks if it is time to; may take a moment. Throws disk::DataDirError if there is no place for
-  // this data directory any more.
-  void Look();
+  // this data directory any more. Returns who belongs to the cluster, as each has said who was
+  // asked.
+  [[nodiscard]] std::vector<life::Record> Look();
 
  private:
   const config::Cluster& cluster_;

@@ -202,7 +202,10 @@ bool Node::JoinOthers(const std::function<bool()>& stopped) {
 }
 
 void Node::LookForPlace() {
-  if (place_ && !cluster_->licence().Good()) place_->Look();
+  if (!place_ || cluster_->licence().Good()) return;
+  for (const life::Record& record : place_->Look()) {
+    store_.loop().PostCall([this, record] { store_.cluster()->HearOf(record); });
+  }
 }
 
 void Node::OpenListeners() {

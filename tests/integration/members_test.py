@@ -126,6 +126,23 @@ class MembersTest(unittest.TestCase):
             self.assertEqual(lost.wait_exit(60), 3, lost.log_tail())
             self.assertIn("empty it", lost.log_tail())
 
+    def test_a_node_comes_back_to_a_leader_that_it_has_never_heard_of(self):
+        with Cluster(2) as nodes:
+            meter = Meter(nodes[0])
+            nodes.join()
+            await_keepers(nodes[0], ["tern-0", "tern-1", "tern-2"])
+            away = nodes.join()
+            away.kill()
+            wait_for(lambda: members(nodes[0])["tern-3"]["state"] == "down", "tern-3 to be down", 30)
+            stranger = nodes.join()
+            ask(stranger, "tern-2", "leave")
+            await_keepers(stranger, ["tern-0", "tern-1", "tern-4"])
+            for name in ("tern-0", "tern-1"):
+                ask(stranger, name, "drain")
+            wait_for(lambda: members(stranger)["tern-4"].get("leads"), "tern-4 to lead", 30)
+            meter.publish(away.start_again().await_ready(30))
+            meter.read(away)
+
     def test_a_node_that_stood_still_hears_that_it_has_left(self):
         with Cluster(3) as nodes:
             fourth = nodes.join()

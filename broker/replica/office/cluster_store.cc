@@ -24,6 +24,11 @@ Incarnation IncarnationOf(directory::NodeId node, directory::Incarnation incarna
   return Incarnation(node.raw() << 48U | incarnation.raw());
 }
 
+// Numbers of nodes only rise: the directory has that one, or has had it.
+bool HasComeTo(const directory::Nodes& nodes, directory::NodeId id) {
+  return !nodes.all().empty() && id <= nodes.all().rbegin()->first;
+}
+
 }  // namespace
 
 NodeNumber NumberOf(directory::NodeId node) {
@@ -263,29 +268,60 @@ void ClusterStore::OnNodes() {
   leaders_ = directory::LeadersOf(directory.placement(), environment_.record.sections,
                                   member_.KeptApart());
   const auto& nodes = directory.nodes().all();
-  std::vector<peer::Peer> peers;
   for (const auto& [id, node] : nodes) {
     if (node.Gone()) continue;
-    if (id != member_.self()) {
-      // The disk that had the name before may come back.
-      const bool second = std::ranges::any_of(nodes, [&node = node](const auto& other) {
-        return other.second.Gone() && other.second.name == node.name;
-      });
-      peers.push_back({node.name, node.address, peer::Incarnation(second ? id.raw() : 0)});
-    }
     for (std::uint64_t number = 0; number <= environment_.record.shards; ++number) {
       const raft::GroupId group(number);
       const raft::ReplicaId replica = SeatOf(id, group);
       if (replica != raft::kNoReplica) transport_->SetReplica(group, replica, node.name);
     }
   }
-  // A log may not have come to this node's admission yet. The peers that it was told then are
-  // newer, and whoever sends it the rest may be among those alone.
+  SetPeers();
   const directory::Node* const self = directory.nodes().Find(member_.self());
   if (self == nullptr) return;
-  environment_.channel.SetPeers(std::move(peers));
   if (std::exchange(duty_, self->duty) == self->duty) return;
   if (environment_.on_duty) environment_.on_duty(self->duty);
+}
+
+void ClusterStore::HearOf(const life::Record& record) {
+  const directory::Nodes& nodes = member_.directory().nodes();
+  bool news = false;
+  for (const life::Founder& node : record.founders) {
+    if (node.id == member_.self() || HasComeTo(nodes, node.id)) continue;
+    news |= heard_of_.emplace(node.id, node).second;
+    transport_->SetReplica(directory::kGroup, raft::ReplicaId(node.id.raw()), node.name);
+  }
+  if (news) SetPeers();
+}
+
+void ClusterStore::SetPeers() {
+  const directory::Nodes& nodes = member_.directory().nodes();
+  std::map<std::string, peer::Peer> by_name;
+  if (nodes.Find(member_.self()) == nullptr) {
+    // A log may not have come to this node's admission yet. The peers that it was told then are
+    // newer, and whoever sends it the rest may be among those alone.
+    for (const life::Founder& node : environment_.record.founders) {
+      by_name[node.name] = {node.name, node.address, {}};
+    }
+  } else {
+    for (const auto& [id, node] : nodes.all()) {
+      if (node.Gone()) continue;
+      // The disk that had the name before may come back.
+      const bool second = std::ranges::any_of(nodes.all(), [&node = node](const auto& other) {
+        return other.second.Gone() && other.second.name == node.name;
+      });
+      by_name[node.name] = {node.name, node.address, peer::Incarnation(second ? id.raw() : 0)};
+    }
+  }
+  std::erase_if(heard_of_, [&nodes](const auto& node) { return HasComeTo(nodes, node.first); });
+  for (const auto& [id, node] : heard_of_) {
+    const bool replaces = nodes.FindName(node.name) != nullptr;
+    by_name[node.name] = {node.name, node.address, peer::Incarnation(replaces ? id.raw() : 0)};
+  }
+  by_name.erase(environment_.name);
+  std::vector<peer::Peer> peers;
+  for (auto& [name, peer] : by_name) peers.push_back(std::move(peer));
+  environment_.channel.SetPeers(std::move(peers));
 }
 
 std::string ClusterStore::Ask(std::string_view name, directory::Node::Duty duty) {

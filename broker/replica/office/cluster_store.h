@@ -113,6 +113,10 @@ class ClusterStore final : public session::Store,
   // Something is left for the next turn, which should come at once.
   [[nodiscard]] bool busy() const;
 
+  // Who belongs to the cluster, as another node says. One that has come while this one was away may
+  // lead by now, and is the only one to send the log that tells of it.
+  void HearOf(const life::Record& record);
+
   // Has a node drain, serve again, or leave for good. A sentence that says why not; empty: it was
   // asked to, and does it when the directory says so.
   [[nodiscard]] std::string Ask(std::string_view node, directory::Node::Duty duty);
@@ -227,6 +231,7 @@ class ClusterStore final : public session::Store,
   [[nodiscard]] std::shared_ptr<std::size_t> EndElsewhere(net::ConnectionHandle connection);
 
   void OnOffice(std::uint32_t section, bool begun);
+  void SetPeers();
   void Align();
   void AlignGroups(std::uint32_t section);
   // Who is to lead a section, as far as this node sees; 0: nobody that is known. The first one is
@@ -286,6 +291,7 @@ class ClusterStore final : public session::Store,
   std::uint64_t aligned_ms_ = 0;
   std::uint64_t away_since_ms_ = 0;  // the directory, which this node leads; 0: it is not
   Gauge leads_;
+  std::map<directory::NodeId, life::Founder> heard_of_;  // and not in the directory here yet
 };
 
 }  // namespace tern::replica

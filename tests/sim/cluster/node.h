@@ -78,6 +78,8 @@ class Node {
   [[nodiscard]] bool stopped() const { return leaves_ && store_->cluster()->Gone(); }
   // What it says to a newcomer that asks at its port.
   [[nodiscard]] life::Admission Receive(const life::Newcomer& newcomer);
+  // What another one has answered when it asked for its place.
+  void HearOf(const life::Record& record) { store_->cluster()->HearOf(record); }
   // Has a node leave for good, as the admin API does, if nothing is against it.
   void Dismiss(const std::string& name);
   // It was told to serve nobody, so balancers send it no clients.

@@ -93,7 +93,9 @@ void Nodes::Turn(std::size_t place) {
   if (host.node->listens() && !host.node->serves()) last_news = now_;
   if (!host.node->serves() && now_ >= host.look_at) {
     host.look_at = now_ + kLookEvery;
-    if (Ask(place).loss != life::Loss::kNone) {
+    const life::Admission admission = Ask(place);
+    if (admission.record) host.node->HearOf(*admission.record);
+    if (admission.loss != life::Loss::kNone) {
       // The others have given its place away while it was dead.
       host.outside = true;
       End(place);

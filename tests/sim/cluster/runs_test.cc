@@ -79,6 +79,12 @@ TEST(ClusterSimulation, AGroupInAnotherSectionGetsEachMessageOnce_G2) {
   ASSERT_TRUE(verdicts.empty()) << verdicts.front().kind << ": " << verdicts.front().text;
 }
 
+// A node stands still while another one joins, takes a keeper's place and comes to lead.
+TEST(ClusterSimulation, ANodeComesBackToALeaderThatItHasNeverHeardOf) {
+  log::SetLevel(log::Level::kError);
+  RunSeeds(30634, 1, &Plan::DrawBrief);
+}
+
 TEST(ClusterSimulation, TheSameSeedIsTheSameRun) {
   log::SetLevel(log::Level::kError);
   mqtt::Tallies first;
