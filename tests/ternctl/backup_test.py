@@ -1,10 +1,13 @@
 """Backup and restore with ternctl: what clients find in the new broker, and which files are refused."""
 
 import base64
+import http.client
+import http.server
 import json
 import os
 import sys
 import tempfile
+import threading
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
@@ -17,6 +20,36 @@ from support.cluster import Cluster  # noqa: E402
 from ternctl_test import ternctl  # noqa: E402
 
 DAY = {"session_expiry_interval": 86400}
+
+
+class Leaderless(http.server.HTTPServer):
+    """The admin port of `broker`, but every other request finds the store between two leaders."""
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def answer(self):
+            body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            self.server.requests += 1
+            status, text = 503, b'{"message": "no node leads the store at this moment"}'
+            if self.server.requests % 2 == 0:
+                behind = http.client.HTTPConnection("127.0.0.1", self.server.broker.admin_port, timeout=30)
+                behind.request(self.command, self.path, body, dict(self.headers))
+                answer = behind.getresponse()
+                status, text = answer.status, answer.read()
+                behind.close()
+            self.send_response_only(status)
+            self.end_headers()
+            self.wfile.write(text)
+
+        do_GET = do_POST = answer
+
+    def __init__(self, broker):
+        super().__init__(("127.0.0.1", 0), self.Handler)
+        self.broker, self.admin_port, self.requests = broker, self.server_port, 0
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def __exit__(self, *error):
+        self.shutdown()
+        super().__exit__(*error)
 
 
 class Backup(OwnBrokerTest):
@@ -96,6 +129,17 @@ class Backup(OwnBrokerTest):
                 self.assertEqual(self.ctl(node, "backup", self.file), "saved 1 sessions with 20 queued messages, 1 retained messages, 0 wills\n")
             self.assertEqual(self.received(nodes[1], "s", 20), [f"s/{number}" for number in range(20)])
             self.assertEqual(self.ctl(nodes[2], "retained", "get", "kept", "--raw"), "one")
+
+    def test_backup_and_restore_outlast_a_change_of_the_leader(self):
+        old, new = self.start(), self.start()
+        self.queue(old, "s", 2)
+        self.ctl(old, "publish", "kept", "-m", "one", "-r", "-q", "1")
+        with Leaderless(old) as port:
+            self.assertEqual(self.ctl(port, "backup", self.file), "saved 1 sessions with 2 queued messages, 1 retained messages, 0 wills\n")
+        with Leaderless(new) as port:
+            self.ctl(port, "restore", self.file)
+        self.assertEqual(self.received(new, "s", 2), ["s/0", "s/1"])
+        self.assertEqual(self.ctl(new, "retained", "get", "kept", "--raw"), "one")
 
     def test_exchanges_of_qos_2_go_on_where_they_were(self):
         old = self.start()

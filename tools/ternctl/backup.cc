@@ -51,6 +51,19 @@ Answer Done(const char* done, const BackupCounts& counts, const std::string& pro
   return {problems.empty() ? 0 : kFailed, std::move(text), problems};
 }
 
+// As AdminPort::Ask(), for what may be done twice.
+Json AskUntilItIsDone(const AdminPort& port, const char* verb, const char* path,
+                      const AdminPort::Fields& fields, const Json& body = nullptr) {
+  for (const auto end = std::chrono::steady_clock::now() + kPatience;;
+       std::this_thread::sleep_for(kPause)) {
+    try {
+      return port.Ask(verb, path, fields, body);
+    } catch (const Refusal& refusal) {
+      if (refusal.status() != kUnavailable || std::chrono::steady_clock::now() > end) throw;
+    }
+  }
+}
+
 // ---- Backup -----------------------------------------------------------------------------------
 
 class Exporter {
@@ -78,7 +91,7 @@ class Exporter {
   template <typename Take>
   void ForEachPage(const char* path, AdminPort::Fields fields, const Take& take) {
     do {
-      const Json page = port_.Ask("GET", path, fields);
+      const Json page = AskUntilItIsDone(port_, "GET", path, fields);
       take(page);
       fields.back().second = page.value("next", "");
     } while (!fields.back().second.empty());
@@ -176,18 +189,6 @@ class Importer {
     return left_s > 0;
   }
 
-  // For what may be done twice.
-  [[nodiscard]] Json PostUntilItIsDone(const char* path, const Json& body) const {
-    for (const auto end = std::chrono::steady_clock::now() + kPatience;;
-         std::this_thread::sleep_for(kPause)) {
-      try {
-        return port_.Ask("POST", path, {}, body);
-      } catch (const Refusal& refusal) {
-        if (refusal.status() != kUnavailable || std::chrono::steady_clock::now() > end) throw;
-      }
-    }
-  }
-
   void LeaveOut(const Json& message) {
     problems_ += "ternctl: left out, because the node takes none so large: a message to " +
                  Printable(message.value("topic", "")) + "\n";
@@ -196,7 +197,7 @@ class Importer {
   void SendRetained(const Json& messages) {
     if (messages.empty()) return;
     try {
-      static_cast<void>(PostUntilItIsDone("/import/retained", {{"messages", messages}}));
+      AskUntilItIsDone(port_, "POST", "/import/retained", {}, {{"messages", messages}});
     } catch (const Refusal& refusal) {
       if (refusal.status() != kTooLarge) throw;
       if (messages.size() == 1) return LeaveOut(messages[0]);
@@ -242,7 +243,7 @@ class Importer {
     try {
       const Json body = {{"sessions", sessions}};
       answer = goes_on ? port_.Ask("POST", "/import/sessions", {}, body)
-                       : PostUntilItIsDone("/import/sessions", body);
+                       : AskUntilItIsDone(port_, "POST", "/import/sessions", {}, body);
     } catch (const Refusal& refusal) {
       if (refusal.status() != kTooLarge) throw;
       if (sessions.size() == 1) return SendSmaller(sessions[0]);
@@ -310,7 +311,7 @@ class Importer {
 
 void DemandEmpty(const AdminPort& port) {
   for (const auto& [path, rows] : {std::pair("/sessions", "sessions"), {"/retained", "topics"}}) {
-    if (port.Ask("GET", path, {{"limit", "1"}}).at(rows).empty()) continue;
+    if (AskUntilItIsDone(port, "GET", path, {{"limit", "1"}}).at(rows).empty()) continue;
     throw std::runtime_error(
         "the broker has sessions or retained messages; --replace restores all the same, and what "
         "the backup has, too, is replaced");
