@@ -75,6 +75,7 @@ class ProxiedStore::Way final : public StoreProxy::Way {
   void Send(std::span<const std::uint8_t> requests) override {
     EXPECT_TRUE(ReadRequests(requests, *owner_.leader_));
   }
+  [[nodiscard]] std::size_t backlog() const override { return 0; }
 
  private:
   ProxiedStore& owner_;
@@ -82,7 +83,7 @@ class ProxiedStore::Way final : public StoreProxy::Way {
 
 ProxiedStore::ProxiedStore(const Environment& environment)
     : environment_(environment),
-      proxy_(kNode, environment.events),
+      proxy_(kNode, environment.events, environment.counters),
       door_(std::make_unique<Door>(*this)),
       way_(std::make_unique<Way>(*this)) {
   proxy_.Number(true);

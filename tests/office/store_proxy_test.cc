@@ -42,6 +42,7 @@ class Leader final : public StoreProxy::Way {
   void Send(std::span<const std::uint8_t> requests) override {
     bytes.insert(bytes.end(), requests.begin(), requests.end());
   }
+  [[nodiscard]] std::size_t backlog() const override { return bytes.size(); }
   std::vector<std::uint8_t> bytes;
 };
 
@@ -60,10 +61,31 @@ class StoreProxyTest : public testing::Test {
     end.connection = kClient;
     proxy_.End(end);
   }
+  void Publish(mqtt::QoS qos, std::uint64_t ticket, std::span<const std::uint8_t> payload = {}) {
+    mqtt::MessageView message;
+    message.topic = "t";
+    message.qos = qos;
+    message.payload = payload;
+    proxy_.PublishUnmatched(message, {kClient}, {}, {kClient, ticket});
+  }
+  // Megabytes of QoS 0 that are taken until the first one is dropped, twice the limit at most.
+  std::size_t Flood() {
+    const std::vector<std::uint8_t> payload(std::size_t{1} << 20);
+    std::size_t taken = 0;
+    for (const auto before = Dropped(); taken < 2 * (StoreProxy::kBacklogMax >> 20U); ++taken) {
+      Publish(mqtt::QoS::k0, 0, payload);
+      if (Dropped() != before) break;
+    }
+    return taken;
+  }
+  [[nodiscard]] std::uint64_t Dropped() const {
+    return counters_.dropped[static_cast<std::size_t>(session::DropReason::kHandoffFull)].Value();
+  }
 
   Clients clients_;
+  session::Counters counters_;
   Leader leader_;
-  StoreProxy proxy_{NodeNumber(0), clients_};
+  StoreProxy proxy_{NodeNumber(0), clients_, counters_};
 };
 
 // The node was declared down: its clients are dropped, and their ends come after that.
@@ -124,6 +146,49 @@ TEST_F(StoreProxyTest, TheNextLeaderIsAskedWhatTheLastOneOwed_G1) {
   EXPECT_FALSE(next.bytes.empty());
   proxy_.OnRetainedSet({kClient, 7}, mqtt::Reason::kSuccess);
   EXPECT_THAT(clients_.told, ElementsAre("claimed", "retained"));
+}
+
+TEST_F(StoreProxyTest, TheNextLeaderIsNotAskedForMessagesOfAnEndThatTheLastOneWasTold_G4) {
+  Claim();
+  Publish(mqtt::QoS::k1, 1);
+  proxy_.SetRetained({}, {kClient, 2});
+  End();
+  Leader next;
+  proxy_.SetWay(&next);
+  EXPECT_EQ(proxy_.unanswered().Value(), 1);
+  proxy_.OnEnded(kClient);
+  EXPECT_THAT(clients_.told, ElementsAre("claimed", "ended"));
+}
+
+TEST_F(StoreProxyTest, MessagesOfAnEndThatNobodyWasToldAreKept) {
+  Claim();
+  Publish(mqtt::QoS::k1, 1);
+  proxy_.SetWay(nullptr);
+  End();
+  Leader next;
+  proxy_.SetWay(&next);
+  proxy_.OnPublished({kClient, 1}, true);
+  EXPECT_THAT(clients_.told, ElementsAre("claimed", "published"));
+}
+
+TEST_F(StoreProxyTest, OnlyQos0IsDroppedForALeaderThatIsBehind_G9) {
+  EXPECT_EQ(Flood(), StoreProxy::kBacklogMax >> 20U);
+  const std::size_t before = leader_.bytes.size();
+  Publish(mqtt::QoS::k1, 1);
+  EXPECT_GT(leader_.bytes.size(), before);
+  leader_.bytes.clear();
+  Publish(mqtt::QoS::k0, 0);
+  EXPECT_EQ(Dropped(), 1U);
+}
+
+TEST_F(StoreProxyTest, WhatWaitsBehindEndsIsBoundedLikewise_G9) {
+  for (std::uint32_t slot = 0; slot <= kSliceItems / 2; ++slot) {
+    proxy_.End({{1, slot, 1}, false, {}, 0});
+  }
+  EXPECT_EQ(Flood(), StoreProxy::kBacklogMax >> 20U);
+  proxy_.OnEnded({1, 0, 1});
+  leader_.bytes.clear();
+  EXPECT_EQ(Flood(), StoreProxy::kBacklogMax >> 20U) << "what has gone on counts no more";
 }
 
 }  // namespace

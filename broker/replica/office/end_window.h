@@ -2,7 +2,7 @@
 // its ends would be one long turn (leader/slice.h), and again on each replica that applies them.
 //
 // Only so many ends are unanswered. The next one waits, and all requests behind it, because their
-// order matters. Bounded as the requests are. Home: the worker.
+// order matters. The caller bounds them; bytes() says how much waits. Home: the worker.
 #pragma once
 
 #include <cstddef>
@@ -23,6 +23,7 @@ class EndWindow {
   [[nodiscard]] bool Pass(Request request, bool is_end) {
     if (held_.empty() && Enter(is_end)) return true;
     held_.push_back({{request.begin(), request.end()}, is_end});
+    bytes_ += request.size();
     return false;
   }
   // An end is answered: `send` gets the requests that go now.
@@ -30,14 +31,16 @@ class EndWindow {
   void Answered(const Send& send) {
     if (unanswered_ > 0) --unanswered_;
     for (; !held_.empty() && Enter(held_.front().is_end); held_.pop_front()) {
+      bytes_ -= held_.front().request.size();
       send(held_.front().request);
     }
   }
   // Nothing that was sent will be answered.
   void Reset() {
     held_.clear();
-    unanswered_ = 0;
+    bytes_ = unanswered_ = 0;
   }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
   struct Held {
@@ -55,6 +58,7 @@ class EndWindow {
   const std::size_t size_;
   std::size_t unanswered_ = 0;
   std::deque<Held> held_;
+  std::size_t bytes_ = 0;  // of them
 };
 
 }  // namespace tern::replica

@@ -110,6 +110,7 @@ class Section::WayHere final : public StoreProxy::Way {
  public:
   explicit WayHere(StoreLeader& store) : store_(store) {}
   void Send(std::span<const std::uint8_t> requests) override { asked_.Append(requests); }
+  [[nodiscard]] std::size_t backlog() const override { return asked_.text().size(); }
   void Run() {
     if (asked_.text().empty()) return;
     const std::vector<std::uint8_t> requests = asked_.Take();
@@ -135,6 +136,7 @@ class Section::WayThere final : public StoreProxy::Way {
     stream_.Append(requests);
     stream_.Operation();
   }
+  [[nodiscard]] std::size_t backlog() const override { return stream_.backlog(); }
   void Flush(std::uint64_t now_ms) { stream_.Flush(now_ms); }
   [[nodiscard]] bool broken() const { return stream_.broken(); }
   [[nodiscard]] const std::string& node() const { return node_; }
@@ -148,7 +150,7 @@ Section::Section(const Environment& environment)
     : environment_(environment),
       requests_(kRequests + 2 * environment.number),
       events_(kEvents + 2 * environment.number),
-      proxy_(environment.self, environment.clients, environment.slice_items),
+      proxy_(environment.self, environment.clients, environment.counters, environment.slice_items),
       answers_(std::make_unique<Answers>(*this)) {}
 
 Section::~Section() = default;

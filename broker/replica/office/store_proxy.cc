@@ -8,9 +8,25 @@ namespace tern::replica {
 // ---- Leaders ----------------------------------------------------------------------------------
 
 void StoreProxy::SetWay(Way* way) {
+  if (way_ != nullptr) GiveUpMessagesOfEnded();
   way_ = way;
   ends_.Reset();
   if (way_ != nullptr) Resume();
+}
+
+// The leader that was told of an end may have let the client's next connection in, and lost the
+// last messages of this one. Asked again, they would come behind those of the next (G4).
+void StoreProxy::GiveUpMessagesOfEnded() {
+  const auto is_end = [](const Owed& owed) { return owed.answer == Answer::kEnded; };
+  const auto give_up = [this](const Owed& owed) {
+    if (owed.answer != Answer::kPublished && owed.answer != Answer::kRetainedSet) return false;
+    waiting_.erase(owed.order);
+    unanswered_.Add(-1);
+    return true;
+  };
+  for (auto& [handle, connection] : connections_) {
+    if (std::ranges::any_of(connection.owed, is_end)) std::erase_if(connection.owed, give_up);
+  }
 }
 
 void StoreProxy::Resume() {
@@ -117,6 +133,10 @@ RequestNumber StoreProxy::NextNumber(const session::Ticket& ticket) const {
 void StoreProxy::PublishUnmatched(const mqtt::MessageView& message, const session::Origin& origin,
                                   const Unmatched& unmatched, session::Ticket ticket,
                                   RequestNumber number) {
+  const bool may_drop = ticket.number == 0 && message.qos == mqtt::QoS::k0;
+  if (may_drop && way_ != nullptr && ends_.bytes() + way_->backlog() > kBacklogMax) {
+    return counters_.Drop(session::DropReason::kHandoffFull);
+  }
   if (number.number == 0) number = NextNumber(ticket);
   writer_.PublishUnmatched(message, {}, origin, unmatched, ticket, number);
   if (ticket.number == 0) return Send();

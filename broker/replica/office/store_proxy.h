@@ -5,10 +5,11 @@
 //
 // Requests are kept until they are answered, and of each connection what a new leader has to know:
 // SetWay() tells it all that, so clients stay connected and nothing that was asked is lost when the
-// leader dies (DESIGN, rules 6 and 9). What nobody is owed an answer for (QoS 0) is lost with it.
+// leader dies (DESIGN, rules 6 and 9). What nobody is owed an answer for is lost with it: QoS 0,
+// and what a connection has left unacknowledged whose end that leader was told.
 //
 // Bounded by the windows of the clients: a connection waits for as many answers as its limits let
-// it have. Home: the worker.
+// it have; and QoS 0 by kBacklogMax. Home: the worker.
 #pragma once
 
 #include <cstddef>
@@ -23,6 +24,7 @@
 #include "broker/replica/leader/slice.h"
 #include "broker/replica/office/end_window.h"
 #include "broker/replica/office/requests.h"
+#include "broker/session/counters.h"
 #include "broker/session/store.h"
 #include "storage/base/counter.h"
 
@@ -30,17 +32,23 @@ namespace tern::replica {
 
 class StoreProxy final : public session::StoreEvents {
  public:
+  // Bytes that wait for the leader, beyond which QoS 0 is dropped (DropReason::kHandoffFull).
+  static constexpr std::size_t kBacklogMax = std::size_t{64} << 20;
+
   // To whoever leads now.
   class Way {
    public:
     virtual ~Way() = default;
     // Encoded requests, behind those before.
     virtual void Send(std::span<const std::uint8_t> requests) = 0;
+    // Bytes of them that the leader has not taken yet.
+    [[nodiscard]] virtual std::size_t backlog() const = 0;
   };
 
   // Half a slice of ends, as those of all nodes come together.
-  StoreProxy(NodeNumber self, session::StoreEvents& clients, std::size_t slice_items = kSliceItems)
-      : self_(self), clients_(clients), ends_((slice_items + 1) / 2) {}
+  StoreProxy(NodeNumber self, session::StoreEvents& clients, session::Counters& counters,
+             std::size_t slice_items = kSliceItems)
+      : self_(self), clients_(clients), counters_(counters), ends_((slice_items + 1) / 2) {}
 
   // Another leader, or (null) none: then requests wait. Never called from within Way::Send().
   void SetWay(Way* way);
@@ -146,9 +154,11 @@ class StoreProxy final : public session::StoreEvents {
   bool Answered(net::ConnectionHandle connection, Answer answer, std::uint64_t number);
   [[nodiscard]] Connection* Find(net::ConnectionHandle connection);
   void Resume();
+  void GiveUpMessagesOfEnded();
 
   const NodeNumber self_;
   session::StoreEvents& clients_;
+  session::Counters& counters_;
   Way* way_ = nullptr;
   EndWindow ends_;
   RequestWriter writer_;

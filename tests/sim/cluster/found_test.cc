@@ -66,6 +66,31 @@ TEST(OnceFound, AFirstPreVoteInVainCostsNoElectionTimeout) {
   });
 }
 
+// The leader takes the end of a connection and lets the next one in while the last message of the
+// first is not committed. Its node hears nothing of all that, and asks the next leader.
+TEST(OnceFound, WhatAnEndedConnectionLeftUnansweredComesNotAfterItsSuccessor_G4) {
+  ExpectHarmless([](Scene& s) {
+    Actor& reader = s.Enter("reader", s.other(0), Session::kDurable);
+    Actor& writer = s.Enter("writer", s.other(1));
+    reader.Wants("t");
+    s.Until("both are there", [&] { return reader.subscribed() && writer.up(); });
+    Lose(s, IsOfShard);
+    s.Hold(s.leader(), s.other(1), LaneClass::kMessages);
+    writer.Says("t", 2);
+    s.Run(50 * kMillisecond);
+    writer.Dies();
+    s.Run(50 * kMillisecond);
+    s.Lead(writer, s.other(0));
+    writer.Returns();
+    s.Until("it is back", [&] { return writer.up(); });
+    writer.Says("t", 2);
+    s.Kill(s.leader());
+    s.net().SetTamper(nullptr);
+    s.Release();
+    s.Until("the newer message is taken", [&] { return writer.heard(); });
+  });
+}
+
 TEST(OnceFound, NodesDoNotLeaveWhileShardsCountOnTheirVotes_G1) {
   ExpectHarmless([](Scene& s) {
     Actor& client = s.Enter("client", s.leader(), Session::kDurable);
