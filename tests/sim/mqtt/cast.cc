@@ -168,7 +168,7 @@ class RetainedReader final : public Client {
       if (stage_.draining() && left_.empty()) return;
       topic_ = stage_.draining() ? left_.back() : topics_[rng_.Below(topics_.size())];
       filters_ = {{topic_, 2}};
-      got_ = false;
+      got_ = early_ = false;
       const Stage::Shown& shown = stage_.retained[topic_];
       const bool is_set = shown.set && shown.busy == 0;
       wait_ = is_set ? kLong + stage_.stall_max() : kShort;
@@ -176,18 +176,18 @@ class RetainedReader final : public Client {
       if (Connect()) until_ = UINT64_MAX;
     } else if (Settled()) {
       if (until_ == UINT64_MAX) {
-        until_ = stage_.now() + wait_;
+        until_ = stage_.now() + (early_ ? kLong + stage_.stall_max() : wait_);
         looks_ = 0;
       }
       if (got_ && until_ > stage_.now() + kLinger) until_ = stage_.now() + kLinger;
       // Time may leap over all that there was to wait.
       if (stage_.now() < until_ || (!got_ && ++looks_ < kLooks)) return;
-      if (got_ || sure_) Tell(Kind::kRead, *wire_).filter = topic_;
+      if (got_ || early_ || sure_) Tell(Kind::kRead, *wire_).filter = topic_;
       if (stage_.draining() && topic_ == left_.back()) left_.pop_back();
       rng_.Chance(0.5) ? Leave() : Drop();
     }
   }
-  void OnGot() override { got_ = true; }
+  void OnGot() override { (Settled() ? got_ : early_) = true; }
 
   const std::vector<std::string> topics_;
   std::vector<std::string> left_;  // to be read in the end
@@ -195,7 +195,8 @@ class RetainedReader final : public Client {
   Micros wait_ = 0, until_ = 0;
   int looks_ = 0;  // since then
   bool got_ = false;
-  bool sure_ = false;  // that there is nothing, if nothing comes
+  bool early_ = false;  // a live copy came before the SUBACK: the stored value is still to come
+  bool sure_ = false;   // that there is nothing, if nothing comes
 };
 
 // One life after another with a will: ended without a word, by DISCONNECT, by the broker's end, or
