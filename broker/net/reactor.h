@@ -60,6 +60,9 @@ class Reactor final : public Loop {
   // Before Start(): who is told of callers. Must be there until the reactor has ended.
   void SetPorter(Porter& porter) noexcept { porter_ = &porter; }
 
+  // Home thread: it had no licence when it last looked, so input may wait that it has not read.
+  [[nodiscard]] bool frozen() const noexcept { return frozen_; }
+
   // Home thread: takes a connected, opened pipe over and asks `factory` for its handler. `facts`
   // (null for a plain connection): what its layers learnt. Null when refused; all is closed then.
   Connection* Adopt(std::unique_ptr<Pipe> pipe, const PeerAddress& peer, HandlerFactory& factory,

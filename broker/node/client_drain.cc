@@ -33,7 +33,8 @@ void ClientDrain::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   const auto connected = static_cast<std::size_t>(
       std::ranges::count_if(clients, [](const auto& client) { return client != nullptr; }));
   const std::uint64_t steps = end_ms_ > now_ms ? (end_ms_ - now_ms) / kStepMs + 1 : 1;
-  std::size_t go = (connected + steps - 1) / steps;
+  // Frozen, it could not tell them why, and would miss a DISCONNECT that waits to be read (G6).
+  std::size_t go = sessions_.reactor().frozen() ? 0 : (connected + steps - 1) / steps;
   left_.Set(static_cast<std::int64_t>(connected));
   for (std::size_t slot = 0; slot < clients.size() && go > 0; ++slot) {
     session::Client* const client = sessions_.clients()[slot].get();

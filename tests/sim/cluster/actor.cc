@@ -34,6 +34,12 @@ void Actor::Dies() {
   Drop();
 }
 
+void Actor::SaysGoodbye() {
+  dead_ = true;
+  Leave();
+  wire_->Pump();
+}
+
 void Actor::Remembers(const std::string& topic) {
   Tell(mqtt::Kind::kRead, *wire_).filter = topic;
 }

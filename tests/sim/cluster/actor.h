@@ -25,6 +25,8 @@ class Actor final : public mqtt::Client {
   void Moves();
   // Its connection breaks, and it does not come back.
   void Dies();
+  // The same by DISCONNECT; it waits until the broker closes.
+  void SaysGoodbye();
   // It does after all.
   void Returns() { dead_ = false; }
   // What it has last been given of this topic is what it will remember.

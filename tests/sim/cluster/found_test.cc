@@ -91,6 +91,30 @@ TEST(OnceFound, WhatAnEndedConnectionLeftUnansweredComesNotAfterItsSuccessor_G4)
   });
 }
 
+TEST(OnceFound, ANodeWithoutLeaseSendsNobodyAwayWhoseGoodbyeItHasNotRead_G6) {
+  ExpectHarmless([](Scene& s) {
+    Actor& watcher = s.Enter("watcher", s.leader(), Session::kDurable);
+    watcher.Wants("w/#");
+    s.Until("it watches", [&] { return watcher.subscribed(); });
+    std::vector<Actor*> fleet;
+    while (fleet.size() < 4) {
+      fleet.push_back(&s.Enter("device-" + std::to_string(fleet.size()), s.other(0)));
+      fleet.back()->LeavesWill("w/1", 1);
+    }
+    s.Until("all are there", [&] { return std::ranges::all_of(fleet, &Actor::up); });
+    s.Dismiss(s.other(0), s.leader());
+    s.Until("the first is sent away", [&] { return !std::ranges::all_of(fleet, &Actor::up); });
+    for (Scene::Place node = 0; node < 3; ++node) s.Pause(node);
+    for (Actor* device : fleet) {
+      if (device->up()) device->SaysGoodbye();
+    }
+    s.Run(2300 * kMillisecond);
+    s.Resume(s.other(0));
+    s.Run(300 * kMillisecond);
+    for (const Scene::Place node : {s.leader(), s.other(1)}) s.Resume(node);
+  });
+}
+
 TEST(OnceFound, NodesDoNotLeaveWhileShardsCountOnTheirVotes_G1) {
   ExpectHarmless([](Scene& s) {
     Actor& client = s.Enter("client", s.leader(), Session::kDurable);
