@@ -228,6 +228,7 @@ class RetainedReader(Client):
         self.topics = topics
         self._topic, self._read = None, 0
         self._since, self._until = None, 0.0  # the SUBACK
+        self._early = False  # a live copy came before it: the stored value is still to come
         self._left = list(topics)  # to be read once more in the end
 
     def act(self, now):
@@ -235,6 +236,7 @@ class RetainedReader(Client):
         if self.state == AWAY and (not self.world.draining or self._left):
             self._topic = self._left[-1] if self.world.draining else self.random.choice(self.topics)
             self.filters, self._read, self._since = {self._topic: 2}, 0, None
+            self._early = False
             self.connect(now)
         elif self.settled():
             if self._since is None:
@@ -251,10 +253,13 @@ class RetainedReader(Client):
 
     def _must_come(self):
         shared = self.world.retained.get(self._topic)
-        return not self._read and shared and shared["set"] and not shared["deletes"]
+        return not self._read and (self._early or shared and shared["set"] and not shared["deletes"])
 
     def on_got(self, topic, message, published):
-        self._read = self._read or 1
+        if self.settled():
+            self._read = self._read or 1
+        else:
+            self._early = True
 
     def idle(self):
         return not self._left and self.state == AWAY
