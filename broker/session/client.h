@@ -49,6 +49,8 @@ class Client final : public net::Handler, private net::TimerOwner {
   [[nodiscard]] net::ConnectionHandle handle() const noexcept { return connection_.handle(); }
   [[nodiscard]] Sessions& sessions() noexcept { return sessions_; }
   [[nodiscard]] std::string_view client_id() const noexcept { return client_id_; }
+  // It has sent DISCONNECT, and is closed as soon as that is recorded.
+  [[nodiscard]] bool ending() const noexcept { return state_ == State::kEnding; }
 
   // Deliveries to an ephemeral session.
   void Deliver(Publication& publication, const Grant& grant) {

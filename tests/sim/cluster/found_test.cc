@@ -91,23 +91,40 @@ TEST(OnceFound, WhatAnEndedConnectionLeftUnansweredComesNotAfterItsSuccessor_G4)
   });
 }
 
+// The clients of other(0), which is leaving, have wills and say goodbye once `trouble` has begun.
+void SayGoodbyeInADrain(Scene& s, const std::function<void()>& trouble) {
+  Actor& watcher = s.Enter("watcher", s.leader(), Session::kDurable);
+  watcher.Wants("w/#");
+  s.Until("it watches", [&] { return watcher.subscribed(); });
+  std::vector<Actor*> fleet;
+  while (fleet.size() < 4) {
+    fleet.push_back(&s.Enter("device-" + std::to_string(fleet.size()), s.other(0)));
+    fleet.back()->LeavesWill("w/1", 1);
+  }
+  s.Until("all are there", [&] { return std::ranges::all_of(fleet, &Actor::up); });
+  s.Dismiss(s.other(0), s.leader());
+  s.Until("the first is sent away", [&] { return !std::ranges::all_of(fleet, &Actor::up); });
+  trouble();
+  for (Actor* device : fleet) {
+    if (device->up()) device->SaysGoodbye();
+  }
+}
+
+TEST(OnceFound, ADrainClosesNobodyWhoseGoodbyeIsNotCommitted_G6) {
+  ExpectHarmless([](Scene& s) {
+    SayGoodbyeInADrain(s, [&] { Lose(s, IsOfShard); });
+    s.Run(600 * kMillisecond);
+    s.Kill(s.other(0));
+    s.Kill(s.leader());
+    s.net().SetTamper(nullptr);
+  });
+}
+
 TEST(OnceFound, ANodeWithoutLeaseSendsNobodyAwayWhoseGoodbyeItHasNotRead_G6) {
   ExpectHarmless([](Scene& s) {
-    Actor& watcher = s.Enter("watcher", s.leader(), Session::kDurable);
-    watcher.Wants("w/#");
-    s.Until("it watches", [&] { return watcher.subscribed(); });
-    std::vector<Actor*> fleet;
-    while (fleet.size() < 4) {
-      fleet.push_back(&s.Enter("device-" + std::to_string(fleet.size()), s.other(0)));
-      fleet.back()->LeavesWill("w/1", 1);
-    }
-    s.Until("all are there", [&] { return std::ranges::all_of(fleet, &Actor::up); });
-    s.Dismiss(s.other(0), s.leader());
-    s.Until("the first is sent away", [&] { return !std::ranges::all_of(fleet, &Actor::up); });
-    for (Scene::Place node = 0; node < 3; ++node) s.Pause(node);
-    for (Actor* device : fleet) {
-      if (device->up()) device->SaysGoodbye();
-    }
+    SayGoodbyeInADrain(s, [&] {
+      for (Scene::Place node = 0; node < 3; ++node) s.Pause(node);
+    });
     s.Run(2300 * kMillisecond);
     s.Resume(s.other(0));
     s.Run(300 * kMillisecond);
