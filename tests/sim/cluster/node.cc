@@ -222,8 +222,10 @@ Node::~Node() {
     return {Status::Kind::kIo, "the process is gone"};
   });
   gone_ = true;
-  cluster_->Stop();
   for (const auto& sessions : sessions_) sessions->DropAll("the process is gone");
+  // A real node's reactors have ended before Stop(). These turn on, and may have a drain to begin.
+  for (const auto& reactor : reactors_) reactor->RunTurn(0);
+  cluster_->Stop();
   const Afterlife afterlife(*this);
   for (int turn = 0; turn < 6; ++turn) {
     for (const auto& reactor : reactors_) reactor->RunTurn(0);
