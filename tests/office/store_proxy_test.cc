@@ -72,7 +72,7 @@ class StoreProxyTest : public testing::Test {
   std::size_t Flood() {
     const std::vector<std::uint8_t> payload(std::size_t{1} << 20);
     std::size_t taken = 0;
-    for (const auto before = Dropped(); taken < 2 * (StoreProxy::kBacklogMax >> 20U); ++taken) {
+    for (const auto before = Dropped(); taken < 2 * (kBacklogMax >> 20U); ++taken) {
       Publish(mqtt::QoS::k0, 0, payload);
       if (Dropped() != before) break;
     }
@@ -172,7 +172,7 @@ TEST_F(StoreProxyTest, MessagesOfAnEndThatNobodyWasToldAreKept) {
 }
 
 TEST_F(StoreProxyTest, OnlyQos0IsDroppedForALeaderThatIsBehind_G9) {
-  EXPECT_EQ(Flood(), StoreProxy::kBacklogMax >> 20U);
+  EXPECT_EQ(Flood(), kBacklogMax >> 20U);
   const std::size_t before = leader_.bytes.size();
   Publish(mqtt::QoS::k1, 1);
   EXPECT_GT(leader_.bytes.size(), before);
@@ -185,10 +185,10 @@ TEST_F(StoreProxyTest, WhatWaitsBehindEndsIsBoundedLikewise_G9) {
   for (std::uint32_t slot = 0; slot <= kSliceItems / 2; ++slot) {
     proxy_.End({{1, slot, 1}, false, {}, 0});
   }
-  EXPECT_EQ(Flood(), StoreProxy::kBacklogMax >> 20U);
+  EXPECT_EQ(Flood(), kBacklogMax >> 20U);
   proxy_.OnEnded({1, 0, 1});
   leader_.bytes.clear();
-  EXPECT_EQ(Flood(), StoreProxy::kBacklogMax >> 20U) << "what has gone on counts no more";
+  EXPECT_EQ(Flood(), kBacklogMax >> 20U) << "what has gone on counts no more";
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "broker/replica/leader/store_leader.h"
+#include "broker/replica/office/backlog.h"
 #include "broker/replica/office/wire_fields.h"
 #include "broker/replica/shard/message_fields.h"
 #include "storage/base/log.h"
@@ -25,9 +26,6 @@ enum class WordKind : std::uint8_t {
 };
 
 constexpr std::uint8_t kPlainFlag = 1;
-
-// QoS 0 for a node that is so far behind is dropped.
-constexpr std::size_t kNeighbourBacklogMax = std::size_t{64} << 20;
 
 // Records of QoS 0 that are confirmed at once; until then their sender keeps them.
 constexpr std::size_t kUntoldRecords = 64;
@@ -322,7 +320,7 @@ void Neighbours::Publish(NodeNumber number, const mqtt::MessageView& message,
     return;
   }
   Node& node = found->second;
-  if (message.qos == mqtt::QoS::k0 && node.stream->backlog() > kNeighbourBacklogMax) {
+  if (message.qos == mqtt::QoS::k0 && node.stream->backlog() > kBacklogMax) {
     environment_.counters.Drop(session::DropReason::kHandoffFull);
     return;
   }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/replica/office/backlog.h"
 #include "broker/replica/office/events.h"
 #include "broker/replica/office/requests.h"
 #include "storage/base/check.h"
@@ -16,9 +17,6 @@ namespace {
 // Of the first section; the others' follow. Number 1 is the neighbours'.
 constexpr std::uint32_t kRequests = 2;
 constexpr std::uint32_t kEvents = 3;
-
-// QoS 0 for clients of a node that is so far behind is dropped.
-constexpr std::size_t kBacklogMax = std::size_t{64} << 20;
 
 }  // namespace
 

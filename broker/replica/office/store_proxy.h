@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "broker/replica/leader/slice.h"
+#include "broker/replica/office/backlog.h"
 #include "broker/replica/office/end_window.h"
 #include "broker/replica/office/requests.h"
 #include "broker/session/counters.h"
@@ -32,9 +33,6 @@ namespace tern::replica {
 
 class StoreProxy final : public session::StoreEvents {
  public:
-  // Bytes that wait for the leader, beyond which QoS 0 is dropped (DropReason::kHandoffFull).
-  static constexpr std::size_t kBacklogMax = std::size_t{64} << 20;
-
   // To whoever leads now.
   class Way {
    public:
