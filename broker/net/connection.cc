@@ -36,7 +36,7 @@ Connection::~Connection() {
 // Output.
 
 bool Connection::Touch() {
-  if ((state_ & (kFinishing | kDead)) != 0) return false;
+  if ((state_ & (kOutputEnds | kDead)) != 0) return false;
   state_ |= kTouched;
   reactor_.touched_.push_back(handle_);
   return true;
@@ -135,7 +135,7 @@ void Connection::AfterWrite() {
   AccountOutput();
   if (output_.pending_bytes() <= reactor_.limits().output_low_water) BelowLowWater();
   const bool sent = output_.empty() && !pipe_->wants_write();
-  if ((state_ & kFinishing) == 0 || !sent) return;
+  if ((state_ & kOutputEnds) == 0 || !sent) return;
   if ((state_ & kFinSent) == 0) {
     state_ |= kFinSent;
     pipe_->ShutdownWrite(cause_);
@@ -197,7 +197,7 @@ void Connection::ResumeReading(PauseCause cause) {
 
 void Connection::CloseAfterFlush(CloseCause cause, std::uint32_t linger_ms) {
   if (closing()) return;
-  if ((state_ & kTouched) == 0) Touch();  // The end of the turn sends the FIN.
+  WantFlush();  // The end of the turn sends the FIN.
   cause_ = cause;
   state_ |= kFinishing;
   state_ &= ~kDeliverRest;
@@ -214,13 +214,26 @@ void Connection::CloseBehindPeer(CloseCause cause) {
   if (!has_goodbye) state_ |= kPeerDone;
 }
 
+void Connection::HalfClose(CloseCause cause, std::uint32_t linger_ms) {
+  if (closing() || half_closed()) return;
+  WantFlush();
+  cause_ = cause;
+  state_ |= kHalfClosed;
+  finish_ = std::make_unique<Finish>(*this, linger_ms);
+}
+
+void Connection::Stop(std::uint32_t linger_ms) {
+  if (closing() || handler_->OnStop(*this)) return;
+  CloseAfterFlush(CloseCause::kShutdown, linger_ms);
+}
+
 void Connection::CloseNow(CloseCause cause) {
   Fail(cause);
 }
 
 void Connection::Fail(CloseCause cause) {
   if ((state_ & kDead) != 0) return;
-  if ((state_ & kFinishing) == 0) cause_ = cause;
+  if ((state_ & kOutputEnds) == 0) cause_ = cause;
   state_ |= kDead;
   WantClosing();
 }

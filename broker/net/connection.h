@@ -8,6 +8,7 @@
 //   open --CloseAfterFlush--> finishing (handler told; flush, FIN, discard input, wait for the
 //   peer) open, finishing --CloseNow, error, deadline--> dead (handler told; destroyed in the same
 //   turn)
+//   open --HalfClose--> half closed (flush, FIN; as open for input and for closing)
 #pragma once
 
 #include <cstddef>
@@ -105,11 +106,16 @@ class Connection {
   // The same for a peer that has said that it goes and sends nothing more: it is not waited for,
   // unless a layer of the pipe has a goodbye of its own.
   void CloseBehindPeer(CloseCause cause);
+  // Ends this direction only, behind what was appended so far; later output is dropped. The handler
+  // gets input as before, and OnClosed() with `cause` when the peer has closed, after `linger_ms`
+  // at the latest.
+  void HalfClose(CloseCause cause, std::uint32_t linger_ms);
+  [[nodiscard]] bool half_closed() const noexcept { return (state_ & kHalfClosed) != 0; }
   // Ends the connection in this turn; unsent output is lost.
   void CloseNow(CloseCause cause);
   // Why a layer of the pipe refused the peer: a static sentence; empty when none did.
   [[nodiscard]] std::string_view trouble() const { return pipe_->trouble(); }
-  // Either was called, or the peer or a limit ended it: nothing that is appended will be sent.
+  // It was closed, by a call, the peer or a limit: no more input, and nothing new will be sent.
   [[nodiscard]] bool closing() const noexcept { return (state_ & (kFinishing | kDead)) != 0; }
 
   static constexpr std::uint32_t kDefaultLingerMs = 2000;
@@ -138,16 +144,18 @@ class Connection {
     kDead = 1U << 15,           // To be destroyed.
     kTold = 1U << 16,           // OnClosed() was called.
     kTellsRoom = 1U << 17,      // Events tell when there is room to write.
-    kFirstPause = 1U << 18,     // From here on: one bit per PauseCause.
+    kHalfClosed = 1U << 18,     // HalfClose() was called.
+    kFirstPause = 1U << 19,     // From here on: one bit per PauseCause.
+    kOutputEnds = kFinishing | kHalfClosed,
     kPaused = ((1U << kPauseCauses) - 1) * kFirstPause,
   };
   static constexpr std::uint32_t PausedBy(PauseCause cause) noexcept {
     return kFirstPause << static_cast<unsigned>(cause);
   }
 
-  // False when the connection is closing; otherwise it is (now) in the list of those to flush.
+  // False when the output has ended; otherwise it is (now) in the list of those to flush.
   bool MayAppend() {
-    if ((state_ & (kTouched | kFinishing | kDead)) == kTouched) [[likely]] {
+    if ((state_ & (kTouched | kOutputEnds | kDead)) == kTouched) [[likely]] {
       return true;
     }
     return Touch();
@@ -165,6 +173,7 @@ class Connection {
   void Flush();
   void TellDrained();
   void TellClosed();
+  void Stop(std::uint32_t linger_ms);
 
   void WriteSome();
   bool Written(const IoResult& result, std::size_t offered);

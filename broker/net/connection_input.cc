@@ -37,7 +37,8 @@ void Connection::OnEvent(std::uint32_t events) {
   state_ |= kReadable;
   state_ &= ~kReadNeedsWrite;
   // Nobody reads a paused connection, so its breaking must be seen here.
-  const bool broken = (events & (EPOLLHUP | EPOLLERR)) != 0;
+  // Behind a FIN of ours EPOLLHUP only says that the peer's has come, perhaps with input before it.
+  const bool broken = (events & EPOLLERR) != 0 || ((events & EPOLLHUP) != 0 && !half_closed());
   if (broken && reading_paused() && !closing()) Fail(CloseCause::kPeerReset);
   WantRead();
 }

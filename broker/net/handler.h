@@ -33,6 +33,12 @@ class Handler {
   virtual InputResult OnBytes(Connection& connection, std::span<const std::uint8_t> bytes) = 0;
   // The output was above the high-water mark and has fallen to the low-water mark.
   virtual void OnDrained(Connection& connection) { (void)connection; }
+  // The reactor stops. True: the handler sees to the end, for which the reactor waits no longer
+  // than for any other; false: the reactor closes the connection.
+  virtual bool OnStop(Connection& connection) {
+    (void)connection;
+    return false;
+  }
   // Exactly once, whoever closed; later in the turn in which it was decided. After it neither the
   // connection nor the handle may be used (after CloseAfterFlush() the reactor finishes alone).
   virtual void OnClosed(Connection& connection, CloseCause cause) = 0;

@@ -211,8 +211,7 @@ void Reactor::EndClosing() {
 void Reactor::OnStop() {
   stop_deadline_ms_ = now_ms() + options_.stop_linger_ms;
   for (const Slot& slot : slots_) {
-    if (slot.connection == nullptr) continue;
-    slot.connection->CloseAfterFlush(CloseCause::kShutdown, options_.stop_linger_ms);
+    if (slot.connection != nullptr) slot.connection->Stop(options_.stop_linger_ms);
   }
 }
 

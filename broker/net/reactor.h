@@ -8,7 +8,7 @@
 // connection that has more to read stays in the list for the next turn, so none starves another.
 // Home thread: as Loop. Stop: RequestStop() closes what is still open (kShutdown, output flushed)
 // and ends when all are gone, after stop_linger_ms at the latest. Handlers that want to say goodbye
-// do so before.
+// do so in Handler::OnStop().
 //
 // With a licence that has run out the reactor is *frozen*: it reads no connection and writes none,
 // and what they bring waits. Whoever renews the licence wakes it.

@@ -179,6 +179,39 @@ TEST_F(Closing, CloseAfterFlushOfAPausedConnection) {
   EXPECT_TRUE(link->handler.received.empty());
 }
 
+TEST_F(Closing, AHalfCloseEndsTheOutputAndNotTheInput) {
+  auto link = Connect();
+  link->connection->Append(AsBytes("last"));
+  link->connection->HalfClose(CloseCause::kShutdown, 60'000);
+  link->connection->Append(AsBytes("dropped"));
+  EXPECT_EQ(ReceiveToEnd(*link), "last");
+  EXPECT_EQ(link->handler.closed_calls, 0);
+  ASSERT_TRUE(SendAll(*link, "late"));
+  link->far->Close();
+  ExpectGone(*link, CloseCause::kShutdown);
+  EXPECT_EQ(link->handler.received, "late");
+}
+
+TEST_F(Closing, AHalfClosedConnectionThatIsPausedKeepsWhatCameBeforeThePeersEnd) {
+  auto link = Connect();
+  link->connection->PauseReading(PauseCause::kAnswer);
+  link->connection->HalfClose(CloseCause::kShutdown, 60'000);
+  EXPECT_EQ(ReceiveToEnd(*link), "");
+  ASSERT_TRUE(SendAll(*link, "late"));
+  link->far->Close();
+  Turn(3);
+  ASSERT_EQ(link->handler.closed_calls, 0);
+  link->connection->ResumeReading(PauseCause::kAnswer);
+  ExpectGone(*link, CloseCause::kShutdown);
+  EXPECT_EQ(link->handler.received, "late");
+}
+
+TEST_F(Closing, AHalfCloseGivesUpAtTheDeadline) {
+  auto link = Connect();
+  link->connection->HalfClose(CloseCause::kShutdown, 30);
+  ExpectGone(*link, CloseCause::kShutdown);  // The far end stays open.
+}
+
 TEST_F(Closing, CloseAfterFlushGivesUpAtTheDeadline) {
   auto link = Connect();
   link->connection->Append(AsBytes("last"));
