@@ -38,11 +38,10 @@ void ClientDrain::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   left_.Set(static_cast<std::int64_t>(connected));
   for (std::size_t slot = 0; slot < clients.size() && go > 0; ++slot) {
     session::Client* const client = sessions_.clients()[slot].get();
-    // A close would tell who has said goodbye that its will is gone, before it is (G6).
     if (client == nullptr || client->ending()) continue;
     --go;
-    client->Close(mqtt::Reason::kUseAnotherServer, "this node lets its clients go to the others",
-                  net::CloseCause::kShutdown);
+    client->SendAway(mqtt::Reason::kUseAnotherServer,
+                     "this node lets its clients go to the others");
   }
   sessions_.Arm(timer, now_ms + kStepMs);
 }

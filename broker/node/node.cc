@@ -334,13 +334,7 @@ void Node::Stop() {
   if (api_ != nullptr) api_->Close();
   if (nodes_ != nullptr) nodes_->EndAnswering();
   calls_->Stop();
-  for (std::size_t i = 0; i < reactors_.size(); ++i) {
-    session::Sessions* sessions = sessions_[i].get();
-    reactors_[i]->PostCall([sessions] {
-      sessions->CloseAll(mqtt::Reason::kServerShuttingDown, "the broker is shutting down");
-    });
-    reactors_[i]->RequestStop();
-  }
+  for (const auto& reactor : reactors_) reactor->RequestStop();
   for (const auto& reactor : reactors_) reactor->Join();
   authority_.Stop();
   if (cluster_ != nullptr) LeaveOthers();

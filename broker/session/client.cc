@@ -23,6 +23,10 @@ std::uint64_t KeepAliveMs(const Terms& terms) {
 // A publish that nobody answers ends the connection after this (DESIGN, section 4).
 constexpr std::uint64_t kUnansweredMsMax = 10'000;
 
+// How long a client that was sent away is heard. Less than a reactor waits when it stops, so that
+// the will of one that does not close still goes out.
+constexpr std::uint32_t kHeardAfterCloseMs = 1000;
+
 // A packet up to this size has to be complete within the keep alive.
 constexpr std::size_t kSmallPacketBytes = std::size_t{64} << 10;
 
@@ -244,18 +248,35 @@ Client::Ending& Client::EndsBecause(Reason reason, std::string_view why, const c
 }
 
 void Client::Close(Reason reason, std::string_view why, net::CloseCause cause, const char* rule) {
-  if (state_ == State::kClosed) return;
-  const bool may_say_so =
-      accepted_ && terms_.version == mqtt::Version::k5 && state_ == State::kConnected;
+  if (state_ == State::kClosed || state_ == State::kEnding) return;
   EndsBecause(reason, why, rule);
+  SayWhy(reason, why);
   state_ = State::kClosed;
-  if (may_say_so) {
-    mqtt::Disconnect disconnect;
-    disconnect.reason = reason;
-    if (terms_.request_problem_information) disconnect.properties.reason_string = why;
-    Send(connection_, terms_, disconnect);
-  }
   connection_.CloseAfterFlush(cause);
+}
+
+void Client::SendAway(Reason reason, std::string_view why) {
+  if (ending()) return;
+  if (state_ != State::kConnected || !has_will_) {
+    return Close(reason, why, net::CloseCause::kShutdown);
+  }
+  EndsBecause(reason, why);
+  SayWhy(reason, why);
+  connection_.HalfClose(net::CloseCause::kShutdown, kHeardAfterCloseMs);
+}
+
+void Client::SayWhy(Reason reason, std::string_view why) {
+  if (!accepted_ || terms_.version != mqtt::Version::k5 || state_ != State::kConnected) return;
+  mqtt::Disconnect disconnect;
+  disconnect.reason = reason;
+  if (terms_.request_problem_information) disconnect.properties.reason_string = why;
+  Send(connection_, terms_, disconnect);
+}
+
+bool Client::OnStop(net::Connection& connection) {
+  (void)connection;
+  SendAway(Reason::kServerShuttingDown, "the broker is shutting down");
+  return true;
 }
 
 void Client::Drop(std::string_view why) {
@@ -266,7 +287,7 @@ void Client::Drop(std::string_view why) {
 }
 
 void Client::OnClosed(net::Connection& connection, net::CloseCause cause) {
-  if (state_ != State::kClosed && state_ != State::kEnding) {
+  if (ending_ == nullptr) {
     const std::string_view trouble = connection.trouble();
     EndsBecause(Reason::kUnspecifiedError, trouble.empty() ? net::ToString(cause) : trouble)
         .by_client = cause == net::CloseCause::kPeerClosed || cause == net::CloseCause::kPeerReset;

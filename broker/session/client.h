@@ -44,13 +44,16 @@ class Client final : public net::Handler, private net::TimerOwner {
   net::InputResult OnBytes(net::Connection& connection,
                            std::span<const std::uint8_t> bytes) override;
   void OnDrained(net::Connection& connection) override;
+  bool OnStop(net::Connection& connection) override;
   void OnClosed(net::Connection& connection, net::CloseCause cause) override;
 
   [[nodiscard]] net::ConnectionHandle handle() const noexcept { return connection_.handle(); }
   [[nodiscard]] Sessions& sessions() noexcept { return sessions_; }
   [[nodiscard]] std::string_view client_id() const noexcept { return client_id_; }
-  // It has sent DISCONNECT, and is closed as soon as that is recorded.
-  [[nodiscard]] bool ending() const noexcept { return state_ == State::kEnding; }
+  // It has sent DISCONNECT or was sent away, and its end needs no further call.
+  [[nodiscard]] bool ending() const noexcept {
+    return state_ == State::kEnding || connection_.half_closed();
+  }
 
   // Deliveries to an ephemeral session.
   void Deliver(Publication& publication, const Grant& grant) {
@@ -61,7 +64,7 @@ class Client final : public net::Handler, private net::TimerOwner {
     outbound_.Deliver(publication, grant);
   }
   [[nodiscard]] bool MayReceive(std::string_view topic) { return outbound_.MayReceive(topic); }
-  [[nodiscard]] bool has_room() const noexcept { return outbound_.has_room(); }
+  [[nodiscard]] bool has_room() const noexcept { return outbound_.has_room() && !ending(); }
   void SubscriptionMoved(std::uint32_t place, std::uint32_t position) {
     subscriptions_->Moved(place, position);
   }
@@ -94,9 +97,13 @@ class Client final : public net::Handler, private net::TimerOwner {
   void CheckStillKnown();
 
   // Ends the connection: a 5.0 client is told the reason, the log and the metrics say `why`, and
-  // `rule` where something refused the client. Both are static.
+  // `rule` where something refused the client. Both are static. Who has sent DISCONNECT is not
+  // closed before that is recorded: the close tells it that its will is gone (G6).
   void Close(mqtt::Reason reason, std::string_view why, net::CloseCause cause,
              const char* rule = "");
+  // The same for a client that has done nothing wrong, and whose own DISCONNECT may be on its way.
+  // If it has a will, it is heard until it closes, for a second at most (G6).
+  void SendAway(mqtt::Reason reason, std::string_view why);
   // Ends it without another byte.
   void Drop(std::string_view why);
 
@@ -150,6 +157,7 @@ class Client final : public net::Handler, private net::TimerOwner {
   [[nodiscard]] bool ParseMore(mqtt::Frame& frame, std::span<const std::uint8_t> bytes,
                                net::InputResult& result);
   void BreakOff(const mqtt::Malformed& error);
+  void SayWhy(mqtt::Reason reason, std::string_view why);
   void WatchAnswers();
   void WaitForAnswer();
   void AnswerCame();

@@ -115,12 +115,6 @@ bool Sessions::CheckSomeStillKnown() {
   return false;
 }
 
-void Sessions::CloseAll(mqtt::Reason reason, std::string_view why) {
-  for (const auto& client : clients_) {
-    if (client != nullptr) client->Close(reason, why, net::CloseCause::kShutdown);
-  }
-}
-
 void Sessions::DropAll(std::string_view why) {
   for (std::size_t slot = 0; slot < clients_.size(); ++slot) {
     if (clients_[slot] != nullptr) clients_[slot]->Drop(why);

@@ -126,9 +126,7 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] std::span<const std::unique_ptr<Client>> clients() const noexcept {
     return clients_;
   }
-  // Ends every client's connection with this reason; more may still be accepted.
-  void CloseAll(mqtt::Reason reason, std::string_view why);
-  // The same at once: nothing more is written, not even what waits.
+  // Ends every client's connection at once: nothing more is written, not even what waits.
   void DropAll(std::string_view why);
 
   // A message for one member of a shared group whose last choice has gone; picked again at the end

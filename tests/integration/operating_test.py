@@ -251,6 +251,21 @@ class Stopping(OperatingTest):
         for client in [*olds, half]:
             self.assertIsNone(client.expect_closed())
 
+    def test_a_disconnect_that_crosses_the_stop_takes_the_will_back_G6(self):
+        broker = self.start()
+        clients = {name: RawClient(broker.port, version, will={"topic": f"will/{name}", "payload": b"gone", "retain": True})
+                   for name, version in (("polite-5", 5), ("polite-4", 4), ("closes", 5), ("stays", 4))}
+        broker.process.send_signal(signal.SIGTERM)
+        for client in clients.values():
+            client.expect_closed()
+        clients["polite-5"].disconnect()
+        clients["polite-4"].disconnect()
+        clients["closes"].close()
+        self.assertEqual(broker.wait_exit(5), 0)
+        with RawClient(broker.start_again().await_ready().port) as watcher:
+            watcher.subscribe("will/#")
+            self.assertCountEqual([will.topic for will in watcher.drain()], ["will/closes", "will/stays"])
+
     def test_sigint_is_the_same(self):
         broker = self.start()
         client = RawClient(broker.port, 5)

@@ -15,10 +15,11 @@ import unittest
 import paho.mqtt.client as paho
 
 from harness import OwnBrokerTest, main, needs, run, ternmq_only, wait_for
-from raw_client import connect_packet, unique
+from raw_client import DISCONNECT, RawClient, connect_packet, packet, unique
 from support.broker_process import SLOWNESS
 from support.certificates import Authority
 from support.programs import Program
+from support.websocket import WebSocket
 
 CONFIG = """node: {name: test, data_dir: "{data_dir}", threads: 2}
 listeners:
@@ -318,6 +319,28 @@ class WrongFiles(TlsTest):
         cert, key = self.authority.issue_expired("old", "old")
         broker = self.serve(f"cert: {cert}, key: {key}")
         self.assertIn(f"ternmq.yaml:4: listeners[1].tls.cert: {cert} has expired", broker.log())
+
+
+@ternmq_only
+class Stopping(TlsTest):
+    def test_a_disconnect_that_crosses_the_stop_is_heard_through_all_layers_G6(self):
+        listener = f'  - {{type: wss, bind: "127.0.0.1:0", tls: {{{self.server_keys()}}}}}\nauth:'
+        broker = self.start(config_text=CONFIG.replace("auth:", listener, 1))
+        port = wait_for(lambda: re.search(r"listening type=wss address=127.0.0.1:(\d+)", broker.log()), "its port")[1]
+        clients = {}
+        for name in ("polite", "stays"):
+            plain = socket.create_connection(("127.0.0.1", port), timeout=30 * SLOWNESS)
+            clients[name] = WebSocket(self.context().wrap_socket(plain, server_hostname="localhost"))
+            clients[name].sendall(connect_packet(name, 4, will={"topic": f"will/{name}", "payload": b"gone", "retain": True}))
+            self.assertEqual(clients[name].recv(), b"\x20\x02\x00\x00")
+            self.addCleanup(clients[name].close)
+        broker.process.send_signal(signal.SIGTERM)
+        clients["polite"].expect_close(1001)
+        clients["polite"].sendall(packet(DISCONNECT, 0, b""))
+        self.assertEqual(broker.wait_exit(5), 0)
+        with RawClient(broker.start_again().await_ready().port) as watcher:
+            watcher.subscribe("will/#")
+            self.assertEqual([will.topic for will in watcher.drain()], ["will/stays"])
 
 
 @ternmq_only

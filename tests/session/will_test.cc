@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/session/client.h"
 #include "tests/session/rig.h"
 
 namespace tern::session {
@@ -26,6 +27,18 @@ class WillTest : public testing::Test {
   WillTest() : watcher_(rig_.Connect("watcher")) { watcher_.Subscribe("will", QoS::k0); }
   std::size_t Wills() { return watcher_.TakePublishes().size(); }
 
+  // A client with a will that has read why it shall go, and the end of the broker's bytes.
+  Peer& SentAway() {
+    Peer& peer = rig_.Connect(WithWill(0, 0));
+    for (const auto& client : rig_.sessions().clients()) {
+      if (client == nullptr || client->client_id() != "w") continue;
+      client->SendAway(mqtt::Reason::kUseAnotherServer, "drained");
+    }
+    EXPECT_EQ(peer.TakeDisconnect(), mqtt::Reason::kUseAnotherServer);
+    EXPECT_TRUE(peer.closed());
+    return peer;
+  }
+
   Rig rig_;
   Peer& watcher_;
 };
@@ -40,6 +53,31 @@ TEST_F(WillTest, IsNotPublishedAfterACleanDisconnect_MQTT_3_1_2_10) {
   peer.Send(mqtt::Disconnect{});
   EXPECT_TRUE(peer.closed());
   EXPECT_EQ(Wills(), 0u);
+}
+
+TEST_F(WillTest, IsNotPublishedAfterADisconnectThatCrossedTheBrokers_G6) {
+  watcher_.Subscribe("status", QoS::k0);
+  Peer& peer = SentAway();
+  peer.Publish("status", "offline");
+  peer.Send(mqtt::Disconnect{});
+  peer.Close();
+  rig_.Pass(seconds(5));
+  const std::vector<Received> got = watcher_.TakePublishes();
+  ASSERT_EQ(got.size(), 1u);
+  EXPECT_EQ(got[0].topic, "status") << "its last word stands for the will";
+}
+
+TEST_F(WillTest, IsPublishedWhenWhoWasSentAwayCloses_G6) {
+  SentAway().Close();
+  EXPECT_EQ(Wills(), 1u);
+}
+
+TEST_F(WillTest, IsPublishedASecondLaterIfWhoWasSentAwayStays_G6) {
+  SentAway();
+  rig_.Pass(std::chrono::milliseconds(900));
+  EXPECT_EQ(Wills(), 0u);
+  rig_.Pass(std::chrono::milliseconds(200));
+  EXPECT_EQ(Wills(), 1u);
 }
 
 TEST_F(WillTest, WaitsForItsDelay_MQTT_3_1_3_9) {

@@ -120,6 +120,29 @@ TEST(OnceFound, ADrainClosesNobodyWhoseGoodbyeIsNotCommitted_G6) {
   });
 }
 
+// A client of other(0) has said goodbye, unheard by the leader, when `close` would end it.
+void CloseBehindAGoodbye(Scene& s, const std::function<void()>& close) {
+  Actor& device = s.Enter("device", s.other(0));
+  device.LeavesWill("w/1", 1);
+  s.Until("it is there", [&] { return device.up(); });
+  s.Hold(s.other(0), s.leader(), LaneClass::kMessages);
+  device.SaysGoodbye();
+  s.Run(50 * kMillisecond);
+  close();
+  s.Run(200 * kMillisecond);
+  s.Expect(!device.Idle(), "its connection stands");
+  s.Release();
+  s.Promise("G6", "it is closed in the end", [&] { return device.Idle(); });
+}
+
+TEST(OnceFound, ATakeoverClosesNobodyWhoseGoodbyeIsNotCommitted_G6) {
+  ExpectHarmless([](Scene& s) { CloseBehindAGoodbye(s, [&] { s.Enter("device", s.other(1)); }); });
+}
+
+TEST(OnceFound, AStopClosesNobodyWhoseGoodbyeIsNotCommitted_G6) {
+  ExpectHarmless([](Scene& s) { CloseBehindAGoodbye(s, [&] { s.Stop(s.other(0), kSecond); }); });
+}
+
 TEST(OnceFound, ANodeWithoutLeaseSendsNobodyAwayWhoseGoodbyeItHasNotRead_G6) {
   ExpectHarmless([](Scene& s) {
     SayGoodbyeInADrain(s, [&] {

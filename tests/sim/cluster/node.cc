@@ -260,9 +260,7 @@ void Node::Turn() {
 
 void Node::BeginStop() {
   if (std::exchange(stops_, true)) return;
-  for (const auto& sessions : sessions_) {
-    sessions->CloseAll(::tern::mqtt::Reason::kServerShuttingDown, "the broker is shutting down");
-  }
+  for (const auto& reactor : reactors_) reactor->RequestStop();
 }
 
 life::Admission Node::Receive(const life::Newcomer& newcomer) {
