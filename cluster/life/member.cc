@@ -311,6 +311,8 @@ void Member::TakeRegistration(const directory::Registration& registration, std::
 
 void Member::Deny(const std::string& name, directory::NodeRefusal refusal) {
   if (name != options_.name) return send_(name, EncodeWord(Denial{refusal}));
+  // Denials go by name: this one answers a late wish of the process before.
+  if (incarnation_ != Incarnation(0)) return;
   log::Error("this node is not registered", {{"why", directory::Sentence(refusal)}});
 }
 

@@ -2,11 +2,13 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include <memory>
 #include "broker/replica/leader/placement.h"
+#include "cluster/life/words.h"
 #include "cluster/wire/group_transport.h"
 #include "cluster/wire/raft_message.h"
 #include "storage/base/log.h"
@@ -213,6 +215,21 @@ TEST(OnceFound, TwoNodesThatEndDoNotHandTheLeadToAndFro) {
     s.Promise(
         "G9", "one of them ends", [&] { return !s.Lives(0) || !s.Lives(1); }, 1500 * kMillisecond);
   });
+}
+
+TEST(OnceFound, ADenialOfTheProcessBeforeAlarmsNobody) {
+  log::Shutdown();  // From here on lines are written at once.
+  testing::internal::CaptureStderr();
+  ExpectHarmless([](Scene& s) {
+    bool denied = false;
+    s.net().SetTamper([&](const peer::Identity&, peer::Lane, peer::Frame& frame) {
+      if (frame.kind != wire::kLifeFrame || std::exchange(denied, true)) return;
+      frame.bytes = life::EncodeWord(life::Denial{directory::NodeRefusal::kOldBoot});
+    });
+    s.Until("a node that serves is denied", [&] { return denied; });
+    s.net().SetTamper(nullptr);
+  });
+  EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
 }
 
 // The leader loses its shards and wins them again, while it leads the directory all the time.
