@@ -23,14 +23,15 @@ DAY = {"session_expiry_interval": 86400}
 
 
 class Leaderless(http.server.HTTPServer):
-    """The admin port of `broker`, but every other request finds the store between two leaders."""
+    """The admin port of `broker`, but every other request finds the store between two leaders;
+    without `broker` each does."""
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def answer(self):
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             self.server.requests += 1
             status, text = 503, b'{"message": "no node leads the store at this moment"}'
-            if self.server.requests % 2 == 0:
+            if self.server.broker and self.server.requests % 2 == 0:
                 behind = http.client.HTTPConnection("127.0.0.1", self.server.broker.admin_port, timeout=30)
                 behind.request(self.command, self.path, body, dict(self.headers))
                 answer = behind.getresponse()
@@ -140,6 +141,12 @@ class Backup(OwnBrokerTest):
             self.ctl(port, "restore", self.file)
         self.assertEqual(self.received(new, "s", 2), ["s/0", "s/1"])
         self.assertEqual(self.ctl(new, "retained", "get", "kept", "--raw"), "one")
+
+    def test_a_backup_gives_up_when_no_leader_comes(self):
+        with Leaderless(None) as port:
+            self.assertIn("no node leads the store", self.ctl(port, "backup", self.file, code=1))
+        self.assertGreater(port.requests, 1)
+        self.assertEqual(os.listdir(os.path.dirname(self.file)), [])
 
     def test_exchanges_of_qos_2_go_on_where_they_were(self):
         old = self.start()

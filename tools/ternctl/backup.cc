@@ -1,5 +1,7 @@
 #include "tools/ternctl/backup.h"
 
+#include <absl/cleanup/cleanup.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
@@ -329,6 +331,10 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
     file.open(part, std::ios::binary | std::ios::trunc);
     if (!file) throw FileProblem(part);
   }
+  // Half a backup is of no use, and may be what has filled the disk.
+  const absl::Cleanup remove_part = [&] {
+    if (!to_stdout) std::remove(part.c_str());
+  };
   std::ostream& out = to_stdout ? std::cout : file;
   BackupWriter writer(out, arguments.sealed);
   Exporter exporter(port, writer);
