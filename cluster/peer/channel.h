@@ -113,14 +113,12 @@ class Channel {
   [[nodiscard]] virtual ChannelReport Report() const = 0;
 };
 
-// Mutual TLS: each side shows a certificate of `ca_file`. The files are looked at every second, and
-// new ones hold from the next connection on.
+// Mutual TLS: each side shows a certificate of `ca_file`, the dialled side one for the dialled
+// host. The files are looked at every second, and new ones hold from the next connection on.
 struct TlsFiles {
   std::string ca_file;  // empty: no TLS
   std::string certificate_file;
   std::string key_file;
-  // The peer's certificate must be for the host that was dialled.
-  bool check_host = true;
 };
 
 struct ChannelOptions {

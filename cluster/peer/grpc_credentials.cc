@@ -19,7 +19,6 @@ constexpr unsigned kCertificateLookSeconds = 1;
 }  // namespace
 
 Status Credentials::Load(const TlsFiles& tls, Credentials& credentials) {
-  credentials.check_host_ = tls.check_host;
   if (tls.ca_file.empty()) return {};
   for (const std::string& file : {tls.ca_file, tls.certificate_file, tls.key_file}) {
     struct stat found {};
@@ -38,11 +37,6 @@ std::shared_ptr<grpc::ChannelCredentials> Credentials::Client() const {
   options.set_certificate_provider(provider_);
   options.watch_root_certs();
   options.watch_identity_key_cert_pairs();
-  if (!check_host_) {
-    options.set_certificate_verifier(
-        std::make_shared<grpc::experimental::NoOpCertificateVerifier>());
-    options.set_check_call_host(false);
-  }
   return grpc::experimental::TlsCredentials(options);
 }
 

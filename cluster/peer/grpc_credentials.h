@@ -26,7 +26,6 @@ class Credentials {
   [[nodiscard]] std::shared_ptr<grpc::ServerCredentials> Server() const;
 
  private:
-  bool check_host_ = true;
   // Looks at the files now and then; null: no TLS.
   std::shared_ptr<grpc::experimental::FileWatcherCertificateProvider> provider_;
 };
