@@ -93,8 +93,8 @@ TEST(OnceFound, WhatAnEndedConnectionLeftUnansweredComesNotAfterItsSuccessor_G4)
   });
 }
 
-// The clients of other(0), which is leaving, have wills and say goodbye once `trouble` has begun.
-void SayGoodbyeInADrain(Scene& s, const std::function<void()>& trouble) {
+// The clients of other(0), which is leaving and has sent the first of them away. They have wills.
+std::vector<Actor*> FleetInADrain(Scene& s) {
   Actor& watcher = s.Enter("watcher", s.leader(), Session::kDurable);
   watcher.Wants("w/#");
   s.Until("it watches", [&] { return watcher.subscribed(); });
@@ -106,6 +106,12 @@ void SayGoodbyeInADrain(Scene& s, const std::function<void()>& trouble) {
   s.Until("all are there", [&] { return std::ranges::all_of(fleet, &Actor::up); });
   s.Dismiss(s.other(0), s.leader());
   s.Until("the first is sent away", [&] { return !std::ranges::all_of(fleet, &Actor::up); });
+  return fleet;
+}
+
+// They say goodbye once `trouble` has begun.
+void SayGoodbyeInADrain(Scene& s, const std::function<void()>& trouble) {
+  const std::vector<Actor*> fleet = FleetInADrain(s);
   trouble();
   for (Actor* device : fleet) {
     if (device->up()) device->SaysGoodbye();
@@ -145,15 +151,32 @@ TEST(OnceFound, AStopClosesNobodyWhoseGoodbyeIsNotCommitted_G6) {
   ExpectHarmless([](Scene& s) { CloseBehindAGoodbye(s, [&] { s.Stop(s.other(0), kSecond); }); });
 }
 
+void PauseAll(Scene& s) {
+  for (Scene::Place node = 0; node < 3; ++node) s.Pause(node);
+}
+
+// Other(0) goes on first, and so runs without a lease for a while.
+void ResumeAllLate(Scene& s) {
+  s.Run(2300 * kMillisecond);
+  s.Resume(s.other(0));
+  s.Run(300 * kMillisecond);
+  for (const Scene::Place node : {s.leader(), s.other(1)}) s.Resume(node);
+}
+
 TEST(OnceFound, ANodeWithoutLeaseSendsNobodyAwayWhoseGoodbyeItHasNotRead_G6) {
   ExpectHarmless([](Scene& s) {
-    SayGoodbyeInADrain(s, [&] {
-      for (Scene::Place node = 0; node < 3; ++node) s.Pause(node);
-    });
-    s.Run(2300 * kMillisecond);
-    s.Resume(s.other(0));
-    s.Run(300 * kMillisecond);
-    for (const Scene::Place node : {s.leader(), s.other(1)}) s.Resume(node);
+    SayGoodbyeInADrain(s, [&] { PauseAll(s); });
+    ResumeAllLate(s);
+  });
+}
+
+TEST(OnceFound, ADrainGoesOnWhenTheLeaseIsBack) {
+  ExpectHarmless([](Scene& s) {
+    FleetInADrain(s);
+    PauseAll(s);
+    ResumeAllLate(s);
+    s.Promise(
+        "G9", "the node leaves", [&] { return s.IsOutside(s.other(0)); }, 40 * kSecond);
   });
 }
 
