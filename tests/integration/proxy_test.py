@@ -166,7 +166,8 @@ class Headers(ProxyTest):
         wait_for(lambda: 'reason="proxy: no PROXY header"' in self.broker.log(), "the reason in the log")
         self.assertIsNone(self.connect(self.ports[0], b"PROXY TCP4 192.0.2.7 192.0.2.1 1 2\r\n", source="127.0.0.2"))
         wait_for(lambda: 'reason="proxy: not from a network of proxy_from"' in self.broker.log(), "the reason in the log")
-        self.assertEqual(self.broker.metric("ternmq_handshakes_total", result="failed"), 2)
+        # A refusal is logged first and counted afterwards.
+        wait_for(lambda: self.broker.metric("ternmq_handshakes_total", result="failed") == 2, "both to be counted")
 
     def test_health_checks_leave_no_line(self):
         before = self.broker.log()
