@@ -163,6 +163,7 @@ void Reactor::EndTurn() {
     FlushTouched();
   }
   if (!frozen_) TellDrained();
+  if (frozen_ && stopping()) GiveUpAll();
   EndClosing();
 }
 
@@ -209,14 +210,27 @@ void Reactor::EndClosing() {
 }
 
 void Reactor::OnStop() {
-  stop_deadline_ms_ = now_ms() + options_.stop_linger_ms;
+  ArmAfter(stop_deadline_, options_.stop_linger_ms);
   for (const Slot& slot : slots_) {
     if (slot.connection != nullptr) slot.connection->Stop(options_.stop_linger_ms);
   }
 }
 
+void Reactor::OnTimer(Timer& timer, std::uint64_t now_ms) {
+  (void)timer;
+  (void)now_ms;
+  GiveUpAll();
+}
+
+// In a turn, and not by the destructor: handlers need not live as long as the reactor.
+void Reactor::GiveUpAll() {
+  for (const Slot& slot : slots_) {
+    if (slot.connection != nullptr) slot.connection->Fail(CloseCause::kShutdown);
+  }
+}
+
 bool Reactor::CanEnd() {
-  return counters_.connections.Value() == 0 || frozen_ || now_ms() > stop_deadline_ms_;
+  return counters_.connections.Value() == 0;
 }
 
 }  // namespace tern::net

@@ -52,7 +52,7 @@ class Porter {
   ~Porter() = default;
 };
 
-class Reactor final : public Loop {
+class Reactor final : public Loop, private TimerOwner {
  public:
   explicit Reactor(std::uint32_t id, ReactorOptions options = {});
   ~Reactor() override;
@@ -120,6 +120,8 @@ class Reactor final : public Loop {
   void FlushTouched();
   void TellDrained();
   void EndClosing();
+  void OnTimer(Timer& timer, std::uint64_t now_ms) override;
+  void GiveUpAll();
   void Destroy(Connection& connection);
 
   const ReactorOptions options_;
@@ -139,7 +141,7 @@ class Reactor final : public Loop {
   std::vector<ConnectionHandle> drained_;
   std::vector<ConnectionHandle> closing_;
   std::vector<ConnectionHandle> work_;  // The list that is being worked off.
-  std::uint64_t stop_deadline_ms_ = 0;
+  Timer stop_deadline_{*this};
   bool frozen_ = false;
   alignas(64) std::atomic<std::uint32_t> load_{0};
 };

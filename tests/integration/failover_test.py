@@ -11,7 +11,7 @@ import unittest
 import paho.mqtt.client as paho
 
 from harness import Program, main, needs, ternmq_only, wait_for
-from raw_client import CONNACK, PUBACK, Closed, RawClient, connect_packet, unique
+from raw_client import CONNACK, DISCONNECT, PUBACK, Closed, RawClient, connect_packet, packet, unique
 from support import haproxy
 from support.broker_process import SLOWNESS
 from support.cluster import Cluster, leading
@@ -159,6 +159,17 @@ class PresenceTest(unittest.TestCase):
                 reader.subscribe("status/#")
                 values = collections.Counter(reader.expect_publish().payload for _ in range(self.DEVICES))
             self.assertEqual(values, {b"online": self.DEVICES})
+
+
+@ternmq_only
+class LastNodeTest(unittest.TestCase):
+    def test_it_stops_cleanly_though_its_clients_cannot_be_seen_off(self):
+        will = {"topic": "will", "payload": b"gone"}
+        with Cluster(3) as nodes, RawClient(nodes[0].port, will=will), RawClient(nodes[0].port, will=will) as polite:
+            for node in nodes[1:]:
+                node.kill()
+            polite.send(packet(DISCONNECT, 0, b""))
+            nodes[0].stop(deadline_s=15)  # It waits 2 s for its clients and 3 s for the others.
 
 
 @ternmq_only

@@ -306,5 +306,15 @@ TEST_F(Closing, AStoppedReactorDoesNotWaitForPeersForEver) {
   EXPECT_EQ(link->handler.closed_calls, 1);
 }
 
+TEST_F(Closing, AHandlerThatOutstaysTheStopIsToldBeforeTheReactorEnds) {
+  auto link = Connect();
+  link->handler.outstays_stop = true;
+  reactor_.RequestStop();
+  Turn(2);
+  EXPECT_EQ(link->handler.closed_calls, 0);
+  reactor_.Run();
+  EXPECT_EQ(link->handler.closed, CloseCause::kShutdown);
+}
+
 }  // namespace
 }  // namespace tern::net

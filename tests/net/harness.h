@@ -41,6 +41,7 @@ class TestHandler final : public Handler {
     ++drained;
     if (on_drained) on_drained(connection);
   }
+  bool OnStop(Connection&) override { return outstays_stop; }
   void OnClosed(Connection& connection, CloseCause cause) override {
     ++closed_calls;
     closed = cause;
@@ -48,6 +49,7 @@ class TestHandler final : public Handler {
   }
 
   OnBytesScript script;
+  bool outstays_stop = false;
   std::function<void(Connection&)> on_drained;
   std::function<void(Connection&)> on_closed;
   std::string received;

@@ -40,6 +40,16 @@ TEST_F(FrozenReactor, ReadsNothingUntilItMayServeAgain) {
   EXPECT_TRUE(TurnUntil([&] { return link->handler.received == "late"; }));
 }
 
+TEST_F(FrozenReactor, StopsAtOnceAndTellsAHandlerThatWantedToStay) {
+  auto link = Connect();
+  link->handler.outstays_stop = true;
+  licence_->SetUntil(0);
+  reactor_.RequestStop();
+  Turn(2);
+  EXPECT_EQ(link->handler.closed, CloseCause::kShutdown);
+  EXPECT_EQ(connections(), 0);
+}
+
 TEST_F(FrozenReactor, AnAnswerMadeBeforeTheLicenceEndedDoesNotLeaveAfterIt) {
   Link* link = Connect();
   link->handler.script = [&](Connection& connection, std::span<const std::uint8_t> bytes) {
