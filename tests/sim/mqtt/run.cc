@@ -26,6 +26,7 @@ class World final : public Play {
     options_.queue_memory = plan.queue_memory;
     Rng cast = rng_.Fork();
     clients_ = MakeCast(*this, cast, plan.cast, plan.pace);
+    SetVirtualTime(now_);  // The run before has left it later, and no timer would fire until then.
     Start();
   }
   ~World() override { End(); }
