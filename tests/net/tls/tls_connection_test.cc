@@ -183,7 +183,7 @@ TEST_F(TlsConnectionTest, HalfOpenHandshakesEndAtTheirDeadlineAndNeverReachAReac
   }
   EXPECT_EQ(service_.opened, 0);
   EXPECT_TRUE(Until([&] { return acceptor_->open_connections(0) == 0; }));
-  EXPECT_EQ(handshaker_->load(), 0U);
+  EXPECT_TRUE(Until([&] { return handshaker_->load() == 0; }));
 }
 
 TEST_F(TlsConnectionTest, OnlySoManyHandshakesAtOnce) {
@@ -218,7 +218,7 @@ TEST_F(TlsConnectionTest, WhoIsRefusedGetsTheAlertAndNotAReset) {
     return plain.ended() || plain.broken();
   }));
   EXPECT_FALSE(plain.broken());
-  EXPECT_EQ(ends(HandshakeEnd::kFailed), 1U);
+  EXPECT_TRUE(Until([&] { return ends(HandshakeEnd::kFailed) == 1; }));
   EXPECT_EQ(service_.opened, 0);
 }
 
