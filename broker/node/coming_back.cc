@@ -36,6 +36,20 @@ life::Loss AskForLoss(const config::Cluster& cluster, Meeting& meeting, const li
   return life::Loss::kNone;
 }
 
+// Asks in rounds until `done`, and logs now and then `what` it waits for.
+void Await(const std::function<bool()>& done, const std::string& what,
+           const std::function<bool()>& stopped) {
+  auto tell_at = std::chrono::steady_clock::now();
+  while (!done()) {
+    if (stopped()) throw Stopped();
+    if (std::chrono::steady_clock::now() >= tell_at) {
+      tell_at += kMeetingTellEvery;
+      log::Info(what);
+    }
+    std::this_thread::sleep_for(kMeetingPause);
+  }
+}
+
 }  // namespace
 
 void KeepThatItLeft(disk::Files& files, const std::string& instance) {
@@ -48,25 +62,21 @@ void KeepThatItLeft(disk::Files& files, const std::string& instance) {
 void BeginAnew(const config::Settings& settings, disk::Files& files, const life::Card& card,
                const std::function<bool()>& stopped) {
   const std::string who = "node " + card.self.name + " has left its cluster";
-  // Whoever runs it starts it again whenever it ends, and has not heard that it is not wanted.
-  if (!card.left->empty() && *card.left == settings.node.instance) {
-    RefuseDirectory(who + "; another instance of it (node.instance) will join as a new node");
-  }
+  // Whoever runs it starts it again whenever it ends, and has not heard that it is not wanted. To
+  // end, with whatever code, would be a crash loop, for which Helm gives up the upgrade.
+  const bool restarted = !card.left->empty() && *card.left == settings.node.instance;
+  Await([restarted] { return !restarted; },
+        who + " and waits to be stopped; another instance of it (node.instance) will join anew",
+        stopped);
   std::unique_ptr<Meeting> meeting;
   if (const Status open = Meeting::OpenToAsk(TlsFilesOf(settings.cluster), meeting); !open.ok()) {
     throw std::runtime_error(open.sentence());
   }
-  auto tell_at = std::chrono::steady_clock::now() + kMeetingTellEvery;
-  while (AskForLoss(settings.cluster, *meeting, card) == life::Loss::kNone) {
-    if (stopped()) throw Stopped();
-    if (std::chrono::steady_clock::now() >= tell_at) {
-      tell_at += kMeetingTellEvery;
-      log::Info(who +
-                " and joins as a new one when that cluster confirms it; until then nothing "
-                "here is touched");
-    }
-    std::this_thread::sleep_for(kMeetingPause);
-  }
+  Await([&] { return AskForLoss(settings.cluster, *meeting, card) != life::Loss::kNone; },
+        who +
+            " and joins as a new one when that cluster confirms it; until then nothing here is "
+            "touched",
+        stopped);
   const Status status = home::SetAside(files, card.self.disk, kCardFile);
   if (!status.ok()) RefuseDirectory(status.sentence());
   log::Info(who + ": what it kept is set aside, and it joins as a new one with an empty state");

@@ -21,8 +21,8 @@ namespace tern::node {
 void KeepThatItLeft(disk::Files& files, const std::string& instance);
 
 // `card` says that its node has left: waits until the cluster says so, too, and leaves a folder in
-// which a new node can begin. Throws Stopped when `stopped` says so, disk::DataDirError for a disk
-// that was replaced, or that this instance has left with.
+// which a new node can begin. The instance that has left with it only waits. Throws Stopped when
+// `stopped` says so, disk::DataDirError for a disk that was replaced.
 void BeginAnew(const config::Settings& settings, disk::Files& files, const life::Card& card,
                const std::function<bool()>& stopped);
 

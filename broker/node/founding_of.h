@@ -26,7 +26,7 @@ struct Membership {
   life::Founder self;
 };
 
-// Somebody has asked the program to end while it waited for other nodes.
+// Somebody has asked the program to end while it waited for its place in a cluster.
 struct Stopped {};
 
 // Nothing: no seeds, a cluster of one. While it is founded this waits for the other nodes; throws

@@ -89,7 +89,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
     log::Info("stopped");
     return 0;
   } catch (const tern::node::Stopped&) {
-    log::Info("stopped while it waited for other nodes");
+    log::Info("stopped while it waited");
     return 0;
   } catch (const tern::disk::DataDirError& error) {
     log::Error(error.what());

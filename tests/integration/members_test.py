@@ -173,10 +173,11 @@ class MembersTest(unittest.TestCase):
             status, text = fourth.post("/api/v1/cluster/members/tern-2/leave")
             self.assertEqual(status, 409, text)
             self.assertIn("tern-1 is down", text)
-            # Whoever runs it may start it again at once, which is no wish to have it back.
+            # Whoever runs it may start it again at once, which is no wish to have it back. To end would be a crash loop.
             leaver.start_again()
-            self.assertEqual(leaver.wait_exit(60), 3, leaver.log_tail())
-            self.assertIn("another instance", leaver.log_tail())
+            wait_for(lambda: leaver.log().count("another instance") > 1 or not leaver.alive(), "it to say again why it waits", 60)
+            self.assertNotIn("tern-0", members(fourth))
+            leaver.stop()
             leaver.settings["node.instance"] = "two"
             leaver.start_again().await_ready(60)
             self.assertEqual([name for name in os.listdir(leaver.data_dir) if name.startswith("left-")], [])
