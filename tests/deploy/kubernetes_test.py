@@ -25,6 +25,7 @@ TAG, PAUSE = "localhost/ternmq:test", "localhost/pause:test"
 RELEASE = "sea"
 NAME = f"{RELEASE}-ternmq"
 TOKEN = "token-token-token"
+KILL = ("--grace-period=0", "--force")
 VALUES = {
     "replicaCount": 3, "image.repository": "localhost/ternmq", "image.tag": "test", "auth.allowAnonymous": "true",
     "admin.tokenSecret.name": "admin", "cluster.tls.secretName": "nodes", "persistence.storageClass": CLASS, "persistence.size": "1Gi",
@@ -114,6 +115,14 @@ class InKubernetes(unittest.TestCase):
     def uids(self):
         return {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in self.kubernetes.get("pods", "-l", f"app.kubernetes.io/instance={RELEASE}")["items"]}
 
+    def replace(self, load, name, *how):
+        """Deletes a pod, and waits for its successor: the StatefulSet may still count the old one as ready."""
+        before = self.uids()[name]
+        self.kubernetes.kubectl("delete", "pod", name, *how)
+        self.goes_on(load)
+        self.shown(lambda: wait_for(lambda: self.uids().get(name, before) != before, f"a new {name}", 120, poll_s=0.5))
+        self.shown(lambda: self.kubernetes.kubectl("wait", "--for=condition=Ready", f"pod/{name}", "--timeout=480s", deadline_s=500))
+
     def test_its_own_test_passes(self):
         self.kubernetes.helm("test", RELEASE, "--timeout", "120s", deadline_s=150)
 
@@ -133,9 +142,7 @@ class InKubernetes(unittest.TestCase):
     def test_a_pod_that_is_killed_loses_nothing_G1(self):
         load = self.load()
         for number in range(3):
-            self.kubernetes.kubectl("delete", "pod", f"{NAME}-{number}", "--grace-period=0", "--force")
-            self.goes_on(load)
-            self.settled()
+            self.replace(load, f"{NAME}-{number}", *KILL)
         self.check(load)
 
     @classmethod
@@ -146,6 +153,7 @@ class InKubernetes(unittest.TestCase):
 
     def test_more_nodes_and_fewer_again_lose_nothing_G1(self):
         load = self.load()
+        leavers = (f"{NAME}-3", f"{NAME}-4")
         for _ in range(2):
             # The second time on the volumes of those that have left.
             self.release("upgrade", replicaCount=5)
@@ -155,19 +163,18 @@ class InKubernetes(unittest.TestCase):
             self.release("upgrade", replicaCount=3)
             self.goes_on(load)
             self.say("three nodes")
-            self.assertEqual({name for name, line in self.members().items() if " left" in line}, {f"{NAME}-3", f"{NAME}-4"})
+            self.assertEqual({name for name, line in self.members().items() if " left" in line}, set(leavers))
+            # Helm gives an upgrade up if it happens to see such a pod.
+            events = self.kubernetes.get("events", "--field-selector", "reason=BackOff")["items"]
+            self.assertEqual([event["message"] for event in events if event["involvedObject"]["name"] in leavers], [])
         self.check(load)
 
     def test_a_lost_volume_is_filled_again_by_the_others_G1(self):
         load = self.load()
         self.kubernetes.kubectl("delete", "pvc", f"data-{NAME}-1", "--wait=false")
-        self.kubernetes.kubectl("delete", "pod", f"{NAME}-1")
-        self.goes_on(load)
-        self.settled()
+        self.replace(load, f"{NAME}-1")
         wait_for(lambda: "yes" in self.members()[f"{NAME}-1"], "the new volume to be one of three", 120)
-        self.kubernetes.kubectl("delete", "pod", f"{NAME}-0", "--grace-period=0", "--force")
-        self.goes_on(load)
-        self.settled()
+        self.replace(load, f"{NAME}-0", *KILL)
         self.check(load)
 
 
