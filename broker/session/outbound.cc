@@ -59,6 +59,11 @@ bool Outbound::WindowHasRoom() const noexcept {
          (state_->inflight.outstanding() < window_ && state_->inflight.Fits(state_->next_sequence));
 }
 
+DropReason Outbound::WhyQos0IsDropped() const noexcept {
+  if (!connection_.half_closed()) return DropReason::kSlowSubscriber;
+  return durable_ ? DropReason::kOffline : DropReason::kSessionEnded;
+}
+
 std::optional<std::uint64_t> Outbound::FindInflight(mqtt::PacketId packet_id) const noexcept {
   return state_ == nullptr ? std::nullopt : state_->inflight.Find(packet_id);
 }
@@ -83,11 +88,11 @@ void Outbound::Deliver(Publication& publication, const Grant& grant) {
     return;
   }
   if (grant.qos == QoS::k0 && !grant.patient) {
-    if (connection_.congested()) {
-      Drop(DropReason::kSlowSubscriber, publication.message(), publisher);
+    if (blocked()) {
+      Drop(WhyQos0IsDropped(), publication.message(), publisher);
       return;
     }
-  } else if (!idle() || !WindowHasRoom() || connection_.congested()) {
+  } else if (!idle() || !WindowHasRoom() || blocked()) {
     Enqueue(publication, grant);
     return;
   }
@@ -107,12 +112,12 @@ void Outbound::Resume(const Delivery& delivery) {
     }
     return;
   }
-  const bool congested = connection_.congested() || !idle();
-  if (congested && delivery.qos == QoS::k0 && delivery.sequence == 0) {
-    Drop(DropReason::kSlowSubscriber, view);
+  const bool waits = blocked() || !idle();
+  if (waits && delivery.qos == QoS::k0 && delivery.sequence == 0) {
+    Drop(WhyQos0IsDropped(), view);
     return;
   }
-  if (congested) {
+  if (waits) {
     Queued queued;
     queued.message = publication.stored();
     queued.sequence = delivery.sequence;
@@ -206,7 +211,7 @@ void Outbound::Pump() {
   while (!idle()) {
     const Queued& front = state_->queue->front();
     if (front.qos != QoS::k0 && !durable_ && !WindowHasRoom()) return;
-    if (connection_.congested()) return;
+    if (blocked()) return;
     Queued queued = Pop();
     if (queued.expires_at_ms <= sessions_.now_ms()) {
       Drop(DropReason::kExpired, queued.message->view(), queued.publisher);

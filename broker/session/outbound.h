@@ -136,6 +136,11 @@ class Outbound {
       state_ = std::make_unique<State>(durable_ ? kQueueNumbered : kConnectionNumbered);
     return *state_;
   }
+  // Nothing is to be written: the output is full, or it has ended and the client is only heard.
+  [[nodiscard]] bool blocked() const noexcept {
+    return connection_.congested() || connection_.half_closed();
+  }
+  [[nodiscard]] DropReason WhyQos0IsDropped() const noexcept;
   [[nodiscard]] bool WindowHasRoom() const noexcept;
   [[nodiscard]] std::optional<std::uint64_t> FindInflight(mqtt::PacketId packet_id) const noexcept;
   [[nodiscard]] bool AskGate(std::string_view topic);

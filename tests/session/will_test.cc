@@ -28,8 +28,9 @@ class WillTest : public testing::Test {
   std::size_t Wills() { return watcher_.TakePublishes().size(); }
 
   // A client with a will that has read why it shall go, and the end of the broker's bytes.
-  Peer& SentAway() {
-    Peer& peer = rig_.Connect(WithWill(0, 0));
+  Peer& SentAway(std::string_view filter = "nothing", std::uint32_t expiry_s = 0) {
+    Peer& peer = rig_.Connect(WithWill(0, expiry_s));
+    peer.Subscribe(filter, QoS::k1);
     for (const auto& client : rig_.sessions().clients()) {
       if (client == nullptr || client->client_id() != "w") continue;
       client->SendAway(mqtt::Reason::kUseAnotherServer, "drained");
@@ -78,6 +79,37 @@ TEST_F(WillTest, IsPublishedASecondLaterIfWhoWasSentAwayStays_G6) {
   EXPECT_EQ(Wills(), 0u);
   rig_.Pass(std::chrono::milliseconds(200));
   EXPECT_EQ(Wills(), 1u);
+}
+
+TEST_F(WillTest, WhatComesForWhoWasSentAwayIsCountedAsDropped_G9) {
+  Peer& peer = SentAway("t");
+  watcher_.Publish("t", "a", QoS::k0);
+  watcher_.Publish("t", "b", QoS::k1);
+  EXPECT_EQ(rig_.counters().sent[0].Value() + rig_.counters().sent[1].Value(), 0u);
+  peer.Close();
+  rig_.Settle();
+  EXPECT_EQ(rig_.Dropped(DropReason::kSessionEnded), 2u);
+}
+
+TEST_F(WillTest, ADurableSessionThatWasSentAwayCountsAsOffline_G9) {
+  Peer& peer = SentAway("t", 100);
+  watcher_.Publish("t", "a", QoS::k0);
+  watcher_.Publish("t", "b", QoS::k1);
+  peer.Close();
+  rig_.Settle();
+  EXPECT_EQ(rig_.Dropped(DropReason::kOffline), 1u);
+  const auto got = rig_.Connect("w", mqtt::Version::k5, false, 100).TakePublishes();
+  ASSERT_EQ(got.size(), 1u);
+  EXPECT_EQ(got[0].payload, "b");
+  EXPECT_FALSE(got[0].dup) << "it was never written";
+}
+
+TEST_F(WillTest, AGroupPassesOverWhoWasSentAway) {
+  Peer& other = rig_.Connect("other");
+  other.Subscribe("$share/g/t", QoS::k1);
+  SentAway("$share/g/t");
+  for (int i = 0; i < 4; ++i) watcher_.Publish("t", "m");
+  EXPECT_EQ(other.TakePublishes().size(), 4u);
 }
 
 TEST_F(WillTest, WaitsForItsDelay_MQTT_3_1_3_9) {
