@@ -71,6 +71,25 @@ TEST_F(Failover, EveryPublishIsAnsweredAndDeliveredOnceAndInOrder_G1_G4) {
   }
 }
 
+// A node that was declared down between two of its offices has forgotten what the others want.
+TEST_F(Failover, TheOutboxWaitsForTheRoutesInEachOfficeAnew_G3) {
+  NewRig();
+  rig().End(Subscriber("reader", "t", QoS::k2));
+  StoreLeader& leader = proxied().leader();
+  leader.KnowRoutes(false);
+  ReceiveQos2(Subscriber("writer", "other", QoS::k2), "t");
+  proxied().Settle();
+  leader.KnowRoutes(true);
+  leader.SetMayLead(false);
+  leader.SetMayLead(true);
+  proxied().Settle();
+  ASSERT_TRUE(leader.leads());
+  EXPECT_EQ(rig().queued(), 0);
+  leader.KnowRoutes(true);
+  proxied().Settle();
+  EXPECT_EQ(rig().queued(), 1);
+}
+
 TEST_F(Failover, WhatAConnectionHasHadDoesNotComeAgain_MQTT_4_4_0_1) {
   NewRig();
   const auto client = Subscriber("c", "t", QoS::k1);

@@ -102,7 +102,6 @@ void ProxiedStore::Lead() {
       environment_.frames, environment_.counters, host_, kShards, Incarnation(host_.boot())});
   leader_->BecomeCluster();
   leader_->TellOldest(true);
-  leader_->KnowRoutes(true);
   leader_->lives().Begin(kNode, kLife);
   leader_->Advance(now_ms_);
   for (std::uint32_t shard = 0; shard < kShards; ++shard) {
@@ -112,6 +111,7 @@ void ProxiedStore::Lead() {
   leader_->SetMayLead(true);
   while (leader_->busy()) leader_->Flush();
   EXPECT_TRUE(leader_->leads());
+  leader_->KnowRoutes(true);
   proxy_.SetWay(way_.get());
   leader_->OpenDoors();
 }

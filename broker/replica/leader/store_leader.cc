@@ -58,7 +58,6 @@ ShardLeader& StoreLeader::ShardOfClient(std::string_view client_id) const {
 void StoreLeader::BecomeCluster() {
   parts_.lives.BecomeCluster();
   parts_.tells_oldest = false;
-  parts_.knows_routes = false;
   may_lead_ = false;
 }
 
@@ -98,6 +97,8 @@ void StoreLeader::ChangeOffice() {
   if (!std::ranges::all_of(shards_, restore)) return;
   stage_ = Stage::kInOffice;
   doors_open_ = !parts_.lives.clustered();
+  // What the last office knew is forgotten if this node has been declared down since (G3).
+  parts_.knows_routes = !parts_.lives.clustered();
   for (const auto& shard : shards_) shard->TakeOffice();
   if (observer_.office) observer_.office(true);
 }

@@ -93,8 +93,8 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void Observe(Observer observer);
   // Whether all nodes understand Source::oldest; in a cluster of several false at first.
   void TellOldest(bool tells) { parts_.tells_oldest = tells; }
-  // Whether the index has what the clients of all nodes want; in a cluster of several false at
-  // first. What outboxes have waits for it, as nobody else would match it for them (G3).
+  // Whether the index has what the clients of all nodes want; in a cluster of several false when
+  // an office begins. What outboxes have waits for it, as nobody else would match it for them (G3).
   void KnowRoutes(bool knows) { parts_.knows_routes = knows; }
   // Whether there are other replicas of the shards, and all understand CompareEntry.
   void CompareStates(bool compares) { parts_.compares = compares; }
