@@ -331,15 +331,13 @@ class BrokerProcess:
             if self.process.poll() is not None:
                 raise AssertionError(f"the broker ended with {self.process.returncode}\n{self.log_tail()}")
             try:
+                # First, so that a slow start does not fill the listener with tries, which count against its limits.
+                if self.is_ternmq and self.get("/readyz", timeout_s=2)[0] != 200:
+                    return False
                 socket.create_connection((self.host, self.port), timeout=1).close()
             except OSError:
                 return False
-            if not self.is_ternmq:
-                return True
-            try:
-                return self.get("/readyz", timeout_s=2)[0] == 200
-            except OSError:
-                return False
+            return True
 
         try:
             wait_for(listening, "the broker to listen and be ready", deadline_s)
