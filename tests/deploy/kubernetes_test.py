@@ -122,6 +122,7 @@ class InKubernetes(unittest.TestCase):
         self.goes_on(load)
         self.shown(lambda: wait_for(lambda: self.uids().get(name, before) != before, f"a new {name}", 120, poll_s=0.5))
         self.shown(lambda: self.kubernetes.kubectl("wait", "--for=condition=Ready", f"pod/{name}", "--timeout=480s", deadline_s=500))
+        self.settled()
 
     def test_its_own_test_passes(self):
         self.kubernetes.helm("test", RELEASE, "--timeout", "120s", deadline_s=150)
