@@ -31,6 +31,9 @@ class WillTest : public testing::Test {
   Peer& SentAway(std::string_view filter = "nothing", std::uint32_t expiry_s = 0) {
     Peer& peer = rig_.Connect(WithWill(0, expiry_s));
     peer.Subscribe(filter, QoS::k1);
+    return SendAway(peer);
+  }
+  Peer& SendAway(Peer& peer) {
     for (const auto& client : rig_.sessions().clients()) {
       if (client == nullptr || client->client_id() != "w") continue;
       client->SendAway(mqtt::Reason::kUseAnotherServer, "drained");
@@ -89,6 +92,17 @@ TEST_F(WillTest, WhatComesForWhoWasSentAwayIsCountedAsDropped_G9) {
   peer.Close();
   rig_.Settle();
   EXPECT_EQ(rig_.Dropped(DropReason::kSessionEnded), 2u);
+}
+
+TEST_F(WillTest, ALateAcknowledgementSendsNothingToWhoWasSentAway) {
+  Peer& peer = rig_.Connect(WithWill(0, 0));
+  peer.Subscribe("t", QoS::k1);
+  watcher_.Publish("t", "a", QoS::k1);
+  const std::vector<Received> got = peer.TakePublishes();
+  SendAway(peer);
+  watcher_.Publish("t", "b", QoS::k1);
+  peer.Acknowledge(got);
+  EXPECT_EQ(rig_.counters().sent[1].Value(), 1u);
 }
 
 TEST_F(WillTest, ADurableSessionThatWasSentAwayCountsAsOffline_G9) {
