@@ -367,8 +367,14 @@ class RawClient:
         return last
 
     def close(self):
-        """Ends the connection without a DISCONNECT."""
+        """Ends the connection without a DISCONNECT. The next connection may overtake what this one sent last."""
         self.socket.close()
+
+    def cut(self):
+        """Ends the connection without a DISCONNECT, and waits until the broker has read it to its end."""
+        self.socket.shutdown(socket.SHUT_WR)
+        self.expect_closed()
+        self.close()
 
     def reset(self):
         """Ends the connection with a TCP reset."""

@@ -2,6 +2,7 @@
 at every step and taken up again. Byte by byte with a raw client, 3.1.1 and 5.0.
 """
 
+import math
 import time
 
 from harness import BrokerTest, main, ternmq_only, wait_for
@@ -123,22 +124,6 @@ class Queue(SessionTest):
                 self.assertFalse(again.connack.session_present)
                 again.disconnect()
 
-    @ternmq_only
-    def test_queued_messages_and_sessions_are_counted(self):
-        topic = unique("s/counted")
-        client = self.durable(5)
-        client.subscribe(topic, qos=1)
-        before = self.broker.metric("ternmq_queued_messages") or 0
-        client.disconnect()
-        with self.plain() as publisher:
-            for number in range(7):
-                publisher.publish_acked(topic, str(number))
-        self.assertEqual(self.broker.metric("ternmq_queued_messages") - before, 7)
-        sessions = self.broker.metric("ternmq_sessions")
-        self.resume(client, clean=True, present=False).disconnect()
-        wait_for(lambda: self.broker.metric("ternmq_queued_messages") == before, "the queue to be gone")
-        self.assertLessEqual(self.broker.metric("ternmq_sessions"), sessions)
-
     def test_half_a_publish_is_never_delivered(self):
         for version in VERSIONS:
             with self.plain(version) as receiver, self.plain(version) as publisher:
@@ -149,6 +134,27 @@ class Queue(SessionTest):
                 with self.plain(version) as other:
                     other.publish_acked(topic, "whole")
                 receiver.expect_publish("whole")
+
+
+class Counts(SessionTest):
+    """With a broker of its own, whose gauges no other test moves."""
+
+    @ternmq_only
+    def test_queued_messages_and_sessions_are_counted(self):
+        def counted(sessions, messages):
+            wait_for(lambda: (self.broker.metric("ternmq_sessions"), self.broker.metric("ternmq_queued_messages"))
+                     == (sessions, messages), f"{sessions} sessions with {messages} messages")
+
+        topic = unique("s/counted")
+        client = self.durable(5)
+        client.subscribe(topic, qos=1)
+        client.disconnect()
+        with self.plain() as publisher:
+            for number in range(7):
+                publisher.publish_acked(topic, str(number))
+        counted(1, 7)
+        self.resume(client, clean=True, present=False).disconnect()
+        counted(1, 0)
 
 
 class Takeover(SessionTest):
@@ -218,16 +224,19 @@ class Takeover(SessionTest):
         clients = [RawClient(self.port, 5, client_id, connect=False) for _ in range(20)]
         for client in clients:
             client.send(connect_packet(client_id, 5, clean=False, props={"session_expiry_interval": 60}))
-        alive = []
-        for client in clients:
-            try:
-                got = client.drain()
-            except Closed:
-                continue  # also without a CONNACK, when the next one came before it was answered
-            self.assertEqual([one.kind for one in got], [CONNACK])
-            alive.append(client)
-        self.assertEqual(len(alive), 1)
-        self.assertEqual(alive[0].ping(), [])
+        alive = {client: [] for client in clients}
+
+        def one_is_left():
+            for client in list(alive):
+                try:
+                    alive[client] += client.drain(quiet_s=0.01)
+                except Closed:
+                    del alive[client]  # also without a CONNACK, when the next one came before it was answered
+            return len(alive) <= 1
+
+        wait_for(one_is_left, "all connections but one to be closed")
+        (last, got), = alive.items()
+        self.assertEqual([one.kind for one in got + last.ping()], [CONNACK])
         for client in clients:
             client.close()
 
@@ -267,6 +276,7 @@ class Expiry(SessionTest):
     def test_message_expires_in_the_queue(self):
         for _, client, topic in self.each():
             client.disconnect()
+            begin = time.monotonic()
             with self.plain() as publisher:
                 publisher.publish_acked(topic, "short", props={"message_expiry_interval": 1})
                 publisher.publish_acked(topic, "long", props={"message_expiry_interval": 100})
@@ -275,7 +285,8 @@ class Expiry(SessionTest):
             again = self.resume(client)
             got = again.expect_publish("long")
             if again.version == 5:
-                self.assertIn(got.properties["message_expiry_interval"], (98, 99))
+                waited_at_most = math.ceil(time.monotonic() - begin)
+                self.assertIn(got.properties["message_expiry_interval"], range(100 - waited_at_most, 100))
             again.expect_publish("unlimited")
             again.close()
 
@@ -327,8 +338,8 @@ class Will(SessionTest):
 
     def test_delay_passes_before_it_is_published(self):
         client = self.doomed(delay=1)
-        client.close()
         begin = time.monotonic()
+        client.close()
         self.observer.expect_publish("gone", deadline_s=4)
         self.assertGreater(time.monotonic() - begin, 0.8)
 
@@ -364,8 +375,8 @@ class Will(SessionTest):
         self.observer.expect_publish("marker")
 
     def test_keep_alive_that_runs_out_publishes_it(self):
-        client = self.doomed(keepalive=1)
         begin = time.monotonic()
+        client = self.doomed(keepalive=1)
         self.observer.expect_publish("gone", deadline_s=6)
         self.assertGreater(time.monotonic() - begin, 1.2)
         client.expect_closed(0x8D)
@@ -396,7 +407,7 @@ class InterruptedReceiving(SessionTest):
     def test_qos_1_cut_before_puback_is_sent_again_with_dup(self):
         for _, client, topic in self.each():
             packet_id = self.begin(client, topic, 1)
-            client.close()
+            client.cut()
             again = self.resume(client)
             again.expect_publish("body", dup=True, packet_id=packet_id, qos=1)
             again.ack(PUBACK, packet_id)
@@ -405,13 +416,13 @@ class InterruptedReceiving(SessionTest):
     def test_qos_1_cut_after_puback_is_done(self):
         for _, client, topic in self.each():
             client.ack(PUBACK, self.begin(client, topic, 1))
-            client.close()
+            client.cut()
             self.nothing_left(self.resume(client))
 
     def test_qos_2_cut_before_pubrec_is_sent_again_with_dup(self):
         for _, client, topic in self.each():
             packet_id = self.begin(client, topic, 2)
-            client.close()
+            client.cut()
             again = self.resume(client)
             again.expect_publish("body", dup=True, packet_id=packet_id, qos=2)
             again.ack(PUBREC, packet_id)
@@ -423,7 +434,7 @@ class InterruptedReceiving(SessionTest):
         for _, client, topic in self.each():
             packet_id = self.begin(client, topic, 2)
             client.ack(PUBREC, packet_id)
-            client.close()
+            client.cut()
             again = self.resume(client)
             again.expect(PUBREL, packet_id=packet_id)
             again.ack(PUBCOMP, packet_id)
@@ -434,11 +445,11 @@ class InterruptedReceiving(SessionTest):
             packet_id = self.begin(client, topic, 2)
             client.ack(PUBREC, packet_id)
             client.expect(PUBREL, packet_id=packet_id)
-            client.close()
+            client.cut()
             for _ in range(3):
                 client = self.resume(client)
                 client.expect(PUBREL, packet_id=packet_id)
-                client.close()
+                client.cut()
             client = self.resume(client)
             client.expect(PUBREL, packet_id=packet_id)
             client.ack(PUBCOMP, packet_id)
@@ -450,7 +461,7 @@ class InterruptedReceiving(SessionTest):
             client.ack(PUBREC, packet_id)
             client.expect(PUBREL, packet_id=packet_id)
             client.ack(PUBCOMP, packet_id)
-            client.close()
+            client.cut()
             self.nothing_left(self.resume(client))
 
     def test_rest_of_a_partly_acknowledged_window_keeps_its_order(self):
@@ -461,7 +472,7 @@ class InterruptedReceiving(SessionTest):
             sent = [client.expect_publish(str(number)) for number in range(10)]
             for number in (2, 5, 6):
                 client.ack(PUBACK, sent[number].packet_id)
-            client.close()
+            client.cut()
             again = self.resume(client)
             for number in (0, 1, 3, 4, 7, 8, 9):
                 again.expect_publish(str(number), dup=True, packet_id=sent[number].packet_id)
@@ -475,7 +486,7 @@ class InterruptedReceiving(SessionTest):
         packet_id = self.begin(client, topic, 2)
         client.ack(PUBREC, packet_id, 0x97)
         self.assertEqual(client.ping(), [])
-        client.close()
+        client.cut()
         self.nothing_left(self.resume(client))
 
 
@@ -488,11 +499,11 @@ class InterruptedSending(SessionTest):
         self.receiver.subscribe(self.topic, qos=0)
         self.addCleanup(self.receiver.close)
 
-    def one_copy(self, body):
+    def copies(self, body, count=1):
         with self.plain() as publisher:
             publisher.publish_acked(self.topic, "marker")
-        got = [self.receiver.expect(PUBLISH).payload.decode() for _ in range(2)]
-        self.assertEqual(got, [body, "marker"])
+        got = [self.receiver.expect(PUBLISH).payload.decode() for _ in range(count + 1)]
+        self.assertEqual(got, [body] * count + ["marker"])
 
     def finish(self, client, packet_id, reasons=(0,)):
         client.ack(PUBREL, packet_id)
@@ -510,7 +521,7 @@ class InterruptedSending(SessionTest):
             client.publish(self.topic, f"one {version}", 2, 7, dup=True)
             client.expect(PUBREC, packet_id=7)
             self.finish(client, 7)
-            self.one_copy(f"one {version}")
+            self.copies(f"one {version}")
 
     def test_cut_after_pubrec_and_published_again_with_dup(self):
         for version in VERSIONS:
@@ -525,7 +536,7 @@ class InterruptedSending(SessionTest):
                 client.close()
             client = self.resume(client)
             self.finish(client, 7)
-            self.one_copy(f"two {version}")
+            self.copies(f"two {version}")
 
     def test_cut_after_pubrel(self):
         for version in VERSIONS:
@@ -536,7 +547,7 @@ class InterruptedSending(SessionTest):
             client.close()
             client = self.resume(client)
             self.finish(client, 7, (0, 0x92))  # the broker may have forgotten the identifier
-            self.one_copy(f"three {version}")
+            self.copies(f"three {version}")
 
     def test_identifier_may_carry_a_new_message_after_pubcomp(self):
         for version in VERSIONS:
@@ -555,20 +566,18 @@ class InterruptedSending(SessionTest):
             client.publish(self.topic, "five", 2, 7, dup=True)
             client.expect(PUBREC, packet_id=7)
         self.finish(client, 7)
-        self.one_copy("five")
+        self.copies("five")
 
     def test_qos_1_sent_again_after_a_lost_puback_is_acknowledged_again(self):
         for version in VERSIONS:
             client = self.durable(version)
             client.publish(self.topic, "at least once", 1, 7)
-            client.close()
+            client.cut()
             client = self.resume(client)
             client.publish(self.topic, "at least once", 1, 7, dup=True)
             client.expect(PUBACK, packet_id=7)
             client.disconnect()
-            self.receiver.expect_publish("at least once")
-            # The first copy counts as another message: one or two may come.
-            self.assertLessEqual(len([p for p in self.receiver.ping() if p.kind == PUBLISH]), 1)
+            self.copies("at least once", 2)  # The first copy counts as another message.
 
 
 if __name__ == "__main__":
