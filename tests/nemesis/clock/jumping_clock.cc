@@ -7,7 +7,6 @@
 //
 // Deadlines that go back to the kernel get the seconds taken off again. libfaketime does not do so
 // for futexes, on which gRPC waits: its timers would sleep for as long as the clock is wrong.
-#include <dlfcn.h>
 #include <fcntl.h>
 #include <linux/futex.h>
 #include <pthread.h>
@@ -23,7 +22,11 @@
 #include <cstdlib>
 #include <ctime>
 
+#include "tests/support/interpose.h"
+
 namespace {
+
+using tern::Next;
 
 // A condition variable does not tell which clock it has. No machine has been up for so long.
 constexpr std::time_t kTimeOfDayMin = 1'000'000'000;
@@ -47,14 +50,6 @@ std::int64_t Offset() {
 timespec ForKernel(timespec deadline) {
   if (deadline.tv_sec > kTimeOfDayMin) deadline.tv_sec -= Offset();
   return deadline;
-}
-
-// Without a guard for its first use: that would wait on a futex.
-template <auto& kOurs>
-auto Next(const char* name) {
-  static constinit std::atomic<void*> next = nullptr;
-  if (next == nullptr) next = dlsym(RTLD_NEXT, name);
-  return reinterpret_cast<decltype(&kOurs)>(next.load());
 }
 
 }  // namespace

@@ -12,7 +12,6 @@
 // The undo file is a list of records in the order of what they describe, each a Record and then its
 // old bytes. A write is recorded before it happens; to undo one that never did does no harm. What
 // happens to folders (files made, renamed, removed) counts as durable at once.
-#include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -28,7 +27,11 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/interpose.h"
+
 namespace {
+
+using tern::Next;
 
 enum : std::uint64_t { kWrite = 1, kSync = 2 };
 
@@ -42,11 +45,6 @@ struct Record {
   std::uint64_t new_bytes = 0;  // that are written there
   std::uint64_t old_size = 0;   // of the file
 };
-
-template <typename Function>
-Function* Next(const char* name) {
-  return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, name));
-}
 
 const char* Setting(const char* name) {
   const char* value = std::getenv(name);
@@ -133,8 +131,7 @@ class Watch {
     // One call, so that a kill leaves no half record.
     iovec parts[2] = {{const_cast<Record*>(&record), sizeof record},
                       {const_cast<char*>(old.data()), old.size()}};
-    static auto* const real = Next<ssize_t(int, const iovec*, int)>("writev");
-    if (real(undo_, parts, 2) < 0) std::abort();
+    if (Next<writev>("writev")(undo_, parts, 2) < 0) std::abort();
   }
 
   std::string folder_;
@@ -214,70 +211,62 @@ int Examined(int result, Status* status) {
 extern "C" {
 
 ssize_t write(int fd, const void* data, size_t size) {
-  static auto* const real = Next<ssize_t(int, const void*, size_t)>("write");
-  return Written(fd, size, -1, [&] { return real(fd, data, size); });
+  return Written(fd, size, -1, [&] { return Next<write>("write")(fd, data, size); });
 }
 ssize_t writev(int fd, const iovec* parts, int count) {
-  static auto* const real = Next<ssize_t(int, const iovec*, int)>("writev");
-  return Written(fd, Total(parts, count), -1, [&] { return real(fd, parts, count); });
+  return Written(fd, Total(parts, count), -1,
+                 [&] { return Next<writev>("writev")(fd, parts, count); });
 }
 ssize_t pwrite(int fd, const void* data, size_t size, off_t offset) {
-  static auto* const real = Next<ssize_t(int, const void*, size_t, off_t)>("pwrite");
-  return Written(fd, size, offset, [&] { return real(fd, data, size, offset); });
+  return Written(fd, size, offset, [&] { return Next<pwrite>("pwrite")(fd, data, size, offset); });
 }
 ssize_t pwrite64(int fd, const void* data, size_t size, off64_t offset) {
   return pwrite(fd, data, size, offset);
 }
 ssize_t pwritev(int fd, const iovec* parts, int count, off_t offset) {
-  static auto* const real = Next<ssize_t(int, const iovec*, int, off_t)>("pwritev");
-  return Written(fd, Total(parts, count), offset, [&] { return real(fd, parts, count, offset); });
+  return Written(fd, Total(parts, count), offset,
+                 [&] { return Next<pwritev>("pwritev")(fd, parts, count, offset); });
 }
 ssize_t pwritev64(int fd, const iovec* parts, int count, off64_t offset) {
   return pwritev(fd, parts, count, offset);
 }
 int ftruncate(int fd, off_t size) noexcept {
-  static auto* const real = Next<int(int, off_t)>("ftruncate");
-  return Resized(fd, size, false, [&] { return real(fd, size); });
+  return Resized(fd, size, false, [&] { return Next<ftruncate>("ftruncate")(fd, size); });
 }
 int ftruncate64(int fd, off64_t size) noexcept {
   return ftruncate(fd, size);
 }
 int fallocate(int fd, int mode, off_t offset, off_t size) {
-  static auto* const real = Next<int(int, int, off_t, off_t)>("fallocate");
-  const auto call = [&] { return real(fd, mode, offset, size); };
+  const auto call = [&] { return Next<fallocate>("fallocate")(fd, mode, offset, size); };
   return mode == 0 ? Resized(fd, offset + size, true, call) : call();
 }
 int fallocate64(int fd, int mode, off64_t offset, off64_t size) {
   return fallocate(fd, mode, offset, size);
 }
 int posix_fallocate(int fd, off_t offset, off_t size) {
-  static auto* const real = Next<int(int, off_t, off_t)>("posix_fallocate");
   errno = 0;
-  const int result = Resized(fd, offset + size, true, [&] { return real(fd, offset, size); });
+  const int result = Resized(fd, offset + size, true, [&] {
+    return Next<posix_fallocate>("posix_fallocate")(fd, offset, size);
+  });
   return result == -1 ? errno : result;
 }
 int posix_fallocate64(int fd, off64_t offset, off64_t size) {
   return posix_fallocate(fd, offset, size);
 }
 int fsync(int fd) {
-  static auto* const real = Next<int(int)>("fsync");
-  return Synced(fd, [&] { return real(fd); });
+  return Synced(fd, [&] { return Next<fsync>("fsync")(fd); });
 }
 int fdatasync(int fd) {
-  static auto* const real = Next<int(int)>("fdatasync");
-  return Synced(fd, [&] { return real(fd); });
+  return Synced(fd, [&] { return Next<fdatasync>("fdatasync")(fd); });
 }
 int statvfs(const char* path, struct statvfs* status) noexcept {
-  static auto* const real = Next<int(const char*, struct statvfs*)>("statvfs");
-  return Examined(real(path, status), status);
+  return Examined(Next<statvfs>("statvfs")(path, status), status);
 }
 int statvfs64(const char* path, struct statvfs64* status) noexcept {
-  static auto* const real = Next<int(const char*, struct statvfs64*)>("statvfs64");
-  return Examined(real(path, status), status);
+  return Examined(Next<statvfs64>("statvfs64")(path, status), status);
 }
 int fstatvfs(int fd, struct statvfs* status) noexcept {
-  static auto* const real = Next<int(int, struct statvfs*)>("fstatvfs");
-  return Examined(real(fd, status), status);
+  return Examined(Next<fstatvfs>("fstatvfs")(fd, status), status);
 }
 
 }  // extern "C"
