@@ -32,6 +32,23 @@ function(tern_test name)
   endif()
 endfunction()
 
+# tern_python_test(NAME FILE TIMEOUT seconds LABELS ... [ENVIRONMENT NAME=value ...] [PROPERTIES ...])
+#
+# One file of unittest cases, which find the broker in TERNMQ. Each case is a ctest of its own, named
+# NAME.Class.test_case, so that ctest's summary says which one failed; the cases of a class that share
+# what setUpClass() starts are one, NAME.Class. They are listed when ctest starts.
+function(tern_python_test name file)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "TIMEOUT" "LABELS;ENVIRONMENT;PROPERTIES")
+  list(APPEND arg_ENVIRONMENT TERNMQ=$<TARGET_FILE:ternmq> PYTHONDONTWRITEBYTECODE=1)
+  list(TRANSFORM arg_PROPERTIES REPLACE ".+" "[=[\\0]=]")
+  list(JOIN arg_PROPERTIES " " properties)
+  set(stem ${CMAKE_CURRENT_BINARY_DIR}/${name})
+  file(GENERATE OUTPUT ${stem}.cmake CONTENT "include(\"${PROJECT_SOURCE_DIR}/tests/support/add_cases.cmake\")
+add_cases(${name} ${TERN_PYTHON} \"${CMAKE_CURRENT_SOURCE_DIR}/${file}\" \"${stem}.cases\"
+  \"${arg_ENVIRONMENT}\" \"${arg_LABELS}\" TIMEOUT ${arg_TIMEOUT} ${properties})\n")
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${stem}.cmake)
+endfunction()
+
 add_subdirectory(admin)
 add_subdirectory(admission)
 add_subdirectory(auth)

@@ -1,11 +1,6 @@
-# Client libraries that others wrote, each against the real program. One ctest per file.
+# Client libraries that others wrote, each against the real program.
 function(tern_client_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "ENVIRONMENT")
-  add_test(NAME clients.${name}
-    COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(clients.${name} PROPERTIES
-    ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;PYTHONDONTWRITEBYTECODE=1;${arg_ENVIRONMENT}"
-    LABELS integration TIMEOUT 300)
+  tern_python_test(clients.${name} ${name}_test.py TIMEOUT 300 LABELS integration ${ARGN})
 endfunction()
 
 if(TARGET ternmq)

@@ -6,12 +6,7 @@ set_tests_properties(deploy.alerts PROPERTIES
 
 if(TARGET ternmq AND TARGET ternctl)
   function(tern_deploy_test name)
-    cmake_parse_arguments(PARSE_ARGV 1 arg "" "TIMEOUT" "LABELS")
-    add_test(NAME deploy.${name}
-      COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-    set_tests_properties(deploy.${name} PROPERTIES
-      ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;TERNCTL=$<TARGET_FILE:ternctl>;PYTHONDONTWRITEBYTECODE=1"
-      LABELS "deploy;${arg_LABELS}" TIMEOUT ${arg_TIMEOUT})
+    tern_python_test(deploy.${name} ${name}_test.py ${ARGN} LABELS deploy ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
   endfunction()
   tern_deploy_test(docs TIMEOUT 60)
   tern_deploy_test(files TIMEOUT 300)
@@ -19,8 +14,7 @@ if(TARGET ternmq AND TARGET ternctl)
   # Builds everything anew, inside a container.
   tern_deploy_test(image TIMEOUT 1800 LABELS slow)
   # A whole Kubernetes, which it starts and ends.
-  tern_deploy_test(kubernetes TIMEOUT 1500 LABELS slow)
-  set_tests_properties(deploy.kubernetes PROPERTIES SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
+  tern_deploy_test(kubernetes TIMEOUT 1500 LABELS slow PROPERTIES SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
   tern_deploy_test(lifecycle TIMEOUT 400)
   tern_deploy_test(monitoring TIMEOUT 300)
 endif()

@@ -1,14 +1,11 @@
-# Whole-system tests: the real program, real clients. One ctest per file, named integration.<file>.
+# Whole-system tests: the real program, real clients.
 function(tern_integration_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "TIMEOUT" "LABELS;PROPERTIES")
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 120)
   endif()
-  add_test(NAME integration.${name}
-    COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(integration.${name} PROPERTIES
-    ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;PYTHONDONTWRITEBYTECODE=1"
-    LABELS "integration;${arg_LABELS}" TIMEOUT ${arg_TIMEOUT} ${arg_PROPERTIES})
+  tern_python_test(integration.${name} ${name}_test.py
+    TIMEOUT ${arg_TIMEOUT} LABELS integration ${arg_LABELS} PROPERTIES ${arg_PROPERTIES})
 endfunction()
 
 if(TARGET ternmq)

@@ -30,10 +30,9 @@ if(TARGET ternmq)
     tern_nemesis_test(five_minutes --cluster 3 --haproxy --load 0.2 --rest 0.05 --set cluster.shards=4
       --fault everything --kills 100000 --acts 3 --seconds 100 --seed 1)
     set_tests_properties(nemesis.five_minutes PROPERTIES LABELS "integration;slow" TIMEOUT 1200)
-    add_test(NAME nemesis.wrong_clock COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/wrong_clock_test.py)
-    add_test(NAME nemesis.nodes COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/nodes_test.py)
-    set_tests_properties(nemesis.wrong_clock nemesis.nodes PROPERTIES
-      ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;TERN_FAULTY_DISK=$<TARGET_FILE:faulty_disk>;TERN_JUMPING_CLOCK=$<TARGET_FILE:jumping_clock>;PYTHONDONTWRITEBYTECODE=1"
-      LABELS "integration" TIMEOUT 300)
+    foreach(name wrong_clock nodes)
+      tern_python_test(nemesis.${name} ${name}_test.py TIMEOUT 300 LABELS integration
+        ENVIRONMENT TERN_FAULTY_DISK=$<TARGET_FILE:faulty_disk> TERN_JUMPING_CLOCK=$<TARGET_FILE:jumping_clock>)
+    endforeach()
   endif()
 endif()
