@@ -15,6 +15,7 @@ namespace {
 
 // A larger message is no card.
 constexpr int kBytesMax = 64 * 1024;
+constexpr int kHandshakeMsMax = 5000;
 
 Meeting::Bytes ToMeetingBytes(const grpc::ByteBuffer& buffer) {
   Meeting::Bytes bytes;
@@ -85,6 +86,7 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
     builder.RegisterCallbackGenericService(this);
     builder.SetMaxReceiveMessageSize(kBytesMax);
     builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+    builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeMsMax);
     server_ = builder.BuildAndStart();
     if (server_ && port != 0) return {};
     return {Status::Kind::kIo, "cannot listen on " + address + " for other nodes"};

@@ -277,6 +277,9 @@ class GrpcRpc : public Rpc {
     builder.SetMaxReceiveMessageSize(MessageBytesMax());
     builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kStreamsPerConnectionMax);
     builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+    // Else whoever says nothing keeps a descriptor for two minutes.
+    builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
+                               Milliseconds(options_.handshake_max));
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 100);
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
     AskWhenSilent([&](const char* name, int value) { builder.AddChannelArgument(name, value); });

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <random>
@@ -22,23 +23,27 @@ int PortOf(const std::string& address) {
   return std::stoi(address.substr(address.rfind(':') + 1));
 }
 
-// Connects, writes, and reads until the other end closes or a moment has passed.
-void Throw(int port, const std::string& bytes) {
+// Connects, writes, and reads until the other end closes, which is the answer, or is silent for
+// `patience`.
+bool Throw(int port, const std::string& bytes, timeval patience = {0, 20'000}) {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  ASSERT_GE(fd, 0);
-  const timeval moment{0, 20'000};
-  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &moment, sizeof moment);
+  EXPECT_GE(fd, 0);
+  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
   sockaddr_in to{};
   to.sin_family = AF_INET;
   to.sin_port = htons(static_cast<std::uint16_t>(port));
   to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  ASSERT_EQ(connect(fd, reinterpret_cast<const sockaddr*>(&to), sizeof to), 0);
+  EXPECT_EQ(connect(fd, reinterpret_cast<const sockaddr*>(&to), sizeof to), 0);
   // The other end may have closed already.
   static_cast<void>(send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL));
   char answer[256];
-  while (recv(fd, answer, sizeof answer, 0) > 0) {
-  }
+  ssize_t got = 0;
+  do {
+    got = recv(fd, answer, sizeof answer, 0);
+  } while (got > 0);
+  const bool closed = got == 0 || errno == ECONNRESET;
   close(fd);
+  return closed;
 }
 
 // One that knows how to open a stream and then says what it likes.
@@ -329,6 +334,13 @@ TEST_F(WithTls, StrangersGetNoStream) {
   EXPECT_FALSE(Up(d, "tern-1"));
   c.channel.reset();
   d.channel.reset();
+}
+
+TEST_F(WithTls, AConnectionThatNeverShakesHandsIsClosed) {
+  options_.handshake_max = std::chrono::milliseconds(200);
+  Open(a_, "tern-1", Files("tern-1", ours_, ours_));
+  a_.channel->Start();
+  EXPECT_TRUE(Throw(PortOf(a_.address), "", {20, 0}));
 }
 
 // New files hold from the next connection on, without a restart.
