@@ -26,6 +26,8 @@ std::string_view ToString(DropReason reason) noexcept {
       return "disk_full";
     case DropReason::kQuota:
       return "quota";
+    case DropReason::kLeaderChanged:
+      return "leader_changed";
   }
   return "unknown";
 }

@@ -24,8 +24,9 @@ enum class DropReason : std::uint8_t {
   kHandoffFull,     // QoS 0, and another loop is behind
   kQuota,           // too many user properties, retained store full
   kDiskFull,        // refused: the node has no room to store it
+  kLeaderChanged,   // unanswered when its connection had ended and the store's leader changed
 };
-inline constexpr std::size_t kDropReasons = 11;
+inline constexpr std::size_t kDropReasons = 12;
 [[nodiscard]] std::string_view ToString(DropReason reason) noexcept;
 
 // 5 us to 10 s.

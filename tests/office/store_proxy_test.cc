@@ -78,8 +78,9 @@ class StoreProxyTest : public testing::Test {
     }
     return taken;
   }
-  [[nodiscard]] std::uint64_t Dropped() const {
-    return counters_.dropped[static_cast<std::size_t>(session::DropReason::kHandoffFull)].Value();
+  [[nodiscard]] std::uint64_t Dropped(
+      session::DropReason reason = session::DropReason::kHandoffFull) const {
+    return counters_.dropped[static_cast<std::size_t>(reason)].Value();
   }
 
   Clients clients_;
@@ -156,6 +157,7 @@ TEST_F(StoreProxyTest, TheNextLeaderIsNotAskedForMessagesOfAnEndThatTheLastOneWa
   Leader next;
   proxy_.SetWay(&next);
   EXPECT_EQ(proxy_.unanswered().Value(), 1);
+  EXPECT_EQ(Dropped(session::DropReason::kLeaderChanged), 2U);
   proxy_.OnEnded(kClient);
   EXPECT_THAT(clients_.told, ElementsAre("claimed", "ended"));
 }

@@ -22,6 +22,7 @@ void StoreProxy::GiveUpMessagesOfEnded() {
     if (owed.answer != Answer::kPublished && owed.answer != Answer::kRetainedSet) return false;
     waiting_.erase(owed.order);
     unanswered_.Add(-1);
+    counters_.Drop(session::DropReason::kLeaderChanged);
     return true;
   };
   for (auto& [handle, connection] : connections_) {
