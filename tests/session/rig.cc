@@ -336,7 +336,7 @@ void Rig::Settle() {
     for (const auto& reactor : reactors_) {
       if (reactor->id() != held_) reactor->RunTurn(0);
     }
-    store_->loop().RunTurn(0);
+    if (!store_held_) store_->loop().RunTurn(0);
     for (const auto& peer : peers_) peer->ReadAvailable();
     if (tasks() != before) quiet = -1;
   }

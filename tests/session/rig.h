@@ -123,8 +123,11 @@ class Rig {
   void Settle();
   // A reactor that is behind: it takes no turn until GoOn().
   void Hold(std::uint32_t reactor) { held_ = reactor; }
+  // The same for the store.
+  void HoldStore() { store_held_ = true; }
   void GoOn() {
     held_.reset();
+    store_held_ = false;
     Settle();
   }
   // Time goes by, second by second, so that timers fire in their order.
@@ -155,6 +158,7 @@ class Rig {
   std::vector<std::unique_ptr<Sessions>> sessions_;
   std::vector<std::unique_ptr<Peer>> peers_;
   std::optional<std::uint32_t> held_;
+  bool store_held_ = false;
   bool session_present_ = false;
 };
 

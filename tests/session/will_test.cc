@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "broker/session/client.h"
 #include "tests/session/rig.h"
 
@@ -27,6 +29,13 @@ class WillTest : public testing::Test {
   WillTest() : watcher_(rig_.Connect("watcher")) { watcher_.Subscribe("will", QoS::k0); }
   std::size_t Wills() { return watcher_.TakePublishes().size(); }
 
+  // The broker's side of the connection that was made WithWill().
+  Client& Doomed() {
+    return **std::ranges::find_if(rig_.sessions().clients(), [](const auto& client) {
+      return client != nullptr && client->client_id() == "w";
+    });
+  }
+
   // A client with a will that has read why it shall go, and the end of the broker's bytes.
   Peer& SentAway(std::string_view filter = "nothing", std::uint32_t expiry_s = 0) {
     Peer& peer = rig_.Connect(WithWill(0, expiry_s));
@@ -34,10 +43,7 @@ class WillTest : public testing::Test {
     return SendAway(peer);
   }
   Peer& SendAway(Peer& peer) {
-    for (const auto& client : rig_.sessions().clients()) {
-      if (client == nullptr || client->client_id() != "w") continue;
-      client->SendAway(mqtt::Reason::kUseAnotherServer, "drained");
-    }
+    Doomed().SendAway(mqtt::Reason::kUseAnotherServer, "drained");
     EXPECT_EQ(peer.TakeDisconnect(), mqtt::Reason::kUseAnotherServer);
     EXPECT_TRUE(peer.closed());
     return peer;
@@ -69,6 +75,18 @@ TEST_F(WillTest, IsNotPublishedAfterADisconnectThatCrossedTheBrokers_G6) {
   const std::vector<Received> got = watcher_.TakePublishes();
   ASSERT_EQ(got.size(), 1u);
   EXPECT_EQ(got[0].topic, "status") << "its last word stands for the will";
+}
+
+// The close tells the client that no will follows, also if this node dies now.
+TEST_F(WillTest, AKickClosesNobodyWhoseGoodbyeIsNotRecorded_G6) {
+  Peer& peer = rig_.Connect(WithWill(0, 0));
+  rig_.HoldStore();
+  peer.Send(mqtt::Disconnect{});
+  Doomed().Close(mqtt::Reason::kAdministrativeAction, "kicked", net::CloseCause::kRequested);
+  EXPECT_FALSE(peer.closed());
+  rig_.GoOn();
+  EXPECT_TRUE(peer.closed());
+  EXPECT_EQ(Wills(), 0u);
 }
 
 TEST_F(WillTest, IsPublishedWhenWhoWasSentAwayCloses_G6) {
