@@ -3,6 +3,7 @@ health, logs and a clean stop."""
 
 import collections
 import json
+import math
 import os
 import pwd
 import re
@@ -12,6 +13,7 @@ import shutil
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 
 from harness import OwnBrokerTest, broker_program, free_port, main, parse_metrics, run, ternmq_only, wait_for
@@ -467,18 +469,20 @@ class Logs(OperatingTest):
             broker.stop()
 
     def test_flood_of_disconnects_is_rate_limited_but_counted(self):
-        broker = self.start()
+        broker = self.start({"node.threads": 1})
         before = broker.metric("ternmq_disconnections_total") or 0
+        begin = time.monotonic()
         for _ in range(2000):
             with RawClient(broker.port, 4, connect=False) as client:
                 client.send(connect_packet(unique("flood"), 4))
                 client.close()
         wait_for(lambda: broker.metric("ternmq_disconnections_total") - before >= 2000, "2000 disconnects to be counted")
+        seconds_touched = math.ceil(time.monotonic() - begin) + 1
         with RawClient(broker.port, 5) as client:
             self.assertEqual(client.ping(), [])
         broker.stop()
         lines = [one for one in broker.log().splitlines() if "flood" in one]
-        self.assertLess(len(lines), 1000)
+        self.assertLessEqual(len(lines), 200 * seconds_touched)  # for each reactor
 
 
 if __name__ == "__main__":

@@ -30,7 +30,10 @@ class Compare(unittest.TestCase):
         connection = named["CONNECT + SUBSCRIBE + close"]
         self.assertEqual(len(message), 5)
         self.assertEqual(len(connection), 3)
-        self.assertNotIn("-", message + connection)
+        # Delays are given at a rate that was held; a machine that stands still now and then holds none of the four.
+        *numbers, delays, own = message
+        self.assertNotIn("-", [*numbers, own, *connection])
+        self.assertEqual(delays == "-", done.stderr.count("is not held by") == 4, done.stderr)
         self.assertGreater(float(message[0]), 0)
         self.assertGreaterEqual(len(runs), 6)
         self.assertTrue(all(run["result"]["passed"] for run in runs))
