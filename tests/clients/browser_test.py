@@ -49,7 +49,7 @@ class Browser(BrokerTest):
     def test_a_page_of_another_origin_is_refused(self):
         outcome = self.talk(free_port())
         self.assertIn("error", outcome)
-        self.assertIn("is not allowed", self.broker.log())
+        self.broker.await_lines("is not allowed")
 
     def test_another_path_is_refused(self):
         self.assertIn("error", self.talk(self.page_port, "/other"))

@@ -52,14 +52,17 @@ class Failover:
               self.program("pub", proxy.port, version, qos, stdin=subprocess.PIPE) as publisher):
             sent = []
 
-            def publish():
-                lines = [str(len(sent) + number) for number in range(BATCH)]
+            def publish(count=BATCH):
+                lines = [str(len(sent) + number) for number in range(count)]
                 sent.extend(lines)
                 publisher.process.stdin.write("".join(f"{line}\n" for line in lines).encode())
                 publisher.process.stdin.flush()
 
             wait_for(lambda: sum(node.metric("ternmq_subscriptions") for node in nodes), "the subscription", 30)
             publish()
+            subscriber.wait_lines(sent, 30)
+            # Behind one more the publisher is done with these; while it waits for an answer it may send nothing new.
+            publish(1)
             subscriber.wait_lines(sent, 30)
 
             # What the publisher sends is never read.

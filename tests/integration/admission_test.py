@@ -43,12 +43,11 @@ class Rates(OwnBrokerTest):
         begin = time.monotonic()
         welcome, told = self.count_welcome(broker, TRIES)
         passed = time.monotonic() - begin
-        # The broker counts what start() needed to see it listen as well.
         self.assertLessEqual(welcome, RATE + RATE * passed + 1)
         self.assertGreater(welcome, 0)
         self.assertGreater(told, 0)
         self.assertGreater(broker.metric("ternmq_connections_turned_away_total", reason="node_rate"), 0)
-        self.assertIn("connection refused", broker.log())
+        broker.await_lines("connection refused")
         wait_for(lambda: attempt(broker.port) == 0, "a client to be welcome when a token is there again")
 
     def test_connects_of_a_listener(self):
@@ -111,7 +110,7 @@ class Bans(OwnBrokerTest):
             self.assertEqual(attempt(broker.port, source="127.0.0.66"), BANNED)
             self.assertEqual(broker.metric("ternmq_clients_turned_away_total", reason="banned"), 1)
             self.assertEqual(broker.metric("ternmq_connections_turned_away_total", reason="banned_network"), 1)
-            self.assertIn("banned", broker.log())
+            broker.await_lines("banned")
             # Who is connected stays; a file with a mistake changes nothing.
             connected = RawClient(broker.port, 5, "later")
             self.rewrite(broker, path, "client later\n", "bans in force", 2)
@@ -138,7 +137,7 @@ class Bans(OwnBrokerTest):
             # Who does not prove to be mallory does not learn that there is a ban.
             self.assertEqual(attempt(broker.port, client_id="three", username="mallory", password="guess"), 0x86)
             self.assertEqual(broker.metric("ternmq_clients_turned_away_total", reason="banned"), 3)
-            line = next(line for line in broker.log().splitlines() if "client=one " in line)
+            line = broker.await_lines("client=one ")[0]
             for word in ("user=mallory", "peer=127.0.0.1:", "reason=banned", "user is banned"):
                 self.assertIn(word, line)
             # Anonymous clients that call themselves so are nobody, and users who are connected stay.
@@ -261,7 +260,7 @@ class Reload(OwnBrokerTest):
         with open(broker.config_path, "a", encoding="utf-8") as file:
             file.write("limits: {flapping_connects: 1000}\n")  # The key is there already.
         broker.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: "the configuration was not reloaded" in broker.log(), "the refusal")
+        broker.await_lines("the configuration was not reloaded")
         self.assertEqual([attempt(broker.port, client_id="c") for _ in range(3)], [0, 0, RATE_EXCEEDED])
 
 
@@ -289,7 +288,7 @@ class Memory(OwnBrokerTest):
         wait_for(lambda: broker.metric("ternmq_memory_pressure_total", level="high") > 0, "memory to be short")
         wait_for(lambda: attempt(broker.port) == BUSY, "new clients to be told that the server is busy", 60)
         self.assertGreater(broker.metric("ternmq_connections_turned_away_total", reason="memory"), 0)
-        self.assertIn("memory budget", broker.log())
+        broker.await_lines("memory budget")
         cleaners[0].ping()
         sender.reset()
         peak = broker.peak_rss_bytes()

@@ -96,12 +96,11 @@ class Connections(LimitTest):
 
     def test_connections_are_counted_and_named(self):
         self.start()
-        before = self.broker.metric("ternmq_connections_total")
         client = self.client()
         wait_for(lambda: self.broker.metric("ternmq_connections") == 1, "one connection")
         client.disconnect()
         wait_for(lambda: self.broker.metric("ternmq_connections") == 0, "no connection")
-        self.assertEqual(self.broker.metric("ternmq_connections_total"), before + 1)
+        self.assertEqual(self.broker.metric("ternmq_connections_total"), 1)
         self.assertTrue(all("listener" in labels for name, labels, _ in self.broker.metrics()
                             if name == "ternmq_connections_total"))
 

@@ -85,7 +85,7 @@ class Tokens(Folder):
             code, said = pub(broker, "-u", "alice", "-P", bad)
             self.assertNotEqual(code, 0)
             self.assertNotIn("Server unavailable", said)
-        wait_for(lambda: "the token has expired" in broker.log(), "the log to say why")
+        broker.await_lines("the token has expired")
         self.assertIn("user=x", broker.log().replace("user=alice", "user=x"))
         self.assertNotIn(good, broker.log())
 
@@ -105,7 +105,7 @@ class Tokens(Folder):
         self.addCleanup(client.loop_stop)
         wait_for(lambda: seen.get("connected") == 0, "paho to connect")
         wait_for(lambda: seen.get("ended") == 0x87, "the token to end the connection", deadline_s=30)
-        wait_for(lambda: "the credentials have expired" in broker.log(), "the log to say why")
+        broker.await_lines("the credentials have expired")
 
     def test_keys_change_in_turn(self):
         keys = {}

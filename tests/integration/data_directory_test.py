@@ -46,7 +46,7 @@ class DataDirectoryTest(OwnBrokerTest):
         self.assertEqual(sorted(os.listdir(path)), ["IDENTITY", "LOCK", "journal", "tables"])
         self.assertEqual(os.stat(path).st_mode & 0o777, 0o700)
         broker = self.start(data_dir=path)
-        self.assertIn("data directory opened", broker.log())
+        broker.await_lines("data directory opened")
         broker.kill()
         with open(os.path.join(path, "IDENTITY"), encoding="ascii") as file:
             lines = dict(line.split(" ", 1) for line in file.read().splitlines())

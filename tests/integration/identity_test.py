@@ -54,7 +54,7 @@ class Identity(OwnBrokerTest):
         """A broker with a TLS listener for each text of keys; its ports."""
         lines = "\n".join(f'  - {{type: mqtts, bind: "127.0.0.1:0", tls: {{{keys}}}}}' for keys in tls)
         self.broker = self.start(config_text=CONFIG % {"listeners": lines, "acl": self.acl, "bans": self.bans})
-        wait_for(lambda: "INFO  serving " in self.broker.log(), "the addresses in the log")
+        self.broker.await_lines("INFO  serving ")
         return [int(port) for port in re.findall(r"listening type=mqtts address=127.0.0.1:(\d+)", self.broker.log())]
 
     def with_certificate(self, name, common_name, san):
@@ -83,9 +83,7 @@ class Identity(OwnBrokerTest):
                 self.assertIn("RC:135", text)
             own.wait_line(f"dev/{user}/x")
             self.assertNotIn("dev/carol/x", own.lines())
-        lines = [line for line in self.broker.log().splitlines() if f"client={client_id} " in line]
-        self.assertGreaterEqual(len(lines), 6)
-        for line in lines:
+        for line in self.broker.await_lines(f"client={client_id} ", 6):
             self.assertIn(f"user={user} ", line)
 
     def test_each_part_of_a_certificate(self):
@@ -114,12 +112,12 @@ class Identity(OwnBrokerTest):
         self.assertEqual(self.pub(port, alice, "dev/alice/x")[0], 0)
         self.write("bans", "user alice\n")
         self.broker.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: "bans in force clients=0 users=1" in self.broker.log(), "the ban")
+        self.broker.await_lines("bans in force clients=0 users=1")
         code, text = self.pub(port, alice, "dev/alice/x", client_id="banned-one")
         self.assertNotEqual(code, 0)
         self.assertIn("banned", text.lower())
         self.assertEqual(self.pub(port, bob, "dev/bob/x")[0], 0)
-        line = next(line for line in self.broker.log().splitlines() if "client=banned-one " in line)
+        line = self.broker.await_lines("client=banned-one ")[0]
         for word in ("user=alice ", "peer=127.0.0.1:", 'why="the client identifier or the user is banned"'):
             self.assertIn(word, line)
 

@@ -41,7 +41,7 @@ class ProxyTest(OwnBrokerTest):
         """A broker with these listeners, each a text of keys; their addresses are in self.addresses."""
         lines = "\n".join(f"  - {{{keys}}}" for keys in listeners)
         broker = self.start(config_text=CONFIG.replace("MORE", lines))
-        wait_for(lambda: "INFO  serving " in broker.log(), "the addresses in the log")
+        broker.await_lines("INFO  serving ")
         self.addresses = re.findall(r"listening type=\w+ address=(\S+)", broker.log())[1:]
         self.assertEqual(len(self.addresses), len(listeners), broker.log())
         self.ports = [int(address.rpartition(":")[2]) if "unix:" not in address else 0 for address in self.addresses]
@@ -163,9 +163,9 @@ class Headers(ProxyTest):
 
     def test_who_sends_none_or_may_not_send_one_is_refused_and_logged(self):
         self.assertIsNone(self.connect(self.ports[0]))
-        wait_for(lambda: 'reason="proxy: no PROXY header"' in self.broker.log(), "the reason in the log")
+        self.broker.await_lines('reason="proxy: no PROXY header"')
         self.assertIsNone(self.connect(self.ports[0], b"PROXY TCP4 192.0.2.7 192.0.2.1 1 2\r\n", source="127.0.0.2"))
-        wait_for(lambda: 'reason="proxy: not from a network of proxy_from"' in self.broker.log(), "the reason in the log")
+        self.broker.await_lines('reason="proxy: not from a network of proxy_from"')
         # A refusal is logged first and counted afterwards.
         wait_for(lambda: self.broker.metric("ternmq_handshakes_total", result="failed") == 2, "both to be counted")
 
@@ -208,7 +208,7 @@ class BehindHaproxy(ProxyTest):
             wait_for(lambda: broker.metric("ternmq_handshakes_total", result="silent") +
                      broker.metric("ternmq_handshakes_total", result="done") > 20, "health checks")
         self.assertNotIn("connection refused before MQTT", broker.log())
-        # Nothing but the clients and our probes of the port, which say nothing either.
+        # Nothing but the clients.
         self.assertEqual(broker.log().count("client disconnected client="), len(fronts), broker.log())
 
     @staticmethod

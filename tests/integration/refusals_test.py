@@ -91,7 +91,7 @@ class Refusals(OwnBrokerTest):
         values = {"cert": cert, "key": key, "ca": self.authority.cert, "passwd": passwords, "acl": self.write("acl", ACL),
                   "bans": self.write("bans", BANS), "secret": self.write("secret", "0" * 32), "memory": memory, "limits": limits}
         self.broker = self.start(config_text=CONFIG % values)
-        wait_for(lambda: "INFO  serving " in self.broker.log(), "the addresses in the log")
+        self.broker.await_lines("INFO  serving ")
         return [int(port) for port in re.findall(r"listening type=\w+ address=127.0.0.1:(\d+)", self.broker.log())]
 
     def answer(self, port, sent, source=None):
@@ -144,7 +144,7 @@ class Refusals(OwnBrokerTest):
 
     def test_memory(self):
         port = self.serve(memory="1MiB")[0]
-        wait_for(lambda: "memory budget is used up" in self.broker.log(), "memory to be short")
+        self.broker.await_lines("memory budget is used up")
         code, peer = self.answer(port, connect("late", **ALICE))
         self.assertEqual(code, 0x89)
         self.logged(peer, ["connection refused", "reason=memory", "rule=node.memory"])

@@ -44,7 +44,7 @@ class TlsTest(OwnBrokerTest):
         lines = "".join(f'  - {{type: mqtts, bind: "127.0.0.1:0", tls: {{{keys}}}}}\n' for keys in tls)
         text = CONFIG.replace("auth:", lines + "auth:", 1)
         broker = self.start(config_text=text, **options)
-        wait_for(lambda: "INFO  serving " in broker.log(), "the addresses in the log")
+        broker.await_lines("INFO  serving ")
         self.ports = [int(port) for port in re.findall(r"listening type=mqtts address=127.0.0.1:(\d+)", broker.log())]
         self.assertEqual(len(self.ports), len(tls), broker.log())
         return broker
@@ -267,7 +267,7 @@ class Rotation(TlsTest):
         os.replace(other[1], self.key)
         wait_for(lambda: broker.metric("ternmq_tls_reloads_total", result="refused") >= 1, "the refusal", 30)
         self.assertEqual(broker.metric("ternmq_tls_files_refused"), 1)
-        self.assertIn("is not the key of", broker.log())
+        broker.await_lines("is not the key of")
         self.assertEqual(self.seen(port), "second")
         self.ping_all(socks)
 
@@ -349,7 +349,7 @@ class HalfOpen(TlsTest):
         text = CONFIG.replace("threads: 2", "threads: 2, max_handshakes: 50").replace(
             "auth:", f'  - {{type: mqtts, bind: "127.0.0.1:0", handshake_timeout: 5s, tls: {{{self.server_keys()}}}}}\nauth:', 1)
         broker = self.start(config_text=text)
-        wait_for(lambda: "INFO  serving " in broker.log(), "the addresses in the log")
+        broker.await_lines("INFO  serving ")
         port = int(re.search(r"listening type=mqtts address=127.0.0.1:(\d+)", broker.log()).group(1))
         half = []
         self.addCleanup(lambda: [sock.close() for sock in half])

@@ -8,7 +8,7 @@ behind however the test ends. BrokerProcess gives these; it knows nothing of MQT
         ... connect to 127.0.0.1, broker.port ...
         broker.metric("ternmq_connections")
 
-Life: start() returns when the listener accepts (and /readyz answers 200); stop() sends SIGTERM and
+Life: start() returns when /readyz answers 200 (mosquitto: when it accepts); stop() sends SIGTERM and
 raises if the exit code is not 0. The broker gets a session (process group) of its own and dies with
 the test process, even if that is killed: PR_SET_PDEATHSIG is tied to the thread that starts it, so
 start() belongs on the main thread.
@@ -244,6 +244,14 @@ class BrokerProcess:
         except FileNotFoundError:
             return ""
 
+    def await_lines(self, words, count=1):
+        """The lines of the log that have these words, once there are `count`: a thread of its own writes them, later."""
+        def found():
+            lines = [line for line in self.log().splitlines() if words in line]
+            return lines if len(lines) >= count else None
+
+        return wait_for(found, f"{count} lines with '{words}' in the log")
+
     def log_tail(self, lines=60):
         return "\n".join(self.log().splitlines()[-lines:])
 
@@ -331,9 +339,9 @@ class BrokerProcess:
             if self.process.poll() is not None:
                 raise AssertionError(f"the broker ended with {self.process.returncode}\n{self.log_tail()}")
             try:
-                # First, so that a slow start does not fill the listener with tries, which count against its limits.
-                if self.is_ternmq and self.get("/readyz", timeout_s=2)[0] != 200:
-                    return False
+                # A try of the listener would be among the connections that tests count and limit, sooner or later.
+                if self.is_ternmq:
+                    return self.get("/readyz", timeout_s=2)[0] == 200
                 socket.create_connection((self.host, self.port), timeout=1).close()
             except OSError:
                 return False

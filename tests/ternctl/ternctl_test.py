@@ -448,7 +448,7 @@ class AdminCommands(BrokerTest):
     def test_a_trace_is_written_as_it_happens(self):
         endpoint = f"127.0.0.1:{self.broker.admin_port}"
         with Program([TERNCTL, "--endpoint", endpoint, "trace", "topic", "tr/#"]) as trace:
-            wait_for(lambda: "call=StartTrace" in self.broker.log(), "the trace to begin")
+            self.broker.await_lines("call=StartTrace")
             self.done("publish", "tr/a", "-m", "x")
             wait_for(lambda: len(trace.lines()) == 3, "two events")
             trace.kill(signal.SIGINT)
@@ -457,7 +457,7 @@ class AdminCommands(BrokerTest):
         self.assertEqual(head.split(), ["TIME", "NODE", "STEP", "CLIENT", "TOPIC", "DETAILS"])
         self.assertRegex(received, r"^\d\d:\d\d:\d\d\.\d+ +\S+ +received +tr/a +qos 0, 1 bytes$")
         self.assertRegex(dropped, r" dropped +tr/a +no_subscriber, qos 0, 1 bytes$")
-        wait_for(lambda: "call=StopTrace" in self.broker.log(), "the trace to be stopped")
+        self.broker.await_lines("call=StopTrace")
 
     def test_configuration(self):
         self.assertEqual(self.done("config", "show", "mqtt.max_q"),
