@@ -3,6 +3,7 @@
 #include <condition_variable>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <thread>
 #include <utility>
@@ -59,6 +60,11 @@ class PeerLink : public Link {
       outgoing->Dial(line);
     }
   }
+  // Once for each process of the peer: two whose streams break at once shall not chase each other.
+  void HeardOf(const Boot& boot) {
+    if (std::exchange(heard_of_, boot) == boot) return;
+    for (const auto& [lane, outgoing] : lanes_) outgoing->Hurry();
+  }
   void Close() {
     for (const auto& [lane, outgoing] : lanes_) outgoing->Close();
   }
@@ -78,6 +84,7 @@ class PeerLink : public Link {
  private:
   std::string node_;
   std::map<Lane, std::shared_ptr<Outgoing>> lanes_;
+  std::optional<Boot> heard_of_;  // the peer thread's
 };
 
 // The channel over gRPC. Its thread runs everything but what senders and receivers do for
@@ -204,8 +211,12 @@ bool GrpcChannel::Arrived() {
 
 void GrpcChannel::Introduced(const std::shared_ptr<Incoming>& incoming) {
   std::vector<std::shared_ptr<Incoming>> older;
+  std::shared_ptr<PeerLink> back;
   {
     const std::scoped_lock lock(mutex_);
+    if (const auto found = peers_.find(incoming->peer().node); found != peers_.end()) {
+      back = found->second;
+    }
     for (const auto& other : introduced_) {
       if (other->peer().node != incoming->peer().node) continue;
       // All streams of an older process are over, whatever their lane.
@@ -214,6 +225,7 @@ void GrpcChannel::Introduced(const std::shared_ptr<Incoming>& incoming) {
     }
   }
   for (const auto& other : older) other->Close();
+  if (back != nullptr) back->HeardOf(incoming->peer().boot);
   const std::scoped_lock lock(mutex_);
   for (const auto& other : older) introduced_.erase(other);
   introduced_.insert(incoming);

@@ -130,7 +130,8 @@ struct ChannelOptions {
   TlsFiles tls;
   Limits limits;
   // Pause before dialling again: the first, doubled each time up to the last, less up to a half by
-  // chance. A refusal counts as many failures.
+  // chance. A refusal counts as many failures. A new process of the peer that introduces itself
+  // ends the pause.
   std::chrono::milliseconds redial_first{50};
   std::chrono::milliseconds redial_last{2000};
   // From dialling, or from being dialled, to the answer.

@@ -75,10 +75,14 @@ void Outgoing::Dial(std::shared_ptr<Line> line) {
   if (idle) {
     OnTimer(true);
   } else {
-    failures_ = 0;
-    timer_->Cancel();
+    Hurry();
     End();
   }
+}
+
+void Outgoing::Hurry() {
+  failures_ = 0;
+  timer_->Cancel();
 }
 
 void Outgoing::Close() {

@@ -26,6 +26,8 @@ class Outgoing : public std::enable_shared_from_this<Outgoing> {
 
   // Dials from now on; again: what is open ends, and the new line is dialled. Peer thread.
   void Dial(std::shared_ptr<Line> line);
+  // The peer has been heard of: a pause ends now, and the next ones are short again. Peer thread.
+  void Hurry();
   // Ends for good. Peer thread.
   void Close();
   // When the peer thread has ended: lets go of gRPC.

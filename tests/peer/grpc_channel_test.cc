@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <numeric>
 #include <random>
 
 #include "cluster/peer/doorkeeper.h"
@@ -253,6 +254,23 @@ TEST_F(GrpcChannelTest, WhoSaysNothingIsCutOffAndNoMoreThanSomeWait) {
   a_.channel->SetPeers({{"tern-2", b_.address, {}}});
   b_.channel->SetPeers({{"tern-1", a_.address, {}}});
   b_.channel->Start();
+  EXPECT_TRUE(Linked());
+}
+
+TEST_F(GrpcChannelTest, APeerThatIntroducesItselfIsDialledWithoutAPause) {
+  // After a refusal the pause is longer than anybody waits here.
+  options_.redial_first = std::chrono::seconds(3);
+  options_.redial_last = std::chrono::minutes(10);
+  Open(a_, "tern-1");
+  Open(b_, "tern-2");
+  a_.channel->SetPeers({{"tern-2", b_.address, {}}});
+  a_.channel->Start();
+  b_.channel->Start();
+  ASSERT_TRUE(network_.Eventually([&] {
+    const ChannelReport report = a_.channel->Report();
+    return std::reduce(report.refused_us.begin(), report.refused_us.end()) == report.lanes.size();
+  }));
+  b_.channel->SetPeers({{"tern-1", a_.address, {}}});
   EXPECT_TRUE(Linked());
 }
 
