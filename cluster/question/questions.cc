@@ -86,9 +86,19 @@ void Questions::TakeAnswer(const std::string& node, std::span<const std::uint8_t
   replied_.notify_all();
 }
 
-// What was on the broken lane, there or back, is lost.
-void Questions::OnDown(const peer::Identity& peer, peer::Lane, peer::Direction) {
+void Questions::OnUp(const peer::Identity&, peer::Lane, peer::Direction) {
   const std::lock_guard lock(mutex_);
+  arrived_.notify_all();
+}
+
+// What was on the broken lane, there or back, is lost. The other end knows that as well, and waits
+// for no answer any more.
+void Questions::OnDown(const peer::Identity& peer, peer::Lane, peer::Direction) {
+  std::deque<Received> unanswered;  // ends without the lock: its credit goes to the channel
+  const std::lock_guard lock(mutex_);
+  for (Received& each : std::exchange(received_, {})) {
+    (each.batch->from().node == peer.node ? unanswered : received_).push_back(std::move(each));
+  }
   for (auto each = awaited_.begin(); each != awaited_.end();) {
     if (each->second.node != peer.node) {
       ++each;
@@ -133,13 +143,21 @@ void Questions::EndAnswering() {
   threads_.clear();
 }
 
+std::deque<Questions::Received>::iterator Questions::NextToServe() {
+  return std::ranges::find_if(received_, [this](const Received& each) {
+    const std::shared_ptr<peer::Link> link = channel_.Find(each.batch->from().node);
+    return link != nullptr && link->Up(kLane);
+  });
+}
+
 void Questions::Work(const Answer& answer) {
   for (;;) {
     std::unique_lock lock(mutex_);
-    arrived_.wait(lock, [this] { return ending_ || !received_.empty(); });
+    auto next = received_.end();
+    arrived_.wait(lock, [&] { return ending_ || (next = NextToServe()) != received_.end(); });
     if (ending_) return;
-    const Received received = std::move(received_.front());
-    received_.pop_front();
+    const Received received = std::move(*next);
+    received_.erase(next);
     lock.unlock();
     Serve(received, answer);
   }

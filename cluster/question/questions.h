@@ -5,7 +5,8 @@
 // They have a lane class of their own, so nothing that keeps the cluster alive waits for them. Its
 // credit is the bound: a node holds as many questions as its window lets in, and who asks more is
 // told at once. An answer is made by the node that was asked, which asks nobody in turn; so nothing
-// goes round in circles, and no two nodes wait for each other.
+// goes round in circles, and no two nodes wait for each other. A question is not taken up before
+// the lane back is open: its answer would be lost, and who asked would not learn what was done.
 //
 // Life: made before the channel starts, ended after it has stopped. Threads: Ask() blocks its
 // caller, which may be any thread but the peer's; answers are made on kThreads threads of this.
@@ -88,13 +89,15 @@ class Questions final : private peer::Owner {
 
   // peer::Owner
   void OnFrames(peer::Batch batch) override;
-  void OnUp(const peer::Identity&, peer::Lane, peer::Direction) override {}
+  void OnUp(const peer::Identity&, peer::Lane, peer::Direction) override;
   void OnDown(const peer::Identity& peer, peer::Lane lane, peer::Direction direction) override;
   void OnRoom(const peer::Identity&, peer::Lane) override {}
 
   // False: no way there.
   bool Send(const std::string& node, peer::FrameKind kind, Bytes frame);
   void TakeAnswer(const std::string& node, std::span<const std::uint8_t> frame);
+  // The first one whose answer has a way back. Under the mutex.
+  [[nodiscard]] std::deque<Received>::iterator NextToServe();
   void Work(const Answer& answer);
   void Serve(const Received& received, const Answer& answer);
 

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <future>
 #include <string>
@@ -19,6 +20,14 @@ Bytes ToBytes(std::string_view text) {
 }
 std::string ToText(std::span<const std::uint8_t> bytes) {
   return {bytes.begin(), bytes.end()};
+}
+
+// Whether a lane of questions stands in the report. One that comes in does until its owner was told
+// of its end.
+bool HasLane(const peer::ChannelReport& report, peer::Direction direction) {
+  return std::ranges::any_of(report.lanes, [direction](const peer::LaneReport& each) {
+    return each.lane == kLane && each.direction == direction;
+  });
 }
 
 struct Node {
@@ -117,6 +126,17 @@ TEST_F(QuestionsTest, WhoDoesNotAnswerIsLateAndItsAnswerFitsNoLaterQuestion) {
   go_on.set_value();
   EXPECT_EQ(ToText(a_.Ask("b", "second").bytes), "second");
   b_.questions->EndAnswering();
+}
+
+// Each lane comes up by itself, so after a start one direction may be there and the other not.
+TEST_F(QuestionsTest, AQuestionWaitsForTheWayBack) {
+  b_.questions->BeginAnswering([](std::span<const std::uint8_t>) { return ToBytes("here"); });
+  b_.channel->SetPeers({{"a", "127.0.0.1:1", {}}});
+  while (HasLane(a_.channel->Report(), peer::Direction::kFrom)) std::this_thread::yield();
+  auto reply = std::async(std::launch::async, [&] { return a_.Ask("b", "who"); });
+  EXPECT_EQ(reply.wait_for(std::chrono::milliseconds(100)), std::future_status::timeout);
+  b_.channel->SetPeers({{"a", a_.address, {}}});
+  EXPECT_EQ(ToText(reply.get().bytes), "here");
 }
 
 TEST_F(QuestionsTest, ANodeThatEndsIsNotWaitedFor) {
