@@ -46,6 +46,11 @@ Outcome TooLarge() {
   return {Kind::kTooLarge, "a message is larger than mqtt.max_packet_size here"};
 }
 
+Outcome LedElsewhere() {
+  return {Kind::kUnavailable,
+          "another node has begun to lead the store; begin these sessions anew"};
+}
+
 Outcome ReadQueued(const v1::StoredMessage& message, const config::Mqtt& settings,
                    StoreClient::Import::Queued& queued) {
   queued.packet_id = static_cast<std::uint16_t>(message.packet_id());
@@ -133,12 +138,15 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
   const auto queued = Ask(node.store().loop(), [&leader = node.store().leaders(), clients] {
     std::vector<std::size_t> sizes;
     for (const std::string& client_id : clients) {
+      // What was proposed may have gone with the office, and a replica is behind.
+      if (!leader.OfClient(client_id).leads()) break;
       const replica::SessionRecord* const record = leader.FindSession(client_id);
       sizes.push_back(record == nullptr ? 0 : record->queue.messages().size());
     }
     return sizes;
   });
   if (!queued) return TooSlow();
+  if (queued->size() < clients.size()) return LedElsewhere();
   for (std::size_t i = 0; i < clients.size(); ++i) {
     v1::ImportedSession& session = *answer.add_sessions();
     session.set_queued(static_cast<std::uint32_t>((*queued)[i]));
@@ -178,8 +186,7 @@ Outcome OutcomeOf(StoreClient::Imported imported) {
     case StoreClient::Imported::kNotHere:
       break;
   }
-  return {Kind::kUnavailable,
-          "another node has begun to lead the store; begin these sessions anew"};
+  return LedElsewhere();
 }
 
 }  // namespace
