@@ -66,7 +66,7 @@ class Access(OwnBrokerTest):
 
     def assert_logged(self, broker, *texts):
         for text in texts:
-            wait_for(lambda: text in broker.log(), f"the log to say {text}")
+            broker.await_lines(text)
 
     def reload(self, broker, result="done"):
         before = broker.metric("ternmq_auth_reloads_total", result=result)

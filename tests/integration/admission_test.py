@@ -151,7 +151,7 @@ class Bans(OwnBrokerTest):
         with open(path, "w", encoding="ascii") as file:
             file.write(text)
         broker.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: broker.log().count(line) >= times, f"the line {line!r}")
+        broker.await_lines(line, times)
 
     def test_flapping_clients_are_kept_out_for_a_time(self):
         broker = self.start({"limits.flapping_connects": 3, "limits.flapping_window": "30s", "limits.flapping_ban": "2s"})
@@ -187,7 +187,7 @@ class Reload(OwnBrokerTest):
             file.write(text.replace("{data_dir}", broker.data_dir))
         said = broker.log().count("configuration reloaded")
         broker.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: broker.log().count("configuration reloaded") > said, "the configuration to be read again")
+        broker.await_lines("configuration reloaded", said + 1)
         return broker
 
     def test_limits_change_under_connected_clients(self):

@@ -470,19 +470,19 @@ class Logs(OperatingTest):
 
     def test_flood_of_disconnects_is_rate_limited_but_counted(self):
         broker = self.start({"node.threads": 1})
-        before = broker.metric("ternmq_disconnections_total") or 0
         begin = time.monotonic()
         for _ in range(2000):
             with RawClient(broker.port, 4, connect=False) as client:
                 client.send(connect_packet(unique("flood"), 4))
                 client.close()
-        wait_for(lambda: broker.metric("ternmq_disconnections_total") - before >= 2000, "2000 disconnects to be counted")
+        wait_for(lambda: (broker.metric("ternmq_disconnections_total") or 0) >= 2000, "2000 disconnects to be counted")
         seconds_touched = math.ceil(time.monotonic() - begin) + 1
         with RawClient(broker.port, 5) as client:
             self.assertEqual(client.ping(), [])
         broker.stop()
         lines = [one for one in broker.log().splitlines() if "flood" in one]
         self.assertLessEqual(len(lines), 200 * seconds_touched)  # for each reactor
+        self.assertLess(len(lines), 2000, "no line was held back")
 
 
 if __name__ == "__main__":
