@@ -10,6 +10,15 @@ foreach(subject banned folders format markers packages pages scripts tools)
     LABELS source TIMEOUT 120 SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
 endforeach()
 
+foreach(linter clang-tidy flake8 mypy shellcheck)
+  add_test(NAME lint.${linter} COMMAND ${PROJECT_SOURCE_DIR}/tools/lint --build ${PROJECT_BINARY_DIR} --jobs 1 ${linter})
+  set_tests_properties(lint.${linter} PROPERTIES LABELS lint TIMEOUT 300)
+endforeach()
+# Minutes on one core when nothing is cached, so it starts first and runs beside tests that mostly wait.
+set_tests_properties(lint.clang-tidy PROPERTIES TIMEOUT 1800 COST 1000)
+add_test(NAME source.lint COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
+set_tests_properties(source.lint PROPERTIES LABELS source TIMEOUT 300)
+
 if(TARGET ternmq)
   add_test(NAME source.reference
     COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py ${PROJECT_SOURCE_DIR} $<TARGET_FILE:ternmq>)
