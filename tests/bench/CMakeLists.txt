@@ -1,5 +1,4 @@
 # Measurements. Built with everything else so that they keep compiling, run by hand.
-find_package(benchmark CONFIG REQUIRED)
 
 # tern_bench(NAME LIBS ... SOURCES ...)
 function(tern_bench name)

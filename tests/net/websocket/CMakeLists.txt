@@ -1,6 +1,4 @@
-# An independent implementation that the tests talk to.
-find_package(wslay CONFIG REQUIRED)
-
+# wslay is an independent implementation that the tests talk to.
 tern_test(websocket
   LIBS tern_net_websocket wslay
   SOURCES
