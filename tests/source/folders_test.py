@@ -1,8 +1,8 @@
-"""The folder table of ARCHITECTURE.md names the folders that are there, and no other.
+"""The folder tables of ARCHITECTURE.md and tests/README.md name the folders that are there, and no other.
 
 Usage: folders_test.py SOURCE_DIR
 
-A row of the table begins with | `folder/` |. Every folder below storage/, cluster/ and broker/ that
+A row of a table begins with | `folder/` |. Every folder below storage/, cluster/ and broker/ that
 holds C++ needs one, and so does every folder directly below tests/ and every top folder. The top level is fixed.
 """
 
@@ -18,11 +18,6 @@ TOP_LEVEL = {"broker", "cluster", "storage", "proto", "deploy", "helm", "tests",
 
 def main():
     top = pathlib.Path(sys.argv[1])
-    page = top / "ARCHITECTURE.md"
-    if not page.exists():
-        print("[  SKIPPED ] there is no ARCHITECTURE.md yet")
-        return
-    named = set(re.findall(r"^\|\s*`([\w./-]+)/`\s*\|", page.read_text(), re.MULTILINE))
     here = set()
     for path in tree.files(top):
         parts = path.parts
@@ -31,9 +26,15 @@ def main():
         here.add(parts[0])
         if parts[0] in tree.LAYERS and path.suffix in tree.CPP and len(parts) > 2:
             here.add(str(path.parent))
+        if parts[0] == "tests" and len(parts) > 2:
+            here.add(f"tests/{parts[1]}")
     all_folders = {str(parent) for path in tree.files(top) for parent in path.parents}
-    wrong = [f"ARCHITECTURE.md: {folder}/ is in the table but not there" for folder in sorted(named - all_folders)]
-    wrong += [f"ARCHITECTURE.md: {folder}/ is missing in the table" for folder in sorted(here - named)]
+    below_tests = {folder for folder in here if folder.startswith("tests/")}
+    wrong = []
+    for page, expected in (("ARCHITECTURE.md", here - below_tests), ("tests/README.md", below_tests)):
+        named = set(re.findall(r"^\|\s*`([\w./-]+)/`\s*\|", (top / page).read_text(), re.MULTILINE))
+        wrong += [f"{page}: {folder}/ is in the table but not there" for folder in sorted(named - all_folders)]
+        wrong += [f"{page}: {folder}/ is missing in the table" for folder in sorted(expected - named)]
     top_level = {path.parts[0] for path in tree.files(top) if not path.parts[0].startswith(".")}
     wrong += [f"{name} does not belong to the top level" for name in sorted(top_level - TOP_LEVEL)]
     tree.report(wrong, len(here), "folders")

@@ -1,5 +1,5 @@
-"""Links in Markdown lead somewhere, README.md lists every page of deploy/docs/, and whoever names such a page names one that
-is there.
+"""Links in Markdown lead somewhere inside the repository, README.md lists every page of deploy/docs/, the index of the decision
+records lists every record, and whoever names such a page names one that is there.
 
 Usage: pages_test.py SOURCE_DIR
 """
@@ -48,13 +48,16 @@ def main():
             checked += 1
             name, _, anchor = link.partition("#")
             target = (top / path.parent / name).resolve() if name else top / path
-            if not target.exists():
+            if not target.is_relative_to(top):
+                wrong.append(f"{path}: {link} leads out of the repository")
+            elif not target.exists():
                 wrong.append(f"{path}: {link} leads nowhere")
             elif anchor and anchor not in anchors(target.read_text()):
                 wrong.append(f"{path}: {link}: there is no such heading")
-    listed = set(LINK.findall((top / "README.md").read_text()))
-    wrong += [f"README.md does not list {page.relative_to(top)}" for page in sorted((top / "deploy/docs").glob("*.md"))
-              if str(page.relative_to(top)) not in listed]
+    for index, folder in (("README.md", "deploy/docs"), ("deploy/docs/decisions/README.md", "deploy/docs/decisions")):
+        listed = {(top / index).parent / link for link in LINK.findall((top / index).read_text())} | {top / index}
+        wrong += [f"{index} does not list {page.relative_to(top)}" for page in sorted((top / folder).glob("*.md"))
+                  if page not in listed]
     tree.report(wrong, checked, "links")
 
 
