@@ -1,0 +1,178 @@
+"""Runs the `sh` blocks of the README, the tutorial and the install page as typed, on scratch machines. A `text` block that
+follows one directly is its exact output. A block that no test takes fails the test.
+
+Not run, or not by the real program:
+
+  tools/test              is what runs this test
+  cmake                   does nothing: the programs are already built
+  systemctl               a stand-in runs the installed unit's commands as its user, without the unit's sandbox
+  docker, kubectl, helm   only the repository paths in their arguments are checked; image_test.py, files_test.py, helm_test.py
+                          and kubernetes_test.py use the image, the Compose file and the chart
+  commands in running text
+"""
+
+import collections
+import os
+import pathlib
+import re
+import shutil
+import signal
+import sys
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "integration"))
+
+from harness import Program, broker_program, main, needs, wait_for  # noqa: E402
+from scratch_machine import TOP, ScratchMachine, connect, skip_unless_possible  # noqa: E402
+
+TERNCTL = os.environ.get("TERNCTL", str(TOP / "build/release/bin/ternctl"))
+PASSWORD = "PASSWORD\n"  # the install page's placeholder
+
+SYSTEMCTL = r"""
+[ "$*" = "enable --now ternmq" ]
+value() { sed -n "s/^$1=//p" /etc/systemd/system/ternmq.service; }
+as_user=(setpriv --reuid "$(value User)" --regid "$(value Group)" --init-groups)
+test -f "$(value Documentation | cut -d: -f2)"
+install -d -o "$(value User)" -g "$(value Group)" -m "$(value StateDirectoryMode)" "/var/lib/$(value StateDirectory)"
+cd "$(value WorkingDirectory)"
+"${as_user[@]}" $(value ExecStartPre)
+setsid "${as_user[@]}" $(value ExecStart) < /dev/null > /tmp/ternmq.log 2>&1 &
+"""
+CHECK_PATHS = 'for word in "$@"; do case $word in deploy/* | helm/*) ls "$word" > /dev/null ;; esac; done'
+
+Block = collections.namedtuple("Block", "commands output")
+
+
+def read_blocks(page):
+    text = (TOP / page).read_text()
+    found = re.findall(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", text, re.MULTILINE | re.DOTALL)
+    assert len(found) == len(re.findall(r"```(?:sh|bash|shell|console)\b", text)), f"{page}: use unindented sh blocks"
+    return [Block(commands, output or None) for commands, output in found]
+
+
+@needs("mosquitto_pub", "mosquitto_sub", "pgrep")
+class PageTest(unittest.TestCase):
+    def setUp(self):
+        skip_unless_possible()
+
+    def boot(self, name="machine"):
+        machine = ScratchMachine(self, name, [os.path.abspath(broker_program()), os.path.abspath(TERNCTL)])
+        machine.add_stand_in("cmake", "")
+        machine.add_stand_in("systemctl", SYSTEMCTL)
+        for program in ("docker", "kubectl", "helm"):
+            machine.add_stand_in(program, CHECK_PATHS)
+        return machine
+
+    def take(self, page, *beginnings):
+        """All blocks of a page, which must begin with these words, in this order."""
+        blocks = read_blocks(page)
+        self.assertEqual(len(blocks), len(beginnings), f"{page} has other blocks than this test runs")
+        for block, beginning in zip(blocks, beginnings):
+            self.assertTrue(block.commands.startswith(beginning), f"expected {beginning!r}, found {block.commands!r}")
+        return blocks
+
+    def type(self, machine, *blocks, stdin=""):
+        """Runs the blocks in one shell, compares their output with the page's, and returns it."""
+        output = machine.run("printf '\\0'\n".join(block.commands for block in blocks), stdin)
+        for block, printed in zip(blocks, output.split("\0"), strict=True):
+            if block.output is not None:
+                self.assertEqual(printed, block.output, block.commands)
+        return output
+
+
+class Readme(PageTest):
+    def serve(self, machine, block, nodes=1):
+        """Runs a block that stays in the foreground, until its nodes are ready."""
+        terminal = self.enterContext(Program(machine.command(block.commands)))
+        try:
+            for i in range(nodes):
+                machine.wait_until(f"build/release/bin/ternctl --endpoint 127.0.0.1:{8080 + i} health")
+        except AssertionError:
+            print(bytes(terminal.errors).decode(), flush=True)
+            raise
+        return terminal
+
+    def press_ctrl_c(self, machine, terminal):
+        terminal.kill(signal.SIGINT)
+        machine.wait_until("! pgrep -x -r R,S,D ternmq")
+
+    def test_commands_run_as_typed(self):
+        single, _, hello, cluster, public = self.take(
+            "README.md", "tools/run ", "tools/test ", "mosquitto_pub", "tools/run --cluster 3", "cat > ternmq.yaml")
+        machine = self.boot()
+        connect([machine], "example.org")
+
+        terminal = self.serve(machine, single)
+        self.assertIsNotNone(hello.output)
+        self.type(machine, hello)
+        self.press_ctrl_c(machine, terminal)
+
+        terminal = self.serve(machine, cluster, nodes=3)
+        machine.run("mosquitto_pub -p 1883 -q 1 -r -t a -m across")
+        for port in (1884, 1885):
+            self.assertEqual(machine.run(f"mosquitto_sub -p {port} -t a -C 1"), "across\n")
+        self.press_ctrl_c(machine, terminal)
+
+        terminal = self.serve(machine, public)
+        self.assertEqual(machine.run("mosquitto_sub -h machine.example.org -C 1 -v -t '#'"), hello.output)
+        self.press_ctrl_c(machine, terminal)
+
+
+class Tutorial(PageTest):
+    @needs("jq")
+    def test_commands_run_as_typed_G1(self):
+        machine = self.boot()
+        blocks = read_blocks("deploy/docs/tutorial.md")
+        self.assertTrue(any("kill -9" in block.commands for block in blocks))
+        self.assertGreaterEqual(sum(block.output is not None for block in blocks), 3)
+        self.type(machine, *blocks)
+        self.assertEqual(machine.run("pgrep -x ternmq || true; ls /tmp"), "", "the last step leaves something behind")
+
+
+@needs("openssl")
+class Install(PageTest):
+    def setUp(self):
+        super().setUp()
+        blocks = self.take("deploy/docs/install.md", "tools/install-packages", "install -m 0755", "systemctl", "ternctl health",
+                           "openssl req", "node=", "ternctl cluster members",
+                           "docker build", "mkdir", "deploy/compose/prepare", "ternctl passwd")
+        self.build, self.install, self.start, self.check = blocks[:4]
+        self.certificates, self.configure, self.members = blocks[4:7]
+        self.containers = blocks[7:]
+
+    def test_one_machine(self):
+        machine = self.boot()
+        self.type(machine, self.build, self.install, self.start, stdin=PASSWORD)
+        machine.wait_until("ternctl health")
+        self.type(machine, self.check)
+        self.assertEqual(machine.run("pgrep -c -u ternmq -x ternmq"), "1\n")
+        self.assertIn("not authorised", machine.run("mosquitto_pub -t test -m anonymous 2>&1 || true"))
+
+    def test_several_machines(self):
+        machines = [self.boot(f"tern-{i}") for i in range(3)]
+        connect(machines, "example.org")
+        first = machines[0]
+        self.type(first, self.certificates)
+        for machine in machines[1:]:
+            for name in ("nodes-ca.crt", f"{machine.name}.crt", f"{machine.name}.key"):
+                shutil.copy(first.root / "src" / name, machine.root / "src")
+        for machine in machines:
+            self.type(machine, self.install, self.configure, stdin=PASSWORD)
+        for machine in machines:
+            machine.wait_until("ternctl health")
+        wait_for(lambda: len(re.findall(r"^tern-\d .* up ", self.type(first, self.members), re.MULTILINE)) == 3,
+                 "three nodes that are up")
+        first.run("mosquitto_pub -u alice -P PASSWORD -q 1 -r -t a -m across")
+        self.assertEqual(machines[2].run("mosquitto_sub -u alice -P PASSWORD -t a -C 1"), "across\n")
+
+    def test_what_surrounds_docker_and_helm(self):
+        machine = self.boot()
+        machine.run("ln -s /src/build/release/bin/ternctl /usr/bin/")
+        for block in self.containers:
+            self.type(machine, block, stdin=PASSWORD)
+        self.assertEqual(machine.run("cut -d: -f1 deploy/compose/secrets/passwd passwd"), "alice\nalice\n")
+
+
+if __name__ == "__main__":
+    main()
