@@ -47,6 +47,34 @@ int ChooseName(SSL* ssl, int*, void* set) {
   return SSL_set_SSL_CTX(ssl, context) == nullptr ? SSL_TLSEXT_ERR_ALERT_FATAL : SSL_TLSEXT_ERR_OK;
 }
 
+// The TLS 1.3 suites among `ciphers` whose hash is or is not SHA-256, each followed by a colon.
+std::string ListSuites(const STACK_OF(SSL_CIPHER) * ciphers, bool sha256) {
+  std::string suites;
+  for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); ++i) {
+    const SSL_CIPHER* cipher = sk_SSL_CIPHER_value(ciphers, i);
+    if (SSL_CIPHER_get_kx_nid(cipher) != NID_kx_any) continue;
+    if ((EVP_MD_get_type(SSL_CIPHER_get_handshake_digest(cipher)) == NID_sha256) != sha256)
+      continue;
+    suites.append(SSL_CIPHER_get_name(cipher)).push_back(':');
+  }
+  return suites;
+}
+
+// In TLS 1.3 a key of psk_file works with SHA-256 suites only (RFC 8446, section 4.2.11), and
+// OpenSSL chooses the suite before it looks at the key. So they go first if a client offers one.
+int PreferPskSuites(SSL* ssl, int* alert, void*) {
+  const unsigned char* extension = nullptr;
+  std::size_t size = 0;
+  if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_psk, &extension, &size) != 1) {
+    return SSL_CLIENT_HELLO_SUCCESS;
+  }
+  const std::string suites =
+      ListSuites(SSL_get_ciphers(ssl), true) + ListSuites(SSL_get_ciphers(ssl), false);
+  if (SSL_set_ciphersuites(ssl, suites.c_str()) == 1) return SSL_CLIENT_HELLO_SUCCESS;
+  *alert = SSL_AD_INTERNAL_ERROR;
+  return SSL_CLIENT_HELLO_ERROR;
+}
+
 }  // namespace
 
 // Makes one set. Stops at the first problem, except that warnings are collected.
@@ -237,6 +265,13 @@ class ContextSet::Loader {
   void SetPsk(SSL_CTX* context) {
     if (options_.psk_file.empty()) return;
     SSL_CTX_set_psk_server_callback(context, &TlsPipe::FindPsk);
+    SSL_CTX_set_client_hello_cb(context, &PreferPskSuites, nullptr);
+    if (set_.contexts_.empty() && options_.max_version == Version::k13 &&
+        ListSuites(SSL_CTX_get_ciphers(context), true).empty()) {
+      Warn("ciphersuites",
+           "has no SHA-256 suite, so pre-shared keys do not work with TLS 1.3; add "
+           "TLS_AES_128_GCM_SHA256");
+    }
     if (!options_.psk_hint.empty()) {
       SSL_CTX_use_psk_identity_hint(context, options_.psk_hint.c_str());
     }

@@ -92,7 +92,7 @@ struct TlsPipe::Opening {
   UserNameFrom user_name_from;
   bool heard = false;  // The client has sent something.
   std::unique_ptr<const net::ClientCertificate> certificate;
-  std::string psk_identity;
+  std::string psk_identity;  // Only a claim until TakeIdentity() has run.
   std::string user_name;
 };
 
@@ -262,6 +262,12 @@ IoResult TlsPipe::FailHandshake(HandshakeResult result, unsigned long error) {
 
 // Who the client is by TLS. False when it showed a certificate that is not good for a name.
 bool TlsPipe::TakeIdentity() {
+  // TLS 1.3 may look a key up, find that it does not fit the cipher suite, and complete a
+  // certificate handshake without it. The client has proved the key only if the session counts as
+  // reused. TLS 1.2 looks a key up only for a PSK key exchange, which Finished proves.
+  if (SSL_version(ssl_.get()) >= TLS1_3_VERSION && SSL_session_reused(ssl_.get()) != 1) {
+    opening_->psk_identity.clear();
+  }
   const X509Ptr certificate(SSL_get1_peer_certificate(ssl_.get()));
   if (certificate == nullptr) {
     opening_->user_name = opening_->psk_identity;
@@ -377,6 +383,7 @@ void TlsPipe::ShutdownWrite(net::CloseCause cause) {
 unsigned TlsPipe::FindPsk(SSL* ssl, const char* identity, unsigned char* key, unsigned key_max) {
   TlsPipe& pipe = *static_cast<TlsPipe*>(SSL_get_app_data(ssl));
   if (pipe.opening_ == nullptr || identity == nullptr) return 0;
+  pipe.opening_->psk_identity.clear();  // A ClientHello may offer several; the last lookup counts.
   const std::span<const std::uint8_t> found = pipe.opening_->set->psk_keys().Find(identity);
   if (found.empty() || found.size() > key_max) return 0;
   std::copy(found.begin(), found.end(), key);

@@ -14,4 +14,5 @@ tern_test(tls
     server_name_test.cc
     tls_connection_test.cc
     tls_pipe_test.cc
+    wrong_credential_test.cc
   LABELS tsan)

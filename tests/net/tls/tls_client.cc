@@ -26,6 +26,9 @@ TlsClient::TlsClient(const ClientOptions& options)
   SSL_CTX_set_min_proto_version(context, options.version);
   SSL_CTX_set_max_proto_version(context, options.version);
   if (!options.ciphers.empty()) SSL_CTX_set_cipher_list(context, options.ciphers.c_str());
+  if (!options.ciphersuites.empty()) {
+    SSL_CTX_set_ciphersuites(context, options.ciphersuites.c_str());
+  }
   if (!options.psk_identity.empty()) SSL_CTX_set_psk_client_callback(context, &GivePsk);
   if (options.credential != nullptr) {
     SSL_CTX_use_certificate(context, options.credential->certificate.get());

@@ -24,8 +24,9 @@ struct ClientOptions {
   const Credential* credential = nullptr;  // What it shows when it is asked.
   std::string server_name = {};
   std::string psk_identity = {};
-  std::string psk = {};      // Raw bytes.
-  std::string ciphers = {};  // Of TLS 1.2.
+  std::string psk = {};           // Raw bytes.
+  std::string ciphers = {};       // Of TLS 1.2.
+  std::string ciphersuites = {};  // Of TLS 1.3.
 };
 
 class TlsClient {
