@@ -16,6 +16,7 @@ tern_library(tern_auth
     http_answer.cc
     http_provider.cc
     jwt.cc
+    jwt_key_file.cc
     jwt_keys.cc
     jwt_provider.cc
     password_file.cc

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/auth/file_text.h"
+#include "broker/auth/jwt_key_file.h"
 
 namespace tern::auth {
 
@@ -64,20 +65,14 @@ class Loader {
       if (path.empty()) return;
       const auto text = Read(key, path);
       if (!text) return;
-      const std::string problem = read(*text);
+      std::vector<std::string> skipped;
+      const std::string problem = read(*text, *set_.jwt, skipped);
       const std::string where = path + ": " + std::string(key) + ": ";
       if (!problem.empty()) loaded_.problems.push_back(where + problem);
+      for (const std::string& warning : skipped) loaded_.warnings.push_back(where + warning);
     };
-    add("auth.jwt.key_file", settings_.jwt.key_file,
-        [&](const std::string& text) { return ReadKeyFile(text, *set_.jwt); });
-    add("auth.jwt.jwks_file", settings_.jwt.jwks_file, [&](const std::string& text) {
-      std::vector<std::string> skipped;
-      std::string problem = ReadJwks(text, *set_.jwt, skipped);
-      for (const std::string& key : skipped) {
-        loaded_.warnings.push_back(settings_.jwt.jwks_file + ": auth.jwt.jwks_file: " + key);
-      }
-      return problem;
-    });
+    add("auth.jwt.key_file", settings_.jwt.key_file, ReadKeyFile);
+    add("auth.jwt.jwks_file", settings_.jwt.jwks_file, ReadJwks);
   }
 
   const config::Auth& settings_;

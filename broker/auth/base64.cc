@@ -49,6 +49,11 @@ std::optional<Bytes> DecodeBase64Url(std::string_view text) {
   return Decode(text, true);
 }
 
+std::optional<Bytes> DecodeAnyBase64(std::string_view text) {
+  for (int padding = 0; padding < 2 && text.ends_with('='); ++padding) text.remove_suffix(1);
+  return Decode(text, text.find_first_of("-_") != std::string_view::npos);
+}
+
 std::string EncodeBase64(std::span<const std::uint8_t> bytes) {
   std::string text;
   text.reserve((bytes.size() + 2) / 3 * 4);

@@ -16,6 +16,8 @@ using Bytes = std::vector<std::uint8_t>;
 [[nodiscard]] std::optional<Bytes> DecodeBase64(std::string_view text);
 // The alphabet of URLs, without padding (JWT, JWK).
 [[nodiscard]] std::optional<Bytes> DecodeBase64Url(std::string_view text);
+// Either alphabet, with or without padding: for keys, which issuers publish in all four forms.
+[[nodiscard]] std::optional<Bytes> DecodeAnyBase64(std::string_view text);
 
 [[nodiscard]] std::string EncodeBase64(std::span<const std::uint8_t> bytes);
 

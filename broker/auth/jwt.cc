@@ -2,8 +2,10 @@
 
 #include <openssl/crypto.h>
 #include <openssl/ecdsa.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <openssl/rsa.h>
 
 #include <array>
 #include <cmath>
@@ -13,6 +15,7 @@
 
 #include "broker/auth/acl_file.h"
 #include "broker/auth/identity.h"
+#include "broker/auth/lines.h"
 
 namespace tern::auth {
 
@@ -20,42 +23,17 @@ namespace {
 
 using Json = nlohmann::json;
 
-struct Algorithm {
-  std::string_view name;
-  JwtFamily family;
-  const EVP_MD* (*digest)();
-  std::size_t digest_bytes;
-  std::string_view curve;    // kEc
-  std::size_t number_bytes;  // kEc: of each half of the signature
-};
-
-constexpr Algorithm kAlgorithms[] = {
-    {"HS256", JwtFamily::kHmac, &EVP_sha256, 32, "", 0},
-    {"HS384", JwtFamily::kHmac, &EVP_sha384, 48, "", 0},
-    {"HS512", JwtFamily::kHmac, &EVP_sha512, 64, "", 0},
-    {"RS256", JwtFamily::kRsa, &EVP_sha256, 32, "", 0},
-    {"RS384", JwtFamily::kRsa, &EVP_sha384, 48, "", 0},
-    {"RS512", JwtFamily::kRsa, &EVP_sha512, 64, "", 0},
-    {"ES256", JwtFamily::kEc, &EVP_sha256, 32, "P-256", 32},
-    {"ES384", JwtFamily::kEc, &EVP_sha384, 48, "P-384", 48},
-    {"ES512", JwtFamily::kEc, &EVP_sha512, 64, "P-521", 66},
-};
-
-const Algorithm* FindAlgorithm(std::string_view name) {
-  for (const Algorithm& algorithm : kAlgorithms) {
-    if (algorithm.name == name) return &algorithm;
-  }
-  return nullptr;
-}
+// Bounds the work for a token that names no key: auth.jwt.key_file and 64 keys of a set.
+constexpr std::size_t kKeysTriedMax = 65;
 
 const std::uint8_t* Octets(std::string_view text) {
   return reinterpret_cast<const std::uint8_t*>(text.data());
 }
 
-bool CheckHmac(const Algorithm& algorithm, const JwtKey& key, std::string_view signed_part,
+bool CheckHmac(const JwtAlgorithm& algorithm, const JwtKey& key, std::string_view signed_part,
                std::span<const std::uint8_t> signature) {
   // RFC 7518, section 3.2: a key at least as long as the hash.
-  if (key.secret.size() < algorithm.digest_bytes) return false;
+  if (std::cmp_less(key.secret.size(), EVP_MD_get_size(algorithm.digest()))) return false;
   std::array<std::uint8_t, EVP_MAX_MD_SIZE> mac;
   unsigned size = 0;
   return HMAC(algorithm.digest(), key.secret.data(), static_cast<int>(key.secret.size()),
@@ -85,7 +63,14 @@ Bytes ToDer(std::span<const std::uint8_t> signature) {
   return der;
 }
 
-bool CheckPublic(const Algorithm& algorithm, const JwtKey& key, std::string_view signed_part,
+// RFC 7518, section 3.5: the salt of PSS is as long as the hash.
+bool SetRsaPadding(const JwtAlgorithm& algorithm, EVP_PKEY_CTX* context) {
+  if (!algorithm.pss) return EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_PADDING) > 0;
+  return EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_PSS_PADDING) > 0 &&
+         EVP_PKEY_CTX_set_rsa_pss_saltlen(context, RSA_PSS_SALTLEN_DIGEST) > 0;
+}
+
+bool CheckPublic(const JwtAlgorithm& algorithm, const JwtKey& key, std::string_view signed_part,
                  std::span<const std::uint8_t> signature) {
   Bytes der;
   if (algorithm.family == JwtFamily::kEc) {
@@ -94,18 +79,20 @@ bool CheckPublic(const Algorithm& algorithm, const JwtKey& key, std::string_view
     signature = der;
   }
   EVP_MD_CTX* const context = EVP_MD_CTX_new();
+  EVP_PKEY_CTX* key_context = nullptr;
+  const EVP_MD* const digest = algorithm.digest != nullptr ? algorithm.digest() : nullptr;
   const bool good =
-      EVP_DigestVerifyInit(context, nullptr, algorithm.digest(), nullptr, key.key.get()) == 1 &&
+      EVP_DigestVerifyInit(context, &key_context, digest, nullptr, key.key.get()) == 1 &&
+      (algorithm.family != JwtFamily::kRsa || SetRsaPadding(algorithm, key_context)) &&
       EVP_DigestVerify(context, signature.data(), signature.size(), Octets(signed_part),
                        signed_part.size()) == 1;
   EVP_MD_CTX_free(context);
+  ERR_clear_error();
   return good;
 }
 
-bool Fits(const JwtKey& key, const Algorithm& algorithm, std::string_view key_id) {
-  return key.family == algorithm.family && key.curve == algorithm.curve &&
-         (key.algorithm.empty() || key.algorithm == algorithm.name) &&
-         (key_id.empty() || key.id.empty() || key.id == key_id);
+bool Fits(const JwtKey& key, const JwtAlgorithm& algorithm, std::string_view key_id) {
+  return key.Supports(algorithm) && (key_id.empty() || key.id.empty() || key.id == key_id);
 }
 
 std::optional<std::string> TextClaim(const Json& claims, const std::string& name) {
@@ -119,7 +106,7 @@ std::optional<std::int64_t> TimeClaim(const Json& claims, const char* name) {
   const auto found = claims.find(name);
   if (found == claims.end() || !found->is_number()) return std::nullopt;
   const double value = found->get<double>();
-  if (!std::isfinite(value) || value < 0 || value > 1e15) return std::nullopt;
+  if (!std::isfinite(value) || std::abs(value) > 1e15) return std::nullopt;
   return static_cast<std::int64_t>(value);
 }
 
@@ -166,7 +153,7 @@ CheckedToken ReadClaims(const Json& claims, const config::AuthJwt& settings, std
     if (!token.client_id) return No("the token names no client identifier");
   }
   const auto acl = claims.find(settings.acl_claim);
-  if (!settings.acl_claim.empty() && acl != claims.end()) {
+  if (!settings.acl_claim.empty() && acl != claims.end() && !acl->is_null()) {
     if (!acl->is_array()) return No("the token's rules are no list");
     auto rules = std::make_shared<RuleList>();
     for (const Json& text : *acl) {
@@ -192,12 +179,21 @@ Json ReadPart(std::string_view part) {
 
 }  // namespace
 
-bool LooksLikeToken(std::string_view text) noexcept {
-  if (!text.starts_with("eyJ")) return false;  // {" in Base64
+bool LooksLikeToken(std::string_view text) {
   const std::size_t first = text.find('.');
   if (first == std::string_view::npos) return false;
   const std::size_t second = text.find('.', first + 1);
-  return second != std::string_view::npos && text.find('.', second + 1) == std::string_view::npos;
+  if (second == std::string_view::npos || text.find('.', second + 1) != std::string_view::npos) {
+    return false;
+  }
+  if (text.starts_with("eyJ")) return true;  // {" in Base64
+  // The header may have white space around its brace (RFC 7515, section 3).
+  const auto header =
+      first <= kTokenBytesMax ? DecodeBase64Url(text.substr(0, first)) : std::nullopt;
+  if (!header) return false;
+  const std::string_view json =
+      Trim({reinterpret_cast<const char*>(header->data()), header->size()});
+  return json.starts_with('{') && json.find("\"alg\"") != std::string_view::npos;
 }
 
 CheckedToken CheckToken(std::string_view text, const JwtKeys& keys, const config::AuthJwt& settings,
@@ -210,22 +206,24 @@ CheckedToken CheckToken(std::string_view text, const JwtKeys& keys, const config
   const auto signature = DecodeBase64Url(text.substr(second + 1));
   if (header.is_discarded() || !signature) return No("this is no token");
   if (header.contains("crit")) return No("the token demands an extension");
-  const Algorithm* algorithm = FindAlgorithm(TextClaim(header, "alg").value_or(""));
+  const JwtAlgorithm* algorithm = FindJwtAlgorithm(TextClaim(header, "alg").value_or(""));
   if (algorithm == nullptr) return No("the token's algorithm is not taken");
-  if (header.contains("kid") && !header["kid"].is_string()) return No("this is no token");
+  if (header.contains("kid") && !header["kid"].is_string() && !header["kid"].is_null()) {
+    return No("this is no token");
+  }
   const std::string key_id = TextClaim(header, "kid").value_or("");
 
-  bool tried = false;
+  std::size_t tried = 0;
   bool good = false;
   const std::string_view signed_part = text.substr(0, second);
   for (const JwtKey& key : keys.keys) {
     if (!Fits(key, *algorithm, key_id)) continue;
-    tried = true;
+    ++tried;
     good = key.family == JwtFamily::kHmac ? CheckHmac(*algorithm, key, signed_part, *signature)
                                           : CheckPublic(*algorithm, key, signed_part, *signature);
-    if (good) break;
+    if (good || tried == kKeysTriedMax) break;
   }
-  if (!tried) return No("there is no key for the token");
+  if (tried == 0) return No("there is no key for the token");
   if (!good) return No("the token's signature is wrong");
   const Json claims = ReadPart(text.substr(first + 1, second - first - 1));
   if (claims.is_discarded()) return No("the token's claims are no object");

@@ -34,7 +34,7 @@ struct CheckedToken {
 };
 
 // Three parts of which the first begins like a JSON object: somebody means it to be a token.
-[[nodiscard]] bool LooksLikeToken(std::string_view text) noexcept;
+[[nodiscard]] bool LooksLikeToken(std::string_view text);
 
 [[nodiscard]] CheckedToken CheckToken(std::string_view text, const JwtKeys& keys,
                                       const config::AuthJwt& settings, std::int64_t now_s);

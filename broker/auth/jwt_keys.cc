@@ -1,18 +1,15 @@
 #include "broker/auth/jwt_keys.h"
 
-#include <openssl/bio.h>
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
-#include <openssl/pem.h>
 #include <openssl/x509.h>
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
-
-#include "broker/auth/lines.h"
 
 namespace tern::auth {
 
@@ -20,11 +17,9 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr std::size_t kSecretBytesMin = 32;
 constexpr int kRsaBitsMin = 2048;
 
 struct Freed {
-  void operator()(BIO* bio) const { BIO_free(bio); }
   void operator()(X509* certificate) const { X509_free(certificate); }
   void operator()(EVP_PKEY_CTX* context) const { EVP_PKEY_CTX_free(context); }
   void operator()(OSSL_PARAM_BLD* builder) const { OSSL_PARAM_BLD_free(builder); }
@@ -46,14 +41,47 @@ struct Curve {
 constexpr Curve kCurves[] = {
     {"P-256", "prime256v1", 32}, {"P-384", "secp384r1", 48}, {"P-521", "secp521r1", 66}};
 
+constexpr auto kJwtAlgorithms = std::to_array<JwtAlgorithm>({
+    {"HS256", JwtFamily::kHmac, &EVP_sha256},
+    {"HS384", JwtFamily::kHmac, &EVP_sha384},
+    {"HS512", JwtFamily::kHmac, &EVP_sha512},
+    {"RS256", JwtFamily::kRsa, &EVP_sha256},
+    {"RS384", JwtFamily::kRsa, &EVP_sha384},
+    {"RS512", JwtFamily::kRsa, &EVP_sha512},
+    {"PS256", JwtFamily::kRsa, &EVP_sha256, "", 0, true},
+    {"PS384", JwtFamily::kRsa, &EVP_sha384, "", 0, true},
+    {"PS512", JwtFamily::kRsa, &EVP_sha512, "", 0, true},
+    {"ES256", JwtFamily::kEc, &EVP_sha256, "P-256", 32},
+    {"ES384", JwtFamily::kEc, &EVP_sha384, "P-384", 48},
+    {"ES512", JwtFamily::kEc, &EVP_sha512, "P-521", 66},
+    {"EdDSA", JwtFamily::kEdwards},
+    {"Ed25519", JwtFamily::kEdwards, nullptr, "Ed25519"},
+    {"Ed448", JwtFamily::kEdwards, nullptr, "Ed448"},
+});
+
+// With the exponent 1 a message is its own signature.
+bool HasValidExponent(const EVP_PKEY* key) {
+  BIGNUM* number = nullptr;
+  if (EVP_PKEY_get_bn_param(key, OSSL_PKEY_PARAM_RSA_E, &number) != 1) return false;
+  const Owned<BIGNUM> exponent(number);
+  return BN_is_odd(number) == 1 && BN_is_one(number) == 0;
+}
+
 // Says what kind of key it is and whether it is strong enough.
 std::string Classify(JwtKey& key) {
   EVP_PKEY* const pkey = key.key.get();
-  if (EVP_PKEY_is_a(pkey, "RSA") == 1) {
+  if (EVP_PKEY_is_a(pkey, "RSA") == 1 || EVP_PKEY_is_a(pkey, "RSA-PSS") == 1) {
     key.family = JwtFamily::kRsa;
+    if (!HasValidExponent(pkey)) return "an RSA key with an invalid exponent";
     return EVP_PKEY_get_bits(pkey) >= kRsaBitsMin ? "" : "an RSA key of less than 2048 bits";
   }
-  if (EVP_PKEY_is_a(pkey, "EC") != 1) return "neither an RSA nor an EC key";
+  for (const char* curve : {"Ed25519", "Ed448"}) {
+    if (EVP_PKEY_is_a(pkey, curve) != 1) continue;
+    key.family = JwtFamily::kEdwards;
+    key.curve = curve;
+    return {};
+  }
+  if (EVP_PKEY_is_a(pkey, "EC") != 1) return "not an RSA, EC, Ed25519 or Ed448 key";
   key.family = JwtFamily::kEc;
   std::array<char, 64> name{};
   std::size_t size = 0;
@@ -79,7 +107,7 @@ std::shared_ptr<EVP_PKEY> FromParameters(const char* kind, OSSL_PARAM_BLD* build
 std::optional<Bytes> Member(const Json& jwk, const char* name) {
   const auto found = jwk.find(name);
   if (found == jwk.end() || !found->is_string()) return std::nullopt;
-  auto bytes = DecodeBase64Url(found->get_ref<const std::string&>());
+  auto bytes = DecodeAnyBase64(found->get_ref<const std::string&>());
   if (!bytes || bytes->empty() || bytes->size() > 4096) return std::nullopt;
   return bytes;
 }
@@ -98,112 +126,175 @@ std::shared_ptr<EVP_PKEY> RsaKey(const Json& jwk) {
   return FromParameters("RSA", builder.get());
 }
 
-std::shared_ptr<EVP_PKEY> EcKey(const Json& jwk) {
-  const auto x = Member(jwk, "x");
-  const auto y = Member(jwk, "y");
-  const auto crv = jwk.find("crv");
-  if (!x || !y || crv == jwk.end()) return nullptr;
-  for (const Curve& curve : kCurves) {
-    if (*crv != curve.jwk || x->size() != curve.bytes || y->size() != curve.bytes) continue;
-    Bytes point{4};  // uncompressed
-    point.insert(point.end(), x->begin(), x->end());
-    point.insert(point.end(), y->begin(), y->end());
-    const Owned<OSSL_PARAM_BLD> builder(OSSL_PARAM_BLD_new());
-    if (OSSL_PARAM_BLD_push_utf8_string(builder.get(), OSSL_PKEY_PARAM_GROUP_NAME, curve.openssl,
-                                        0) != 1 ||
-        OSSL_PARAM_BLD_push_octet_string(builder.get(), OSSL_PKEY_PARAM_PUB_KEY, point.data(),
-                                         point.size()) != 1) {
-      return nullptr;
-    }
-    return FromParameters("EC", builder.get());
-  }
-  return nullptr;
-}
-
 std::string Text(const Json& jwk, const char* name) {
   const auto found = jwk.find(name);
   return found != jwk.end() && found->is_string() ? found->get<std::string>() : std::string();
 }
 
-// Fills the key; returns what is wrong. A key of another kind or use gives "skip".
-constexpr const char* kSkip = "skip";
-std::string ReadJwk(const Json& jwk, JwtKey& key) {
-  if (!jwk.is_object()) return "an entry that is no key";
-  const std::string kind = Text(jwk, "kty");
-  const std::string use = Text(jwk, "use");
-  key.id = Text(jwk, "kid");
-  key.algorithm = Text(jwk, "alg");
-  if (kind.empty()) return "a key without \"kty\"";
-  if ((!use.empty() && use != "sig") || (kind != "oct" && kind != "RSA" && kind != "EC")) {
-    return kSkip;
+// Null unless the point is on the curve.
+std::shared_ptr<EVP_PKEY> MakeEcKey(const Curve& curve, const void* point, std::size_t size) {
+  const Owned<OSSL_PARAM_BLD> builder(OSSL_PARAM_BLD_new());
+  if (OSSL_PARAM_BLD_push_utf8_string(builder.get(), OSSL_PKEY_PARAM_GROUP_NAME, curve.openssl,
+                                      0) != 1 ||
+      OSSL_PARAM_BLD_push_octet_string(builder.get(), OSSL_PKEY_PARAM_PUB_KEY, point, size) != 1) {
+    return nullptr;
   }
+  return FromParameters("EC", builder.get());
+}
+
+std::shared_ptr<EVP_PKEY> EcKey(const Json& jwk) {
+  for (const Curve& curve : kCurves) {
+    if (Text(jwk, "crv") != curve.jwk) continue;
+    Bytes point{4};  // uncompressed
+    for (const char* name : {"x", "y"}) {
+      auto number = Member(jwk, name);
+      if (!number) return nullptr;
+      // Some issuers drop leading zeros, others add one as a sign.
+      if (number->size() > curve.bytes && number->front() == 0) number->erase(number->begin());
+      if (number->size() > curve.bytes) return nullptr;
+      point.resize(point.size() + curve.bytes - number->size());
+      point.insert(point.end(), number->begin(), number->end());
+    }
+    return MakeEcKey(curve, point.data(), point.size());
+  }
+  return nullptr;
+}
+
+// RFC 8037, section 2.
+std::shared_ptr<EVP_PKEY> ReadEdwardsKey(const Json& jwk) {
+  const std::string curve = Text(jwk, "crv");
+  const auto x = Member(jwk, "x");
+  if (!x || (curve != "Ed25519" && curve != "Ed448")) return nullptr;
+  return Share(
+      EVP_PKEY_new_raw_public_key_ex(nullptr, curve.c_str(), nullptr, x->data(), x->size()));
+}
+
+// The key of the first certificate in "x5c" (RFC 7517, section 4.7).
+std::shared_ptr<EVP_PKEY> ReadCertificateKey(const Json& jwk) {
+  const auto chain = jwk.find("x5c");
+  if (chain == jwk.end() || !chain->is_array() || chain->empty() || !chain->front().is_string()) {
+    return nullptr;
+  }
+  const auto der = DecodeAnyBase64(chain->front().get_ref<const std::string&>());
+  if (!der) return nullptr;
+  return ParseBinaryPublicKey({reinterpret_cast<const char*>(der->data()), der->size()});
+}
+
+// RFC 7517, sections 4.2 and 4.3.
+bool IsForVerification(const Json& jwk) {
+  const std::string use = Text(jwk, "use");
+  if (!use.empty() && use != "sig") return false;
+  const auto operations = jwk.find("key_ops");
+  if (operations == jwk.end() || !operations->is_array() || operations->empty()) return true;
+  return std::any_of(operations->begin(), operations->end(), [](const Json& operation) {
+    return operation == "verify" || operation == "sign";
+  });
+}
+
+std::string ReadKeyMaterial(const Json& jwk, JwtKey& key) {
+  const std::string kind = Text(jwk, "kty");
   if (kind == "oct") {
     auto secret = Member(jwk, "k");
-    if (!secret || secret->size() < kSecretBytesMin) {
+    if (!secret || secret->size() < JwtKey::kSecretBytesMin) {
       return "a secret that is not Base64 (URL form) of 32 bytes at least";
     }
     key.family = JwtFamily::kHmac;
     key.secret = std::move(*secret);
     return {};
   }
-  key.key = kind == "RSA" ? RsaKey(jwk) : EcKey(jwk);
-  if (key.key == nullptr) return "a key whose numbers make no key";
+  if (kind != "RSA" && kind != "EC" && kind != "OKP") return "\"kty\" is not RSA, EC, OKP or oct";
+  if (Text(jwk, kind == "RSA" ? "n" : "x").empty()) {
+    key.key = ReadCertificateKey(jwk);
+  } else if (kind == "RSA") {
+    key.key = RsaKey(jwk);
+  } else {
+    key.key = kind == "EC" ? EcKey(jwk) : ReadEdwardsKey(jwk);
+  }
+  if (key.key == nullptr) return "its parameters make no key, or its curve is not supported";
   return Classify(key);
+}
+
+// Fills the key; returns why it cannot be used.
+std::string ReadJwk(const Json& jwk, JwtKey& key) {
+  if (!jwk.is_object()) return "not a JSON object";
+  key.id = Text(jwk, "kid");
+  key.algorithm = Text(jwk, "alg");
+  if (!IsForVerification(jwk)) return "\"use\" or \"key_ops\" excludes signatures";
+  std::string problem = ReadKeyMaterial(jwk, key);
+  if (!problem.empty() || key.algorithm.empty()) return problem;
+  const JwtAlgorithm* algorithm = FindJwtAlgorithm(key.algorithm);
+  if (algorithm != nullptr && key.Supports(*algorithm)) return {};
+  return "\"alg\" is not a supported signature algorithm for this key";
 }
 
 }  // namespace
 
-std::string ReadKeyFile(std::string_view text, JwtKeys& keys) {
+const JwtAlgorithm* FindJwtAlgorithm(std::string_view name) {
+  for (const JwtAlgorithm& algorithm : kJwtAlgorithms) {
+    if (algorithm.name == name) return &algorithm;
+  }
+  return nullptr;
+}
+
+bool JwtKey::Supports(const JwtAlgorithm& wanted) const {
+  if (family != wanted.family || (!wanted.curve.empty() && curve != wanted.curve)) return false;
+  // "EdDSA" and the curve's name are two names of one algorithm.
+  if (family == JwtFamily::kEdwards && (algorithm == "EdDSA" || algorithm == curve)) return true;
+  return algorithm.empty() || algorithm == wanted.name;
+}
+
+std::shared_ptr<EVP_PKEY> ParseBinaryPublicKey(std::string_view bytes) {
+  const auto* const begin = reinterpret_cast<const unsigned char*>(bytes.data());
+  const auto size = static_cast<long>(bytes.size());
+  const unsigned char* next = begin;
+  if (EVP_PKEY* key = d2i_PUBKEY(nullptr, &next, size)) return Share(key);
+  next = begin;
+  if (EVP_PKEY* key = d2i_PublicKey(EVP_PKEY_RSA, nullptr, &next, size)) return Share(key);
+  next = begin;
+  const Owned<X509> certificate(d2i_X509(nullptr, &next, size));
+  if (certificate != nullptr) return Share(X509_get_pubkey(certificate.get()));
+  for (const Curve& curve : kCurves) {
+    if (bytes.size() == 1 + 2 * curve.bytes) return MakeEcKey(curve, begin, bytes.size());
+  }
+  return nullptr;
+}
+
+std::string AddPublicKey(std::shared_ptr<EVP_PKEY> public_key, JwtKeys& keys) {
   JwtKey key;
-  if (text.find("-----BEGIN ") == std::string_view::npos) {
-    const std::string_view secret = Trim(text);
-    if (secret.size() < kSecretBytesMin) return "a secret of less than 32 bytes";
-    key.secret.assign(secret.begin(), secret.end());
-    keys.keys.push_back(std::move(key));
-    return {};
-  }
-  if (text.find("PRIVATE KEY-----") != std::string_view::npos) {
-    return "a private key; the broker checks signatures and needs the public key only";
-  }
-  const Owned<BIO> bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
-  EVP_PKEY* found = nullptr;
-  if (text.find("-----BEGIN CERTIFICATE-----") != std::string_view::npos) {
-    const Owned<X509> certificate(PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr));
-    if (certificate != nullptr) found = X509_get_pubkey(certificate.get());
-  } else {
-    found = PEM_read_bio_PUBKEY(bio.get(), nullptr, nullptr, nullptr);
-  }
-  if (found == nullptr) return "no public key in PEM";
-  key.key = Share(found);
+  key.key = std::move(public_key);
   std::string problem = Classify(key);
   if (problem.empty()) keys.keys.push_back(std::move(key));
   return problem;
 }
 
 std::string ReadJwks(std::string_view text, JwtKeys& keys, std::vector<std::string>& skipped) {
-  const Json set = Json::parse(text, nullptr, false);
+  Json set = Json::parse(text, nullptr, false);
   if (set.is_discarded()) return "not JSON";
-  if (!set.is_object() || !set.contains("keys") || !set["keys"].is_array()) {
-    return "expected {\"keys\": [...]}";
+  Json entries = Json::array();
+  if (set.contains("keys") && set["keys"].is_array()) {
+    entries = std::move(set["keys"]);
+  } else if (set.contains("kty")) {
+    entries.push_back(std::move(set));
+  } else {
+    return "expected {\"keys\": [...]} or a single JSON Web Key";
   }
+  if (entries.size() > JwtKeys::kMax) return "more than " + std::to_string(JwtKeys::kMax) + " keys";
+  const std::size_t keys_before = keys.keys.size();
   std::size_t number = 0;
-  std::size_t usable = 0;
-  for (const Json& jwk : set["keys"]) {
+  for (const Json& jwk : entries) {
     ++number;
     JwtKey key;
     const std::string problem = ReadJwk(jwk, key);
-    const std::string name =
-        "key " + std::to_string(number) + (key.id.empty() ? "" : " (" + key.id + ")");
-    if (problem == kSkip) {
-      skipped.push_back(name + " is of another kind or for another use");
+    if (problem.empty()) {
+      keys.keys.push_back(std::move(key));
       continue;
     }
-    if (!problem.empty()) return name + ": " + problem;
-    if (keys.keys.size() >= JwtKeys::kMax) return "more than 64 keys";
-    keys.keys.push_back(std::move(key));
-    ++usable;
+    skipped.push_back("key " + std::to_string(number) +
+                      (key.id.empty() ? "" : " (" + key.id + ")") + " is skipped: " + problem);
   }
-  return usable > 0 ? "" : "no key that signatures can be checked with";
+  if (keys.keys.size() > keys_before) return {};
+  return "no key that signatures can be checked with" +
+         (entries.empty() ? "" : "; " + skipped.back());
 }
 
 }  // namespace tern::auth

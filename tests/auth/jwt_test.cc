@@ -10,10 +10,14 @@
 #include <openssl/hmac.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
+#include <openssl/x509.h>
 
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "broker/auth/jwt_key_file.h"
 
 namespace tern::auth {
 namespace {
@@ -35,6 +39,7 @@ std::string Url(std::string_view bytes) {
 }
 
 const EVP_MD* DigestOf(std::string_view algorithm) {
+  if (algorithm.starts_with("Ed")) return nullptr;
   return algorithm.ends_with("512")   ? EVP_sha512()
          : algorithm.ends_with("384") ? EVP_sha384()
                                       : EVP_sha256();
@@ -47,6 +52,9 @@ struct Signer {
   static Signer Hmac(std::string secret = kSecret) { return {std::move(secret), nullptr}; }
   static Signer Rsa(unsigned bits = 2048) { return {{}, {EVP_RSA_gen(bits), &EVP_PKEY_free}}; }
   static Signer Ec(const char* curve) { return {{}, {EVP_EC_gen(curve), &EVP_PKEY_free}}; }
+  static Signer Edwards(const char* curve) {
+    return {{}, {EVP_PKEY_Q_keygen(nullptr, nullptr, curve), &EVP_PKEY_free}};
+  }
 
   [[nodiscard]] std::string PublicPem() const {
     BIO* bio = BIO_new(BIO_s_mem());
@@ -78,7 +86,12 @@ struct Signer {
     }
     EVP_MD_CTX* context = EVP_MD_CTX_new();
     std::size_t size = 0;
-    EVP_DigestSignInit(context, nullptr, DigestOf(algorithm), nullptr, key.get());
+    EVP_PKEY_CTX* key_context = nullptr;
+    EVP_DigestSignInit(context, &key_context, DigestOf(algorithm), nullptr, key.get());
+    if (algorithm.starts_with("PS")) {
+      EVP_PKEY_CTX_set_rsa_padding(key_context, RSA_PKCS1_PSS_PADDING);
+      EVP_PKEY_CTX_set_rsa_pss_saltlen(key_context, RSA_PSS_SALTLEN_DIGEST);
+    }
     EVP_DigestSign(context, nullptr, &size, bytes, text.size());
     std::string signature(size, '\0');
     EVP_DigestSign(context, reinterpret_cast<std::uint8_t*>(signature.data()), &size, bytes,
@@ -112,7 +125,8 @@ std::string Claims(std::string_view more = "", std::int64_t expires_s = kNow + 6
 
 JwtKeys Keys(std::string_view file) {
   JwtKeys keys;
-  EXPECT_EQ(ReadKeyFile(file, keys), "");
+  std::vector<std::string> skipped;
+  EXPECT_EQ(ReadKeyFile(file, keys, skipped), "");
   return keys;
 }
 
@@ -151,7 +165,7 @@ TEST(Jwt, TheAlgorithmIsNeverTheTokensChoice) {
     EXPECT_FALSE(Check(token, keys).token);
     EXPECT_FALSE(Check(token, Keys(kSecret)).token);
   }
-  for (const char* algorithm : {"NONE", "hs256", "", "PS256", "HS1"}) {
+  for (const char* algorithm : {"NONE", "hs256", "", "ES256K", "HS1"}) {
     EXPECT_EQ(Check(Signer::Hmac().Token(algorithm, Claims()), Keys(kSecret)).why,
               "the token's algorithm is not taken");
   }
@@ -238,7 +252,8 @@ TEST(Jwt, ClaimsBecomeUserClientAndRules) {
 TEST(JwtKeys, AFileIsAKeyOrSaysWhyNot) {
   const auto problem = [](std::string_view text) {
     JwtKeys keys;
-    return ReadKeyFile(text, keys);
+    std::vector<std::string> skipped;
+    return ReadKeyFile(text, keys, skipped);
   };
   EXPECT_EQ(problem(std::string(kSecret) + "\n"), "");
   EXPECT_THAT(problem("short"), HasSubstr("32 bytes"));
@@ -316,6 +331,236 @@ TEST(JwtKeys, BrokenSetsSayWhy) {
               HasSubstr("key 1"));
   EXPECT_THAT(problem("{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AQ\",\"y\":\"AQ\"}]}"),
               HasSubstr("make no key"));
+}
+
+template <typename Object, typename Write>
+std::string EncodeDer(Object* object, Write write) {
+  unsigned char* der = nullptr;
+  const int size = write(object, &der);
+  std::string bytes(reinterpret_cast<const char*>(der), static_cast<std::size_t>(size));
+  OPENSSL_free(der);
+  return bytes;
+}
+
+std::string EncodePadded(std::string_view bytes) {
+  return EncodeBase64({reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()});
+}
+
+std::string EncodeHex(std::string_view bytes) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string hex;
+  for (const char c : bytes) {
+    hex += kDigits[static_cast<std::uint8_t>(c) / 16U];
+    hex += kDigits[static_cast<std::uint8_t>(c) % 16U];
+  }
+  return hex;
+}
+
+std::string MakeCertificate(const Signer& signer) {
+  const std::unique_ptr<X509, decltype(&X509_free)> certificate(X509_new(), &X509_free);
+  X509_gmtime_adj(X509_getm_notBefore(certificate.get()), 0);
+  X509_gmtime_adj(X509_getm_notAfter(certificate.get()), 60);
+  X509_set_pubkey(certificate.get(), signer.key.get());
+  X509_sign(certificate.get(), signer.key.get(), EVP_sha256());
+  return EncodeDer(certificate.get(), &i2d_X509);
+}
+
+// Big-endian, without leading zeros.
+std::string GetKeyNumber(const Signer& signer, const char* name) {
+  BIGNUM* number = nullptr;
+  EVP_PKEY_get_bn_param(signer.key.get(), name, &number);
+  std::string bytes(static_cast<std::size_t>(BN_num_bytes(number)), '\0');
+  BN_bn2bin(number, reinterpret_cast<unsigned char*>(bytes.data()));
+  BN_free(number);
+  return bytes;
+}
+
+std::string MakeRsaJwk(const Signer& rsa, const std::string& more = "") {
+  return R"({"kty":"RSA","e":"AQAB","n":")" + Url(GetKeyNumber(rsa, "n")) + "\"" + more + "}";
+}
+
+TEST(Jwt, EveryPublicKeyAlgorithmRefusesAnotherKeyOfTheSameKind) {
+  const auto expect_only = [](const Signer& right, const Signer& wrong, const char* algorithm) {
+    const JwtKeys keys = Keys(right.PublicPem());
+    EXPECT_EQ(Check(right.Token(algorithm, Claims()), keys).why, "") << algorithm;
+    EXPECT_EQ(Check(wrong.Token(algorithm, Claims()), keys).why, "the token's signature is wrong")
+        << algorithm;
+  };
+  const Signer rsa = Signer::Rsa();
+  const Signer other_rsa = Signer::Rsa();
+  for (const char* algorithm : {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"}) {
+    expect_only(rsa, other_rsa, algorithm);
+  }
+  for (const char* curve : {"Ed25519", "Ed448"}) {
+    expect_only(Signer::Edwards(curve), Signer::Edwards(curve), "EdDSA");
+    expect_only(Signer::Edwards(curve), Signer::Edwards(curve), curve);
+  }
+  const Signer ed448 = Signer::Edwards("Ed448");
+  EXPECT_FALSE(Check(ed448.Token("Ed25519", Claims()), Keys(ed448.PublicPem())).token);
+  for (const auto& [named, used] : {std::pair{"RS256", "PS256"}, std::pair{"PS256", "RS256"}}) {
+    const std::string text = Url(std::string(R"({"alg":")") + named + "\"}") + "." + Url(Claims());
+    EXPECT_FALSE(Check(text + "." + Url(rsa.Sign(used, text)), Keys(rsa.PublicPem())).token);
+  }
+}
+
+TEST(Jwt, EveryHmacAlgorithmRefusesAnotherSecret) {
+  for (const char* algorithm : {"HS256", "HS384", "HS512"}) {
+    EXPECT_EQ(
+        Check(Signer::Hmac(std::string(64, 'x')).Token(algorithm, Claims()), Keys(kSecret)).why,
+        "the token's signature is wrong");
+  }
+}
+
+TEST(Jwt, AcceptsAnyJsonLayout) {
+  const std::string claims = Claims(R"(, "nbf": -62135596800, "iat": 1.8E9, "acl": null)");
+  for (const char* header :
+       {R"({ "alg": "HS256" })", "{\n  \"alg\": \"HS256\"\n}\n", "{\r\n\t\"alg\":\"HS256\"}",
+        R"( {"alg":"HS256"})", R"({"alg":"HS256","kid":null})"}) {
+    const std::string text = Url(header) + "." + Url(claims);
+    const std::string token = text + "." + Url(Signer::Hmac().Sign("HS256", text));
+    EXPECT_TRUE(LooksLikeToken(token)) << header;
+    EXPECT_EQ(Check(token, Keys(kSecret)).why, "") << header;
+  }
+  for (const char* password : {"correct.horse.battery", "..", "e30.a.b"}) {
+    EXPECT_FALSE(LooksLikeToken(password)) << password;
+  }
+}
+
+TEST(JwtKeyFile, ReadsAPublicKeyInEveryEncodingAndNeverAsASecret) {
+  const auto expect_public = [](const Signer& signer, const char* algorithm,
+                                const std::string& key) {
+    std::string lines = EncodePadded(key);
+    lines.insert(40, "\r\n");
+    for (const std::string& file : {key, EncodePadded(key) + "\n", lines, Url(key), EncodeHex(key),
+                                    EncodePadded(EncodePadded(key))}) {
+      SCOPED_TRACE(testing::PrintToString(file));
+      const JwtKeys keys = Keys(file);
+      EXPECT_EQ(Check(signer.Token(algorithm, Claims()), keys).why, "");
+      EXPECT_EQ(Check(Signer::Hmac(file).Token("HS256", Claims()), keys).why,
+                "there is no key for the token");
+    }
+  };
+  const Signer rsa = Signer::Rsa();
+  std::string utf16 = "\xff\xfe";
+  for (const char c : rsa.PublicPem()) utf16 += {c, '\0'};
+  const std::string pkcs1 = EncodeDer(rsa.key.get(), &i2d_PublicKey);
+  const std::string pkcs1_pem =
+      "-----BEGIN RSA PUBLIC KEY-----\n" + EncodePadded(pkcs1) + "\n-----END RSA PUBLIC KEY-----\n";
+  for (const std::string& key :
+       {rsa.PublicPem(), "\xef\xbb\xbf" + rsa.PublicPem(), utf16, pkcs1, pkcs1_pem,
+        EncodeDer(rsa.key.get(), &i2d_PUBKEY), MakeCertificate(rsa), MakeRsaJwk(rsa),
+        R"({"keys":[)" + MakeRsaJwk(rsa) + "]}"}) {
+    expect_public(rsa, "RS256", key);
+  }
+  const Signer ec = Signer::Ec("P-256");
+  expect_public(ec, "ES256", EncodeDer(ec.key.get(), &i2d_PUBKEY));
+  expect_public(ec, "ES256", EncodeDer(ec.key.get(), &i2d_PublicKey));
+  const Signer edwards = Signer::Edwards("Ed25519");
+  expect_public(edwards, "EdDSA", EncodeDer(edwards.key.get(), &i2d_PUBKEY));
+}
+
+TEST(JwtKeyFile, RefusesKeysThatItCannotRead) {
+  const Signer rsa = Signer::Rsa();
+  const std::string der = EncodeDer(rsa.key.get(), &i2d_PUBKEY);
+  const std::string base64 = EncodePadded(der);
+  const std::string modulus = EncodePadded(GetKeyNumber(rsa, "n"));
+  const std::vector<std::string> files = {
+      der.substr(0, 200),
+      base64.substr(0, 201),
+      "\"" + base64 + "\"",
+      "PUBLIC_KEY=" + base64,
+      "key: " + EncodePadded(EncodeDer(rsa.key.get(), &i2d_PublicKey)),
+      rsa.PublicPem().substr(3),
+      R"({"realm":"iot","public_key":")" + base64 + "\"}",
+      "[" + MakeRsaJwk(rsa) + "]",
+      MakeRsaJwk(rsa).substr(0, 100),
+      "ssh-rsa " + modulus + " issuer",
+      "<RSAKeyValue><Modulus>" + modulus + "</Modulus></RSAKeyValue>",
+      "https://issuer.example/.well-known/jwks.json",
+      EncodeDer(rsa.key.get(), &i2d_PrivateKey),
+      EncodePadded(EncodeDer(Signer::Ec("P-256").key.get(), &i2d_PrivateKey)),
+      EncodePadded(EncodeDer(Signer::Rsa(1024).key.get(), &i2d_PUBKEY)),
+  };
+  for (const std::string& file : files) {
+    JwtKeys keys;
+    std::vector<std::string> skipped;
+    EXPECT_NE(ReadKeyFile(file, keys, skipped), "") << testing::PrintToString(file);
+    EXPECT_TRUE(keys.keys.empty());
+  }
+}
+
+TEST(JwtKeyFile, UsesASecretAsItIsWritten) {
+  for (int seed = 0; seed < 50; ++seed) {
+    const std::string random = "0" + Signer::Hmac().Sign("HS512", std::to_string(seed)) + "x";
+    for (const std::string& secret : {random, EncodePadded(random), Url(random), EncodeHex(random),
+                                      "{a passphrase of several words, " + std::to_string(seed)}) {
+      EXPECT_EQ(Check(Signer::Hmac(secret).Token("HS256", Claims()), Keys(secret + "\n")).why, "");
+    }
+  }
+}
+
+TEST(JwtKeys, SkipsUnusableKeysOfASet) {
+  const Signer rsa = Signer::Rsa();
+  const std::string modulus = Url(GetKeyNumber(rsa, "n"));
+  const std::vector<std::string> unusable = {
+      "null",
+      "{}",
+      R"({"kty":"RSA","use":"sig"})",
+      R"({"kty":"AKP","alg":"ML-DSA-44","pub":"AAAA"})",
+      R"({"kty":"EC","crv":"secp256k1","x":"AQ","y":"AQ"})",
+      R"({"kty":"OKP","crv":"X25519","x":")" + Url(std::string(32, 'x')) + "\"}",
+      R"({"kty":"OKP","crv":"Ed25519","x":"AQ"})",
+      R"({"kty":"oct","k":"AAAA"})",
+      R"({"kty":"RSA","e":"AQ","n":")" + modulus + "\"}",
+      MakeRsaJwk(Signer::Rsa(1024)),
+      MakeRsaJwk(rsa, R"(,"use":"enc")"),
+      MakeRsaJwk(rsa, R"(,"key_ops":["wrapKey"])"),
+      MakeRsaJwk(rsa, R"(,"alg":"RSA-OAEP")"),
+      MakeRsaJwk(rsa, R"(,"alg":"HS256")"),
+  };
+  for (const std::string& jwk : unusable) {
+    JwtKeys keys;
+    std::vector<std::string> skipped;
+    EXPECT_EQ(ReadJwks(R"({"keys":[)" + jwk + "," + MakeRsaJwk(rsa) + "]}", keys, skipped), "");
+    EXPECT_THAT(skipped, testing::ElementsAre(HasSubstr("key 1 is skipped"))) << jwk;
+    EXPECT_EQ(keys.keys.size(), 1U) << jwk;
+    EXPECT_TRUE(Check(rsa.Token("RS256", Claims()), keys).token) << jwk;
+  }
+}
+
+TEST(JwtKeys, ReadsKeysAsIssuersPublishThem) {
+  const auto expect_usable = [](const std::string& jwks, const std::string& token) {
+    JwtKeys keys;
+    std::vector<std::string> skipped;
+    EXPECT_EQ(ReadJwks("\xef\xbb\xbf{ \"keys\": [" + jwks + "] }\n", keys, skipped), "") << jwks;
+    EXPECT_EQ(Check(token, keys).why, "") << jwks;
+  };
+  const Signer rsa = Signer::Rsa();
+  const std::string token = rsa.Token("PS256", Claims(), R"(,"kid":"k")");
+  std::string many;
+  for (int i = 0; i < 100; ++i) many += MakeRsaJwk(rsa, R"(,"kid":"old")") + ",";
+  for (const std::string& jwks :
+       {MakeRsaJwk(rsa, R"(,"kid":"k","alg":"PS256","key_ops":["verify"],"issuer":"i")"),
+        MakeRsaJwk(rsa, R"(,"kid":null,"use":null,"alg":null,"key_ops":[],"x5c":null)"),
+        R"({"kty":"RSA","e":"AQAB","n":")" + EncodePadded('\0' + GetKeyNumber(rsa, "n")) + "\"}",
+        R"({"kty":"RSA","x5c":[")" + EncodePadded(MakeCertificate(rsa)) + "\"]}",
+        many + MakeRsaJwk(rsa, R"(,"kid":"k")")}) {
+    expect_usable(jwks, token);
+  }
+  // Every second coordinate of P-521 has a leading zero.
+  for (int i = 0; i < 8; ++i) {
+    const Signer ec = Signer::Ec("P-521");
+    expect_usable(R"({"kty":"EC","crv":"P-521","x":")" + Url(GetKeyNumber(ec, "qx")) +
+                      R"(","y":")" + Url(GetKeyNumber(ec, "qy")) + "\"}",
+                  ec.Token("ES512", Claims()));
+  }
+  const Signer edwards = Signer::Edwards("Ed25519");
+  const std::string der = EncodeDer(edwards.key.get(), &i2d_PUBKEY);
+  for (const char* algorithm : {"EdDSA", "Ed25519"}) {
+    expect_usable(R"({"kty":"OKP","crv":"Ed25519","alg":"EdDSA","x":")" +
+                      Url(der.substr(der.size() - 32)) + "\"}",
+                  edwards.Token(algorithm, Claims()));
+  }
 }
 
 }  // namespace

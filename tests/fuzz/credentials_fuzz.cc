@@ -10,6 +10,7 @@
 
 #include "broker/auth/http_answer.h"
 #include "broker/auth/jwt.h"
+#include "broker/auth/jwt_key_file.h"
 #include "broker/auth/jwt_keys.h"
 #include "broker/auth/scram.h"
 #include "tests/fuzz/expect.h"
@@ -25,7 +26,8 @@ constexpr std::string_view kSecret =
 void SignedToken(std::string_view text) {
   static const JwtKeys keys = [] {
     JwtKeys made;
-    Expect(ReadKeyFile(kSecret, made).empty(), "the secret is a key");
+    std::vector<std::string> skipped;
+    Expect(ReadKeyFile(kSecret, made, skipped).empty(), "the secret is a key");
     return made;
   }();
   const CheckedToken checked = CheckToken(text, keys, {}, 1'800'000'000);
@@ -38,7 +40,8 @@ void Keys(std::string_view text) {
   const bool read = ReadJwks(text, keys, skipped).empty();
   Expect(!read || !keys.keys.empty(), "a set that was read has a key");
   JwtKeys one;
-  Expect(!ReadKeyFile(text, one).empty() || one.keys.size() == 1, "a file is a key or a problem");
+  Expect(ReadKeyFile(text, one, skipped).empty() != one.keys.empty(),
+         "a file is a key or a problem");
 }
 
 // A first message, a line end, a last message.

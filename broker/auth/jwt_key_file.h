@@ -1,0 +1,22 @@
+// Reads auth.jwt.key_file, which holds either public key material or an HMAC secret.
+//
+// Anyone could sign tokens if a public key were used as a secret (RFC 8725, section 2.1). So a file
+// is a secret only if it contains no recognizable key. PEM, DER, JWK and JWKS are read, also when
+// wrapped in Base64 or hex; other key formats and damaged keys are refused. A bare RSA modulus or a
+// raw Ed25519 key looks like random bytes and cannot be recognized.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/auth/jwt_keys.h"
+
+namespace tern::auth {
+
+// Adds the file's keys to `keys`. Returns the problem, or an empty string. If the file is a key
+// set, its unusable keys are described in `skipped`.
+[[nodiscard]] std::string ReadKeyFile(std::string_view text, JwtKeys& keys,
+                                      std::vector<std::string>& skipped);
+
+}  // namespace tern::auth
