@@ -1,5 +1,8 @@
 #include "broker/auth/access_set.h"
 
+#include <openssl/err.h>
+#include <openssl/x509_vfy.h>
+
 #include <utility>
 
 #include "broker/auth/file_text.h"
@@ -18,6 +21,7 @@ class Loader {
     Take("auth.acl_file", settings_.acl_file, ParseAcl, set_.acl);
     Take("auth.scram_file", settings_.scram_file, ParseScramFile, set_.scram);
     if (settings_.jwt.enabled()) Jwt();
+    CheckHttpCaFile();
     if (loaded_.problems.empty()) loaded_.set = std::make_shared<AccessSet>(std::move(set_));
     return std::move(loaded_);
   }
@@ -73,6 +77,24 @@ class Loader {
     };
     add("auth.jwt.key_file", settings_.jwt.key_file, ReadKeyFile);
     add("auth.jwt.jwks_file", settings_.jwt.jwks_file, ReadJwks);
+  }
+
+  // libcurl reads the file for each connection; a bad one would lock all clients out.
+  void CheckHttpCaFile() {
+    const config::AuthHttp& http = settings_.http;
+    if (http.url.empty() || http.ca_file.empty()) return;
+    const std::string where = http.ca_file + ": auth.http.ca_file: ";
+    if (!http.url.starts_with("https://")) {
+      loaded_.warnings.push_back(where + "has no effect, because auth.http.url is not https://");
+      return;
+    }
+    if (!Read("auth.http.ca_file", http.ca_file)) return;
+    X509_STORE* const store = X509_STORE_new();
+    if (store == nullptr || X509_STORE_load_file(store, http.ca_file.c_str()) != 1) {
+      loaded_.problems.push_back(where + "expected CA certificates in PEM format");
+    }
+    X509_STORE_free(store);
+    ERR_clear_error();
   }
 
   const config::Auth& settings_;

@@ -1,5 +1,8 @@
 #include "broker/auth/http_answer.h"
 
+#include <algorithm>
+#include <cctype>
+#include <charconv>
 #include <nlohmann/json.hpp>
 #include <span>
 #include <utility>
@@ -24,21 +27,48 @@ Verdict Denied() {
   return {Reason::kBadUserNameOrPassword, "the service denied the client", kHttpRule, nullptr};
 }
 
+// Null if the field is missing or null, as serializers write an optional field that is not set.
+const Json* FindField(const Json& answer, const char* name) {
+  const auto found = answer.find(name);
+  return found == answer.end() || found->is_null() ? nullptr : &*found;
+}
+
+// A number, or one in a string as protobuf writes 64-bit integers; 0 if it is neither.
+double ReadSeconds(const Json& value) {
+  if (value.is_number()) return value.get<double>();
+  if (!value.is_string()) return 0;
+  const auto& text = value.get_ref<const std::string&>();
+  std::int64_t seconds = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), seconds);
+  return error == std::errc{} && end == text.data() + text.size() ? static_cast<double>(seconds)
+                                                                  : 0;
+}
+
+// Enums are often serialized as "ALLOW" or "Allow".
+bool IsResult(const Json& value, std::string_view result) {
+  return value.is_string() &&
+         std::ranges::equal(value.get_ref<const std::string&>(), result, [](char a, char b) {
+           return std::tolower(static_cast<unsigned char>(a)) == b;
+         });
+}
+
 Verdict Allow(const Json& answer, const Credentials& credentials) {
   auto identity = std::make_shared<Identity>();
   identity->user_name = credentials.user_name.value_or("");
   identity->client_id = credentials.client_id;
   identity->verified = true;
   identity->provider = "http";
-  if (const auto user = answer.find("user_name"); user != answer.end()) {
+  if (const Json* user = FindField(answer, "user_name")) {
     if (!user->is_string()) return Unavailable("the service's user name is no text");
     identity->user_name = user->get<std::string>();
   }
   if (!ValidUserName(identity->user_name)) {
     return Unavailable("the service's user name is no name");
   }
-  if (const auto acl = answer.find("acl"); acl != answer.end()) {
-    if (!acl->is_array()) return Unavailable("the service's rules are no list");
+  if (const Json* acl = FindField(answer, "acl")) {
+    // Lua writes an empty list as {}.
+    if (!acl->is_array() && *acl != Json::object())
+      return Unavailable("the service's rules are no list");
     auto rules = std::make_shared<RuleList>();
     for (const Json& text : *acl) {
       AccessRule rule;
@@ -49,12 +79,14 @@ Verdict Allow(const Json& answer, const Credentials& credentials) {
     }
     identity->rules = std::move(rules);
   }
-  if (const auto valid = answer.find("valid_for"); valid != answer.end()) {
-    const double seconds = valid->is_number() ? valid->get<double>() : 0;
-    if (!(seconds >= 1 && seconds <= 1e9)) {
-      return Unavailable("the service's \"valid_for\" is no number of seconds");
+  if (const Json* valid = FindField(answer, "valid_for")) {
+    const double seconds = ReadSeconds(*valid);
+    // 0 must not mean "no limit": it is also the time left of a credential that has just expired.
+    if (seconds <= 0) {
+      return Unavailable(
+          "the service's \"valid_for\" is not a positive number of seconds; omit it for no limit");
     }
-    identity->valid_for_s = static_cast<std::int64_t>(seconds);
+    identity->valid_for_s = static_cast<std::int64_t>(std::clamp(seconds, 1.0, 1e9));
   }
   return {Reason::kSuccess, {}, "", std::move(identity)};
 }
@@ -83,8 +115,8 @@ Verdict ReadHttpAnswer(long status, std::string_view body, const Credentials& cr
   if (!answer.is_object()) return Unavailable("the service's answer cannot be read");
   const auto result = answer.find("result");
   if (result == answer.end()) return Unavailable("the service's answer has no result");
-  if (*result == "deny") return Denied();
-  if (*result == "allow") return Allow(answer, credentials);
+  if (IsResult(*result, "deny")) return Denied();
+  if (IsResult(*result, "allow")) return Allow(answer, credentials);
   return Unavailable("the service's answer has no result that is known");
 }
 

@@ -8,6 +8,7 @@
 //   200 with {"result": "allow"}, and with it, if wanted:
 //        "user_name": whom to take the client for,   "acl": ["read a/#", "write dev/%c/#"],
 //        "valid_for": seconds after which the connection ends
+//      A field that is null counts as missing.
 //   200 with {"result": "deny"}, 401 and 403: bad user name or password
 //   anything else, and what cannot be read: the service is not available
 //

@@ -29,13 +29,11 @@ std::uint64_t NowMs() {
                                         .count());
 }
 
-// Everything that the service decides by, without keeping a password.
-std::string CacheKey(const Credentials& credentials) {
-  std::string text = credentials.client_id;
-  text += '\0';
-  text += credentials.user_name ? "u" + *credentials.user_name : "";
-  text += '\0';
-  text += credentials.password ? "p" + *credentials.password : "";
+// A hash of the request, so that the key covers every field that the service decides by and keeps
+// no password. The client's port is left out: it changes with every connection.
+std::string CacheKey(Credentials credentials) {
+  credentials.peer = credentials.peer.substr(0, credentials.peer.rfind(':'));
+  const std::string text = HttpQuestion(credentials);
   std::string key(SHA256_DIGEST_LENGTH, '\0');
   SHA256(reinterpret_cast<const std::uint8_t*>(text.data()), text.size(),
          reinterpret_cast<std::uint8_t*>(key.data()));
@@ -136,7 +134,7 @@ class HttpProvider::Driver {
  private:
   struct Request {
     Question question;
-    std::string key;
+    std::string key;  // empty: the answer is not cached
     std::string body;
     std::string answer;
   };
@@ -144,7 +142,11 @@ class HttpProvider::Driver {
   // False when the thread is to end.
   bool TakeFresh() {
     const std::lock_guard lock(provider_.mutex_);
-    if (std::exchange(provider_.forget_, false)) cache_.Clear();
+    if (std::exchange(provider_.forget_, false)) {
+      cache_.Clear();
+      // The service may have decided these before the reload.
+      for (auto& [easy, request] : active_) request->key.clear();
+    }
     for (Question& question : provider_.fresh_) queue_.push_back(std::move(question));
     provider_.fresh_.clear();
     return !provider_.stopping_;
@@ -211,6 +213,11 @@ class HttpProvider::Driver {
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, &request);
     if (!settings_.ca_file.empty()) {
       curl_easy_setopt(easy, CURLOPT_CAINFO, settings_.ca_file.c_str());
+      // Otherwise libcurl also trusts the system's directory of CAs.
+      curl_easy_setopt(easy, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+      // A replaced file applies to the next connection: no cached CAs, no resumed sessions.
+      curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+      curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
     }
     return easy;
   }
@@ -264,7 +271,7 @@ class HttpProvider::Driver {
       if (breaker_.open()) log::Info("the service that knows clients is back");
       breaker_.Succeeded();
     }
-    if (verdict.reason == Reason::kSuccess && cache_.enabled() &&
+    if (verdict.reason == Reason::kSuccess && !request.key.empty() &&
         verdict.identity->valid_for_s == 0) {
       cache_.Put(request.key, verdict.identity, now_ms);
     }

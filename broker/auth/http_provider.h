@@ -4,7 +4,7 @@
 // nobody but those who wait for it. Bounded in every direction: requests at once, requests that
 // wait, time, size of an answer, cached answers. A service that fails is left alone for a while
 // (CircuitBreaker), and whoever asks meanwhile is told at once that the broker cannot say.
-// The cache holds "allowed" only, under a hash of everything the service was told.
+// The cache holds "allowed" only, under a hash of everything the service was told but the port.
 //
 // Life: made and destroyed by the Authority; Stop() ends the thread, questions without answer stay
 // so. The lock guards the list of new questions only.

@@ -97,6 +97,39 @@ TEST(HttpAnswer, SaysWhoTheClientIsAndWhatItMayDo) {
   EXPECT_TRUE(Allowed({}, *verdict.identity, Action::kReceive, "a/c"));
 }
 
+TEST(HttpAnswer, AcceptsWhatSerializersWrite) {
+  const auto read = [](std::string_view body) { return ReadHttpAnswer(200, body, Shown()); };
+  for (const char* body :
+       {R"({"result":"allow","user_name":null,"acl":null,"valid_for":null})",
+        "\xef\xbb\xbf{\r\n  \"result\" : \"allow\"\r\n}\r\n", R"({"result":"ALLOW"})",
+        R"({"result":"\u0061llow","is_superuser":false,"extra":{"a":[1]}})"}) {
+    const Verdict verdict = read(body);
+    ASSERT_EQ(verdict.reason, Reason::kSuccess) << body;
+    EXPECT_EQ(verdict.identity->user_name, "u");
+    EXPECT_EQ(verdict.identity->rules, nullptr);
+    EXPECT_EQ(verdict.identity->valid_for_s, 0);
+  }
+  for (const auto& [text, seconds] :
+       {std::pair{"60.0", 60}, std::pair{"6E+1", 60}, std::pair{"\"60\"", 60}, std::pair{"0.5", 1},
+        std::pair{"9223372036854775807", 1'000'000'000}}) {
+    const Verdict verdict = read(std::string(R"({"result":"allow","valid_for":)") + text + "}");
+    ASSERT_EQ(verdict.reason, Reason::kSuccess) << text;
+    EXPECT_EQ(verdict.identity->valid_for_s, seconds);
+  }
+  for (const char* body : {R"({"result":"allow","acl":[]})", R"({"result":"allow","acl":{}})",
+                           R"({"result":"allow","acl":["read b\/#"]})"}) {
+    const Verdict verdict = read(body);
+    ASSERT_EQ(verdict.reason, Reason::kSuccess) << body;
+    EXPECT_FALSE(Allowed({}, *verdict.identity, Action::kReceive, "a"));
+  }
+  EXPECT_EQ(read(R"({"result":"Deny","acl":null})").reason, Reason::kBadUserNameOrPassword);
+  for (const char* body : {R"({"result":null})", R"({"result":"allow","valid_for":0})",
+                           R"({"result":"allow","valid_for":"60s"})",
+                           R"({"result":"allow","acl":{"pub":"read #"}})"}) {
+    EXPECT_EQ(read(body).reason, Reason::kServerUnavailable) << body;
+  }
+}
+
 TEST(HttpAnswer, TheQuestionTakesAnyBytes) {
   EXPECT_THAT(HttpQuestion(Shown("u\"\n", "p")), HasSubstr(R"("user_name":"u\"\n")"));
   EXPECT_THAT(HttpQuestion(Shown("u", std::string("\xff\x00", 2))),
@@ -181,6 +214,23 @@ TEST(HttpProvider, LetsInAndCachesTheAnswer) {
   provider.ForgetAnswers();
   EXPECT_EQ(AskAndWait(provider).reason, Reason::kSuccess);
   EXPECT_EQ(server.requests(), 3);
+}
+
+TEST(HttpProvider, CachesAnAnswerForOneClientAddress) {
+  const Server server("200 OK", R"({"result":"allow"})");
+  config::AuthHttp settings;
+  settings.url = server.url();
+  settings.cache_ttl = std::chrono::hours(1);
+  HttpProvider provider(settings);
+  for (const auto& [peer, requests] :
+       {std::pair{"192.0.2.1:1", 1}, std::pair{"192.0.2.1:2", 1}, std::pair{"192.0.2.2:1", 2},
+        std::pair{"[2001:db8::1]:1", 3}, std::pair{"[2001:db8::1]:2", 3},
+        std::pair{"[2001:db8::2]:1", 4}}) {
+    Credentials credentials = Shown();
+    credentials.peer = peer;
+    EXPECT_EQ(AskAndWait(provider, credentials).reason, Reason::kSuccess);
+    EXPECT_EQ(server.requests(), requests) << peer;
+  }
 }
 
 TEST(HttpProvider, ADenialIsNotKept) {
