@@ -7,6 +7,7 @@
 #include <grpcpp/server_builder.h>
 
 #include "cluster/peer/grpc_credentials.h"
+#include "cluster/peer/grpc_listener.h"
 #include "cluster/peer/grpc_setup.h"
 #include "cluster/peer/meeting.h"
 
@@ -16,6 +17,7 @@ namespace {
 // A larger message is no card.
 constexpr int kBytesMax = 64 * 1024;
 constexpr int kHandshakeMsMax = 5000;
+constexpr auto kMeetingSendTimeout = std::chrono::seconds(20);
 
 Meeting::Bytes ToMeetingBytes(const grpc::ByteBuffer& buffer) {
   Meeting::Bytes bytes;
@@ -75,21 +77,22 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
  public:
   explicit GrpcMeeting(Answer answer) : answer_(std::move(answer)) { SetUpGrpc(); }
   ~GrpcMeeting() override {
+    listener_.Close();
     if (server_) server_->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(1));
   }
 
   Status Load(const TlsFiles& tls) { return Credentials::Load(tls, credentials_); }
   Status Listen(const std::string& address) {
-    int port = 0;
     grpc::ServerBuilder builder;
-    builder.AddListeningPort(address, credentials_.Server(), &port);
+    Status bound = listener_.Bind(address, kMeetingSendTimeout, credentials_.Server(), builder);
+    if (!bound.ok()) return bound;
     builder.RegisterCallbackGenericService(this);
     builder.SetMaxReceiveMessageSize(kBytesMax);
-    builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
     builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeMsMax);
     server_ = builder.BuildAndStart();
-    if (server_ && port != 0) return {};
-    return {Status::Kind::kIo, "cannot listen on " + address + " for other nodes"};
+    if (!server_) return {Status::Kind::kIo, "cannot listen on " + address + " for other nodes"};
+    listener_.Start();
+    return {};
   }
 
   Reply Ask(const Place& place, Subject subject, const Bytes& question,
@@ -125,6 +128,7 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
   const Answer answer_;
   Credentials credentials_;
   std::unique_ptr<grpc::Server> server_;
+  GrpcListener listener_;
 };
 
 }  // namespace

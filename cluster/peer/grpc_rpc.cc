@@ -14,6 +14,7 @@
 #include <optional>
 
 #include "cluster/peer/grpc_credentials.h"
+#include "cluster/peer/grpc_listener.h"
 #include "cluster/peer/grpc_setup.h"
 #include "cluster/peer/rpc.h"
 #include "storage/base/check.h"
@@ -262,6 +263,7 @@ class GrpcRpc : public Rpc {
  public:
   explicit GrpcRpc(const ChannelOptions& options) : options_(options) {}
   ~GrpcRpc() override {
+    listener_.Close();
     if (!events_.quit()) {
       if (server_) server_->Shutdown(gpr_now(GPR_CLOCK_MONOTONIC));
       events_.Quit();
@@ -272,11 +274,9 @@ class GrpcRpc : public Rpc {
   Status Listen() {
     if (Status status = Credentials::Load(options_.tls, credentials_); !status.ok()) return status;
     grpc::ServerBuilder builder;
-    builder.AddListeningPort(options_.listen, credentials_.Server(), &port_);
     builder.RegisterAsyncGenericService(&service_);
     builder.SetMaxReceiveMessageSize(MessageBytesMax());
     builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kStreamsPerConnectionMax);
-    builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
     // Else whoever says nothing keeps a descriptor for two minutes.
     builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
                                Milliseconds(options_.handshake_max));
@@ -284,15 +284,19 @@ class GrpcRpc : public Rpc {
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
     AskWhenSilent([&](const char* name, int value) { builder.AddChannelArgument(name, value); });
     events_.Set(builder.AddCompletionQueue());
-    server_ = builder.BuildAndStart();
-    if (!server_ || port_ == 0) {
+    Status bound = listener_.Bind(options_.listen, options_.silence_end - options_.silence_ask,
+                                  credentials_.Server(), builder);
+    if (bound.ok()) server_ = builder.BuildAndStart();
+    if (!server_) {
       events_.Quit();
+      if (!bound.ok()) return bound;
       return {Status::Kind::kIo, "cannot listen on " + options_.listen + " for other nodes"};
     }
+    listener_.Start();
     return {};
   }
 
-  int port() const override { return port_; }
+  int port() const override { return listener_.port(); }
 
   void Poll() override { events_.Poll(); }
   void Post(std::function<void()> task) override { events_.Post(std::move(task)); }
@@ -326,7 +330,10 @@ class GrpcRpc : public Rpc {
 
   std::unique_ptr<Timer> NewTimer() override { return std::make_unique<GrpcTimer>(events_); }
 
-  void ClosePort() override { server_->Shutdown(gpr_now(GPR_CLOCK_MONOTONIC)); }
+  void ClosePort() override {
+    listener_.Close();
+    server_->Shutdown(gpr_now(GPR_CLOCK_MONOTONIC));
+  }
 
   void Quit() override { events_.Quit(); }
 
@@ -347,7 +354,7 @@ class GrpcRpc : public Rpc {
   Credentials credentials_;
   grpc::AsyncGenericService service_;
   std::unique_ptr<grpc::Server> server_;
-  int port_ = 0;
+  GrpcListener listener_;
 };
 
 }  // namespace
