@@ -138,6 +138,21 @@ TEST_F(AdminApi, WhoMayReadMayNotChangeAnything) {
   EXPECT_EQ(AskAs("Bearer writer-writer-writer", "POST", "/publish").status, 200);
 }
 
+TEST_F(AdminApi, AReadTokenCannotExport) {
+  api_.UseTokens(Tokens());
+  for (const char* path : {"/export/retained", "/export/wills", "/export/sessions/a"}) {
+    for (const char* verb : {"GET", "HEAD"}) {
+      Refused(AskAs("Bearer reader-reader-reader", verb, path), 403, "forbidden", "role write");
+    }
+  }
+}
+
+TEST_F(AdminApi, TheSchemeIsCaseInsensitiveAndTheTokenIsNot) {
+  api_.UseTokens(Tokens());
+  EXPECT_EQ(AskAs("bearer writer-writer-writer", "GET", "/clients/a").status, 200);
+  EXPECT_EQ(AskAs("Bearer writer-writer-writeR", "GET", "/clients/a").status, 401);
+}
+
 // A page from elsewhere can have a browser ask this machine, but neither in the name of this
 // machine's address nor with JSON.
 TEST_F(AdminApi, WebPagesFromElsewhereGetNothingWithoutTokens) {

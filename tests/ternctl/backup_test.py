@@ -91,6 +91,21 @@ class Backup(OwnBrokerTest):
         client.ping()
         return topics
 
+    def test_only_a_write_token_makes_a_backup_and_only_its_owner_reads_it(self):
+        tokens = {"read": "r" * 32, "write": "w" * 32, "wrong": "x" * 32}
+        for name, text in {**tokens, "tokens": f"{tokens['read']} read r\n{tokens['write']} write w\n", "part": ""}.items():
+            with open(f"{self.file}.{name}", "w", encoding="ascii") as file:
+                file.write(text)
+        os.chmod(self.file + ".part", 0o666)
+        broker = self.start({"admin.token_file": self.file + ".tokens"})
+        self.addCleanup(os.umask, os.umask(0))
+        self.ctl(broker, "--token-file", self.file + ".write", "backup", self.file)
+        self.assertEqual(os.stat(self.file).st_mode & 0o777, 0o600)
+        os.remove(self.file)
+        for name, why in (("read", "role write"), ("wrong", "not one of admin.token_file")):
+            self.assertIn(why, self.ctl(broker, "--token-file", f"{self.file}.{name}", "backup", self.file, code=1))
+            self.assertFalse(os.path.exists(self.file) or os.path.exists(self.file + ".part"))
+
     def test_everything_durable_is_there_again_in_a_broker_of_another_size(self):
         old = self.start({"cluster.shards": 16, "storage.queue_memory": 0, "storage.checkpoint_interval": "1s"})
         self.queue(old, "short", 3)

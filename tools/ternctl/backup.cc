@@ -1,6 +1,8 @@
 #include "tools/ternctl/backup.h"
 
 #include <absl/cleanup/cleanup.h>
+#include <fcntl.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -326,15 +328,23 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
   const bool to_stdout = arguments.file == "-";
   const std::string part = arguments.file + ".part";
   std::ofstream file;
+  int fd = -1;
   if (!to_stdout) {
-    errno = 0;
-    file.open(part, std::ios::binary | std::ios::trunc);
-    if (!file) throw FileProblem(part);
+    // It holds clients' messages, so only its owner may read it. A leftover would keep its mode.
+    ::unlink(part.c_str());
+    fd = ::open(part.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) throw FileProblem(part);
   }
   // Half a backup is of no use, and may be what has filled the disk.
   const absl::Cleanup remove_part = [&] {
-    if (!to_stdout) std::remove(part.c_str());
+    if (to_stdout) return;
+    ::close(fd);
+    std::remove(part.c_str());
   };
+  if (!to_stdout) {
+    file.open(part, std::ios::binary);
+    if (!file) throw FileProblem(part);
+  }
   std::ostream& out = to_stdout ? std::cout : file;
   BackupWriter writer(out, arguments.sealed);
   Exporter exporter(port, writer);
@@ -342,7 +352,8 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
   writer.End();
   if (to_stdout) return {};
   file.close();
-  if (!file || std::rename(part.c_str(), arguments.file.c_str()) != 0) throw FileProblem(part);
+  if (!file || ::fsync(fd) != 0 || std::rename(part.c_str(), arguments.file.c_str()) != 0)
+    throw FileProblem(part);
   return Done("saved", writer.counts(), {}, output);
 }
 

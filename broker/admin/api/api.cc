@@ -4,6 +4,7 @@
 #include <google/protobuf/message.h>
 
 #include <algorithm>
+#include <cctype>
 #include <utility>
 
 #include "broker/admin/api/openapi.h"
@@ -39,6 +40,14 @@ bool IsThisMachine(std::string_view host) {
   const std::string_view name = host.substr(0, host.find(':'));
   const bool address = name.find_first_not_of("0123456789.") == std::string_view::npos;
   return name == "localhost" || (address && name.starts_with("127."));
+}
+
+// Empty if there is none. The scheme is case-insensitive (RFC 9110, section 11.1).
+std::string_view ParseBearerToken(std::string_view authorization) {
+  constexpr std::string_view kScheme = "bearer ";
+  const auto same = [](char a, char b) { return std::tolower(static_cast<unsigned char>(a)) == b; };
+  if (!std::ranges::equal(authorization.substr(0, kScheme.size()), kScheme, same)) return {};
+  return authorization.substr(kScheme.size());
 }
 
 bool IsJson(std::string_view content_type) {
@@ -133,17 +142,17 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
   std::string summary;
   for (const auto& [name, value] : found.fields) summary += name + "=" + value;
   Outcome outcome;
-  if (found.call->changes() && caller.role != AdminRole::kWrite) {
+  const bool forbidden = found.call->NeedsWriteRole() && caller.role != AdminRole::kWrite;
+  if (forbidden) {
     outcome = {Kind::kForbidden, "the token may read only; this needs the role write"};
   } else {
     outcome = Run(found, request, answer.body, summary);
   }
-  if (found.call->changes()) Audit(*found.call, caller, request, summary, outcome);
+  if (found.call->changes() || forbidden) Audit(*found.call, caller, request, summary, outcome);
   return outcome.done() ? answer : Refusal(outcome);
 }
 
 Outcome Api::Identify(const HttpRequest& request, AdminTokens::Owner& caller) const {
-  constexpr std::string_view kScheme = "Bearer ";
   const std::lock_guard lock(mutex_);
   if (tokens_ == nullptr) {
     caller = {"local", AdminRole::kWrite};
@@ -151,10 +160,8 @@ Outcome Api::Identify(const HttpRequest& request, AdminTokens::Owner& caller) co
     return {Kind::kForbidden,
             "without admin.token_file only requests for 127.0.0.1 or localhost are answered"};
   }
-  const AdminTokens::Owner* known =
-      request.authorization.starts_with(kScheme)
-          ? tokens_->Find(request.authorization.substr(kScheme.size()))
-          : nullptr;
+  const std::string_view token = ParseBearerToken(request.authorization);
+  const AdminTokens::Owner* known = token.empty() ? nullptr : tokens_->Find(token);
   if (known == nullptr) {
     return {Kind::kUnauthenticated, request.authorization.empty()
                                         ? "a bearer token of admin.token_file is needed"

@@ -40,8 +40,10 @@ struct Call {
       run;
   std::size_t body_bytes_max = kBodyBytesMax;
 
-  // Whoever calls it needs the role write, and the log tells of it.
+  // The log tells of it.
   [[nodiscard]] bool changes() const { return verb != "GET"; }
+  // Exports change nothing, but hold the payloads of every client's queue and will.
+  [[nodiscard]] bool NeedsWriteRole() const { return changes() || path.front() == "export"; }
 };
 
 class CallTable {

@@ -123,7 +123,7 @@ class Writer {
     Json operation;
     operation["operationId"] = method.name();
     operation["description"] = CommentOf(method);
-    operation["x-role"] = call.changes() ? "write" : "read";
+    operation["x-role"] = call.NeedsWriteRole() ? "write" : "read";
     const bool has_body = call.verb == "POST";
     for (int i = 0; i < input.field_count(); ++i) {
       const FieldDescriptor& field = *input.field(i);
