@@ -3,6 +3,7 @@
 #include <string>
 
 #include "broker/net/tls/context_set.h"
+#include "broker/net/tls/node_certificate.h"
 
 namespace tern::node {
 namespace {
@@ -28,12 +29,46 @@ tls::UserNameFrom UserNameOf(config::TlsUserName user_name) {
 }
 
 // "ternmq.yaml:12: listeners[0].tls.cert: ...", or without a place where the key has its default.
-std::string Sentence(const config::Loaded& loaded, std::size_t listener,
-                     const tls::Complaint& complaint) {
-  const std::string key = "listeners[" + std::to_string(listener) + "].tls." + complaint.key;
-  const auto origin = loaded.origins.find(key);
-  const std::string place = origin == loaded.origins.end() ? "default" : origin->second;
-  return place + ": " + key + ": " + complaint.sentence;
+void AddComplaints(config::Loaded& loaded, const std::string& prefix,
+                   const tls::Complaints& complaints) {
+  const auto format = [&](const tls::Complaint& complaint) {
+    const std::string key = prefix + complaint.key;
+    const auto origin = loaded.origins.find(key);
+    const std::string place = origin == loaded.origins.end() ? "default" : origin->second;
+    return place + ": " + key + ": " + complaint.sentence;
+  };
+  for (const tls::Complaint& one : complaints.problems) loaded.problems.push_back(format(one));
+  for (const tls::Complaint& one : complaints.warnings) loaded.warnings.push_back(format(one));
+}
+
+// gRPC reads these files itself and reports no failure, so they are loaded here as those of a
+// listener that verifies its clients.
+void CheckClusterTlsFiles(config::Loaded& loaded) {
+  const config::Cluster& cluster = loaded.settings.cluster;
+  if (cluster.seeds.empty() || cluster.tls.ca.empty()) return;
+  tls::Options options;
+  options.certs = {cluster.tls.cert};
+  options.keys = {cluster.tls.key};
+  options.client_ca = cluster.tls.ca;
+  tls::Complaints complaints;
+  if (tls::ContextSet::Load(options, complaints) != nullptr) {
+    // Only a warning: a running node waits until the certificate is replaced.
+    const std::string why =
+        tls::VerifyNodeCertificate(cluster.tls.cert, cluster.tls.ca, cluster.advertise.host);
+    if (!why.empty()) {
+      complaints.warnings.push_back(
+          {"cert",
+           "other nodes will refuse " + cluster.tls.cert + ": " + why +
+               "; it must be signed by cluster.tls.ca for server and client use, and name " +
+               cluster.advertise.host});
+    }
+  }
+  for (auto* list : {&complaints.problems, &complaints.warnings}) {
+    for (tls::Complaint& complaint : *list) {
+      if (complaint.key == "client_ca") complaint.key = "ca";
+    }
+  }
+  AddComplaints(loaded, "cluster.tls.", complaints);
 }
 
 }  // namespace
@@ -61,13 +96,9 @@ void CheckTlsFiles(config::Loaded& loaded) {
     if (!listener.has_tls()) continue;
     tls::Complaints complaints;
     (void)tls::ContextSet::Load(TlsOptionsOf(listener.tls), complaints);
-    for (const tls::Complaint& problem : complaints.problems) {
-      loaded.problems.push_back(Sentence(loaded, i, problem));
-    }
-    for (const tls::Complaint& warning : complaints.warnings) {
-      loaded.warnings.push_back(Sentence(loaded, i, warning));
-    }
+    AddComplaints(loaded, "listeners[" + std::to_string(i) + "].tls.", complaints);
   }
+  CheckClusterTlsFiles(loaded);
 }
 
 }  // namespace tern::node

@@ -8,7 +8,7 @@ namespace tern::node {
 
 [[nodiscard]] tls::Options TlsOptionsOf(const config::ListenerTls& settings);
 
-// Loads the files of every TLS listener as a start would, and adds what is wrong to the problems
+// Loads the files of every TLS listener and of cluster.tls, and adds what is wrong to the problems
 // and warnings of the configuration, with place and key: for the start and for --check.
 void CheckTlsFiles(config::Loaded& loaded);
 

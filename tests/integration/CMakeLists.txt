@@ -20,6 +20,7 @@ if(TARGET ternmq)
   tern_integration_test(credentials)
   tern_integration_test(data_directory TIMEOUT 240)
   tern_integration_test(durability TIMEOUT 400)
+  tern_integration_test(fail_closed TIMEOUT 240)
   tern_integration_test(failover TIMEOUT 240)
   # Memory and CPU of the whole machine are what these look at.
   tern_integration_test(flood TIMEOUT 400 PROPERTIES RUN_SERIAL ON)

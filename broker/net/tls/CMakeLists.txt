@@ -6,6 +6,7 @@ tern_library(tern_tls
     context_set.cc
     file_watch.cc
     handshake_result.cc
+    node_certificate.cc
     pem.cc
     psk_keys.cc
     tls_layer.cc
