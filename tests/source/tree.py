@@ -17,7 +17,7 @@ def files(top):
             check=True, capture_output=True, text=True).stdout.splitlines()
         found = {pathlib.Path(name) for name in listed}
     except (OSError, subprocess.CalledProcessError):  # an unpacked archive
-        skip = {"build", "data", "node_modules", "__pycache__"}
+        skip = {".git", "build", "data", "node_modules", "__pycache__"}
         found = {path.relative_to(top) for path in top.rglob("*")
                  if not skip & set(path.relative_to(top).parts)}
     return sorted(path for path in found if (top / path).is_file())

@@ -1,5 +1,6 @@
 # The suites that need a build of their own appear as tests of the release build. Each takes all
-# processors, so that nothing that measures time runs beside it.
+# processors, so that nothing that measures time runs beside it. They come last (COST), because
+# tools/test builds them while the other tests run.
 if(NOT TERN_SUITES)
   return()
 endif()
@@ -8,5 +9,5 @@ math(EXPR all_slots "${cores} + 1")
 foreach(suite asan tsan fuzz)
   add_test(NAME suite.${suite} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${suite})
   set_tests_properties(suite.${suite} PROPERTIES
-    LABELS "slow;${suite}" TIMEOUT 1800 PROCESSORS ${all_slots})
+    LABELS "slow;${suite}" TIMEOUT 3600 COST -1 PROCESSORS ${all_slots})
 endforeach()
