@@ -1,5 +1,6 @@
 # Debian's own interpreter: python3-paho-mqtt is installed for it and for no other.
 set(TERN_PYTHON /usr/bin/python3)
+set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/support/environment.cmake)
 
 # tern_test(NAME LIBS ... SOURCES ... [LABELS ...] [OPTIMISED])
 #

@@ -12,6 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import BrokerTest, SLOWNESS, main, wait_for  # noqa: E402
 from raw_client import unique  # noqa: E402
 from support.certificates import secure_listener  # noqa: E402
+from support.seed import RANDOM  # noqa: E402
 
 try:
     import paho.mqtt.client as mqtt
@@ -299,7 +300,7 @@ class PahoOverWebSocket(BrokerTest):
                 topic = unique("p/ws")
                 self.assertEqual(receiver.subscribe(topic, 2), [2])
                 for qos in (0, 1, 2):
-                    for payload in (b"", b"x", os.urandom(125), os.urandom(126), os.urandom(66_000), os.urandom(400_000)):
+                    for payload in (b"", b"x", RANDOM.randbytes(125), RANDOM.randbytes(126), RANDOM.randbytes(66_000), RANDOM.randbytes(400_000)):
                         sender.publish(topic, payload, qos)
                         got = receiver.next()
                         self.assertEqual((got.payload, got.qos), (payload, qos))

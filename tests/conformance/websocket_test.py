@@ -1,13 +1,13 @@
 #!/usr/bin/python3
 """MQTT inside WebSocket (section 6), and the rules of RFC 6455 that keep both sides in step."""
 
-import random
 import socket
 
 import wire
 import harness
 from harness import shows
 from support import websocket
+from support.seed import RANDOM
 from support.websocket import BINARY, CLOSE, CONTINUATION, PING, TEXT, frame
 
 
@@ -68,7 +68,7 @@ class WebSocket(harness.Case):
         def at_random(data):
             out = []
             while data:
-                size = random.randrange(0, 1 + min(len(data), 400))
+                size = RANDOM.randrange(0, 1 + min(len(data), 400))
                 out.append(frame(BINARY, data[:size]))
                 data = data[size:]
             return out

@@ -1,10 +1,10 @@
 """A small load of QoS 1 on a service: one publisher, one durable subscriber, and what was acknowledged and not delivered."""
 
-import random
 import threading
 
 from loopback_nodes import MQTT
 from support.broker_process import SLOWNESS, wait_for
+from support.seed import RANDOM
 
 try:
     import paho.mqtt.client as mqtt
@@ -23,7 +23,7 @@ class Client:
         self.client.on_connect = self._connected
 
     def _choose(self, *_):
-        self.client.connect_async(random.choice(self.ready()), MQTT, keepalive=10)
+        self.client.connect_async(RANDOM.choice(self.ready()), MQTT, keepalive=10)
 
     def _connected(self, _client, _data, _flags, code):
         self.connects += code == 0

@@ -5,8 +5,7 @@
 # In the fuzz preset (clang, libFuzzer) NAME_fuzz is the fuzzer, and the test fuzz.NAME runs it a little
 # over the kept corpus in corpus/NAME, each time the same way (a gate must be repeatable). Without
 # sanitizers NAME_replay runs the corpus once, so that what was found stays found with any compiler:
-# the test fuzz_corpus.NAME. To search for longer, with a new seed each time:
-#   build/fuzz/bin/NAME_fuzz -jobs=2 build/fuzz/found/NAME tests/fuzz/corpus/NAME
+# the test fuzz_corpus.NAME. `tools/soak fuzz` searches for longer, with a new seed each time.
 # What crashes becomes a file of the corpus and, where it shows a rule, a case of the unit tests.
 function(tern_fuzz name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "RUNS" "LIBS;SOURCES")
@@ -19,11 +18,14 @@ function(tern_fuzz name)
     target_link_libraries(${name}_fuzz PRIVATE tern_options ${arg_LIBS})
     target_compile_definitions(${name}_fuzz PRIVATE TERN_FUZZ)
     target_link_options(${name}_fuzz PRIVATE -fsanitize=fuzzer)
-    # New inputs go to the first folder, never to the kept one.
-    set(found ${PROJECT_BINARY_DIR}/found/${name})
-    file(MAKE_DIRECTORY ${found})
-    add_test(NAME fuzz.${name}
-      COMMAND ${name}_fuzz -seed=1 -runs=${arg_RUNS} -max_total_time=120 -timeout=20 -artifact_prefix=${found}/ ${found} ${corpus})
+    # For a repeatable run the inputs come as a sorted list, not in the order of a directory; new inputs
+    # are not saved; and compared values, which include addresses, do not guide the mutations.
+    file(GLOB inputs CONFIGURE_DEPENDS ${corpus}/*)
+    list(JOIN inputs "," inputs)
+    set(stem ${CMAKE_CURRENT_BINARY_DIR}/${name})
+    file(WRITE ${stem}.inputs "${inputs}")
+    add_test(NAME fuzz.${name} COMMAND ${name}_fuzz
+      -seed=1 -runs=${arg_RUNS} -use_cmp=0 -timeout=20 -artifact_prefix=${stem}- -seed_inputs=@${stem}.inputs)
     set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz TIMEOUT 600)
     add_dependencies(fuzz_tests ${name}_fuzz)
   elseif(NOT TERN_SANITIZE)

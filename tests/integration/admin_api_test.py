@@ -12,6 +12,7 @@ import urllib.parse
 from harness import BrokerTest, OwnBrokerTest, main, ternmq_only, wait_for
 from raw_client import PUBACK, PUBLISH, RawClient, unique
 from support.admin_port import ask, part
+from support.seed import RANDOM
 
 ALICE, GRAFANA = "alice-alice-alice-alice", "grafana-grafana-grafana"
 
@@ -229,7 +230,7 @@ class Messages(ApiTest):
             client.expect_nothing(0.1)
 
     def test_a_large_payload(self):
-        payload = os.urandom(300_000)
+        payload = RANDOM.randbytes(300_000)
         self.do("POST", "/publish", {"topic": "large", "payload": base64.b64encode(payload).decode(), "retain": True})
         self.assertEqual(base64.b64decode(self.get("/retained/large")["payload"]), payload)
 

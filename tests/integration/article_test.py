@@ -6,7 +6,6 @@ when it dies, and payloads that are no text.
 """
 
 import hashlib
-import os
 import signal
 import struct
 import sys
@@ -14,6 +13,7 @@ import tempfile
 import zlib
 
 from harness import BrokerTest, Program, main, mosquitto_pub, mosquitto_sub, needs, run, wait_for
+from support.seed import RANDOM
 
 WATCHER = """
 import sys
@@ -138,7 +138,7 @@ class BinaryPayloads(BrokerTest):
 
     def test_sizes_around_buffer_and_length_field_edges(self):
         for size in (1, 126, 127, 128, 2047, 2048, 2049, 16383, 16384, 65535, 65536, 262144, 1000000):
-            self.round_trip(os.urandom(size), f"size-{size}", "-q", "1")
+            self.round_trip(RANDOM.randbytes(size), f"size-{size}", "-q", "1")
 
     def test_empty_payload_is_delivered_as_empty(self):
         with mosquitto_sub(self.broker, "-t", "binary/empty", "-F", "got %l bytes") as watcher:

@@ -6,7 +6,7 @@ break their connections all the time, the order of first copies per publisher, t
 value of a retained message (G7), one publication of each will (G6). Four reactors, so that most
 messages pass from one to another.
 
-The random choices come from one seed, which is printed; TERNMQ_SOAK_SEED repeats a run as far as
+The random choices come from one seed, which is printed; TERN_TEST_SEED repeats a run as far as
 threads allow, TERNMQ_SOAK_MESSAGES (per publisher) makes it longer.
 """
 
@@ -19,8 +19,8 @@ import time
 
 from harness import OwnBrokerTest, SLOWNESS, is_ternmq, main, wait_for
 from raw_client import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, SUBSCRIBE, Closed, RawClient, packet, text, unique
+from support.seed import SEED
 
-SEED = int(os.environ.get("TERNMQ_SOAK_SEED", random.SystemRandom().randrange(1 << 32)))
 MESSAGES = int(os.environ.get("TERNMQ_SOAK_MESSAGES", "700"))
 PUBLISHERS, TOPICS = 8, 3
 DEADLINE_S = 60

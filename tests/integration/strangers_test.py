@@ -2,7 +2,6 @@
 on when it has been put right; the others take no harm."""
 
 import contextlib
-import os
 import socket
 import tempfile
 import unittest
@@ -11,6 +10,7 @@ from harness import BrokerProcess, main, needs, ternmq_only, wait_for
 from members_test import Meter, members
 from support.certificates import Authority
 from support.cluster import Cluster, cluster_settings, newcomer_settings
+from support.seed import RANDOM
 
 NO_TLS = {"cluster.tls.cert": "", "cluster.tls.key": "", "cluster.tls.ca": ""}
 
@@ -137,7 +137,7 @@ class Newcomers(StrangerTest):
 
     def test_garbage(self):
         for node in self.nodes:
-            for garbage in (os.urandom(5000), b"GET / HTTP/1.1\r\n\r\n", b"\x16\x03\x01\xff\xff" + bytes(70000), b""):
+            for garbage in (RANDOM.randbytes(5000), b"GET / HTTP/1.1\r\n\r\n", b"\x16\x03\x01\xff\xff" + bytes(70000), b""):
                 with socket.create_connection(("127.0.0.1", int(address(node).split(":")[1]))) as stranger:
                     with contextlib.suppress(ConnectionError):
                         stranger.sendall(garbage)

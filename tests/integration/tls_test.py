@@ -19,6 +19,7 @@ from raw_client import DISCONNECT, RawClient, connect_packet, packet, unique
 from support.broker_process import SLOWNESS
 from support.certificates import Authority
 from support.programs import Program
+from support.seed import RANDOM
 from support.websocket import WebSocket
 
 CONFIG = """node: {name: test, data_dir: "{data_dir}", threads: 2}
@@ -150,7 +151,7 @@ class RealClients(TlsTest):
         client.loop_start()
         try:
             self.assertTrue(ready.wait(30 * SLOWNESS))
-            large = os.urandom(300_000)  # Many records.
+            large = RANDOM.randbytes(300_000)  # Many records.
             client.publish("paho/large", large, 1)
             client.publish("paho/small", b"x", 1)
             wait_for(lambda: len(received) == 2, "both messages", 30)

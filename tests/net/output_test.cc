@@ -8,6 +8,7 @@
 #include <string>
 
 #include "tests/net/harness.h"
+#include "tests/support/seed.h"
 
 namespace tern::net {
 namespace {
@@ -151,7 +152,7 @@ TEST(Output, PoolKeepsOnlySoMuch) {
 
 // Random appends and consumes against a string.
 TEST(Output, AgreesWithAString) {
-  const std::uint64_t seed = std::random_device{}();
+  const std::uint64_t seed = TestSeed();
   SCOPED_TRACE(testing::Message() << "seed " << seed);
   std::mt19937_64 random(seed);
   ChunkPool pool(50'000);

@@ -9,6 +9,8 @@
 #include <random>
 #include <vector>
 
+#include "tests/support/seed.h"
+
 namespace tern::net {
 namespace {
 
@@ -164,7 +166,7 @@ TEST(TimerWheel, HoldsTimersBeyondItsReach) {
 
 // Random arming, moving, cancelling and advancing against a sorted map.
 TEST(TimerWheel, AgreesWithAnOrderedMap) {
-  const std::uint64_t seed = std::random_device{}();
+  const std::uint64_t seed = TestSeed();
   SCOPED_TRACE(testing::Message() << "seed " << seed);
   std::mt19937_64 random(seed);
   constexpr std::size_t kAlarms = 64;

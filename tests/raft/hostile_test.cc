@@ -10,6 +10,7 @@
 
 #include "tests/raft/harness.h"
 #include "tests/raft/messages.h"
+#include "tests/support/seed.h"
 
 namespace tern::raft {
 namespace {
@@ -152,10 +153,10 @@ void LieTo(std::uint64_t seed, Seen& seen) {
 }
 
 TEST(RaftHostile, NoMessageBreaksAPromise) {
-  const std::uint64_t fresh = std::random_device{}();
+  const std::uint64_t offset = TestSeed();
   Seen seen;
   for (std::uint64_t run = 0; run < 300; ++run) {
-    LieTo(run < 200 ? run : fresh + run, seen);
+    LieTo(run < 200 ? run : offset + run, seen);
     if (HasFatalFailure()) return;
   }
   EXPECT_GT(seen.accepted, 1000u) << "many lies are good enough to be listened to";

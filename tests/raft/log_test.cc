@@ -6,6 +6,7 @@
 
 #include "tests/raft/log_contract.h"
 #include "tests/raft/memory_log.h"
+#include "tests/support/seed.h"
 
 namespace tern::raft {
 namespace {
@@ -273,7 +274,7 @@ TEST_F(SmallLogTest, AFetchFromDiskIsWaitedFor) {
 
 // Random appends, merges, stores and cuts against a plain vector of terms.
 TEST_F(SmallLogTest, AgreesWithAVector) {
-  const unsigned seed = std::random_device{}();
+  const unsigned seed = TestSeed();
   SCOPED_TRACE(::testing::Message() << "seed " << seed);
   std::mt19937 random(seed);
   std::vector<std::uint64_t> model;  // term of index i+1

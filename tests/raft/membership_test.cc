@@ -7,6 +7,7 @@
 
 #include "cluster/raft/membership_history.h"
 #include "cluster/raft/quorum.h"
+#include "tests/support/seed.h"
 
 namespace tern::raft {
 namespace {
@@ -78,7 +79,7 @@ TEST(Membership, HasRoomForSoManyMembersAndNoMore) {
 
 // The slow obvious version: a map from id to what it is.
 TEST(Membership, ChangesAgreeWithAMap) {
-  const unsigned seed = std::random_device{}();
+  const unsigned seed = TestSeed();
   SCOPED_TRACE(::testing::Message() << "seed " << seed);
   std::mt19937 random(seed);
   for (int run = 0; run < 300; ++run) {

@@ -5,6 +5,8 @@
 #include <random>
 #include <set>
 
+#include "tests/support/seed.h"
+
 namespace tern::raft {
 namespace {
 
@@ -33,7 +35,7 @@ TEST(Quorum, NobodyReachesNothing) {
 }
 
 TEST(Quorum, ReachedByMajorityAgreesWithTheSlowVersion) {
-  const unsigned seed = std::random_device{}();
+  const unsigned seed = TestSeed();
   SCOPED_TRACE(::testing::Message() << "seed " << seed);
   std::mt19937 random(seed);
   for (int run = 0; run < 5000; ++run) {

@@ -1,18 +1,6 @@
 #include "tests/routing/random_topics.h"
 
-#include <cstdlib>
-#include <iostream>
-
 namespace tern::routing {
-
-std::uint64_t TestSeed() {
-  const char* given = std::getenv("TERN_TEST_SEED");
-  const std::uint64_t seed =
-      given != nullptr ? std::strtoull(given, nullptr, 10)
-                       : std::uint64_t{std::random_device{}()} << 32 | std::random_device{}();
-  std::cout << "TERN_TEST_SEED=" << seed << '\n' << std::flush;
-  return seed;
-}
 
 std::string RandomTopics::Level() {
   static const char* const kLevels[] = {

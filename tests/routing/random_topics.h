@@ -5,11 +5,11 @@
 #include <random>
 #include <string>
 
+#include "tests/support/seed.h"
+
 namespace tern::routing {
 
-// From the environment variable TERN_TEST_SEED, or a fresh one. Printed, so that a failure can be
-// repeated.
-std::uint64_t TestSeed();
+using tern::TestSeed;
 
 class RandomTopics {
  public:

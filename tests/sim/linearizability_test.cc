@@ -5,6 +5,7 @@
 #include <random>
 
 #include "tests/sim/sanitized.h"
+#include "tests/support/seed.h"
 
 namespace tern::sim {
 namespace {
@@ -58,7 +59,7 @@ bool SlowLinearizable(std::vector<Operation> rest, std::uint64_t value) {
 }
 
 TEST(Linearizability, AgreesWithTryingEveryOrder) {
-  const unsigned seed = std::random_device{}();
+  const unsigned seed = TestSeed();
   SCOPED_TRACE(::testing::Message() << "seed " << seed);
   std::mt19937 random(seed);
   int anomalies = 0;

@@ -1,18 +1,18 @@
-// Whole simulated clusters: a fixed set of seeds, some fresh ones, and the planted faults that show
-// that the checkers are awake. Longer runs: raft_sim.
+// Whole simulated clusters: a fixed set of seeds, some that TestSeed() selects, and the planted
+// faults that show that the checkers are awake. Longer runs: raft_sim.
 #include <gtest/gtest.h>
 
-#include <random>
 #include <vector>
 
 #include "tests/sim/runner.h"
 #include "tests/sim/sanitized.h"
+#include "tests/support/seed.h"
 
 namespace tern::sim {
 namespace {
 
 constexpr std::uint64_t kFixedSeeds = kSanitized ? 40 : 1500;
-constexpr std::uint64_t kFreshSeeds = kSanitized ? 20 : 500;
+constexpr std::uint64_t kSelectedSeeds = kSanitized ? 20 : 500;
 
 void RunSeeds(std::uint64_t first, std::uint64_t count) {
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
@@ -27,11 +27,9 @@ TEST(Simulation, FixedSeedsKeepAllPromises) {
   RunSeeds(1, kFixedSeeds);
 }
 
-TEST(Simulation, FreshSeedsKeepAllPromises) {
-  const std::uint64_t first = 1'000'000 + std::random_device{}();
-  std::printf("fresh seeds %llu to %llu\n", static_cast<unsigned long long>(first),
-              static_cast<unsigned long long>(first + kFreshSeeds - 1));
-  RunSeeds(first, kFreshSeeds);
+TEST(Simulation, SelectedSeedsKeepAllPromises) {
+  const std::uint64_t first = std::uint64_t{1'000'000} + TestSeed();
+  RunSeeds(first, kSelectedSeeds);
 }
 
 TEST(Simulation, TheSameSeedGivesTheSameRunEventByEvent) {

@@ -3,7 +3,7 @@ add_test(NAME source.layers
   COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/layers_test.py
           ${PROJECT_SOURCE_DIR} ${TERN_LAYERS})
 
-foreach(subject banned folders format markers packages pages scripts tools)
+foreach(subject banned folders format markers packages pages scripts seeds tools)
   add_test(NAME source.${subject}
     COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${subject}_test.py ${PROJECT_SOURCE_DIR})
   set_tests_properties(source.${subject} PROPERTIES
@@ -16,8 +16,11 @@ foreach(linter clang-tidy flake8 mypy shellcheck)
 endforeach()
 # Minutes on one core when nothing is cached, so it starts first and runs beside tests that mostly wait.
 set_tests_properties(lint.clang-tidy PROPERTIES TIMEOUT 1800 COST 1000)
-add_test(NAME source.lint COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
-set_tests_properties(source.lint PROPERTIES LABELS source TIMEOUT 300)
+
+foreach(tool lint soak)
+  add_test(NAME source.${tool} COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${tool}_test.py)
+  set_tests_properties(source.${tool} PROPERTIES LABELS source TIMEOUT 300)
+endforeach()
 
 if(TARGET ternmq)
   add_test(NAME source.reference

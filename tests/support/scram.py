@@ -3,7 +3,8 @@
 import base64
 import hashlib
 import hmac
-import os
+
+from support.seed import RANDOM
 
 
 class Client:
@@ -11,7 +12,7 @@ class Client:
 
     def __init__(self, name, password):
         self.password = password
-        self.bare = f"n={name.replace('=', '=3D').replace(',', '=2C')},r={base64.b64encode(os.urandom(12)).decode()}"
+        self.bare = f"n={name.replace('=', '=3D').replace(',', '=2C')},r={base64.b64encode(RANDOM.randbytes(12)).decode()}"
         self.server_signature = None
 
     def first(self):

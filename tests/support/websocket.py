@@ -7,9 +7,10 @@ has ended the stream in order, with the code of its Close frame in close_code.
 
 import base64
 import hashlib
-import os
 import socket
 import struct
+
+from support.seed import RANDOM
 
 GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 CONTINUATION, TEXT, BINARY, CLOSE, PING, PONG = 0x0, 0x1, 0x2, 0x8, 0x9, 0xA
@@ -28,7 +29,7 @@ def frame(opcode, payload=b"", fin=True, mask=None, masked=True, rsv=0, length=N
         head += bytes([bit | 127]) + struct.pack(">Q", size)
     if not masked:
         return head + payload
-    mask = os.urandom(4) if mask is None else mask
+    mask = RANDOM.randbytes(4) if mask is None else mask
     repeated = (mask * (len(payload) // 4 + 1))[:len(payload)]
     masked_payload = (int.from_bytes(payload, "big") ^ int.from_bytes(repeated, "big")).to_bytes(len(payload), "big")
     return head + mask + masked_payload
@@ -36,7 +37,7 @@ def frame(opcode, payload=b"", fin=True, mask=None, masked=True, rsv=0, length=N
 
 def request(path="/mqtt", protocols="mqtt", key=None, version="13", fields=()):
     """The head of an opening handshake; None leaves a field out."""
-    key = base64.b64encode(os.urandom(16)).decode() if key is None else key
+    key = base64.b64encode(RANDOM.randbytes(16)).decode() if key is None else key
     lines = [f"GET {path} HTTP/1.1", "Host: broker", "Upgrade: websocket", "Connection: Upgrade",
              f"Sec-WebSocket-Key: {key}"]
     if version is not None:
@@ -74,7 +75,7 @@ class WebSocket:
     def __init__(self, sock, cut=None, **handshake):
         self.sock = sock
         self.cut = cut or (lambda data: [frame(BINARY, data)])
-        key = base64.b64encode(os.urandom(16)).decode()
+        key = base64.b64encode(RANDOM.randbytes(16)).decode()
         sock.sendall(request(key=key, **handshake))
         status, fields, self._in = read_head(sock)
         if status != 101:

@@ -17,6 +17,7 @@ from harness import OwnBrokerTest, main, wait_for  # noqa: E402
 from raw_client import PUBACK, PUBCOMP, PUBREC, PUBREL, RawClient, publish_packet  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.cluster import Cluster  # noqa: E402
+from support.seed import RANDOM  # noqa: E402
 from ternctl_test import ternctl  # noqa: E402
 
 DAY = {"session_expiry_interval": 86400}
@@ -243,7 +244,7 @@ class Backup(OwnBrokerTest):
 
     def test_messages_of_any_size(self):
         large = {"mqtt.max_packet_size": "8MiB"}
-        payload = os.urandom(5 << 20)
+        payload = RANDOM.randbytes(5 << 20)
         old = self.start(large)
         self.queue(old, "s", 2, payload)
         with RawClient(old.port) as publisher:

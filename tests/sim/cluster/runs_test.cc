@@ -1,13 +1,11 @@
-// Runs of the simulated cluster: a fixed set of seeds, and some fresh ones.
+// Runs of the simulated cluster: a fixed set of seeds, and some that TestSeed() selects.
 #include "tests/sim/cluster/run.h"
 
 #include <gtest/gtest.h>
 
-#include <cstdio>
-#include <random>
-
 #include "storage/base/log.h"
 #include "tests/sim/sanitized.h"
+#include "tests/support/seed.h"
 
 namespace tern::sim::cluster {
 namespace {
@@ -51,14 +49,12 @@ TEST(ClusterSimulation, BriefRunsKeepAllPromises) {
 
 // What a sanitizer would see in them it sees above.
 #ifndef TERN_SIM_SANITIZED
-TEST(ClusterSimulation, FreshSeedsKeepAllPromises) {
-  constexpr std::uint64_t kFreshSeeds = 2;
+TEST(ClusterSimulation, SelectedSeedsKeepAllPromises) {
+  constexpr std::uint64_t kSelectedSeeds = 2;
   log::SetLevel(log::Level::kError);
-  const std::uint64_t first = 1'000'000 + std::random_device{}();
-  std::printf("fresh seeds %llu to %llu\n", static_cast<unsigned long long>(first),
-              static_cast<unsigned long long>(first + kFreshSeeds - 1));
-  RunSeeds(first, kFreshSeeds);
-  RunSeeds(first, kFreshSeeds, &Plan::DrawBrief);
+  const std::uint64_t first = std::uint64_t{1'000'000} + TestSeed();
+  RunSeeds(first, kSelectedSeeds);
+  RunSeeds(first, kSelectedSeeds, &Plan::DrawBrief);
 }
 #endif
 
