@@ -1,0 +1,228 @@
+"""The MQTT state that every fixture holds: how a release writes it, and how a later version is checked against it.
+
+It is written in two stages. Stage "tables" is followed by a checkpoint; stage "journal" is not, and also changes and
+deletes state of the first stage. Everything that expires lasts 100 years, so the date of the test does not matter.
+
+Fixtures are never rewritten, so the checks here must stay true for all of them. To cover more in a later release,
+record the addition in the manifest that write_stage() returns, and check it where the manifest has it.
+"""
+
+import itertools
+
+from raw_client import PUBACK, PUBCOMP, PUBREC, PUBREL, RawClient
+from support.admin_port import ask
+from support.broker_process import wait_for
+
+STAGES = ("tables", "journal")
+CENTURY_S = 100 * 365 * 86400
+DURABLE = {"session_expiry_interval": CENTURY_S}
+SETTINGS = {"mqtt.max_session_expiry": "4294967295s", "storage.segment_bytes": "16MiB"}
+DEADLINE_S = 60
+
+# Enough sessions and topics to reach the shards of every store leader.
+COPIES = 8
+UNRELEASED_ID = 77
+
+
+def make_payload(topic):
+    return topic.encode() + b"\x00\xff"
+
+
+def make_properties(topic):
+    return {"content_type": "application/x-fixture", "response_topic": f"reply/{topic}", "correlation_data": b"\x00\x01\xfe",
+            "user_property": [("key", topic), ("key", "zwölf")], "message_expiry_interval": CENTURY_S}
+
+
+def make_subscription(number):
+    """Returns the options of session `number` as the admin API shows them."""
+    return {"filter": "data/#", "qos": 2 - number % 2, "no_local": bool(number & 2), "retain_as_published": bool(number & 4),
+            "subscription_identifier": 1000 + number}
+
+
+def list_queued(stage):
+    """Returns (topic, QoS) of what a stage publishes to data/#."""
+    return [(f"data/{stage}/a", 1), (f"data/{stage}/b", 2), (f"data/{stage}/c", 1), (f"data/{stage}/unreleased", 2)]
+
+
+def await_leaders(nodes, count):
+    wait_for(lambda: sum(node.metric("ternmq_store_leader") > 0 for node in nodes) == count, f"{count} store leaders", DEADLINE_S)
+
+
+class Contents:
+    """Spreads its connections over `nodes`, a list of BrokerProcess."""
+
+    def __init__(self, nodes):
+        self._nodes = itertools.cycle(nodes)
+
+    def connect(self, client_id, **options):
+        return RawClient(next(self._nodes).port, client_id=client_id, deadline_s=DEADLINE_S, **options)
+
+    def get(self, path):
+        status, body, _ = ask(next(self._nodes), "GET", path)
+        if status != 200:
+            raise AssertionError(f"GET {path} answered {status}: {body}")
+        return body
+
+    @staticmethod
+    def publish(client, topic, qos, **options):
+        answer = client.publish_acked(topic, make_payload(topic), qos, props=make_properties(topic), **options)
+        if answer.reason >= 0x80:
+            raise AssertionError(f"the publish to {topic} was refused: {answer}")
+
+
+class Writer(Contents):
+    def write_stage(self, stage):
+        """Returns the manifest of the stage: the values that the broker chose."""
+        self._write_sessions(stage)
+        publisher = self.connect("publisher")
+        *complete, (unreleased, _) = list_queued(stage)
+        for topic, qos in complete:
+            self.publish(publisher, topic, qos)
+        self.publish(publisher, f"jobs/{stage}", 1)
+        for number in range(COPIES):
+            self.publish(publisher, f"retained/{stage}/{number}", number % 2 + 1, retain=True)
+
+        sender = self.connect(f"{stage}-sender", props=DURABLE)
+        sender.publish(unreleased, make_payload(unreleased), 2, UNRELEASED_ID, props=make_properties(unreleased))
+        sender.expect(PUBREC, packet_id=UNRELEASED_ID)
+        sender.cut()
+
+        topic = f"will/{stage}"
+        self.connect(f"{stage}-will", props=DURABLE, will={
+            "topic": topic, "payload": make_payload(topic), "qos": 1, "retain": True,
+            "props": {**make_properties(topic), "will_delay_interval": CENTURY_S}}).cut()
+
+        if stage == "tables":
+            self.connect("deleted", props=DURABLE).disconnect()
+            self.publish(publisher, "retained/deleted", 1, retain=True)
+        else:
+            self.connect("deleted").disconnect()
+            publisher.publish_acked("retained/deleted", b"", retain=True)
+        packet_ids = self._write_in_flight(stage, publisher)
+        publisher.disconnect()
+        return {"in_flight_packet_ids": packet_ids}
+
+    def _write_sessions(self, stage):
+        for number in range(COPIES):
+            wanted = make_subscription(number)
+            client = self.connect(f"{stage}-{number}", props=DURABLE)
+            retain_handling = number % 3
+            client.subscribe(wanted["filter"], qos=wanted["qos"],
+                             props={"subscription_identifier": wanted["subscription_identifier"]},
+                             options=wanted["no_local"] << 2 | wanted["retain_as_published"] << 3 | retain_handling << 4)
+            client.disconnect()
+        client = self.connect(f"{stage}-v311", version=4, clean=False)
+        client.subscribe("data/#", qos=1)
+        client.disconnect()
+        client = self.connect(f"{stage}-worker", props=DURABLE)
+        client.subscribe(f"$share/workers/jobs/{stage}", qos=1)
+        client.disconnect()
+
+    def _write_in_flight(self, stage, publisher):
+        """Leaves three deliveries unfinished: waiting for PUBCOMP, for PUBACK and for PUBREC."""
+        client = self.connect(f"{stage}-receiver", props=DURABLE)
+        client.subscribe(f"flight/{stage}/#", qos=2)
+        packet_ids = []
+        for number, qos in enumerate((2, 1, 2)):
+            self.publish(publisher, f"flight/{stage}/{number}", qos)
+            packet_ids.append(client.expect_publish(topic=f"flight/{stage}/{number}").packet_id)
+        client.ack(PUBREC, packet_ids[0])
+        client.expect(PUBREL, packet_id=packet_ids[0])
+        client.cut()
+        return packet_ids
+
+
+class Checker(Contents):
+    """Checks that all state is there, exactly once, and that it still works. Consumes it."""
+
+    def __init__(self, test, nodes):
+        super().__init__(nodes)
+        self._test = test
+
+    def check_all(self, manifest, restored=False):
+        self._check_lists()
+        self._check_retained()
+        for stage in STAGES:
+            self._check_unreleased(stage)
+            self._check_in_flight(stage, manifest[stage]["in_flight_packet_ids"], restored)
+            self._check_will(stage)
+        # The last message of each queue shows that its subscription works, and that nothing came twice before it.
+        with self.connect("publisher") as publisher:
+            for topic in ("data/new", *(f"jobs/{stage}" for stage in STAGES)):
+                self.publish(publisher, topic, 1)
+        for index, stage in enumerate(STAGES):
+            self._check_queues(stage, [message for later in STAGES[index:] for message in list_queued(later)])
+
+    def _resume(self, client_id, **options):
+        client = self.connect(client_id, clean=False, props=DURABLE, **options)
+        self._test.assertTrue(client.connack.session_present, f"the session of {client_id} is lost")
+        return client
+
+    def _check_message(self, packet, topic, subscription_id=None):
+        self._test.assertEqual((packet.topic, packet.payload), (topic, make_payload(topic)))
+        wanted = make_properties(topic) | ({"subscription_identifier": [subscription_id]} if subscription_id else {})
+        self._test.assertAlmostEqual(packet.properties.pop("message_expiry_interval"), wanted.pop("message_expiry_interval"),
+                                     delta=CENTURY_S // 2)
+        self._test.assertEqual(packet.properties, wanted)
+
+    def _check_lists(self):
+        names = [*range(COPIES), "v311", "worker", "sender", "receiver", "will"]
+        self._test.assertCountEqual([session["client_id"] for session in self.get("/sessions")["sessions"]],
+                                    [f"{stage}-{name}" for stage in STAGES for name in names])
+        for stage, number in itertools.product(STAGES, range(COPIES)):
+            self._test.assertEqual(self.get(f"/sessions/{stage}-{number}")["session_expiry_s"], CENTURY_S)
+            found = self.get(f"/export/sessions/{stage}-{number}")["session"]["subscriptions"]
+            wanted = make_subscription(number)
+            self._test.assertEqual([{key: each[key] for key in wanted} for each in found], [wanted])
+
+    def _check_retained(self):
+        wanted = {f"retained/{stage}/{number}": number % 2 + 1 for stage in STAGES for number in range(COPIES)}
+        # No will is among them: each is still waiting for its delay.
+        self._test.assertCountEqual([message["topic"] for message in self.get("/retained")["topics"]], wanted)
+        with self.connect("reader") as client:
+            client.subscribe("retained/#", qos=2)
+            while wanted:
+                packet = client.expect_publish(retain=True)
+                self._test.assertEqual(packet.qos, wanted.pop(packet.topic))
+                self._check_message(packet, packet.topic)
+
+    def _check_unreleased(self, stage):
+        topic, _ = list_queued(stage)[-1]
+        with self._resume(f"{stage}-sender") as client:
+            self.publish(client, topic, 2, packet_id=UNRELEASED_ID, dup=True)
+
+    def _check_in_flight(self, stage, packet_ids, restored):
+        with self._resume(f"{stage}-receiver") as client:
+            client.expect(PUBREL, packet_id=packet_ids[0])
+            # A backup has the packet identifiers of QoS 2 only; a QoS 1 message is delivered as a new one.
+            repeat = {} if restored else {"packet_id": packet_ids[1], "dup": True}
+            unacknowledged = client.expect_publish(qos=1, **repeat)
+            self._check_message(unacknowledged, f"flight/{stage}/1")
+            self._check_message(client.expect_publish(qos=2, packet_id=packet_ids[2], dup=True), f"flight/{stage}/2")
+            client.ack(PUBCOMP, packet_ids[0])
+            client.ack(PUBACK, unacknowledged.packet_id)
+            client.ack(PUBREC, packet_ids[2])
+            client.expect(PUBREL, packet_id=packet_ids[2])
+
+    def _check_will(self, stage):
+        self._test.assertEqual(self.get(f"/sessions/{stage}-will")["will_delay_s"], CENTURY_S)
+        with self.connect(f"{stage}-watcher") as watcher:
+            watcher.subscribe(f"will/{stage}", qos=2, options=1 << 3)
+            # A clean start ends the session, and with it the delay.
+            self.connect(f"{stage}-will").disconnect()
+            self._check_message(watcher.expect_publish(qos=1, retain=True), f"will/{stage}")
+
+    def _check_queues(self, stage, queued):
+        queued = [*queued, ("data/new", 1)]
+        for number in range(COPIES):
+            subscription = make_subscription(number)
+            with self._resume(f"{stage}-{number}") as client:
+                for topic, qos in queued:
+                    packet = client.expect_publish(qos=min(qos, subscription["qos"]))
+                    self._check_message(packet, topic, subscription["subscription_identifier"])
+        with self._resume(f"{stage}-v311", version=4) as client:
+            for topic, _ in queued:
+                client.expect_publish(make_payload(topic), topic=topic, qos=1)
+        with self._resume(f"{stage}-worker") as client:
+            for _ in ("stored", "new"):
+                self._check_message(client.expect_publish(qos=1), f"jobs/{stage}")

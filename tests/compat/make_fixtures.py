@@ -1,0 +1,120 @@
+#!/usr/bin/python3
+"""Writes the fixtures of a release to tests/compat/releases/VERSION. Run it once, when the release is made.
+
+Usage: make_fixtures.py CHECKOUT      a checkout of the release, with ternmq and ternctl in build/release/bin
+
+  NAME.tar.xz    the data directory of each node, and manifest.json with their settings
+  backup.tar.xz  backup.jsonl from `ternctl backup`, and manifest.json
+  interface.txt  configuration keys, flags, routes, JSON fields, metrics, chart values and alerts
+"""
+
+import contextlib
+import json
+import pathlib
+import shutil
+import sys
+import tarfile
+import tempfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent), str(HERE.parent / "integration")]
+
+from contents import DEADLINE_S, SETTINGS, Writer, await_leaders  # noqa: E402
+from interface import list_interface, read_output  # noqa: E402
+from support.admin_port import ask  # noqa: E402
+from support.broker_process import BrokerProcess, wait_for  # noqa: E402
+
+# name: (nodes, store leaders)
+LAYOUTS = {"one-node": (1, 1), "three-nodes-one-leader": (3, 1), "three-nodes-three-leaders": (3, 3)}
+# The data directories record these. No other test uses them, and they are outside the range of free_port().
+PEER_ADDRESSES = [f"127.1.0.{number}:17883" for number in (1, 2, 3)]
+
+
+def make_settings(count, leaders):
+    if count == 1:
+        return [{**SETTINGS, "node.name": "tern-0"}]
+    return [{**SETTINGS, "node.name": f"tern-{number}", "cluster.listen": address, "cluster.advertise": address,
+             "cluster.seeds": PEER_ADDRESSES, "cluster.expect": count, "cluster.store_leaders": leaders}
+            for number, address in enumerate(PEER_ADDRESSES)]
+
+
+@contextlib.contextmanager
+def run_nodes(ternmq, folder, settings, checkpoint_interval):
+    """Ends with kill -9, because a clean stop writes a checkpoint."""
+    with contextlib.ExitStack() as stack:
+        nodes = [BrokerProcess({**own, "storage.checkpoint_interval": checkpoint_interval}, program=ternmq,
+                               data_dir=str(folder / own["node.name"])) for own in settings]
+        for node in nodes:
+            stack.callback(node.cleanup)
+            node.start(ready=False)
+        for node in nodes:
+            node.await_ready(DEADLINE_S)
+        if len(nodes) > 1:
+            await_leaders(nodes, settings[0]["cluster.store_leaders"])
+        yield nodes
+
+
+def await_replication(nodes):
+    def is_replicated():
+        return all(copy["behind"] == 0 for shard in ask(nodes[0], "GET", "/cluster/shards")[1]["shards"]
+                   for copy in shard["copies"])
+
+    wait_for(is_replicated, "every replica to have every entry", DEADLINE_S)
+
+
+def count_checkpoints(node):
+    return node.metric("ternmq_checkpoints_total", result="done")
+
+
+def write_archive(folder, manifest, path):
+    def remove_owner(entry):
+        entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "", ""
+        return entry
+
+    (folder / "manifest.json").write_text(json.dumps(manifest, indent=2) + "\n")
+    with tarfile.open(path, "w:xz") as archive:
+        for child in sorted(folder.iterdir()):
+            archive.add(child, child.name, filter=remove_owner)
+
+
+def write_layout(name, ternmq, ternctl, scratch, output):
+    folder = scratch / name
+    manifest = {"nodes": make_settings(*LAYOUTS[name])}
+    with run_nodes(ternmq, folder, manifest["nodes"], "1s") as nodes:
+        manifest["tables"] = Writer(nodes).write_stage("tables")
+        await_replication(nodes)
+        wait_for(lambda: all(count_checkpoints(node) and not node.metric("ternmq_log_bytes") for node in nodes),
+                 "a checkpoint of everything", DEADLINE_S)
+    with run_nodes(ternmq, folder, manifest["nodes"], "1d") as nodes:
+        before = list(map(count_checkpoints, nodes))
+        manifest["journal"] = Writer(nodes).write_stage("journal")
+        await_replication(nodes)
+        if len(nodes) == 1:
+            (scratch / "backup").mkdir()
+            read_output(ternctl, "--endpoint", f"127.0.0.1:{nodes[0].admin_port}", "backup", scratch / "backup/backup.jsonl")
+            write_archive(scratch / "backup", manifest, output / "backup.tar.xz")
+        if before != list(map(count_checkpoints, nodes)):
+            sys.exit(f"{name}: a checkpoint ran during the second stage, so its data is not only in the journal")
+    write_archive(folder, manifest, output / f"{name}.tar.xz")
+
+
+def main():
+    if len(sys.argv) != 2 or not pathlib.Path(sys.argv[1], "build/release/bin/ternctl").exists():
+        sys.exit(__doc__)
+    checkout = pathlib.Path(sys.argv[1]).resolve()
+    ternmq, ternctl = (str(checkout / "build/release/bin" / name) for name in ("ternmq", "ternctl"))
+    release = HERE / "releases" / read_output(ternmq, "--version").split()[-1]
+    if release.exists():
+        sys.exit(f"{release} exists, and the fixtures of a release never change; give the new release its own version")
+    with tempfile.TemporaryDirectory() as scratch:
+        output = pathlib.Path(scratch, "output")
+        output.mkdir()
+        for name in LAYOUTS:
+            write_layout(name, ternmq, ternctl, pathlib.Path(scratch), output)
+        (output / "interface.txt").write_text("".join(f"{line}\n" for line in list_interface(ternmq, ternctl, checkout)))
+        shutil.copytree(output, release)
+    print(f"wrote {release}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,96 @@
+"""Every release in releases/ stays usable: what it stored opens whole, and the names that it offered still exist.
+
+Each folder there becomes one test class, such as Release_0_1_0.
+"""
+
+import json
+import os
+import pathlib
+import socket
+import sys
+import tarfile
+import tempfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "integration"))
+
+from harness import OwnBrokerTest, broker_program, free_port, main, run  # noqa: E402
+from contents import DEADLINE_S, SETTINGS, Checker, await_leaders  # noqa: E402
+from interface import list_interface  # noqa: E402
+
+TOP = HERE.parents[1]
+TERNCTL = os.environ.get("TERNCTL", str(TOP / "build/release/bin/ternctl"))
+
+
+class ReleaseCases:
+    release = None  # its folder
+
+    def unpack(self, name):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq-compat-")))
+        with tarfile.open(self.release / f"{name}.tar.xz") as archive:
+            archive.extractall(self.folder)
+        self.manifest = json.loads((self.folder / "manifest.json").read_text())
+
+    def reserve_address(self, address):
+        """Binds without listening: nodes dial their recorded peers first, and must not reach another program there."""
+        host, port = address.split(":")
+        holder = self.enterContext(socket.socket())
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind((host, int(port)))
+
+    def start_nodes(self):
+        """Starts the unpacked nodes on free ports; they find each other by their seeds."""
+        all_settings = self.manifest["nodes"]
+        seeds = [f"127.0.0.1:{free_port()}" for _ in all_settings]
+        for settings, address in zip(all_settings, seeds):
+            if "cluster.listen" in settings:
+                self.reserve_address(settings["cluster.listen"])
+                settings.update({"cluster.listen": address, "cluster.advertise": address, "cluster.seeds": seeds})
+        nodes = []
+        for settings in all_settings:
+            nodes.append(self.start(settings, ready=False, data_dir=str(self.folder / settings["node.name"])))
+            self.addCleanup(nodes[-1].kill)
+        return [node.await_ready(DEADLINE_S) for node in nodes]
+
+    def check_cluster(self, name, leaders):
+        self.unpack(name)
+        nodes = self.start_nodes()
+        await_leaders(nodes, leaders)
+        Checker(self, nodes).check_all(self.manifest)
+        self.assertEqual([node.metric("ternmq_replicas_differ_total") for node in nodes], [0, 0, 0])
+
+    def test_one_node_opens_whole(self):
+        self.unpack("one-node")
+        Checker(self, self.start_nodes()).check_all(self.manifest)
+
+    def test_one_node_is_whole_after_this_version_has_rewritten_it(self):
+        self.unpack("one-node")
+        self.start_nodes()[0].stop(deadline_s=DEADLINE_S)
+        Checker(self, self.start_nodes()).check_all(self.manifest)
+
+    def test_three_nodes_with_one_store_leader_open_whole(self):
+        self.check_cluster("three-nodes-one-leader", 1)
+
+    def test_three_nodes_with_three_store_leaders_open_whole(self):
+        self.check_cluster("three-nodes-three-leaders", 3)
+
+    def test_the_backup_restores_whole(self):
+        self.unpack("backup")
+        node = self.start(SETTINGS)
+        run([TERNCTL, "--endpoint", f"127.0.0.1:{node.admin_port}", "restore", str(self.folder / "backup.jsonl")], DEADLINE_S)
+        Checker(self, [node]).check_all(self.manifest, restored=True)
+
+    def test_keys_flags_routes_fields_metrics_and_chart_values_still_exist(self):
+        released = (self.release / "interface.txt").read_text().splitlines()
+        self.assertLessEqual({"config", "flag", "route", "response", "metric", "chart"}, {line.split()[0] for line in released})
+        missing = sorted(set(released) - set(list_interface(broker_program(), TERNCTL, TOP)))
+        if missing:
+            self.fail("\n".join([f"release {self.release.name} has these, so they must stay:", *missing]))
+
+
+for folder in sorted((HERE / "releases").iterdir()):
+    class_name = "Release_" + "".join(letter if letter.isalnum() else "_" for letter in folder.name)
+    globals()[class_name] = type(class_name, (ReleaseCases, OwnBrokerTest), {"release": folder})
+
+if __name__ == "__main__":
+    main()
