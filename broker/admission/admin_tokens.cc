@@ -7,7 +7,6 @@
 #include <cerrno>
 #include <cstring>
 #include <fstream>
-#include <iterator>
 #include <sstream>
 #include <utility>
 
@@ -79,7 +78,8 @@ ParsedAdminTokens ParseAdminTokens(std::string_view text) {
 ParsedAdminTokens ReadAdminTokens(const std::string& path) {
   errno = 0;
   std::ifstream in(path, std::ios::binary);
-  const std::string text{std::istreambuf_iterator<char>(in), {}};
+  std::string text;
+  for (std::string line; std::getline(in, line);) text.append(line).push_back('\n');
   ParsedAdminTokens parsed;
   if (!in.is_open() || in.bad()) {
     const char* reason = errno != 0 ? std::strerror(errno) : "input error";

@@ -3,7 +3,6 @@
 #include <cerrno>
 #include <cstring>
 #include <fstream>
-#include <iterator>
 #include <optional>
 
 namespace tern::admission {
@@ -59,7 +58,8 @@ ParsedBans ReadBans(const std::string& path) {
   if (path.empty()) return {};
   errno = 0;
   std::ifstream in(path, std::ios::binary);
-  const std::string text{std::istreambuf_iterator<char>(in), {}};
+  std::string text;
+  for (std::string line; std::getline(in, line);) text.append(line).push_back('\n');
   if (in.is_open() && !in.bad()) {
     ParsedBans parsed = ParseBans(text);
     for (std::string& problem : parsed.problems) problem.insert(0, path + ":");
