@@ -99,6 +99,10 @@ void Client::Authenticated(const auth::Verdict& verdict) {
     return Refuse(verdict.reason, verdict.why, verdict.rule);
   }
   auth::Gate& gate = sessions_.gate();
+  // A reload during the check or the exchange could not yet close this client.
+  if (!gate.StillKnows(*verdict.identity)) {
+    return Refuse(Reason::kNotAuthorized, "the credentials were revoked during the login", "auth");
+  }
   if (verdict.identity->verified || gate.restricted()) subject_ = gate.Enter(verdict.identity);
   if (has_will_) {
     Will& will = *connecting_->will;

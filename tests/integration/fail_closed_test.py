@@ -8,6 +8,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -97,18 +98,22 @@ class FailClosedTest(OwnBrokerTest):
 @ternmq_only
 @needs("openssl", "mosquitto_passwd")
 class Clients(FailClosedTest):
-    def log_in_with_scram(self, port, password, cipher):
+    def write_scram_file(self, password):
+        line = subprocess.run([sys.executable, SCRAM_USER, "scram-user"], input=password + b"\n", check=True, capture_output=True)
+        return self.write("scram", line.stdout)
+
+    def log_in_with_scram(self, port, password, cipher=None, before_proof=lambda: None):
         client, exchange = self.connect(port, cipher), scram.Client("scram-user", password)
         method = {"authentication_method": "SCRAM-SHA-256"}
         client.send(connect_packet(client.client_id, props={**method, "authentication_data": exchange.first()}))
         proof = exchange.final(client.expect(AUTH).properties["authentication_data"])
+        before_proof()
         client.send(packet(AUTH, 0, b"\x18" + properties({**method, "authentication_data": proof})))
         return client.expect(CONNACK).reason
 
     def test_password_token_scram_and_service_over_every_cipher(self):
         passwords = self.write("passwords", b"")
         subprocess.run(["mosquitto_passwd", "-b", passwords, "file-user", "right"], check=True, capture_output=True)
-        scram_line = subprocess.run([sys.executable, SCRAM_USER, "scram-user"], input=b"right\n", check=True, capture_output=True)
         policies = [{"max_version": "1.2", "ciphers": cipher} for cipher in TLS12_CIPHERS]
         policies += [{"min_version": "1.3", "ciphersuites": suite} for suite in TLS13_SUITES]
         broker = self.start(config_text=json.dumps({
@@ -118,7 +123,7 @@ class Clients(FailClosedTest):
                 {"type": "mqtts", "bind": "127.0.0.1:0", "tls": {"cert": self.cert, "key": self.key, **policy}}
                 for policy in policies],
             # A refused credential must not fall back to anonymous access.
-            "auth": {"allow_anonymous": True, "password_file": passwords, "scram_file": self.write("scram", scram_line.stdout),
+            "auth": {"allow_anonymous": True, "password_file": passwords, "scram_file": self.write_scram_file(b"right"),
                      "jwt": {"key_file": self.write("secret", SECRET)}, "http": {"url": self.start_service()}}}))
         broker.await_lines("INFO  serving ")
         ports = [int(port) for port in re.findall(r"type=mqtts address=127.0.0.1:(\d+)", broker.log())]
@@ -129,6 +134,24 @@ class Clients(FailClosedTest):
                     self.assertEqual([self.log_in(port, user, one, cipher) for one in credentials], [0, BAD_CREDENTIALS])
             with self.subTest(user="scram-user", cipher=cipher):
                 self.assertEqual([self.log_in_with_scram(port, one, cipher) for one in ("right", "wrong")], [0, NOT_AUTHORIZED])
+
+    def test_a_password_that_is_revoked_during_the_login_is_refused(self):
+        broker = self.start({"auth.scram_file": self.write_scram_file(b"old"), "node.threads": 1})
+        self.assertEqual(self.log_in_with_scram(broker.port, "old"), 0)
+
+        def change_password():
+            self.write_scram_file(b"new")
+            broker.process.send_signal(signal.SIGHUP)
+            broker.await_lines("client disconnected")  # The first client: the reactor has the new file.
+
+        self.assertEqual(self.log_in_with_scram(broker.port, "old", before_proof=change_password), NOT_AUTHORIZED)
+        self.assertEqual(self.log_in_with_scram(broker.port, "new"), 0)
+
+    def test_check_refuses_a_directory_for_every_access_file(self):
+        for key in ("auth.password_file", "auth.acl_file", "auth.scram_file", "auth.jwt.key_file", "auth.jwt.jwks_file",
+                    "admin.token_file", "limits.ban_file"):
+            code, messages = self.check_config({key: self.folder})
+            self.assertEqual((code, key in messages), (2, True), messages)
 
 
 @ternmq_only
