@@ -145,15 +145,15 @@ std::shared_ptr<EVP_PKEY> MakeEcKey(const Curve& curve, const void* point, std::
 std::shared_ptr<EVP_PKEY> EcKey(const Json& jwk) {
   for (const Curve& curve : kCurves) {
     if (Text(jwk, "crv") != curve.jwk) continue;
-    Bytes point{4};  // uncompressed
+    std::string point(1, '\4');  // uncompressed
     for (const char* name : {"x", "y"}) {
       auto number = Member(jwk, name);
       if (!number) return nullptr;
       // Some issuers drop leading zeros, others add one as a sign.
       if (number->size() > curve.bytes && number->front() == 0) number->erase(number->begin());
       if (number->size() > curve.bytes) return nullptr;
-      point.resize(point.size() + curve.bytes - number->size());
-      point.insert(point.end(), number->begin(), number->end());
+      point.append(curve.bytes - number->size(), '\0');
+      point.append(reinterpret_cast<const char*>(number->data()), number->size());
     }
     return MakeEcKey(curve, point.data(), point.size());
   }
