@@ -38,7 +38,10 @@ std::optional<life::Card> RecallCard(disk::Files& files) {
 }
 
 void KeepCard(disk::Files& files, const life::Card& card) {
-  const std::vector<std::uint8_t> bytes = life::EncodeCard(card);
+  // A record supersedes the vote, and older releases can read the file without it.
+  life::Card stored = card;
+  if (stored.record) stored.vote.reset();
+  const std::vector<std::uint8_t> bytes = life::EncodeCard(stored);
   FieldWriter out;  // a checksum and the card
   out.Put(Crc32c(bytes));
   out.Append(bytes);

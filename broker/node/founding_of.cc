@@ -1,5 +1,6 @@
 #include "broker/node/founding_of.h"
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <mutex>
@@ -35,16 +36,20 @@ Id DrawId() {
 class Assembly {
  public:
   Assembly(disk::Files& files, life::Card card)
-      : files_(files), founding_(std::move(card), DrawId<directory::ClusterId>()) {}
+      : files_(files),
+        founding_(std::move(card), DrawId<directory::ClusterId>()),
+        kept_(founding_.card()) {}
 
-  [[nodiscard]] Meeting::Bytes Show() {
+  [[nodiscard]] life::Card Show() {
     const std::scoped_lock lock(mutex_);
-    return life::EncodeCard(kept_ ? *kept_ : founding_.card());
+    return kept_;
   }
   Meeting::Bytes Answer(const Meeting::Bytes& question) {
     const auto other = life::DecodeCard(question);
     if (other) Hear(*other);
-    return Show();
+    life::Card answer = Show();
+    if (other && !other->vote) answer.vote.reset();  // An older release reads only version 1.
+    return life::EncodeCard(answer);
   }
   void Hear(const life::Card& other) {
     const std::scoped_lock lock(mutex_);
@@ -55,9 +60,17 @@ class Assembly {
     }
     KeepWhatIsNew();
   }
-  void Shown(const std::string& node) {
+  void RecordAnswer(const Meeting::Place& place, const life::Card& other, const life::Card& shown) {
     const std::scoped_lock lock(mutex_);
-    founding_.Shown(node);
+    founding_.RecordAnswer(place.address, other.self.name, shown);
+  }
+  void Advance(std::vector<life::Seed> seeds) {
+    const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
+        std::chrono::steady_clock::now().time_since_epoch());
+    const std::scoped_lock lock(mutex_);
+    if (too_late_) return;
+    founding_.Advance(std::move(seeds), static_cast<std::uint64_t>(now.count()));
+    KeepWhatIsNew();
   }
   void Complain(const Meeting::Place& place, const std::string& sentence) {
     const std::scoped_lock lock(mutex_);
@@ -96,10 +109,8 @@ class Assembly {
   [[nodiscard]] std::vector<Meeting::Place> Founders() {
     const std::scoped_lock lock(mutex_);
     std::vector<Meeting::Place> places;
-    if (!founding_.card().record) return places;
-    for (const life::Founder& founder : founding_.card().record->founders) {
-      if (founder.name == founding_.card().self.name) continue;
-      places.push_back(PlaceAt(founder.address));
+    for (const std::string& address : founding_.ListFounderAddresses()) {
+      places.push_back(PlaceAt(address));
     }
     return places;
   }
@@ -114,9 +125,9 @@ class Assembly {
   [[nodiscard]] life::Record record() { return *founding_.card().record; }
 
  private:
-  // Nobody sees a consent that a crash could take back.
+  // Nobody sees a vote or a consent that a crash could take back.
   void KeepWhatIsNew() {
-    if (!founding_.card().record || (kept_ && *kept_ == founding_.card())) return;
+    if (kept_ == founding_.card()) return;
     KeepCard(files_, founding_.card());
     kept_ = founding_.card();
   }
@@ -124,25 +135,42 @@ class Assembly {
   disk::Files& files_;
   std::mutex mutex_;
   life::Founding founding_;
-  std::optional<life::Card> kept_;
+  life::Card kept_;  // durable, or as at the start
   Complaints complaints_;
   std::map<std::string, std::uint64_t> failed_handshakes_;  // in a row, by address
   bool too_late_ = false;
 };
+
+// Returns the seeds as they resolve now, and appends their addresses to `places`.
+std::vector<life::Seed> ResolveSeeds(const config::Cluster& cluster,
+                                     std::vector<Meeting::Place>& places) {
+  std::vector<life::Seed> seeds;
+  for (const config::HostPort& configured : cluster.seeds) {
+    life::Seed seed{FormatHostPort(configured), {}};
+    for (Meeting::Place& place : Resolve({configured})) {
+      if (std::ranges::count(seed.addresses, place.address) != 0) continue;
+      seed.addresses.push_back(place.address);
+      places.push_back(std::move(place));
+    }
+    seeds.push_back(std::move(seed));
+  }
+  return seeds;
+}
 
 // Returns where nodes of another cluster are.
 std::vector<Meeting::Place> AskAll(Meeting& meeting, Assembly& assembly,
                                    const std::vector<Meeting::Place>& places) {
   std::vector<Meeting::Place> members;
   for (const Meeting::Place& place : places) {
+    const life::Card shown = assembly.Show();
     const Meeting::Reply reply =
-        meeting.Ask(place, Meeting::Subject::kFound, assembly.Show(), kMeetingPatience);
+        meeting.Ask(place, Meeting::Subject::kFound, life::EncodeCard(shown), kMeetingPatience);
     assembly.CountHandshake(place, reply);
     switch (reply.outcome) {
       case Meeting::Outcome::kAnswered:
         if (const auto card = life::DecodeCard(reply.answer)) {
           assembly.Hear(*card);
-          assembly.Shown(card->self.name);
+          assembly.RecordAnswer(place, *card, shown);
         }
         break;
       case Meeting::Outcome::kOver:
@@ -263,7 +291,7 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
                                       const std::function<bool()>& stopped) {
   std::optional<life::Card> card = RecallCard(files);
   if (settings.cluster.seeds.empty()) {
-    if (!card) return std::nullopt;
+    if (!card || !card->record) return std::nullopt;
     RefuseDirectory(
         files.Describe(kCardFile) +
         ": the data directory is of a node of a cluster, and cluster.seeds names none; give the "
@@ -279,16 +307,15 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
                              "letters, digits, '.', '-' and '_'");
   }
   std::vector<std::string> names;
-  if (!card && files.List("journal", names).ok() && !names.empty()) {
+  if ((!card || !card->record) && files.List("journal", names).ok() && !names.empty()) {
     card = FoundWithData(settings.cluster, files);
   }
   if (card && card->complete) return Membership{*card->record, card->self};
-  if (!card) {
-    card.emplace();
-    card->self = {settings.node.name,
-                  DrawId<directory::DiskId>(),
-                  FormatHostPort(settings.cluster.advertise),
-                  {}};
+  if (!card) card.emplace().self.disk = DrawId<directory::DiskId>();
+  // Until it has consented, a node keeps only its disk identity and its vote across restarts.
+  if (!card->record) {
+    card->self.name = settings.node.name;
+    card->self.address = FormatHostPort(settings.cluster.advertise);
     card->expect = settings.cluster.expect;
     card->shards = settings.cluster.shards;
     card->sections = settings.cluster.store_leaders;
@@ -307,19 +334,22 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
   auto tell_at = std::chrono::steady_clock::now() + kMeetingTellEvery;
   while (!assembly.Done()) {
     if (stopped()) throw Stopped();
-    const auto members = AskAll(*meeting, assembly, Resolve(settings.cluster.seeds));
+    const life::Card at_start = assembly.Show();
+    std::vector<Meeting::Place> places;
+    assembly.Advance(ResolveSeeds(settings.cluster, places));
+    for (Meeting::Place& place : assembly.Founders()) places.push_back(std::move(place));
+    const auto members = AskAll(*meeting, assembly, places);
     assembly.SetTooLate(!members.empty());
     if (auto joined =
             ComeLater(files, *meeting, assembly, members, before, FormatsOf(settings.cluster))) {
       return joined;
     }
-    static_cast<void>(AskAll(*meeting, assembly, assembly.Founders()));
     if (assembly.Done()) break;
     if (std::chrono::steady_clock::now() >= tell_at) {
       tell_at += kMeetingTellEvery;
       log::Info("waiting for other nodes", {{"missing", assembly.Missing()}});
     }
-    std::this_thread::sleep_for(kMeetingPause);
+    if (assembly.Show() == at_start) std::this_thread::sleep_for(kMeetingPause);
   }
   log::Info("the cluster is founded", {{"nodes", assembly.record().founders.size()}});
   return Membership{assembly.record(), self};

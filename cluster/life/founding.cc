@@ -4,6 +4,21 @@
 #include <utility>
 
 namespace tern::life {
+namespace {
+
+// Null while the card's node knows of no decision.
+const Record* FindDecision(const Card& card) {
+  if (card.record) return &*card.record;
+  return card.vote && card.vote->decided && card.vote->proposal ? &*card.vote->proposal : nullptr;
+}
+
+}  // namespace
+
+Founding::Founding(Card card, const directory::ClusterId& cluster)
+    : card_(std::move(card)), cluster_(cluster), vote_(card_, cluster) {
+  if (card_.record) vote_.AdoptDecision(*card_.record);
+  card_.vote = vote_.state();
+}
 
 std::string Founding::Clash(const Card& other) const {
   const std::string both = Text(card_.self) + " and " + Text(other.self) + " ";
@@ -22,17 +37,16 @@ std::string Founding::Clash(const Card& other) const {
     return both + "have different cluster.store_leaders: " + std::to_string(card_.sections) +
            " and " + std::to_string(other.sections);
   }
-  if (card_.record && other.record && *card_.record != *other.record) {
+  const Record* const ours = FindDecision(card_);
+  const Record* const theirs = FindDecision(other);
+  if (theirs == nullptr) return {};
+  if (ours != nullptr && *ours != *theirs) {
     return both + "have agreed to found different clusters; empty the data directory of one";
   }
-  const bool theirs = other.record && !card_.record;
-  if (theirs && !other.record->PlaceOf(card_.self.name)) {
-    return both + "are not of one cluster: it was founded without node " + card_.self.name;
-  }
-  if (theirs &&
-      other.record->founders[*other.record->PlaceOf(card_.self.name)].disk != card_.self.disk) {
+  const std::optional<std::size_t> place = theirs->PlaceOf(card_.self.name);
+  if (place && theirs->founders[*place].disk != card_.self.disk) {
     return both + "are not of one cluster: node " + card_.self.name +
-           " of it had another data directory";
+           " of it had another data directory; restore that, or empty those of all nodes";
   }
   return {};
 }
@@ -41,21 +55,42 @@ std::string Founding::Heard(const Card& other) {
   if (other.self == card_.self) return {};  // Its own voice.
   if (std::string clash = Clash(other); !clash.empty()) return clash;
   others_[other.self.name].card = other;
-  if (!card_.record && other.record) card_.record = other.record;
+  if (other.record) vote_.AdoptDecision(*other.record);
+  if (other.vote) vote_.ObserveVote(other.self, *other.vote);
   Decide();
   return {};
 }
 
+void Founding::Advance(std::vector<Seed> seeds, std::uint64_t now_ms) {
+  if (!MakeRecordWithoutVote()) vote_.Advance(std::move(seeds), now_ms);
+  Decide();
+}
+
+// Nodes with version 1 cards do not vote: they take the `expect` least names that they know, and
+// the first of these proposes. Returns that record if it names such a node.
+std::optional<Record> Founding::MakeRecordWithoutVote() const {
+  if (vote_.state().proposal || others_.size() + 1 < card_.expect) return std::nullopt;
+  Record record{cluster_, card_.shards, {card_.self}, card_.sections};
+  for (const auto& [name, other] : others_) record.founders.push_back(other.card.self);
+  std::ranges::sort(record.founders, {}, &Founder::name);
+  record.founders.resize(card_.expect);
+  const bool needed = std::ranges::any_of(others_, [&record](const auto& other) {
+    return !other.second.card.vote && record.PlaceOf(other.first);
+  });
+  if (!needed) return std::nullopt;
+  return record;
+}
+
 void Founding::Decide() {
+  const std::optional<Record> unvoted = MakeRecordWithoutVote();
+  if (unvoted && unvoted->founders.front() == card_.self) vote_.AdoptDecision(*unvoted);
+  card_.vote = vote_.state();
   if (!card_.record) {
-    if (others_.size() + 1 < card_.expect) return;
-    Record record{cluster_, card_.shards, {card_.self}, card_.sections};
-    for (const auto& [name, other] : others_) record.founders.push_back(other.card.self);
-    std::ranges::sort(record.founders, {}, &Founder::name);
-    record.founders.resize(card_.expect);
-    // One proposes; if it cannot, the others wait for it rather than agree on something else.
-    if (record.founders.front().name != card_.self.name) return;
-    card_.record = std::move(record);
+    const Record* const decision = FindDecision(card_);
+    if (decision == nullptr) return;
+    const std::optional<std::size_t> place = decision->PlaceOf(card_.self.name);
+    if (!place || decision->founders[*place].disk != card_.self.disk) return;
+    card_.record = *decision;
   }
   card_.complete =
       card_.complete || std::ranges::all_of(card_.record->founders, [this](const Founder& founder) {
@@ -65,8 +100,20 @@ void Founding::Decide() {
       });
 }
 
-void Founding::Shown(const std::string& node) {
-  if (card_.complete) shown_.insert(node);
+void Founding::RecordAnswer(const std::string& address, const std::string& node,
+                            const Card& shown) {
+  vote_.RecordAnswer(address, node);
+  if (shown.record) shown_.insert(node);
+}
+
+std::vector<std::string> Founding::ListFounderAddresses() const {
+  std::vector<std::string> addresses;
+  if (const Record* const decision = FindDecision(card_)) {
+    for (const Founder& founder : decision->founders) {
+      if (founder.name != card_.self.name) addresses.push_back(founder.address);
+    }
+  }
+  return addresses;
 }
 
 void Founding::Gone(const std::string& node) {
@@ -90,9 +137,8 @@ std::string Founding::Missing() const {
     missing += (missing.empty() ? "" : ", ") + what;
   };
   if (!card_.record) {
-    add(std::to_string(card_.expect - std::min<std::size_t>(card_.expect, others_.size() + 1)) +
-        " more nodes");
-    return missing;
+    return vote_.state().decided ? "the first nodes of the cluster, which this node will join"
+                                 : vote_.DescribeMissing();
   }
   for (const Founder& founder : card_.record->founders) {
     const auto found = others_.find(founder.name);

@@ -8,6 +8,7 @@ namespace tern::life {
 namespace {
 
 constexpr std::uint8_t kRecordVersion = 1;
+constexpr std::uint8_t kVoteVersion = 2;
 constexpr std::uint8_t kHasRecord = 1;
 constexpr std::uint8_t kComplete = 2;
 constexpr std::uint8_t kCameLater = 4;  // the record has numbers of nodes
@@ -43,6 +44,29 @@ Founder GetFounder(FieldReader& in) {
   return founder;
 }
 
+void PutVote(FieldWriter& out, const Vote& vote) {
+  for (const Ballot* ballot : {&vote.promised, &vote.accepted}) {
+    out.Put(ballot->round);
+    out.Append(ballot->proposer);
+  }
+  out.Put(static_cast<std::uint8_t>(vote.decided));
+  if (vote.proposal) PutRecord(out, *vote.proposal);
+}
+
+Vote GetVote(FieldReader& in) {
+  Vote vote;
+  for (Ballot* ballot : {&vote.promised, &vote.accepted}) {
+    ballot->round = in.Get<std::uint64_t>();
+    in.Fill(ballot->proposer);
+    in.Demand(ballot->round != 0 || *ballot == Ballot());
+  }
+  const auto decided = in.Get<std::uint8_t>();
+  in.Demand(decided <= 1 && vote.accepted <= vote.promised);
+  vote.decided = decided == 1;
+  if (vote.decided || vote.accepted.round != 0) vote.proposal = GetRecord(in, false);
+  return vote;
+}
+
 }  // namespace
 
 std::optional<std::size_t> Record::PlaceOf(const std::string& name) const {
@@ -67,7 +91,7 @@ void PutRecord(FieldWriter& out, const Record& record) {
 
 std::vector<std::uint8_t> EncodeCard(const Card& card) {
   FieldWriter out;
-  out.Put(kRecordVersion);
+  out.Put(card.vote ? kVoteVersion : kRecordVersion);
   Put(out, card.self);
   out.Put(card.expect);
   PutShards(out, card);
@@ -77,6 +101,7 @@ std::vector<std::uint8_t> EncodeCard(const Card& card) {
                                     (came_later ? kCameLater : 0U) | (card.left ? kLeft : 0U)));
   if (card.record) PutRecord(out, *card.record);
   if (card.left) out.PutText(*card.left);
+  if (card.vote) PutVote(out, *card.vote);
   return out.Take();
 }
 
@@ -100,7 +125,8 @@ Record GetRecord(FieldReader& in, bool numbered) {
 
 std::optional<Card> DecodeCard(std::span<const std::uint8_t> bytes) {
   FieldReader in(bytes);
-  in.Demand(in.Get<std::uint8_t>() == kRecordVersion);
+  const auto version = in.Get<std::uint8_t>();
+  in.Demand(version == kRecordVersion || version == kVoteVersion);
   Card card;
   card.self = GetFounder(in);
   card.expect = in.Get<std::uint16_t>();
@@ -111,6 +137,7 @@ std::optional<Card> DecodeCard(std::span<const std::uint8_t> bytes) {
   card.complete = (flags & kComplete) != 0;
   if ((flags & kHasRecord) != 0) card.record = GetRecord(in, (flags & kCameLater) != 0);
   if ((flags & kLeft) != 0) card.left = in.GetText();
+  if (version == kVoteVersion) card.vote = GetVote(in);
   if (!in.Complete()) return std::nullopt;
   return card;
 }

@@ -4,6 +4,7 @@
 // A *card* is what nodes show each other while there is no cluster yet (FORMAT.md). Values only.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -46,6 +47,24 @@ struct Record {
   friend bool operator==(const Record&, const Record&) = default;
 };
 
+// A Paxos ballot. Round 0 is no ballot.
+struct Ballot {
+  std::uint64_t round = 0;
+  directory::DiskId proposer{};
+
+  friend std::strong_ordering operator<=>(const Ballot&, const Ballot&) = default;
+};
+
+// One node's Paxos state in the choice of the record (bootstrap_vote.h).
+struct Vote {
+  Ballot promised;
+  Ballot accepted;
+  std::optional<Record> proposal;  // accepted, or decided
+  bool decided = false;
+
+  friend bool operator==(const Vote&, const Vote&) = default;
+};
+
 struct Card {
   Founder self;
   std::uint16_t expect = 0;  // nodes that are to found the cluster
@@ -56,6 +75,7 @@ struct Card {
   // did (a setting; may be empty).
   std::optional<std::string> left;
   std::uint16_t sections = 1;  // as `shards`
+  std::optional<Vote> vote;    // absent in cards of version 1, whose nodes do not vote
 
   friend bool operator==(const Card&, const Card&) = default;
 };

@@ -37,10 +37,18 @@ std::vector<Founding> Nodes(int count, std::uint16_t expect = 3) {
   return nodes;
 }
 
+// The card as version 1 has it. Nodes that receive such cards agree without a vote, so these tests
+// cover the consent alone; bootstrap_sim_test.cc covers the vote.
+Card StripVote(Card card) {
+  card.vote.reset();
+  return card;
+}
+
 void Ask(Founding& from, Founding& to) {
-  EXPECT_THAT(to.Heard(from.card()), IsEmpty());
-  EXPECT_THAT(from.Heard(to.card()), IsEmpty());
-  from.Shown(to.card().self.name);
+  const Card shown = StripVote(from.card());
+  EXPECT_THAT(to.Heard(shown), IsEmpty());
+  EXPECT_THAT(from.Heard(StripVote(to.card())), IsEmpty());
+  from.RecordAnswer(to.card().self.address, to.card().self.name, shown);
 }
 
 TEST(Founding, ThreeNodesAgreeWhateverTheOrder) {
@@ -89,8 +97,8 @@ int RunsWithANodeInTwoClusters(bool consent_is_kept) {
       const int to = static_cast<int>(random() % 6);
       const Card card = nodes[from]->card();
       if (from != to) {
-        static_cast<void>(nodes[to]->Heard(card));
-        static_cast<void>(nodes[from]->Heard(nodes[to]->card()));
+        static_cast<void>(nodes[to]->Heard(StripVote(card)));
+        static_cast<void>(nodes[from]->Heard(StripVote(nodes[to]->card())));
       } else if (!card.complete) {
         nodes[from].emplace(consent_is_kept ? card : CardOf(from), ClusterOf(from));
       }
@@ -141,8 +149,19 @@ TEST(Founding, NodesThatDoNotFitAreRefusedWithASentenceThatNamesBoth) {
   other.self.name = "tern-0";
   EXPECT_THAT(node.Heard(other), HasSubstr("one name"));
   other = CardOf(1);
+  other.record = Record{ClusterOf(1), 16, {CardOf(0).self, CardOf(1).self}};
+  other.record->founders[0].disk[1] = 1;
+  EXPECT_THAT(node.Heard(other), HasSubstr("had another data directory"));
+}
+
+TEST(Founding, ANodeOutsideTheRecordWaitsToJoin) {
+  Founding node(CardOf(0), ClusterOf(0));
+  Card other = CardOf(1);
   other.record = Record{ClusterOf(1), 16, {CardOf(1).self, CardOf(2).self}};
-  EXPECT_THAT(node.Heard(other), HasSubstr("founded without node tern-0"));
+  EXPECT_THAT(node.Heard(other), IsEmpty());
+  EXPECT_THAT(node.Heard(CardOf(3)), IsEmpty());
+  EXPECT_FALSE(node.card().record);
+  EXPECT_THAT(node.ListFounderAddresses(), testing::ElementsAre("host-1:7883", "host-2:7883"));
 }
 
 TEST(Founding, WhoHasGoneOnIsNotWaitedFor) {
@@ -168,6 +187,31 @@ TEST(Cards, ComeBackAsTheyWere) {
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_EQ(DecodeCard(std::span(bytes).first(size)), std::nullopt);
   }
+}
+
+TEST(Cards, Version2IsVersion1FollowedByTheVote) {
+  Card card = CardOf(1);
+  std::vector<std::uint8_t> expected = EncodeCard(card);
+  ASSERT_EQ(expected[0], 1);
+  expected[0] = 2;
+  const std::size_t vote_at = expected.size();
+  expected.resize(vote_at + 24 + 24 + 1);
+  expected[vote_at] = 7;
+  expected[vote_at + 8] = 9;
+  Vote& vote = card.vote.emplace();
+  vote.promised = {7, {9}};
+  EXPECT_EQ(EncodeCard(card), expected);
+  EXPECT_EQ(DecodeCard(expected), card);
+
+  vote.accepted = {6, {3}};
+  vote.proposal = Record{ClusterOf(7), 16, {CardOf(0).self, CardOf(1).self}};
+  const std::vector<std::uint8_t> bytes = EncodeCard(card);
+  EXPECT_EQ(DecodeCard(bytes), card);
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_EQ(DecodeCard(std::span(bytes).first(size)), std::nullopt);
+  }
+  vote.accepted.round = 8;
+  EXPECT_EQ(DecodeCard(EncodeCard(card)), std::nullopt) << "accepted above its promise";
 }
 
 }  // namespace
