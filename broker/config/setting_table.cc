@@ -163,7 +163,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Nodes that share the work for sessions and stored messages, taken at the founding. 1: one at a time does all of it, which costs a small cluster least."},
   {"cluster.replication_factor", [](S& s) -> Field { return &s.cluster.replication_factor; }, kPlain, {1, 7}, kRestart, kNow,
    "Nodes that keep each shard, taken at the founding. With one of cluster.store_leaders they keep all of them, all founders do so, and further nodes serve clients alone."},
-  {"cluster.formats", [](S& s) -> Field { return &s.cluster.formats; }, kPlain, {0, 5}, kRestart, kNow,
+  {"cluster.formats", [](S& s) -> Field { return &s.cluster.formats; }, kPlain, {0, 6}, kRestart, kNow,
    "Newest version of formats that this node takes part in; all nodes write what each of them does. 0: the newest that it knows. To keep the way back open during an upgrade: what the older program showed as ternmq_formats."},
   {"cluster.tls.cert", [](S& s) -> Field { return &s.cluster.tls.cert; }, kPath, {}, kRestart, kNow,
    "Certificate of this node."},

@@ -167,6 +167,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
   if (cluster_ == nullptr) {
     store_.leaders().sections().front()->TellOldest(FormatsOf(settings_.cluster) >=
                                                     life::kNumbersRequests);
+    store_.leaders().sections().front()->ReplicateLimits(FormatsOf(settings_.cluster) >=
+                                                         life::kLogsLimits);
   }
   store_.Open();
   store_open_ = true;

@@ -138,6 +138,7 @@ bool StoreWorker::OnTurn(std::uint64_t now_ms) {
   // Messages before answers: what a publisher's acknowledgement promises is on its way first.
   outbox_.Flush();
   events_.Flush();
+  limit_log_.ReportLoopDrops(counters_, now_ms);
   reader_.Quiet();
   return std::ranges::any_of(sections, &StoreLeader::busy) ||
          (cluster_ != nullptr && cluster_->busy());

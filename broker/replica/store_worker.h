@@ -28,6 +28,7 @@
 #include "broker/replica/store_link.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
+#include "broker/session/limit_log.h"
 #include "broker/session/outbox.h"
 #include "broker/session/publisher.h"
 #include "broker/session/sessions.h"
@@ -107,6 +108,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
 
   net::WorkerLoop loop_;
   session::Counters counters_;
+  session::LimitLog limit_log_;
   mqtt::FrameBuilder frames_;
   std::unique_ptr<auth::Gate> gate_;
   EventLink events_;

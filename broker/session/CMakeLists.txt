@@ -11,6 +11,7 @@ tern_library(tern_session
     handoff.cc
     inbound.cc
     inflight.cc
+    limit_log.cc
     message.cc
     negotiation.cc
     outbound.cc

@@ -26,6 +26,7 @@ std::optional<ClientFacts> Client::Facts() const {
     facts.subscriptions = static_cast<std::uint32_t>(subscriptions_->size());
   }
   facts.queued = static_cast<std::uint32_t>(outbound_.queued());
+  facts.dropped = outbound_.dropped();
   facts.inflight = outbound_.outstanding();
   return facts;
 }

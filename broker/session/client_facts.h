@@ -24,6 +24,7 @@ struct ClientFacts {
   // Of an ephemeral session; the store has them of a durable one.
   std::uint32_t subscriptions = 0;
   std::uint32_t queued = 0;
+  std::uint64_t dropped = 0;  // at the full queue
   // Sent and not acknowledged.
   std::uint32_t inflight = 0;
 };

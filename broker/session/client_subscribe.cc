@@ -97,6 +97,7 @@ Reason Client::SubscribeEphemeral(const Subscription& subscription) {
   if (subscriptions_ == nullptr) subscriptions_ = std::make_unique<EphemeralSubscriptions>(*this);
   if (subscriptions_->size() >= sessions_.settings().max_subscriptions &&
       !subscriptions_->Has(subscription.text)) {
+    sessions_.limit_log().RecordRefusedSubscription(client_id(), sessions_.now_ms());
     return Reason::kQuotaExceeded;
   }
   const auto added = subscriptions_->Add(subscription);

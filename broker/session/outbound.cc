@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "broker/session/client.h"
 #include "broker/session/send.h"
 #include "broker/session/sessions.h"
 #include "storage/base/check.h"
@@ -333,8 +334,17 @@ void Outbound::Write(Publication& publication, QoS qos, bool duplicate, bool ret
   }
 }
 
+std::uint64_t Outbound::dropped() const noexcept {
+  if (state_ == nullptr || state_->drops == nullptr) return 0;
+  return state_->drops->by_reason[static_cast<std::size_t>(DropReason::kQueueFull)].total;
+}
+
 void Outbound::Drop(DropReason reason, const mqtt::MessageView& message, std::uint32_t publisher) {
   sessions_.counters().Drop(reason);
+  if (const Client* client = sessions_.Find(connection_.handle())) {
+    sessions_.limit_log().RecordDrop(state().drops, reason, 1, client->client_id(),
+                                     sessions_.now_ms());
+  }
   if (!sessions_.tracer().on()) [[likely]]
     return;
   sessions_.TellTrace(TraceStep::kDropped, connection_.handle(), message,

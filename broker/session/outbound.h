@@ -19,6 +19,7 @@
 #include "broker/net/connection.h"
 #include "broker/session/counters.h"
 #include "broker/session/inflight.h"
+#include "broker/session/limit_log.h"
 #include "broker/session/message.h"
 #include "broker/session/negotiation.h"
 #include "broker/session/publication.h"
@@ -89,6 +90,8 @@ class Outbound {
     return state_ == nullptr ? 0 : state_->inflight.outstanding();
   }
   [[nodiscard]] std::size_t queued() const noexcept { return idle() ? 0 : state_->queue->size(); }
+  // Messages that an ephemeral session has lost to its full queue.
+  [[nodiscard]] std::uint64_t dropped() const noexcept;
   // When deliveries wait for an acknowledgement: since when none has come. Empty otherwise.
   [[nodiscard]] std::optional<std::uint64_t> waiting_since_ms() const noexcept;
 
@@ -125,6 +128,7 @@ class Outbound {
     Inflight inflight;
     std::unique_ptr<std::deque<Queued>> queue;  // null while nothing waits
     std::vector<InflightOwed> owed;
+    std::unique_ptr<SubscriberDrops> drops;
     std::uint64_t queued_bytes = 0;
     std::uint64_t next_sequence = 0;  // of an ephemeral session
     std::uint64_t sent_up_to = 0;

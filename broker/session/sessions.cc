@@ -256,8 +256,8 @@ void Sessions::PauseForOverload(net::Connection& connection) {
 }
 
 bool Sessions::OnTurn(std::uint64_t now) {
-  (void)now;
   if (!pick_again_.empty()) PickAgainNow();
+  limit_log_.ReportLoopDrops(counters_, now);
   outbox_.Flush();
   const bool more_to_check = still_known_ != SIZE_MAX && CheckSomeStillKnown();
   overloaded_ = outbox_.over_limit();

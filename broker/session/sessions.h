@@ -29,6 +29,7 @@
 #include "broker/routing/index.h"
 #include "broker/session/counters.h"
 #include "broker/session/fanout.h"
+#include "broker/session/limit_log.h"
 #include "broker/session/outbox.h"
 #include "broker/session/publisher.h"
 #include "broker/session/rate_limit.h"
@@ -151,6 +152,7 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] std::string MakeClientId();
   [[nodiscard]] static std::uint32_t HashClientId(std::string_view client_id) noexcept;
   void LogEnd(const End& end);
+  [[nodiscard]] LimitLog& limit_log() noexcept { return limit_log_; }
   // A PUBLISH that came in the turn of `since_ns` (0: this one) is being answered.
   void CountPublishAck(bool durable, std::uint64_t since_ns) noexcept {
     if (since_ns == 0) {
@@ -231,6 +233,7 @@ class Sessions final : public net::HandlerFactory,
   std::vector<std::pair<MessageRef, routing::Slot>> pick_again_;
   std::vector<net::ConnectionHandle> overload_paused_;
   std::uint64_t random_state_;
+  LimitLog limit_log_;
   log::LineLimit end_lines_;
   net::Timer suppressed_timer_;         // tells what a flood of ends has left untold
   std::uint32_t acks_of_turn_ = 0;      // of publishes that came in the same turn

@@ -20,13 +20,15 @@
 namespace tern::life {
 
 // What nodes of this program understand. 2: others that came later, and members that change.
-inline constexpr directory::FormatVersion kUnderstood(5);
+inline constexpr directory::FormatVersion kUnderstood(6);
 // From which version on nodes number what they ask of each other, and shards remember it.
 inline constexpr directory::FormatVersion kNumbersRequests(3);
 // From which version on the replicas of a shard compare their states.
 inline constexpr directory::FormatVersion kComparesStates(4);
 // From which version on a store may have several sections.
 inline constexpr directory::FormatVersion kSections(4);
+// From which version on session limits are replicated through the shards' logs.
+inline constexpr directory::FormatVersion kLogsLimits(6);
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.

@@ -1,5 +1,6 @@
 """Limits of one session: windows, queues, subscriptions."""
 
+import json
 import time
 
 from harness import main, ternmq_only
@@ -123,6 +124,33 @@ class Queues(LimitTest):
                 publisher.publish_acked(topic, str(number), qos=1 + number % 2)
         self.assertEqual(self.broker.metric("ternmq_queued_messages"), 10)
         self.assertEqual(self.back(client), [str(number) for number in range(15, 25)])
+
+    def test_drops_at_a_full_queue_are_logged_and_shown(self):
+        self.start({"mqtt.max_queued_messages": 5, "mqtt.max_inflight": 3})
+        topic = unique("l/logged")
+        durable, ephemeral, publisher = self.offline(topic), self.client(), self.client()
+        ephemeral.subscribe(topic, qos=1)
+        with self.counts(DROPPED, 35 + 32, reason="queue_full"):
+            for number in range(40):
+                publisher.publish_acked(topic, str(number))
+        lines = self.broker.await_lines("queue_full", 2)
+        for client, route, dropped in ((durable, "sessions", 35), (ephemeral, "clients", 32)):
+            self.assertIn(sum(client.client_id in line for line in lines), range(1, 4), "rate-limited")
+            shown = json.loads(self.broker.get(f"/api/v1/{route}/{client.client_id}")[1])
+            self.assertEqual(int(shown["dropped"]), dropped)
+
+    def test_other_limits_are_logged(self):
+        self.start({"mqtt.max_subscriptions": 1, "mqtt.retain_max_messages": 1})
+        for expiry_s in (0, 60):
+            topic = unique("l/other")
+            client = self.client(props={"session_expiry_interval": expiry_s, "maximum_packet_size": 200})
+            client.subscribe(topic, "one/too/many", qos=1)
+            self.client().publish_acked(topic, "x" * 300)
+            for words in ("mqtt.max_subscriptions", "too_large"):
+                self.assertIn(client.client_id, self.broker.await_lines(words, 2 if expiry_s else 1)[-1])
+        for topic in ("first", "second"):
+            client.publish(topic, b"x", qos=1, retain=True)
+        self.broker.await_lines("mqtt.retain_max_messages")
 
     def test_queue_of_a_connected_client_is_bounded_too(self):
         for policy, rest in (("reject_newest", range(3, 8)), ("drop_oldest", range(15, 20))):

@@ -8,7 +8,7 @@ from failover_test import Connected
 from harness import main, ternmq_only, wait_for
 from support.cluster import Cluster
 
-OLDER, NEWER = 2, 5
+OLDER, NEWER = 2, 6
 
 
 def formats(nodes):

@@ -19,6 +19,11 @@ LedStore& Led(StoreRig& rig) {
   return static_cast<LedStore&>(rig.tested());
 }
 
+// The log of each shard begins with a LimitsEntry.
+std::size_t CountEntriesAfterLimits(StoreRig& rig) {
+  return Led(rig).host().entries() - LedStore::kShards;
+}
+
 TEST(StoreTurns, APublishIsAnsweredWhenItsEntryIsApplied_G1) {
   StoreRig rig({}, MakeLedStore);
   rig.Subscribe(rig.Claim("c", {.expiry_s = 100}), "t", QoS::k1);
@@ -139,15 +144,15 @@ TEST(StoreTurns, ARetainedMessageOfQos0IsSeenAtOnceAndNotOvertaken_G7) {
   Led(rig).Settle();
   EXPECT_EQ(seen()["t"], "newest");
   // What was seen only is in the log before what came after it.
-  EXPECT_EQ(Led(rig).host().entries(), 3U);
+  EXPECT_EQ(CountEntriesAfterLimits(rig), 3U);
 }
 
 TEST(StoreTurns, ValuesOfQos0AreLoggedOnceASecondByTopic) {
   StoreRig rig({}, MakeLedStore);
   for (int i = 0; i < 100; ++i) rig.Publish("t", std::to_string(i), QoS::k0, true);
-  EXPECT_EQ(Led(rig).host().entries(), 0U);
+  EXPECT_EQ(CountEntriesAfterLimits(rig), 0U);
   rig.Pass(1000);
-  EXPECT_EQ(Led(rig).host().entries(), 1U);
+  EXPECT_EQ(CountEntriesAfterLimits(rig), 1U);
 }
 
 TEST(StoreTurns, AValueOfQos0ExpiresInTimeLoggedOrNot_MQTT_3_3_2_5) {
@@ -156,7 +161,7 @@ TEST(StoreTurns, AValueOfQos0ExpiresInTimeLoggedOrNot_MQTT_3_3_2_5) {
   rig.Pass(500);
   rig.Publish("t", "x", QoS::k0, true, /*expiry_s=*/2);
   rig.Pass(500);
-  EXPECT_EQ(Led(rig).host().entries(), 2U) << "logged, with one and a half seconds left";
+  EXPECT_EQ(CountEntriesAfterLimits(rig), 2U) << "logged, with one and a half seconds left";
   rig.Pass(1499);
   EXPECT_TRUE(rig.Retained().contains("t"));
   rig.Pass(1);

@@ -10,6 +10,7 @@ tern_test(session
     delivery_test.cc
     handoff_limit_test.cc
     inflight_test.cc
+    limit_log_test.cc
     limits_test.cc
     packet_id_test.cc
     publish_refusal_test.cc

@@ -150,6 +150,13 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       entry.fields = compare;
       break;
     }
+    case 16: {
+      const auto policy =
+          Below(2) == 0 ? config::QueueFull::kRejectNewest : config::QueueFull::kDropOldest;
+      entry.fields = LimitsEntry{{{static_cast<std::uint32_t>(random_()), random_(), policy},
+                                  static_cast<std::uint32_t>(random_())}};
+      break;
+    }
     default: {
       PickEntry pick;
       pick.number = random_();

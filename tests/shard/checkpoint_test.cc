@@ -380,6 +380,21 @@ TEST_F(Pages, RowsThatDoNotFitEachOtherAreRefused) {
   EXPECT_EQ(Load(false).kind(), Status::Kind::kNotSupported) << "of a newer program";
 }
 
+TEST_F(Pages, LoggedLimitsAndDropCountsSurviveACheckpoint) {
+  const SessionLimits limits{{2, UINT64_MAX, config::QueueFull::kRejectNewest}, 1};
+  Apply(LimitsEntry{limits});
+  Open();
+  Enqueue(3);
+  Checkpoint();
+  Enqueue(2);  // changes nothing but the count
+  Checkpoint();
+  const std::uint64_t before = shard_->Hash();
+  ASSERT_TRUE(Load(true).ok());
+  EXPECT_EQ(shard_->Hash(), before);
+  EXPECT_EQ(shard_->logged_limits(), limits);
+  EXPECT_EQ(shard_->sessions().FindSession(session_)->queue.dropped(), 3u);
+}
+
 TEST_F(Pages, AShardSentInChunksIsTheSameShard) {
   LikelyEntry likely(5);
   for (int i = 0; i < 300; ++i) {

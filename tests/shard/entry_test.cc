@@ -55,6 +55,16 @@ TEST(Entry, WhoseSourceTellsTheOldestHasVersion2) {
                    0,    0,    0,    0,    0,    0, 0, 0}));       // no more
 }
 
+TEST(Entry, LimitsAreEncodedAsTheFormatSays) {
+  Bytes bytes = EncodeEntry({2, LimitsEntry{{{500, 1024, config::QueueFull::kDropOldest}, 7}}});
+  EXPECT_EQ(bytes, (Bytes{1,    16, 2, 0, 0, 0, 0, 0, 0, 0,        // version, kind, time
+                          0xf4, 1,  0, 0, 0, 4, 0, 0, 0, 0, 0, 0,  // messages, bytes
+                          1,    7,  0, 0, 0}));
+  bytes[22] = 2;
+  ShardEntry decoded;
+  EXPECT_EQ(DecodeEntry(bytes, decoded).kind(), Status::Kind::kCorrupt) << "unknown policy";
+}
+
 TEST(Entry, OfEveryKindComesBackAsItWas) {
   const std::uint64_t seed = routing::TestSeed();
   for (std::uint64_t round = 0; round < 200; ++round) {
@@ -111,7 +121,7 @@ TEST(Entry, OfANewerProgramIsRefusedByName) {
   bytes[1] = AnyEntry::kKinds + 1;
   Status status = DecodeEntry(bytes, decoded);
   EXPECT_EQ(status.kind(), Status::Kind::kNotSupported);
-  EXPECT_NE(status.sentence().find("kind 16"), std::string::npos) << status.sentence();
+  EXPECT_NE(status.sentence().find("kind 17"), std::string::npos) << status.sentence();
   bytes[0] = 2;
   status = DecodeEntry(bytes, decoded);
   EXPECT_EQ(status.kind(), Status::Kind::kNotSupported);

@@ -54,6 +54,19 @@ TEST(Rows, ASubscriptionAndARetainedMessageAreEncodedAsTheFormatSays) {
                         26));
 }
 
+TEST(Rows, LimitsAndDropCountsAreEncodedAsTheFormatSays) {
+  FieldWriter out;
+  const SessionLimits limits{{4, 5, config::QueueFull::kDropOldest}, 6};
+  EXPECT_EQ(EncodeRow(out, ShardCounts{1, 2, 3, {}, limits}),
+            std::string("\3\4\0\0\0\5\0\0\0\0\0\0\0\1\6\0\0\0"  // version, limits
+                        "\1\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0\0\0\0\0",
+                        46));
+  EXPECT_EQ(EncodeRow(out, QueueHead{2, 1, 3}),
+            std::string("\2\2\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0", 25));
+  EXPECT_EQ(EncodeRow(out, QueueHead{2, 1, 0}),
+            std::string("\1\2\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0", 17));
+}
+
 struct Sample {
   const char* what;
   std::string value;
@@ -78,6 +91,9 @@ std::vector<Sample> Samples() {
       plain(ShardCounts{}));
   add("subscription", session::SubscriptionOptions{}, plain(session::SubscriptionOptions{}));
   add("head", QueueHead{2, 1}, plain(QueueHead{}));
+  add("head, version 2", QueueHead{2, 1, 3}, plain(QueueHead{}));
+  add("counts, version 3", ShardCounts{1, 2, 3, {{SourceId(4), {5, 6, {}}}}, SessionLimits{}},
+      plain(ShardCounts{}));
   add("received", ReceivedQos2{3, {}}, plain(ReceivedQos2{}));
   KeptReplay replay;
   replay.filter = "a/#";
@@ -130,7 +146,7 @@ TEST(Rows, ThatEndEarlyGoOnOrAreNewerAreRefused) {
     }
     EXPECT_EQ(sample.decode(sample.value + '\0').kind(), Status::Kind::kCorrupt);
     std::string newer = sample.value;
-    newer[0] = 3;
+    newer[0] = 4;
     EXPECT_EQ(sample.decode(newer).kind(), Status::Kind::kNotSupported);
   }
 }

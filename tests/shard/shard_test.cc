@@ -436,6 +436,31 @@ TEST_F(SmallShardTest, AFullQueueRejectsTheNewest_G9) {
   EXPECT_EQ(Queue("c"), "124");
 }
 
+TEST_F(SmallShardTest, LoggedLimitsReplaceTheConfiguredOnes) {
+  Apply(LimitsEntry{{{3, UINT64_MAX, config::QueueFull::kDropOldest}, 2}});
+  const SessionId session = Open("c", 1);
+  EXPECT_EQ(
+      Apply(SubscribeEntry{session, {{"a", {}, false}, {"b", {}, false}, {"c", {}, false}}}).codes,
+      (std::vector<Reason>{Reason::kSuccess, Reason::kSuccess, Reason::kQuotaExceeded}));
+  Close("c", 1);
+  for (const char* payload : {"1", "2", "3", "4"}) Enqueue(session, payload);
+  EXPECT_EQ(Queue("c"), "234");
+  Apply(LimitsEntry{{{1, UINT64_MAX, config::QueueFull::kRejectNewest}, 2}});
+  Enqueue(session, "5");
+  EXPECT_EQ(Queue("c"), "234") << "a lower limit removes nothing";
+  EXPECT_EQ(shard_.sessions().FindClient("c")->queue.dropped(), 2u);
+}
+
+TEST_F(SmallShardTest, DropsAreReportedButNotStoredBeforeLimitsAreLogged) {
+  const SessionId session = Open("c", 1);
+  for (const char* payload : {"1", "2"}) Enqueue(session, payload);
+  const std::uint64_t before = shard_.Hash();
+  const Applied applied = Enqueue(session, "3");
+  ASSERT_EQ(applied.overflows.size(), 1u);
+  EXPECT_EQ(applied.overflows[0].session, session);
+  EXPECT_EQ(shard_.Hash(), before) << "replicas of older releases do not count";
+}
+
 class DroppingShardTest : public SmallShardTest {
  protected:
   DroppingShardTest() : SmallShardTest(config::QueueFull::kDropOldest) {}

@@ -47,6 +47,7 @@ void FillIn(const replica::StoreLeaders& leader, std::vector<ClientFacts>& clien
     const replica::SessionRecord* record = leader.FindSession(client.client_id);
     if (record == nullptr) continue;
     client.subscriptions = static_cast<std::uint32_t>(record->subscriptions.size());
+    client.dropped = record->queue.dropped();
     const std::size_t owed = record->queue.messages().size();
     client.queued = static_cast<std::uint32_t>(owed - std::min<std::size_t>(owed, client.inflight));
   }
@@ -86,6 +87,7 @@ void Show(const NodeCalls& node, const ClientFacts& facts, v1::Client& client) {
   client.set_durable(facts.durable);
   client.set_subscriptions(facts.subscriptions);
   client.set_queued(facts.queued);
+  client.set_dropped(facts.dropped);
   client.set_inflight(facts.inflight);
   client.set_node(node.name());
 }

@@ -29,6 +29,7 @@ void Show(const replica::StoreLeaders& leader, std::uint32_t shard,
   }
   session.set_subscriptions(static_cast<std::uint32_t>(record.subscriptions.size()));
   session.set_queued(static_cast<std::uint32_t>(record.queue.messages().size()));
+  session.set_dropped(record.queue.dropped());
   if (record.will != nullptr) {
     session.set_will_topic(std::string(record.will->message->view().topic));
     session.set_will_delay_s(record.will->delay_s);

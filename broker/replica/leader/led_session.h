@@ -17,6 +17,7 @@
 #include "broker/replica/shard/entry.h"
 #include "broker/routing/destination.h"
 #include "broker/session/inflight.h"
+#include "broker/session/limit_log.h"
 #include "broker/session/store.h"
 #include "broker/session/subscription.h"
 #include "storage/base/shared_text.h"
@@ -74,7 +75,8 @@ struct LedSession {
   Feed feed;
   // Acknowledged by the client, and not taken out of the queue by an entry yet.
   std::uint64_t finished_in_log = 0;
-  std::uint64_t counted = 0;  // in StoreCounters::queued
+  std::uint64_t counted = 0;                        // in StoreCounters::queued
+  std::unique_ptr<session::SubscriberDrops> drops;  // for the log, while this node leads
   // Where the session stands in the list of copies of the message that `merge_mark` names.
   std::uint32_t merge_mark = 0;
   std::uint32_t merge_place = 0;

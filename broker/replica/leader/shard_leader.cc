@@ -81,6 +81,7 @@ void ShardLeader::TakeOffice() {
   leads_ = true;
   passing_time_ = false;
   comparing_.Begin();
+  MaybeProposeLimits();
   Advance();
   worker_.earlier_picks.Add(*shard_);
   outbox_.Restore();
@@ -88,6 +89,15 @@ void ShardLeader::TakeOffice() {
   for (const Incarnation incarnation : shard_->Lives()) {
     if (!worker_.lives.IsAlive(incarnation)) Lose(incarnation);
   }
+}
+
+void ShardLeader::MaybeProposeLimits() {
+  const SessionLimits configured = GetSessionLimits(worker_.settings);
+  const std::optional<SessionLimits>& logged = shard_->logged_limits();
+  // An earlier LimitsEntry proves support, even if this node's directory has not caught up yet.
+  if (logged ? *logged == configured : !worker_.replicates_limits) return;
+  proposals_.SetTime(ShardTime());
+  proposals_.Add(LimitsEntry{configured}, OtherProposal{});
 }
 
 void ShardLeader::LeaveOffice() {
@@ -193,6 +203,13 @@ void ShardLeader::OnApplied(group::Tag tag, const Applied& applied) {
   if (!proposals_.Knows(tag)) return Returned();
   worker_.counters.Drop(DropReason::kQueueFull, applied.queue_full);
   worker_.counters.Drop(DropReason::kSessionEnded, applied.session_ended);
+  for (const Applied::Overflow& overflow : applied.overflows) {
+    LedSession* session = claims_.Find(overflow.session);
+    if (session == nullptr) continue;
+    worker_.limit_log.RecordDrop(session->drops, DropReason::kQueueFull, overflow.dropped,
+                                 session->client.id.view(),
+                                 static_cast<std::uint64_t>(worker_.now_ms));
+  }
   claims_.OnEnded(applied);
   const Proposal proposal = proposals_.Take(tag);
   if (MayChange(proposal, applied)) comparing_.Changed();

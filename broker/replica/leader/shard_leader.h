@@ -68,6 +68,8 @@ class ShardLeader {
   void TakeOffice();
   void LeaveOffice();
   [[nodiscard]] bool Abandon(Slice& slice) { return claims_.Abandon(slice); }
+  // Proposes this node's configured limits, unless the shard has them or a node cannot read them.
+  void MaybeProposeLimits();
   // The connections of an incarnation of a node are over.
   void Lose(Incarnation incarnation);
   void OnApplied(group::Tag tag, const Applied& applied);

@@ -16,11 +16,8 @@ constexpr std::int64_t kSweepMs = 60'000;
 constexpr std::int64_t kCompareMs = 300;
 
 ShardLimits LimitsOf(const config::Mqtt& settings, std::uint32_t sections) {
-  ShardLimits limits;
-  limits.queue = {settings.max_queued_messages, settings.max_queued_bytes, settings.queue_full};
-  limits.subscriptions = settings.max_subscriptions;
-  limits.sections = sections;
-  return limits;
+  const SessionLimits configured = GetSessionLimits(settings);
+  return {configured.queue, configured.subscriptions, sections};
 }
 
 }  // namespace
@@ -58,7 +55,13 @@ ShardLeader& StoreLeader::ShardOfClient(std::string_view client_id) const {
 void StoreLeader::BecomeCluster() {
   parts_.lives.BecomeCluster();
   parts_.tells_oldest = false;
+  parts_.replicates_limits = false;
   may_lead_ = false;
+}
+
+void StoreLeader::ReplicateLimits(bool supported) {
+  if (std::exchange(parts_.replicates_limits, supported) == supported || !leads()) return;
+  for (const auto& shard : shards_) shard->MaybeProposeLimits();
 }
 
 void StoreLeader::Observe(Observer observer) {

@@ -98,6 +98,8 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void KnowRoutes(bool knows) { parts_.knows_routes = knows; }
   // Whether there are other replicas of the shards, and all understand CompareEntry.
   void CompareStates(bool compares) { parts_.compares = compares; }
+  // Whether all nodes support LimitsEntry; in a cluster of several false at first.
+  void ReplicateLimits(bool supported);
   // What the publisher's loop hands to Store::Publish() with this ticket (of
   // WorkerParts::TicketOf()) comes out of an outbox, as this item of it. Number 0: it does not.
   [[nodiscard]] Source ItemOf(const session::Ticket& ticket) const;

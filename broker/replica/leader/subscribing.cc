@@ -45,7 +45,11 @@ bool Subscribing::Place(LedSession& session, session::Subscription asked) {
     ++found->second.in_log;
     return true;
   }
-  if (session.subscriptions.size() >= worker_.settings.max_subscriptions) return false;
+  if (session.subscriptions.size() >= worker_.settings.max_subscriptions) {
+    worker_.limit_log.RecordRefusedSubscription(session.client.id.view(),
+                                                static_cast<std::uint64_t>(worker_.now_ms));
+    return false;
+  }
   const auto placed = session.subscriptions.try_emplace(asked.text).first;
   LedSubscription& subscription = placed->second;
   subscription.asked = std::move(asked);

@@ -22,6 +22,7 @@
 #include "broker/replica/shard/entry.h"
 #include "broker/routing/index.h"
 #include "broker/session/counters.h"
+#include "broker/session/limit_log.h"
 #include "broker/session/publisher.h"
 #include "broker/session/store.h"
 #include "broker/session/trace.h"
@@ -89,6 +90,9 @@ struct WorkerParts {
   bool knows_routes = true;
   // There are other replicas, and all understand CompareEntry.
   bool compares = false;
+  // Every node that may apply it supports LimitsEntry.
+  bool replicates_limits = true;
+  session::LimitLog limit_log;
   session::Tracer tracer;
   OwnerTable<LedClient> owners;   // waiting claims included
   std::size_t claims_in_log = 0;  // proposed in this office, and not applied

@@ -29,6 +29,7 @@ void ClusterStore::Align() {
     section->proxy().Number(numbers);
     section->store().TellOldest(numbers);
     section->store().CompareStates(compares);
+    section->store().ReplicateLimits(common >= life::kLogsLimits);
   }
   // Whoever has a wrong state decides nothing by it.
   if (member_.leads() && transfers_->compared().mending.Value() != 0) {

@@ -327,6 +327,14 @@ void Read(FieldReader& in, PickEntry& pick) {
   }
 }
 
+void Write(FieldWriter& out, const LimitsEntry& entry) {
+  Write(out, entry.limits);
+}
+
+void Read(FieldReader& in, LimitsEntry& entry) {
+  Read(in, entry.limits);
+}
+
 // Calls `read` with the fields of this kind out of `kinds`; false when there is no such kind.
 template <std::size_t kAt = 0, typename Tuple, typename ReadFields>
 bool ReadKind(Tuple& kinds, std::uint8_t kind, const ReadFields& read) {
@@ -380,6 +388,7 @@ template void EncodeFields(std::uint64_t, const ReplayEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const LoseConnectionsEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const CompareEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const PickEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const LimitsEntry&, FieldWriter&);
 
 Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms,
                             Fields& fields) {

@@ -13,6 +13,7 @@
 
 #include "broker/mqtt/message.h"
 #include "broker/mqtt/protocol.h"
+#include "broker/replica/shard/limits.h"
 #include "broker/session/subscription.h"
 #include "storage/base/fields.h"
 #include "storage/base/named_type.h"
@@ -191,11 +192,16 @@ struct PickEntry {
   std::vector<Item> items;
 };
 
+// Sets the limits for all later entries. Removes nothing that is already stored.
+struct LimitsEntry {
+  SessionLimits limits;
+};
+
 // In the order of their kinds, from 1.
-using EntryFields =
-    std::variant<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry, EnqueueEntry,
-                 AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry, RetainEntry, PassTimeEntry,
-                 TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry>;
+using EntryFields = std::variant<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry,
+                                 EnqueueEntry, AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry,
+                                 RetainEntry, PassTimeEntry, TrimOutboxEntry, ReplayEntry,
+                                 LoseConnectionsEntry, CompareEntry, PickEntry, LimitsEntry>;
 
 struct ShardEntry {
   std::uint64_t time_ms = 0;
@@ -216,11 +222,11 @@ void EncodeFields(std::uint64_t time_ms, const Fields& fields, FieldWriter& out)
 class EntryDecoder {
  public:
   // The fields of the entry decoded last, good until the next one.
-  using Fields = std::variant<const OpenEntry*, const CloseEntry*, const SubscribeEntry*,
-                              const UnsubscribeEntry*, const EnqueueEntry*, const AcknowledgeEntry*,
-                              const TakeQos2Entry*, const ReleaseQos2Entry*, const RetainEntry*,
-                              const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
-                              const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*>;
+  using Fields = std::variant<
+      const OpenEntry*, const CloseEntry*, const SubscribeEntry*, const UnsubscribeEntry*,
+      const EnqueueEntry*, const AcknowledgeEntry*, const TakeQos2Entry*, const ReleaseQos2Entry*,
+      const RetainEntry*, const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
+      const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*, const LimitsEntry*>;
 
   // As DecodeEntry().
   Status Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms, Fields& fields);
@@ -228,7 +234,8 @@ class EntryDecoder {
  private:
   std::tuple<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry, EnqueueEntry,
              AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry, RetainEntry, PassTimeEntry,
-             TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry>
+             TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
+             LimitsEntry>
       kinds_;
 };
 

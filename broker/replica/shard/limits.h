@@ -11,7 +11,22 @@ struct QueueLimits {
   std::uint32_t messages;
   std::uint64_t bytes;
   config::QueueFull when_full;
+
+  friend bool operator==(const QueueLimits&, const QueueLimits&) = default;
 };
+
+// Every setting that applying an entry depends on. Replicated through the log.
+struct SessionLimits {
+  QueueLimits queue{};
+  std::uint32_t subscriptions = 0;
+
+  friend bool operator==(const SessionLimits&, const SessionLimits&) = default;
+};
+
+[[nodiscard]] inline SessionLimits GetSessionLimits(const config::Mqtt& settings) {
+  return {{settings.max_queued_messages, settings.max_queued_bytes, settings.queue_full},
+          settings.max_subscriptions};
+}
 
 struct RetainedLimits {
   std::uint64_t messages;

@@ -71,4 +71,21 @@ void UnpackOptions(FieldReader& in, std::uint8_t packed, session::SubscriptionOp
   options.retain_handling = static_cast<session::RetainHandling>(handling & 3U);
 }
 
+void Write(FieldWriter& out, const SessionLimits& limits) {
+  out.Put(limits.queue.messages);
+  out.Put(limits.queue.bytes);
+  out.Put(static_cast<std::uint8_t>(limits.queue.when_full == config::QueueFull::kDropOldest));
+  out.Put(limits.subscriptions);
+}
+
+void Read(FieldReader& in, SessionLimits& limits) {
+  limits.queue.messages = in.Get<std::uint32_t>();
+  limits.queue.bytes = in.Get<std::uint64_t>();
+  const auto drop_oldest = in.Get<std::uint8_t>();
+  in.Demand(drop_oldest <= 1);
+  limits.queue.when_full =
+      drop_oldest == 1 ? config::QueueFull::kDropOldest : config::QueueFull::kRejectNewest;
+  limits.subscriptions = in.Get<std::uint32_t>();
+}
+
 }  // namespace tern::replica

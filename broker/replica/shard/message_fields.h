@@ -3,6 +3,7 @@
 
 #include "broker/mqtt/message.h"
 #include "broker/mqtt/protocol.h"
+#include "broker/replica/shard/limits.h"
 #include "broker/session/subscription.h"
 #include "storage/base/fields.h"
 
@@ -19,5 +20,8 @@ void Read(FieldReader& in, mqtt::MessageView& message);
 // Without the subscription identifier.
 [[nodiscard]] std::uint8_t PackOptions(const session::SubscriptionOptions& options);
 void UnpackOptions(FieldReader& in, std::uint8_t packed, session::SubscriptionOptions& options);
+
+void Write(FieldWriter& out, const SessionLimits& limits);
+void Read(FieldReader& in, SessionLimits& limits);
 
 }  // namespace tern::replica

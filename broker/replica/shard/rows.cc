@@ -13,6 +13,10 @@ namespace {
 constexpr std::uint8_t kRowVersion = 1;
 // Of a shard's numbers, where there are sources or picks that version 1 does not know.
 constexpr std::uint8_t kCountsVersion = 2;
+// Of a shard's numbers once its log has set limits.
+constexpr std::uint8_t kLimitsVersion = 3;
+// Of the head of a queue that has dropped messages.
+constexpr std::uint8_t kDroppedVersion = 2;
 // Of an item of the outbox with picks.
 constexpr std::uint8_t kPicksVersion = 2;
 constexpr std::uint8_t kDurable = 1;
@@ -71,11 +75,16 @@ void ReadOptions(FieldReader& in, session::SubscriptionOptions& options) {
 // ---- The shard ----------------------------------------------------------------------------------
 
 std::string_view EncodeRow(FieldWriter& out, const ShardCounts& counts) {
-  const bool first = std::ranges::all_of(counts.taken, [](const auto& entry) {
+  const bool first = !counts.limits && std::ranges::all_of(counts.taken, [](const auto& entry) {
     return entry.first.raw() <= UINT32_MAX && entry.second.picked.empty();
   });
   out.Clear();
-  out.Put(first ? kRowVersion : kCountsVersion);
+  if (counts.limits) {
+    out.Put(kLimitsVersion);
+    Write(out, *counts.limits);
+  } else {
+    out.Put(first ? kRowVersion : kCountsVersion);
+  }
   out.Put(counts.now_ms);
   out.Put(counts.last_session);
   out.Put(counts.last_outbox);
@@ -100,6 +109,7 @@ std::string_view EncodeRow(FieldWriter& out, const ShardCounts& counts) {
 
 Status DecodeRow(std::string_view value, ShardCounts& counts) {
   const auto read = [&](std::uint8_t version, FieldReader& in) {
+    if (version == kLimitsVersion) Read(in, counts.limits.emplace());
     counts.now_ms = in.Get<std::uint64_t>();
     counts.last_session = in.Get<std::uint64_t>();
     counts.last_outbox = in.Get<std::uint64_t>();
@@ -117,7 +127,7 @@ Status DecodeRow(std::string_view value, ShardCounts& counts) {
       }
     }
   };
-  return DecodeVersions("a shard's numbers", value, kCountsVersion, read);
+  return DecodeVersions("a shard's numbers", value, kLimitsVersion, read);
 }
 
 // ---- Sessions -----------------------------------------------------------------------------------
@@ -211,18 +221,24 @@ Status DecodeRow(std::string_view value, KeptReplay& replay) {
 // ---- Queues -------------------------------------------------------------------------------------
 
 std::string_view EncodeRow(FieldWriter& out, const QueueHead& head) {
-  Begin(out);
+  out.Clear();
+  out.Put(head.dropped == 0 ? kRowVersion : kDroppedVersion);
   out.Put(head.last_sequence);
   out.Put(head.sent_up_to);
+  if (head.dropped != 0) out.Put(head.dropped);
   return out.text();
 }
 
 Status DecodeRow(std::string_view value, QueueHead& head) {
-  return DecodeFields("a queue's index", value, [&](FieldReader& in) {
+  const auto read = [&](std::uint8_t version, FieldReader& in) {
     head.last_sequence = in.Get<std::uint64_t>();
     head.sent_up_to = in.Get<std::uint64_t>();
     in.Demand(head.sent_up_to <= head.last_sequence);
-  });
+    if (version != kDroppedVersion) return;
+    head.dropped = in.Get<std::uint64_t>();
+    in.Demand(head.dropped != 0);
+  };
+  return DecodeVersions("a queue's index", value, kDroppedVersion, read);
 }
 
 std::string_view EncodeRow(FieldWriter& out, std::span<const QueuedMessage> block) {

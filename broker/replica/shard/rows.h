@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -42,6 +43,7 @@ struct ShardCounts {
   std::uint64_t last_session = 0;
   std::uint64_t last_outbox = 0;
   std::map<SourceId, Taken> taken;
+  std::optional<SessionLimits> limits = std::nullopt;  // of the last LimitsEntry
 };
 
 std::string_view EncodeRow(FieldWriter& out, const ShardCounts& counts);

@@ -74,6 +74,7 @@ const QueuedMessage* SessionQueue::Find(std::uint64_t sequence) const {
 void SessionQueue::AddTo(StateHash& hash) const {
   hash.Add(last_sequence_);
   hash.Add(sent_up_to_);
+  if (dropped_ != 0) hash.Add(dropped_);
   hash.Add(messages_.size());
   for (const QueuedMessage& message : messages_.view()) {
     hash.Add(message.sequence);

@@ -27,6 +27,7 @@ namespace tern::replica {
 struct QueueHead {
   std::uint64_t last_sequence = 0;
   std::uint64_t sent_up_to = 0;
+  std::uint64_t dropped = 0;
 };
 // So many messages stand in one row of the index.
 inline constexpr std::uint64_t kQueueBlock = 64;
@@ -46,6 +47,7 @@ class SessionQueue {
   // Gives the message the next sequence number and appends it, unless the limits say otherwise. Its
   // cost and number are set here. The first `in_flight_max` messages make no room for it.
   Pushed Push(QueuedMessage message, const QueueLimits& limits, std::size_t in_flight_max);
+  void CountDropped(std::uint64_t messages) { dropped_ += messages; }
   // Each false when there is no such message (any more).
   bool Finish(std::uint64_t sequence);
   bool Receive(std::uint64_t sequence);
@@ -90,6 +92,8 @@ class SessionQueue {
   [[nodiscard]] const QueuedMessage* Find(std::uint64_t sequence) const;
   [[nodiscard]] std::uint64_t sent_up_to() const { return sent_up_to_; }
   [[nodiscard]] std::uint64_t last_sequence() const { return last_sequence_; }
+  // Messages that the limits have dropped since the session began.
+  [[nodiscard]] std::uint64_t dropped() const { return dropped_; }
   // Up to here messages are rows for good.
   [[nodiscard]] std::uint64_t stored_up_to() const { return stored_up_to_; }
   void AddTo(StateHash& hash) const;
@@ -119,6 +123,7 @@ class SessionQueue {
   bool head_given_ = false;
   std::uint64_t last_sequence_ = 0;
   std::uint64_t sent_up_to_ = 0;
+  std::uint64_t dropped_ = 0;
   std::uint64_t waiting_bytes_ = 0;
   std::uint32_t waiting_ = 0;
 };

@@ -36,7 +36,7 @@ std::span<const QueuedMessage> SessionQueue::Block(std::uint64_t block) const {
 
 void SessionQueue::Give(SessionId session, table::Batch& batch, FieldWriter& out,
                         std::vector<std::uint64_t>& gone) {
-  if (last_sequence_ == 0) return;  // it never had a message, and has no row
+  if (last_sequence_ == 0 && dropped_ == 0) return;  // it never had a message, and has no row
   std::vector<std::uint64_t> blocks;
   for (const std::uint64_t sequence : gone_) {
     batch.Delete(Table::kQueues, table::QueueKey(Number(session), sequence));
@@ -52,7 +52,7 @@ void SessionQueue::Give(SessionId session, table::Batch& batch, FieldWriter& out
   }
   given_up_to_ = last_sequence_;
   batch.Put(Table::kQueueIndex, table::SessionKey(Number(session)),
-            EncodeRow(out, QueueHead{last_sequence_, sent_up_to_}));
+            EncodeRow(out, QueueHead{last_sequence_, sent_up_to_, dropped_}));
   head_given_ = true;
 
   std::sort(blocks.begin(), blocks.end());
@@ -99,6 +99,7 @@ void SessionQueue::Clear(SessionId session) {
   messages_.Clear();
   gone_ = {};
   given_up_to_ = stored_up_to_ = away_up_to_ = last_sequence_ = sent_up_to_ = waiting_bytes_ = 0;
+  dropped_ = 0;
   waiting_ = 0;
   head_given_ = false;
 }
@@ -147,6 +148,7 @@ std::uint64_t SessionQueue::AwayFrom(std::uint64_t from) const {
 void SessionQueue::LoadHead(const QueueHead& head) {
   last_sequence_ = given_up_to_ = stored_up_to_ = away_up_to_ = head.last_sequence;
   sent_up_to_ = head.sent_up_to;
+  dropped_ = head.dropped;
   head_given_ = true;
 }
 

@@ -18,6 +18,7 @@ void Applied::Clear() {
   sequences.clear();
   ended.clear();
   lost.clear();
+  overflows.clear();
   outcome = Outcome::kDone;
   session = {};
   session_present = durable = fresh = false;
@@ -108,10 +109,12 @@ void Shard::SessionEnded(SessionRecord& record) {
 void Shard::Do(const SubscribeEntry& subscribe) {
   SessionRecord* record = Session(subscribe.session);
   if (record == nullptr) return;
+  const std::uint32_t limit =
+      logged_limits_ ? logged_limits_->subscriptions : limits_.subscriptions;
   for (const SubscribeEntry::Item& item : subscribe.items) {
     const auto found = record->subscriptions.find(item.filter);
     const bool existed = found != record->subscriptions.end();
-    if (!existed && record->subscriptions.size() >= limits_.subscriptions) {
+    if (!existed && record->subscriptions.size() >= limit) {
       applied_->codes.push_back(Reason::kQuotaExceeded);
       applied_->outcome = Applied::Outcome::kRefused;
       continue;
@@ -269,12 +272,18 @@ void Shard::Do(const ReplayEntry& replay) {
 }
 
 void Shard::Push(SessionRecord& record, QueuedMessage message) {
+  const QueueLimits& limits = logged_limits_ ? logged_limits_->queue : limits_.queue;
   const SessionQueue::Pushed pushed =
-      record.queue.Push(std::move(message), limits_.queue, record.in_flight_max());
+      record.queue.Push(std::move(message), limits, record.in_flight_max());
   sessions_.Touch(record, Part::kQueue);
   applied_->sequences.push_back(pushed.sequence);
   applied_->queued += pushed.sequence != 0 ? 1 : 0;
-  applied_->queue_full += pushed.dropped + (pushed.sequence != 0 ? 0 : 1);
+  const std::uint64_t dropped = pushed.dropped + (pushed.sequence != 0 ? 0 : 1);
+  if (dropped == 0) return;
+  applied_->queue_full += dropped;
+  applied_->overflows.push_back({record.id, dropped});
+  // The count is stored and hashed. A LimitsEntry proves that every replica does the same.
+  if (logged_limits_) record.queue.CountDropped(dropped);
 }
 
 void Shard::Do(const AcknowledgeEntry& acknowledge) {

@@ -33,7 +33,8 @@
 
 namespace tern::replica {
 
-// The same on every replica of a shard, or their states differ.
+// `queue` and `subscriptions` come from this node's configuration. They apply only until the first
+// LimitsEntry, that is, to entries written in cluster format 5 or older.
 struct ShardLimits {
   QueueLimits queue{10'000, std::uint64_t{64} << 20, config::QueueFull::kRejectNewest};
   std::uint32_t subscriptions = 10'000;  // of one session
@@ -56,6 +57,10 @@ struct Applied {
     kStale,    // it does not fit the state any more: nothing changed
     kRefused,  // a limit: see `codes`
   };
+  struct Overflow {
+    SessionId session;
+    std::uint64_t dropped = 0;
+  };
   static constexpr std::uint64_t kHadBefore = UINT64_MAX;
 
   Outcome outcome = Outcome::kDone;
@@ -70,6 +75,7 @@ struct Applied {
   std::vector<std::uint64_t> sequences;
   std::vector<EndedSession> ended;  // open, close, pass time, lose connections
   std::vector<SessionId> lost;      // lose connections: whose they were
+  std::vector<Overflow> overflows;  // enqueue, replay: the sessions behind `queue_full`
   std::uint64_t queued = 0;         // enqueue, replay: queues that it entered
   std::uint64_t queue_full = 0;     // messages dropped, by reason
   std::uint64_t session_ended = 0;
@@ -132,6 +138,8 @@ class Shard {
   [[nodiscard]] const ShardOutbox& outbox() const { return outbox_; }
   [[nodiscard]] const ShardTotals& totals() const { return young_.totals; }
   [[nodiscard]] std::uint64_t now_ms() const { return now_ms_; }
+  // Of the last LimitsEntry; empty if there has been none.
+  [[nodiscard]] const std::optional<SessionLimits>& logged_limits() const { return logged_limits_; }
   // Equal for equal states with the same messages in memory. Walks over everything.
   [[nodiscard]] std::uint64_t Hash() const;
 
@@ -151,6 +159,7 @@ class Shard {
   void Do(const LoseConnectionsEntry& lose);
   void Do(const CompareEntry& compare);
   void Do(const PickEntry& pick);
+  void Do(const LimitsEntry& entry) { logged_limits_ = entry.limits; }
 
   // What is no session and no retained message; of the outbox so many items.
   void AddRest(StateHash& hash, std::size_t outbox_items) const;
@@ -172,6 +181,7 @@ class Shard {
   [[nodiscard]] session::MessageRef Keep(const mqtt::MessageView& message) const;
 
   const ShardLimits limits_;
+  std::optional<SessionLimits> logged_limits_;
   YoungRows young_;  // before all that counts in it
   SessionRecords sessions_;
   RetainedValues retained_;

@@ -49,6 +49,12 @@ void Shard::AddRest(StateHash& hash, std::size_t outbox_items) const {
       hash.Add(picked.group);
     }
   }
+  if (!logged_limits_) return;
+  hash.Add(logged_limits_->queue.messages);
+  hash.Add(logged_limits_->queue.bytes);
+  hash.Add(
+      static_cast<std::uint8_t>(logged_limits_->queue.when_full == config::QueueFull::kDropOldest));
+  hash.Add(logged_limits_->subscriptions);
 }
 
 void Shard::Do(const CompareEntry& compare) {

@@ -16,9 +16,9 @@ void Shard::Checkpoint(table::Batch& batch) {
   sessions_.Give(batch, out);
   retained_.Give(batch, out);
   outbox_.Give(batch, out);
-  batch.Put(
-      Table::kShard, {},
-      EncodeRow(out, ShardCounts{now_ms_, sessions_.last_id(), outbox_.last_number(), taken_}));
+  batch.Put(Table::kShard, {},
+            EncodeRow(out, ShardCounts{now_ms_, sessions_.last_id(), outbox_.last_number(), taken_,
+                                       logged_limits_}));
 }
 
 void Shard::CheckpointDone(bool durable) {
@@ -38,6 +38,7 @@ Status Shard::Load(const table::Engine& engine, table::ShardId shard, bool with_
   if (status.ok()) status = outbox_.Load(engine, shard, counts.last_outbox);
   if (status.ok() && with_messages) status = BringAll(engine, shard);
   now_ms_ = counts.now_ms;
+  logged_limits_ = counts.limits;
   taken_ = std::move(counts.taken);
   return status;
 }

@@ -29,12 +29,13 @@ enum class Fault : std::uint8_t {
   kOutboxUnnumbered,  // what a shard publishes itself is not recognised when it comes again
   kRetainedUnstored,  // a retained message is matched before its value is stored
   kStatesUncompared,  // replicas do not look whether they have the same state
+  kLocalLimits,       // each replica applies the limits of its own configuration
   kLeadersTime,       // entries have the time of the leader's clock, not the shard's own
   // Limits.
   kQueuePushesBack,     // a publisher is not read while a queue that it fills is full
   kUnreleasedPushBack,  // nor while a window of its QoS 2 messages waits for PUBREL
 };
-inline constexpr std::array<std::string_view, 19> kFaultNames = {
+inline constexpr std::array<std::string_view, 20> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -51,6 +52,7 @@ inline constexpr std::array<std::string_view, 19> kFaultNames = {
     "outbox-unnumbered",
     "retained-unstored",
     "states-uncompared",
+    "local-limits",
     "leaders-time",
     "queue-pushes-back",
     "unreleased-push-back",

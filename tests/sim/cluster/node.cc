@@ -131,6 +131,9 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   if (Lacks(Fault::kStatesUncompared)) {
     cluster.formats = directory::FormatVersion(life::kComparesStates.raw() - 1);
   }
+  if (Lacks(Fault::kLocalLimits)) {
+    cluster.formats = directory::FormatVersion(life::kLogsLimits.raw() - 1);
+  }
   cluster_ = std::make_unique<node::ClusterNode>(
       [&](life::FrontDesk& desk) {
         desk_ = &desk;

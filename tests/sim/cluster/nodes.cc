@@ -125,8 +125,10 @@ void Nodes::Silent(std::size_t place) {
 
 void Nodes::Start(std::size_t place) {
   Host& host = *hosts_[place];
+  NodeOptions options = options_.each;
+  if (host.settings) options.settings = *host.settings;
   host.node = std::make_unique<Node>(net_, *host.disk, node::Membership{*host.record, host.self},
-                                     options_.each, rng_.Fork());
+                                     options, rng_.Fork());
   host.look_at = now_ + kLookEvery;
   host.end_by = UINT64_MAX;
   host.lives_ended = 0;

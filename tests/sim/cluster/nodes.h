@@ -65,6 +65,10 @@ class Nodes : public mqtt::Play {
   void Kill(std::size_t place, Micros away);
   // It ends in order, and starts again after so long.
   void Stop(std::size_t place, Micros away);
+  // Takes effect at the node's next start.
+  void Configure(std::size_t place, const config::Mqtt& settings) {
+    hosts_[place]->settings = settings;
+  }
   void Pause(std::size_t place, Micros length);
   void Resume(std::size_t place);
   // A node that is outside comes, with an empty disk.
@@ -86,7 +90,8 @@ class Nodes : public mqtt::Play {
         : self(std::move(who)), disk(std::make_unique<Disk>(self.name)) {}
     life::Founder self;
     std::unique_ptr<Disk> disk;
-    std::optional<life::Record> record;  // of those who were there when it came; nothing: it asks
+    std::optional<life::Record> record;    // of those who were there when it came; nothing: it asks
+    std::optional<config::Mqtt> settings;  // nothing: those of Options::each
     bool outside = false;
     std::unique_ptr<Node> node;
     Micros start_at = 0;         // while there is no node

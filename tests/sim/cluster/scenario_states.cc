@@ -39,6 +39,37 @@ void LeaderGoesWrong(Scene& s) {
   s.Until("somebody leads", [&] { return s.AllServe(); });
 }
 
+// A rolling change of mqtt.max_queued_messages has reached both followers and not the leader.
+void ChangeLimitsNodeByNode(Scene& s) {
+  constexpr std::uint32_t kLowerLimit = 2;
+  config::Mqtt lower;
+  lower.max_queued_messages = kLowerLimit;
+  for (const Place follower : {s.other(0), s.other(1)}) {
+    s.Configure(follower, lower);
+    s.Kill(follower);
+    s.Until("it is back", [&] { return s.AllServe(); });
+    s.Run(2 * kSecond);
+  }
+  s.Expect(s.Leads(s.leader()), "the leader is the same");
+  Actor& subscriber = s.Enter("subscriber", s.other(1), Session::kDurable);
+  subscriber.Wants("t", 1);
+  Actor& publisher = s.Enter("publisher", s.other(1));
+  s.Until("both are there", [&] { return subscriber.subscribed() && publisher.up(); });
+  s.Run(kSecond);
+  subscriber.Dies();
+  for (std::uint32_t sent = 0; sent < 3 * kLowerLimit; ++sent) publisher.Says("t", 1);
+  s.Until("the messages are acknowledged", [&] { return publisher.heard(); });
+  s.Kill(s.other(0));  // It replays its journal under the lower limit.
+  s.Until("it is back", [&] { return s.AllServe(); });
+  s.Run(3 * kSecond);  // Every shard is compared.
+  s.Promise("G1", "no replica has diverged", [&] {
+    return !s.HasDiverged(s.leader()) && !s.HasDiverged(s.other(0)) && !s.HasDiverged(s.other(1));
+  });
+  s.Kill(s.leader(), 5 * kSecond);
+  s.Until("another node leads", [&] { return s.Leads(s.other(0)) || s.Leads(s.other(1)); });
+  subscriber.Returns();
+}
+
 }  // namespace
 
 std::vector<Scenario> StateScenarios() {
@@ -53,6 +84,11 @@ std::vector<Scenario> StateScenarios() {
        3,
        {{Fault::kStatesUncompared, "G1 lost"}},
        LeaderGoesWrong},
+      {"rolling-change-of-limits",
+       "the followers are configured with a lower queue limit than the leader",
+       3,
+       {{Fault::kLocalLimits, "G1 lost"}},
+       ChangeLimitsNodeByNode},
   };
 }
 

@@ -53,6 +53,7 @@ class Scene final : private Nodes {
 
   // Nodes.
   void Kill(Place node, Micros away = kSecond) { Nodes::Kill(node, away); }
+  using Nodes::Configure;
   using Nodes::Dismiss;
   using Nodes::IsOutside;
   using Nodes::Join;
@@ -66,6 +67,9 @@ class Scene final : private Nodes {
   [[nodiscard]] bool Mended(Place node) const {
     const snapshot::ComparisonCounters& compared = At(node)->compared();
     return compared.wrong.Value() != 0 && compared.mending.Value() == 0;
+  }
+  [[nodiscard]] bool HasDiverged(Place node) const {
+    return At(node)->compared().wrong.Value() != 0;
   }
   // Between a look at its clock and what it then does; `meanwhile` throws nothing.
   void PauseInTurn(Place node, const std::function<void()>& meanwhile);

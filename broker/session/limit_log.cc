@@ -1,0 +1,91 @@
+#include "broker/session/limit_log.h"
+
+#include <chrono>
+#include <cstddef>
+
+#include "storage/base/log.h"
+
+namespace tern::session {
+namespace {
+
+// Empty for reasons that are logged elsewhere or are normal protocol behaviour.
+std::string_view DescribeSubscriberDrop(DropReason reason) {
+  switch (reason) {
+    case DropReason::kQueueFull:
+      return "messages dropped: the session's queue is full; let the client read faster, or raise "
+             "mqtt.max_queued_messages and mqtt.max_queued_bytes";
+    case DropReason::kSlowSubscriber:
+      return "QoS 0 messages dropped: the client reads too slowly; use QoS 1, or raise "
+             "mqtt.output_high_water";
+    case DropReason::kTooLarge:
+      return "messages dropped: they exceed the client's Maximum Packet Size; raise it in the "
+             "client's CONNECT";
+    default:
+      return {};
+  }
+}
+
+struct LoopDropText {
+  DropReason reason;
+  std::string_view text;
+};
+constexpr std::array<LoopDropText, 3> kLoopDropTexts = {{
+    {DropReason::kHandoffFull,
+     "QoS 0 messages dropped: another thread or node is overloaded or unreachable; check CPU load "
+     "and the cluster network"},
+    {DropReason::kQuota,
+     "messages refused: the retained store is full, or they have too many user properties; see "
+     "mqtt.retain_max_messages, mqtt.retain_max_bytes and mqtt.max_user_properties"},
+    {DropReason::kLeaderChanged,
+     "unacknowledged messages of disconnected publishers dropped at a leader change; publishers "
+     "should wait for the acknowledgement"},
+}};
+
+// Returns the drops since the last line, and starts the next interval.
+std::uint64_t TakeUnloggedDrops(SubscriberDrops::Count& count, std::uint64_t now_ms) {
+  const std::uint64_t unlogged = count.total - count.logged;
+  count.logged = count.total;
+  count.next_line_ms = now_ms + LimitLog::kIntervalMs;
+  return unlogged;
+}
+
+}  // namespace
+
+void LimitLog::RecordDrop(std::unique_ptr<SubscriberDrops>& drops, DropReason reason,
+                          std::uint64_t count, std::string_view client_id, std::uint64_t now_ms) {
+  const std::string_view text = DescribeSubscriberDrop(reason);
+  if (text.empty()) return;
+  if (drops == nullptr) drops = std::make_unique<SubscriberDrops>();
+  SubscriberDrops::Count& of_reason = drops->by_reason[static_cast<std::size_t>(reason)];
+  of_reason.total += count;
+  if (now_ms < of_reason.next_line_ms) return;
+  log::LineLimit& lines = reason == DropReason::kQueueFull ? queue_lines_ : other_lines_;
+  const auto admitted = lines.Admit(std::chrono::milliseconds(now_ms));
+  if (!admitted) return;
+  log::Warn(text, {{"client", client_id},
+                   {"reason", ToString(reason)},
+                   {"dropped", TakeUnloggedDrops(of_reason, now_ms)},
+                   {"suppressed", admitted->suppressed}});
+}
+
+void LimitLog::RecordRefusedSubscription(std::string_view client_id, std::uint64_t now_ms) {
+  const auto admitted = other_lines_.Admit(std::chrono::milliseconds(now_ms));
+  if (!admitted) return;
+  log::Warn(
+      "subscription refused: the session has too many; unsubscribe from others, or raise "
+      "mqtt.max_subscriptions",
+      {{"client", client_id}, {"suppressed", admitted->suppressed}});
+}
+
+void LimitLog::ReportLoopDrops(const Counters& counters, std::uint64_t now_ms) {
+  for (const LoopDropText& drop : kLoopDropTexts) {
+    const auto index = static_cast<std::size_t>(drop.reason);
+    SubscriberDrops::Count& count = loop_drops_[index];
+    count.total = counters.dropped[index].Value();
+    if (count.total == count.logged || now_ms < count.next_line_ms) continue;
+    log::Warn(drop.text,
+              {{"reason", ToString(drop.reason)}, {"dropped", TakeUnloggedDrops(count, now_ms)}});
+  }
+}
+
+}  // namespace tern::session
