@@ -9,5 +9,6 @@ tern_library(tern_admission
     flapping.cc
     guard.cc
     memory_watch.cc
+    process_limits.cc
   DEPS tern_base tern_net
   LIBS OpenSSL::Crypto)

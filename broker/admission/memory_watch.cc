@@ -3,10 +3,10 @@
 #include <malloc.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <fstream>
 #include <utility>
 
+#include "broker/admission/process_limits.h"
 #include "storage/base/log.h"
 
 namespace tern::admission {
@@ -17,13 +17,6 @@ constexpr std::uint64_t kEnterHigh = 80;
 constexpr std::uint64_t kLeaveHigh = 70;
 constexpr std::uint64_t kEnterFull = 95;
 constexpr std::uint64_t kLeaveFull = 88;
-
-// The number in a file of the control group; SIZE_MAX where there is none ("max", no such file).
-std::uint64_t NumberIn(const char* path) {
-  std::ifstream in(path);
-  std::uint64_t number = 0;
-  return in >> number ? number : UINT64_MAX;
-}
 
 // The second number of /proc/self/statm, in pages.
 std::uint64_t ResidentBytes() {
@@ -45,11 +38,7 @@ Pressure LevelAt(std::uint64_t used, std::uint64_t budget, Pressure before) noex
 
 std::uint64_t BudgetOf(std::uint64_t setting) {
   if (setting != 0) return setting;
-  const auto machine = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
-                       static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  const std::uint64_t limit = std::min({machine, NumberIn("/sys/fs/cgroup/memory.max"),
-                                        NumberIn("/sys/fs/cgroup/memory/memory.limit_in_bytes")});
-  return limit / 4 * 3;
+  return ReadProcessLimits().memory_bytes / 4 * 3;
 }
 
 MemoryWatch::Memory MemoryWatch::OfProcess() {

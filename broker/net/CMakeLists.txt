@@ -15,6 +15,7 @@ tern_library(tern_net
     network.cc
     output.cc
     partial_input.cc
+    peer_deadlines.cc
     placement.cc
     poller.cc
     proxy_header.cc

@@ -68,7 +68,7 @@ Acceptor::Acceptor(const std::vector<Reactor*>& reactors, AcceptorOptions option
                    std::vector<Handshaker*> handshakers)
     : Loop(0, "acceptor", LoopOptions{.events_per_turn = 64}),
       options_(options),
-      reception_(options.door),
+      reception_(options.door, options.client_fd_limit),
       placement_(reactors),
       handshakers_(std::move(handshakers)),
       handshake_batches_(handshakers_.size()),
@@ -216,7 +216,7 @@ void Acceptor::Shed(Listener& listener, int fd) {
   for (std::size_t i = 0; i < options_.shed_per_rest; ++i) {
     const int accepted = ::accept4(fd, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (accepted < 0) break;
-    listener.counters().refused_descriptors.Add();
+    listener.RecordNoDescriptor(now_ms());
     ::close(accepted);
   }
   reserved_fd_ = OpenReserved();

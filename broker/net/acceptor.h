@@ -41,6 +41,9 @@ struct AcceptorOptions {
   std::uint32_t rest_ms = 100;
   // Asked for each connection; outlives the acceptor. Null: everybody is welcome.
   Door* door = nullptr;
+  // A connection whose descriptor has this number or a higher one is closed at once, which keeps
+  // those descriptors for the rest of the process.
+  std::uint32_t client_fd_limit = UINT32_MAX;
 };
 
 class Acceptor final : public Loop, private Porter, private TimerOwner {

@@ -40,7 +40,7 @@ class Handshaker::Opening final : private TimerOwner {
         ticket(std::move(the_ticket)),
         home_(home),
         deadline_(*this) {
-    home.ArmAfter(deadline_, ticket.listener()->options().handshake_timeout_ms);
+    home.ArmDeadline(deadline_, home.now_ms() + ticket.listener()->options().handshake_timeout_ms);
   }
 
   void Linger(std::uint32_t linger_ms) {

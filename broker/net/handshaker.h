@@ -63,6 +63,7 @@ class Handshaker final : public Loop {
  protected:
   void OnEvents(std::span<const epoll_event> events) override;
   void EndTurn() override;
+  [[nodiscard]] std::size_t CountSockets() const override { return openings_.size(); }
   void OnStop() override;
 
  private:

@@ -14,6 +14,7 @@
 
 #include "broker/net/address.h"
 #include "storage/base/check.h"
+#include "storage/base/log.h"
 
 namespace tern::net {
 namespace {
@@ -144,6 +145,16 @@ std::uint32_t Listener::TakeAtOnce(std::uint64_t turn) noexcept {
 Listener::~Listener() {
   Close();
   for (const int fd : sockets_) ::close(fd);
+}
+
+void Listener::RecordNoDescriptor(std::uint64_t now_ms) {
+  counters_.refused_descriptors.Add();
+  const auto line = no_descriptor_log_.Admit(std::chrono::milliseconds(now_ms));
+  if (!line) return;
+  log::Warn(
+      "connection refused: no file descriptor is left for clients; raise the hard limit on open "
+      "files (ulimit -n, LimitNOFILE, --ulimit nofile)",
+      {{"listener", bind()}, {"suppressed", line->suppressed}});
 }
 
 void Listener::Close() noexcept {

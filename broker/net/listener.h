@@ -17,6 +17,7 @@
 #include "broker/net/listener_state.h"
 #include "broker/net/loop.h"
 #include "broker/net/unix_socket_file.h"
+#include "storage/base/line_limit.h"
 #include "storage/base/token_bucket.h"
 
 namespace tern::net {
@@ -70,6 +71,9 @@ class Listener {
     return connects_.TryTake({.per_second = state()->options().connect_rate}, now_ms);
   }
 
+  // Home: counts and logs a connection that is closed at once for want of a file descriptor.
+  void RecordNoDescriptor(std::uint64_t now_ms);
+
   // Nobody can connect any more, and whoever accepts is told; what waits in the backlog is reset by
   // the kernel. The file of a Unix domain socket goes.
   void Close() noexcept;
@@ -89,6 +93,7 @@ class Listener {
   std::unique_ptr<UnixSocketFile> file_;  // Of a Unix domain socket.
   ListenerCounters counters_;
   TokenBucket connects_;
+  log::LineLimit no_descriptor_log_{1};
 };
 
 }  // namespace tern::net

@@ -31,7 +31,8 @@ Loop::Loop(std::uint32_t id, std::string name, LoopOptions options)
       poller_(options.events_per_turn),
       now_ns_(clock_ns_()),
       turn_end_ns_(now_ns_),
-      timers_(now_ns_ / 1'000'000) {}
+      timers_(now_ns_ / 1'000'000),
+      deadlines_(now_ns_ / 1'000'000) {}
 
 Loop::~Loop() {
   TERN_CHECK(!thread_.joinable(), "a loop is joined before it is destroyed");
@@ -66,6 +67,7 @@ void Loop::Join() {
 }
 
 void Loop::Run() {
+  turn_end_ns_ = clock_ns_();  // The time before the start is no stall.
   while (!stopping_ || !CanEnd()) RunTurn(-1);
 }
 
@@ -74,14 +76,15 @@ Loop* Loop::Current() noexcept {
 }
 
 std::uint64_t Loop::NextTimerMs() noexcept {
-  return timers_.NextWork().value_or(UINT64_MAX);
+  return std::min(timers_.NextWork().value_or(UINT64_MAX),
+                  deadlines_.NextWork().value_or(UINT64_MAX));
 }
 
 int Loop::WaitTime(int max_wait_ms) noexcept {
   if (max_wait_ms == 0 || again_ || HasWork() || inbox_.HasWork()) return 0;
-  const std::optional<std::uint64_t> next_ms = timers_.NextWork();
-  if (!next_ms) return max_wait_ms;
-  const std::uint64_t next_ns = *next_ms * 1'000'000;
+  const std::uint64_t next_ms = NextTimerMs();
+  if (next_ms == UINT64_MAX) return max_wait_ms;
+  const std::uint64_t next_ns = next_ms * 1'000'000;
   if (next_ns <= turn_end_ns_) return 0;
   // Rounded up: waking a moment too early would mean an empty turn.
   const std::uint64_t wait_ms = (next_ns - turn_end_ns_ + 999'999) / 1'000'000;
@@ -111,6 +114,21 @@ std::span<const epoll_event> Loop::Wait(int timeout_ms) {
   return events;
 }
 
+void Loop::RecordWait(std::uint64_t start_ms, int timeout_ms) {
+  // Where in an interrupted wait the process was stopped is unknown, so all of it counts.
+  const std::uint64_t waited_ms = now_ms() - start_ms;
+  std::uint64_t lost_ms = waited_ms;
+  if (!poller_.interrupted()) {
+    lost_ms -=
+        timeout_ms < 0 ? waited_ms : std::min(waited_ms, static_cast<std::uint64_t>(timeout_ms));
+    // epoll reports ready sockets in turn, so deadlines fire even if every batch is full. One batch
+    // more is for listeners and the wake-up descriptor.
+    deadlines_.RecordPoll(start_ms,
+                          poller_.truncated() ? CountSockets() / options_.events_per_turn + 2 : 1);
+  }
+  if (lost_ms >= PeerDeadlines::kStallMs) deadlines_.StartGrace(now_ms(), lost_ms);
+}
+
 void Loop::BeginTurns() {
   now_ns_ = clock_ns_();
   for (TurnHook* hook : hooks_) hook->AfterSleep();
@@ -125,7 +143,10 @@ void Loop::RunTurn(int max_wait_ms) {
   current_loop = this;
   const int timeout_ms = WaitTime(max_wait_ms);
   again_ = false;
-  Turn(Wait(timeout_ms));
+  const std::uint64_t wait_start_ms = turn_end_ns_ / 1'000'000;
+  const std::span<const epoll_event> events = Wait(timeout_ms);
+  RecordWait(wait_start_ms, timeout_ms);
+  Turn(events);
 }
 
 bool Loop::TurnAsGuest() {
@@ -155,6 +176,7 @@ void Loop::Turn(std::span<const epoll_event> events) {
   loop_counters_.tasks.Add(inbox_.Run(options_.tasks_per_turn));
   AfterInbox();
   if (!timers_.Advance(now_ms(), options_.timers_per_turn)) again_ = true;
+  if (!deadlines_.FireDue(options_.timers_per_turn)) again_ = true;
   AfterTimers();
   for (std::size_t i = 0; i < hooks_.size(); ++i) {
     if (hooks_[i]->OnTurn(now_ms())) again_ = true;
@@ -164,6 +186,9 @@ void Loop::Turn(std::span<const epoll_event> events) {
   turn_end_ns_ = clock_ns_();
   loop_counters_.turns.Add();
   const std::uint64_t turn_ns = turn_end_ns_ - now_ns_;
+  if (turn_ns >= PeerDeadlines::kStallMs * 1'000'000) {
+    deadlines_.StartGrace(turn_end_ns_ / 1'000'000, turn_ns / 1'000'000);
+  }
   loop_counters_.turn_seconds.Observe(static_cast<double>(turn_ns) * 1e-9);
   for (std::size_t i = 0; i < hooks_.size(); ++i) hooks_[i]->AfterTurn(turn_ns);
 }

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "broker/net/inbox.h"
+#include "broker/net/peer_deadlines.h"
 #include "broker/net/poller.h"
 #include "broker/net/task.h"
 #include "broker/net/timer_wheel.h"
@@ -112,6 +113,8 @@ class Loop {
   void ArmAfter(Timer& timer, std::uint64_t delay_ms) noexcept {
     timers_.Arm(timer, now_ms() + delay_ms);
   }
+  // For a timer that ends a connection because its peer was too slow; see PeerDeadlines.
+  void ArmDeadline(Timer& timer, std::uint64_t due_ms) noexcept { deadlines_.Arm(timer, due_ms); }
 
   // Home thread or before Start(). The hook must stay until it is removed or the loop is joined.
   void AddTurnHook(TurnHook& hook) { hooks_.push_back(&hook); }
@@ -154,6 +157,8 @@ class Loop {
   virtual void EndTurn() {}
   // Asked before waiting: something is left to do at once.
   [[nodiscard]] virtual bool HasWork() const { return false; }
+  // An upper bound on the connections in this loop's epoll set.
+  [[nodiscard]] virtual std::size_t CountSockets() const { return 0; }
   // Called once, on the home thread, when the request to stop arrives.
   virtual void OnStop() {}
   // Asked after each turn since then; the loop ends when true.
@@ -166,6 +171,7 @@ class Loop {
   }
 
   [[nodiscard]] Poller& poller() noexcept { return poller_; }
+  [[nodiscard]] PeerDeadlines& deadlines() noexcept { return deadlines_; }
   // For destructors of subclasses whose tasks refer to them: destroys what never ran.
   void DropTasks() noexcept { inbox_.Clear(); }
 
@@ -176,6 +182,7 @@ class Loop {
   int WaitTime(int max_wait_ms) noexcept;
   std::uint64_t NextTimerMs() noexcept;
   std::span<const epoll_event> Wait(int timeout_ms);
+  void RecordWait(std::uint64_t start_ms, int timeout_ms);
   void BeginTurns();
   void LeaveTurns();
   void Turn(std::span<const epoll_event> events);
@@ -192,6 +199,7 @@ class Loop {
   std::uint64_t now_ns_;
   std::uint64_t turn_end_ns_;
   TimerWheel timers_;
+  PeerDeadlines deadlines_;
   std::vector<TurnHook*> hooks_;
   std::atomic<Turner> turner_{Turner::kHomeThread};
   // When the timer is due for which the home thread wakes up by itself.

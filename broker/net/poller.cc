@@ -72,6 +72,8 @@ void Poller::Wake() noexcept {
 std::span<const epoll_event> Poller::Wait(int timeout_ms) noexcept {
   const int count =
       ::epoll_wait(epoll_fd_, events_.data(), static_cast<int>(events_.size()), timeout_ms);
+  interrupted_ = count < 0;
+  truncated_ = count == static_cast<int>(events_.size());
   if (count <= 0) {
     TERN_CHECK(count == 0 || errno == EINTR, "epoll_wait works on a valid set");
     return {};

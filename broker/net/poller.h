@@ -44,6 +44,11 @@ class Poller {
   // Waits at most `timeout_ms` (-1: without end, 0: not at all). The events are valid until the
   // next call; a wake-up is not among them.
   std::span<const epoll_event> Wait(int timeout_ms) noexcept;
+  // The last Wait() ended early because the process was stopped and continued, or got a signal. It
+  // returned no events, although sockets may be ready.
+  [[nodiscard]] bool interrupted() const noexcept { return interrupted_; }
+  // The last Wait() filled its batch, so more sockets may be ready.
+  [[nodiscard]] bool truncated() const noexcept { return truncated_; }
 
  private:
   static constexpr std::uint64_t kWakeKey = ~std::uint64_t{0};
@@ -53,6 +58,8 @@ class Poller {
   int epoll_fd_;
   int wake_fd_;
   std::vector<epoll_event> events_;
+  bool interrupted_ = false;
+  bool truncated_ = false;
 };
 
 }  // namespace tern::net

@@ -128,7 +128,14 @@ void Reactor::OnEvents(std::span<const epoll_event> events) {
 }
 
 void Reactor::ReadReady() {
-  if (!MayServe()) return;
+  if (!MayServe()) {
+    if (!suspended_since_ms_) suspended_since_ms_ = now_ms();
+    return;
+  }
+  if (suspended_since_ms_) {
+    deadlines().StartGrace(now_ms(), now_ms() - *suspended_since_ms_);
+    suspended_since_ms_.reset();
+  }
   work_.swap(ready_);
   for (const ConnectionHandle handle : work_) {
     Connection* connection = FindAny(handle);
@@ -210,7 +217,8 @@ void Reactor::EndClosing() {
 }
 
 void Reactor::OnStop() {
-  ArmAfter(stop_deadline_, options_.stop_linger_ms);
+  // A deadline, so that it keeps its order with those of lingering connections.
+  ArmDeadline(stop_deadline_, now_ms() + options_.stop_linger_ms);
   for (const Slot& slot : slots_) {
     if (slot.connection != nullptr) slot.connection->Stop(options_.stop_linger_ms);
   }

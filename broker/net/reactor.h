@@ -17,6 +17,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -62,6 +63,9 @@ class Reactor final : public Loop, private TimerOwner {
 
   // Home thread: it had no licence when it last looked, so input may wait that it has not read.
   [[nodiscard]] bool frozen() const noexcept { return frozen_; }
+  // Home thread: this turn read no connection for want of a lease, so a peer's silence means
+  // nothing.
+  [[nodiscard]] bool input_suspended() const noexcept { return suspended_since_ms_.has_value(); }
 
   // Home thread: takes a connected, opened pipe over and asks `factory` for its handler. `facts`
   // (null for a plain connection): what its layers learnt. Null when refused; all is closed then.
@@ -96,6 +100,7 @@ class Reactor final : public Loop, private TimerOwner {
   void AfterTimers() override;
   void EndTurn() override;
   [[nodiscard]] bool HasWork() const override;
+  [[nodiscard]] std::size_t CountSockets() const override { return slots_.size(); }
   void OnStop() override;
   bool CanEnd() override;
 
@@ -143,6 +148,7 @@ class Reactor final : public Loop, private TimerOwner {
   std::vector<ConnectionHandle> work_;  // The list that is being worked off.
   Timer stop_deadline_{*this};
   bool frozen_ = false;
+  std::optional<std::uint64_t> suspended_since_ms_;
   alignas(64) std::atomic<std::uint32_t> load_{0};
 };
 

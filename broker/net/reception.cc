@@ -40,6 +40,10 @@ Reception::Result Reception::Accept(Listener& listener, int fd, std::uint64_t no
 
 Reception::Result Reception::Receive(Listener& listener, std::uint64_t now_ms,
                                      Caller& caller) const {
+  if (static_cast<std::uint32_t>(caller.fd) >= client_fd_limit_) {
+    listener.RecordNoDescriptor(now_ms);
+    return Result::kGone;
+  }
   if (listener.full()) {
     listener.counters().refused_limit.Add();
     return Result::kGone;

@@ -33,7 +33,9 @@ class Reception {
   };
 
   // `door` is asked for each connection and outlives this. Null: everybody is welcome.
-  explicit Reception(Door* door) noexcept : door_(door) {}
+  // `client_fd_limit`: see AcceptorOptions.
+  Reception(Door* door, std::uint32_t client_fd_limit) noexcept
+      : door_(door), client_fd_limit_(client_fd_limit) {}
 
   // On the listener's home; `fd` is one of its sockets.
   [[nodiscard]] Result Accept(Listener& listener, int fd, std::uint64_t now_ms,
@@ -44,6 +46,7 @@ class Reception {
   [[nodiscard]] Result Receive(Listener& listener, std::uint64_t now_ms, Caller& caller) const;
 
   Door* const door_;
+  const std::uint32_t client_fd_limit_;
 };
 
 }  // namespace tern::net

@@ -9,12 +9,14 @@ tern_library(tern_node
     coming_back.cc
     config_calls.cc
     configuration.cc
+    file_budget.cc
     founding_of.cc
     joining_of.cc
     listeners.cc
     node.cc
     node_metrics.cc
     shard_calls.cc
+    start_failure.cc
     status_calls.cc
     storage.cc
     storage_metrics.cc

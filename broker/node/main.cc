@@ -12,9 +12,12 @@
 #include "broker/config/command_line.h"
 #include "broker/config/load.h"
 #include "broker/node/configuration.h"
+#include "broker/node/file_budget.h"
 #include "broker/node/node.h"
+#include "broker/node/start_failure.h"
 #include "broker/node/storage.h"
 #include "broker/node/tls_of.h"
+#include "storage/base/fatal.h"
 #include "storage/base/log.h"
 #include "storage/disk/data_dir_lock.h"
 
@@ -24,10 +27,8 @@ namespace auth = tern::auth;
 namespace config = tern::config;
 namespace log = tern::log;
 
-// Exit codes (CONTRACT).
-constexpr int kOther = 1;
-constexpr int kConfiguration = 2;
-constexpr int kDataDirectory = 3;
+constexpr int kConfiguration = static_cast<int>(tern::ExitCode::kConfiguration);
+constexpr int kDataDirectory = static_cast<int>(tern::ExitCode::kDataDirectory);
 
 // Signals that main waits for; blocked before any thread starts, so that all threads inherit it.
 sigset_t BlockSignals() {
@@ -38,17 +39,23 @@ sigset_t BlockSignals() {
   sigaddset(&signals, SIGHUP);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGPIPE, SIG_IGN);
+  signal(SIGXFSZ, SIG_IGN);  // A write beyond `ulimit -f` then fails with an error.
   return signals;
 }
 
+// Most errors during the start are not caught here; see StartFailureHandler.
 int Serve(const config::Sources& sources, const config::Loaded& loaded,
-          const auth::LoadedAccess& access, const sigset_t& signals) {
+          const auth::LoadedAccess& access, const sigset_t& signals,
+          tern::node::StartFailureHandler& start_failure) {
   const config::Settings& settings = loaded.settings;
+  tern::node::RaiseOpenFileLimit();
+  tern::node::RequireRoomForClients(tern::node::PlanFileBudget(settings));
   try {
     const tern::node::Chosen chosen{loaded.origins.contains("node.name"),
                                     loaded.origins.contains("cluster.shards")};
     // Asked while the node waits for others.
-    const auto stopped = [&signals, asked = false]() mutable {
+    const auto stopped = [&signals, asked = false, threads = tern::node::ThreadProbe()]() mutable {
+      threads.CheckIfDue();
       const timespec at_once{};
       for (int signal = 0; (signal = sigtimedwait(&signals, nullptr, &at_once)) > 0;) {
         asked |= signal != SIGHUP;
@@ -65,6 +72,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
       storage.Close();
       return 0;
     }
+    start_failure.Uninstall();
     log::Info("serving", {{"node", storage.node_name()}, {"version", config::VersionText()}});
     try {
       for (;;) {
@@ -78,10 +86,13 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
           node.LookForPlace();
         }
       }
-    } catch (const tern::disk::DataDirError&) {
+    } catch (const tern::disk::DataDirError& error) {
       node.Stop();
       storage.Close();
-      throw;
+      log::Error(error.what());
+      return kDataDirectory;
+    } catch (const std::exception& error) {
+      log::Fatal(tern::ExitCode::kFailure, error.what());
     }
     log::Info("stopping");
     node.Stop();
@@ -91,18 +102,15 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
   } catch (const tern::node::Stopped&) {
     log::Info("stopped while it waited");
     return 0;
-  } catch (const tern::disk::DataDirError& error) {
-    log::Error(error.what());
-    return kDataDirectory;
-  } catch (const std::exception& error) {
-    log::Error(error.what());
-    return kOther;
+  } catch (const tern::node::ListenError& error) {
+    log::Fatal(tern::ExitCode::kFailure, error.what());
   }
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
+  tern::node::StartFailureHandler start_failure;
   const config::CommandLine command = config::ParseCommandLine(argc, argv);
   if (command.exit_code) {
     (*command.exit_code == 0 ? std::cout : std::cerr) << command.output;
@@ -129,5 +137,5 @@ int main(int argc, char** argv) {
   log::Configure(loaded.settings.log.level, loaded.settings.log.format);
   for (const std::string& warning : loaded.warnings) log::Warn(warning);
   for (const std::string& warning : access.warnings) log::Warn(warning);
-  return Serve(sources, loaded, access, signals);
+  return Serve(sources, loaded, access, signals, start_failure);
 }

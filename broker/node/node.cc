@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/admin/nodes/cluster_calls.h"
+#include "broker/admission/process_limits.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/config_calls.h"
 #include "broker/node/status_calls.h"
@@ -24,7 +25,9 @@ std::uint64_t RandomSeed() {
 
 std::uint32_t ReactorCount(const config::Node& settings) {
   if (settings.threads != 0) return settings.threads;
-  return std::max(1U, std::thread::hardware_concurrency());
+  // One number is the admin API's.
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(
+      admission::ReadProcessLimits().cpus, net::ConnectionHandle::kReactorsMax - 1));
 }
 
 net::ReactorOptions OptionsOf(const config::Mqtt& mqtt) {
@@ -55,6 +58,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     : settings_(settings),
       storage_(storage),
       configuration_(configuration),
+      file_budget_(PlanFileBudget(settings)),
       listeners_(settings.listeners),
       entrance_(EntranceOptionsOf(settings.limits, RandomSeed()), pressure_),
       guard_(FlappingRuleOf(settings.limits), RandomSeed()),
@@ -177,6 +181,7 @@ bool Node::Start(const std::function<bool()>& stopped) {
   std::vector<net::Handshaker*> handshakers = MakeHandshakers(reactors);
   net::AcceptorOptions acceptor_options;
   acceptor_options.door = &entrance_;
+  acceptor_options.client_fd_limit = file_budget_.client_fd_limit;
   acceptor_ = std::make_unique<net::Acceptor>(std::move(reactors), acceptor_options,
                                               std::move(handshakers));
   memory_watch_ = std::make_unique<admission::MemoryWatch>(
@@ -187,9 +192,34 @@ bool Node::Start(const std::function<bool()>& stopped) {
       admission::DiskWatch::Device{[this] { return storage_.FreeBytes(); },
                                    [this] { return storage_.WaitsForRoom(); }});
   disk_watch_->Begin();
+  LogResourceLimits();
   if (cluster_ != nullptr && !JoinOthers(stopped)) return false;
   OpenListeners();
   return true;
+}
+
+void Node::LogResourceLimits() const {
+  const admission::ResourceLimits limits = admission::ReadProcessLimits();
+  log::Info("resource limits", {{"cpus", limits.cpus},
+                                {"reactors", reactors_.size()},
+                                {"memory_bytes", limits.memory_bytes},
+                                {"memory_budget_bytes", memory_watch_->budget_bytes()},
+                                {"open_files", file_budget_.limit},
+                                {"reserved_files", file_budget_.reserve}});
+  if (memory_watch_->budget_bytes() > limits.memory_bytes) {
+    log::Warn(
+        "node.memory exceeds the memory that this process may use, so it can be killed before "
+        "backpressure starts; lower node.memory",
+        {{"budget_bytes", memory_watch_->budget_bytes()}, {"memory_bytes", limits.memory_bytes}});
+  }
+  if (file_budget_.reserve < file_budget_.wanted_reserve) {
+    log::Warn(
+        "the limit on open files is too low for a full reserve for storage, peers and the admin "
+        "port; raise the hard limit (ulimit -n, LimitNOFILE, --ulimit nofile)",
+        {{"open_files", file_budget_.limit},
+         {"reserved_files", file_budget_.reserve},
+         {"wanted", file_budget_.wanted_reserve}});
+  }
 }
 
 bool Node::JoinOthers(const std::function<bool()>& stopped) {
@@ -210,7 +240,7 @@ void Node::LookForPlace() {
   }
 }
 
-void Node::OpenListeners() {
+std::vector<std::string> Node::BindPorts() {
   std::vector<std::string> addresses;
   for (const config::Listener& listener : settings_.listeners) {
     factories_.push_back(
@@ -223,11 +253,23 @@ void Node::OpenListeners() {
     ports_.push_back(port);
     addresses.push_back(BindText({settings_.listeners[addresses.size()].bind.host, port}));
   }
+  RequireRoomForClients(file_budget_);
   RegisterMetrics();
   // Other nodes ask this one also where it has no port for people.
   admin::CallTable calls = MakeCalls();
   if (!settings_.admin.http.empty()) OpenAdminPort(std::move(calls));
+  return addresses;
+}
 
+void Node::OpenListeners() {
+  std::vector<std::string> addresses;
+  try {
+    addresses = BindPorts();
+  } catch (const std::exception& error) {
+    // Throws if the cause is a lack of threads, with which gRPC would hang in an orderly stop.
+    std::thread([] {}).join();
+    throw ListenError(error.what());
+  }
   if (cluster_ == nullptr) store_.Start();
   calls_->Start();
   for (const auto& reactor : reactors_) reactor->Start();

@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,7 @@
 #include "broker/net/reactor.h"
 #include "broker/node/cluster_node.h"
 #include "broker/node/configuration.h"
+#include "broker/node/file_budget.h"
 #include "broker/node/joining_of.h"
 #include "broker/node/listeners.h"
 #include "broker/node/storage.h"
@@ -65,6 +67,14 @@ class HomeFactory final : public net::HandlerFactory {
   const auth::ListenerPolicy policy_;
 };
 
+// A listener or the admin port could not be opened. No reactor has started, so the node can be
+// destroyed, and should be: its last checkpoint keeps a restart loop from piling up journal
+// segments.
+class ListenError final : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
+
 class Node {
  public:
   // `settings` and `storage` must outlive the node. `access` is what auth::LoadAccess() made of
@@ -77,8 +87,8 @@ class Node {
 
   // Opens the listeners and the admin port and serves; one of several nodes waits first until it
   // may, or until `stopped` says to give up (then false, and Stop() is due). Throws
-  // std::runtime_error, or one of its kind, whose text names the listener or key that could not be
-  // opened; then nothing runs.
+  // ListenError, whose text names the listener or key, and disk::DataDirError. After any other
+  // exception some threads run, and the process has to exit without destroying the node.
   bool Start(const std::function<bool()>& stopped = {});
   // The thread of main, now and then: while this node may not serve, asks the others whether it has
   // a place among them. Throws disk::DataDirError if it never will have; Stop() is due then.
@@ -102,6 +112,9 @@ class Node {
   [[nodiscard]] bool JoinOthers(const std::function<bool()>& stopped);
   // Lets another node lead, and says goodbye.
   void LeaveOthers();
+  void LogResourceLimits() const;
+  // Returns the addresses of the listeners.
+  [[nodiscard]] std::vector<std::string> BindPorts();
   void OpenListeners();
   [[nodiscard]] std::vector<net::Handshaker*> MakeHandshakers(
       const std::vector<net::Reactor*>& reactors);
@@ -121,6 +134,7 @@ class Node {
   const config::Settings& settings_;
   Storage& storage_;
   Configuration* const configuration_;
+  const FileBudget file_budget_;
   Listeners listeners_;
   admission::PressureGauge pressure_;
   admission::DiskGauge disk_;

@@ -250,6 +250,10 @@ void AddAdmission(Metrics& metrics, const admission::Entrance& entrance,
 
 void Node::RegisterMetrics() {
   admin::AddProcessMetrics(metrics_);
+  metrics_.AddGauge(
+      "ternmq_reserved_fds",
+      "File descriptors that clients cannot use: reserved for storage, peers and the admin port.",
+      {}, [this] { return static_cast<double>(file_budget_.reserve); });
   for (const auto& sessions : sessions_) {
     AddSessionCounters(metrics_, sessions->counters());
     AddGateCounters(metrics_, sessions->gate_counters(), authority_.chain());

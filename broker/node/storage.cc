@@ -1,11 +1,19 @@
 #include "broker/node/storage.h"
 
+#include "broker/node/card_file.h"
 #include "broker/node/coming_back.h"
+#include "broker/node/file_budget.h"
+#include "cluster/directory/placement.h"
 #include "storage/base/log.h"
+#include "storage/disk/whole_file.h"
 #include "storage/home/set_aside.h"
 
 namespace tern::node {
 namespace {
+
+// Exists from before CLUSTER is written until IDENTITY is. It tells a first start that was
+// interrupted between the two from a directory that has lost everything but CLUSTER.
+constexpr char kJoiningFile[] = "JOINING";
 
 home::Options OptionsOf(const config::Settings& settings, const Chosen& chosen,
                         const std::optional<Membership>& membership) {
@@ -29,7 +37,65 @@ home::Options OptionsOf(const config::Settings& settings, const Chosen& chosen,
   }
   options.tables.memory_bytes = storage.table_memory;
   options.tables.free_bytes_min = storage.free_bytes_min;
+  options.tables.open_files = PlanFileBudget(settings).table_files;
   return options;
+}
+
+// Only members of a cluster have the directory's Raft group. Without its CLUSTER file such a node
+// would wait forever for votes, or bootstrap a second cluster with the same identity.
+void RequireStandaloneData(disk::Files& files, const home::DataDirectory& data) {
+  const journal::GroupId group(static_cast<std::uint32_t>(directory::kGroup.raw()));
+  if (!data.recovery().groups.contains(group)) return;
+  RefuseDirectory(
+      files.Describe(kCardFile) +
+      ": is missing, but the journal belongs to a member of a cluster. Restore the file, "
+      "or move this data directory away and let the node join again");
+}
+
+// Joining writes CLUSTER and may take over a place in the cluster, so data that has no CLUSTER file
+// is verified first.
+void VerifyDataBeforeJoin(const config::Settings& settings, disk::Files& files) {
+  home::Identity identity;
+  Status status = home::ReadIdentity(files, identity);
+  if (status.kind() == Status::Kind::kNotFound) {
+    status = home::RequireNoData(files, settings.node.data_dir);
+  } else if (status.ok() && identity.complete) {
+    std::unique_ptr<home::DataDirectory> data;
+    status =
+        home::DataDirectory::Open(files, OptionsOf(settings, {false, false}, std::nullopt), data);
+    if (status.ok()) RequireStandaloneData(files, *data);
+  }
+  if (!status.ok()) RefuseDirectory(status.sentence());
+}
+
+bool IsFileMissing(disk::Files& files, const char* name) {
+  std::unique_ptr<disk::File> file;
+  return files.Open(name, disk::OpenMode::kRead, file).kind() == Status::Kind::kNotFound;
+}
+
+std::optional<Membership> VerifyAndJoin(const config::Settings& settings, disk::Files& files,
+                                        const Storage::Join& join) {
+  if (!join) return std::nullopt;
+  if (settings.cluster.seeds.empty()) return join(files);
+  const std::optional<life::Card> card = RecallCard(files);
+  if (!card) VerifyDataBeforeJoin(settings, files);
+  if (!card || !card->complete || card->left) {
+    const Status status = disk::ReplaceWhole(files, kJoiningFile, "");
+    if (!status.ok()) RefuseDirectory(status.sentence());
+  } else if (IsFileMissing(files, home::kIdentityName) && IsFileMissing(files, kJoiningFile)) {
+    // Under its old identity the node would have forgotten its votes and acknowledged entries.
+    RefuseDirectory(
+        files.Describe(home::kIdentityName) +
+        ": is missing, but CLUSTER says that this node is a member of a cluster. Restore a backup "
+        "of the data directory, or move it away and let the node join again");
+  }
+  return join(files);
+}
+
+void RemoveJoiningFile(disk::Files& files) {
+  Status status = files.Remove(kJoiningFile);
+  if (status.ok()) status = files.SyncFolder("");
+  if (!status.ok() && status.kind() != Status::Kind::kNotFound) RefuseDirectory(status.sentence());
 }
 
 }  // namespace
@@ -38,7 +104,7 @@ Storage::Storage(const config::Settings& settings, const Chosen& chosen, const J
     : settings_(settings),
       lock_(settings.node.data_dir),
       files_(settings.node.data_dir),
-      membership_(join ? join(files_) : std::nullopt) {
+      membership_(VerifyAndJoin(settings, files_, join)) {
   // This node has its place. First of all, because the new state may need the room.
   if (membership_) {
     const Status aside = home::RemoveAside(settings.node.data_dir);
@@ -49,6 +115,8 @@ Storage::Storage(const config::Settings& settings, const Chosen& chosen, const J
   if (!status.ok()) {
     throw disk::DataDirError(disk::DataDirError::Kind::kOther, status.sentence());
   }
+  if (!membership_) RequireStandaloneData(files_, *data_);
+  RemoveJoiningFile(files_);
   const journal::Recovery& found = data_->recovery();
   log::Info(data_->fresh() ? "data directory made" : "data directory opened",
             {{"folder", settings.node.data_dir},

@@ -94,12 +94,13 @@ void StoreWorker::AddAsker(net::Loop& loop, session::StoreEvents& events, sessio
 }
 
 void StoreWorker::Open() {
-  open_ = true;
   for (std::uint32_t shard = 0; shard < hosting_->shards(); ++shard) {
     hosting_->Add(shard, leaders_.OfShard(shard).MakeMachine(shard));
   }
+  if (cluster_ != nullptr) hosting_->AddDirectory(cluster_->MakeDirectory());
+  // Adding may throw, and Join() needs every group.
+  open_ = true;
   if (cluster_ != nullptr) {
-    hosting_->AddDirectory(cluster_->MakeDirectory());
     cluster_->TakeSeats();
     return;
   }

@@ -23,6 +23,9 @@ std::uint64_t KeepAliveMs(const Terms& terms) {
 // A publish that nobody answers ends the connection after this (DESIGN, section 4).
 constexpr std::uint64_t kUnansweredMsMax = 10'000;
 
+// How often an overdue client is checked again while its reactor reads nothing.
+constexpr std::uint64_t kSuspendedRecheckMs = 500;
+
 // How long a client that was sent away is heard. Less than a reactor waits when it stops, so that
 // the will of one that does not close still goes out.
 constexpr std::uint32_t kHeardAfterCloseMs = 1000;
@@ -40,8 +43,9 @@ Client::Client(Sessions& sessions, net::Connection& connection, const auth::List
       outbound_(sessions, connection),
       made_s_(static_cast<std::uint32_t>(sessions.now_ms() / 1000)),
       policy_(policy) {
-  sessions_.Arm(timer_, sessions_.now_ms() + static_cast<std::uint64_t>(
-                                                 sessions_.settings().connect_timeout.count()));
+  connection_.reactor().ArmDeadline(
+      timer_, sessions_.now_ms() +
+                  static_cast<std::uint64_t>(sessions_.settings().connect_timeout.count()));
 }
 
 Client::~Client() = default;
@@ -138,7 +142,7 @@ void Client::OnPublish(const mqtt::Frame& frame) {
 
 void Client::WatchAnswers() {
   const std::uint64_t due = sessions_.now_ms() + kUnansweredMsMax;
-  if (!timer_.armed() || timer_.due_ms() > due) sessions_.Arm(timer_, due);
+  if (!timer_.armed() || timer_.due_ms() > due) connection_.reactor().ArmDeadline(timer_, due);
 }
 
 void Client::OnAck(const mqtt::Frame& frame) {
@@ -360,8 +364,10 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
     return true;
   }
   const std::uint64_t keep_alive_ms = KeepAliveMs(terms_);
-  if (keep_alive_ms > 0 && !connection_.reading_paused() &&
-      now_ms - LastPacketMs() >= keep_alive_ms) {
+  // `now_ms` may be earlier than the times below (net::PeerDeadlines), so nothing is subtracted.
+  const bool listening = !connection_.reactor().input_suspended();
+  if (keep_alive_ms > 0 && listening && !connection_.reading_paused() &&
+      now_ms >= LastPacketMs() + keep_alive_ms) {
     counters.keep_alive_timeouts.Add();
     Close(Reason::kKeepAliveTimeout, "nothing came within one and a half times the keep alive",
           net::CloseCause::kTimeout);
@@ -370,7 +376,7 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
   const auto progress_ms =
       static_cast<std::uint64_t>(sessions_.settings().progress_timeout.count());
   const auto waiting_since = outbound_.waiting_since_ms();
-  if (progress_ms > 0 && waiting_since && now_ms - *waiting_since >= progress_ms) {
+  if (progress_ms > 0 && listening && waiting_since && now_ms >= *waiting_since + progress_ms) {
     counters.progress_timeouts.Add();
     Close(Reason::kImplementationSpecificError,
           "the client acknowledged no delivery within the progress timeout",
@@ -378,7 +384,7 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
     return true;
   }
   const auto unanswered_since = inbound_.waiting_since_ms();
-  if (unanswered_since && now_ms - *unanswered_since >= kUnansweredMsMax) {
+  if (unanswered_since && now_ms >= *unanswered_since + kUnansweredMsMax) {
     Close(Reason::kServerUnavailable, "a publish could not be answered in time",
           net::CloseCause::kTimeout);
     return true;
@@ -407,7 +413,9 @@ void Client::ArmTimer(std::uint64_t now_ms) {
   if (inbound_.waiting_since_ms())
     due = std::min(due, *inbound_.waiting_since_ms() + kUnansweredMsMax);
   if (subject_ != nullptr) due = std::min(due, subject_->expires_at_ms());
-  if (due != UINT64_MAX) sessions_.Arm(timer_, std::max(due, now_ms + 1));
+  const std::uint64_t soonest =
+      now_ms + (connection_.reactor().input_suspended() ? kSuspendedRecheckMs : 1);
+  if (due != UINT64_MAX) connection_.reactor().ArmDeadline(timer_, std::max(due, soonest));
 }
 
 void Client::LogEnd(net::CloseCause cause) {

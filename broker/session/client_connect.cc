@@ -75,7 +75,7 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   if (connect->password) {
     credentials.password.emplace(connect->password->begin(), connect->password->end());
   }
-  sessions_.Arm(timer_, sessions_.now_ms() + kAnswerMsMax);
+  connection_.reactor().ArmDeadline(timer_, sessions_.now_ms() + kAnswerMsMax);
   sessions_.gate().Authenticate(std::move(credentials), [&sessions = sessions_, handle = handle()](
                                                             const auth::Verdict& verdict) {
     if (Client* client = sessions.Find(handle)) client->Authenticated(verdict);

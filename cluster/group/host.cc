@@ -1,11 +1,10 @@
 #include "cluster/group/host.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "storage/base/check.h"
+#include "storage/base/fatal.h"
 #include "storage/base/log.h"
 
 namespace tern::group {
@@ -16,9 +15,8 @@ namespace {
 constexpr std::size_t kSubmissionBytes = 1U << 20U;
 
 void EndProcess(const Status& status) {
-  log::Error("a group cannot go on, the process ends", {{"error", status.sentence()}});
-  log::Shutdown();
-  _exit(1);
+  log::Fatal(ExitCode::kFailure, "a group cannot go on, the process ends",
+             {{"error", status.sentence()}});
 }
 
 std::string NameOf(raft::GroupId group) {

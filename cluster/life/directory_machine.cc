@@ -1,9 +1,8 @@
 #include "cluster/life/directory_machine.h"
 
-#include <unistd.h>
-
 #include <string>
 
+#include "storage/base/fatal.h"
 #include "storage/base/fields.h"
 #include "storage/base/log.h"
 
@@ -14,9 +13,7 @@ namespace {
 constexpr std::string_view kKey = "directory";
 
 void EndProcess(std::string_view what, const Status& status) {
-  log::Error(what, {{"error", status.sentence()}});
-  log::Shutdown();
-  _exit(1);
+  log::Fatal(ExitCode::kFailure, what, {{"error", status.sentence()}});
 }
 
 }  // namespace
@@ -28,7 +25,9 @@ void DirectoryMachine::Load(const table::Engine& engine, table::ShardId shard,
   Status status = engine.Get(shard, table::Table::kShard, kKey, value);
   if (status.ok()) status = directory_.Decode(AsBytes(value));
   if (!status.ok()) {
-    EndProcess("the cluster's directory cannot be loaded, the process ends", status);
+    log::Fatal(ExitCode::kDataDirectory,
+               "the cluster's directory cannot be loaded, the process ends",
+               {{"error", status.sentence()}});
   }
   owner_.OnApplied({}, raft::LogIndex(state.applied_index));
 }

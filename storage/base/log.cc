@@ -4,12 +4,16 @@
 #include <spdlog/async_logger.h>
 #include <spdlog/details/thread_pool.h>
 #include <spdlog/sinks/stdout_sinks.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <chrono>
+#include <cstdio>
 #include <memory>
 #include <string>
+#include <thread>
 
+#include "storage/base/fatal.h"
 #include "storage/base/log_line.h"
 
 namespace tern::log {
@@ -18,9 +22,11 @@ namespace {
 // Lines waiting for stderr. When it is full the oldest goes: nobody waits for a terminal.
 constexpr std::size_t kQueuedLinesMax = 8192;
 constexpr auto kDropReportInterval = std::chrono::seconds(1);
+constexpr auto kDrainTimeMax = std::chrono::seconds(5);
 
 std::atomic<Level> g_level{Level::kInfo};
 std::atomic<Format> g_format{Format::kText};
+std::atomic<bool> g_writer_started{false};
 
 class Writer {
  public:
@@ -31,6 +37,7 @@ class Writer {
             "ternmq", sink_, pool_, spdlog::async_overflow_policy::overrun_oldest)) {
     sink_->set_pattern("%v");
     logger_->set_level(spdlog::level::trace);
+    g_writer_started = true;
   }
 
   void Write(const std::string& line) {
@@ -39,6 +46,16 @@ class Writer {
     } else {
       sink_->log(spdlog::details::log_msg("ternmq", spdlog::level::info,
                                           spdlog::string_view_t(line.data(), line.size())));
+    }
+  }
+
+  // Waits for the lines that are queued now. Unlike Stop(), safe while other threads log.
+  void Drain() {
+    if (!pool_) return;
+    logger_->flush();  // Queues a marker: when it is taken, all lines before it are written.
+    const auto deadline = std::chrono::steady_clock::now() + kDrainTimeMax;
+    while (pool_->queue_size() != 0 && std::chrono::steady_clock::now() < deadline) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
   }
 
@@ -112,6 +129,17 @@ void Write(Level level, std::string_view sentence, Fields fields) {
 
 std::uint64_t DroppedLines() {
   return TheWriter().Dropped();
+}
+
+void Fatal(ExitCode code, std::string_view sentence, Fields fields) {
+  // The error may be that the writer's thread could not be created.
+  if (g_writer_started) TheWriter().Drain();
+  std::string line;
+  FormatLine(g_format.load(std::memory_order_relaxed), Level::kError,
+             std::chrono::system_clock::now(), sentence, {fields.begin(), fields.size()}, line);
+  line += '\n';
+  static_cast<void>(std::fputs(line.c_str(), stderr));
+  _exit(static_cast<int>(code));
 }
 
 void Shutdown() {

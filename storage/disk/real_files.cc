@@ -32,7 +32,17 @@ Status::Kind StatusKindOf(int error) {
   }
 }
 
+Status RefuseWrongType(const std::string& path, const std::string& why) {
+  return {
+      Status::Kind::kCorrupt,
+      path + ": has the wrong file type (" + why +
+          "); remove it if it does not belong there, or restore a backup of the data directory"};
+}
+
 Status Failed(const std::string& path, const char* what, int error) {
+  if (error == ENOTDIR || error == EISDIR || error == ELOOP) {
+    return RefuseWrongType(path, error == ELOOP ? "Is a symbolic link" : std::strerror(error));
+  }
   return {StatusKindOf(error), path + ": " + what + ": " + std::strerror(error)};
 }
 
@@ -111,11 +121,17 @@ std::string RealFiles::Describe(const std::string& name) const {
 
 Status RealFiles::Open(const std::string& name, OpenMode mode, std::unique_ptr<File>& file) {
   const std::string path = Describe(name);
-  int flags = O_CLOEXEC | O_NOFOLLOW | (mode == OpenMode::kRead ? O_RDONLY : O_RDWR);
+  // O_NONBLOCK does nothing to a regular file; without it, opening a FIFO waits forever.
+  int flags = O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | (mode == OpenMode::kRead ? O_RDONLY : O_RDWR);
   if (mode == OpenMode::kMake) flags |= O_CREAT | O_EXCL;
   const int fd = open(path.c_str(), flags, 0600);
   if (fd < 0) {
     return Failed(path, mode == OpenMode::kMake ? "cannot be made" : "cannot be opened", errno);
+  }
+  struct stat status {};
+  if (fstat(fd, &status) == 0 && !S_ISREG(status.st_mode)) {
+    close(fd);
+    return RefuseWrongType(path, "Not a regular file");
   }
   file = std::make_unique<RealFile>(fd, path);
   return {};

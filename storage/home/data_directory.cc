@@ -57,12 +57,7 @@ bool HasTables(const std::filesystem::path& folder) {
 
 // For a directory that has no IDENTITY: a new one, unless there is something in it.
 Status Found(disk::Files& files, const Options& options, Identity& identity) {
-  bool segments = false;
-  if (Status status = HasSegments(files, segments); !status.ok()) return status;
-  if (segments || HasTables(options.tables.folder)) {
-    return {Status::Kind::kCorrupt, files.Describe(kIdentityName) +
-                                        ": is missing, though there is data beside it" + kRestore};
-  }
+  if (Status status = RequireNoData(files, options.folder); !status.ok()) return status;
   const Options::Membership member =
       options.membership.value_or(Options::Membership{DrawId(), DrawId()});
   identity.directory = member.directory;
@@ -104,6 +99,14 @@ Status IsOurs(disk::Files& files, const Options& options, const Identity& identi
 
 }  // namespace
 
+Status RequireNoData(disk::Files& files, const std::filesystem::path& folder) {
+  bool segments = false;
+  if (Status status = HasSegments(files, segments); !status.ok()) return status;
+  if (!segments && !HasTables(folder / kTablesFolder)) return {};
+  return {Status::Kind::kCorrupt, files.Describe(kIdentityName) +
+                                      ": is missing, though there is data beside it" + kRestore};
+}
+
 Status DataDirectory::Open(disk::Files& files, Options options,
                            std::unique_ptr<DataDirectory>& directory) {
   options.tables.folder = options.folder / kTablesFolder;
@@ -122,8 +125,13 @@ Status DataDirectory::Open(disk::Files& files, Options options,
   options.journal.identity = identity.directory;
   options.journal.boot_number_min = identity.boot;
   options.tables.identity = identity.directory;
-  status = journal::Journal::Open(files, options.journal, made->recovery_, made->journal_);
-  if (status.ok()) status = table::Engine::Open(options.tables, made->tables_);
+  options.journal.must_exist = identity.complete;
+  options.tables.must_exist = identity.complete;
+  // Opening the journal adds a segment. With the tables first, a restart loop over damaged tables
+  // does not fill the disk.
+  status = table::Engine::Open(options.tables, made->tables_);
+  if (status.ok())
+    status = journal::Journal::Open(files, options.journal, made->recovery_, made->journal_);
   // The journal's may be higher, where an old IDENTITY was put back.
   if (status.ok() && (!identity.complete || identity.boot != made->journal_->boot().number)) {
     identity.complete = true;

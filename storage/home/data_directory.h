@@ -1,8 +1,8 @@
 // A node's data directory, opened: its identity, its journal, its tables, in an order that leaves
 // no half state.
 //
-//   locked -> IDENTITY read or made -> is it ours? -> boot number raised and synced -> journal
-//   recovered -> tables opened -> IDENTITY says "complete" (once)
+//   locked -> IDENTITY read or made -> is it ours? -> boot number raised and synced -> tables
+//   opened -> journal recovered -> IDENTITY says "complete" (once)
 //
 // A crash or a refusal anywhere in between changes nothing but the boot number, and the next start
 // goes the same way. Nothing of another node, of a newer program, or damaged is ever written to.
@@ -47,6 +47,9 @@ struct Options {
   journal::Options journal;
   table::Options tables;
 };
+
+// For a folder without IDENTITY: kCorrupt if it holds a journal or tables.
+Status RequireNoData(disk::Files& files, const std::filesystem::path& folder);
 
 class DataDirectory {
  public:

@@ -1,12 +1,11 @@
 #include "storage/journal/journal.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <random>
 #include <utility>
 
 #include "storage/base/check.h"
+#include "storage/base/fatal.h"
 #include "storage/base/log.h"
 #include "storage/journal/background_supply.h"
 #include "storage/journal/writer.h"
@@ -19,9 +18,8 @@ constexpr std::size_t kSpentMax = 64;
 constexpr std::size_t kSpentBytesMax = 512 * 1024;
 
 void EndProcess(const Status& status) {
-  log::Error("the journal cannot go on, the process ends", {{"error", status.sentence()}});
-  log::Shutdown();
-  _exit(1);
+  log::Fatal(ExitCode::kFailure, "the journal cannot go on, the process ends",
+             {{"error", status.sentence()}});
 }
 
 std::uint64_t DrawNonce(std::uint64_t seed) {
@@ -44,7 +42,8 @@ Status Journal::Open(disk::Files& files, Options options, Recovery& recovery,
                      std::unique_ptr<Journal>& journal) {
   CheckOptions(options);
   if (!options.on_fatal) options.on_fatal = EndProcess;
-  if (Status status = Recover(files, options.identity, recovery); !status.ok()) return status;
+  if (Status status = Recover(files, options.identity, recovery, options.must_exist); !status.ok())
+    return status;
   if (recovery.torn_tail) {
     log::Info("the journal's last write was torn and is dropped", {{"place", recovery.torn_where}});
   }

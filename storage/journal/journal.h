@@ -82,6 +82,8 @@ struct Options {
   // For tests that must repeat; 0: drawn by the system.
   std::uint64_t random_seed = 0;
   bool by_hand = false;
+  // A frame was synced earlier, so a journal without any is damaged.
+  bool must_exist = false;
 };
 
 // What one write carries.

@@ -21,10 +21,13 @@ class Reader {
   Reader(disk::Files& files, const Identity& identity, Recovery& recovery)
       : files_(files), identity_(identity), recovery_(recovery) {}
 
-  Status Run() {
+  Status Run(bool must_exist) {
     if (Status status = ListSegments(); !status.ok()) return status;
     if (Status status = ReadFrames(); !status.ok()) return status;
     if (Status status = JudgeEnd(); !status.ok()) return status;
+    if (must_exist && !last_used_) {
+      return Corrupt(SegmentNumber(1), kSegmentHeaderBytes, "the first frame is missing");
+    }
     if (Status status = replay_.Finish(); !status.ok()) {
       return {status.kind(), files_.Describe(kJournalFolder) + ": " + status.sentence() + kWayOut};
     }
@@ -232,10 +235,10 @@ class Reader {
 
 }  // namespace
 
-Status Recover(disk::Files& files, const Identity& identity, Recovery& recovery) {
+Status Recover(disk::Files& files, const Identity& identity, Recovery& recovery, bool must_exist) {
   if (Status status = files.MakeFolder(kJournalFolder); !status.ok()) return status;
   if (Status status = files.SyncFolder(""); !status.ok()) return status;
-  return Reader(files, identity, recovery).Run();
+  return Reader(files, identity, recovery).Run(must_exist);
 }
 
 }  // namespace tern::journal

@@ -33,7 +33,8 @@ struct Recovery {
 // segments that hold no frame become spares. After an error nothing of this may have happened.
 //
 // kCorrupt, kNotSupported, kNotOurs: with a sentence that names the file, the offset and the way
-// out; nothing is changed on the disk.
-Status Recover(disk::Files& files, const Identity& identity, Recovery& recovery);
+// out; nothing is changed on the disk. With `must_exist`, a journal without a frame is kCorrupt.
+Status Recover(disk::Files& files, const Identity& identity, Recovery& recovery,
+               bool must_exist = false);
 
 }  // namespace tern::journal

@@ -10,7 +10,9 @@
 #include <rocksdb/write_buffer_manager.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdio>
+#include <system_error>
 #include <utility>
 
 #include "storage/base/check.h"
@@ -22,7 +24,6 @@ namespace tern::table {
 namespace {
 
 constexpr std::uint64_t kMemoryMin = 8ULL << 20U;
-constexpr int kOpenFilesMax = 512;
 constexpr std::size_t kBlockBytes = 16U << 10U;
 constexpr int kFilesBeforeMerge = 12;
 
@@ -60,11 +61,36 @@ bool HasTables(const std::filesystem::path& folder) {
   return false;
 }
 
+// Refuses what RocksDB would replace with empty tables (no CURRENT) or wait on forever (a FIFO).
+Status CheckExistingFolder(const std::filesystem::path& folder) {
+  const auto corrupt = [](const std::filesystem::path& path, const char* what) {
+    return Status(Status::Kind::kCorrupt, path.string() + what + kWayOut);
+  };
+  std::error_code error;
+  bool has_current = false;
+  for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end;
+       at.increment(error)) {
+    std::error_code ignored;
+    if (at->is_other(ignored)) return corrupt(at->path(), ": is not a regular file");
+    has_current |= at->path().filename() == "CURRENT" && at->is_regular_file(ignored);
+  }
+  if (error == std::errc::no_such_file_or_directory) return corrupt(folder, ": is missing");
+  if (error == std::errc::not_a_directory) return corrupt(folder, ": is not a directory");
+  if (error) {
+    return {error == std::errc::permission_denied ? Status::Kind::kNotWritable : Status::Kind::kIo,
+            folder.string() + ": cannot be listed: " + error.message()};
+  }
+  return has_current ? Status() : corrupt(folder / "CURRENT", ": is missing");
+}
+
 rocksdb::Options MakeOptions(const Options& options, std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::Options rocks;
   rocks.create_if_missing = true;
   rocks.info_log = std::make_shared<LogBridge>();
-  rocks.max_open_files = kOpenFilesMax;
+  rocks.max_open_files = static_cast<int>(options.open_files);
+  // Each shard of that cache rounds its capacity up; the default of 64 shards would exceed the
+  // limit.
+  rocks.table_cache_numshardbits = 2;
   rocks.max_background_jobs = 2;
   rocks.wal_bytes_per_sync = 0;
   rocks.write_buffer_size = std::max<std::uint64_t>(options.memory_bytes / 4, 2ULL << 20U);
@@ -99,6 +125,9 @@ Status Engine::Parts::CheckFormat(bool fresh) {
   std::string value;
   const rocksdb::Status got = db->Get(rocksdb::ReadOptions(), FormatKey(), &value);
   if (got.IsNotFound()) {
+    if (options.must_exist) {
+      return {Status::Kind::kCorrupt, Where() + ": has lost its format row" + kWayOut};
+    }
     // A crash in the middle of the first start leaves tables with nothing in them.
     const std::unique_ptr<rocksdb::Iterator> any(db->NewIterator(rocksdb::ReadOptions()));
     any->SeekToFirst();
@@ -176,6 +205,10 @@ Status Engine::Parts::Translate(const rocksdb::Status& status, const char* what)
   if (status.IsCorruption()) return {Status::Kind::kCorrupt, sentence + kWayOut};
   if (status.IsNotFound()) return {Status::Kind::kNotFound, sentence};
   if (status.IsNotSupported()) return {Status::Kind::kNotSupported, sentence};
+  // RocksDB has no code for EACCES, only its text.
+  if (sentence.ends_with(std::generic_category().message(EACCES))) {
+    return {Status::Kind::kNotWritable, sentence};
+  }
   return {Status::Kind::kIo, sentence};
 }
 
@@ -247,6 +280,9 @@ Engine::~Engine() {
 
 Status Engine::Open(const Options& options, std::unique_ptr<Engine>& engine) {
   TERN_CHECK(options.memory_bytes >= kMemoryMin, "the tables have memory to work in");
+  if (options.must_exist) {
+    if (Status status = CheckExistingFolder(options.folder); !status.ok()) return status;
+  }
   auto parts = std::make_unique<Parts>();
   parts->options = options;
   parts->cache = rocksdb::NewLRUCache(options.memory_bytes);

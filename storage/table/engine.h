@@ -33,6 +33,13 @@ namespace tern::table {
 
 using Identity = std::array<std::uint8_t, 16>;
 
+// The range of Options::open_files. RocksDB accepts no less than 20.
+inline constexpr std::uint32_t kOpenFilesMin = 20;
+inline constexpr std::uint32_t kOpenFilesMax = 512;
+// Files that may be open beyond Options::open_files: a read or a compaction holds every file of
+// level 0 (writes stop at 72 of them) and one of each other level.
+inline constexpr std::uint32_t kPinnedFilesMax = 96;
+
 struct Options {
   std::filesystem::path folder;               // made where missing; its parent exists
   Identity identity{};                        // of the data directory
@@ -42,6 +49,9 @@ struct Options {
   std::uint64_t free_bytes_min = 64ULL << 20U;
   // How much there is; empty: the file system is asked. For tests.
   std::function<std::uint64_t()> free_bytes;
+  std::uint32_t open_files = kOpenFilesMax;  // Size of the cache of open table files.
+  // The tables were created earlier, so missing or empty ones are damage and are not created.
+  bool must_exist = false;
 };
 
 // What the tables say of a shard.

@@ -8,4 +8,5 @@ tern_test(admission
     flapping_test.cc
     guard_test.cc
     memory_watch_test.cc
+    process_limits_test.cc
     token_bucket_test.cc)

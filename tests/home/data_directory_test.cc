@@ -166,6 +166,28 @@ TEST_F(DataDirectoryTest, AJournalThatIsGoneIsMissed) {
   ExpectRefusal(Open(), Status::Kind::kCorrupt, "journal", "Restore a backup");
 }
 
+TEST_F(DataDirectoryTest, MissingTablesAreRefusedAndNotCreated) {
+  ASSERT_TRUE(Open().ok());
+  Close();
+  fs::rename(folder_ / "tables", root_ / "saved");
+  ExpectRefusal(Open(), Status::Kind::kCorrupt, "tables: is missing", "restore a backup");
+  ASSERT_TRUE(fs::create_directory(folder_ / "tables"));
+  ExpectRefusal(Open(), Status::Kind::kCorrupt, "CURRENT: is missing", "restore a backup");
+  fs::rename(root_ / "saved", folder_ / "tables");
+  EXPECT_TRUE(Open().ok());
+}
+
+TEST_F(DataDirectoryTest, AJournalWithoutFramesIsRefusedAtEveryStart) {
+  ASSERT_TRUE(Open().ok());
+  Close();
+  const fs::path first = folder_ / "journal" / "0000000000000001.seg";
+  const auto size = fs::file_size(first);
+  fs::resize_file(first, 4096);
+  fs::resize_file(first, size);
+  ExpectRefusal(Open(), Status::Kind::kCorrupt, "1.seg", "restore a backup");
+  ExpectRefusal(Open(), Status::Kind::kCorrupt, "1.seg", "restore a backup");
+}
+
 TEST_F(DataDirectoryTest, DataWithoutAnIdentityIsRefused) {
   ASSERT_TRUE(Open().ok());
   Close();

@@ -14,6 +14,7 @@ tern_test(net
     network_test.cc
     output_test.cc
     partial_input_test.cc
+    peer_deadlines_test.cc
     proxy_header_test.cc
     reactor_test.cc
     sockets.cc

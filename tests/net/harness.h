@@ -71,10 +71,10 @@ class ReactorTest : public ::testing::Test, private HandlerFactory {
  protected:
   explicit ReactorTest(ReactorOptions options = {}) : reactor_(0, options) {}
 
-  Link* Connect() {
+  Link* Connect(std::pair<std::unique_ptr<Pipe>, TestSocket> ends = ConnectedPair()) {
     links_.push_back(std::make_unique<Link>());
     Link* link = links_.back().get();
-    auto [pipe, far] = ConnectedPair();
+    auto [pipe, far] = std::move(ends);
     link->far.emplace(std::move(far));
     next_handler_ = &link->handler;
     link->connection = reactor_.Adopt(std::move(pipe), PeerAddress(), *this);

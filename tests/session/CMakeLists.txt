@@ -13,6 +13,7 @@ tern_test(session
     limit_log_test.cc
     limits_test.cc
     packet_id_test.cc
+    pause_test.cc
     publish_refusal_test.cc
     rate_test.cc
     shared_group_test.cc

@@ -247,6 +247,7 @@ Rig::Rig(const Options& options)
   for (std::uint32_t id = 0; id < options.reactors; ++id) {
     net::ReactorOptions reactor;
     reactor.loop = VirtualTime();
+    reactor.licence = options.licence;
     reactor.limits.output_high_water = settings_.output_high_water;
     reactor.limits.output_low_water = settings_.output_high_water / 4;
     reactor.limits.output_bytes_max = settings_.max_output_bytes;
@@ -350,6 +351,10 @@ void Rig::Pass(std::chrono::milliseconds time) {
     time -= step;
     Settle();
   }
+}
+
+void Rig::Stall(std::chrono::milliseconds time) {
+  virtual_now_ns += static_cast<std::uint64_t>(time.count()) * 1'000'000;
 }
 
 std::uint64_t Rig::Dropped(DropReason reason) const {

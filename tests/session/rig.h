@@ -105,6 +105,7 @@ class Rig {
     std::uint64_t handoff_bytes_max = Outbox::kBytesMax;
     config::Auth auth = {};
     auth::AccessSet access = {};
+    const net::Licence* licence = nullptr;
   };
 
   Rig() : Rig(Options{}) {}
@@ -132,6 +133,8 @@ class Rig {
   }
   // Time goes by, second by second, so that timers fire in their order.
   void Pass(std::chrono::milliseconds time);
+  // Time goes by and no loop turns, as in a stopped process.
+  static void Stall(std::chrono::milliseconds time);
 
   [[nodiscard]] std::uint64_t Dropped(DropReason reason) const;
   [[nodiscard]] const Counters& counters(std::uint32_t reactor = 0) const {

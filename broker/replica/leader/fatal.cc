@@ -1,15 +1,11 @@
 #include "broker/replica/leader/fatal.h"
 
-#include <unistd.h>
-
-#include "storage/base/log.h"
+#include "storage/base/fatal.h"
 
 namespace tern::replica {
 
 void EndProcess(std::string_view what, const Status& status) {
-  log::Error(what, {{"error", status.sentence()}});
-  log::Shutdown();
-  _exit(1);
+  log::Fatal(ExitCode::kFailure, what, {{"error", status.sentence()}});
 }
 
 }  // namespace tern::replica

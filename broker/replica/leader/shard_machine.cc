@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/replica/leader/fatal.h"
+#include "storage/base/fatal.h"
 
 namespace tern::replica {
 
@@ -12,7 +13,8 @@ void LoadInto(Shard& shard, const table::Engine& engine, table::ShardId id,
               const table::ShardState& state) {
   if (state.applied_index == 0) return;
   if (const Status status = shard.Load(engine, id, false); !status.ok()) {
-    EndProcess("a shard cannot be loaded, the process ends", status);
+    log::Fatal(ExitCode::kDataDirectory, "a shard cannot be loaded, the process ends",
+               {{"error", status.sentence()}});
   }
 }
 

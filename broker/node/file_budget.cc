@@ -1,0 +1,81 @@
+#include "broker/node/file_budget.h"
+
+#include <fcntl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <climits>
+#include <stdexcept>
+#include <string>
+#include <system_error>
+
+#include "cluster/directory/types.h"
+#include "storage/base/log.h"
+#include "storage/table/engine.h"
+
+namespace tern::node {
+namespace {
+
+// With fewer the node may run out of descriptors before it has started.
+constexpr std::uint32_t kOpenFileLimitMin = 64;
+// Never reserved: what a small node opens at start, and a few clients.
+constexpr std::uint32_t kUnreservedMin = 48;
+// Journal segments, folder syncs, /proc, and files that a reload reads.
+constexpr std::uint32_t kJournalAndMiscFiles = 16;
+// The HTTP server's queue of 64 connections and its worker threads.
+constexpr std::uint32_t kAdminPortFiles = 80;
+// One connection for each of five lane classes in both directions, in the largest cluster, and 64
+// for handshakes and name lookups.
+constexpr auto kPeerFiles = static_cast<std::uint32_t>(directory::kNodesMax * 10 + 64);
+
+}  // namespace
+
+FileBudget PlanFileBudget(const config::Settings& settings, std::uint32_t limit) {
+  FileBudget budget;
+  budget.limit = limit;
+  budget.table_files = std::clamp(limit / 8, table::kOpenFilesMin, table::kOpenFilesMax);
+  budget.wanted_reserve = budget.table_files + table::kPinnedFilesMax + kJournalAndMiscFiles;
+  if (!settings.admin.http.empty()) budget.wanted_reserve += kAdminPortFiles;
+  if (!settings.cluster.seeds.empty()) budget.wanted_reserve += kPeerFiles;
+  // Each request may also have a name lookup in progress.
+  if (!settings.auth.http.url.empty()) {
+    budget.wanted_reserve += 2 * settings.auth.http.max_concurrent;
+  }
+  budget.reserve =
+      std::min({budget.wanted_reserve, limit / 2, limit - std::min(limit, kUnreservedMin)});
+  budget.client_fd_limit = limit - budget.reserve;
+  return budget;
+}
+
+FileBudget PlanFileBudget(const config::Settings& settings) {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) limit.rlim_cur = RLIM_INFINITY;
+  return PlanFileBudget(settings,
+                        static_cast<std::uint32_t>(std::min<rlim_t>(limit.rlim_cur, INT_MAX)));
+}
+
+void RaiseOpenFileLimit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= limit.rlim_max) return;
+  const rlimit raised{limit.rlim_max, limit.rlim_max};
+  if (::setrlimit(RLIMIT_NOFILE, &raised) == 0) return;
+  const std::string error = std::generic_category().message(errno);
+  log::Warn("cannot raise the soft limit on open files; raise it before starting (ulimit -n)",
+            {{"soft", limit.rlim_cur}, {"hard", limit.rlim_max}, {"error", error}});
+}
+
+void RequireRoomForClients(const FileBudget& budget) {
+  const int lowest_free = ::open("/", O_PATH | O_CLOEXEC);
+  if (lowest_free >= 0) ::close(lowest_free);
+  if (budget.limit >= kOpenFileLimitMin && lowest_free >= 0 &&
+      static_cast<std::uint32_t>(lowest_free) < budget.client_fd_limit) {
+    return;
+  }
+  throw std::runtime_error("the limit of " + std::to_string(budget.limit) +
+                           " open files leaves none for clients; raise the hard limit (ulimit -n, "
+                           "LimitNOFILE, --ulimit nofile)");
+}
+
+}  // namespace tern::node

@@ -1,0 +1,137 @@
+// A client is not blamed for time in which the node did not listen: a stopped process, or a reactor
+// without a serving lease.
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+
+#include "broker/net/licence.h"
+#include "tests/session/rig.h"
+
+namespace tern::session {
+namespace {
+
+using mqtt::QoS;
+using std::chrono::seconds;
+
+class Pause : public testing::Test {
+ protected:
+  Pause() {
+    GrantLease();
+    watcher_ = &rig_.Connect("watcher");
+    watcher_->Subscribe("will", QoS::k0);
+  }
+  // The rig closes its connections at the end, which takes a reactor that reads.
+  void TearDown() override { GrantLease(); }
+
+  Peer& ConnectWithWill(std::uint16_t keep_alive_s) {
+    mqtt::Connect connect;
+    connect.client_id = "w";
+    connect.keep_alive_s = keep_alive_s;
+    connect.will.emplace();
+    connect.will->topic = "will";
+    return rig_.Connect(connect);
+  }
+  std::size_t CountWills() { return watcher_->TakePublishes().size(); }
+  void GrantLease() { lease_.SetUntil(UINT64_MAX); }
+  void RevokeLease() { lease_.SetUntil(0); }
+  Rig& rig() { return rig_; }
+
+ private:
+  static config::Mqtt MakeSettings() {
+    config::Mqtt settings;
+    settings.connect_timeout = seconds(5);
+    settings.progress_timeout = seconds(5);
+    return settings;
+  }
+
+  net::Licence lease_;
+  Rig rig_{{.settings = MakeSettings(), .licence = &lease_}};
+  Peer* watcher_ = nullptr;
+};
+
+TEST_F(Pause, APingThatArrivesRightAfterAStallKeepsTheClient) {
+  Peer& peer = ConnectWithWill(2);
+  Rig::Stall(seconds(20));
+  rig().Settle();
+  peer.Send(mqtt::Pingreq{});
+  rig().Pass(seconds(2));
+  peer.Send(mqtt::Pingreq{});
+  rig().Pass(seconds(2));
+  EXPECT_FALSE(peer.closed());
+  EXPECT_EQ(CountWills(), 0U);
+}
+
+TEST_F(Pause, ASilentClientStillTimesOutAfterAStall) {
+  Peer& peer = ConnectWithWill(2);
+  Rig::Stall(seconds(20));
+  rig().Pass(seconds(4));
+  EXPECT_EQ(peer.TakeDisconnect(), mqtt::Reason::kKeepAliveTimeout);
+  EXPECT_EQ(CountWills(), 1U);
+}
+
+TEST_F(Pause, AStallDoesNotUseUpTheConnectTimeout) {
+  Peer& peer = rig().Open();
+  Peer& silent = rig().Open();
+  Rig::Stall(seconds(20));
+  rig().Settle();
+  mqtt::Connect connect;
+  connect.client_id = "late";
+  peer.Send(connect);
+  EXPECT_TRUE(peer.TakeConnack().has_value());
+  rig().Pass(seconds(4));
+  EXPECT_FALSE(peer.closed());
+  EXPECT_TRUE(silent.closed());
+}
+
+TEST_F(Pause, APublishThatTheStalledStoreHasNotAnsweredKeepsTheClient) {
+  Peer& peer = ConnectWithWill(0);
+  rig().HoldStore();
+  peer.Publish("t", "m", QoS::k1, true);
+  Rig::Stall(seconds(20));
+  rig().Settle();
+  rig().GoOn();
+  EXPECT_TRUE(peer.TakeAck().has_value());
+  rig().Pass(seconds(4));
+  EXPECT_FALSE(peer.closed());
+  EXPECT_EQ(CountWills(), 0U);
+}
+
+TEST_F(Pause, AClientThatPingsSurvivesALostLease) {
+  Peer& peer = ConnectWithWill(2);
+  RevokeLease();
+  peer.Send(mqtt::Pingreq{});
+  rig().Pass(seconds(20));
+  GrantLease();
+  rig().Pass(seconds(2));
+  EXPECT_EQ(peer.NextType(), mqtt::PacketType::kPingresp);
+  EXPECT_FALSE(peer.closed());
+  EXPECT_EQ(CountWills(), 0U);
+  rig().Pass(seconds(3));
+  EXPECT_EQ(CountWills(), 1U) << "keep alive applies again";
+}
+
+TEST_F(Pause, ALostLeaseDoesNotUseUpTheProgressTimeout) {
+  Peer& peer = ConnectWithWill(0);
+  peer.Subscribe("t", QoS::k1);
+  rig().Connect("publisher").Publish("t", "m", QoS::k1);
+  RevokeLease();
+  rig().Pass(seconds(20));
+  GrantLease();
+  rig().Pass(seconds(1));
+  peer.Acknowledge(peer.TakePublishes());
+  rig().Pass(seconds(10));
+  EXPECT_FALSE(peer.closed());
+}
+
+// Otherwise clients that retry would pile up unread on a node that has lost its quorum.
+TEST_F(Pause, TheConnectTimeoutAppliesWithoutALease) {
+  RevokeLease();
+  Peer& peer = rig().Open();
+  rig().Pass(seconds(6));
+  EXPECT_TRUE(peer.closed());
+}
+
+}  // namespace
+}  // namespace tern::session
