@@ -8,8 +8,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "Its admin port has not answered for a minute. Its clients are cut off or soon will be; those of a cluster go to other nodes, which bear one loss less."
+          summary: "{{ $labels.instance }} is down"
+          description: "Scrapes of the admin port have failed for one minute. In a cluster, clients reconnect to other nodes and fault tolerance is reduced by one node."
 
       - alert: TernmqNodeCutOff
         # Only nodes of several have a lease.
@@ -17,15 +17,15 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} may not serve"
-          description: "For half a minute it has not reached a majority of its cluster. If this is so for all nodes, nobody is served."
+          summary: "{{ $labels.instance }} has no serving lease"
+          description: "The node has not reached a quorum for 30 seconds and serves no clients. If this fires for all nodes, the cluster is unavailable."
 
       - alert: TernmqRestarts
         expr: changes(process_start_time_seconds{job="ternmq"}[15m]) >= 3
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} keeps restarting"
-          description: "{{ $value }} starts within 15 minutes."
+          description: "{{ $value }} restarts in the last 15 minutes."
 
       - alert: TernmqMessagesDropped
         # Expiry, and subscribers that were away or do not exist, are everyday life; these reasons are not.
@@ -33,39 +33,39 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} drops messages: {{ $labels.reason }}"
-          description: "{{ $value | humanize }} a second for ten minutes."
+          summary: "{{ $labels.instance }} is dropping messages: {{ $labels.reason }}"
+          description: "{{ $value | humanize }} messages per second for 10 minutes."
 
       - alert: TernmqAuthFailures
         expr: instance_result:ternmq_auth:rate5m{result="refused"} > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Many clients with wrong credentials at {{ $labels.instance }}"
-          description: "{{ $value | humanize }} refusals a second for ten minutes: somebody guesses, or a roll-out went wrong."
+          summary: "High rate of authentication failures on {{ $labels.instance }}"
+          description: "{{ $value | humanize }} failures per second for 10 minutes. Likely causes: a brute-force attack or a bad credential rollout."
 
       - alert: TernmqAuthUnavailable
         expr: sum by (instance) (rate(ternmq_auth_total{result=~"unavailable|busy"}[5m])) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot find out who clients are"
-          description: "New clients are told that the server is unavailable, {{ $value | humanize }} a second."
+          summary: "{{ $labels.instance }} cannot authenticate clients"
+          description: "{{ $value | humanize }} clients per second are rejected because an authentication provider is unavailable or overloaded."
 
       - alert: TernmqAuthServiceLeftAlone
         expr: ternmq_auth_http_broken == 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The service that knows clients fails for {{ $labels.instance }}"
-          description: "It failed so often that it is asked only now and then."
+          summary: "Authentication circuit breaker is open on {{ $labels.instance }}"
+          description: "The HTTP authentication service failed repeatedly. Clients that depend on it are rejected until a trial request succeeds."
 
       - alert: TernmqReloadRefused
         expr: increase(ternmq_auth_reloads_total{result="failed"}[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refused new password or access files"
-          description: "The old ones stay in force; the log names file and line."
+          summary: "{{ $labels.instance }} failed to reload credential or ACL files"
+          description: "The previous files remain in use. The log gives the file and line of the error."
 
       - alert: TernmqReconnectStorm
         # Everybody connected anew within five minutes, and that is many.
@@ -75,16 +75,16 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Clients of {{ $labels.instance }} connect again and again"
-          description: "{{ $value | humanize }} CONNECT packets in five minutes, more than there are clients."
+          summary: "Reconnect storm on {{ $labels.instance }}"
+          description: "{{ $value | humanize }} CONNECT packets in 5 minutes, more than the number of connected clients."
 
       - alert: TernmqSessionsTakenOver
         expr: sum by (instance) (rate(ternmq_sessions_taken_over_total[5m])) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Clients of {{ $labels.instance }} push each other out"
-          description: "{{ $value | humanize }} takeovers a second: several clients use one client identifier."
+          summary: "Frequent session takeovers on {{ $labels.instance }}"
+          description: "{{ $value | humanize }} takeovers per second. Several clients probably share a client identifier."
 
       - alert: TernmqClientsTurnedAway
         expr: |
@@ -93,8 +93,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} turns connections away"
-          description: "{{ $value | humanize }} a second, by a limit on connections, their rate, memory or open files."
+          summary: "{{ $labels.instance }} is rejecting connections"
+          description: "{{ $value | humanize }} per second, because of a ban or a limit on connections, connection rate, memory or open files."
 
       - alert: TernmqCertificateExpires
         expr: ternmq_tls_certificate_not_after_seconds - time() < 14 * 86400
@@ -102,63 +102,63 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.listener }} at {{ $labels.instance }} expires soon"
-          description: "In {{ $value | humanizeDuration }}."
+          description: "It expires in {{ $value | humanizeDuration }}."
 
       - alert: TernmqCertificateExpiresNow
         expr: ternmq_tls_certificate_not_after_seconds - time() < 2 * 86400
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The certificate of {{ $labels.listener }} at {{ $labels.instance }} has two days or less"
-          description: "In {{ $value | humanizeDuration }} clients will refuse it."
+          summary: "The certificate of {{ $labels.listener }} at {{ $labels.instance }} expires within two days"
+          description: "Clients will reject it in {{ $value | humanizeDuration }}."
 
       - alert: TernmqTlsFilesRefused
         expr: ternmq_tls_files_refused == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "New TLS files of {{ $labels.listener }} at {{ $labels.instance }} are wrong"
-          description: "The old ones serve on; the log says what is wrong."
+          summary: "New TLS files of {{ $labels.listener }} at {{ $labels.instance }} are invalid"
+          description: "The previous files remain in use. The log gives the error."
 
       - alert: TernmqMemoryHigh
         expr: instance:ternmq_memory_used:ratio > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is short of memory"
-          description: "{{ $value | humanizePercentage }} of node.memory; publishers are slowed down."
+          summary: "{{ $labels.instance }} is near its memory budget"
+          description: "{{ $value | humanizePercentage }} of node.memory is in use; backpressure is applied to publishers."
 
       - alert: TernmqMemoryFull
         expr: instance:ternmq_memory_used:ratio > 0.95
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no memory left"
-          description: "{{ $value | humanizePercentage }} of node.memory; new clients are turned away."
+          summary: "{{ $labels.instance }} has exhausted its memory budget"
+          description: "{{ $value | humanizePercentage }} of node.memory is in use; new connections are rejected."
 
       - alert: TernmqFilesRunOut
         expr: instance:process_fds_used:ratio > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is near its limit of open files"
-          description: "{{ $value | humanizePercentage }} are in use; each client takes one."
+          summary: "{{ $labels.instance }} is running out of file descriptors"
+          description: "{{ $value | humanizePercentage }} of the limit is in use; each connection needs one."
 
       - alert: TernmqSlowTurns
         expr: instance:ternmq_turn_seconds:p99_5m > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is busy: its threads take long turns"
-          description: "One turn in a hundred takes {{ $value | humanizeDuration }}; every message waits for them."
+          summary: "{{ $labels.instance }} has slow event loops"
+          description: "The p99 duration of an event-loop iteration is {{ $value | humanizeDuration }}, which delays all messages."
 
       - alert: TernmqSlowAcknowledgements
         expr: instance_path:ternmq_publish_ack_seconds:p99_5m > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is slow to acknowledge ({{ $labels.path }})"
-          description: "One publish in a hundred waits {{ $value | humanizeDuration }} or longer."
+          summary: "{{ $labels.instance }} has high acknowledgement latency ({{ $labels.path }})"
+          description: "The p99 latency from PUBLISH to PUBACK or PUBREC is {{ $value | humanizeDuration }}."
 
       - alert: TernmqQueuesGrow
         expr: |
@@ -167,42 +167,42 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "More and more messages wait at {{ $labels.instance }}"
-          description: "{{ $value | humanize }} messages wait for clients that are away or slow."
+          summary: "Session queues are growing on {{ $labels.instance }}"
+          description: "{{ $value | humanize }} messages are queued for offline or slow clients."
 
       - alert: TernmqDiskFull
         expr: ternmq_disk_full == 1 or ternmq_journal_full == 1
         labels: {severity: critical}
         annotations:
-          summary: "The device of {{ $labels.instance }} is full"
-          description: "What has to be stored is refused until there is room."
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: "QoS 1 and 2 publishes are rejected until disk space is freed."
 
       - alert: TernmqDiskFilling
         expr: predict_linear(ternmq_disk_free_bytes[6h], 24 * 3600) < 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The device of {{ $labels.instance }} will be full within a day"
-          description: "As it has gone for six hours."
+          summary: "The disk of {{ $labels.instance }} will be full within a day"
+          description: "Extrapolated from the last 6 hours."
 
       - alert: TernmqSlowSync
         expr: instance:ternmq_journal_sync_seconds:p99_5m > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The device of {{ $labels.instance }} is slow"
-          description: "One sync of the journal in a hundred takes {{ $value | humanizeDuration }} or longer; what has to be stored waits for it."
+          summary: "The disk of {{ $labels.instance }} is slow"
+          description: "The p99 journal fsync latency is {{ $value | humanizeDuration }}, which delays every durable write."
 
       - alert: TernmqReplicasDiffer
         expr: increase(ternmq_replicas_differ_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A shard of {{ $labels.instance }} has another state than on other nodes"
-          description: "Wrong: {{ $labels.wrong }}. Where it is this node, it takes the state of the others by itself."
+          summary: "A replica on {{ $labels.instance }} has diverged"
+          description: "wrong={{ $labels.wrong }}. With wrong=this, the node resyncs from the majority automatically. With wrong=unknown, no majority agrees and an operator must act."
 
       - alert: TernmqLogLinesDropped
         expr: increase(ternmq_log_lines_dropped_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} writes its log faster than it is read"
-          description: "{{ $value | humanize }} lines are missing in the last 15 minutes."
+          summary: "{{ $labels.instance }} is dropping log lines"
+          description: "{{ $value | humanize }} lines were dropped in the last 15 minutes because stderr is read too slowly."
