@@ -43,12 +43,12 @@ class Reconnect(unittest.TestCase):
         self.broker.data_dir += "-new"
         self.broker.start_again()
         code, result = self.end(back=CLIENTS)
-        self.assertEqual((code, result["errors"]), (1, {"a client came back, and its session was gone": CLIENTS}))
+        self.assertEqual((code, result["errors"]), (1, {"a client reconnected and its session was lost": CLIENTS}))
 
     def test_clients_that_stay_away_are_an_error(self):
         self.lose()
         code, result = self.end(back=0)
-        self.assertEqual((code, list(result["errors"])), (1, [f"{CLIENTS} clients have not come back"]))
+        self.assertEqual((code, list(result["errors"])), (1, [f"{CLIENTS} clients did not reconnect"]))
 
 
 class Storm(unittest.TestCase):

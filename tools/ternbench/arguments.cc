@@ -8,30 +8,33 @@ namespace tern::bench {
 namespace {
 
 constexpr const char* kAbout =
-    "Puts load on an MQTT broker, checks that every message arrives once, in order and intact, "
-    "and\n"
-    "measures throughput, latency and the broker's CPU time and memory.\n\n"
-    "Exit codes: 0 all right; 1 a message was lost (QoS 1 and 2), repeated, reordered or changed, "
+    "Load generator for MQTT brokers. Verifies that every message arrives once, in order and "
+    "intact,\n"
+    "and measures throughput, latency and the broker's CPU time and memory.\n"
+    "\n"
+    "Exit codes: 0 passed; 1 a message was lost (QoS 1 and 2), duplicated, reordered or corrupted, "
     "or\n"
-    "the broker refused or closed a connection; 2 usage.";
+    "the broker rejected or closed a connection; 2 usage error.";
 
 void AddHosts(CLI::App& app, Settings& settings) {
-  app.add_option("-H,--host", settings.hosts, "Brokers, HOST:PORT; clients go round robin")
+  app.add_option("-H,--host", settings.hosts,
+                 "Brokers as HOST:PORT; clients are assigned round robin")
       ->delimiter(',')
       ->capture_default_str();
-  app.add_flag("--tls", settings.tls.enabled, "Over TLS; each connection makes a full handshake");
-  app.add_option("--ca", settings.tls.ca, "Authority that signed the broker's certificate")
+  app.add_flag("--tls", settings.tls.enabled, "Use TLS, with a full handshake per connection");
+  app.add_option("--ca", settings.tls.ca, "CA file that verifies the broker's certificate")
       ->needs("--tls");
-  app.add_option("--cert", settings.tls.cert, "Certificate to show")->needs("--tls");
-  app.add_option("--key", settings.tls.key, "Its key")->needs("--tls");
-  app.add_option("--server-name", settings.tls.server_name, "Name to ask for (SNI)")
+  app.add_option("--cert", settings.tls.cert, "Client certificate file")->needs("--tls");
+  app.add_option("--key", settings.tls.key, "Client private key file")->needs("--tls");
+  app.add_option("--server-name", settings.tls.server_name, "TLS server name (SNI)")
       ->needs("--tls");
-  app.add_option("--tls-version", settings.tls.version, "12 or 13 only")
+  app.add_option("--tls-version", settings.tls.version, "Use only this TLS version: 12 or 13")
       ->needs("--tls")
       ->check(CLI::IsMember({12, 13}));
   app.add_flag_callback(
-      "--ws", [&settings] { settings.websocket_path = "/mqtt"; }, "Over WebSocket, path /mqtt");
-  app.add_option("--ws-path", settings.websocket_path, "Over WebSocket, with this path");
+      "--ws", [&settings] { settings.websocket_path = "/mqtt"; },
+      "Use WebSocket with the path /mqtt");
+  app.add_option("--ws-path", settings.websocket_path, "Use WebSocket with this path");
   app.add_option("--user", settings.user, "User name");
   app.add_option("--password", settings.password, "Password");
   app.add_option_function<unsigned>(
@@ -45,58 +48,64 @@ void AddHosts(CLI::App& app, Settings& settings) {
 
 void AddRun(CLI::App& app, Settings& settings) {
   app.add_option("-s,--seconds", settings.seconds,
-                 "Measured interval; with --count its upper bound")
+                 "Measurement time, in seconds; an upper bound with --count")
       ->capture_default_str();
-  app.add_option("--warmup", settings.warmup_s, "Seconds of load before it")->capture_default_str();
-  app.add_option("--drain", settings.drain_s, "At most so long for what is on its way at the end")
+  app.add_option("--warmup", settings.warmup_s, "Warm-up time, in seconds")->capture_default_str();
+  app.add_option("--drain", settings.drain_s,
+                 "Maximum wait for in-flight messages at the end, in seconds")
       ->capture_default_str();
-  app.add_option("--stall", settings.stall_s, "No answer for so many seconds is a stall")
+  app.add_option("--stall", settings.stall_s, "Seconds without a response that count as a stall")
       ->capture_default_str();
-  app.add_option("--setup-timeout", settings.setup_s, "Bound on connecting all clients, seconds")
+  app.add_option("--setup-timeout", settings.setup_s,
+                 "Timeout for connecting all clients, in seconds")
       ->capture_default_str();
   app.add_option("--source-addresses", settings.source_addresses,
-                 "Connect to 127.0.0.0/8 from so many 127.x.y.z addresses (0: as needed)");
-  app.add_option("--threads", settings.threads, "Threads that make load")->capture_default_str();
-  app.add_option("--pid", settings.pids, "Processes of the broker: measure their CPU and memory")
+                 "Number of 127.x.y.z source addresses for loopback brokers (0: automatic)");
+  app.add_option("--threads", settings.threads, "Load generator threads")->capture_default_str();
+  app.add_option("--pid", settings.pids, "Broker process IDs, to measure their CPU and memory")
       ->delimiter(',');
-  app.add_option("--seed", settings.seed, "Tells runs apart in client ids, topics and payloads");
+  app.add_option("--seed", settings.seed, "Seed for client identifiers, topics and payloads");
   app.add_option("--prefix", settings.prefix, "First topic level")->capture_default_str();
   app.add_option("--json", settings.json, "Write the result as JSON to this file, or - for stdout");
-  app.add_option("--label", settings.label, "Goes into the output as it is");
-  app.add_flag("-q,--quiet", settings.quiet, "No progress lines");
+  app.add_option("--label", settings.label, "Label to include in the output");
+  app.add_flag("-q,--quiet", settings.quiet, "Do not print progress");
 }
 
 void AddLoad(CLI::App& app, Settings& settings) {
   app.add_option("-w,--window", settings.window,
-                 "Closed loop: on their way at once, for each publisher or client")
+                 "Closed loop: requests in flight per publisher or client")
       ->capture_default_str();
   app.add_option("-r,--rate", settings.rate,
-                 "Open loop: so many a second in all, latency from the intended time (0: closed)")
+                 "Open loop: total rate per second; latency counts from the scheduled time (0: "
+                 "closed loop)")
       ->capture_default_str();
-  app.add_option("-n,--count", settings.count, "Measure so many (0: what fits into the time)");
+  app.add_option("-n,--count", settings.count,
+                 "Number of operations to measure (0: run for --seconds)");
 }
 
 void AddMessages(CLI::App& app, Settings& settings) {
   AddLoad(app, settings);
   app.add_option("--qos", settings.qos, "QoS of the messages")->capture_default_str();
-  app.add_option("-b,--payload", settings.payload_bytes, "Payload bytes, at least 24")
+  app.add_option("-b,--payload", settings.payload_bytes, "Payload size in bytes, at least 24")
       ->capture_default_str();
-  app.add_option("--topics", settings.topics, "Topics of each publisher, used in turn")
+  app.add_option("--topics", settings.topics, "Topics per publisher, used round robin")
       ->capture_default_str();
-  app.add_flag("--retain", settings.retain, "Messages are retained (and cleared at the end)");
-  app.add_flag("--durable", settings.durable, "Sessions outlive connections (erased at the end)");
-  app.add_option("--publish-host", settings.publish_hosts, "Brokers of the publishers")
+  app.add_flag("--retain", settings.retain, "Publish retained messages (cleared at the end)");
+  app.add_flag("--durable", settings.durable, "Use durable sessions (deleted at the end)");
+  app.add_option("--publish-host", settings.publish_hosts, "Brokers for the publishers")
       ->delimiter(',');
 }
 
 void AddSubscribers(CLI::App& app, Settings& settings) {
   app.add_option("--subscriber-qos", settings.subscriber_qos,
-                 "QoS of the subscriptions (default: that of the messages)");
-  app.add_flag("--wildcard", settings.wildcard, "Subscribe with + instead of every topic");
-  app.add_flag("--shared", settings.shared, "One shared subscription for each group");
-  app.add_option("--subscribe-host", settings.subscribe_hosts, "Brokers of the subscribers")
+                 "QoS of the subscriptions (default: --qos)");
+  app.add_flag("--wildcard", settings.wildcard,
+               "Subscribe with a + wildcard instead of to each topic");
+  app.add_flag("--shared", settings.shared, "Use one shared subscription per group");
+  app.add_option("--subscribe-host", settings.subscribe_hosts, "Brokers for the subscribers")
       ->delimiter(',');
-  app.add_flag("--cross", settings.cross, "Subscribers one host further than their publishers");
+  app.add_flag("--cross", settings.cross,
+               "Connect subscribers to the next host after their publishers' host");
 }
 
 CLI::App* AddScenario(CLI::App& app, Settings& settings, Scenario scenario, const char* about) {
@@ -108,36 +117,39 @@ CLI::App* AddScenario(CLI::App& app, Settings& settings, Scenario scenario, cons
 }
 
 void AddClientScenarios(CLI::App& app, Settings& settings) {
-  CLI::App* connect = AddScenario(app, settings, Scenario::kConnect, "Connect and close");
+  CLI::App* connect =
+      AddScenario(app, settings, Scenario::kConnect, "Connect and disconnect repeatedly");
   AddLoad(*connect, settings);
-  connect->add_option("-c,--clients", settings.clients, "Connections at once");
-  connect->add_flag("--subscribe", settings.with_subscription, "Each subscribes once");
+  connect->add_option("-c,--clients", settings.clients, "Concurrent connections");
+  connect->add_flag("--subscribe", settings.with_subscription, "Subscribe once per connection");
   connect->add_flag("--no-disconnect", settings.no_disconnect, "Close without DISCONNECT");
-  connect->add_flag("--durable", settings.durable, "Sessions outlive connections");
+  connect->add_flag("--durable", settings.durable, "Use durable sessions");
 
-  CLI::App* idle =
-      AddScenario(app, settings, Scenario::kIdle, "Hold idle connections; memory for each");
-  CLI::App* reconnect = AddScenario(app, settings, Scenario::kReconnect,
-                                    "Hold connections that you break; time until each is back");
+  CLI::App* idle = AddScenario(app, settings, Scenario::kIdle,
+                               "Hold idle connections; measure memory per connection");
+  CLI::App* reconnect =
+      AddScenario(app, settings, Scenario::kReconnect,
+                  "Hold connections while you disrupt the broker; measure reconnect time");
   for (CLI::App* sub : {idle, reconnect}) {
     sub->add_option("-c,--clients", settings.clients, "Connections");
-    sub->add_flag("--subscribe", settings.with_subscription, "Each subscribes to its own topic");
-    sub->add_flag("--durable", settings.durable, "Sessions outlive connections");
+    sub->add_flag("--subscribe", settings.with_subscription,
+                  "Subscribe each client to its own topic");
+    sub->add_flag("--durable", settings.durable, "Use durable sessions");
   }
 
-  CLI::App* subscribe =
-      AddScenario(app, settings, Scenario::kSubscribe, "Subscribe to new filters; time to SUBACK");
+  CLI::App* subscribe = AddScenario(app, settings, Scenario::kSubscribe,
+                                    "Subscribe to new filters; measure SUBACK latency");
   AddLoad(*subscribe, settings);
   subscribe->add_option("-c,--clients", settings.clients, "Clients");
   subscribe->add_option("--qos", settings.subscriber_qos, "QoS of the subscriptions");
-  subscribe->add_flag("--wildcard", settings.wildcard, "Filters end in +");
-  subscribe->add_flag("--unsubscribe", settings.unsubscribe, "Take each filter away again");
-  subscribe->add_flag("--durable", settings.durable, "Sessions outlive connections");
+  subscribe->add_flag("--wildcard", settings.wildcard, "End each filter with a + wildcard");
+  subscribe->add_flag("--unsubscribe", settings.unsubscribe, "Unsubscribe after each subscribe");
+  subscribe->add_flag("--durable", settings.durable, "Use durable sessions");
 }
 
 void AddFlowScenarios(CLI::App& app, Settings& settings) {
   CLI::App* publish =
-      AddScenario(app, settings, Scenario::kPublish, "Publish what nobody subscribes to");
+      AddScenario(app, settings, Scenario::kPublish, "Publish to topics without subscribers");
   AddMessages(*publish, settings);
   publish->add_option("-c,--publishers", settings.flows, "Publishers");
 
@@ -154,9 +166,9 @@ void AddFlowScenarios(CLI::App& app, Settings& settings) {
   for (CLI::App* sub : {fan_in, fan_out}) {
     AddMessages(*sub, settings);
     AddSubscribers(*sub, settings);
-    sub->add_option("-P,--publishers", settings.publishers, "Publishers in each group");
-    sub->add_option("-S,--subscribers", settings.subscribers, "Subscribers in each group");
-    sub->add_option("-g,--groups", settings.flows, "Groups that share no topic");
+    sub->add_option("-P,--publishers", settings.publishers, "Publishers per group");
+    sub->add_option("-S,--subscribers", settings.subscribers, "Subscribers per group");
+    sub->add_option("-g,--groups", settings.flows, "Number of groups; groups share no topics");
   }
 }
 

@@ -122,7 +122,7 @@ void Connection::Lose(const std::string& why) {
   Close();
   if (erasing_) {
     state_ = State::kErased;
-    scene_.control.Note("a session was not erased: " + why);
+    scene_.control.Note("a session was not deleted: " + why);
     return;
   }
   OnLost(endpoint_.name + ": " + why);
@@ -233,7 +233,7 @@ void Connection::TakeUpgrade(std::span<std::uint8_t> received) {
   const std::string_view head(reinterpret_cast<const char*>(received.data()), received.size());
   if (!head.ends_with("\r\n\r\n")) {
     rest_.assign(received.begin(), received.end());
-    if (head.size() > 8192) Lose("the answer to the WebSocket handshake has no end");
+    if (head.size() > 8192) Lose("the WebSocket handshake response is too long");
     return;
   }
   if (!head.starts_with("HTTP/1.1 101 ")) {
@@ -267,7 +267,7 @@ void Connection::CloseFrame() {
 
 void Connection::OnFirstPacket(const Packet& packet) {
   if (packet.Type() != kConnack || packet.body.size() < 2) {
-    Lose("no CONNACK but packet type " + std::to_string(packet.Type()));
+    Lose("expected CONNACK, got packet type " + std::to_string(packet.Type()));
     return;
   }
   const std::uint8_t code = packet.body[1];

@@ -143,15 +143,15 @@ void Verdict(std::string& text, const Settings& settings, const Result& result) 
          Number(result.published_in_all), Number(result.delivered_in_all), Number(faults.lost),
          Number(faults.repeated), Number(faults.out_of_order), Number(faults.wrong_payload));
     if (faults.stray_acks > 0) {
-      Line(text, "             %llu acknowledgements of nothing", Number(faults.stray_acks));
+      Line(text, "             %llu unexpected acknowledgements", Number(faults.stray_acks));
     }
     if (result.stalls > 0) Line(text, "stalls       %llu", Number(result.stalls));
-    if (result.failed) Line(text, "             (ended early: what was on its way counts as lost)");
+    if (result.failed) Line(text, "             (ended early: in-flight messages count as lost)");
   }
   for (const auto& [error, times] : result.errors) {
     Line(text, "error        %s (%llu times)", error.c_str(), Number(times));
   }
-  if (result.interrupted) Line(text, "interrupted  this is what was measured until then");
+  if (result.interrupted) Line(text, "interrupted  results are partial");
   Line(text, "verdict      %s", Passed(settings, result) ? "passed" : "FAILED");
 }
 

@@ -114,7 +114,8 @@ void SubscribeClient::OnPacket(const Packet& packet) {
   const auto expected =
       type == kSuback ? PacketIds::State::kAwaitsFirst : PacketIds::State::kAwaitsSecond;
   if (ids_.StateOf(id) != expected) {
-    Lose("an answer to packet identifier " + std::to_string(id) + ", which awaits none");
+    Lose("unexpected response for packet identifier " + std::to_string(id) +
+         ", which is not in flight");
     return;
   }
   scene_.progress_ns = answered_ns_ = scene_.loop.Now();
@@ -166,7 +167,7 @@ void IdleClient::OnPacket(const Packet& packet) {
 
 void ReturningClient::OnConnected() {
   if (set_up_ && scene_.settings.durable && !SessionPresent()) {
-    scene_.control.Note("a client came back, and its session was gone");
+    scene_.control.Note("a client reconnected and its session was lost");
   }
   if (!scene_.settings.with_subscription || SessionPresent()) return Arrive();
   Append(SubscribeTo(Options().version, 1, scene_.settings.subscriber_qos, topic_));
@@ -179,7 +180,7 @@ void ReturningClient::OnPacket(const Packet& packet) {
 
 void ReturningClient::Arrive() {
   if (!std::exchange(set_up_, true)) return MarkReady();
-  if (!lost_ns_) return Lose("a SUBACK that nobody asked for");
+  if (!lost_ns_) return Lose("unexpected SUBACK");
   scene_.RecordLatency(*std::exchange(lost_ns_, std::nullopt));
   scene_.counters.requests.Add();
 }

@@ -111,7 +111,7 @@ class Conductor {
     result_.delivered = after.delivered - before.delivered;
     result_.requests = after.requests - before.requests;
     if (!settings_.pids.empty() && !result_.broker_at_end) {
-      control_.Fail("a broker process (--pid) cannot be read: it has ended");
+      control_.Fail("a broker process (--pid) has exited");
     }
   }
 
@@ -122,7 +122,7 @@ class Conductor {
     result_.delivered_in_all = all.delivered;
     result_.failed_tries = all.failed_tries;
     if (all.losses > all.requests) {
-      control_.Note(std::to_string(all.losses - all.requests) + " clients have not come back");
+      control_.Note(std::to_string(all.losses - all.requests) + " clients did not reconnect");
     }
     for (const auto& worker : workers_) {
       result_.latency.Merge(worker->Latency());

@@ -71,7 +71,7 @@ std::string FileLimitProblem(const Settings& settings) {
   rlimit limit{};
   getrlimit(RLIMIT_NOFILE, &limit);
   if (Connections(settings) + kOtherFiles * settings.threads <= limit.rlim_cur) return {};
-  return std::to_string(Connections(settings)) + " connections do not fit into the limit of " +
+  return std::to_string(Connections(settings)) + " connections exceed the limit of " +
          std::to_string(limit.rlim_cur) + " open files (ulimit -n)";
 }
 
@@ -81,9 +81,9 @@ std::string Problem(const Settings& settings) {
   if (std::string problem = HostProblem(settings); !problem.empty()) return problem;
   if (std::string problem = TimeProblem(settings); !problem.empty()) return problem;
   if (settings.tls.cert.empty() != settings.tls.key.empty()) {
-    return "--cert and --key belong together";
+    return "--cert and --key must be given together";
   }
-  if (settings.qos > 2 || settings.subscriber_qos > 2) return "QoS is 0, 1 or 2";
+  if (settings.qos > 2 || settings.subscriber_qos > 2) return "QoS must be 0, 1 or 2";
   if (settings.window == 0 || settings.window > 32768) return "--window must be 1 to 32768";
   if (settings.threads == 0 || settings.threads > 64) return "--threads must be 1 to 64";
   if (HasFlows(settings)) {

@@ -66,7 +66,7 @@ void ServerFrames::TakeHeader() {
     ended_ = "the broker sent a WebSocket Close";
   } else if ((opcode != 0 && opcode != 2) || (header_[0] & 0x70U) != 0 ||
              (header_[1] & 0x80U) != 0) {
-    ended_ = "the broker sent a WebSocket frame that is no part of a binary message";
+    ended_ = "the broker sent a non-binary WebSocket frame";
   }
 }
 

@@ -197,7 +197,7 @@ void Worker::EraseSessions() {
       deadline = scene_.loop.Now() + kEraseTimeout;
     }
   }
-  if (erased < clients.size()) control_.Note("not all durable sessions could be erased in time");
+  if (erased < clients.size()) control_.Note("timed out deleting the durable sessions");
 }
 
 Faults Worker::CountFaults() const {
