@@ -57,19 +57,19 @@ void AddProcessMetrics(Metrics& metrics) {
       std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count();
   metrics.AddCounter("process_cpu_seconds_total", "User and system CPU time of the process.", {},
                      CpuSeconds);
-  metrics.AddGauge("process_resident_memory_bytes", "Memory of the process in RAM.", {},
+  metrics.AddGauge("process_resident_memory_bytes", "Resident memory of the process.", {},
                    [] { return StatmBytes(1); });
-  metrics.AddGauge("process_virtual_memory_bytes", "Address space of the process.", {},
+  metrics.AddGauge("process_virtual_memory_bytes", "Virtual memory size of the process.", {},
                    [] { return StatmBytes(0); });
-  metrics.AddGauge("process_open_fds", "Open files and sockets.", {}, OpenFiles);
-  metrics.AddGauge("process_max_fds", "Files and sockets that the process may open.", {},
-                   OpenFilesLimit);
-  metrics.AddGauge("process_start_time_seconds", "When the process started, Unix time.", {},
+  metrics.AddGauge("process_open_fds", "Open file descriptors.", {}, OpenFiles);
+  metrics.AddGauge("process_max_fds", "Limit on open file descriptors.", {}, OpenFilesLimit);
+  metrics.AddGauge("process_start_time_seconds",
+                   "Start time of the process, in seconds since the Unix epoch.", {},
                    [started] { return started; });
   metrics.AddCounter("ternmq_log_lines_dropped_total",
-                     "Log lines dropped because stderr took them too slowly.", {},
+                     "Log lines dropped because stderr was too slow.", {},
                      [] { return static_cast<double>(log::DroppedLines()); });
-  metrics.AddGauge("ternmq_build_info", "Always 1; the labels say what is running.",
+  metrics.AddGauge("ternmq_build_info", "Always 1; the labels give the version and compiler.",
                    {{"version", std::string(config::Version())}, {"compiler", Compiler()}},
                    [] { return 1.0; });
 }

@@ -149,7 +149,7 @@ class Server::Impl {
       Send(connection, answer, method == "HEAD");
       return answer.status;
     } catch (const std::exception& error) {
-      log::Error("the admin port could not answer", {{"error", error.what()}});
+      log::Error("admin request failed", {{"error", error.what()}});
       return 500;
     }
   }
@@ -166,7 +166,8 @@ class Server::Impl {
     if (const PageFile* file = api_ == nullptr ? nullptr : FindPageFile(path)) {
       return {200, file->type, std::string(file->text), std::string(kPageHeaders)};
     }
-    return {404, "text/plain", "here are /, /metrics, /livez, /readyz and /api/v1/openapi.json\n"};
+    return {404, "text/plain",
+            "not found; try /, /metrics, /livez, /readyz or /api/v1/openapi.json\n"};
   }
 
   [[nodiscard]] Answer AskApi(mg_connection* connection, const mg_request_info& info,
@@ -191,7 +192,7 @@ class Server::Impl {
                           std::string& body) {
     const Outcome too_large(
         Outcome::Kind::kTooLarge,
-        "this request has at most " + std::to_string(bytes_max >> 20U) + " MiB");
+        "the request body exceeds the limit of " + std::to_string(bytes_max >> 20U) + " MiB");
     if (announced > static_cast<long long>(bytes_max)) return too_large;
     const auto until = std::chrono::steady_clock::now() + kBodyTimeMax +
                        std::chrono::seconds(std::max(announced, 0LL) >> 20U);
@@ -202,7 +203,7 @@ class Server::Impl {
       if (std::chrono::steady_clock::now() > until) break;
     }
     if (announced > 0 && body.size() < static_cast<std::size_t>(announced)) {
-      return {Outcome::Kind::kInvalid, "the body did not come in time, or not as a whole"};
+      return {Outcome::Kind::kInvalid, "the request body timed out or is incomplete"};
     }
     return {};
   }

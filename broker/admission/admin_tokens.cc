@@ -28,8 +28,9 @@ const char* TakeLine(const std::string& line, std::size_t number, AdminTokens& t
   std::string rest;
   if (!(words >> token) || token.front() == '#') return nullptr;
   if (words >> role) words >> name >> rest;
-  if (role != "read" && role != "write") return "behind the token comes its role, read or write";
-  if (!rest.empty()) return "behind the role comes a name of one word, and no more";
+  if (role != "read" && role != "write")
+    return "expected TOKEN ROLE NAME, where ROLE is read or write";
+  if (!rest.empty()) return "expected TOKEN ROLE NAME, where NAME is one word";
   return tokens.Add(token, {name, role == "read" ? AdminRole::kRead : AdminRole::kWrite});
 }
 
@@ -43,12 +44,12 @@ AdminTokens::Sum AdminTokens::SumOf(std::string_view token) {
 
 const char* AdminTokens::Add(std::string_view token, Owner owner) {
   if (token.size() < kTokenBytesMin || !IsPrintable(token)) {
-    return "a token has at least 16 printable characters and stands first";
+    return "expected TOKEN ROLE NAME, where TOKEN has at least 16 printable characters";
   }
   const Sum sum = SumOf(token);
   for (const Entry& entry : entries_) {
-    if (entry.sum == sum) return "the token is there already";
-    if (entry.owner.name == owner.name) return "the name is taken already";
+    if (entry.sum == sum) return "duplicate token";
+    if (entry.owner.name == owner.name) return "duplicate name";
   }
   entries_.push_back({sum, std::move(owner)});
   return nullptr;
@@ -89,7 +90,7 @@ ParsedAdminTokens ReadAdminTokens(const std::string& path) {
   parsed = ParseAdminTokens(text);
   for (std::string& problem : parsed.problems) problem.insert(0, path + ":");
   if (parsed.problems.empty() && parsed.tokens.empty()) {
-    parsed.problems.push_back(path + ": there is no token in it");
+    parsed.problems.push_back(path + ": contains no token");
   }
   return parsed;
 }

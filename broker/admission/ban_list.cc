@@ -28,7 +28,9 @@ std::optional<std::string> TakeLine(std::string_view line, BanList& list) {
     list.users.emplace(what);
   } else if (word == "network") {
     const auto network = net::Network::Parse(what);
-    if (!network) return "\"" + std::string(what) + "\" is no network, such as 10.0.0.0/8";
+    if (!network)
+      return "\"" + std::string(what) +
+             "\" is not a valid network; expected CIDR notation such as 10.0.0.0/8";
     list.networks.push_back(*network);
   } else {
     return "\"" + std::string(word) + "\" is not client, user or network";

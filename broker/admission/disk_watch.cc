@@ -34,12 +34,11 @@ void DiskWatch::Look() {
   if (full) {
     times_full_.Add();
     log::Error(
-        "the device of the data directory is full: messages of QoS 1 and 2 are refused until "
-        "there is room",
+        "disk full: rejecting QoS 1 and 2 publishes until space is freed on the file system of "
+        "node.data_dir",
         {{"free_bytes", free.value_or(0)}, {"free_bytes_min", free_bytes_min_}});
   } else {
-    log::Info("the device of the data directory has room again",
-              {{"free_bytes", free.value_or(0)}});
+    log::Info("disk space is available again", {{"free_bytes", free.value_or(0)}});
   }
 }
 

@@ -80,8 +80,9 @@ void MemoryWatch::Enter(Pressure level, std::uint64_t used) {
               {{"used_bytes", used}, {"budget_bytes", budget_bytes()}});
   } else if (level > before) {
     log::Warn(level == Pressure::kFull
-                  ? "memory budget is used up: nobody new is let in"
-                  : "memory budget is nearly used up: publishers are held back",
+                  ? "memory budget exhausted: rejecting new connections; raise node.memory or "
+                    "reduce the load"
+                  : "memory budget nearly exhausted: applying backpressure to publishers",
               {{"used_bytes", used}, {"budget_bytes", budget_bytes()}});
   }
 }

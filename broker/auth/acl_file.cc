@@ -54,7 +54,7 @@ class Parser {
     if (rule.filter.find("%u") == std::string::npos &&
         rule.filter.find("%c") == std::string::npos) {
       parsed_.warnings.push_back(
-          {number_, "a pattern without %u and %c is the same for every client"});
+          {number_, "the pattern has neither %u nor %c, so it is the same for every client"});
     }
     parsed_.file.patterns.Add(std::move(rule));
   }
@@ -69,14 +69,14 @@ class Parser {
 }  // namespace
 
 std::string ParseRule(std::string_view text, bool pattern, AccessRule& rule) {
-  if (text.empty()) return "a rule without a topic";
+  if (text.empty()) return "the rule has no topic";
   rule.access = Access::kReadWrite;
   rule.pattern = pattern;
   std::string_view rest = text;
   const std::string_view word = TakeWord(rest);
   if (!rest.empty()) {
     if (!ParseAccess(word, rule.access)) {
-      return "expected read, write, readwrite or deny in front of the topic";
+      return "expected read, write, readwrite or deny before the topic";
     }
     text = rest;
   }

@@ -59,7 +59,7 @@ std::shared_ptr<const AccessSet> Authority::Reload(std::vector<std::string>& pro
   problems.insert(problems.end(), loaded.problems.begin(), loaded.problems.end());
   if (loaded.set == nullptr) {
     counters_.failed_reloads.Add();
-    log::Error("passwords and access rules were not reloaded; the old ones stay in force");
+    log::Error("failed to reload credentials and ACLs; keeping the previous ones");
     return nullptr;
   }
   counters_.reloads.Add();

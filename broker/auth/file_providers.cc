@@ -49,7 +49,7 @@ bool PasswordProvider::Takes(const Credentials& credentials) const {
 
 void PasswordProvider::Ask(const std::shared_ptr<const Credentials>& credentials, Reply reply) {
   if (!credentials->user_name || !credentials->password) {
-    return reply({Reason::kBadUserNameOrPassword, "a user name and a password are needed",
+    return reply({Reason::kBadUserNameOrPassword, "user name and password are required",
                   kPasswordFileRule, nullptr});
   }
   auto check = [credentials, reply, provider = name()] {
@@ -58,9 +58,8 @@ void PasswordProvider::Ask(const std::shared_ptr<const Credentials>& credentials
     const bool known = user != users.end();
     const PasswordHash& hash = known ? user->second : NobodysHash();
     if (!CheckPassword(hash, *credentials->password) || !known) {
-      return reply({Reason::kBadUserNameOrPassword,
-                    known ? "the password is wrong" : "there is no such user", kPasswordFileRule,
-                    nullptr});
+      return reply({Reason::kBadUserNameOrPassword, known ? "wrong password" : "unknown user",
+                    kPasswordFileRule, nullptr});
     }
     Verdict verdict = LetIn(provider, *credentials->user_name, *credentials, true);
     auto identity = std::make_shared<Identity>(*verdict.identity);
@@ -69,8 +68,8 @@ void PasswordProvider::Ask(const std::shared_ptr<const Credentials>& credentials
     reply(std::move(verdict));
   };
   if (!pool_.Submit(std::move(check))) {
-    reply(
-        {Reason::kServerBusy, "too many passwords wait to be checked", kPasswordFileRule, nullptr});
+    reply({Reason::kServerBusy, "the password verification queue is full", kPasswordFileRule,
+           nullptr});
   }
 }
 

@@ -11,7 +11,7 @@ namespace tern::auth {
 std::optional<std::string> ReadText(const std::string& path, std::string& problem) {
   std::error_code error;
   if (std::filesystem::is_directory(path, error)) {
-    problem = "is a folder, not a file";
+    problem = "is a directory, not a file";
     return std::nullopt;
   }
   errno = 0;
@@ -29,7 +29,7 @@ std::optional<std::string> ReadText(const std::string& path, std::string& proble
     return std::nullopt;
   }
   if (in.bad()) {
-    problem = "cannot be read to its end";
+    problem = "cannot be read completely";
     return std::nullopt;
   }
   return text;

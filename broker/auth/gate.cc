@@ -21,11 +21,10 @@ Result ResultOf(Reason reason) {
 // What a client is told that no provider takes.
 Verdict Unknown(const Credentials& credentials) {
   if (credentials.user_name || credentials.password) {
-    return {Reason::kBadUserNameOrPassword, "nobody here knows credentials of this kind", "auth",
-            nullptr};
+    return {Reason::kBadUserNameOrPassword, "no authentication provider handles these credentials",
+            "auth", nullptr};
   }
-  return {Reason::kNotAuthorized, "clients without credentials are not let in",
-          "auth.allow_anonymous", nullptr};
+  return {Reason::kNotAuthorized, "anonymous access is disabled", "auth.allow_anonymous", nullptr};
 }
 
 }  // namespace

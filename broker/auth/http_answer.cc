@@ -24,7 +24,8 @@ Verdict Unavailable(std::string_view why) {
 }
 
 Verdict Denied() {
-  return {Reason::kBadUserNameOrPassword, "the service denied the client", kHttpRule, nullptr};
+  return {Reason::kBadUserNameOrPassword, "denied by the authentication service", kHttpRule,
+          nullptr};
 }
 
 // Null if the field is missing or null, as serializers write an optional field that is not set.
@@ -59,21 +60,22 @@ Verdict Allow(const Json& answer, const Credentials& credentials) {
   identity->verified = true;
   identity->provider = "http";
   if (const Json* user = FindField(answer, "user_name")) {
-    if (!user->is_string()) return Unavailable("the service's user name is no text");
+    if (!user->is_string())
+      return Unavailable("invalid authentication response: the user name is not a string");
     identity->user_name = user->get<std::string>();
   }
   if (!ValidUserName(identity->user_name)) {
-    return Unavailable("the service's user name is no name");
+    return Unavailable("invalid authentication response: the user name is not valid");
   }
   if (const Json* acl = FindField(answer, "acl")) {
     // Lua writes an empty list as {}.
     if (!acl->is_array() && *acl != Json::object())
-      return Unavailable("the service's rules are no list");
+      return Unavailable("invalid authentication response: the ACL is not a list");
     auto rules = std::make_shared<RuleList>();
     for (const Json& text : *acl) {
       AccessRule rule;
       if (!text.is_string() || !ParseRule(text.get_ref<const std::string&>(), true, rule).empty()) {
-        return Unavailable("the service gave a rule that cannot be read");
+        return Unavailable("invalid authentication response: malformed ACL rule");
       }
       rules->Add(std::move(rule));
     }
@@ -84,7 +86,8 @@ Verdict Allow(const Json& answer, const Credentials& credentials) {
     // 0 must not mean "no limit": it is also the time left of a credential that has just expired.
     if (seconds <= 0) {
       return Unavailable(
-          "the service's \"valid_for\" is not a positive number of seconds; omit it for no limit");
+          "invalid authentication response: \"valid_for\" must be a positive number of seconds; "
+          "omit it for no limit");
     }
     identity->valid_for_s = static_cast<std::int64_t>(std::clamp(seconds, 1.0, 1e9));
   }
@@ -110,14 +113,15 @@ std::string HttpQuestion(const Credentials& credentials) {
 
 Verdict ReadHttpAnswer(long status, std::string_view body, const Credentials& credentials) {
   if (status == 401 || status == 403) return Denied();
-  if (status != 200) return Unavailable("the service answered with an error");
+  if (status != 200) return Unavailable("the authentication service returned an error status");
   const Json answer = Json::parse(body, nullptr, false);
-  if (!answer.is_object()) return Unavailable("the service's answer cannot be read");
+  if (!answer.is_object()) return Unavailable("invalid authentication response: not a JSON object");
   const auto result = answer.find("result");
-  if (result == answer.end()) return Unavailable("the service's answer has no result");
+  if (result == answer.end())
+    return Unavailable("invalid authentication response: \"result\" is missing");
   if (IsResult(*result, "deny")) return Denied();
   if (IsResult(*result, "allow")) return Allow(answer, credentials);
-  return Unavailable("the service's answer has no result that is known");
+  return Unavailable("invalid authentication response: unknown \"result\"");
 }
 
 }  // namespace tern::auth

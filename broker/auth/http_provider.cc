@@ -99,7 +99,7 @@ class HttpProvider::Driver {
         multi_(curl_multi_init()),
         headers_(curl_slist_append(nullptr, "Content-Type: application/json")) {
     if (multi_ == nullptr || headers_ == nullptr) {
-      throw std::runtime_error("auth.http: libcurl cannot be set up");
+      throw std::runtime_error("auth.http: cannot initialize libcurl");
     }
     // No "Expect: 100-continue": it costs a round trip, and some servers never answer it.
     headers_ = curl_slist_append(headers_, "Expect:");
@@ -174,7 +174,7 @@ class HttpProvider::Driver {
     if (!breaker_.MayAsk(now_ms)) {
       provider_.counters_.refused.Add();
       return question.reply({Reason::kServerUnavailable,
-                             "the service has failed and is left alone for a while", kHttpRule,
+                             "the authentication service's circuit breaker is open", kHttpRule,
                              nullptr});
     }
     auto request = std::make_unique<Request>();
@@ -184,7 +184,7 @@ class HttpProvider::Driver {
     CURL* const easy = Prepare(*request);
     if (easy == nullptr || curl_multi_add_handle(multi_, easy) != CURLM_OK) {
       if (easy != nullptr) curl_easy_cleanup(easy);
-      return Answer(*request, 0, "libcurl cannot make a request");
+      return Answer(*request, 0, "libcurl cannot create a request");
     }
     provider_.counters_.requests.Add();
     active_.emplace(easy, std::move(request));
@@ -252,7 +252,8 @@ class HttpProvider::Driver {
     const std::uint64_t now_ms = NowMs();
     Verdict verdict;
     if (trouble != nullptr) {
-      verdict = {Reason::kServerUnavailable, "the service did not answer", kHttpRule, nullptr};
+      verdict = {Reason::kServerUnavailable, "the authentication service did not respond",
+                 kHttpRule, nullptr};
     } else {
       verdict = ReadHttpAnswer(status, request.answer, *request.question.credentials);
     }
@@ -261,14 +262,14 @@ class HttpProvider::Driver {
       const bool was_open = breaker_.open();
       breaker_.Failed(now_ms);
       if (!was_open) {
-        log::Warn("the service that knows clients has failed",
+        log::Warn("HTTP authentication service failed",
                   {{"key", "auth.http.url"},
                    {"status", static_cast<std::int64_t>(status)},
                    {"why", trouble != nullptr ? std::string_view(trouble) : verdict.why},
                    {"left_alone", breaker_.open()}});
       }
     } else {
-      if (breaker_.open()) log::Info("the service that knows clients is back");
+      if (breaker_.open()) log::Info("HTTP authentication service recovered");
       breaker_.Succeeded();
     }
     if (verdict.reason == Reason::kSuccess && !request.key.empty() &&
@@ -291,7 +292,7 @@ class HttpProvider::Driver {
 
 HttpProvider::HttpProvider(const config::AuthHttp& settings) : settings_(settings) {
   if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
-    throw std::runtime_error("auth.http: libcurl cannot be set up");
+    throw std::runtime_error("auth.http: cannot initialize libcurl");
   }
   driver_ = std::make_unique<Driver>(*this);
   thread_ = std::thread([this] { driver_->Run(); });
@@ -304,8 +305,8 @@ HttpProvider::~HttpProvider() {
 void HttpProvider::Ask(const std::shared_ptr<const Credentials>& credentials, Reply reply) {
   if (waiting_.fetch_add(1, std::memory_order_relaxed) >= settings_.max_queued) {
     waiting_.fetch_sub(1, std::memory_order_relaxed);
-    return reply(
-        {Reason::kServerBusy, "too many clients wait for the service", kHttpRule, nullptr});
+    return reply({Reason::kServerBusy, "the authentication service's request queue is full",
+                  kHttpRule, nullptr});
   }
   {
     const std::lock_guard lock(mutex_);

@@ -128,38 +128,38 @@ CheckedToken No(std::string_view why) {
 CheckedToken ReadClaims(const Json& claims, const config::AuthJwt& settings, std::int64_t now_s) {
   const std::int64_t skew_s = settings.skew.count();
   const auto expires = TimeClaim(claims, "exp");
-  if (!expires) return No("the token has no expiry");
+  if (!expires) return No("the token has no valid exp claim");
   if (now_s >= *expires + skew_s) return No("the token has expired");
   if (claims.contains("nbf")) {
     const auto begins = TimeClaim(claims, "nbf");
     if (!begins || now_s + skew_s < *begins) return No("the token is not valid yet");
   }
   if (!settings.issuer.empty() && TextClaim(claims, "iss") != settings.issuer) {
-    return No("the token is from another issuer");
+    return No("the token's issuer does not match");
   }
   if (!settings.audience.empty() && !IsFor(claims, settings.audience)) {
-    return No("the token is for another audience");
+    return No("the token's audience does not match");
   }
 
   Token token;
   token.expires_at_s = *expires + skew_s;
   auto user = TextClaim(claims, settings.user_claim);
   if (!user || user->empty() || !ValidUserName(*user)) {
-    return No("the token names no user");
+    return No("the token has no valid user name claim");
   }
   token.user_name = std::move(*user);
   if (!settings.client_id_claim.empty()) {
     token.client_id = TextClaim(claims, settings.client_id_claim);
-    if (!token.client_id) return No("the token names no client identifier");
+    if (!token.client_id) return No("the token has no valid client identifier claim");
   }
   const auto acl = claims.find(settings.acl_claim);
   if (!settings.acl_claim.empty() && acl != claims.end() && !acl->is_null()) {
-    if (!acl->is_array()) return No("the token's rules are no list");
+    if (!acl->is_array()) return No("the token's ACL claim is not a list");
     auto rules = std::make_shared<RuleList>();
     for (const Json& text : *acl) {
       AccessRule rule;
       if (!text.is_string() || !ParseRule(text.get_ref<const std::string&>(), true, rule).empty()) {
-        return No("the token has a rule that cannot be read");
+        return No("the token has a malformed ACL rule");
       }
       rules->Add(std::move(rule));
     }
@@ -199,17 +199,17 @@ bool LooksLikeToken(std::string_view text) {
 CheckedToken CheckToken(std::string_view text, const JwtKeys& keys, const config::AuthJwt& settings,
                         std::int64_t now_s) {
   if (text.size() > kTokenBytesMax) return No("the token is too large");
-  if (!LooksLikeToken(text)) return No("this is no token");
+  if (!LooksLikeToken(text)) return No("malformed token");
   const std::size_t first = text.find('.');
   const std::size_t second = text.find('.', first + 1);
   const Json header = ReadPart(text.substr(0, first));
   const auto signature = DecodeBase64Url(text.substr(second + 1));
-  if (header.is_discarded() || !signature) return No("this is no token");
-  if (header.contains("crit")) return No("the token demands an extension");
+  if (header.is_discarded() || !signature) return No("malformed token");
+  if (header.contains("crit")) return No("the token has an unsupported crit header");
   const JwtAlgorithm* algorithm = FindJwtAlgorithm(TextClaim(header, "alg").value_or(""));
-  if (algorithm == nullptr) return No("the token's algorithm is not taken");
+  if (algorithm == nullptr) return No("the token's algorithm is not supported");
   if (header.contains("kid") && !header["kid"].is_string() && !header["kid"].is_null()) {
-    return No("this is no token");
+    return No("malformed token");
   }
   const std::string key_id = TextClaim(header, "kid").value_or("");
 
@@ -223,10 +223,10 @@ CheckedToken CheckToken(std::string_view text, const JwtKeys& keys, const config
                                           : CheckPublic(*algorithm, key, signed_part, *signature);
     if (good || tried == kKeysTriedMax) break;
   }
-  if (tried == 0) return No("there is no key for the token");
-  if (!good) return No("the token's signature is wrong");
+  if (tried == 0) return No("no configured key matches the token");
+  if (!good) return No("the token's signature is invalid");
   const Json claims = ReadPart(text.substr(first + 1, second - first - 1));
-  if (claims.is_discarded()) return No("the token's claims are no object");
+  if (claims.is_discarded()) return No("the token's claims are not a JSON object");
   return ReadClaims(claims, settings, now_s);
 }
 

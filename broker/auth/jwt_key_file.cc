@@ -21,8 +21,7 @@ namespace {
 
 // Nested encodings that are unwrapped: a Kubernetes Secret adds one to a Base64 key.
 constexpr int kEncodingDepthMax = 3;
-constexpr const char* kPrivateKeyProblem =
-    "a private key; the broker checks signatures and needs the public key only";
+constexpr const char* kPrivateKeyProblem = "contains a private key; provide the public key instead";
 
 constexpr auto kKeyMarkers = std::to_array<std::string_view>({
     // Object identifiers in DER: PKCS #1, ecPublicKey, DSA, X25519, X448, Ed25519, Ed448.
@@ -94,7 +93,7 @@ std::string ReadPemKey(std::string_view text, JwtKeys& keys) {
   } else {
     key = PEM_read_bio_PUBKEY(bio.get(), nullptr, nullptr, nullptr);
   }
-  if (key == nullptr) return "no public key in PEM";
+  if (key == nullptr) return "contains no PEM public key";
   return AddPublicKey({key, &EVP_PKEY_free}, keys);
 }
 
@@ -148,14 +147,15 @@ std::string ReadKeyOrSecret(std::string_view text, JwtKeys& keys,
     layer = ViewAsText(*decoded);
   }
   if (has_key_material) {
-    return "a public key that is damaged or in an unsupported format; convert it to PEM, DER or "
-           "JWK";
+    return "contains a public key that is corrupted or in an unsupported format; convert it to "
+           "PEM, DER or JWK";
   }
   const std::string_view secret = Trim(text);
   if (secret.starts_with("https://") || secret.starts_with("http://")) {
-    return "a URL, not a key; download the key set and name the file in auth.jwt.jwks_file";
+    return "contains a URL, not a key; download the key set and name the file in "
+           "auth.jwt.jwks_file";
   }
-  if (secret.size() < JwtKey::kSecretBytesMin) return "a secret of less than 32 bytes";
+  if (secret.size() < JwtKey::kSecretBytesMin) return "secret is shorter than 32 bytes";
   JwtKey key;
   key.secret.assign(secret.begin(), secret.end());
   keys.keys.push_back(std::move(key));

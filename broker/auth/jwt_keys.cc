@@ -73,7 +73,7 @@ std::string Classify(JwtKey& key) {
   if (EVP_PKEY_is_a(pkey, "RSA") == 1 || EVP_PKEY_is_a(pkey, "RSA-PSS") == 1) {
     key.family = JwtFamily::kRsa;
     if (!HasValidExponent(pkey)) return "an RSA key with an invalid exponent";
-    return EVP_PKEY_get_bits(pkey) >= kRsaBitsMin ? "" : "an RSA key of less than 2048 bits";
+    return EVP_PKEY_get_bits(pkey) >= kRsaBitsMin ? "" : "RSA key is shorter than 2048 bits";
   }
   for (const char* curve : {"Ed25519", "Ed448"}) {
     if (EVP_PKEY_is_a(pkey, curve) != 1) continue;
@@ -90,7 +90,7 @@ std::string Classify(JwtKey& key) {
       if (std::string_view(name.data(), size) == curve.openssl) key.curve = curve.jwk;
     }
   }
-  return key.curve.empty() ? "an EC key of another curve than P-256, P-384 and P-521" : "";
+  return key.curve.empty() ? "unsupported EC curve; expected P-256, P-384 or P-521" : "";
 }
 
 std::shared_ptr<EVP_PKEY> FromParameters(const char* kind, OSSL_PARAM_BLD* builder) {
@@ -196,7 +196,7 @@ std::string ReadKeyMaterial(const Json& jwk, JwtKey& key) {
   if (kind == "oct") {
     auto secret = Member(jwk, "k");
     if (!secret || secret->size() < JwtKey::kSecretBytesMin) {
-      return "a secret that is not Base64 (URL form) of 32 bytes at least";
+      return "secret must be base64url of at least 32 bytes";
     }
     key.family = JwtFamily::kHmac;
     key.secret = std::move(*secret);
@@ -210,7 +210,7 @@ std::string ReadKeyMaterial(const Json& jwk, JwtKey& key) {
   } else {
     key.key = kind == "EC" ? EcKey(jwk) : ReadEdwardsKey(jwk);
   }
-  if (key.key == nullptr) return "its parameters make no key, or its curve is not supported";
+  if (key.key == nullptr) return "invalid key parameters or unsupported curve";
   return Classify(key);
 }
 
@@ -269,7 +269,7 @@ std::string AddPublicKey(std::shared_ptr<EVP_PKEY> public_key, JwtKeys& keys) {
 
 std::string ReadJwks(std::string_view text, JwtKeys& keys, std::vector<std::string>& skipped) {
   Json set = Json::parse(text, nullptr, false);
-  if (set.is_discarded()) return "not JSON";
+  if (set.is_discarded()) return "not valid JSON";
   Json entries = Json::array();
   if (set.contains("keys") && set["keys"].is_array()) {
     entries = std::move(set["keys"]);
@@ -293,7 +293,7 @@ std::string ReadJwks(std::string_view text, JwtKeys& keys, std::vector<std::stri
                       (key.id.empty() ? "" : " (" + key.id + ")") + " is skipped: " + problem);
   }
   if (keys.keys.size() > keys_before) return {};
-  return "no key that signatures can be checked with" +
+  return "contains no usable signature verification key" +
          (entries.empty() ? "" : "; " + skipped.back());
 }
 

@@ -29,7 +29,7 @@ bool JwtProvider::Takes(const Credentials& credentials) const {
 
 void JwtProvider::Ask(const std::shared_ptr<const Credentials>& credentials, Reply reply) {
   if (!pool_.Submit([this, credentials, reply] { reply(Check(*credentials)); })) {
-    reply({Reason::kServerBusy, "too many credentials wait to be checked", kJwtRule, nullptr});
+    reply({Reason::kServerBusy, "the credential verification queue is full", kJwtRule, nullptr});
   }
 }
 

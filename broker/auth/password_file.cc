@@ -50,13 +50,12 @@ std::string ParseHash(std::string_view text, PasswordHash& hash) {
   const bool sha512 = text.starts_with("$6$");
   const bool pbkdf2 = text.starts_with("$7$");
   if (!sha512 && !pbkdf2) {
-    return "no hash of the kinds $6$ and $7$; passwords are not kept in plain text, "
-           "mosquitto_passwd -U converts a file";
+    return "expected a $6$ or $7$ hash; convert plain-text passwords with mosquitto_passwd -U";
   }
   text.remove_prefix(3);
   if (pbkdf2) {
     const auto number = TakePart(text);
-    if (!number) return "the hash breaks off after $7$";
+    if (!number) return "the hash is truncated after $7$";
     const char* end = number->data() + number->size();
     const auto [rest, error] = std::from_chars(number->data(), end, hash.iterations);
     if (error != std::errc{} || rest != end || hash.iterations == 0 ||
@@ -87,13 +86,13 @@ ParsedPasswords ParsePasswords(std::string_view text) {
     const std::size_t colon = line.find(':');
     if (colon == std::string_view::npos) return wrong("expected NAME:HASH");
     const std::string_view name = Trim(line.substr(0, colon));
-    if (name.empty()) return wrong("a line without a user name");
+    if (name.empty()) return wrong("the user name is empty");
     if (name.size() > mqtt::kMaxStringSize) return wrong("the user name is too long");
     PasswordHash hash;
     const std::string problem = ParseHash(Trim(line.substr(colon + 1)), hash);
     if (!problem.empty()) return wrong(problem);
     if (!parsed.file.users.emplace(name, std::move(hash)).second) {
-      return wrong("the user is there twice");
+      return wrong("duplicate user");
     }
   });
   return parsed;

@@ -76,7 +76,7 @@ bool ValidNonce(std::string_view nonce) {
 std::string ParseKeys(std::string_view text, ScramUser& user) {
   constexpr std::string_view kPrefix = "SCRAM-SHA-256$";
   if (!text.starts_with(kPrefix))
-    return "expected NAME:SCRAM-SHA-256$...; tools/scram-user makes it";
+    return "expected NAME:SCRAM-SHA-256$...; generate the line with tools/scram-user";
   text.remove_prefix(kPrefix.size());
   const std::size_t colon = text.find(':');
   const std::size_t dollar = text.find('$');
@@ -88,11 +88,11 @@ std::string ParseKeys(std::string_view text, ScramUser& user) {
       std::from_chars(number.data(), number.data() + number.size(), user.iterations);
   if (error != std::errc{} || rest != number.data() + number.size() ||
       user.iterations < ScramUser::kIterationsMin) {
-    return "less than 4096 iterations";
+    return "fewer than 4096 iterations";
   }
   const std::string_view keys = text.substr(dollar + 1);
   const std::size_t between = keys.find(':');
-  if (between == std::string_view::npos) return "one of the two keys is missing";
+  if (between == std::string_view::npos) return "STOREDKEY or SERVERKEY is missing";
   auto salt = DecodeBase64(text.substr(colon + 1, dollar - colon - 1));
   auto stored = DecodeBase64(keys.substr(0, between));
   auto server = DecodeBase64(keys.substr(between + 1));
@@ -117,13 +117,13 @@ ParsedScram ParseScramFile(std::string_view text) {
     const std::size_t colon = line.find(':');
     if (colon == std::string_view::npos) return wrong("expected NAME:SCRAM-SHA-256$...");
     const std::string_view name = Trim(line.substr(0, colon));
-    if (name.empty()) return wrong("a line without a user name");
+    if (name.empty()) return wrong("the user name is empty");
     if (name.size() > mqtt::kMaxStringSize) return wrong("the user name is too long");
     ScramUser user;
     const std::string problem = ParseKeys(Trim(line.substr(colon + 1)), user);
     if (!problem.empty()) return wrong(problem);
     if (!parsed.file.users.emplace(name, std::move(user)).second) {
-      return wrong("the user is there twice");
+      return wrong("duplicate user");
     }
   });
   return parsed;
@@ -146,10 +146,11 @@ ScramUser ScramExchange::MakeUp() const {
 
 bool ScramExchange::First(std::string_view message, std::string& answer) {
   answer.clear();
-  if (message.size() > kMessageBytesMax) return Refuse("the first message is too long");
+  if (message.size() > kMessageBytesMax)
+    return Refuse("the SCRAM client-first message is too long");
   // The header: no channel binding, since there is no channel that both ends could name.
   if (!message.starts_with("n,") && !message.starts_with("y,")) {
-    return Refuse("channel binding, or no SCRAM message at all");
+    return Refuse("not a SCRAM message, or it requires unsupported channel binding");
   }
   std::string_view rest = message.substr(2);
   std::string_view acts_as;
@@ -158,7 +159,7 @@ bool ScramExchange::First(std::string_view message, std::string& answer) {
   } else if (rest.starts_with(',')) {
     rest.remove_prefix(1);
   } else {
-    return Refuse("the first message is malformed");
+    return Refuse("the SCRAM client-first message is malformed");
   }
   const std::string_view header = message.substr(0, message.size() - rest.size());
   channel_ = EncodeBase64(AsBytes(header));
@@ -166,10 +167,12 @@ bool ScramExchange::First(std::string_view message, std::string& answer) {
 
   const auto name = TakeAttribute(rest, 'n');
   const auto nonce = TakeAttribute(rest, 'r');
-  if (!name || !nonce || !ValidNonce(*nonce)) return Refuse("the first message is malformed");
+  if (!name || !nonce || !ValidNonce(*nonce))
+    return Refuse("the SCRAM client-first message is malformed");
   auto decoded = DecodeName(*name);
   if (!decoded) return Refuse("the user name is malformed");
-  if (!acts_as.empty() && acts_as != *name) return Refuse("acting for somebody else");
+  if (!acts_as.empty() && acts_as != *name)
+    return Refuse("a SCRAM authorization identity other than the user is not supported");
   user_name_ = std::move(*decoded);
 
   const auto found = file_.users.find(user_name_);
@@ -184,9 +187,11 @@ bool ScramExchange::First(std::string_view message, std::string& answer) {
 
 bool ScramExchange::Final(std::string_view message, std::string& answer) {
   answer.clear();
-  if (message.size() > kMessageBytesMax) return Refuse("the last message is too long");
+  if (message.size() > kMessageBytesMax)
+    return Refuse("the SCRAM client-final message is too long");
   const std::size_t proof_at = message.rfind(",p=");
-  if (proof_at == std::string_view::npos) return Refuse("the last message is malformed");
+  if (proof_at == std::string_view::npos)
+    return Refuse("the SCRAM client-final message is malformed");
   std::string_view rest = message.substr(0, proof_at);
   auth_message_ += ',';
   auth_message_ += rest;
@@ -194,10 +199,11 @@ bool ScramExchange::Final(std::string_view message, std::string& answer) {
   const auto nonce = TakeAttribute(rest, 'r');
   const auto proof = DecodeBase64(message.substr(proof_at + 3));
   if (!channel || !nonce || !proof || proof->size() != kKeyBytes) {
-    return Refuse("the last message is malformed");
+    return Refuse("the SCRAM client-final message is malformed");
   }
-  if (*channel != channel_) return Refuse("the header is not that of the first message");
-  if (*nonce != nonce_) return Refuse("the nonce is not that of this exchange");
+  if (*channel != channel_)
+    return Refuse("the SCRAM channel binding does not match the client-first message");
+  if (*nonce != nonce_) return Refuse("the SCRAM nonce does not match");
 
   const Key signature = Hmac(user_.stored_key, auth_message_);
   Key client_key{};
@@ -205,8 +211,8 @@ bool ScramExchange::Final(std::string_view message, std::string& answer) {
   Key stored{};
   SHA256(client_key.data(), client_key.size(), stored.data());
   const bool right = CRYPTO_memcmp(stored.data(), user_.stored_key.data(), kKeyBytes) == 0;
-  if (!known_) return Refuse("there is no such user");
-  if (!right) return Refuse("the password is wrong");
+  if (!known_) return Refuse("unknown user");
+  if (!right) return Refuse("wrong password");
   const Key server_signature = Hmac(user_.server_key, auth_message_);
   answer = "v=" + EncodeBase64(server_signature);
   return true;

@@ -76,8 +76,8 @@ class Source {
     std::vector<Listener>& listeners = loaded_.settings.listeners;
     if (key.index > listeners.size()) {
       Refuse(assignment,
-             "there is no listener before this one; they are numbered from 0 without "
-             "gaps, and so far there are " +
+             "listener index out of range; listeners are numbered from 0 without gaps, and the "
+             "next index is " +
                  std::to_string(listeners.size()));
       return;
     }
@@ -99,7 +99,7 @@ class Source {
     } else if (!IsSection(assignment.key)) {
       Refuse(assignment, UnknownKey(assignment.key, assignment.where.starts_with(kVariable)));
     } else if (assignment.kind != Kind::kSection && assignment.kind != Kind::kNothing) {
-      Refuse(assignment, "is a section; its keys are expected below it");
+      Refuse(assignment, "is a section; expected nested keys");
     }
   }
 
@@ -117,7 +117,7 @@ class Source {
         FormatValue(setting.form, field) == FormatValue(setting.form, setting.field(defaults));
     if (setting.since == Since::kLater ||
         (setting.since == Since::kLaterButForDefault && !is_default)) {
-      Refuse(assignment, "is not in this version of TernMQ");
+      Refuse(assignment, "is not supported in this version of TernMQ; remove it");
       return;
     }
     target = std::move(changed);
@@ -130,7 +130,7 @@ class Source {
                                           const Setting<Struct>& setting, const Field& field) {
     const std::string expected = "expected " + DescribeValues(setting.form, setting.range, field);
     if (assignment.kind == Kind::kNothing) return "has no value; " + expected;
-    if (assignment.kind == Kind::kSection) return "is a section here; " + expected;
+    if (assignment.kind == Kind::kSection) return "must not have nested keys; " + expected;
     auto* texts = std::get_if<std::vector<std::string>*>(&field);
     auto* addresses = std::get_if<std::vector<HostPort>*>(&field);
     const bool is_list = assignment.kind == Kind::kList;
@@ -145,7 +145,7 @@ class Source {
       return std::nullopt;
     }
     if (is_list || addresses != nullptr) {
-      return (IsList(field) ? "is no list; " : "is a list; ") + expected;
+      return (IsList(field) ? "is not a list; " : "is a list; ") + expected;
     }
     const std::string text = InItsFolder(assignment, assignment.text, setting.form);
     const auto problem = ParseValue(text, setting.form, setting.range, field);

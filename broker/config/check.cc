@@ -67,7 +67,7 @@ class Checker {
     settings_.node.name = name.data();
     const Field field = &settings_.node.name;
     if (ParseValue(name.data(), Form::kName, {}, field)) {
-      Add("node.name", "the host name cannot serve as the name of a node; give one");
+      Add("node.name", "the host name is not a valid node name; set this key");
     }
   }
 
@@ -90,11 +90,11 @@ class Checker {
       bytes = least;
       loaded_.origins["storage.segment_bytes"] = "for mqtt.max_packet_size";
     }
-    if (bytes % 4096 != 0) Add("storage.segment_bytes", "is no multiple of 4096");
+    if (bytes % 4096 != 0) Add("storage.segment_bytes", "must be a multiple of 4096");
     if (bytes < least) {
       Add("storage.segment_bytes", FormatValue(Form::kBytes, &bytes) +
-                                       " is too little for mqtt.max_packet_size; at least " +
-                                       FormatValue(Form::kBytes, &least) + " are needed");
+                                       " is too small for mqtt.max_packet_size; at least " +
+                                       FormatValue(Form::kBytes, &least) + " is required");
     }
   }
   void Raise(const std::string& key, std::uint64_t& value) {
@@ -119,18 +119,18 @@ class Checker {
       const bool refused = std::ranges::any_of(loaded_.problems, [&](const std::string& problem) {
         return problem.find(bind) != std::string::npos;
       });
-      if (listener.bind.empty() && !refused) Add(bind, "must be given, for example 127.0.0.1:1883");
+      if (listener.bind.empty() && !refused) Add(bind, "is required, for example 127.0.0.1:1883");
     }
   }
 
   void CheckProxy(std::size_t i, const Listener& listener) {
     if (listener.proxy_protocol && listener.proxy_from.empty()) {
       Add(ListenerKeyOf(i, "proxy_from"),
-          "must name the networks of the balancers, because whoever may send a PROXY header may "
-          "claim any address");
+          "is required with proxy_protocol; list the load balancers' networks, because a PROXY "
+          "header can claim any client address");
     }
     if (!listener.proxy_protocol && !listener.proxy_from.empty()) {
-      Add(ListenerKeyOf(i, "proxy_from"), "means nothing without proxy_protocol: true");
+      Add(ListenerKeyOf(i, "proxy_from"), "requires proxy_protocol: true");
     }
   }
 
@@ -138,7 +138,7 @@ class Checker {
     if (!listener.has_websocket()) {
       // A list that was meant to keep web pages out must not do nothing.
       if (!listener.allowed_origins.empty()) {
-        Add(ListenerKeyOf(i, "allowed_origins"), "means nothing where the type is not ws or wss");
+        Add(ListenerKeyOf(i, "allowed_origins"), "applies only to listeners of type ws or wss");
       }
       return;
     }
@@ -148,7 +148,8 @@ class Checker {
                          origin.find('/', scheme + 3) == std::string::npos;
       if (!whole) {
         Add(ListenerKeyOf(i, "allowed_origins"),
-            "\"" + origin + "\" is no origin; expected one such as https://example.org:8443");
+            "\"" + origin +
+                "\" is not a valid origin; expected for example https://example.org:8443");
       }
     }
   }
@@ -158,30 +159,29 @@ class Checker {
     if (!listener.has_tls()) {
       // A listener that was meant to be encrypted must not turn out to be plain.
       if (!tls.empty()) {
-        Add(ListenerKeyOf(i, "type"), "has keys of tls and is not mqtts or wss");
+        Add(ListenerKeyOf(i, "type"), "must be mqtts or wss when tls keys are set");
       }
       return;
     }
     if (tls.cert.empty() && tls.psk_file.empty()) {
-      Add(ListenerKeyOf(i, "tls.cert"), "must be given, or tls.psk_file");
+      Add(ListenerKeyOf(i, "tls.cert"), "is required unless tls.psk_file is set");
     }
     if (tls.cert.size() != tls.key.size()) {
-      Add(ListenerKeyOf(i, "tls.key"), "there are " + std::to_string(tls.cert.size()) +
-                                           " certificates and " + std::to_string(tls.key.size()) +
-                                           " keys");
+      Add(ListenerKeyOf(i, "tls.key"), "expected one key per certificate, found " +
+                                           std::to_string(tls.cert.size()) + " certificates and " +
+                                           std::to_string(tls.key.size()) + " keys");
     }
     if (tls.client_ca.empty()) {
       const bool on_certificates = tls.require_client_cert || tls.user_name != TlsUserName::kNone;
       if (on_certificates || !tls.crl.empty()) {
-        Add(ListenerKeyOf(i, "tls.client_ca"),
-            "must be given where client certificates are to be verified");
+        Add(ListenerKeyOf(i, "tls.client_ca"), "is required to verify client certificates");
       }
     }
     if (tls.min_version > tls.max_version) {
       Add(ListenerKeyOf(i, "tls.min_version"), "is newer than tls.max_version");
     }
     if (tls.psk_file.empty() && !tls.psk_hint.empty()) {
-      Add(ListenerKeyOf(i, "tls.psk_hint"), "means nothing without tls.psk_file");
+      Add(ListenerKeyOf(i, "tls.psk_hint"), "requires tls.psk_file");
     }
   }
 
@@ -199,18 +199,19 @@ class Checker {
       if (!Given(key) && !own) {
         Add(ListenerKeyOf(i, "bind"),
             FormatHostPort(bind) +
-                " is reachable from other machines, where clients without credentials are only "
-                "served if auth.allow_anonymous: true says so");
+                " is reachable from other machines and would accept anonymous clients; set "
+                "auth.allow_anonymous explicitly, to false to require credentials or to true to "
+                "accept them");
       } else {
-        loaded_.warnings.push_back("clients need no credentials (" +
+        loaded_.warnings.push_back("anonymous access is enabled (" +
                                    (own ? ListenerKeyOf(i, "allow_anonymous") : key) + ") and " +
                                    FormatHostPort(bind) + " is reachable from other machines");
       }
     }
     if (!anybody) {
       loaded_.warnings.push_back(
-          "no client can connect: clients without credentials are refused (auth.allow_anonymous) "
-          "and there is nothing to know others by, such as auth.password_file");
+          "no client can connect: anonymous access is disabled (auth.allow_anonymous) and no "
+          "authentication is configured; set auth.password_file, for example");
     }
   }
 
@@ -253,42 +254,46 @@ class Checker {
     Cluster& cluster = settings_.cluster;
     if (cluster.seeds.empty()) {
       if (cluster.expect > 1) {
-        Add("cluster.expect", "is more than 1, and cluster.seeds names no other node");
+        Add("cluster.expect",
+            "is greater than 1, but cluster.seeds is empty; list the other nodes there");
       }
       return;
     }
     if (cluster.expect < 2) {
       Add("cluster.seeds",
-          "names other nodes, and cluster.expect does not say how many found the cluster together");
+          "requires cluster.expect, the number of nodes that bootstrap the cluster");
     }
     if (cluster.listen.empty()) {
-      Add("cluster.seeds", "names other nodes, and cluster.listen gives them no port to reach");
+      Add("cluster.seeds", "requires cluster.listen, the address for traffic between nodes");
       return;
     }
     const char* const advertised =
         cluster.advertise.empty() ? "cluster.listen" : "cluster.advertise";
     if (cluster.advertise.empty()) cluster.advertise = cluster.listen;
     if (IsEvery(cluster.advertise.host)) {
-      Add(advertised, "must be an address that other nodes can reach, or cluster.advertise one; " +
-                          FormatHostPort(cluster.advertise) + " is none");
+      Add(advertised, "must be reachable from other nodes, but " +
+                          FormatHostPort(cluster.advertise) +
+                          " is not; set cluster.advertise to a reachable HOST:PORT");
     }
     if (cluster.store_leaders > cluster.shards) {
-      Add("cluster.store_leaders", "is more than cluster.shards, which they divide among them");
+      Add("cluster.store_leaders", "must not exceed cluster.shards");
     }
     if (cluster.store_leaders > 1 && cluster.formats != 0 && cluster.formats < 4) {
-      Add("cluster.formats", "is older than what several cluster.store_leaders need, which is 4");
+      Add("cluster.formats", "must be at least 4 when cluster.store_leaders is greater than 1");
     }
     const ClusterTls& tls = cluster.tls;
     const bool all = !tls.ca.empty() && !tls.cert.empty() && !tls.key.empty();
     const bool none = tls.ca.empty() && tls.cert.empty() && tls.key.empty();
-    if (!all && !none) Add("cluster.tls.cert", "needs cluster.tls.key and cluster.tls.ca with it");
+    if (!all && !none)
+      Add("cluster.tls.cert",
+          "cluster.tls.cert, cluster.tls.key and cluster.tls.ca must be set together");
     if (none && !IsLoopback(cluster.listen.host)) {
-      loaded_.warnings.push_back(
-          "other nodes are not asked for a certificate (cluster.tls): whoever reaches " +
-          FormatHostPort(cluster.listen) + " may speak as one");
+      loaded_.warnings.push_back("cluster.tls is not set: anyone who can reach " +
+                                 FormatHostPort(cluster.listen) +
+                                 " can join the cluster or impersonate a node");
     }
     if (settings_.node.threads > kClusterThreadsMax) {
-      Add("node.threads", "is more than 32, which is all that a node of several may have");
+      Add("node.threads", "must not exceed 32 in a cluster");
     }
   }
 
@@ -302,7 +307,7 @@ class Checker {
     const Admin& admin = settings_.admin;
     if (admin.http.empty()) return;
     if (admin.http.host.find(':') != std::string::npos) {
-      Add("admin.http", "the admin port takes IPv4 addresses only");
+      Add("admin.http", "the admin port supports only IPv4 addresses");
     }
     if (admin.token_file.empty()) {
       if (!IsLoopback(admin.http.host)) {

@@ -10,10 +10,12 @@ namespace tern::config {
 namespace {
 
 constexpr const char* kFooter =
-    "\nWithout --config: MQTT on 127.0.0.1:1883 for clients of this machine, admin on\n"
-    "127.0.0.1:8080, data in ./data. --set mqtt.max_inflight=64 and the environment variable\n"
-    "TERNMQ_MQTT__MAX_INFLIGHT=64 override the file. --help-config lists all keys.\n\n"
-    "Exit codes: 0 clean stop, 2 configuration, 3 data directory, 1 anything else.";
+    "\n"
+    "Without --config: MQTT on 127.0.0.1:1883 (anonymous access), admin port on 127.0.0.1:8080,\n"
+    "data in ./data. --set mqtt.max_inflight=64 and the environment variable\n"
+    "TERNMQ_MQTT__MAX_INFLIGHT=64 override the file. --help-config lists all keys.\n"
+    "\n"
+    "Exit codes: 0 clean shutdown, 2 configuration error, 3 data directory error, 1 other error.";
 
 constexpr int kUsageError = 2;
 
@@ -25,20 +27,21 @@ std::string VersionText() {
 
 CommandLine ParseCommandLine(int argc, const char* const* argv) {
   CommandLine result;
-  CLI::App app("TernMQ, an MQTT broker", "ternmq");
+  CLI::App app("TernMQ, a clustered MQTT broker", "ternmq");
   app.footer(kFooter);
   std::string config;
   bool version = false;
   bool help_config = false;
   CLI::Option* config_option =
-      app.add_option("-c,--config", config, "YAML file to read")->type_name("FILE");
-  app.add_option("--set", result.sets, "Set one key; may be repeated")
+      app.add_option("-c,--config", config, "YAML configuration file")->type_name("FILE");
+  app.add_option("--set", result.sets, "Override one configuration key; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
-  app.add_flag("--check", result.check, "Check the configuration, say what is wrong, and leave");
-  app.add_flag("--version", version, "Print the version and leave");
-  app.add_flag("--help-config", help_config, "Print all configuration keys and leave");
+  app.add_flag("--check", result.check,
+               "Validate the configuration, print the effective settings and exit");
+  app.add_flag("--version", version, "Print the version and exit");
+  app.add_flag("--help-config", help_config, "Print the configuration reference and exit");
   try {
     app.parse(argc, argv);
   } catch (const CLI::CallForHelp&) {

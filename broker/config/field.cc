@@ -393,9 +393,9 @@ std::string Describe(Form form, Range, const std::string*) {
     case Form::kPath:
       return "a path";
     case Form::kMode:
-      return "permissions in octal digits, for example \"0660\"";
+      return "octal permissions, for example \"0660\"";
     default:
-      return "a text";
+      return "a string";
   }
 }
 std::string Describe(Form form, Range, const std::vector<std::string>*) {
@@ -405,7 +405,7 @@ std::string Describe(Form form, Range, const std::vector<std::string>*) {
     case Form::kNetwork:
       return "networks such as 10.0.0.0/8, addresses, or unix";
     default:
-      return "a text or a list of texts";
+      return "a string or a list of strings";
   }
 }
 std::string Describe(Form form, Range, const HostPort*) {

@@ -83,8 +83,8 @@ std::string ListenersYaml(const Loaded& loaded) {
 }
 
 template <typename Struct>
-std::string ReferenceRow(const Setting<Struct>& setting, const std::string& prefix) {
-  Struct defaults;
+std::string ReferenceRow(const Setting<Struct>& setting, const std::string& prefix,
+                         Struct defaults = {}) {
   const Field field = setting.field(defaults);
   std::string row = "| `" + prefix + std::string(setting.key) + "` | ";
   row += DescribeValues(setting.form, setting.range, field) + " | ";
@@ -158,6 +158,9 @@ std::vector<Effective> EffectiveSettings(const Loaded& loaded) {
 
 std::string Reference() {
   std::string text = "| key | values | default | reload | meaning |\n|---|---|---|---|---|\n";
+  // The reference shows the defaults that apply with a configuration file.
+  Settings defaults;
+  defaults.auth.allow_anonymous = false;
   std::string_view section;
   for (const Setting<Settings>& setting : NodeSettings()) {
     if (SectionOf(setting.key) == "auth" && section != "auth") {
@@ -166,7 +169,7 @@ std::string Reference() {
       }
     }
     section = SectionOf(setting.key);
-    text += ReferenceRow(setting, "");
+    text += ReferenceRow(setting, "", defaults);
   }
   return text;
 }

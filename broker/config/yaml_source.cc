@@ -32,7 +32,7 @@ class Flattener {
   void Value(const std::string& key, const YAML::Node& node, const YAML::Mark& mark, int depth) {
     if (assignments_.size() >= kAssignmentsMax || depth > kDepthMax) {
       if (!overflowed_)
-        problems_.push_back(Problem(Where(mark), key, "too many or too deep entries"));
+        problems_.push_back(Problem(Where(mark), key, "too many entries, or nested too deeply"));
       overflowed_ = true;
       return;
     }
@@ -59,8 +59,8 @@ class Flattener {
           prefix.empty() ? entry.first.Scalar() : prefix + '.' + entry.first.Scalar();
       const auto [first, fresh] = lines_.try_emplace(key, mark.line + 1);
       if (!fresh) {
-        problems_.push_back(Problem(Where(mark), key,
-                                    "given twice, first in line " + std::to_string(first->second)));
+        problems_.push_back(Problem(
+            Where(mark), key, "duplicate key, first set in line " + std::to_string(first->second)));
         continue;
       }
       Value(key, entry.second, mark, depth + 1);
@@ -102,7 +102,7 @@ class Flattener {
 std::optional<std::string> ReadFile(const std::filesystem::path& file, std::string& problem) {
   std::error_code error;
   if (std::filesystem::is_directory(file, error)) {
-    problem = "is a folder, not a file";
+    problem = "is a directory, not a file";
     return std::nullopt;
   }
   std::ifstream in(file, std::ios::binary);
@@ -115,7 +115,7 @@ std::optional<std::string> ReadFile(const std::filesystem::path& file, std::stri
   in.read(text.data(), static_cast<std::streamsize>(text.size()));
   text.resize(static_cast<std::size_t>(in.gcount()));
   if (text.size() > kFileBytesMax) {
-    problem = "is larger than 1 MiB, which no configuration is";
+    problem = "exceeds the 1 MiB limit for configuration files";
     return std::nullopt;
   }
   return text;
@@ -159,7 +159,7 @@ void ReadYamlFile(const std::filesystem::path& file, std::vector<Assignment>& as
   }
   try {
     if (HoldsSeveralDocuments(*text)) {
-      problems.push_back(Problem(file.string(), "", "holds more than one YAML document"));
+      problems.push_back(Problem(file.string(), "", "contains more than one YAML document"));
       return;
     }
     const YAML::Node root = YAML::Load(*text);
@@ -174,7 +174,7 @@ void ReadYamlFile(const std::filesystem::path& file, std::vector<Assignment>& as
     Flattener(file.string(), folder, assignments, problems).Map("", root, 0);
   } catch (const YAML::Exception& error) {
     problems.push_back(Problem(file.string() + ':' + std::to_string(error.mark.line + 1), "",
-                               "not YAML: " + error.msg));
+                               "invalid YAML: " + error.msg));
   }
 }
 
@@ -184,7 +184,7 @@ void ReadYamlValue(std::string_view key, const std::string& value, const std::st
     const YAML::Node node = YAML::Load(value);
     Flattener(where, {}, assignments, problems).Value(std::string(key), node, {}, 0);
   } catch (const YAML::Exception& error) {
-    problems.push_back(Problem(where, key, "not YAML: " + error.msg));
+    problems.push_back(Problem(where, key, "invalid YAML: " + error.msg));
   }
 }
 

@@ -15,17 +15,17 @@ struct AckRules {
 
 constexpr AckRules kAckRules[] = {
     {PacketType::kPuback, "reserved flags of PUBACK must be 0000 [MQTT-2.1.3-1]",
-     "the reason code is none of PUBACK [MQTT-3.4.2-1]"},
+     "invalid reason code for PUBACK [MQTT-3.4.2-1]"},
     {PacketType::kPubrec, "reserved flags of PUBREC must be 0000 [MQTT-2.1.3-1]",
-     "the reason code is none of PUBREC [MQTT-3.5.2-1]"},
+     "invalid reason code for PUBREC [MQTT-3.5.2-1]"},
     {PacketType::kPubrel, "reserved flags of PUBREL must be 0010 [MQTT-3.6.1-1]",
-     "the reason code is none of PUBREL [MQTT-3.6.2-1]"},
+     "invalid reason code for PUBREL [MQTT-3.6.2-1]"},
     {PacketType::kPubcomp, "reserved flags of PUBCOMP must be 0000 [MQTT-2.1.3-1]",
-     "the reason code is none of PUBCOMP [MQTT-3.7.2-1]"},
+     "invalid reason code for PUBCOMP [MQTT-3.7.2-1]"},
     {PacketType::kSuback, "reserved flags of SUBACK must be 0000 [MQTT-2.1.3-1]",
-     "a reason code is none of SUBACK [MQTT-3.9.3-2]"},
+     "invalid reason code for SUBACK [MQTT-3.9.3-2]"},
     {PacketType::kUnsuback, "reserved flags of UNSUBACK must be 0000 [MQTT-2.1.3-1]",
-     "a reason code is none of UNSUBACK [MQTT-3.11.3-2]"},
+     "invalid reason code for UNSUBACK [MQTT-3.11.3-2]"},
 };
 
 const AckRules& RulesOf(PacketType type) noexcept {

@@ -54,7 +54,7 @@ Version ReadVersion(Reader& in) noexcept {
   if (name == "MQIsdp" && level == 3) return Version::k31;
   if (name == "MQTT" || name == "MQIsdp") {
     in.Fail(Reason::kUnsupportedProtocolVersion,
-            "the protocol level is none of 3 (MQIsdp), 4 and 5 (MQTT) [MQTT-3.1.2-2]");
+            "the protocol level must be 3 (MQIsdp), 4 or 5 (MQTT) [MQTT-3.1.2-2]");
   } else {
     in.Fail(Reason::kUnsupportedProtocolVersion,
             "the protocol name is neither MQTT nor MQIsdp [MQTT-3.1.2-1]");
@@ -278,7 +278,7 @@ Result<Connack> DecodeConnack(const Frame& frame, Version version) noexcept {
   if (version == Version::k5) {
     connack.reason = static_cast<Reason>(code);
     if (!ReasonAllowed(PacketType::kConnack, Sender::kServer, code)) {
-      in.Fail(Reason::kProtocolError, "the reason code is none of CONNACK [MQTT-3.2.2-8]");
+      in.Fail(Reason::kProtocolError, "invalid reason code for CONNACK [MQTT-3.2.2-8]");
     }
     connack.properties.user_properties =
         ReadProperties(in, kConnackSet, {}, [&connack](const RawProperty& property) {
@@ -287,7 +287,7 @@ Result<Connack> DecodeConnack(const Frame& frame, Version version) noexcept {
   } else if (code < std::size(kReturnCodeReasons)) {
     connack.reason = kReturnCodeReasons[code];
   } else {
-    in.Fail(Reason::kProtocolError, "the return code is none of CONNACK [MQTT-3.2.2-6 of 3.1.1]");
+    in.Fail(Reason::kProtocolError, "invalid return code for CONNACK [MQTT-3.2.2-6 of 3.1.1]");
   }
   in.ExpectEnd();
   if (!in.ok()) result.Fail(in.error());

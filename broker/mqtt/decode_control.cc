@@ -86,7 +86,7 @@ Result<Disconnect> DecodeDisconnect(const Frame& frame, Version version, Sender 
     const std::uint8_t code = in.Byte();
     disconnect.reason = static_cast<Reason>(code);
     CheckReason(in, PacketType::kDisconnect, sender, code,
-                "the reason code is none that this side sends in DISCONNECT [MQTT-3.14.2-1]");
+                "invalid reason code for DISCONNECT from this sender [MQTT-3.14.2-1]");
     if (in.left() > 0) ReadDisconnectProperties(in, sender, &disconnect.properties);
   }
   in.ExpectEnd();
@@ -110,7 +110,7 @@ Result<Auth> DecodeAuth(const Frame& frame, Version version, Sender sender) noex
   const std::uint8_t code = empty ? std::uint8_t{0} : in.Byte();
   auth.reason = static_cast<Reason>(code);
   CheckReason(in, PacketType::kAuth, sender, code,
-              "the reason code is none that this side sends in AUTH [MQTT-3.15.2-1]");
+              "invalid reason code for AUTH from this sender [MQTT-3.15.2-1]");
   if (!empty) ReadAuthProperties(in, &auth.properties);
   in.ExpectEnd();
   if (!in.ok()) result.Fail(in.error());

@@ -130,8 +130,7 @@ void ReadProperty(Reader& in, RawProperty* out) noexcept {
   out->id = static_cast<Property>(id);
   switch (form.kind) {
     case Kind::kUnknown:
-      in.Fail(Reason::kMalformedPacket,
-              "there is no property with this identifier [section 2.2.2.2]");
+      in.Fail(Reason::kMalformedPacket, "unknown property identifier [section 2.2.2.2]");
       return;
     case Kind::kByte:
       out->number = in.Byte();

@@ -90,7 +90,7 @@ std::uint16_t Acceptor::Listen(const ListenerOptions& options) {
   const std::uint16_t port = listener->port();
   if (!listener->MoveTo(*this)) {
     throw std::system_error(errno, std::generic_category(),
-                            "listener " + options.bind + ": cannot watch its socket");
+                            "listener " + options.bind + ": cannot add the socket to epoll");
   }
   listeners_.push_back(std::move(listener));
   return port;

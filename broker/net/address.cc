@@ -67,9 +67,9 @@ BindAddress ParseBindAddress(std::string_view bind) {
   if (bind.starts_with(kUnix)) {
     BindAddress address;
     address.unix_path = bind.substr(kUnix.size());
-    if (address.unix_path.empty()) throw wrong("no path behind unix:");
+    if (address.unix_path.empty()) throw wrong("expected a path after unix:");
     if (address.unix_path.size() >= sizeof(sockaddr_un::sun_path)) {
-      throw wrong("a path of a Unix domain socket has at most 107 bytes");
+      throw wrong("a Unix domain socket path must not exceed 107 bytes");
     }
     return address;
   }
@@ -79,7 +79,7 @@ BindAddress ParseBindAddress(std::string_view bind) {
   const std::string_view port = bind.substr(colon + 1);
   const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), address.port);
   if (error != std::errc{} || end != port.data() + port.size()) {
-    throw wrong("the port is a number from 0 to 65535");
+    throw wrong("the port must be a number from 0 to 65535");
   }
   std::string_view host = bind.substr(0, colon);
   if (host.starts_with('[')) {
@@ -87,7 +87,7 @@ BindAddress ParseBindAddress(std::string_view bind) {
     host = host.substr(1, host.size() - 2);
     if (host.empty()) throw wrong("no address between [ and ]");
   } else if (host.find(':') != std::string_view::npos) {
-    throw wrong("an IPv6 address stands in [ and ]");
+    throw wrong("an IPv6 address must be enclosed in [ and ]");
   }
   if (host != "*") address.host = host;
   return address;

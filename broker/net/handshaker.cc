@@ -181,7 +181,7 @@ void Handshaker::EndLingering(Opening& opening) {
 
 void Handshaker::TimedOut(Opening& opening) {
   if (opening.lingers) return EndLingering(opening);
-  Log(opening, "handshake not done in time");
+  Log(opening, "handshake timed out");
   End(opening, HandshakeEnd::kTimeout);
 }
 
@@ -200,10 +200,10 @@ void Handshaker::Log(const Opening& opening, std::string_view reason) {
   opening.pipe->Describe(facts);
   const std::string peer = facts.peer.ToString();
   const ListenerOptions& options = opening.ticket.listener()->options();
-  log::Info("connection refused before MQTT", {{"listener", options.bind},
-                                               {"peer", peer},
-                                               {"reason", reason},
-                                               {"suppressed", admitted->suppressed}});
+  log::Info("connection rejected during handshake", {{"listener", options.bind},
+                                                     {"peer", peer},
+                                                     {"reason", reason},
+                                                     {"suppressed", admitted->suppressed}});
 }
 
 void Handshaker::OnStop() {

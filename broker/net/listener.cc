@@ -89,7 +89,7 @@ void Listener::BindInternet(const BindAddress& bind) {
     const int fd = ::socket(entry->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) {
       if (errno == EAFNOSUPPORT && entry->ai_next != nullptr) continue;
-      Fail("cannot make a socket");
+      Fail("cannot create a socket");
     }
     sockets_.push_back(fd);
     SetOption(fd, SOL_SOCKET, SO_REUSEADDR, 1);
@@ -110,7 +110,7 @@ void Listener::BindInternet(const BindAddress& bind) {
 void Listener::BindUnix(const std::string& path) {
   file_ = std::make_unique<UnixSocketFile>(path, state()->options().unix_mode);
   const int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (fd < 0) Fail("cannot make a socket");
+  if (fd < 0) Fail("cannot create a socket");
   sockets_.push_back(fd);
   if (const char* what = file_->Bind(fd)) Fail(what);
   if (::listen(fd, kBacklog) != 0) Fail("cannot listen");

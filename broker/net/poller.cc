@@ -26,7 +26,7 @@ Poller::Poller(std::size_t max_events)
     const int error = errno;
     if (wake_fd_ >= 0) ::close(wake_fd_);
     if (epoll_fd_ >= 0) ::close(epoll_fd_);
-    throw std::system_error(error, std::generic_category(), "cannot make an epoll set");
+    throw std::system_error(error, std::generic_category(), "cannot create an epoll instance");
   }
 }
 

@@ -80,7 +80,7 @@ ProxyHeader ParseText(std::string_view line, std::size_t bytes) {
   int family = 0;
   if (protocol == "TCP4") family = AF_INET;
   if (protocol == "TCP6") family = AF_INET6;
-  if (family == 0) return Malformed("proxy: neither TCP4 nor TCP6 nor UNKNOWN");
+  if (family == 0) return Malformed("proxy: v1 protocol must be TCP4, TCP6 or UNKNOWN");
   const std::string source(TakeWord(line));
   const std::string destination(TakeWord(line));
   const std::string_view source_port = TakeWord(line);
@@ -91,10 +91,10 @@ ProxyHeader ParseText(std::string_view line, std::size_t bytes) {
   std::uint16_t ignored_port = 0;
   if (::inet_pton(family, source.c_str(), address.data()) != 1 ||
       ::inet_pton(family, destination.c_str(), ignored.data()) != 1) {
-    return Malformed("proxy: an address of version 1 is none");
+    return Malformed("proxy: invalid address in v1 header");
   }
   if (!ParsePort(source_port, port) || !ParsePort(destination_port, ignored_port)) {
-    return Malformed("proxy: a port of version 1 is none");
+    return Malformed("proxy: invalid port in v1 header");
   }
   return Complete(bytes, AddressOf(family, address.data(), htons(port)));
 }
@@ -104,20 +104,20 @@ ProxyHeader ParseVersion1(Bytes bytes) {
                               std::min(bytes.size(), kTextBytesMax));
   const std::size_t end = text.find('\r');
   if (end == std::string_view::npos || end + 1 == text.size()) {
-    if (text.size() == kTextBytesMax) return Malformed("proxy: a line of version 1 has no end");
+    if (text.size() == kTextBytesMax) return Malformed("proxy: v1 header is too long");
     return {};
   }
-  if (text[end + 1] != '\n') return Malformed("proxy: a line of version 1 ends in CR LF");
+  if (text[end + 1] != '\n') return Malformed("proxy: v1 header must end in CR LF");
   // inet_pton() would stop at it and take what comes before for the whole.
   if (text.substr(0, end).find('\0') != std::string_view::npos) {
-    return Malformed("proxy: a zero byte in version 1");
+    return Malformed("proxy: NUL byte in v1 header");
   }
   return ParseText(text.substr(kText.size(), end - kText.size()), end + 2);
 }
 
 ProxyHeader ParseVersion2(Bytes bytes) {
   if (bytes.size() > kSignature.size() && bytes[12] >> 4 != 2) {
-    return Malformed("proxy: a version other than 1 and 2");
+    return Malformed("proxy: unsupported version; expected 1 or 2");
   }
   if (bytes.size() < kFixedBytes) return {};
   const unsigned command = bytes[12] & 0x0fU;
@@ -125,12 +125,12 @@ ProxyHeader ParseVersion2(Bytes bytes) {
   const unsigned protocol = bytes[13] & 0x0fU;
   const std::size_t length = std::size_t{bytes[14]} << 8 | bytes[15];
   const std::size_t whole = kFixedBytes + length;
-  if (command > 1) return Malformed("proxy: a command other than LOCAL and PROXY");
-  if (family > 3 || protocol > 2) return Malformed("proxy: an address family that is none");
-  if (whole > kProxyHeaderBytesMax) return Malformed("proxy: a header longer than 4096 bytes");
+  if (command > 1) return Malformed("proxy: unknown command; expected LOCAL or PROXY");
+  if (family > 3 || protocol > 2) return Malformed("proxy: invalid address family or protocol");
+  if (whole > kProxyHeaderBytesMax) return Malformed("proxy: header exceeds 4096 bytes");
   constexpr std::array<std::size_t, 4> kAddressBytes = {0, 12, 36, 216};
   if (command == 1 && length < kAddressBytes[family]) {
-    return Malformed("proxy: shorter than its addresses");
+    return Malformed("proxy: header is too short for its addresses");
   }
   if (bytes.size() < whole) return {};
   // LOCAL: the balancer's own connection, e.g. a health check; what else it says is ignored.
@@ -139,11 +139,11 @@ ProxyHeader ParseVersion2(Bytes bytes) {
   std::uint16_t port = 0;
   switch (family) {
     case 1:
-      if (protocol != 1) return Malformed("proxy: not a stream");
+      if (protocol != 1) return Malformed("proxy: transport protocol is not STREAM");
       std::memcpy(&port, addresses + 8, sizeof(port));
       return Complete(whole, AddressOf(AF_INET, addresses, port));
     case 2:
-      if (protocol != 1) return Malformed("proxy: not a stream");
+      if (protocol != 1) return Malformed("proxy: transport protocol is not STREAM");
       std::memcpy(&port, addresses + 32, sizeof(port));
       return Complete(whole, AddressOf(AF_INET6, addresses, port));
     case 3:

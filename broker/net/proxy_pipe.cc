@@ -20,7 +20,7 @@ IoResult ProxyPipe::Refuse(std::string_view why) noexcept {
 
 IoResult ProxyPipe::Open() {
   if (done_) return {};
-  if (!trusted_) return Refuse("proxy: not from a network of proxy_from");
+  if (!trusted_) return Refuse("proxy: source address is not in proxy_from");
   IoResult result;
   std::array<std::uint8_t, kProxyHeaderBytesMax> bytes;
   const ssize_t n = ::recv(fd(), bytes.data(), bytes.size(), MSG_PEEK);

@@ -70,16 +70,17 @@ bool UnixSocketFile::Lock() {
 
 const char* UnixSocketFile::RemoveLeftOver() const {
   struct stat found {};
-  if (::lstat(path_.c_str(), &found) != 0) return errno == ENOENT ? nullptr : "cannot look at it";
+  if (::lstat(path_.c_str(), &found) != 0)
+    return errno == ENOENT ? nullptr : "cannot stat the socket path";
   if (!S_ISSOCK(found.st_mode)) {
     errno = EEXIST;
-    return "something that is no socket is there";
+    return "the path exists and is not a socket";
   }
   if (Answers(path_)) {
     errno = EADDRINUSE;
-    return "somebody listens there";
+    return "another process is listening on the socket";
   }
-  return ::unlink(path_.c_str()) == 0 ? nullptr : "cannot remove the left-over socket";
+  return ::unlink(path_.c_str()) == 0 ? nullptr : "cannot remove the stale socket";
 }
 
 const char* UnixSocketFile::Bind(int fd) {
@@ -88,16 +89,16 @@ const char* UnixSocketFile::Bind(int fd) {
   const sockaddr_un address = AddressOf(path_);
   // Permissions of the descriptor become those of the file, so that it is never open to more than
   // it should be, not even for a moment.
-  if (::fchmod(fd, mode_) != 0) return "cannot set its permissions";
+  if (::fchmod(fd, mode_) != 0) return "cannot set the socket's permissions";
   if (::bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0) {
     return "cannot bind";
   }
   struct stat made {};
-  if (::lstat(path_.c_str(), &made) != 0) return "cannot look at it";
+  if (::lstat(path_.c_str(), &made) != 0) return "cannot stat the socket path";
   device_ = made.st_dev;
   inode_ = made.st_ino;
   // The umask may have taken some away.
-  if (::chmod(path_.c_str(), mode_) != 0) return "cannot set its permissions";
+  if (::chmod(path_.c_str(), mode_) != 0) return "cannot set the socket's permissions";
   return nullptr;
 }
 

@@ -31,10 +31,9 @@ std::optional<life::Card> RecallCard(disk::Files& files) {
       if (auto decoded = life::DecodeCard(card)) return decoded;
     }
   }
-  RefuseDirectory(
-      files.Describe(kCardFile) +
-      ": is damaged, or of a newer program. Restore it from a backup of the data directory, or "
-      "move the directory away and let the node begin anew");
+  RefuseDirectory(files.Describe(kCardFile) +
+                  ": is corrupted or was written by a newer version. Restore it from a backup of "
+                  "the data directory, or move the directory away to start as a new node");
 }
 
 void KeepCard(disk::Files& files, const life::Card& card) {

@@ -40,7 +40,7 @@ void CertificateFiles::Reload(Watched& watched) {
   tls::Complaints complaints;
   const bool done = watched.layer->Reload(complaints);
   for (const tls::Complaint& problem : complaints.problems) {
-    log::Error("certificates not reloaded; the old ones stay in force",
+    log::Error("failed to reload certificates; keeping the previous ones",
                {{"listener", watched.listener},
                 {"key", "tls." + problem.key},
                 {"problem", problem.sentence}});

@@ -41,7 +41,7 @@ void ClientDrain::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
     if (client == nullptr || client->ending()) continue;
     --go;
     client->SendAway(mqtt::Reason::kUseAnotherServer,
-                     "this node lets its clients go to the others");
+                     "this node is draining; connect to another node");
   }
   sessions_.Arm(timer, now_ms + kStepMs);
 }

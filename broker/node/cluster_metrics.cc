@@ -28,11 +28,12 @@ void AddStreams(Metrics& metrics, const peer::Channel& channel, peer::LaneClass 
   };
   const std::string name(peer::Name(kind));
   for (const bool up : {true, false}) {
-    metrics.AddGauge("ternmq_cluster_streams", "Streams from this node to the others.",
+    metrics.AddGauge("ternmq_cluster_streams",
+                     "Outgoing gRPC streams to other nodes, by traffic class and state.",
                      {{"class", name}, {"state", up ? "up" : "down"}},
                      sum([up](const Lane& lane) { return lane.up == up; }));
   }
-  metrics.AddGauge("ternmq_cluster_queued_bytes", "Bytes that wait to be sent to other nodes.",
+  metrics.AddGauge("ternmq_cluster_queued_bytes", "Bytes queued for other nodes, by traffic class.",
                    {{"class", name}}, sum([](const Lane& lane) { return lane.queued_bytes; }));
 }
 
@@ -41,18 +42,17 @@ void AddChannel(Metrics& metrics, const peer::Channel& channel) {
     AddStreams(metrics, channel, static_cast<peer::LaneClass>(kind));
   }
   for (const bool here : {true, false}) {
-    metrics.AddCounter("ternmq_cluster_refusals_total",
-                       "Streams that this node or another refused; the log says why.",
-                       {{"by", here ? "this" : "other"}}, [&channel, here] {
-                         const peer::ChannelReport report = channel.Report();
-                         const peer::RefusalCounts& counts =
-                             here ? report.refused : report.refused_us;
-                         return static_cast<double>(std::reduce(counts.begin(), counts.end()));
-                       });
+    metrics.AddCounter(
+        "ternmq_cluster_refusals_total",
+        "Stream handshakes rejected by this node or by a peer; the log has the reason.",
+        {{"by", here ? "this" : "other"}}, [&channel, here] {
+          const peer::ChannelReport report = channel.Report();
+          const peer::RefusalCounts& counts = here ? report.refused : report.refused_us;
+          return static_cast<double>(std::reduce(counts.begin(), counts.end()));
+        });
   }
   metrics.AddCounter("ternmq_cluster_garbage_total",
-                     "gRPC calls at the cluster's port on which came what no node sends.", {},
-                     [&channel] {
+                     "gRPC calls on the cluster port that carried invalid data.", {}, [&channel] {
                        const peer::ChannelReport report = channel.Report();
                        return static_cast<double>(report.garbage + report.broken);
                      });
@@ -61,20 +61,19 @@ void AddChannel(Metrics& metrics, const peer::Channel& channel) {
 void AddTransfers(Metrics& metrics, const snapshot::Transfers& transfers) {
   constexpr std::string_view kOpen = "ternmq_snapshots";
   constexpr std::string_view kOpenHelp =
-      "Whole states of shards that this node has to send, or is receiving.";
+      "Raft snapshots waiting to be sent or in transfer, by direction.";
   metrics.AddGauge(kOpen, kOpenHelp, {{"direction", "out"}}, transfers.sent().wanted);
   metrics.AddGauge(kOpen, kOpenHelp, {{"direction", "in"}}, transfers.received().under_way);
   constexpr std::string_view kBytes = "ternmq_snapshot_bytes_total";
-  constexpr std::string_view kBytesHelp = "Bytes of whole states of shards, sent and received.";
+  constexpr std::string_view kBytesHelp = "Bytes of Raft snapshots transferred, by direction.";
   metrics.AddCounter(kBytes, kBytesHelp, {{"direction", "out"}}, transfers.sent().bytes);
   metrics.AddCounter(kBytes, kBytesHelp, {{"direction", "in"}}, transfers.received().bytes);
   metrics.AddCounter("ternmq_snapshots_resumed_total",
-                     "Times that a state on its way to this node went on after a broken link.", {},
+                     "Incoming snapshot transfers resumed after a broken connection.", {},
                      transfers.received().resumed);
-  metrics.AddCounter(
-      "ternmq_snapshots_failed_total",
-      "States that this node gave up sending, or that were refused; they begin anew.", {},
-      transfers.sent().failed);
+  metrics.AddCounter("ternmq_snapshots_failed_total",
+                     "Outgoing snapshot transfers that were aborted or rejected; they are retried.",
+                     {}, transfers.sent().failed);
 }
 
 }  // namespace
@@ -83,46 +82,45 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
                        const replica::ClusterStore& store) {
   const life::MemberGauges& member = store.member().gauges();
   constexpr std::string_view kNodes = "ternmq_nodes";
-  constexpr std::string_view kNodesHelp = "Nodes of the cluster as this one knows them, by state.";
+  constexpr std::string_view kNodesHelp = "Cluster nodes as seen by this node, by state.";
   metrics.AddGauge(kNodes, kNodesHelp, {{"state", "up"}}, member.up);
   metrics.AddGauge(kNodes, kNodesHelp, {{"state", "down"}}, member.down);
-  metrics.AddGauge("ternmq_formats",
-                   "Version of the data that all nodes write: the newest that each of them knows.",
-                   {}, member.formats);
+  metrics.AddGauge(
+      "ternmq_formats",
+      "Data format version that the cluster writes: the highest that all nodes support.", {},
+      member.formats);
   metrics.AddGauge("ternmq_lease_remaining_seconds",
-                   "How long this node may serve without a word of the others.", {},
+                   "Time left on this node's serving lease. At 0 it serves no clients.", {},
                    [&licence = node.licence()] { return LeaseSeconds(licence); });
   metrics.AddCounter("ternmq_leases_lost_total",
-                     "Times that this node's lease ran out and its clients had to wait.", {},
+                     "Times this node's serving lease expired, which pauses its clients.", {},
                      member.leases_lost);
   metrics.AddCounter(
       "ternmq_declared_down_total",
-      "Times that this node was declared down while it ran; its clients were let go.", {},
+      "Times this node was declared down while running, which disconnects its clients.", {},
       member.lives_ended);
   metrics.AddGauge(
       "ternmq_cluster_reads_waiting",
-      "Leases and retained reads that wait until a majority confirms that this node leads.", {},
-      member.reads);
-  metrics.AddGauge("ternmq_store_leader",
-                   "Sections of the store in which this node serves all others.", {},
-                   store.leads());
+      "Lease renewals and retained reads waiting for a quorum to confirm leadership (read index).",
+      {}, member.reads);
+  metrics.AddGauge("ternmq_store_leader", "Shard sets that this node leads.", {}, store.leads());
   metrics.AddGauge("ternmq_store_unanswered",
-                   "Requests of this node's clients that the store has not answered.", {},
+                   "Requests from this node's clients that are waiting for the session store.", {},
                    [&store] { return static_cast<double>(store.unanswered()); });
   const snapshot::ComparisonCounters& compared = store.transfers().compared();
   constexpr std::string_view kDiffer = "ternmq_replicas_differ_total";
   constexpr std::string_view kDifferHelp =
-      "Times that a shard's replica on this node had another state than others: this one is wrong "
-      "and takes the state of the majority, or there is no majority.";
+      "Replica divergences detected on this node. wrong=this: it resyncs from the majority. "
+      "wrong=unknown: no majority agrees.";
   metrics.AddCounter(kDiffer, kDifferHelp, {{"wrong", "this"}}, compared.wrong);
   metrics.AddCounter(kDiffer, kDifferHelp, {{"wrong", "unknown"}}, compared.undecided);
   metrics.AddGauge("ternmq_replicas_mending",
-                   "Shards whose replica on this node waits for the state of the others.", {},
+                   "Diverged replicas on this node that are waiting to resync.", {},
                    compared.mending);
   AddChannel(metrics, node.environment().channel);
   AddTransfers(metrics, store.transfers());
   metrics.AddHistogram("ternmq_barrier_seconds",
-                       "How long SUBACKs waited until all nodes knew the subscription.", {},
+                       "Time a SUBACK waited for the subscription to propagate to all nodes.", {},
                        store.neighbours().barrier_seconds());
 }
 

@@ -114,14 +114,15 @@ void ClusterNode::OnLease(std::uint64_t until_ms) {
 
 void ClusterNode::OnEnd() {
   for (const Home& home : reactors_) {
-    home.reactor->PostCall(
-        [sessions = home.sessions] { sessions->DropAll("the node was cut off from its cluster"); });
+    home.reactor->PostCall([sessions = home.sessions] {
+      sessions->DropAll("the node lost contact with its cluster");
+    });
   }
 }
 
 void ClusterNode::OnDuty(directory::Node::Duty duty) {
   const bool drains = duty != directory::Node::Duty::kFull;
-  log::Info("this node has another duty", {{"duty", directory::Name(duty)}});
+  log::Info("node mode changed", {{"duty", directory::Name(duty)}});
   draining_.Set(drains ? 1 : 0);
   drained_ms_ = licence_.NowMs() + ClientDrain::kTimeMs;
   for (const Home& home : reactors_) {
@@ -152,7 +153,7 @@ void ClusterNode::OnLeft() {
       reactors_, [](const Home& home) { return home.drain->left().Value() == 0; });
   if (left_ || (!empty && licence_.NowMs() < drained_ms_)) return;
   left_ = true;
-  log::Info("this node has left the cluster for good");
+  log::Info("this node has left the cluster permanently");
   kill(getpid(), SIGTERM);
 }
 

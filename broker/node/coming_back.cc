@@ -65,21 +65,22 @@ void BeginAnew(const config::Settings& settings, disk::Files& files, const life:
   // Whoever runs it starts it again whenever it ends, and has not heard that it is not wanted. To
   // end, with whatever code, would be a crash loop, for which Helm gives up the upgrade.
   const bool restarted = !card.left->empty() && *card.left == settings.node.instance;
-  Await([restarted] { return !restarted; },
-        who + " and waits to be stopped; another instance of it (node.instance) will join anew",
-        stopped);
+  Await(
+      [restarted] { return !restarted; },
+      who + " and is waiting to be stopped; it rejoins when started with a different node.instance",
+      stopped);
   std::unique_ptr<Meeting> meeting;
   if (const Status open = Meeting::OpenToAsk(TlsFilesOf(settings.cluster), meeting); !open.ok()) {
     throw std::runtime_error(open.sentence());
   }
   Await([&] { return AskForLoss(settings.cluster, *meeting, card) != life::Loss::kNone; },
         who +
-            " and joins as a new one when that cluster confirms it; until then nothing here is "
-            "touched",
+            " and rejoins as a new node once the cluster confirms the removal; its data is "
+            "untouched until then",
         stopped);
   const Status status = home::SetAside(files, card.self.disk, kCardFile);
   if (!status.ok()) RefuseDirectory(status.sentence());
-  log::Info(who + ": what it kept is set aside, and it joins as a new one with an empty state");
+  log::Info(who + ": moved its old data aside; rejoining as a new, empty node");
 }
 
 }  // namespace tern::node

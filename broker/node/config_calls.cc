@@ -15,7 +15,8 @@ using admin::Outcome;
 // Files of a hundred thousand users take seconds to read.
 constexpr auto kReloadPatience = std::chrono::seconds(30);
 
-const Outcome kNone(Outcome::Kind::kUnavailable, "this process was started without one");
+const Outcome kNone(Outcome::Kind::kUnavailable,
+                    "this process has no configuration source to show or reload");
 
 // "https://user:password@host/" without what is before the "@".
 std::string WithoutPassword(std::string value) {
@@ -43,7 +44,8 @@ Outcome Get(const Configuration& configuration, const v1::GetConfigRequest& requ
 
 Outcome Reload(Configuration& configuration, v1::ReloadConfigResponse& answer) {
   const auto reloaded = configuration.AskForReload(kReloadPatience);
-  if (!reloaded) return {Outcome::Kind::kTimeout, "the reload takes long; the log tells its end"};
+  if (!reloaded)
+    return {Outcome::Kind::kTimeout, "the reload is still running; see the log for its result"};
   for (const config::Change& change : reloaded->changes) {
     auto& shown = *answer.add_changes();
     shown.set_key(change.key);

@@ -35,7 +35,7 @@ Configuration::Reloaded Configuration::ReadAgain() {
   const config::Loaded loaded = config::Load(sources_);
   if (!loaded.ok()) {
     for (const std::string& problem : loaded.problems) log::Error(problem);
-    log::Error("the configuration was not reloaded; the old one stays in force");
+    log::Error("failed to reload the configuration; keeping the previous one");
     return {{}, loaded.problems};
   }
   std::vector<config::Change> changes;
@@ -50,7 +50,8 @@ Configuration::Reloaded Configuration::ReadAgain() {
     if (change.reloadable) {
       log::Info("reloaded", {{"key", change.key}, {"value", change.after}});
     } else {
-      log::Warn("changed, but needs a restart", {{"key", change.key}, {"value", change.after}});
+      log::Warn("changed setting requires a restart",
+                {{"key", change.key}, {"value", change.after}});
     }
   }
   log::Info("configuration reloaded");

@@ -56,7 +56,7 @@ class Assembly {
     if (too_late_) return;
     const std::string clash = founding_.Heard(other);
     if (!clash.empty()) {
-      complaints_.Tell(PlaceAt(other.self.address), "no cluster can be founded: " + clash);
+      complaints_.Tell(PlaceAt(other.self.address), "cannot bootstrap the cluster: " + clash);
     }
     KeepWhatIsNew();
   }
@@ -83,10 +83,10 @@ class Assembly {
     std::uint64_t& failures = failed_handshakes_[place.address];
     failures = reply.outcome == Meeting::Outcome::kNoHandshake ? failures + 1 : 0;
     if (failures != kFailuresTold) return;
-    complaints_.Tell(place, Text(founding_.card().self) + " gets no connection with the node at " +
-                                place.address +
-                                ", which listens; compare cluster.tls, the certificates' names and "
-                                "dates, and the clocks of both: " +
+    complaints_.Tell(place, Text(founding_.card().self) +
+                                " cannot complete a handshake with the node at " + place.address +
+                                "; check cluster.tls, the certificates' names and validity dates, "
+                                "and the clocks of both nodes: " +
                                 reply.error);
   }
   // Somebody at `address` is a node of a cluster already. False: not of the one that this node has
@@ -197,7 +197,7 @@ std::optional<Membership> ComeLater(disk::Files& files, Meeting& meeting, Assemb
     card.record = admission->record;
     card.complete = true;
     KeepCard(files, card);
-    log::Info("this node belongs to the cluster now", {{"nodes", card.record->founders.size()}});
+    log::Info("joined the cluster", {{"nodes", card.record->founders.size()}});
     return Membership{*card.record, card.self};
   }
   return std::nullopt;
@@ -215,11 +215,11 @@ void AwaitOwnCertificate(Meeting& meeting, const config::Cluster& cluster,
     if (reply.outcome != Meeting::Outcome::kNoHandshake) return;
     if (stopped()) throw Stopped();
     if (std::exchange(told, true)) continue;
-    log::Error(Text(self) +
-               " waits for a certificate that others can take: cluster.tls.cert has to be signed "
-               "by cluster.tls.ca, made for the host of cluster.advertise, and valid by this "
-               "machine's clock: " +
-               reply.error);
+    log::Error(
+        Text(self) +
+        " is waiting for a valid certificate: cluster.tls.cert must be signed by cluster.tls.ca, "
+        "match the host of cluster.advertise, and be valid by this machine's clock: " +
+        reply.error);
   }
 }
 
@@ -242,14 +242,14 @@ life::Card FoundWithData(const config::Cluster& cluster, disk::Files& files) {
         meeting->Ask(place, Meeting::Subject::kFound, {}, kMeetingPatience);
     if (reply.outcome != Meeting::Outcome::kOver) continue;
     RefuseDirectory(files.Describe("journal") + ": node " + identity.node +
-                    " has data of its own, and the node at " + place.address +
-                    " belongs to a cluster with other data; start with an empty folder "
-                    "(node.data_dir), or without cluster.seeds");
+                    " has standalone data, but the node at " + place.address +
+                    " belongs to a cluster with different data; start with an empty node.data_dir, "
+                    "or without cluster.seeds");
   }
   card.record = life::Record{identity.cluster, card.shards, {card.self}};
   card.complete = true;
   KeepCard(files, card);
-  log::Info("this node was alone; with its data it is the first of a cluster",
+  log::Info("converting this standalone node and its data into the first node of a cluster",
             {{"node", identity.node}});
   return card;
 }
@@ -279,7 +279,7 @@ std::optional<Membership> JoinCluster(const config::Settings& settings, disk::Fi
   membership->self.address = FormatHostPort(settings.cluster.advertise);
   record.founders[*record.PlaceOf(membership->self.name)].address = membership->self.address;
   if (record.sections != settings.cluster.store_leaders) {
-    log::Warn("cluster.store_leaders is another one than the cluster was founded with, which holds",
+    log::Warn("ignoring cluster.store_leaders: it differs from the value fixed at bootstrap",
               {{"here", settings.cluster.store_leaders}, {"founded", record.sections}});
   }
   return membership;
@@ -292,10 +292,9 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
   std::optional<life::Card> card = RecallCard(files);
   if (settings.cluster.seeds.empty()) {
     if (!card || !card->record) return std::nullopt;
-    RefuseDirectory(
-        files.Describe(kCardFile) +
-        ": the data directory is of a node of a cluster, and cluster.seeds names none; give the "
-        "seeds, or choose another folder with node.data_dir");
+    RefuseDirectory(files.Describe(kCardFile) +
+                    ": the data directory belongs to a cluster node, but cluster.seeds is empty; "
+                    "set cluster.seeds, or use a different node.data_dir");
   }
   if (card && card->left) {
     BeginAnew(settings, files, *card, stopped);
@@ -303,8 +302,8 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
   }
   if (!peer::IsName(settings.node.name)) {
     throw std::runtime_error("node.name: \"" + settings.node.name +
-                             "\" cannot be the name of a node of several; it may have up to 64 "
-                             "letters, digits, '.', '-' and '_'");
+                             "\" is not a valid name for a cluster node; use up to 64 letters, "
+                             "digits, '.', '-' and '_'");
   }
   std::vector<std::string> names;
   if ((!card || !card->record) && files.List("journal", names).ok() && !names.empty()) {
@@ -329,7 +328,7 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
       [&assembly](const Meeting::Bytes& question) { return assembly.Answer(question); }, meeting);
   if (!status.ok()) throw std::runtime_error("cluster.listen: " + status.sentence());
   AwaitOwnCertificate(*meeting, settings.cluster, self, stopped);
-  log::Info("founding a cluster",
+  log::Info("bootstrapping the cluster",
             {{"node", self.name}, {"address", self.address}, {"expect", settings.cluster.expect}});
   auto tell_at = std::chrono::steady_clock::now() + kMeetingTellEvery;
   while (!assembly.Done()) {
@@ -351,7 +350,7 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
     }
     if (assembly.Show() == at_start) std::this_thread::sleep_for(kMeetingPause);
   }
-  log::Info("the cluster is founded", {{"nodes", assembly.record().founders.size()}});
+  log::Info("cluster bootstrap complete", {{"nodes", assembly.record().founders.size()}});
   return Membership{assembly.record(), self};
 }
 

@@ -53,9 +53,8 @@ std::optional<life::Admission> AskToJoin(Meeting& meeting, const Meeting::Place&
       meeting.Ask(place, Meeting::Subject::kJoin, life::EncodeNewcomer(newcomer), kMeetingPatience);
   if (reply.outcome == Meeting::Outcome::kAnswered) return life::DecodeAdmission(reply.answer);
   if (reply.outcome != Meeting::Outcome::kOver) return std::nullopt;
-  return life::Admission{Text(newcomer.self) + " is not taken in: the cluster's node at " +
-                             place.address +
-                             " runs a version that knows no later nodes; upgrade it first",
+  return life::Admission{Text(newcomer.self) + " cannot join: the node at " + place.address +
+                             " runs a version that does not support adding nodes; upgrade it first",
                          life::Loss::kNone, std::nullopt};
 }
 

@@ -112,20 +112,20 @@ void Listeners::RegisterMetrics(admin::Metrics& metrics) const {
                          {{"listener", bind}, {"result", std::string(tls::ToString(result))}},
                          [=] { return static_cast<double>(layer->handshakes(result)); });
     }
-    metrics.AddGauge("ternmq_tls_certificate_not_after_seconds",
-                     "When the first of the listener's certificates in force ends, in seconds "
-                     "since 1970.",
-                     {{"listener", bind}}, [=] { return static_cast<double>(layer->not_after()); });
+    metrics.AddGauge(
+        "ternmq_tls_certificate_not_after_seconds",
+        "Earliest expiry of the listener's active certificates, in seconds since the Unix epoch.",
+        {{"listener", bind}}, [=] { return static_cast<double>(layer->not_after()); });
     constexpr std::string_view kReloads = "ternmq_tls_reloads_total";
-    constexpr std::string_view kHelp = "Times that a listener's certificates were loaded again.";
+    constexpr std::string_view kHelp = "Reloads of the listener's TLS files, by result.";
     metrics.AddCounter(kReloads, kHelp, {{"listener", bind}, {"result", "done"}},
                        [=] { return static_cast<double>(layer->reloads()); });
     metrics.AddCounter(kReloads, kHelp, {{"listener", bind}, {"result", "refused"}},
                        [=] { return static_cast<double>(layer->failed_reloads()); });
-    metrics.AddGauge("ternmq_tls_files_refused",
-                     "1 while the certificate files of a listener are wrong and older ones are in "
-                     "force.",
-                     {{"listener", bind}}, [=] { return layer->stale() ? 1.0 : 0.0; });
+    metrics.AddGauge(
+        "ternmq_tls_files_refused",
+        "1 while the listener's TLS files are invalid and the previous ones remain in use.",
+        {{"listener", bind}}, [=] { return layer->stale() ? 1.0 : 0.0; });
   }
 }
 

@@ -100,7 +100,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
     log::Info("stopped");
     return 0;
   } catch (const tern::node::Stopped&) {
-    log::Info("stopped while it waited");
+    log::Info("stopped before startup completed");
     return 0;
   } catch (const tern::node::ListenError& error) {
     log::Fatal(tern::ExitCode::kFailure, error.what());

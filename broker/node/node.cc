@@ -318,7 +318,7 @@ void Node::ReadAdminTokens(std::vector<std::string>& problems) {
   if (api_ == nullptr || settings_.admin.token_file.empty()) return;
   admission::ParsedAdminTokens parsed = admission::ReadAdminTokens(settings_.admin.token_file);
   for (const std::string& problem : parsed.problems) {
-    log::Error("the tokens of the admin API were not taken over", {{"problem", problem}});
+    log::Error("failed to reload admin tokens; keeping the previous ones", {{"problem", problem}});
     problems.push_back(problem);
   }
   if (!parsed.problems.empty()) return;
@@ -342,14 +342,14 @@ std::vector<net::Handshaker*> Node::MakeHandshakers(const std::vector<net::React
 void Node::ReadBans(const std::string& file, std::vector<std::string>& problems) {
   admission::ParsedBans parsed = admission::ReadBans(file);
   for (const std::string& problem : parsed.problems) {
-    log::Error("the list of bans was not taken over", {{"problem", problem}});
+    log::Error("failed to reload the ban list; keeping the previous one", {{"problem", problem}});
     problems.push_back(problem);
   }
   if (!parsed.problems.empty()) return;
   if (!file.empty()) {
-    log::Info("bans in force", {{"clients", parsed.list.clients.size()},
-                                {"users", parsed.list.users.size()},
-                                {"networks", parsed.list.networks.size()}});
+    log::Info("ban list loaded", {{"clients", parsed.list.clients.size()},
+                                  {"users", parsed.list.users.size()},
+                                  {"networks", parsed.list.networks.size()}});
   }
   entrance_.SetBanned(parsed.list.networks);
   guard_.SetBanned(std::move(parsed.list));
@@ -417,13 +417,13 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
 admin::Health Node::Ready() const {
   if (!serving_) return {false, "not listening"};
   if (cluster_ != nullptr && !cluster_->licence().Good()) {
-    return {false, "this node has no lease: it cannot reach enough of its cluster"};
+    return {false, "this node has no serving lease: it cannot reach a quorum"};
   }
   if (cluster_ != nullptr && cluster_->draining()) {
     // Balancers look for the word "drained": deploy/proxy/haproxy.cfg.
-    return {false, "this node is drained: its clients go to the others"};
+    return {false, "this node is drained: clients must use other nodes"};
   }
-  if (disk_.full()) return {false, "the device of the data directory is full"};
+  if (disk_.full()) return {false, "the disk of the data directory is full"};
   return {};
 }
 

@@ -118,7 +118,7 @@ Storage::Storage(const config::Settings& settings, const Chosen& chosen, const J
   if (!membership_) RequireStandaloneData(files_, *data_);
   RemoveJoiningFile(files_);
   const journal::Recovery& found = data_->recovery();
-  log::Info(data_->fresh() ? "data directory made" : "data directory opened",
+  log::Info(data_->fresh() ? "data directory created" : "data directory opened",
             {{"folder", settings.node.data_dir},
              {"node", node_name()},
              {"start", data_->identity().boot},
@@ -148,8 +148,8 @@ void Storage::KeepLeft() {
     KeepThatItLeft(files_, settings_.node.instance);
   } catch (const disk::DataDirError& error) {
     log::Warn(
-        "this node leaves, and its disk does not say so: it has to be emptied before a node "
-        "can join with it",
+        "cannot record on disk that this node is leaving; empty the data directory before reusing "
+        "it",
         {{"error", error.what()}});
   }
 }

@@ -125,7 +125,8 @@ void Client::OnFrame(const mqtt::Frame& frame) {
     case PacketType::kConnect:
       return BreakOff({Reason::kProtocolError, "a second CONNECT [MQTT-3.1.0-2]"});
     default:
-      return BreakOff({Reason::kProtocolError, "a packet that only servers send"});
+      return BreakOff(
+          {Reason::kProtocolError, "received a packet type that only a server may send"});
   }
 }
 
@@ -346,14 +347,14 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
   if (state_ == State::kNew || state_ == State::kExchanging) {
     counters.connect_timeouts.Add();
     EndsBecause(Reason::kMaximumConnectTime, state_ == State::kNew
-                                                 ? "no CONNECT came in time"
-                                                 : "the authentication did not end in time");
+                                                 ? "timed out waiting for CONNECT"
+                                                 : "the authentication exchange timed out");
     state_ = State::kClosed;
     connection_.CloseNow(net::CloseCause::kTimeout);
     return true;
   }
   if (state_ == State::kAuthenticating) {
-    Refuse(Reason::kServerUnavailable, "nobody said in time who the client is", "auth");
+    Refuse(Reason::kServerUnavailable, "the authentication provider timed out", "auth");
     return true;
   }
   if (state_ != State::kConnected) return false;
@@ -369,7 +370,7 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
   if (keep_alive_ms > 0 && listening && !connection_.reading_paused() &&
       now_ms >= LastPacketMs() + keep_alive_ms) {
     counters.keep_alive_timeouts.Add();
-    Close(Reason::kKeepAliveTimeout, "nothing came within one and a half times the keep alive",
+    Close(Reason::kKeepAliveTimeout, "no packet received within 1.5 times the keep alive",
           net::CloseCause::kTimeout);
     return true;
   }
@@ -385,7 +386,7 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
   }
   const auto unanswered_since = inbound_.waiting_since_ms();
   if (unanswered_since && now_ms >= *unanswered_since + kUnansweredMsMax) {
-    Close(Reason::kServerUnavailable, "a publish could not be answered in time",
+    Close(Reason::kServerUnavailable, "timed out waiting to acknowledge a publish",
           net::CloseCause::kTimeout);
     return true;
   }

@@ -24,8 +24,7 @@ void Client::BeginExchange(const mqtt::Connect& connect) {
   auto exchange = sessions_.gate().Begin(method, MakeCredentials());
   if (exchange == nullptr) {
     return Refuse(Reason::kBadAuthenticationMethod,
-                  "the broker does not know the authentication method [MQTT-4.12.0-1]",
-                  "auth.scram_file");
+                  "unsupported authentication method [MQTT-4.12.0-1]", "auth.scram_file");
   }
   enhanced_ = std::make_unique<Enhanced>();
   enhanced_->method = method;
@@ -82,17 +81,17 @@ void Client::OnAuth(const mqtt::Frame& frame) {
   const bool begins = auth->reason == Reason::kReAuthenticate;
   const bool continues = auth->reason == Reason::kContinueAuthentication;
   if (auth->properties.authentication_method != enhanced_->method) {
-    return BreakOff(
-        {Reason::kProtocolError, "another authentication method than CONNECT's [MQTT-4.12.1-1]"});
+    return BreakOff({Reason::kProtocolError,
+                     "the authentication method differs from the one in CONNECT [MQTT-4.12.1-1]"});
   }
   const bool going_on = enhanced_->exchange != nullptr;
   const bool possible = going_on ? continues : begins && state_ == State::kConnected;
   if (!possible) {
-    return BreakOff({Reason::kProtocolError, "an AUTH packet that nothing asked for"});
+    return BreakOff({Reason::kProtocolError, "unexpected AUTH packet"});
   }
   if (begins) enhanced_->exchange = sessions_.gate().Begin(enhanced_->method, MakeCredentials());
   if (enhanced_->exchange == nullptr) {
-    return Close(Reason::kNotAuthorized, "the authentication method is not there any more",
+    return Close(Reason::kNotAuthorized, "the authentication method is no longer configured",
                  net::CloseCause::kProtocol);
   }
   const auto data = auth->properties.authentication_data;

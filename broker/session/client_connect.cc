@@ -140,7 +140,7 @@ void Client::AccessChanged() {
 void Client::CheckStillKnown() {
   if (subject_ == nullptr || sessions_.gate().StillKnows(subject_->identity())) return;
   sessions_.gate().counters().revoked.Add();
-  Close(Reason::kNotAuthorized, "the credentials of the client are not in force any more",
+  Close(Reason::kNotAuthorized, "the client's credentials were revoked",
         net::CloseCause::kRequested, "auth.password_file");
 }
 
@@ -153,18 +153,18 @@ std::optional<Refusal> Client::Unwelcome() const {
     case net::Entry::kWelcome:
       return std::nullopt;
     case net::Entry::kListenerRate:
-      return Refusal{Reason::kConnectionRateExceeded, "too many connects a second to the listener",
-                     rule};
+      return Refusal{Reason::kConnectionRateExceeded,
+                     "the listener's connection rate limit is exceeded", rule};
     case net::Entry::kNodeRate:
-      return Refusal{Reason::kConnectionRateExceeded, "too many connects a second to the node",
-                     rule};
+      return Refusal{Reason::kConnectionRateExceeded,
+                     "the node's connection rate limit is exceeded", rule};
     case net::Entry::kAddressRate:
-      return Refusal{Reason::kConnectionRateExceeded, "too many connects a second from the address",
-                     rule};
+      return Refusal{Reason::kConnectionRateExceeded,
+                     "the per-address connection rate limit is exceeded", rule};
     case net::Entry::kBanned:
       return Refusal{Reason::kBanned, "the network of the client is banned", rule};
     case net::Entry::kMemory:
-      return Refusal{Reason::kServerBusy, "the node is short of memory", rule};
+      return Refusal{Reason::kServerBusy, "the node's memory budget is exhausted", rule};
   }
   return std::nullopt;
 }
@@ -178,8 +178,8 @@ std::optional<Refusal> Client::MustLeave(std::string_view user) const {
       return Refusal{Reason::kBanned, "the client identifier or the user is banned",
                      "limits.ban_file"};
     case admission::Leave::kFlapping:
-      return Refusal{Reason::kConnectionRateExceeded, "the client connects too often",
-                     "limits.flapping_connects"};
+      return Refusal{Reason::kConnectionRateExceeded,
+                     "the client is flapping: it reconnects too often", "limits.flapping_connects"};
   }
   return std::nullopt;
 }

@@ -58,7 +58,7 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
   if (publish.qos != QoS::k0 && sessions_.disk_full()) {
     if (version_ != mqtt::Version::k5) {
       Drop(DropReason::kDiskFull, publish, topic);
-      return Refusal{Reason::kQuotaExceeded, "the broker has no room to store the message"};
+      return Refusal{Reason::kQuotaExceeded, "cannot store the message: the disk is full"};
     }
     Refuse(publish, topic, Reason::kQuotaExceeded, DropReason::kDiskFull);
     return std::nullopt;
@@ -80,7 +80,7 @@ std::optional<Refusal> Inbound::Check(const mqtt::Publish& publish, std::string_
     if (topic.empty()) {
       topic = aliases.Find(publish.topic_alias);
       if (topic.empty()) {
-        return Refusal{Reason::kProtocolError, "the topic alias means nothing yet"};
+        return Refusal{Reason::kProtocolError, "the topic alias has not been set"};
       }
     } else {
       aliases.Set(publish.topic_alias, topic);
@@ -98,7 +98,7 @@ std::optional<Refusal> Inbound::Check(const mqtt::Publish& publish, std::string_
   const bool counts = version_ == mqtt::Version::k5 && publish.qos != QoS::k0;
   if (counts && open_publishes() >= settings.receive_maximum && !HasReceived(publish.packet_id)) {
     return Refusal{Reason::kReceiveMaximumExceeded,
-                   "more publishes unanswered than the receive maximum [MQTT-3.3.4-9]"};
+                   "more unacknowledged publishes than the receive maximum [MQTT-3.3.4-9]"};
   }
   return std::nullopt;
 }

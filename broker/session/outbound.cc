@@ -23,7 +23,7 @@ Awaits AwaitedBy(QoS qos) {
 }
 
 Refusal WrongAck() {
-  return {Reason::kProtocolError, "the acknowledgement is of another QoS than the delivery"};
+  return {Reason::kProtocolError, "the acknowledgement does not match the QoS of the delivery"};
 }
 
 }  // namespace

@@ -246,7 +246,7 @@ void Sessions::FeelPressure() {
 
 void Sessions::TellSuppressed(std::uint64_t lines) const {
   if (lines == 0) return;
-  log::Warn("disconnects were not logged one by one",
+  log::Warn("disconnect log lines were suppressed by the rate limit",
             {{"count", lines}, {"reactor", environment_.reactor.id()}});
 }
 

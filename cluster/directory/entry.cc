@@ -247,14 +247,14 @@ Status DecodeEntry(std::span<const std::uint8_t> bytes, Entry& entry) {
   const bool newer_kind = version == kEntryVersion && kind > std::variant_size_v<Entry>;
   if (in.ok() && (version > kEntryVersion || newer_kind)) {
     return {Status::Kind::kNotSupported,
-            "an entry of the directory has version " + std::to_string(version) + " and kind " +
-                std::to_string(kind) + ", which a newer TernMQ wrote; start that one"};
+            "a cluster directory entry has version " + std::to_string(version) + " and kind " +
+                std::to_string(kind) + ", written by a newer TernMQ; upgrade this node"};
   }
   const bool known = kind != 0 && GetKind(in, kind - 1U, entry);
   if (known && in.Complete() && version == VersionOf(entry)) return {};
-  return {Status::Kind::kCorrupt, "an entry of the directory, kind " + std::to_string(kind) +
+  return {Status::Kind::kCorrupt, "a cluster directory entry of kind " + std::to_string(kind) +
                                       " with " + std::to_string(bytes.size()) +
-                                      " bytes, is damaged"};
+                                      " bytes is corrupted"};
 }
 
 }  // namespace tern::directory

@@ -15,13 +15,13 @@ std::string_view Sentence(LeaseRefusal refusal) {
     case LeaseRefusal::kNone:
       return "granted";
     case LeaseRefusal::kNotAlive:
-      return "this incarnation is over";
+      return "this node's incarnation has ended";
     case LeaseRefusal::kCondemned:
       return "this node is being declared down";
     case LeaseRefusal::kLags:
-      return "this node has not applied what the cluster committed long ago";
+      return "this node is too far behind in applying committed entries";
     case LeaseRefusal::kNotLinked:
-      return "this node and another that is up cannot reach each other";
+      return "this node and another live node cannot reach each other";
   }
   return "unknown";
 }

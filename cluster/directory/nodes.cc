@@ -40,23 +40,23 @@ std::string_view Sentence(NodeRefusal refusal) {
     case NodeRefusal::kNone:
       return "accepted";
     case NodeRefusal::kNameInUse:
-      return "another node has this name and is not down; each node needs a name of its own";
+      return "a live node already has this name; give each node a unique node.name";
     case NodeRefusal::kOldBoot:
-      return "a newer process of this data directory has registered: it was copied or put back; "
-             "empty it, and the node joins anew";
+      return "this data directory is a copy or was rolled back: a later boot of it has already "
+             "registered; empty it to rejoin as a new node";
     case NodeRefusal::kGone:
-      return "this data directory has left the cluster or was replaced; empty it, and the node "
-             "joins anew";
+      return "this node was removed from the cluster or replaced; empty its data directory to "
+             "rejoin as a new node";
     case NodeRefusal::kTooMany:
-      return "the cluster has as many nodes as it can have";
+      return "the cluster has reached its maximum number of nodes";
     case NodeRefusal::kTooOld:
-      return "this version does not understand what the cluster writes; upgrade the node";
+      return "this version does not support the cluster's data format; upgrade the node";
     case NodeRefusal::kUnknown:
-      return "there is no such node";
+      return "unknown node";
     case NodeRefusal::kStale:
-      return "the node is in another state by now";
+      return "the node's state changed in the meantime";
     case NodeRefusal::kLastVoters:
-      return "the nodes that are left could not serve";
+      return "the remaining nodes would not have a quorum";
   }
   return "unknown";
 }

@@ -111,8 +111,8 @@ Status Directory::Decode(std::span<const std::uint8_t> bytes) {
   const auto version = in.Get<std::uint8_t>();
   if (version > kStateVersion) {
     return {Status::Kind::kNotSupported,
-            "the cluster's directory was written by a newer program (state version " +
-                std::to_string(version) + "); start that one"};
+            "the cluster directory was written by a newer TernMQ (state version " +
+                std::to_string(version) + "); upgrade this node"};
   }
   in.Demand(version >= kFirstVersion);
   replicas_ = in.Get<std::uint8_t>();
@@ -143,7 +143,7 @@ Status Directory::Decode(std::span<const std::uint8_t> bytes) {
     if (in.ok()) routes_.Restore(filter, std::move(wanting));
   }
   if (in.Complete()) return {};
-  return {Status::Kind::kCorrupt, "the cluster's directory in the tables is damaged"};
+  return {Status::Kind::kCorrupt, "the stored cluster directory is corrupted"};
 }
 
 }  // namespace tern::directory

@@ -86,7 +86,8 @@ void Checkpoints::EndRound(std::uint64_t now_ms) {
   not_before_ms_ = 0;
   counters_.rounds.Add();
   counters_.seconds.Observe(static_cast<double>(now_ms - begun_ms_) * 1e-3);
-  if (counters_.blocked.Value() != 0) log::Info("there is room for checkpoints again");
+  if (counters_.blocked.Value() != 0)
+    log::Info("disk space is available again; checkpoints resumed");
   counters_.blocked.Set(0);
 }
 
@@ -100,7 +101,7 @@ void Checkpoints::GiveUp(std::uint64_t now_ms, const Status& status) {
   if (status.kind() != Status::Kind::kFull) return;
   counters_.without_room.Add();
   if (counters_.blocked.Value() == 0) {
-    log::Error("a checkpoint waits for room", {{"error", status.sentence()}});
+    log::Error("checkpoint blocked: not enough disk space", {{"error", status.sentence()}});
   }
   counters_.blocked.Set(1);
 }

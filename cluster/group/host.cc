@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t kSubmissionBytes = 1U << 20U;
 
 void EndProcess(const Status& status) {
-  log::Fatal(ExitCode::kFailure, "a group cannot go on, the process ends",
+  log::Fatal(ExitCode::kFailure, "fatal error in a Raft group; exiting",
              {{"error", status.sentence()}});
 }
 
@@ -104,38 +104,39 @@ Status Host::OpenLog(const GroupSetup& setup, const table::ShardState& state,
     if (state.applied_index != 0) {
       return {Status::Kind::kCorrupt,
               name +
-                  ": the tables have it, the journal does not; the journal was lost or is "
-                  "another's: restore a backup of both"};
+                  ": found in the tables but not in the journal; the journal was lost or belongs "
+                  "to another node: restore a backup of both"};
     }
     log.emplace(JournalLog::Create(id, setup.founding, submission_));
     return {};
   }
   if (!JournalLog::IsReadable(*setup.recovered)) {
     return {Status::Kind::kNotSupported,
-            name + ": its members were written by a newer program; start that one"};
+            name + ": its membership was written by a newer TernMQ; upgrade this node"};
   }
   log.emplace(journal::GroupLog(id, *setup.recovered), submission_);
   const raft::LogIndex applied(state.applied_index);
   if (applied.Next() < log->First()) {
-    return {Status::Kind::kCorrupt,
-            name + ": the tables end at entry " + std::to_string(state.applied_index) +
-                ", the journal begins after it; the tables were lost or are older: restore a "
-                "backup of both"};
+    return {Status::Kind::kCorrupt, name + ": the tables end at entry " +
+                                        std::to_string(state.applied_index) +
+                                        ", but the journal starts later; the tables were lost or "
+                                        "are outdated: restore a backup of both"};
   }
   if (log->TermAt(applied) == raft::Term(state.applied_term)) return {};
   // The tables are ahead: the process ended after they had taken a state from another node and
   // before the journal heard of it. Or the journal syncs in intervals and the power went.
   auto members = raft::DecodeMembership(state.meta);
   if (!members) {
-    return {Status::Kind::kNotSupported,
-            name + ": the members in its tables were written by a newer program; start that one"};
+    return {
+        Status::Kind::kNotSupported,
+        name + ": the membership in its tables was written by a newer TernMQ; upgrade this node"};
   }
   if (applied <= log->Recover().hard_state.commit) {
     return {Status::Kind::kCorrupt, name + ": tables and journal do not agree on entry " +
                                         std::to_string(state.applied_index) +
                                         ": restore a backup of both"};
   }
-  log::Info("the log of a group begins behind its tables",
+  log::Info("the tables are ahead of the Raft log; restarting the log after the checkpoint",
             {{"group", setup.config.group.raw()}, {"entry", state.applied_index}});
   BeginBehind(state, *std::move(members), *log);
   return {};

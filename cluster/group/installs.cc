@@ -71,7 +71,7 @@ Status Installs::Continue(std::uint64_t now_ms, HostedGroup*& moved) {
   if (!status) return {};
   HostedGroup& group = *installs_.front().group;
   if (status->kind() == Status::Kind::kFull) {
-    log::Error("the state of a group from another node waits for room",
+    log::Error("snapshot install blocked: not enough disk space",
                {{"group", group.id().raw()}, {"error", status->sentence()}});
     stage_ = Stage::kWithoutRoom;
     again_ms_ = now_ms + kFullRetryMs;

@@ -84,11 +84,11 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
   const directory::Nodes& nodes = directory.nodes();
   const std::string who = Text(newcomer.self);
   const auto refuse = [&](const std::string& because) {
-    return Admission{who + " is not taken in: " + because, Loss::kNone, std::nullopt};
+    return Admission{who + " cannot join: " + because, Loss::kNone, std::nullopt};
   };
   if (!directory.founded()) return {};
   if (newcomer.cluster != directory::ClusterId() && newcomer.cluster != directory.cluster()) {
-    return refuse("its data directory is of another cluster");
+    return refuse("its data directory belongs to another cluster");
   }
   const directory::Node* const known = nodes.FindDisk(newcomer.self.disk);
   if (known != nullptr && known->Gone()) {
@@ -97,26 +97,27 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
             std::nullopt};
   }
   if (newcomer.version < nodes.CommonVersion()) {
-    return refuse("it knows formats up to " + std::to_string(newcomer.version.raw()) +
-                  ", and the cluster writes " + std::to_string(nodes.CommonVersion().raw()) +
+    return refuse("it supports data formats up to " + std::to_string(newcomer.version.raw()) +
+                  ", but the cluster writes " + std::to_string(nodes.CommonVersion().raw()) +
                   "; upgrade the node");
   }
   if (known != nullptr) return {{}, Loss::kNone, RecordOf(directory, sections)};
   for (const auto& [id, node] : nodes.all()) {
     if (!node.Gone() && node.version < kAdmits) {
-      return refuse(Text(node) + " runs a version that knows no later nodes; upgrade it first");
+      return refuse(Text(node) +
+                    " runs a version that does not support adding nodes; upgrade it first");
     }
   }
   const std::size_t shards = directory.placement().shards().size();
   if (newcomer.shards != shards) {
     return refuse("its cluster.shards is " + std::to_string(newcomer.shards) +
-                  ", and the cluster was founded with " + std::to_string(shards));
+                  ", but the cluster was bootstrapped with " + std::to_string(shards));
   }
   const directory::Node* const namesake = nodes.FindName(newcomer.self.name);
   if (namesake != nullptr && namesake->life != directory::Node::Life::kDown) {
     return refuse(Text(*namesake) +
-                  " has this name and is not down; it takes the place when that has ended; or give "
-                  "each a name of its own with node.name");
+                  " has the same name and is not down; stop that node to replace it, or set a "
+                  "unique node.name");
   }
   return {};
 }

@@ -25,8 +25,7 @@ void DirectoryMachine::Load(const table::Engine& engine, table::ShardId shard,
   Status status = engine.Get(shard, table::Table::kShard, kKey, value);
   if (status.ok()) status = directory_.Decode(AsBytes(value));
   if (!status.ok()) {
-    log::Fatal(ExitCode::kDataDirectory,
-               "the cluster's directory cannot be loaded, the process ends",
+    log::Fatal(ExitCode::kDataDirectory, "cannot load the cluster directory; exiting",
                {{"error", status.sentence()}});
   }
   owner_.OnApplied({}, raft::LogIndex(state.applied_index));
@@ -35,7 +34,7 @@ void DirectoryMachine::Load(const table::Engine& engine, table::ShardId shard,
 void DirectoryMachine::Apply(const raft::Entry& command, group::Tag) {
   directory::Applied applied;
   if (const Status status = directory_.Apply(command.data.bytes(), applied); !status.ok()) {
-    EndProcess("an entry of the cluster's directory cannot be applied, the process ends", status);
+    EndProcess("cannot apply a cluster directory entry; exiting", status);
   }
   owner_.OnApplied(applied, command.index);
 }

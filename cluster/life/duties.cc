@@ -40,10 +40,10 @@ Rest RestWithout(const directory::Directory& directory, directory::NodeId leaver
 std::string WhyNot(const directory::Directory& directory, directory::NodeId id, Node::Duty duty,
                    std::uint16_t sections) {
   const Node* const node = directory.nodes().Find(id);
-  if (node == nullptr || node->Gone()) return "there is no such node";
+  if (node == nullptr || node->Gone()) return "unknown node";
   if (node->duty == duty) return {};
   if (node->duty == Node::Duty::kLeaving) {
-    return "node " + node->name + " leaves the cluster, and there is no way back";
+    return "node " + node->name + " is leaving the cluster, which cannot be undone";
   }
   if (duty == Node::Duty::kFull) return {};
   const bool moves_sections = sections > 1 && duty == Node::Duty::kLeaving;
@@ -51,16 +51,17 @@ std::string WhyNot(const directory::Directory& directory, directory::NodeId id, 
       moves_sections ? directory::kPlacesSections : directory::FormatVersion(2);
   for (const auto& [other_id, other] : directory.nodes().all()) {
     if (!other.Gone() && other.version < needed) {
-      return "node " + other.name + " runs a version that knows nothing of this; upgrade it first";
+      return "node " + other.name +
+             " runs a version that does not support this operation; upgrade it first";
     }
   }
   for (std::uint16_t number = 0; number < sections; ++number) {
     const Rest rest = RestWithout(directory, id, {number, sections});
     if (rest.up * 2 > rest.keepers) continue;
     if (rest.keepers == 0) {
-      return "node " + node->name + " is the last one: nobody could serve then";
+      return "node " + node->name + " is the last node of the cluster";
     }
-    return "node " + node->name + " is needed: without it too few nodes would be up to serve (" +
+    return "node " + node->name + " is needed: without it the cluster would lose quorum (" +
            rest.down + " is down)";
   }
   return {};

@@ -23,7 +23,7 @@ Founding::Founding(Card card, const directory::ClusterId& cluster)
 std::string Founding::Clash(const Card& other) const {
   const std::string both = Text(card_.self) + " and " + Text(other.self) + " ";
   if (other.self.name == card_.self.name) {
-    return both + "have one name; give each its own with node.name";
+    return both + "have the same name; give each a unique node.name";
   }
   if (other.expect != card_.expect) {
     return both + "have different cluster.expect: " + std::to_string(card_.expect) + " and " +
@@ -41,12 +41,14 @@ std::string Founding::Clash(const Card& other) const {
   const Record* const theirs = FindDecision(other);
   if (theirs == nullptr) return {};
   if (ours != nullptr && *ours != *theirs) {
-    return both + "have agreed to found different clusters; empty the data directory of one";
+    return both +
+           "have committed to bootstrapping different clusters; empty the data directory of one";
   }
   const std::optional<std::size_t> place = theirs->PlaceOf(card_.self.name);
   if (place && theirs->founders[*place].disk != card_.self.disk) {
-    return both + "are not of one cluster: node " + card_.self.name +
-           " of it had another data directory; restore that, or empty those of all nodes";
+    return both + "are not in the same cluster: its node " + card_.self.name +
+           " had a different data directory; restore it, or empty the data directories of all "
+           "nodes";
   }
   return {};
 }

@@ -108,7 +108,7 @@ void Member::Turn(std::uint64_t now_ms) {
   AskForLease(now_ms);
   if (until_ms_ != 0 && now_ms >= until_ms_) {
     gauges_.leases_lost.Add();
-    log::Warn("this node's lease has run out: it serves nobody until it has a new one");
+    log::Warn("serving lease expired; clients are paused until it is renewed");
     SetLease(0);
   }
 }
@@ -174,7 +174,7 @@ void Member::Reconcile() {
         SetLease(0);
         if (!farewell_) {
           gauges_.lives_ended.Add();
-          log::Warn("this node was declared down: its clients are let go, it registers anew");
+          log::Warn("this node was declared down; disconnecting its clients and registering again");
         }
       }
       listener_.OnEnded(id, ended);
@@ -230,7 +230,7 @@ void Member::AskForLease(std::uint64_t now_ms) {
 void Member::TakeAnswer(const directory::LeaseAnswer& answer) {
   const bool told = std::exchange(refusal_, answer.refusal) == answer.refusal;
   if (answer.refusal != directory::LeaseRefusal::kNone) {
-    if (!told) log::Warn("this node gets no lease", {{"why", directory::Sentence(answer.refusal)}});
+    if (!told) log::Warn("serving lease denied", {{"why", directory::Sentence(answer.refusal)}});
     return;
   }
   lease_.Granted(answer.number);
@@ -263,7 +263,7 @@ void Member::Farewell() {
 
 void Member::Receive(const std::string& node, const SharedBytes& bytes, std::uint64_t now_ms) {
   const std::optional<Word> word = DecodeWord(bytes);
-  if (!word) return log::Error("a node said something unreadable of its life", {{"node", node}});
+  if (!word) return log::Error("cannot decode a membership message from a peer", {{"node", node}});
   if (const auto* answer = std::get_if<directory::LeaseAnswer>(&*word)) return TakeAnswer(*answer);
   if (const auto* denial = std::get_if<Denial>(&*word)) {
     return Deny(options_.name, denial->refusal);
@@ -313,7 +313,7 @@ void Member::Deny(const std::string& name, directory::NodeRefusal refusal) {
   if (name != options_.name) return send_(name, EncodeWord(Denial{refusal}));
   // Denials go by name: this one answers a late wish of the process before.
   if (incarnation_ != Incarnation(0)) return;
-  log::Error("this node is not registered", {{"why", directory::Sentence(refusal)}});
+  log::Error("node registration rejected", {{"why", directory::Sentence(refusal)}});
 }
 
 // Any node answers; what its directory does not have yet the leader puts there.
@@ -363,12 +363,13 @@ void Member::Answer(NodeId node, const directory::LeaseAnswer& answer) {
 void Member::OnApplied(const directory::Applied& applied, raft::LogIndex) {
   changed_ = true;
   if (!leader_ || applied.refusal == directory::NodeRefusal::kNone) return;
-  log::Warn("the directory refused a change", {{"why", directory::Sentence(applied.refusal)}});
+  log::Warn("the cluster directory rejected a change",
+            {{"why", directory::Sentence(applied.refusal)}});
 }
 
 void Member::OnOffice(bool leads, raft::Term term) {
   in_office_ = leads;
-  if (leads) log::Info("this node leads the cluster's directory", {{"term", term.raw()}});
+  if (leads) log::Info("became leader of the cluster directory", {{"term", term.raw()}});
   if (!leads) questions_.clear();
 }
 

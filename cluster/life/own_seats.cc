@@ -42,7 +42,8 @@ void OwnSeats::Forget(raft::GroupId group) {
   const raft::LogIndex since = without_seat_.try_emplace(group, applied).first->second;
   if (directory.Checkpointed() < since) return host_->HastenCheckpoint();
   if (!host_->Clear(group, kNobody)) return;
-  log::Info("others keep a shard that this node had: its copy goes", {{"shard", group.raw() - 1}});
+  log::Info("removing the local replica of a shard that moved to other nodes",
+            {{"shard", group.raw() - 1}});
 }
 
 }  // namespace tern::life

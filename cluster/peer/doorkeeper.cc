@@ -71,12 +71,12 @@ Answer Doorkeeper::Judge(const Hello& hello) {
   if (hello.version_min > kVersionMax || hello.version_max < kVersionMin ||
       hello.version_min > hello.version_max) {
     return Refuse(RefusalReason::kVersion, node,
-                  "it speaks link versions " + std::to_string(hello.version_min) + " to " +
-                      std::to_string(hello.version_max) + ", this node " +
+                  "it supports link protocol versions " + std::to_string(hello.version_min) +
+                      " to " + std::to_string(hello.version_max) + ", but this node supports " +
                       std::to_string(kVersionMin) + " to " + std::to_string(kVersionMax));
   }
   if (hello.from.cluster == self_.cluster && hello.to != self_.node) {
-    return Refuse(RefusalReason::kWrongNode, node, "it meant to reach " + hello.to);
+    return Refuse(RefusalReason::kWrongNode, node, "it was trying to reach node " + hello.to);
   }
   if (auto refusal = JudgeIdentity(hello.from)) return *std::move(refusal);
   if (!limits_.Has(hello.lane)) {
@@ -113,11 +113,11 @@ std::string Doorkeeper::AddressOf(std::string_view node) const {
 std::optional<Refusal> Doorkeeper::JudgeWelcome(std::string_view to, const Welcome& welcome) {
   if (welcome.version < kVersionMin || welcome.version > kVersionMax) {
     return Refuse(RefusalReason::kVersion, welcome.from.node,
-                  "it chose link version " + std::to_string(welcome.version));
+                  "it chose unsupported link protocol version " + std::to_string(welcome.version));
   }
   if (welcome.from.node != to) {
     return Refuse(RefusalReason::kWrongNode, welcome.from.node,
-                  "it answered in the place of " + std::string(to));
+                  "it responded at the address of node " + std::string(to));
   }
   return JudgeIdentity(welcome.from);
 }
@@ -125,31 +125,32 @@ std::optional<Refusal> Doorkeeper::JudgeWelcome(std::string_view to, const Welco
 std::optional<Refusal> Doorkeeper::JudgeIdentity(const Identity& identity) {
   const std::string& node = identity.node;
   if (identity.cluster != self_.cluster) {
-    return Refuse(RefusalReason::kCluster, node, "it is of cluster " + identity.cluster);
+    return Refuse(RefusalReason::kCluster, node, "it belongs to cluster " + identity.cluster);
   }
   if (node == self_.node) {
-    return Refuse(RefusalReason::kOwnName, node, "that is this node's own name");
+    return Refuse(RefusalReason::kOwnName, node, "it has the same name as this node");
   }
   const auto found = peers_.find(node);
   if (found == peers_.end()) {
-    return Refuse(RefusalReason::kUnknown, node, "it is no member that this node knows of");
+    return Refuse(RefusalReason::kUnknown, node, "it is not a known cluster member");
   }
   Known& known = found->second;
   if (identity.incarnation < known.incarnation_min) {
     return Refuse(RefusalReason::kIncarnation, node,
                   "its incarnation " + std::to_string(identity.incarnation.raw()) +
-                      " is over, it must register again");
+                      " has ended; it must register again");
   }
   if (known.boot && identity.boot.number < known.boot->number) {
     return Refuse(RefusalReason::kOlderBoot, node,
-                  "its start " + std::to_string(identity.boot.number) +
-                      " is older than one seen before, " + std::to_string(known.boot->number) +
-                      "; its disk went back in time");
+                  "its boot number " + std::to_string(identity.boot.number) +
+                      " is lower than the previously seen " + std::to_string(known.boot->number) +
+                      "; its data directory was rolled back");
   }
   if (known.boot && identity.boot.number == known.boot->number && identity.boot != *known.boot) {
     return Refuse(RefusalReason::kTwoProcesses, node,
-                  "another process has the same start " + std::to_string(identity.boot.number) +
-                      "; they run on copies of one disk");
+                  "another process has the same boot number " +
+                      std::to_string(identity.boot.number) +
+                      "; they run on copies of one data directory");
   }
   known.boot = identity.boot;
   return std::nullopt;

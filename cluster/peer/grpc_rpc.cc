@@ -191,10 +191,11 @@ class OutgoingCall : public GrpcCall<grpc::GenericClientAsyncReaderWriter> {
   }
   std::string Error() const override {
     const bool ended = status_.ok() || status_.error_code() == grpc::CANCELLED;
-    if (ended) return "the other end closed the stream";
+    if (ended) return "the peer closed the stream";
     std::string why = status_.error_message();
     if (why.find("certificate verify failed") != std::string::npos) {
-      why += "; compare cluster.tls.ca, the certificate's dates and the clocks of both nodes";
+      why +=
+          "; check cluster.tls.ca, the certificate's validity dates and the clocks of both nodes";
     }
     return why;
   }

@@ -10,7 +10,7 @@ namespace {
 
 // What matters of it comes as the status of a call, too.
 void LogLine(gpr_log_func_args* args) {
-  log::Debug("gRPC says", {{"text", args->message}, {"file", args->file}});
+  log::Debug("gRPC log", {{"text", args->message}, {"file", args->file}});
 }
 
 }  // namespace

@@ -107,7 +107,7 @@ void Incoming::Greet(const SharedBytes& message) {
   const auto* refusal = std::get_if<Refusal>(&answer);
   if (refusal != nullptr) {
     board_->CountRefused(refusal->reason);
-    log::Info("a node was refused", {{"reason", refusal->sentence}});
+    log::Info("rejected a peer", {{"reason", refusal->sentence}});
   } else {
     peer_ = std::make_shared<const Identity>(hello->from);
     lane_ = hello->lane;
@@ -162,7 +162,7 @@ void Incoming::DoneGreeting() {
 
 void Incoming::Receive(const SharedBytes& message) {
   std::optional<std::vector<Frame>> frames = CutFrames(message, board_->options.limits.frame_bytes);
-  if (!frames) return Broken("what it sends is no row of frames");
+  if (!frames) return Broken("it sent malformed frames");
   {
     const std::scoped_lock lock(mutex_);
     if (window_->Take(*frames)) {
@@ -174,17 +174,17 @@ void Incoming::Receive(const SharedBytes& message) {
       frames.reset();
     }
   }
-  if (!frames) return Broken("it sends more than it was granted");
+  if (!frames) return Broken("it exceeded its flow-control credit");
   Batch batch(peer_, lane_, *std::move(frames), shared_from_this());
   if (Owner* owner = board_->OwnerOf(lane_)) owner->OnFrames(std::move(batch));
 }
 
 void Incoming::Broken(const char* why) {
   board_->CountBroken();
-  log::Warn("the stream of a node was ended", {{"node", board_->options.self.node},
-                                               {"peer", peer_->node},
-                                               {"lane", Name(lane_.kind)},
-                                               {"reason", why}});
+  log::Warn("closed a stream from a peer", {{"node", board_->options.self.node},
+                                            {"peer", peer_->node},
+                                            {"lane", Name(lane_.kind)},
+                                            {"reason", why}});
   End();
 }
 

@@ -141,7 +141,7 @@ void Outgoing::OnDeadline(bool ok) {
     late = ok && (state_ == State::kDialling || state_ == State::kGreeting);
   }
   if (late) {
-    Complain("it did not answer");
+    Complain("the handshake timed out");
     End();
   } else {
     FinishIfIdle();
@@ -187,7 +187,7 @@ void Outgoing::Greeted(const SharedBytes& message) {
   const std::optional<Answer> answer = DecodeAnswer(message.bytes());
   if (!answer) {
     board_->CountGarbage();
-    Complain("what listens there is no node");
+    Complain("the address is not served by a TernMQ node");
     return End();
   }
   if (const auto* refusal = std::get_if<Refusal>(&*answer)) {
@@ -230,9 +230,9 @@ void Outgoing::GoUp(const Welcome& welcome) {
   }
   told_up_ = true;
   if (lane_.kind == LaneClass::kConfirm) {
-    log::Info("linked with a node", {{"node", board_->options.self.node},
-                                     {"peer", node_},
-                                     {"incarnation", peer_.incarnation.raw()}});
+    log::Info("connected to peer", {{"node", board_->options.self.node},
+                                    {"peer", node_},
+                                    {"incarnation", peer_.incarnation.raw()}});
   }
   if (Owner* owner = board_->OwnerOf(lane_)) owner->OnUp(peer_, lane_, Direction::kTo);
 }
@@ -252,7 +252,7 @@ void Outgoing::Granted(const SharedBytes& message) {
   }
   if (!fine) {
     board_->CountBroken();
-    Complain("it granted what cannot be meant");
+    Complain("it granted invalid flow-control credit");
     return End();
   }
   if (room) TellRoom();
@@ -349,11 +349,11 @@ void Outgoing::Complain(const std::string& why) {
   if (why == last_complaint_) return;
   last_complaint_ = why;
   if (lane_.kind == LaneClass::kConfirm) {
-    log::Warn("no link to a node",
+    log::Warn("no connection to peer",
               {{"node", board_->options.self.node}, {"peer", node_}, {"reason", why}});
   } else {
     log::Debug(
-        "no lane to a node",
+        "no stream to peer",
         {{"peer", node_}, {"lane", Name(lane_.kind)}, {"number", lane_.number}, {"reason", why}});
   }
 }

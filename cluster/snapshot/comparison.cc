@@ -85,7 +85,7 @@ void Comparison::Undecided(raft::GroupId id, raft::LogIndex index, const Place& 
   };
   if (std::ranges::none_of(place.hashes, differs)) return;
   counters_.undecided.Add();
-  log::Error("replicas have different states, and no majority has the same",
+  log::Error("replicas have diverged and no majority agrees",
              {{"group", id.raw()}, {"entry", index.raw()}, {"part", place.part}});
 }
 
@@ -105,7 +105,7 @@ void Comparison::BeginMend(raft::GroupId id, Group& group) {
   group.next_word_ms = now_ms_;
   counters_.wrong.Add();
   counters_.mending.Add(1);
-  log::Error("this node's replica has another state than the majority: it takes theirs",
+  log::Error("this node's replica diverged from the majority; resyncing from a snapshot",
              {{"group", id.raw()}, {"node", transport_.NodeOf(id, SelfIn(id))}, {"part", part}});
 }
 
@@ -114,7 +114,7 @@ void Comparison::GoOn(raft::GroupId id, Group& group) {
   if (!host_.Mends(id) && !on_its_way) {
     group.mends = false;
     counters_.mending.Add(-1);
-    return log::Info("this node's replica has the state of the others", {{"group", id.raw()}});
+    return log::Info("replica resync complete", {{"group", id.raw()}});
   }
   if (on_its_way || now_ms_ < group.next_word_ms) return;
   group.next_word_ms = now_ms_ + options_.word_ms;

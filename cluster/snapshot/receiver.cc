@@ -59,7 +59,7 @@ void Receiver::TakeOffer(const std::string& node, const Frame& frame) {
     return Refuse(node, frame);
   }
   log::Info(
-      "a group takes its state from another node",
+      "receiving a snapshot",
       {{"group", frame.group.raw()}, {"node", node}, {"entry", message->snapshot->index.raw()}});
   transfers_.emplace(frame.group, Transfer{node, frame.group, frame.transfer, *std::move(message),
                                            group::IoTask(host_.run_io(), wake_)});
@@ -129,7 +129,7 @@ bool Receiver::Advance(Transfer& transfer) {
   if (transfer.over) return transfer.task.Busy() || Discard(transfer);
   if (status && !status->ok()) {
     log::Warn(
-        "a group's state from another node is dropped",
+        "discarded an incoming snapshot",
         {{"group", transfer.group.raw()}, {"node", transfer.node}, {"error", status->sentence()}});
     Refuse(transfer);
     return Discard(transfer);

@@ -79,7 +79,7 @@ bool Sender::Advance(Transfer& transfer) {
     const auto status = transfer.task.Take();
     if (!status) return true;
     if (!status->ok()) {
-      log::Error("a group's state cannot be read for a follower",
+      log::Error("cannot read a snapshot for a follower",
                  {{"group", transfer.wanted.group.raw()}, {"error", status->sentence()}});
       Pause(transfer);
       return true;

@@ -92,7 +92,7 @@ class RealFile : public File {
   Status Reserve(std::uint64_t bytes) override {
     int error = EINTR;
     while (error == EINTR) error = posix_fallocate(fd_, 0, static_cast<off_t>(bytes));
-    if (error != 0) return Failed(path_, "room for it cannot be reserved", error);
+    if (error != 0) return Failed(path_, "cannot be preallocated", error);
     return {};
   }
 
@@ -103,7 +103,7 @@ class RealFile : public File {
 
   Status Size(std::uint64_t& bytes) override {
     struct stat status {};
-    if (fstat(fd_, &status) != 0) return Failed(path_, "cannot be examined", errno);
+    if (fstat(fd_, &status) != 0) return Failed(path_, "stat failed", errno);
     bytes = static_cast<std::uint64_t>(status.st_size);
     return {};
   }
@@ -126,7 +126,7 @@ Status RealFiles::Open(const std::string& name, OpenMode mode, std::unique_ptr<F
   if (mode == OpenMode::kMake) flags |= O_CREAT | O_EXCL;
   const int fd = open(path.c_str(), flags, 0600);
   if (fd < 0) {
-    return Failed(path, mode == OpenMode::kMake ? "cannot be made" : "cannot be opened", errno);
+    return Failed(path, mode == OpenMode::kMake ? "cannot be created" : "cannot be opened", errno);
   }
   struct stat status {};
   if (fstat(fd, &status) == 0 && !S_ISREG(status.st_mode)) {
@@ -171,7 +171,7 @@ Status RealFiles::Remove(const std::string& name) {
 Status RealFiles::MakeFolder(const std::string& folder) {
   const std::string path = Describe(folder);
   if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
-    return Failed(path, "cannot be made", errno);
+    return Failed(path, "cannot be created", errno);
   }
   return {};
 }
@@ -190,7 +190,7 @@ Status RealFiles::SyncFolder(const std::string& folder) {
 Status RealFiles::FreeBytes(std::uint64_t& bytes) {
   struct statvfs status {};
   if (statvfs(root_.c_str(), &status) != 0) {
-    return Failed(root_.string(), "its device cannot be examined", errno);
+    return Failed(root_.string(), "cannot query free disk space", errno);
   }
   bytes = static_cast<std::uint64_t>(status.f_bavail) * status.f_frsize;
   return {};

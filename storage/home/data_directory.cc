@@ -11,8 +11,8 @@ namespace tern::home {
 namespace {
 
 constexpr char kRestore[] =
-    ". Restore a backup of the data directory, or, if other nodes of the cluster have the data, "
-    "move this directory away and let the node join anew";
+    ". Restore a backup of the data directory or, if other nodes hold replicas, move this "
+    "directory away so that the node rejoins empty";
 
 Id DrawId() {
   std::random_device device;
@@ -28,14 +28,14 @@ Id DrawId() {
 Status WithWayOut(Status status) {
   switch (status.kind()) {
     case Status::Kind::kFull:
-      return {status.kind(), status.sentence() + "; make room on its device and start again"};
+      return {status.kind(), status.sentence() + "; free disk space and restart"};
     case Status::Kind::kNotWritable:
-      return {status.kind(), status.sentence() +
-                                 "; make it writable for the user that runs ternmq, or choose "
-                                 "another folder with node.data_dir"};
+      return {
+          status.kind(),
+          status.sentence() +
+              "; make it writable for the user that runs ternmq, or use a different node.data_dir"};
     case Status::Kind::kIo:
-      return {status.kind(),
-              status.sentence() + "; the device or the system failed: see the kernel's log"};
+      return {status.kind(), status.sentence() + "; check the kernel log for disk errors"};
     default:
       return status;
   }
@@ -70,23 +70,21 @@ Status Found(disk::Files& files, const Options& options, Identity& identity) {
 Status IsOurs(disk::Files& files, const Options& options, const Identity& identity) {
   if (identity.node != options.node && options.node_is_chosen) {
     return {Status::Kind::kNotOurs,
-            files.Describe(kIdentityName) + ": the data directory is that of node " +
-                identity.node + ", and this is node " + options.node +
-                "; choose another folder with node.data_dir, or give this node its old name with "
-                "node.name"};
+            files.Describe(kIdentityName) + ": the data directory belongs to node " +
+                identity.node + ", but this is node " + options.node +
+                "; use a different node.data_dir, or restore the previous node.name"};
   }
   if (identity.shards != options.shards && options.shards_are_chosen) {
-    return {Status::Kind::kNotOurs, files.Describe(kIdentityName) +
-                                        ": the cluster was founded with " +
-                                        std::to_string(identity.shards) +
-                                        " shards, which cannot be changed; give cluster.shards "
-                                        "that value or not at all"};
+    return {Status::Kind::kNotOurs,
+            files.Describe(kIdentityName) + ": the data directory was created with " +
+                std::to_string(identity.shards) +
+                " shards, which cannot be changed; set cluster.shards to that value or remove it"};
   }
   if (options.membership && options.membership->cluster != identity.cluster) {
     return {Status::Kind::kNotOurs,
-            files.Describe(kIdentityName) + ": the data directory is of cluster " +
-                ToText(identity.cluster) + ", and this node was to be one of " +
-                ToText(options.membership->cluster) + "; choose another folder with node.data_dir"};
+            files.Describe(kIdentityName) + ": the data directory belongs to cluster " +
+                ToText(identity.cluster) + ", but this node is joining cluster " +
+                ToText(options.membership->cluster) + "; use a different node.data_dir"};
   }
   bool segments = false;
   if (Status status = HasSegments(files, segments); !status.ok()) return status;
@@ -104,7 +102,7 @@ Status RequireNoData(disk::Files& files, const std::filesystem::path& folder) {
   if (Status status = HasSegments(files, segments); !status.ok()) return status;
   if (!segments && !HasTables(folder / kTablesFolder)) return {};
   return {Status::Kind::kCorrupt, files.Describe(kIdentityName) +
-                                      ": is missing, though there is data beside it" + kRestore};
+                                      ": is missing, but the directory contains data" + kRestore};
 }
 
 Status DataDirectory::Open(disk::Files& files, Options options,

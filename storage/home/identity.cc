@@ -14,8 +14,8 @@ namespace {
 constexpr std::uint64_t kFileBytesMax = 4096;
 constexpr std::string_view kMagic = "ternmq-data-directory";
 constexpr char kWayOut[] =
-    ". Restore the file from a backup of the data directory, or, if other nodes of the cluster "
-    "have the data, move this directory away and let the node join anew";
+    ". Restore the file from a backup of the data directory or, if other nodes hold replicas, move "
+    "this directory away so that the node rejoins empty";
 
 std::span<const std::uint8_t> BytesOf(std::string_view text) {
   return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
@@ -61,7 +61,7 @@ bool ParseId(std::string_view text, Id& id) {
 }
 
 Status Damaged(const char* what) {
-  return {Status::Kind::kCorrupt, std::string("is damaged: ") + what};
+  return {Status::Kind::kCorrupt, std::string("is corrupted: ") + what};
 }
 
 // The fields between the first line and the checksum.
@@ -118,24 +118,24 @@ Status DecodeIdentity(std::string_view text, Identity& identity) {
   const auto version_text = TakeLine(rest, kMagic);
   std::uint64_t version = 0;
   if (!version_text || !ParseNumber(*version_text, version) || version == 0) {
-    return Damaged("it does not begin as such a file does");
+    return Damaged("invalid header");
   }
   // Later versions may have other lines, but begin in the same way.
   if (version > kIdentityVersion) {
-    return {Status::Kind::kNotSupported, "has version " + std::to_string(version) +
-                                             " of the format, this program knows version " +
+    return {Status::Kind::kNotSupported, "has format version " + std::to_string(version) +
+                                             ", but this TernMQ supports version " +
                                              std::to_string(kIdentityVersion)};
   }
   const std::size_t last = text.rfind("crc32c ");
-  if (last == std::string_view::npos) return Damaged("it has no checksum");
+  if (last == std::string_view::npos) return Damaged("the checksum is missing");
   std::string_view tail = text.substr(last);
   const auto checksum = TakeLine(tail, "crc32c");
   if (!checksum || !tail.empty() || *checksum != ChecksumText(text.substr(0, last))) {
-    return Damaged("its checksum does not fit");
+    return Damaged("checksum mismatch");
   }
   const std::size_t begin = text.size() - rest.size();
   if (last < begin || !ParseFields(text.substr(begin, last - begin), identity)) {
-    return Damaged("its lines are not those of this format");
+    return Damaged("invalid or missing fields");
   }
   return {};
 }
@@ -149,7 +149,7 @@ Status ReadIdentity(disk::Files& files, Identity& identity) {
   const std::string where = files.Describe(kIdentityName) + ": ";
   if (status.kind() == Status::Kind::kNotSupported) {
     return {status.kind(),
-            where + status.sentence() + "; start the program that wrote it, or a newer one"};
+            where + status.sentence() + "; run the TernMQ version that wrote it, or a newer one"};
   }
   return {status.kind(), where + status.sentence() + kWayOut};
 }

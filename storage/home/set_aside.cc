@@ -50,10 +50,9 @@ Status RemoveAside(const std::filesystem::path& folder) {
     if (!error) std::filesystem::remove_all(each, error);
   }
   if (!error) return {};
-  return {Status::Kind::kIo, folder.string() +
-                                 ": what a node that has left kept there cannot be "
-                                 "removed: " +
-                                 error.message()};
+  return {Status::Kind::kIo,
+          folder.string() +
+              ": cannot remove the data of a node that left the cluster: " + error.message()};
 }
 
 }  // namespace tern::home

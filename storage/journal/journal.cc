@@ -18,8 +18,7 @@ constexpr std::size_t kSpentMax = 64;
 constexpr std::size_t kSpentBytesMax = 512 * 1024;
 
 void EndProcess(const Status& status) {
-  log::Fatal(ExitCode::kFailure, "the journal cannot go on, the process ends",
-             {{"error", status.sentence()}});
+  log::Fatal(ExitCode::kFailure, "fatal journal error; exiting", {{"error", status.sentence()}});
 }
 
 std::uint64_t DrawNonce(std::uint64_t seed) {
@@ -45,7 +44,7 @@ Status Journal::Open(disk::Files& files, Options options, Recovery& recovery,
   if (Status status = Recover(files, options.identity, recovery, options.must_exist); !status.ok())
     return status;
   if (recovery.torn_tail) {
-    log::Info("the journal's last write was torn and is dropped", {{"place", recovery.torn_where}});
+    log::Info("discarded a torn write at the end of the journal", {{"place", recovery.torn_where}});
   }
   auto supply = std::make_unique<BackgroundSupply>(
       SegmentMaker(files, options.identity, options.segment_bytes, recovery.spares,
@@ -202,7 +201,7 @@ bool Journal::WriteFrame() {
     return false;
   }
   if (GetState() == State::kFull) {
-    log::Info("the journal has room again and goes on");
+    log::Info("disk space is available again; journal writes resumed");
     state_.store(State::kRunning, std::memory_order_release);
   }
   written_ += count;
@@ -226,7 +225,7 @@ void Journal::CountFrame(std::span<Submission* const> submissions) {
 // False when the end was asked for meanwhile.
 bool Journal::WaitForRoom() {
   if (GetState() != State::kFull) {
-    log::Error("the journal's device is full: nothing more is acknowledged until there is room");
+    log::Error("the journal's disk is full: no write is acknowledged until space is freed");
     state_.store(State::kFull, std::memory_order_release);
   }
   std::unique_lock lock(mutex_);

@@ -12,9 +12,8 @@ namespace {
 
 constexpr std::uint64_t kAlignment = 8;
 constexpr char kWayOut[] =
-    ". The journal cannot be trusted from there on and is left as it is: restore a backup, or, if "
-    "other nodes of the cluster have the data, move this data directory away and let the node join "
-    "anew";
+    ". The journal is unusable from that point and was left unmodified: restore a backup or, if "
+    "other nodes hold replicas, move this data directory away so that the node rejoins empty";
 
 class Reader {
  public:
@@ -82,13 +81,11 @@ class Reader {
     }
     if (loaded.header.identity != identity_) {
       return {Status::Kind::kNotOurs,
-              where +
-                  ": belongs to another data directory; put the journal back to where it came "
-                  "from"};
+              where + ": belongs to another data directory; restore this node's own journal"};
     }
-    if (loaded.header.key.number != number) return Corrupt(number, 16, "has another's number");
+    if (loaded.header.key.number != number) return Corrupt(number, 16, "wrong segment number");
     if (got < kSegmentHeaderBytes || got != loaded.header.bytes) {
-      return Corrupt(number, got, "ends too early or too late");
+      return Corrupt(number, got, "wrong file size");
     }
     return {};
   }
@@ -151,7 +148,7 @@ class Reader {
   Status JudgeEnd() {
     if (segments_.empty()) return {};
     if (!last_used_ && segments_.front() != SegmentNumber(1)) {
-      return Corrupt(segments_.front(), kSegmentHeaderBytes, "the first frame is damaged");
+      return Corrupt(segments_.front(), kSegmentHeaderBytes, "the first frame is corrupted");
     }
     const SegmentNumber broken = last_used_.value_or(segments_.front());
     const std::uint64_t broken_at = last_used_ ? end_ : kSegmentHeaderBytes;
@@ -163,7 +160,7 @@ class Reader {
       if (VouchesForMore(segment, from)) {
         return Corrupt(broken, broken_at,
                        "frame " + std::to_string(recovery_.next_frame.raw()) +
-                           ", which was durable, is damaged");
+                           ", which was already synced, is corrupted");
       }
       if (number == broken && WasBegun(segment, from)) {
         recovery_.torn_tail = true;

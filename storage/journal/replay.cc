@@ -54,17 +54,17 @@ Status Replay::Apply(const RecordView& record) {
     return {Status::Kind::kNotSupported,
             "a record of kind " + std::to_string(record.kind) + " and version " +
                 std::to_string(record.version) +
-                " is unknown to this program; start the program that wrote it, or a newer one"};
+                " is not supported; run the TernMQ version that wrote it, or a newer one"};
   }
   const auto kind = static_cast<RecordKind>(record.kind);
   if (kind == RecordKind::kBoot) {
     const auto boot = DecodeBoot(record);
-    if (!boot) return Corrupt(record, "has a wrong size");
+    if (!boot) return Corrupt(record, "has the wrong size");
     boot_ = *boot;
     return {};
   }
   if (kind != RecordKind::kGroupState && !states_.contains(record.group)) {
-    return Corrupt(record, "comes before the state of its group");
+    return Corrupt(record, "precedes the state record of its group");
   }
   return kind == RecordKind::kEntry ? ApplyEntry(record) : ApplyOther(record);
 }
@@ -72,7 +72,7 @@ Status Replay::Apply(const RecordView& record) {
 // A gap may close later: the segments that held what is missing are gone because of a checkpoint
 // that stands further on. Finish() judges.
 Status Replay::ApplyEntry(const RecordView& record) {
-  if (record.index == 0 || record.detail > UINT8_MAX) return Corrupt(record, "makes no sense");
+  if (record.index == 0 || record.detail > UINT8_MAX) return Corrupt(record, "has invalid fields");
   std::deque<Entry>& entries = entries_[record.group];
   const Index index(record.index);
   if (!entries.empty() && (index < entries.front().index || index > entries.back().index.Next())) {
@@ -121,7 +121,7 @@ Status Replay::ApplyOther(const RecordView& record) {
     case RecordKind::kBoot:
       break;
   }
-  if (!whole) return Corrupt(record, "has a wrong size");
+  if (!whole) return Corrupt(record, "has the wrong size");
   ApplyChange(change, states_, uses_);
   if (!change.removed) DropThrough(entries_[record.group], states_[record.group].through);
   return {};

@@ -43,15 +43,14 @@ Status DecodeSegmentHeader(std::span<const std::uint8_t> bytes, const std::strin
   if (bytes.size() < kCheckedBytes + 4 ||
       std::memcmp(in, kSegmentMagic.data(), kSegmentMagic.size()) != 0 ||
       GetLittle<std::uint32_t>(in + kCheckedBytes) != Crc32c({in, kCheckedBytes})) {
-    return {Status::Kind::kCorrupt, name + ": the header at offset 0 is damaged"};
+    return {Status::Kind::kCorrupt, name + ": the header at offset 0 is corrupted"};
   }
   const auto version = GetLittle<std::uint32_t>(in + 8);
   if (version != kSegmentVersion) {
     return {Status::Kind::kNotSupported,
-            name + ": has version " + std::to_string(version) +
-                " of the journal's format, this program knows version " +
-                std::to_string(kSegmentVersion) +
-                "; start the program that wrote it, or a newer one"};
+            name + ": has journal format version " + std::to_string(version) +
+                ", but this TernMQ supports version " + std::to_string(kSegmentVersion) +
+                "; run the TernMQ version that wrote it, or a newer one"};
   }
   header.key.number = SegmentNumber(GetLittle<std::uint64_t>(in + 16));
   header.key.salt = GetLittle<std::uint64_t>(in + 24);

@@ -47,10 +47,10 @@ std::vector<std::uint8_t> ChunkWriter::Take(std::uint64_t number, bool last) {
 Status ChunkReader::Open(std::span<const std::uint8_t> bytes, ChunkReader& reader) {
   if (bytes.size() < kHeaderBytes ||
       GetLittle<std::uint32_t>(bytes.data()) != Crc32c(bytes.subspan(4))) {
-    return {Status::Kind::kCorrupt, "a chunk of a shard is damaged"};
+    return {Status::Kind::kCorrupt, "a snapshot chunk is corrupted"};
   }
   if (GetLittle<std::uint32_t>(bytes.data() + 4) != kVersion) {
-    return {Status::Kind::kNotSupported, "a chunk of a shard is of a newer version"};
+    return {Status::Kind::kNotSupported, "a snapshot chunk has a newer format version"};
   }
   reader.number_ = GetLittle<std::uint64_t>(bytes.data() + 8);
   reader.last_ = bytes[16] != 0;

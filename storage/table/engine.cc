@@ -132,8 +132,7 @@ Status Engine::Parts::CheckFormat(bool fresh) {
     const std::unique_ptr<rocksdb::Iterator> any(db->NewIterator(rocksdb::ReadOptions()));
     any->SeekToFirst();
     if (!fresh && (any->Valid() || !any->status().ok())) {
-      return {Status::Kind::kCorrupt,
-              Where() + ": has rows but does not say in which format" + kWayOut};
+      return {Status::Kind::kCorrupt, Where() + ": contains data but no format version" + kWayOut};
     }
     rocksdb::WriteBatch batch;
     batch.Put(FormatKey(), EncodeFormat(options.identity));
@@ -144,18 +143,17 @@ Status Engine::Parts::CheckFormat(bool fresh) {
   const auto* const in = reinterpret_cast<const std::uint8_t*>(value.data());
   const auto version = value.size() >= 4 ? GetLittle<std::uint32_t>(in) : 0;
   if (version > kFormatVersion) {
-    return {Status::Kind::kNotSupported, Where() + ": has version " + std::to_string(version) +
-                                             " of the tables' format, this program knows version " +
-                                             std::to_string(kFormatVersion) +
-                                             "; start the program that wrote it, or a newer one"};
+    return {Status::Kind::kNotSupported,
+            Where() + ": has table format version " + std::to_string(version) +
+                ", but this TernMQ supports version " + std::to_string(kFormatVersion) +
+                "; run the TernMQ version that wrote it, or a newer one"};
   }
   if (value.size() != 20 || version == 0) {
-    return {Status::Kind::kCorrupt, Where() + ": its format row is damaged" + kWayOut};
+    return {Status::Kind::kCorrupt, Where() + ": the format row is corrupted" + kWayOut};
   }
   if (!std::equal(in + 4, in + 20, options.identity.begin())) {
-    return {Status::Kind::kNotOurs, Where() +
-                                        ": belongs to another data directory; put the tables back "
-                                        "to where they came from"};
+    return {Status::Kind::kNotOurs,
+            Where() + ": belongs to another data directory; restore this node's own tables"};
   }
   return {};
 }
@@ -170,7 +168,7 @@ Status Engine::Parts::LoadShards() {
     const std::string_view key(it->key().data(), it->key().size());
     KnownShard shard;
     if (key.size() != 5 || !DecodeShard({it->value().data(), it->value().size()}, shard)) {
-      return {Status::Kind::kCorrupt, Where() + ": the row of a shard is damaged" + kWayOut};
+      return {Status::Kind::kCorrupt, Where() + ": a shard's metadata row is corrupted" + kWayOut};
     }
     std::uint32_t id = 0;
     for (std::size_t i = 1; i < 5; ++i) id = (id << 8U) | static_cast<std::uint8_t>(key[i]);
@@ -220,13 +218,13 @@ Status Engine::Parts::HasRoom() const {
   } else {
     std::error_code error;
     const auto space = std::filesystem::space(options.folder, error);
-    if (error) return {Status::Kind::kIo, Where() + ": its device cannot be examined"};
+    if (error) return {Status::Kind::kIo, Where() + ": cannot query free disk space"};
     available = space.available;
   }
   if (available >= options.free_bytes_min) return {};
-  return {Status::Kind::kFull, Where() + ": the device has " + std::to_string(available) +
-                                   " bytes left, " + std::to_string(options.free_bytes_min) +
-                                   " are needed to go on; make room"};
+  return {Status::Kind::kFull, Where() + ": the disk has " + std::to_string(available) +
+                                   " bytes free, but " + std::to_string(options.free_bytes_min) +
+                                   " are required; free disk space"};
 }
 
 // A device that was full stops RocksDB until it is told to go on.
@@ -274,7 +272,7 @@ Engine::Engine(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 Engine::~Engine() {
   const rocksdb::Status closed = parts_->db->Close();
   if (!closed.ok()) {
-    log::Warn("the tables could not be closed in order", {{"error", closed.ToString()}});
+    log::Warn("RocksDB did not close cleanly", {{"error", closed.ToString()}});
   }
 }
 
@@ -291,7 +289,7 @@ Status Engine::Open(const Options& options, std::unique_ptr<Engine>& engine) {
   const bool fresh = !std::filesystem::exists(options.folder / "CURRENT", error);
   if (fresh && HasTables(options.folder)) {
     return {Status::Kind::kCorrupt,
-            options.folder.string() + ": holds tables but no CURRENT" + kWayOut};
+            options.folder.string() + ": contains RocksDB files but no CURRENT" + kWayOut};
   }
   // RocksDB would do it too, and call it an error that it had to. For its owner alone: the files in
   // it are not.
@@ -301,7 +299,7 @@ Status Engine::Open(const Options& options, std::unique_ptr<Engine>& engine) {
   }
   if (error) {
     return {Status::Kind::kNotWritable,
-            options.folder.string() + ": cannot be made: " + error.message()};
+            options.folder.string() + ": cannot be created: " + error.message()};
   }
   rocksdb::DB* db = nullptr;
   const rocksdb::Status opened = rocksdb::DB::Open(rocks, options.folder.string(), &db);

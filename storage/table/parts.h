@@ -46,9 +46,8 @@ inline constexpr std::size_t kRowPrefixBytes = 10;
 [[nodiscard]] bool DecodeShard(std::string_view value, KnownShard& shard);
 
 inline constexpr char kWayOut[] =
-    ". The tables cannot be trusted and are left as they are: restore a backup, or, if other nodes "
-    "of "
-    "the cluster have the data, move this data directory away and let the node join anew";
+    ". The RocksDB tables are unusable and were left unmodified: restore a backup or, if other "
+    "nodes hold replicas, move this data directory away so that the node rejoins empty";
 
 struct Engine::Parts {
   Parts();

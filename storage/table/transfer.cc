@@ -19,7 +19,7 @@ std::string_view ToText(const rocksdb::Slice& slice) {
 }
 
 Status NotNext(const std::string& what) {
-  return {Status::Kind::kCorrupt, "a chunk of a shard " + what};
+  return {Status::Kind::kCorrupt, "a snapshot chunk " + what};
 }
 
 }  // namespace
@@ -125,7 +125,8 @@ Import::~Import() {
 Status Import::Add(std::span<const std::uint8_t> chunk) {
   ChunkReader reader;
   if (Status status = ChunkReader::Open(chunk, reader); !status.ok()) return status;
-  if (reader.number() != parts_->next_chunk || parts_->whole) return NotNext("comes out of order");
+  if (reader.number() != parts_->next_chunk || parts_->whole)
+    return NotNext("arrived out of order");
   rocksdb::WriteBatch batch;
   const std::string common = RowPrefix(parts_->shard, parts_->generation);
   while (const auto row = reader.Next()) {
@@ -143,7 +144,7 @@ bool Import::Whole() const {
 }
 
 Status Import::Finish(const ShardState& state) {
-  if (!parts_->whole) return NotNext("is missing: the last one has not come");
+  if (!parts_->whole) return NotNext("is missing: the final chunk has not arrived");
   Engine::Parts& engine = parts_->engine;
   if (parts_->switched) return engine.FlushNow();
   TERN_CHECK(engine.GenerationOf(parts_->shard) == parts_->old_generation,

@@ -83,9 +83,10 @@ TEST_F(AdminApi, TakesTheQueryOfAGet) {
   Refused(Ask("GET", "/clients?limit=-1"), 400, "invalid", "limit: expected a number");
   Refused(Ask("GET", "/clients?limit="), 400, "invalid", "limit: expected a number");
   Refused(Ask("GET", "/clients?limit=4294967296"), 400, "invalid", "limit: expected a number");
-  Refused(Ask("GET", "/clients?lmit=1"), 400, "invalid", "no parameter lmit; did you mean limit?");
-  Refused(Ask("GET", "/clients?limit=%zz"), 400, "invalid", "badly encoded");
-  Refused(Ask("GET", "/clients?cursor=%FF"), 400, "invalid", "cursor: this is not UTF-8");
+  Refused(Ask("GET", "/clients?lmit=1"), 400, "invalid",
+          "unknown parameter lmit; did you mean limit?");
+  Refused(Ask("GET", "/clients?limit=%zz"), 400, "invalid", "invalid percent-encoding");
+  Refused(Ask("GET", "/clients?cursor=%FF"), 400, "invalid", "cursor: not valid UTF-8");
 }
 
 TEST_F(AdminApi, TakesTheBodyOfAPost) {
@@ -103,10 +104,10 @@ TEST_F(AdminApi, TakesTheBodyOfAPost) {
 }
 
 TEST_F(AdminApi, PathsAndMethodsThatAreNotThere) {
-  Refused(Ask("GET", "/nothing"), 404, "not_found", "/api/v1/openapi.json has all");
+  Refused(Ask("GET", "/nothing"), 404, "not_found", "see /api/v1/openapi.json for the list");
   Refused(Ask("GET", "/"), 404, "not_found", "");
   const HttpAnswer answer = Ask("POST", "/clients/a");
-  Refused(answer, 405, "wrong_method", "this path takes GET, HEAD, DELETE");
+  Refused(answer, 405, "wrong_method", "this path accepts GET, HEAD, DELETE");
   EXPECT_EQ(answer.headers, "Allow: GET, HEAD, DELETE\r\n");
   EXPECT_EQ(Ask("DELETE", "/openapi.json").status, 405);
   EXPECT_EQ(Ask("HEAD", "/clients/a").status, 200);
@@ -116,12 +117,13 @@ TEST_F(AdminApi, ATokenIsAskedForBeforeAnythingElse) {
   api_.UseTokens(Tokens());
   for (const char* path : {"/clients/a", "/nothing", "/openapi.json"}) {
     const HttpAnswer answer = Ask("GET", path);
-    Refused(answer, 401, "unauthenticated", "a bearer token of admin.token_file is needed");
+    Refused(answer, 401, "unauthenticated", "missing bearer token; send one from admin.token_file");
     EXPECT_EQ(answer.headers, "WWW-Authenticate: Bearer\r\n");
   }
   for (const char* wrong : {"Bearer writer-writer-write", "Bearer ", "writer-writer-writer",
                             "Basic writer-writer-writer", "Bearer writer-writer-writer "}) {
-    Refused(AskAs(wrong, "GET", "/clients/a"), 401, "unauthenticated", "the token is not one of");
+    Refused(AskAs(wrong, "GET", "/clients/a"), 401, "unauthenticated",
+            "invalid token: it is not in");
   }
   EXPECT_EQ(AskAs("Bearer writer-writer-writer", "GET", "/clients/a").status, 200);
 }
@@ -132,7 +134,7 @@ TEST_F(AdminApi, WhoMayReadMayNotChangeAnything) {
   for (const auto& [verb, path] :
        {std::pair("POST", "/publish"), std::pair("DELETE", "/clients/a")}) {
     Refused(AskAs("Bearer reader-reader-reader", verb, path), 403, "forbidden",
-            "this needs the role write");
+            "this call requires the write role");
   }
   EXPECT_THAT(calls_.published, IsEmpty());
   EXPECT_EQ(AskAs("Bearer writer-writer-writer", "POST", "/publish").status, 200);
@@ -142,7 +144,7 @@ TEST_F(AdminApi, AReadTokenCannotExport) {
   api_.UseTokens(Tokens());
   for (const char* path : {"/export/retained", "/export/wills", "/export/sessions/a"}) {
     for (const char* verb : {"GET", "HEAD"}) {
-      Refused(AskAs("Bearer reader-reader-reader", verb, path), 403, "forbidden", "role write");
+      Refused(AskAs("Bearer reader-reader-reader", verb, path), 403, "forbidden", "write role");
     }
   }
 }
@@ -159,7 +161,7 @@ TEST_F(AdminApi, WebPagesFromElsewhereGetNothingWithoutTokens) {
   HttpRequest rebound = Request("GET", "/clients/a");
   for (const char* host : {"evil.example:8080", "", "127.evil.example", "127.0.0.1.evil.example"}) {
     rebound.host = host;
-    Refused(api_.Answer(rebound), 403, "forbidden", "without admin.token_file");
+    Refused(api_.Answer(rebound), 403, "forbidden", "admin.token_file is not set");
   }
   for (const char* host : {"localhost", "localhost:8080", "127.0.0.1", "[::1]:8080"}) {
     rebound.host = host;
@@ -168,7 +170,7 @@ TEST_F(AdminApi, WebPagesFromElsewhereGetNothingWithoutTokens) {
   HttpRequest form = Request("POST", "/publish", R"({"topic":"t"})");
   for (const char* type : {"text/plain", "", "application/x-www-form-urlencoded"}) {
     form.content_type = type;
-    Refused(api_.Answer(form), 400, "invalid", "Content-Type must say application/json");
+    Refused(api_.Answer(form), 400, "invalid", "Content-Type must be application/json");
   }
   form.content_type = "application/json; charset=utf-8";
   EXPECT_EQ(api_.Answer(form).status, 200);
@@ -196,7 +198,7 @@ TEST_F(AdminApi, CallsAtOnceAreLimitedAndClosingWaitsForThem) {
   }
   while (under_way < Api::kCallsMax) std::this_thread::yield();
   const HttpAnswer refused = Ask("GET", "/clients/a");
-  Refused(refused, 503, "unavailable", "too many calls at once");
+  Refused(refused, 503, "unavailable", "too many concurrent calls");
   EXPECT_EQ(refused.headers, "Retry-After: 1\r\n");
 
   auto closed = std::async(std::launch::async, [&] { api_.Close(); });

@@ -50,7 +50,7 @@ TEST_F(Errands, AnOlderNodeSaysThatItDoesNotKnowACall) {
   const Outcome outcome =
       ReadReply(RunErrand(table_, EncodeErrand("GetWeather", client), kPlenty), client);
   EXPECT_EQ(outcome.kind(), Kind::kUnavailable);
-  EXPECT_THAT(outcome.sentence(), HasSubstr("does not know"));
+  EXPECT_THAT(outcome.sentence(), HasSubstr("does not support this call"));
 }
 
 TEST_F(Errands, NoBytesAreTooBroken) {

@@ -35,7 +35,7 @@ TEST(OpenApi, HasEveryCallWithItsRoleAndParameters) {
 
   const json& get = document["paths"]["/clients/{client_id}"]["get"];
   EXPECT_EQ(get["operationId"], "GetClient");
-  EXPECT_EQ(get["description"], "One connected client.");
+  EXPECT_EQ(get["description"], "Returns a connected client.");
   EXPECT_EQ(get["x-role"], "read");
   EXPECT_EQ(get["parameters"][0]["in"], "path");
   EXPECT_EQ(get["parameters"][0]["required"], true);

@@ -50,11 +50,12 @@ TEST(AdminTokens, ProblemsNameTheLineAndNoToken) {
   const ParsedAdminTokens parsed = ParseAdminTokens(
       "alice write " + alice + "\n" + alice + " admin\n" + alice + " write alice again\n" + alice +
       " write alice\n" + alice + " read bob\n" + kGrafana + " read alice\n");
-  EXPECT_THAT(parsed.problems,
-              ElementsAre("1: a token has at least 16 printable characters and stands first",
-                          "2: behind the token comes its role, read or write",
-                          "3: behind the role comes a name of one word, and no more",
-                          "5: the token is there already", "6: the name is taken already"));
+  EXPECT_THAT(
+      parsed.problems,
+      ElementsAre("1: expected TOKEN ROLE NAME, where TOKEN has at least 16 printable characters",
+                  "2: expected TOKEN ROLE NAME, where ROLE is read or write",
+                  "3: expected TOKEN ROLE NAME, where NAME is one word", "5: duplicate token",
+                  "6: duplicate name"));
 }
 
 TEST(AdminTokens, AFileNeedsOne) {
@@ -62,11 +63,12 @@ TEST(AdminTokens, AFileNeedsOne) {
               ElementsAre("/nonexistent/token: cannot be read: No such file or directory"));
   const std::string file = testing::TempDir() + "admin_tokens_test";
   std::ofstream(file) << "# nobody\n";
-  EXPECT_THAT(ReadAdminTokens(file).problems, ElementsAre(file + ": there is no token in it"));
+  EXPECT_THAT(ReadAdminTokens(file).problems, ElementsAre(file + ": contains no token"));
   std::ofstream(file) << "short\n";
   EXPECT_THAT(
       ReadAdminTokens(file).problems,
-      ElementsAre(file + ":1: a token has at least 16 printable characters and stands first"));
+      ElementsAre(
+          file + ":1: expected TOKEN ROLE NAME, where TOKEN has at least 16 printable characters"));
   std::ofstream(file) << kAlice << '\n';
   EXPECT_THAT(ReadAdminTokens(file).problems, IsEmpty());
   std::remove(file.c_str());

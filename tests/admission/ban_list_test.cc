@@ -25,7 +25,8 @@ TEST(BanList, ProblemsNameTheLine) {
   const ParsedBans parsed = ParseBans("client a\nclient\nusers b\nnetwork 10.0.0.0/33\nx\n");
   EXPECT_THAT(parsed.problems,
               ElementsAre(HasSubstr("2: expected"), HasSubstr("3: \"users\" is not"),
-                          HasSubstr("4: \"10.0.0.0/33\" is no network"), HasSubstr("5: expected")));
+                          HasSubstr("4: \"10.0.0.0/33\" is not a valid network"),
+                          HasSubstr("5: expected")));
 }
 
 TEST(BanList, NothingIsNobody) {

@@ -161,7 +161,7 @@ TEST(AclFile, ProblemsNameTheirLine) {
                : std::to_string(parsed.problems[0].line) + " " + parsed.problems[0].sentence;
   };
   EXPECT_THAT(problem("topic a\nuser\n"), HasSubstr("2 \"user\" without"));
-  EXPECT_THAT(problem("\n\ntopic\n"), HasSubstr("3 a rule without a topic"));
+  EXPECT_THAT(problem("\n\ntopic\n"), HasSubstr("3 the rule has no topic"));
   EXPECT_THAT(problem("topic reed a\n"), HasSubstr("read, write, readwrite or deny"));
   EXPECT_THAT(problem("topic read a/#/b\n"), HasSubstr("not a valid topic filter"));
   EXPECT_THAT(problem("pattern write %u+\n"), HasSubstr("not a valid topic filter"));

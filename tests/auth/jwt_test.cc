@@ -167,7 +167,7 @@ TEST(Jwt, TheAlgorithmIsNeverTheTokensChoice) {
   }
   for (const char* algorithm : {"NONE", "hs256", "", "ES256K", "HS1"}) {
     EXPECT_EQ(Check(Signer::Hmac().Token(algorithm, Claims()), Keys(kSecret)).why,
-              "the token's algorithm is not taken");
+              "the token's algorithm is not supported");
   }
   const Signer ec = Signer::Ec("P-256");
   EXPECT_FALSE(Check(ec.Token("ES384", Claims()), Keys(ec.PublicPem())).token);
@@ -201,9 +201,9 @@ TEST(Jwt, TimesCountWithTheSkew) {
   };
   EXPECT_EQ(why(Claims("", kNow - 29)), "");
   EXPECT_EQ(why(Claims("", kNow - 30)), "the token has expired");
-  EXPECT_EQ(why("{\"sub\":\"a\"}"), "the token has no expiry");
-  EXPECT_EQ(why("{\"sub\":\"a\",\"exp\":\"tomorrow\"}"), "the token has no expiry");
-  EXPECT_EQ(why("{\"sub\":\"a\",\"exp\":1e300}"), "the token has no expiry");
+  EXPECT_EQ(why("{\"sub\":\"a\"}"), "the token has no valid exp claim");
+  EXPECT_EQ(why("{\"sub\":\"a\",\"exp\":\"tomorrow\"}"), "the token has no valid exp claim");
+  EXPECT_EQ(why("{\"sub\":\"a\",\"exp\":1e300}"), "the token has no valid exp claim");
   EXPECT_EQ(why("{\"sub\":\"a\",\"exp\":1800000060.5}"), "");
   EXPECT_EQ(why(Claims(",\"nbf\":" + std::to_string(kNow + 30))), "");
   EXPECT_EQ(why(Claims(",\"nbf\":" + std::to_string(kNow + 31))), "the token is not valid yet");
@@ -233,16 +233,18 @@ TEST(Jwt, ClaimsBecomeUserClientAndRules) {
   EXPECT_EQ(checked.token->rules->Ask(Action::kPublish, "dev/d/x", names), Opinion::kAllowed);
   EXPECT_EQ(check(good).token->rules, nullptr);
   const std::pair<std::string, const char*> bad[] = {
-      {",\"aud\":\"mqtt\",\"name\":\"b\",\"device\":\"d\"", "another issuer"},
-      {",\"iss\":\"me\",\"aud\":\"web\",\"name\":\"b\",\"device\":\"d\"", "another audience"},
-      {",\"iss\":\"me\",\"aud\":7,\"name\":\"b\",\"device\":\"d\"", "another audience"},
-      {",\"iss\":\"me\",\"aud\":\"mqtt\",\"device\":\"d\"", "no user"},
-      {",\"iss\":\"me\",\"aud\":\"mqtt\",\"name\":\"\",\"device\":\"d\"", "no user"},
-      {",\"iss\":\"me\",\"aud\":\"mqtt\",\"name\":\"a\\u0000b\",\"device\":\"d\"", "no user"},
-      {",\"iss\":\"me\",\"aud\":\"mqtt\",\"name\":\"b\"", "no client identifier"},
-      {good + ",\"acl\":\"read #\"", "no list"},
-      {good + ",\"acl\":[7]", "cannot be read"},
-      {good + ",\"acl\":[\"read a/#/b\"]", "cannot be read"},
+      {",\"aud\":\"mqtt\",\"name\":\"b\",\"device\":\"d\"", "issuer does not match"},
+      {",\"iss\":\"me\",\"aud\":\"web\",\"name\":\"b\",\"device\":\"d\"",
+       "audience does not match"},
+      {",\"iss\":\"me\",\"aud\":7,\"name\":\"b\",\"device\":\"d\"", "audience does not match"},
+      {",\"iss\":\"me\",\"aud\":\"mqtt\",\"device\":\"d\"", "no valid user name"},
+      {",\"iss\":\"me\",\"aud\":\"mqtt\",\"name\":\"\",\"device\":\"d\"", "no valid user name"},
+      {",\"iss\":\"me\",\"aud\":\"mqtt\",\"name\":\"a\\u0000b\",\"device\":\"d\"",
+       "no valid user name"},
+      {",\"iss\":\"me\",\"aud\":\"mqtt\",\"name\":\"b\"", "no valid client identifier"},
+      {good + ",\"acl\":\"read #\"", "not a list"},
+      {good + ",\"acl\":[7]", "malformed ACL rule"},
+      {good + ",\"acl\":[\"read a/#/b\"]", "malformed ACL rule"},
   };
   for (const auto& [claims, why] : bad) {
     EXPECT_THAT(std::string(check(claims).why), HasSubstr(why)) << claims;
@@ -260,7 +262,7 @@ TEST(JwtKeys, AFileIsAKeyOrSaysWhyNot) {
   EXPECT_THAT(problem(Signer::Rsa().PrivatePem()), HasSubstr("private key"));
   EXPECT_THAT(problem(Signer::Rsa(1024).PublicPem()), HasSubstr("2048"));
   EXPECT_THAT(problem("-----BEGIN PUBLIC KEY-----\nAAAA\n-----END PUBLIC KEY-----\n"),
-              HasSubstr("no public key"));
+              HasSubstr("no PEM public key"));
   EXPECT_THAT(problem(Signer::Ec("secp256k1").PublicPem()), HasSubstr("curve"));
 }
 
@@ -286,7 +288,7 @@ TEST(JwtKeys, ASetHasKeysThatAreChosenByTheirNames) {
       << "the key is for HS512 only";
   EXPECT_FALSE(Check(new_key.Token("HS512", Claims(), ",\"kid\":\"old\""), keys).token);
   EXPECT_EQ(Check(new_key.Token("HS512", Claims(), ",\"kid\":\"gone\""), keys).why,
-            "there is no key for the token");
+            "no configured key matches the token");
 }
 
 // RFC 7515, appendix A.2 and A.3: the keys of the standard's examples.
@@ -313,7 +315,7 @@ TEST(JwtKeys, PublicKeysOfTheStandard) {
       "bS9pc19yb290Ijp0cnVlfQ.DtEhU3ljbEg8L38VWAfUAqOyKAM6-Xx-F4GawxaepmXFCgfTjDxw5djxLa8ISlSApmWQx"
       "fKTUJqPP3-Kg6NU1Q";
   EXPECT_EQ(Check(token, keys).why, "the token has expired");
-  EXPECT_EQ(Check(token, keys, {}, 1'300'819'000).why, "the token names no user");
+  EXPECT_EQ(Check(token, keys, {}, 1'300'819'000).why, "the token has no valid user name claim");
 }
 
 TEST(JwtKeys, BrokenSetsSayWhy) {
@@ -324,13 +326,13 @@ TEST(JwtKeys, BrokenSetsSayWhy) {
   };
   EXPECT_THAT(problem("{"), HasSubstr("JSON"));
   EXPECT_THAT(problem("[]"), HasSubstr("keys"));
-  EXPECT_THAT(problem("{\"keys\":[]}"), HasSubstr("no key"));
+  EXPECT_THAT(problem("{\"keys\":[]}"), HasSubstr("no usable signature verification key"));
   EXPECT_THAT(problem("{\"keys\":[7]}"), HasSubstr("key 1"));
   EXPECT_THAT(problem("{\"keys\":[{\"kty\":\"oct\",\"k\":\"AAAA\"}]}"), HasSubstr("32 bytes"));
   EXPECT_THAT(problem("{\"keys\":[{\"kty\":\"RSA\",\"n\":\"AQ\",\"e\":\"AQAB\"}]}"),
               HasSubstr("key 1"));
   EXPECT_THAT(problem("{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AQ\",\"y\":\"AQ\"}]}"),
-              HasSubstr("make no key"));
+              HasSubstr("invalid key parameters"));
 }
 
 template <typename Object, typename Write>
@@ -383,7 +385,7 @@ TEST(Jwt, EveryPublicKeyAlgorithmRefusesAnotherKeyOfTheSameKind) {
   const auto expect_only = [](const Signer& right, const Signer& wrong, const char* algorithm) {
     const JwtKeys keys = Keys(right.PublicPem());
     EXPECT_EQ(Check(right.Token(algorithm, Claims()), keys).why, "") << algorithm;
-    EXPECT_EQ(Check(wrong.Token(algorithm, Claims()), keys).why, "the token's signature is wrong")
+    EXPECT_EQ(Check(wrong.Token(algorithm, Claims()), keys).why, "the token's signature is invalid")
         << algorithm;
   };
   const Signer rsa = Signer::Rsa();
@@ -407,7 +409,7 @@ TEST(Jwt, EveryHmacAlgorithmRefusesAnotherSecret) {
   for (const char* algorithm : {"HS256", "HS384", "HS512"}) {
     EXPECT_EQ(
         Check(Signer::Hmac(std::string(64, 'x')).Token(algorithm, Claims()), Keys(kSecret)).why,
-        "the token's signature is wrong");
+        "the token's signature is invalid");
   }
 }
 
@@ -437,7 +439,7 @@ TEST(JwtKeyFile, ReadsAPublicKeyInEveryEncodingAndNeverAsASecret) {
       const JwtKeys keys = Keys(file);
       EXPECT_EQ(Check(signer.Token(algorithm, Claims()), keys).why, "");
       EXPECT_EQ(Check(Signer::Hmac(file).Token("HS256", Claims()), keys).why,
-                "there is no key for the token");
+                "no configured key matches the token");
     }
   };
   const Signer rsa = Signer::Rsa();

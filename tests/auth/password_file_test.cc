@@ -52,7 +52,7 @@ TEST(PasswordFile, ABadLineIsAProblemWithItsNumberAndNotAUser) {
   const auto parsed = ParsePasswords(std::string(kPbkdf2) + "\nmallory:plain\n");
   ASSERT_EQ(parsed.problems.size(), 1u);
   EXPECT_EQ(parsed.problems.front().line, 2u);
-  EXPECT_THAT(parsed.problems.front().sentence, HasSubstr("plain text"));
+  EXPECT_THAT(parsed.problems.front().sentence, HasSubstr("plain-text"));
   EXPECT_FALSE(parsed.file.users.contains("mallory"));
 }
 
@@ -64,7 +64,7 @@ TEST(PasswordFile, EveryWayToBreakALineIsFound) {
   EXPECT_THAT(OnlyProblem(":" + good.substr(6)), HasSubstr("user name"));
   EXPECT_THAT(OnlyProblem("alice:"), HasSubstr("$6$"));
   EXPECT_THAT(OnlyProblem("alice:$5$AAAA$AAAA"), HasSubstr("$6$"));
-  EXPECT_THAT(OnlyProblem("alice:$7$"), HasSubstr("breaks off"));
+  EXPECT_THAT(OnlyProblem("alice:$7$"), HasSubstr("truncated"));
   EXPECT_THAT(OnlyProblem("alice:$7$0$AAAA$" + hash), HasSubstr("iterations"));
   EXPECT_THAT(OnlyProblem("alice:$7$-1$AAAA$" + hash), HasSubstr("iterations"));
   EXPECT_THAT(OnlyProblem("alice:$7$99999999$AAAA$" + hash), HasSubstr("iterations"));
@@ -74,7 +74,7 @@ TEST(PasswordFile, EveryWayToBreakALineIsFound) {
   EXPECT_THAT(OnlyProblem("alice:$7$101$AAAA$"), HasSubstr("64 bytes"));
   EXPECT_THAT(OnlyProblem("alice:$7$101$AAAA$AAAA"), HasSubstr("64 bytes"));
   EXPECT_THAT(OnlyProblem("alice:$6$AAAA$" + hash + "x"), HasSubstr("64 bytes"));
-  EXPECT_THAT(OnlyProblem(good + "\n" + good), HasSubstr("twice"));
+  EXPECT_THAT(OnlyProblem(good + "\n" + good), HasSubstr("duplicate user"));
 }
 
 TEST(PasswordFile, AnEmptyFileKnowsNobody) {

@@ -39,7 +39,7 @@ TEST_F(ConfigLoad, WithAFileNothingIsAnonymousUnlessItSaysSo) {
 
 TEST_F(ConfigLoad, AnonymousByDefaultStaysOnLoopback) {
   const Loaded loaded = Load({.sets = {"listeners[0].bind=0.0.0.0:1883"}});
-  EXPECT_THAT(OnlyProblem(loaded), HasSubstr("auth.allow_anonymous: true"));
+  EXPECT_THAT(OnlyProblem(loaded), HasSubstr("set auth.allow_anonymous explicitly"));
   const Loaded said =
       Load({.sets = {"listeners[0].bind=0.0.0.0:1883", "auth.allow_anonymous=true"}});
   EXPECT_THAT(said.problems, IsEmpty());

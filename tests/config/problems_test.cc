@@ -62,9 +62,8 @@ INSTANTIATE_TEST_SUITE_P(
         BadText{"ListForOne", "mqtt: {max_qos: [1, 2]}\n",
                 ":2: mqtt.max_qos: is a list; expected a number from 0 to 2"},
         BadText{"SectionForOne", "mqtt: {max_qos: {a: 1}}\n",
-                ":2: mqtt.max_qos: is a section here; expected a number from 0 to 2"},
-        BadText{"OneForSection", "mqtt: 5\n",
-                ":2: mqtt: is a section; its keys are expected below it"},
+                ":2: mqtt.max_qos: must not have nested keys; expected a number from 0 to 2"},
+        BadText{"OneForSection", "mqtt: 5\n", ":2: mqtt: is a section; expected nested keys"},
         BadText{"OneForListeners", "listeners: \"127.0.0.1:1883\"\n",
                 ":2: listeners: expected a list of listeners, for example "
                 "[{type: mqtt, bind: \"127.0.0.1:1883\"}]"},
@@ -73,9 +72,9 @@ INSTANTIATE_TEST_SUITE_P(
                 "[{type: mqtt, bind: \"127.0.0.1:1883\"}]"},
         BadText{"NoListeners", "listeners: []\n", ":2: listeners: expected at least one listener"},
         BadText{"ListenerWithoutAddress", "listeners:\n  - {type: mqtt}\n",
-                ":3: listeners[0].bind: must be given, for example 127.0.0.1:1883"},
+                ":3: listeners[0].bind: is required, for example 127.0.0.1:1883"},
         BadText{"KeyTwice", "mqtt:\n  max_qos: 1\n  max_qos: 2\n",
-                ":4: mqtt.max_qos: given twice, first in line 3"},
+                ":4: mqtt.max_qos: duplicate key, first set in line 3"},
         BadText{"ClashingListeners",
                 "listeners:\n  - {bind: \"127.0.0.1:1883\"}\n  - {bind: \"0.0.0.0:1883\"}\n",
                 ":4: listeners[1].bind: 0.0.0.0:1883 clashes with listeners[0].bind, which is "
@@ -91,64 +90,64 @@ INSTANTIATE_TEST_SUITE_P(
                 ":2: admin.http: 0.0.0.0:8080 is reachable from other machines and needs "
                 "admin.token_file"},
         BadText{"AdminOnIpv6", "admin: {http: \"[::1]:8080\"}\n",
-                ":2: admin.http: the admin port takes IPv4 addresses only"},
+                ":2: admin.http: the admin port supports only IPv4 addresses"},
         BadText{
             "MissingTokenFile", "admin: {token_file: /nonexistent/token}\n",
             ":2: admin.token_file: /nonexistent/token: cannot be read: No such file or directory"},
         BadText{"OriginsWithoutWebSocket",
                 "listeners: [{bind: \"127.0.0.1:1\", allowed_origins: \"https://a\"}]\n",
-                ":2: listeners[0].allowed_origins: means nothing where the type is not ws or wss"},
+                ":2: listeners[0].allowed_origins: applies only to listeners of type ws or wss"},
         BadText{"OriginWithAPath",
                 "listeners: [{type: ws, bind: \"127.0.0.1:1\", allowed_origins: \"https://a/\"}]\n",
-                ":2: listeners[0].allowed_origins: \"https://a/\" is no origin; expected one such "
-                "as https://example.org:8443"},
+                ":2: listeners[0].allowed_origins: \"https://a/\" is not a valid origin; expected "
+                "for example https://example.org:8443"},
         BadText{"TlsWithoutCertificate", "listeners: [{type: mqtts, bind: \"127.0.0.1:1\"}]\n",
-                ":2: listeners[0].tls.cert: must be given, or tls.psk_file"},
+                ":2: listeners[0].tls.cert: is required unless tls.psk_file is set"},
         BadText{"TlsWithoutKey",
                 "listeners: [{type: mqtts, bind: \"127.0.0.1:1\", tls: {cert: a}}]\n",
-                ":2: listeners[0].tls.key: there are 1 certificates and 0 keys"},
+                ":2: listeners[0].tls.key: expected one key per certificate, found 1 certificates "
+                "and 0 keys"},
         BadText{"TlsVerifiesAgainstNobody",
                 "listeners: [{type: mqtts, bind: \"127.0.0.1:1\", tls: {cert: a, key: b, "
                 "require_client_cert: true}}]\n",
-                ":2: listeners[0].tls.client_ca: must be given where client certificates are to be "
-                "verified"},
+                ":2: listeners[0].tls.client_ca: is required to verify client certificates"},
         BadText{"TlsVersionsCrossed",
                 "listeners: [{type: mqtts, bind: \"127.0.0.1:1\", tls: {cert: a, key: b, "
                 "min_version: 1.3, max_version: 1.2}}]\n",
                 ":2: listeners[0].tls.min_version: is newer than tls.max_version"},
         BadText{"TlsOnAPlainListener", "listeners: [{bind: \"127.0.0.1:1\", tls: {cert: a.crt}}]\n",
-                ":2: listeners[0].type: has keys of tls and is not mqtts or wss"},
+                ":2: listeners[0].type: must be mqtts or wss when tls keys are set"},
         BadText{"ProxyFromAnywhere", "listeners: [{bind: \"127.0.0.1:1\", proxy_protocol: true}]\n",
-                ":2: listeners[0].proxy_from: must name the networks of the balancers, because "
-                "whoever may send a PROXY header may claim any address"},
+                ":2: listeners[0].proxy_from: is required with proxy_protocol; list the load "
+                "balancers' networks, because a PROXY header can claim any client address"},
         BadText{"ProxyFromWithoutProxy",
                 "listeners: [{bind: \"127.0.0.1:1\", proxy_from: 10.0.0.0/8}]\n",
-                ":2: listeners[0].proxy_from: means nothing without proxy_protocol: true"},
+                ":2: listeners[0].proxy_from: requires proxy_protocol: true"},
         BadText{"ProxyFromNoNetwork",
                 "listeners: [{bind: \"127.0.0.1:1\", proxy_from: [10.0.0.0/33]}]\n",
                 ":2: listeners[0].proxy_from: \"10.0.0.0/33\" is not valid; expected networks such "
                 "as 10.0.0.0/8, addresses, or unix"},
         BadText{"ClusterWithoutSeeds", "cluster: {expect: 3}\n",
-                ":2: cluster.expect: is more than 1, and cluster.seeds names no other node"},
-        BadText{
-            "SeedsWithoutSize", "cluster: {seeds: [\"a:1\"], listen: \"127.0.0.1:1\"}\n",
-            ":2: cluster.seeds: names other nodes, and cluster.expect does not say how many found "
-            "the cluster together"},
+                ":2: cluster.expect: is greater than 1, but cluster.seeds is empty; list the other "
+                "nodes there"},
+        BadText{"SeedsWithoutSize", "cluster: {seeds: [\"a:1\"], listen: \"127.0.0.1:1\"}\n",
+                ":2: cluster.seeds: requires cluster.expect, the number of nodes that bootstrap "
+                "the cluster"},
         BadText{
             "SeedsWithoutPort", "cluster: {seeds: [\"a:1\"], expect: 3}\n",
-            ":2: cluster.seeds: names other nodes, and cluster.listen gives them no port to reach"},
+            ":2: cluster.seeds: requires cluster.listen, the address for traffic between nodes"},
         BadText{"AdvertisesEveryAddress",
                 "cluster: {seeds: [\"a:1\"], expect: 3, listen: \"0.0.0.0:7883\"}\n",
-                ":2: cluster.listen: must be an address that other nodes can reach, or "
-                "cluster.advertise one; 0.0.0.0:7883 is none"},
+                ":2: cluster.listen: must be reachable from other nodes, but 0.0.0.0:7883 is not; "
+                "set cluster.advertise to a reachable HOST:PORT"},
         BadText{"WordOfAnAuthSetting", "auth.deny_3_1_1: maybe\n",
                 ":2: auth.deny_3_1_1: \"maybe\" is not valid; expected drop or close"},
         BadText{"SegmentOfOddSize", "storage: {segment_bytes: 33554433}\n",
-                ":2: storage.segment_bytes: is no multiple of 4096"},
+                ":2: storage.segment_bytes: must be a multiple of 4096"},
         BadText{"SegmentTooSmallForAMessage",
                 "storage: {segment_bytes: 16MiB}\nmqtt: {max_packet_size: 64MiB}\n",
-                ":2: storage.segment_bytes: 16MiB is too little for mqtt.max_packet_size; at least "
-                "89344KiB are needed"},
+                ":2: storage.segment_bytes: 16MiB is too small for mqtt.max_packet_size; at least "
+                "89344KiB is required"},
         BadText{
             "WordOfSync", "storage: {sync: sometimes}\n",
             ":2: storage.sync: \"sometimes\" is not valid; expected always or interval:T with T "
@@ -156,10 +155,10 @@ INSTANTIATE_TEST_SUITE_P(
         BadText{"LineEndInAValue", "mqtt: {max_qos: \"1\\n2\"}\n",
                 ":2: mqtt.max_qos: \"1\\x0a2\" is not valid; expected a number from 0 to 2"},
         BadText{"LineEndInsteadOfAnEscape", "node: {name: \"a\\\x01\"}\n",
-                ":2: not YAML: unknown escape character: \\x01"},
+                ":2: invalid YAML: unknown escape character: \\x01"},
         BadText{"NotYaml", "mqtt: {max_qos: 1\nlog: [\n",
-                ":3: not YAML: end of map flow not found"},
-        BadText{"TwoDocuments", "---\nmqtt: {}\n", ": holds more than one YAML document"}),
+                ":3: invalid YAML: end of map flow not found"},
+        BadText{"TwoDocuments", "---\nmqtt: {}\n", ": contains more than one YAML document"}),
     [](const testing::TestParamInfo<BadText>& bad) { return std::string(bad.param.name); });
 
 TEST_F(ConfigProblems, AllAreFoundInOneRun) {
@@ -176,7 +175,8 @@ TEST_F(ConfigProblems, ARefusedValueLeavesTheDefault) {
 TEST_F(ConfigProblems, AFileThatIsNotThereIsNamed) {
   EXPECT_EQ(OnlyProblem(Load({.file = "/nonexistent/ternmq.yaml"})),
             "/nonexistent/ternmq.yaml: cannot be read: No such file or directory");
-  EXPECT_EQ(OnlyProblem(Load({.file = folder()})), folder().string() + ": is a folder, not a file");
+  EXPECT_EQ(OnlyProblem(Load({.file = folder()})),
+            folder().string() + ": is a directory, not a file");
 }
 
 TEST_F(ConfigProblems, AnUnreadableFileIsNamed) {
@@ -198,7 +198,7 @@ TEST_F(ConfigProblems, AnEmptyFileIsAConfigurationOfDefaults) {
 
 TEST_F(ConfigProblems, ALargeOrBinaryFileIsNoConfiguration) {
   EXPECT_THAT(OnlyProblem(LoadText(std::string((1U << 20U) + 1, '#'))),
-              HasSubstr("larger than 1 MiB"));
+              HasSubstr("exceeds the 1 MiB limit"));
   EXPECT_FALSE(LoadText(std::string("\0\xff\x80{[", 5)).ok());
 }
 
@@ -211,7 +211,8 @@ TEST_F(ConfigProblems, ManyAliasesOfAliasesAreCutOff) {
             ", x7: " + last + "}\n";
   }
   const Loaded loaded = LoadText(bomb);
-  EXPECT_THAT(loaded.problems, testing::Contains(HasSubstr("too many or too deep entries")));
+  EXPECT_THAT(loaded.problems,
+              testing::Contains(HasSubstr("too many entries, or nested too deeply")));
 }
 
 TEST_F(ConfigProblems, ASetNamesItself) {
@@ -220,10 +221,10 @@ TEST_F(ConfigProblems, ASetNamesItself) {
   EXPECT_EQ(OnlyProblem(Load({.sets = {"mqtt.max_inflight"}})),
             "--set mqtt.max_inflight: expected KEY=VALUE, for example mqtt.max_inflight=64");
   EXPECT_THAT(OnlyProblem(Load({.sets = {"listeners[2].bind=127.0.0.1:1"}})),
-              HasSubstr("so far there are 1"));
+              HasSubstr("the next index is 1"));
   EXPECT_THAT(OnlyProblem(Load({.sets = {"listeners[0]=127.0.0.1:1"}})),
               HasSubstr("expected a listener"));
-  EXPECT_THAT(OnlyProblem(Load({.sets = {"listeners=[{bind: "}})), HasSubstr("not YAML"));
+  EXPECT_THAT(OnlyProblem(Load({.sets = {"listeners=[{bind: "}})), HasSubstr("invalid YAML"));
 }
 
 TEST_F(ConfigProblems, AVariableNamesItself) {

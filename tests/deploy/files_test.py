@@ -17,6 +17,7 @@ sys.path.insert(0, str(HERE.parent / "integration"))
 
 from harness import Program, broker_program, free_port, main, needs, run, wait_for  # noqa: E402
 from loopback_nodes import Node, free_addresses  # noqa: E402
+from support.certificates import Authority  # noqa: E402
 
 DEPLOY = HERE.parents[1] / "deploy"
 TERNCTL = os.environ.get("TERNCTL", str(HERE.parents[1] / "build/release/bin/ternctl"))
@@ -64,16 +65,16 @@ class Configurations(FolderTest):
 
     def test_of_systemd(self):
         self.passwd()
-        self.assertEqual(self.check(DEPLOY / "systemd/ternmq.yaml"), "the configuration is good\n")
+        self.assertEqual(self.check(DEPLOY / "systemd/ternmq.yaml"), "the configuration is valid\n")
 
+    @needs("openssl")
     def test_of_systemd_with_what_it_says_about_clusters(self):
         self.passwd()
-        for name in ("node.crt", "node.key", "nodes-ca.crt"):
-            self.write(name, "x\n")
+        Authority(str(self.folder), "nodes-ca").issue("node", "tern-0", san="DNS:tern-0.example.org")
         commented = re.findall(r"^# (?:cluster:|  .*)$|^  # name: .*$", (DEPLOY / "systemd/ternmq.yaml").read_text(), re.MULTILINE)
         self.assertEqual(len(commented), 7)
         self.assertEqual(self.check(DEPLOY / "systemd/ternmq.yaml", *((line, line.replace("# ", "", 1)) for line in commented)),
-                         "the configuration is good\n")
+                         "the configuration is valid\n")
 
     def test_of_compose(self):
         token = self.write("admin-token", "token-token-token\n")
@@ -83,7 +84,7 @@ class Configurations(FolderTest):
             self.assertEqual(environment, {"TERNMQ_NODE__NAME": name, "TERNMQ_CLUSTER__ADVERTISE": f"{name}:7883"})
             said = self.check(DEPLOY / "compose/ternmq.yaml", ("/run/secrets/passwd", passwd),
                               ("/run/secrets/admin-token", token), environment=environment)
-            self.assertRegex(said, r"^warning: other nodes are not asked for a certificate .*\nthe configuration is good\n$")
+            self.assertRegex(said, r"^warning: cluster\.tls is not set: anyone who can reach .*\nthe configuration is valid\n$")
 
     @needs("promtool")
     def test_of_prometheus(self):

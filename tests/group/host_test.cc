@@ -347,7 +347,7 @@ TEST_F(ClusterOfOne, AJournalThatIsLostIsNoticed) {
   Begin(0);
   const Status status = AddGroup(1);
   EXPECT_EQ(status.kind(), Status::Kind::kCorrupt);
-  EXPECT_NE(status.sentence().find("the journal does not"), std::string::npos);
+  EXPECT_NE(status.sentence().find("but not in the journal"), std::string::npos);
 }
 
 TEST_F(ClusterOfOne, LeadsBeforeItsFirstTick) {

@@ -147,7 +147,7 @@ TEST_F(DataDirectoryTest, AnotherDirectorysJournalIsRefused) {
   Close();
   fs::remove_all(folder_ / "journal");
   fs::copy(root_ / "b" / "journal", folder_ / "journal");
-  ExpectRefusal(Open(), Status::Kind::kNotOurs, ".seg", "put the journal back");
+  ExpectRefusal(Open(), Status::Kind::kNotOurs, ".seg", "restore this node's own journal");
 }
 
 TEST_F(DataDirectoryTest, AnotherDirectorysTablesAreRefused) {
@@ -156,7 +156,7 @@ TEST_F(DataDirectoryTest, AnotherDirectorysTablesAreRefused) {
   Close();
   fs::remove_all(folder_ / "tables");
   fs::copy(root_ / "b" / "tables", folder_ / "tables");
-  ExpectRefusal(Open(), Status::Kind::kNotOurs, "tables", "put the tables back");
+  ExpectRefusal(Open(), Status::Kind::kNotOurs, "tables", "restore this node's own tables");
 }
 
 TEST_F(DataDirectoryTest, AJournalThatIsGoneIsMissed) {

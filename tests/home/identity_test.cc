@@ -69,8 +69,8 @@ TEST(Identity, ANewerVersionIsRefusedByName) {
   const Status status = ReadIdentity(files, read);
   EXPECT_EQ(status.kind(), Status::Kind::kNotSupported);
   EXPECT_EQ(status.sentence(),
-            "memory:IDENTITY: has version 2 of the format, this program knows version 1; start the "
-            "program that wrote it, or a newer one");
+            "memory:IDENTITY: has format version 2, but this TernMQ supports version 1; run the "
+            "TernMQ version that wrote it, or a newer one");
 }
 
 TEST(Identity, DamageNamesTheFileAndTheWayOut) {
@@ -80,7 +80,7 @@ TEST(Identity, DamageNamesTheFileAndTheWayOut) {
   Identity read;
   const Status status = ReadIdentity(files, read);
   EXPECT_EQ(status.kind(), Status::Kind::kCorrupt);
-  EXPECT_TRUE(status.sentence().starts_with("memory:IDENTITY: is damaged")) << status.sentence();
+  EXPECT_TRUE(status.sentence().starts_with("memory:IDENTITY: is corrupted")) << status.sentence();
   EXPECT_NE(status.sentence().find("Restore"), std::string::npos);
 }
 

@@ -86,8 +86,8 @@ class Access(OwnBrokerTest):
                 self.assertIn("not authori", pub(broker, "-V", version)[1].lower())
             self.assertEqual(broker.metric("ternmq_auth_total", provider="password_file", result="accepted"), 6)
             self.assertEqual(broker.metric("ternmq_auth_total", provider="password_file", result="refused"), 6)
-            self.assert_logged(broker, 'why="the password is wrong" rule=auth.password_file',
-                               'why="there is no such user"', "rule=auth.allow_anonymous")
+            self.assert_logged(broker, 'why="wrong password" rule=auth.password_file',
+                               'why="unknown user"', "rule=auth.allow_anonymous")
             self.assertNotIn("s3cret", broker.log())
 
     def test_rules_of_an_acl_file(self):
@@ -123,7 +123,7 @@ class Access(OwnBrokerTest):
 
             passwd(self.passwords, {"alice": "new"})
             self.reload(broker)
-            self.assert_logged(broker, "not in force any more")
+            self.assert_logged(broker, "credentials were revoked")
             self.assertGreaterEqual(broker.metric("ternmq_auth_revoked_total"), 1)
             bob.kill()
 
@@ -175,12 +175,12 @@ class Access(OwnBrokerTest):
                                    "--set", f"auth.password_file={self.passwords}", "--set", "auth.acl_file=/nowhere/acl"],
                                   capture_output=True, text=True, timeout=60)
             self.assertEqual(done.returncode, 2)
-            self.assertIn(f"{self.passwords}:2: auth.password_file: no hash", done.stderr)
+            self.assertIn(f"{self.passwords}:2: auth.password_file: expected a $6$ or $7$ hash", done.stderr)
             self.assertIn("/nowhere/acl: auth.acl_file: cannot be read", done.stderr)
         public = subprocess.run([broker_program(), "--check", "--set", "listeners[0].bind=0.0.0.0:1883"],
                                 capture_output=True, text=True, timeout=60)
         self.assertEqual(public.returncode, 2)
-        self.assertIn("allow_anonymous: true", public.stderr)
+        self.assertIn("set auth.allow_anonymous explicitly", public.stderr)
 
     def test_denied_publish_of_an_old_client_closes_where_set(self):
         broker = self.start_with({"bob": "b"}, ACL, auth__deny_3_1_1="close")

@@ -113,11 +113,11 @@ class Bans(OwnBrokerTest):
             broker.await_lines("banned")
             # Who is connected stays; a file with a mistake changes nothing.
             connected = RawClient(broker.port, 5, "later")
-            self.rewrite(broker, path, "client later\n", "bans in force", 2)
+            self.rewrite(broker, path, "client later\n", "ban list loaded", 2)
             connected.ping()
             self.assertEqual(attempt(broker.port, client_id="bad"), 0)
             self.assertEqual(attempt(broker.port, client_id="later"), BANNED)
-            self.rewrite(broker, path, "clients x\n", "was not taken over", 1)
+            self.rewrite(broker, path, "clients x\n", "failed to reload the ban list", 1)
             self.assertEqual(attempt(broker.port, client_id="later"), BANNED)
 
     @needs("mosquitto_passwd")
@@ -142,7 +142,7 @@ class Bans(OwnBrokerTest):
                 self.assertIn(word, line)
             # Anonymous clients that call themselves so are nobody, and users who are connected stay.
             connected = RawClient(broker.port, 5, "stays", username="alice", password="secret")
-            self.rewrite(broker, bans, "user alice\n", "bans in force", 2)
+            self.rewrite(broker, bans, "user alice\n", "ban list loaded", 2)
             connected.ping()
             self.assertEqual(attempt(broker.port, client_id="again", username="alice", password="secret"), BANNED)
             self.assertEqual(attempt(broker.port, client_id="one", username="mallory", password="secret"), 0)
@@ -252,7 +252,7 @@ class Reload(OwnBrokerTest):
                                ("auth.password_file", "/passwd"), ("auth.jwt.skew", "5s")):
                 lines = [line for line in broker.log().splitlines() if f"key={key} " in line and line.endswith(value)]
                 self.assertEqual(len(lines), times, key)
-                self.assertIn("WARN  changed, but needs a restart", lines[0])
+                self.assertIn("WARN  changed setting requires a restart", lines[0])
         self.assertEqual([attempt(broker.port) for _ in range(20)], [0] * 20, "nothing of it is in force")
 
     def test_a_configuration_with_a_mistake_changes_nothing(self):
@@ -260,7 +260,7 @@ class Reload(OwnBrokerTest):
         with open(broker.config_path, "a", encoding="utf-8") as file:
             file.write("limits: {flapping_connects: 1000}\n")  # The key is there already.
         broker.process.send_signal(signal.SIGHUP)
-        broker.await_lines("the configuration was not reloaded")
+        broker.await_lines("failed to reload the configuration")
         self.assertEqual([attempt(broker.port, client_id="c") for _ in range(3)], [0, 0, RATE_EXCEEDED])
 
 

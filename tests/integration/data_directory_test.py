@@ -86,7 +86,7 @@ class DataDirectoryTest(OwnBrokerTest):
         self.assert_refused(path, "journal is missing", "Restore a backup")
 
     def test_journal_and_tables_of_another_directory(self):
-        for part, words in (("journal", "put the journal back"), ("tables", "put the tables back")):
+        for part, words in (("journal", "restore this node's own journal"), ("tables", "restore this node's own tables")):
             with self.subTest(part):
                 path, other = self.made(part + "-mine"), self.made(part + "-other")
                 shutil.rmtree(os.path.join(path, part))
@@ -95,24 +95,24 @@ class DataDirectoryTest(OwnBrokerTest):
 
     def test_directory_of_another_node(self):
         path = self.made()
-        self.assert_refused(path, "IDENTITY", "that of node test-node", "node.data_dir",
+        self.assert_refused(path, "IDENTITY", "belongs to node test-node", "node.data_dir",
                             settings={"node.name": "tern-7"})
         self.start(data_dir=path).stop()
 
     def test_another_number_of_shards(self):
         path = self.made()
-        self.assert_refused(path, "IDENTITY", "founded with 16 shards", settings={"cluster.shards": 4})
+        self.assert_refused(path, "IDENTITY", "created with 16 shards", settings={"cluster.shards": 4})
 
     def test_newer_format(self):
         path = self.made()
         with open(os.path.join(path, "IDENTITY"), "w", encoding="ascii") as file:
             file.write("ternmq-data-directory 99\n")
-        self.assert_refused(path, "IDENTITY", "version 99", "start the program that wrote it")
+        self.assert_refused(path, "IDENTITY", "version 99", "run the TernMQ version that wrote it")
 
     def test_damaged_identity(self):
         path = self.made()
         flip(os.path.join(path, "IDENTITY"), 40)
-        self.assert_refused(path, "IDENTITY", "damaged", "Restore the file")
+        self.assert_refused(path, "IDENTITY", "corrupted", "Restore the file")
 
     def test_read_only_device(self):
         device = Device(self, "80m")
@@ -124,7 +124,7 @@ class DataDirectoryTest(OwnBrokerTest):
     def test_device_that_is_full_at_the_start(self):
         device = Device(self, "4m")
         path = os.path.join(device.path, "data")
-        self.assert_refused(path, path, "make room")
+        self.assert_refused(path, path, "free disk space")
         device.remount("size=200m")
         self.start(data_dir=path).stop()
 

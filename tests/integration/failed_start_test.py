@@ -117,7 +117,8 @@ class StartCases:
         self.start(self.settings, data_dir=path).stop()
         shutil.rmtree(os.path.join(path, "tables"))
         os.rename(old, os.path.join(path, "tables"))
-        self.assert_fails(self.start(self.settings, ready=False, data_dir=path), DATA_DIRECTORY, "tables were lost or are older")
+        self.assert_fails(self.start(self.settings, ready=False, data_dir=path), DATA_DIRECTORY,
+                          "tables were lost or are outdated")
 
     def test_ports_in_use(self):
         path = self.make_data()

@@ -52,7 +52,7 @@ class FullDiskTest(OwnBrokerTest):
         status, reason = broker.get("/readyz")
         self.assertEqual(status, 503)
         self.assertIn("full", reason)
-        broker.await_lines("the device of the data directory is full")
+        broker.await_lines("disk full: rejecting QoS 1 and 2 publishes")
         self.assertEqual(broker.metric("ternmq_messages_dropped_total", reason="disk_full"), 2)
 
         self.give_back(broker)
@@ -94,7 +94,7 @@ class FullDiskTest(OwnBrokerTest):
         else:
             self.fail("the journal never found its device full")
         wait_for(lambda: broker.metric("ternmq_journal_full") == 1, "the journal to be full")
-        broker.await_lines("the journal's device is full")
+        broker.await_lines("the journal's disk is full")
         self.assertEqual(broker.get("/readyz")[0], 503)
         self.device.give_back()
         wait_for(lambda: broker.metric("ternmq_journal_full") == 0, "the journal to go on")

@@ -98,7 +98,7 @@ class Identity(OwnBrokerTest):
         for port in ports:
             code, _ = self.pub(port, nameless, "dev/alice/x")
             self.assertNotEqual(code, 0)
-        wait_for(lambda: self.broker.log().count("connection refused before MQTT") == 2, "two lines in the log")
+        wait_for(lambda: self.broker.log().count("connection rejected during handshake") == 2, "two lines in the log")
 
     def test_the_identity_of_a_pre_shared_key(self):
         keys = self.write("psk", f"sensor-7:{PSK}\ncarol:{PSK[::-1]}\n")
@@ -112,7 +112,7 @@ class Identity(OwnBrokerTest):
         self.assertEqual(self.pub(port, alice, "dev/alice/x")[0], 0)
         self.write("bans", "user alice\n")
         self.broker.process.send_signal(signal.SIGHUP)
-        self.broker.await_lines("bans in force clients=0 users=1")
+        self.broker.await_lines("ban list loaded clients=0 users=1")
         code, text = self.pub(port, alice, "dev/alice/x", client_id="banned-one")
         self.assertNotEqual(code, 0)
         self.assertIn("banned", text.lower())

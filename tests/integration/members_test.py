@@ -175,7 +175,8 @@ class MembersTest(unittest.TestCase):
             self.assertIn("tern-1 is down", text)
             # Whoever runs it may start it again at once, which is no wish to have it back. To end would be a crash loop.
             leaver.start_again()
-            wait_for(lambda: leaver.log().count("another instance") > 1 or not leaver.alive(), "it to say again why it waits", 60)
+            wait_for(lambda: leaver.log().count("a different node.instance") > 1 or not leaver.alive(),
+                     "it to say again why it waits", 60)
             self.assertNotIn("tern-0", members(fourth))
             leaver.stop()
             leaver.settings["node.instance"] = "two"
@@ -274,7 +275,7 @@ class AddressTest(unittest.TestCase):
             wrong = {"cluster.advertise": newcomer_settings(2)["cluster.advertise"]}
             third = BrokerProcess(settings={**nodes[0].settings, **newcomer_settings(2), **wrong})
             nodes.nodes.append(third.start(ready=False))
-            wait_for(lambda: "linked with a node" in third.log(), "it to have its place", 30)
+            wait_for(lambda: "connected to peer" in third.log(), "it to have its place", 30)
             wait_for(lambda: wrong["cluster.advertise"] in nodes[0].log(), "the others to say where they look for it", 30)
             meter.publish(nodes[1])
             move(third)

@@ -73,7 +73,7 @@ class Configuration(OperatingTest):
         self.assertIn("/nonexistent/ternmq.yaml", out.stderr)
 
     def test_what_a_later_version_brings_is_refused_not_ignored(self):
-        self.refuses(CONFIGURATION, "node.workers", "not in this version", config_text=GOOD + "node.workers: 2\n")
+        self.refuses(CONFIGURATION, "node.workers", "not supported in this version", config_text=GOOD + "node.workers: 2\n")
 
     def test_command_line_that_makes_no_sense(self):
         for arguments in (["--nonsense"], ["--set"], ["--set", "mqtt.max_inflight"], ["--set", "mqtt.max_inflght=3"],

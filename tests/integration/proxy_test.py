@@ -165,7 +165,7 @@ class Headers(ProxyTest):
         self.assertIsNone(self.connect(self.ports[0]))
         self.broker.await_lines('reason="proxy: no PROXY header"')
         self.assertIsNone(self.connect(self.ports[0], b"PROXY TCP4 192.0.2.7 192.0.2.1 1 2\r\n", source="127.0.0.2"))
-        self.broker.await_lines('reason="proxy: not from a network of proxy_from"')
+        self.broker.await_lines('reason="proxy: source address is not in proxy_from"')
         # A refusal is logged first and counted afterwards.
         wait_for(lambda: self.broker.metric("ternmq_handshakes_total", result="failed") == 2, "both to be counted")
 
@@ -207,7 +207,7 @@ class BehindHaproxy(ProxyTest):
             # HAProxy's own health checks went on all the time.
             wait_for(lambda: broker.metric("ternmq_handshakes_total", result="silent") +
                      broker.metric("ternmq_handshakes_total", result="done") > 20, "health checks")
-        self.assertNotIn("connection refused before MQTT", broker.log())
+        self.assertNotIn("connection rejected during handshake", broker.log())
         # Nothing but the clients.
         self.assertEqual(broker.log().count("client disconnected client="), len(fronts), broker.log())
 
@@ -248,7 +248,7 @@ class UnixSocket(ProxyTest):
             file.write("precious")
         broker = self.start(ready=False, config_text=CONFIG.replace("MORE", f'  - {{bind: "unix:{path}"}}'))
         self.assertEqual(broker.wait_exit(), 1, broker.log())
-        self.assertIn(f"listener unix:{path}: something that is no socket is there", broker.log())
+        self.assertIn(f"listener unix:{path}: the path exists and is not a socket", broker.log())
         with open(path, encoding="ascii") as file:
             self.assertEqual(file.read(), "precious")
 

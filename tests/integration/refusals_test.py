@@ -39,11 +39,11 @@ def connect(client_id, version=5, **options):
 # the log says. The client identifier is that of its line, where the broker has read one.
 REFUSED = (
     ("a wrong password", connect("c1", username="alice", password="guess"), None, 0x86,
-     ["client=c1", "user=alice", 'why="the password is wrong"', "rule=auth.password_file"]),
+     ["client=c1", "user=alice", 'why="wrong password"', "rule=auth.password_file"]),
     ("the same of 3.1.1", connect("c2", 4, username="alice", password="guess"), None, 4,
      ["client=c2", "user=alice", "rule=auth.password_file"]),
     ("a user whom nobody knows", connect("c3", username="nobody", password="x"), None, 0x86,
-     ["client=c3", "user=nobody", 'why="there is no such user"', "rule=auth.password_file"]),
+     ["client=c3", "user=nobody", 'why="unknown user"', "rule=auth.password_file"]),
     ("no credentials", connect("c4"), None, 0x87, ["client=c4", "rule=auth.allow_anonymous"]),
     ("a token that nobody signed", connect("c5", username="alice", password=TOKEN), None, 0x86,
      ["client=c5", "rule=auth.jwt"]),
@@ -144,7 +144,7 @@ class Refusals(OwnBrokerTest):
 
     def test_memory(self):
         port = self.serve(memory="1MiB")[0]
-        self.broker.await_lines("memory budget is used up")
+        self.broker.await_lines("memory budget exhausted")
         code, peer = self.answer(port, connect("late", **ALICE))
         self.assertEqual(code, 0x89)
         self.logged(peer, ["connection refused", "reason=memory", "rule=node.memory"])
@@ -171,19 +171,20 @@ class Refusals(OwnBrokerTest):
         for name, port, data, options, words in (
                 ("no certificate", tls, connect("x"), {"tls": True}, ["peer did not return a certificate"]),
                 ("no TLS", tls, connect("x"), {}, ["tls: "]),
-                ("a handshake that does not end", tls, b"\x16\x03\x01", {}, ["handshake not done in time"]),
-                ("another path", ws, websocket.request(path="/other"), {}, ["/other", "is not that of the listener"]),
+                ("a handshake that does not end", tls, b"\x16\x03\x01", {}, ["handshake timed out"]),
+                ("another path", ws, websocket.request(path="/other"), {}, ["/other", "does not match the listener's path"]),
                 ("another origin", ws, origin, {}, ["evil.example", "is not allowed"]),
-                ("no WebSocket", ws, connect("x"), {}, ["not that of an HTTP request"]),
+                ("no WebSocket", ws, connect("x"), {}, ["not an HTTP request"]),
                 ("no PROXY header", proxy, connect("x"), {"source": "127.0.0.2"}, ["proxy: no PROXY header"]),
-                ("a stranger with a PROXY header", proxy, b"PROXY UNKNOWN\r\n", {}, ["proxy: not from a network of proxy_from"]),
+                ("a stranger with a PROXY header", proxy, b"PROXY UNKNOWN\r\n", {},
+                 ["proxy: source address is not in proxy_from"]),
                 ("a banned network behind a proxy", proxy, b"PROXY TCP4 127.0.0.66 127.0.0.1 7 8\r\n", {"source": "127.0.0.2"},
                  ["connection refused", "reason=banned_network", "rule=limits.ban_file"])):
             with self.subTest(name):
                 peer = self.before_mqtt(port, data, **options)
                 line, *_ = self.logged("127.0.0.66:7" if "behind" in name else peer, words)
                 if "banned" not in name:
-                    self.assertIn("connection refused before MQTT listener=127.0.0.1:", line)
+                    self.assertIn("connection rejected during handshake listener=127.0.0.1:", line)
 
 
 if __name__ == "__main__":

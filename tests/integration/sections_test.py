@@ -31,7 +31,7 @@ def spread(node):
 
 def forgotten(node):
     """Shards whose copy it has removed."""
-    return node.log().count("its copy goes")
+    return node.log().count("removing the local replica")
 
 
 @ternmq_only

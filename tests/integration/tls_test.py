@@ -79,7 +79,7 @@ class TlsTest(OwnBrokerTest):
 
     def refused(self, broker, *words):
         """The log says why a connection was refused."""
-        wait_for(lambda: any(all(word in line for word in ("connection refused before MQTT", *words))
+        wait_for(lambda: any(all(word in line for word in ("connection rejected during handshake", *words))
                              for line in broker.log().splitlines()), f"the log to say {words}: {broker.log_tail(5)}")
 
 
@@ -268,7 +268,7 @@ class Rotation(TlsTest):
         os.replace(other[1], self.key)
         wait_for(lambda: broker.metric("ternmq_tls_reloads_total", result="refused") >= 1, "the refusal", 30)
         self.assertEqual(broker.metric("ternmq_tls_files_refused"), 1)
-        broker.await_lines("is not the key of")
+        broker.await_lines("does not match the certificate")
         self.assertEqual(self.seen(port), "second")
         self.ping_all(socks)
 
@@ -309,12 +309,12 @@ class WrongFiles(TlsTest):
     def test_each_is_named_with_place_and_key(self):
         other = self.authority.issue("other", "other")
         self.refuses(f"cert: /nonexistent.crt, key: {self.key}", "tls.cert: /nonexistent.crt cannot be read: No such file")
-        self.refuses(f"cert: {self.cert}, key: {other[1]}", f"tls.key: {other[1]} is not the key of {self.cert}")
-        self.refuses(f"cert: {self.key}, key: {self.key}", f"tls.cert: {self.key} holds no certificate (PEM)")
-        self.refuses(self.server_keys(f"client_ca: {self.key}"), "tls.client_ca: ", "holds no certificate (PEM)")
-        self.refuses(self.server_keys("ciphers: NONE-OF-THESE"), 'tls.ciphers: "NONE-OF-THESE" names no cipher')
-        self.refuses(self.server_keys("require_client_cert: true"), "tls.client_ca: must be given")
-        self.refuses(f"cert: {self.cert}", "tls.key: there are 1 certificates and 0 keys")
+        self.refuses(f"cert: {self.cert}, key: {other[1]}", f"tls.key: {other[1]} does not match the certificate {self.cert}")
+        self.refuses(f"cert: {self.key}, key: {self.key}", f"tls.cert: {self.key} contains no certificate (PEM)")
+        self.refuses(self.server_keys(f"client_ca: {self.key}"), "tls.client_ca: ", "contains no certificate (PEM)")
+        self.refuses(self.server_keys("ciphers: NONE-OF-THESE"), 'tls.ciphers: "NONE-OF-THESE" matches no cipher')
+        self.refuses(self.server_keys("require_client_cert: true"), "tls.client_ca: is required")
+        self.refuses(f"cert: {self.cert}", "tls.key: expected one key per certificate, found 1 certificates and 0 keys")
 
     def test_an_expired_certificate_is_a_warning(self):
         cert, key = self.authority.issue_expired("old", "old")
@@ -365,7 +365,7 @@ class HalfOpen(TlsTest):
         with self.connect(port) as sock:
             sock.sendall(b"\xc0\x00")
             self.assertEqual(self.receive(sock, 2), b"\xd0\x00")
-        self.refused(broker, "handshake not done in time")
+        self.refused(broker, "handshake timed out")
 
 
 if __name__ == "__main__":

@@ -75,7 +75,7 @@ class UpgradeTest(unittest.TestCase):
             late.stop()
             late.settings["cluster.formats"] = OLDER
             late.start_again()
-            reason = f"it knows formats up to {OLDER}, and the cluster writes {NEWER}; upgrade the node"
+            reason = f"it supports data formats up to {OLDER}, but the cluster writes {NEWER}; upgrade the node"
             wait_for(lambda: reason in late.log_tail(), "the reason why the node waits", 60)
             self.assertTrue(late.alive())
 

@@ -55,7 +55,7 @@ TEST_F(ComparingTest, EachSliceIsLookedAtOnceAndAgainWhenSomethingHasChanged) {
     ASSERT_EQ(slices.size(), 2U) << shard;
     const std::string end = slices[0].substr(slices[0].find(" up to ") + 7);
     EXPECT_EQ(slices[0], "from the beginning up to " + end);
-    EXPECT_EQ(slices[1], "behind " + end + " up to outbox and numbers");
+    EXPECT_EQ(slices[1], "after " + end + " up to outbox and counters");
   }
   const std::size_t entries = store().host().entries();
   EXPECT_TRUE(Minute().empty());

@@ -263,7 +263,8 @@ TEST_F(Paging, DamageEndsTheProcessWithASentence) {
   Hold();
   Come("c");
   host().ReadPages();
-  EXPECT_EXIT(host().GivePage(), testing::ExitedWithCode(1), HasSubstr("cannot be read"));
+  EXPECT_EXIT(host().GivePage(), testing::ExitedWithCode(1),
+              HasSubstr("cannot read queued messages"));
 }
 
 // ---- How much is in memory ----------------------------------------------------------------------

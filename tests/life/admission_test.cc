@@ -69,7 +69,7 @@ TEST_F(Admitting, ANewcomerWaitsForItsNumberAndIsToldOfAll) {
 
 TEST_F(Admitting, ANameBelongsToANodeUntilItIsDown) {
   EXPECT_THAT(Receive(directory, kSectionsHere, Coming("b", 9)).refusal,
-              HasSubstr("node b (h:1) has this name"));
+              HasSubstr("node b (h:1) has the same name"));
   Commit(directory::DownEntry{NodeId(2), Incarnation(1), directory::DownEntry::Why::kLease});
   EXPECT_THAT(Receive(directory, kSectionsHere, Coming("b", 9)).refusal, IsEmpty());
   Commit(directory::AdmitEntry{{"b", Disk(9), "b:9", {}, kUnderstood}});
@@ -95,14 +95,15 @@ TEST_F(Admitting, WhatDoesNotFitIsNamed) {
   Newcomer newcomer = Coming("d", 4);
   newcomer.shards = 8;
   EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal,
-              HasSubstr("8, and the cluster was founded with 16"));
+              HasSubstr("8, but the cluster was bootstrapped with 16"));
   newcomer = Coming("b", 4);
   newcomer.cluster[0] = 7;
-  EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal, HasSubstr("of another cluster"));
+  EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal,
+              HasSubstr("belongs to another cluster"));
   newcomer = Coming("d", 4);
   newcomer.version = FormatVersion(1);
   EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal,
-              HasSubstr("formats up to 1, and the cluster writes 5; upgrade the node"));
+              HasSubstr("formats up to 1, but the cluster writes 6; upgrade the node"));
   Found();  // None of them has said that it is newer.
   EXPECT_THAT(Receive(directory, kSectionsHere, Coming("d", 4)).refusal,
               HasSubstr("upgrade it first"));

@@ -63,10 +63,10 @@ TEST_F(Duties, WhoIsNeededForAMajorityStays) {
 
 TEST_F(Duties, TheLastOneStaysAndNobodyTurnsBack) {
   Commit(directory::DrainEntry{NodeId(1), Duty::kLeaving});
-  EXPECT_THAT(WhyNot(directory, NodeId(1), Duty::kFull), HasSubstr("no way back"));
+  EXPECT_THAT(WhyNot(directory, NodeId(1), Duty::kFull), HasSubstr("cannot be undone"));
   Commit(directory::DrainEntry{NodeId(2), Duty::kLeaving});
-  EXPECT_THAT(WhyNotLeave(3), HasSubstr("node c is the last one"));
-  EXPECT_THAT(WhyNotLeave(9), HasSubstr("no such node"));
+  EXPECT_THAT(WhyNotLeave(3), HasSubstr("node c is the last node"));
+  EXPECT_THAT(WhyNotLeave(9), HasSubstr("unknown node"));
 }
 
 // Each section has keepers of its own, and each needs a majority of them.

@@ -147,11 +147,11 @@ TEST(Founding, NodesThatDoNotFitAreRefusedWithASentenceThatNamesBoth) {
   EXPECT_THAT(node.Heard(other), HasSubstr("cluster.shards"));
   other = CardOf(1);
   other.self.name = "tern-0";
-  EXPECT_THAT(node.Heard(other), HasSubstr("one name"));
+  EXPECT_THAT(node.Heard(other), HasSubstr("the same name"));
   other = CardOf(1);
   other.record = Record{ClusterOf(1), 16, {CardOf(0).self, CardOf(1).self}};
   other.record->founders[0].disk[1] = 1;
-  EXPECT_THAT(node.Heard(other), HasSubstr("had another data directory"));
+  EXPECT_THAT(node.Heard(other), HasSubstr("had a different data directory"));
 }
 
 TEST(Founding, ANodeOutsideTheRecordWaitsToJoin) {

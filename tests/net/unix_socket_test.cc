@@ -102,18 +102,18 @@ TEST_F(UnixSocket, OneOfAnotherProgramThatListensIsLeftAlone) {
   path_.string().copy(address.sun_path, sizeof(address.sun_path) - 1);
   ASSERT_EQ(::bind(other, reinterpret_cast<sockaddr*>(&address), sizeof(address)), 0);
   ASSERT_EQ(::listen(other, 5), 0);
-  EXPECT_NE(Refusal().find("somebody listens there"), std::string::npos) << Refusal();
+  EXPECT_NE(Refusal().find("another process is listening"), std::string::npos) << Refusal();
   EXPECT_EQ(Connect(), 0);
   ::close(other);
 }
 
 TEST_F(UnixSocket, WhatIsNoSocketIsLeftAlone) {
   std::ofstream(path_) << "precious";
-  EXPECT_NE(Refusal().find("no socket is there"), std::string::npos) << Refusal();
+  EXPECT_NE(Refusal().find("exists and is not a socket"), std::string::npos) << Refusal();
   fs::remove(path_);
   std::ofstream(folder_ / "elsewhere") << "precious";
   fs::create_symlink(folder_ / "elsewhere", path_);
-  EXPECT_NE(Refusal().find("no socket is there"), std::string::npos) << Refusal();
+  EXPECT_NE(Refusal().find("exists and is not a socket"), std::string::npos) << Refusal();
   EXPECT_EQ(fs::file_size(folder_ / "elsewhere"), 8U);
 }
 

@@ -43,17 +43,19 @@ TEST_F(DoorkeeperTest, APeerIsWelcomeAndToldItsCredit) {
 TEST_F(DoorkeeperTest, RefusalsNameBothSides) {
   Hello other_cluster = From(NodeNamed("tern-2"));
   other_cluster.from.cluster = "b";
-  EXPECT_EQ(Said(other_cluster), "node tern-1 of cluster a refused tern-2: it is of cluster b");
+  EXPECT_EQ(Said(other_cluster),
+            "node tern-1 of cluster a refused tern-2: it belongs to cluster b");
   EXPECT_EQ(Said(From(NodeNamed("tern-9"))),
-            "node tern-1 of cluster a refused tern-9: it is no member that this node knows of");
+            "node tern-1 of cluster a refused tern-9: it is not a known cluster member");
   EXPECT_EQ(Said(From(NodeNamed("tern-1"))),
-            "node tern-1 of cluster a refused tern-1: that is this node's own name");
+            "node tern-1 of cluster a refused tern-1: it has the same name as this node");
   EXPECT_EQ(Said(From(NodeNamed("tern-2", 3))),
-            "node tern-1 of cluster a refused tern-2: its incarnation 3 is over, it must register "
-            "again");
+            "node tern-1 of cluster a refused tern-2: its incarnation 3 has ended; it must "
+            "register again");
   Hello lost = From(NodeNamed("tern-2"));
   lost.to = "tern-3";
-  EXPECT_EQ(Said(lost), "node tern-1 of cluster a refused tern-2: it meant to reach tern-3");
+  EXPECT_EQ(Said(lost),
+            "node tern-1 of cluster a refused tern-2: it was trying to reach node tern-3");
 }
 
 TEST_F(DoorkeeperTest, VersionsMustMeet) {
@@ -61,8 +63,8 @@ TEST_F(DoorkeeperTest, VersionsMustMeet) {
   hello.version_min = 2;
   hello.version_max = 4;
   EXPECT_EQ(Said(hello),
-            "node tern-1 of cluster a refused tern-2: it speaks link versions 2 to 4, this node 1 "
-            "to 1");
+            "node tern-1 of cluster a refused tern-2: it supports link protocol versions 2 to 4, "
+            "but this node supports 1 to 1");
   hello.version_min = 1;
   EXPECT_EQ(Said(hello), "");
   hello.version_min = hello.version_max = 0;
@@ -88,13 +90,13 @@ TEST_F(DoorkeeperTest, LanesMustBeThere) {
 TEST_F(DoorkeeperTest, ADiskThatWentBackInTimeIsNoticed) {
   EXPECT_EQ(Said(From(NodeNamed("tern-2", 5, 8))), "");
   EXPECT_EQ(Said(From(NodeNamed("tern-2", 5, 7))),
-            "node tern-1 of cluster a refused tern-2: its start 7 is older than one seen before, "
-            "8; its disk went back in time");
+            "node tern-1 of cluster a refused tern-2: its boot number 7 is lower than the "
+            "previously seen 8; its data directory was rolled back");
   Hello copy = From(NodeNamed("tern-2", 5, 8));
   copy.from.boot.nonce = 78;
   EXPECT_EQ(Said(copy),
-            "node tern-1 of cluster a refused tern-2: another process has the same start 8; they "
-            "run on copies of one disk");
+            "node tern-1 of cluster a refused tern-2: another process has the same boot number 8; "
+            "they run on copies of one data directory");
   EXPECT_EQ(Said(From(NodeNamed("tern-2", 6, 9))), "");
   EXPECT_FALSE(door_.StillWelcome(NodeNamed("tern-2", 5, 8)));
   EXPECT_TRUE(door_.StillWelcome(NodeNamed("tern-2", 6, 9)));
@@ -203,7 +205,7 @@ TEST(Hello, ASentenceThatIsNotReadableIsDropped) {
         DecodeAnswer(EncodeAnswer(Refusal{RefusalReason::kCluster, sentence}).bytes());
     return answer ? std::get<Refusal>(*answer).sentence : "not taken";
   };
-  EXPECT_EQ(read("it is of cluster b"), "it is of cluster b");
+  EXPECT_EQ(read("it belongs to cluster b"), "it belongs to cluster b");
   EXPECT_EQ(read("two\nlines"), "");
   EXPECT_EQ(read(std::string(2000, 'x')), "");
 }

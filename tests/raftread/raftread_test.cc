@@ -200,7 +200,7 @@ r1: leader term 1 leader 1 log 1..1 stable 1 commit 1 applied 1
    did: starts 1 store 1
 r2: follower in term 1 under 1
    was sent: Append 1 Heartbeat 1
-r3: nothing is said of its office
+r3: role unknown
    did: applies 1
    was sent: Append 1
 )");

@@ -330,7 +330,7 @@ TEST_F(Tables, StopEarlyWhenTheDeviceIsNearlyFull) {
   batch.SetState({2, 1, {}});
   const Status status = engine_->Commit(std::move(batch));
   EXPECT_EQ(status.kind(), Kind::kFull);
-  EXPECT_NE(status.sentence().find("99 bytes left"), std::string::npos);
+  EXPECT_NE(status.sentence().find("99 bytes free"), std::string::npos);
   EXPECT_EQ(engine_->Flush().kind(), Kind::kFull);
   EXPECT_EQ(engine_->Shards().at(kShard).applied_index, 1u);
   EXPECT_EQ(All(kShard, Table::kQueues).size(), 5u);

@@ -31,7 +31,7 @@ class Leaderless(http.server.HTTPServer):
         def answer(self):
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             self.server.requests += 1
-            status, text = 503, b'{"message": "no node leads the store at this moment"}'
+            status, text = 503, b'{"message": "the session store has no leader (election in progress or quorum lost)"}'
             if self.server.broker and self.server.requests % 2 == 0:
                 behind = http.client.HTTPConnection("127.0.0.1", self.server.broker.admin_port, timeout=30)
                 behind.request(self.command, self.path, body, dict(self.headers))
@@ -103,7 +103,7 @@ class Backup(OwnBrokerTest):
         self.ctl(broker, "--token-file", self.file + ".write", "backup", self.file)
         self.assertEqual(os.stat(self.file).st_mode & 0o777, 0o600)
         os.remove(self.file)
-        for name, why in (("read", "role write"), ("wrong", "not one of admin.token_file")):
+        for name, why in (("read", "write role"), ("wrong", "not in admin.token_file")):
             self.assertIn(why, self.ctl(broker, "--token-file", f"{self.file}.{name}", "backup", self.file, code=1))
             self.assertFalse(os.path.exists(self.file) or os.path.exists(self.file + ".part"))
 
@@ -160,7 +160,7 @@ class Backup(OwnBrokerTest):
 
     def test_a_backup_gives_up_when_no_leader_comes(self):
         with Leaderless(None) as port:
-            self.assertIn("no node leads the store", self.ctl(port, "backup", self.file, code=1))
+            self.assertIn("the session store has no leader", self.ctl(port, "backup", self.file, code=1))
         self.assertGreater(port.requests, 1)
         self.assertEqual(os.listdir(os.path.dirname(self.file)), [])
 
@@ -257,7 +257,7 @@ class Backup(OwnBrokerTest):
             self.assertEqual(self.received(nodes[0], "s", 2), ["s/0", "s/1"])
         small = self.start()
         problems = self.ctl(small, "restore", self.file, code=1)
-        self.assertEqual(problems.count("left out, because the node takes none so large"), 3, problems)
+        self.assertEqual(problems.count("skipped a message that is too large for the node"), 3, problems)
         self.assertEqual(self.received(small, "s", 0), [])
 
     def test_many_sessions_at_once(self):
@@ -275,8 +275,8 @@ class Backup(OwnBrokerTest):
             problems = self.ctl(nodes[1], "import", "-", code=1, stdin="".join(json.dumps(line) + "\n" for line in lines))
             self.assertEqual(problems.splitlines(), [
                 "ternctl: 2 messages did not fit into the queue of c200",
-                "ternctl: left out, because the node takes none so large: a message to t/700",
-                "ternctl: session of c900: the client has connected meanwhile, or has too many subscriptions",
+                "ternctl: skipped a message that is too large for the node, on topic t/700",
+                "ternctl: session of c900: the client connected during the import, or the session exceeds mqtt.max_subscriptions",
                 "ternctl: 4 messages did not fit into the queue of c1199"])
             queued = {}
             for line in self.ctl(nodes[2], "export", "-").splitlines():
@@ -317,14 +317,14 @@ class Backup(OwnBrokerTest):
         with open(self.file, encoding="utf-8") as file:
             lines = file.readlines()
         for changed, reason in (
-                (lines[:-1], "the backup is not whole"),
+                (lines[:-1], "the backup is truncated"),
                 ([lines[0].replace('"ternmq_backup":2', '"ternmq_backup":3'), *lines[1:]],
-                 f"the backup was written by a newer ternctl ({json.loads(lines[0])['program']}); use that one"),
-                ([line.replace("s/1", "s/2") for line in lines], "the backup is damaged"),
-                (lines[:2] + lines[3:], "the backup is damaged"),
-                (["{}\n"], "this is no backup"),
-                (["\x00\x01\n"], "no JSON object"),
-                ([], "not whole")):
+                 f"the backup was written by a newer ternctl ({json.loads(lines[0])['program']}); use that version"),
+                ([line.replace("s/1", "s/2") for line in lines], "the backup is corrupted"),
+                (lines[:2] + lines[3:], "the backup is corrupted"),
+                (["{}\n"], "not a TernMQ backup file"),
+                (["\x00\x01\n"], "not a JSON object"),
+                ([], "is truncated")):
             with open(self.file, "w", encoding="utf-8") as file:
                 file.writelines(changed)
             self.assertIn(reason, self.ctl(broker, "restore", self.file, code=1))
@@ -343,7 +343,7 @@ class Backup(OwnBrokerTest):
         lines[0]["retained"]["topic"] = "other"
         self.ctl(broker, "import", "-", stdin=json.dumps(lines[0]) + "\n")
         self.assertEqual(self.ctl(broker, "retained", "get", "other", "--raw"), "one")
-        self.assertIn("there is no queued here", self.ctl(broker, "import", "-", code=1, stdin='{"queued":{}}\n'))
+        self.assertIn("unexpected queued record", self.ctl(broker, "import", "-", code=1, stdin='{"queued":{}}\n'))
 
 
 if __name__ == "__main__":

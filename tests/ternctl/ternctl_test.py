@@ -49,11 +49,11 @@ class Usage(unittest.TestCase):
 
     def test_a_wrong_word_is_answered_with_the_nearest(self):
         for arguments, sentence in (
-                (("clinets", "list"), "there is no command clinets; did you mean clients?"),
-                (("clients", "lst"), "there is no command lst; did you mean list?"),
-                (("clients", "list", "--ouput", "json"), "there is no option --ouput; did you mean --output?"),
-                (("sessions", "list", "--limits=3"), "there is no option --limits=3; did you mean --limit?"),
-                (("xyzzy",), "there is no command xyzzy")):
+                (("clinets", "list"), "unknown command clinets; did you mean clients?"),
+                (("clients", "lst"), "unknown command lst; did you mean list?"),
+                (("clients", "list", "--ouput", "json"), "unknown option --ouput; did you mean --output?"),
+                (("sessions", "list", "--limits=3"), "unknown option --limits=3; did you mean --limit?"),
+                (("xyzzy",), "unknown command xyzzy")):
             self.assertEqual(ternctl(*arguments), (2, "", f"ternctl: {sentence}\nTry ternctl --help.\n"))
         for arguments in (("clients", "show"), ("clients", "list", "--limit", "many"), ("publish", "t", "--qos", "3"),
                           ("publish", "t", "-m", "a", "-f", "b"), ("trace", "client"), ("clients", "list", "extra")):
@@ -167,7 +167,7 @@ class Config(unittest.TestCase):
 
     def test_a_good_one(self):
         self.write("auth: {allow_anonymous: true}\n")
-        self.assertEqual(ternctl("config", "check", self.file), (0, "the configuration is good\n", ""))
+        self.assertEqual(ternctl("config", "check", self.file), (0, "the configuration is valid\n", ""))
         self.assertEqual(ternctl("--output", "json", "config", "check", self.file),
                          (0, '{"ok":true,"problems":[],"warnings":[]}\n', ""))
 
@@ -182,7 +182,7 @@ class Config(unittest.TestCase):
         self.write("auth: {allow_anonymous: false}\n")
         code, out, err = ternctl("config", "check", self.file)
         self.assertEqual((code, err), (0, ""))
-        self.assertRegex(out, r"^warning: no client can connect: .*\nthe configuration is good\n$")
+        self.assertRegex(out, r"^warning: no client can connect: .*\nthe configuration is valid\n$")
 
     def test_the_files_that_it_names_count(self):
         with open(os.path.join(self.folder.name, "passwd"), "w", encoding="ascii") as file:
@@ -244,11 +244,12 @@ class Passwords(unittest.TestCase):
 
     def test_refusals_change_nothing(self):
         f = self.file
-        self.assertEqual(ternctl("passwd", f, "alice", stdin="one\n"), (1, "", f"ternctl: {f} is not there; --create makes it\n"))
+        self.assertEqual(ternctl("passwd", f, "alice", stdin="one\n"),
+                         (1, "", f"ternctl: {f} does not exist; use --create to create it\n"))
         ternctl("passwd", "-c", f, "alice", stdin="one\n")
         before = self.text()
         refused = [
-            (("-c", f, "bob"), "two\n", f"ternctl: {f} is there already; leave out --create\n"),
+            (("-c", f, "bob"), "two\n", f"ternctl: {f} already exists; omit --create\n"),
             ((f, "bob"), "", "ternctl: no password was given\n"),
             ((f, "bob"), "\n", "ternctl: the password is empty\n"),
             (("-D", f, "bob"), "", f"ternctl: {f} has no user bob\n"),
@@ -258,7 +259,7 @@ class Passwords(unittest.TestCase):
         for name in ("a:b", "", "a\nb", "#a"):
             code, out, err = ternctl("passwd", f, name, stdin="two\n")
             self.assertEqual((code, out), (1, ""))
-            self.assertIn("cannot be a user name", err)
+            self.assertIn("is not a valid user name", err)
         self.assertEqual(self.text(), before)
 
     def test_a_file_that_cannot_be_read_whole_is_left_alone(self):
@@ -267,7 +268,7 @@ class Passwords(unittest.TestCase):
         code, out, err = ternctl("passwd", self.file, "bob", stdin="two\n")
         self.assertEqual((code, out), (1, ""))
         self.assertTrue(err.startswith(f"ternctl: {self.file}:1: "), err)
-        self.assertTrue(err.endswith("; the file was left as it is\n"), err)
+        self.assertTrue(err.endswith("; the file was not changed\n"), err)
         self.assertEqual(self.text(), "carol:plain text\n")
 
     def type_on_a_terminal(self, *lines):
@@ -301,7 +302,7 @@ class Passwords(unittest.TestCase):
     def test_two_different_passwords_are_refused(self):
         shown, code = self.type_on_a_terminal("geheim", "geheimer")
         self.assertEqual(code, 1, shown)
-        self.assertIn("the passwords differ", shown)
+        self.assertIn("the passwords do not match", shown)
         self.assertFalse(os.path.exists(self.file))
 
 
@@ -375,7 +376,8 @@ class Health(OwnBrokerTest):
         endpoint = self.answer_with(b"HTTP/1.1 404 Not Found\r\nContent-Length: 3\r\nConnection: close\r\n\r\nno\n")
         code, _, err = ternctl("--endpoint", endpoint, "health")
         self.assertEqual(code, 1)
-        self.assertEqual(err.splitlines()[0], f"ternctl: {endpoint} is not live: answered 404, which no ternmq does here")
+        self.assertEqual(err.splitlines()[0], f"ternctl: {endpoint} is not live: returned HTTP status 404 and no TernMQ "
+                                              "response; check that --endpoint is the admin port")
 
 
 class AdminCommands(BrokerTest):
@@ -422,19 +424,19 @@ class AdminCommands(BrokerTest):
         self.assertEqual(self.done("subscriptions", "list", "t/#", "--limit", "1").count("\n"), 2)
         self.assertEqual(self.done("subscriptions", "list", "--topic", "u"), "CLIENT  FILTER  QOS  DURABLE\n")
         self.assertEqual(self.done("sessions", "delete", "s"), "deleted the session of s\n")
-        self.assertEqual(self.ctl("sessions", "show", "s"), (1, "", "ternctl: there is no session of s\n"))
+        self.assertEqual(self.ctl("sessions", "show", "s"), (1, "", "ternctl: no session found for client s\n"))
 
     def test_messages(self):
-        self.assertEqual(self.done("publish", "r/a b", "-m", "one", "-r"), "published; nobody has subscribed to it\n")
+        self.assertEqual(self.done("publish", "r/a b", "-m", "one", "-r"), "published; no matching subscribers\n")
         self.assertEqual(self.done("publish", "r/c", "-f", "-", "-r", "--property", "a=b", stdin="two\n"),
-                         "published; nobody has subscribed to it\n")
+                         "published; no matching subscribers\n")
         self.assertEqual(self.done("retained", "list", "r/#"),
                          "TOPIC  QOS  BYTES  EXPIRES_IN_S  PUBLISHER\nr/a b  0    3\nr/c    0    4\n")
         self.assertEqual(self.done("retained", "get", "r/c", "--raw"), "two\n")
         self.assertIn("\npayload           two\\x0a\n", self.done("retained", "get", "r/c"))
         self.assertEqual(self.done("retained", "delete", "r/a b"), "deleted the retained message of r/a b\n")
         self.assertEqual(self.ctl("retained", "get", "r/a b"),
-                         (1, "", "ternctl: there is no retained message under r/a b\n"))
+                         (1, "", "ternctl: no retained message found for topic r/a b\n"))
         self.assertEqual(self.ctl("publish", "a/#", "-m", "x")[0], 1)
 
     def test_a_list_longer_than_a_page(self):
@@ -478,7 +480,7 @@ class AdminAccess(OwnBrokerTest):
             broker = self.start({"admin.token_file": file})
             where = ("--endpoint", f"127.0.0.1:{broker.admin_port}")
             self.assertEqual(ternctl(*where, "clients", "list"),
-                             (1, "", "ternctl: a bearer token of admin.token_file is needed\n"))
+                             (1, "", "ternctl: missing bearer token; send one from admin.token_file\n"))
             self.assertEqual(ternctl(*where, "--token-file", file, "sessions", "list")[0], 0)
             env = {"TERNCTL_ENDPOINT": where[1], "TERNCTL_TOKEN_FILE": file}
             self.assertEqual(ternctl("sessions", "list", env=env)[0], 0)

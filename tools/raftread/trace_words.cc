@@ -92,7 +92,7 @@ bool Passes(const Event& event, const TraceFilter& filter) {
 }
 
 struct Summary {
-  std::string office = "nothing is said of its office";
+  std::string office = "role unknown";
   std::map<std::string, std::uint64_t> deeds;  // how often, by verb
   std::map<std::string, std::uint64_t> got;    // messages that it was sent, by kind
 };

@@ -59,7 +59,7 @@ std::string FirstToken(const std::string& file) {
     if (std::istringstream(line) >> word && word.front() != '#') return word;
   }
   throw std::runtime_error(
-      file + (errno != 0 ? std::string(": ") + std::strerror(errno) : ": there is no token in it"));
+      file + (errno != 0 ? std::string(": ") + std::strerror(errno) : ": contains no token"));
 }
 
 }  // namespace
@@ -105,8 +105,8 @@ Json AdminPort::Ask(const std::string& verb, std::string_view path, const Fields
   if (json.is_object() && json.contains("message")) {
     throw Refusal(status, json["message"].get<std::string>());
   }
-  throw std::runtime_error(endpoint_ + " answered " + std::to_string(status) +
-                           ", which no ternmq does here");
+  throw std::runtime_error(endpoint_ + " returned HTTP status " + std::to_string(status) +
+                           " and no TernMQ response; check that --endpoint is the admin port");
 }
 
 }  // namespace tern::ctl

@@ -194,7 +194,7 @@ class Importer {
   }
 
   void LeaveOut(const Json& message) {
-    problems_ += "ternctl: left out, because the node takes none so large: a message to " +
+    problems_ += "ternctl: skipped a message that is too large for the node, on topic " +
                  Printable(message.value("topic", "")) + "\n";
   }
 
@@ -273,7 +273,7 @@ class Importer {
   // A session with the messages that are too large for the node, together or one of them.
   void SendSmaller(Json session) {
     const Json queued = std::exchange(session["queued"], Json::array());
-    if (queued.empty()) throw std::runtime_error("the node takes no session so large");
+    if (queued.empty()) throw std::runtime_error("the session is too large for the node");
     if (queued.size() == 1) {
       LeaveOut(queued[0]);
       if (!session["goes_on"]) SendSessions(Json::array({session}));
@@ -317,8 +317,8 @@ void DemandEmpty(const AdminPort& port) {
   for (const auto& [path, rows] : {std::pair("/sessions", "sessions"), {"/retained", "topics"}}) {
     if (AskUntilItIsDone(port, "GET", path, {{"limit", "1"}}).at(rows).empty()) continue;
     throw std::runtime_error(
-        "the broker has sessions or retained messages; --replace restores all the same, and what "
-        "the backup has, too, is replaced");
+        "the broker already has sessions or retained messages; use --replace to restore anyway and "
+        "overwrite those found in the backup");
   }
 }
 

@@ -27,7 +27,7 @@ std::chrono::system_clock::time_point ParseTime(const std::string& text) {
   std::tm parts{};
   std::istringstream in(text);
   in >> std::get_time(&parts, kTimeFormat);
-  if (in.fail()) throw std::runtime_error("line 1: the time is none");
+  if (in.fail()) throw std::runtime_error("line 1: invalid timestamp");
   return std::chrono::system_clock::from_time_t(timegm(&parts));
 }
 
@@ -40,11 +40,11 @@ Json ToJson(const BackupCounts& counts) {
 
 std::chrono::system_clock::time_point ReadHead(const Json& line) {
   if (!line.contains("ternmq_backup") || !line["ternmq_backup"].is_number_integer()) {
-    throw std::runtime_error("line 1: this is no backup");
+    throw std::runtime_error("line 1: not a TernMQ backup file");
   }
   if (line["ternmq_backup"].get<int>() > kVersion) {
     throw std::runtime_error("the backup was written by a newer ternctl (" +
-                             line.value("program", "?") + "); use that one");
+                             line.value("program", "?") + "); use that version");
   }
   return ParseTime(line.value("time", ""));
 }
@@ -54,7 +54,7 @@ void CheckEnd(const Json& end, const BackupCounts& counts, const std::string& su
   if (!end.contains("wills")) wanted.erase("wills");  // version 1 has none
   wanted["sha256"] = sum;
   if (end != wanted) {
-    throw std::runtime_error("the backup is damaged: its lines are not what its last line says");
+    throw std::runtime_error("the backup is corrupted: its checksum or record counts do not match");
   }
 }
 
@@ -64,7 +64,7 @@ void CheckEnd(const Json& end, const BackupCounts& counts, const std::string& su
 
 Sha256::Sha256() : context_(EVP_MD_CTX_new(), &EVP_MD_CTX_free) {
   if (context_ == nullptr || EVP_DigestInit_ex(context_.get(), EVP_sha256(), nullptr) != 1) {
-    throw std::runtime_error("there is no SHA-256 on this machine");
+    throw std::runtime_error("OpenSSL does not provide SHA-256");
   }
 }
 
@@ -137,9 +137,10 @@ BackupRead ReadBackup(std::istream& in, bool sealed, const TakeLine& take) {
   for (std::string line; std::getline(in, line);) {
     ++number;
     const std::string place = "line " + std::to_string(number) + ": ";
-    if (ended) throw std::runtime_error(place + "nothing may stand behind the end");
+    if (ended) throw std::runtime_error(place + "unexpected data after the end record");
     Json object = Json::parse(line, nullptr, false);
-    if (!object.is_object()) throw std::runtime_error(place + "this is no JSON object");
+    if (!object.is_object())
+      throw std::runtime_error(place + "not a JSON object; the file may be truncated or corrupted");
     if (sealed && number == 1) {
       read.time = ReadHead(object);
     } else if (object.size() != 1) {
@@ -158,14 +159,15 @@ BackupRead ReadBackup(std::istream& in, bool sealed, const TakeLine& take) {
       } else if (kind == "queued" && read.counts.sessions > 0) {
         ++read.counts.queued;
       } else {
-        throw std::runtime_error(place + "there is no " + kind + " here");
+        throw std::runtime_error(place + "unexpected " + kind + " record");
       }
       take(kind, object[kind]);
     }
     sum.Add(line);
     sum.Add("\n");
   }
-  if (sealed && !ended) throw std::runtime_error("the backup is not whole: its end is missing");
+  if (sealed && !ended)
+    throw std::runtime_error("the backup is truncated: the end record is missing");
   return read;
 }
 

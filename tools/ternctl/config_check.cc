@@ -34,7 +34,7 @@ Answer CheckConfiguration(const std::string& file, const std::vector<std::string
   }
   for (const std::string& problem : loaded.problems) answer.problem += problem + "\n";
   for (const std::string& warning : loaded.warnings) answer.output += "warning: " + warning + "\n";
-  if (loaded.ok()) answer.output += "the configuration is good\n";
+  if (loaded.ok()) answer.output += "the configuration is valid\n";
   return answer;
 }
 

@@ -33,10 +33,11 @@ Check Judge(std::string name, long status, const std::string& body) {
   const auto word = json.is_object() ? json.find(name) : json.end();
   if (!json.is_object() || word == json.end() || !word->is_boolean()) {
     return {std::move(name), false,
-            "answered " + std::to_string(status) + ", which no ternmq does here"};
+            "returned HTTP status " + std::to_string(status) +
+                " and no TernMQ response; check that --endpoint is the admin port"};
   }
   const bool ok = word->get<bool>() && status == 200;
-  return {std::move(name), ok, ok ? "" : json.value("reason", "gives no reason")};
+  return {std::move(name), ok, ok ? "" : json.value("reason", "no reason given")};
 }
 
 Check Ask(const std::string& endpoint, std::string name) {

@@ -31,7 +31,7 @@ using ctl::Answer;
 using ctl::Output;
 
 constexpr const char* kFooter =
-    "\nExit codes: 0 done, 1 refused or failed (the reason is on stderr), 2 usage.\n";
+    "\nExit codes: 0 success, 1 rejected or failed (reason on stderr), 2 usage error.\n";
 
 struct Arguments {
   std::string endpoint = "127.0.0.1:8080";
@@ -67,36 +67,43 @@ Answer Passwd(const Arguments& arguments) {
 void AddPasswd(CLI::App& app, Arguments& arguments) {
   CLI::App* passwd = app.add_subcommand(
       "passwd",
-      "Add a user to a password file (auth.password_file), or give it another password.\n"
-      "The password is the first line of stdin; on a terminal it is asked for.");
-  passwd->add_option("FILE", arguments.password.file, "The password file")->required();
-  passwd->add_option("USER", arguments.password.user, "The user name")->required();
+      "Add a user to a password file (auth.password_file), or change a user's password.\n"
+      "Reads the password from the first line of stdin, or prompts on a terminal.");
+  passwd->add_option("FILE", arguments.password.file, "Password file")->required();
+  passwd->add_option("USER", arguments.password.user, "User name")->required();
   CLI::Option* create = passwd->add_flag("-c,--create", arguments.password.create,
-                                         "Make the file, which must be new");
+                                         "Create the file; fails if it exists");
   passwd->add_flag("-D,--delete", arguments.delete_user, "Delete the user")->excludes(create);
-  passwd
-      ->add_option("--iterations", arguments.password.iterations,
-                   "Rounds that each check of the password takes")
-      ->check(CLI::Range(1U, tern::auth::PasswordHash::kIterationsMax))
+  passwd->add_option("--iterations", arguments.password.iterations, "PBKDF2 iterations")
+      ->check(CLI::Range(1U, tern::auth::PasswordHash::kIterationsMax).description(""))
+      ->type_name("N")
       ->capture_default_str();
   passwd->callback([&] { arguments.command = [&] { return Passwd(arguments); }; });
+}
+
+const char* DescribeGroup(std::string_view name) {
+  if (name == "clients") return "List, inspect and disconnect clients";
+  if (name == "cluster") return "Inspect the cluster; drain, resume and remove nodes";
+  if (name == "sessions") return "List, inspect and delete durable sessions";
+  if (name == "subscriptions") return "List subscriptions";
+  if (name == "retained") return "List, read and delete retained messages";
+  if (name == "config") return "Show, validate and reload the configuration";
+  return "";
 }
 
 // The commands of one subject: "clients".
 CLI::App& Group(CLI::App& app, const char* name) {
   const auto is_it = [name](const CLI::App* command) { return command->get_name() == name; };
   if (const auto there = app.get_subcommands(is_it); !there.empty()) return *there.front();
-  const std::string help =
-      std::string("About ") + name + (std::string(name) == "retained" ? " messages" : "");
-  return *app.add_subcommand(name, help)->require_subcommand(1);
+  return *app.add_subcommand(name, DescribeGroup(name))->require_subcommand(1);
 }
 
 void AddConfig(CLI::App& app, Arguments& arguments) {
   CLI::App& config = Group(app, "config");
-  CLI::App* check = config.add_subcommand(
-      "check", "Say whether ternmq would start with a configuration and the files that it names");
-  check->add_option("FILE", arguments.config_file, "The YAML file");
-  check->add_option("--set", arguments.sets, "Set one key; may be repeated")
+  CLI::App* check =
+      config.add_subcommand("check", "Validate a configuration and the files it references");
+  check->add_option("FILE", arguments.config_file, "YAML configuration file");
+  check->add_option("--set", arguments.sets, "Override one configuration key; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
@@ -105,9 +112,7 @@ void AddConfig(CLI::App& app, Arguments& arguments) {
       return ctl::CheckConfiguration(arguments.config_file, arguments.sets, arguments.output);
     };
   });
-  config
-      .add_subcommand("reload",
-                      "Have the node read its configuration and the files that it names again")
+  config.add_subcommand("reload", "Reload the node's configuration and the files it references")
       ->callback([&] {
         arguments.command = [&] { return ctl::Reload(arguments.port(), arguments.output); };
       });
@@ -117,7 +122,8 @@ void AddParameter(CLI::App& command, const ctl::Parameter& parameter, std::strin
   using enum ctl::Parameter::Kind;
   CLI::Option* option = command.add_option(parameter.name, value, parameter.help);
   if (parameter.kind == kArgument) option->required();
-  if (parameter.kind == kNumber) option->type_name("N")->check(CLI::Range(0U, UINT32_MAX));
+  if (parameter.kind == kNumber)
+    option->type_name("N")->check(CLI::Range(0U, UINT32_MAX).description(""));
 }
 
 void AddAdminCommands(CLI::App& app, Arguments& arguments) {
@@ -138,9 +144,9 @@ void AddAdminCommands(CLI::App& app, Arguments& arguments) {
 }
 
 void AddMessages(CLI::App& app, Arguments& arguments) {
-  CLI::App* get = Group(app, "retained").add_subcommand("get", "The retained message of a topic");
+  CLI::App* get = Group(app, "retained").add_subcommand("get", "Show a topic's retained message");
   get->add_option("TOPIC", arguments.topic, "Topic name")->required();
-  get->add_flag("--raw", arguments.raw, "Write the payload alone, byte by byte");
+  get->add_flag("--raw", arguments.raw, "Write only the raw payload");
   get->callback([&] {
     arguments.command = [&] {
       return ctl::GetRetained(arguments.port(), arguments.topic, arguments.raw, arguments.output);
@@ -150,16 +156,21 @@ void AddMessages(CLI::App& app, Arguments& arguments) {
   ctl::PublishArguments& publish = arguments.publish;
   CLI::App* command = app.add_subcommand("publish", "Publish a message");
   command->add_option("TOPIC", publish.topic, "Topic name")->required();
-  CLI::Option* text = command->add_option("-m,--message", publish.text, "The payload");
-  command->add_option("-f,--file", publish.file, "File with the payload; -: stdin")->excludes(text);
-  command->add_option("-q,--qos", publish.qos, "0, 1 or 2")->check(CLI::Range(0U, 2U));
+  CLI::Option* text = command->add_option("-m,--message", publish.text, "Payload");
+  command->add_option("-f,--file", publish.file, "Read the payload from this file (- for stdin)")
+      ->excludes(text);
+  command->add_option("-q,--qos", publish.qos, "QoS: 0, 1 or 2")
+      ->type_name("QOS")
+      ->check(CLI::Range(0U, 2U).description(""));
   command->add_flag("-r,--retain", publish.retain,
-                    "Keep it for later subscribers; without payload: delete what is kept");
-  command->add_option("--expiry", publish.expiry_s, "Seconds for which it is worth something")
+                    "Retain the message; an empty payload deletes the retained message");
+  command->add_option("--expiry", publish.expiry_s, "Message expiry interval, in seconds")
       ->type_name("SECONDS");
-  command->add_option("--content-type", publish.content_type, "For 5.0 subscribers");
-  command->add_option("--response-topic", publish.response_topic, "For 5.0 subscribers");
-  command->add_option("--property", publish.user_properties, "User property; may be repeated")
+  command->add_option("--content-type", publish.content_type, "Content type (MQTT 5.0)");
+  command->add_option("--response-topic", publish.response_topic, "Response topic (MQTT 5.0)");
+  command
+      ->add_option("--property", publish.user_properties,
+                   "User property (MQTT 5.0); may be repeated")
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
@@ -172,19 +183,22 @@ void AddMessages(CLI::App& app, Arguments& arguments) {
 
 void AddTrace(CLI::App& app, Arguments& arguments) {
   CLI::App* trace = app.add_subcommand(
-      "trace",
-      "Follow what happens to messages: received, matched, queued, sent, acknowledged, dropped");
+      "trace", "Trace messages live: received, matched, queued, sent, acknowledged, dropped");
   trace->require_subcommand(1);
   const auto add = [&](const char* name, const char* help, const char* argument, std::string& of) {
     CLI::App* command = trace->add_subcommand(name, help);
     command->add_option(argument, of)->required();
-    command->add_option("--duration", arguments.trace.duration_s, "Seconds until it ends")
+    command
+        ->add_option("--duration", arguments.trace.duration_s,
+                     "Stop after this many seconds, 1 to 3600")
         ->type_name("SECONDS")
-        ->check(CLI::Range(1U, 3600U))
+        ->check(CLI::Range(1U, 3600U).description(""))
         ->capture_default_str();
-    command->add_option("--events", arguments.trace.events_max, "Events after which it ends")
+    command
+        ->add_option("--events", arguments.trace.events_max,
+                     "Stop after this many events, 1 to 10000")
         ->type_name("N")
-        ->check(CLI::Range(1U, 10'000U))
+        ->check(CLI::Range(1U, 10'000U).description(""))
         ->capture_default_str();
     command->callback([&] {
       arguments.command = [&] {
@@ -192,10 +206,8 @@ void AddTrace(CLI::App& app, Arguments& arguments) {
       };
     });
   };
-  add("client", "Messages that a client publishes, or is to get", "CLIENT",
-      arguments.trace.client_id);
-  add("topic", "Messages to the topics that match a topic filter", "FILTER",
-      arguments.trace.filter);
+  add("client", "Trace messages from and to a client", "CLIENT", arguments.trace.client_id);
+  add("topic", "Trace messages whose topic matches a filter", "FILTER", arguments.trace.filter);
 }
 
 void AddBackup(CLI::App& app, Arguments& arguments) {
@@ -211,25 +223,26 @@ void AddBackup(CLI::App& app, Arguments& arguments) {
     });
     return command;
   };
-  add("backup", "Save all durable sessions, what is queued for them, retained messages and wills",
-      "Where to; there when it is whole", true, &ctl::Backup);
-  add("restore", "Bring a backup into a broker that has no sessions and no retained messages",
-      "A file of backup", true, &ctl::Restore)
-      ->add_flag("--replace", arguments.backup.replace,
-                 "Also where it has some: those that the backup has, too, are replaced");
-  add("export", "Write sessions and retained messages as JSON lines, for other programs",
-      "Where to; -: stdout", false, &ctl::Backup);
-  add("import", "Take JSON lines as export writes them; what is there under the same names goes",
-      "Where from; -: stdin", false, &ctl::Restore);
+  add("backup", "Back up durable sessions, queued messages, retained messages and wills",
+      "Output file; it appears only once the backup is complete", true, &ctl::Backup);
+  add("restore", "Restore a backup into a broker without sessions or retained messages",
+      "Backup file", true, &ctl::Restore)
+      ->add_flag(
+          "--replace", arguments.backup.replace,
+          "Restore into a non-empty broker, overwriting sessions and topics found in the backup");
+  add("export", "Export sessions and retained messages as JSON lines", "Output file (- for stdout)",
+      false, &ctl::Backup);
+  add("import", "Import JSON lines written by export, overwriting matching sessions and topics",
+      "Input file (- for stdin)", false, &ctl::Restore);
 }
 
 void AddCommands(CLI::App& app, Arguments& arguments) {
-  app.add_option("--endpoint", arguments.endpoint, "Admin port of a node")
+  app.add_option("--endpoint", arguments.endpoint, "Admin address of any node")
       ->type_name("HOST:PORT")
       ->envname("TERNCTL_ENDPOINT")
       ->capture_default_str();
   app.add_option("--token-file", arguments.token_file,
-                 "File whose first word is the token for the admin port")
+                 "File whose first word is the admin API token")
       ->type_name("FILE")
       ->envname("TERNCTL_TOKEN_FILE");
   app.add_option_function<std::string>(
@@ -237,7 +250,7 @@ void AddCommands(CLI::App& app, Arguments& arguments) {
          [&](const std::string& format) {
            arguments.output = format == "json" ? Output::kJson : Output::kTable;
          },
-         "table or json (default table)")
+         "Output format: table (default) or json")
       ->type_name("FORMAT")
       ->check([](const std::string& format) {
         return format == "table" || format == "json" ? "" : "expected table or json";
@@ -247,9 +260,8 @@ void AddCommands(CLI::App& app, Arguments& arguments) {
   app.add_subcommand("version", "Print the version")->callback([&] {
     arguments.command = [&] { return Version(arguments.output); };
   });
-  CLI::App* health =
-      app.add_subcommand("health", "Ask a node whether it lives and clients should be sent to it");
-  health->add_flag("--live", arguments.live_only, "Ask only whether it lives");
+  CLI::App* health = app.add_subcommand("health", "Check a node's liveness and readiness");
+  health->add_flag("--live", arguments.live_only, "Check liveness only");
   health->callback([&] {
     arguments.command = [&] {
       return ctl::Health(arguments.endpoint, arguments.live_only, arguments.output);
@@ -261,8 +273,7 @@ void AddCommands(CLI::App& app, Arguments& arguments) {
   AddBackup(app, arguments);
   AddConfig(app, arguments);
   AddPasswd(app, arguments);
-  CLI::App* completion =
-      app.add_subcommand("completion", "Print what a shell needs to complete commands");
+  CLI::App* completion = app.add_subcommand("completion", "Print a shell completion script");
   completion->require_subcommand(1);
   completion->add_subcommand("bash", "For bash: source <(ternctl completion bash)")->callback([&] {
     arguments.command = [] { return Answer{0, std::string(ctl::BashCompletion()), {}}; };
@@ -280,7 +291,7 @@ Answer Complete(const CLI::App& app, const std::vector<std::string>& words) {
 Answer Run(int argc, char** argv) {
   const std::vector<std::string> words(argv + 1, argv + argc);
   Arguments arguments;
-  CLI::App app("Helps to run TernMQ", "ternctl");
+  CLI::App app("Command-line administration tool for TernMQ", "ternctl");
   app.footer(kFooter);
   AddCommands(app, arguments);
   if (!words.empty() && words.front() == "complete") return Complete(app, words);

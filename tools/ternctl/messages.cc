@@ -48,14 +48,14 @@ Answer Publish(const AdminPort& port, const PublishArguments& arguments, Output 
   const Json answer = port.Ask("POST", "/publish", {}, body);
   if (output == Output::kJson) return {0, answer.dump() + "\n", {}};
   const bool matched = answer.value("matched", false);
-  return {0, matched ? "published\n" : "published; nobody has subscribed to it\n", {}};
+  return {0, matched ? "published\n" : "published; no matching subscribers\n", {}};
 }
 
 Answer GetRetained(const AdminPort& port, const std::string& topic, bool raw, Output output) {
   Json answer = port.Ask("GET", "/retained/{topic}", {{"topic", topic}});
   if (output == Output::kJson && !raw) return {0, answer.dump() + "\n", {}};
   const auto payload = auth::DecodeBase64(answer.value("payload", ""));
-  if (!payload) throw std::runtime_error("the node has sent a payload that is none");
+  if (!payload) throw std::runtime_error("the node returned a payload that is not valid base64");
   const std::string bytes(payload->begin(), payload->end());
   if (raw) return {0, bytes, {}};
   answer["payload"] = bytes;

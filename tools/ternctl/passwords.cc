@@ -37,7 +37,7 @@ std::string ErrnoText(int error) {
 // Fills `bytes` or throws; a predictable salt would be worse than none written.
 void FillRandom(std::span<std::uint8_t> bytes) {
   if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1) {
-    throw std::runtime_error("the system gives no random numbers");
+    throw std::runtime_error("cannot generate a random salt");
   }
 }
 
@@ -70,7 +70,7 @@ Lines ReadLines(const std::string& file) {
     const auth::LineProblem& first = parsed.problems.front();
     return {{},
             file + ':' + std::to_string(first.line) + ": " + first.sentence +
-                "; the file was left as it is"};
+                "; the file was not changed"};
   }
   Lines result;
   std::istringstream stream(text.str());
@@ -109,7 +109,7 @@ std::optional<std::string> Replace(const std::string& link, const std::vector<st
       realpath(link.c_str(), resolved.data()) == nullptr ? link : resolved.data();
   std::string temporary = file + ".XXXXXX";
   const int fd = mkstemp(temporary.data());
-  if (fd < 0) return "no file can be made beside " + file + ": " + ErrnoText(errno);
+  if (fd < 0) return "cannot create a temporary file next to " + file + ": " + ErrnoText(errno);
   std::string text;
   for (const std::string& line : lines) text += line + '\n';
   const bool good =
@@ -129,15 +129,15 @@ std::optional<std::string> WrongName(std::string_view user) {
     return std::nullopt;
   }
   return "\"" + std::string(user) +
-         "\" cannot be a user name: no name is empty, begins with # or "
-         "contains a colon, a line end or a control character";
+         "\" is not a valid user name: it must not be empty, begin with #, or contain a colon or a "
+         "control character";
 }
 
 Lines Begin(const PasswordChange& change) {
   const bool there = access(change.file.c_str(), F_OK) == 0;
-  if (change.create && there) return {{}, change.file + " is there already; leave out --create"};
+  if (change.create && there) return {{}, change.file + " already exists; omit --create"};
   if (change.create) return {};
-  if (!there) return {{}, change.file + " is not there; --create makes it"};
+  if (!there) return {{}, change.file + " does not exist; use --create to create it"};
   return ReadLines(change.file);
 }
 
@@ -208,7 +208,8 @@ Answer DeleteUser(const PasswordChange& change) {
 std::string ReadPassword() {
   if (isatty(STDIN_FILENO) == 0) return ReadLine();
   std::string password = AskHidden("Password: ");
-  if (AskHidden("Again: ") != password) throw std::runtime_error("the passwords differ");
+  if (AskHidden("Repeat password: ") != password)
+    throw std::runtime_error("the passwords do not match");
   return password;
 }
 

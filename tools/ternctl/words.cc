@@ -98,7 +98,7 @@ std::string WrongWord(const CLI::App& app, std::span<const std::string> words) {
     AddCommands(*place.app, known);
   }
   std::string sentence =
-      std::string("there is no ") + (option ? "option " : "command ") + place.unknown;
+      std::string("unknown ") + (option ? "option " : "command ") + place.unknown;
   if (const auto nearest = config::NearestKey(place.unknown, known)) {
     sentence += "; did you mean " + *nearest + "?";
   }

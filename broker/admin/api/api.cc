@@ -62,7 +62,7 @@ Outcome WrongMethod(const std::vector<std::string>& allowed, std::string& header
     if (verb == "GET") verbs += ", HEAD";
   }
   header = "Allow: " + verbs + "\r\n";
-  return {Kind::kWrongMethod, "this path takes " + verbs};
+  return {Kind::kWrongMethod, "method not allowed; this path accepts " + verbs};
 }
 
 }  // namespace
@@ -132,7 +132,7 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
   if (found.call == nullptr) {
     HttpAnswer answer = Refusal(
         found.allowed.empty()
-            ? Outcome(Kind::kNotFound, "there is no such path; /api/v1/openapi.json has all")
+            ? Outcome(Kind::kNotFound, "unknown path; see /api/v1/openapi.json for the list")
             : WrongMethod(found.allowed, header));
     answer.headers += header;
     return answer;
@@ -144,7 +144,7 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
   Outcome outcome;
   const bool forbidden = found.call->NeedsWriteRole() && caller.role != AdminRole::kWrite;
   if (forbidden) {
-    outcome = {Kind::kForbidden, "the token may read only; this needs the role write"};
+    outcome = {Kind::kForbidden, "the token is read-only; this call requires the write role"};
   } else {
     outcome = Run(found, request, answer.body, summary);
   }
@@ -157,15 +157,16 @@ Outcome Api::Identify(const HttpRequest& request, AdminTokens::Owner& caller) co
   if (tokens_ == nullptr) {
     caller = {"local", AdminRole::kWrite};
     if (IsThisMachine(request.host)) return {};
-    return {Kind::kForbidden,
-            "without admin.token_file only requests for 127.0.0.1 or localhost are answered"};
+    return {
+        Kind::kForbidden,
+        "admin.token_file is not set, so only requests for 127.0.0.1 or localhost are accepted"};
   }
   const std::string_view token = ParseBearerToken(request.authorization);
   const AdminTokens::Owner* known = token.empty() ? nullptr : tokens_->Find(token);
   if (known == nullptr) {
     return {Kind::kUnauthenticated, request.authorization.empty()
-                                        ? "a bearer token of admin.token_file is needed"
-                                        : "the token is not one of admin.token_file"};
+                                        ? "missing bearer token; send one from admin.token_file"
+                                        : "invalid token: it is not in admin.token_file"};
   }
   caller = *known;
   return {};
@@ -174,9 +175,11 @@ Outcome Api::Identify(const HttpRequest& request, AdminTokens::Owner& caller) co
 Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request, std::string& json,
                  std::string& summary) {
   const Turn turn(*this);
-  if (!turn.taken()) return {Kind::kUnavailable, "too many calls at once, or the broker stops"};
+  if (!turn.taken())
+    return {Kind::kUnavailable,
+            "too many concurrent calls, or the broker is shutting down; retry later"};
   if (found.call->verb == "POST" && !IsJson(request.content_type)) {
-    return {Kind::kInvalid, "the header Content-Type must say application/json"};
+    return {Kind::kInvalid, "Content-Type must be application/json"};
   }
   std::string body;
   if (Outcome read = request.read_body(found.call->body_bytes_max, body); !read.done()) return read;

@@ -141,7 +141,7 @@ class Writer {
     operation["responses"]["200"]["description"] = "Done.";
     operation["responses"]["default"] =
         Content(*method.file()->FindMessageTypeByName(std::string(kProblem)));
-    operation["responses"]["default"]["description"] = "Refused or failed.";
+    operation["responses"]["default"]["description"] = "The request was rejected or failed.";
     return operation;
   }
 

@@ -27,7 +27,7 @@ Outcome UnknownField(const std::string& name, const Message& request) {
   std::vector<std::string> known;
   const google::protobuf::Descriptor& type = *request.GetDescriptor();
   for (int i = 0; i < type.field_count(); ++i) known.push_back(type.field(i)->name());
-  std::string sentence = "there is no parameter " + name;
+  std::string sentence = "unknown parameter " + name;
   if (const auto nearest = config::NearestKey(name, known)) {
     sentence += "; did you mean " + *nearest + "?";
   }
@@ -40,7 +40,7 @@ Outcome SetField(const std::string& name, const std::string& value, Message& req
   const google::protobuf::Reflection& set = *request.GetReflection();
   switch (field->cpp_type()) {
     case FieldDescriptor::CPPTYPE_STRING:
-      if (!mqtt::ValidUtf8(value)) return {Kind::kInvalid, name + ": this is not UTF-8"};
+      if (!mqtt::ValidUtf8(value)) return {Kind::kInvalid, name + ": not valid UTF-8"};
       set.SetString(&request, field, value);
       return {};
     case FieldDescriptor::CPPTYPE_UINT32: {
@@ -69,19 +69,20 @@ Outcome SetField(const std::string& name, const std::string& value, Message& req
 Outcome ReadRequest(const CallTable::Found& found, std::string_view query, const std::string& body,
                     Message& request) {
   if (found.call->verb == "POST") {
-    if (!query.empty()) return {Kind::kInvalid, "parameters belong into the body, as JSON"};
-    if (!mqtt::ValidUtf8(body)) return {Kind::kInvalid, "the body is not UTF-8"};
+    if (!query.empty())
+      return {Kind::kInvalid, "send parameters as JSON in the body, not in the query string"};
+    if (!mqtt::ValidUtf8(body)) return {Kind::kInvalid, "the body is not valid UTF-8"};
     if (!body.empty()) {
       const auto status = google::protobuf::util::JsonStringToMessage(body, &request);
       if (!status.ok()) {
-        return {Kind::kInvalid,
-                "the body is not the JSON that is expected: " + std::string(status.message())};
+        return {Kind::kInvalid, "invalid JSON body: " + std::string(status.message())};
       }
     }
   } else {
-    if (!body.empty()) return {Kind::kInvalid, "parameters belong into the query, not into a body"};
+    if (!body.empty())
+      return {Kind::kInvalid, "send parameters in the query string, not in a body"};
     const auto fields = ParseQuery(query);
-    if (!fields) return {Kind::kInvalid, "the query is badly encoded"};
+    if (!fields) return {Kind::kInvalid, "the query string has invalid percent-encoding"};
     for (const auto& [name, value] : *fields) {
       if (Outcome set = SetField(name, value, request); !set.done()) return set;
     }
@@ -124,7 +125,7 @@ Outcome WriteJson(const Message& message, std::string& json) {
   options.preserve_proto_field_names = true;
   const auto status = google::protobuf::util::MessageToJsonString(message, &json, options);
   if (status.ok()) return {};
-  return {Kind::kInternal, "the answer cannot be written: " + std::string(status.message())};
+  return {Kind::kInternal, "cannot serialize the response: " + std::string(status.message())};
 }
 
 }  // namespace tern::admin

@@ -23,7 +23,8 @@ namespace tern::admin {
 inline constexpr auto kPatience = std::chrono::seconds(5);
 
 [[nodiscard]] inline Outcome TooSlow() {
-  return {Outcome::Kind::kTimeout, "the broker is too busy to answer within 5 seconds"};
+  return {Outcome::Kind::kTimeout,
+          "the broker did not respond within 5 seconds; it is overloaded or has lost quorum"};
 }
 
 // `begin` is given the promise on the loop and keeps it, in this turn or in a later one.

@@ -100,7 +100,8 @@ Outcome List(NodeCalls& node, const v1::ListClientsRequest& request,
   const bool begins = request.cursor().empty();
   auto reactor = begins ? 0 : reader.Get<std::uint32_t>();
   auto from = begins ? 0 : reader.Get<std::uint32_t>();
-  if (!place || !reader.Complete()) return {Kind::kInvalid, "cursor: this is none"};
+  if (!place || !reader.Complete())
+    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
 
   Page page(request.limit());
   std::vector<ClientFacts> clients;
@@ -163,7 +164,7 @@ Outcome Get(NodeCalls& node, const v1::GetClientRequest& request, v1::Client& an
 
 Outcome KickClient(NodeCalls& node, const std::string& client_id) {
   return WithClient(node, client_id, [](session::Client& client) {
-    client.Close(mqtt::Reason::kAdministrativeAction, "an administrator ended the connection",
+    client.Close(mqtt::Reason::kAdministrativeAction, "disconnected by an administrator",
                  net::CloseCause::kRequested);
     return true;
   });

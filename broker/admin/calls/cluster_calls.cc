@@ -34,7 +34,7 @@ std::vector<v1::Member> ReadMembers(const life::Member& self) {
 
 Outcome Alone() {
   return {Outcome::Kind::kConflict,
-          "this node runs alone: its disk was made without cluster.seeds"};
+          "this node is standalone: it was started without cluster.seeds"};
 }
 
 Outcome List(NodeCalls& node, v1::ListMembersResponse& answer) {

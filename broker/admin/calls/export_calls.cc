@@ -90,12 +90,13 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
       return Begin(leader, client_id);
     });
     if (!begun) return TooSlow();
-    if (!*begun) return {Kind::kNotFound, "there is no session of " + request.client_id()};
+    if (!*begun) return {Kind::kNotFound, "no session found for client " + request.client_id()};
     answer.mutable_session()->Swap(&(*begun)->session);
     place = (*begun)->place;
   } else {
     place = ParseQueuePlace(request.cursor(), store.leaders().shards());
-    if (!place) return {Kind::kInvalid, "cursor: this is none"};
+    if (!place)
+      return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   }
   std::size_t bytes = 0;
   while (place->next <= place->last && bytes < kExportBytes) {
@@ -103,7 +104,7 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
       ReadQueue(store, place, std::move(promise));
     });
     if (!slice) return TooSlow();
-    if (!slice->readable) return {Kind::kInternal, "queued messages cannot be read"};
+    if (!slice->readable) return {Kind::kInternal, "cannot read the queued messages from disk"};
     for (v1::StoredMessage& message : slice->messages) {
       bytes += message.ByteSizeLong();
       answer.add_queued()->Swap(&message);
@@ -133,7 +134,8 @@ MessageSlice ReadMessages(const StoreClient::RetainedPage& page) {
 Outcome ExportRetained(NodeCalls& node, const v1::ExportRetainedRequest& request,
                        v1::ExportRetainedResponse& answer) {
   const auto place = ParseCursor(request.cursor());
-  if (!place) return {Kind::kInvalid, "cursor: this is none"};
+  if (!place)
+    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   std::optional<std::string> from(AsText(*place));
   const auto count = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(
       kExportSliceBytes / node.settings().max_packet_size, 1, kExportSliceMessages));

@@ -43,12 +43,11 @@ Outcome ReadSubscriptions(const v1::StoredSession& session, StoreClient::Import&
 }
 
 Outcome TooLarge() {
-  return {Kind::kTooLarge, "a message is larger than mqtt.max_packet_size here"};
+  return {Kind::kTooLarge, "a message exceeds this broker's mqtt.max_packet_size"};
 }
 
 Outcome LedElsewhere() {
-  return {Kind::kUnavailable,
-          "another node has begun to lead the store; begin these sessions anew"};
+  return {Kind::kUnavailable, "the store leader changed; import these sessions again"};
 }
 
 Outcome ReadQueued(const v1::StoredMessage& message, const config::Mqtt& settings,
@@ -76,8 +75,7 @@ Outcome ReadImport(const v1::SessionImport& request, const config::Mqtt& setting
   if (session.client_id().empty() || session.client_id().size() > mqtt::kMaxStringSize) {
     return Problem("client_id: expected 1 to 65535 bytes");
   }
-  if (session.session_expiry_s() == 0)
-    return Problem("session_expiry_s: such a session ends at once");
+  if (session.session_expiry_s() == 0) return Problem("session_expiry_s: must be greater than 0");
   import.claim.client_id = SharedText(session.client_id());
   import.claim.user_name = session.user_name();
   import.claim.expiry_s = session.session_expiry_s();
@@ -158,7 +156,7 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
 Outcome ImportRetained(NodeCalls& node, const v1::ImportRetainedRequest& request) {
   for (const v1::StoredMessage& message : request.messages()) {
     if (const std::string problem = ProblemOf(message); !problem.empty()) return Problem(problem);
-    if (message.payload().empty()) return Problem("payload: without one a message deletes");
+    if (message.payload().empty()) return Problem("payload: a retained message must not be empty");
     if (!FitsIntoPacket(ViewOf(message), node.settings())) return TooLarge();
   }
   std::vector<mqtt::MessageView> some;
@@ -182,7 +180,9 @@ Outcome OutcomeOf(StoreClient::Imported imported) {
     case StoreClient::Imported::kDone:
       return {};
     case StoreClient::Imported::kRefused:
-      return {Kind::kConflict, "the client has connected meanwhile, or has too many subscriptions"};
+      return {
+          Kind::kConflict,
+          "the client connected during the import, or the session exceeds mqtt.max_subscriptions"};
     case StoreClient::Imported::kNotHere:
       break;
   }
@@ -205,21 +205,20 @@ std::vector<Outcome> ImportSessions(NodeCalls& node, std::vector<StoreClient::Im
   };
   const std::size_t count = imports.size();
   if (count == 0) return {};
-  auto outcomes = Await<std::vector<Outcome>>(
-      node.client().loop(),
-      [&client = node.client(), count, imports = std::move(imports)](auto answer) mutable {
-        const auto batch =
-            std::make_shared<Batch>(Batch{std::move(answer), std::vector<Outcome>(count), count});
-        for (std::size_t i = 0; i < count; ++i) {
-          const bool begun = client.ImportSession(std::move(imports[i]),
-                                                  [batch, i](StoreClient::Imported imported) {
-                                                    batch->Finish(i, OutcomeOf(imported));
-                                                  });
-          if (!begun) {
-            batch->Finish(i, {Kind::kUnavailable, "too many sessions are being changed"});
-          }
-        }
-      });
+  auto outcomes = Await<std::vector<Outcome>>(node.client().loop(), [&client = node.client(), count,
+                                                                     imports = std::move(imports)](
+                                                                        auto answer) mutable {
+    const auto batch =
+        std::make_shared<Batch>(Batch{std::move(answer), std::vector<Outcome>(count), count});
+    for (std::size_t i = 0; i < count; ++i) {
+      const bool begun = client.ImportSession(
+          std::move(imports[i]),
+          [batch, i](StoreClient::Imported imported) { batch->Finish(i, OutcomeOf(imported)); });
+      if (!begun) {
+        batch->Finish(i, {Kind::kUnavailable, "too many session changes in progress; retry later"});
+      }
+    }
+  });
   return outcomes ? *std::move(outcomes) : std::vector<Outcome>(count, TooSlow());
 }
 

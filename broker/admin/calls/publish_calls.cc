@@ -16,20 +16,22 @@ namespace v1 = ternmq::admin::v1;
 using Kind = Outcome::Kind;
 
 const char* StringRule(const std::string& text) {
-  if (text.size() > mqtt::kMaxStringSize) return "a string has at most 65535 bytes";
-  return mqtt::ValidUtf8String(text) ? nullptr : "a string is UTF-8 without U+0000";
+  if (text.size() > mqtt::kMaxStringSize) return "must not exceed 65535 bytes";
+  return mqtt::ValidUtf8String(text) ? nullptr : "must be valid UTF-8 without U+0000";
 }
 
 // The sentence for the first field that no PUBLISH could have.
 std::string Problem(const v1::PublishRequest& request, const config::Mqtt& settings) {
   if (const char* rule = mqtt::TopicNameRule(request.topic())) return std::string("topic: ") + rule;
-  if (request.topic().starts_with('$')) return "topic: what begins with $ is the broker's own";
+  if (request.topic().starts_with('$'))
+    return "topic: topics that begin with $ are reserved for the broker";
   if (mqtt::LevelCount(request.topic()) > settings.max_topic_levels) {
     return "topic: more levels than mqtt.max_topic_levels";
   }
   if (request.qos() > 2) return "qos: expected 0, 1 or 2";
   if (request.qos() > settings.max_qos) return "qos: above mqtt.max_qos";
-  if (request.retain() && !settings.retain_available) return "retain: mqtt.retain_available is off";
+  if (request.retain() && !settings.retain_available)
+    return "retain: disabled by mqtt.retain_available";
   if (const char* rule = StringRule(request.content_type())) {
     return std::string("content_type: ") + rule;
   }
@@ -86,7 +88,7 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
     return {Kind::kTooLarge, "the message is larger than mqtt.max_packet_size"};
   }
   if (request.qos() != 0 && node.disk_full()) {
-    return {Kind::kUnavailable, "the broker has no room to store the message"};
+    return {Kind::kUnavailable, "cannot store the message: the disk is full"};
   }
   const bool large = payload.size() > mqtt::kInlinePayloadMax;
   session::MessageRef message(view, large ? SharedBytes::Copy(view.payload) : SharedBytes());
@@ -103,7 +105,7 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
   if (!published) return TooSlow();
   if (mqtt::IsError(published->reason)) {
     return {Kind::kUnavailable,
-            "the broker refuses: " + std::string(mqtt::Name(published->reason))};
+            "the broker rejected the request: " + std::string(mqtt::Name(published->reason))};
   }
   answer.set_matched(published->matched);
   return {};

@@ -55,10 +55,11 @@ Outcome List(NodeCalls& node, const v1::ListRetainedRequest& request,
     return {Kind::kInvalid, std::string("filter: ") + rule};
   }
   if (mqtt::IsShared(filter)) {
-    return {Kind::kInvalid, "filter: shared subscriptions get no retained messages"};
+    return {Kind::kInvalid, "filter: a shared subscription filter cannot match retained messages"};
   }
   const auto place = ParseCursor(request.cursor());
-  if (!place) return {Kind::kInvalid, "cursor: this is none"};
+  if (!place)
+    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   std::optional<std::string> from = AsString(*place);
 
   Page page(request.limit());
@@ -107,7 +108,7 @@ Found ReadValue(const StoreClient::RetainedPage& page) {
 }
 
 Outcome NoMessage(const std::string& topic) {
-  return {Kind::kNotFound, "there is no retained message under " + topic};
+  return {Kind::kNotFound, "no retained message found for topic " + topic};
 }
 
 // A topic name is a filter that matches this topic alone.
@@ -118,8 +119,9 @@ Outcome Get(NodeCalls& node, const std::string& topic, v1::RetainedMessage& answ
   if (!found->there) return NoMessage(topic);
   answer.Swap(&found->shown);
   if (found->payload.size() > kPayloadBytesMax) {
-    return {Kind::kTooLarge, "the payload has " + std::to_string(found->payload.size()) +
-                                 " bytes; subscribe to see it"};
+    return {Kind::kTooLarge,
+            "the payload has " + std::to_string(found->payload.size()) +
+                " bytes, too many for the admin API; subscribe to the topic to read it"};
   }
   if (found->payload) answer.set_payload(AsString(found->payload.bytes()));
   return {};
@@ -173,7 +175,8 @@ Outcome SetRetained(NodeCalls& node, std::span<const mqtt::MessageView> messages
       });
   if (!reason) return TooSlow();
   if (!mqtt::IsError(*reason)) return {};
-  return {Kind::kUnavailable, "the broker refuses: " + std::string(mqtt::Name(*reason))};
+  return {Kind::kUnavailable,
+          "the broker rejected the request: " + std::string(mqtt::Name(*reason))};
 }
 
 void AddRetainedCalls(NodeCalls& node, CallTable& table) {

@@ -39,7 +39,8 @@ void Show(const replica::StoreLeaders& leader, std::uint32_t shard,
 Outcome List(NodeCalls& node, const v1::ListSessionsRequest& request,
              v1::ListSessionsResponse& answer) {
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
-  if (!place) return {Kind::kInvalid, "cursor: this is none"};
+  if (!place)
+    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   const replica::StoreLeaders& leader = node.store().leaders();
   Page page(request.limit());
   while (place->shard < leader.shards()) {
@@ -71,7 +72,7 @@ Outcome Get(NodeCalls& node, const std::string& client_id, v1::Session& answer) 
     return found;
   });
   if (!session) return TooSlow();
-  if (!*session) return {Kind::kNotFound, "there is no session of " + client_id};
+  if (!*session) return {Kind::kNotFound, "no session found for client " + client_id};
   answer = **session;
   return {};
 }
@@ -90,9 +91,10 @@ Outcome Delete(NodeCalls& node, const std::string& client_id) {
         if (!begun) reply->set_value(std::nullopt);
       });
   if (!ended) return TooSlow();
-  if (!*ended) return {Kind::kUnavailable, "too many sessions are being deleted"};
+  if (!*ended) return {Kind::kUnavailable, "too many session deletions in progress; retry later"};
   if (**ended) return {};
-  return {Kind::kConflict, client_id + " has connected again meanwhile; its session may be new"};
+  return {Kind::kConflict,
+          client_id + " reconnected during the deletion and may have a new session"};
 }
 
 }  // namespace

@@ -24,7 +24,7 @@ std::string ProblemOf(const ternmq::admin::v1::StoredMessage& message) {
   if (const char* rule = mqtt::TopicNameRule(message.topic())) return std::string("topic: ") + rule;
   if (message.qos() > 2) return "qos: expected 0, 1 or 2";
   if (!mqtt::DecodeForwarded(AsBytes(message.properties()))) {
-    return "properties: not those of an MQTT 5.0 message";
+    return "properties: not valid MQTT 5.0 PUBLISH properties";
   }
   return {};
 }

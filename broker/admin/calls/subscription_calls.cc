@@ -160,7 +160,8 @@ class Lister {
 
   Outcome List(v1::ListSubscriptionsResponse& answer) {
     const auto parsed = ParsePlace(request_.cursor());
-    if (!parsed) return {Kind::kInvalid, "cursor: this is none"};
+    if (!parsed)
+      return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
     Place place = *parsed;
     const bool only = !request_.client_id().empty();
     if (only && request_.cursor().empty()) {

@@ -69,11 +69,12 @@ bool AllHaveHeard(NodeCalls& node) {
 
 Outcome Start(NodeCalls& node, const v1::StartTraceRequest& request, v1::Trace& answer) {
   if (request.client_id().empty() && request.filter().empty()) {
-    return {Kind::kInvalid, "a client_id or a filter says whose messages are meant"};
+    return {Kind::kInvalid, "client_id or filter is required"};
   }
   if (!request.filter().empty()) {
     const char* rule = mqtt::TopicFilterRule(request.filter());
-    if (rule == nullptr && mqtt::IsShared(request.filter())) rule = "messages have no share name";
+    if (rule == nullptr && mqtt::IsShared(request.filter()))
+      rule = "must not be a shared subscription filter";
     if (rule != nullptr) return {Kind::kInvalid, std::string("filter: ") + rule};
   }
   const std::uint32_t duration_s =
@@ -89,7 +90,8 @@ Outcome Start(NodeCalls& node, const v1::StartTraceRequest& request, v1::Trace& 
       });
   if (!number) return TooSlow();
   if (*number == 0) {
-    return {Kind::kConflict, "there are 4 traces already; they end by themselves or by StopTrace"};
+    return {Kind::kConflict,
+            "4 traces are already running, which is the limit; stop one or wait for it to end"};
   }
   if (!AllHaveHeard(node)) return TooSlow();
   answer.set_trace_id(std::to_string(*number));
@@ -101,7 +103,7 @@ Outcome Start(NodeCalls& node, const v1::StartTraceRequest& request, v1::Trace& 
 }
 
 Outcome NoTrace(const std::string& trace_id) {
-  return {Kind::kNotFound, "there is no trace " + trace_id};
+  return {Kind::kNotFound, "unknown trace " + trace_id};
 }
 
 // 0: this is none.

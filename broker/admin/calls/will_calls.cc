@@ -42,7 +42,8 @@ std::optional<v1::StoredWill> Show(const replica::StoreLeaders& leader, std::uin
 Outcome Export(NodeCalls& node, const v1::ExportWillsRequest& request,
                v1::ExportWillsResponse& answer) {
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
-  if (!place) return {Kind::kInvalid, "cursor: this is none"};
+  if (!place)
+    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   const replica::StoreLeaders& leader = node.store().leaders();
   std::size_t bytes = 0;
   while (place->shard < leader.shards() && bytes < kExportBytes) {

@@ -32,8 +32,9 @@ Outcome RunWhereItIs(Nodes& nodes, std::string_view method, const Request& reque
     if (errand.outcome.kind() != Kind::kNotFound) without = &errand;
   }
   if (without == nullptr) return errands.front().outcome;
-  return {without->outcome.kind(), "no other node has " + request.client_id() + ", but " +
-                                       without->node + " may: " + without->outcome.sentence()};
+  return {without->outcome.kind(), "client " + request.client_id() + " was not found, but node " +
+                                       without->node +
+                                       " could not be queried: " + without->outcome.sentence()};
 }
 
 template <typename Request, typename Answer>

@@ -23,7 +23,8 @@ void AddClusterWideLists(Nodes& nodes, CallTable& table);
 void AddClusterWideTraces(Nodes& nodes, CallTable& table);
 
 [[nodiscard]] inline Outcome NobodyLeads() {
-  return {Outcome::Kind::kUnavailable, "no node leads the store at this moment"};
+  return {Outcome::Kind::kUnavailable,
+          "the session store has no leader (election in progress or quorum lost); retry later"};
 }
 
 }  // namespace tern::admin

@@ -73,7 +73,8 @@ template <typename Request, typename Answer>
 Outcome ListParts(Nodes& nodes, std::string_view method, Request request,
                   const std::vector<Part>& parts, Answer& answer) {
   auto place = ParsePlace(request.cursor());
-  if (!place) return {Kind::kInvalid, "cursor: this is none"};
+  if (!place)
+    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   auto part = std::ranges::lower_bound(parts, place->key, {}, &Part::key);
   // The node whose turn it was has gone, and its clients with it.
   if (part != parts.end() && part->key != place->key) place->cursor.clear();

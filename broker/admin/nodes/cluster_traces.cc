@@ -54,7 +54,7 @@ TraceName ParseName(const std::string& text) {
 }
 
 Outcome NoTrace(const std::string& trace_id) {
-  return {Kind::kNotFound, "there is no trace " + trace_id};
+  return {Kind::kNotFound, "unknown trace " + trace_id};
 }
 
 // ---- Start and stop ---------------------------------------------------------------------------
@@ -157,7 +157,8 @@ Outcome Read(Nodes& nodes, const v1::ReadTraceRequest& request, v1::ReadTraceRes
   const TraceName name = ParseName(request.trace_id());
   if (name.traces.empty()) return NoTrace(request.trace_id());
   auto places = ParsePlaces(request.cursor(), name.traces.size());
-  if (!places) return {Kind::kInvalid, "cursor: this is none"};
+  if (!places)
+    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
 
   const std::int64_t began_us = NowUs();
   std::vector<Reading> readings;

@@ -42,24 +42,25 @@ std::vector<std::uint8_t> RunErrand(const CallTable& table, std::span<const std:
   const std::string_view method = reader.GetText();
   const Call* call = reader.ok() ? table.FindMethod(method) : nullptr;
   if (call == nullptr) {
-    return Encode({Kind::kUnavailable, "the node does not know what it was asked; is it older?"},
-                  {});
+    return Encode(
+        {Kind::kUnavailable, "the node does not support this call; it may run an older version"},
+        {});
   }
   const std::unique_ptr<Message> request = New(*call->method->input_type());
   const std::unique_ptr<Message> answer = New(*call->method->output_type());
   const auto rest = errand.last(reader.left());
   if (!request->ParseFromArray(rest.data(), static_cast<int>(rest.size()))) {
-    return Encode({Kind::kInternal, "the node could not read what it was asked"}, {});
+    return Encode({Kind::kInternal, "the node could not decode the forwarded call"}, {});
   }
   const Outcome outcome = call->run(*request, *answer);
   std::vector<std::uint8_t> reply =
       Encode(outcome, outcome.done() ? answer->SerializeAsString() : std::string());
   if (reply.size() <= bytes_max) return reply;
-  return Encode({Kind::kTooLarge, "the answer is too long to be sent between nodes"}, {});
+  return Encode({Kind::kTooLarge, "the response is too large to forward between nodes"}, {});
 }
 
 Outcome ReadReply(std::span<const std::uint8_t> reply, Message& answer) {
-  const Outcome unreadable(Kind::kInternal, "the node has answered something unreadable");
+  const Outcome unreadable(Kind::kInternal, "cannot decode the node's response");
   FieldReader reader(reply);
   const auto kind = KindNamed(reader.GetText());
   const std::string_view sentence = AsText(reader.GetBytes());

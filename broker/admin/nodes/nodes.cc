@@ -77,7 +77,7 @@ void Nodes::RunAll(std::string_view method, const std::vector<Sent>& errands) {
     }
     std::vector<std::uint8_t> bytes = EncodeErrand(method, *errand.request);
     if (bytes.size() > questions_.bytes_max()) {
-      *errand.outcome = {Kind::kTooLarge, "the request is too long to be sent between nodes"};
+      *errand.outcome = {Kind::kTooLarge, "the request is too large to forward between nodes"};
       continue;
     }
     questions.push_back({*errand.node, std::move(bytes)});

@@ -27,7 +27,7 @@ async function ask (verb, path, body) {
   const json = await answer.json().catch(() => ({}))
   if (answer.ok) return json
   if (answer.status === 401) showLogin()
-  throw new Refused(answer.status, json.message || `the node answered ${answer.status}`)
+  throw new Refused(answer.status, json.message || `the node returned HTTP status ${answer.status}`)
 }
 
 function showLogin () {
@@ -107,9 +107,9 @@ function stateOf (node) {
 const NODES = [
   ['Node', (node) => node.node],
   ['State', stateOf],
-  ['Store', (node) => node.leads ? 'leads' : 'follows'],
+  ['Store', (node) => node.leads ? 'leader' : 'follower'],
   ['Lease', (node) => node.lease_ms === undefined ? 'not needed' : `${(node.lease_ms / 1000).toFixed(1)} s`, 'number'],
-  ['Behind', (node) => number(node.unapplied), 'number'],
+  ['Apply lag', (node) => number(node.unapplied), 'number'],
   ['Clients', (node) => number(node.connections), 'number'],
   ['In', (node) => rate(node.rates.received), 'number'],
   ['Out', (node) => rate(node.rates.sent), 'number'],
@@ -203,12 +203,12 @@ function factsOf (client, session, filters) {
   if (client) {
     add('Address', `${client.address} (${client.listener}, MQTT ${client.protocol})`)
     add('User', client.user_name)
-    add('Last heard of', `${client.idle_s} s ago`)
+    add('Last activity', `${client.idle_s} s ago`)
     add('In flight', client.inflight)
   }
   if (session) {
-    add('Session ends', session.expires_in_s === undefined ? undefined : `in ${session.expires_in_s} s`)
-    add('Will message to', session.will_topic)
+    add('Session expires', session.expires_in_s === undefined ? undefined : `in ${session.expires_in_s} s`)
+    add('Will topic', session.will_topic)
   }
   add('Queued', session ? session.queued : client.queued)
   add('Subscriptions', filters.map((row) => `${row.filter} (QoS ${row.qos})`).join('\n') || 'none')

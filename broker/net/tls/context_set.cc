@@ -112,7 +112,7 @@ class ContextSet::Loader {
       return Problem("psk_file", options_.psk_file + ": " + problem);
     }
     WarnOfReaders("psk_file", options_.psk_file);
-    if (set_.psk_keys_.size() == 0) Warn("psk_file", options_.psk_file + " holds no key");
+    if (set_.psk_keys_.size() == 0) Warn("psk_file", options_.psk_file + " contains no key");
     if (set_.psk_keys_.has_short_key()) {
       Warn("psk_file", options_.psk_file + " has keys shorter than 16 bytes, which can be guessed");
     }
@@ -137,7 +137,9 @@ class ContextSet::Loader {
     for (const CrlPtr& crl : crls_) {
       const ASN1_TIME* next = X509_CRL_get0_nextUpdate(crl.get());
       if (next != nullptr && X509_cmp_current_time(next) < 0) {
-        Warn("crl", options_.crl + " has expired: clients of its authority are refused");
+        Warn("crl",
+             options_.crl +
+                 " has expired: client certificates from its CA are rejected; renew the CRL");
       }
     }
     return true;
@@ -154,7 +156,7 @@ class ContextSet::Loader {
     X509Ptr leaf = std::move(chain.front());
     chain.erase(chain.begin());
     if (X509_check_private_key(leaf.get(), key.get()) != 1) {
-      return Problem("key", key_file + " is not the key of " + cert_file);
+      return Problem("key", key_file + " does not match the certificate " + cert_file);
     }
     Context* context = Alternative(leaf.get(), key.get());
     if (context == nullptr) context = AddContext();
@@ -198,7 +200,7 @@ class ContextSet::Loader {
     ContextPtr made(SSL_CTX_new(TLS_server_method()));
     SSL_CTX* context = made.get();
     if (context == nullptr) {
-      Problem("cert", "no TLS context: " + TakeError());
+      Problem("cert", "cannot create a TLS context: " + TakeError());
       return nullptr;
     }
     SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
@@ -230,12 +232,12 @@ class ContextSet::Loader {
       }
     }
     if (SSL_CTX_set_cipher_list(context, ciphers.c_str()) != 1) {
-      return Problem("ciphers", "\"" + ciphers + "\" names no cipher that OpenSSL has");
+      return Problem("ciphers", "\"" + ciphers + "\" matches no cipher that OpenSSL supports");
     }
     if (!options_.ciphersuites.empty() &&
         SSL_CTX_set_ciphersuites(context, options_.ciphersuites.c_str()) != 1) {
-      return Problem("ciphersuites",
-                     "\"" + options_.ciphersuites + "\" is no list of TLS 1.3 cipher suites");
+      return Problem("ciphersuites", "\"" + options_.ciphersuites +
+                                         "\" is not a valid list of TLS 1.3 cipher suites");
     }
     return true;
   }
@@ -302,7 +304,7 @@ class ContextSet::Loader {
   void WarnOfReaders(const char* key, const std::string& file) {
     struct stat found {};
     if (::stat(file.c_str(), &found) == 0 && (found.st_mode & S_IROTH) != 0) {
-      Warn(key, file + " can be read by every user of this machine");
+      Warn(key, file + " is world-readable; restrict its permissions");
     }
   }
 

@@ -77,7 +77,7 @@ HandshakeResult Classify(unsigned long error) noexcept {
 std::string Explain(HandshakeResult result, unsigned long error, long verify_result) {
   switch (result) {
     case HandshakeResult::kClosed:
-      return "tls: the client went away during the handshake";
+      return "tls: the client closed the connection during the handshake";
     case HandshakeResult::kUserName:
       return "tls: the client's certificate does not have exactly one usable name";
     case HandshakeResult::kBadCertificate:
@@ -89,7 +89,8 @@ std::string Explain(HandshakeResult result, unsigned long error, long verify_res
   }
   const char* reason = ERR_reason_error_string(error);
   const std::string text = reason == nullptr ? "handshake failed" : reason;
-  return "tls: " + (result == HandshakeResult::kRefusedByPeer ? "the client says: " + text : text);
+  return "tls: " +
+         (result == HandshakeResult::kRefusedByPeer ? "alert from the client: " + text : text);
 }
 
 }  // namespace tern::tls

@@ -41,10 +41,10 @@ std::vector<Ptr> ReadAll(const std::string& path, const char* what, Read read,
   ERR_clear_error();
   while (Ptr one{read(bio.get())}) all.push_back(std::move(one));
   if (!EndOfBlocks()) {
-    problem = path + " holds " + what + " that cannot be decoded: " + TakeError();
+    problem = path + " contains " + what + " that cannot be decoded: " + TakeError();
     all.clear();
   } else if (all.empty()) {
-    problem = path + " holds no " + what + " (PEM)";
+    problem = path + " contains no " + what + " (PEM)";
   }
   return all;
 }
@@ -54,7 +54,7 @@ std::vector<Ptr> ReadAll(const std::string& path, const char* what, Read read,
 std::optional<std::string> ReadFile(const std::string& path, std::string& problem) {
   std::error_code error;
   if (std::filesystem::is_directory(path, error)) {
-    problem = path + " is a folder, not a file";
+    problem = path + " is a directory, not a file";
     return std::nullopt;
   }
   errno = 0;
@@ -91,8 +91,8 @@ KeyPtr ReadKey(const std::string& path, std::string& problem) {
   bool asked = false;
   KeyPtr key(PEM_read_bio_PrivateKey(bio.get(), nullptr, &NoPassphrase, &asked));
   if (key == nullptr) {
-    problem = asked ? path + " is encrypted with a passphrase, which nobody can be asked for"
-                    : path + " holds no private key (PEM): " + TakeError();
+    problem = asked ? path + " is encrypted with a passphrase; provide an unencrypted key"
+                    : path + " contains no private key (PEM): " + TakeError();
     ERR_clear_error();
   }
   OPENSSL_cleanse(bytes->data(), bytes->size());

@@ -48,18 +48,18 @@ const char* PskKeys::AddLine(std::string_view line) {
       identity, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
   if (!plain) return "the identity has a control character";
   if (hex.empty() || hex.size() % 2 != 0 || hex.size() > 2 * kKeyBytesMax) {
-    return "the key is 1 to 64 bytes in hexadecimal digits";
+    return "the key must be 1 to 64 bytes in hexadecimal";
   }
   std::vector<std::uint8_t> key;
   for (std::size_t i = 0; i < hex.size(); i += 2) {
     const int high = Digit(hex[i]);
     const int low = Digit(hex[i + 1]);
-    if (high < 0 || low < 0) return "the key has a character that is no hexadecimal digit";
+    if (high < 0 || low < 0) return "the key contains a non-hexadecimal character";
     key.push_back(static_cast<std::uint8_t>(high * 16 + low));
   }
   if (key.size() < kKeyBytesGood) has_short_key_ = true;
   const bool fresh = keys_.try_emplace(std::string(identity), std::move(key)).second;
-  return fresh ? nullptr : "this identity has a key already";
+  return fresh ? nullptr : "duplicate identity";
 }
 
 std::span<const std::uint8_t> PskKeys::Find(std::string_view identity) const {

@@ -331,8 +331,8 @@ IoResult TlsPipe::Read(std::span<std::uint8_t> into) {
     const IoResult end = Unfinished(returned);
     if (end.status == IoStatus::kError && trouble_ == nullptr) {
       const char* reason = ERR_reason_error_string(error);
-      trouble_ = std::make_unique<std::string>(
-          std::string("tls: ") + (reason == nullptr ? "the connection broke" : reason));
+      trouble_ = std::make_unique<std::string>(std::string("tls: ") +
+                                               (reason == nullptr ? "connection lost" : reason));
     }
     if (result.bytes == 0) {
       if (end.status == IoStatus::kError) state_ = State::kFailed;

@@ -121,12 +121,12 @@ bool FrameDecoder::CheckFirstBytes() {
     }
   } else if (opcode() == Opcode::kText) {
     // [MQTT-6.0.0-1]
-    Fail(CloseCode::kUnsupportedData, "a text frame, where MQTT takes binary frames only");
+    Fail(CloseCode::kUnsupportedData, "received a text frame; MQTT requires binary frames");
   } else if (opcode() != Opcode::kBinary && opcode() != Opcode::kContinuation) {
     Fail(CloseCode::kProtocolError, "a data frame has a reserved opcode");
   } else if ((opcode() == Opcode::kContinuation) != in_message_) {
     Fail(CloseCode::kProtocolError, in_message_ ? "a new message begins inside a fragmented one"
-                                                : "a continuation of no message");
+                                                : "a continuation frame has no preceding fragment");
   }
   return !ended();
 }
@@ -144,7 +144,7 @@ void FrameDecoder::BeginPayload() {
   if (!control()) {
     // Both are at most 2^63, so the sum does not overflow.
     if (message_bytes_ + length > message_bytes_max_) {
-      return Fail(CloseCode::kTooBig, "a message is larger than the listener takes");
+      return Fail(CloseCode::kTooBig, "a message exceeds the listener's max_message_size");
     }
     message_bytes_ += length;
     in_message_ = !final_frame();
@@ -183,7 +183,7 @@ void FrameDecoder::TakeClose(ControlSink& sink) {
   const bool valid =
       payload.empty() ||
       (has_code && MayBeSent(static_cast<std::uint16_t>(BigEndian(payload.first(2)))));
-  if (!valid) return Fail(CloseCode::kProtocolError, "a Close frame with a code that is not valid");
+  if (!valid) return Fail(CloseCode::kProtocolError, "a Close frame has an invalid status code");
   closed_ = true;
   // The code alone goes back: nobody here reads the words, so nobody vouches for their encoding.
   sink.OnClose(payload.first(has_code ? 2 : 0));

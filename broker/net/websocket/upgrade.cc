@@ -105,11 +105,11 @@ UpgradeAnswer RefuseHead(HeadError error) {
 }  // namespace
 
 UpgradeAnswer HeadTooLarge() {
-  return Refuse(431, "the head of the request is too large");
+  return Refuse(431, "the request headers are too large");
 }
 
 UpgradeAnswer NotHttp() {
-  return Refuse(400, "the first byte is not that of an HTTP request");
+  return Refuse(400, "not an HTTP request");
 }
 
 std::string AcceptKey(std::string_view key) {
@@ -131,10 +131,10 @@ UpgradeAnswer AnswerUpgrade(std::string_view text, const UpgradeRules& rules) {
   }
   if (IsAmbiguous(head)) return Refuse(400, "the request has a body or ambiguous header fields");
   if (head.path() != rules.path) {
-    return Refuse(404, "the path " + Quoted(head.path()) + " is not that of the listener");
+    return Refuse(404, "the path " + Quoted(head.path()) + " does not match the listener's path");
   }
   if (!head.Lists("Upgrade", "websocket") || !head.Lists("Connection", "upgrade")) {
-    return Refuse(426, "the request does not ask for WebSocket",
+    return Refuse(426, "the request is not a WebSocket upgrade",
                   "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n");
   }
   if (head.Value("Sec-WebSocket-Version") != "13") {

@@ -127,7 +127,7 @@ IoResult WebSocketPipe::ReadHead() {
   if (result.status == IoStatus::kWouldBlock && result.more) return {};
   if (result.status != IoStatus::kOk) {
     if (result.status != IoStatus::kWouldBlock && !opening.head.empty()) {
-      opening.failure = "websocket: the client left in the middle of its request";
+      opening.failure = "websocket: the client closed the connection during the upgrade request";
     }
     return result;
   }

@@ -215,7 +215,7 @@ bool OutboxSender::MayPublish(const ShardOutbox::Item& item) const {
   std::shared_ptr<const auth::Identity> owner;
   const Status status = DecodeOwner(AsBytes(item.owner), item.client_id, owner);
   if (!status.ok()) {
-    log::Error("a will is not published",
+    log::Error("failed to publish a will message",
                {{"client", item.client_id}, {"error", status.sentence()}});
     return false;
   }

@@ -13,7 +13,7 @@ void LoadInto(Shard& shard, const table::Engine& engine, table::ShardId id,
               const table::ShardState& state) {
   if (state.applied_index == 0) return;
   if (const Status status = shard.Load(engine, id, false); !status.ok()) {
-    log::Fatal(ExitCode::kDataDirectory, "a shard cannot be loaded, the process ends",
+    log::Fatal(ExitCode::kDataDirectory, "cannot load a shard; exiting",
                {{"error", status.sentence()}});
   }
 }
@@ -44,7 +44,7 @@ std::function<void()> ShardMachine::LoadAside(const table::Engine& engine, table
 void ShardMachine::Apply(const raft::Entry& command, group::Tag tag) {
   if (const Status status = shard_->Apply(command.data, applied_); !status.ok()) {
     // Going on would make this replica another one than the others are.
-    EndProcess("an entry of a shard cannot be applied, the process ends", status);
+    EndProcess("cannot apply a shard log entry; exiting", status);
   }
   if (applied_.hash) leader_.OnCompared(command.index, applied_);
   leader_.OnApplied(tag, applied_);

@@ -420,7 +420,7 @@ void Neighbours::Take(const std::string& name, const stream::Record& record) {
   node.ended = false;
   const Content content = Read(found->first, node, record.bytes.bytes());
   if (content == Content::kUnreadable) {
-    log::Error("a node told something unreadable of its routes", {{"node", name}});
+    log::Error("cannot decode a route update from a peer", {{"node", name}});
   }
   environment_.port.Applied(name, kStream, record.number, /*tell=*/false);
   Untold& untold = node.untold;

@@ -190,7 +190,7 @@ bool Section::busy() const {
 void Section::Take(const std::string& name, const stream::Record& record) {
   const bool readable = record.stream == requests_ ? ReadRequests(record.bytes.bytes(), *store_)
                                                    : ReadEvents(record.bytes.bytes(), proxy_);
-  if (!readable) log::Error("a node said something unreadable about clients", {{"node", name}});
+  if (!readable) log::Error("cannot decode a session store message from a peer", {{"node", name}});
   environment_.port.Applied(name, record.stream, record.number);
 }
 
@@ -214,7 +214,7 @@ void Section::Follow(const std::string& node, std::uint64_t term) {
       node, events_,
       stream::Receiver(events_, stream::Term(term), {}, stream::Receiver::Memory::kEvery), *this);
   Approach(node);
-  log::Info("the store is led by another node",
+  log::Info("following a new store leader",
             {{"section", environment_.number}, {"node", node}, {"term", term}});
 }
 
@@ -236,7 +236,7 @@ bool Section::Expect(std::uint64_t term) {
 
 void Section::Lead() {
   if (std::exchange(leads_, true)) return;
-  log::Info("this node leads the store", {{"section", environment_.number}, {"term", term_}});
+  log::Info("became store leader", {{"section", environment_.number}, {"term", term_}});
   neighbours_->OfficeBegins(environment_.number, term_);
   ServeWhenStoresAreKnown();
 }
@@ -252,8 +252,7 @@ void Section::ServeWhenStoresAreKnown() {
 
 void Section::Resign() {
   if (!std::exchange(leads_, false)) return;
-  log::Info("this node leads the store no more",
-            {{"section", environment_.number}, {"term", term_}});
+  log::Info("lost store leadership", {{"section", environment_.number}, {"term", term_}});
   serves_ = false;
   // The next leader may have been heard of before the groups knew.
   if (there_ == nullptr) proxy_.SetWay(nullptr);

@@ -397,7 +397,7 @@ Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& 
   const auto kind = in.Get<std::uint8_t>();
   time_ms = in.Get<std::uint64_t>();
   if (!in.ok() || version == 0 || kind == 0) {
-    return {Status::Kind::kCorrupt, "an entry of a shard begins with no version, kind and time"};
+    return {Status::Kind::kCorrupt, "a shard log entry has a truncated header"};
   }
   const auto read = [&](auto& of_kind) {
     ReadSource(in, version, of_kind);
@@ -406,12 +406,13 @@ Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& 
   };
   if (version > kEntryVersion || !ReadKind(kinds_, kind, read)) {
     return {Status::Kind::kNotSupported,
-            "an entry of a shard has version " + std::to_string(version) + " and kind " +
-                std::to_string(kind) + ", which this program does not know: it is too old"};
+            "a shard log entry has version " + std::to_string(version) + " and kind " +
+                std::to_string(kind) +
+                ", which this version of TernMQ does not support; upgrade it"};
   }
   if (!in.Complete()) {
     return {Status::Kind::kCorrupt,
-            "the fields of an entry of kind " + std::to_string(kind) + " are damaged"};
+            "a shard log entry of kind " + std::to_string(kind) + " is corrupted"};
   }
   return {};
 }

@@ -49,7 +49,7 @@ Status Shard::TakePage(const MessagePage& page) {
   const std::uint64_t away = record != nullptr ? record->queue.AwayFrom(covered.first) : 0;
   if ((away != 0 && away <= covered.last) ||
       outbox_.Awaits({covered.session, covered.first, covered.last})) {
-    return {Status::Kind::kCorrupt, "a queued message is in the index and has no row"};
+    return {Status::Kind::kCorrupt, "a queued message is indexed but its row is missing"};
   }
   if (record != nullptr) sessions_.List(*record);
   return {};

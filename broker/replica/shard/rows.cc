@@ -43,14 +43,14 @@ Status DecodeVersions(const char* what, std::string_view value, std::uint8_t new
   FieldReader in(AsBytes(value));
   const auto version = in.Get<std::uint8_t>();
   if (version > newest) {
-    return {Status::Kind::kNotSupported, std::string("a row of ") + what + " has version " +
-                                             std::to_string(version) +
-                                             ", which this program does not know: it is too old"};
+    return {Status::Kind::kNotSupported,
+            std::string("a row of ") + what + " has version " + std::to_string(version) +
+                ", which this version of TernMQ does not support; upgrade it"};
   }
   in.Demand(version != 0);
   read(version, in);
   if (in.Complete()) return {};
-  return {Status::Kind::kCorrupt, std::string("a row of ") + what + " is damaged"};
+  return {Status::Kind::kCorrupt, std::string("a row of ") + what + " is corrupted"};
 }
 
 template <typename ReadFields>
@@ -127,7 +127,7 @@ Status DecodeRow(std::string_view value, ShardCounts& counts) {
       }
     }
   };
-  return DecodeVersions("a shard's numbers", value, kLimitsVersion, read);
+  return DecodeVersions("a shard's counters", value, kLimitsVersion, read);
 }
 
 // ---- Sessions -----------------------------------------------------------------------------------

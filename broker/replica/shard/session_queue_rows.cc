@@ -17,8 +17,7 @@ table::SessionNumber Number(SessionId session) {
 }
 
 Status DamagedQueue(std::string_view what) {
-  return {Status::Kind::kCorrupt,
-          "the rows of a queue do not fit each other: " + std::string(what)};
+  return {Status::Kind::kCorrupt, "inconsistent queue rows: " + std::string(what)};
 }
 
 constexpr auto kBefore = [](const QueuedMessage& message, std::uint64_t sequence) {
@@ -127,7 +126,7 @@ Status SessionQueue::Bring(std::uint64_t sequence, std::string_view value) {
   if (message.cost != MessageCost(message.message->view()) ||
       message.grouped == message.group().empty()) {
     message.message = {};
-    return DamagedQueue("a message is not what its block says");
+    return DamagedQueue("a message does not match its index block");
   }
   young_.totals.queued_bytes += message.cost;
   away_up_to_ = std::min(away_up_to_, sequence - 1);
@@ -160,7 +159,7 @@ Status SessionQueue::LoadBlock(std::uint64_t block, std::string_view value) {
 Status SessionQueue::FinishLoad() {
   const std::span<const QueuedMessage> all = messages_.view();
   if (!all.empty() && all.back().sequence > last_sequence_) {
-    return DamagedQueue("a message has a number that was not given yet");
+    return DamagedQueue("a message has an unallocated sequence number");
   }
   young_.totals.queued += all.size();
   Recount();

@@ -19,8 +19,7 @@ bool Has(std::uint8_t parts, Part part) {
 }
 
 Status DamagedSessions(std::string_view what) {
-  return {Status::Kind::kCorrupt,
-          "the rows of the sessions do not fit each other: " + std::string(what)};
+  return {Status::Kind::kCorrupt, "inconsistent session rows: " + std::string(what)};
 }
 
 }  // namespace
@@ -141,12 +140,11 @@ Status SessionRecords::Load(const table::Engine& engine, table::ShardId shard,
 Status SessionRecords::LoadRecord(std::string_view client_id, std::string_view value) {
   auto record = std::make_unique<SessionRecord>(young_);
   if (Status status = DecodeRow(value, *record); !status.ok()) return status;
-  if (record->id.raw() > last_id_)
-    return DamagedSessions("a session has a number that was not given yet");
+  if (record->id.raw() > last_id_) return DamagedSessions("a session has an unallocated ID");
   record->client_id = client_id;
   record->row.Loaded();
   if (!by_id_.emplace(record->id, record.get()).second)
-    return DamagedSessions("two have one number");
+    return DamagedSessions("two sessions have the same ID");
   young_.totals.sessions += record->durable ? 1 : 0;
   const std::string_view key = record->client_id;
   by_client_.emplace_hint(by_client_.end(), key, std::move(record));
@@ -176,7 +174,8 @@ Status SessionRecords::LoadReceived(std::string_view key, std::string_view value
   if (Status status = FindForRow(key, record); !status.ok()) return status;
   ReceivedQos2 received;
   if (Status status = DecodeRow(value, received); !status.ok()) return status;
-  if (key.size() != kNumberBytes + 2) return DamagedSessions("a packet identifier has 2 bytes");
+  if (key.size() != kNumberBytes + 2)
+    return DamagedSessions("a packet identifier is not 2 bytes long");
   const auto high = static_cast<std::uint8_t>(key[kNumberBytes]);
   const auto low = static_cast<std::uint8_t>(key[kNumberBytes + 1]);
   received.row.Loaded();
@@ -191,7 +190,7 @@ Status SessionRecords::LoadReplay(std::string_view key, std::string_view value) 
   if (Status status = DecodeRow(value, replay); !status.ok()) return status;
   replay.number = table::BigAt(key, kNumberBytes).value_or(0);
   if (key.size() != 2 * kNumberBytes || replay.number > record->last_replay) {
-    return DamagedSessions("a replay has a number that was not given yet");
+    return DamagedSessions("a replay has an unallocated ID");
   }
   replay.row.Loaded();
   record->replays.push_back(std::move(replay));
@@ -207,7 +206,8 @@ Status SessionRecords::LoadQueueIndex(std::string_view key, std::string_view val
     record->queue.LoadHead(head);
     return {};
   }
-  if (key.size() != 2 * kNumberBytes) return DamagedSessions("a block of a queue has no number");
+  if (key.size() != 2 * kNumberBytes)
+    return DamagedSessions("a queue index block has an invalid key");
   return record->queue.LoadBlock(table::BigAt(key, kNumberBytes).value_or(0), value);
 }
 

@@ -21,7 +21,7 @@ std::string Describe(const StatePlace& place) {
     case StatePart::kRest:
       break;
   }
-  return "outbox and numbers";
+  return "outbox and counters";
 }
 
 }  // namespace
@@ -72,7 +72,7 @@ void Shard::Do(const CompareEntry& compare) {
     AddRest(hash, std::min(outbox_.items().size(), kOutboxItems));
   }
   applied_->hash = hash.value();
-  applied_->slice = (after.key.empty() ? "from the beginning" : "behind " + Describe(after)) +
+  applied_->slice = (after.key.empty() ? "from the beginning" : "after " + Describe(after)) +
                     " up to " + Describe(last);
 }
 

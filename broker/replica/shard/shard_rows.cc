@@ -74,7 +74,7 @@ Status RetainedValues::Load(const table::Engine& engine, table::ShardId shard) {
     Value value;
     if (Status status = DecodeRow(bytes, value); !status.ok()) return status;
     if (value.message->view().topic != topic) {
-      return Status(Status::Kind::kCorrupt, "a retained message is in the row of another topic");
+      return Status(Status::Kind::kCorrupt, "a retained message is stored under the wrong topic");
     }
     value.row.Loaded();
     Add(topic, std::move(value));
@@ -152,7 +152,7 @@ Status ShardOutbox::Load(const table::Engine& engine, table::ShardId shard,
     if (Status status = DecodeRow(value, item); !status.ok()) return status;
     item.number = table::BigAt(key, 0).value_or(0);
     if (key.size() != sizeof(item.number) || item.number == 0 || item.number > last_number_) {
-      return Status(Status::Kind::kCorrupt, "a row of the outbox has no possible number");
+      return Status(Status::Kind::kCorrupt, "an outbox row has an invalid sequence number");
     }
     item.row.Loaded();
     Append(std::move(item));

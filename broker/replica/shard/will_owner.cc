@@ -51,9 +51,9 @@ Status DecodeOwner(std::span<const std::uint8_t> bytes, std::string_view client_
   FieldReader in(bytes);
   const auto version = in.Get<std::uint8_t>();
   if (version > kOwnerVersion) {
-    return {Status::Kind::kNotSupported, "the owner of a will has version " +
-                                             std::to_string(version) +
-                                             ", which this program does not know: it is too old"};
+    return {Status::Kind::kNotSupported,
+            "the owner of a will has version " + std::to_string(version) +
+                ", which this version of TernMQ does not support; upgrade it"};
   }
   auto read = std::make_shared<auth::Identity>();
   const auto flags = in.Get<std::uint8_t>();
@@ -76,7 +76,7 @@ Status DecodeOwner(std::span<const std::uint8_t> bytes, std::string_view client_
     }
     read->rules = std::move(rules);
   }
-  if (!in.Complete()) return {Status::Kind::kCorrupt, "the owner of a will is damaged"};
+  if (!in.Complete()) return {Status::Kind::kCorrupt, "the owner of a will is corrupted"};
   identity = std::move(read);
   return {};
 }

@@ -60,32 +60,33 @@ TEST_F(ContextSetTest, FilesThatAreNotThereAreNamed) {
   options_.certs = {"/nonexistent/tls.crt"};
   EXPECT_EQ(Problem(), "cert: /nonexistent/tls.crt cannot be read: No such file or directory");
   options_.certs = {folder_.Path("")};
-  EXPECT_NE(Problem().find("is a folder, not a file"), std::string::npos);
+  EXPECT_NE(Problem().find("is a directory, not a file"), std::string::npos);
 }
 
 TEST_F(ContextSetTest, FilesThatHoldSomethingElseAreNamed) {
   const std::string text = folder_.Write("text", "no PEM\n");
   options_.certs[0] = text;
-  EXPECT_EQ(Problem(), "cert: " + text + " holds no certificate (PEM)");
+  EXPECT_EQ(Problem(), "cert: " + text + " contains no certificate (PEM)");
   options_.certs[0] = folder_.Write(
       "cut", authority_.CertificatePem().substr(0, 200) + "\n-----END CERTIFICATE-----\n");
-  EXPECT_NE(Problem().find("holds certificate that cannot be decoded"), std::string::npos)
+  EXPECT_NE(Problem().find("contains certificate that cannot be decoded"), std::string::npos)
       << Problem();
 }
 
 TEST_F(ContextSetTest, AKeyOfAnotherCertificateIsRefused) {
   const PairFiles other = WritePair(folder_, "other", authority_.Issue({.common_names = {"o"}}));
   options_.keys[0] = other.key;
-  EXPECT_EQ(Problem(), "key: " + other.key + " is not the key of " + options_.certs[0]);
+  EXPECT_EQ(Problem(),
+            "key: " + other.key + " does not match the certificate " + options_.certs[0]);
   const PairFiles rsa =
       WritePair(folder_, "rsa", authority_.Issue({.common_names = {"r"}, .rsa = true}));
   options_.keys[0] = rsa.key;
-  EXPECT_EQ(Problem(), "key: " + rsa.key + " is not the key of " + options_.certs[0]);
+  EXPECT_EQ(Problem(), "key: " + rsa.key + " does not match the certificate " + options_.certs[0]);
 }
 
 TEST_F(ContextSetTest, AKeyThatIsNoneOrWantsAPassphraseIsRefused) {
   options_.keys[0] = options_.certs[0];
-  EXPECT_EQ(Problem().find("key: " + options_.certs[0] + " holds no private key (PEM)"), 0U)
+  EXPECT_EQ(Problem().find("key: " + options_.certs[0] + " contains no private key (PEM)"), 0U)
       << Problem();
   const Credential credential = authority_.Issue({.common_names = {"broker"}});
   const BioPtr bio(BIO_new(BIO_s_mem()));
@@ -103,18 +104,19 @@ TEST_F(ContextSetTest, AKeyThatIsNoneOrWantsAPassphraseIsRefused) {
 // An authority that cannot be loaded must never leave clients unverified.
 TEST_F(ContextSetTest, AuthoritiesAndRevocationListsThatCannotBeReadAreProblems) {
   options_.client_ca = folder_.Write("empty", "");
-  EXPECT_EQ(Problem(), "client_ca: " + options_.client_ca + " holds no certificate (PEM)");
+  EXPECT_EQ(Problem(), "client_ca: " + options_.client_ca + " contains no certificate (PEM)");
   options_.client_ca = folder_.Write("ca.crt", authority_.CertificatePem());
   options_.crl = options_.client_ca;
-  EXPECT_EQ(Problem(), "crl: " + options_.crl + " holds no revocation list (PEM)");
+  EXPECT_EQ(Problem(), "crl: " + options_.crl + " contains no revocation list (PEM)");
 }
 
 TEST_F(ContextSetTest, CiphersThatNobodyHasAreProblems) {
   options_.ciphers = "NO-SUCH-CIPHER";
-  EXPECT_EQ(Problem(), "ciphers: \"NO-SUCH-CIPHER\" names no cipher that OpenSSL has");
+  EXPECT_EQ(Problem(), "ciphers: \"NO-SUCH-CIPHER\" matches no cipher that OpenSSL supports");
   options_.ciphers = "";
   options_.ciphersuites = "TLS_NO_SUCH_SUITE";
-  EXPECT_EQ(Problem(), "ciphersuites: \"TLS_NO_SUCH_SUITE\" is no list of TLS 1.3 cipher suites");
+  EXPECT_EQ(Problem(),
+            "ciphersuites: \"TLS_NO_SUCH_SUITE\" is not a valid list of TLS 1.3 cipher suites");
 }
 
 TEST_F(ContextSetTest, PskFilesAreCheckedLineByLine) {
@@ -128,7 +130,7 @@ TEST_F(ContextSetTest, PskFilesAreCheckedLineByLine) {
 
 TEST_F(ContextSetTest, ExpiredCertificatesAndOpenKeyFilesAreWarnings) {
   ::chmod(options_.keys[0].c_str(), 0644);
-  EXPECT_EQ(Warning(), "key: " + options_.keys[0] + " can be read by every user of this machine");
+  EXPECT_EQ(Warning(), "key: " + options_.keys[0] + " is world-readable; restrict its permissions");
   const PairFiles old = WritePair(
       folder_, "old",
       authority_.Issue({.common_names = {"b"}, .begins_in_days = -9, .ends_in_days = -1}));

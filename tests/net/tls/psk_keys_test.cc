@@ -27,11 +27,11 @@ TEST(PskKeys, NamesTheLineThatIsWrongAndNeverTheKey) {
   const std::pair<const char*, const char*> cases[] = {
       {"one", "line 1: expected identity:hexadecimal-key"},
       {"\n:00", "line 2: expected identity:hexadecimal-key"},
-      {"one:00\none:11", "line 2: this identity has a key already"},
-      {"one:0", "line 1: the key is 1 to 64 bytes in hexadecimal digits"},
-      {"one:", "line 1: the key is 1 to 64 bytes in hexadecimal digits"},
-      {"one:0g", "line 1: the key has a character that is no hexadecimal digit"},
-      {"one:00:11", "line 1: the key is 1 to 64 bytes in hexadecimal digits"},
+      {"one:00\none:11", "line 2: duplicate identity"},
+      {"one:0", "line 1: the key must be 1 to 64 bytes in hexadecimal"},
+      {"one:", "line 1: the key must be 1 to 64 bytes in hexadecimal"},
+      {"one:0g", "line 1: the key contains a non-hexadecimal character"},
+      {"one:00:11", "line 1: the key must be 1 to 64 bytes in hexadecimal"},
       {"o\x01ne:00", "line 1: the identity has a control character"}};
   for (const auto& [text, expected] : cases) {
     PskKeys keys;

@@ -189,7 +189,7 @@ TEST_P(TlsPipeTest, LeavingInTheMiddleOfTheHandshakeHasAReason) {
   EXPECT_EQ(pair.pipe->Open().status, IoStatus::kWouldBlock);
   pair.far.Close();
   EXPECT_NE(pair.pipe->Open().status, IoStatus::kOk);
-  EXPECT_EQ(pair.pipe->trouble(), "tls: the client went away during the handshake");
+  EXPECT_EQ(pair.pipe->trouble(), "tls: the client closed the connection during the handshake");
   EXPECT_EQ(pair.result, HandshakeResult::kClosed);
 }
 

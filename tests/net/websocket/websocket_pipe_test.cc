@@ -91,7 +91,7 @@ TEST_F(WebSocket, ARefusedClientIsToldAndTheLogKnowsWhy) {
   EXPECT_EQ(pipe_.Open().status, IoStatus::kRefused);
   EXPECT_TRUE(script_.written.starts_with("HTTP/1.1 404 ")) << script_.written;
   EXPECT_EQ(pipe_.trouble(),
-            "websocket: answered 404, the path \"/other\" is not that of the listener");
+            "websocket: answered 404, the path \"/other\" does not match the listener's path");
   pipe_.ShutdownWrite(CloseCause::kProtocol);
   EXPECT_TRUE(script_.written.ends_with("\r\n\r\n")) << "no frame follows an HTTP answer";
   EXPECT_TRUE(script_.shutdown.has_value());
