@@ -1,6 +1,6 @@
 apiVersion: v2
 name: ternmq
-description: TernMQ, an MQTT broker for MQTT 3.1, 3.1.1 and 5.0
+description: TernMQ, a clustered MQTT 3.1, 3.1.1 and 5.0 broker replicated with Raft
 type: application
 version: 0.1.0
 appVersion: "0.1.0"

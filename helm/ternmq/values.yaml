@@ -1,18 +1,18 @@
-# Every default has its reason beside it; values.schema.json refuses what is not here.
+# Default values. values.schema.json rejects unknown keys, except below `config`, which the broker validates at startup.
 
-# Nodes, which are one broker: 1, 3 or 5. Three bear the loss of one, five that of two; 2 and 4 are taken, too, but bear
-# no more than 1 and 3 do. The nodes of the first installation keep the sessions; later ones serve clients, and become
-# keepers where there are fewer than three. deploy/docs/install.md says how to change the number.
+# Number of nodes: 1, 3 or 5. Three nodes tolerate one failure and five tolerate two; 2 and 4 are accepted but tolerate
+# no more than 1 and 3. The nodes of the first installation host the replicas. Nodes added later serve clients, and host
+# replicas only if there are fewer than three. See deploy/docs/install.md before you change the number.
 replicaCount: 1
 
 cluster:
-  # Mutual TLS between the nodes of several. Without it whoever reaches port 7883 may speak as a node: set it, or
-  # networkPolicy. Choose before the first installation; deploy/docs/install.md says how to change it later.
+  # Mutual TLS between nodes. Without it, anyone who can reach port 7883 can impersonate a node, so enable this or
+  # networkPolicy. Decide before the first installation; see deploy/docs/install.md for changing it later.
   tls:
-    # A secret with tls.crt, tls.key and ca.crt. The certificate is for NAME-0.NAME-headless, NAME-1.NAME-headless ...,
-    # where NAME is the stateful set's. Take an authority of its own: any certificate of it makes a node.
+    # Secret with tls.crt, tls.key and ca.crt. The certificate must cover NAME-0.NAME-headless, NAME-1.NAME-headless ...,
+    # where NAME is the StatefulSet's name. Use a dedicated CA: any certificate it signs can join the cluster.
     secretName: ""
-    # Or let cert-manager make that secret, with an issuer that fills in ca.crt.
+    # Alternatively, let cert-manager create the Secret. The issuer must populate ca.crt.
     certManager:
       enabled: false
       issuerRef: {name: "", kind: Issuer, group: cert-manager.io}
@@ -21,100 +21,100 @@ cluster:
 
 image:
   repository: ternmq
-  # The version of the chart's broker where empty.
+  # Defaults to the chart's appVersion.
   tag: ""
   pullPolicy: IfNotPresent
-  # Names of secrets in this namespace.
+  # Names of image pull Secrets in the release's namespace.
   pullSecrets: []
 
 nameOverride: ""
 fullnameOverride: ""
 
-# What clients connect to. Ports are those of the pods and of the service.
+# Client listeners. Each port is both the container port and the Service port.
 listeners:
   mqtt: {enabled: true, port: 1883}
   mqtts: {enabled: false, port: 8883}
   ws: {enabled: false, port: 8083, path: /mqtt}
   wss: {enabled: false, port: 8084, path: /mqtt}
 
-# Certificate of mqtts and wss: a secret of type kubernetes.io/tls, yours or made by cert-manager. The broker takes new
-# files over by itself; no restart.
+# Server certificate for mqtts and wss: an existing kubernetes.io/tls Secret, or one created by cert-manager. The broker
+# reloads renewed certificates without a restart.
 tls:
   secretName: ""
-  # Ask clients for a certificate that ca.crt of the secret has signed.
+  # Request client certificates and verify them against ca.crt in the Secret (mTLS).
   clientCa: false
   requireClientCert: false
   certManager:
     enabled: false
     issuerRef: {name: "", kind: Issuer, group: cert-manager.io}
-    # Names that clients use, such as mqtt.example.org; those of the services are added.
+    # External DNS names, such as mqtt.example.org. The Service names are added automatically.
     dnsNames: []
     duration: 2160h
-    # The alert TernmqCertificateExpires fires two weeks before the end, so renewal comes earlier.
+    # Keep this above two weeks, when the TernmqCertificateExpires alert fires.
     renewBefore: 720h
 
 auth:
-  # Nobody is let in unless you say whom: there is no password that everybody knows.
+  # There are no default credentials: all clients are rejected until you configure authentication or enable this.
   allowAnonymous: false
-  # A secret with a password file, made by: ternctl passwd --create passwd alice
+  # Secret with a password file. To create one: ternctl passwd --create passwd alice
   #   kubectl create secret generic mqtt-users --from-file=passwd
   passwordSecret: {name: "", key: passwd}
-  # A config map with an access control file in Mosquitto's format.
+  # ConfigMap with an ACL file in Mosquitto's format.
   aclConfigMap: {name: "", key: acl}
 
 admin:
   port: 8080
-  # A secret with the token of the admin port:
+  # Secret with the admin API token:
   #   kubectl create secret generic ternmq-admin --from-literal=token="$(openssl rand -hex 16)"
-  # Without it the port is open inside the pod only: probes run ternctl there, and nobody can scrape /metrics.
+  # Without it the admin port binds to loopback: probes run ternctl in the pod, and /metrics cannot be scraped.
   tokenSecret: {name: "", key: token}
 
-# Any further keys of the configuration (ternmq --help-config), for example
+# Additional broker configuration (see ternmq --help-config), for example
 #   mqtt: {max_queued_messages: 100000}
-# What stands here wins over what the chart writes. Of cluster, only what the chart leaves alone is taken.
+# Overrides what the chart generates. cluster.listen, advertise, seeds, expect and tls cannot be set here.
 config: {}
 
-# More variables of the container, as Kubernetes writes them.
+# Additional environment variables for the container, as a list of Kubernetes EnvVar objects.
 extraEnv: []
 
 persistence:
-  # false: data is gone with the pod. For tests.
+  # false: data is lost when the pod is deleted. For testing only.
   enabled: true
   size: 10Gi
-  # The cluster's default where empty.
+  # Empty: the default StorageClass.
   storageClass: ""
   accessModes: [ReadWriteOnce]
 
 service:
   type: ClusterIP
   annotations: {}
-  # Local keeps the clients' addresses where a load balancer leads here.
+  # Local preserves client source addresses behind a load balancer.
   externalTrafficPolicy: ""
   loadBalancerSourceRanges: []
 
-# Memory is what the broker measures its budget by (node.memory, 75 % of the limit). There is no limit on CPU: being
-# throttled costs every client its latency.
+# The broker's memory budget (node.memory) defaults to 75 % of the memory limit. There is no CPU limit, because
+# throttling adds latency for every client.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}
 
-# On SIGTERM a node lets its clients go and hands over to another one, which takes a few seconds. Longer than the pause
-# before it and that together.
+# On SIGTERM a node disconnects its clients and transfers leadership, which takes a few seconds. The grace period must
+# cover that plus preStopSeconds.
 terminationGracePeriodSeconds: 60
-# Seconds between the pod's leaving the service and SIGTERM: the time in which balancers learn of it.
+# Delay between the pod's removal from the Service and SIGTERM, so that load balancers can stop sending traffic.
 preStopSeconds: 5
 
-# Of three nodes or more a majority stays when machines are emptied. One or two cannot be kept that way: there it lets
-# one go at a time, and clients wait for it.
+# With three or more nodes, preserves quorum while Kubernetes nodes are drained. With one or two it allows one eviction
+# at a time, and the broker is unavailable until that pod is back.
 podDisruptionBudget: {enabled: true}
 
 probes:
-  # Until it is up, an hour. A large data directory takes time to load, and a node of several answers only when it has
-  # found a majority of them; killing it earlier would bring nobody back.
+  # Allows one hour for startup. A large data directory takes time to load, and a cluster node responds only once it
+  # has reached a quorum; restarting it earlier would not help.
   startup: {periodSeconds: 5, failureThreshold: 720}
-  # Does the process work? Asks nothing about others.
+  # Checks the local process only.
   liveness: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-  # Should clients be sent here? Not without a majority of the nodes.
+  # Fails while the node should get no clients, for example without a quorum.
   readiness: {periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 2}
 
 podAnnotations: {}
@@ -122,23 +122,23 @@ podLabels: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-# Replaces the chart's own, which keeps the pods of a release on different nodes and zones if possible.
+# These replace the defaults, which prefer to spread the pods across Kubernetes nodes and zones.
 affinity: {}
 topologySpreadConstraints: []
 
 serviceAccount:
   create: true
-  # The chart's own name where empty.
+  # Empty: a name derived from the release.
   name: ""
   annotations: {}
 
 networkPolicy:
-  # Lets in: clients to the listeners, monitoring to the admin port, the nodes to one another, nobody else.
+  # Allows only this ingress: clients to the listeners, monitoring to the admin port, and traffic between the nodes.
   enabled: false
-  # Peers as Kubernetes writes them; none: anybody.
+  # Lists of NetworkPolicyPeer objects. Empty: any source.
   clientsFrom: []
   monitoringFrom: []
 
-# Need the custom resources of prometheus-operator, and admin.tokenSecret, for without it nobody can scrape.
+# Both require the Prometheus Operator CRDs. Scraping also requires admin.tokenSecret.
 serviceMonitor: {enabled: false, interval: 15s, labels: {}}
 prometheusRule: {enabled: false, labels: {}}

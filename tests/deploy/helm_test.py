@@ -92,15 +92,15 @@ BAD = [
     ({"replicaCount": 0}, "at '/replicaCount': minimum: got 0, want 1"),
     ({"replicaCount": 6}, "at '/replicaCount': maximum: got 6, want 5"),
     ({"replicaCount": "3"}, "at '/replicaCount': got string, want integer"),
-    ({"replicaCount": 3, "persistence": {"enabled": False}}, "each restart would be a lost disk"),
-    ({"replicaCount": 3, "config": {"cluster": {"expect": 5}}}, "config.cluster.expect: the chart writes it"),
-    ({"config": {"cluster": {"seeds": ["a:7883"]}}}, "config.cluster.seeds: the chart writes it"),
+    ({"replicaCount": 3, "persistence": {"enabled": False}}, "every pod restart would lose a replica"),
+    ({"replicaCount": 3, "config": {"cluster": {"expect": 5}}}, "config.cluster.expect: cannot be set; the chart generates it"),
+    ({"config": {"cluster": {"seeds": ["a:7883"]}}}, "config.cluster.seeds: cannot be set; the chart generates it"),
     ({"replicaCount": 3, "listeners": {"ws": {"enabled": True, "port": 7883}}}, "listeners.ws.port is 7883, which"),
     ({"replicaCount": 3, "cluster": {"tls": {"certManager": {"enabled": True}}}}, "cluster.tls.certManager needs issuerRef.name"),
     ({"replicaCount": 3, "listeners": TLS, "tls": {"secretName": "one", "clientCa": True}, "cluster": {"tls": {"secretName": "one"}}},
-     "each client could speak as a node"),
+     "any client could impersonate a node"),
     ({"replicaCount": 3, "listeners": TLS, "tls": {"certManager": ISSUER, "clientCa": True}, "cluster": {"tls": {"certManager": ISSUER}}},
-     "each client could speak as a node"),
+     "any client could impersonate a node"),
     ({"replicas": 3}, "additional properties 'replicas' not allowed"),
     ({"listeners": {"mqtt": {"prot": 1883}}}, "at '/listeners/mqtt': additional properties 'prot' not allowed"),
     ({"listeners": {"mqtt": {"port": "1883"}}}, "at '/listeners/mqtt/port': got string, want integer"),
@@ -110,7 +110,8 @@ BAD = [
     ({"service": {"type": "ExternalName"}}, "at '/service/type': value must be one of"),
     ({"listeners": {"mqtt": {"enabled": False}}}, "listeners: none is enabled"),
     ({"listeners": {"mqtts": {"enabled": True}}}, "set tls.secretName"),
-    ({"listeners": {"ws": {"enabled": True, "port": 1883}}}, "which another listener, the admin port or the cluster has"),
+    ({"listeners": {"ws": {"enabled": True, "port": 1883}}},
+     "which is already used by another listener, the admin port or the cluster port"),
     ({"listeners": {"mqtts": {"enabled": True}}, "tls": {"certManager": {"enabled": True}}}, "needs issuerRef.name"),
     ({"tls": {"requireClientCert": True}}, "tls.requireClientCert needs tls.clientCa"),
     ({"serviceMonitor": {"enabled": True}}, "serviceMonitor needs admin.tokenSecret.name"),
@@ -281,7 +282,7 @@ class Rendered(unittest.TestCase):
                 self.assertEqual(done.returncode, 0, f"{name}: {done.stderr}\n{text}")
                 self.assertEqual("no client can connect" in done.stdout, name == "default", name)
                 open_port = values.get("replicaCount", 1) > 1 and "cluster" not in values
-                self.assertEqual("may speak as one" in done.stdout, open_port, name)
+                self.assertEqual("can join the cluster or impersonate a node" in done.stdout, open_port, name)
 
     def test_wrong_values_are_refused_with_the_reason(self):
         for values, reason in BAD:
@@ -416,22 +417,22 @@ class Rendered(unittest.TestCase):
             self.assertLessEqual(len(one["metadata"]["name"]), 63, one["metadata"]["name"])
 
     def test_notes_say_what_matters(self):
-        self.assertIn("NOBODY CAN CONNECT YET", notes({}))
+        self.assertIn("NO CLIENT CAN CONNECT YET", notes({}))
         said = notes(SETS["production"])
         self.assertIn("mqtts://release-ternmq.iot.svc:8883", said)
         self.assertIn("wss://release-ternmq.iot.svc:8084/mqtt", said)
         self.assertNotIn("mqtt://", said)
-        self.assertNotIn("NOBODY", said)
-        self.assertIn("Anybody may connect", notes({"auth": {"allowAnonymous": True}}))
-        self.assertIn("Data is gone with the pod", notes({"persistence": {"enabled": False}}))
-        self.assertIn("One node: while its pod restarts", notes({}))
-        for count, words in ((2, "2 bear no loss at all"), (3, "bears the loss of one."), (4, "4 bear no more than 3"),
-                             (5, "bears the loss of two.")):
+        self.assertNotIn("NO CLIENT", said)
+        self.assertIn("Anonymous access is enabled", notes({"auth": {"allowAnonymous": True}}))
+        self.assertIn("Data is lost when the pod is deleted", notes({"persistence": {"enabled": False}}))
+        self.assertIn("Single node: the broker is unavailable while its pod restarts", notes({}))
+        for count, words in ((2, "tolerates no node failure"), (3, "tolerates one node failure."),
+                             (4, "tolerates one node failure, the same as 3 nodes"), (5, "tolerates two node failures.")):
             said = notes({"replicaCount": count})
             self.assertIn(words, said)
-            self.assertIn("WHOEVER REACHES PORT 7883 MAY SPEAK AS A NODE", said)
-        self.assertNotIn("WHOEVER", notes(SETS["three nodes"]))
-        self.assertNotIn("WHOEVER", notes(SETS["five nodes"]))
+            self.assertIn("ANYONE WHO CAN REACH PORT 7883 CAN IMPERSONATE A NODE", said)
+        self.assertNotIn("ANYONE", notes(SETS["three nodes"]))
+        self.assertNotIn("ANYONE", notes(SETS["five nodes"]))
 
 
 class TestHook(OwnBrokerTest):
