@@ -1,7 +1,7 @@
-# The configuration of the image. Put your own in its place, or override keys by variables:
-#   TERNMQ_AUTH__PASSWORD_FILE=/etc/ternmq/passwd       who may connect (made by ternctl passwd)
-#   TERNMQ_AUTH__ALLOW_ANONYMOUS=true                   everybody
-# Without one of them every client is refused: there is no password that everybody knows.
+# The image's default configuration. Replace this file, or override keys with environment variables:
+#   TERNMQ_AUTH__PASSWORD_FILE=/etc/ternmq/passwd       password file, created with ternctl passwd
+#   TERNMQ_AUTH__ALLOW_ANONYMOUS=true                   anonymous access
+# Without one of them every client is rejected: there are no default credentials.
 node:
   data_dir: /var/lib/ternmq
 listeners:
@@ -9,7 +9,7 @@ listeners:
 auth:
   allow_anonymous: false
 admin:
-  # Inside the container only. Where Prometheus comes from outside: "0.0.0.0:8080" and admin.token_file.
+  # Reachable only inside the container. To scrape from outside, use "0.0.0.0:8080" and set admin.token_file.
   http: "127.0.0.1:8080"
 log:
   format: json

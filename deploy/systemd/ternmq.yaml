@@ -9,7 +9,7 @@ listeners:
 auth:
   # ternctl passwd --create /etc/ternmq/passwd alice; chgrp ternmq /etc/ternmq/passwd; chmod 640 /etc/ternmq/passwd
   password_file: passwd
-# One of three nodes that are one broker (deploy/docs/install.md); the same on all of them, but for advertise and node.name:
+# For a three-node cluster (deploy/docs/install.md); identical on all nodes except for advertise and node.name:
 # cluster:
 #   listen: "0.0.0.0:7883"
 #   advertise: "tern-0.example.org:7883"
