@@ -31,6 +31,11 @@ enum class PauseCause : std::uint8_t {
   kRate,        // The client has sent more than its rate and waits until that is made up for.
 };
 inline constexpr std::size_t kPauseCauses = 5;
+// These pauses keep a peer's packets in order, so they outlast the connection. The others only slow
+// the peer down.
+[[nodiscard]] constexpr bool AwaitsAnswer(PauseCause cause) noexcept {
+  return cause == PauseCause::kUnanswered || cause == PauseCause::kAnswer;
+}
 [[nodiscard]] std::string_view ToString(PauseCause cause) noexcept;
 
 }  // namespace tern::net

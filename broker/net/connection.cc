@@ -103,7 +103,7 @@ bool Connection::Written(const IoResult& result, std::size_t offered) {
       return false;
     case IoStatus::kClosed:
     case IoStatus::kReset:
-      Fail(CloseCause::kPeerReset);
+      BreakOutput();
       return false;
     case IoStatus::kError:
     case IoStatus::kRefused:
@@ -111,6 +111,18 @@ bool Connection::Written(const IoResult& result, std::size_t offered) {
       return false;
   }
   return false;
+}
+
+// A peer that closes with answers unread resets the connection. What it sent before that is still
+// in the socket, and is read as if it had closed in good order.
+void Connection::BreakOutput() {
+  if (closing()) return Fail(CloseCause::kPeerReset);
+  HalfClose(CloseCause::kPeerReset, kReadToEndMsMax);
+  state_ |= kOutputBroken | kHangUp | kReadable;
+  output_.Clear();
+  AccountOutput();
+  BelowLowWater();
+  WantRead();
 }
 
 void Connection::WaitForRoom() {
@@ -124,7 +136,7 @@ void Connection::Flush() {
   state_ &= ~kTouched;
   // A peer that has ended its direction may still read: what is there is offered to it once.
   const bool lost = (state_ & kDead) != 0 && cause_ != CloseCause::kPeerClosed;
-  if (lost) return;
+  if (lost || (state_ & kOutputBroken) != 0) return;
   const bool something = !output_.empty() || pipe_->wants_write();
   if (something && (state_ & kWriteBlocked) == 0) WriteSome();
   if ((state_ & kDead) == 0) AfterWrite();
@@ -174,7 +186,7 @@ void Connection::AccountOutput() {
 // Pausing.
 
 void Connection::PauseReading(PauseCause cause) {
-  if ((state_ & PausedBy(cause)) != 0) return;
+  if ((state_ & PausedBy(cause)) != 0 || (closing() && !AwaitsAnswer(cause))) return;
   state_ |= PausedBy(cause);
   reactor_.counters_.paused[static_cast<std::size_t>(cause)].Add();
 }
@@ -182,7 +194,8 @@ void Connection::PauseReading(PauseCause cause) {
 void Connection::ResumeReading(PauseCause cause) {
   if ((state_ & PausedBy(cause)) == 0) return;
   state_ &= ~PausedBy(cause);
-  if (reading_paused() || closing()) return;
+  if (closing()) return RetryClose();
+  if (reading_paused()) return;
   // The pause is not the peer's silence: keep alive goes on from here.
   last_read_ms_ = reactor_.now_ms();
   if ((state_ & (kDeliverRest | kInResumed)) == kDeliverRest) {
@@ -199,8 +212,8 @@ void Connection::CloseAfterFlush(CloseCause cause, std::uint32_t linger_ms) {
   if (closing()) return;
   WantFlush();  // The end of the turn sends the FIN.
   cause_ = cause;
+  if ((state_ & kOutputBroken) != 0) return Fail(cause);
   state_ |= kFinishing;
-  state_ &= ~kDeliverRest;
   finish_ = std::make_unique<Finish>(*this, linger_ms);
   if ((state_ & kReadable) != 0) WantRead();
   WantClosing();
@@ -231,6 +244,17 @@ void Connection::CloseNow(CloseCause cause) {
   Fail(cause);
 }
 
+void Connection::Abort(CloseCause cause) {
+  state_ |= kAborted;
+  Fail(cause);
+  WantClosing();
+}
+
+void Connection::OnDeadline() {
+  if ((state_ & kCloseDelayed) != 0) return Abort(CloseCause::kTimeout);
+  Fail(CloseCause::kTimeout);
+}
+
 void Connection::Fail(CloseCause cause) {
   if ((state_ & kDead) != 0) return;
   if ((state_ & kOutputEnds) == 0) cause_ = cause;
@@ -246,9 +270,19 @@ void Connection::WantClosing() {
 
 void Connection::TellClosed() {
   if ((state_ & kTold) != 0) return;
+  if (handler_ != nullptr && (state_ & kAborted) == 0) {
+    DeliverAfterClose();
+    if (handler_->DelaysClose(*this)) {
+      if ((state_ & kCloseDelayed) == 0)
+        finish_ = std::make_unique<Finish>(*this, kCloseDelayMsMax);
+      state_ |= kCloseDelayed;
+      return;
+    }
+  }
   state_ |= kTold;
   reactor_.counters_.closed[static_cast<std::size_t>(cause_)].Add();
   if (handler_ != nullptr) std::exchange(handler_, nullptr)->OnClosed(*this, cause_);
+  SetPartial(nullptr);
 }
 
 }  // namespace tern::net

@@ -9,6 +9,10 @@
 //   peer) open, finishing --CloseNow, error, deadline--> dead (handler told; destroyed in the same
 //   turn)
 //   open --HalfClose--> half closed (flush, FIN; as open for input and for closing)
+//   open --reset by the peer--> half closed (output dropped; what the peer had sent is still read)
+//
+// Input that was read before the end is delivered before the handler is told, see
+// Handler::DelaysClose().
 #pragma once
 
 #include <cstddef>
@@ -113,12 +117,31 @@ class Connection {
   [[nodiscard]] bool half_closed() const noexcept { return (state_ & kHalfClosed) != 0; }
   // Ends the connection in this turn; unsent output is lost.
   void CloseNow(CloseCause cause);
+  // The same, and no more input is delivered: the handler cannot delay OnClosed().
+  void Abort(CloseCause cause);
+  // Asks a handler that has delayed the close again, later in this turn or in the next.
+  void RetryClose() {
+    if ((state_ & (kCloseDelayed | kTold)) == kCloseDelayed) WantClosing();
+  }
+  // Input that was read is waiting for a pause to end.
+  [[nodiscard]] bool input_waits() const noexcept { return (state_ & kDeliverRest) != 0; }
+  // Bytes that were read and that the handler has not consumed.
+  [[nodiscard]] std::span<const std::uint8_t> undelivered_input() const noexcept {
+    return partial_ == nullptr ? std::span<const std::uint8_t>() : partial_->bytes();
+  }
+  // The peer has ended its direction, so the input that is still unread is finite.
+  [[nodiscard]] bool peer_hung_up() const noexcept { return (state_ & kHangUp) != 0; }
+  // Whatever is appended from now on is dropped.
+  [[nodiscard]] bool output_ended() const noexcept { return (state_ & (kOutputEnds | kDead)) != 0; }
   // Why a layer of the pipe refused the peer: a static sentence; empty when none did.
   [[nodiscard]] std::string_view trouble() const { return pipe_->trouble(); }
   // It was closed, by a call, the peer or a limit: no more input, and nothing new will be sent.
   [[nodiscard]] bool closing() const noexcept { return (state_ & (kFinishing | kDead)) != 0; }
 
   static constexpr std::uint32_t kDefaultLingerMs = 2000;
+  // How long the remaining input of a peer that has gone is read.
+  static constexpr std::uint32_t kReadToEndMsMax = 5000;
+  static constexpr std::uint32_t kCloseDelayMsMax = 10'000;
 
  private:
   friend class Reactor;
@@ -145,7 +168,10 @@ class Connection {
     kTold = 1U << 16,           // OnClosed() was called.
     kTellsRoom = 1U << 17,      // Events tell when there is room to write.
     kHalfClosed = 1U << 18,     // HalfClose() was called.
-    kFirstPause = 1U << 19,     // From here on: one bit per PauseCause.
+    kOutputBroken = 1U << 19,   // The peer has reset the connection; nothing more is written.
+    kCloseDelayed = 1U << 20,   // The handler has delayed OnClosed().
+    kAborted = 1U << 21,        // It may not, or no longer.
+    kFirstPause = 1U << 22,     // From here on: one bit per PauseCause.
     kOutputEnds = kFinishing | kHalfClosed,
     kPaused = ((1U << kPauseCauses) - 1) * kFirstPause,
   };
@@ -173,6 +199,7 @@ class Connection {
   void Flush();
   void TellDrained();
   void TellClosed();
+  void OnDeadline();
   void Stop(std::uint32_t linger_ms);
 
   void WriteSome();
@@ -180,9 +207,12 @@ class Connection {
   void WaitForRoom();
   void AfterWrite();
   void AccountOutput();
+  void BreakOutput();
 
   bool Succeeded(const IoResult& result);
   bool GathersUnit() const noexcept;
+  bool MayRead() const noexcept;
+  void DeliverAfterClose();
   void ReadBehindRest();
   void ReadIntoPartial();
   void DiscardInput();

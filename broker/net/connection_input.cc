@@ -39,13 +39,19 @@ void Connection::OnEvent(std::uint32_t events) {
   // Nobody reads a paused connection, so its breaking must be seen here.
   // Behind a FIN of ours EPOLLHUP only says that the peer's has come, perhaps with input before it.
   const bool broken = (events & EPOLLERR) != 0 || ((events & EPOLLHUP) != 0 && !half_closed());
-  if (broken && reading_paused() && !closing()) Fail(CloseCause::kPeerReset);
+  if (broken && reading_paused() && !closing()) BreakOutput();
   WantRead();
+}
+
+// A broken connection is read in spite of a pause until input waits. So one that has nothing left
+// ends at once.
+bool Connection::MayRead() const noexcept {
+  return !reading_paused() || (state_ & (kOutputBroken | kDeliverRest)) == kOutputBroken;
 }
 
 void Connection::WantRead() {
   if ((state_ & (kInReady | kDead)) != 0) return;
-  if (reading_paused() && (state_ & kFinishing) == 0) return;
+  if (!MayRead() && (state_ & kFinishing) == 0) return;
   state_ |= kInReady;
   reactor_.ready_.push_back(handle_);
 }
@@ -55,7 +61,7 @@ void Connection::ReadOnce() {
   if ((state_ & kReadable) == 0 || (state_ & kDead) != 0) return;
   if ((state_ & kFinishing) != 0) {
     DiscardInput();
-  } else if (reading_paused() || (state_ & kDeliverRest) != 0) {
+  } else if (!MayRead() || (state_ & kDeliverRest) != 0) {
     return;  // Paused since it was enlisted, or older input is to be delivered first.
   } else if (GathersUnit()) {
     ReadIntoPartial();
@@ -120,8 +126,9 @@ void Connection::ReadBehindRest() {
   const IoResult result = pipe_->Read({buffer + in_front, room});
   if (!Succeeded(result)) return;
   const std::span<const std::uint8_t> bytes{buffer, in_front + result.bytes};
-  if (partial_ != nullptr && bytes.size() < partial_->unit_bytes()) {
-    KeepRest(bytes, partial_->unit_bytes());
+  const std::size_t unit_bytes = partial_ == nullptr ? 0 : partial_->unit_bytes();
+  if (bytes.size() < unit_bytes || reading_paused()) {
+    KeepRest(bytes, unit_bytes);
     return;
   }
   SetPartial(nullptr);
@@ -138,6 +145,7 @@ void Connection::ReadIntoPartial() {
                                                      : reactor_.options_.read_buffer_bytes));
   if (!Succeeded(result)) return;
   partial_->Arrived(result.bytes);
+  if (reading_paused()) return WaitForResume();
   if (!partial_->incomplete()) DeliverPartial();
 }
 
@@ -151,6 +159,16 @@ void Connection::DeliverResumed() {
   state_ &= ~kDeliverRest;
   if (partial_ != nullptr && !partial_->incomplete()) DeliverPartial();
   if ((state_ & kReadable) != 0) WantRead();
+}
+
+void Connection::DeliverAfterClose() {
+  for (std::size_t i = 0; i < kPauseCauses; ++i) {
+    const auto cause = static_cast<PauseCause>(i);
+    if (!AwaitsAnswer(cause)) state_ &= ~PausedBy(cause);
+  }
+  if (reading_paused() || (state_ & kDeliverRest) == 0) return;
+  state_ &= ~kDeliverRest;
+  if (partial_ != nullptr && !partial_->incomplete()) DeliverPartial();
 }
 
 // Bytes in the shared buffer.
@@ -177,7 +195,7 @@ void Connection::DeliverPartial() {
 }
 
 void Connection::KeepRest(std::span<const std::uint8_t> rest, std::size_t unit_bytes) {
-  if (rest.empty() || closing()) {
+  if (rest.empty()) {
     SetPartial(nullptr);
     return;
   }

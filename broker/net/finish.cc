@@ -13,7 +13,7 @@ Finish::Finish(Connection& connection, std::uint32_t linger_ms)
 void Finish::OnTimer(Timer& timer, std::uint64_t now_ms) {
   (void)timer;
   (void)now_ms;
-  connection_.CloseNow(CloseCause::kTimeout);
+  connection_.OnDeadline();
 }
 
 }  // namespace tern::net

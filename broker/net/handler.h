@@ -39,8 +39,16 @@ class Handler {
     (void)connection;
     return false;
   }
-  // Exactly once, whoever closed; later in the turn in which it was decided. After it neither the
-  // connection nor the handle may be used (after CloseAfterFlush() the reactor finishes alone).
+  // The connection has closed. True postpones OnClosed(): input that was read is still delivered as
+  // pauses for answers end. Asked again then, and after Connection::RetryClose(). The delay ends
+  // after Connection::kCloseDelayMsMax or when the reactor gives up.
+  virtual bool DelaysClose(Connection& connection) {
+    (void)connection;
+    return false;
+  }
+  // Exactly once, whoever closed; later in the turn in which it was decided, unless it is delayed.
+  // After it neither the connection nor the handle may be used (after CloseAfterFlush() the reactor
+  // finishes alone).
   virtual void OnClosed(Connection& connection, CloseCause cause) = 0;
 
  protected:

@@ -29,7 +29,7 @@ Reactor::~Reactor() {
   for (std::size_t i = 0; i < slots_.size(); ++i) {
     Connection* connection = slots_[i].connection.get();
     if (connection == nullptr) continue;
-    connection->Fail(CloseCause::kShutdown);
+    connection->Abort(CloseCause::kShutdown);
     connection->TellClosed();
     Destroy(*connection);
   }
@@ -211,7 +211,8 @@ void Reactor::EndClosing() {
     if (frozen_) connection->state_ |= Connection::kDead;
     if ((connection->state_ & Connection::kTold) == 0) TurnAgain();
     connection->TellClosed();
-    if ((connection->state_ & Connection::kDead) != 0) Destroy(*connection);
+    constexpr std::uint32_t kOver = Connection::kDead | Connection::kTold;
+    if ((connection->state_ & kOver) == kOver) Destroy(*connection);
   }
   work_.clear();
 }
@@ -233,7 +234,7 @@ void Reactor::OnTimer(Timer& timer, std::uint64_t now_ms) {
 // In a turn, and not by the destructor: handlers need not live as long as the reactor.
 void Reactor::GiveUpAll() {
   for (const Slot& slot : slots_) {
-    if (slot.connection != nullptr) slot.connection->Fail(CloseCause::kShutdown);
+    if (slot.connection != nullptr) slot.connection->Abort(CloseCause::kShutdown);
   }
 }
 

@@ -3,6 +3,7 @@ tern_library(tern_session
     client.cc
     client_auth.cc
     client_connect.cc
+    client_end.cc
     client_facts.cc
     client_subscribe.cc
     counters.cc
@@ -15,6 +16,7 @@ tern_library(tern_session
     message.cc
     negotiation.cc
     outbound.cc
+    outbound_replay.cc
     outbox.cc
     publisher.cc
     rate_limit.cc

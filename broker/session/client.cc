@@ -61,7 +61,7 @@ net::InputResult Client::OnBytes(net::Connection& connection, std::span<const st
       OnFrame(frame);
     }
   }
-  if (state_ == State::kClosed) result.consumed = bytes.size();
+  if (state_ == State::kClosed || state_ == State::kEnding) result.consumed = bytes.size();
   // Keep alive counts whole packets, so that bytes that drip do not hold a connection open. A large
   // packet may take its time: whoever sends one cannot send a PINGREQ meanwhile.
   const bool small_rest =
@@ -134,16 +134,16 @@ void Client::OnPublish(const mqtt::Frame& frame) {
   const auto publish = mqtt::DecodePublish(frame, terms_.version);
   if (!publish) return BreakOff(publish.error());
   Check(inbound_.OnPublish(*publish, Who()));
-  if (inbound_.waiting_since_ms()) WatchAnswers();
+  if (!inbound_.idle()) WakeBy(sessions_.now_ms() + kUnansweredMsMax);
   if (sessions_.rates().limited()) [[unlikely]]
     inbound_.PayFor(frame.size);
   if (sessions_.overloaded()) [[unlikely]]
     sessions_.PauseForOverload(connection_);
 }
 
-void Client::WatchAnswers() {
-  const std::uint64_t due = sessions_.now_ms() + kUnansweredMsMax;
-  if (!timer_.armed() || timer_.due_ms() > due) connection_.reactor().ArmDeadline(timer_, due);
+void Client::WakeBy(std::uint64_t due_ms) {
+  if (!timer_.armed() || timer_.due_ms() > due_ms)
+    connection_.reactor().ArmDeadline(timer_, due_ms);
 }
 
 void Client::OnAck(const mqtt::Frame& frame) {
@@ -199,7 +199,8 @@ void Client::OnDisconnect(const mqtt::Frame& frame) {
   // that the client has seen (G6).
   state_ = State::kEnding;
   WaitForAnswer();
-  SendToStoreThatItEnded();
+  EndSubscriptions();
+  if (inbound_.idle()) SendToStoreThatItEnded();
 }
 
 void Client::OnEnded() {
@@ -219,7 +220,7 @@ void Client::OnRelease(std::uint64_t sequence) {
 void Client::OnDrained(net::Connection& connection) {
   (void)connection;
   if (state_ != State::kConnected) return;
-  outbound_.Pump();
+  outbound_.OnDrained();
   ContinueReplay();
 }
 
@@ -254,9 +255,18 @@ Client::Ending& Client::EndsBecause(Reason reason, std::string_view why, const c
 
 void Client::Close(Reason reason, std::string_view why, net::CloseCause cause, const char* rule) {
   if (state_ == State::kClosed || state_ == State::kEnding) return;
-  EndsBecause(reason, why, rule);
-  SayWhy(reason, why);
-  state_ = State::kClosed;
+  if (!connection_.closing()) {
+    EndsBecause(reason, why, rule);
+    SayWhy(reason, why);
+  }
+  // Unless the client is at fault, the packets that were read from it still take effect.
+  if (state_ != State::kConnected || cause == net::CloseCause::kProtocol) {
+    state_ = State::kClosed;
+  } else if (connection_.peer_hung_up() &&
+             (cause == net::CloseCause::kTakenOver || cause == net::CloseCause::kShutdown)) {
+    // A script that has published and left, and runs again: its unread packets count, too.
+    return connection_.HalfClose(cause, net::Connection::kReadToEndMsMax);
+  }
   connection_.CloseAfterFlush(cause);
 }
 
@@ -285,10 +295,10 @@ bool Client::OnStop(net::Connection& connection) {
 }
 
 void Client::Drop(std::string_view why) {
-  if (state_ == State::kClosed) return;
-  EndsBecause(Reason::kServerUnavailable, why);
+  inbound_.GiveUpAnswers(Inbound::Unrouted::kDrop);
+  if (state_ != State::kClosed) EndsBecause(Reason::kServerUnavailable, why);
   state_ = State::kClosed;
-  connection_.CloseNow(net::CloseCause::kRequested);
+  connection_.Abort(net::CloseCause::kRequested);
 }
 
 void Client::OnClosed(net::Connection& connection, net::CloseCause cause) {
@@ -299,6 +309,8 @@ void Client::OnClosed(net::Connection& connection, net::CloseCause cause) {
   }
   state_ = State::kClosed;
   LogEnd(cause);
+  EndSubscriptions();
+  CountUnprocessedPublishes();
   if (claimed_) SendToStoreThatItEnded();
   outbound_.TraceLost();
   for (Outbound::Owed& owed : outbound_.TakeOwed()) {
@@ -308,9 +320,6 @@ void Client::OnClosed(net::Connection& connection, net::CloseCause cause) {
     sessions_.counters().connected.Add(-1);
     if (!durable_) sessions_.counters().ephemeral.Add(-1);
   }
-  if (subscriptions_ != nullptr) {
-    sessions_.counters().subscriptions.Add(-static_cast<std::int64_t>(subscriptions_->size()));
-  }
   sessions_.Forget(*this);  // Destroys this object.
 }
 
@@ -318,6 +327,7 @@ void Client::SendToStoreThatItEnded() {
   if (end_sent_) return;
   end_sent_ = true;
   // What the client has published is on its way before the next one can have its identifier.
+  inbound_.GiveUpAnswers(Inbound::Unrouted::kRoute);
   sessions_.outbox().Flush();
   // From here on no message may be sent under this identifier.
   EndRequest request;
@@ -357,8 +367,14 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
     Refuse(Reason::kServerUnavailable, "the authentication provider timed out", "auth");
     return true;
   }
+  const auto unanswered_since = inbound_.waiting_since_ms();
+  const bool unanswered = unanswered_since && now_ms >= *unanswered_since + kUnansweredMsMax;
+  if (state_ == State::kEnding && unanswered) SendToStoreThatItEnded();
+  // A connection that has closed has a deadline of its own.
+  if (state_ == State::kClosed || connection_.closing()) return true;
   if (state_ != State::kConnected) return false;
 
+  if (replay_ != nullptr && now_ms >= replay_->hold_deadline_ms()) StopHoldingLive();
   if (subject_ != nullptr && now_ms >= subject_->expires_at_ms()) {
     Close(Reason::kNotAuthorized, "the credentials have expired", net::CloseCause::kTimeout,
           "auth");
@@ -384,8 +400,7 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
           net::CloseCause::kTimeout);
     return true;
   }
-  const auto unanswered_since = inbound_.waiting_since_ms();
-  if (unanswered_since && now_ms >= *unanswered_since + kUnansweredMsMax) {
+  if (unanswered) {
     Close(Reason::kServerUnavailable, "timed out waiting to acknowledge a publish",
           net::CloseCause::kTimeout);
     return true;
@@ -414,6 +429,7 @@ void Client::ArmTimer(std::uint64_t now_ms) {
   if (inbound_.waiting_since_ms())
     due = std::min(due, *inbound_.waiting_since_ms() + kUnansweredMsMax);
   if (subject_ != nullptr) due = std::min(due, subject_->expires_at_ms());
+  if (replay_ != nullptr) due = std::min(due, replay_->hold_deadline_ms());
   const std::uint64_t soonest =
       now_ms + (connection_.reactor().input_suspended() ? kSuspendedRecheckMs : 1);
   if (due != UINT64_MAX) connection_.reactor().ArmDeadline(timer_, std::max(due, soonest));

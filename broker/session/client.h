@@ -45,6 +45,7 @@ class Client final : public net::Handler, private net::TimerOwner {
                            std::span<const std::uint8_t> bytes) override;
   void OnDrained(net::Connection& connection) override;
   bool OnStop(net::Connection& connection) override;
+  bool DelaysClose(net::Connection& connection) override;
   void OnClosed(net::Connection& connection, net::CloseCause cause) override;
 
   [[nodiscard]] net::ConnectionHandle handle() const noexcept { return connection_.handle(); }
@@ -52,14 +53,14 @@ class Client final : public net::Handler, private net::TimerOwner {
   [[nodiscard]] std::string_view client_id() const noexcept { return client_id_; }
   // It has sent DISCONNECT or was sent away, and its end needs no further call.
   [[nodiscard]] bool ending() const noexcept {
-    return state_ == State::kEnding || connection_.half_closed();
+    return state_ == State::kEnding || connection_.output_ended();
   }
 
   // Deliveries to an ephemeral session.
   void Deliver(Publication& publication, const Grant& grant) {
     if (state_ != State::kConnected) return;
-    if (replay_ != nullptr && publication.message().retain) {
-      replay_->SentLive(publication.message().topic);
+    if (replay_ != nullptr) [[unlikely]] {
+      return DeliverDuringReplay(publication, grant);
     }
     outbound_.Deliver(publication, grant);
   }
@@ -79,6 +80,14 @@ class Client final : public net::Handler, private net::TimerOwner {
   void OnSubscribed(std::span<const mqtt::Reason> codes);
   void OnUnsubscribed(std::span<const mqtt::Reason> codes);
   void OnRoutesKnown();
+  void OnPublished(std::uint64_t number, bool matched) {
+    inbound_.OnPublished(number, matched);
+    ContinueEnding();
+  }
+  void OnRetainedSet(std::uint64_t number, mqtt::Reason reason) {
+    inbound_.OnRetainedSet(number, reason);
+    ContinueEnding();
+  }
   void OnDelivery(const Delivery& delivery);
   void OnRelease(std::uint64_t sequence);
   void OnRetainedPage(std::uint32_t scan, std::span<const MessageRef> messages,
@@ -114,7 +123,7 @@ class Client final : public net::Handler, private net::TimerOwner {
     kAuthenticating,
     kClaiming,
     kConnected,
-    kEnding,  // DISCONNECT came; the end is being recorded
+    kEnding,  // DISCONNECT came; publishes are being answered, then the end is recorded
     kClosed,  // told to the connection; nothing it brings has an effect
   };
 
@@ -153,12 +162,19 @@ class Client final : public net::Handler, private net::TimerOwner {
   void FinishSubscribe(std::span<const mqtt::Reason> codes);
   void FinishUnsubscribe(std::span<const mqtt::Reason> codes);
   void ContinueReplay();
+  void DeliverDuringReplay(Publication& publication, const Grant& grant);
+  void StopHoldingLive();
+
+  // The end of the connection (client_end.cc)
+  void ContinueEnding();
+  void EndSubscriptions();
+  void CountUnprocessedPublishes();
 
   [[nodiscard]] bool ParseMore(mqtt::Frame& frame, std::span<const std::uint8_t> bytes,
                                net::InputResult& result);
   void BreakOff(const mqtt::Malformed& error);
   void SayWhy(mqtt::Reason reason, std::string_view why);
-  void WatchAnswers();
+  void WakeBy(std::uint64_t due_ms);
   void WaitForAnswer();
   void AnswerCame();
   void SendToStoreThatItEnded();

@@ -223,7 +223,7 @@ void Client::OnClaimed(const ClaimAnswer& answer) {
   sessions_.counters().connect_accepted.Add();
   sessions_.counters().connected.Add();
   if (!durable_) sessions_.counters().ephemeral.Add();
-  inbound_.Begin(terms_, durable_, Sessions::HashClientId(client_id_));
+  inbound_.Begin(terms_, answer, Sessions::HashClientId(client_id_));
   outbound_.Begin(terms_, durable_);
   ArmTimer(sessions_.now_ms());
   AnswerCame();

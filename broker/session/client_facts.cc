@@ -8,7 +8,7 @@
 namespace tern::session {
 
 std::optional<ClientFacts> Client::Facts() const {
-  if (state_ != State::kConnected) return std::nullopt;
+  if (state_ != State::kConnected || connection_.closing()) return std::nullopt;
   ClientFacts facts;
   facts.client_id = client_id_.view();
   if (subject_ != nullptr) facts.user_name = subject_->identity().names().user_name;

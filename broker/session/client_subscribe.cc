@@ -151,6 +151,7 @@ void Client::OnUnsubscribe(const mqtt::Frame& frame) {
     codes.push_back(UnsubscribeEphemeral(filter));
   }
   FinishUnsubscribe(codes);
+  ContinueReplay();
 }
 
 Reason Client::UnsubscribeEphemeral(std::string_view filter) {
@@ -180,14 +181,31 @@ void Client::ContinueReplay() {
   // Retained messages are read when nothing that is published can be missed any more (G7).
   if (replay_ == nullptr || state_ != State::kConnected || pending_ack_ != nullptr) return;
   if (replay_->done()) {
+    StopHoldingLive();
     replay_.reset();
     return;
   }
-  if (!outbound_.idle() || connection_.congested()) return;
+  if (!outbound_.WantsReplayPage()) return;
   if (const Replay::Scan* scan = replay_->Ask()) {
     sessions_.store().ScanRetained(handle(), replay_->number(), scan->filter, scan->cursor,
                                    Replay::kPageMessages);
   }
+}
+
+void Client::DeliverDuringReplay(Publication& publication, const Grant& grant) {
+  if (publication.message().retain) replay_->SentLive(publication.message().topic);
+  if (replay_->holds_live() && !outbound_.CanHold(publication.stored()->cost())) StopHoldingLive();
+  if (!replay_->holds_live()) return outbound_.Deliver(publication, grant);
+  Grant held = grant;
+  held.held = true;
+  outbound_.Deliver(publication, held);
+  replay_->NoteHeld(sessions_.now_ms());
+  WakeBy(replay_->hold_deadline_ms());
+}
+
+void Client::StopHoldingLive() {
+  replay_->StopHolding();
+  outbound_.ReleaseHeld();
 }
 
 void Client::OnRetainedPage(std::uint32_t number, std::span<const MessageRef> messages,

@@ -28,6 +28,8 @@ std::string_view ToString(DropReason reason) noexcept {
       return "quota";
     case DropReason::kLeaderChanged:
       return "leader_changed";
+    case DropReason::kUnprocessed:
+      return "unprocessed";
   }
   return "unknown";
 }

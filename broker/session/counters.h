@@ -25,8 +25,9 @@ enum class DropReason : std::uint8_t {
   kQuota,           // too many user properties, retained store full
   kDiskFull,        // refused: the node has no room to store it
   kLeaderChanged,   // unanswered when its connection had ended and the store's leader changed
+  kUnprocessed,     // read, but its connection was aborted before it could be routed
 };
-inline constexpr std::size_t kDropReasons = 12;
+inline constexpr std::size_t kDropReasons = 13;
 [[nodiscard]] std::string_view ToString(DropReason reason) noexcept;
 
 // 5 us to 10 s.

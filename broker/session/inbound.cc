@@ -23,9 +23,10 @@ constexpr std::uint64_t kDeferredBytesMax = std::uint64_t{4} << 20;
 Inbound::Inbound(Sessions& sessions, net::Connection& connection)
     : sessions_(sessions), connection_(connection) {}
 
-void Inbound::Begin(const Terms& terms, bool durable, std::uint32_t client_hash) {
+void Inbound::Begin(const Terms& terms, const ClaimAnswer& claim, std::uint32_t client_hash) {
   version_ = terms.version;
-  durable_ = durable;
+  durable_ = claim.durable;
+  for (const mqtt::PacketId packet_id : claim.unreleased) kept().unreleased.Insert(packet_id);
   client_hash_ = client_hash;
 }
 
@@ -38,34 +39,79 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
   if (sessions_.tracer().on()) [[unlikely]]
     Trace(TraceStep::kReceived, publish, topic);
 
-  if (publish.qos == QoS::k2 && !durable_ && HasReceived(publish.packet_id)) {
-    // A repeat of a message that was passed on is only answered [MQTT-4.3.3-10].
-    SendAck(connection_, version_, PacketType::kPubrec, publish.packet_id);
-    return std::nullopt;
-  }
-  if (publish.properties.user_properties.size() > sessions_.settings().max_user_properties) {
-    Refuse(publish, topic, Reason::kQuotaExceeded, DropReason::kQuota);
-    return std::nullopt;
-  }
-  if (!sessions_.gate().Authorize(subject, auth::Action::kPublish, topic)) {
-    if (version_ != mqtt::Version::k5 && sessions_.closes_denied()) {
-      Drop(DropReason::kNotAuthorized, publish, topic);
-      return Refusal{Reason::kNotAuthorized, "the client may not publish to the topic"};
+  if (IsQos2Repeat(publish)) {
+    AnswerQos2Repeat(publish.packet_id);
+  } else if (const auto rejection = Screen(publish, topic, subject)) {
+    if (version_ != mqtt::Version::k5 && rejection->closes_because != nullptr) {
+      Drop(rejection->drop, publish, topic);
+      return Refusal{rejection->reason, rejection->closes_because};
     }
-    Refuse(publish, topic, Reason::kNotAuthorized, DropReason::kNotAuthorized);
-    return std::nullopt;
+    Refuse(publish, topic, rejection->reason, rejection->drop);
+  } else {
+    Accept(publish, MakeMessage(publish, topic), subject);
   }
-  if (publish.qos != QoS::k0 && sessions_.disk_full()) {
-    if (version_ != mqtt::Version::k5) {
-      Drop(DropReason::kDiskFull, publish, topic);
-      return Refusal{Reason::kQuotaExceeded, "cannot store the message: the disk is full"};
-    }
-    Refuse(publish, topic, Reason::kQuotaExceeded, DropReason::kDiskFull);
-    return std::nullopt;
-  }
-  Accept(publish, MakeMessage(publish, topic), subject);
   LimitReading();
   return std::nullopt;
+}
+
+std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
+                                                  std::string_view topic,
+                                                  const auth::Subject& subject) {
+  if (publish.properties.user_properties.size() > sessions_.settings().max_user_properties) {
+    return Rejection{Reason::kQuotaExceeded, DropReason::kQuota, nullptr};
+  }
+  if (!sessions_.gate().Authorize(subject, auth::Action::kPublish, topic)) {
+    return Rejection{
+        Reason::kNotAuthorized, DropReason::kNotAuthorized,
+        sessions_.closes_denied() ? "the client may not publish to the topic" : nullptr};
+  }
+  if (publish.qos != QoS::k0 && sessions_.disk_full()) {
+    return Rejection{Reason::kQuotaExceeded, DropReason::kDiskFull,
+                     "cannot store the message: the disk is full"};
+  }
+  return std::nullopt;
+}
+
+bool Inbound::IsQos2Repeat(const mqtt::Publish& publish) const {
+  return publish.qos == QoS::k2 && kept_ != nullptr &&
+         (kept_->received.Contains(publish.packet_id) ||
+          kept_->unreleased.Contains(publish.packet_id));
+}
+
+// The first copy was accepted, so a repeat is never refused, whatever has changed since
+// [MQTT-4.3.3-10]. After a refusal the client would reuse an identifier that the store still holds.
+void Inbound::AnswerQos2Repeat(mqtt::PacketId packet_id) {
+  if (durable_) {
+    // The store answers when the first copy has been routed. It ignores a repeat's content, which
+    // was not screened and is left out.
+    mqtt::MessageView blank;
+    blank.topic = "$";
+    blank.qos = QoS::k2;
+    return ReceiveDurableQos2(packet_id, blank, {});
+  }
+  UnansweredPublish entry;
+  entry.qos = QoS::k2;
+  entry.packet_id = packet_id;
+  entry.matched = true;
+  AnswerInOrder(std::move(entry));
+}
+
+void Inbound::ReceiveDurableQos2(mqtt::PacketId packet_id, const mqtt::MessageView& message,
+                                 const SharedBytes& shared_payload) {
+  kept().received.Insert(packet_id);
+  UnansweredPublish entry;
+  entry.qos = QoS::k2;
+  entry.packet_id = packet_id;
+  entry.awaited = 1;
+  entry.durable = true;
+  const Ticket ticket{connection_.handle(), Remember(std::move(entry))};
+  sessions_.store().ReceiveQos2(origin(), packet_id, message, shared_payload, ticket);
+}
+
+void Inbound::AnswerInOrder(UnansweredPublish entry) {
+  entry.state = State::kDone;
+  if (idle()) return Answer(entry);
+  Remember(std::move(entry));
 }
 
 std::optional<Refusal> Inbound::Check(const mqtt::Publish& publish, std::string_view& topic) {
@@ -128,14 +174,8 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
   entry.qos = publish.qos;
   entry.packet_id = publish.packet_id;
   if (publish.qos == QoS::k2) {
+    if (durable_) return ReceiveDurableQos2(publish.packet_id, retained, shared_payload);
     kept().received.Insert(publish.packet_id);
-    if (durable_) {
-      entry.awaited = 1;
-      entry.durable = true;
-      const Ticket ticket{connection_.handle(), Remember(std::move(entry))};
-      sessions_.store().ReceiveQos2(origin(), publish.packet_id, retained, shared_payload, ticket);
-      return;
-    }
   }
   if (publish.retain && publish.qos != QoS::k0) {
     // Matched when the value is stored: a subscriber that comes now finds one or the other (G7).
@@ -189,6 +229,9 @@ void Inbound::MatchDeferred() {
 
 void Inbound::OnPubrel(const mqtt::Ack& ack) {
   if (durable_) {
+    // Forgotten now: the store sees a publish that is pipelined behind this PUBREL as a new one.
+    if (kept_ != nullptr) kept_->unreleased.Erase(ack.packet_id);
+    ForgetReceived(ack.packet_id);
     sessions_.store().ReleaseQos2(connection_.handle(), ack.packet_id);
     return;
   }
@@ -198,7 +241,6 @@ void Inbound::OnPubrel(const mqtt::Ack& ack) {
 }
 
 void Inbound::OnReleased(mqtt::PacketId packet_id, Reason reason) {
-  ForgetReceived(packet_id);
   SendAck(connection_, version_, PacketType::kPubcomp, packet_id, reason);
 }
 
@@ -228,6 +270,25 @@ void Inbound::OnRetainedSet(std::uint64_t number, Reason reason) {
 std::optional<std::uint64_t> Inbound::waiting_since_ms() const {
   if (unanswered() == nullptr || unanswered()->empty()) return std::nullopt;
   return unanswered()->front().since_ns / 1'000'000;
+}
+
+void Inbound::GiveUpAnswers(Unrouted unrouted) {
+  if (idle()) return;
+  Unanswered& waiting = *unanswered();
+  while (!waiting.empty()) {
+    const std::uint64_t number = waiting.next_number() - waiting.size();
+    UnansweredPublish& entry = *waiting.Find(number);
+    if (entry.message) {
+      const MessageRef message = waiting.TakeMessage(entry);
+      if (unrouted == Unrouted::kRoute) {
+        Match(message->view(), message->shared_payload(), number);
+      } else {
+        sessions_.counters().Drop(DropReason::kUnprocessed);
+      }
+    }
+    waiting.PopFront();
+  }
+  kept_->open_qos1 = 0;
 }
 
 void Inbound::AnswerDone() {
@@ -282,18 +343,13 @@ void Inbound::Refuse(const mqtt::Publish& publish, std::string_view topic, Reaso
   entry.qos = publish.qos;
   entry.packet_id = publish.packet_id;
   entry.reason = reason;
-  entry.state = State::kDone;
   if (version_ != mqtt::Version::k5) {
     // 3.1.1 has no words for a refusal: the message is acknowledged and dropped.
     entry.reason = Reason::kSuccess;
     entry.matched = true;
     if (publish.qos == QoS::k2) kept().received.Insert(publish.packet_id);
   }
-  if (unanswered() == nullptr || unanswered()->empty()) {
-    Answer(entry);
-  } else {
-    Remember(std::move(entry));
-  }
+  AnswerInOrder(std::move(entry));
 }
 
 std::uint64_t Inbound::Remember(UnansweredPublish entry) {

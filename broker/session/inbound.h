@@ -30,7 +30,7 @@ class Inbound {
   Inbound(const Inbound&) = delete;
   Inbound& operator=(const Inbound&) = delete;
 
-  void Begin(const Terms& terms, bool durable, std::uint32_t client_hash);
+  void Begin(const Terms& terms, const ClaimAnswer& claim, std::uint32_t client_hash);
 
   // A PUBLISH from the client. Returns a refusal when the connection must end.
   [[nodiscard]] std::optional<Refusal> OnPublish(const mqtt::Publish& publish,
@@ -51,6 +51,14 @@ class Inbound {
 
   // Since when the oldest publish waits for an answer.
   [[nodiscard]] std::optional<std::uint64_t> waiting_since_ms() const;
+  // No publish waits for an answer.
+  [[nodiscard]] bool idle() const noexcept {
+    return unanswered() == nullptr || unanswered()->empty();
+  }
+  // Stops waiting for the store and acknowledges nothing that waits. Messages that were to be
+  // routed after a retained value's commit are routed now, or counted as dropped.
+  enum class Unrouted : std::uint8_t { kRoute, kDrop };
+  void GiveUpAnswers(Unrouted unrouted);
 
  private:
   // What outlives a packet. Most clients need none of it: their publishes are answered at once.
@@ -58,6 +66,7 @@ class Inbound {
     std::unique_ptr<Unanswered> unanswered;
     std::unique_ptr<RateLimit> rate_limit;  // null: nothing was limited yet
     PacketIdSet received;
+    PacketIdSet unreleased;  // by earlier connections of a durable session
     InboundAliases aliases;
     std::uint32_t open_qos1 = 0;  // unanswered publishes of QoS 1
     bool paused = false;
@@ -78,6 +87,20 @@ class Inbound {
   }
 
   [[nodiscard]] std::optional<Refusal> Check(const mqtt::Publish& publish, std::string_view& topic);
+  // Why a well-formed publish is not accepted.
+  struct Rejection {
+    mqtt::Reason reason;
+    DropReason drop;
+    const char* closes_because;  // not null: a client before 5.0 is disconnected
+  };
+  [[nodiscard]] std::optional<Rejection> Screen(const mqtt::Publish& publish,
+                                                std::string_view topic,
+                                                const auth::Subject& subject);
+  [[nodiscard]] bool IsQos2Repeat(const mqtt::Publish& publish) const;
+  void AnswerQos2Repeat(mqtt::PacketId packet_id);
+  void ReceiveDurableQos2(mqtt::PacketId packet_id, const mqtt::MessageView& message,
+                          const SharedBytes& shared_payload);
+  void AnswerInOrder(UnansweredPublish entry);
   [[nodiscard]] mqtt::MessageView MakeMessage(const mqtt::Publish& publish, std::string_view topic);
   void Accept(const mqtt::Publish& publish, const mqtt::MessageView& message,
               const auth::Subject& subject);

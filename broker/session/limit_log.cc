@@ -29,7 +29,7 @@ struct LoopDropText {
   DropReason reason;
   std::string_view text;
 };
-constexpr std::array<LoopDropText, 3> kLoopDropTexts = {{
+constexpr std::array<LoopDropText, 4> kLoopDropTexts = {{
     {DropReason::kHandoffFull,
      "QoS 0 messages dropped: another thread or node is overloaded or unreachable; check CPU load "
      "and the cluster network"},
@@ -39,6 +39,9 @@ constexpr std::array<LoopDropText, 3> kLoopDropTexts = {{
     {DropReason::kLeaderChanged,
      "unacknowledged messages of disconnected publishers dropped at a leader change; publishers "
      "should wait for the acknowledgement"},
+    {DropReason::kUnprocessed,
+     "unacknowledged messages dropped: their connection ended while the store did not answer; "
+     "check the cluster's quorum and disks"},
 }};
 
 // Returns the drops since the last line, and starts the next interval.

@@ -43,6 +43,8 @@ Outbound::~Outbound() {
     const auto lost = std::count_if(queue.begin(), queue.end(),
                                     [](const Queued& queued) { return !queued.group; });
     counters.Drop(DropReason::kSessionEnded, static_cast<std::uint64_t>(lost));
+  } else {
+    counters.Drop(DropReason::kOffline, state_->waiting_qos0);
   }
 }
 
@@ -61,7 +63,7 @@ bool Outbound::WindowHasRoom() const noexcept {
 }
 
 DropReason Outbound::WhyQos0IsDropped() const noexcept {
-  if (!connection_.half_closed()) return DropReason::kSlowSubscriber;
+  if (!connection_.output_ended()) return DropReason::kSlowSubscriber;
   return durable_ ? DropReason::kOffline : DropReason::kSessionEnded;
 }
 
@@ -88,12 +90,15 @@ void Outbound::Deliver(Publication& publication, const Grant& grant) {
     Drop(DropReason::kTooLarge, publication.message(), publisher);
     return;
   }
+  if (grant.held) return Enqueue(publication, grant);
+  if (grant.patient) NoteReplayBacklog();
   if (grant.qos == QoS::k0 && !grant.patient) {
-    if (blocked()) {
+    if (blocked() || qos0_waits()) {
+      if (CanQueueQos0()) return Enqueue(publication, grant);
       Drop(WhyQos0IsDropped(), publication.message(), publisher);
       return;
     }
-  } else if (!idle() || !WindowHasRoom() || blocked()) {
+  } else if (queued() > held() || !WindowHasRoom() || blocked()) {
     Enqueue(publication, grant);
     return;
   }
@@ -114,7 +119,9 @@ void Outbound::Resume(const Delivery& delivery) {
     return;
   }
   const bool waits = blocked() || !idle();
-  if (waits && delivery.qos == QoS::k0 && delivery.sequence == 0) {
+  const bool live_qos0 = delivery.qos == QoS::k0 && delivery.sequence == 0;
+  if (delivery.retain && !live_qos0) state().replay_backlog = true;
+  if (waits && live_qos0 && !CanQueueQos0()) {
     Drop(WhyQos0IsDropped(), view);
     return;
   }
@@ -127,6 +134,7 @@ void Outbound::Resume(const Delivery& delivery) {
     queued.qos = delivery.qos;
     queued.retain = delivery.retain;
     queued.duplicate = delivery.duplicate;
+    queued.live_qos0 = live_qos0;
     Push(std::move(queued));
     return;
   }
@@ -209,7 +217,7 @@ std::optional<Refusal> Outbound::OnPubcomp(const mqtt::Ack& ack) {
 }
 
 void Outbound::Pump() {
-  while (!idle()) {
+  while (queued() > held()) {
     const Queued& front = state_->queue->front();
     if (front.qos != QoS::k0 && !durable_ && !WindowHasRoom()) return;
     if (blocked()) return;
@@ -286,7 +294,7 @@ void Outbound::SendQueued(Queued& queued) {
         static_cast<std::uint32_t>((queued.expires_at_ms - sessions_.now_ms() + 999) / 1000);
   }
   Publication publication(view, queued.message->shared_payload(), {{}, queued.publisher},
-                          sessions_.frames());
+                          sessions_.queue_frames());
   if (!durable_) {
     Send(publication, queued.qos, queued.retain, queued.subscription_identifiers, queued.group);
     return;
@@ -368,7 +376,8 @@ void Outbound::TraceLost() {
 
 void Outbound::Enqueue(Publication& publication, const Grant& grant) {
   const MessageRef& message = publication.stored();
-  if (!MakeRoom(message->cost())) {
+  const bool live_qos0 = grant.qos == QoS::k0 && !grant.patient;
+  if (!live_qos0 && !MakeRoom(message->cost())) {
     Drop(DropReason::kQueueFull, publication.message(), publication.origin().client_hash);
     return;
   }
@@ -380,22 +389,31 @@ void Outbound::Enqueue(Publication& publication, const Grant& grant) {
   queued.publisher = publication.origin().client_hash;
   queued.qos = grant.qos;
   queued.retain = grant.retain;
+  queued.live_qos0 = live_qos0;
   const std::uint32_t expiry_s = publication.message().expiry_s;
   if (expiry_s != mqtt::kNoExpiry) {
     queued.expires_at_ms = sessions_.now_ms() + std::uint64_t{expiry_s} * 1000;
   }
-  Push(std::move(queued));
+  Push(std::move(queued), grant.patient ? held() : 0);
+  if (!grant.held) return;
+  ++state_->held;
+  state_->held_bytes += static_cast<std::uint32_t>(message->cost());
 }
 
-void Outbound::Push(Queued queued) {
+void Outbound::Push(Queued queued, std::size_t ahead_of) {
   const std::size_t cost = queued.message->cost();
   state().queued_bytes += cost;
+  if (queued.live_qos0) {
+    ++state_->waiting_qos0;
+    state_->waiting_qos0_bytes += static_cast<std::uint32_t>(cost);
+  }
   sessions_.counters().queued.Add(1);
   sessions_.counters().queued_bytes.Add(static_cast<std::int64_t>(cost));
   if (state_->queue == nullptr) state_->queue = std::make_unique<std::deque<Queued>>();
   if (sessions_.tracer().on()) [[unlikely]]
     Trace(TraceStep::kQueued, queued);
-  state_->queue->push_back(std::move(queued));
+  auto& queue = *state_->queue;
+  queue.insert(queue.end() - static_cast<std::ptrdiff_t>(ahead_of), std::move(queued));
 }
 
 Outbound::Queued Outbound::Pop() {
@@ -404,6 +422,11 @@ Outbound::Queued Outbound::Pop() {
   if (state_->queue->empty()) state_->queue.reset();
   const std::size_t cost = queued.message->cost();
   state_->queued_bytes -= cost;
+  if (queued.live_qos0) {
+    --state_->waiting_qos0;
+    state_->waiting_qos0_bytes -= static_cast<std::uint32_t>(cost);
+  }
+  if (state_->held > this->queued()) --state_->held;  // dropped as the oldest
   sessions_.counters().queued.Add(-1);
   sessions_.counters().queued_bytes.Add(-static_cast<std::int64_t>(cost));
   return queued;
@@ -411,8 +434,13 @@ Outbound::Queued Outbound::Pop() {
 
 bool Outbound::MakeRoom(std::size_t cost) {
   const config::Mqtt& settings = sessions_.settings();
-  while (!idle() && (state_->queue->size() >= settings.max_queued_messages ||
-                     state_->queued_bytes + cost > settings.max_queued_bytes)) {
+  const auto full = [&] {
+    const std::size_t messages = queued() - state_->waiting_qos0;
+    const std::uint64_t bytes = state_->queued_bytes - state_->waiting_qos0_bytes;
+    return messages > 0 &&
+           (messages >= settings.max_queued_messages || bytes + cost > settings.max_queued_bytes);
+  };
+  while (!idle() && full()) {
     if (settings.queue_full == config::QueueFull::kRejectNewest) return false;
     const Queued oldest = Pop();
     Drop(DropReason::kQueueFull, oldest.message->view(), oldest.publisher);

@@ -36,6 +36,8 @@ struct Grant {
   bool retain = false;
   // Waits in the queue even with QoS 0 (retained messages of a new subscription).
   bool patient = false;
+  // A live message that waits for ReleaseHeld(); patient ones go ahead of it.
+  bool held = false;
   std::span<const std::uint32_t> subscription_identifiers;
   // The shared group that picked this client.
   std::optional<routing::Slot> group;
@@ -74,7 +76,13 @@ class Outbound {
   }
 
   // The output has room again: goes on with the queue.
-  void Pump();
+  void OnDrained();
+
+  // Whether another live message of this cost may be held back behind a replay.
+  [[nodiscard]] bool CanHold(std::size_t cost) const noexcept;
+  void ReleaseHeld();
+  // The client has taken the last page of a replay.
+  [[nodiscard]] bool WantsReplayPage() const noexcept;
 
   // A message could be sent at once.
   [[nodiscard]] bool has_room() const noexcept {
@@ -116,6 +124,7 @@ class Outbound {
     mqtt::QoS qos = mqtt::QoS::k0;
     bool retain = false;
     bool duplicate = false;
+    bool live_qos0 = false;  // counts against kWaitingQos0BytesMax, not the queue's limits
   };
   struct InflightOwed {
     std::uint64_t sequence;
@@ -133,6 +142,11 @@ class Outbound {
     std::uint64_t next_sequence = 0;  // of an ephemeral session
     std::uint64_t sent_up_to = 0;
     std::uint64_t progress_ms = 0;
+    std::uint32_t held = 0;  // messages at the back of the queue
+    std::uint32_t held_bytes = 0;
+    std::uint32_t waiting_qos0 = 0;  // messages with live_qos0
+    std::uint32_t waiting_qos0_bytes = 0;
+    bool replay_backlog = false;  // retained messages have been sent since the output last drained
   };
 
   [[nodiscard]] State& state() {
@@ -142,8 +156,15 @@ class Outbound {
   }
   // Nothing is to be written: the output is full, or it has ended and the client is only heard.
   [[nodiscard]] bool blocked() const noexcept {
-    return connection_.congested() || connection_.half_closed();
+    return connection_.congested() || connection_.output_ended();
   }
+  [[nodiscard]] std::size_t held() const noexcept { return state_ == nullptr ? 0 : state_->held; }
+  [[nodiscard]] bool qos0_waits() const noexcept {
+    return state_ != nullptr && state_->waiting_qos0 > 0;
+  }
+  [[nodiscard]] bool CanQueueQos0() const noexcept;
+  void NoteReplayBacklog();
+  void Pump();
   [[nodiscard]] DropReason WhyQos0IsDropped() const noexcept;
   [[nodiscard]] bool WindowHasRoom() const noexcept;
   [[nodiscard]] std::optional<std::uint64_t> FindInflight(mqtt::PacketId packet_id) const noexcept;
@@ -159,7 +180,8 @@ class Outbound {
   void Write(Publication& publication, mqtt::QoS qos, bool duplicate, bool retain,
              mqtt::PacketId packet_id, std::span<const std::uint32_t> identifiers);
   void Enqueue(Publication& publication, const Grant& grant);
-  void Push(Queued queued);
+  // `ahead_of`: how many messages at the back of the queue stay behind it.
+  void Push(Queued queued, std::size_t ahead_of = 0);
   Queued Pop();
   [[nodiscard]] bool MakeRoom(std::size_t cost);
   void Finish(std::uint64_t sequence, mqtt::Reason reason);

@@ -37,6 +37,8 @@ class PacketIdSet {
     return std::binary_search(ids_.begin(), ids_.end(), id);
   }
   [[nodiscard]] std::size_t size() const { return ids_.size(); }
+  // In rising order.
+  [[nodiscard]] const std::vector<std::uint16_t>& ids() const { return ids_; }
 
  private:
   std::vector<std::uint16_t> ids_;

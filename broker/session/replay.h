@@ -6,6 +6,7 @@
 // not end with the older value (G7). Home: the connection's reactor.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -15,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/session/replay_limits.h"
 #include "broker/session/subscription.h"
 
 namespace tern::session {
@@ -31,6 +33,19 @@ class Replay {
 
   void Add(std::string filter, const SubscriptionOptions& options) {
     scans_.push_back({std::move(filter), options, {}});
+    holds_live_ = true;
+  }
+
+  // Whether live messages are still held back behind the retained ones (replay_limits.h).
+  [[nodiscard]] bool holds_live() const { return holds_live_; }
+  // UINT64_MAX while nothing is held.
+  [[nodiscard]] std::uint64_t hold_deadline_ms() const { return hold_deadline_ms_; }
+  void NoteHeld(std::uint64_t now_ms) {
+    hold_deadline_ms_ = std::min(hold_deadline_ms_, now_ms + kHeldMsMax);
+  }
+  void StopHolding() {
+    holds_live_ = false;
+    hold_deadline_ms_ = UINT64_MAX;
   }
 
   // The scan whose next page should be asked for now, or null: nothing is left, or a page is on
@@ -38,7 +53,7 @@ class Replay {
   [[nodiscard]] const Scan* Ask() {
     if (asked_ || scans_.empty()) return nullptr;
     asked_ = true;
-    live_.clear();
+    if (!holds_live_) live_.clear();
     return &scans_.front();
   }
   [[nodiscard]] std::uint32_t number() const { return number_; }
@@ -57,9 +72,10 @@ class Replay {
     ++number_;
   }
 
-  // A publish with RETAIN was delivered live.
+  // A publish with RETAIN was delivered live, or is held. The stored value must not overtake a held
+  // one (G4).
   void SentLive(std::string_view topic) {
-    if (asked_) live_.insert(std::hash<std::string_view>{}(topic));
+    if (asked_ || holds_live_) live_.insert(std::hash<std::string_view>{}(topic));
   }
   [[nodiscard]] bool WasSentLive(std::string_view topic) const {
     return live_.contains(std::hash<std::string_view>{}(topic));
@@ -83,8 +99,10 @@ class Replay {
  private:
   std::vector<Scan> scans_;
   std::unordered_set<std::size_t> live_;  // hashes of topics
+  std::uint64_t hold_deadline_ms_ = UINT64_MAX;
   std::uint32_t number_ = 1;
   bool asked_ = false;
+  bool holds_live_ = false;
 };
 
 }  // namespace tern::session

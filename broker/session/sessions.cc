@@ -152,15 +152,11 @@ void Sessions::OnUnsubscribed(net::ConnectionHandle connection,
 }
 
 void Sessions::OnPublished(Ticket ticket, bool matched) {
-  if (Client* client = Find(ticket.connection)) {
-    client->inbound().OnPublished(ticket.number, matched);
-  }
+  if (Client* client = Find(ticket.connection)) client->OnPublished(ticket.number, matched);
 }
 
 void Sessions::OnRetainedSet(Ticket ticket, mqtt::Reason reason) {
-  if (Client* client = Find(ticket.connection)) {
-    client->inbound().OnRetainedSet(ticket.number, reason);
-  }
+  if (Client* client = Find(ticket.connection)) client->OnRetainedSet(ticket.number, reason);
 }
 
 void Sessions::OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,

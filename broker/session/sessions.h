@@ -171,6 +171,8 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] const config::Mqtt& settings() const noexcept { return environment_.settings; }
   [[nodiscard]] Counters& counters() noexcept { return counters_; }
   [[nodiscard]] mqtt::FrameBuilder& frames() noexcept { return frames_; }
+  // For queued messages, which may be sent in the middle of another message's fan-out.
+  [[nodiscard]] mqtt::FrameBuilder& queue_frames() noexcept { return queue_frames_; }
   [[nodiscard]] Publisher& publisher() noexcept { return publisher_; }
   [[nodiscard]] Store& store() noexcept { return *store_; }
   [[nodiscard]] auth::Gate& gate() noexcept { return gate_; }
@@ -221,6 +223,7 @@ class Sessions final : public net::HandlerFactory,
   PublishRates rates_;
   Counters counters_;
   mqtt::FrameBuilder frames_;
+  mqtt::FrameBuilder queue_frames_;
   auth::Gate gate_;
   const std::unique_ptr<auth::Subject> nobody_;  // an anonymous client where nothing is restricted
   Outbox outbox_;

@@ -97,6 +97,8 @@ struct ClaimRequest {
 struct ClaimAnswer {
   bool session_present = false;
   bool durable = false;
+  // Packet identifiers of the session's QoS 2 publishes that were accepted and not released.
+  std::vector<std::uint16_t> unreleased = {};
 };
 
 struct EndRequest {

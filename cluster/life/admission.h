@@ -23,6 +23,8 @@ namespace tern::life {
 inline constexpr directory::FormatVersion kUnderstood(6);
 // From which version on nodes number what they ask of each other, and shards remember it.
 inline constexpr directory::FormatVersion kNumbersRequests(3);
+// From which version on a claim's answer lists the session's unreleased QoS 2 identifiers.
+inline constexpr directory::FormatVersion kListsUnreleased(6);
 // From which version on the replicas of a shard compare their states.
 inline constexpr directory::FormatVersion kComparesStates(4);
 // From which version on a store may have several sections.

@@ -30,6 +30,7 @@ if(TARGET ternmq)
   # Memory and CPU of the whole machine are what these look at.
   tern_integration_test(flood TIMEOUT 400 PROPERTIES RUN_SERIAL ON)
   tern_integration_test(huge_payload TIMEOUT 300 LABELS slow PROPERTIES RUN_SERIAL ON)
+  tern_integration_test(impatient)
   tern_integration_test(members TIMEOUT 400)
   tern_integration_test(one_state TIMEOUT 300)
   tern_integration_test(operating TIMEOUT 180)

@@ -6,9 +6,12 @@
 #include <deque>
 #include <map>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "broker/routing/index.h"
 #include "broker/session/packet_id_set.h"
+#include "broker/session/store.h"
 #include "broker/session/subscription.h"
 #include "tests/model/delivery_queue.h"
 
@@ -32,6 +35,10 @@ struct DurableSession {
   DeliveryQueue queue;
   session::PacketIdSet received;  // QoS 2 identifiers that the client has not released
   std::deque<StoredReplay> replays;
+  // Live QoS 0 messages that wait behind a replay, with their subscription identifiers.
+  bool holds_live = false;
+  std::vector<std::pair<session::Delivery, std::vector<std::uint32_t>>> held;
+  std::int64_t held_until_ms = 0;
   std::string user_name;  // who began it
   std::uint32_t expiry_s = 0;
   std::uint32_t window = 0;

@@ -1,8 +1,10 @@
 #include "tests/model/memory_store.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/mqtt/frame_builder.h"
+#include "broker/session/replay_limits.h"
 #include "storage/base/check.h"
 
 namespace tern::replica {
@@ -77,6 +79,7 @@ void MemoryStore::Grant(Client& client, session::ClaimRequest request) {
     store_counters_.sessions.Add(1);
   }
   answer.durable = client.session != nullptr;
+  if (answer.durable) answer.unreleased = client.session->received.ids();
   client.owner = request.connection;
   if (request.will) {
     client.will = std::make_unique<ScheduledWill>(ScheduledWill{std::move(*request.will)});
@@ -113,6 +116,8 @@ void MemoryStore::EndOwner(Client& client, const session::EndRequest& request) {
     DurableSession& session = *client.session;
     if (request.expiry_s) session.expiry_s = *request.expiry_s;
     session.queue.EndConnection(request.sent_up_to);
+    environment_.counters.Drop(DropReason::kOffline, std::exchange(session.held, {}).size());
+    session.holds_live = false;
     if (session.expiry_s != mqtt::kSessionNeverExpires) {
       session.expires_at_ms = now_ms_ + std::int64_t{session.expiry_s} * 1000;
     }
@@ -178,6 +183,11 @@ MemoryStore::Client* MemoryStore::DurableOwnerOf(net::ConnectionHandle connectio
 
 void MemoryStore::Advance(std::int64_t now_ms) {
   now_ms_ = std::max(now_ms_, now_ms);
+  for (const Client& client : clients_) {
+    const DurableSession* session = client.session.get();
+    if (session == nullptr || session->held.empty() || session->held_until_ms > now_ms_) continue;
+    ReleaseHeld(const_cast<Client&>(client));
+  }
   while (!deadlines_.empty() && deadlines_.begin()->first <= now_ms_) {
     Client& client = *deadlines_.begin()->second;
     deadlines_.erase(deadlines_.begin());
@@ -299,6 +309,10 @@ Reason MemoryStore::AddSubscription(Client& client, session::Subscription&& aske
     store_counters_.subscriptions.Add(1);
   }
   const auto handling = asked.options.retain_handling;
+  if (handling != session::RetainHandling::kDoNotSend && !asked.shared() &&
+      environment_.settings.retain_available) {
+    session.holds_live = true;
+  }
   const bool wants_retained = handling == session::RetainHandling::kSend ||
                               (handling == session::RetainHandling::kSendIfNew && !existed);
   if (wants_retained && !asked.shared() && environment_.settings.retain_available) {
@@ -431,9 +445,18 @@ void MemoryStore::DeliverCopy(session::Publication& publication, Copy copy,
     delivery.expiry_s = message.expiry_s;
     delivery.subscription_identifiers = copy.identifiers;
     delivery.message = publication.stored();
-    environment_.events.OnDelivery(client.owner, delivery);
+    DurableSession& session = *client.session;
+    if (!session.holds_live) return environment_.events.OnDelivery(client.owner, delivery);
+    if (session.held.empty()) session.held_until_ms = now_ms_ + session::kHeldMsMax;
+    session.held.emplace_back(delivery, copy.identifiers);
+    std::size_t bytes = 0;
+    for (const auto& held : session.held) bytes += held.first.message->cost();
+    if (session.held.size() > session::kHeldMessagesMax || bytes > session::kHeldBytesMax) {
+      ReleaseHeld(client);
+    }
     return;
   }
+  if (!from.replay) ReleaseHeld(client);
   QueueEntry entry;
   entry.message = publication.stored();
   entry.subscription_identifiers = std::move(copy.identifiers);
@@ -496,6 +519,10 @@ void MemoryStore::FillFromReplay(Client& client) {
     }
     for (const session::MessageRef& message : page.messages) {
       mqtt::MessageView view = message->view();
+      const auto updates_it = [&view](const auto& held) {
+        return held.first.message->view().retain && held.first.message->view().topic == view.topic;
+      };
+      if (std::ranges::any_of(session.held, updates_it)) continue;
       session::Publication publication(view, message->shared_payload(), {}, environment_.frames);
       view.retain = true;
       Copy copy{&client, options.qos, true, {}};
@@ -504,6 +531,15 @@ void MemoryStore::FillFromReplay(Client& client) {
     }
   }
   filling_ = false;
+  if (session.replays.empty() && session.queue.unsent() == 0) ReleaseHeld(client);
+}
+
+void MemoryStore::ReleaseHeld(Client& client) {
+  client.session->holds_live = false;
+  for (auto& [delivery, identifiers] : std::exchange(client.session->held, {})) {
+    delivery.subscription_identifiers = identifiers;
+    environment_.events.OnDelivery(client.owner, delivery);
+  }
 }
 
 QueueLimits MemoryStore::Limits() const {

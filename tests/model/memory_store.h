@@ -162,6 +162,7 @@ class MemoryStore final : public session::Store, public session::Subscribers {
   void DeliverCopy(session::Publication& publication, Copy copy, const CopyOrigin& from);
   void Feed(Client& client);
   void FillFromReplay(Client& client);
+  void ReleaseHeld(Client& client);
   [[nodiscard]] QueueLimits Limits() const;
 
   const Environment environment_;

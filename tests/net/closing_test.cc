@@ -95,9 +95,20 @@ TEST_F(Closing, AResetIsReported) {
 TEST_F(Closing, AResetIsSeenWhileReadingIsPaused) {
   auto link = Connect();
   link->connection->PauseReading(PauseCause::kAnswer);
-  ASSERT_TRUE(SendAll(*link, "never read"));
   link->far->Reset();
   ExpectGone(*link, CloseCause::kPeerReset);
+}
+
+TEST_F(Closing, InputThatCameBeforeAResetIsDeliveredAfterThePause) {
+  auto link = Connect();
+  link->connection->PauseReading(PauseCause::kAnswer);
+  ASSERT_TRUE(SendAll(*link, "sent before"));
+  link->far->Reset();
+  ASSERT_TRUE(TurnUntil([&] { return link->connection->input_waits(); }));
+  EXPECT_TRUE(link->handler.received.empty());
+  link->connection->ResumeReading(PauseCause::kAnswer);
+  ExpectGone(*link, CloseCause::kPeerReset);
+  EXPECT_EQ(link->handler.received, "sent before");
 }
 
 TEST_F(Closing, AResetWithOutputPendingLeavesNothing) {

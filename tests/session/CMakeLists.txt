@@ -7,6 +7,7 @@ tern_test(session
     ../routing/random_topics.cc
     access_matrix_test.cc
     access_test.cc
+    connection_end_test.cc
     delivery_test.cc
     handoff_limit_test.cc
     inflight_test.cc
@@ -15,7 +16,9 @@ tern_test(session
     packet_id_test.cc
     pause_test.cc
     publish_refusal_test.cc
+    qos2_repeat_test.cc
     rate_test.cc
+    replay_order_test.cc
     shared_group_test.cc
     trace_test.cc
     will_test.cc)

@@ -254,10 +254,20 @@ Rig::Rig(const Options& options)
     reactors_.push_back(std::make_unique<net::Reactor>(id, reactor));
     links_.push_back(
         std::make_unique<replica::StoreLink>(*reactors_.back(), store_->loop(), store_->store()));
-    sessions_.push_back(std::make_unique<Sessions>(Sessions::Environment{
-        *reactors_.back(), settings_, epochs_, index_, authority_.GateOn(*reactors_.back()), id + 1,
-        auth::ListenerPolicy{options.allow_anonymous},
-        options.auth.deny_3_1_1 == config::Denied::kClose, options.handoff_bytes_max}));
+    sessions_.push_back(std::make_unique<Sessions>(
+        Sessions::Environment{*reactors_.back(),
+                              settings_,
+                              epochs_,
+                              index_,
+                              authority_.GateOn(*reactors_.back()),
+                              id + 1,
+                              auth::ListenerPolicy{options.allow_anonymous},
+                              options.auth.deny_3_1_1 == config::Denied::kClose,
+                              options.handoff_bytes_max,
+                              nullptr,
+                              nullptr,
+                              {},
+                              &disk_}));
     all.push_back(sessions_.back().get());
   }
   for (std::uint32_t id = 0; id < options.reactors; ++id) {

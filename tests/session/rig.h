@@ -145,12 +145,14 @@ class Rig {
   }
   [[nodiscard]] replica::StoreWorker& store() { return *store_; }
   [[nodiscard]] Sessions& sessions(std::uint32_t reactor = 0) { return *sessions_[reactor]; }
+  [[nodiscard]] admission::DiskGauge& disk() { return disk_; }
   // As a reload does it.
   void UseAccess(const auth::AccessSet& access);
   void UseRates(const PublishRates& rates);
 
  private:
   config::Mqtt settings_;
+  admission::DiskGauge disk_;
   routing::EpochDomain epochs_;
   routing::Index index_;
   auth::AtOnce at_once_;

@@ -4,6 +4,7 @@ tern_library(tern_leader
     comparing.cc
     fatal.cc
     feeder.cc
+    live_hold.cc
     outbox_sender.cc
     paging.cc
     proposals.cc

@@ -72,8 +72,10 @@ void Claims::OnApplied(const OpenProposal& proposal, const Applied& applied) {
   if (applied.durable && client.session == nullptr) BeginSession(client, applied.session);
   if (client.owner != proposal.connection) return;  // It has ended meanwhile.
   client.recorded = applied.session != SessionId(0);
-  const Opened opened{
-      proposal.connection, {applied.session_present, applied.durable}, proposal.window};
+  Opened opened{proposal.connection, {applied.session_present, applied.durable}, proposal.window};
+  if (const SessionRecord* record = shard_->sessions().FindSession(applied.session)) {
+    for (const auto& entry : record->received) opened.answer.unreleased.push_back(entry.first);
+  }
   const auto will = RetainedWillOf(client);
   if (!will) return Grant(client, opened);
   const bool first = behind_wills_.insert_or_assign(*will, opened).second;

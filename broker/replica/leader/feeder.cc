@@ -57,11 +57,13 @@ void Feeder::Resume(LedSession& session, const ResumeRequest& request) {
 
 void Feeder::Close(LedSession& session) {
   session.feed.open = false;
+  live_hold_.Discard(session, session::DropReason::kOffline);
   session.feed.inflight = session::Inflight(session::kQueueNumbered);
 }
 
 void Feeder::Forget(LedSession& session) {
   Count(session, 0);
+  live_hold_.Discard(session, session::DropReason::kSessionEnded);
   if (session.feed.dirty) std::erase(touched_, &session);
   std::erase_if(asked_, [&](const auto& asked) { return asked.second.session == &session; });
 }
@@ -145,11 +147,21 @@ void Feeder::Flush() {
         SendNext(*session, *record);
         ReadAhead(*session, *record);
         AskForPage(*session, *record);
+        const bool replayed = record->replays.empty() && session->subscribes_in_log == 0;
+        if (session->feed.holds_live && replayed && AllSent(*session, *record)) {
+          live_hold_.Release(*session);
+        }
       }
       Count(*session, record->queue.messages().size() - session->finished_in_log);
     }
     feeding_.clear();
   }
+  live_hold_.ReleaseDue();
+}
+
+bool Feeder::AllSent(const LedSession& session, const SessionRecord& record) {
+  const auto messages = record.queue.messages();
+  return messages.empty() || messages.back().sequence < session.feed.cursor;
 }
 
 void Feeder::SendNext(LedSession& session, const SessionRecord& record) {
@@ -240,10 +252,7 @@ void Feeder::AskForPage(LedSession& session, const SessionRecord& record) {
     if (session.feed.live != nullptr && session.client.in_log == 0) session.feed.live.reset();
     return;
   }
-  if (session.feed.page_asked) return;
-  const auto messages = record.queue.messages();
-  const bool all_sent = messages.empty() || messages.back().sequence < session.feed.cursor;
-  if (!all_sent) return;
+  if (session.feed.page_asked || !AllSent(session, record)) return;
   const KeptReplay& kept = record.replays.front();
   session.feed.page_asked = true;
   if (worker_.section != 0) return AskElsewhere(session, kept, kReplayPage);
@@ -259,6 +268,7 @@ void Feeder::ProposePage(LedSession& session, const KeptReplay& kept,
   entry.done = !page.next;
   if (page.next) entry.cursor = *page.next;
   for (const session::MessageRef& message : page.messages) {
+    if (live_hold_.HoldsUpdateOf(session, message->view().topic)) continue;
     entry.messages.push_back(message->view());
   }
   ++session.client.in_log;

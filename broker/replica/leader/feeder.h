@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "broker/replica/leader/led_session.h"
+#include "broker/replica/leader/live_hold.h"
 #include "broker/replica/leader/office.h"
 #include "broker/replica/leader/paging.h"
 #include "broker/replica/leader/proposals.h"
@@ -30,7 +31,11 @@ namespace tern::replica {
 class Feeder {
  public:
   Feeder(WorkerParts& worker, Proposals& proposals, Paging& paging, std::uint32_t shard)
-      : worker_(worker), proposals_(proposals), paging_(paging), number_(shard) {}
+      : worker_(worker),
+        proposals_(proposals),
+        paging_(paging),
+        number_(shard),
+        live_hold_(worker) {}
 
   // The shard as it is applied; set before anything else.
   void Read(const Shard& shard) { shard_ = &shard; }
@@ -66,6 +71,9 @@ class Feeder {
   // Feeds everybody who was touched. At the end of a turn.
   void Flush();
 
+  [[nodiscard]] LiveHold& live_hold() { return live_hold_; }
+  [[nodiscard]] const LiveHold& live_hold() const { return live_hold_; }
+
  private:
   void SendNext(LedSession& session, const SessionRecord& record);
   void Send(LedSession& session, const SessionRecord& record, const QueuedMessage& queued);
@@ -75,6 +83,7 @@ class Feeder {
   void AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count);
   void ProposePage(LedSession& session, const KeptReplay& kept, const RetainedView::Page& page);
   [[nodiscard]] RetainedView::Page ScanPage(const KeptReplay& kept) const;
+  [[nodiscard]] static bool AllSent(const LedSession& session, const SessionRecord& record);
   void CountFinished(LedSession& session);
   [[nodiscard]] static bool HasRoom(const LedSession& session);
   [[nodiscard]] static bool InFlight(const LedSession& session, std::uint64_t sequence);
@@ -91,6 +100,7 @@ class Feeder {
   Proposals& proposals_;
   Paging& paging_;
   const std::uint32_t number_;
+  LiveHold live_hold_;
   const Shard* shard_ = nullptr;
   std::map<std::uint32_t, Asked> asked_;  // by scan
   std::uint32_t last_scan_ = 0;

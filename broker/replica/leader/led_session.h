@@ -63,6 +63,8 @@ struct Feed {
   bool fetching = false;             // messages of the queue are being read from the tables
   std::uint64_t here_up_to = 0;      // behind `cursor` they were in memory when somebody looked
   bool dirty = false;                // in the feeder's list
+  bool holds_live = false;           // see LiveHold
+  std::int64_t held_until_ms = 0;    // 0: it holds no message
   std::unique_ptr<LiveTopics> live;  // while pages of replays may come from elsewhere
 };
 
@@ -75,6 +77,7 @@ struct LedSession {
   Feed feed;
   // Acknowledged by the client, and not taken out of the queue by an entry yet.
   std::uint64_t finished_in_log = 0;
+  std::uint32_t subscribes_in_log = 0;              // proposed and not applied
   std::uint64_t counted = 0;                        // in StoreCounters::queued
   std::unique_ptr<session::SubscriberDrops> drops;  // for the log, while this node leads
   // Where the session stands in the list of copies of the message that `merge_mark` names.

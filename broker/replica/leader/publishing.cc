@@ -101,7 +101,9 @@ void Publishing::DeliverCopy(session::Publication& publication, Copy&& copy) {
   const bool retain = message.retain && copy.retain_as_published;
   LiveTopics* const live = copy.session->feed.live.get();
   if (live != nullptr && message.retain) live->Add(message.topic, worker_.now_ms);
+  LiveHold& hold = client.shard.feeder().live_hold();
   if (qos != QoS::k0) {
+    if (copy.session->feed.holds_live) hold.Release(*copy.session);
     TargetsIn(client.shard)
         .push_back({copy.session->id, qos, retain, copy.group, std::move(copy.identifiers)});
     return;
@@ -120,7 +122,7 @@ void Publishing::DeliverCopy(session::Publication& publication, Copy&& copy) {
   delivery.expiry_s = message.expiry_s;
   delivery.subscription_identifiers = copy.identifiers;
   delivery.message = publication.stored();
-  worker_.events.OnDelivery(client.owner, delivery);
+  hold.Deliver(*copy.session, delivery);
 }
 
 void Publishing::Propose(session::Publication& publication) {

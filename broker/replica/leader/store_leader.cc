@@ -169,8 +169,9 @@ void StoreLeader::Advance(std::int64_t now_ms) {
 std::optional<std::int64_t> StoreLeader::NextDeadline() const {
   std::optional<std::int64_t> next = retaining_.NextDeadline();
   for (const auto& shard : shards_) {
-    const auto of_shard = shard->NextDeadline();
-    if (of_shard && (!next || *of_shard < *next)) next = of_shard;
+    for (const auto due : {shard->NextDeadline(), shard->feeder().live_hold().NextDeadline()}) {
+      if (due && (!next || *due < *next)) next = due;
+    }
   }
   return next;
 }

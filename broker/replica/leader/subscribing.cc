@@ -22,6 +22,9 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
       proposal.codes.push_back(Reason::kQuotaExceeded);
       continue;
     }
+    if (replay && options.retain_handling != session::RetainHandling::kDoNotSend) {
+      LiveHold::Begin(session);
+    }
     proposal.codes.push_back(Reason::kSuccess);
     proposal.filters.push_back(std::move(text));
     entry.items.push_back({{}, options, replay});
@@ -33,6 +36,7 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
   for (std::size_t i = 0; i < entry.items.size(); ++i) {
     entry.items[i].filter = proposal.filters[i];
   }
+  ++session.subscribes_in_log;
   ++client.in_log;
   proposals_.Add(std::move(entry), std::move(proposal));
 }
@@ -87,13 +91,19 @@ void Subscribing::OnApplied(const SubscribeProposal& proposal, const Applied& ap
     if (code == Reason::kSuccess) code = *of_entry++;
   }
   worker_.events.OnSubscribed(proposal.connection, codes);
-  if (LedSession* session = proposal.client->session.get()) feeder_.Touch(*session);
+  LedSession* session = proposal.client->session.get();
+  if (session == nullptr) return;
+  if (session->id == proposal.session) --session->subscribes_in_log;
+  feeder_.Touch(*session);
 }
 
 void Subscribing::OnApplied(const UnsubscribeProposal& proposal, const Applied& applied) {
   Settle(*proposal.client, proposal.session, proposal.filters);
   if (applied.outcome == Applied::Outcome::kStale) return;
   worker_.events.OnUnsubscribed(proposal.connection, applied.codes);
+  // A replay may have ended with it.
+  LedSession* session = proposal.client->session.get();
+  if (session != nullptr && session->feed.holds_live) feeder_.Touch(*session);
 }
 
 void Subscribing::Settle(LedClient& client, SessionId id, const std::vector<std::string>& filters) {

@@ -26,6 +26,7 @@ void ClusterStore::Align() {
   const bool numbers = common >= life::kNumbersRequests;
   const bool compares = common >= life::kComparesStates && directory.nodes().Up().size() > 1;
   for (const auto& section : sections_) {
+    section->ListUnreleased(common >= life::kListsUnreleased);
     section->proxy().Number(numbers);
     section->store().TellOldest(numbers);
     section->store().CompareStates(compares);

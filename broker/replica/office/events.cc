@@ -25,6 +25,7 @@ enum class EventKind : std::uint8_t {
 
 constexpr std::uint8_t kPresent = 1;
 constexpr std::uint8_t kDurable = 2;
+constexpr std::uint8_t kUnreleased = 4;
 constexpr std::uint8_t kMatched = 1;
 constexpr std::uint8_t kMore = 1;
 constexpr std::uint8_t kQosMask = 3;
@@ -71,9 +72,15 @@ class EventReader {
     switch (kind) {
       case EventKind::kClaimed: {
         const auto flags = in_.Get<std::uint8_t>();
-        in_.Demand((flags & ~(kPresent | kDurable)) == 0);
-        if (!in_.ok()) return;
-        return events_.OnClaimed(connection, {(flags & kPresent) != 0, (flags & kDurable) != 0});
+        in_.Demand((flags & ~(kPresent | kDurable | kUnreleased)) == 0);
+        session::ClaimAnswer answer{(flags & kPresent) != 0, (flags & kDurable) != 0};
+        if ((flags & kUnreleased) != 0) {
+          answer.unreleased.resize(in_.GetCount(sizeof(std::uint16_t)));
+          in_.Demand(!answer.unreleased.empty());
+          for (std::uint16_t& packet_id : answer.unreleased) packet_id = in_.Get<std::uint16_t>();
+        }
+        if (in_.ok()) events_.OnClaimed(connection, answer);
+        return;
       }
       case EventKind::kTakenOver:
         if (in_.ok()) events_.OnTakenOver(connection);
@@ -165,7 +172,11 @@ class EventReader {
 void EventWriter::OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) {
   Begin(out_, EventKind::kClaimed, connection);
   out_.Put(static_cast<std::uint8_t>((answer.session_present ? kPresent : 0U) |
-                                     (answer.durable ? kDurable : 0U)));
+                                     (answer.durable ? kDurable : 0U) |
+                                     (answer.unreleased.empty() ? 0U : kUnreleased)));
+  if (answer.unreleased.empty()) return;
+  out_.Put(static_cast<std::uint32_t>(answer.unreleased.size()));
+  for (const std::uint16_t packet_id : answer.unreleased) out_.Put(packet_id);
 }
 
 void EventWriter::OnTakenOver(net::ConnectionHandle connection) {

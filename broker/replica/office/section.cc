@@ -26,7 +26,12 @@ class Section::Answers final : public session::StoreEvents {
   explicit Answers(Section& section) : section_(section) {}
 
   void OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) override {
-    Tell(connection, [&](session::StoreEvents& events) { events.OnClaimed(connection, answer); });
+    const session::ClaimAnswer older{answer.session_present, answer.durable};
+    const bool understood =
+        section_.lists_unreleased_ || NodeOf(connection) == section_.environment_.self;
+    Tell(connection, [&](session::StoreEvents& events) {
+      events.OnClaimed(connection, understood ? answer : older);
+    });
   }
   void OnTakenOver(net::ConnectionHandle connection) override {
     Tell(connection, [&](session::StoreEvents& events) { events.OnTakenOver(connection); });

@@ -64,6 +64,9 @@ class Section final : private wire::Taker {
   // The node that leads it; empty: this one, or nobody.
   [[nodiscard]] std::string leader() const;
 
+  // Whether every node understands claim answers that list unreleased packet identifiers.
+  void ListUnreleased(bool lists) { lists_unreleased_ = lists; }
+
   // What was asked of the store here since the last turn.
   void Run();
   // The end of a turn.
@@ -110,6 +113,7 @@ class Section final : private wire::Taker {
   std::uint64_t incarnation_ = 0;
   std::uint64_t term_ = 0;        // of the newest office that this node knows of
   std::uint64_t last_epoch_ = 0;  // of the streams that this node writes
+  bool lists_unreleased_ = false;
   bool leads_ = false;
   bool serves_ = false;  // and takes requests
 };

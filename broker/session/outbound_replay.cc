@@ -1,0 +1,54 @@
+// The part of Outbound that shares a connection between a retained replay and live messages. See
+// replay_limits.h.
+
+#include <algorithm>
+
+#include "broker/session/outbound.h"
+#include "broker/session/replay_limits.h"
+#include "broker/session/sessions.h"
+
+namespace tern::session {
+
+bool Outbound::CanHold(std::size_t cost) const noexcept {
+  // Half of the queue stays free for the replay.
+  const config::Mqtt& settings = sessions_.settings();
+  const auto messages_max =
+      std::min<std::uint64_t>(kHeldMessagesMax, settings.max_queued_messages / 2);
+  const auto bytes_max = std::min<std::uint64_t>(kHeldBytesMax, settings.max_queued_bytes / 2);
+  const std::uint64_t held_bytes = state_ == nullptr ? 0 : state_->held_bytes;
+  return held() < messages_max && held_bytes + cost <= bytes_max;
+}
+
+void Outbound::ReleaseHeld() {
+  if (held() == 0) return;
+  state_->held = 0;
+  state_->held_bytes = 0;
+  Pump();
+}
+
+bool Outbound::WantsReplayPage() const noexcept {
+  if (queued() == held()) return !connection_.congested();
+  // A flood of QoS 0 must not starve the replay either: the next page waits behind it.
+  return held() == 0 && queued() == state_->waiting_qos0;
+}
+
+void Outbound::OnDrained() {
+  Pump();
+  if (state_ != nullptr && queued() == held() && !connection_.congested()) {
+    state_->replay_backlog = false;
+  }
+}
+
+void Outbound::NoteReplayBacklog() {
+  // A replay that the client takes at once costs an otherwise idle connection no State.
+  const bool backlog = connection_.output_bytes() >= sessions_.settings().output_high_water / 4;
+  if (backlog || state_ != nullptr) state().replay_backlog = true;
+}
+
+bool Outbound::CanQueueQos0() const noexcept {
+  if (state_ == nullptr || connection_.output_ended()) return false;
+  return (state_->replay_backlog || state_->waiting_qos0 > 0) &&
+         state_->waiting_qos0_bytes < kWaitingQos0BytesMax;
+}
+
+}  // namespace tern::session
