@@ -10,9 +10,9 @@ import checks_retained
 import checks_wills
 from history import Tables, Violation
 
-CHECKS = (checks_delivery.lost, checks_delivery.missed, checks_delivery.awaited, checks_delivery.duplicated,
-          checks_delivery.overtaken, checks_delivery.groups, checks_delivery.strangers, checks_delivery.sessions, checks_owners.owners,
-          checks_wills.wills, checks_retained.retained)
+CHECKS = (checks_delivery.lost, checks_delivery.unanswered, checks_delivery.missed, checks_delivery.awaited,
+          checks_delivery.duplicated, checks_delivery.overtaken, checks_delivery.groups, checks_delivery.strangers,
+          checks_delivery.sessions, checks_owners.owners, checks_wills.wills, checks_retained.retained)
 
 
 def check(history):

@@ -93,6 +93,19 @@ class Delivery(unittest.TestCase):
         self.story.sends(self.p, message(1))
         self.assertEqual(self.found(), [])
 
+    def test_sent_before_leaving_is_owed_without_an_answer(self):
+        self.story.sends(self.p, message(1), unanswered=True)
+        self.story.sends(self.p, message(2), unanswered=True)
+        self.story.gone("p", self.p, by="client")
+        self.story.gets("s", self.s, message(1))
+        self.assertEqual(self.found(), ["read and lost"])
+
+    def test_sent_before_leaving_is_not_owed_when_a_node_dies(self):
+        self.story.sends(self.p, message(1), unanswered=True)
+        self.story.gone("p", self.p, by="client")
+        self.story.tell("kill", "node-0")
+        self.assertEqual(self.found(), [])
+
     def test_sent_before_the_suback_is_not_owed(self):
         self.story.sends(self.p, message(1, topic="m"))
         self.story.subscribes("s", self.s, "m")

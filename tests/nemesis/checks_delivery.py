@@ -3,7 +3,7 @@
 import bisect
 import collections
 
-from history import Violation, matches
+from history import NODE_FAULTS, Violation, matches
 
 TROUBLE_S = 20.0  # so long after a node's fault another one may still be taking over
 
@@ -23,6 +23,32 @@ def lost(tables):
                 if message not in session.got:
                     yield Violation("lost", "G1", f"{session} never got {message}",
                                     (subscription.since, *tables.told(message)))
+
+
+def unanswered(tables):
+    """What a client sent before it left takes effect although nobody waited for the answer, unless a node failed
+    meanwhile or shortly before. The client's next CONNACK shows that the broker is done with the connection."""
+    if tables.drained is None:
+        return
+    history = tables.history
+    troubles = [place for place, event in enumerate(history) if event.kind in NODE_FAULTS | {"resume", "mended", "join"}]
+
+    def undisturbed(connection):
+        done = min((later.connack for later in tables.of_client[connection.client]
+                    if later.opened > connection.opened and later.connack is not None), default=tables.drained)
+        # A node that is paused or cut off for longer is not connected to; a full disk lasts for seconds.
+        since = history[connection.opened].at - TROUBLE_S
+        return connection.gone_by == "client" and not any(history[place].at > since and place < done for place in troubles)
+
+    calm = {number for number, connection in tables.connections.items() if connection.fired and undisturbed(connection)}
+    for message, sent in tables.sent.items():
+        if history[sent.first].conn not in calm:
+            continue
+        for session in tables.sessions:
+            if session.gone is None and message not in session.got and any(
+                    one.qos and not one.shared and one.leaving is None and one.since < sent.first
+                    and matches(one.filter, message.topic) for one in session.granted()):
+                yield Violation("read and lost", "G1", f"{session} never got {message}", tables.told(message))
 
 
 def missed(tables):

@@ -147,6 +147,10 @@ class Client:
         """A node that it would rather not be connected to."""
         return None
 
+    def publish_properties(self, again):
+        """Those of its next PUBLISH of QoS 1 or 2."""
+        return None
+
     def on_up(self):
         """CONNACK has come, flows were taken up, subscriptions asked for."""
 
@@ -256,7 +260,7 @@ class Client:
     def _send_publish(self, packet_id, out, again=False, dup=False):
         self._tell("send", out.message, retain=out.retain, again=again, empty=not out.payload)
         self.link.send(publish_packet(out.message.topic, out.payload, out.message.qos, packet_id, self.version, dup=dup,
-                                      retain=out.retain))
+                                      retain=out.retain, props=self.publish_properties(again)))
 
     def _publish(self, got):
         message, damaged = decode(got.topic, got.payload) if got.payload else (None, False)

@@ -10,7 +10,7 @@ entered before the first byte leaves, what it gets when it has read it.
     thrown out  the balancer says that it has ended conn itself; before or after the client's "gone"
     disconnect  DISCONNECT is sent
     subscribe, suback, unsubscribe, unsuback       {filter, qos}; the suback has what was granted
-    send        a PUBLISH of message; {retain, again, empty}
+    send        a PUBLISH of message; {retain, again, empty}; {unanswered}: its client leaves without waiting
     acked       {by: "PUBACK" | "PUBREC" | "PUBCOMP", reason}
     got         a PUBLISH that the application is given; {qos, dup, retain, topic, empty, damaged}
     overheard   a PUBLISH on a connection that the client has given up for a newer one; nobody is given it
@@ -134,6 +134,7 @@ class Connection:
         self.disconnect = None
         self.gone = None
         self.gone_by = None
+        self.fired = False  # its client published without waiting for answers
         self.session = None
 
 
@@ -272,6 +273,8 @@ class Tables:
                 self.by_topic[event.message.topic].append(event.message)
                 self._firsts[event.message.topic].append(place)
         sent.sends.append(place)
+        if event.info.get("unanswered"):
+            self.connections[event.conn].fired = True
 
     def _acked(self, place, event):
         sent = self.sent[event.message]

@@ -48,6 +48,7 @@ import faults  # noqa: E402
 from faulty_disk import FaultyDisk  # noqa: E402
 from farewell import say_farewell  # noqa: E402
 from figures import Figures  # noqa: E402
+from impatient import FireAndLeave, OftenRefused  # noqa: E402
 import network  # noqa: E402
 from nodes import Node  # noqa: E402
 from support import haproxy  # noqa: E402
@@ -169,7 +170,8 @@ class Run:
     def _act(self):
         """Its violations."""
         world = self.world
-        world.actors = cast(world, self.options.load)
+        world.actors = [*cast(world, self.options.load), FireAndLeave(world, "f-eph", durable=False),
+                        FireAndLeave(world, "f-dur", durable=True), OftenRefused(world, "p-refused", 20)]
         self._kill()
         self._drain()
         self.figures.add(world.history)

@@ -146,7 +146,7 @@ Plan Plan::Draw(std::uint64_t seed) {
   Rng rng(seed ^ 0x7465726e636c7573ULL);
   Plan plan;
   plan.seed = seed;
-  plan.cast = static_cast<std::uint32_t>(rng.Below(1U << mqtt::kCastKinds));
+  plan.cast = static_cast<std::uint32_t>(rng.Below(1U << mqtt::kFirstImpatientKind));
   plan.trouble = static_cast<std::uint32_t>(rng.Below(1U << kTroubles));
   plan.length = rng.Between(8, 25) * kSecond;
   plan.calm_max = rng.Between(1, 6) * kSecond;
@@ -165,6 +165,7 @@ Plan Plan::Draw(std::uint64_t seed) {
   plan.sections = std::min(plan.sections, plan.shards);
   // The few sessions and filters of a run are as many turns of work as a fleet's.
   if (rng.Chance(0.5)) plan.slice_items = rng.Between(2, 12);
+  plan.cast |= mqtt::DrawImpatientKinds(rng);
   return plan;
 }
 

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "tests/sim/mqtt/impatient.h"
+
 namespace tern::sim::mqtt {
 namespace {
 
@@ -320,7 +322,9 @@ constexpr std::string_view kKinds[kCastKinds] = {"ephemeral-publisher",
                                                  "retained",
                                                  "wills",
                                                  "takeover",
-                                                 "calls"};
+                                                 "calls",
+                                                 "fire-and-leave",
+                                                 "refusals"};
 
 }  // namespace
 
@@ -384,6 +388,12 @@ std::vector<std::unique_ptr<Client>> MakeCast(Stage& stage, Rng& rng, std::uint3
           std::make_unique<Speaker>(stage, rng.Fork(), "c-" + std::to_string(speaker), calls));
     }
   }
+  if (has(10)) {
+    cast.push_back(std::make_unique<FireAndLeave>(stage, rng.Fork(), "f-eph", false, pace.back));
+    cast.push_back(std::make_unique<FireAndLeave>(stage, rng.Fork(), "f-dur", true, pace.back));
+  }
+  if (has(11))
+    cast.push_back(std::make_unique<OftenRefused>(stage, rng.Fork(), "q-dur", pace.publish));
   return cast;
 }
 

@@ -23,7 +23,14 @@ struct Pace {
 [[nodiscard]] std::vector<std::unique_ptr<Client>> MakeCast(Stage& stage, Rng& rng,
                                                             std::uint32_t plan_bits,
                                                             const Pace& pace);
-inline constexpr int kCastKinds = 10;
+inline constexpr int kCastKinds = 12;
+// The kinds from here on are the clients of impatient.h. Plans draw them last.
+inline constexpr int kFirstImpatientKind = 10;
+[[nodiscard]] inline std::uint32_t DrawImpatientKinds(Rng& rng) {
+  const auto kinds =
+      static_cast<std::uint32_t>(rng.Below(1U << (kCastKinds - kFirstImpatientKind)));
+  return kinds << kFirstImpatientKind;
+}
 [[nodiscard]] std::string_view CastKindName(int kind);
 
 }  // namespace tern::sim::mqtt

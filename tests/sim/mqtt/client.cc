@@ -146,7 +146,7 @@ Message Client::Publish(const std::string& topic, int qos, bool retain, bool emp
   return message;
 }
 
-void Client::SendPublish(Wire& wire, const Outgoing& out, bool dup) {
+Event& Client::SendPublish(Wire& wire, const Outgoing& out, bool dup) {
   Event& event = Tell(Kind::kSend, wire, out.message);
   event.retain = out.retain;
   event.empty = out.empty;
@@ -159,7 +159,12 @@ void Client::SendPublish(Wire& wire, const Outgoing& out, bool dup) {
   publish.qos = static_cast<QoS>(out.message.qos);
   publish.dup = dup;
   publish.retain = out.retain;
+  std::vector<tern::mqtt::UserProperty> too_many;
+  if (ProvokesRefusal(dup)) too_many.assign(200, {"k", "v"});
+  publish.properties.user_properties =
+      tern::mqtt::UserProperties(std::span(std::as_const(too_many)));
   wire.Send(publish, version_);
+  return event;
 }
 
 void Client::Subscribe(const std::string& filter, int qos) {
@@ -433,9 +438,8 @@ std::uint16_t Client::NextPacketId() {
            std::any_of(asked_.begin(), asked_.end(),
                        [&](const Asked& asked) { return asked.packet_id == id; });
   };
-  // Few, so that they are used again soon.
   do {
-    packet_id_ = static_cast<std::uint16_t>(packet_id_ % 40 + 1);
+    packet_id_ = static_cast<std::uint16_t>(packet_id_ % packet_ids_ + 1);
   } while (in_use(packet_id_));
   return packet_id_;
 }

@@ -86,6 +86,11 @@ class Client {
   virtual void OnGot() {}
   virtual void OnFinished(const Outgoing& out) { (void)out; }
   virtual void OnAbandoned(const Outgoing& out) { (void)out; }
+  // Whether this PUBLISH gets more user properties than the broker takes.
+  [[nodiscard]] virtual bool ProvokesRefusal(bool dup) {
+    (void)dup;
+    return false;
+  }
   virtual void OnOldAck(Wire& wire, const tern::mqtt::Ack& ack);
 
   bool Connect(std::optional<WillToGive> will = {});
@@ -96,7 +101,7 @@ class Client {
   void Drop();   // without a word
   // A second connection beside the one that it has, which becomes old.
   bool Replace();
-  void SendPublish(Wire& wire, const Outgoing& out, bool dup);
+  Event& SendPublish(Wire& wire, const Outgoing& out, bool dup);
   [[nodiscard]] bool Settled() const;
   Event& Tell(Kind kind, const Wire& wire, std::optional<Message> message = {});
 
@@ -110,6 +115,7 @@ class Client {
   State state_ = State::kAway;
   std::size_t window_ = 8;
   Micros ack_delay_ = 0;
+  std::uint16_t packet_ids_ = 40;       // few, so that they are used again soon
   std::map<std::string, int> filters_;  // wanted
   std::set<std::string> subscribed_;
   std::list<Outgoing> flow_;

@@ -18,6 +18,7 @@ class Court {
     Sessions();
     for (const Session& session : ledger_.sessions) {
       Owed(session);
+      Unanswered(session);
       Repeated(session);
       Overtaken(session);
       Strangers(session);
@@ -68,6 +69,44 @@ class Court {
             session.client + " never got " + message.Text(), std::move(places));
       }
     }
+  }
+
+  // What a client sent before it left takes effect although nobody waited for the answer, unless a
+  // node failed meanwhile.
+  void Unanswered(const Session& session) {
+    if (!session.durable || !ledger_.drained) return;
+    for (const Subscription& one : session.subscriptions) {
+      if (one.shared() || !one.since || one.leaving || one.qos == 0) continue;
+      for (const auto& [message, facts] : ledger_.sent) {
+        const Event& send = story_[facts.first];
+        if (!send.unanswered || facts.first < *one.since || session.got.contains(message)) continue;
+        if (!Matches(one.filter, message.topic)) continue;
+        if (!EndedUndisturbed(ledger_.connections.at(send.conn))) continue;
+        Add("G1", "read and lost", session.client + " never got " + message.Text(),
+            ledger_.Told(message));
+      }
+    }
+  }
+
+  // The client's next CONNACK shows that the broker is done with the connection.
+  [[nodiscard]] bool EndedUndisturbed(const Connection& connection) const {
+    if (!connection.gone || story_[*connection.gone].by_broker) return false;
+    Place done = *ledger_.drained;
+    for (const Connection* later : ledger_.of_client.at(connection.client)) {
+      if (later->opened > connection.opened && later->connack)
+        done = std::min(done, *later->connack);
+    }
+    // In a cluster a fault lasts for up to 10 s, and a lease outlives it.
+    constexpr Micros kAftermath = 15 * kSecond;
+    const Micros opened = story_[connection.opened].at;
+    bool clustered = false;
+    for (Place place = 0; place < done; ++place) {
+      const Event& event = story_[place];
+      clustered |= event.kind == Kind::kLeads;
+      if (event.kind != Kind::kCrash && event.kind != Kind::kTrouble) continue;
+      if (place > connection.opened || (clustered && event.at + kAftermath > opened)) return false;
+    }
+    return true;
   }
 
   static bool LaterCame(const Session& session, const Message& message) {

@@ -69,6 +69,24 @@ class Teller {
 
 using Kinds = std::vector<std::string>;
 
+TEST(JudgeOfUnanswered, OwesWhatWasSentBeforeLeavingUnlessANodeFailed) {
+  const auto found = [](bool delivered, bool crash) {
+    Teller teller;
+    const std::uint32_t reader = teller.Opens("s", true);
+    teller.Subscribes("s", reader, "x/#");
+    const std::uint32_t script = teller.Opens("f", false);
+    const Message message{"f", "x/f", 1, 1};
+    teller.Tell(Kind::kSend, "f", script, message).unanswered = true;
+    teller.Gone("f", script, false);
+    if (crash) teller.Tell(Kind::kCrash, "node");
+    if (delivered) teller.Gets("s", reader, message);
+    return teller.Found();
+  };
+  EXPECT_EQ(found(true, false), Kinds{});
+  EXPECT_EQ(found(false, false), Kinds{"read and lost"});
+  EXPECT_EQ(found(false, true), Kinds{});
+}
+
 Message M(std::uint32_t number, int qos = 1, const std::string& topic = "n/1") {
   return {"p", topic, qos, number};
 }

@@ -87,7 +87,7 @@ Plan Plan::Draw(std::uint64_t seed) {
   Rng rng(seed ^ 0x7465726e6d717474ULL);
   Plan plan;
   plan.seed = seed;
-  plan.cast = static_cast<std::uint32_t>(rng.Below(1U << kCastKinds));
+  plan.cast = static_cast<std::uint32_t>(rng.Below(1U << kFirstImpatientKind));
   plan.steps = rng.Between(2000, 8000);
   plan.crash = rng.Chance(0.85) ? 0.0001 * static_cast<double>(rng.Between(1, 30)) : 0;
   plan.idle_jump = rng.Chance(0.5) ? 0.002 : 0;
@@ -105,6 +105,7 @@ Plan Plan::Draw(std::uint64_t seed) {
   plan.queue_memory = rng.Chance(0.7) ? rng.Below(2000) : 1U << 20U;
   // Many checkpoints: messages leave the memory soon.
   if (rng.Chance(0.4)) plan.checkpoint = 0.3;
+  plan.cast |= DrawImpatientKinds(rng);
   return plan;
 }
 

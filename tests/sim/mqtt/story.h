@@ -60,6 +60,7 @@ struct Event {
   std::uint32_t delay_s = 0;
   bool clean = false, durable = false, present = false, by_broker = false;
   bool dup = false, retain = false, empty = false;
+  bool unanswered = false;  // of kSend: its client leaves without waiting and never resends it
 
   [[nodiscard]] std::string Text() const;
 };
