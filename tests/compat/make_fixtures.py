@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """Writes the fixtures of a release to tests/compat/releases/VERSION. Run it once, when the release is made.
 
-Usage: make_fixtures.py CHECKOUT      a checkout of the release, with ternmq and ternctl in build/release/bin
+Usage: make_fixtures.py CHECKOUT [FOLDER]
+  CHECKOUT  a checkout of the release, with ternmq and ternctl in build/release/bin
+  FOLDER    instead of VERSION, for a new stored format under an unchanged version
 
   NAME.tar.xz    the data directory of each node, and manifest.json with their settings
   backup.tar.xz  backup.jsonl from `ternctl backup`, and manifest.json
@@ -99,11 +101,11 @@ def write_layout(name, ternmq, ternctl, scratch, output):
 
 
 def main():
-    if len(sys.argv) != 2 or not pathlib.Path(sys.argv[1], "build/release/bin/ternctl").exists():
+    if len(sys.argv) not in (2, 3) or not pathlib.Path(sys.argv[1], "build/release/bin/ternctl").exists():
         sys.exit(__doc__)
     checkout = pathlib.Path(sys.argv[1]).resolve()
     ternmq, ternctl = (str(checkout / "build/release/bin" / name) for name in ("ternmq", "ternctl"))
-    release = HERE / "releases" / read_output(ternmq, "--version").split()[-1]
+    release = HERE / "releases" / (sys.argv[2] if len(sys.argv) == 3 else read_output(ternmq, "--version").split()[-1])
     if release.exists():
         sys.exit(f"{release} exists, and the fixtures of a release never change; give the new release its own version")
     with tempfile.TemporaryDirectory() as scratch:

@@ -2,7 +2,9 @@
 queue limits keep identical replicas."""
 
 import json
+import pathlib
 import signal
+import subprocess
 import unittest
 
 from harness import BrokerProcess, main, ternmq_only, wait_for
@@ -88,6 +90,9 @@ class ReplicatedLimits(unittest.TestCase):
             self.assertEqual(get_queue_counts(node), (20, 6), "dropped messages do not come back")
             publish_numbers(node, [26])
             self.assertEqual(get_queue_counts(node), (21, 6))
+            shown = subprocess.run([pathlib.Path(node.program).with_name("ternctl"), "--endpoint", f"127.0.0.1:{node.admin_port}",
+                                    "sessions", "show", "away"], capture_output=True, text=True, check=True).stdout
+            self.assertRegex(shown, r"(?im)^dropped:? +6$")
 
     def test_followers_with_a_lower_limit_store_what_the_leader_does_G1(self):
         cluster = Cluster(3, settings={LIMIT: 5})

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/replica/office/events.h"
+
 namespace tern::replica {
 namespace {
 
@@ -17,7 +19,10 @@ constexpr net::ConnectionHandle kClient(0, 1, 1);
 
 class Clients final : public session::StoreEvents {
  public:
-  void OnClaimed(net::ConnectionHandle, const session::ClaimAnswer&) override { Tell("claimed"); }
+  void OnClaimed(net::ConnectionHandle, const session::ClaimAnswer& answer) override {
+    unreleased = answer.unreleased;
+    Tell("claimed");
+  }
   void OnTakenOver(net::ConnectionHandle) override { Tell("taken over"); }
   void OnEnded(net::ConnectionHandle) override { Tell("ended"); }
   void OnSubscribed(net::ConnectionHandle, std::span<const mqtt::Reason>) override {}
@@ -32,10 +37,28 @@ class Clients final : public session::StoreEvents {
     Tell("page");
   }
   std::vector<std::string> told;
+  std::vector<std::uint16_t> unreleased;
 
  private:
   void Tell(const char* what) { told.emplace_back(what); }
 };
+
+TEST(ClaimedEvent, ListsUnreleasedIdentifiersOnlyWhenThereAreSome) {
+  const auto connection = net::ConnectionHandle::FromRaw(0x0000000100000001);
+  EventWriter writer;
+  writer.OnClaimed(connection, {true, true});
+  EXPECT_THAT(writer.Take(), ElementsAre(1, 1, 0, 0, 0, 1, 0, 0, 0, 3));  // as in format 5
+
+  writer.OnClaimed(connection, {true, true, {7, 0x1234}});
+  std::vector<std::uint8_t> bytes = writer.Take();
+  EXPECT_THAT(bytes, testing::ElementsAreArray<std::uint8_t>(
+                         {1, 1, 0, 0, 0, 1, 0, 0, 0, 7, 2, 0, 0, 0, 7, 0, 0x34, 0x12}));
+  Clients clients;
+  ASSERT_TRUE(ReadEvents(bytes, clients));
+  EXPECT_THAT(clients.unreleased, ElementsAre(7, 0x1234));
+  bytes.pop_back();
+  EXPECT_FALSE(ReadEvents(bytes, clients));
+}
 
 class Leader final : public StoreProxy::Way {
  public:
