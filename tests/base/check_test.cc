@@ -10,7 +10,7 @@ TEST(Check, HoldsSilently) {
 }
 
 TEST(CheckDeathTest, NamesThePromiseThatBroke) {
-  EXPECT_DEATH(TERN_CHECK(1 == 2, "one is two"), "broken promise: one is two \\(1 == 2\\)");
+  EXPECT_DEATH(TERN_CHECK(1 == 2, "one is two"), "invariant violated: one is two \\(1 == 2\\)");
 }
 
 }  // namespace

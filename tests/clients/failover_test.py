@@ -67,7 +67,7 @@ class Failover:
 
             # What the publisher sends is never read.
             dying = wait_for(lambda: node_of(nodes, "pub"), "the publisher to be connected")
-            dying.process.send_signal(signal.SIGSTOP)
+            dying.pause()
             publish()
             wait_for(lambda: unread_bytes(dying), "messages to wait for the node")
             dying.kill()

@@ -207,6 +207,11 @@ class BrokerProcess:
         """kill -9, then reap."""
         self._reap()
 
+    def pause(self):
+        """SIGSTOP. Returns when every thread has stopped: until then a reactor may still read."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
     def wait_exit(self, deadline_s=START_DEADLINE_S):
         """Waits until the broker ends by itself; its exit code."""
         try:
