@@ -146,6 +146,8 @@ void Client::OnUnsubscribe(const mqtt::Frame& frame) {
     sessions_.store().Unsubscribe(handle(), std::move(filters));
     return;
   }
+  // What was published before the UNSUBSCRIBE comes before its UNSUBACK.
+  if (replay_ != nullptr) StopHoldingLive();
   std::vector<Reason> codes;
   for (const std::string_view filter : unsubscribe->filters) {
     codes.push_back(UnsubscribeEphemeral(filter));
@@ -181,6 +183,8 @@ void Client::ContinueReplay() {
   // Retained messages are read when nothing that is published can be missed any more (G7).
   if (replay_ == nullptr || state_ != State::kConnected || pending_ack_ != nullptr) return;
   if (replay_->done()) {
+    // Held QoS 0 messages would overtake the last page while it waits for the window.
+    if (replay_->holds_live() && outbound_.has_backlog()) return;
     StopHoldingLive();
     replay_.reset();
     return;

@@ -98,7 +98,7 @@ void Outbound::Deliver(Publication& publication, const Grant& grant) {
       Drop(WhyQos0IsDropped(), publication.message(), publisher);
       return;
     }
-  } else if (queued() > held() || !WindowHasRoom() || blocked()) {
+  } else if (has_backlog() || !WindowHasRoom() || blocked()) {
     Enqueue(publication, grant);
     return;
   }
@@ -217,11 +217,12 @@ std::optional<Refusal> Outbound::OnPubcomp(const mqtt::Ack& ack) {
 }
 
 void Outbound::Pump() {
-  while (queued() > held()) {
-    const Queued& front = state_->queue->front();
-    if (front.qos != QoS::k0 && !durable_ && !WindowHasRoom()) return;
+  while (has_backlog()) {
     if (blocked()) return;
-    Queued queued = Pop();
+    const bool window_full = state_->queue->front().qos != QoS::k0 && !durable_ && !WindowHasRoom();
+    const std::optional<std::size_t> next = window_full ? FindWaitingQos0() : 0;
+    if (!next) return;
+    Queued queued = Pop(*next);
     if (queued.expires_at_ms <= sessions_.now_ms()) {
       Drop(DropReason::kExpired, queued.message->view(), queued.publisher);
       continue;
@@ -416,9 +417,10 @@ void Outbound::Push(Queued queued, std::size_t ahead_of) {
   queue.insert(queue.end() - static_cast<std::ptrdiff_t>(ahead_of), std::move(queued));
 }
 
-Outbound::Queued Outbound::Pop() {
-  Queued queued = std::move(state_->queue->front());
-  state_->queue->pop_front();
+Outbound::Queued Outbound::Pop(std::size_t position) {
+  const auto at = state_->queue->begin() + static_cast<std::ptrdiff_t>(position);
+  Queued queued = std::move(*at);
+  state_->queue->erase(at);
   if (state_->queue->empty()) state_->queue.reset();
   const std::size_t cost = queued.message->cost();
   state_->queued_bytes -= cost;

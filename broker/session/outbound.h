@@ -81,6 +81,8 @@ class Outbound {
   // Whether another live message of this cost may be held back behind a replay.
   [[nodiscard]] bool CanHold(std::size_t cost) const noexcept;
   void ReleaseHeld();
+  // Messages are queued in front of the held ones.
+  [[nodiscard]] bool has_backlog() const noexcept { return queued() > held(); }
   // The client has taken the last page of a replay.
   [[nodiscard]] bool WantsReplayPage() const noexcept;
 
@@ -163,6 +165,7 @@ class Outbound {
     return state_ != nullptr && state_->waiting_qos0 > 0;
   }
   [[nodiscard]] bool CanQueueQos0() const noexcept;
+  [[nodiscard]] std::optional<std::size_t> FindWaitingQos0() const;
   void NoteReplayBacklog();
   void Pump();
   [[nodiscard]] DropReason WhyQos0IsDropped() const noexcept;
@@ -182,7 +185,7 @@ class Outbound {
   void Enqueue(Publication& publication, const Grant& grant);
   // `ahead_of`: how many messages at the back of the queue stay behind it.
   void Push(Queued queued, std::size_t ahead_of = 0);
-  Queued Pop();
+  Queued Pop(std::size_t position = 0);
   [[nodiscard]] bool MakeRoom(std::size_t cost);
   void Finish(std::uint64_t sequence, mqtt::Reason reason);
   // Counts a message that comes to nothing, and tells whoever traces it.

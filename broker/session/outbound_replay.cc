@@ -27,14 +27,14 @@ void Outbound::ReleaseHeld() {
 }
 
 bool Outbound::WantsReplayPage() const noexcept {
-  if (queued() == held()) return !connection_.congested();
+  if (!has_backlog()) return !connection_.congested();
   // A flood of QoS 0 must not starve the replay either: the next page waits behind it.
   return held() == 0 && queued() == state_->waiting_qos0;
 }
 
 void Outbound::OnDrained() {
   Pump();
-  if (state_ != nullptr && queued() == held() && !connection_.congested()) {
+  if (state_ != nullptr && !has_backlog() && !connection_.congested()) {
     state_->replay_backlog = false;
   }
 }
@@ -43,6 +43,15 @@ void Outbound::NoteReplayBacklog() {
   // A replay that the client takes at once costs an otherwise idle connection no State.
   const bool backlog = connection_.output_bytes() >= sessions_.settings().output_high_water / 4;
   if (backlog || state_ != nullptr) state().replay_backlog = true;
+}
+
+// QoS 0 needs no place in the window, so it goes ahead of messages that wait for one.
+std::optional<std::size_t> Outbound::FindWaitingQos0() const {
+  if (!qos0_waits()) return std::nullopt;
+  for (std::size_t position = 0; position < queued() - held(); ++position) {
+    if ((*state_->queue)[position].live_qos0) return position;
+  }
+  return std::nullopt;
 }
 
 bool Outbound::CanQueueQos0() const noexcept {

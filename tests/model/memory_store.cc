@@ -325,6 +325,7 @@ Reason MemoryStore::AddSubscription(Client& client, session::Subscription&& aske
 void MemoryStore::Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) {
   Client* client = DurableOwnerOf(connection);
   if (client == nullptr) return;
+  ReleaseHeld(*client);
   std::vector<Reason> codes;
   codes.reserve(filters.size());
   for (const std::string& filter : filters) {

@@ -156,8 +156,31 @@ TEST(ReplayOrderOfQos1, HoldsForAnEphemeralSessionUntilTheReplayEndsOrIsCancelle
   unsubscribe.packet_id = 9;
   unsubscribe.filters = mqtt::TopicFilters(std::span(&filter, 1));
   home.Send(unsubscribe);
-  EXPECT_EQ(home.TakeUnsuback().size(), 1U);
   EXPECT_EQ(home.TakePublishes().size(), 1U);
+  EXPECT_EQ(home.TakeUnsuback().size(), 1U);
+}
+
+TEST(ReplayOrderOfQos0, WaitsForRetainedMessagesButNotForAFullWindow) {
+  Rig rig;
+  Peer& device = rig.Connect("device");
+  for (const char* topic : {"r/1", "r/2"}) device.Publish(topic, "stored", QoS::k1, true);
+  mqtt::Connect connect;
+  connect.client_id = "home";
+  connect.properties.receive_maximum = 1;
+  Peer& home = rig.Connect(connect);
+  rig.HoldStore();
+  home.Subscribe("#", QoS::k1);
+  device.Publish("live", "needs the window", QoS::k1);
+  device.Publish("live", "does not", QoS::k0);
+  rig.GoOn();
+
+  const std::vector<Received> first = home.TakePublishes();
+  ASSERT_EQ(first.size(), 1U);
+  home.Acknowledge(first);
+  const std::vector<Received> rest = home.TakePublishes();
+  ASSERT_EQ(rest.size(), 2U);
+  EXPECT_EQ(rest[0].payload, "stored");
+  EXPECT_EQ(rest[1].payload, "does not");
 }
 
 }  // namespace

@@ -68,6 +68,8 @@ bool Subscribing::Place(LedSession& session, session::Subscription asked) {
 
 void Subscribing::Unsubscribe(LedSession& session, std::vector<std::string> filters) {
   LedClient& client = session.client;
+  // What was published before the UNSUBSCRIBE comes before its UNSUBACK.
+  feeder_.live_hold().Release(session);
   UnsubscribeEntry entry;
   entry.session = session.id;
   for (const std::string& filter : filters) {
@@ -101,9 +103,6 @@ void Subscribing::OnApplied(const UnsubscribeProposal& proposal, const Applied& 
   Settle(*proposal.client, proposal.session, proposal.filters);
   if (applied.outcome == Applied::Outcome::kStale) return;
   worker_.events.OnUnsubscribed(proposal.connection, applied.codes);
-  // A replay may have ended with it.
-  LedSession* session = proposal.client->session.get();
-  if (session != nullptr && session->feed.holds_live) feeder_.Touch(*session);
 }
 
 void Subscribing::Settle(LedClient& client, SessionId id, const std::vector<std::string>& filters) {

@@ -84,12 +84,14 @@ TEST(OnceFound, WhatAnEndedConnectionLeftUnansweredComesNotAfterItsSuccessor_G4)
     s.Run(50 * kMillisecond);
     s.Lead(writer, s.other(0));
     writer.Returns();
-    s.Until("it is back", [&] { return writer.up(); });
+    s.Run(100 * kMillisecond);
+    s.Expect(!writer.up(), "it is not let in before its older message is answered");
     writer.Says("t", 2);
     s.Kill(s.leader());
     s.net().SetTamper(nullptr);
     s.Release();
     s.Until("the newer message is taken", [&] { return writer.heard(); });
+    s.Promise("G1", "the older message arrives as well", [&] { return s.CountGot(reader) == 2; });
   });
 }
 

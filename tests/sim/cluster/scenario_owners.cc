@@ -16,6 +16,7 @@ void LeaderDiesBeforeItCloses(Scene& s) {
   client.Wants("t");
   Actor& publisher = s.Enter("publisher", next);
   s.Until("both are there", [&] { return client.subscribed() && publisher.up(); });
+  s.Run(100 * kMillisecond);  // Its retained replay ends, behind which live messages would wait.
   s.Hold(s.leader(), old, LaneClass::kMessages);
   s.Lead(client, next);
   client.Moves();

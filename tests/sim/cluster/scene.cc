@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/scene.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace tern::sim::cluster {
@@ -34,6 +35,12 @@ bool Scene::AllServe() const {
     led = led || Leads(node);
   }
   return led;
+}
+
+std::ptrdiff_t Scene::CountGot(const Actor& actor) const {
+  return std::ranges::count_if(story.events(), [&](const mqtt::Event& event) {
+    return event.kind == mqtt::Kind::kGot && event.client == actor.name();
+  });
 }
 
 mqtt::Message Scene::LastGot(const Actor& actor) const {

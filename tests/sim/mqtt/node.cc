@@ -102,8 +102,9 @@ Node::Node(ShardDisk& disk, const NodeOptions& options, std::uint64_t incarnatio
 Node::~Node() {
   // Clients have closed their ends. What the reactors still do on their way out reaches nobody.
   for (const auto& reactor : reactors_) reactor->RequestStop();
-  for (int second = 0; second < 12; ++second) {
-    SetVirtualTime(VirtualTime() + kSecond);
+  // In steps that are no stall, during which deadlines would wait.
+  for (int step = 0; step < 24; ++step) {
+    SetVirtualTime(VirtualTime() + kSecond / 2);
     for (int i = 0; i < 6; ++i) {
       for (const auto& reactor : reactors_) reactor->RunTurn(0);
       worker_->loop().RunTurn(0);
