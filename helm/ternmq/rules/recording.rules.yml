@@ -16,9 +16,7 @@ groups:
       - record: instance:ternmq_memory_used:ratio
         expr: ternmq_memory_used_bytes / ternmq_memory_budget_bytes
       - record: instance:process_fds_used:ratio
-        expr: >-
-          process_open_fds{job="ternmq"}
-          / (process_max_fds{job="ternmq"} - ternmq_reserved_fds or process_max_fds{job="ternmq"})
+        expr: process_open_fds{job="ternmq"} / (process_max_fds{job="ternmq"} - ternmq_reserved_fds or process_max_fds{job="ternmq"})
       # 0.99: all but one in a hundred are faster.
       - record: instance_path:ternmq_publish_ack_seconds:p99_5m
         expr: histogram_quantile(0.99, sum by (instance, path, le) (rate(ternmq_publish_ack_seconds_bucket[5m])))
