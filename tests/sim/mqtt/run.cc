@@ -46,7 +46,11 @@ class World final : public Play {
   void Step() override {
     ++steps_;
     now_ += 1 + rng_.Below(plan_.step_max);
-    if (rng_.Chance(plan_.idle_jump)) now_ += rng_.Below(3 * kSecond);
+    if (rng_.Chance(plan_.idle_jump)) {
+      const Micros leap = rng_.Below(3 * kSecond);
+      now_ += leap;
+      last_news += leap;  // The broker has had no turn, so this is no quiet time.
+    }
     SetVirtualTime(now_);
     if (!node_ && now_ >= restart_at_) Start();
     if (node_) node_->Turn(now_);
