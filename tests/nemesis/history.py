@@ -21,6 +21,7 @@ entered before the first byte leaves, what it gets when it has read it.
     pause, resume, term, left, cut, mended         of a node, see nodes.py and cluster.py
     slow, lossy                                    its line to the others, until it is mended
     full                                           its disk, for a while
+    failing                                        its next sync, which ends the process
     clock                                          its time of day is {offset_s} ahead; this excuses nothing
     copied                                         {took_s} after its start with an empty disk no copy is missing
     join, leave                                    a node comes to the cluster, or is told to go for good
@@ -36,7 +37,7 @@ import typing
 
 
 # After these a node may have carried out what it did not tell, or not what it was told.
-NODE_FAULTS = frozenset(("kill", "ended", "pause", "term", "cut", "slow", "lossy", "full", "leave"))
+NODE_FAULTS = frozenset(("kill", "ended", "pause", "term", "cut", "slow", "lossy", "full", "failing", "leave"))
 
 
 class Message(typing.NamedTuple):

@@ -100,6 +100,8 @@ class Node:
 
     def fail_sync(self):
         """The next sync fails: the process has to end by itself, and starts again on a disk that works."""
+        # Told now: clients may see their connections close before the process can be reaped.
+        self.world.tell("failing", self.name)
         self.disk.fail(True)
 
     def stop(self):
