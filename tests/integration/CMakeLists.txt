@@ -24,8 +24,11 @@ if(TARGET ternmq)
   # A sanitizer's runtime must be loaded first, so nothing is preloaded there.
   add_library(failing_threads SHARED failing_threads.cc)
   target_link_libraries(failing_threads PRIVATE tern_options ${CMAKE_DL_LIBS})
+  if(NOT TERN_SANITIZE)
+    set(preloaded $<TARGET_FILE:failing_threads>)
+  endif()
   tern_python_test(integration.failed_start failed_start_test.py TIMEOUT 300 LABELS integration
-    ENVIRONMENT TERN_FAILING_THREADS=$<$<NOT:$<BOOL:${TERN_SANITIZE}>>:$<TARGET_FILE:failing_threads>>)
+    ENVIRONMENT TERN_FAILING_THREADS=${preloaded})
   tern_integration_test(failover TIMEOUT 240)
   # Memory and CPU of the whole machine are what these look at.
   tern_integration_test(flood TIMEOUT 400 PROPERTIES RUN_SERIAL ON)
