@@ -44,7 +44,8 @@ constexpr std::array kTlsUserNames{Word<TlsUserName>{"none", TlsUserName::kNone}
                                    Word<TlsUserName>{"cn", TlsUserName::kCommonName},
                                    Word<TlsUserName>{"san_dns", TlsUserName::kDnsName},
                                    Word<TlsUserName>{"san_email", TlsUserName::kEmail},
-                                   Word<TlsUserName>{"san_uri", TlsUserName::kUri}};
+                                   Word<TlsUserName>{"san_uri", TlsUserName::kUri},
+                                   Word<TlsUserName>{"subject", TlsUserName::kSubject}};
 constexpr std::array kAllowAnonymous{Word<AllowAnonymous>{"inherit", AllowAnonymous::kInherit},
                                      Word<AllowAnonymous>{"false", AllowAnonymous::kFalse},
                                      Word<AllowAnonymous>{"true", AllowAnonymous::kTrue}};

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/config/bridge_settings.h"
+#include "broker/config/hook_settings.h"
 #include "storage/base/log.h"
 
 namespace tern::config {
@@ -44,7 +45,7 @@ struct Node {
 enum class ListenerType : std::uint8_t { kMqtt, kMqtts, kWs, kWss };
 
 // Which part of a client certificate is the user name.
-enum class TlsUserName : std::uint8_t { kNone, kCommonName, kDnsName, kEmail, kUri };
+enum class TlsUserName : std::uint8_t { kNone, kCommonName, kDnsName, kEmail, kUri, kSubject };
 
 struct ListenerTls {
   // The first is for clients that ask for no name or an unknown one (SNI); keys in the same order.
@@ -84,6 +85,13 @@ struct Listener {
   std::uint32_t connect_rate = 0;                  // new connections a second; 0 = any
   std::uint64_t max_message_size = 256ULL << 20U;  // WebSocket only, bytes
   AllowAnonymous allow_anonymous = AllowAnonymous::kInherit;
+  std::string password_file = {};  // empty: auth.password_file
+  std::string acl_file = {};       // empty: auth.acl_file
+  bool user_name_as_client_id = false;
+  bool allow_empty_client_id = true;
+  std::string assigned_id_prefix = {};  // empty: the broker's own
+  std::string client_id_prefix = {};    // required of every client ID
+  std::uint8_t max_qos = 2;             // the lower of this and mqtt.max_qos applies
 
   [[nodiscard]] bool has_tls() const {
     return type == ListenerType::kMqtts || type == ListenerType::kWss;
@@ -152,6 +160,7 @@ struct SharedSubscriptions {
 struct Mqtt {
   // Packets.
   std::uint32_t max_packet_size = 1U << 20U;  // bytes, the whole packet, both ways
+  std::uint32_t max_payload_size = 0;         // of a published message; 0 = no limit of its own
   std::uint16_t max_user_properties = 64;     // in one packet
   std::uint16_t max_topic_levels = 128;
   std::uint16_t topic_alias_maximum = 32;  // what a client may use towards the broker
@@ -164,6 +173,7 @@ struct Mqtt {
   std::uint32_t max_queued_messages = 10'000;
   std::uint64_t max_queued_bytes = 64U << 20U;
   QueueFull queue_full = QueueFull::kRejectNewest;
+  bool queue_qos0 = false;
   std::uint32_t max_subscriptions = 10'000;
   std::chrono::seconds max_session_expiry = std::chrono::hours(7 * 24);
 
@@ -267,6 +277,8 @@ struct Settings {
   Admin admin;
   Log log;
   std::vector<Bridge> bridges;
+  std::vector<Hook> hooks;
+  Presence presence;
 };
 
 }  // namespace tern::config

@@ -23,6 +23,8 @@ tls::UserNameFrom UserNameOf(config::TlsUserName user_name) {
       return tls::UserNameFrom::kDnsName;
     case config::TlsUserName::kEmail:
       return tls::UserNameFrom::kEmail;
+    case config::TlsUserName::kSubject:
+      return tls::UserNameFrom::kSubject;
     case config::TlsUserName::kUri:
       return tls::UserNameFrom::kUri;
   }

@@ -20,7 +20,7 @@
 namespace tern::life {
 
 // What nodes of this program understand. 2: others that came later, and members that change.
-inline constexpr directory::FormatVersion kUnderstood(7);
+inline constexpr directory::FormatVersion kUnderstood(8);
 // From which version on nodes number what they ask of each other, and shards remember it.
 inline constexpr directory::FormatVersion kNumbersRequests(3);
 // From which version on a claim's answer lists the session's unreleased QoS 2 identifiers.
@@ -33,6 +33,10 @@ inline constexpr directory::FormatVersion kSections(4);
 inline constexpr directory::FormatVersion kLogsLimits(6);
 // From which version on a bridge may claim its session.
 inline constexpr directory::FormatVersion kRunsBridges(7);
+// From which version on shards may publish presence events and queue QoS 0 for any session.
+inline constexpr directory::FormatVersion kPublishesPresence(8);
+// From which version on users, roles and bans are replicated.
+inline constexpr directory::FormatVersion kReplicatesUsers(8);
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.

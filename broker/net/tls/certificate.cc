@@ -113,6 +113,8 @@ std::optional<std::string> UserNameOf(const net::ClientCertificate& certificate,
       return OnlyOne(certificate.emails);
     case UserNameFrom::kUri:
       return OnlyOne(certificate.uris);
+    case UserNameFrom::kSubject:
+      return std::nullopt;
   }
   return std::nullopt;
 }

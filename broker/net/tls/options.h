@@ -10,7 +10,7 @@ namespace tern::tls {
 enum class Version : std::uint8_t { k12, k13 };
 
 // Which part of a client certificate is the user name.
-enum class UserNameFrom : std::uint8_t { kNone, kCommonName, kDnsName, kEmail, kUri };
+enum class UserNameFrom : std::uint8_t { kNone, kCommonName, kDnsName, kEmail, kUri, kSubject };
 
 struct Options {
   // PEM chains, leaf first, and their keys in the same order. The first pair is for clients that
