@@ -66,6 +66,7 @@ struct LoginResult {
   std::chrono::seconds valid_for{0};                   // 0: unlimited
   std::chrono::seconds cache_for{0};
   Attributes attributes;
+  std::uint32_t max_payload_size = 0;  // of what the client publishes; 0: no limit of its own
 };
 
 // Authorize
@@ -90,6 +91,9 @@ struct TopicDecision {
 struct AccessResult {
   std::vector<TopicDecision> topics;  // one for each of the request's
   std::chrono::seconds cache_for{0};
+  // VerneMQ's "next", with every topic denied above: allowed after all if access rules or another
+  // hook allow it explicitly.
+  bool no_opinion = false;
 };
 
 // Intercept
@@ -105,6 +109,7 @@ struct PublishResult {
   Action action = Action::kRefuse;
   Message replacement;                                 // complete; for kReplace
   mqtt::Reason reason = mqtt::Reason::kNotAuthorized;  // for kRefuse
+  bool no_opinion = false;                             // with kRefuse; see AccessResult
 };
 
 // Observe
