@@ -101,6 +101,7 @@ struct AccessResult {
 struct Publish {
   std::shared_ptr<const ClientInfo> client;
   Message message;
+  bool will = false;  // asked at CONNECT; it may never be published
 };
 
 struct PublishResult {
