@@ -1,0 +1,317 @@
+#include "broker/hook/vernemq/json_responses.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <limits>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <stdexcept>
+
+#include "broker/auth/base64.h"
+#include "broker/mqtt/message.h"
+#include "broker/mqtt/wire.h"
+
+namespace tern::hook::vernemq {
+namespace {
+
+using nlohmann::json;
+using namespace std::string_view_literals;
+
+// Modifiers that decide nothing about what a client may do.
+constexpr std::array kTuningModifiers{"allow_publish"sv,
+                                      "allow_register"sv,
+                                      "allow_subscribe"sv,
+                                      "allow_unsubscribe"sv,
+                                      "max_inflight_messages"sv,
+                                      "max_offline_messages"sv,
+                                      "max_online_messages"sv,
+                                      "queue_deliver_mode"sv,
+                                      "queue_type"sv,
+                                      "reg_view"sv,
+                                      "retry_interval"sv,
+                                      "shared_subscription_policy"sv,
+                                      "trade_consistency"sv,
+                                      "upgrade_qos"sv};
+
+struct InvalidResponse : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// A key of the response, fit for a message.
+std::string QuoteKey(std::string_view key) {
+  std::string text(key.substr(0, 40));
+  std::ranges::replace_if(
+      text, [](char c) { return c < ' ' || c > '~'; }, '?');
+  return '"' + text + '"';
+}
+
+[[noreturn]] void RejectField(std::string_view key, std::string_view problem) {
+  throw InvalidResponse(QuoteKey(key) + " " + std::string(problem));
+}
+
+const std::string& ReadText(std::string_view key, const json& value) {
+  if (!value.is_string()) RejectField(key, "is not a string");
+  return value.get_ref<const std::string&>();
+}
+
+std::uint32_t ReadNumber(std::string_view key, const json& value) {
+  if (!value.is_number_unsigned() ||
+      value.get<std::uint64_t>() > std::numeric_limits<std::uint32_t>::max()) {
+    RejectField(key, "is not a whole number from 0 to 4294967295");
+  }
+  return value.get<std::uint32_t>();
+}
+
+std::string ReadBase64(std::string_view key, const json& value) {
+  const auto bytes = auth::DecodeAnyBase64(ReadText(key, value));
+  if (!bytes) RejectField(key, "is not Base64");
+  return std::string(mqtt::AsText(*bytes));
+}
+
+// Serializers write what is not set as null, and PHP and Lua confuse empty lists and objects.
+bool IsUnset(const json& value) {
+  return value.is_null() || (value.is_structured() && value.empty());
+}
+
+const json& ReadMember(const json& object, const char* key) {
+  static const json kNull;
+  const auto found = object.find(key);
+  return found == object.end() ? kNull : *found;
+}
+
+template <typename Visit>
+void ForEachMember(std::string_view key, const json& object, Visit visit) {
+  if (IsUnset(object)) return;
+  if (!object.is_object()) RejectField(key, "is not an object");
+  for (const auto& member : object.items()) {
+    if (!IsUnset(member.value())) visit(member.key(), member.value());
+  }
+}
+
+// Calls `decode` with the response and its verdict.
+template <typename Result, typename Decode>
+OrFailure<Result> DecodeResponse(std::string_view body, Decode decode) {
+  using Verdict = LoginResult::Verdict;
+  try {
+    const json response = json::parse(body, nullptr, false);
+    if (!response.is_object()) throw InvalidResponse("the response is not a JSON object");
+    const json& result = ReadMember(response, "result");
+    if (result == "ok") return decode(response, Verdict::kAllow);
+    if (result == "next") return decode(response, Verdict::kNext);
+    if (result.is_object() || result == "error") return decode(response, Verdict::kDeny);
+    RejectField("result", R"(is not "ok", "next" or {"error": ...})");
+  } catch (const InvalidResponse& error) {
+    return Failure{Failure::Kind::kInvalidResponse, error.what()};
+  }
+}
+
+// Succeeds if the modifier leaves the client in its session.
+void CheckSessionModifier(const std::string& key, const json& value, const ClientInfo& client) {
+  if (key == "mountpoint") {
+    if (!ReadText(key, value).empty())
+      RejectField(key, "is set, but mount points are not supported");
+  } else if (key != "client_id") {
+    RejectField(key, "is not a supported modifier");
+  } else if (ReadText(key, value) != client.client_id) {
+    RejectField(key, "differs from the client's, which cannot be changed");
+  }
+}
+
+void ApplyLoginModifier(const std::string& key, const json& value, const ClientInfo& client,
+                        LoginResult& result) {
+  if (std::ranges::find(kTuningModifiers, key) != kTuningModifiers.end()) return;
+  if (key == "username") {
+    result.user_name = ReadText(key, value);
+  } else if (key == "max_message_size") {
+    result.max_payload_size = ReadNumber(key, value);
+  } else if (key == "max_message_rate") {
+    if (ReadNumber(key, value) != 0) RejectField(key, "is not supported; use limits.publish_rate");
+  } else if (key == "clean_session" || key == "clean_start") {
+    if (value != client.clean_start)
+      RejectField(key, "differs from the client's, which cannot be changed");
+  } else if (key == "properties") {
+    ForEachMember(key, value, [](const std::string& name, const json&) {
+      if (name != "p_user_property" && name != "p_reason_string") {
+        RejectField(name, "is not a supported property");
+      }
+    });
+  } else if (key == "subscriber_id") {
+    ForEachMember(key, value, [&](const std::string& name, const json& part) {
+      CheckSessionModifier(name, part, client);
+    });
+  } else {
+    CheckSessionModifier(key, value, client);
+  }
+}
+
+TopicDecision ReadSubscription(const json& entry, const TopicAccess& requested) {
+  const std::uint32_t qos = ReadNumber("qos", ReadMember(entry, "qos"));
+  if (qos >= 128) return {};
+  if (qos > 2) RejectField("qos", "is not 0, 1, 2 or a reason code from 128");
+  TopicAccess granted{ReadText("topic", ReadMember(entry, "topic")), static_cast<mqtt::QoS>(qos)};
+  if (granted.topic == requested.topic && granted.qos == requested.qos) return {true, std::nullopt};
+  return {true, std::move(granted)};
+}
+
+// Entries that repeat a requested filter stand for it wherever they are, so a service may leave out
+// what it refuses. The others are rewritten filters, and stand for the remaining ones in order.
+std::vector<TopicDecision> MatchSubscriptions(const json& entries,
+                                              const std::vector<TopicAccess>& requested) {
+  if (!entries.is_array()) RejectField("topics", "is not a list");
+  if (entries.size() > requested.size()) RejectField("topics", "has more entries than the request");
+  std::multimap<std::string_view, std::size_t> unmatched;
+  for (std::size_t i = 0; i < requested.size(); ++i) unmatched.emplace(requested[i].topic, i);
+  std::vector<const json*> matches(requested.size());
+  std::vector<const json*> rewritten;
+  for (const json& entry : entries) {
+    const std::string& topic = ReadText("topic", ReadMember(entry, "topic"));
+    const auto found = unmatched.lower_bound(topic);
+    if (found == unmatched.end() || found->first != topic) {
+      rewritten.push_back(&entry);
+    } else {
+      matches[found->second] = &entry;
+      unmatched.erase(found);
+    }
+  }
+  if (!rewritten.empty() && rewritten.size() != unmatched.size()) {
+    RejectField("topics", "both rewrites and omits filters; refuse a filter with QoS 128");
+  }
+  std::vector<TopicDecision> decisions(requested.size());
+  auto next = rewritten.begin();
+  for (std::size_t i = 0; i < requested.size(); ++i) {
+    if (matches[i] == nullptr && next != rewritten.end()) matches[i] = *next++;
+    if (matches[i] != nullptr) decisions[i] = ReadSubscription(*matches[i], requested[i]);
+  }
+  return decisions;
+}
+
+std::string_view CheckLength(std::string_view key, std::string_view text) {
+  if (text.size() > mqtt::kMaxStringSize) RejectField(key, "is longer than 65535 bytes");
+  return text;
+}
+
+// As in VerneMQ, the modifier replaces all properties.
+void ReplaceProperties(const json& modifier, Message& message) {
+  mqtt::MessageProperties properties;
+  Attributes users;
+  message.expiry_s = mqtt::kNoExpiry;
+  ForEachMember("properties", modifier, [&](const std::string& key, const json& value) {
+    if (key == "p_message_expiry_interval") {
+      message.expiry_s = ReadNumber(key, value);
+    } else if (key == "p_payload_format_indicator") {
+      properties.payload_format = ReadText(key, value) == "utf8" ? 1 : 0;
+    } else if (key == "p_content_type") {
+      properties.content_type = CheckLength(key, ReadText(key, value));
+    } else if (key == "p_response_topic") {
+      properties.response_topic = CheckLength(key, ReadText(key, value));
+    } else if (key == "p_correlation_data") {
+      properties.correlation_data = mqtt::AsBytes(CheckLength(key, ReadText(key, value)));
+    } else if (key == "p_user_property" && value.is_array()) {
+      for (const json& pair : value) {
+        users.emplace_back(ReadBase64("key", ReadMember(pair, "key")),
+                           ReadBase64("val", ReadMember(pair, "val")));
+      }
+    } else {
+      RejectField(key, "is not a supported property");
+    }
+  });
+  std::vector<mqtt::UserProperty> views;
+  views.reserve(users.size());
+  for (const auto& [key, value] : users) {
+    views.push_back({CheckLength("key", key), CheckLength("val", value)});
+  }
+  properties.user_properties = std::span<const mqtt::UserProperty>(views);
+  std::vector<std::uint8_t> encoded(mqtt::ForwardedSize(properties));
+  mqtt::EncodeForwarded(properties, encoded.data());
+  message.properties = mqtt::AsText(encoded);
+}
+
+void ApplyPublishModifier(const std::string& key, const json& value, Dialect dialect,
+                          Message& message) {
+  if (key == "topic") {
+    message.topic = ReadText(key, value);
+  } else if (key == "payload") {
+    message.payload = dialect.base64 ? ReadBase64(key, value) : ReadText(key, value);
+  } else if (key == "retain") {
+    if (!value.is_boolean()) RejectField(key, "is not true or false");
+    message.retain = value.get<bool>();
+  } else if (key == "properties") {
+    ReplaceProperties(value, message);
+  } else if (key == "mountpoint") {
+    CheckSessionModifier(key, value, {});
+  } else if (key == "throttle") {
+    if (ReadNumber(key, value) != 0) RejectField(key, "is not supported; use limits.publish_rate");
+  } else if (key != "qos" && key != "reg_view") {  // A message keeps the QoS of its publisher.
+    RejectField(key, "is not a supported modifier");
+  }
+}
+
+}  // namespace
+
+OrFailure<LoginResult> DecodeLoginResponse(std::string_view body, const ClientInfo& client) {
+  return DecodeResponse<LoginResult>(body, [&](const json& response, LoginResult::Verdict verdict) {
+    LoginResult result;
+    result.verdict = verdict;
+    if (verdict != LoginResult::Verdict::kAllow) return result;
+    ForEachMember("modifiers", ReadMember(response, "modifiers"),
+                  [&](const std::string& key, const json& value) {
+                    ApplyLoginModifier(key, value, client, result);
+                  });
+    return result;
+  });
+}
+
+OrFailure<AccessResult> DecodeSubscribeResponse(std::string_view body,
+                                                const std::vector<TopicAccess>& requested,
+                                                Dialect dialect) {
+  return DecodeResponse<AccessResult>(
+      body, [&](const json& response, LoginResult::Verdict verdict) {
+        AccessResult result;
+        result.no_opinion = verdict == LoginResult::Verdict::kNext;
+        const bool allowed = verdict == LoginResult::Verdict::kAllow;
+        result.topics.assign(requested.size(), {allowed, std::nullopt});
+        if (!allowed) return result;
+        const json& modifiers = ReadMember(response, "modifiers");
+        const json& entries = ReadMember(dialect.m5 ? modifiers : response, "topics");
+        if (!IsUnset(entries)) result.topics = MatchSubscriptions(entries, requested);
+        return result;
+      });
+}
+
+OrFailure<PublishResult> DecodePublishResponse(std::string_view body, const Message& message,
+                                               Dialect dialect) {
+  return DecodeResponse<PublishResult>(
+      body, [&](const json& response, LoginResult::Verdict verdict) {
+        PublishResult result;
+        result.no_opinion = verdict == LoginResult::Verdict::kNext;
+        if (verdict != LoginResult::Verdict::kAllow) return result;
+        const json& modifiers = ReadMember(response, "modifiers");
+        result.action =
+            IsUnset(modifiers) ? PublishResult::Action::kPass : PublishResult::Action::kReplace;
+        if (result.action == PublishResult::Action::kReplace) result.replacement = message;
+        ForEachMember("modifiers", modifiers, [&](const std::string& key, const json& value) {
+          ApplyPublishModifier(key, value, dialect, result.replacement);
+        });
+        return result;
+      });
+}
+
+bool AllowsAnyPayload(std::string_view body) {
+  const json response = json::parse(body, nullptr, false);
+  return ReadMember(response, "result") == "ok" &&
+         ReadMember(ReadMember(response, "modifiers"), "payload").is_null();
+}
+
+std::chrono::seconds ParseMaxAge(std::string_view cache_control) {
+  constexpr std::string_view kDirective = "max-age=";
+  const std::size_t at = cache_control.find(kDirective);
+  std::uint32_t seconds = 0;
+  if (at != std::string_view::npos) {
+    const std::string_view digits = cache_control.substr(at + kDirective.size());
+    std::from_chars(digits.data(), digits.data() + digits.size(), seconds);
+  }
+  return std::chrono::seconds(seconds);
+}
+
+}  // namespace tern::hook::vernemq

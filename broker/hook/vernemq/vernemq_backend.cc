@@ -1,0 +1,307 @@
+#include "broker/hook/vernemq/vernemq_backend.h"
+
+#include <algorithm>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+#include "broker/hook/vernemq/http_poster.h"
+#include "broker/hook/vernemq/json_requests.h"
+#include "broker/hook/vernemq/json_responses.h"
+#include "broker/mqtt/utf8.h"
+
+namespace tern::hook {
+namespace vernemq {
+namespace {
+
+// Responses of auth_on_publish that carried a max-age, by everything in the request but the
+// payload.
+class PublishCache {
+ public:
+  static std::string MakeKey(const Publish& publish, Dialect dialect) {
+    const Message& message = publish.message;
+    // The properties are appended as bytes, because JSON cannot tell all correlation data apart.
+    return EncodePublish(*publish.client,
+                         {message.topic, {}, {}, message.expiry_s, message.qos, message.retain},
+                         dialect) +
+           message.properties;
+  }
+
+  [[nodiscard]] bool empty() const { return entries_.empty(); }
+
+  [[nodiscard]] const std::string* Find(const std::string& key) const {
+    const auto found = entries_.find(key);
+    return found == entries_.end() || found->second.expires <= Clock::now() ? nullptr
+                                                                            : &found->second.body;
+  }
+
+  void Store(std::string key, std::string body, std::chrono::seconds max_age) {
+    // Entries that were overwritten still count, which at worst empties the cache early.
+    const std::size_t bytes = key.size() + body.size() + kEntryOverhead;
+    if (bytes > kMaxBytes) return;
+    if (bytes_ + bytes > kMaxBytes) {
+      entries_.clear();
+      bytes_ = 0;
+    }
+    bytes_ += bytes;
+    entries_[std::move(key)] = {std::move(body), Clock::now() + max_age};
+  }
+
+ private:
+  static constexpr std::size_t kMaxBytes = std::size_t{32} << 20U;
+  static constexpr std::size_t kEntryOverhead = 128;
+
+  struct Entry {
+    std::string body;
+    Clock::time_point expires;
+  };
+  std::unordered_map<std::string, Entry> entries_;
+  std::size_t bytes_ = 0;
+};
+
+// Runs the steps of one client one after another, and those of different clients side by side.
+class ClientSequences : public std::enable_shared_from_this<ClientSequences> {
+ public:
+  using Next = std::function<void()>;
+  // Returns true if it is finished; otherwise it calls `next` later.
+  using Step = std::function<bool(Next next)>;
+
+  explicit ClientSequences(std::function<void()> done) : done_(std::move(done)) {}
+
+  void Add(const ClientInfo& client, Step step) {
+    steps_[client.client_id].push_back(std::move(step));
+  }
+
+  void Start() {
+    running_ = steps_.size() + 1;
+    for (auto& entry : steps_) Continue(entry.second);
+    EndSequence();
+  }
+
+ private:
+  void Continue(std::deque<Step>& steps) {
+    while (!steps.empty()) {
+      const Step step = std::move(steps.front());
+      steps.pop_front();
+      if (!step([self = shared_from_this(), &steps] { self->Continue(steps); })) return;
+    }
+    EndSequence();
+  }
+
+  void EndSequence() {
+    if (--running_ == 0) done_();
+  }
+
+  std::unordered_map<std::string, std::deque<Step>> steps_;
+  std::size_t running_ = 0;
+  std::function<void()> done_;
+};
+
+// The hooks that report an event, in the order in which VerneMQ calls them.
+std::vector<std::string_view> ListEventHooks(const Event& event) {
+  switch (event.kind) {
+    case Event::Kind::kConnected:
+      return {"on_client_wakeup", "on_register"};
+    case Event::Kind::kDisconnected:
+      return {event.durable ? "on_client_offline" : "on_client_gone"};
+    case Event::Kind::kSubscribed:
+      return {"on_subscribe"};
+    case Event::Kind::kUnsubscribed:
+      return {"on_unsubscribe"};
+    case Event::Kind::kPublished:
+      return {"on_publish"};
+    case Event::Kind::kDropped:
+      break;
+  }
+  return {};
+}
+
+class VernemqBackend final : public Backend {
+ public:
+  explicit VernemqBackend(const config::Hook& hook) : settings_(hook.vernemq), poster_(hook) {}
+
+  void Authenticate(std::shared_ptr<const Login> login, Timeout timeout,
+                    std::function<void(OrFailure<LoginResult>)> done) override {
+    poster_.Schedule([this, login = std::move(login), deadline = Clock::now() + timeout,
+                      done = std::move(done)] {
+      // JSON would make different passwords of this kind equal.
+      if (login->password && !mqtt::ValidUtf8(*login->password)) return done(LoginResult{});
+      const Call call = PrepareCall("auth_on_register", login->client, deadline);
+      Send<LoginResult>(call, EncodeLogin(*login, call.dialect), done,
+                        [login](const HttpResponse& response) {
+                          auto result = DecodeLoginResponse(response.body, login->client);
+                          auto* decided = std::get_if<LoginResult>(&result);
+                          if (decided && decided->verdict == LoginResult::Verdict::kAllow) {
+                            decided->cache_for = ParseMaxAge(response.cache_control);
+                          }
+                          return result;
+                        });
+    });
+  }
+
+  void Authorize(Batch<AccessRequest> requests, Timeout timeout,
+                 BatchDone<AccessResult> done) override {
+    RunBatch(std::move(requests), timeout, std::move(done), &VernemqBackend::AuthorizeSubscribe);
+  }
+
+  void Intercept(Batch<Publish> publishes, Timeout timeout,
+                 BatchDone<PublishResult> done) override {
+    RunBatch(std::move(publishes), timeout, std::move(done), &VernemqBackend::AuthorizePublish);
+  }
+
+  void Observe(Batch<Event> events, Timeout timeout,
+               std::function<void(OrFailure<Received>)> done) override {
+    poster_.Schedule([this, events = std::move(events), deadline = Clock::now() + timeout,
+                      done = std::move(done)] {
+      const auto result = std::make_shared<OrFailure<Received>>();
+      const auto sequences =
+          std::make_shared<ClientSequences>([events, result, done] { done(*result); });
+      for (const Event& event : *events) {
+        for (const std::string_view name : ListEventHooks(event)) {
+          if (!IsConfigured(std::string(name)) && !IsConfigured(std::string(name) + "_m5"))
+            continue;
+          sequences->Add(*event.client, [this, &event, name, deadline, result](auto next) {
+            const Call call = PrepareCall(name, *event.client, deadline);
+            Send<Received>(
+                call, EncodeEvent(event, name, call.dialect),
+                [result, next](OrFailure<Received> outcome) {
+                  if (std::holds_alternative<Received>(*result)) *result = std::move(outcome);
+                  next();
+                },
+                [](const HttpResponse&) { return Received{}; });
+            return false;
+          });
+        }
+      }
+      sequences->Start();
+    });
+  }
+
+ private:
+  struct Call {
+    std::string hook_name;
+    Dialect dialect;
+    Clock::time_point deadline;
+  };
+  template <typename Result>
+  using Done = std::function<void(OrFailure<Result>)>;
+  // Returns the result if it is known without a request; otherwise `done` gets it later.
+  template <typename Request, typename Result>
+  using Handler = std::optional<OrFailure<Result>> (VernemqBackend::*)(const Request&,
+                                                                       Clock::time_point,
+                                                                       Done<Result> done);
+
+  [[nodiscard]] bool IsConfigured(const std::string& hook_name) const {
+    return std::ranges::find(settings_.hooks, hook_name) != settings_.hooks.end();
+  }
+
+  // If only one variant of a hook is configured it serves all clients, so that none escapes it by
+  // choosing an MQTT version.
+  [[nodiscard]] Call PrepareCall(std::string_view name, const ClientInfo& client,
+                                 Clock::time_point deadline) const {
+    const std::string plain(name);
+    const bool m5 = IsConfigured(plain + "_m5") &&
+                    (client.version == mqtt::Version::k5 || !IsConfigured(plain));
+    return {m5 ? plain + "_m5" : plain, {m5, settings_.base64}, deadline};
+  }
+
+  template <typename Result>
+  void Send(const Call& call, std::string body, Done<Result> done,
+            std::function<OrFailure<Result>(const HttpResponse&)> decode) {
+    poster_.Send({call.hook_name, std::move(body), call.deadline,
+                  [name = call.hook_name, done = std::move(done),
+                   decode = std::move(decode)](const OrFailure<HttpResponse>& response) {
+                    const auto* failed = std::get_if<Failure>(&response);
+                    OrFailure<Result> result = failed != nullptr
+                                                   ? OrFailure<Result>(*failed)
+                                                   : decode(std::get<HttpResponse>(response));
+                    if (auto* failure = std::get_if<Failure>(&result)) {
+                      failure->detail.insert(0, name + ": ");
+                    }
+                    done(std::move(result));
+                  }});
+  }
+
+  template <typename Request, typename Result>
+  void RunBatch(Batch<Request> requests, Timeout timeout, BatchDone<Result> done,
+                Handler<Request, Result> handler) {
+    poster_.Schedule([this, requests = std::move(requests), deadline = Clock::now() + timeout,
+                      done = std::move(done), handler] {
+      const auto results = std::make_shared<std::vector<OrFailure<Result>>>(requests->size());
+      // Owns the requests and results that its steps refer to.
+      const auto sequences = std::make_shared<ClientSequences>(
+          [requests, results, done] { done(std::move(*results)); });
+      for (std::size_t i = 0; i < requests->size(); ++i) {
+        const Request& request = (*requests)[i];
+        OrFailure<Result>& slot = (*results)[i];
+        sequences->Add(*request.client, [this, handler, &request, &slot, deadline](auto next) {
+          auto known = (this->*handler)(request, deadline, [&slot, next](OrFailure<Result> result) {
+            slot = std::move(result);
+            next();
+          });
+          if (known) slot = std::move(*known);
+          return known.has_value();
+        });
+      }
+      sequences->Start();
+    });
+  }
+
+  std::optional<OrFailure<AccessResult>> AuthorizeSubscribe(const AccessRequest& request,
+                                                            Clock::time_point deadline,
+                                                            Done<AccessResult> done) {
+    if (request.action != auth::Action::kSubscribe) {
+      return Failure{Failure::Kind::kServiceError, "VerneMQ authorizes publishes by interception"};
+    }
+    const Call call = PrepareCall("auth_on_subscribe", *request.client, deadline);
+    Send<AccessResult>(
+        call, EncodeSubscribe(*request.client, request.topics, call.dialect), std::move(done),
+        [&request, dialect = call.dialect](const HttpResponse& response) {
+          auto result = DecodeSubscribeResponse(response.body, request.topics, dialect);
+          auto* decided = std::get_if<AccessResult>(&result);
+          if (decided && std::ranges::any_of(decided->topics, &TopicDecision::allowed)) {
+            decided->cache_for = ParseMaxAge(response.cache_control);
+          }
+          return result;
+        });
+    return std::nullopt;
+  }
+
+  std::optional<OrFailure<PublishResult>> AuthorizePublish(const Publish& publish,
+                                                           Clock::time_point deadline,
+                                                           Done<PublishResult> done) {
+    const Call call = PrepareCall("auth_on_publish", *publish.client, deadline);
+    if (!cache_.empty()) {
+      if (const std::string* body = cache_.Find(PublishCache::MakeKey(publish, call.dialect))) {
+        return DecodePublishResponse(*body, publish.message, call.dialect);
+      }
+    }
+    Send<PublishResult>(
+        call, EncodePublish(*publish.client, publish.message, call.dialect), std::move(done),
+        [this, &publish, dialect = call.dialect](const HttpResponse& response) {
+          auto result = DecodePublishResponse(response.body, publish.message, dialect);
+          const std::chrono::seconds max_age = ParseMaxAge(response.cache_control);
+          if (max_age.count() > 0 && std::holds_alternative<PublishResult>(result) &&
+              AllowsAnyPayload(response.body)) {
+            cache_.Store(PublishCache::MakeKey(publish, dialect), response.body, max_age);
+          }
+          return result;
+        });
+    return std::nullopt;
+  }
+
+  const config::HookVernemq settings_;
+  PublishCache cache_;
+  HttpPoster poster_;  // last: its thread uses the members above
+};
+
+}  // namespace
+}  // namespace vernemq
+
+std::unique_ptr<Backend> MakeVernemqBackend(const config::Hook& hook) {
+  return std::make_unique<vernemq::VernemqBackend>(hook);
+}
+
+}  // namespace tern::hook
