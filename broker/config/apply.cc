@@ -10,6 +10,7 @@
 
 #include "broker/config/bridge_address.h"
 #include "broker/config/bridge_table.h"
+#include "broker/config/hook_table.h"
 #include "broker/config/known_keys.h"
 #include "broker/config/nearest_key.h"
 #include "broker/config/setting_table.h"
@@ -58,6 +59,8 @@ constexpr EntryList kBridgeList{
     R"({name: cloud, addresses: ["mqtts://broker.example.org"], topics: [{filter: "sensors/#"}]})"};
 constexpr EntryList kRuleList{"rule", kMaxBridgeRules,
                               R"({filter: "sensors/#", direction: out, qos: 1})"};
+constexpr EntryList kHookList{"hook", kMaxHooks,
+                              R"({name: policy, grpc: "unix:hook.sock", authenticate: true})"};
 
 // The part of Apply() that is about one source.
 class Source {
@@ -74,6 +77,10 @@ class Source {
       ReplaceEntries(assignment, kBridgeList, loaded_.settings.bridges);
     } else if (const auto bridge = ParseBridgeKey(assignment.key)) {
       ApplyToBridge(assignment, *bridge);
+    } else if (assignment.key == "hooks") {
+      ReplaceEntries(assignment, kHookList, loaded_.settings.hooks);
+    } else if (const auto hook = ParseHookKey(assignment.key)) {
+      ApplyToHook(assignment, *hook);
     } else {
       ApplyToRow(assignment, assignment.key, NodeSettings(), loaded_.settings);
     }
@@ -140,6 +147,11 @@ class Source {
     } else {
       ApplyToEntry(assignment, kBridgeList, key.key, BridgeSettings(), *bridge);
     }
+  }
+
+  void ApplyToHook(const Assignment& assignment, const EntryKey& key) {
+    Hook* hook = FindOrAddEntry(assignment, kHookList, "hooks", key.index, loaded_.settings.hooks);
+    if (hook != nullptr) ApplyToEntry(assignment, kHookList, key.key, HookSettings(), *hook);
   }
 
   // Empties the list; its new entries follow as assignments of their own. A key without a value is
@@ -270,6 +282,9 @@ class Source {
 
   std::optional<std::string> WriteText(const Assignment& assignment, const std::string& text,
                                        Form form, Range range, const Field& field) {
+    if (form == Form::kService && text.starts_with("unix:")) {
+      return WriteSocketPath(assignment, text, field);
+    }
     const std::string literal = InItsFolder(assignment, text, form);
     if (form != Form::kPath || (text != "~" && !text.starts_with("~/"))) {
       return ParseValue(literal, form, range, field);
@@ -285,6 +300,16 @@ class Source {
     const std::string home = FindHomeDirectory();
     if (home.empty()) return "the user has no home directory; set HOME or write the full path";
     return ParseValue(home + text.substr(1), form, range, field);
+  }
+
+  // gRPC's own form unix:///path is accepted too.
+  std::optional<std::string> WriteSocketPath(const Assignment& assignment, const std::string& text,
+                                             const Field& field) {
+    std::string path = text.substr(text.find(':') + 1);
+    while (path.starts_with("//")) path.erase(0, 1);
+    auto problem = WriteText(assignment, path, Form::kPath, {}, field);
+    if (!problem) std::get<std::string*>(field)->insert(0, "unix:");
+    return problem;
   }
 
   static std::string InItsFolder(const Assignment& assignment, const std::string& text, Form form) {

@@ -1,15 +1,10 @@
 #include "broker/config/bridge_check.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <filesystem>
-#include <system_error>
 
-#include "broker/config/assignment.h"
 #include "broker/config/bridge_rules.h"
 #include "broker/config/bridge_table.h"
+#include "broker/config/entry_checker.h"
 #include "broker/mqtt/protocol.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
@@ -19,60 +14,35 @@ namespace {
 
 constexpr std::size_t kMaxAlpnBytes = 255;  // RFC 7301, section 3.1
 
-class BridgeChecker {
+class BridgeChecker : EntryChecker {
  public:
   BridgeChecker(Loaded& loaded, std::size_t index, std::span<const std::string> parse_problems)
-      : loaded_(loaded),
+      : EntryChecker(loaded, FormatBridgeKey(index), parse_problems),
         index_(index),
-        bridge_(loaded.settings.bridges[index]),
-        key_(FormatBridgeKey(index)),
-        parse_problems_(parse_problems) {}
+        bridge_(loaded.settings.bridges[index]) {}
 
   void Run() {
-    if (WasRejected(key_)) return;
+    if (WasRejected(entry_key())) return;
     CheckRequiredKeys();
     FinishAndCheckIdentity();
     CheckConflictsWithEarlierBridges();
     CheckConnection();
     CheckTlsKeys();
-    CheckFiles();
+    CheckFiles(BridgeSettings(), bridge_);
     bool rules_valid = true;
     for (std::size_t i = 0; i < bridge_.topics.size(); ++i) rules_valid &= CheckRule(i);
     if (rules_valid) CheckEcho();
   }
 
  private:
-  [[nodiscard]] bool WasRejected(const std::string& key) const {
-    const std::string mention = ": " + key + ": ";
-    return std::ranges::any_of(parse_problems_, [&](const std::string& problem) {
-      return problem.find(mention) != std::string::npos;
-    });
-  }
-
-  // A key that is not set is reported at the rule or bridge that lacks it.
-  [[nodiscard]] std::string FindOrigin(std::string key) const {
-    for (;;) {
-      const auto origin = loaded_.origins.find(key);
-      if (origin != loaded_.origins.end()) return origin->second;
-      const std::size_t dot = key.rfind('.');
-      if (dot == std::string::npos) return "default";
-      key.resize(dot);
-    }
-  }
-
-  // A value that failed to parse has its problem already.
-  void Report(const std::string& key, std::string_view sentence) {
-    if (!WasRejected(key)) loaded_.problems.push_back(Problem(FindOrigin(key), key, sentence));
-  }
-
   void CheckRequiredKeys() {
-    if (bridge_.name.empty()) Report(key_ + ".name", "is required");
+    if (bridge_.name.empty()) Report(entry_key() + ".name", "is required");
     if (bridge_.addresses.empty()) {
-      Report(key_ + ".addresses",
+      Report(entry_key() + ".addresses",
              "expected at least one address, for example [\"mqtts://broker.example.org\"]");
     }
     if (bridge_.topics.empty()) {
-      Report(key_ + ".topics",
+      Report(entry_key() + ".topics",
              "expected at least one rule, for example [{filter: \"sensors/#\", direction: out}]");
     }
   }
@@ -85,12 +55,12 @@ class BridgeChecker {
 
   void FinishAndCheckIdentity() {
     if (bridge_.client_id.empty()) bridge_.client_id = bridge_.name;
-    const bool id_valid = CheckMqttString(key_ + ".client_id", bridge_.client_id);
-    CheckMqttString(key_ + ".user_name", bridge_.user_name);
-    CheckMqttString(key_ + ".local_user", bridge_.local_user);
+    const bool id_valid = CheckMqttString(entry_key() + ".client_id", bridge_.client_id);
+    CheckMqttString(entry_key() + ".user_name", bridge_.user_name);
+    CheckMqttString(entry_key() + ".local_user", bridge_.local_user);
     if (!bridge_.password_file.empty() && bridge_.user_name.empty() &&
         bridge_.version != BridgeVersion::k5) {
-      Report(key_ + ".user_name",
+      Report(entry_key() + ".user_name",
              "is required with password_file, because MQTT 3.1.1 allows no password without a user "
              "name; set it, or set version: 5.0");
     }
@@ -98,10 +68,11 @@ class BridgeChecker {
     if (topic.empty()) {
       topic = "$SYS/broker/connection/" + bridge_.client_id + "/state";
       if (id_valid && !mqtt::ValidTopicName(topic)) {
-        Report(key_ + ".client_id", "cannot be part of the default state topic; set state.topic");
+        Report(entry_key() + ".client_id",
+               "cannot be part of the default state topic; set state.topic");
       }
     } else if (const char* violation = mqtt::TopicNameRule(topic)) {
-      Report(key_ + ".state.topic", violation);
+      Report(entry_key() + ".state.topic", violation);
     }
   }
 
@@ -111,17 +82,17 @@ class BridgeChecker {
       return a.host == b.host && a.port == b.port;
     };
     for (std::size_t i = 0; i < index_; ++i) {
-      const Bridge& other = loaded_.settings.bridges[i];
+      const Bridge& other = loaded().settings.bridges[i];
       if (other.name == bridge_.name) {
-        Report(key_ + ".name", bridge_.name + " is already the name of " + FormatBridgeKey(i) +
-                                   "; names must be unique");
+        Report(entry_key() + ".name", bridge_.name + " is already the name of " +
+                                          FormatBridgeKey(i) + "; names must be unique");
         return;
       }
       if (other.client_id != bridge_.client_id) continue;
       const auto shared =
           std::ranges::find_first_of(bridge_.addresses, other.addresses, same_endpoint);
       if (shared != bridge_.addresses.end()) {
-        Report(key_ + ".client_id",
+        Report(entry_key() + ".client_id",
                FormatBridgeKey(i) + " connects to " + FormatHostPort({shared->host, shared->port}) +
                    " with the same client identifier, so the two would disconnect each other; "
                    "give each its own client_id");
@@ -132,14 +103,14 @@ class BridgeChecker {
 
   void CheckConnection() {
     if (!bridge_.bind.empty() && !IsNumericAddress(bridge_.bind)) {
-      Report(key_ + ".bind",
+      Report(entry_key() + ".bind",
              "expected an IP address without brackets or port, for example 192.0.2.7");
     }
     BridgeReconnect& reconnect = bridge_.reconnect;
-    if (reconnect.min > reconnect.max && !WasRejected(key_ + ".reconnect.max")) {
-      Report(key_ + ".reconnect.min", FormatValue(Form::kPlain, &reconnect.min) +
-                                          " is longer than reconnect.max, which is " +
-                                          FormatValue(Form::kPlain, &reconnect.max));
+    if (reconnect.min > reconnect.max && !WasRejected(entry_key() + ".reconnect.max")) {
+      Report(entry_key() + ".reconnect.min", FormatValue(Form::kPlain, &reconnect.min) +
+                                                 " is longer than reconnect.max, which is " +
+                                                 FormatValue(Form::kPlain, &reconnect.max));
     }
   }
 
@@ -147,42 +118,17 @@ class BridgeChecker {
     const BridgeTls& tls = bridge_.tls;
     if (tls != BridgeTls() && !bridge_.addresses.empty() &&
         std::ranges::none_of(bridge_.addresses, &BridgeAddress::tls)) {
-      Report(key_ + ".addresses",
+      Report(entry_key() + ".addresses",
              "tls keys are set, but no address uses TLS; use mqtts:// or wss://, or remove them");
     }
-    if (!tls.cert.empty() && tls.key.empty()) {
-      Report(key_ + ".tls.key", "is required with tls.cert");
-    }
-    if (tls.cert.empty() && !tls.key.empty()) {
-      Report(key_ + ".tls.cert", "is required with tls.key");
-    }
+    CheckTlsClient(tls.cert, tls.key, tls.server_name);
     if (!tls.psk_file.empty() && (!tls.cert.empty() || !tls.ca.empty())) {
-      Report(key_ + ".tls.psk_file",
+      Report(entry_key() + ".tls.psk_file",
              "cannot be combined with tls.cert or tls.ca; use a pre-shared key or certificates");
-    }
-    if (!tls.server_name.empty() && !IsHostName(tls.server_name) &&
-        !IsNumericAddress(tls.server_name)) {
-      Report(key_ + ".tls.server_name", "expected a host name, without scheme or port");
     }
     if (std::ranges::any_of(tls.alpn,
                             [](const std::string& name) { return name.size() > kMaxAlpnBytes; })) {
-      Report(key_ + ".tls.alpn", "a protocol name must not be longer than 255 bytes");
-    }
-  }
-
-  void CheckFiles() {
-    for (const Setting<Bridge>& setting : BridgeSettings()) {
-      if (setting.form != Form::kPath) continue;
-      const std::string path = FormatValue(setting.form, setting.field(bridge_));
-      if (path.empty()) continue;
-      const std::string key = key_ + '.' + std::string(setting.key);
-      std::error_code error;
-      if (access(path.c_str(), R_OK) != 0) {
-        error.assign(errno, std::generic_category());
-        Report(key, path + " cannot be read: " + error.message());
-      } else if (std::filesystem::is_directory(path, error)) {
-        Report(key, path + " is a directory, not a file");
-      }
+      Report(entry_key() + ".tls.alpn", "a protocol name must not be longer than 255 bytes");
     }
   }
 
@@ -250,11 +196,8 @@ class BridgeChecker {
     Report(FormatRuleKey(index_, in) + (out == in ? ".direction" : ".filter"), sentence);
   }
 
-  Loaded& loaded_;
   std::size_t index_;
   Bridge& bridge_;
-  std::string key_;
-  std::span<const std::string> parse_problems_;
 };
 
 }  // namespace

@@ -218,6 +218,7 @@ class Checker {
 
   // Is there anything to tell clients by?
   [[nodiscard]] bool KnowsClients() const {
+    if (std::ranges::any_of(settings_.hooks, &Hook::authenticate)) return true;
     const Auth& auth = settings_.auth;
     return !auth.password_file.empty() || !auth.scram_file.empty() || auth.jwt.enabled() ||
            !auth.http.url.empty() ||

@@ -76,6 +76,8 @@ constexpr std::array kBridgeVersions{Word<BridgeVersion>{"auto", BridgeVersion::
 constexpr std::array kBridgeDirections{Word<BridgeDirection>{"out", BridgeDirection::kOut},
                                        Word<BridgeDirection>{"in", BridgeDirection::kIn},
                                        Word<BridgeDirection>{"both", BridgeDirection::kBoth}};
+constexpr std::array kHookOnFailures{Word<HookOnFailure>{"refuse", HookOnFailure::kRefuse},
+                                     Word<HookOnFailure>{"pass", HookOnFailure::kPass}};
 
 constexpr const auto& Words(const ListenerType*) {
   return kListenerTypes;
@@ -109,6 +111,9 @@ constexpr const auto& Words(const BridgeVersion*) {
 }
 constexpr const auto& Words(const BridgeDirection*) {
   return kBridgeDirections;
+}
+constexpr const auto& Words(const HookOnFailure*) {
+  return kHookOnFailures;
 }
 
 template <typename T>
@@ -377,6 +382,8 @@ std::string Describe(Form form, Range, const std::string*) {
       return "a path that begins with '/'";
     case Form::kPath:
       return "a path";
+    case Form::kService:
+      return "HOST:PORT or unix:PATH";
     case Form::kMode:
       return "octal permissions, for example \"0660\"";
     default:

@@ -15,12 +15,13 @@
 
 namespace tern::config {
 
-using Field = std::variant<bool*, std::uint8_t*, std::uint16_t*, std::uint32_t*, std::uint64_t*,
-                           std::chrono::milliseconds*, std::chrono::seconds*, std::string*,
-                           HostPort*, std::vector<HostPort>*, std::vector<std::string>*,
-                           ListenerType*, AllowAnonymous*, Denied*, TlsVersion*, TlsUserName*,
-                           QueueFull*, SharedStrategy*, Sync*, log::Level*, log::Format*,
-                           std::vector<BridgeAddress>*, BridgeVersion*, BridgeDirection*>;
+using Field =
+    std::variant<bool*, std::uint8_t*, std::uint16_t*, std::uint32_t*, std::uint64_t*,
+                 std::chrono::milliseconds*, std::chrono::seconds*, std::string*, HostPort*,
+                 std::vector<HostPort>*, std::vector<std::string>*, ListenerType*, AllowAnonymous*,
+                 Denied*, TlsVersion*, TlsUserName*, QueueFull*, SharedStrategy*, Sync*,
+                 log::Level*, log::Format*, std::vector<BridgeAddress>*, BridgeVersion*,
+                 BridgeDirection*, HookOnFailure*>;
 
 // What the C++ type alone does not say about a value.
 enum class Form : std::uint8_t {
@@ -31,6 +32,7 @@ enum class Form : std::uint8_t {
   kUrlPath,    // begins with '/'
   kBind,       // a numeric address (or localhost) of this machine, and a port; or a Unix socket
   kBindOrOff,  // an address and a port, or "off"
+  kService,    // HOST:PORT, or "unix:" and a path that is relative like kPath
   kNetwork,    // "10.0.0.0/8", one address, or "unix"
   kMode        // permissions of a file, octal: "0660"
 };

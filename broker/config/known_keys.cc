@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "broker/config/bridge_table.h"
+#include "broker/config/hook_table.h"
 #include "broker/config/setting_table.h"
 
 namespace tern::config {
@@ -34,6 +35,7 @@ KeyShape FindShape(std::string_view key) {
     return bridge->rule ? FindShape(BridgeRuleSettings(), bridge->key)
                         : FindShape(BridgeSettings(), bridge->key);
   }
+  if (const auto hook = ParseHookKey(key)) return FindShape(HookSettings(), hook->key);
   return FindShape(NodeSettings(), key);
 }
 
@@ -80,6 +82,10 @@ std::optional<EntryKey> ParseListenerKey(std::string_view key) {
   return ParseEntryKey(kListeners, key);
 }
 
+std::optional<EntryKey> ParseHookKey(std::string_view key) {
+  return ParseEntryKey("hooks", key);
+}
+
 std::optional<BridgeKey> ParseBridgeKey(std::string_view key) {
   const auto bridge = ParseEntryKey("bridges", key);
   if (!bridge) return std::nullopt;
@@ -103,6 +109,9 @@ bool IsSection(std::string_view key) {
   }
   if (const auto bridge = ParseBridgeKey(key)) {
     return bridge->key.empty() || (!bridge->rule && HasKeysBelow(BridgeSettings(), bridge->key));
+  }
+  if (const auto hook = ParseHookKey(key)) {
+    return hook->key.empty() || HasKeysBelow(HookSettings(), hook->key);
   }
   return HasKeysBelow(NodeSettings(), key);
 }
@@ -141,9 +150,12 @@ std::vector<std::string> Candidates(std::string_view key) {
     const std::string prefix = FormatBridgeKey(bridge->bridge) + '.';
     candidates.push_back(prefix + "topics");  // first: it wins a tie with state.topic
     AppendKeysAndSections(BridgeSettings(), prefix, candidates);
+  } else if (const auto hook = ParseHookKey(key)) {
+    AppendKeysAndSections(HookSettings(), FormatHookKey(hook->index) + '.', candidates);
   } else {
     AppendKeysAndSections(NodeSettings(), "", candidates);
     candidates.emplace_back("bridges");
+    candidates.emplace_back("hooks");
     candidates.emplace_back(kListeners);
   }
   return candidates;

@@ -15,6 +15,7 @@ struct EntryKey {
   std::string_view key;  // points into what was parsed
 };
 [[nodiscard]] std::optional<EntryKey> ParseListenerKey(std::string_view key);
+[[nodiscard]] std::optional<EntryKey> ParseHookKey(std::string_view key);
 
 // "bridges[1].tls.ca" is bridge 1 and key "tls.ca"; "bridges[1].topics[2].qos" is bridge 1, rule 2
 // and key "qos". The key is empty for a bridge or a rule itself.

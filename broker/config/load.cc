@@ -8,6 +8,7 @@
 #include "broker/config/apply.h"
 #include "broker/config/bridge_check.h"
 #include "broker/config/check.h"
+#include "broker/config/hook_check.h"
 
 namespace tern::config {
 namespace {
@@ -41,6 +42,7 @@ Loaded Load(const Sources& sources) {
   Apply(file, loaded);
   Apply(environment, loaded);
   Apply(sets, loaded);
+  FinishAndCheckHooks(loaded);  // first: it finds out whether a hook authenticates
   FinishAndCheck(loaded, sources.file.has_value());
   FinishAndCheckBridges(loaded);
   MakeOneLineEach(loaded.problems);

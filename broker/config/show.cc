@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "broker/config/bridge_table.h"
+#include "broker/config/hook_table.h"
 #include "broker/config/load.h"
 #include "broker/config/redact.h"
 #include "broker/config/setting_table.h"
@@ -126,6 +127,18 @@ std::string FormatBridgesYaml(const Loaded& loaded) {
   return text;
 }
 
+std::string FormatHooksYaml(const Loaded& loaded) {
+  const std::vector<Hook>& hooks = loaded.settings.hooks;
+  if (hooks.empty()) return Line(0, "hooks", "[]", OriginOf(loaded, "hooks"));
+  std::string text = "hooks:\n";
+  for (std::size_t i = 0; i < hooks.size(); ++i) {
+    Hook hook = hooks[i];
+    std::erase(hook.intercept.topics, "");  // derived, and not valid as input
+    text += FormatEntryYaml(loaded, 1, FormatHookKey(i), HookSettings(), hook);
+  }
+  return text;
+}
+
 template <typename Struct>
 std::string ReferenceRow(const Setting<Struct>& setting, const std::string& prefix,
                          Struct defaults = {}) {
@@ -185,6 +198,19 @@ void CompareBridges(const std::vector<Bridge>& before, const std::vector<Bridge>
   }
 }
 
+// Hooks are matched by position, because their order matters. A missing one has the defaults.
+void CompareHooks(std::vector<Hook> before, std::vector<Hook> after, std::vector<Change>& changes) {
+  const std::size_t count = std::max(before.size(), after.size());
+  before.resize(count);
+  after.resize(count);
+  for (std::size_t i = 0; i < count; ++i) {
+    for (const Setting<Hook>& setting : HookSettings()) {
+      Compare(FormatHookKey(i).append(".").append(setting.key), ValueOf(setting, before[i]),
+              ValueOf(setting, after[i]), setting.reload, changes);
+    }
+  }
+}
+
 }  // namespace
 
 std::string EffectiveYaml(const Loaded& loaded) {
@@ -209,7 +235,7 @@ std::string EffectiveYaml(const Loaded& loaded) {
     text += Line(depth, rest, Yaml(setting, loaded.settings),
                  OriginOf(loaded, std::string(setting.key)));
   }
-  return text + FormatBridgesYaml(loaded);
+  return text + FormatHooksYaml(loaded) + FormatBridgesYaml(loaded);
 }
 
 std::vector<Effective> EffectiveSettings(const Loaded& loaded) {
@@ -232,6 +258,11 @@ std::vector<Effective> EffectiveSettings(const Loaded& loaded) {
     if (SectionOf(setting.key) == "auth" && section != "auth") add_listeners();
     section = SectionOf(setting.key);
     add(std::string(setting.key), setting, loaded.settings);
+  }
+  for (std::size_t i = 0; i < loaded.settings.hooks.size(); ++i) {
+    for (const Setting<Hook>& setting : HookSettings()) {
+      add(FormatHookKey(i).append(".").append(setting.key), setting, loaded.settings.hooks[i]);
+    }
   }
   for (std::size_t i = 0; i < loaded.settings.bridges.size(); ++i) {
     const Bridge& bridge = loaded.settings.bridges[i];
@@ -264,6 +295,7 @@ std::string Reference() {
     section = SectionOf(setting.key);
     text += ReferenceRow(setting, "", defaults);
   }
+  for (const Setting<Hook>& setting : HookSettings()) text += ReferenceRow(setting, "hooks[].");
   for (const Setting<Bridge>& setting : BridgeSettings())
     text += ReferenceRow(setting, "bridges[].");
   for (const Setting<BridgeTopic>& setting : BridgeRuleSettings()) {
@@ -288,6 +320,7 @@ std::vector<Change> Changes(const Settings& before, const Settings& after) {
               value(after), setting.reload, changes);
     }
   }
+  CompareHooks(before.hooks, after.hooks, changes);
   CompareBridges(before.bridges, after.bridges, changes);
   return changes;
 }
