@@ -17,6 +17,11 @@ function(tern_optimise_under_sanitizers)
   endif()
 endfunction()
 
+# The test programs that run under sanitizers with TERN_SHORT_SUITES: those of code that reads what clients and hook
+# services send, holds their messages, or provides threads to the rest.
+set(TERN_SHORT_SUITE_TESTS
+  admission auth base bridge config hook io_pool journal leader log mqtt net routing_threads session shard tls websocket)
+
 # tern_test(NAME LIBS ... SOURCES ... [LABELS ...] [OPTIMISED])
 #
 # One program of GoogleTest cases, NAME_test. Each case is a ctest of its own, named NAME.Suite.Case.
@@ -36,6 +41,9 @@ function(tern_test name)
     tern_optimise_under_sanitizers(${name}_test)
   else()
     target_compile_options(${name}_test PRIVATE -O0)
+  endif()
+  if(TERN_SHORT_SUITES AND NOT name IN_LIST TERN_SHORT_SUITE_TESTS)
+    return()
   endif()
   gtest_discover_tests(${name}_test TEST_PREFIX ${name}. DISCOVERY_TIMEOUT 60 TEST_LIST ${name}_cases
     PROPERTIES TIMEOUT 120)
@@ -116,10 +124,13 @@ add_subdirectory(stream)
 add_subdirectory(fuzz)
 
 # The targets in which the simulators and the model-based tests spend their time.
-tern_optimise_under_sanitizers(
-  tern_base tern_directory tern_disk tern_group tern_journal tern_leader tern_life tern_mqtt tern_net tern_raft
-  tern_office tern_routing tern_session tern_shard tern_stream tern_wire
-  cluster_sim_lib disk_testing life_test mqtt_sim_lib peer_testing tern_mqtt_testing)
+tern_optimise_under_sanitizers(tern_mqtt tern_mqtt_testing)
+if(NOT TERN_SHORT_SUITES)
+  tern_optimise_under_sanitizers(
+    tern_base tern_directory tern_disk tern_group tern_journal tern_leader tern_life tern_net tern_raft
+    tern_office tern_routing tern_session tern_shard tern_stream tern_wire
+    cluster_sim_lib disk_testing life_test mqtt_sim_lib peer_testing)
+endif()
 
 # Fixtures that compute little are compiled like the cases that use them.
 foreach(fixture fake_calls group_testing instant_hosting led_store model_store proxied_store raft_testing replica_rig

@@ -11,11 +11,11 @@ foreach(subject banned folders format markers packages pages scripts seeds tools
 endforeach()
 
 foreach(linter clang-tidy flake8 mypy shellcheck)
-  add_test(NAME lint.${linter} COMMAND ${PROJECT_SOURCE_DIR}/tools/lint --build ${PROJECT_BINARY_DIR} --jobs 1 ${linter})
+  add_test(NAME lint.${linter} COMMAND ${PROJECT_SOURCE_DIR}/tools/lint --build ${PROJECT_BINARY_DIR} ${linter})
   set_tests_properties(lint.${linter} PROPERTIES LABELS lint TIMEOUT 300)
 endforeach()
-# Minutes on one core when nothing is cached, so it starts first and runs beside tests that mostly wait.
-set_tests_properties(lint.clang-tidy PROPERTIES TIMEOUT 1800 COST 1000)
+# It takes minutes when nothing is cached. It comes last, because tools/test fills the cache while the other tests run.
+set_tests_properties(lint.clang-tidy PROPERTIES TIMEOUT 1800 COST -1)
 
 foreach(tool lint soak)
   add_test(NAME source.${tool} COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${tool}_test.py)

@@ -79,6 +79,11 @@ class Lint(unittest.TestCase):
         self.lint(0, "clang-tidy")
         self.assertIn("clang-analyzer-core.DivideZero", self.lint(1, "clang-tidy", "--deep"))
 
+    def test_only_a_deep_analysis_runs_the_analyzer_on_tests(self):
+        self.add_target("a", {"tests/a_test.cc": "int Read() { int* p = nullptr; return *p; }\n"})
+        self.lint(0, "clang-tidy")
+        self.assertIn("clang-analyzer-core.NullDereference", self.lint(1, "clang-tidy", "--deep"))
+
     def test_targets_share_a_translation_unit_unless_their_names_collide(self):
         self.add_target("a", {"broker/a.cc": "static int count;\n"})
         self.add_target("b", {"cluster/b.cc": "static int total;\n"})
