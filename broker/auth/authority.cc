@@ -25,7 +25,7 @@ Bytes RandomSecret() {
 }  // namespace
 
 Authority::Authority(const config::Auth& settings, std::shared_ptr<const AccessSet> access,
-                     Executor* executor)
+                     Executor* executor, std::unique_ptr<Provider> hooks)
     : settings_(settings), access_(std::move(access)), scram_secret_(RandomSecret()) {
   TERN_CHECK(access_ != nullptr, "an authority has files to go by");
   const bool passwords = !settings_.password_file.empty();
@@ -34,6 +34,8 @@ Authority::Authority(const config::Auth& settings, std::shared_ptr<const AccessS
     pool_ = std::make_unique<WorkerPool>(kHashThreads, kHashQueueMax);
     executor = pool_.get();
   }
+  const bool hooked = hooks != nullptr;
+  if (hooked) chain_.push_back(std::move(hooks));
   chain_.push_back(std::make_unique<CertificateProvider>());
   if (settings_.jwt.enabled()) {
     chain_.push_back(std::make_unique<JwtProvider>(settings_.jwt, *executor));
@@ -44,7 +46,7 @@ Authority::Authority(const config::Auth& settings, std::shared_ptr<const AccessS
     http_ = provider.get();
     chain_.push_back(std::move(provider));
   }
-  const bool names = passwords || http || settings_.jwt.enabled();
+  const bool names = hooked || passwords || http || settings_.jwt.enabled();
   chain_.push_back(std::make_unique<AnonymousProvider>(!names));
 }
 

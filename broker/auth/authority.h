@@ -33,9 +33,9 @@ class Authority {
   static constexpr std::size_t kHashQueueMax = 1000;
 
   // `access` comes from LoadAccess() and is not null. With `executor` passwords are checked there
-  // and not on threads of its own (tests).
+  // and not on threads of its own (tests). `hooks`, if there is one, is asked before all others.
   Authority(const config::Auth& settings, std::shared_ptr<const AccessSet> access,
-            Executor* executor = nullptr);
+            Executor* executor = nullptr, std::unique_ptr<Provider> hooks = nullptr);
   ~Authority();
   Authority(const Authority&) = delete;
   Authority& operator=(const Authority&) = delete;

@@ -56,16 +56,22 @@ Gate::Gate(const Environment& environment)
 
 void Gate::Authenticate(Credentials credentials, Reply reply) {
   credentials.access = access_;
-  std::size_t taker = 0;
-  while (taker < chain_.size() && !chain_[taker]->Takes(credentials)) ++taker;
+  AskProviders(0, std::make_shared<const Credentials>(std::move(credentials)), std::move(reply));
+}
+
+void Gate::AskProviders(std::size_t first, const std::shared_ptr<const Credentials>& credentials,
+                        Reply reply) {
+  std::size_t taker = first;
+  while (taker < chain_.size() && !chain_[taker]->Takes(*credentials)) ++taker;
   if (taker == chain_.size()) {
-    Verdict verdict = Unknown(credentials);
+    Verdict verdict = Unknown(*credentials);
     Count(counters_.nobody, verdict.reason);
     reply(std::move(verdict));
     return;
   }
   const std::uint64_t asked_ns = loop_.now_ns();
-  auto finish = [this, taker, asked_ns, reply = std::move(reply)](Verdict verdict) {
+  auto finish = [this, taker, asked_ns, credentials, reply = std::move(reply)](Verdict verdict) {
+    if (verdict.abstains) return AskProviders(taker + 1, credentials, reply);
     TERN_CHECK(verdict.reason != Reason::kSuccess || verdict.identity != nullptr,
                "whoever is let in is somebody");
     Count(counters_.answers[taker], verdict.reason);
@@ -73,13 +79,10 @@ void Gate::Authenticate(Credentials credentials, Reply reply) {
     counters_.seconds.Observe(static_cast<double>(now_ns - asked_ns) * 1e-9);
     reply(std::move(verdict));
   };
-  chain_[taker]->Ask(std::make_shared<const Credentials>(std::move(credentials)),
-                     [&loop = loop_, finish = std::move(finish)](Verdict verdict) {
-                       if (loop.OnHomeThread()) return finish(std::move(verdict));
-                       loop.PostCall([finish, verdict = std::move(verdict)]() mutable {
-                         finish(std::move(verdict));
-                       });
-                     });
+  chain_[taker]->Ask(credentials, [&loop = loop_, finish = std::move(finish)](Verdict verdict) {
+    if (loop.OnHomeThread()) return finish(std::move(verdict));
+    loop.PostCall([finish, verdict = std::move(verdict)]() mutable { finish(std::move(verdict)); });
+  });
 }
 
 std::unique_ptr<Exchange> Gate::Begin(std::string_view method, Credentials credentials) {

@@ -104,6 +104,11 @@ class Gate {
     return restricted_ || (subject != nullptr && subject->identity_->rules != nullptr);
   }
 
+  // Whether what this client may do is decided by rules, rather than allowed for lack of any.
+  [[nodiscard]] bool HasRules(const Identity& identity) const noexcept {
+    return identity.rules != nullptr || access_->acl.has_value();
+  }
+
   // See Allowed(). A denial is counted.
   [[nodiscard]] bool Authorize(const Subject& subject, Action action, std::string_view topic);
   // The same without the cache, for what is rare: wills, retained messages of others.
@@ -131,6 +136,9 @@ class Gate {
  private:
   class Question;
 
+  // Asks the first provider from `first` on that takes the credentials.
+  void AskProviders(std::size_t first, const std::shared_ptr<const Credentials>& credentials,
+                    Reply reply);
   void Count(std::array<Counter, kResults>& answers, mqtt::Reason reason);
 
   net::Loop& loop_;

@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "broker/auth/access_rule.h"
 #include "broker/mqtt/protocol.h"
@@ -37,6 +39,10 @@ struct Credentials {
   // from there; empty otherwise.
   std::string transport_user;
   ListenerPolicy listener;
+  // Of CONNECT; set only if hooks are configured.
+  mqtt::Version version = mqtt::Version::k311;
+  bool clean_start = true;
+  std::vector<std::pair<std::string, std::string>> user_properties;
   // The files that were in force when the client asked.
   std::shared_ptr<const AccessSet> access;
 };
@@ -53,7 +59,13 @@ struct Identity {
   std::shared_ptr<const RuleList> rules;
   std::uint64_t credential_mark = 0;  // of the file's entry that let it in; see Gate::StillKnows
   std::int64_t valid_for_s = 0;       // seconds from the verdict until it is nobody; 0: for good
+  // From the hook that authenticated the client.
+  std::vector<std::pair<std::string, std::string>> attributes;
+  std::uint32_t max_payload_size = 0;  // 0: no limit of its own
 
+  [[nodiscard]] bool ExceedsPayloadLimit(std::size_t bytes) const noexcept {
+    return max_payload_size != 0 && bytes > max_payload_size;
+  }
   [[nodiscard]] Names names() const noexcept {
     return {verified ? std::string_view(user_name) : std::string_view(), client_id};
   }
@@ -66,6 +78,7 @@ struct Verdict {
   std::string_view why;
   const char* rule = "";
   std::shared_ptr<const Identity> identity;  // with kSuccess
+  bool abstains = false;                     // no verdict: the next provider is asked
 };
 
 using Reply = std::function<void(Verdict)>;

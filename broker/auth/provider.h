@@ -1,8 +1,9 @@
 // One way of finding out who a client is.
 //
 // The Gate asks its providers in their order which of them takes the credentials; the first that
-// does decides, whatever it says: a provider that is down or refuses is never passed over. Objects
-// are shared by all loops and must be safe to call from each of them.
+// does decides, whatever it says: a provider that is down or refuses is never passed over. Only
+// hooks may abstain (Verdict::abstains). Objects are shared by all loops and must be safe to call
+// from each of them.
 #pragma once
 
 #include <memory>

@@ -39,7 +39,8 @@ enum class FailureCause : std::uint8_t {
 inline constexpr std::array<std::string_view, 6> kFailureCauseNames = {
     "unreachable", "timeout", "service_error", "invalid_response", "breaker_open", "queue_full"};
 
-// Each kind of call has its own queue, limit of calls in progress and circuit breaker.
+// Each kind of call has its own queue and limit of calls in progress, and all but events have a
+// circuit breaker.
 struct CallStatus {
   bool used = false;  // the configuration asks for this kind
   bool breaker_open = false;

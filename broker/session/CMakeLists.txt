@@ -6,12 +6,14 @@ tern_library(tern_session
     client_connect.cc
     client_end.cc
     client_facts.cc
+    client_hooks.cc
     client_subscribe.cc
     counters.cc
     ephemeral_subscriptions.cc
     fanout.cc
     handoff.cc
     inbound.cc
+    inbound_hooks.cc
     inflight.cc
     limit_log.cc
     message.cc
@@ -23,4 +25,4 @@ tern_library(tern_session
     rate_limit.cc
     sessions.cc
     trace.cc
-  DEPS tern_base tern_mqtt tern_net tern_admission tern_routing tern_auth tern_config)
+  DEPS tern_base tern_mqtt tern_net tern_admission tern_routing tern_auth tern_config tern_hook)

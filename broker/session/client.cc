@@ -54,6 +54,8 @@ net::InputResult Client::OnBytes(net::Connection& connection, std::span<const st
   net::InputResult result;
   mqtt::Frame frame;
   while (!connection.reading_paused() && ParseMore(frame, bytes.subspan(result.consumed), result)) {
+    if (sessions_.hooks() != nullptr && WaitsForHooks(frame)) [[unlikely]]
+      break;
     result.consumed += frame.size;
     if (state_ == State::kNew) {
       OnConnect(frame);
@@ -142,6 +144,14 @@ void Client::OnPublish(const mqtt::Frame& frame) {
     inbound_.PayFor(frame.size);
   if (sessions_.overloaded()) [[unlikely]]
     sessions_.PauseForOverload(connection_);
+}
+
+void Client::OnPublishesDecided() {
+  if (const auto refusal = inbound_.ReleaseDecided(Who())) {
+    Close(refusal->reason, refusal->why, net::CloseCause::kProtocol, refusal->rule);
+  }
+  if (!inbound_.idle()) WakeBy(sessions_.now_ms() + kUnansweredMsMax);
+  ContinueEnding();
 }
 
 void Client::WakeBy(std::uint64_t due_ms) {
@@ -342,6 +352,7 @@ void Client::SendToStoreThatItEnded() {
   // What the client has published is on its way before the next one can have its identifier.
   inbound_.GiveUpAnswers(Inbound::Unrouted::kRoute);
   sessions_.outbox().Flush();
+  if (sessions_.hooks() != nullptr) EmitConnectionEvent(false);
   // From here on no message may be sent under this identifier.
   EndRequest request;
   request.connection = handle();

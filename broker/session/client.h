@@ -33,6 +33,12 @@
 #include "broker/session/reserved_ids.h"
 #include "storage/base/shared_text.h"
 
+namespace tern::hook {
+struct ClientInfo;
+class PublishQueue;
+class SubscribeCheck;
+}  // namespace tern::hook
+
 namespace tern::session {
 
 class Client final : public net::Handler, private net::TimerOwner {
@@ -102,6 +108,10 @@ class Client final : public net::Handler, private net::TimerOwner {
                       const std::optional<std::string>& next);
   [[nodiscard]] Inbound& inbound() noexcept { return inbound_; }
 
+  // What hooks are told about this client.
+  [[nodiscard]] std::shared_ptr<const hook::ClientInfo> MakeClientInfo() const;
+  void OnPublishesDecided();
+
   // The files that say who may do what have changed.
   void AccessChanged();
   // Sessions::rates() are others now.
@@ -169,6 +179,8 @@ class Client final : public net::Handler, private net::TimerOwner {
 
   // SUBSCRIBE and UNSUBSCRIBE (client_subscribe.cc)
   void OnSubscribe(const mqtt::Frame& frame);
+  // `refusals`: empty, or for each filter what the hooks have decided.
+  void Subscribe(const mqtt::Subscribe& subscribe, std::span<const mqtt::Reason> refusals);
   void OnUnsubscribe(const mqtt::Frame& frame);
   [[nodiscard]] mqtt::Reason CheckSubscription(const mqtt::Subscription& wanted);
   [[nodiscard]] mqtt::Reason SubscribeEphemeral(const Subscription& subscription);
@@ -178,6 +190,15 @@ class Client final : public net::Handler, private net::TimerOwner {
   void ContinueReplay();
   void DeliverDuringReplay(Publication& publication, const Grant& grant);
   void StopHoldingLive();
+
+  // Only if hooks are configured (client_hooks.cc)
+  static void AddHookCredentials(const mqtt::Connect& connect, auth::Credentials& credentials);
+  [[nodiscard]] bool WaitsForHooks(const mqtt::Frame& frame);
+  void CheckWillThenClaim();
+  void OnWillDecided();
+  void CheckSubscribeWithHooks(const mqtt::Subscribe& subscribe);
+  void EmitFilterEvent(bool subscribed);
+  void EmitConnectionEvent(bool connected);
 
   // The end of the connection (client_end.cc)
   void ContinueEnding();
@@ -215,12 +236,15 @@ class Client final : public net::Handler, private net::TimerOwner {
     std::vector<std::uint8_t> codes;
     std::vector<std::size_t> asked;     // places in `codes` that the store answers
     std::vector<mqtt::Reason> granted;  // the answers, while other nodes hear of the subscriptions
+    std::vector<std::string> filters;   // for hook events; one per code, or none
+    std::shared_ptr<hook::SubscribeCheck> check;  // while hooks are asked
   };
   // What a CONNECT asks for, until it is answered.
   struct PendingConnect {
     std::optional<Will> will;
     std::string user_name;  // as shown, for the log of a refusal
     std::string last_data;  // of enhanced authentication, for CONNACK
+    std::shared_ptr<hook::PublishQueue> will_check;
   };
   // Of a client that named an authentication method.
   struct Enhanced {

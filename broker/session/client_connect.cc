@@ -76,6 +76,7 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   if (connect->password) {
     credentials.password.emplace(connect->password->begin(), connect->password->end());
   }
+  if (sessions_.hooks() != nullptr) AddHookCredentials(*connect, credentials);
   connection_.reactor().ArmDeadline(timer_, sessions_.now_ms() + kAnswerMsMax);
   sessions_.gate().Authenticate(std::move(credentials), [&sessions = sessions_, handle = handle()](
                                                             const auth::Verdict& verdict) {
@@ -130,6 +131,7 @@ void Client::Authenticated(const auth::Verdict& verdict) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }
   AccessChanged();
+  if (has_will_ && sessions_.hooks() != nullptr) return CheckWillThenClaim();
   Claim();
 }
 
@@ -234,6 +236,7 @@ void Client::OnClaimed(const ClaimAnswer& answer) {
   Send(connection_, terms_, connack);
   sessions_.counters().connect_accepted.Add();
   BeginServing(answer);
+  if (sessions_.hooks() != nullptr) EmitConnectionEvent(true);
 }
 
 void Client::BeginServing(const ClaimAnswer& answer) {

@@ -17,7 +17,7 @@ bool Client::DelaysClose(net::Connection& connection) {
   EndSubscriptions();
   const bool waits_for_store = durable_ && pending_ack_ != nullptr;
   if (state_ == State::kConnected && (waits_for_store || connection.input_waits())) return true;
-  return !inbound_.idle();
+  return !inbound_.idle() || inbound_.holds();
 }
 
 void Client::ContinueEnding() {

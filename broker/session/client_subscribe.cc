@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/hook/link.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/client.h"
 #include "broker/session/send.h"
@@ -41,13 +42,22 @@ void Client::OnSubscribe(const mqtt::Frame& frame) {
   if (subscribe->user_properties.size() > sessions_.settings().max_user_properties) {
     return BreakOff({Reason::kQuotaExceeded, "SUBSCRIBE has too many user properties"});
   }
+  if (sessions_.hooks() != nullptr && !sessions_.hooks()->subscribe_hooks().empty()) {
+    return CheckSubscribeWithHooks(*subscribe);
+  }
+  Subscribe(*subscribe, {});
+}
+
+void Client::Subscribe(const mqtt::Subscribe& subscribe, std::span<const Reason> refusals) {
   pending_ack_ = std::make_unique<PendingAck>();
-  pending_ack_->packet_id = subscribe->packet_id;
+  pending_ack_->packet_id = subscribe.packet_id;
   std::vector<Subscription> accepted;
-  for (const mqtt::Subscription& wanted : subscribe->subscriptions) {
-    const Reason refused = CheckSubscription(wanted);
+  for (const mqtt::Subscription& wanted : subscribe.subscriptions) {
+    if (sessions_.hooks() != nullptr) pending_ack_->filters.emplace_back(wanted.filter);
+    Reason refused = refusals.empty() ? Reason::kSuccess : refusals[pending_ack_->codes.size()];
+    if (refused == Reason::kSuccess) refused = CheckSubscription(wanted);
     if (refused == Reason::kSuccess) {
-      accepted.push_back(MakeSubscription(wanted, subscribe->subscription_id,
+      accepted.push_back(MakeSubscription(wanted, subscribe.subscription_id,
                                           sessions_.settings().max_qos, terms_.bridge));
       pending_ack_->asked.push_back(pending_ack_->codes.size());
     }
@@ -129,6 +139,7 @@ void Client::FinishSubscribe(std::span<const Reason> codes) {
   suback.packet_id = pending_ack_->packet_id;
   suback.codes = pending_ack_->codes;
   Send(connection_, terms_, suback);
+  if (sessions_.hooks() != nullptr) EmitFilterEvent(true);
   pending_ack_.reset();
 }
 
@@ -140,6 +151,11 @@ void Client::OnUnsubscribe(const mqtt::Frame& frame) {
   }
   pending_ack_ = std::make_unique<PendingAck>();
   pending_ack_->packet_id = unsubscribe->packet_id;
+  if (sessions_.hooks() != nullptr) {
+    for (const std::string_view filter : unsubscribe->filters) {
+      pending_ack_->filters.emplace_back(filter);
+    }
+  }
   if (durable_) {
     std::vector<std::string> filters;
     for (const std::string_view filter : unsubscribe->filters) filters.emplace_back(filter);
@@ -177,6 +193,7 @@ void Client::FinishUnsubscribe(std::span<const Reason> codes) {
   unsuback.packet_id = pending_ack_->packet_id;
   unsuback.codes = pending_ack_->codes;
   Send(connection_, terms_, unsuback);
+  if (sessions_.hooks() != nullptr) EmitFilterEvent(false);
   pending_ack_.reset();
 }
 

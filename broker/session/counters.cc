@@ -30,6 +30,12 @@ std::string_view ToString(DropReason reason) noexcept {
       return "leader_changed";
     case DropReason::kUnprocessed:
       return "unprocessed";
+    case DropReason::kHookDropped:
+      return "hook_dropped";
+    case DropReason::kHookRefused:
+      return "hook_refused";
+    case DropReason::kHookFailed:
+      return "hook_failed";
   }
   return "unknown";
 }

@@ -26,8 +26,11 @@ enum class DropReason : std::uint8_t {
   kDiskFull,        // refused: the node has no room to store it
   kLeaderChanged,   // unanswered when its connection had ended and the store's leader changed
   kUnprocessed,     // read, but its connection was aborted before it could be routed
+  kHookDropped,     // an interceptor dropped it
+  kHookRefused,     // an interceptor refused it
+  kHookFailed,      // refused, because a hook failed
 };
-inline constexpr std::size_t kDropReasons = 13;
+inline constexpr std::size_t kDropReasons = 16;
 [[nodiscard]] std::string_view ToString(DropReason reason) noexcept;
 
 // 5 us to 10 s.

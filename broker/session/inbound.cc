@@ -43,12 +43,10 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
 
   if (IsQos2Repeat(publish)) {
     AnswerQos2Repeat(publish.packet_id);
+  } else if (sessions_.hooks() != nullptr) [[unlikely]] {
+    return OnPublishWithHooks(publish, topic, subject);
   } else if (const auto rejection = Screen(publish, topic, subject)) {
-    if (version_ != mqtt::Version::k5 && rejection->closes_because != nullptr) {
-      Drop(rejection->drop, publish, topic);
-      return Refusal{rejection->reason, rejection->closes_because};
-    }
-    Refuse(publish, topic, rejection->reason, rejection->drop);
+    if (const auto refusal = Reject(publish, topic, *rejection)) return refusal;
   } else {
     Accept(publish, MakeMessage(publish, topic), subject);
   }
@@ -77,6 +75,16 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
   return std::nullopt;
 }
 
+std::optional<Refusal> Inbound::Reject(const mqtt::Publish& publish, std::string_view topic,
+                                       const Rejection& rejection) {
+  if (version_ != mqtt::Version::k5 && rejection.closes_because != nullptr) {
+    Drop(rejection.drop, publish, topic);
+    return Refusal{rejection.reason, rejection.closes_because};
+  }
+  Refuse(publish, topic, rejection.reason, rejection.drop);
+  return std::nullopt;
+}
+
 bool Inbound::IsQos2Repeat(const mqtt::Publish& publish) const {
   return publish.qos == QoS::k2 && kept_ != nullptr &&
          (kept_->received.Contains(publish.packet_id) ||
@@ -86,7 +94,7 @@ bool Inbound::IsQos2Repeat(const mqtt::Publish& publish) const {
 // The first copy was accepted, so a repeat is never refused, whatever has changed since
 // [MQTT-4.3.3-10]. After a refusal the client would reuse an identifier that the store still holds.
 void Inbound::AnswerQos2Repeat(mqtt::PacketId packet_id) {
-  if (durable_) {
+  if (durable_ && !kept_->unstored.Contains(packet_id)) {
     // The store answers when the first copy has been routed. It ignores a repeat's content, which
     // was not screened and is left out.
     mqtt::MessageView blank;
@@ -243,7 +251,7 @@ void Inbound::MatchDeferred() {
 }
 
 void Inbound::OnPubrel(const mqtt::Ack& ack) {
-  if (durable_) {
+  if (durable_ && (kept_ == nullptr || !kept_->unstored.Erase(ack.packet_id))) {
     // Forgotten now: the store sees a publish that is pipelined behind this PUBREL as a new one.
     if (kept_ != nullptr) kept_->unreleased.Erase(ack.packet_id);
     ForgetReceived(ack.packet_id);
@@ -288,6 +296,7 @@ std::optional<std::uint64_t> Inbound::waiting_since_ms() const {
 }
 
 void Inbound::GiveUpAnswers(Unrouted unrouted) {
+  DiscardHeld();
   if (idle()) return;
   Unanswered& waiting = *unanswered();
   while (!waiting.empty()) {
@@ -389,10 +398,12 @@ void Inbound::PayFor(std::size_t publish_bytes) {
 
 void Inbound::LimitReading() {
   const Unanswered* waiting = unanswered();
-  if (waiting == nullptr) return;
+  if (waiting == nullptr && (kept_ == nullptr || kept_->held == nullptr)) return;
   const std::uint16_t window =
       serves_bridge() ? kept_->bridge_window : sessions_.settings().receive_maximum;
-  const bool full = waiting->size() >= window || waiting->deferred_bytes() > kDeferredBytesMax;
+  const bool full = (waiting != nullptr ? waiting->size() : 0) + held_open() >= window ||
+                    (waiting != nullptr && waiting->deferred_bytes() > kDeferredBytesMax) ||
+                    (kept_->held != nullptr && HeldPausesReading());
   if (full && !kept_->paused) {
     connection_.PauseReading(net::PauseCause::kUnanswered);
     kept_->paused = true;
@@ -403,7 +414,7 @@ void Inbound::LimitReading() {
 }
 
 std::size_t Inbound::open_publishes() const {
-  return kept_ == nullptr ? 0 : kept_->open_qos1 + kept_->received.size();
+  return kept_ == nullptr ? 0 : kept_->open_qos1 + kept_->received.size() + held_open();
 }
 
 Origin Inbound::origin() const {

@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "broker/auth/gate.h"
+#include "broker/mqtt/frame.h"
 #include "broker/mqtt/packets.h"
 #include "broker/net/connection.h"
 #include "broker/session/negotiation.h"
@@ -19,6 +20,10 @@
 #include "broker/session/rate_limit.h"
 #include "broker/session/topic_aliases.h"
 #include "broker/session/unanswered.h"
+
+namespace tern::hook {
+struct HeldPublish;
+}  // namespace tern::hook
 
 namespace tern::session {
 
@@ -66,13 +71,23 @@ class Inbound {
   enum class Unrouted : std::uint8_t { kRoute, kDrop };
   void GiveUpAnswers(Unrouted unrouted);
 
+  // Publishes wait for hooks (inbound_hooks.cc). idle() does not count them.
+  [[nodiscard]] bool holds() const noexcept;
+  // True if the packet must not overtake them. Reading is then paused until none is left.
+  [[nodiscard]] bool MustWait(const mqtt::Frame& frame);
+  // Carries out what the hooks have decided. Returns a refusal when the connection must end.
+  [[nodiscard]] std::optional<Refusal> ReleaseDecided(const auth::Subject& subject);
+
  private:
+  struct Held;
   // What outlives a packet. Most clients need none of it: their publishes are answered at once.
   struct Kept {
     std::unique_ptr<Unanswered> unanswered;
     std::unique_ptr<RateLimit> rate_limit;  // null: nothing was limited yet
     PacketIdSet received;
-    PacketIdSet unreleased;  // by earlier connections of a durable session
+    PacketIdSet unreleased;      // by earlier connections of a durable session
+    PacketIdSet unstored;        // of a durable session: received, and dropped by a hook
+    std::shared_ptr<Held> held;  // not shared; a unique_ptr would need the complete type
     InboundAliases aliases;
     std::uint32_t open_qos1 = 0;      // unanswered publishes of QoS 1
     std::uint16_t bridge_window = 0;  // 0: not a bridge
@@ -104,6 +119,8 @@ class Inbound {
   [[nodiscard]] std::optional<Rejection> Screen(const mqtt::Publish& publish,
                                                 std::string_view topic,
                                                 const auth::Subject& subject);
+  [[nodiscard]] std::optional<Refusal> Reject(const mqtt::Publish& publish, std::string_view topic,
+                                              const Rejection& rejection);
   [[nodiscard]] bool IsQos2Repeat(const mqtt::Publish& publish) const;
   void AnswerQos2Repeat(mqtt::PacketId packet_id);
   void ReceiveDurableQos2(mqtt::PacketId packet_id, const mqtt::MessageView& message,
@@ -130,6 +147,28 @@ class Inbound {
   // Publishes of QoS > 0 that count against the receive maximum [MQTT-3.3.4-9].
   [[nodiscard]] std::size_t open_publishes() const;
   [[nodiscard]] Origin origin() const;
+
+  // inbound_hooks.cc
+  [[nodiscard]] Held& held();
+  [[nodiscard]] std::size_t held_open() const noexcept {
+    return kept_->held == nullptr ? 0 : CountHeldOpen();
+  }
+  [[nodiscard]] std::size_t CountHeldOpen() const noexcept;
+  [[nodiscard]] bool HeldPausesReading() const noexcept;
+  [[nodiscard]] bool MayPassHeld(const mqtt::Frame& frame) const;
+  [[nodiscard]] std::optional<Refusal> OnPublishWithHooks(const mqtt::Publish& publish,
+                                                          std::string_view topic,
+                                                          const auth::Subject& subject);
+  void Hold(const mqtt::Publish& publish, std::string_view topic,
+            const std::optional<Rejection>& rejection);
+  void AcceptAndReport(const mqtt::Publish& publish, const mqtt::MessageView& message,
+                       const auth::Subject& subject);
+  [[nodiscard]] std::optional<Refusal> Release(const hook::HeldPublish& item,
+                                               const auth::Subject& subject);
+  [[nodiscard]] std::optional<Refusal> RejectUnacknowledged(const mqtt::Publish& publish,
+                                                            const Rejection& rejection);
+  void AcknowledgeDropped(const mqtt::Publish& publish);
+  void DiscardHeld();
 
   Sessions& sessions_;
   net::Connection& connection_;

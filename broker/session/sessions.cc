@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "broker/hook/hooks.h"
+#include "broker/hook/link.h"
 #include "broker/session/client.h"
 #include "storage/base/check.h"
 #include "storage/base/log.h"
@@ -51,6 +53,12 @@ Sessions::Sessions(const Environment& environment)
                     static_cast<int>(config::SharedStrategy::kLocalFirst) &&
                 static_cast<int>(routing::SharedStrategy::kHashClient) ==
                     static_cast<int>(config::SharedStrategy::kHashClient));
+  if (environment.hooks != nullptr && environment.hooks->size() > 0) {
+    hooks_ = std::make_unique<hook::Link>(*environment.hooks, environment.reactor);
+    for (std::size_t i = 0; i < kDropReasons; ++i) {
+      environment.hooks->WatchDrops(ToString(static_cast<DropReason>(i)), counters_.dropped[i]);
+    }
+  }
   environment_.reactor.AddTurnHook(*this);
 }
 

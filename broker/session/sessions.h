@@ -40,6 +40,11 @@
 #include "broker/session/trace.h"
 #include "storage/base/line_limit.h"
 
+namespace tern::hook {
+class Hooks;
+class Link;
+}  // namespace tern::hook
+
 namespace tern::session {
 
 class Client;
@@ -79,6 +84,7 @@ class Sessions final : public net::HandlerFactory,
     PublishRates rates = {};                              // of each client
     const admission::DiskGauge* disk = nullptr;           // null: there is always room
     RouteFeed* routes = nullptr;                          // null: there is no other node
+    hook::Hooks* hooks = nullptr;                         // null: none
   };
 
   explicit Sessions(const Environment& environment);
@@ -184,6 +190,8 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] const auth::GateCounters& gate_counters() const noexcept {
     return gate_.counters();
   }
+  // Null: no hook is configured.
+  [[nodiscard]] hook::Link* hooks() const noexcept { return hooks_.get(); }
   [[nodiscard]] Fanout& fanout() noexcept { return fanout_; }
   [[nodiscard]] Outbox& outbox() noexcept { return outbox_; }
   [[nodiscard]] routing::Index& index() noexcept { return environment_.index; }
@@ -236,6 +244,7 @@ class Sessions final : public net::HandlerFactory,
   Fanout fanout_;
   Store* store_ = nullptr;
   routing::EpochDomain::Reader reader_;
+  std::unique_ptr<hook::Link> hooks_;                          // outlives the clients
   std::vector<std::unique_ptr<Client>> clients_;               // by the slot of their handle
   std::map<std::uint64_t, BridgeObserver*> bridge_observers_;  // by raw handle
   std::vector<std::uint8_t> forwarded_;

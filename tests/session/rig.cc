@@ -9,6 +9,7 @@
 #include <span>
 #include <utility>
 
+#include "broker/hook/hooks.h"
 #include "broker/mqtt/decoder.h"
 #include "broker/mqtt/encoder.h"
 #include "broker/mqtt/frame.h"
@@ -236,7 +237,8 @@ bool Peer::closed() {
 Rig::Rig(const Options& options)
     : settings_(options.settings),
       index_(epochs_),
-      authority_(options.auth, std::make_shared<const auth::AccessSet>(options.access), &at_once_) {
+      authority_(options.auth, std::make_shared<const auth::AccessSet>(options.access), &at_once_,
+                 options.hooks != nullptr ? options.hooks->MakeLoginProvider() : nullptr) {
   store_ = std::make_unique<replica::StoreWorker>(
       replica::StoreWorker::Environment{epochs_, index_, settings_, 1, VirtualTime()},
       [](net::Loop& loop, group::Transport*) {
@@ -254,20 +256,21 @@ Rig::Rig(const Options& options)
     reactors_.push_back(std::make_unique<net::Reactor>(id, reactor));
     links_.push_back(
         std::make_unique<replica::StoreLink>(*reactors_.back(), store_->loop(), store_->store()));
-    sessions_.push_back(std::make_unique<Sessions>(
-        Sessions::Environment{*reactors_.back(),
-                              settings_,
-                              epochs_,
-                              index_,
-                              authority_.GateOn(*reactors_.back()),
-                              id + 1,
-                              auth::ListenerPolicy{options.allow_anonymous},
-                              options.auth.deny_3_1_1 == config::Denied::kClose,
-                              options.handoff_bytes_max,
-                              nullptr,
-                              nullptr,
-                              {},
-                              &disk_}));
+    Sessions::Environment environment{*reactors_.back(),
+                                      settings_,
+                                      epochs_,
+                                      index_,
+                                      authority_.GateOn(*reactors_.back()),
+                                      id + 1,
+                                      auth::ListenerPolicy{options.allow_anonymous},
+                                      options.auth.deny_3_1_1 == config::Denied::kClose,
+                                      options.handoff_bytes_max,
+                                      nullptr,
+                                      nullptr,
+                                      {},
+                                      &disk_};
+    environment.hooks = options.hooks;
+    sessions_.push_back(std::make_unique<Sessions>(environment));
     all.push_back(sessions_.back().get());
   }
   for (std::uint32_t id = 0; id < options.reactors; ++id) {
@@ -365,6 +368,10 @@ void Rig::Pass(std::chrono::milliseconds time) {
 
 void Rig::Stall(std::chrono::milliseconds time) {
   virtual_now_ns += static_cast<std::uint64_t>(time.count()) * 1'000'000;
+}
+
+std::uint64_t Rig::ReadClock() noexcept {
+  return VirtualClock();
 }
 
 std::uint64_t Rig::Dropped(DropReason reason) const {

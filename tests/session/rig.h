@@ -106,6 +106,7 @@ class Rig {
     config::Auth auth = {};
     auth::AccessSet access = {};
     const net::Licence* licence = nullptr;
+    hook::Hooks* hooks = nullptr;
   };
 
   Rig() : Rig(Options{}) {}
@@ -135,6 +136,7 @@ class Rig {
   void Pass(std::chrono::milliseconds time);
   // Time goes by and no loop turns, as in a stopped process.
   static void Stall(std::chrono::milliseconds time);
+  [[nodiscard]] static std::uint64_t ReadClock() noexcept;
 
   [[nodiscard]] std::uint64_t Dropped(DropReason reason) const;
   [[nodiscard]] const Counters& counters(std::uint32_t reactor = 0) const {
