@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(ternmq VERSION 0.1.0 LANGUAGES C CXX)
+project(ternmq VERSION 0.2.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -94,6 +94,7 @@ add_subdirectory(proto)
 add_subdirectory(cluster)
 add_subdirectory(broker)
 add_subdirectory(tools)
+add_subdirectory(deploy/package)
 if(BUILD_TESTING)
   # Who only runs the broker (tools/run) has no test libraries; tools/test installs them first.
   # Every library that the tests require is looked up here, so that none can stop the configuration.

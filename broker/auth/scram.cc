@@ -76,7 +76,7 @@ bool ValidNonce(std::string_view nonce) {
 std::string ParseKeys(std::string_view text, ScramUser& user) {
   constexpr std::string_view kPrefix = "SCRAM-SHA-256$";
   if (!text.starts_with(kPrefix))
-    return "expected NAME:SCRAM-SHA-256$...; generate the line with tools/scram-user";
+    return "expected NAME:SCRAM-SHA-256$...; add users with ternctl passwd --scram";
   text.remove_prefix(kPrefix.size());
   const std::size_t colon = text.find(':');
   const std::size_t dollar = text.find('$');

@@ -25,7 +25,7 @@ std::string VersionText() {
   return "ternmq " + std::string(Version());
 }
 
-CommandLine ParseCommandLine(int argc, const char* const* argv) {
+CommandLine ParseCommandLine(int argc, const char* const* argv, std::string_view commit) {
   CommandLine result;
   CLI::App app("TernMQ, a clustered MQTT broker", "ternmq");
   app.footer(kFooter);
@@ -40,7 +40,7 @@ CommandLine ParseCommandLine(int argc, const char* const* argv) {
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   app.add_flag("--check", result.check,
                "Validate the configuration, print the effective settings and exit");
-  app.add_flag("--version", version, "Print the version and exit");
+  app.add_flag("--version", version, "Print the version and the commit, and exit");
   app.add_flag("--help-config", help_config, "Print the configuration reference and exit");
   try {
     app.parse(argc, argv);
@@ -56,7 +56,8 @@ CommandLine ParseCommandLine(int argc, const char* const* argv) {
   if (config_option->count() > 0) result.config = config;
   if (version || help_config) {
     result.exit_code = 0;
-    result.output = version ? VersionText() + "\n" : Reference();
+    result.output =
+        version ? VersionText() + " (commit " + std::string(commit) + ")\n" : Reference();
   }
   return result;
 }

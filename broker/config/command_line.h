@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace tern::config {
@@ -20,7 +21,9 @@ struct CommandLine {
   std::string output;
 };
 
-[[nodiscard]] CommandLine ParseCommandLine(int argc, const char* const* argv);
+// `commit` is what --version names.
+[[nodiscard]] CommandLine ParseCommandLine(int argc, const char* const* argv,
+                                           std::string_view commit = "unknown");
 
 // "ternmq 0.1.0".
 [[nodiscard]] std::string VersionText();

@@ -45,7 +45,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"auth.deny_3_1_1", [](S& s) -> Field { return &s.auth.deny_3_1_1; }, kPlain, {}, kRestart, kNow,
    "Action when the ACL denies a publish from an MQTT 3.1 or 3.1.1 client: acknowledge and drop the message, or close the connection. MQTT 5.0 clients get a reason code."},
   {"auth.scram_file", [](S& s) -> Field { return &s.auth.scram_file; }, kPath, {}, kRestart, kNow,
-   "File of SCRAM-SHA-256 credentials for MQTT 5.0 enhanced authentication. Generate entries with tools/scram-user from the source tree. Reloaded on SIGHUP."},
+   "File of SCRAM-SHA-256 credentials for MQTT 5.0 enhanced authentication. Add users with ternctl passwd --scram. Reloaded on SIGHUP."},
   {"auth.jwt.key_file", [](S& s) -> Field { return &s.auth.jwt.key_file; }, kPath, {}, kRestart, kNow,
    "Key that verifies passwords that are JWTs: a public key or certificate (PEM, DER, Base64 or JWK), or an HMAC secret of at least 32 bytes. Reloaded on SIGHUP."},
   {"auth.jwt.jwks_file", [](S& s) -> Field { return &s.auth.jwt.jwks_file; }, kPath, {}, kRestart, kNow,

@@ -17,6 +17,7 @@ tern_library(tern_node
     listeners.cc
     node.cc
     node_metrics.cc
+    service_notifier.cc
     shard_calls.cc
     start_failure.cc
     status_calls.cc

@@ -14,9 +14,11 @@
 #include "broker/node/configuration.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/node.h"
+#include "broker/node/service_notifier.h"
 #include "broker/node/start_failure.h"
 #include "broker/node/storage.h"
 #include "broker/node/tls_of.h"
+#include "storage/base/commit.h"
 #include "storage/base/fatal.h"
 #include "storage/base/log.h"
 #include "storage/disk/data_dir_lock.h"
@@ -50,12 +52,15 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
   const config::Settings& settings = loaded.settings;
   tern::node::RaiseOpenFileLimit();
   tern::node::RequireRoomForClients(tern::node::PlanFileBudget(settings));
+  tern::node::ServiceNotifier notifier;
   try {
     const tern::node::Chosen chosen{loaded.origins.contains("node.name"),
                                     loaded.origins.contains("cluster.shards")};
     // Asked while the node waits for others.
-    const auto stopped = [&signals, asked = false, threads = tern::node::ThreadProbe()]() mutable {
+    const auto stopped = [&signals, &notifier, asked = false,
+                          threads = tern::node::ThreadProbe()]() mutable {
       threads.CheckIfDue();
+      notifier.ReportWaiting();
       const timespec at_once{};
       for (int signal = 0; (signal = sigtimedwait(&signals, nullptr, &at_once)) > 0;) {
         asked |= signal != SIGHUP;
@@ -73,12 +78,16 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
       return 0;
     }
     start_failure.Uninstall();
-    log::Info("serving", {{"node", storage.node_name()}, {"version", config::VersionText()}});
+    log::Info("serving", {{"node", storage.node_name()},
+                          {"version", config::VersionText()},
+                          {"commit", tern::GetCommit()}});
     try {
       for (;;) {
+        notifier.ReportRunning(node.Ready().reason);
         const timespec second{1, 0};
         const int received = sigtimedwait(&signals, nullptr, &second);
         if (received == SIGHUP) {
+          notifier.ReportReloading();
           configuration.Reload(node);
         } else if (received > 0) {
           break;
@@ -95,6 +104,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
       log::Fatal(tern::ExitCode::kFailure, error.what());
     }
     log::Info("stopping");
+    notifier.ReportStopping();
     node.Stop();
     storage.Close();
     log::Info("stopped");
@@ -111,7 +121,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
 
 int main(int argc, char** argv) {
   tern::node::StartFailureHandler start_failure;
-  const config::CommandLine command = config::ParseCommandLine(argc, argv);
+  const config::CommandLine command = config::ParseCommandLine(argc, argv, tern::GetCommit());
   if (command.exit_code) {
     (*command.exit_code == 0 ? std::cout : std::cerr) << command.output;
     return *command.exit_code;

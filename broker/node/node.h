@@ -106,6 +106,8 @@ class Node {
   // Where it listens, in the order of the settings, and the admin port (0: none); after Start().
   [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return ports_; }
   [[nodiscard]] std::uint16_t admin_port() const { return admin_ ? admin_->port() : 0; }
+  // What /readyz answers.
+  [[nodiscard]] admin::Health Ready() const;
 
  private:
   [[nodiscard]] std::unique_ptr<replica::ShardGroups> MakeGroups(net::Loop& loop,
@@ -121,7 +123,6 @@ class Node {
   void OpenListeners();
   [[nodiscard]] std::vector<net::Handshaker*> MakeHandshakers(
       const std::vector<net::Reactor*>& reactors);
-  [[nodiscard]] admin::Health Ready() const;
   void RegisterMetrics();
   // Needs the acceptor, as RegisterMetrics() does.
   [[nodiscard]] admin::SysTopics MakeSysTopics() const;

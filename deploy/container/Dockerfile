@@ -1,6 +1,6 @@
-# The image of TernMQ: Debian slim, the run-time packages of tools/packages.txt, ternmq and ternctl.
+# The image of TernMQ: Debian slim, the run-time packages of tools/packages.txt, and what `cmake --install` installs.
 #
-#   docker build -f deploy/container/Dockerfile -t ternmq .        (from the top of the repository)
+#   docker build -f deploy/container/Dockerfile --build-arg TERN_COMMIT="$(git rev-parse HEAD)" -t ternmq .
 #   docker run --read-only -v ternmq:/var/lib/ternmq -v ./ternmq.yaml:/etc/ternmq/ternmq.yaml:ro -p 1883:1883 ternmq
 #
 # It runs as user 10001 and writes to /var/lib/ternmq only. deploy/docs/install.md says more.
@@ -13,12 +13,13 @@ RUN /source/tools/install-packages build
 COPY . /source
 WORKDIR /source
 ENV CCACHE_DIR=/var/cache/ccache
+# What --version names. The build context has no .git.
+ARG TERN_COMMIT=
 RUN . tools/build-environment \
  && cmake --preset release -DBUILD_TESTING=OFF \
- && cmake --build --preset release -j "$jobs" --target ternmq ternctl \
- && install -d /out \
- && strip --strip-debug -o /out/ternmq build/release/bin/ternmq \
- && strip --strip-debug -o /out/ternctl build/release/bin/ternctl
+ && cmake --build --preset release -j "$jobs" --target ternmq ternctl ternbench \
+ && DESTDIR=/out cmake --install build/release --prefix /usr \
+ && strip --strip-debug /out/usr/bin/*
 
 FROM ${BASE}
 COPY tools/packages.txt tools/install-packages /tmp/tools/
@@ -27,7 +28,7 @@ RUN /tmp/tools/install-packages run \
  && groupadd --system --gid 10001 ternmq \
  && useradd --system --uid 10001 --gid 10001 --home-dir /var/lib/ternmq --shell /usr/sbin/nologin ternmq \
  && install -d -o 10001 -g 10001 -m 0700 /var/lib/ternmq
-COPY --from=build /out/ternmq /out/ternctl /usr/bin/
+COPY --from=build /out/usr /usr
 COPY deploy/container/ternmq.yaml /etc/ternmq/ternmq.yaml
 LABEL org.opencontainers.image.title="TernMQ" \
       org.opencontainers.image.description="MQTT broker for MQTT 3.1, 3.1.1 and 5.0" \

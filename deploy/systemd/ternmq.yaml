@@ -7,9 +7,9 @@ listeners:
   # With certificates in /etc/ternmq, readable for the group ternmq:
   # - {type: mqtts, bind: "0.0.0.0:8883", tls: {cert: tls.crt, key: tls.key}}
 auth:
-  # ternctl passwd --create /etc/ternmq/passwd alice; chgrp ternmq /etc/ternmq/passwd; chmod 640 /etc/ternmq/passwd
+  # To add a user: ternctl passwd /etc/ternmq/passwd alice; systemctl reload ternmq
   password_file: passwd
-# For a three-node cluster (deploy/docs/install.md); identical on all nodes except for advertise and node.name:
+# For a three-node cluster (install.md in the manual); identical on all nodes except for advertise and node.name:
 # cluster:
 #   listen: "0.0.0.0:7883"
 #   advertise: "tern-0.example.org:7883"

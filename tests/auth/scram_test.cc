@@ -183,7 +183,7 @@ TEST_F(Scram, TheFileSaysWhatIsWrongWithIt) {
   };
   const std::string good = Line("alice", "pencil", "0123456789abcdef");
   EXPECT_THAT(problem("alice"), HasSubstr("NAME:SCRAM"));
-  EXPECT_THAT(problem("alice:pencil"), HasSubstr("tools/scram-user"));
+  EXPECT_THAT(problem("alice:pencil"), HasSubstr("ternctl passwd --scram"));
   EXPECT_THAT(problem(good + "\n" + good), HasSubstr("duplicate user"));
   EXPECT_THAT(problem("alice:SCRAM-SHA-256$1:AAAA$AAAA:AAAA"), HasSubstr("4096"));
   EXPECT_THAT(problem("alice:SCRAM-SHA-256$4096:AAAA$AAAA:AAAA"), HasSubstr("32 bytes"));

@@ -105,7 +105,7 @@ def main():
         sys.exit(__doc__)
     checkout = pathlib.Path(sys.argv[1]).resolve()
     ternmq, ternctl = (str(checkout / "build/release/bin" / name) for name in ("ternmq", "ternctl"))
-    release = HERE / "releases" / (sys.argv[2] if len(sys.argv) == 3 else read_output(ternmq, "--version").split()[-1])
+    release = HERE / "releases" / (sys.argv[2] if len(sys.argv) == 3 else read_output(ternmq, "--version").split()[1])
     if release.exists():
         sys.exit(f"{release} exists, and the fixtures of a release never change; give the new release its own version")
     with tempfile.TemporaryDirectory() as scratch:

@@ -4,7 +4,8 @@ follows one directly is its exact output. A block that no test takes fails the t
 Not run, or not by the real program:
 
   tools/test              is what runs this test
-  cmake                   does nothing: the programs are already built
+  cmake, cpack            build nothing: the programs are already built
+  apt                     copies the package's files and runs its postinst; package_test.py installs the real package
   systemctl               a stand-in runs the installed unit's commands as its user, without the unit's sandbox
   docker, kubectl, helm   only the repository paths in their arguments are checked; image_test.py, files_test.py, helm_test.py
                           and kubernetes_test.py use the image, the Compose file and the chart
@@ -30,15 +31,30 @@ TERNCTL = os.environ.get("TERNCTL", str(TOP / "build/release/bin/ternctl"))
 PASSWORD = "PASSWORD\n"  # the install page's placeholder
 
 SYSTEMCTL = r"""
-[ "$*" = "enable --now ternmq" ]
-value() { sed -n "s/^$1=//p" /etc/systemd/system/ternmq.service; }
-as_user=(setpriv --reuid "$(value User)" --regid "$(value Group)" --init-groups)
-test -f "$(value Documentation | cut -d: -f2)"
+case $* in
+  "enable --now ternmq" | "start ternmq.service") ;;
+  "stop ternmq") kill "$(cat /run/ternmq.pid)" && exec flock /var/lib/ternmq/LOCK true ;;
+  "--system daemon-reload") exit 0 ;;
+  *) exit 1 ;;
+esac
+value() { sed -n "s/^$1=//p" /usr/lib/systemd/system/ternmq.service; }
 install -d -o "$(value User)" -g "$(value Group)" -m "$(value StateDirectoryMode)" "/var/lib/$(value StateDirectory)"
 cd "$(value WorkingDirectory)"
-"${as_user[@]}" $(value ExecStartPre)
-setsid "${as_user[@]}" $(value ExecStart) < /dev/null > /tmp/ternmq.log 2>&1 &
+setsid env "$(value Environment)" setpriv --reuid "$(value User)" --regid "$(value Group)" --init-groups \
+  sh -c "exec $(value ExecStart)" < /dev/null > /tmp/ternmq.log 2>&1 &
+echo $! > /run/ternmq.pid
+until grep -qs 'serving\|waiting' /tmp/ternmq.log; do kill -0 $!; sleep 0.1; done
 """
+# What the package and `cmake --install` put in place, as far as the page uses it.
+COPY_FILES = """
+cp build/release/bin/{ternmq,ternctl} /usr/bin/
+install -D -m 0644 deploy/systemd/ternmq.service /usr/lib/systemd/system/ternmq.service
+"""
+CMAKE = f"""[ "$1" = --install ] || exit 0{COPY_FILES}install -D deploy/systemd/ternmq.yaml /usr/local/share/ternmq/ternmq.yaml"""
+APT = f"""test -f "$2"{COPY_FILES}install -D deploy/systemd/ternmq.yaml /etc/ternmq/ternmq.yaml
+mkdir -p /run/systemd/system
+deploy/package/debian/postinst configure"""
+CPACK = 'mkdir -p "$4" && touch "$4/ternmq_0_any.deb"'
 CHECK_PATHS = 'for word in "$@"; do case $word in deploy/* | helm/*) ls "$word" > /dev/null ;; esac; done'
 
 Block = collections.namedtuple("Block", "commands output")
@@ -58,7 +74,11 @@ class PageTest(unittest.TestCase):
 
     def boot(self, name="machine"):
         machine = ScratchMachine(self, name, [os.path.abspath(broker_program()), os.path.abspath(TERNCTL)])
-        machine.add_stand_in("cmake", "")
+        machine.add_stand_in("cmake", CMAKE)
+        machine.add_stand_in("cpack", CPACK)
+        machine.add_stand_in("apt", APT)
+        machine.add_stand_in("deb-systemd-helper", "")
+        machine.add_stand_in("deb-systemd-invoke", 'systemctl "$@"')
         machine.add_stand_in("systemctl", SYSTEMCTL)
         for program in ("docker", "kubectl", "helm"):
             machine.add_stand_in(program, CHECK_PATHS)
@@ -134,18 +154,23 @@ class Tutorial(PageTest):
 class Install(PageTest):
     def setUp(self):
         super().setUp()
-        blocks = self.take("deploy/docs/install.md", "tools/install-packages", "install -m 0755", "systemctl", "ternctl health",
-                           "openssl req", "node=", "ternctl cluster members",
+        blocks = self.take("deploy/docs/install.md", "tools/package", "apt install", "ternctl passwd", "ternctl health",
+                           "tools/install-packages", "useradd", "openssl req", "node=", "ternctl cluster members",
                            "docker build", "mkdir", "deploy/compose/prepare", "ternctl passwd")
-        self.build, self.install, self.start, self.check = blocks[:4]
-        self.certificates, self.configure, self.members = blocks[4:7]
-        self.containers = blocks[7:]
+        self.build, self.install, self.add_user, self.check = blocks[:4]
+        self.from_source = blocks[4:6]
+        self.certificates, self.configure, self.members = blocks[6:9]
+        self.containers = blocks[9:]
 
     def test_one_machine(self):
+        self.check_service(self.build, self.install)
+
+    def test_without_the_package(self):
+        self.check_service(*self.from_source)
+
+    def check_service(self, *installation):
         machine = self.boot()
-        self.type(machine, self.build, self.install, self.start, stdin=PASSWORD)
-        machine.wait_until("ternctl health")
-        self.type(machine, self.check)
+        self.type(machine, *installation, self.add_user, self.check, stdin=PASSWORD)
         self.assertEqual(machine.run("pgrep -c -u ternmq -x ternmq"), "1\n")
         self.assertIn("not authorised", machine.run("mosquitto_pub -t test -m anonymous 2>&1 || true"))
 
@@ -158,7 +183,7 @@ class Install(PageTest):
             for name in ("nodes-ca.crt", f"{machine.name}.crt", f"{machine.name}.key"):
                 shutil.copy(first.root / "src" / name, machine.root / "src")
         for machine in machines:
-            self.type(machine, self.install, self.configure, stdin=PASSWORD)
+            self.type(machine, self.build, self.install, self.add_user, self.configure, stdin=PASSWORD)
         for machine in machines:
             machine.wait_until("ternctl health")
         wait_for(lambda: len(re.findall(r"^tern-\d .* up ", self.type(first, self.members), re.MULTILINE)) == 3,

@@ -236,10 +236,8 @@ class Systemd(FolderTest):
     def unit(self):
         """The unit with the programs that were built in the place of those in /usr/bin."""
         text = (DEPLOY / "systemd/ternmq.service").read_text()
-        for old, new in (("/usr/bin/ternmq ", os.path.abspath(broker_program()) + " "), ("/usr/bin/ternctl ", os.path.abspath(TERNCTL) + " ")):
-            self.assertIn(old, text)
-            text = text.replace(old, new)
-        return self.write("ternmq.service", text)
+        self.assertIn("/usr/bin/ternmq ", text)
+        return self.write("ternmq.service", text.replace("/usr/bin/ternmq ", os.path.abspath(broker_program()) + " "))
 
     def test_systemd_understands_it(self):
         done = subprocess.run(["systemd-analyze", "verify", "--man=no", self.unit()], capture_output=True, text=True, check=False)

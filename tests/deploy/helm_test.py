@@ -58,7 +58,7 @@ SETS = {
         "prometheusRule": {"enabled": True, "labels": {"release": "prometheus"}},
         "persistence": {"size": "100Gi", "storageClass": "fast"},
         "priorityClassName": "system-cluster-critical",
-        "image": {"repository": "registry.example.org/ternmq", "tag": "0.1.0-1", "pullSecrets": ["registry"]},
+        "image": {"repository": "registry.example.org/ternmq", "tag": "0.2.0-1", "pullSecrets": ["registry"]},
     },
     "tls from a secret": {"listeners": TLS, "tls": {"secretName": "mqtt-tls"}, "auth": USERS},
     "every listener": {"listeners": {"ws": {"enabled": True}, **TLS}, "tls": {"secretName": "mqtt-tls"}, "auth": USERS},

@@ -132,6 +132,10 @@ class Image(unittest.TestCase):
             expect=2)
         self.assertIn("TERNMQ_MQTT__MAX_INFLITE", self.log())
 
+    def test_it_has_ca_certificates_and_the_installed_files(self):
+        podman("run", "--rm", *ULIMITS, "--network", "none", "--entrypoint", "sh", self.image, "-c",
+               "test -s /etc/ssl/certs/ca-certificates.crt && test -s /usr/share/doc/ternmq/README.md && ternbench --version")
+
     def test_it_holds_no_compiler_and_no_source(self):
         out = podman("run", "--rm", *ULIMITS, "--network", "none", "--entrypoint", "sh", self.image, "-c",
                      "ls / /usr/bin; ls /var/lib/apt/lists | wc -l; find / -xdev -perm /6000 -type f 2>/dev/null | wc -l")

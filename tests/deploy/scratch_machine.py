@@ -52,7 +52,8 @@ exec chroot root sh -c "cd /src && echo $pid && exec sleep infinity"
 # Hides a TernMQ that is installed on this machine, and resolves names from /etc/hosts alone: there is no name server.
 RESET = """
 sed -i '/^ternmq:/d' /etc/passwd /etc/group /etc/shadow /etc/gshadow
-rm -rf /etc/ternmq /etc/hosts /etc/resolv.conf /usr/bin/ternmq /usr/bin/ternctl
+rm -rf /etc/ternmq /etc/default/ternmq /etc/hosts /etc/resolv.conf /usr/{,local/}bin/tern{mq,ctl}
+rm -rf /{etc,usr/lib,usr/local/lib}/systemd/system/ternmq.service*
 mkdir -p /etc/systemd/system
 echo '127.0.0.1 localhost' > /etc/hosts
 echo 'nameserver 127.0.0.1' > /etc/resolv.conf

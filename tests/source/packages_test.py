@@ -10,7 +10,7 @@ import sys
 
 import tree
 
-SECTIONS = ["build", "checks", "test", "run"]
+SECTIONS = ["build", "checks", "test", "package", "root", "run"]
 
 
 def main():

@@ -186,10 +186,12 @@ void SetScenarioDefaults(Settings& settings, const CLI::App& sub) {
 
 }  // namespace
 
-std::variant<Settings, EndNow> ParseArguments(int argc, const char* const* argv) {
+std::variant<Settings, EndNow> ParseArguments(int argc, const char* const* argv,
+                                              std::string_view commit) {
   Settings settings;
   CLI::App app(kAbout, "ternbench");
-  app.set_version_flag("--version", "ternbench " TERN_VERSION);
+  app.set_version_flag("--version",
+                       "ternbench " TERN_VERSION " (commit " + std::string(commit) + ")");
   app.require_subcommand(1);
   AddFlowScenarios(app, settings);
   AddClientScenarios(app, settings);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <variant>
 
 #include "tools/ternbench/settings.h"
@@ -15,7 +16,8 @@ struct EndNow {
 };
 
 // Reads the command line into settings that Problem() finds nothing wrong with (the seed drawn, if
-// none was given), or says why not. No side effects.
-std::variant<Settings, EndNow> ParseArguments(int argc, const char* const* argv);
+// none was given), or says why not. No side effects. `commit` is what --version names.
+std::variant<Settings, EndNow> ParseArguments(int argc, const char* const* argv,
+                                              std::string_view commit = "unknown");
 
 }  // namespace tern::bench

@@ -9,6 +9,7 @@
 #include <iostream>
 #include <string>
 
+#include "storage/base/commit.h"
 #include "tools/ternbench/arguments.h"
 #include "tools/ternbench/report.h"
 #include "tools/ternbench/run.h"
@@ -42,7 +43,7 @@ bool WriteJson(const std::string& path, const std::string& json) {
 int main(int argc, char** argv) {
   using namespace tern::bench;
   try {
-    const auto parsed = ParseArguments(argc, argv);
+    const auto parsed = ParseArguments(argc, argv, tern::GetCommit());
     if (const auto* end = std::get_if<EndNow>(&parsed)) {
       (end->exit_code == 0 ? std::cout : std::cerr) << end->text;
       return end->exit_code;

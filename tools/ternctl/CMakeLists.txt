@@ -9,3 +9,7 @@ add_executable(ternctl
 target_link_libraries(ternctl PRIVATE
   tern_options tern_auth tern_config tern_mqtt tern_node
   CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto)
+
+find_library(UNISTRING_LIBRARY unistring REQUIRED)
+target_sources(ternctl PRIVATE scram_entry.cc)
+target_link_libraries(ternctl PRIVATE ${UNISTRING_LIBRARY})

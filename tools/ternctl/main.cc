@@ -12,8 +12,10 @@
 #include <vector>
 
 #include "broker/auth/password_file.h"
+#include "broker/auth/scram.h"
 #include "broker/config/quantity.h"
 #include "broker/config/version.h"
+#include "storage/base/commit.h"
 #include "storage/base/text_file.h"
 #include "tools/ternctl/admin_commands.h"
 #include "tools/ternctl/answer.h"
@@ -85,11 +87,22 @@ void AddPasswd(CLI::App& app, Arguments& arguments) {
   CLI::Option* create = passwd->add_flag("-c,--create", arguments.password.create,
                                          "Create the file; fails if it exists");
   passwd->add_flag("-D,--delete", arguments.delete_user, "Delete the user")->excludes(create);
-  passwd->add_option("--iterations", arguments.password.iterations, "PBKDF2 iterations")
-      ->check(CLI::Range(1U, tern::auth::PasswordHash::kIterationsMax).description(""))
-      ->type_name("N")
-      ->capture_default_str();
-  passwd->callback([&] { arguments.command = [&] { return Passwd(arguments); }; });
+  passwd->add_flag("--scram", arguments.password.scram,
+                   "FILE holds SCRAM-SHA-256 credentials (auth.scram_file)");
+  const CLI::Option* iterations =
+      passwd
+          ->add_option("--iterations", arguments.password.iterations,
+                       "PBKDF2 iterations; with --scram, 4096 by default and at least")
+          ->check(CLI::Range(1U, tern::auth::PasswordHash::kIterationsMax).description(""))
+          ->type_name("N")
+          ->capture_default_str();
+  passwd->callback([&arguments, iterations] {
+    // The count that the broker announces for unknown users, so that it reveals no user name.
+    if (arguments.password.scram && iterations->count() == 0) {
+      arguments.password.iterations = tern::auth::ScramUser::kIterationsMin;
+    }
+    arguments.command = [&] { return Passwd(arguments); };
+  });
 }
 
 const char* DescribeGroup(std::string_view name) {
@@ -312,12 +325,18 @@ Answer Run(int argc, char** argv) {
   Arguments arguments;
   CLI::App app("Command-line administration tool for TernMQ", "ternctl");
   app.footer(kFooter);
+  app.set_version_flag("--version",
+                       "ternctl " + std::string(tern::config::Version()) + " (commit " +
+                           std::string(tern::GetCommit()) + ")",
+                       "Print the version and the commit, and exit");
   AddCommands(app, arguments);
   if (!words.empty() && words.front() == "complete") return Complete(app, words);
   try {
     app.parse(argc, argv);
   } catch (const CLI::CallForHelp&) {
     return {0, app.help(), {}};
+  } catch (const CLI::CallForVersion& version) {
+    return {0, std::string(version.what()) + "\n", {}};
   } catch (const CLI::CallForAllHelp&) {
     return {0, app.help("", CLI::AppFormatMode::All), {}};
   } catch (const CLI::ParseError& error) {

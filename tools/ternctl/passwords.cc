@@ -19,7 +19,9 @@
 
 #include "broker/auth/base64.h"
 #include "broker/auth/password_file.h"
+#include "broker/auth/scram.h"
 #include "storage/base/text_file.h"
+#include "tools/ternctl/scram_entry.h"
 
 namespace tern::ctl {
 namespace {
@@ -59,13 +61,14 @@ struct Lines {
   std::string problem;  // a sentence; not empty: nothing else counts
 };
 
-Lines ReadLines(const std::string& file) {
+Lines ReadLines(const std::string& file, bool scram) {
   std::string problem;
   const std::optional<std::string> bytes = ReadWholeFile(file, problem);
   if (!bytes) return {{}, file + ' ' + problem};
-  const auth::ParsedPasswords parsed = auth::ParsePasswords(*bytes);
-  if (!parsed.problems.empty()) {
-    const auth::LineProblem& first = parsed.problems.front();
+  const std::vector<auth::LineProblem> problems =
+      scram ? auth::ParseScramFile(*bytes).problems : auth::ParsePasswords(*bytes).problems;
+  if (!problems.empty()) {
+    const auth::LineProblem& first = problems.front();
     return {{},
             file + ':' + std::to_string(first.line) + ": " + first.sentence +
                 "; the file was not changed"};
@@ -140,7 +143,7 @@ Lines Begin(const PasswordChange& change) {
   if (change.create && there) return {{}, change.file + " already exists; omit --create"};
   if (change.create) return {};
   if (!there) return {{}, change.file + " does not exist; use --create to create it"};
-  return ReadLines(change.file);
+  return ReadLines(change.file, change.scram);
 }
 
 Answer Finish(const PasswordChange& change, const std::vector<std::string>& lines,
@@ -188,7 +191,8 @@ Answer SetPassword(const PasswordChange& change, std::string_view password) {
   if (password.empty()) return Failure("the password is empty");
   Lines file = Begin(change);
   if (!file.problem.empty()) return Failure(file.problem);
-  std::string line = MakeLine(change.user, password, change.iterations);
+  std::string line = change.scram ? MakeScramEntry(change.user, password, change.iterations)
+                                  : MakeLine(change.user, password, change.iterations);
   for (std::string& old : file.lines) {
     if (!IsOf(old, change.user)) continue;
     const std::size_t comment = FindComment(old, old.find(':'));

@@ -18,6 +18,7 @@ struct PasswordChange {
   std::string user;
   bool create = false;  // the file is to be made; it must not be there yet
   std::uint32_t iterations = 0;
+  bool scram = false;  // the file is one for `auth.scram_file`
 };
 
 // Each check of a password costs the broker so many rounds: 10,000 are a few milliseconds of CPU.

@@ -1,0 +1,9 @@
+# cpack reads this once for each generator.
+if(CPACK_GENERATOR STREQUAL "DEB")
+  list(GET CPACK_INSTALL_CMAKE_PROJECTS 0 build)
+  list(APPEND CPACK_INSTALL_CMAKE_PROJECTS "${build}" ternmq debian /)
+  set(ENV{TERN_FINAL_PREFIX} /usr)
+else()
+  # The tarball is installed into a staging folder, which its unit must not name.
+  set(ENV{TERN_FINAL_PREFIX} /usr/local)
+endif()
