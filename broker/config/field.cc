@@ -304,7 +304,8 @@ bool Parse(std::string_view text, Form, Range range, Sync* out) {
 template <typename T>
 bool Parse(std::string_view text, Form form, Range range, T* out) {
   if constexpr (kIsNumber<T> || kIsDuration<T>) {
-    const std::optional<std::uint64_t> value = ParseNumber(text, form, out);
+    const bool never = form == Form::kOrNever && EqualsIgnoringCase(text, "never");
+    const std::optional<std::uint64_t> value = never ? range.max : ParseNumber(text, form, out);
     if (!value || *value < range.min || *value > range.max) return false;
     if constexpr (kIsNumber<T>) {
       if (*value > std::numeric_limits<T>::max()) return false;
@@ -429,7 +430,7 @@ std::string Describe(Form form, Range range, const T* value) {
     if (form == Form::kBytes) what = "a size";
     if (kIsDuration<T>) what = "a duration";
     return std::string(what) + " from " + FormatNumber(range.min, form, value) + " to " +
-           FormatNumber(max, form, value);
+           FormatNumber(max, form, value) + (form == Form::kOrNever ? ", or never" : "");
   } else {
     return JoinWords(Words(value));
   }

@@ -27,6 +27,7 @@ using Field =
 enum class Form : std::uint8_t {
   kPlain,
   kBytes,      // a number of bytes: "1MiB"
+  kOrNever,    // a duration, or "never" for the maximum of its range
   kName,       // text of letters, digits, '.', '_' and '-', at most 64
   kPath,       // a file or folder, relative to the folder of the configuration file
   kUrlPath,    // begins with '/'

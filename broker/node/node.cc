@@ -180,6 +180,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
                                                     life::kNumbersRequests);
     store_.leaders().sections().front()->ReplicateLimits(FormatsOf(settings_.cluster) >=
                                                          life::kLogsLimits);
+    store_.leaders().sections().front()->WriteFormat8(FormatsOf(settings_.cluster) >=
+                                                      life::kPublishesPresence);
   }
   store_.Open();
   store_open_ = true;

@@ -122,7 +122,7 @@ struct EndRequest {
 
 // One delivery of a durable session. With QoS 0 `sequence` is 0 and the delivery may be dropped, or
 // it is not 0 and the store awaits Finished() when it is written (retained messages of a new
-// subscription).
+// subscription, and mqtt.queue_qos0).
 struct Delivery {
   std::uint64_t sequence = 0;
   mqtt::QoS qos = mqtt::QoS::k0;  // as granted

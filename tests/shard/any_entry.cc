@@ -92,7 +92,7 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       for (std::uint64_t i = Below(4); i > 0; --i) {
         EnqueueEntry::Target target;
         target.session = Session();
-        target.qos = static_cast<mqtt::QoS>(1 + Below(2));
+        target.qos = static_cast<mqtt::QoS>(Below(3));
         target.retain = Below(2) == 0;
         target.group = Text();
         for (std::uint64_t n = Below(3); n > 0; --n) {

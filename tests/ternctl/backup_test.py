@@ -92,6 +92,33 @@ class Backup(OwnBrokerTest):
         client.ping()
         return topics
 
+    def test_sessions_that_never_expire_keep_their_queued_qos_0(self):
+        settings = {"mqtt.max_session_expiry": "never", "mqtt.queue_qos0": True}
+        options = {"v4": {"version": 4, "clean": False}, "v5": {"clean": False, "props": {"session_expiry_interval": 0xFFFFFFFF}}}
+        old = self.start(settings)
+        for name, own in options.items():
+            client = self.connect(old, name, **own)
+            self.assertNotIn("session_expiry_interval", client.connack.properties)
+            client.subscribe("t", qos=1)
+            client.disconnect()
+        with RawClient(old.port) as publisher:
+            publisher.publish("t", b"a")
+            publisher.publish_acked("t", b"b")
+        old.kill()
+        old.start_again()
+        self.assertIn("2 sessions with 4 queued messages", self.ctl(old, "backup", self.file))
+
+        self.assertIn("cluster format 8", self.ctl(self.start({"cluster.formats": 7}), "restore", self.file, code=1))
+        new = self.start(settings)
+        self.ctl(new, "restore", self.file)
+        for broker in (old, new):
+            sessions = json.loads(self.ctl(broker, "--output", "json", "sessions", "list"))["sessions"]
+            self.assertEqual([(each["session_expiry_s"], each.get("expires_in_s")) for each in sessions], [(0xFFFFFFFF, None)] * 2)
+            for name, own in options.items():
+                client = self.connect(broker, name, **own)
+                client.expect_publish(b"a", qos=0, dup=False)
+                client.expect_publish(b"b", qos=1)
+
     def test_only_a_write_token_makes_a_backup_and_only_its_owner_reads_it(self):
         tokens = {"read": "r" * 32, "write": "w" * 32, "wrong": "x" * 32}
         for name, text in {**tokens, "tokens": f"{tokens['read']} read r\n{tokens['write']} write w\n", "part": ""}.items():

@@ -10,6 +10,7 @@
 #include "broker/admin/calls/stored_message.h"
 #include "broker/mqtt/topic.h"
 #include "broker/replica/leader/subscriber_lists.h"
+#include "cluster/life/admission.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -57,7 +58,6 @@ Outcome ReadQueued(const v1::StoredMessage& message, const config::Mqtt& setting
   if (message.packet_id() > UINT16_MAX) return Problem("packet_id: expected 0 to 65535");
   if (message.received()) return {};
   if (const std::string problem = ProblemOf(message); !problem.empty()) return Problem(problem);
-  if (message.qos() == 0) return Problem("qos: expected 1 or 2");
   const mqtt::MessageView view = ViewOf(message);
   if (!FitsIntoPacket(view, settings)) return TooLarge();
   const bool large = view.payload.size() > mqtt::kInlinePayloadMax;
@@ -94,6 +94,21 @@ Outcome ReadImport(const v1::SessionImport& request, const config::Mqtt& setting
     import.received.push_back(static_cast<std::uint16_t>(packet_id));
   }
   return ReadSubscriptions(session, import);
+}
+
+Outcome CheckQos0Imports(NodeCalls& node, const std::vector<StoreClient::Import>& imports) {
+  const bool has_qos0 = std::ranges::any_of(imports, [](const StoreClient::Import& import) {
+    return std::ranges::any_of(import.queued, [](const StoreClient::Import::Queued& queued) {
+      return queued.message && queued.qos == mqtt::QoS::k0;
+    });
+  });
+  if (!has_qos0) return {};
+  const auto format = Ask(node.store().loop(), [&node] { return node.GetCommonFormat(); });
+  if (!format) return TooSlow();
+  if (*format >= life::kPublishesPresence) return {};
+  return {Kind::kConflict,
+          "cannot import queued QoS 0 messages: not all nodes support cluster format 8; "
+          "upgrade them, and raise cluster.formats if it is set"};
 }
 
 // A will that waits would be published when its session is replaced. To resume that cancels it.
@@ -151,6 +166,7 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
     }
   }
   if (Outcome allowed = CheckBridgeImports(node, imports); !allowed.done()) return allowed;
+  if (Outcome allowed = CheckQos0Imports(node, imports); !allowed.done()) return allowed;
   if (Outcome cancelled = CancelWills(node, begun); !cancelled.done()) return cancelled;
   const std::vector<Outcome> imported = ImportOrAppend(node, std::move(imports));
   if (Outcome problem = NodeProblem(imported); !problem.done()) return problem;

@@ -170,6 +170,12 @@ bool Feeder::AllSent(const LedSession& session, const SessionRecord& record) {
   return messages.empty() || messages.back().sequence < session.feed.cursor;
 }
 
+bool Feeder::HasUnsent(const LedSession& session) const {
+  if (session.enqueues_in_log > 0) return true;
+  const SessionRecord* record = shard_->sessions().FindSession(session.id);
+  return record != nullptr && !AllSent(session, *record);
+}
+
 void Feeder::SendNext(LedSession& session, const SessionRecord& record) {
   Feed& feed = session.feed;
   const auto messages = record.queue.messages();
@@ -186,6 +192,14 @@ void Feeder::SendNext(LedSession& session, const SessionRecord& record) {
                             {.reason = session::ToString(session::DropReason::kExpired)});
       }
       proposals_.Acknowledge(session.client, session.id, {}, at->sequence, What::kExpired);
+      CountFinished(session);
+      continue;
+    }
+    // QoS 0 is sent at most once. A retained value is repeated, or its subscriber may never see it.
+    if (sent_before && at->qos == mqtt::QoS::k0 && !at->retain) {
+      feed.cursor = at->sequence + 1;
+      worker_.counters.Drop(session::DropReason::kOffline);
+      proposals_.Acknowledge(session.client, session.id, {}, at->sequence, What::kFinished);
       CountFinished(session);
       continue;
     }
@@ -239,7 +253,8 @@ void Feeder::Send(LedSession& session, const SessionRecord& record, const Queued
   session::Delivery delivery;
   delivery.sequence = queued.sequence;
   delivery.qos = queued.qos;
-  delivery.duplicate = queued.sequence <= record.queue.sent_up_to();
+  // [MQTT-3.3.1-2]
+  delivery.duplicate = queued.qos != mqtt::QoS::k0 && queued.sequence <= record.queue.sent_up_to();
   delivery.retain = queued.retain;
   if (queued.expires_at_ms != kNeverMs) {
     // What was sent in time keeps its place even when its time is over: at least one second.

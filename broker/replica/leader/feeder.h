@@ -68,6 +68,9 @@ class Feeder {
   // Which shard has asked.
   [[nodiscard]] static std::uint32_t ShardOf(std::uint32_t scan) { return scan % kShardsMax; }
 
+  // A message sent to the connected client now would overtake one in its queue.
+  [[nodiscard]] bool HasUnsent(const LedSession& session) const;
+
   // Something came into its queue, or out of it.
   void Touch(LedSession& session);
   // Feeds everybody who was touched. At the end of a turn.

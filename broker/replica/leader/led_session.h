@@ -78,6 +78,7 @@ struct LedSession {
   // Acknowledged by the client, and not taken out of the queue by an entry yet.
   std::uint64_t finished_in_log = 0;
   std::uint32_t subscribes_in_log = 0;              // proposed and not applied
+  std::uint32_t enqueues_in_log = 0;                // likewise; counted only with mqtt.queue_qos0
   bool queues_qos0 = false;                         // a bridge with queue.keep_qos0
   std::uint64_t counted = 0;                        // in StoreCounters::queued
   std::unique_ptr<session::SubscriberDrops> drops;  // for the log, while this node leads

@@ -60,6 +60,7 @@ struct EnqueueProposal {
     std::uint32_t publisher;  // Origin::client_hash
   };
   std::uint32_t waiter = Waiters::kNobody;
+  bool counted = false;                  // in LedSession::enqueues_in_log of its targets
   SessionId first;                       // whom it is for
   std::vector<SessionId> more;           // besides
   std::unique_ptr<const Traced> traced;  // null while nobody traces messages

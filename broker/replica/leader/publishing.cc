@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/replica/leader/placement.h"
+#include "broker/session/reserved_ids.h"
 
 namespace tern::replica {
 
@@ -94,22 +95,32 @@ void Publishing::DeliverToMember(session::Publication& publication, session::Slo
   DeliverCopy(publication, std::move(copy));
 }
 
+bool Publishing::MustQueueQos0(const LedSession& session) const {
+  if (session.queues_qos0) return true;
+  if (!worker_.settings.queue_qos0 || !worker_.writes_format8) return false;
+  LedClient& client = session.client;
+  if (session::IsReservedClientId(client.id.view())) return false;  // A bridge has its own setting.
+  return !client.open || client.shard.feeder().HasUnsent(session);
+}
+
 void Publishing::DeliverCopy(session::Publication& publication, Copy&& copy) {
   LedClient& client = copy.session->client;
   const mqtt::MessageView& message = publication.message();
   QoS qos = std::min(message.qos, copy.qos);
-  if (qos == QoS::k0 && copy.session->queues_qos0) [[unlikely]] {
+  const bool queued_qos0 = qos == QoS::k0 && MustQueueQos0(*copy.session);
+  if (queued_qos0) [[unlikely]] {
     // Nothing slows a publisher of QoS 0 down, so what waits for the log needs a bound.
     if (message.qos == QoS::k0 && client.shard.proposals().is_backlogged()) {
       return worker_.counters.Drop(DropReason::kHandoffFull);
     }
-    qos = QoS::k1;
+    if (copy.session->queues_qos0) qos = QoS::k1;
   }
   const bool retain = message.retain && copy.retain_as_published;
   LiveTopics* const live = copy.session->feed.live.get();
   if (live != nullptr && message.retain) live->Add(message.topic, worker_.now_ms);
   LiveHold& hold = client.shard.feeder().live_hold();
-  if (qos != QoS::k0) {
+  if (qos != QoS::k0 || queued_qos0) {
+    if (worker_.settings.queue_qos0) ++copy.session->enqueues_in_log;
     if (copy.session->feed.holds_live) hold.Release(*copy.session);
     TargetsIn(client.shard)
         .push_back({copy.session->id, qos, retain, copy.group, std::move(copy.identifiers)});
@@ -161,6 +172,7 @@ void Publishing::Propose(session::Publication& publication) {
 void Publishing::ProposePart(ShardLeader& shard, const EnqueueEntry& entry,
                              session::Publication& publication) {
   EnqueueProposal proposal;
+  proposal.counted = worker_.settings.queue_qos0;
   proposal.waiter = waiter_;
   proposal.first = entry.targets.front().session;
   for (std::size_t i = 1; i < entry.targets.size(); ++i) {

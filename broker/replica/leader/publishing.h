@@ -1,7 +1,8 @@
 // A matched message to its durable subscribers: one copy for each session, one entry for each
 // shard.
 //
-// QoS 0 goes to whoever is connected, from memory and without an entry. Home: the worker.
+// QoS 0 goes to whoever is connected, from memory and without an entry. With mqtt.queue_qos0 it
+// is queued while the client is offline or has a backlog. Home: the worker.
 #pragma once
 
 #include <cstdint>
@@ -55,6 +56,7 @@ class Publishing {
                const SubscriberLists::Subscriber& subscriber);
   void DeliverToMember(session::Publication& publication, session::SlotPick pick,
                        routing::Stamp stamp);
+  [[nodiscard]] bool MustQueueQos0(const LedSession& session) const;
   void DeliverCopy(session::Publication& publication, Copy&& copy);
   [[nodiscard]] std::vector<EnqueueEntry::Target>& TargetsIn(ShardLeader& shard);
   void Propose(session::Publication& publication);

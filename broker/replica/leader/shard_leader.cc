@@ -229,8 +229,11 @@ void ShardLeader::Returned() {
 void ShardLeader::Answer(const EnqueueProposal& proposal, const Applied& applied) {
   if (proposal.traced != nullptr) [[unlikely]]
     TellQueued(proposal, applied);
-  const auto touch = [this](SessionId id) {
-    if (LedSession* session = claims_.Find(id)) feeder_.Touch(*session);
+  const auto touch = [this, &proposal](SessionId id) {
+    LedSession* session = claims_.Find(id);
+    if (session == nullptr) return;
+    if (proposal.counted) --session->enqueues_in_log;
+    feeder_.Touch(*session);
   };
   touch(proposal.first);
   for (const SessionId id : proposal.more) touch(id);

@@ -56,6 +56,7 @@ void StoreLeader::BecomeCluster() {
   parts_.lives.BecomeCluster();
   parts_.tells_oldest = false;
   parts_.replicates_limits = false;
+  parts_.writes_format8 = false;
   may_lead_ = false;
 }
 

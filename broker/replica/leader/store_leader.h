@@ -101,6 +101,8 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void CompareStates(bool compares) { parts_.compares = compares; }
   // Whether all nodes support LimitsEntry; in a cluster of several false at first.
   void ReplicateLimits(bool supported);
+  // Whether all nodes support queued QoS 0 and presence; in a cluster of several false at first.
+  void WriteFormat8(bool supported) { parts_.writes_format8 = supported; }
   // What the publisher's loop hands to Store::Publish() with this ticket (of
   // WorkerParts::TicketOf()) comes out of an outbox, as this item of it. Number 0: it does not.
   [[nodiscard]] Source ItemOf(const session::Ticket& ticket) const;

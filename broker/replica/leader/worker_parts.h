@@ -92,6 +92,8 @@ struct WorkerParts {
   bool compares = false;
   // Every node that may apply it supports LimitsEntry.
   bool replicates_limits = true;
+  // Every node that may apply them supports the entries of cluster format 8.
+  bool writes_format8 = true;
   session::LimitLog limit_log;
   session::Tracer tracer;
   OwnerTable<LedClient> owners;   // waiting claims included

@@ -31,6 +31,7 @@ void ClusterStore::Align() {
     section->store().TellOldest(numbers);
     section->store().CompareStates(compares);
     section->store().ReplicateLimits(common >= life::kLogsLimits);
+    section->store().WriteFormat8(common >= life::kPublishesPresence);
   }
   // Whoever has a wrong state decides nothing by it.
   if (member_.leads() && transfers_->compared().mending.Value() != 0) {

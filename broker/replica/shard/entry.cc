@@ -1,5 +1,6 @@
 #include "broker/replica/shard/entry.h"
 
+#include <algorithm>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -28,6 +29,8 @@ constexpr std::size_t kMessageBytesMin = 1 + 4 + 2 + 4 + 4;
 
 // Of an open entry that begins with a bridge's claim.
 constexpr std::uint8_t kBridgeEntryVersion = 3;
+// Of the entries that cluster format 8 adds.
+constexpr std::uint8_t kFormat8EntryVersion = 4;
 
 // An entry begins with its source or its bridge, if it has one. Only that differs between versions.
 template <typename Fields>
@@ -37,16 +40,21 @@ concept HasSource = requires(const Fields& fields) {
 
 template <typename Fields>
 std::uint8_t VersionOf(const Fields& fields) {
+  if constexpr (std::is_same_v<Fields, EnqueueEntry>) {
+    if (std::ranges::count(fields.targets, QoS::k0, &EnqueueEntry::Target::qos) != 0) {
+      return kFormat8EntryVersion;
+    }
+  }
   if constexpr (HasSource<Fields>) return fields.source.oldest != 0 ? 2 : 1;
   if constexpr (std::is_same_v<Fields, OpenEntry>) return fields.bridge ? kBridgeEntryVersion : 1;
   return 1;
 }
 
 template <typename Fields>
-void WriteSource(FieldWriter& out, const Fields& fields) {
+void WriteSource(FieldWriter& out, std::uint8_t version, const Fields& fields) {
   if constexpr (HasSource<Fields>) {
     const Source& source = fields.source;
-    if (source.oldest == 0) {
+    if (version == 1) {
       out.Put(static_cast<std::uint32_t>(source.id.raw()));
       out.Put(source.number);
       return;
@@ -68,13 +76,10 @@ void ReadSource(FieldReader& in, std::uint8_t version, Fields& fields) {
     source.number = in.Get<std::uint64_t>();
     source.oldest = first ? 0 : in.Get<std::uint64_t>();
     in.Demand((source.id.raw() == 0) == (source.number == 0));
-    in.Demand(first || (version == 2 && source.oldest != 0 && source.number != 0));
+    in.Demand(source.oldest == 0 || source.number != 0);
   } else if constexpr (std::is_same_v<Fields, OpenEntry>) {
-    in.Demand(version == 1 || version == kBridgeEntryVersion);
     fields.bridge.reset();
     if (version == kBridgeEntryVersion) Read(in, fields.bridge.emplace());
-  } else {
-    in.Demand(version == 1);
   }
 }
 
@@ -194,7 +199,6 @@ void Read(FieldReader& in, EnqueueEntry& enqueue) {
   for (EnqueueEntry::Target& target : enqueue.targets) {
     target.session = SessionId(in.Get<std::uint64_t>());
     ReadQosAndRetain(in, target.qos, target.retain);
-    in.Demand(target.qos != QoS::k0);
     target.group = in.GetText();
     target.identifiers.resize(in.GetCount(4));
     for (std::uint32_t& identifier : target.identifiers) identifier = in.Get<std::uint32_t>();
@@ -377,10 +381,11 @@ std::vector<std::uint8_t> EncodeEntry(const ShardEntry& entry) {
 
 template <typename Fields>
 void EncodeFields(std::uint64_t time_ms, const Fields& fields, FieldWriter& out) {
-  out.Put(VersionOf(fields));
+  const std::uint8_t version = VersionOf(fields);
+  out.Put(version);
   out.Put(KindOf<Fields>());
   out.Put(time_ms);
-  WriteSource(out, fields);
+  WriteSource(out, version, fields);
   Write(out, fields);
 }
 
@@ -413,6 +418,7 @@ Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& 
   const auto read = [&](auto& of_kind) {
     ReadSource(in, version, of_kind);
     Read(in, of_kind);
+    in.Demand(version == VersionOf(of_kind));
     fields = &of_kind;
   };
   if (version > kEntryVersion || !ReadKind(kinds_, kind, read)) {

@@ -105,7 +105,7 @@ struct UnsubscribeEntry {
 struct EnqueueEntry {
   struct Target {
     SessionId session;
-    mqtt::QoS qos = mqtt::QoS::k1;  // 1 or 2
+    mqtt::QoS qos = mqtt::QoS::k1;  // 0 only from cluster format 8 on
     bool retain = false;
     std::string_view group;  // the shared subscription that picked the session
     std::vector<std::uint32_t> identifiers;
@@ -211,7 +211,7 @@ struct ShardEntry {
 };
 
 // The newest that this program reads. Each entry is written in the oldest version that has it.
-inline constexpr std::uint8_t kEntryVersion = 3;
+inline constexpr std::uint8_t kEntryVersion = 4;
 
 [[nodiscard]] std::vector<std::uint8_t> EncodeEntry(const ShardEntry& entry);
 // The same bytes of an entry with these fields, behind what `out` has. For each kind of
