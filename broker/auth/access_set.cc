@@ -3,10 +3,12 @@
 #include <openssl/err.h>
 #include <openssl/x509_vfy.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/auth/jwt_key_file.h"
 #include "broker/auth/state_topic.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "storage/base/text_file.h"
 
 namespace tern::auth {
@@ -17,10 +19,16 @@ class Loader {
  public:
   explicit Loader(const config::Auth& settings) : settings_(settings) {}
 
-  LoadedAccess Run() {
+  LoadedAccess Run(std::span<const config::Listener> listeners) {
     Take("auth.password_file", settings_.password_file, ParsePasswords, set_.passwords);
     Take("auth.acl_file", settings_.acl_file, ParseAcl, set_.acl);
     Take("auth.scram_file", settings_.scram_file, ParseScramFile, set_.scram);
+    for (std::size_t i = 0; i < listeners.size(); ++i) {
+      const std::string key = "listeners[" + std::to_string(i) + "].";
+      LoadListenerFile(key + "password_file", listeners[i].password_file, ParsePasswords,
+                       set_.listener_passwords);
+      LoadListenerFile(key + "acl_file", listeners[i].acl_file, ParseAcl, set_.listener_acls);
+    }
     if (settings_.jwt.enabled()) Jwt();
     CheckHttpCaFile();
     if (loaded_.problems.empty()) loaded_.set = std::make_shared<AccessSet>(std::move(set_));
@@ -64,6 +72,16 @@ class Loader {
     into = std::move(parsed.file);
   }
 
+  // A file that several listeners name is read once.
+  template <typename File, typename Parse>
+  void LoadListenerFile(std::string_view key, const std::string& path, const Parse& parse,
+                        std::map<FileId, File>& files) {
+    if (files.contains(MakeFileId(path))) return;
+    std::optional<File> file;
+    Take(key, path, parse, file);
+    if (file) files.emplace(MakeFileId(path), std::move(*file));
+  }
+
   void Jwt() {
     set_.jwt.emplace();
     const auto add = [&](std::string_view key, const std::string& path, auto&& read) {
@@ -105,13 +123,43 @@ class Loader {
 
 }  // namespace
 
-LoadedAccess LoadAccess(const config::Auth& settings) {
-  return Loader(settings).Run();
+const PasswordFile* AccessSet::FindPasswords(FileId id) const noexcept {
+  if (id == kCommonFile) return passwords ? &*passwords : nullptr;
+  const auto found = listener_passwords.find(id);
+  return found == listener_passwords.end() ? nullptr : &found->second;
+}
+
+bool AccessSet::HasPasswordEntry(const Identity& identity) const {
+  const auto has_entry = [&](const PasswordFile& file) {
+    const auto found = file.users.find(identity.user_name);
+    return found != file.users.end() && Mark(found->second) == identity.credential_mark;
+  };
+  if (const PasswordFile* file = FindPasswords(identity.files.passwords)) return has_entry(*file);
+  return (passwords && has_entry(*passwords)) ||
+         std::ranges::any_of(listener_passwords,
+                             [&](const auto& entry) { return has_entry(entry.second); });
+}
+
+Opinion AccessSet::AskAclFile(FileId id, Action action, std::string_view topic,
+                              const Names& names) const {
+  if (const auto own = listener_acls.find(id); own != listener_acls.end()) {
+    return AskAcl(own->second, action, topic, names);
+  }
+  Opinion opinion = acl ? AskAcl(*acl, action, topic, names) : Opinion::kSilent;
+  if (id == kCommonFile) return opinion;
+  for (const auto& entry : listener_acls) {
+    if (opinion != Opinion::kDenied) opinion = AskAcl(entry.second, action, topic, names);
+  }
+  return opinion;
+}
+
+LoadedAccess LoadAccess(const config::Auth& settings, std::span<const config::Listener> listeners) {
+  return Loader(settings).Run(listeners);
 }
 
 bool Allowed(const AccessSet& set, const Identity& identity, Action action,
              std::string_view topic) {
-  if (action == Action::kPublish && topic.starts_with('$') &&
+  if (action == Action::kPublish && mqtt::IsReservedTopic(topic) &&
       !IsOwnStateTopic(topic, identity.client_id)) {
     return false;
   }
@@ -120,7 +168,8 @@ bool Allowed(const AccessSet& set, const Identity& identity, Action action,
     const Opinion opinion = identity.rules->Ask(action, topic, names);
     if (opinion != Opinion::kSilent) return opinion == Opinion::kAllowed;
   }
-  if (set.acl) return AskAcl(*set.acl, action, topic, names) == Opinion::kAllowed;
+  const Opinion of_file = set.AskAclFile(identity.files.acl, action, topic, names);
+  if (of_file != Opinion::kSilent) return of_file == Opinion::kAllowed;
   return identity.rules == nullptr;
 }
 

@@ -5,8 +5,10 @@
 // Files are read on the thread of the caller, which is main's.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,9 +26,24 @@ struct AccessSet {
   std::optional<AclFile> acl;
   std::optional<JwtKeys> jwt;
   std::optional<ScramFile> scram;
+  std::map<FileId, PasswordFile> listener_passwords;
+  std::map<FileId, AclFile> listener_acls;
+
+  // Null: there is no such file.
+  [[nodiscard]] const PasswordFile* FindPasswords(FileId id) const noexcept;
+  // Whether the password file that admitted this client still has the same entry for it. If this
+  // node lacks the file, any of its password files may have it.
+  [[nodiscard]] bool HasPasswordEntry(const Identity& identity) const;
+  [[nodiscard]] bool HasAclFile(const Identity& identity) const noexcept {
+    return acl.has_value() || identity.files.acl != kCommonFile;
+  }
+  // What the ACL file `id` says; kSilent if none applies. If this node lacks the file, which only a
+  // will or a retained message can name, every ACL file of this node must allow the action.
+  [[nodiscard]] Opinion AskAclFile(FileId id, Action action, std::string_view topic,
+                                   const Names& names) const;
 
   // Everything is allowed to everybody who was let in, apart from what belongs to the broker.
-  [[nodiscard]] bool open() const noexcept { return !acl; }
+  [[nodiscard]] bool open() const noexcept { return !acl && listener_acls.empty(); }
 };
 
 struct LoadedAccess {
@@ -36,15 +53,17 @@ struct LoadedAccess {
   std::vector<std::string> warnings;
 };
 
-[[nodiscard]] LoadedAccess LoadAccess(const config::Auth& settings);
+[[nodiscard]] LoadedAccess LoadAccess(const config::Auth& settings,
+                                      std::span<const config::Listener> listeners);
 
 // May a client do `action` with this topic name, or filter for kSubscribe (of a shared subscription
 // the part that matches)? The one function that decides it, whatever the way a message takes:
 //
-//   topics that start with '$' are the broker's own: nobody publishes there, except to its own
+//   reserved topics (reserved_topics.h) are the broker's own: nobody publishes there, except to its
+//   own
 //     state topic (state_topic.h), which the following lines decide like any other
 //   rules that came with the credentials, if there are any
-//   the ACL file, if there is one; what it does not allow is denied
+//   the ACL file of its listener, if there is one; what it does not allow is denied
 //   without both everything is allowed; with rules of its own but no file, only what they allow
 [[nodiscard]] bool Allowed(const AccessSet& set, const Identity& identity, Action action,
                            std::string_view topic);

@@ -29,8 +29,9 @@ Authority::Authority(const config::Auth& settings, std::shared_ptr<const AccessS
     : settings_(settings), access_(std::move(access)), scram_secret_(RandomSecret()) {
   TERN_CHECK(access_ != nullptr, "an authority has files to go by");
   const bool passwords = !settings_.password_file.empty();
+  const bool any_passwords = passwords || !access_->listener_passwords.empty();
   const bool http = !settings_.http.url.empty();
-  if ((passwords || settings_.jwt.enabled()) && executor == nullptr) {
+  if ((any_passwords || settings_.jwt.enabled()) && executor == nullptr) {
     pool_ = std::make_unique<WorkerPool>(kHashThreads, kHashQueueMax);
     executor = pool_.get();
   }
@@ -40,7 +41,7 @@ Authority::Authority(const config::Auth& settings, std::shared_ptr<const AccessS
   if (settings_.jwt.enabled()) {
     chain_.push_back(std::make_unique<JwtProvider>(settings_.jwt, *executor));
   }
-  if (passwords) chain_.push_back(std::make_unique<PasswordProvider>(*executor, !http));
+  if (any_passwords) chain_.push_back(std::make_unique<PasswordProvider>(*executor, !http));
   if (http) {
     auto provider = std::make_unique<HttpProvider>(settings_.http);
     http_ = provider.get();
@@ -54,8 +55,9 @@ Authority::~Authority() {
   Stop();
 }
 
-std::shared_ptr<const AccessSet> Authority::Reload(std::vector<std::string>& problems) {
-  LoadedAccess loaded = LoadAccess(settings_);
+std::shared_ptr<const AccessSet> Authority::Reload(std::span<const config::Listener> listeners,
+                                                   std::vector<std::string>& problems) {
+  LoadedAccess loaded = LoadAccess(settings_, listeners);
   for (const std::string& warning : loaded.warnings) log::Warn(warning);
   for (const std::string& problem : loaded.problems) log::Error(problem);
   problems.insert(problems.end(), loaded.problems.begin(), loaded.problems.end());

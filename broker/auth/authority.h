@@ -51,7 +51,8 @@ class Authority {
   // Reads the files again. When all are good, they are in force for gates made from now on, and
   // returned for those that there are; else nothing changes, the log and `problems` say why, and
   // null is returned.
-  std::shared_ptr<const AccessSet> Reload(std::vector<std::string>& problems);
+  std::shared_ptr<const AccessSet> Reload(std::span<const config::Listener> listeners,
+                                          std::vector<std::string>& problems);
 
   // Null without auth.http.url.
   [[nodiscard]] const HttpProvider* http() const noexcept { return http_; }

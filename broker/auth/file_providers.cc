@@ -10,7 +10,9 @@ namespace {
 
 using mqtt::Reason;
 
-constexpr const char* kPasswordFileRule = "auth.password_file";
+const PasswordFile* FindPasswordFile(const Credentials& credentials) {
+  return credentials.access->FindPasswords(credentials.listener.files.passwords);
+}
 
 Verdict LetIn(std::string_view provider, std::string user_name, const Credentials& credentials,
               bool verified) {
@@ -26,7 +28,8 @@ Verdict LetIn(std::string_view provider, std::string user_name, const Credential
 
 bool AnonymousProvider::Takes(const Credentials& credentials) const {
   if (!credentials.listener.allow_anonymous) return false;
-  return shown_names_ || (!credentials.user_name && !credentials.password);
+  return !credentials.has_user_name() ||
+         (shown_names_ && credentials.listener.files.passwords == kCommonFile);
 }
 
 void AnonymousProvider::Ask(const std::shared_ptr<const Credentials>& credentials, Reply reply) {
@@ -42,25 +45,30 @@ void CertificateProvider::Ask(const std::shared_ptr<const Credentials>& credenti
 }
 
 bool PasswordProvider::Takes(const Credentials& credentials) const {
-  if (!credentials.access->passwords) return false;
-  if (!credentials.user_name) return last_ && credentials.password.has_value();
-  return last_ || credentials.access->passwords->users.contains(*credentials.user_name);
+  const PasswordFile* file = FindPasswordFile(credentials);
+  if (file == nullptr) return false;
+  if (credentials.has_user_name()) return last_ || file->users.contains(*credentials.user_name);
+  return last_ && credentials.password.has_value() && !credentials.listener.allow_anonymous;
 }
 
 void PasswordProvider::Ask(const std::shared_ptr<const Credentials>& credentials, Reply reply) {
+  const char* const rule = credentials->listener.files.passwords == kCommonFile
+                               ? "auth.password_file"
+                               : "listeners[].password_file";
   if (!credentials->user_name || !credentials->password) {
-    return reply({Reason::kBadUserNameOrPassword, "user name and password are required",
-                  kPasswordFileRule, nullptr});
+    return reply(
+        {Reason::kBadUserNameOrPassword, "user name and password are required", rule, nullptr});
   }
-  auto check = [credentials, reply, provider = name()] {
-    const auto& users = credentials->access->passwords->users;
+  auto check = [credentials, reply, rule, provider = name()] {
+    const PasswordFile& file = *FindPasswordFile(*credentials);
+    const auto& users = file.users;
     const auto user = users.find(*credentials->user_name);
     const bool known = user != users.end();
-    const auto& decoy = credentials->access->passwords->decoy;
+    const auto& decoy = file.decoy;
     const PasswordHash& hash = known ? user->second : decoy ? *decoy : NobodysHash();
     if (!CheckPassword(hash, *credentials->password) || !known) {
-      return reply({Reason::kBadUserNameOrPassword, known ? "wrong password" : "unknown user",
-                    kPasswordFileRule, nullptr});
+      return reply({Reason::kBadUserNameOrPassword, known ? "wrong password" : "unknown user", rule,
+                    nullptr});
     }
     Verdict verdict = LetIn(provider, *credentials->user_name, *credentials, true);
     auto identity = std::make_shared<Identity>(*verdict.identity);
@@ -69,8 +77,7 @@ void PasswordProvider::Ask(const std::shared_ptr<const Credentials>& credentials
     reply(std::move(verdict));
   };
   if (!pool_.Submit(std::move(check))) {
-    reply({Reason::kServerBusy, "the password verification queue is full", kPasswordFileRule,
-           nullptr});
+    reply({Reason::kServerBusy, "the password verification queue is full", rule, nullptr});
   }
 }
 

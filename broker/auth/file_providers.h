@@ -6,9 +6,9 @@
 
 namespace tern::auth {
 
-// Clients that show nothing, where the listener lets them in. `shown_names`: nobody in the chain
-// knows user names, so a client that shows one is let in as well, as Mosquitto does it; the name
-// is not verified.
+// Clients without a user name, where the listener lets them in. `shown_names`: nobody in the chain
+// knows user names, so a client that shows one is let in as well, as Mosquitto does it, unless its
+// listener has a password file; the name is not verified.
 class AnonymousProvider final : public Provider {
  public:
   explicit AnonymousProvider(bool shown_names) : shown_names_(shown_names) {}

@@ -4,6 +4,7 @@
 
 #include "broker/auth/publisher.h"
 #include "broker/auth/state_topic.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "storage/base/check.h"
 
 namespace tern::auth {
@@ -21,7 +22,7 @@ Result ResultOf(Reason reason) {
 
 // What a client is told that no provider takes.
 Verdict Unknown(const Credentials& credentials) {
-  if (credentials.user_name || credentials.password) {
+  if (credentials.has_user_name() || credentials.password) {
     return {Reason::kBadUserNameOrPassword, "no authentication provider handles these credentials",
             "auth", nullptr};
   }
@@ -105,7 +106,7 @@ void Gate::Count(std::array<Counter, kResults>& answers, Reason reason) {
 
 bool Gate::Authorize(const Subject& subject, Action action, std::string_view topic) {
   if (!Watches(&subject)) {
-    if (action != Action::kPublish || !topic.starts_with('$')) [[likely]]
+    if (action != Action::kPublish || !mqtt::IsReservedTopic(topic)) [[likely]]
       return true;
     if (IsOwnStateTopic(topic, subject.identity_->client_id)) return true;
     counters_.denied_publishes.Add();
@@ -131,15 +132,17 @@ bool Gate::Authorize(const Subject& subject, Action action, std::string_view top
 
 std::string_view Gate::PublisherOf(const Subject& subject) {
   const Identity& identity = subject.identity();
-  if (!check_retain_source_ || !access_->acl || identity.rules != nullptr) return {};
+  if (!check_retain_source_ || !access_->HasAclFile(identity) || identity.rules != nullptr)
+    return {};
   WritePublisher(identity, publisher_);
   return publisher_;
 }
 
 bool Gate::MayHavePublished(std::string_view publisher, std::string_view topic) {
-  if (!check_retain_source_ || !access_->acl || publisher.empty()) return true;
+  if (!check_retain_source_ || publisher.empty()) return true;
   const Names names = ReadPublisher(publisher);
-  if (AskAcl(*access_->acl, Action::kPublish, topic, names) == Opinion::kAllowed) return true;
+  const FileId acl = ReadPublisherAcl(publisher);
+  if (access_->AskAclFile(acl, Action::kPublish, topic, names) != Opinion::kDenied) return true;
   counters_.denied_retained.Add();
   return false;
 }
@@ -156,7 +159,7 @@ bool Gate::StillKnows(const Identity& identity) const {
     const auto found = file->users.find(identity.user_name);
     return found != file->users.end() && Mark(found->second) == identity.credential_mark;
   };
-  if (identity.provider == "password_file") return marked(access_->passwords);
+  if (identity.provider == "password_file") return access_->HasPasswordEntry(identity);
   if (identity.provider == "scram") return marked(access_->scram);
   return true;
 }

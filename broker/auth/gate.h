@@ -106,7 +106,7 @@ class Gate {
 
   // Whether what this client may do is decided by rules, rather than allowed for lack of any.
   [[nodiscard]] bool HasRules(const Identity& identity) const noexcept {
-    return identity.rules != nullptr || access_->acl.has_value();
+    return identity.rules != nullptr || access_->HasAclFile(identity);
   }
 
   // See Allowed(). A denial is counted.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/auth/access_rule.h"
+#include "broker/auth/listener_files.h"
 #include "broker/mqtt/protocol.h"
 #include "broker/mqtt/utf8.h"
 
@@ -27,6 +28,7 @@ struct AccessSet;
 // What the listener of a connection says about who may come in.
 struct ListenerPolicy {
   bool allow_anonymous = false;
+  ListenerFiles files = {};
 };
 
 // What a client shows when it connects; a copy, since answers may take a while.
@@ -45,12 +47,16 @@ struct Credentials {
   std::vector<std::pair<std::string, std::string>> user_properties;
   // The files that were in force when the client asked.
   std::shared_ptr<const AccessSet> access;
+
+  // An empty user name counts as none: many libraries send one when no name is configured.
+  [[nodiscard]] bool has_user_name() const noexcept { return user_name && !user_name->empty(); }
 };
 
 // Who the broker takes a client for. Never changes; shared by whatever acts in its name.
 struct Identity {
   std::string user_name;  // empty for an anonymous client
   std::string client_id;
+  ListenerFiles files;  // set by the session, whichever provider answered
   // Somebody has checked the name. An anonymous client may show any name: it stands in the log and
   // means nothing to an ACL.
   bool verified = false;

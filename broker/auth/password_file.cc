@@ -153,11 +153,14 @@ ParsedPasswords ParsePasswords(std::string_view text) {
     if (name.empty()) return wrong("the user name is empty");
     if (name.size() > mqtt::kMaxStringSize) return wrong("the user name is too long");
     PasswordHash hash;
-    const std::string problem = ParseHash(StripComment(line.substr(colon + 1)), hash);
+    // Mosquitto ignores further fields.
+    const std::string_view fields = StripComment(line.substr(colon + 1));
+    const std::string problem = ParseHash(Trim(fields.substr(0, fields.find(':'))), hash);
     if (!problem.empty()) return wrong(problem);
     if (hash.memory_kib > 0 && !parsed.file.decoy) parsed.file.decoy = hash;
-    if (!parsed.file.users.emplace(name, std::move(hash)).second) {
-      return wrong("duplicate user");
+    if (!parsed.file.users.insert_or_assign(std::string(name), std::move(hash)).second) {
+      parsed.warnings.push_back(
+          {number, "duplicate user; the last line applies, delete the others"});
     }
   });
   return parsed;

@@ -45,6 +45,7 @@ struct PasswordFile {
 struct ParsedPasswords {
   PasswordFile file;
   std::vector<LineProblem> problems;  // not empty: `file` must not be used
+  std::vector<LineProblem> warnings;
 };
 
 [[nodiscard]] ParsedPasswords ParsePasswords(std::string_view text);

@@ -3,7 +3,8 @@
 // there.
 //
 // The user name (empty where nobody has checked it), U+0000, the client identifier; neither of them
-// holds that character. Shards replicate it (FORMAT.md) and do not look into it.
+// holds that character. If its listener has an ACL file of its own, U+0000 and that file's number
+// follow. Shards replicate it (FORMAT.md) and do not look into it.
 #pragma once
 
 #include <string>
@@ -16,13 +17,20 @@ namespace tern::auth {
 inline void WritePublisher(const Identity& identity, std::string& to) {
   const Names names = identity.names();
   to.assign(names.user_name).append(1, '\0').append(names.client_id);
+  if (identity.files.acl != kCommonFile) AppendFileId(identity.files.acl, to.append(1, '\0'));
 }
 
 // Views into `publisher`.
 [[nodiscard]] inline Names ReadPublisher(std::string_view publisher) noexcept {
   const std::size_t end = publisher.find('\0');
   if (end == std::string_view::npos) return {publisher, {}};
-  return {publisher.substr(0, end), publisher.substr(end + 1)};
+  const std::string_view rest = publisher.substr(end + 1);
+  return {publisher.substr(0, end), rest.substr(0, rest.find('\0'))};
+}
+
+[[nodiscard]] inline FileId ReadPublisherAcl(std::string_view publisher) noexcept {
+  const std::size_t last = publisher.rfind('\0');
+  return last == publisher.find('\0') ? kCommonFile : ParseFileId(publisher.substr(last + 1));
 }
 
 }  // namespace tern::auth

@@ -1,5 +1,5 @@
 // $SYS/broker/connection/ID/state, where a bridge reports whether it is connected (Mosquitto's
-// convention). It is the only topic that starts with '$' and that a client may publish to.
+// convention). It is the only reserved topic that a client may publish to.
 #pragma once
 
 #include <string_view>

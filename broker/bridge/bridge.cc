@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/bridge/definition_hash.h"
+#include "broker/config/bridge_rules.h"
 #include "broker/mqtt/decoder.h"
 #include "broker/session/reserved_ids.h"
 #include "storage/base/log.h"
@@ -30,6 +31,10 @@ std::shared_ptr<const auth::Identity> MakeIdentity(const config::Bridge& definit
   rules->Add({auth::Access::kReadWrite, "#"});
   for (const Filter& filter : topics.LocalFilters()) {
     if (filter.text.starts_with('$')) rules->Add({auth::Access::kRead, filter.text});
+  }
+  for (const config::BridgeTopic& rule : definition.topics) {
+    const std::string filter = config::LocalFilterOf(rule);
+    if (rule.receives() && filter.starts_with('$')) rules->Add({auth::Access::kWrite, filter});
   }
   identity->rules = std::move(rules);
   return identity;

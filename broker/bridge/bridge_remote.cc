@@ -123,7 +123,7 @@ void Bridge::Activate(const session::ClaimAnswer& answer) {
   Link::Delegate& delegate = *this;
   link_.emplace(definition_,
                 RelayContext{sessions_.settings(), topics_, local_.endpoint(), remote_, *monitor_,
-                             terms_, LoopGuard(mark)},
+                             terms_, LoopGuard(mark), sessions_.packet_limit()},
                 std::move(setup), delegate);
   remote_.connection().ResumeReading(net::PauseCause::kAnswer);
   link_->Start();

@@ -31,7 +31,7 @@ Failure InRelay::OnRemotePublish(mqtt::Publish publish) {
   sent.retain = publish.retain && limits.retain_available;
   sent.subscription_ids = {};
   if (mqtt::LevelCount(sent.topic) > limits.max_topic_levels ||
-      !context_.local.Send(sent, mqtt::Version::k5, limits.max_packet_size)) {
+      !context_.local.Send(sent, mqtt::Version::k5, context_.local_packet_limit.bytes())) {
     return DropMessage(publish, Drop::kTooLarge);
   }
   context_.monitor.in.messages.Add();

@@ -11,6 +11,7 @@
 #include "broker/bridge/status.h"
 #include "broker/bridge/topic_map.h"
 #include "broker/config/settings.h"
+#include "broker/session/packet_limit.h"
 #include "storage/base/line_limit.h"
 #include "storage/base/log.h"
 
@@ -24,6 +25,7 @@ struct RelayContext {
   Monitor& monitor;
   const RemoteTerms terms;
   LoopGuard loop_guard;
+  const session::PacketLimit& local_packet_limit;
   log::LineLimit drop_lines{1};
 
   // Counts a drop in `flow`, which is one of the monitor's, and logs at most one per second.

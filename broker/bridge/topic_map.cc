@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/config/bridge_rules.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 
 namespace tern::bridge {
@@ -29,7 +30,7 @@ std::optional<std::string_view> TopicMap::ToRemote(std::string_view local_topic,
 std::optional<std::string_view> TopicMap::ToLocal(std::string_view remote_topic,
                                                   std::string& buffer) const {
   const std::optional<std::string_view> topic = MapTopic(incoming_, remote_topic, buffer);
-  if (topic && topic->starts_with('$')) return std::nullopt;
+  if (topic && mqtt::IsReservedTopic(*topic)) return std::nullopt;
   return topic;
 }
 

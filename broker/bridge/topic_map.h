@@ -37,7 +37,7 @@ class TopicMap {
   // prefix ("a/" + "#" matches "a"), or if the result is not a valid topic name.
   [[nodiscard]] std::optional<std::string_view> ToRemote(std::string_view local_topic,
                                                          std::string& buffer) const;
-  // Also returns nullopt if the result starts with '$'. Otherwise, with remote prefix "a/" and
+  // Also returns nullopt if the result is a reserved topic. Otherwise, with remote prefix "a/" and
   // filter "#", a remote client could write local $SYS topics by publishing to "a/$SYS/...".
   [[nodiscard]] std::optional<std::string_view> ToLocal(std::string_view remote_topic,
                                                         std::string& buffer) const;

@@ -6,6 +6,7 @@
 #include "broker/config/bridge_table.h"
 #include "broker/config/entry_checker.h"
 #include "broker/mqtt/protocol.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
 
@@ -167,10 +168,12 @@ class BridgeChecker : EntryChecker {
       return reject(mqtt::IsShared(local) ? local_key : remote_key,
                     "a bridge cannot use a shared subscription; remove $share/NAME/");
     }
-    if (rule.receives() && local.starts_with('$')) {
+    if (rule.receives() && mqtt::IsReservedTopic(local)) {
       return reject(local_key,
-                    "incoming messages cannot be published to local topics that start with '$'; "
-                    "set a local_prefix such as \"remote/\"");
+                    "incoming messages cannot be published to the reserved local topics " +
+                        std::string(mqtt::kReservedTopicNames) +
+                        "; "
+                        "set a local_prefix such as \"remote/\"");
     }
     return true;
   }

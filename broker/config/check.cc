@@ -10,6 +10,7 @@
 #include "broker/admission/ban_list.h"
 #include "broker/config/assignment.h"
 #include "broker/config/field.h"
+#include "broker/mqtt/utf8.h"
 
 namespace tern::config {
 namespace {
@@ -28,7 +29,10 @@ class Checker {
 
   void Run() {
     FillNodeName();
+    ChoosePacketSize();
     FitToPacketSize();
+    if (Given("mqtt.receive_maximum"))
+      settings_.mqtt.publish_window = settings_.mqtt.receive_maximum;
     CheckNode();
     CheckListeners();
     CheckAnonymous();
@@ -68,6 +72,22 @@ class Checker {
     const Field field = &settings_.node.name;
     if (ParseValue(name.data(), Form::kName, {}, field)) {
       Add("node.name", "the host name is not a valid node name; set this key");
+    }
+  }
+
+  // The default gives way to a small output limit, and to a format that is kept for a rollback.
+  void ChoosePacketSize() {
+    const std::string key = "mqtt.max_packet_size";
+    Mqtt& mqtt = settings_.mqtt;
+    mqtt.max_packet_size_given = Given(key) || mqtt.max_packet_size != Mqtt::kDefaultPacketSize;
+    if (mqtt.max_packet_size_given) return;
+    if (settings_.cluster.formats != 0 && settings_.cluster.formats < 8) {
+      mqtt.max_packet_size = Mqtt::kFormerPacketSize;
+      loaded_.origins[key] = "for cluster.formats";
+    } else if (mqtt.max_output_bytes / 2 < mqtt.max_packet_size) {
+      mqtt.max_packet_size =
+          std::max(Mqtt::kFormerPacketSize, static_cast<std::uint32_t>(mqtt.max_output_bytes / 2));
+      loaded_.origins[key] = "for mqtt.max_output_bytes";
     }
   }
 
@@ -116,11 +136,19 @@ class Checker {
       CheckTls(i, listener);
       CheckProxy(i, listener);
       CheckWebSocket(i, listener);
+      CheckAssignedIdPrefix(i, listener.assigned_id_prefix);
       const std::string bind = ListenerKeyOf(i, "bind");
       const bool refused = std::ranges::any_of(loaded_.problems, [&](const std::string& problem) {
         return problem.find(bind) != std::string::npos;
       });
       if (listener.bind.empty() && !refused) Add(bind, "is required, for example 127.0.0.1:1883");
+    }
+  }
+
+  void CheckAssignedIdPrefix(std::size_t i, const std::string& prefix) {
+    if (prefix.size() > 1000 || prefix.starts_with('$') || !mqtt::ValidUtf8String(prefix)) {
+      Add(ListenerKeyOf(i, "assigned_id_prefix"),
+          "expected up to 1000 bytes of UTF-8 that do not start with '$'");
     }
   }
 
@@ -223,7 +251,8 @@ class Checker {
     return !auth.password_file.empty() || !auth.scram_file.empty() || auth.jwt.enabled() ||
            !auth.http.url.empty() ||
            std::ranges::any_of(settings_.listeners, [](const Listener& listener) {
-             return listener.tls.user_name != TlsUserName::kNone || !listener.tls.psk_file.empty();
+             return listener.tls.user_name != TlsUserName::kNone ||
+                    !listener.tls.psk_file.empty() || !listener.password_file.empty();
            });
   }
   [[nodiscard]] bool ServesAnonymous(const Listener& listener) const {
@@ -334,6 +363,8 @@ class Checker {
     }
     used.emplace_back("admin.http", settings_.admin.http);
     used.emplace_back("cluster.listen", settings_.cluster.listen);
+    // Unlike a listener, the cluster port takes IPv4 on [::].
+    if (used.back().second.host == "::") used.back().second.host = "*";
     for (std::size_t i = 0; i < used.size(); ++i) {
       for (std::size_t j = 0; j < i; ++j) {
         if (Clash(used[i].second, used[j].second)) {
@@ -350,8 +381,12 @@ class Checker {
   static bool IsEvery(const std::string& host) { return host == "0.0.0.0" || host == "::"; }
   static bool Clash(const HostPort& a, const HostPort& b) {
     if (a.is_unix() || b.is_unix()) return a == b;
-    return a.port != 0 && a.port == b.port &&
-           (a.host == b.host || IsEvery(a.host) || IsEvery(b.host));
+    if (a.port == 0 || a.port != b.port) return false;
+    if (a.host == "*" || b.host == "*") return true;
+    const auto is_ipv6 = [](const HostPort& bind) {
+      return bind.host.find(':') != std::string::npos;
+    };
+    return is_ipv6(a) == is_ipv6(b) && (a.host == b.host || IsEvery(a.host) || IsEvery(b.host));
   }
 
   Loaded& loaded_;

@@ -268,9 +268,12 @@ bool Parse(std::string_view text, Form form, Range, HostPort* out) {
   if (form == Form::kBind && text.find(':', 1) == std::string_view::npos) {
     address.insert(0, text.starts_with(':') ? "0.0.0.0" : "0.0.0.0:");
   }
+  const bool both_families = form == Form::kBind && text.starts_with("*:");
+  if (both_families) address.replace(0, 1, "0.0.0.0");
   const std::optional<HostPort> parsed =
       is_unix ? ParseUnixPath(text) : ParseHostPort(address, bind);
   if (parsed) *out = *parsed;
+  if (parsed && both_families) out->host = "*";
   return parsed.has_value();
 }
 

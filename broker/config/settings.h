@@ -21,7 +21,8 @@ namespace tern::config {
 // An address and a port, "127.0.0.1:1883", "[::1]:1883" or "name:7883". The host is without the
 // brackets. An empty host with port 0 means "not set"; port 0 alone lets the system choose one.
 //
-// Where a listener binds it may be a Unix domain socket: host "unix:/path" and no port.
+// Where a listener binds it may be a Unix domain socket: host "unix:/path" and no port. Host "*" is
+// every IPv4 and IPv6 address.
 struct HostPort {
   std::string host;
   std::uint16_t port = 0;
@@ -138,6 +139,7 @@ struct Auth {
   std::string acl_file;
   bool check_retain_source = true;
   Denied deny_3_1_1 = Denied::kDrop;
+  Denied deny_will = Denied::kClose;
   std::uint32_t cache_entries = 8192;  // decisions that each reactor remembers
   std::string scram_file;
   AuthJwt jwt;
@@ -158,18 +160,23 @@ struct SharedSubscriptions {
 };
 
 struct Mqtt {
+  // The largest packet that needs no more room in the journal than the smallest (Storage).
+  static constexpr std::uint32_t kDefaultPacketSize = 7U << 20U;
+  // The default of the versions before cluster format 8.
+  static constexpr std::uint32_t kFormerPacketSize = 1U << 20U;
+
   // Packets.
-  std::uint32_t max_packet_size = 1U << 20U;  // bytes, the whole packet, both ways
-  std::uint32_t max_payload_size = 0;         // of a published message; 0 = no limit of its own
-  std::uint16_t max_user_properties = 64;     // in one packet
+  std::uint32_t max_packet_size = kDefaultPacketSize;  // bytes, the whole packet, both ways
+  std::uint32_t max_payload_size = 0;        // of a published message; 0 = no limit of its own
+  std::uint16_t max_user_properties = 1000;  // in one packet
   std::uint16_t max_topic_levels = 128;
   std::uint16_t topic_alias_maximum = 32;  // what a client may use towards the broker
   std::uint8_t max_qos = 2;
   bool request_response = true;  // give response information when asked for it
 
   // Windows and queues of one session.
-  std::uint16_t max_inflight = 32;     // sent, unacknowledged, where the client gives no limit
-  std::uint16_t receive_maximum = 64;  // taken from one client at once
+  std::uint16_t max_inflight = 32;       // sent, unacknowledged, where the client gives no limit
+  std::uint16_t receive_maximum = 4096;  // unacknowledged publishes of one client
   std::uint32_t max_queued_messages = 10'000;
   std::uint64_t max_queued_bytes = 64U << 20U;
   QueueFull queue_full = QueueFull::kRejectNewest;
@@ -194,6 +201,16 @@ struct Mqtt {
   SharedSubscriptions shared_subscriptions;
 
   std::chrono::seconds sys_interval{10};  // between looks at the values under $SYS; 0 = none
+
+  // Not keys: Load() derives them.
+  bool max_packet_size_given = false;
+  // Publishes of one client that may wait for the store before reading pauses, if receive_maximum
+  // is no less. Equal to receive_maximum where that was given.
+  std::uint16_t publish_window = 64;
+
+  [[nodiscard]] bool ExceedsPayloadLimit(std::size_t bytes) const {
+    return max_payload_size != 0 && bytes > max_payload_size;
+  }
 };
 
 // What keeps clients from using up the node. Zero: no limit.

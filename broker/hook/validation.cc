@@ -7,6 +7,7 @@
 #include "broker/mqtt/decoder.h"
 #include "broker/mqtt/encoder.h"
 #include "broker/mqtt/message.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/mqtt/wire.h"
@@ -17,7 +18,7 @@ namespace {
 
 const char* FindTopicFault(const std::string& topic, const config::Mqtt& limits) {
   if (!mqtt::ValidTopicName(topic)) return "the new topic is not a valid topic name";
-  if (topic.starts_with('$')) return "the new topic is reserved for the broker";
+  if (mqtt::IsReservedTopic(topic)) return "the new topic is reserved for the broker";
   if (mqtt::LevelCount(topic) > limits.max_topic_levels) {
     return "the new topic has more levels than mqtt.max_topic_levels";
   }
@@ -44,7 +45,7 @@ const char* FindReplacementFault(const Message& original, const Message& message
       mqtt::PayloadMatchesFormat(*before, mqtt::AsBytes(original.payload))) {
     return "the new payload is not UTF-8, although its format indicator says so";
   }
-  if (limits.max_payload_size != 0 && message.payload.size() > limits.max_payload_size) {
+  if (limits.ExceedsPayloadLimit(message.payload.size())) {
     return "the new payload is larger than mqtt.max_payload_size";
   }
   mqtt::Publish packet;

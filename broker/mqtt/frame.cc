@@ -1,5 +1,7 @@
 #include "broker/mqtt/frame.h"
 
+#include "broker/mqtt/decoder.h"
+
 namespace tern::mqtt {
 namespace {
 
@@ -8,10 +10,8 @@ FrameStatus Refuse(Frame* out, Malformed error) noexcept {
   return FrameStatus::kMalformed;
 }
 
-}  // namespace
-
-FrameStatus NextFrame(std::span<const std::uint8_t> in, std::uint32_t max_packet_size,
-                      Frame* out) noexcept {
+FrameStatus CutFrame(std::span<const std::uint8_t> in, std::uint32_t max_packet_size,
+                     bool shortest_length, Frame* out) noexcept {
   *out = Frame{};
   if (in.empty()) {
     out->size = 2;
@@ -35,7 +35,7 @@ FrameStatus NextFrame(std::span<const std::uint8_t> in, std::uint32_t max_packet
     const std::uint8_t byte = in[at++];
     remaining |= static_cast<std::uint32_t>(byte & 0x7F) << shift;
     if (byte < 0x80) {
-      if (byte == 0 && shift > 0) {
+      if (byte == 0 && shift > 0 && shortest_length) {
         return Refuse(out, {Reason::kMalformedPacket,
                             "the remaining length has more bytes than it needs [MQTT-1.5.5-1]"});
       }
@@ -53,6 +53,21 @@ FrameStatus NextFrame(std::span<const std::uint8_t> in, std::uint32_t max_packet
   return FrameStatus::kComplete;
 }
 
+void NormalizeFlags(Frame& frame) noexcept {
+  const PacketType type = frame.type();
+  if (type == PacketType::kPublish) return;
+  const bool qos1 = type == PacketType::kSubscribe || type == PacketType::kUnsubscribe ||
+                    type == PacketType::kPubrel;
+  frame.first = static_cast<std::uint8_t>((frame.first & 0xF0U) | (qos1 ? 0x02U : 0U));
+}
+
+}  // namespace
+
+FrameStatus NextFrame(std::span<const std::uint8_t> in, std::uint32_t max_packet_size,
+                      Frame* out) noexcept {
+  return CutFrame(in, max_packet_size, true, out);
+}
+
 FrameStatus NextConnectFrame(std::span<const std::uint8_t> in, std::uint32_t max_connect_size,
                              Frame* out) noexcept {
   if (!in.empty() && !IsConnectFirstByte(in[0])) {
@@ -63,6 +78,31 @@ FrameStatus NextConnectFrame(std::span<const std::uint8_t> in, std::uint32_t max
                         "[MQTT-3.1.0-1] [MQTT-2.1.3-1]"});
   }
   return NextFrame(in, max_connect_size, out);
+}
+
+FrameStatus NextClientFrame(std::span<const std::uint8_t> in, Version version,
+                            std::uint32_t max_packet_size, Frame* out) noexcept {
+  const FrameStatus status = CutFrame(in, max_packet_size, version == Version::k5, out);
+  if (version == Version::k31) [[unlikely]]
+    NormalizeFlags(*out);
+  return status;
+}
+
+FrameStatus NextClientConnectFrame(std::span<const std::uint8_t> in, std::uint32_t max_connect_size,
+                                   Frame* out) noexcept {
+  const FrameStatus strict = NextConnectFrame(in, max_connect_size, out);
+  if (strict != FrameStatus::kMalformed || out->type() != PacketType::kConnect) return strict;
+  Frame frame;
+  const FrameStatus status = CutFrame(in, max_connect_size, false, &frame);
+  if (status == FrameStatus::kComplete) {
+    const Version version = AnswerVersion(frame).value_or(Version::k5);
+    if (version == Version::k31) NormalizeFlags(frame);
+    if (version == Version::k5 || frame.flags() != 0) return strict;
+  } else if (status != FrameStatus::kNeedMore) {
+    return strict;
+  }
+  *out = frame;
+  return status;
 }
 
 }  // namespace tern::mqtt

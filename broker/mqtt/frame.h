@@ -37,7 +37,7 @@ struct Frame {
 // Looks at the front of `in`, which may be empty, for one packet of at most `max_packet_size` bytes
 // with its fixed header (the unit of Maximum Packet Size, section 3.1.2.11.4). Refuses the
 // reserved type 0 and a remaining length of more than four bytes or in more bytes than needed
-// [MQTT-1.5.5-1]; 3.1 and 3.1.1 do not forbid the latter, we do for every version.
+// [MQTT-1.5.5-1]; see NextClientFrame() for 3.1 and 3.1.1, which do not forbid the latter.
 [[nodiscard]] FrameStatus NextFrame(std::span<const std::uint8_t> in, std::uint32_t max_packet_size,
                                     Frame* out) noexcept;
 
@@ -55,5 +55,16 @@ inline constexpr std::uint32_t kDefaultMaxConnectSize = 128 * 1024;
 // NextFrame() for the first packet of a connection: judges the first byte with IsConnectFirstByte.
 [[nodiscard]] FrameStatus NextConnectFrame(std::span<const std::uint8_t> in,
                                            std::uint32_t max_connect_size, Frame* out) noexcept;
+
+// NextFrame() for a connected client, with what its version leaves open: before 5.0 the remaining
+// length may have more bytes than it needs, and 3.1 ignores the flags of all packets but PUBLISH.
+// Those flags are replaced by the ones that 3.1.1 prescribes.
+[[nodiscard]] FrameStatus NextClientFrame(std::span<const std::uint8_t> in, Version version,
+                                          std::uint32_t max_packet_size, Frame* out) noexcept;
+
+// NextConnectFrame() with the same leniency, for the version that the CONNECT names.
+[[nodiscard]] FrameStatus NextClientConnectFrame(std::span<const std::uint8_t> in,
+                                                 std::uint32_t max_connect_size,
+                                                 Frame* out) noexcept;
 
 }  // namespace tern::mqtt

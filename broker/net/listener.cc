@@ -25,6 +25,13 @@ std::string Named(const std::string& bind, const char* what) {
   return "listener " + bind + ": " + what;
 }
 
+bool KernelHasIpv6() {
+  const int fd = ::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (fd < 0) return errno != EAFNOSUPPORT;
+  ::close(fd);
+  return true;
+}
+
 AddressList Resolve(const std::string& bind, const BindAddress& address) {
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
@@ -32,7 +39,7 @@ AddressList Resolve(const std::string& bind, const BindAddress& address) {
   hints.ai_flags = AI_PASSIVE;
   // No host means every address of both families: one IPv6 socket that takes IPv4 as well.
   const char* host = address.host.empty() ? nullptr : address.host.c_str();
-  if (host == nullptr) hints.ai_family = AF_INET6;
+  if (host == nullptr) hints.ai_family = KernelHasIpv6() ? AF_INET6 : AF_INET;
   addrinfo* found = nullptr;
   const std::string port = std::to_string(address.port);
   const int error = ::getaddrinfo(host, port.c_str(), &hints, &found);

@@ -18,6 +18,7 @@ namespace tern::net {
 // A certificate that the client showed and that was verified.
 struct ClientCertificate {
   std::string common_name;  // Of the subject; empty when there is none or more than one.
+  std::string subject;      // As in RFC 2253; empty when it is too long for a name.
   std::vector<std::string> dns_names;
   std::vector<std::string> emails;
   std::vector<std::string> uris;

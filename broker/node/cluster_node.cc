@@ -14,9 +14,9 @@
 namespace tern::node {
 
 std::size_t FrameBytes(const config::Settings& settings) {
-  return std::max<std::size_t>(
-      peer::Limits().frame_bytes,
-      std::size_t{settings.mqtt.max_packet_size} + (std::size_t{1} << 20U));
+  // A node with a lower limit of its own still replicates what the others accept by default.
+  return std::max(settings.mqtt.max_packet_size, config::Mqtt::kDefaultPacketSize) +
+         (std::size_t{1} << 20U);
 }
 
 std::unique_ptr<peer::Channel> OpenClusterPort(const config::Settings& settings,

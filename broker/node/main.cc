@@ -134,7 +134,8 @@ int main(int argc, char** argv) {
   if (loaded.ok()) tern::node::CheckTlsFiles(loaded);
   for (const std::string& problem : loaded.problems) std::cerr << problem << '\n';
   if (!loaded.ok()) return kConfiguration;
-  const auth::LoadedAccess access = auth::LoadAccess(loaded.settings.auth);
+  const auth::LoadedAccess access =
+      auth::LoadAccess(loaded.settings.auth, loaded.settings.listeners);
   for (const std::string& problem : access.problems) std::cerr << problem << '\n';
   if (access.set == nullptr) return kConfiguration;
   if (command.check) {

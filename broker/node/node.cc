@@ -45,13 +45,6 @@ std::uint32_t HandshakerCount(const config::Node& settings, std::size_t reactors
   return static_cast<std::uint32_t>((reactors + 3) / 4);
 }
 
-auth::ListenerPolicy PolicyOf(const config::Listener& listener, const config::Auth& auth) {
-  using config::AllowAnonymous;
-  return {listener.allow_anonymous == AllowAnonymous::kInherit
-              ? auth.allow_anonymous
-              : listener.allow_anonymous == AllowAnonymous::kTrue};
-}
-
 }  // namespace
 
 Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessSet> access,
@@ -107,7 +100,9 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     environment.pressure = &pressure_;
     environment.disk = &disk_;
     environment.rates = PublishRatesOf(settings.limits);
+    environment.drop_denied_wills = settings.auth.deny_will == config::Denied::kDrop;
     if (cluster_ != nullptr) {
+      environment.cluster_format = &store_.cluster()->member().gauges().formats;
       route_links_.push_back(
           std::make_unique<replica::RouteLink>(*reactor, store_.loop(), *store_.cluster()));
       environment.routes = route_links_.back().get();
@@ -252,8 +247,8 @@ void Node::LookForPlace() {
 std::vector<std::string> Node::BindPorts() {
   std::vector<std::string> addresses;
   for (const config::Listener& listener : settings_.listeners) {
-    factories_.push_back(
-        std::make_unique<HomeFactory>(sessions_, PolicyOf(listener, settings_.auth)));
+    factories_.push_back(std::make_unique<HomeFactory>(
+        sessions_, session::MakeListenerOptions(listener, settings_.auth)));
   }
   std::vector<net::HandlerFactory*> factories;
   for (const auto& factory : factories_) factories.push_back(factory.get());
@@ -420,7 +415,8 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
   bridges_->Apply(now.bridges);
   ReadBans(now.limits.ban_file, problems);
   ReadAdminTokens(problems);
-  const std::shared_ptr<const auth::AccessSet> access = authority_.Reload(problems);
+  const std::shared_ptr<const auth::AccessSet> access =
+      authority_.Reload(settings_.listeners, problems);
   if (access == nullptr) return;
   for (std::size_t i = 0; i < reactors_.size(); ++i) {
     reactors_[i]->PostCall(

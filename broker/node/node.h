@@ -58,16 +58,18 @@ namespace tern::node {
 class HomeFactory final : public net::HandlerFactory {
  public:
   HomeFactory(std::span<const std::unique_ptr<session::Sessions>> by_reactor,
-              const auth::ListenerPolicy& policy)
-      : by_reactor_(by_reactor), policy_(policy) {}
+              const session::ListenerOptions& options)
+      : by_reactor_(by_reactor) {
+    for (const auto& sessions : by_reactor) listener_ = sessions->AddListener(options);
+  }
   net::Handler* MakeHandler(net::Connection& connection) override {
     const std::uint32_t first = by_reactor_.front()->reactor().id();
-    return by_reactor_[connection.reactor().id() - first]->MakeClient(connection, policy_);
+    return by_reactor_[connection.reactor().id() - first]->MakeClient(connection, listener_);
   }
 
  private:
   const std::span<const std::unique_ptr<session::Sessions>> by_reactor_;
-  const auth::ListenerPolicy policy_;
+  std::uint16_t listener_ = 0;  // the same on every reactor
 };
 
 // A listener or the admin port could not be opened. No reactor has started, so the node can be

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/routing/dollar_filter.h"
+
 namespace tern::routing {
 namespace {
 
@@ -38,6 +40,11 @@ void FilterPattern::AppendLiterals(std::string& target, std::size_t level) const
 }
 
 FilterPattern::Verdict FilterPattern::Judge(std::string_view inner, std::string& target) const {
+  if (!levels_.empty() && levels_.front() == kAllDollarTopics) {
+    if (inner.starts_with('$')) return Verdict::kMatch;
+    target.assign(1, '$');
+    return inner < target ? Verdict::kSeek : Verdict::kEnd;
+  }
   const bool leading_wildcard = levels_.empty() || levels_.front() == "+";
   if (leading_wildcard && !inner.empty() && inner.front() == '$') {  // [MQTT-4.7.2-1]
     target.assign(1, static_cast<char>('$' + 1));

@@ -3,6 +3,7 @@
 #include <cstring>
 #include <new>
 
+#include "broker/routing/dollar_filter.h"
 #include "storage/base/check.h"
 
 namespace tern::routing {
@@ -103,6 +104,11 @@ void WildcardTrie::Match(std::string_view topic, MatchBuffer& found) const {
   states.push_back({&root_, 0});
   // [MQTT-4.7.2-1]: a leading wildcard does not match a topic that begins with "$".
   bool wildcards = topic.empty() || topic.front() != '$';
+  if (!wildcards) [[unlikely]] {
+    // Stored as a literal level, which no topic has.
+    const Node* all = FindChild(&root_, Join(0, LevelHash(kAllDollarTopics)), kAllDollarTopics);
+    if (all != nullptr) Emit(all->here, found.slots_);
+  }
   for (std::size_t at = 0;; ++at) {
     while (found.levels_.size() < at + 2 && TakeLevel(topic, found)) {
     }

@@ -7,6 +7,7 @@ tern_library(tern_session
     client_end.cc
     client_facts.cc
     client_hooks.cc
+    client_listener.cc
     client_subscribe.cc
     counters.cc
     ephemeral_subscriptions.cc

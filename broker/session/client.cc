@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/mqtt/encoder.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "broker/session/send.h"
 #include "broker/session/sessions.h"
 #include "storage/base/log.h"
@@ -35,14 +36,14 @@ constexpr std::size_t kSmallPacketBytes = std::size_t{64} << 10;
 
 }  // namespace
 
-Client::Client(Sessions& sessions, net::Connection& connection, const auth::ListenerPolicy& policy)
+Client::Client(Sessions& sessions, net::Connection& connection, std::uint16_t listener)
     : sessions_(sessions),
       connection_(connection),
       timer_(*this),
       inbound_(sessions, connection),
       outbound_(sessions, connection),
       made_s_(static_cast<std::uint32_t>(sessions.now_ms() / 1000)),
-      policy_(policy) {
+      listener_(listener) {
   connection_.reactor().ArmDeadline(
       timer_, sessions_.now_ms() +
                   static_cast<std::uint64_t>(sessions_.settings().connect_timeout.count()));
@@ -80,10 +81,12 @@ bool Client::ParseMore(mqtt::Frame& frame, std::span<const std::uint8_t> bytes,
                        net::InputResult& result) {
   if (state_ == State::kClosed || state_ == State::kEnding || bytes.empty()) return false;
   const bool first = state_ == State::kNew;
-  const std::uint32_t limit = sessions_.settings().max_packet_size;
+  std::uint32_t limit = sessions_.packet_limit().bytes();
+  // Not authenticated yet.
+  if (first || state_ == State::kExchanging) limit = std::min(limit, mqtt::kDefaultMaxConnectSize);
   const mqtt::FrameStatus status =
-      first ? mqtt::NextConnectFrame(bytes, std::min(limit, mqtt::kDefaultMaxConnectSize), &frame)
-            : mqtt::NextFrame(bytes, limit, &frame);
+      first ? mqtt::NextClientConnectFrame(bytes, limit, &frame)
+            : mqtt::NextClientFrame(bytes, terms_.version, limit, &frame);
   switch (status) {
     case mqtt::FrameStatus::kComplete:
       return true;
@@ -136,7 +139,7 @@ void Client::OnPublish(const mqtt::Frame& frame) {
   const auto publish = mqtt::DecodePublish(frame, terms_.version);
   if (!publish) return BreakOff(publish.error());
   // The gate recognises a client's own state topic by its identifier.
-  if (subject_ == nullptr && publish->topic.starts_with('$')) [[unlikely]]
+  if (subject_ == nullptr && mqtt::IsReservedTopic(publish->topic)) [[unlikely]]
     EnterAnonymous();
   Check(inbound_.OnPublish(*publish, Who()));
   if (!inbound_.idle()) WakeBy(sessions_.now_ms() + kUnansweredMsMax);

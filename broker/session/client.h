@@ -27,6 +27,7 @@
 #include "broker/session/client_facts.h"
 #include "broker/session/ephemeral_subscriptions.h"
 #include "broker/session/inbound.h"
+#include "broker/session/listener_options.h"
 #include "broker/session/negotiation.h"
 #include "broker/session/outbound.h"
 #include "broker/session/replay.h"
@@ -43,7 +44,7 @@ namespace tern::session {
 
 class Client final : public net::Handler, private net::TimerOwner {
  public:
-  Client(Sessions& sessions, net::Connection& connection, const auth::ListenerPolicy& policy);
+  Client(Sessions& sessions, net::Connection& connection, std::uint16_t listener);
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
   ~Client();
@@ -147,8 +148,17 @@ class Client final : public net::Handler, private net::TimerOwner {
 
   // CONNECT (client_connect.cc)
   void OnConnect(const mqtt::Frame& frame);
-  void Authenticated(const auth::Verdict& verdict);
+  void Authenticated(auth::Verdict verdict);
   [[nodiscard]] auth::Credentials MakeCredentials() const;
+
+  // The options of its listener (client_listener.cc)
+  [[nodiscard]] const ListenerOptions& listener() const noexcept;
+  [[nodiscard]] std::uint8_t max_qos() const noexcept;
+  [[nodiscard]] std::optional<Refusal> ChooseClientId(const mqtt::Connect& connect);
+  [[nodiscard]] std::optional<Refusal> UseUserNameAsClientId(const auth::Identity& identity);
+  // The identity with the listener's files and the final client identifier.
+  [[nodiscard]] std::shared_ptr<const auth::Identity> BindToListener(
+      std::shared_ptr<const auth::Identity> identity) const;
 
   // Enhanced authentication (client_auth.cc)
   void BeginExchange(const mqtt::Connect& connect);
@@ -268,15 +278,15 @@ class Client final : public net::Handler, private net::TimerOwner {
   Outbound outbound_;
   std::uint64_t unfinished_since_ms_ = 0;  // a packet has begun and is not complete; 0: none
   std::uint32_t merge_place_ = 0;
-  const std::uint32_t made_s_;  // of the loop's time: when the connection was made
+  const std::uint32_t made_s_;    // of the loop's time: when the connection was made
+  const std::uint16_t listener_;  // for Sessions::listener()
   State state_ = State::kNew;
-  const auth::ListenerPolicy policy_;
   bool claimed_ = false;  // the store knows this connection
   bool durable_ = false;
   bool has_will_ = false;
   bool publish_will_ = true;  // until a DISCONNECT says otherwise
-  bool end_sent_ = false;
-  bool accepted_ = false;  // CONNACK with success was sent
+  bool end_sent_ : 1 = false;
+  bool accepted_ : 1 = false;  // CONNACK with success was sent
 };
 // Most of what an idle connection costs: what few clients need is behind a pointer.
 static_assert(sizeof(Client) == 248);

@@ -58,7 +58,7 @@ void Client::ReAuthenticated(const auth::Exchange::Step& step) {
     return Close(Reason::kNotAuthorized, "re-authentication as another user",
                  net::CloseCause::kProtocol, "auth");
   }
-  subject_ = sessions_.gate().Enter(step.verdict.identity);
+  subject_ = sessions_.gate().Enter(BindToListener(step.verdict.identity));
   AccessChanged();
   SendAuth(Reason::kSuccess, step.data);
 }

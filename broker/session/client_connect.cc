@@ -52,14 +52,15 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   terms_.version = connect->version;
   terms_.max_packet_size = connect->properties.maximum_packet_size;
   terms_.request_problem_information = connect->properties.request_problem_information;
-  if (const auto refusal = Negotiate(*connect, sessions_.settings(), terms_)) {
+  if (const auto refusal = Negotiate(*connect, sessions_.settings(), max_qos(), terms_)) {
     return Refuse(refusal->reason, refusal->why, "protocol");
   }
   if (const auto refusal = Unwelcome()) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }
-  client_id_ =
-      SharedText(connect->client_id.empty() ? sessions_.MakeClientId() : connect->client_id);
+  if (const auto refusal = ChooseClientId(*connect)) {
+    return Refuse(refusal->reason, refusal->why, refusal->rule);
+  }
   connecting_ = std::make_unique<PendingConnect>();
   connecting_->user_name = connect->user_name.value_or(std::string_view());
   if (connect->will) {
@@ -88,18 +89,22 @@ auth::Credentials Client::MakeCredentials() const {
   auth::Credentials credentials;
   credentials.client_id = client_id_;
   credentials.peer = connection_.peer().ToString();
-  credentials.listener = policy_;
+  credentials.listener = listener().policy;
   if (const net::TransportFacts* facts = connection_.facts()) {
     credentials.transport_user = facts->user_name;
   }
   return credentials;
 }
 
-void Client::Authenticated(const auth::Verdict& verdict) {
+void Client::Authenticated(auth::Verdict verdict) {
   if (state_ != State::kAuthenticating) return;
   if (verdict.reason != Reason::kSuccess) {
     return Refuse(verdict.reason, verdict.why, verdict.rule);
   }
+  if (const auto refusal = UseUserNameAsClientId(*verdict.identity)) {
+    return Refuse(refusal->reason, refusal->why, refusal->rule);
+  }
+  verdict.identity = BindToListener(std::move(verdict.identity));
   auth::Gate& gate = sessions_.gate();
   // A reload during the check or the exchange could not yet close this client.
   if (!gate.StillKnows(*verdict.identity)) {
@@ -120,6 +125,11 @@ void Client::Authenticated(const auth::Verdict& verdict) {
       connecting_->will.reset();
       has_will_ = false;
       sessions_.limit_log().RecordDeniedStateWill(client_id(), sessions_.now_ms());
+    } else if (sessions_.drops_denied_wills()) {
+      sessions_.limit_log().RecordDeniedWill(client_id(), will.message->view().topic,
+                                             sessions_.now_ms());
+      connecting_->will.reset();
+      has_will_ = false;
     } else {
       return Refuse(Reason::kNotAuthorized, "the client may not publish to its will's topic",
                     "auth.acl_file");
@@ -143,6 +153,7 @@ const auth::Subject& Client::Who() {
 const auth::Subject& Client::EnterAnonymous() {
   auto identity = std::make_shared<auth::Identity>();
   identity->client_id = client_id_;
+  identity->files = listener().policy.files;
   identity->provider = "anonymous";
   subject_ = sessions_.gate().Enter(std::move(identity));
   return *subject_;
@@ -221,7 +232,8 @@ void Client::OnClaimed(const ClaimAnswer& answer) {
   durable_ = answer.durable;
   mqtt::Connack connack;
   connack.session_present = answer.session_present;
-  connack.properties = ConnackProperties(terms_, sessions_.settings(), client_id_);
+  connack.properties = ConnackProperties(terms_, sessions_.settings(), max_qos(),
+                                         sessions_.packet_limit().bytes(), client_id_);
   if (enhanced_ != nullptr) {
     const std::string& data = connecting->last_data;
     connack.properties.authentication_method = enhanced_->method;
@@ -244,7 +256,7 @@ void Client::BeginServing(const ClaimAnswer& answer) {
   accepted_ = true;
   sessions_.counters().connected.Add();
   if (!durable_) sessions_.counters().ephemeral.Add();
-  inbound_.Begin(terms_, answer, Sessions::HashClientId(client_id_));
+  inbound_.Begin(terms_, answer, max_qos(), Sessions::HashClientId(client_id_));
   outbound_.Begin(terms_, durable_);
   ArmTimer(sessions_.now_ms());
   AnswerCame();

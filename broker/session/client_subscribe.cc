@@ -57,8 +57,8 @@ void Client::Subscribe(const mqtt::Subscribe& subscribe, std::span<const Reason>
     Reason refused = refusals.empty() ? Reason::kSuccess : refusals[pending_ack_->codes.size()];
     if (refused == Reason::kSuccess) refused = CheckSubscription(wanted);
     if (refused == Reason::kSuccess) {
-      accepted.push_back(MakeSubscription(wanted, subscribe.subscription_id,
-                                          sessions_.settings().max_qos, terms_.bridge));
+      accepted.push_back(
+          MakeSubscription(wanted, subscribe.subscription_id, max_qos(), terms_.bridge));
       pending_ack_->asked.push_back(pending_ack_->codes.size());
     }
     pending_ack_->codes.push_back(mqtt::SubackCode(terms_.version, refused));

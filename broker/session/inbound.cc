@@ -1,5 +1,6 @@
 #include "broker/session/inbound.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/auth/state_topic.h"
@@ -25,8 +26,10 @@ constexpr std::uint64_t kDeferredBytesMax = std::uint64_t{4} << 20;
 Inbound::Inbound(Sessions& sessions, net::Connection& connection)
     : sessions_(sessions), connection_(connection) {}
 
-void Inbound::Begin(const Terms& terms, const ClaimAnswer& claim, std::uint32_t client_hash) {
+void Inbound::Begin(const Terms& terms, const ClaimAnswer& claim, std::uint8_t max_qos,
+                    std::uint32_t client_hash) {
   version_ = terms.version;
+  max_qos_ = max_qos;
   durable_ = claim.durable;
   for (const mqtt::PacketId packet_id : claim.unreleased) kept().unreleased.Insert(packet_id);
   client_hash_ = client_hash;
@@ -61,6 +64,9 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
                                sessions_.settings().max_user_properties) &&
       !serves_bridge()) {
     return Rejection{Reason::kQuotaExceeded, DropReason::kQuota, nullptr};
+  }
+  if (sessions_.settings().ExceedsPayloadLimit(publish.payload.size())) {
+    return Rejection{Reason::kImplementationSpecificError, DropReason::kTooLarge, nullptr};
   }
   if (!sessions_.gate().Authorize(subject, auth::Action::kPublish, topic)) {
     const bool closes =
@@ -98,7 +104,7 @@ void Inbound::AnswerQos2Repeat(mqtt::PacketId packet_id) {
     // The store answers when the first copy has been routed. It ignores a repeat's content, which
     // was not screened and is left out.
     mqtt::MessageView blank;
-    blank.topic = "$";
+    blank.topic = "$share/";  // no client can subscribe to it
     blank.qos = QoS::k2;
     return ReceiveDurableQos2(packet_id, blank, {});
   }
@@ -145,7 +151,7 @@ std::optional<Refusal> Inbound::Check(const mqtt::Publish& publish, std::string_
       aliases.Set(publish.topic_alias, topic);
     }
   }
-  if (static_cast<std::uint8_t>(publish.qos) > settings.max_qos) {
+  if (static_cast<std::uint8_t>(publish.qos) > max_qos_) {
     return Refusal{Reason::kQosNotSupported, "QoS above the maximum [MQTT-3.2.2-11]"};
   }
   if (publish.retain && !settings.retain_available) {
@@ -399,8 +405,10 @@ void Inbound::PayFor(std::size_t publish_bytes) {
 void Inbound::LimitReading() {
   const Unanswered* waiting = unanswered();
   if (waiting == nullptr && (kept_ == nullptr || kept_->held == nullptr)) return;
-  const std::uint16_t window =
-      serves_bridge() ? kept_->bridge_window : sessions_.settings().receive_maximum;
+  const config::Mqtt& settings = sessions_.settings();
+  const std::uint16_t window = serves_bridge()
+                                   ? kept_->bridge_window
+                                   : std::min(settings.receive_maximum, settings.publish_window);
   const bool full = (waiting != nullptr ? waiting->size() : 0) + held_open() >= window ||
                     (waiting != nullptr && waiting->deferred_bytes() > kDeferredBytesMax) ||
                     (kept_->held != nullptr && HeldPausesReading());

@@ -35,7 +35,8 @@ class Inbound {
   Inbound(const Inbound&) = delete;
   Inbound& operator=(const Inbound&) = delete;
 
-  void Begin(const Terms& terms, const ClaimAnswer& claim, std::uint32_t client_hash);
+  void Begin(const Terms& terms, const ClaimAnswer& claim, std::uint8_t max_qos,
+             std::uint32_t client_hash);
 
   // The client is a bridge of this node. It cannot make the remote broker keep to the limits that
   // CONNACK states, so it is slowed down instead of refused, and has no publish rate.
@@ -175,6 +176,7 @@ class Inbound {
   std::unique_ptr<Kept> kept_;
   std::uint32_t client_hash_ = 0;
   mqtt::Version version_ = mqtt::Version::k311;
+  std::uint8_t max_qos_ = 2;
   bool durable_ = false;
 };
 

@@ -94,6 +94,14 @@ void LimitLog::RecordDeniedStateWill(std::string_view client_id, std::uint64_t n
       {{"client", client_id}, {"suppressed", admitted->suppressed}});
 }
 
+void LimitLog::RecordDeniedWill(std::string_view client_id, std::string_view topic,
+                                std::uint64_t now_ms) {
+  const auto admitted = other_lines_.Admit(std::chrono::milliseconds(now_ms));
+  if (!admitted) return;
+  log::Warn("will ignored: the client may not publish to its topic; allow it in the ACL file",
+            {{"client", client_id}, {"topic", topic}, {"suppressed", admitted->suppressed}});
+}
+
 void LimitLog::ReportLoopDrops(const Counters& counters, std::uint64_t now_ms) {
   for (const LoopDropText& drop : kLoopDropTexts) {
     const auto index = static_cast<std::size_t>(drop.reason);

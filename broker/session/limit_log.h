@@ -37,6 +37,7 @@ class LimitLog {
                   std::string_view client_id, std::uint64_t now_ms);
   void RecordRefusedSubscription(std::string_view client_id, std::uint64_t now_ms);
   void RecordDeniedStateWill(std::string_view client_id, std::uint64_t now_ms);
+  void RecordDeniedWill(std::string_view client_id, std::string_view topic, std::uint64_t now_ms);
   // Logs new drops in the loop's `counters` that no single subscriber causes. Called every turn.
   void ReportLoopDrops(const Counters& counters, std::uint64_t now_ms);
 

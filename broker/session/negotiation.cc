@@ -39,8 +39,9 @@ void NegotiateKeepAlive(const mqtt::Connect& connect, const config::Mqtt& settin
   }
 }
 
-std::optional<Refusal> CheckWill(const mqtt::Will& will, const config::Mqtt& settings) {
-  if (static_cast<std::uint8_t>(will.qos) > settings.max_qos) {
+std::optional<Refusal> CheckWill(const mqtt::Will& will, const config::Mqtt& settings,
+                                 std::uint8_t max_qos) {
+  if (static_cast<std::uint8_t>(will.qos) > max_qos) {
     return Refusal{mqtt::Reason::kQosNotSupported,
                    "the will's QoS is above the broker's maximum [MQTT-3.2.2-12]"};
   }
@@ -51,6 +52,10 @@ std::optional<Refusal> CheckWill(const mqtt::Will& will, const config::Mqtt& set
   if (mqtt::LevelCount(will.topic) > settings.max_topic_levels) {
     return Refusal{mqtt::Reason::kTopicNameInvalid, "the will's topic has too many levels"};
   }
+  if (settings.ExceedsPayloadLimit(will.payload.size())) {
+    return Refusal{mqtt::Reason::kPacketTooLarge,
+                   "the will's payload exceeds mqtt.max_payload_size"};
+  }
   if (will.properties.user_properties.size() > settings.max_user_properties) {
     return Refusal{mqtt::Reason::kQuotaExceeded, "the will has too many user properties"};
   }
@@ -60,7 +65,7 @@ std::optional<Refusal> CheckWill(const mqtt::Will& will, const config::Mqtt& set
 }  // namespace
 
 std::optional<Refusal> Negotiate(const mqtt::Connect& connect, const config::Mqtt& settings,
-                                 Terms& terms) {
+                                 std::uint8_t max_qos, Terms& terms) {
   if (IsReservedClientId(connect.client_id)) {
     return Refusal{mqtt::Reason::kClientIdentifierNotValid,
                    "client identifiers that start with $bridge/ or $kafka/ are reserved for the "
@@ -71,7 +76,7 @@ std::optional<Refusal> Negotiate(const mqtt::Connect& connect, const config::Mqt
     return Refusal{mqtt::Reason::kQuotaExceeded, "CONNECT has too many user properties"};
   }
   if (connect.will) {
-    if (const auto refusal = CheckWill(*connect.will, settings)) return refusal;
+    if (const auto refusal = CheckWill(*connect.will, settings, max_qos)) return refusal;
   }
 
   terms.version = connect.version;
@@ -95,17 +100,18 @@ std::optional<Refusal> Negotiate(const mqtt::Connect& connect, const config::Mqt
 }
 
 mqtt::ConnackProperties ConnackProperties(const Terms& terms, const config::Mqtt& settings,
+                                          std::uint8_t max_qos, std::uint32_t max_packet_size,
                                           std::string_view client_id) {
   mqtt::ConnackProperties properties;
   if (terms.session_expiry_changed) properties.session_expiry_s = terms.session_expiry_s;
   properties.receive_maximum = settings.receive_maximum;
-  properties.maximum_qos = static_cast<mqtt::QoS>(settings.max_qos);
+  properties.maximum_qos = static_cast<mqtt::QoS>(max_qos);
   properties.retain_available = settings.retain_available;
-  properties.maximum_packet_size = settings.max_packet_size;
+  properties.maximum_packet_size = max_packet_size;
   // Paho for Python rejects a value above the largest Remaining Length. The protocol's own limit
   // is not sent at all.
-  if (settings.max_packet_size < mqtt::kMaxPacketSize) {
-    properties.maximum_packet_size = std::min(settings.max_packet_size, mqtt::kMaxRemainingLength);
+  if (max_packet_size < mqtt::kMaxPacketSize) {
+    properties.maximum_packet_size = std::min(max_packet_size, mqtt::kMaxRemainingLength);
   }
   if (terms.client_id_assigned) properties.assigned_client_id = client_id;
   properties.topic_alias_maximum = settings.topic_alias_maximum;

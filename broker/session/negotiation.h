@@ -40,11 +40,14 @@ struct Refusal {
 
 // Fills `terms`, or says why the client cannot connect on them.
 [[nodiscard]] std::optional<Refusal> Negotiate(const mqtt::Connect& connect,
-                                               const config::Mqtt& settings, Terms& terms);
+                                               const config::Mqtt& settings, std::uint8_t max_qos,
+                                               Terms& terms);
 
 // The properties of the CONNACK that accepts `terms`. Views into `client_id` and `settings`.
 [[nodiscard]] mqtt::ConnackProperties ConnackProperties(const Terms& terms,
                                                         const config::Mqtt& settings,
+                                                        std::uint8_t max_qos,
+                                                        std::uint32_t max_packet_size,
                                                         std::string_view client_id);
 
 }  // namespace tern::session

@@ -330,7 +330,13 @@ void Outbound::Write(Publication& publication, QoS qos, bool duplicate, bool ret
   mqtt::PatchFirstByte(to, qos, duplicate, retain);
   if (frame->packet_id_at != 0) mqtt::PatchPacketId(to, frame->packet_id_at, packet_id);
   connection_.Commit(bytes.size());
-  if (frame->whole.empty()) connection_.AppendShared(publication.shared_payload());
+  if (frame->whole.empty()) {
+    connection_.AppendShared(publication.shared_payload());
+    // One large message congests the output of the fastest reader, too.
+    if (publication.message().payload.size() >= sessions_.settings().output_high_water) {
+      state().replay_backlog = true;
+    }
+  }
   sessions_.counters().sent[static_cast<std::size_t>(qos)].Add();
   if (sessions_.tracer().on()) [[unlikely]] {
     mqtt::MessageView message = publication.message();

@@ -148,7 +148,8 @@ class Outbound {
     std::uint32_t held_bytes = 0;
     std::uint32_t waiting_qos0 = 0;  // messages with live_qos0
     std::uint32_t waiting_qos0_bytes = 0;
-    bool replay_backlog = false;  // retained messages have been sent since the output last drained
+    // Retained messages, or one above the high water mark, were sent since the output last drained.
+    bool replay_backlog = false;
   };
 
   [[nodiscard]] State& state() {

@@ -78,12 +78,17 @@ void Sessions::TellTrace(TraceStep step, net::ConnectionHandle client,
   tracer_.Tell(step, at != nullptr ? at->client_id() : std::string_view(), message, details);
 }
 
-net::Handler* Sessions::MakeClient(net::Connection& connection,
-                                   const auth::ListenerPolicy& policy) {
+std::uint16_t Sessions::AddListener(ListenerOptions options) {
+  TERN_CHECK(listeners_.size() <= UINT16_MAX, "a listener's index has 16 bits");
+  listeners_.push_back(std::move(options));
+  return static_cast<std::uint16_t>(listeners_.size() - 1);
+}
+
+net::Handler* Sessions::MakeClient(net::Connection& connection, std::uint16_t listener) {
   const std::uint32_t slot = connection.handle().slot();
   if (slot >= clients_.size()) clients_.resize(slot + 1);
   TERN_CHECK(clients_[slot] == nullptr, "a slot has one connection at a time");
-  clients_[slot] = std::make_unique<Client>(*this, connection, policy);
+  clients_[slot] = std::make_unique<Client>(*this, connection, listener);
   return clients_[slot].get();
 }
 
@@ -208,9 +213,9 @@ std::span<const std::uint8_t> Sessions::EncodeForwarded(const mqtt::MessagePrope
   return {forwarded_.data(), size};
 }
 
-std::string Sessions::MakeClientId() {
+std::string Sessions::MakeClientId(std::string_view prefix) {
   constexpr std::string_view kLetters = "0123456789abcdefghijkmnpqrstuvwxyz";
-  std::string id = "auto-";
+  std::string id(prefix);
   for (int word = 0; word < 2; ++word) {
     std::uint64_t random = NextRandom(random_state_);
     for (int i = 0; i < 11; ++i, random /= kLetters.size()) {

@@ -32,7 +32,9 @@
 #include "broker/session/counters.h"
 #include "broker/session/fanout.h"
 #include "broker/session/limit_log.h"
+#include "broker/session/listener_options.h"
 #include "broker/session/outbox.h"
+#include "broker/session/packet_limit.h"
 #include "broker/session/publisher.h"
 #include "broker/session/rate_limit.h"
 #include "broker/session/route_feed.h"
@@ -85,6 +87,8 @@ class Sessions final : public net::HandlerFactory,
     const admission::DiskGauge* disk = nullptr;           // null: there is always room
     RouteFeed* routes = nullptr;                          // null: there is no other node
     hook::Hooks* hooks = nullptr;                         // null: none
+    const Gauge* cluster_format = nullptr;                // see PacketLimit
+    bool drop_denied_wills = false;                       // instead of refusing the connection
   };
 
   explicit Sessions(const Environment& environment);
@@ -98,9 +102,17 @@ class Sessions final : public net::HandlerFactory,
 
   // net::HandlerFactory
   net::Handler* MakeHandler(net::Connection& connection) override {
-    return MakeClient(connection, environment_.policy);
+    return MakeClient(connection, 0);
   }
-  net::Handler* MakeClient(net::Connection& connection, const auth::ListenerPolicy& policy);
+  net::Handler* MakeClient(net::Connection& connection, std::uint16_t listener);
+
+  // Before the reactor starts. Returns the listener's index; 0 has Environment::policy.
+  std::uint16_t AddListener(ListenerOptions options);
+  [[nodiscard]] const ListenerOptions& listener(std::uint16_t index) const noexcept {
+    return listeners_[index];
+  }
+  [[nodiscard]] const PacketLimit& packet_limit() const noexcept { return packet_limit_; }
+  [[nodiscard]] bool drops_denied_wills() const noexcept { return environment_.drop_denied_wills; }
 
   // StoreEvents: each goes to the client of the connection, if it is still there.
   void OnClaimed(net::ConnectionHandle connection, const ClaimAnswer& answer) override;
@@ -160,7 +172,7 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] std::span<const std::uint8_t> EncodeForwarded(
       const mqtt::MessageProperties& properties);
   // An identifier that no client of the cluster has [MQTT-3.1.3-6].
-  [[nodiscard]] std::string MakeClientId();
+  [[nodiscard]] std::string MakeClientId(std::string_view prefix);
   [[nodiscard]] static std::uint32_t HashClientId(std::string_view client_id) noexcept;
   void LogEnd(const End& end);
   [[nodiscard]] LimitLog& limit_log() noexcept { return limit_log_; }
@@ -233,6 +245,8 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] bool CheckSomeStillKnown();
 
   const Environment environment_;
+  const PacketLimit packet_limit_{environment_.settings, environment_.cluster_format};
+  std::vector<ListenerOptions> listeners_{ListenerOptions{environment_.policy}};
   PublishRates rates_;
   Counters counters_;
   mqtt::FrameBuilder frames_;

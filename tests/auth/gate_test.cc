@@ -191,6 +191,22 @@ TEST_F(GateTest, ThePublisherOfARetainedMessageIsAskedAboutAgain) {
   EXPECT_EQ(gate_->PublisherOf(*gate_->Enter(Somebody("u"))), "");
 }
 
+// Retained messages keep these bytes.
+TEST_F(GateTest, APublisherNamesTheAclFileOfItsListener) {
+  AccessSet access = WithAcl("user u\ntopic common\n");
+  access.listener_acls[MakeFileId("a")] = ParseAcl("pattern own/%u/%c\n").file;
+  Make(std::move(access));
+  auto identity = std::make_shared<Identity>(*Somebody("u"));
+  identity->files.acl = MakeFileId("a");
+  const std::string publisher(gate_->PublisherOf(*gate_->Enter(identity)));
+  EXPECT_EQ(publisher, std::string("u\0c\0", 4) + "af63dc4c8601ec8d");
+  EXPECT_TRUE(gate_->MayHavePublished(publisher, "own/u/c"));
+  EXPECT_FALSE(gate_->MayHavePublished(publisher, "common"));
+  for (const char* topic : {"own/u/c", "common"}) {
+    EXPECT_FALSE(gate_->MayHavePublished(publisher + "?", topic)) << "all files must agree";
+  }
+}
+
 TEST_F(GateTest, WhoIsNotAskedAboutLeavesNoName) {
   Make(WithAcl("topic a\n"));
   const std::string nobody(gate_->PublisherOf(*gate_->Enter(Somebody("admin", false))));
@@ -248,12 +264,20 @@ TEST_F(ChainTest, ANameIsNeverAnonymousWhereNamesAreKnown) {
   // CVE-2016-9877: a user name without a password, or with an empty or a wrong one.
   for (const auto& password : {std::optional<std::string>(), std::optional<std::string>(""),
                                std::optional<std::string>("wrong")}) {
-    for (const char* user : {"u", "stranger", ""}) {
+    for (const char* user : {"u", "stranger"}) {
       EXPECT_EQ(Ask(Shown(user, password), true, true).reason, Reason::kBadUserNameOrPassword)
           << user;
     }
   }
-  EXPECT_EQ(Ask(Shown({}, "password only"), true, true).reason, Reason::kBadUserNameOrPassword);
+}
+
+TEST_F(ChainTest, APasswordWithoutANameIsAnonymousOrRefused) {
+  for (const auto& user : {std::optional<std::string>(), std::optional<std::string>("")}) {
+    const Verdict verdict = Ask(Shown(user, "password"), true, true);
+    ASSERT_EQ(verdict.reason, Reason::kSuccess);
+    EXPECT_FALSE(verdict.identity->verified);
+    EXPECT_EQ(Ask(Shown(user, "password"), false, true).reason, Reason::kBadUserNameOrPassword);
+  }
 }
 
 TEST_F(ChainTest, ANameMeansNothingWhereNobodyKnowsNames) {

@@ -74,7 +74,15 @@ TEST(PasswordFile, EveryWayToBreakALineIsFound) {
   EXPECT_THAT(OnlyProblem("alice:$7$101$AAAA$"), HasSubstr("64 bytes"));
   EXPECT_THAT(OnlyProblem("alice:$7$101$AAAA$AAAA"), HasSubstr("64 bytes"));
   EXPECT_THAT(OnlyProblem("alice:$6$AAAA$" + hash + "x"), HasSubstr("64 bytes"));
-  EXPECT_THAT(OnlyProblem(good + "\n" + good), HasSubstr("duplicate user"));
+}
+
+TEST(PasswordFile, TheLastLineOfADuplicateUserAppliesWithAWarning) {
+  const auto parsed =
+      ParsePasswords(std::string(kPbkdf2) + "\nalice:$6$AAAA$" + std::string(86, 'A') + "==");
+  EXPECT_TRUE(parsed.problems.empty());
+  ASSERT_EQ(parsed.warnings.size(), 1U);
+  EXPECT_EQ(parsed.warnings.front().line, 2U);
+  EXPECT_EQ(parsed.file.users.at("alice").iterations, 0U);
 }
 
 TEST(PasswordFile, AnEmptyFileKnowsNobody) {

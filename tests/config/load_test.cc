@@ -126,6 +126,35 @@ TEST_F(ConfigLoad, RelativePathsOfAFileAreRelativeToItsFolder) {
   EXPECT_EQ(Load({.sets = {"node.data_dir=data"}}).settings.node.data_dir, "data");
 }
 
+TEST_F(ConfigLoad, TheDefaultPacketSizeKeepsOlderConfigurationsValid) {
+  const std::pair<const char*, std::uint32_t> cases[] = {{"storage.segment_bytes=16MiB", 7},
+                                                         {"mqtt.max_output_bytes=1MiB", 1},
+                                                         {"mqtt.max_output_bytes=8MiB", 4},
+                                                         {"mqtt.max_output_bytes=64GiB", 7},
+                                                         {"mqtt.max_queued_bytes=1KiB", 7},
+                                                         {"cluster.formats=7", 1},
+                                                         {"cluster.formats=8", 7}};
+  for (const auto& [set, mib] : cases) {
+    const Loaded loaded = Load({.sets = {set}});
+    EXPECT_THAT(loaded.problems, IsEmpty()) << set;
+    EXPECT_EQ(loaded.settings.mqtt.max_packet_size, mib << 20U) << set;
+  }
+  EXPECT_EQ(Load({}).settings.storage.segment_bytes, 32U << 20U);
+  EXPECT_EQ(Load({}).settings.mqtt.max_output_bytes, 16U << 20U);
+}
+
+TEST_F(ConfigLoad, OnlyAddressesOfOneFamilyClash) {
+  const auto clash = [](const std::string& first, const std::string& second) {
+    return !Load({.sets = {"auth.allow_anonymous=false", "listeners[0].bind=" + first + ":1883",
+                           second + ":1883"}})
+                .ok();
+  };
+  EXPECT_FALSE(clash("0.0.0.0", "listeners[1].bind=[::]"));
+  EXPECT_TRUE(clash("*", "listeners[1].bind=[::1]"));
+  EXPECT_TRUE(clash("127.0.0.1", "listeners[1].bind=*"));
+  EXPECT_TRUE(clash("0.0.0.0", "cluster.listen=[::]"));
+}
+
 TEST_F(ConfigLoad, LimitsAboveThePacketSizeFollowItUnlessGiven) {
   const Loaded loaded = Load({.sets = {"mqtt.max_packet_size=256MiB"}});
   EXPECT_THAT(loaded.problems, IsEmpty());

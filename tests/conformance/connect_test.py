@@ -354,9 +354,9 @@ class Connack(harness.Case):
     @mosquitto_deviates("has other defaults")
     def limits_are_announced_and_defaults_left_out(self, v):
         answer = self.connect(v).connack
-        self.assertEqual(answer.prop("receive_maximum"), 64)
+        self.assertEqual(answer.prop("receive_maximum"), 4096)
         self.assertEqual(answer.prop("topic_alias_maximum"), 32)
-        self.assertEqual(answer.prop("maximum_packet_size"), 1 << 20)
+        self.assertEqual(answer.prop("maximum_packet_size"), 7 << 20)
         for name in ("maximum_qos",):  # 2 is said by leaving it out
             self.assertIsNone(answer.prop(name))
         for name in ("retain_available", "wildcard_available", "subscription_ids_available", "shared_available"):

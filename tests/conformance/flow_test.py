@@ -83,14 +83,13 @@ class ReceiveMaximum(harness.Case):
     @shows(v3="", v5="")
     @mosquitto_deviates("has another receive maximum")
     def the_client_may_use_the_whole_window(self, v):
-        """64 QoS 2 messages without a PUBREL are fine; in 5.0 the 65th ends the connection with 0x93."""
+        """4096 QoS 2 messages without a PUBREL are fine; in 5.0 the next one ends the connection with 0x93."""
         client = self.connect(v)
-        for packet_id in range(1, 65):
-            client.send(wire.publish(v, self.topic(), "x", 2, packet_id=packet_id))
-        for packet_id in range(1, 65):
+        client.send(*(wire.publish(v, self.topic(), "x", 2, packet_id=packet_id) for packet_id in range(1, 4097)))
+        for packet_id in range(1, 4097):
             client.expect("PUBREC", packet_id=packet_id)
         if v == 5:
-            client.send(wire.publish(v, self.topic(), "x", 2, packet_id=65))
+            client.send(wire.publish(v, self.topic(), "x", 2, packet_id=4097))
             client.expect_error(0x93)
         else:
             client.ping()
@@ -194,11 +193,11 @@ class PacketSize(harness.Case):
 
     @shows(v3="", v5="")
     def packets_above_the_servers_limit_end_the_connection(self, v):
-        """The limit is 1 MiB for the whole packet; exactly that much passes."""
+        """The limit is 7 MiB for the whole packet; exactly that much passes."""
         if self.file.is_mosquitto:
             self.skipTest("has no limit by default")
         client = self.connect(v)
-        fits = self.sized(v, self.topic(), 1 << 20, 1)
+        fits = self.sized(v, self.topic(), 7 << 20, 1)
         client.publish(self.topic(), fits, 1)
         client.send(wire.publish(v, self.topic(), fits + b"x", 1, packet_id=9)[:1000])
         client.expect_error(0x95)

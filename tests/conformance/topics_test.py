@@ -75,8 +75,8 @@ class Filters(harness.Case):
 
     @shows(v3="4.7.2-1", v5="4.7.2-1")
     def leading_wildcards_do_not_match_dollar_topics(self, v):
-        """Only a filter that spells the first level may match. Our broker refuses $-topics of clients altogether,
-        which the standard advises; where one takes them, they must reach the filter that names them."""
+        """Only a filter that spells the first level may match. Where a broker takes $-topics of clients,
+        they must reach the filter that names them."""
         first = f"$t{self.unique}"
         blind, seeing, publisher = self.connect(v), self.connect(v), self.connect(v)
         blind.subscribe("#", "+/x", "+/#", self.topic("end"))

@@ -31,7 +31,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto names = ReadNames(certificate.get());
   if (names == nullptr) return 0;
   for (const auto from : {UserNameFrom::kCommonName, UserNameFrom::kDnsName, UserNameFrom::kEmail,
-                          UserNameFrom::kUri}) {
+                          UserNameFrom::kUri, UserNameFrom::kSubject}) {
     if (const auto user_name = UserNameOf(*names, from)) ExpectPlain(*user_name);
   }
   Expect(names->fingerprint.size() == 64, "a fingerprint has 64 digits");

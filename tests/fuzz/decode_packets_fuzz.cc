@@ -165,6 +165,16 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Stream chunked = InChunks(bytes, manner);
   Expect(stream.packets == chunked.packets && (stream.end == chunked.end || bytes.empty()),
          "framing does not depend on the chunks", [&] { return Hex(bytes); });
+  // The lenient framing of clients takes whatever the strict one does.
+  Frame strict;
+  Frame lenient;
+  const FrameStatus status = manner.first_is_connect
+                                 ? NextClientConnectFrame(bytes, 1 << 20, &lenient)
+                                 : NextClientFrame(bytes, manner.version, 1 << 20, &lenient);
+  if (Next(bytes, manner, true, &strict) == FrameStatus::kComplete) {
+    Expect(status == FrameStatus::kComplete && lenient.size == strict.size,
+           "lenient framing cuts a valid packet alike", [&] { return Hex(bytes); });
+  }
   for (const auto& packet : stream.packets) CheckPacket(packet, manner);
   return 0;
 }

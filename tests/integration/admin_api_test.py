@@ -200,6 +200,8 @@ class Subscriptions(ApiTest):
 
 @ternmq_only
 class Messages(ApiTest):
+    settings = {"mqtt.max_packet_size": "1MiB"}
+
     def test_publishing_reaches_subscribers_as_from_a_client(self):
         topic = unique("t")
         client = self.connect()

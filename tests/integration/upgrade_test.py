@@ -92,7 +92,7 @@ class UpgradeTest(unittest.TestCase):
                     first.publish("upgrade/x", "once", 2, packet_id=7)
                     first.expect(PUBREC, packet_id=7)
                 with RawClient(follower.port, **session) as second:
-                    second.publish("$forbidden", "once", 2, packet_id=7, dup=True)
+                    second.publish("$SYS/forbidden", "once", 2, packet_id=7, dup=True)
                     self.assertEqual(second.expect(PUBREC, packet_id=7).reason & ~0x10, reason)
 
 

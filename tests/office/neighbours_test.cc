@@ -406,6 +406,17 @@ TEST_F(NeighboursTest, TheCatchAllCoversTheStateTopicsOfBridges_G1) {
   EXPECT_TRUE(b_.Match("$SYS/broker/connection/edge/state").empty());
 }
 
+TEST_F(NeighboursTest, TheCatchAllCoversEveryDollarTopic_G1) {
+  const auto topics = {"$", "$/", "$aws", "$aws/things/1/shadow", "$events/client/connected"};
+  Meet();
+  for (const char* topic : topics) {
+    EXPECT_TRUE(b_.Match(topic).contains(StoreLeader::CatchAll())) << topic;
+  }
+  a_.neighbours->OfficeBegins(0, 5);
+  Steps();
+  for (const char* topic : topics) EXPECT_TRUE(b_.Match(topic).empty()) << topic;
+}
+
 TEST_F(NeighboursTest, ANodeIsHeardWhenItsLastSliceIsThere_G3) {
   a_.AddMany(Destination::Reactor(0));
   a_.neighbours->Add(NodeNumber(1), b_.name, 1, true);

@@ -130,7 +130,7 @@ TEST(BridgeClient, MayWriteNoStateTopicButItsOwn) {
          {"$SYS/broker/connection/edgy/state", "$SYS/broker/connection/edge2/state",
           "$SYS/broker/connection//state", "$SYS/broker/connection/state",
           "$SYS/broker/connection/edge/state/x", "$SYS/broker/connection/edge/stats",
-          "$sys/broker/connection/edge/state"}) {
+          "$SYS/Broker/connection/edge/state"}) {
       client.Publish(topic, "1", QoS::k1);
       EXPECT_EQ(client.TakeAck().value().reason, Reason::kNotAuthorized) << topic;
     }

@@ -235,7 +235,7 @@ TEST_F(ConnectionEnd, AStoreThatDoesNotAnswerDelaysItForALimitedTime_G9) {
   rig_.Pass(seconds(2));
   EXPECT_EQ(FindScript(), nullptr);
   // What was parsed is routed, and the rest is counted.
-  const std::size_t routed = config::Mqtt().receive_maximum;
+  const std::size_t routed = config::Mqtt().publish_window;
   EXPECT_EQ(Watched().size(), routed);
   EXPECT_EQ(rig_.Dropped(DropReason::kUnprocessed), burst.payloads().size() - routed);
 }

@@ -282,7 +282,7 @@ class Backup(OwnBrokerTest):
                 self.ctl(node, "restore", "--replace", self.file)
                 self.assertIn("with 2 queued messages, 1 retained", self.ctl(node, "backup", self.file))
             self.assertEqual(self.received(nodes[0], "s", 2), ["s/0", "s/1"])
-        small = self.start()
+        small = self.start({"mqtt.max_packet_size": "1MiB"})
         problems = self.ctl(small, "restore", self.file, code=1)
         self.assertEqual(problems.count("skipped a message that is too large for the node"), 3, problems)
         self.assertEqual(self.received(small, "s", 0), [])

@@ -18,7 +18,8 @@ Answer CheckConfiguration(const std::string& file, const std::vector<std::string
   // The files that it names are looked at only where their names can be trusted.
   if (loaded.ok()) {
     node::CheckTlsFiles(loaded);
-    const auth::LoadedAccess access = auth::LoadAccess(loaded.settings.auth);
+    const auth::LoadedAccess access =
+        auth::LoadAccess(loaded.settings.auth, loaded.settings.listeners);
     loaded.problems.insert(loaded.problems.end(), access.problems.begin(), access.problems.end());
     loaded.warnings.insert(loaded.warnings.end(), access.warnings.begin(), access.warnings.end());
   }

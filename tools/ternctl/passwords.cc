@@ -197,7 +197,11 @@ Answer SetPassword(const PasswordChange& change, std::string_view password) {
     if (!IsOf(old, change.user)) continue;
     const std::size_t comment = FindComment(old, old.find(':'));
     if (comment != std::string::npos) line.append(" ").append(old, comment);
-    old = std::move(line);
+    old = line;
+    // Of several lines for one user, the broker takes the last.
+    std::erase_if(file.lines, [&](const std::string& other) {
+      return other != line && IsOf(other, change.user);
+    });
     return Finish(change, file.lines, "has a new password");
   }
   file.lines.push_back(std::move(line));

@@ -11,7 +11,9 @@
 #include "broker/admin/calls/queue_reader.h"
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/calls/stored_message.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "broker/replica/leader/placement.h"
+#include "broker/routing/dollar_filter.h"
 #include "storage/base/fields.h"
 
 namespace tern::admin {
@@ -20,10 +22,14 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 using Kind = Outcome::Kind;
 
-// Retained messages that are looked at in one turn, and fewer where each may be large: all of them
-// are in memory at once.
+// Retained messages that are looked at in one turn. Fewer where each may be large and the store
+// leader may be of a version that does not bound a page's bytes.
 constexpr std::uint32_t kExportSliceMessages = 16;
 constexpr std::uint64_t kExportSliceBytes = std::uint64_t{16} << 20;
+
+// "#" does not match topics that start with '$', so a second scan follows it. Its cursors start
+// with this character, which no topic has.
+constexpr char kSecondScan = '#';
 
 void ShowSession(const replica::SessionRecord& record, v1::StoredSession& session) {
   session.set_client_id(record.client_id);
@@ -132,7 +138,7 @@ MessageSlice ReadMessages(const StoreClient::RetainedPage& page) {
   MessageSlice slice;
   for (const session::MessageRef& message : page.messages) {
     // The broker's own values are made anew.
-    if (message->view().topic.starts_with('$')) continue;
+    if (mqtt::IsReservedTopic(message->view().topic)) continue;
     ShowStored(message->view(), slice.messages.emplace_back());
   }
   slice.next = page.next;
@@ -145,16 +151,22 @@ Outcome ExportRetained(NodeCalls& node, const v1::ExportRetainedRequest& request
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   std::optional<std::string> from(AsText(*place));
+  const session::PacketLimit& limit = node.packet_limit();
   const auto count = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(
-      kExportSliceBytes / node.settings().max_packet_size, 1, kExportSliceMessages));
+      limit.upgrading() ? kExportSliceBytes / limit.bytes() : kExportSliceMessages, 1,
+      kExportSliceMessages));
   for (std::size_t bytes = 0; from && bytes < kExportBytes;) {
-    auto slice = ScanRetained(node, "#", *from, count, ReadMessages);
+    const bool second = from->starts_with(kSecondScan);
+    auto slice = ScanRetained(node, std::string(second ? routing::kAllDollarTopics : "#"),
+                              from->substr(second ? 1 : 0), count, ReadMessages);
     if (!slice) return TooSlow();
     for (v1::StoredMessage& message : slice->messages) {
       bytes += message.ByteSizeLong();
       answer.add_messages()->Swap(&message);
     }
     from = std::move(slice->next);
+    if (second && from) from->insert(0, 1, kSecondScan);
+    if (!second && !from) from.emplace(1, kSecondScan);
   }
   if (from) answer.set_next(CursorText(AsBytes(*from)));
   return {};

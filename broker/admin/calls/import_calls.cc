@@ -52,14 +52,14 @@ Outcome LedElsewhere() {
   return {Kind::kUnavailable, "the store leader changed; import these sessions again"};
 }
 
-Outcome ReadQueued(const v1::StoredMessage& message, const config::Mqtt& settings,
+Outcome ReadQueued(const v1::StoredMessage& message, std::uint32_t max_packet_size,
                    StoreClient::Import::Queued& queued) {
   queued.packet_id = static_cast<std::uint16_t>(message.packet_id());
   if (message.packet_id() > UINT16_MAX) return Problem("packet_id: expected 0 to 65535");
   if (message.received()) return {};
   if (const std::string problem = ProblemOf(message); !problem.empty()) return Problem(problem);
   const mqtt::MessageView view = ViewOf(message);
-  if (!FitsIntoPacket(view, settings)) return TooLarge();
+  if (!FitsIntoPacket(view, max_packet_size)) return TooLarge();
   const bool large = view.payload.size() > mqtt::kInlinePayloadMax;
   queued.message =
       session::MessageRef(view, large ? SharedBytes::Copy(view.payload) : SharedBytes());
@@ -70,7 +70,7 @@ Outcome ReadQueued(const v1::StoredMessage& message, const config::Mqtt& setting
   return {};
 }
 
-Outcome ReadImport(const v1::SessionImport& request, const config::Mqtt& settings,
+Outcome ReadImport(const v1::SessionImport& request, std::uint32_t max_packet_size,
                    StoreClient::Import& import) {
   const v1::StoredSession& session = request.session();
   if (session.client_id().empty() || session.client_id().size() > mqtt::kMaxStringSize) {
@@ -83,7 +83,7 @@ Outcome ReadImport(const v1::SessionImport& request, const config::Mqtt& setting
   import.claim.clean_start = !request.goes_on();
   if (Outcome read = ReadBridgeClaim(session, import.claim); !read.done()) return read;
   for (const v1::StoredMessage& message : request.queued()) {
-    const Outcome read = ReadQueued(message, settings, import.queued.emplace_back());
+    const Outcome read = ReadQueued(message, max_packet_size, import.queued.emplace_back());
     if (!read.done()) return read;
   }
   if (request.goes_on()) return {};
@@ -160,7 +160,7 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
   for (const v1::SessionImport& each : request.sessions()) {
     clients.push_back(each.session().client_id());
     if (!each.goes_on() && !each.session().has_bridge()) begun.push_back(clients.back());
-    const Outcome read = ReadImport(each, node.settings(), imports[clients.size() - 1]);
+    const Outcome read = ReadImport(each, node.packet_limit().bytes(), imports[clients.size() - 1]);
     if (!read.done()) {
       return {read.kind(), "session of " + clients.back() + ": " + read.sentence()};
     }
@@ -197,7 +197,7 @@ Outcome ImportRetained(NodeCalls& node, const v1::ImportRetainedRequest& request
   for (const v1::StoredMessage& message : request.messages()) {
     if (const std::string problem = ProblemOf(message); !problem.empty()) return Problem(problem);
     if (message.payload().empty()) return Problem("payload: a retained message must not be empty");
-    if (!FitsIntoPacket(ViewOf(message), node.settings())) return TooLarge();
+    if (!FitsIntoPacket(ViewOf(message), node.packet_limit().bytes())) return TooLarge();
   }
   std::vector<mqtt::MessageView> some;
   for (const v1::StoredMessage& message : request.messages()) {

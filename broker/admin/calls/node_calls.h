@@ -52,6 +52,9 @@ class NodeCalls {
   [[nodiscard]] StoreClient& client() { return client_; }
   [[nodiscard]] Traces& traces() { return traces_; }
   [[nodiscard]] const config::Mqtt& settings() const { return settings_; }
+  [[nodiscard]] const session::PacketLimit& packet_limit() const {
+    return reactors_.front()->packet_limit();
+  }
   [[nodiscard]] bool disk_full() const { return disk_.full(); }
   // On the store's loop: the newest format that all nodes support.
   [[nodiscard]] directory::FormatVersion GetCommonFormat();

@@ -4,6 +4,7 @@
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/stored_message.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
 #include "storage/base/fields.h"
@@ -23,8 +24,9 @@ const char* StringRule(const std::string& text) {
 // The sentence for the first field that no PUBLISH could have.
 std::string Problem(const v1::PublishRequest& request, const config::Mqtt& settings) {
   if (const char* rule = mqtt::TopicNameRule(request.topic())) return std::string("topic: ") + rule;
-  if (request.topic().starts_with('$'))
-    return "topic: topics that begin with $ are reserved for the broker";
+  if (mqtt::IsReservedTopic(request.topic())) {
+    return "topic: " + std::string(mqtt::kReservedTopicNames) + " are reserved for the broker";
+  }
   if (mqtt::LevelCount(request.topic()) > settings.max_topic_levels) {
     return "topic: more levels than mqtt.max_topic_levels";
   }
@@ -84,8 +86,11 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
   if (request.has_message_expiry_s()) view.expiry_s = request.message_expiry_s();
   view.qos = static_cast<mqtt::QoS>(request.qos());
   view.retain = request.retain();
-  if (!FitsIntoPacket(view, node.settings())) {
+  if (!FitsIntoPacket(view, node.packet_limit().bytes())) {
     return {Kind::kTooLarge, "the message is larger than mqtt.max_packet_size"};
+  }
+  if (node.settings().ExceedsPayloadLimit(payload.size())) {
+    return {Kind::kTooLarge, "the payload is larger than mqtt.max_payload_size"};
   }
   if (request.qos() != 0 && node.disk_full()) {
     return {Kind::kUnavailable, "cannot store the message: the disk is full"};

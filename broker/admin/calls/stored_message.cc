@@ -33,9 +33,9 @@ std::string ProblemOf(const ternmq::admin::v1::StoredMessage& message) {
   return {};
 }
 
-bool FitsIntoPacket(const mqtt::MessageView& message, const config::Mqtt& settings) {
+bool FitsIntoPacket(const mqtt::MessageView& message, std::uint32_t max_packet_size) {
   return kFrameBytes + message.topic.size() + message.payload.size() + message.properties.size() <=
-         settings.max_packet_size;
+         max_packet_size;
 }
 
 mqtt::MessageView ViewOf(const ternmq::admin::v1::StoredMessage& message) {

@@ -1,9 +1,9 @@
 // Messages as a backup has them, and back.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
-#include "broker/config/settings.h"
 #include "broker/mqtt/message.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -19,7 +19,7 @@ void ShowStored(const mqtt::MessageView& message, ternmq::admin::v1::StoredMessa
 // The sentence for the first field that no message could have.
 [[nodiscard]] std::string ProblemOf(const ternmq::admin::v1::StoredMessage& message);
 // A client could publish it here: it is no larger than mqtt.max_packet_size.
-[[nodiscard]] bool FitsIntoPacket(const mqtt::MessageView& message, const config::Mqtt& settings);
+[[nodiscard]] bool FitsIntoPacket(const mqtt::MessageView& message, std::uint32_t max_packet_size);
 // Views into `message`, which has no problem.
 [[nodiscard]] mqtt::MessageView ViewOf(const ternmq::admin::v1::StoredMessage& message);
 

@@ -43,6 +43,19 @@ bool ReadCommonName(const X509* certificate, std::string& common_name) {
   return true;
 }
 
+// The text that Mosquitto uses: last component first, special and non-ASCII bytes escaped.
+std::string FormatSubject(const X509* certificate) {
+  const BioPtr out(BIO_new(BIO_s_mem()));
+  if (out == nullptr ||
+      X509_NAME_print_ex(out.get(), X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253) <= 0) {
+    ERR_clear_error();
+    return {};
+  }
+  std::string text(BIO_ctrl_pending(out.get()), '\0');
+  const int size = static_cast<int>(text.size());
+  return BIO_read(out.get(), text.data(), size) == size && IsPlain(text) ? text : std::string();
+}
+
 std::vector<std::string>* ListOf(net::ClientCertificate& names, int type) {
   switch (type) {
     case GEN_DNS:
@@ -95,6 +108,7 @@ std::unique_ptr<net::ClientCertificate> ReadNames(const X509* certificate) {
   auto names = std::make_unique<net::ClientCertificate>();
   if (!ReadCommonName(certificate, names->common_name)) return nullptr;
   if (!ReadAlternativeNames(certificate, *names)) return nullptr;
+  names->subject = FormatSubject(certificate);
   names->fingerprint = FingerprintOf(certificate);
   return names;
 }
@@ -114,7 +128,8 @@ std::optional<std::string> UserNameOf(const net::ClientCertificate& certificate,
     case UserNameFrom::kUri:
       return OnlyOne(certificate.uris);
     case UserNameFrom::kSubject:
-      return std::nullopt;
+      if (certificate.subject.empty()) return std::nullopt;
+      return certificate.subject;
   }
   return std::nullopt;
 }

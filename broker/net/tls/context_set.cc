@@ -108,6 +108,9 @@ class ContextSet::Loader {
     }
     WarnOfReaders("psk_file", options_.psk_file);
     if (set_.psk_keys_.size() == 0) Warn("psk_file", options_.psk_file + " contains no key");
+    for (const std::string& warning : set_.psk_keys_.warnings()) {
+      Warn("psk_file", options_.psk_file + ": " + warning);
+    }
     if (set_.psk_keys_.has_short_key()) {
       Warn("psk_file", options_.psk_file + " has keys shorter than 16 bytes, which can be guessed");
     }

@@ -25,7 +25,7 @@ PskKeys::~PskKeys() {
 bool PskKeys::Parse(std::string_view text, std::string& problem) {
   bool valid = true;
   ForEachLine(text, [&](std::size_t number, std::string_view line) {
-    const char* why = valid ? AddLine(line) : nullptr;
+    const char* why = valid ? AddLine(number, line) : nullptr;
     if (why == nullptr) return;
     problem = "line " + std::to_string(number) + ": " + why;
     valid = false;
@@ -34,7 +34,12 @@ bool PskKeys::Parse(std::string_view text, std::string& problem) {
 }
 
 // Null, or why the line is wrong. The line itself is a secret and never shown.
-const char* PskKeys::AddLine(std::string_view line) {
+const char* PskKeys::AddLine(std::size_t number, std::string_view line) {
+  const auto warn = [&](const char* sentence) {
+    constexpr std::size_t kWarningsMax = 20;
+    if (warnings_.size() == kWarningsMax) return;
+    warnings_.push_back("line " + std::to_string(number) + ": " + sentence);
+  };
   const std::size_t colon = line.find(':');
   if (colon == std::string_view::npos || colon == 0) return "expected identity:hexadecimal-key";
   const std::string_view identity = Trim(line.substr(0, colon));
@@ -43,19 +48,22 @@ const char* PskKeys::AddLine(std::string_view line) {
   const bool plain = std::ranges::none_of(
       identity, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
   if (!plain) return "the identity has a control character";
-  if (hex.empty() || hex.size() % 2 != 0 || hex.size() > 2 * kKeyBytesMax) {
+  if (hex.empty() || hex.size() > 2 * kKeyBytesMax) {
     return "the key must be 1 to 64 bytes in hexadecimal";
   }
   std::vector<std::uint8_t> key;
-  for (std::size_t i = 0; i < hex.size(); i += 2) {
-    const int high = Digit(hex[i]);
-    const int low = Digit(hex[i + 1]);
+  if (hex.size() % 2 != 0)
+    warn("the key has an odd number of digits, and is read with a leading 0");
+  for (std::size_t i = 1 - hex.size() % 2; i < hex.size(); i += 2) {
+    const int high = i == 0 ? 0 : Digit(hex[i - 1]);
+    const int low = Digit(hex[i]);
     if (high < 0 || low < 0) return "the key contains a non-hexadecimal character";
     key.push_back(static_cast<std::uint8_t>(high * 16 + low));
   }
   if (key.size() < kKeyBytesGood) has_short_key_ = true;
   const bool fresh = keys_.try_emplace(std::string(identity), std::move(key)).second;
-  return fresh ? nullptr : "duplicate identity";
+  if (!fresh) warn("duplicate identity; the first line applies, delete the others");
+  return nullptr;
 }
 
 std::span<const std::uint8_t> PskKeys::Find(std::string_view identity) const {

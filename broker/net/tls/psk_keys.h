@@ -35,11 +35,14 @@ class PskKeys {
   }
   [[nodiscard]] std::size_t size() const noexcept { return keys_.size(); }
   [[nodiscard]] bool has_short_key() const noexcept { return has_short_key_; }
+  // Lines that are accepted, as by Mosquitto, but are probably mistakes.
+  [[nodiscard]] const std::vector<std::string>& warnings() const noexcept { return warnings_; }
 
  private:
-  [[nodiscard]] const char* AddLine(std::string_view line);
+  [[nodiscard]] const char* AddLine(std::size_t number, std::string_view line);
 
   std::unordered_map<std::string, std::vector<std::uint8_t>> keys_;
+  std::vector<std::string> warnings_;
   bool has_short_key_ = false;
 };
 

@@ -13,7 +13,6 @@ using What = AcknowledgeEntry::What;
 
 // Retained messages that a new subscription puts into the queue at once.
 constexpr std::uint32_t kReplayPage = 64;
-constexpr std::size_t kReplayPageBytes = std::size_t{256} << 10;
 // By which the ways from a publisher to two sections of the store may differ.
 constexpr std::int64_t kSkewMs = 5000;
 
@@ -277,7 +276,8 @@ void Feeder::AskForPage(LedSession& session, const SessionRecord& record) {
   const KeptReplay& kept = record.replays.front();
   session.feed.page_asked = true;
   if (worker_.section != 0) return AskElsewhere(session, kept, kReplayPage);
-  ProposePage(session, kept, ScanPage(kept));
+  ProposePage(session, kept,
+              worker_.retained.ScanBounded(kept.filter, kept.cursor, kReplayPage, worker_.now_ms));
 }
 
 void Feeder::ProposePage(LedSession& session, const KeptReplay& kept,
@@ -319,7 +319,7 @@ void Feeder::TakePage(std::uint32_t scan, std::span<const session::MessageRef> m
   }
   std::size_t bytes = 0;
   for (const session::MessageRef& message : messages) bytes += message->cost();
-  if (bytes > kReplayPageBytes && messages.size() > 1) {
+  if (bytes > RetainedView::kPageBytes && messages.size() > 1) {
     return AskElsewhere(session, replays.front(), static_cast<std::uint32_t>(messages.size() / 2));
   }
   RetainedView::Page page;
@@ -328,17 +328,6 @@ void Feeder::TakePage(std::uint32_t scan, std::span<const session::MessageRef> m
     if (!session.feed.live->Has(message->view().topic)) page.messages.push_back(message);
   }
   ProposePage(session, replays.front(), page);
-}
-
-// As many as are not too large for one entry, one in any case.
-RetainedView::Page Feeder::ScanPage(const KeptReplay& kept) const {
-  for (std::uint32_t count = kReplayPage;; count /= 2) {
-    RetainedView::Page page =
-        worker_.retained.Scan(kept.filter, kept.cursor, count, worker_.now_ms);
-    std::size_t bytes = 0;
-    for (const session::MessageRef& message : page.messages) bytes += message->cost();
-    if (bytes <= kReplayPageBytes || count == 1) return page;
-  }
 }
 
 void Feeder::Count(LedSession& session, std::uint64_t owed) {

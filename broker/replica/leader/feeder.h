@@ -87,7 +87,6 @@ class Feeder {
   void AskForPage(LedSession& session, const SessionRecord& record);
   void AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count);
   void ProposePage(LedSession& session, const KeptReplay& kept, const RetainedView::Page& page);
-  [[nodiscard]] RetainedView::Page ScanPage(const KeptReplay& kept) const;
   [[nodiscard]] static bool AllSent(const LedSession& session, const SessionRecord& record);
   void CountFinished(LedSession& session);
   [[nodiscard]] static bool HasRoom(const LedSession& session);

@@ -6,6 +6,16 @@
 
 namespace tern::replica {
 
+RetainedView::Page RetainedView::ScanBounded(std::string_view filter, std::string_view cursor,
+                                             std::uint32_t count, std::int64_t now_ms) const {
+  for (;; count /= 2) {
+    Page page = Scan(filter, cursor, count, now_ms);
+    std::size_t bytes = 0;
+    for (const session::MessageRef& message : page.messages) bytes += message->cost();
+    if (bytes <= kPageBytes || count <= 1) return page;
+  }
+}
+
 mqtt::Reason RetainedView::Show(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                                 std::int64_t now_ms) {
   const bool ends = message.payload.empty();

@@ -38,6 +38,10 @@ class RetainedView {
                           std::int64_t now_ms) const {
     return store_.Scan(filter, cursor, count, now_ms);
   }
+  // The same, but of at most kPageBytes, or one message.
+  static constexpr std::size_t kPageBytes = std::size_t{256} << 10;
+  [[nodiscard]] Page ScanBounded(std::string_view filter, std::string_view cursor,
+                                 std::uint32_t count, std::int64_t now_ms) const;
 
   // A value (or, without payload, its end) that is seen from now on and has to be logged.
   // kQuotaExceeded: there is no room, nothing changed.

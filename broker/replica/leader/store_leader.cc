@@ -512,7 +512,9 @@ void StoreLeader::ScanRetained(net::ConnectionHandle connection, std::uint32_t s
                        cursor = std::string(cursor), count, office = parts_.office] {
     // The values have left with the office, and the next one is asked again (G7).
     if (office != parts_.office) return;
-    const RetainedView::Page page = parts_.retained.Scan(filter, cursor, count, parts_.now_ms);
+    // The page may go to another node, in one frame.
+    const RetainedView::Page page =
+        parts_.retained.ScanBounded(filter, cursor, count, parts_.now_ms);
     parts_.events.OnRetainedPage(connection, scan, page.messages, page.next);
   };
   if (observer_.confirm) {

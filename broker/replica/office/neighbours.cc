@@ -7,6 +7,7 @@
 #include "broker/replica/office/backlog.h"
 #include "broker/replica/office/wire_fields.h"
 #include "broker/replica/shard/message_fields.h"
+#include "broker/routing/dollar_filter.h"
 #include "storage/base/log.h"
 
 namespace tern::replica {
@@ -271,8 +272,7 @@ void Neighbours::SetCatchAll(std::uint32_t section) {
   Store& store = stores_[section];
   const bool on = !store.in_office && !store.told_all;
   if (std::exchange(store.catch_all, on) == on) return;
-  // "#" does not match the state topics of bridges.
-  for (const std::string_view filter : {"#", "$SYS/#"}) {
+  for (const std::string_view filter : {std::string_view("#"), routing::kAllDollarTopics}) {
     environment_.index.Apply(on ? routing::Change::Add(filter, StoreLeader::CatchAll(section))
                                 : routing::Change::Remove(filter, StoreLeader::CatchAll(section)));
   }

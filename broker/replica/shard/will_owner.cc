@@ -5,6 +5,7 @@
 
 #include "broker/auth/access_rule.h"
 #include "storage/base/fields.h"
+#include "storage/base/text_file.h"
 
 namespace tern::replica {
 
@@ -26,6 +27,23 @@ std::string_view KnownProvider(std::string_view name) {
   return "";
 }
 
+// The numbers of a listener's own files follow the provider's name, where older versions can read
+// past them.
+std::string FormatProvider(const auth::Identity& identity) {
+  std::string text(identity.provider);
+  if (identity.files == auth::ListenerFiles()) return text;
+  auth::AppendFileId(identity.files.passwords, text.append(1, ' '));
+  auth::AppendFileId(identity.files.acl, text.append(1, ' '));
+  return text;
+}
+
+void ParseProvider(std::string_view text, auth::Identity& identity) {
+  identity.provider = KnownProvider(TakeWord(text));
+  if (text.empty()) return;
+  identity.files.passwords = auth::ParseFileId(TakeWord(text));
+  identity.files.acl = auth::ParseFileId(text);
+}
+
 }  // namespace
 
 std::vector<std::uint8_t> EncodeOwner(const auth::Identity& identity) {
@@ -34,7 +52,7 @@ std::vector<std::uint8_t> EncodeOwner(const auth::Identity& identity) {
   out.Put(static_cast<std::uint8_t>((identity.verified ? kVerified : 0U) |
                                     (identity.rules != nullptr ? kRules : 0U)));
   out.PutText(identity.user_name);
-  out.PutText(identity.provider);
+  out.PutText(FormatProvider(identity));
   out.Put(identity.credential_mark);
   if (identity.rules == nullptr) return out.Take();
   out.Put(static_cast<std::uint32_t>(identity.rules->rules().size()));
@@ -61,7 +79,7 @@ Status DecodeOwner(std::span<const std::uint8_t> bytes, std::string_view client_
   read->client_id = client_id;
   read->verified = (flags & kVerified) != 0;
   read->user_name = in.GetText();
-  read->provider = KnownProvider(in.GetText());
+  ParseProvider(in.GetText(), *read);
   read->credential_mark = in.Get<std::uint64_t>();
   if ((flags & kRules) != 0) {
     auto rules = std::make_shared<auth::RuleList>();

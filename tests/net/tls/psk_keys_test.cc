@@ -27,11 +27,9 @@ TEST(PskKeys, NamesTheLineThatIsWrongAndNeverTheKey) {
   const std::pair<const char*, const char*> cases[] = {
       {"one", "line 1: expected identity:hexadecimal-key"},
       {"\n:00", "line 2: expected identity:hexadecimal-key"},
-      {"one:00\none:11", "line 2: duplicate identity"},
-      {"one:0", "line 1: the key must be 1 to 64 bytes in hexadecimal"},
       {"one:", "line 1: the key must be 1 to 64 bytes in hexadecimal"},
       {"one:0g", "line 1: the key contains a non-hexadecimal character"},
-      {"one:00:11", "line 1: the key must be 1 to 64 bytes in hexadecimal"},
+      {"one:00:11", "line 1: the key contains a non-hexadecimal character"},
       {"o\x01ne:00", "line 1: the identity has a control character"}};
   for (const auto& [text, expected] : cases) {
     PskKeys keys;
@@ -39,6 +37,16 @@ TEST(PskKeys, NamesTheLineThatIsWrongAndNeverTheKey) {
     EXPECT_FALSE(keys.Parse(text, problem)) << text;
     EXPECT_EQ(problem, expected);
   }
+}
+
+TEST(PskKeys, WarnsOfDuplicatesAndOddDigits) {
+  PskKeys keys;
+  std::string problem;
+  ASSERT_TRUE(keys.Parse("one:abc\none:11", problem)) << problem;
+  ASSERT_EQ(keys.Find("one").size(), 2U);
+  EXPECT_EQ(keys.Find("one")[0], 0x0a);
+  EXPECT_EQ(keys.Find("one")[1], 0xbc);
+  EXPECT_EQ(keys.warnings().size(), 2U);
 }
 
 TEST(PskKeys, BoundsIdentityAndKey) {
