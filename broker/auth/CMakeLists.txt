@@ -7,6 +7,8 @@ tern_library(tern_auth
   SOURCES
     access_rule.cc
     access_set.cc
+    account_provider.cc
+    accounts.cc
     acl_file.cc
     authority.cc
     base64.cc
@@ -20,6 +22,7 @@ tern_library(tern_auth
     jwt_keys.cc
     jwt_provider.cc
     password_file.cc
+    password_text.cc
     scram.cc
     worker_pool.cc
   DEPS tern_base tern_config tern_mqtt tern_net

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/auth/accounts.h"
 #include "broker/auth/jwt_key_file.h"
 #include "broker/auth/state_topic.h"
 #include "broker/mqtt/reserved_topics.h"
@@ -157,8 +158,18 @@ LoadedAccess LoadAccess(const config::Auth& settings, std::span<const config::Li
   return Loader(settings).Run(listeners);
 }
 
-bool Allowed(const AccessSet& set, const Identity& identity, Action action,
-             std::string_view topic) {
+Opinion AskStoredRules(const AccessSet& set, const Accounts* accounts, FileId acl, Action action,
+                       std::string_view topic, const Names& names) {
+  const User* const user = FindRestrictedUser(accounts, names.user_name);
+  if (user == nullptr) return set.AskAclFile(acl, action, topic, names);
+  const Opinion own = AskUserRules(*accounts, *user, action, topic, names);
+  if (own == Opinion::kDenied || (own == Opinion::kAllowed && acl == kCommonFile)) return own;
+  const Opinion of_file = set.AskAclFile(acl, action, topic, names);
+  return of_file == Opinion::kAllowed ? of_file : Opinion::kDenied;
+}
+
+bool Allowed(const AccessSet& set, const Identity& identity, Action action, std::string_view topic,
+             const Accounts* accounts) {
   if (action == Action::kPublish && mqtt::IsReservedTopic(topic) &&
       !IsOwnStateTopic(topic, identity.client_id)) {
     return false;
@@ -168,8 +179,8 @@ bool Allowed(const AccessSet& set, const Identity& identity, Action action,
     const Opinion opinion = identity.rules->Ask(action, topic, names);
     if (opinion != Opinion::kSilent) return opinion == Opinion::kAllowed;
   }
-  const Opinion of_file = set.AskAclFile(identity.files.acl, action, topic, names);
-  if (of_file != Opinion::kSilent) return of_file == Opinion::kAllowed;
+  const Opinion stored = AskStoredRules(set, accounts, identity.files.acl, action, topic, names);
+  if (stored != Opinion::kSilent) return stored == Opinion::kAllowed;
   return identity.rules == nullptr;
 }
 

@@ -56,6 +56,11 @@ struct LoadedAccess {
 [[nodiscard]] LoadedAccess LoadAccess(const config::Auth& settings,
                                       std::span<const config::Listener> listeners);
 
+// Asks the rules of a restricted run-time user, and then the ACL file `acl`; kSilent if there are
+// neither. Run-time rules grant nothing beyond a listener's own file. `accounts` may be null.
+[[nodiscard]] Opinion AskStoredRules(const AccessSet& set, const Accounts* accounts, FileId acl,
+                                     Action action, std::string_view topic, const Names& names);
+
 // May a client do `action` with this topic name, or filter for kSubscribe (of a shared subscription
 // the part that matches)? The one function that decides it, whatever the way a message takes:
 //
@@ -63,9 +68,10 @@ struct LoadedAccess {
 //   own
 //     state topic (state_topic.h), which the following lines decide like any other
 //   rules that came with the credentials, if there are any
+//   the rules and roles of a restricted run-time user (accounts.h)
 //   the ACL file of its listener, if there is one; what it does not allow is denied
 //   without both everything is allowed; with rules of its own but no file, only what they allow
 [[nodiscard]] bool Allowed(const AccessSet& set, const Identity& identity, Action action,
-                           std::string_view topic);
+                           std::string_view topic, const Accounts* accounts = nullptr);
 
 }  // namespace tern::auth

@@ -2,8 +2,10 @@
 
 #include <openssl/rand.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "broker/auth/account_provider.h"
 #include "broker/auth/file_providers.h"
 #include "broker/auth/jwt_provider.h"
 #include "storage/base/check.h"
@@ -70,6 +72,17 @@ std::shared_ptr<const AccessSet> Authority::Reload(std::span<const config::Liste
   if (http_ != nullptr) http_->ForgetAnswers();
   access_ = loaded.set;
   return access_;
+}
+
+void Authority::UseAccounts(const AccountSource& accounts) {
+  accounts_ = &accounts;
+  if (pool_ == nullptr) pool_ = std::make_unique<WorkerPool>(kHashThreads, kHashQueueMax);
+  const auto next = std::ranges::find_if(chain_, [](const auto& provider) {
+    const std::string_view name = provider->name();
+    return name == "password_file" || name == "http" || name == "anonymous";
+  });
+  const bool last = settings_.password_file.empty() && http_ == nullptr;
+  chain_.insert(next, std::make_unique<AccountProvider>(*pool_, last));
 }
 
 std::size_t Authority::hash_queue() const noexcept {

@@ -43,8 +43,11 @@ class Authority {
   [[nodiscard]] Gate::Environment GateOn(net::Loop& loop) const {
     return {loop,          chain_,
             access_,       settings_.cache_entries,
-            scram_secret_, settings_.check_retain_source};
+            scram_secret_, settings_.check_retain_source,
+            accounts_};
   }
+  // Adds run-time users, roles and bans. Before the first GateOn(); `accounts` outlives the gates.
+  void UseAccounts(const AccountSource& accounts);
   [[nodiscard]] std::span<const std::unique_ptr<Provider>> chain() const { return chain_; }
   [[nodiscard]] const config::Auth& settings() const { return settings_; }
 
@@ -69,6 +72,7 @@ class Authority {
   std::unique_ptr<WorkerPool> pool_;
   std::vector<std::unique_ptr<Provider>> chain_;
   HttpProvider* http_ = nullptr;  // one of the chain
+  const AccountSource* accounts_ = nullptr;
   const Bytes scram_secret_;
   AuthorityCounters counters_;
 };

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/auth/account_source.h"
 #include "broker/auth/publisher.h"
 #include "broker/auth/state_topic.h"
 #include "broker/mqtt/reserved_topics.h"
@@ -49,13 +50,17 @@ Gate::Gate(const Environment& environment)
     : loop_(environment.loop),
       chain_(environment.chain),
       access_(environment.access),
+      account_source_(environment.accounts),
       scram_secret_(environment.scram_secret),
       cache_(environment.cache_entries),
       counters_(environment.chain.size()),
       check_retain_source_(environment.check_retain_source),
-      restricted_(!access_->open()) {}
+      restricted_(!access_->open()) {
+  RefreshAccounts();
+}
 
 void Gate::Authenticate(Credentials credentials, Reply reply) {
+  credentials.accounts = accounts_;
   credentials.access = access_;
   AskProviders(0, std::make_shared<const Credentials>(std::move(credentials)), std::move(reply));
 }
@@ -118,7 +123,7 @@ bool Gate::Authorize(const Subject& subject, Action action, std::string_view top
     allowed = *cached;
   } else {
     counters_.cache_misses.Add();
-    allowed = Allowed(*access_, *subject.identity_, action, topic);
+    allowed = Allowed(*access_, *subject.identity_, action, topic, accounts_.get());
     cache_.Put(subject.number_, action, topic, allowed);
   }
   if (!allowed) {
@@ -130,30 +135,43 @@ bool Gate::Authorize(const Subject& subject, Action action, std::string_view top
   return allowed;
 }
 
+bool Gate::HasRules(const Identity& identity) const noexcept {
+  return identity.rules != nullptr || access_->HasAclFile(identity) ||
+         FindRestrictedUser(accounts(), identity.names().user_name) != nullptr;
+}
+
 std::string_view Gate::PublisherOf(const Subject& subject) {
   const Identity& identity = subject.identity();
-  if (!check_retain_source_ || !access_->HasAclFile(identity) || identity.rules != nullptr)
-    return {};
+  if (!check_retain_source_ || identity.rules != nullptr || !HasRules(identity)) return {};
   WritePublisher(identity, publisher_);
   return publisher_;
 }
 
 bool Gate::MayHavePublished(std::string_view publisher, std::string_view topic) {
   if (!check_retain_source_ || publisher.empty()) return true;
-  const Names names = ReadPublisher(publisher);
-  const FileId acl = ReadPublisherAcl(publisher);
-  if (access_->AskAclFile(acl, Action::kPublish, topic, names) != Opinion::kDenied) return true;
+  const Opinion opinion = AskStoredRules(*access_, accounts(), ReadPublisherAcl(publisher),
+                                         Action::kPublish, topic, ReadPublisher(publisher));
+  if (opinion != Opinion::kDenied) return true;
   counters_.denied_retained.Add();
   return false;
 }
 
 void Gate::Use(std::shared_ptr<const AccessSet> access) {
   access_ = std::move(access);
-  restricted_ = !access_->open();
+  restricted_ = !access_->open() || (accounts_ != nullptr && accounts_->restricted_users > 0);
   cache_.Clear();
 }
 
+void Gate::RefreshAccounts() {
+  if (account_source_ == nullptr || account_source_->IsCurrent(accounts_.get())) return;
+  accounts_ = account_source_->Get();
+  Use(access_);
+}
+
 bool Gate::StillKnows(const Identity& identity) const {
+  if (accounts_ != nullptr) {
+    if (const std::optional<bool> valid = CheckLogin(*accounts_, identity)) return *valid;
+  }
   const auto marked = [&](const auto& file) {
     if (!file) return false;
     const auto found = file->users.find(identity.user_name);

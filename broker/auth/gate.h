@@ -28,6 +28,8 @@
 
 namespace tern::auth {
 
+class AccountSource;
+
 // Bounds for the time of an answer: 10 us to 10 s.
 inline constexpr double kAnswerBounds[] = {1e-5, 1e-4, 2e-4, 5e-4, 1e-3, 2e-3, 5e-3, 1e-2,
                                            2e-2, 5e-2, 0.1,  0.2,  0.5,  1.0,  2.0,  10.0};
@@ -80,6 +82,7 @@ class Gate {
     std::size_t cache_entries = 8192;
     Bytes scram_secret = {};  // for users that do not exist; see ScramExchange
     bool check_retain_source = true;
+    const AccountSource* accounts = nullptr;  // outlives the gate; null: there are none
   };
 
   explicit Gate(const Environment& environment);
@@ -105,16 +108,14 @@ class Gate {
   }
 
   // Whether what this client may do is decided by rules, rather than allowed for lack of any.
-  [[nodiscard]] bool HasRules(const Identity& identity) const noexcept {
-    return identity.rules != nullptr || access_->HasAclFile(identity);
-  }
+  [[nodiscard]] bool HasRules(const Identity& identity) const noexcept;
 
   // See Allowed(). A denial is counted.
   [[nodiscard]] bool Authorize(const Subject& subject, Action action, std::string_view topic);
   // The same without the cache, for what is rare: wills, retained messages of others.
   [[nodiscard]] bool Authorize(const Identity& identity, Action action,
                                std::string_view topic) const {
-    return Allowed(*access_, identity, action, topic);
+    return Allowed(*access_, identity, action, topic, accounts_.get());
   }
 
   // In whose name this client's message is retained (MessageView::publisher); until the next call.
@@ -130,6 +131,11 @@ class Gate {
   [[nodiscard]] bool StillKnows(const Identity& identity) const;
   [[nodiscard]] const std::shared_ptr<const AccessSet>& access() const noexcept { return access_; }
 
+  // Switches to the newest run-time users, roles and bans. Takes no lock if they are unchanged.
+  void RefreshAccounts();
+  // As of the last RefreshAccounts(); null if the environment has none.
+  [[nodiscard]] const Accounts* accounts() const noexcept { return accounts_.get(); }
+
   [[nodiscard]] GateCounters& counters() noexcept { return counters_; }
   [[nodiscard]] const GateCounters& counters() const noexcept { return counters_; }
 
@@ -144,6 +150,8 @@ class Gate {
   net::Loop& loop_;
   std::span<const std::unique_ptr<Provider>> chain_;
   std::shared_ptr<const AccessSet> access_;
+  const AccountSource* const account_source_;
+  std::shared_ptr<const Accounts> accounts_;
   const Bytes scram_secret_;
   DecisionCache cache_;
   GateCounters counters_;

@@ -18,6 +18,7 @@
 namespace tern::auth {
 
 struct AccessSet;
+struct Accounts;
 
 // May a token, a service or a SCRAM message call a user so? As MQTT's own strings, without U+0000.
 [[nodiscard]] inline bool ValidUserName(std::string_view name) noexcept {
@@ -47,6 +48,7 @@ struct Credentials {
   std::vector<std::pair<std::string, std::string>> user_properties;
   // The files that were in force when the client asked.
   std::shared_ptr<const AccessSet> access;
+  std::shared_ptr<const Accounts> accounts;  // likewise; null: there are none
 
   // An empty user name counts as none: many libraries send one when no name is configured.
   [[nodiscard]] bool has_user_name() const noexcept { return user_name && !user_name->empty(); }

@@ -166,6 +166,10 @@ ParsedPasswords ParsePasswords(std::string_view text) {
   return parsed;
 }
 
+std::string ParsePasswordHash(std::string_view text, PasswordHash& hash) {
+  return ParseHash(text, hash);
+}
+
 bool CheckPassword(const PasswordHash& expected, std::string_view password) {
   Digest digest{};
   const std::size_t size = expected.hash.size();

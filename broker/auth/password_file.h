@@ -50,6 +50,9 @@ struct ParsedPasswords {
 
 [[nodiscard]] ParsedPasswords ParsePasswords(std::string_view text);
 
+// Parses the part of a line after "NAME:". Returns what is wrong, or an empty text.
+[[nodiscard]] std::string ParsePasswordHash(std::string_view text, PasswordHash& hash);
+
 // In a time that does not depend on how much of it is right.
 [[nodiscard]] bool CheckPassword(const PasswordHash& expected, std::string_view password);
 

@@ -240,7 +240,8 @@ class Checker {
     if (!anybody) {
       loaded_.warnings.push_back(
           "no client can connect: anonymous access is disabled (auth.allow_anonymous) and no "
-          "authentication is configured; set auth.password_file, for example");
+          "authentication is configured; only users created with ternctl user add will be "
+          "accepted");
     }
   }
 

@@ -20,6 +20,10 @@ class Network {
 
   [[nodiscard]] bool Contains(const PeerAddress& address) const noexcept;
 
+  [[nodiscard]] bool is_unix() const noexcept { return unix_; }
+  [[nodiscard]] const std::array<std::uint8_t, 16>& bytes() const noexcept { return bytes_; }
+  [[nodiscard]] int prefix_bits() const noexcept { return prefix_bits_; }
+
  private:
   Network() noexcept = default;
 

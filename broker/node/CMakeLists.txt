@@ -28,7 +28,7 @@ tern_library(tern_node
     tls_of.cc
   DEPS tern_base tern_admission tern_disk tern_home tern_group tern_config tern_net tern_tls tern_net_websocket
        tern_routing tern_auth tern_session tern_replica tern_office tern_peer tern_life tern_journal
-       tern_admin tern_admin_api tern_admin_calls tern_admin_nodes tern_question
+       tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_question
        tern_bridge tern_net_dial)
 
 add_executable(ternmq main.cc)

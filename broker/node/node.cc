@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "broker/admin/accounts/account_calls.h"
 #include "broker/admin/nodes/cluster_calls.h"
 #include "broker/admission/process_limits.h"
 #include "broker/node/admission_of.h"
@@ -73,6 +74,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     const journal::Boot& boot = storage.data().journal().boot();
     place_.emplace(settings.cluster, *storage.membership(), peer::Boot{boot.number, boot.nonce});
   }
+  authority_.UseAccounts(accounts_.source());
   store_.Guard(authority_.GateOn(store_.loop()));
   std::uint32_t count = ReactorCount(settings.node);
   std::uint32_t first = 0;
@@ -124,6 +126,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       admin::StoreClient::Environment{store_, sessions_, epochs_, index_, settings.mqtt,
                                       RandomSeed()},
       disk_, FormatsOf(settings.cluster));
+  accounts_.Attach({calls_.get(), cluster_ == nullptr ? nullptr : &cluster_->licence(),
+                    storage.has_account_group(), [this] { return storage_.RecordAccountGroup(); }});
   std::vector<std::string> problems;  // in the log
   ReadBans(settings.limits.ban_file, problems);
 }
@@ -259,6 +263,7 @@ std::vector<std::string> Node::BindPorts() {
   }
   RequireRoomForClients(file_budget_);
   RegisterMetrics();
+  accounts_.RegisterMetrics(metrics_);
   // Other nodes ask this one also where it has no port for people.
   admin::CallTable calls = MakeCalls();
   if (!settings_.admin.http.empty()) OpenAdminPort(std::move(calls));
@@ -302,9 +307,11 @@ admin::CallTable Node::MakeCalls() {
   const StatusSources sources{*calls_, *groups_, cluster_.get(), [this] { return Ready(); }};
   AddStatusCalls(sources, calls);
   AddShardCalls(sources, calls);
+  admin::AddAccountCalls(accounts_, cluster_ == nullptr, calls);
   if (cluster_ == nullptr) return calls;
   nodes_ = std::make_unique<admin::Nodes>(*calls_, calls, cluster_->questions());
   admin::AddClusterWideCalls(*nodes_, calls);
+  admin::AddClusterWideAccountCalls(accounts_, *nodes_, calls);
   return calls;
 }
 

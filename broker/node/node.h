@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/admin/accounts/account_service.h"
 #include "broker/admin/api/api.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/metrics.h"
@@ -148,6 +149,7 @@ class Node {
   admission::DiskGauge disk_;
   admission::Entrance entrance_;
   admission::Guard guard_;
+  admin::AccountService accounts_;
   routing::EpochDomain epochs_;
   routing::Index index_;
   auth::Authority authority_;

@@ -103,9 +103,10 @@ void AddGateCounters(Metrics& metrics, const auth::GateCounters& counters,
                      counters.denied_subscriptions);
   metrics.AddCounter(kDenied, kDeniedHelp, {{"action", "receive"}}, counters.denied_deliveries);
   metrics.AddCounter(kDenied, kDeniedHelp, {{"action", "retained"}}, counters.denied_retained);
-  metrics.AddCounter("ternmq_auth_revoked_total",
-                     "Connections closed because a reload revoked their credentials.", {},
-                     counters.revoked);
+  metrics.AddCounter(
+      "ternmq_auth_revoked_total",
+      "Connections closed because a reload, a change of a user or a ban revoked their access.", {},
+      counters.revoked);
 }
 
 void AddAuthority(Metrics& metrics, const auth::Authority& authority) {

@@ -14,6 +14,13 @@ namespace {
 // Exists from before CLUSTER is written until IDENTITY is. It tells a first start that was
 // interrupted between the two from a directory that has lost everything but CLUSTER.
 constexpr char kJoiningFile[] = "JOINING";
+// Exists while a standalone node has group 0, which it needs only for users, roles and bans.
+constexpr char kAccountsFile[] = "ACCOUNTS";
+
+bool IsFileMissing(disk::Files& files, const char* name) {
+  std::unique_ptr<disk::File> file;
+  return files.Open(name, disk::OpenMode::kRead, file).kind() == Status::Kind::kNotFound;
+}
 
 home::Options OptionsOf(const config::Settings& settings, const Chosen& chosen,
                         const std::optional<Membership>& membership) {
@@ -41,15 +48,16 @@ home::Options OptionsOf(const config::Settings& settings, const Chosen& chosen,
   return options;
 }
 
-// Only members of a cluster have the directory's Raft group. Without its CLUSTER file such a node
-// would wait forever for votes, or bootstrap a second cluster with the same identity.
+// Without ACCOUNTS, only a cluster's member has the directory's Raft group. Without its CLUSTER
+// file it would wait forever for votes, or bootstrap a second cluster with the same identity.
 void RequireStandaloneData(disk::Files& files, const home::DataDirectory& data) {
   const journal::GroupId group(static_cast<std::uint32_t>(directory::kGroup.raw()));
-  if (!data.recovery().groups.contains(group)) return;
+  if (!data.recovery().groups.contains(group) || !IsFileMissing(files, kAccountsFile)) return;
   RefuseDirectory(
       files.Describe(kCardFile) +
       ": is missing, but the journal belongs to a member of a cluster. Restore the file, "
-      "or move this data directory away and let the node join again");
+      "or move this data directory away and let the node join again. If this is a standalone node "
+      "with run-time users, recreate its empty file ACCOUNTS instead");
 }
 
 // Joining writes CLUSTER and may take over a place in the cluster, so data that has no CLUSTER file
@@ -66,11 +74,6 @@ void VerifyDataBeforeJoin(const config::Settings& settings, disk::Files& files) 
     if (status.ok()) RequireStandaloneData(files, *data);
   }
   if (!status.ok()) RefuseDirectory(status.sentence());
-}
-
-bool IsFileMissing(disk::Files& files, const char* name) {
-  std::unique_ptr<disk::File> file;
-  return files.Open(name, disk::OpenMode::kRead, file).kind() == Status::Kind::kNotFound;
 }
 
 std::optional<Membership> VerifyAndJoin(const config::Settings& settings, disk::Files& files,
@@ -92,8 +95,8 @@ std::optional<Membership> VerifyAndJoin(const config::Settings& settings, disk::
   return join(files);
 }
 
-void RemoveJoiningFile(disk::Files& files) {
-  Status status = files.Remove(kJoiningFile);
+void RemoveMarkerFile(disk::Files& files, const char* name) {
+  Status status = files.Remove(name);
   if (status.ok()) status = files.SyncFolder("");
   if (!status.ok() && status.kind() != Status::Kind::kNotFound) RefuseDirectory(status.sentence());
 }
@@ -116,7 +119,9 @@ Storage::Storage(const config::Settings& settings, const Chosen& chosen, const J
     throw disk::DataDirError(disk::DataDirError::Kind::kOther, status.sentence());
   }
   if (!membership_) RequireStandaloneData(files_, *data_);
-  RemoveJoiningFile(files_);
+  RemoveMarkerFile(files_, kJoiningFile);
+  if (membership_) RemoveMarkerFile(files_, kAccountsFile);
+  has_account_group_ = !IsFileMissing(files_, kAccountsFile);
   const journal::Recovery& found = data_->recovery();
   log::Info(data_->fresh() ? "data directory created" : "data directory opened",
             {{"folder", settings.node.data_dir},
@@ -152,6 +157,10 @@ void Storage::KeepLeft() {
         "it",
         {{"error", error.what()}});
   }
+}
+
+Status Storage::RecordAccountGroup() {
+  return disk::ReplaceWhole(files_, kAccountsFile, "");
 }
 
 std::optional<std::uint64_t> Storage::FreeBytes() {

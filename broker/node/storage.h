@@ -48,6 +48,11 @@ class Storage {
   // The next start may begin anew, see KeepThatItLeft(). A thread of the I/O pool.
   void KeepLeft();
 
+  // Whether this standalone node had the Raft group of run-time users, roles and bans at its start.
+  [[nodiscard]] bool has_account_group() const { return has_account_group_; }
+  // Must succeed before a standalone node adds that group. Blocks.
+  Status RecordAccountGroup();
+
   // Any thread. Nothing: the device cannot be asked.
   [[nodiscard]] std::optional<std::uint64_t> FreeBytes();
   [[nodiscard]] bool WaitsForRoom() const {
@@ -64,6 +69,7 @@ class Storage {
   disk::IoPool io_;
   std::optional<Membership> membership_;
   std::unique_ptr<home::DataDirectory> data_;
+  bool has_account_group_ = false;
 };
 
 }  // namespace tern::node

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/accounts/replica.h"
+
 namespace tern::replica {
 
 namespace {
@@ -82,6 +84,18 @@ void StoreWorker::UseAccess(std::shared_ptr<const auth::AccessSet> access) {
   loop_.PostCall([this, access = std::move(access)]() mutable { gate_->Use(std::move(access)); });
 }
 
+void StoreWorker::HostAccounts(accounts::Replica& accounts, bool has_group) {
+  accounts_ = &accounts;
+  has_account_group_ = has_group;
+}
+
+void StoreWorker::AddAccountGroup() {
+  std::unique_ptr<group::Machine> machine;
+  if (cluster_ != nullptr) machine = cluster_->MakeDirectory();
+  if (accounts_ != nullptr) machine = accounts_->MakeMachine(*hosting_->host(), std::move(machine));
+  hosting_->AddDirectory(std::move(machine));
+}
+
 void StoreWorker::AddReactor(session::Sessions& sessions) {
   events_.AddReactor(sessions.reactor(), sessions);
   outbox_.AddReactor(sessions.reactor(), sessions.fanout());
@@ -97,7 +111,7 @@ void StoreWorker::Open() {
   for (std::uint32_t shard = 0; shard < hosting_->shards(); ++shard) {
     hosting_->Add(shard, leaders_.OfShard(shard).MakeMachine(shard));
   }
-  if (cluster_ != nullptr) hosting_->AddDirectory(cluster_->MakeDirectory());
+  if (cluster_ != nullptr || has_account_group_) AddAccountGroup();
   // Adding may throw, and Join() needs every group.
   open_ = true;
   if (cluster_ != nullptr) {
@@ -105,6 +119,13 @@ void StoreWorker::Open() {
     return;
   }
   // This thread turns the loop until the loop has its own.
+  if (has_account_group_) {
+    // The store publishes wills as soon as it leads, and their owners are checked.
+    StoreLeader& leader = *leaders_.sections().front();
+    leader.SetMayLead(false);
+    while (!accounts_->is_leader()) loop_.RunTurn(kPatienceMs);
+    loop_.PostCall([&leader] { leader.SetMayLead(true); });
+  }
   while (!leaders_.sections().front()->leads()) loop_.RunTurn(kPatienceMs);
 }
 

@@ -33,6 +33,10 @@
 #include "broker/session/publisher.h"
 #include "broker/session/sessions.h"
 
+namespace tern::accounts {
+class Replica;
+}
+
 namespace tern::replica {
 
 class StoreWorker final : private net::TurnHook, private net::TimerOwner {
@@ -61,6 +65,13 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   void Guard(const auth::Gate::Environment& access);
   // New files that say who may do what; any thread.
   void UseAccess(std::shared_ptr<const auth::AccessSet> access);
+
+  // Runs `accounts` in group 0; before Open(). A standalone node opens that group only if
+  // `has_group`, and can add it later with AddAccountGroup(), on the loop.
+  void HostAccounts(accounts::Replica& accounts, bool has_group);
+  void AddAccountGroup();
+  // On the loop: wills are checked against the newest accounts from now on.
+  void RefreshAccounts() { gate_->RefreshAccounts(); }
 
   // Reactors in the order of their numbers.
   void AddReactor(session::Sessions& sessions);
@@ -117,6 +128,8 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   const std::unique_ptr<ClusterStore> cluster_;                        // null: a cluster of one
   const std::unique_ptr<ShardHosting> hosting_;
   const StoreLeaders leaders_;
+  accounts::Replica* accounts_ = nullptr;
+  bool has_account_group_ = false;
   bool open_ = false;
   routing::EpochDomain::Reader reader_;
   net::Timer timer_;

@@ -1,6 +1,7 @@
 tern_library(tern_session
   SOURCES
     client.cc
+    client_accounts.cc
     client_auth.cc
     client_bridge.cc
     client_connect.cc

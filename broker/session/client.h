@@ -123,6 +123,8 @@ class Client final : public net::Handler, private net::TimerOwner {
   [[nodiscard]] EphemeralSubscriptions* subscriptions() noexcept { return subscriptions_.get(); }
   // Ends the connection if the files do not know the client any more.
   void CheckStillKnown();
+  // Applies new run-time users, roles and bans to this connection, which may end it.
+  void EnforceAccounts();
 
   // Ends the connection: a 5.0 client is told the reason, the log and the metrics say `why`, and
   // `rule` where something refused the client. Both are static. Who has sent DISCONNECT is not
@@ -173,6 +175,8 @@ class Client final : public net::Handler, private net::TimerOwner {
   [[nodiscard]] bool is_parked_bridge() const noexcept { return terms_.send_window == 0; }
   void BeginServing(const ClaimAnswer& answer);
   void Refuse(mqtt::Reason reason, std::string_view why, const char* rule = "");
+  // Checks the newest run-time bans and users. `verified_user` is empty before authentication.
+  [[nodiscard]] std::optional<Refusal> FindAccountRefusal(std::string_view verified_user) const;
   // What this client is to the gate.
   [[nodiscard]] const auth::Subject& Who();
   // Gives an anonymous client a subject of its own, which knows the client identifier.

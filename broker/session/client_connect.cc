@@ -61,6 +61,9 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   if (const auto refusal = ChooseClientId(*connect)) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }
+  if (const auto refusal = FindAccountRefusal({})) {
+    return Refuse(refusal->reason, refusal->why, refusal->rule);
+  }
   connecting_ = std::make_unique<PendingConnect>();
   connecting_->user_name = connect->user_name.value_or(std::string_view());
   if (connect->will) {
@@ -106,6 +109,9 @@ void Client::Authenticated(auth::Verdict verdict) {
   }
   verdict.identity = BindToListener(std::move(verdict.identity));
   auth::Gate& gate = sessions_.gate();
+  if (const auto refusal = FindAccountRefusal(verdict.identity->names().user_name)) {
+    return Refuse(refusal->reason, refusal->why, refusal->rule);
+  }
   // A reload during the check or the exchange could not yet close this client.
   if (!gate.StillKnows(*verdict.identity)) {
     return Refuse(Reason::kNotAuthorized, "the credentials were revoked during the login", "auth");

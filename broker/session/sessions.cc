@@ -283,12 +283,13 @@ bool Sessions::OnTurn(std::uint64_t now) {
   limit_log_.ReportLoopDrops(counters_, now);
   outbox_.Flush();
   const bool more_to_check = still_known_ != SIZE_MAX && CheckSomeStillKnown();
+  const bool more_to_enforce = on_enforced_ != nullptr && ContinueEnforcingAccounts();
   overloaded_ = outbox_.over_limit();
   FeelPressure();
   if (!overloaded() && !overload_paused_.empty()) ResumeOverloaded();
   reader_.Quiet();
   // While another loop is behind, nobody wakes this one when it has caught up.
-  return overloaded_ || more_to_check;
+  return overloaded_ || more_to_check || more_to_enforce;
 }
 
 void Sessions::AfterTurn(std::uint64_t turn_ns) {

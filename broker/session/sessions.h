@@ -144,6 +144,9 @@ class Sessions final : public net::HandlerFactory,
   // New files that say who may do what: in force for everybody from now on; clients whom they do
   // not know any more are let go in the turns that follow.
   void UseAccess(std::shared_ptr<const auth::AccessSet> access);
+  // Applies the newest run-time users, roles and bans to all clients, incrementally, and then calls
+  // `done`. Must not be called again before that.
+  void EnforceAccounts(std::function<void()> done);
   // How much each client may publish from now on.
   void UseRates(const PublishRates& rates);
   // By the slot of their connections; null where there is none.
@@ -243,6 +246,8 @@ class Sessions final : public net::HandlerFactory,
   void PickAgainNow();
   void ResumeOverloaded();
   [[nodiscard]] bool CheckSomeStillKnown();
+  // Returns whether clients are left.
+  [[nodiscard]] bool ContinueEnforcingAccounts();
 
   const Environment environment_;
   const PacketLimit packet_limit_{environment_.settings, environment_.cluster_format};
@@ -270,6 +275,8 @@ class Sessions final : public net::HandlerFactory,
   net::Timer suppressed_timer_;         // tells what a flood of ends has left untold
   std::uint32_t acks_of_turn_ = 0;      // of publishes that came in the same turn
   std::size_t still_known_ = SIZE_MAX;  // clients from here on are to be asked about after a reload
+  std::size_t next_to_enforce_ = 0;     // slot of the next client; see EnforceAccounts()
+  std::function<void()> on_enforced_;   // null: no client is left
   Tracer tracer_;
   bool overloaded_ = false;
   bool pressed_ = false;       // the node is short of memory

@@ -105,6 +105,7 @@ void Questions::OnDown(const peer::Identity& peer, peer::Lane, peer::Direction) 
       continue;
     }
     each->second.reply->kind = Reply::Kind::kUnreached;
+    each->second.reply->lost = true;
     each = awaited_.erase(each);
   }
   replied_.notify_all();

@@ -46,7 +46,8 @@ struct Reply {
     kLate,       // it may have done what it was asked for all the same
   };
   Kind kind = Kind::kLate;
-  Bytes bytes;  // of kAnswered
+  Bytes bytes;        // of kAnswered
+  bool lost = false;  // of kUnreached: the link broke after the question was sent
 };
 
 class Questions final : private peer::Owner {

@@ -199,13 +199,18 @@ Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request, std:
 // Whatever log.level says: who changed what must be found later.
 void Api::Audit(const Call& call, const AdminTokens::Owner& caller, const HttpRequest& request,
                 std::string_view summary, const Outcome& outcome) {
+  // A JSON parser's message quotes the body.
+  const bool may_quote_password = outcome.sentence().starts_with("invalid JSON body") &&
+                                  call.method->input_type()->FindFieldByName("password") != nullptr;
+  const std::string_view why =
+      may_quote_password ? "invalid JSON body" : std::string_view(outcome.sentence());
   log::Write(log::Level::kInfo, "admin call",
              {{"who", caller.name},
               {"from", request.from},
               {"call", call.method->name()},
               {"with", summary},
               {"outcome", Name(outcome.kind())},
-              {"why", outcome.sentence()}});
+              {"why", why}});
 }
 
 void Api::TellRefused(const HttpRequest& request, const Outcome& outcome) {

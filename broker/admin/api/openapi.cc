@@ -26,8 +26,6 @@ using google::protobuf::EnumDescriptor;
 using google::protobuf::FieldDescriptor;
 using Json = nlohmann::ordered_json;
 
-constexpr std::string_view kProblem = "Problem";
-
 // Comment lines joined, without the blanks that "// " leaves.
 std::string Joined(const std::string& comment) {
   std::string text;
@@ -76,6 +74,9 @@ class Source {
   [[nodiscard]] const google::protobuf::MethodDescriptor& Method(const std::string& name) const {
     return *pool_.FindMethodByName(name);
   }
+  [[nodiscard]] const Descriptor& Problem() const {
+    return *pool_.FindMessageTypeByName(ternmq::admin::v1::Problem::descriptor()->full_name());
+  }
 
  private:
   void Import(const google::protobuf::FileDescriptor& file) {
@@ -105,10 +106,7 @@ class Writer {
       document["paths"][path][verb] = Operation(call);
     }
     document["components"]["securitySchemes"]["token"] = {{"type", "http"}, {"scheme", "bearer"}};
-    const auto* problem = source_.Method(table_.calls().front().method->full_name())
-                              .file()
-                              ->FindMessageTypeByName(std::string(kProblem));
-    Want(*problem);
+    Want(source_.Problem());
     // More are wanted while they are written.
     for (std::size_t i = 0; i < wanted_.size(); ++i) {
       document["components"]["schemas"][NameOf(*wanted_[i])] = Schema(*wanted_[i]);
@@ -139,8 +137,7 @@ class Writer {
     if (has_body) operation["requestBody"] = Content(input);
     operation["responses"]["200"] = Content(*method.output_type());
     operation["responses"]["200"]["description"] = "Done.";
-    operation["responses"]["default"] =
-        Content(*method.file()->FindMessageTypeByName(std::string(kProblem)));
+    operation["responses"]["default"] = Content(source_.Problem());
     operation["responses"]["default"]["description"] = "The request was rejected or failed.";
     return operation;
   }

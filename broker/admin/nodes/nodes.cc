@@ -12,7 +12,8 @@ namespace {
 using Kind = Outcome::Kind;
 using question::Reply;
 
-Outcome OutcomeOf(const Reply& reply, google::protobuf::Message& answer) {
+Outcome OutcomeOf(const Reply& reply, std::chrono::seconds patience,
+                  google::protobuf::Message& answer) {
   switch (reply.kind) {
     case Reply::Kind::kAnswered:
       return ReadReply(reply.bytes, answer);
@@ -21,8 +22,8 @@ Outcome OutcomeOf(const Reply& reply, google::protobuf::Message& answer) {
     case Reply::Kind::kLate:
       break;
   }
-  return {Kind::kTimeout, "the node did not answer within " +
-                              std::to_string(Nodes::kPatience.count()) + " seconds"};
+  return {Kind::kTimeout,
+          "the node did not answer within " + std::to_string(patience.count()) + " seconds"};
 }
 
 std::vector<Nodes::Place> ReadPlaces(const life::Member& self) {
@@ -67,7 +68,8 @@ std::optional<std::vector<std::string>> Nodes::LeadersOf(
   });
 }
 
-void Nodes::RunAll(std::string_view method, const std::vector<Sent>& errands) {
+void Nodes::RunAll(std::string_view method, const std::vector<Sent>& errands,
+                   std::chrono::seconds patience) {
   std::vector<question::Question> questions;
   std::vector<const Sent*> asked;
   for (const Sent& errand : errands) {
@@ -84,9 +86,10 @@ void Nodes::RunAll(std::string_view method, const std::vector<Sent>& errands) {
     asked.push_back(&errand);
   }
   if (questions.empty()) return;
-  const std::vector<Reply> replies = questions_.Ask(questions, kPatience);
+  const std::vector<Reply> replies = questions_.Ask(questions, patience);
   for (std::size_t i = 0; i < replies.size(); ++i) {
-    *asked[i]->outcome = OutcomeOf(replies[i], *asked[i]->answer);
+    *asked[i]->outcome = OutcomeOf(replies[i], patience, *asked[i]->answer);
+    if (asked[i]->lost != nullptr) *asked[i]->lost = replies[i].lost;
   }
 }
 

@@ -52,21 +52,24 @@ class Nodes {
     Request request;
     Answer answer = {};    // where the outcome is done
     Outcome outcome = {};  // of the call, or why there is none
+    bool lost = false;     // the node became unreachable, perhaps after running the call
   };
   // Returns when all have answered, or have had their time.
   template <typename Request, typename Answer>
-  void Run(std::string_view method, std::vector<Errand<Request, Answer>>& errands) {
+  void Run(std::string_view method, std::vector<Errand<Request, Answer>>& errands,
+           std::chrono::seconds patience = kPatience) {
     std::vector<Sent> sent;
     for (auto& errand : errands) {
-      sent.push_back({&errand.node, &errand.request, &errand.answer, &errand.outcome});
+      sent.push_back(
+          {&errand.node, &errand.request, &errand.answer, &errand.outcome, &errand.lost});
     }
-    RunAll(method, sent);
+    RunAll(method, sent, patience);
   }
   template <typename Request, typename Answer>
   [[nodiscard]] Outcome RunOn(const std::string& node, std::string_view method,
                               const Request& request, Answer& answer) {
     Outcome outcome;
-    RunAll(method, {{&node, &request, &answer, &outcome}});
+    RunAll(method, {{&node, &request, &answer, &outcome, nullptr}}, kPatience);
     return outcome;
   }
 
@@ -76,8 +79,10 @@ class Nodes {
     const google::protobuf::Message* request;
     google::protobuf::Message* answer;
     Outcome* outcome;
+    bool* lost;  // may be null
   };
-  void RunAll(std::string_view method, const std::vector<Sent>& errands);
+  void RunAll(std::string_view method, const std::vector<Sent>& errands,
+              std::chrono::seconds patience);
 
   NodeCalls& calls_;
   const CallTable own_;

@@ -21,7 +21,7 @@ constexpr std::uint8_t kPattern = 4;
 // nothing is asked.
 std::string_view KnownProvider(std::string_view name) {
   for (const std::string_view known :
-       {"anonymous", "certificate", "password_file", "http", "jwt", "scram"}) {
+       {"anonymous", "certificate", "password_file", "http", "jwt", "scram", "users"}) {
     if (name == known) return known;
   }
   return "";

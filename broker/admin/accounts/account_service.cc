@@ -1,0 +1,147 @@
+#include "broker/admin/accounts/account_service.h"
+
+#include <chrono>
+#include <thread>
+#include <utility>
+
+#include "broker/accounts/encoding.h"
+#include "broker/admin/calls/ask.h"
+#include "cluster/life/admission.h"
+
+namespace tern::admin {
+namespace {
+
+Outcome ConvertResult(const accounts::Result& result) {
+  using Code = accounts::Result::Code;
+  switch (result.code) {
+    case Code::kOk:
+      return {};
+    case Code::kNotFound:
+      return {Outcome::Kind::kNotFound, result.message};
+    case Code::kConflict:
+      return {Outcome::Kind::kConflict, result.message};
+    case Code::kNotProposed:
+      return {Outcome::Kind::kUnavailable, result.message};
+    case Code::kUnknown:
+      break;
+  }
+  return {Outcome::Kind::kTimeout, result.message};
+}
+
+}  // namespace
+
+void AccountService::Attach(Environment environment) {
+  environment_ = std::move(environment);
+  environment_.node->store().HostAccounts(replica_, environment_.has_group);
+}
+
+void AccountService::RegisterMetrics(Metrics& metrics) const {
+  constexpr std::string_view kName = "ternmq_accounts";
+  constexpr std::string_view kHelp = "Users, roles and bans that are managed at run time, by kind.";
+  metrics.AddGauge(kName, kHelp, {{"kind", "user"}},
+                   [this] { return static_cast<double>(source_.Get()->users.size()); });
+  metrics.AddGauge(kName, kHelp, {{"kind", "role"}},
+                   [this] { return static_cast<double>(source_.Get()->roles.size()); });
+  metrics.AddGauge(kName, kHelp, {{"kind", "ban"}},
+                   [this] { return static_cast<double>(source_.Get()->bans.size()); });
+  metrics.AddGauge("ternmq_accounts_bytes",
+                   "Size of the run-time users and roles, as counted against the limit of 64 MiB.",
+                   {}, [this] { return static_cast<double>(source_.Get()->bytes); });
+  metrics.AddGauge("ternmq_accounts_revision",
+                   "Number of changes to users, roles and bans that are in force on this node.", {},
+                   enforced_revision_);
+}
+
+Outcome AccountService::CheckFormat() {
+  NodeCalls& node = *environment_.node;
+  const auto format = Ask(node.store().loop(), [&node] { return node.GetCommonFormat(); });
+  if (!format) return TooSlow();
+  if (*format >= life::kReplicatesUsers) return {};
+  return {Outcome::Kind::kConflict,
+          "run-time users, roles and bans need cluster format 8; upgrade every node and unset "
+          "cluster.formats"};
+}
+
+Outcome AccountService::CheckLease() const {
+  if (environment_.lease == nullptr || environment_.lease->Good()) return {};
+  return {Outcome::Kind::kUnavailable,
+          "this node has no serving lease, so its users, roles and bans may be outdated; retry or "
+          "ask another node"};
+}
+
+Outcome AccountService::Commit(const accounts::Change& change, std::uint64_t& revision) {
+  if (Outcome outcome = CheckFormat(); !outcome.done()) return outcome;
+  if (Outcome outcome = MaybeAddGroup(); !outcome.done()) return outcome;
+  using Promise = std::promise<accounts::Result>;
+  const auto result = Await<accounts::Result>(
+      environment_.node->store().loop(),
+      [this, entry = SharedBytes::Copy(accounts::EncodeChange(change))](Promise promise) {
+        replica_.Propose(entry, [shared = std::make_shared<Promise>(std::move(promise))](
+                                    const accounts::Result& done) { shared->set_value(done); });
+      });
+  if (!result) {
+    return {Outcome::Kind::kTimeout,
+            "the change was not committed within 5 seconds (quorum lost, or a slow or full disk); "
+            "it may still take effect, so check and repeat it"};
+  }
+  revision = result->revision;
+  return ConvertResult(*result);
+}
+
+Outcome AccountService::MaybeAddGroup() {
+  if (environment_.lease != nullptr) return {};
+  replica::StoreWorker& store = environment_.node->store();
+  {
+    const std::lock_guard lock(group_mutex_);
+    if (!environment_.has_group) {
+      if (const Status status = environment_.record_group(); !status.ok()) {
+        return {Outcome::Kind::kInternal, status.sentence()};
+      }
+      environment_.has_group = true;
+      store.loop().PostCall([&store] { store.AddAccountGroup(); });
+    }
+  }
+  const auto end = std::chrono::steady_clock::now() + kPatience;
+  while (!Ask(store.loop(), [this] { return replica_.is_leader(); }).value_or(false)) {
+    if (std::chrono::steady_clock::now() > end) return TooSlow();
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return {};
+}
+
+std::uint64_t AccountService::AwaitEnforced(std::uint64_t revision) const {
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(1))) {
+    const auto enforced = static_cast<std::uint64_t>(enforced_revision_.Value());
+    if (enforced >= revision || std::chrono::steady_clock::now() > end) return enforced;
+  }
+}
+
+void AccountService::OnChange() {
+  // At once: the next entry or event may publish a will, whose owner is checked.
+  environment_.node->store().RefreshAccounts();
+  MaybeStartRound();
+}
+
+void AccountService::MaybeStartRound() {
+  const std::uint64_t revision = source_.Get()->revision;
+  if (reactors_in_round_ > 0 || static_cast<std::int64_t>(revision) == enforced_revision_.Value()) {
+    return;
+  }
+  reactors_in_round_ = environment_.node->reactors().size();
+  const auto finish = [this, revision, &loop = environment_.node->store().loop()] {
+    loop.PostCall([this, revision] { FinishRoundOnReactor(revision); });
+  };
+  for (const auto& sessions : environment_.node->reactors()) {
+    sessions->reactor().PostCall(
+        [sessions = sessions.get(), finish] { sessions->EnforceAccounts(finish); });
+  }
+}
+
+void AccountService::FinishRoundOnReactor(std::uint64_t revision) {
+  if (--reactors_in_round_ > 0) return;
+  enforced_revision_.Set(static_cast<std::int64_t>(revision));
+  MaybeStartRound();
+}
+
+}  // namespace tern::admin
