@@ -75,6 +75,7 @@ add_cases(${name} ${TERN_PYTHON} \"${CMAKE_CURRENT_SOURCE_DIR}/${file}\" \"${ste
   set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${stem}.cmake)
 endfunction()
 
+add_subdirectory(accounts)
 add_subdirectory(admin)
 add_subdirectory(admission)
 add_subdirectory(auth)

@@ -3,10 +3,16 @@ find_package(CURL REQUIRED)
 find_package(nlohmann_json CONFIG REQUIRED)
 find_package(OpenSSL REQUIRED)
 
+# Converts the files of other brokers into run-time users. A library, so that tests can link it.
+add_library(ternctl_account_import STATIC account_import.cc dynamic_security.cc)
+target_link_libraries(ternctl_account_import PUBLIC tern_options tern_accounts PRIVATE nlohmann_json::nlohmann_json)
+
 add_executable(ternctl
+  account_commands.cc account_transfer.cc
   admin_commands.cc admin_port.cc backup.cc backup_file.cc bridge_output.cc config_check.cc health.cc main.cc messages.cc passwords.cc
   reload.cc text_table.cc trace.cc words.cc)
 target_link_libraries(ternctl PRIVATE
+  ternctl_account_import
   tern_options tern_auth tern_config tern_mqtt tern_node
   CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto)
 

@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "broker/session/reserved_ids.h"
+#include "tools/ternctl/account_transfer.h"
 #include "tools/ternctl/backup_file.h"
 #include "tools/ternctl/text_table.h"
 
@@ -41,19 +42,21 @@ std::runtime_error FileProblem(const std::string& file) {
 std::string Sentence(const char* done, const BackupCounts& counts) {
   return std::string(done) + " " + std::to_string(counts.sessions) + " sessions with " +
          std::to_string(counts.queued) + " queued messages, " + std::to_string(counts.retained) +
-         " retained messages, " + std::to_string(counts.wills) + " wills\n";
+         " retained messages, " + std::to_string(counts.wills) + " wills" +
+         (counts.accounts > 0 ? ", " + std::to_string(counts.accounts) + " users, roles and bans\n"
+                              : "\n");
 }
 
 Answer Done(const char* done, const BackupCounts& counts, const std::string& problems,
             Output output) {
   std::string text = Sentence(done, counts);
   if (output == Output::kJson) {
-    text = Json{{"sessions", counts.sessions},
-                {"queued", counts.queued},
-                {"retained", counts.retained},
-                {"wills", counts.wills}}
-               .dump() +
-           "\n";
+    Json json = {{"sessions", counts.sessions},
+                 {"queued", counts.queued},
+                 {"retained", counts.retained},
+                 {"wills", counts.wills}};
+    if (counts.accounts > 0) json["accounts"] = counts.accounts;
+    text = json.dump() + "\n";
   }
   return {problems.empty() ? 0 : kFailed, std::move(text), problems};
 }
@@ -69,6 +72,10 @@ Json AskUntilItIsDone(const AdminPort& port, const char* verb, const char* path,
       if (refusal.status() != kUnavailable || std::chrono::steady_clock::now() > end) throw;
     }
   }
+}
+
+AskWithRetry BindPort(const AdminPort& port) {
+  return std::bind_front(&AskUntilItIsDone, std::cref(port));
 }
 
 // ---- Backup -----------------------------------------------------------------------------------
@@ -395,7 +402,10 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
     if (!file) throw FileProblem(part);
   }
   std::ostream& out = to_stdout ? std::cout : file;
-  BackupWriter writer(out, arguments.sealed);
+  const bool has_accounts = HasAccounts(BindPort(port));
+  BackupWriter writer(out, arguments.sealed, has_accounts);
+  if (has_accounts)
+    ExportAccounts(BindPort(port), std::bind_front(&BackupWriter::Account, &writer));
   Exporter exporter(port, writer);
   exporter.Run();
   writer.End();
@@ -426,10 +436,18 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   const BridgeTraces bridges = ReadBridgeTraces(port);
   if (arguments.sealed && !arguments.replace) DemandEmpty(port, bridges);
   Importer importer(port, elapsed_s, bridges.state_topics);
+  AccountUploader accounts(BindPort(port), arguments.replace || !arguments.sealed);
   ReadBackup(from_stdin ? std::cin : file, arguments.sealed,
-             [&importer](const std::string& kind, Json& content) { importer.Take(kind, content); });
+             [&](const std::string& kind, Json& content) {
+               if (IsAccountRecord(kind)) return accounts.Add(kind, std::move(content));
+               accounts.Flush();  // wills are checked against them
+               importer.Take(kind, content);
+             });
+  accounts.Flush();
   importer.Finish();
-  return Done("restored", importer.counts(), importer.problems(), output);
+  BackupCounts counts = importer.counts();
+  counts.accounts = accounts.sent();
+  return Done("restored", counts, importer.problems(), output);
 }
 
 }  // namespace tern::ctl

@@ -7,11 +7,13 @@
 #include <stdexcept>
 
 #include "broker/config/version.h"
+#include "tools/ternctl/account_transfer.h"
 
 namespace tern::ctl {
 namespace {
 
-constexpr int kVersion = 2;
+constexpr int kVersion = 3;
+constexpr int kVersionWithoutAccounts = 2;
 constexpr const char* kTimeFormat = "%Y-%m-%dT%H:%M:%SZ";
 
 std::string TimeText(std::chrono::system_clock::time_point time) {
@@ -32,10 +34,12 @@ std::chrono::system_clock::time_point ParseTime(const std::string& text) {
 }
 
 Json ToJson(const BackupCounts& counts) {
-  return {{"retained", counts.retained},
-          {"sessions", counts.sessions},
-          {"queued", counts.queued},
-          {"wills", counts.wills}};
+  Json json = {{"retained", counts.retained},
+               {"sessions", counts.sessions},
+               {"queued", counts.queued},
+               {"wills", counts.wills}};
+  if (counts.accounts > 0) json["accounts"] = counts.accounts;
+  return json;
 }
 
 std::chrono::system_clock::time_point ReadHead(const Json& line) {
@@ -84,9 +88,10 @@ std::string Sha256::Take() {
 
 // ---- Writing ----------------------------------------------------------------------------------
 
-BackupWriter::BackupWriter(std::ostream& out, bool sealed) : out_(out), sealed_(sealed) {
+BackupWriter::BackupWriter(std::ostream& out, bool sealed, bool has_accounts)
+    : out_(out), sealed_(sealed) {
   if (!sealed_) return;
-  const Json head = {{"ternmq_backup", kVersion},
+  const Json head = {{"ternmq_backup", has_accounts ? kVersion : kVersionWithoutAccounts},
                      {"program", config::Version()},
                      {"time", TimeText(std::chrono::system_clock::now())}};
   const std::string line = head.dump() + "\n";
@@ -98,6 +103,11 @@ void BackupWriter::Write(const char* kind, const Json& content) {
   const std::string line = Json{{kind, content}}.dump() + "\n";
   sum_.Add(line);
   out_ << line;
+}
+
+void BackupWriter::Account(const char* kind, const Json& record) {
+  Write(kind, record);
+  ++counts_.accounts;
 }
 
 void BackupWriter::Retained(const Json& message) {
@@ -154,6 +164,8 @@ BackupRead ReadBackup(std::istream& in, bool sealed, const TakeLine& take) {
         ++read.counts.retained;
       } else if (kind == "session") {
         ++read.counts.sessions;
+      } else if (IsAccountRecord(kind)) {
+        ++read.counts.accounts;
       } else if (kind == "will") {
         ++read.counts.wills;
       } else if (kind == "queued" && read.counts.sessions > 0) {

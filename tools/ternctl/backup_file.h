@@ -21,6 +21,7 @@ struct BackupCounts {
   std::uint64_t sessions = 0;
   std::uint64_t queued = 0;
   std::uint64_t wills = 0;
+  std::uint64_t accounts = 0;  // run-time users, roles and bans
 
   friend bool operator==(const BackupCounts&, const BackupCounts&) = default;
 };
@@ -39,9 +40,10 @@ class Sha256 {
 class BackupWriter {
  public:
   // `sealed`: with the first and the last line. `out` outlives it; whoever owns it sees whether it
-  // could be written to.
-  BackupWriter(std::ostream& out, bool sealed);
+  // could be written to. Without `has_accounts` the file has a version that older programs read.
+  BackupWriter(std::ostream& out, bool sealed, bool has_accounts);
 
+  void Account(const char* kind, const Json& record);
   void Retained(const Json& message);
   void Session(const Json& session);
   void Queued(const Json& message);  // of the last session
@@ -58,9 +60,9 @@ class BackupWriter {
   BackupCounts counts_;
 };
 
-// Calls `take` for each line between the first and the last: "retained", "session", "queued" or
-// "will", and what it has. Throws std::runtime_error, which names the line, if the file is not
-// good; what stood before it has been taken.
+// Calls `take` for each line between the first and the last: "retained", "session", "queued",
+// "will", "role", "user" or "ban", and what it has. Throws std::runtime_error, which names the
+// line, if the file is not good; what stood before it has been taken.
 struct BackupRead {
   BackupCounts counts;
   std::chrono::system_clock::time_point time;  // when the backup was begun; sealed files only

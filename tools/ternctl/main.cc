@@ -17,6 +17,7 @@
 #include "broker/config/version.h"
 #include "storage/base/commit.h"
 #include "storage/base/text_file.h"
+#include "tools/ternctl/account_commands.h"
 #include "tools/ternctl/admin_commands.h"
 #include "tools/ternctl/answer.h"
 #include "tools/ternctl/backup.h"
@@ -252,7 +253,7 @@ void AddBackup(CLI::App& app, Arguments& arguments) {
     });
     return command;
   };
-  add("backup", "Back up durable sessions, queued messages, retained messages and wills",
+  add("backup", "Back up durable sessions, queued messages, retained messages, wills and users",
       "Output file; it appears only once the backup is complete", true, &ctl::Backup);
   add("restore", "Restore a backup into a broker without sessions or retained messages",
       "Backup file", true, &ctl::Restore)
@@ -300,6 +301,9 @@ void AddCommands(CLI::App& app, Arguments& arguments) {
     };
   });
   AddAdminCommands(app, arguments);
+  ctl::AddAccountCommands(app, [&arguments](const ctl::PortCommand& run) {
+    arguments.command = [&arguments, run] { return run(arguments.port(), arguments.output); };
+  });
   AddMessages(app, arguments);
   AddTrace(app, arguments);
   AddBackup(app, arguments);

@@ -1,0 +1,9 @@
+tern_test(accounts
+  LIBS tern_accounts ternctl_account_import
+  SOURCES
+    change_test.cc
+    import_test.cc)
+
+if(TARGET ternmq AND TARGET ternctl)
+  tern_python_test(accounts.users users_test.py TIMEOUT 240 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
+endif()

@@ -1,0 +1,178 @@
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <random>
+#include <stdexcept>
+
+#include "broker/auth/password_text.h"
+#include "tests/accounts/test_accounts.h"
+#include "tests/support/seed.h"
+#include "tools/ternctl/account_import.h"
+
+namespace tern::accounts {
+namespace {
+
+TestAccounts LoadPlan(const ctl::ImportPlan& plan) {
+  ctl::ValidatePlan(plan);
+  std::vector<Edit> edits(plan.roles.begin(), plan.roles.end());
+  edits.insert(edits.end(), plan.users.begin(), plan.users.end());
+  TestAccounts accounts;
+  EXPECT_EQ(accounts.Apply(edits), Result::Code::kOk);
+  return accounts;
+}
+
+TEST(AccessFileImport, KeepsHashesAndRules) {
+  const std::string hash(86, 'A');
+  const std::string sha512 = "$6$AAAA$" + hash + "==";
+  const std::string argon2 = "$argon2id$v=19$m=64,t=2,p=1$AAAAAAAAAAA$" + hash;
+  const std::string pbkdf2 = auth::HashPassword("x", 3).value_or("");
+  const TestAccounts accounts = LoadPlan(
+      ctl::ConvertAccessFiles("a:" + sha512 + "\nb:" + argon2 + "\nc:" + pbkdf2 + "\n",
+                              "topic anonymous\nuser a\ntopic read x\npattern write own/%u\n"));
+  EXPECT_EQ(accounts.state->users.Find("a")->password_hash, sha512);
+  EXPECT_EQ(accounts.state->users.Find("b")->password_hash, argon2);
+  EXPECT_EQ(accounts.state->users.Find("c")->password_hash, pbkdf2);
+  EXPECT_TRUE(accounts.MayRead("a", "x"));
+  EXPECT_FALSE(accounts.MayWrite("a", "x"));
+  EXPECT_TRUE(accounts.MayWrite("b", "own/b"));
+  EXPECT_FALSE(accounts.MayRead("b", "x"));
+  EXPECT_FALSE(accounts.MayRead("b", "anonymous"));
+}
+
+TEST(AccessFileImport, RefusesWhatItCannotKeep) {
+  EXPECT_THROW((void)ctl::ConvertAccessFiles("a:plain\n", {}), std::runtime_error);
+  EXPECT_THROW((void)ctl::ConvertAccessFiles({}, "user a\ntopic x/%u\n"), std::runtime_error);
+}
+
+TEST(DynamicSecurityImport, RefusesWhatWouldWidenAccess) {
+  for (
+      const char* const json :
+      {"", "[]", "{}", R"({"clients": 1})", R"({"clients": [{"username": 1}]})",
+       R"({"clients": [], "anonymousGroup": "g"})",
+       R"({"clients": [], "defaultACLAccess": {"unsubscribe": false}})",
+       R"({"clients": [], "roles": [{"rolename": "r", "allowwildcardsubs": false}]})",
+       R"({"clients": [], "roles": [{"rolename": "r", "acls": [{"acltype": "new", "topic": "a"}]}]})",
+       R"({"clients": [], "roles": [{"rolename": "r", "acls": [{"acltype": "unsubscribePattern", "topic": "a"}]}]})"}) {
+    EXPECT_THROW((void)ctl::ConvertDynamicSecurity(json), std::runtime_error) << json;
+  }
+}
+
+TEST(DynamicSecurityImport, ACatchAllDenialBehindGrantsIsExact) {
+  const ctl::ImportPlan plan = ctl::ConvertDynamicSecurity(R"({
+    "defaultACLAccess": {"publishClientReceive": true},
+    "clients": [{"username": "a", "clientid": "id", "disabled": true}, {"username": "b"}],
+    "groups": [{"groupname": "g", "roles": [{"rolename": "r"}], "clients": [{"username": "a"}]}],
+    "roles": [{"rolename": "r", "acls": [
+      {"acltype": "publishClientSend", "topic": "#", "allow": false, "priority": -1},
+      {"acltype": "publishClientSend", "topic": "up/%u", "allow": true},
+      {"acltype": "subscribeLiteral", "topic": "#", "allow": false},
+      {"acltype": "subscribePattern", "topic": "$SYS/#", "allow": true},
+      {"acltype": "subscribePattern", "topic": "down/#", "allow": true}]}]})");
+  EXPECT_TRUE(plan.warnings.empty());
+  const TestAccounts accounts = LoadPlan(plan);
+  const auth::User& user = *accounts.state->users.Find("a");
+  EXPECT_EQ(user.roles, std::vector<std::string>{"r"});
+  EXPECT_TRUE(user.disabled && user.client_id == "id");
+  EXPECT_TRUE(accounts.MayWrite("a", "up/a") && accounts.MayRead("a", "down/x"));
+  EXPECT_TRUE(accounts.MayRead("a", "$SYS/x"));
+  EXPECT_FALSE(accounts.MayWrite("a", "up/b") || accounts.MayRead("a", "up/a"));
+  EXPECT_FALSE(accounts.MayWrite("b", "up/b") || accounts.MayRead("b", "down/x"));
+}
+
+// The plugin's documented order, for roles and ACLs with falling priorities.
+class PluginModel {
+ public:
+  explicit PluginModel(std::mt19937& random) {
+    for (bool& allowed : defaults_) allowed = random() % 2 == 0;
+    roles_.resize(1 + random() % 2);
+    for (auto& role : roles_) {
+      for (auto left = random() % 5; left > 0; --left) {
+        role.push_back({random() % 4, kFilters[random() % kFilters.size()], random() % 3 != 0});
+      }
+    }
+  }
+
+  [[nodiscard]] std::string ToJson() const {
+    const auto flag = [](bool value) { return value ? "true" : "false"; };
+    std::string json =
+        R"({"clients": [{"username": "u", "roles": [{"rolename": "0"}, {"rolename": "1"}]}], "roles": [)";
+    for (std::size_t r = 0; r < roles_.size(); ++r) {
+      json.append(r == 0 ? "" : ",")
+          .append(R"({"rolename": ")")
+          .append(std::to_string(r))
+          .append(R"(", "acls": [)");
+      int priority = 0;
+      for (const Acl& acl : roles_[r]) {
+        json.append(priority == 0 ? "" : ",").append(R"({"acltype": ")").append(kTypes[acl.type]);
+        json.append(R"(", "topic": ")")
+            .append(acl.topic)
+            .append(R"(", "allow": )")
+            .append(flag(acl.allow));
+        json.append(R"(, "priority": )").append(std::to_string(--priority)).append("}");
+      }
+      json += "]}";
+    }
+    return json + R"(], "defaultACLAccess": {"publishClientSend": )" + flag(defaults_[kSend]) +
+           R"(, "publishClientReceive": )" + flag(defaults_[kReceive]) + R"(, "subscribe": )" +
+           flag(defaults_[kPattern]) + "}}";
+  }
+
+  [[nodiscard]] bool MayWrite(const std::string& topic) const { return Allows(kSend, topic); }
+  [[nodiscard]] bool MayRead(const std::string& topic) const {
+    const auto delivers = [&](const std::string& filter) {
+      return auth::Covers(filter, topic) && Allows(kPattern, filter);
+    };
+    return Allows(kReceive, topic) && (delivers(topic) || std::ranges::any_of(kFilters, delivers));
+  }
+
+ private:
+  static constexpr std::size_t kSend = 0, kReceive = 1, kPattern = 2, kLiteral = 3;
+  static constexpr std::array kTypes = {"publishClientSend", "publishClientReceive",
+                                        "subscribePattern", "subscribeLiteral"};
+  static constexpr std::array kFilters = {"#", "a/#", "a/+", "+/b", "a/b", "b/#", "a"};
+  struct Acl {
+    std::size_t type;
+    std::string topic;
+    bool allow;
+  };
+
+  [[nodiscard]] bool Allows(std::size_t type, const std::string& topic) const {
+    for (const auto& role : roles_) {
+      for (const Acl& acl : role) {
+        if (type == kPattern && acl.type == kLiteral && acl.topic == topic) return acl.allow;
+      }
+      for (const Acl& acl : role) {
+        if (acl.type == type && auth::Covers(acl.topic, topic)) return acl.allow;
+      }
+    }
+    return defaults_[type];
+  }
+
+  std::array<bool, 3> defaults_{};
+  std::vector<std::vector<Acl>> roles_;
+};
+
+TEST(DynamicSecurityImport, NeverGrantsMoreAndWarnsWhenItGrantsLess) {
+  std::mt19937 random(TestSeed());
+  int exact = 0;
+  for (int round = 0; round < 1000; ++round) {
+    const PluginModel model(random);
+    const ctl::ImportPlan plan = ctl::ConvertDynamicSecurity(model.ToJson());
+    const bool warned = std::ranges::any_of(plan.warnings, [](const std::string& warning) {
+      return warning.find("less access") != std::string::npos;
+    });
+    exact += warned ? 0 : 1;
+    const TestAccounts accounts = LoadPlan(plan);
+    for (const char* const topic : {"a", "b", "a/a", "a/b", "b/b", "a/b/c", "c/c"}) {
+      const bool writes = accounts.MayWrite("u", topic);
+      const bool reads = accounts.MayRead("u", topic);
+      ASSERT_TRUE(writes == model.MayWrite(topic) || (warned && !writes))
+          << topic << model.ToJson();
+      ASSERT_TRUE(reads == model.MayRead(topic) || (warned && !reads)) << topic << model.ToJson();
+    }
+  }
+  EXPECT_GT(exact, 500);
+}
+
+}  // namespace
+}  // namespace tern::accounts
