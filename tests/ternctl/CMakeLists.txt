@@ -1,7 +1,9 @@
 if(TARGET ternmq AND TARGET ternctl)
-  foreach(test backup bridge scram ternctl)
+  foreach(test backup bridge mosquitto_import scram ternctl)
     string(REPLACE ternctl program name ${test})
     tern_python_test(ternctl.${name} ${test}_test.py
       TIMEOUT 240 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
   endforeach()
 endif()
+
+tern_test(mosquitto_db LIBS ternctl_mosquitto SOURCES mosquitto_db_test.cc)

@@ -19,3 +19,10 @@ target_link_libraries(ternctl PRIVATE
 find_library(UNISTRING_LIBRARY unistring REQUIRED)
 target_sources(ternctl PRIVATE scram_entry.cc)
 target_link_libraries(ternctl PRIVATE ${UNISTRING_LIBRARY})
+
+# Without I/O and JSON, for the unit tests and the fuzzer.
+add_library(ternctl_mosquitto STATIC
+  mosquitto/database.cc mosquitto/findings.cc mosquitto/owners.cc mosquitto/packet_ids.cc mosquitto/plan.cc)
+target_link_libraries(ternctl_mosquitto PUBLIC tern_options tern_mqtt)
+target_sources(ternctl PRIVATE mosquitto/import.cc mosquitto/read_target.cc mosquitto/send_plan.cc)
+target_link_libraries(ternctl PRIVATE ternctl_mosquitto)

@@ -19,14 +19,13 @@
 #include "broker/session/reserved_ids.h"
 #include "tools/ternctl/account_transfer.h"
 #include "tools/ternctl/backup_file.h"
+#include "tools/ternctl/request_size.h"
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
 namespace {
 
 constexpr const char* kExportRows = "1000";
-// Of one request, about; one message may be larger.
-constexpr std::size_t kRequestBytes = std::size_t{1} << 20;
 constexpr std::size_t kSessionsMax = 500;  // of one request
 constexpr long kNotFound = 404;
 constexpr long kTooLarge = 413;
@@ -59,19 +58,6 @@ Answer Done(const char* done, const BackupCounts& counts, const std::string& pro
     text = json.dump() + "\n";
   }
   return {problems.empty() ? 0 : kFailed, std::move(text), problems};
-}
-
-// As AdminPort::Ask(), for what may be done twice.
-Json AskUntilItIsDone(const AdminPort& port, const char* verb, const char* path,
-                      const AdminPort::Fields& fields, const Json& body = nullptr) {
-  for (const auto end = std::chrono::steady_clock::now() + kPatience;;
-       std::this_thread::sleep_for(kPause)) {
-    try {
-      return port.Ask(verb, path, fields, body);
-    } catch (const Refusal& refusal) {
-      if (refusal.status() != kUnavailable || std::chrono::steady_clock::now() > end) throw;
-    }
-  }
 }
 
 AskWithRetry BindPort(const AdminPort& port) {
@@ -379,6 +365,26 @@ void DemandEmpty(const AdminPort& port, const BridgeTraces& bridges) {
 }
 
 }  // namespace
+
+Json AskUntilItIsDone(const AdminPort& port, const char* verb, const char* path,
+                      const AdminPort::Fields& fields, const Json& body) {
+  for (const auto end = std::chrono::steady_clock::now() + kPatience;;
+       std::this_thread::sleep_for(kPause)) {
+    try {
+      return port.Ask(verb, path, fields, body);
+    } catch (const Refusal& refusal) {
+      if (refusal.status() != kUnavailable || std::chrono::steady_clock::now() > end) throw;
+    }
+  }
+}
+
+std::string ImportRecords(const AdminPort& port,
+                          const std::function<void(const RecordSink&)>& produce) {
+  Importer importer(port, 0, ReadBridgeTraces(port).state_topics);
+  produce([&importer](const std::string& kind, Json content) { importer.Take(kind, content); });
+  importer.Finish();
+  return importer.problems();
+}
 
 Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output output) {
   const bool to_stdout = arguments.file == "-";

@@ -9,6 +9,7 @@
 #include <exception>
 #include <functional>
 #include <iostream>
+#include <map>
 #include <vector>
 
 #include "broker/auth/password_file.h"
@@ -24,6 +25,7 @@
 #include "tools/ternctl/config_check.h"
 #include "tools/ternctl/health.h"
 #include "tools/ternctl/messages.h"
+#include "tools/ternctl/mosquitto/import.h"
 #include "tools/ternctl/passwords.h"
 #include "tools/ternctl/reload.h"
 #include "tools/ternctl/trace.h"
@@ -52,6 +54,7 @@ struct Arguments {
   ctl::PublishArguments publish;
   ctl::TraceArguments trace;
   ctl::BackupArguments backup;
+  ctl::mosquitto::ImportArguments mosquitto;
   std::deque<ctl::AdminPort::Fields> fields;  // of the commands of the table, in its order
   std::function<Answer()> command;
 
@@ -240,6 +243,79 @@ void AddTrace(CLI::App& app, Arguments& arguments) {
   add("topic", "Trace messages whose topic matches a filter", "FILTER", arguments.trace.filter);
 }
 
+// A repeatable option whose values are CLIENT=VALUE.
+CLI::Option* AddClientMap(CLI::App& command, const char* name, const char* form, const char* help,
+                          std::map<std::string, std::string, std::less<>>& values) {
+  const auto store = [&values](const std::vector<std::string>& pairs) {
+    for (const std::string& pair : pairs) {
+      const std::size_t equals = pair.find('=');
+      values[pair.substr(0, equals)] = pair.substr(equals + 1);
+    }
+  };
+  return command.add_option_function<std::vector<std::string>>(name, store, help)
+      ->type_name(form)
+      ->check([form](const std::string& pair) {
+        return pair.find('=') == std::string::npos ? std::string("expected ") + form
+                                                   : std::string();
+      })
+      ->allow_extra_args(false)
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+}
+
+void AddMosquittoImport(CLI::App& command, Arguments& arguments) {
+  ctl::mosquitto::ImportArguments& mosquitto = arguments.mosquitto;
+  ctl::mosquitto::PlanOptions& plan = mosquitto.plan;
+  CLI::Option* lines = command.get_option("FILE")->required(false);
+  CLI::Option* database =
+      command
+          .add_option("--mosquitto-db", mosquitto.file,
+                      "Import retained messages, sessions and queues from this mosquitto.db")
+          ->type_name("FILE")
+          ->excludes(lines);
+  for (CLI::Option* option : {
+           command.add_flag("--dry-run", mosquitto.dry_run, "Check and report; import nothing"),
+           command.add_flag("--force", mosquitto.force,
+                            "Import the rest although problems were reported"),
+           command.add_flag_callback(
+               "--replace", [&plan] { plan.replace_sessions = plan.replace_retained = true; },
+               "Overwrite existing sessions and retained topics instead of keeping them"),
+           command.add_flag_callback(
+               "--replace-sessions", [&plan] { plan.replace_sessions = true; },
+               "Overwrite existing sessions, but keep existing retained topics"),
+           AddClientMap(command, "--owner", "CLIENT=USER",
+                        "User who may resume this session (empty: anonymous); may be repeated",
+                        plan.owners.by_client_id),
+           command
+               .add_option_function<std::string>(
+                   "--default-owner",
+                   [&plan](const std::string& user) { plan.owners.fallback = user; },
+                   "Owner of sessions whose user the file does not tell (empty: anonymous)")
+               ->type_name("USER"),
+           command
+               .add_option_function<std::string>(
+                   "--user-names",
+                   [&plan](const std::string& word) {
+                     plan.owners.keep_user_names = word == "keep";
+                   },
+                   "Keep or drop the file's user names; default: keep those that the node verifies")
+               ->transform(CLI::IsMember({"keep", "drop"}, CLI::ignore_case)),
+           AddClientMap(command, "--bridge", "CLIENT=NAME",
+                        "Bridge that gets the queue of this session; may be repeated",
+                        plan.bridge_by_client_id),
+       }) {
+    option->needs(database);
+  }
+  command.callback([&arguments, lines, database] {
+    if (lines->empty() && database->empty()) throw CLI::RequiredError("FILE or --mosquitto-db");
+    arguments.backup.sealed = false;
+    arguments.command = [&arguments, database] {
+      return database->empty() ? ctl::Restore(arguments.port(), arguments.backup, arguments.output)
+                               : ctl::mosquitto::ImportDatabase(
+                                     arguments.port(), arguments.mosquitto, arguments.output);
+    };
+  });
+}
+
 void AddBackup(CLI::App& app, Arguments& arguments) {
   using Do = Answer (*)(const ctl::AdminPort&, const ctl::BackupArguments&, Output);
   const auto add = [&](const char* name, const char* help, const char* file, bool sealed, Do run) {
@@ -262,8 +338,12 @@ void AddBackup(CLI::App& app, Arguments& arguments) {
           "Restore into a non-empty broker, overwriting sessions and topics found in the backup");
   add("export", "Export sessions and retained messages as JSON lines", "Output file (- for stdout)",
       false, &ctl::Backup);
-  add("import", "Import JSON lines written by export, overwriting matching sessions and topics",
-      "Input file (- for stdin)", false, &ctl::Restore);
+  AddMosquittoImport(
+      *add("import",
+           "Import JSON lines written by export, overwriting matching sessions and topics,\n"
+           "or Mosquitto's persistence file",
+           "Input file (- for stdin)", false, &ctl::Restore),
+      arguments);
 }
 
 void AddCommands(CLI::App& app, Arguments& arguments) {
