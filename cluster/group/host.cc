@@ -233,6 +233,9 @@ void Host::FlushLazy() {
 }
 
 void Host::PumpGroups() {
+  // A full submission that the journal refused goes first: a segment has room for one group more
+  // than submission_bytes_, not for two.
+  if (submission_.records().bytes().size() >= submission_bytes_) HandOver();
   if (refused_) return;
   // Pumping a group may touch it or another again, by a proposal of a machine; those are bounded by
   // the groups' limits, so this ends.

@@ -174,7 +174,7 @@ class ClusterOfOne : public testing::Test {
     setup.config.group = GroupId(id);
     setup.config.self = ReplicaId(1);
     setup.config.boot = {raft::BootNumber(journal_->boot().number), journal_->boot().nonce};
-    setup.config.limits.proposed_bytes = kSegmentBytes / 6;
+    setup.config.limits.proposed_bytes = proposed_bytes_;
     setup.config.limits.unstored_bytes = kSegmentBytes / 6;
     const ReplicaId members[] = {ReplicaId(1)};
     setup.founding = raft::FoundingMembership(members);
@@ -235,6 +235,7 @@ class ClusterOfOne : public testing::Test {
 
   std::filesystem::path folder_;
   HostOptions options_;
+  std::size_t proposed_bytes_ = kSegmentBytes / 6;
   disk::MemoryFiles files_;
   NoPeers no_peers_;
   std::unique_ptr<table::Engine> engine_;
@@ -262,6 +263,50 @@ TEST_F(ClusterOfOne, LeadsAtOnceAndAnswersInOrder) {
   for (std::uint64_t i = 1; i <= 500; ++i) Propose(1, i);
   ASSERT_TRUE(WaitForAnswers(1, 500));
   EXPECT_EQ(Applied(1), Numbers(1, 500));
+}
+
+// A segment has room for the large command of one group, not for those of two.
+TEST_F(ClusterOfOne, ARefusedSubmissionDoesNotOutgrowASegment) {
+  constexpr std::uint32_t kGroups = 4;
+  proposed_bytes_ = kSegmentBytes / 3;
+  Begin(kGroups);
+  for (std::uint32_t group = 1; group <= kGroups; ++group) ASSERT_TRUE(WaitForLeadership(group));
+  struct Gate {
+    std::atomic<int> arrived{0};
+    std::atomic<int> admitted{0};
+  };
+  const auto gate = std::make_shared<Gate>();
+  files_.SetHook([gate](disk::MemoryFiles::Step step, const std::string&) {
+    if (step != disk::MemoryFiles::Step::kSync) return Status();
+    const int number = ++gate->arrived;
+    Eventually([&] { return gate->admitted >= number; });
+    return Status();
+  });
+  const auto finish_turn = [this] {
+    for (int turn = 0; turn < 2; ++turn) {
+      const auto done = std::make_shared<std::atomic<bool>>(false);
+      thread_->Post([done](Host&) { *done = true; });
+      EXPECT_TRUE(Eventually([&] { return done->load(); }));
+    }
+  };
+  // While the journal syncs a small command, it takes one large command and refuses the next.
+  Propose(1, 1);
+  EXPECT_TRUE(Eventually([&] { return gate->arrived > 0; }));
+  thread_->Post([](Host& host) {
+    const SharedBytes command[] = {Text(std::string(kSegmentBytes * 3 / 10, 'x'))};
+    for (std::uint32_t group = 1; group <= kGroups; ++group) {
+      EXPECT_EQ(host.Propose(GroupId(group), command, Tag(2)), raft::Refusal::kNone);
+    }
+  });
+  finish_turn();
+  // Now it has room again, and further groups wait with their commands.
+  gate->admitted = 1;
+  EXPECT_TRUE(Eventually([&] { return gate->arrived > 1; }));
+  finish_turn();
+  gate->admitted = INT32_MAX;
+  for (std::uint32_t group = 1; group <= kGroups; ++group) {
+    EXPECT_TRUE(WaitForAnswers(group, group == 1 ? 2 : 1));
+  }
 }
 
 TEST_F(ClusterOfOne, WhatWasAnsweredIsThereAfterAPowerLoss) {
