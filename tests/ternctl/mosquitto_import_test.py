@@ -167,6 +167,17 @@ class MosquittoImport(OwnBrokerTest):
             self.expect_queue(nodes[2], self.resume(nodes[0], "away"), "in", ["unreleased"])
             self.assertEqual(self.get_retained(nodes[1], "in"), "unreleased")
 
+    def test_high_packet_identifiers_are_restored_in_several_requests(self):
+        broker = self.start()
+        queued = [{"topic": "t", "qos": 2, "packet_id": 32000}]
+        sessions = [{"session": {"client_id": f"c{n}", "session_expiry_s": 3600}, "queued": queued} for n in range(9)]
+        self.assertEqual(ask(broker, "POST", "/import/sessions", {"sessions": sessions})[0], 413)
+        self.assert_empty(broker)
+        lines = "".join(json.dumps({"session": each["session"]}) + "\n" + json.dumps({"queued": queued[0]}) + "\n"
+                        for each in sessions)
+        self.assertEqual(ternctl("--endpoint", f"127.0.0.1:{broker.admin_port}", "import", "-", stdin=lines)[0], 0)
+        self.resume(broker, "c8").expect_publish(packet_id=32000, dup=True)
+
     def test_users_and_anonymous_clients_find_their_sessions(self):
         old = self.start_mosquitto()
         passwords, acl = os.path.join(old.folder, "passwords"), os.path.join(old.folder, "acl")

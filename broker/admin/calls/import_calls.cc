@@ -10,6 +10,7 @@
 #include "broker/admin/calls/stored_message.h"
 #include "broker/mqtt/topic.h"
 #include "broker/replica/leader/subscriber_lists.h"
+#include "broker/session/inflight.h"
 #include "cluster/life/admission.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -21,6 +22,8 @@ using Kind = Outcome::Kind;
 
 constexpr std::size_t kRetainedAtOnce = 200;
 constexpr int kSessionsMax = 500;
+// Of one request. Each takes about 32 bytes in the log.
+constexpr std::uint64_t kSkippedPositionsMax = std::uint64_t{8} * session::kQueueNumbered.count;
 
 Outcome Problem(const std::string& sentence) {
   return {Kind::kInvalid, sentence};
@@ -111,6 +114,27 @@ Outcome CheckQos0Imports(NodeCalls& node, const std::vector<StoreClient::Import>
           "upgrade them, and raise cluster.formats if it is set"};
 }
 
+// How many queue positions replica::SessionImport skips, at most, to restore packet identifiers.
+std::uint64_t CountSkippedPositions(const std::vector<StoreClient::Import>& imports) {
+  constexpr std::uint64_t kFirst = session::kQueueNumbered.first;
+  constexpr std::uint64_t kCount = session::kQueueNumbered.count;
+  std::uint64_t skipped = 0;
+  for (const StoreClient::Import& import : imports) {
+    std::uint64_t next = 1;
+    for (const StoreClient::Import::Queued& queued : import.queued) {
+      if (queued.packet_id >= kFirst && queued.packet_id < kFirst + kCount) {
+        const std::uint64_t gap = (queued.packet_id - kFirst + kCount - next % kCount) % kCount;
+        skipped += gap;
+        next += gap;
+      } else if (!queued.message) {
+        continue;
+      }
+      ++next;
+    }
+  }
+  return skipped;
+}
+
 // A will that waits would be published when its session is replaced. To resume that cancels it.
 Outcome CancelWills(NodeCalls& node, const std::vector<std::string>& clients) {
   auto claims = Ask(node.store().loop(), [&leader = node.store().leaders(), clients] {
@@ -164,6 +188,10 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
     if (!read.done()) {
       return {read.kind(), "session of " + clients.back() + ": " + read.sentence()};
     }
+  }
+  if (CountSkippedPositions(imports) > kSkippedPositionsMax) {
+    return {Kind::kTooLarge,
+            "too many packet identifiers to restore at once; send fewer sessions per request"};
   }
   if (Outcome allowed = CheckBridgeImports(node, imports); !allowed.done()) return allowed;
   if (Outcome allowed = CheckQos0Imports(node, imports); !allowed.done()) return allowed;
