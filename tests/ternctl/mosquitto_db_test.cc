@@ -337,6 +337,15 @@ TEST_F(MosquittoPlan, EveryExceededLimitIsAProblem) {
   }
 }
 
+TEST_F(MosquittoPlan, ReservedNamesAreProblems) {
+  file.AddMessage(1, "$events/x", "x", true);
+  file.AddSession("$bridge/up");
+  file.AddRetain(1);
+  const Plan plan = MakePlan();
+  EXPECT_TRUE(plan.sessions.empty() && plan.retained.empty());
+  EXPECT_THAT(plan.problems.Format(), ElementsAre(HasSubstr("$events/x"), HasSubstr("$bridge/up")));
+}
+
 TEST_F(MosquittoPlan, ABridgeQueueNeedsABridge) {
   file.AddMessage(1, "t");
   file.AddSession("local.sensor");

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/mqtt/message.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/mqtt/wire.h"
@@ -268,15 +269,17 @@ class ImportPlanner {
     delivery.retain = message.retain && best->retain_as_published;
   }
 
-  // Counts or reports a message that is not imported.
-  bool AdmitMessage(const Message& message, bool even_if_expired) {
+  // Counts or reports a message that is not imported. An `owed` one is never skipped as stale.
+  bool AdmitMessage(const Message& message, bool owed) {
     const std::uint64_t packet_size = kPacketOverhead + GetContentSize(message);
     const std::size_t levels = mqtt::LevelCount(message.topic);
-    if (!even_if_expired && message.expires_at_s != 0 && message.expires_at_s <= now_s_) {
+    const bool from_mosquitto =
+        message.topic.starts_with("$SYS/") || message.topic.starts_with("$CONTROL/");
+    if (!owed && message.expires_at_s != 0 && message.expires_at_s <= now_s_) {
       ++plan_.skipped.expired_messages;
-    } else if (!even_if_expired && message.topic.starts_with("$SYS/")) {
+    } else if (!owed && from_mosquitto) {
       ++plan_.skipped.sys_messages;
-    } else if (message.topic.starts_with(session::kBridgeSessionPrefix)) {
+    } else if (!from_mosquitto && mqtt::IsReservedTopic(message.topic)) {
       plan_.problems.Add("messages have topics that TernMQ reserves", message.topic);
     } else if (packet_size > target_.max_packet_size) {
       plan_.problems.Add("messages exceed mqtt.max_packet_size", message.topic, packet_size);
