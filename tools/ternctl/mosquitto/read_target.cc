@@ -127,8 +127,9 @@ void VisitRows(const AdminPort& port, const char* path, const char* rows, const 
 void ReadUserNames(const AdminPort& port, Target& target) {
   constexpr long kStatusNotFound = 404;
   try {
-    VisitRows(port, "/users", "users", "",
-              [&target](const Json& row) { target.user_names.insert(row.value("name", "")); });
+    VisitRows(port, "/users", "users", "", [&target](const Json& row) {
+      if (row.value("has_password", false)) target.user_names.insert(row.value("name", ""));
+    });
   } catch (const Refusal& refusal) {
     // Versions without run-time users do not know the path.
     if (refusal.status() != kStatusNotFound) throw;
