@@ -13,15 +13,6 @@ namespace {
 // A checkpoint encodes the dirty rows on the thread that renews the lease. This keeps it short.
 constexpr std::size_t kDirtyRowsMax = 10'000;
 
-// What a standalone node checkpoints in place of a directory, so that it can later found a cluster.
-struct EmptyDirectory final : life::DirectoryMachine::Owner {
-  void OnApplied(const directory::Applied&, raft::LogIndex) override {}
-  void OnOffice(bool, raft::Term) override {}
-  void OnConfirmed(raft::ReadId, raft::LogIndex) override {}
-
-  directory::Directory state;
-};
-
 std::shared_ptr<const auth::Accounts> LoadAccounts(const table::Engine& engine,
                                                    table::ShardId shard,
                                                    const table::ShardState& state) {
@@ -104,6 +95,16 @@ class Replica::Machine final : public group::Machine {
   }
 
  private:
+  // What a standalone node checkpoints in place of a directory, so that it can later found a
+  // cluster.
+  struct EmptyDirectory final : life::DirectoryMachine::Owner {
+    void OnApplied(const directory::Applied&, raft::LogIndex) override {}
+    void OnOffice(bool, raft::Term) override {}
+    void OnConfirmed(raft::ReadId, raft::LogIndex) override {}
+
+    directory::Directory state;
+  };
+
   Replica& replica_;
   EmptyDirectory empty_;
   std::unique_ptr<group::Machine> directory_;

@@ -249,6 +249,8 @@ class SeveralNodes(UsersCase):
         # It hosts no shard, and gets ann from a snapshot and bob from the log.
         second = self.start({**first.settings, **newcomer_settings(1)}, ready=False).await_ready(60)
         self.assertEqual([self.log_in(second, name) for name in ("ann", "bob")], [0, 0])
+        second.await_lines("receiving a snapshot")
+        self.assertFalse(self.call(second, "GET", "/cluster/members")["members"][1]["keeps"])
         self.ctl(second, "user", "delete", "ann")
         self.assertEqual([self.log_in(node, "ann") for node in (first, second)], [BAD_LOGIN, BAD_LOGIN])
 

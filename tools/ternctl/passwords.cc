@@ -1,8 +1,6 @@
 #include "tools/ternctl/passwords.h"
 
 #include <fcntl.h>
-#include <openssl/evp.h>
-#include <openssl/rand.h>
 #include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
@@ -14,11 +12,10 @@
 #include <cstring>
 #include <iostream>
 #include <optional>
-#include <span>
 #include <stdexcept>
 
-#include "broker/auth/base64.h"
 #include "broker/auth/password_file.h"
+#include "broker/auth/password_text.h"
 #include "broker/auth/scram.h"
 #include "storage/base/text_file.h"
 #include "tools/ternctl/scram_entry.h"
@@ -26,33 +23,16 @@
 namespace tern::ctl {
 namespace {
 
-// What mosquitto_passwd writes and mosquitto can read.
-constexpr std::size_t kSaltBytes = 12;
-constexpr std::size_t kHashBytes = 64;
 constexpr mode_t kNewFileMode = 0600;
 
 std::string ErrnoText(int error) {
   return std::strerror(error);
 }
 
-// Fills `bytes` or throws; a predictable salt would be worse than none written.
-void FillRandom(std::span<std::uint8_t> bytes) {
-  if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1) {
-    throw std::runtime_error("cannot generate a random salt");
-  }
-}
-
 std::string MakeLine(std::string_view user, std::string_view password, std::uint32_t iterations) {
-  std::array<std::uint8_t, kSaltBytes> salt{};
-  std::array<std::uint8_t, kHashBytes> hash{};
-  FillRandom(salt);
-  if (PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), salt.data(),
-                        static_cast<int>(salt.size()), static_cast<int>(iterations), EVP_sha512(),
-                        static_cast<int>(hash.size()), hash.data()) != 1) {
-    throw std::runtime_error("the password could not be hashed");
-  }
-  return std::string(user) + ":$7$" + std::to_string(iterations) + '$' + auth::EncodeBase64(salt) +
-         '$' + auth::EncodeBase64(hash);
+  const std::optional<std::string> hash = auth::HashPassword(password, iterations);
+  if (!hash) throw std::runtime_error("the password could not be hashed");
+  return std::string(user) + ':' + *hash;
 }
 
 // The lines of a file that can be read whole, without their ends.
