@@ -34,9 +34,9 @@ class Checks:
                 for number in range(50):
                     publisher.publish(f"{name}/state", str(number))
                 publisher.publish_acked(f"{name}/state", "end")
-                reader.expect(PUBLISH, topic=f"{name}/devices")
-                for payload in (*range(50), "end"):
-                    reader.expect_publish(str(payload))
+                # Between nodes, QoS 1 may overtake QoS 0.
+                received = [got.payload for got in (reader.expect(PUBLISH) for _ in range(52)) if got.qos == 0]
+                self.assertEqual([len(received[0]), *map(int, received[1:])], [6_000_000, *range(50)])
 
     def test_dollar_topics_are_ordinary_ones(self):
         session = {"client_id": "shadow", "clean": False, "props": DAY}
