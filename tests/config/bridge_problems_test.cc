@@ -111,7 +111,7 @@ TEST_F(BridgeProblems, InvalidRules) {
       {"{filter: a, local_prefix: $share/g/}", ".local_prefix: a bridge cannot use a shared"},
       {"{filter: a, direction: in, remote_prefix: $share/g/}", ".remote_prefix: a bridge cannot"},
       {"{filter: $SYS/#, direction: in}", ".filter: incoming messages cannot be published"},
-      {"{filter: a, direction: both, local_prefix: $x/}", ".local_prefix: incoming messages"}};
+      {"{filter: a, direction: both, local_prefix: $events/}", ".local_prefix: incoming messages"}};
   for (const auto& [rule, problem] : cases) {
     EXPECT_THAT(FindProblem(WithRule(rule)),
                 StartsWith(std::string(":6: bridges[0].topics[1]") + problem));

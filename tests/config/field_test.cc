@@ -113,6 +113,7 @@ TEST(ConfigField, AddressesToListenOnAreNumeric) {
                                                    {"[::1]:8883", {"::1", 8883}},
                                                    {"localhost:1", {"127.0.0.1", 1}},
                                                    {"1883", {"0.0.0.0", 1883}},
+                                                   {"*:1883", {"*", 1883}},
                                                    {":1884", {"0.0.0.0", 1884}}};
   for (const auto& [text, value] : good) {
     EXPECT_FALSE(ParseValue(text, Form::kBind, {}, &address)) << text;
@@ -120,7 +121,7 @@ TEST(ConfigField, AddressesToListenOnAreNumeric) {
   }
   for (const char* text : {"", ":", "65536", "127.0.0.1", "127.0.0.1:", "127.0.0.1:65536",
                            "127.0.0.1:-1", "::1:1883", "[::1]", "[127.0.0.1:1883",
-                           "example.org:1883", "127.0.0.1:18 83", "*:1883", "off", "256.0.0.1:1"}) {
+                           "example.org:1883", "127.0.0.1:18 83", "*:", "off", "256.0.0.1:1"}) {
     EXPECT_TRUE(ParseValue(text, Form::kBind, {}, &address)) << text;
   }
 }

@@ -265,10 +265,10 @@ class Qos2(harness.Case):
     @shows(v5="4.3.3-9")
     @mosquitto_deviates("never refuses a message in this way")
     def after_a_refusing_pubrec_the_same_id_is_a_new_message(self, v):
-        """65 user properties are more than our default allows: quota exceeded. The identifier is free then."""
+        """1001 user properties are more than our default allows: quota exceeded. The identifier is free then."""
         client = self.connect(v)
         client.subscribe((self.topic(), 2))
-        many = [("user_property", ("k", "v"))] * 65
+        many = [("user_property", ("k", "v"))] * 1001
         client.send(wire.publish(v, self.topic(), "refused", 2, packet_id=9, props=many))
         client.expect("PUBREC", packet_id=9, reason=0x97)
         client.send(wire.publish(v, self.topic(), "good", 2, packet_id=9))
@@ -283,7 +283,7 @@ class Qos2(harness.Case):
     def a_refused_qos_1_message_is_answered_with_the_reason(self, v):
         client = self.connect(v)
         client.subscribe((self.topic(), 1))
-        many = [("user_property", ("k", "v"))] * 65
+        many = [("user_property", ("k", "v"))] * 1001
         self.assertEqual(client.publish(self.topic(), "refused", 1, props=many).reason, 0x97)
         client.expect_nothing(via=client)
 

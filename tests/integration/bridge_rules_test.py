@@ -174,7 +174,7 @@ class PropertiesTest(BridgeCase):
     def test_a_message_with_the_most_user_properties_does_not_block_the_queue(self):
         remote = self.start_ternmq()
         local, subscriber = self.start_connected(make_bridge(remote.port)), self.connect(remote, "out/#")
-        self.publish(local, "out/a", b"full", props={"user_property": [("a", "b")] * 64})
+        self.publish(local, "out/a", b"full", props={"user_property": [("a", "b")] * 1000})
         self.publish(local, "out/a", b"next")
         self.assertEqual(subscriber.read_payloads(2), [b"full", b"next"])
         self.assertEqual(BridgeLog(local).find(FAILED), [])
