@@ -100,7 +100,8 @@ bool Inbound::IsQos2Repeat(const mqtt::Publish& publish) const {
 // The first copy was accepted, so a repeat is never refused, whatever has changed since
 // [MQTT-4.3.3-10]. After a refusal the client would reuse an identifier that the store still holds.
 void Inbound::AnswerQos2Repeat(mqtt::PacketId packet_id) {
-  if (durable_ && !kept_->unstored.Contains(packet_id)) {
+  // A first copy on this connection is ahead in the order of answers; the store answers only one.
+  if (durable_ && !HasReceived(packet_id)) {
     // The store answers when the first copy has been routed. It ignores a repeat's content, which
     // was not screened and is left out.
     mqtt::MessageView blank;

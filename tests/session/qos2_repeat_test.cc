@@ -111,6 +111,23 @@ TEST_P(Qos2Repeat, DoesNotCoverAPublishThatIsPipelinedBehindThePubrel) {
 INSTANTIATE_TEST_SUITE_P(Refusals, Qos2Repeat,
                          testing::Values(RefusedFor::kAccess, RefusedFor::kFullDisk));
 
+TEST(Qos2RepeatOfDurableClient, IsAnsweredLikeAFirstCopyThatIsStillBeingStored) {
+  Rig rig;
+  rig.Connect("durable", mqtt::Version::k5, false, 100).Subscribe("q", QoS::k2);
+  Peer& writer = rig.Connect("writer", mqtt::Version::k311, false);
+  mqtt::Publish publish;
+  publish.topic = "q";
+  publish.qos = QoS::k2;
+  publish.packet_id = 1;
+  rig.HoldStore();
+  writer.Send(publish);
+  writer.Send(publish);
+  EXPECT_FALSE(writer.NextType().has_value());
+  rig.GoOn();
+  EXPECT_TRUE(writer.TakeAck().has_value());
+  EXPECT_TRUE(writer.TakeAck().has_value());
+}
+
 TEST(Qos2RepeatOfEphemeralClient, IsNotAcknowledgedBeforeTheFirstCopyIsStored_G1) {
   Rig rig;
   rig.Connect("durable", mqtt::Version::k5, false, 100).Subscribe("q", QoS::k2);
