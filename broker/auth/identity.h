@@ -45,7 +45,7 @@ struct Credentials {
   // Of CONNECT; set only if hooks are configured.
   mqtt::Version version = mqtt::Version::k311;
   bool clean_start = true;
-  std::vector<std::pair<std::string, std::string>> user_properties;
+  std::vector<std::pair<std::string, std::string>> user_properties = {};
   // The files that were in force when the client asked.
   std::shared_ptr<const AccessSet> access;
   std::shared_ptr<const Accounts> accounts;  // likewise; null: there are none
@@ -68,7 +68,7 @@ struct Identity {
   std::uint64_t credential_mark = 0;  // of the file's entry that let it in; see Gate::StillKnows
   std::int64_t valid_for_s = 0;       // seconds from the verdict until it is nobody; 0: for good
   // From the hook that authenticated the client.
-  std::vector<std::pair<std::string, std::string>> attributes;
+  std::vector<std::pair<std::string, std::string>> attributes = {};
   std::uint32_t max_payload_size = 0;  // 0: no limit of its own
 
   [[nodiscard]] bool ExceedsPayloadLimit(std::size_t bytes) const noexcept {

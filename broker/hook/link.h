@@ -42,7 +42,7 @@ class Requester {
 
  protected:
   Requester(Link& link, std::shared_ptr<const ClientInfo> client);
-  ~Requester();
+  virtual ~Requester();
 
   [[nodiscard]] Link& link() const noexcept { return link_; }
 

@@ -141,16 +141,25 @@ void PublishQueue::AskNextStage() {
 }
 
 void PublishQueue::OnAnswers(std::span<OrFailure<AccessResult>> results) {
+  std::size_t cached_stage = kDecided;
   for (std::size_t i = 0; i < asked_.size(); ++i) {
     Item& item = *asked_[i];
     if (const auto* result = std::get_if<AccessResult>(&results[i])) {
       if (result->cache_for.count() > 0) {
+        cached_stage = item.stage;
         link().CacheAccess(link().stages()[item.stage].hook, MakeKey(item.publish.message),
                            *result);
       }
       ApplyAccessResult(*result, item.publish);
     } else {
       item.publish.outcome = HeldPublish::Outcome::kFail;
+    }
+    FindStage(item, item.stage + 1);
+  }
+  if (cached_stage != kDecided) {
+    // For the messages that came during the call.
+    for (Item& item : items_) {
+      if (item.stage == cached_stage) FindStage(item, cached_stage);
     }
   }
   FinishCall();
@@ -166,12 +175,12 @@ void PublishQueue::OnAnswers(std::span<OrFailure<PublishResult>> results) {
                config::HookOnFailure::kPass) {
       item.publish.outcome = HeldPublish::Outcome::kFail;
     }
+    FindStage(item, item.stage + 1);
   }
   FinishCall();
 }
 
 void PublishQueue::FinishCall() {
-  for (Item* item : asked_) FindStage(*item, item->stage + 1);
   asked_.clear();
   calling_ = false;
   if (!link().frozen()) ReportDecided();

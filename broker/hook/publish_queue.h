@@ -50,7 +50,7 @@ class PublishQueue final : public Requester {
   // the queue.
   PublishQueue(Link& link, std::shared_ptr<const ClientInfo> client,
                std::function<void()> on_decided);
-  ~PublishQueue();
+  ~PublishQueue() override;
 
   void Push(HeldPublish publish);
   // The oldest message, if no hook has to be asked about it any more.

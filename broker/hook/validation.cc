@@ -112,6 +112,10 @@ const char* FindFault(const Publish& publish, const PublishResult& result,
     case PublishResult::Action::kDrop:
       return nullptr;
     case PublishResult::Action::kReplace:
+      if (publish.will && (result.replacement.payload.size() > mqtt::kMaxStringSize ||
+                           CountBytes(result.replacement) > mqtt::kDefaultMaxConnectSize)) {
+        return "the new will is larger than a CONNECT packet allows";
+      }
       return FindReplacementFault(publish.message, result.replacement, limits);
     case PublishResult::Action::kRefuse:
       if (mqtt::IsError(result.reason) &&

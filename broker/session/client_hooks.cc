@@ -90,7 +90,8 @@ void Client::OnWillDecided() {
     connecting_->will->message = MessageRef(message);
   } else if (!allowed) {
     // Bridges name their state topic as a will by default, and work without it.
-    if (item->outcome != Outcome::kDrop && !auth::IsOwnStateTopic(message.topic, client_id())) {
+    if (item->outcome != Outcome::kDrop && !sessions_.drops_denied_wills() &&
+        !auth::IsOwnStateTopic(message.topic, client_id())) {
       return Refuse(mqtt::Reason::kNotAuthorized, "a hook refused the will", "hooks");
     }
     connecting_->will.reset();

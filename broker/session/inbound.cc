@@ -410,9 +410,9 @@ void Inbound::LimitReading() {
   const std::uint16_t window = serves_bridge()
                                    ? kept_->bridge_window
                                    : std::min(settings.receive_maximum, settings.publish_window);
-  const bool full = (waiting != nullptr ? waiting->size() : 0) + held_open() >= window ||
-                    (waiting != nullptr && waiting->deferred_bytes() > kDeferredBytesMax) ||
-                    (kept_->held != nullptr && HeldPausesReading());
+  const bool full = (waiting != nullptr && (waiting->size() >= window ||
+                                            waiting->deferred_bytes() > kDeferredBytesMax)) ||
+                    (kept_->held != nullptr && HeldPausesReading(window));
   if (full && !kept_->paused) {
     connection_.PauseReading(net::PauseCause::kUnanswered);
     kept_->paused = true;

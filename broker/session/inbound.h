@@ -155,7 +155,7 @@ class Inbound {
     return kept_->held == nullptr ? 0 : CountHeldOpen();
   }
   [[nodiscard]] std::size_t CountHeldOpen() const noexcept;
-  [[nodiscard]] bool HeldPausesReading() const noexcept;
+  [[nodiscard]] bool HeldPausesReading(std::uint16_t window) const noexcept;
   [[nodiscard]] bool MayPassHeld(const mqtt::Frame& frame) const;
   [[nodiscard]] std::optional<Refusal> OnPublishWithHooks(const mqtt::Publish& publish,
                                                           std::string_view topic,

@@ -1,10 +1,12 @@
 // Publishes of a node that has hooks: they wait for the hooks' answers before Accept(), and later
 // publishes of the connection wait behind them. See broker/hook/README.md.
 
+#include <algorithm>
 #include <list>
 #include <utility>
 
 #include "broker/auth/state_topic.h"
+#include "broker/hook/footprint.h"
 #include "broker/hook/message_view.h"
 #include "broker/hook/publish_queue.h"
 #include "broker/mqtt/decoder.h"
@@ -15,6 +17,9 @@
 namespace tern::session {
 
 namespace {
+
+// Larger than the store's default window, so that one publisher can fill a batch.
+constexpr std::uint16_t kHeldWindow = 256;
 
 // Without its properties, which have been checked.
 mqtt::Publish ViewHeldPublish(const hook::HeldPublish& held) {
@@ -56,8 +61,13 @@ std::size_t Inbound::CountHeldOpen() const noexcept {
   return kept_->held->open;
 }
 
-bool Inbound::HeldPausesReading() const noexcept {
-  return holds() && (kept_->held->blocks_packet || kept_->held->queue.full());
+bool Inbound::HeldPausesReading(std::uint16_t window) const noexcept {
+  if (!holds()) return false;
+  const Held& state = *kept_->held;
+  const std::size_t open = state.open + (idle() ? 0 : unanswered()->size());
+  const std::uint16_t open_max =
+      std::max(window, std::min(sessions_.settings().receive_maximum, kHeldWindow));
+  return state.blocks_packet || state.queue.full() || open >= open_max;
 }
 
 bool Inbound::MustWait(const mqtt::Frame& frame) {
@@ -190,6 +200,11 @@ std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
       return Reject(publish, publish.topic, rejection);
     }
   }
+  // The hook's answer was validated against the size that applies after an upgrade.
+  if (item.replaced && hook::CountBytes(item.message) > sessions_.packet_limit().bytes()) {
+    return RejectUnacknowledged(publish, {mqtt::Reason::kUnspecifiedError, DropReason::kHookFailed,
+                                          "a hook made a message too large for older nodes"});
+  }
   if (item.needs_rules && !sessions_.gate().HasRules(subject.identity())) return deny();
   // The topic may be another, and so may the rules and the state of the disk.
   if (const auto rejection = Screen(publish, publish.topic, subject)) {
@@ -203,7 +218,8 @@ std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
 // For what is not the publisher's fault. Where it cannot be told, it must keep the message (G1).
 std::optional<Refusal> Inbound::RejectUnacknowledged(const mqtt::Publish& publish,
                                                      const Rejection& rejection) {
-  if (publish.qos == mqtt::QoS::k0 || (version_ == mqtt::Version::k5 && !serves_bridge())) {
+  const bool sends_again = serves_bridge() || (durable_ && connection_.output_ended());
+  if (publish.qos == mqtt::QoS::k0 || (version_ == mqtt::Version::k5 && !sends_again)) {
     Refuse(publish, publish.topic, rejection.reason, rejection.drop);
     return std::nullopt;
   }

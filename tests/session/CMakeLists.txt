@@ -22,4 +22,9 @@ tern_test(session
     replay_order_test.cc
     shared_group_test.cc
     trace_test.cc
-    will_test.cc)
+    will_test.cc
+    hook_access_test.cc
+    hook_events_test.cc
+    hook_intercept_test.cc
+    hook_random_test.cc
+    hook_service_test.cc)
