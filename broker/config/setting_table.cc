@@ -195,6 +195,11 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"storage.free_bytes_min", [](S& s) -> Field { return &s.storage.free_bytes_min; }, kBytes, {0, 1024 * kTiB}, kRestart, kNow,
    "Minimum free space on the file system of node.data_dir. Below it, QoS 1 and 2 publishes are rejected (MQTT 5.0: 0x97; earlier versions: the connection is closed) until free space is 25 % above it."},
 
+  {"presence.clients", [](S& s) -> Field { return &s.presence.clients; }, kPlain, {}, kRestart, kNow,
+   "Client IDs whose connects and disconnects are published on $events/clients/ID; * matches any text. Empty: off. Needs cluster format 8."},
+  {"presence.retain", [](S& s) -> Field { return &s.presence.retain; }, kPlain, {}, kRestart, kNow,
+   "Retain each client's last presence event. A retained disconnected event expires after 7 days."},
+
   {"admin.http", [](S& s) -> Field { return &s.admin.http; }, kBindOrOff, {}, kRestart, kNow,
    "Listen address for /metrics, /livez, /readyz, the status page and the admin API."},
   {"admin.token_file", [](S& s) -> Field { return &s.admin.token_file; }, kPath, {}, kRestart, kNow,

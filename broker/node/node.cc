@@ -101,6 +101,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     environment.guard = &guard_;
     environment.pressure = &pressure_;
     environment.disk = &disk_;
+    environment.presence = &settings.presence;
     environment.rates = PublishRatesOf(settings.limits);
     environment.drop_denied_wills = settings.auth.deny_will == config::Denied::kDrop;
     if (cluster_ != nullptr) {

@@ -189,6 +189,17 @@ void AddStoreCounters(Metrics& metrics, const replica::StoreCounters& counters) 
   metrics.AddGauge("ternmq_connects_behind_wills",
                    "CONNECTs waiting for the previous connection's retained will to be published.",
                    {}, counters.claims_behind_wills);
+  metrics.AddGauge("ternmq_connects_behind_presence",
+                   "CONNECTs waiting for a backlog of presence events to be published.", {},
+                   counters.claims_behind_events);
+  metrics.AddCounter("ternmq_presence_events_total", "Presence events published.", {},
+                     counters.presence_events);
+  metrics.AddGauge("ternmq_presence_retained", "Retained messages that are presence events.", {},
+                   counters.presence_retained);
+  metrics.AddCounter(
+      "ternmq_presence_not_retained_total",
+      "Presence events published but not retained, for lack of room in the retained store.", {},
+      counters.presence_not_retained);
   metrics.AddCounter("ternmq_sessions_expired_total", "Durable sessions that expired.", {},
                      counters.sessions_expired);
 }

@@ -23,6 +23,7 @@ tern_library(tern_session
     outbound.cc
     outbound_replay.cc
     outbox.cc
+    presence.cc
     publisher.cc
     rate_limit.cc
     sessions.cc

@@ -197,6 +197,7 @@ void Client::OnDisconnect(const mqtt::Frame& frame) {
                      "a session expiry of 0 cannot be raised by DISCONNECT (section 3.14.2.2.2)"});
   }
   EndsBecause(disconnect->reason, "the client disconnected").by_client = true;
+  ending_->sent_disconnect = true;
   if (expiry_s) {
     ending_->session_expiry_s = std::min<std::uint32_t>(
         *expiry_s,
@@ -362,6 +363,8 @@ void Client::SendToStoreThatItEnded() {
   request.publish_will = publish_will_;
   request.expiry_s = ending_->session_expiry_s;
   request.sent_up_to = outbound_.sent_up_to();
+  request.reason =
+      ending_->sent_disconnect ? DisconnectReason::kDisconnect : ClassifyClose(ending_->reason);
   sessions_.store().End(request);
 }
 

@@ -241,6 +241,7 @@ class Client final : public net::Handler, private net::TimerOwner {
     std::optional<std::uint32_t> session_expiry_s;  // that DISCONNECT asked for
     mqtt::Reason reason = mqtt::Reason::kUnspecifiedError;
     bool by_client = false;
+    bool sent_disconnect = false;
   };
   Ending& EndsBecause(mqtt::Reason reason, std::string_view why, const char* rule = "");
 

@@ -228,6 +228,13 @@ void Client::Claim() {
   request.will = std::move(connecting_->will);
   request.window = terms_.send_window;
   request.user_name = Who().identity().names().user_name;
+  const config::Presence* presence = sessions_.presence();
+  if (presence != nullptr && MatchesAnyPattern(presence->clients, client_id_)) {
+    // An assigned ID is not used again, so its retained value would only take room.
+    const bool one_off = terms_.client_id_assigned && !listener().user_name_as_client_id;
+    const bool retain = presence->retain && sessions_.settings().retain_available && !one_off;
+    request.presence = PresenceClaim{connection_.peer().ToString(), retain};
+  }
   sessions_.store().Claim(std::move(request));
 }
 

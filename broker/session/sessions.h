@@ -85,6 +85,7 @@ class Sessions final : public net::HandlerFactory,
     const admission::PressureGauge* pressure = nullptr;   // null: memory has no budget
     PublishRates rates = {};                              // of each client
     const admission::DiskGauge* disk = nullptr;           // null: there is always room
+    const config::Presence* presence = nullptr;           // null: off
     RouteFeed* routes = nullptr;                          // null: there is no other node
     hook::Hooks* hooks = nullptr;                         // null: none
     const Gauge* cluster_format = nullptr;                // see PacketLimit
@@ -195,6 +196,8 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] std::uint64_t now_ms() const noexcept { return environment_.reactor.now_ms(); }
   [[nodiscard]] std::uint64_t now_ns() const noexcept { return environment_.reactor.now_ns(); }
   [[nodiscard]] const config::Mqtt& settings() const noexcept { return environment_.settings; }
+  // Null: off.
+  [[nodiscard]] const config::Presence* presence() const noexcept { return environment_.presence; }
   [[nodiscard]] Counters& counters() noexcept { return counters_; }
   [[nodiscard]] mqtt::FrameBuilder& frames() noexcept { return frames_; }
   // For queued messages, which may be sent in the middle of another message's fan-out.

@@ -27,6 +27,7 @@
 #include "broker/routing/index.h"
 #include "broker/session/bridge_claim.h"
 #include "broker/session/message.h"
+#include "broker/session/presence.h"
 #include "broker/session/subscription.h"
 #include "storage/base/shared_bytes.h"
 #include "storage/base/shared_text.h"
@@ -95,6 +96,8 @@ struct ClaimRequest {
   std::string user_name;     // verified; a session is resumed by the user who began it only
   // Only where every node supports life::kRunsBridges.
   std::optional<BridgeClaim> bridge = {};
+  // Ignored until every node supports life::kPublishesPresence.
+  std::optional<PresenceClaim> presence = {};
 };
 
 struct ClaimAnswer {
@@ -118,6 +121,7 @@ struct EndRequest {
   bool publish_will = false;
   std::optional<std::uint32_t> expiry_s;  // a new Session Expiry Interval, from DISCONNECT
   std::uint64_t sent_up_to = 0;           // highest sequence number that was sent to the client
+  DisconnectReason reason = DisconnectReason::kUnknown;  // for presence
 };
 
 // One delivery of a durable session. With QoS 0 `sequence` is 0 and the delivery may be dropped, or

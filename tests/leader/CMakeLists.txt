@@ -16,6 +16,7 @@ tern_test(leader
     comparing_test.cc
     leader_under_test.cc
     paging_test.cc
+    presence_test.cc
     queued_qos0_test.cc
     restart_test.cc
     sections_test.cc

@@ -133,6 +133,31 @@ class StoreProxyTest : public testing::Test {
 };
 
 // Resumed, it would take the session from the node that runs the bridge.
+TEST_F(StoreProxyTest, PresenceAndReasonsAreSentOnlyIfEveryNodeReadsThem) {
+  const auto connect_and_end = [this](bool with_presence) {
+    session::ClaimRequest claim;
+    claim.connection = kClient;
+    claim.client_id = SharedText("c");
+    if (with_presence) claim.presence = session::PresenceClaim{"unix", true};
+    proxy_.Claim(std::move(claim));
+    proxy_.OnClaimed(kClient, {});
+    proxy_.End({kClient, false, {}, 0, session::DisconnectReason::kKicked});
+    proxy_.OnEnded(kClient);
+    return std::exchange(leader_.bytes, {});
+  };
+  leader_.bytes.clear();
+  Claim();
+  End();
+  proxy_.OnEnded(kClient);
+  const std::vector<std::uint8_t> format7 = std::exchange(leader_.bytes, {});
+  EXPECT_EQ(connect_and_end(true), format7);
+  proxy_.AllowPresence(true);
+  EXPECT_EQ(connect_and_end(false), format7);
+  const std::vector<std::uint8_t> format8 = connect_and_end(true);
+  EXPECT_EQ(format8.size(), format7.size() + 7 + 1);
+  EXPECT_EQ(format8.back(), 7);
+}
+
 TEST_F(StoreProxyTest, ARefusedBridgeIsNotResumedAtTheNextLeader_G5) {
   Leader first;
   proxy_.SetWay(&first);

@@ -7,6 +7,7 @@ tern_test(shard
     checkpoint_test.cc
     entry_test.cc
     likely_entry.cc
+    presence_event_test.cc
     rows_test.cc
     shard_model_test.cc
     shard_test.cc

@@ -1,5 +1,7 @@
 #include "tests/shard/any_entry.h"
 
+#include "broker/replica/shard/presence_event.h"
+
 namespace tern::replica {
 
 std::string_view AnyEntry::Text(std::size_t at_least) {
@@ -48,6 +50,11 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       }
       open.user_name = Text();
       open.incarnation = Incarnation(random_());
+      if (Below(2) == 0) {
+        open.wall_time_ms = 1 + Below(kWallTimeMsMax);
+        if (Below(2) == 0)
+          open.presence = session::PresenceClaim{std::string(Text()), Below(2) == 0};
+      }
       entry.fields = open;
       break;
     }
@@ -60,6 +67,10 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       close.unseen = Below(2) == 0;
       if (!close.unseen) close.sent_up_to = random_();
       close.incarnation = Incarnation(random_());
+      if (Below(2) == 0) {
+        close.wall_time_ms = 1 + Below(kWallTimeMsMax);
+        close.reason = static_cast<session::DisconnectReason>(Below(11));
+      }
       entry.fields = close;
       break;
     }
@@ -140,7 +151,8 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
     }
     case 13:
       entry.fields =
-          LoseConnectionsEntry{Incarnation(random_()), static_cast<std::uint32_t>(random_())};
+          LoseConnectionsEntry{Incarnation(random_()), static_cast<std::uint32_t>(random_()),
+                               Below(2) * Below(kWallTimeMsMax)};
       break;
     case 14: {
       const auto last = static_cast<StatePart>(1 + Below(3));

@@ -122,6 +122,10 @@ std::vector<Sample> Samples() {
   session.bridge = std::make_unique<BridgeRecord>();
   session.bridge->RecordQueued(1, 1, 5);
   add("session, version 2", session, decode_session);
+  session.connection = ConnectionId(1);
+  session.presence =
+      std::make_unique<tern::session::PresenceClaim>(tern::session::PresenceClaim{"unix", true});
+  add("session, version 3", session, decode_session);
   QueuedMessage queued;
   queued.message = Message();
   queued.details = std::make_unique<QueuedMessage::Details>(QueuedMessage::Details{"g", {1, 2}});

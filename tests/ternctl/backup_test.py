@@ -105,7 +105,7 @@ class Backup(OwnBrokerTest):
             publisher.publish("t", b"a")
             publisher.publish_acked("t", b"b")
         old.kill()
-        old.start_again()
+        old.start_again().await_ready()
         self.assertIn("2 sessions with 4 queued messages", self.ctl(old, "backup", self.file))
 
         self.assertIn("cluster format 8", self.ctl(self.start({"cluster.formats": 7}), "restore", self.file, code=1))

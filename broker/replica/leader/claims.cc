@@ -1,12 +1,29 @@
 #include "broker/replica/leader/claims.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "broker/replica/shard/will_owner.h"
 #include "storage/base/check.h"
 
 namespace tern::replica {
+
+namespace {
+
+// Outbox items that may precede the connected event of a client that gets its CONNACK. Without
+// this backpressure, clients that reconnect in a loop would outrun the outbox (G9).
+constexpr std::uint64_t kPresenceBacklogMax = 256;
+
+}  // namespace
+
+std::uint64_t Claims::GetWallTimeMs() const {
+  if (!has_presence_) return 0;
+  const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch());
+  return static_cast<std::uint64_t>(
+      std::clamp<std::int64_t>(now.count(), 1, static_cast<std::int64_t>(kWallTimeMsMax)));
+}
 
 LedClient& Claims::FindOrMake(const SharedText& id) {
   auto found = clients_.find(id.view());
@@ -49,9 +66,11 @@ void Claims::RefuseBridge(const LedClient& client, net::ConnectionHandle connect
 void Claims::Begin(LedClient& client, session::ClaimRequest request) {
   client.owner = request.connection;
   worker_.owners.Set(request.connection, client);
-  client.recorded = request.expiry_s > 0 || request.will || client.session != nullptr ||
-                    client.in_log > 0 || shard_->sessions().FindClient(client.id) != nullptr ||
-                    RetainedWillOf(client);
+  // In a cluster the client's node has checked the format, and its directory may be newer.
+  if (!worker_.writes_format8 && !worker_.lives.clustered()) request.presence.reset();
+  client.recorded = request.expiry_s > 0 || request.will || request.presence ||
+                    client.session != nullptr || client.in_log > 0 ||
+                    shard_->sessions().FindClient(client.id) != nullptr || RetainedWillOf(client);
   if (client.recorded) {
     ProposeOpen(client, request);
     return;
@@ -70,6 +89,9 @@ void Claims::ProposeOpen(LedClient& client, const session::ClaimRequest& request
   open.user_name = request.user_name;
   open.incarnation = worker_.lives.Of(request.connection);
   open.bridge = request.bridge;
+  open.presence = request.presence;
+  has_presence_ = has_presence_ || request.presence.has_value();
+  if (!request.bridge) open.wall_time_ms = GetWallTimeMs();
   std::vector<std::uint8_t> owner;
   if (request.will) {
     if (request.will->owner != nullptr) owner = EncodeOwner(*request.will->owner);
@@ -96,6 +118,19 @@ void Claims::OnApplied(const OpenProposal& proposal, const Applied& applied) {
       }
     }
   }
+  const ShardOutbox& outbox = shard_->outbox();
+  if (has_presence_ && outbox.items().size() > kPresenceBacklogMax) {
+    const SessionRecord* record = shard_->sessions().FindClient(client.id);
+    if (record != nullptr && record->presence != nullptr) {
+      behind_events_.emplace_back(outbox.last_number() - kPresenceBacklogMax, std::move(opened));
+      worker_.store_counters.claims_behind_events.Add(1);
+      return;
+    }
+  }
+  GrantAfterWill(client, opened);
+}
+
+void Claims::GrantAfterWill(LedClient& client, const Opened& opened) {
   const auto will = RetainedWillOf(client);
   if (!will) return Grant(client, opened);
   const bool first = behind_wills_.insert_or_assign(*will, opened).second;
@@ -118,6 +153,13 @@ void Claims::Grant(LedClient& client, const Opened& opened) {
 void Claims::Flush() {
   const ShardOutbox& outbox = shard_->outbox();
   wills_.Follow(outbox);
+  while (!behind_events_.empty() && behind_events_.front().first <= outbox.trimmed_up_to()) {
+    const Opened opened = std::move(behind_events_.front().second);
+    behind_events_.pop_front();
+    worker_.store_counters.claims_behind_events.Add(-1);
+    LedClient* const client = worker_.owners.Find(opened.connection);
+    if (client != nullptr && client->owner == opened.connection) GrantAfterWill(*client, opened);
+  }
   while (!behind_wills_.empty() && behind_wills_.begin()->first <= outbox.trimmed_up_to()) {
     const Opened opened = behind_wills_.extract(behind_wills_.begin()).mapped();
     worker_.store_counters.claims_behind_wills.Add(-1);
@@ -150,6 +192,8 @@ void Claims::End(LedClient& client, const session::EndRequest& request) {
     close.publish_will = request.publish_will && !gave_up;
     close.expiry_s = request.expiry_s;
     close.sent_up_to = request.sent_up_to;
+    close.wall_time_ms = GetWallTimeMs();
+    close.reason = request.reason;
     ++client.in_log;
     proposals_.Add(close, CloseProposal{&client, connection});
   } else {
@@ -224,6 +268,8 @@ void Claims::CloseUnresumed() {
     close.incarnation = record->incarnation;
     close.publish_will = true;
     close.unseen = true;
+    close.wall_time_ms = GetWallTimeMs();
+    close.reason = session::DisconnectReason::kConnectionLost;
     proposals_.Add(close, OtherProposal{});
   }
 }
@@ -277,6 +323,7 @@ bool Claims::Restore(Slice& slice) {
     const auto& [client_id, record] = *next;
     restored_ = client_id;
     slice.Spend(1 + record->subscriptions.size());
+    has_presence_ = has_presence_ || record->presence != nullptr;
     if (!record->durable) continue;
     LedSession& session = BeginSession(FindOrMake(SharedText(client_id)), record->id);
     session.queues_qos0 = record->bridge != nullptr && record->bridge->claim().queue.keep_qos0;
@@ -314,6 +361,9 @@ bool Claims::Abandon(Slice& slice) {
   wills_ = {};
   worker_.store_counters.claims_behind_wills.Add(-std::ssize(behind_wills_));
   behind_wills_.clear();
+  worker_.store_counters.claims_behind_events.Add(-std::ssize(behind_events_));
+  behind_events_.clear();
+  has_presence_ = false;
   return true;
 }
 

@@ -5,13 +5,15 @@
 //          somebody does -> the owner is told (OnTakenOver); the entry follows its End
 //          a bridge claims it and another reactor owns it -> refused, unless it is a restore
 //          its last will has RETAIN and is in the outbox -> granted when that is trimmed
+//          it has presence and the outbox is long -> granted when that has become short
 //   end:   an entry closes it; the shard publishes, keeps or drops the will and the session
 //
-// Clients of whom the shard keeps nothing (no session, no will) cost no entry: their claims are
-// granted and ended here. Home: the worker.
+// Clients of whom the shard keeps nothing (no session, no will, no presence) cost no entry: their
+// claims are granted and ended here. Home: the worker.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,6 +21,7 @@
 #include <string_view>
 #include <unordered_map>
 #include <unordered_set>
+#include <utility>
 
 #include "broker/replica/leader/feeder.h"
 #include "broker/replica/leader/led_session.h"
@@ -55,6 +58,9 @@ class Claims {
 
   // The end of a turn: grants the claims whose wills are trimmed.
   void Flush();
+
+  // For an entry that may begin or end a connection with presence; 0 if the shard has none.
+  [[nodiscard]] std::uint64_t GetWallTimeMs() const;
 
   // An entry that named this client is applied; the client may be gone afterwards.
   void LeaveLog(LedClient& client);
@@ -106,6 +112,7 @@ class Claims {
   void RefuseBridge(const LedClient& client, net::ConnectionHandle connection);
   void Begin(LedClient& client, session::ClaimRequest request);
   [[nodiscard]] std::optional<std::uint64_t> RetainedWillOf(const LedClient& client);
+  void GrantAfterWill(LedClient& client, const Opened& opened);
   void Grant(LedClient& client, const Opened& opened);
   void Disconnect(LedClient& client);
   void GoOn(LedClient& client);
@@ -125,6 +132,10 @@ class Claims {
   std::optional<std::string> restored_;  // the last client identifier that Restore() has seen
   RetainedWills wills_;
   std::map<std::uint64_t, Opened> behind_wills_;  // by the number of the will
+  // With the number up to which the outbox must be trimmed; rising.
+  std::deque<std::pair<std::uint64_t, Opened>> behind_events_;
+  // The shard has had presence during this leadership, which proves that all nodes support it.
+  bool has_presence_ = false;
 };
 
 }  // namespace tern::replica

@@ -133,6 +133,7 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
     }
     worker_.store_counters.wills_published.Add();
   }
+  if (item.is_presence()) worker_.store_counters.presence_events.Add();
   if (!sending.retains || !worker_.settings.retain_available) {
     Publish(sending, item);
     return;
@@ -162,7 +163,8 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
     origin.connection = connection;
   }
   mqtt::MessageView live = item.message->view();
-  live.publisher = {};  // for the retained value only
+  live.publisher = {};                                      // for the retained value only
+  if (item.is_presence()) live.expiry_s = mqtt::kNoExpiry;  // likewise
   session::Publication publication(live, item.message->shared_payload(), origin, worker_.frames);
   session::Subscription parsed;
   if (!item.group.empty()) parsed = ParseSubscription(item.group);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "broker/session/presence.h"
+
 namespace tern::replica {
 
 namespace {
@@ -51,6 +53,10 @@ void RetainedStore::Put(session::MessageRef message, std::int64_t expires_at_ms)
   Value value{std::move(message), expires_at_ms};
   bytes_ += value.message->cost();
   const std::string_view topic = value.message->view().topic;  // lives as long as the value
+  if (topic.starts_with(session::kPresenceTopicPrefix)) {
+    ++presence_messages_;
+    presence_bytes_ += value.message->cost();
+  }
   routing::RetainedTree::Value handle = values_.size();
   if (free_.empty()) {
     values_.push_back(std::move(value));
@@ -123,6 +129,10 @@ std::optional<std::string> RetainedStore::ExpireFirst(std::int64_t now_ms) {
 void RetainedStore::Release(routing::RetainedTree::Value handle) {
   Value& value = values_[handle];
   bytes_ -= value.message->cost();
+  if (value.message->view().topic.starts_with(session::kPresenceTopicPrefix)) {
+    --presence_messages_;
+    presence_bytes_ -= value.message->cost();
+  }
   if (value.expires_at_ms != kNever) deadlines_.erase({value.expires_at_ms, handle});
   value = {};
   free_.push_back(handle);

@@ -68,6 +68,11 @@ class RetainedStore {
 
   [[nodiscard]] std::uint64_t messages() const { return tree_.size(); }
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+  [[nodiscard]] std::uint64_t presence_messages() const { return presence_messages_; }
+  // Presence events take less than half of each limit.
+  [[nodiscard]] bool HasRoomForPresence() const {
+    return 2 * presence_messages_ < limits_.messages && 2 * presence_bytes_ < limits_.bytes;
+  }
 
  private:
   struct Value {
@@ -85,6 +90,8 @@ class RetainedStore {
   // Of the values that expire: when, and their handle.
   std::set<std::pair<std::int64_t, routing::RetainedTree::Value>> deadlines_;
   std::uint64_t bytes_ = 0;
+  std::uint64_t presence_messages_ = 0;
+  std::uint64_t presence_bytes_ = 0;
 };
 
 }  // namespace tern::replica

@@ -84,6 +84,12 @@ class RetainedView {
 
   [[nodiscard]] std::uint64_t messages() const { return store_.messages(); }
   [[nodiscard]] std::uint64_t bytes() const { return store_.bytes(); }
+  [[nodiscard]] std::uint64_t presence_messages() const { return store_.presence_messages(); }
+  // A value of this topic is stored, or on its way to the log.
+  [[nodiscard]] bool Has(std::string_view topic) {
+    return store_.CostOf(topic) != 0 || in_log_.Find(topic) != nullptr;
+  }
+  [[nodiscard]] bool HasRoomForPresence() const { return store_.HasRoomForPresence(); }
 
  private:
   bool ExpireFirst(std::int64_t now_ms);

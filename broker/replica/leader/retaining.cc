@@ -1,9 +1,11 @@
 #include "broker/replica/leader/retaining.h"
 
+#include <chrono>
 #include <string>
 #include <utility>
 
 #include "broker/replica/leader/placement.h"
+#include "storage/base/log.h"
 
 namespace tern::replica {
 
@@ -34,10 +36,10 @@ void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_
     reason = worker_.retained.Show(message, shared_payload, worker_.now_ms);
     unlogged_bytes_ += message.payload.size();
     Count();
-  } else if (message.payload.empty() || worker_.retained.MakeRoom(message, worker_.now_ms)) {
+  } else if (const auto fitting = FitIntoLimits(message)) {
     RetainProposal proposal;
     proposal.ticket = ticket;
-    Propose(message, source, std::move(proposal));
+    Propose(*fitting, source, std::move(proposal));
     return;
   } else {
     reason = Reason::kQuotaExceeded;
@@ -51,14 +53,43 @@ void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_
 
 void Retaining::SetFor(std::uint32_t waiter, const Source& source,
                        const mqtt::MessageView& message) {
-  if (!message.payload.empty() && !worker_.retained.MakeRoom(message, worker_.now_ms)) {
-    worker_.counters.Drop(DropReason::kQuota);
+  const auto fitting = FitIntoLimits(message);
+  if (!fitting) {
+    if (!message.topic.starts_with(session::kPresenceTopicPrefix))
+      worker_.counters.Drop(DropReason::kQuota);
     return;
   }
   RetainProposal proposal;
   proposal.waiter = waiter;
   worker_.waiters.Await(waiter);
-  Propose(message, source, std::move(proposal));
+  Propose(*fitting, source, std::move(proposal));
+}
+
+std::optional<mqtt::MessageView> Retaining::FitIntoLimits(const mqtt::MessageView& message) {
+  if (message.payload.empty()) return message;
+  if (message.topic.starts_with(session::kPresenceTopicPrefix)) return FitPresenceEvent(message);
+  if (worker_.retained.MakeRoom(message, worker_.now_ms)) return message;
+  return std::nullopt;
+}
+
+std::optional<mqtt::MessageView> Retaining::FitPresenceEvent(const mqtt::MessageView& event) {
+  RetainedView& retained = worker_.retained;
+  const bool replaces = retained.Has(event.topic);
+  if ((replaces || retained.HasRoomForPresence()) && retained.MakeRoom(event, worker_.now_ms)) {
+    return event;
+  }
+  worker_.store_counters.presence_not_retained.Add();
+  if (const auto admitted = presence_lines_.Admit(std::chrono::milliseconds(worker_.now_ms))) {
+    log::Warn(
+        "presence event not retained: the retained store is full, or presence takes half of it; "
+        "narrow presence.clients, or raise mqtt.retain_max_messages and mqtt.retain_max_bytes",
+        {{"topic", event.topic}, {"suppressed", admitted->suppressed}});
+  }
+  if (!replaces) return std::nullopt;
+  // No value is better than an outdated one.
+  mqtt::MessageView deletion = event;
+  deletion.payload = {};
+  return deletion;
 }
 
 void Retaining::Propose(const mqtt::MessageView& message, const Source& source,
@@ -122,6 +153,8 @@ std::optional<std::int64_t> Retaining::NextDeadline() const {
 }
 
 void Retaining::Count() {
+  worker_.store_counters.presence_retained.Set(
+      static_cast<std::int64_t>(worker_.retained.presence_messages()));
   worker_.store_counters.retained.Set(static_cast<std::int64_t>(worker_.retained.messages()));
   worker_.store_counters.retained_bytes.Set(static_cast<std::int64_t>(worker_.retained.bytes()));
 }

@@ -16,6 +16,7 @@
 #include "broker/replica/leader/shard_leader.h"
 #include "broker/replica/leader/worker_parts.h"
 #include "broker/session/store.h"
+#include "storage/base/line_limit.h"
 
 namespace tern::replica {
 
@@ -38,6 +39,9 @@ class Retaining {
 
  private:
   [[nodiscard]] ShardLeader& ShardOfTopic(std::string_view topic) const;
+  // What to log for a message; nullopt: nothing, for lack of room.
+  [[nodiscard]] std::optional<mqtt::MessageView> FitIntoLimits(const mqtt::MessageView& message);
+  [[nodiscard]] std::optional<mqtt::MessageView> FitPresenceEvent(const mqtt::MessageView& event);
   void Propose(const mqtt::MessageView& message, const Source& source, RetainProposal proposal);
   void LogShown(std::string_view topic);
 
@@ -46,6 +50,7 @@ class Retaining {
   std::int64_t unlogged_since_ms_ = 0;
   std::size_t unlogged_bytes_ = 0;
   bool log_all_ = false;
+  log::LineLimit presence_lines_{1};
 };
 
 }  // namespace tern::replica

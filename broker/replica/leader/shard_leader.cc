@@ -160,7 +160,8 @@ void ShardLeader::Answer(const PassTimeProposal&, const Applied& applied) {
 }
 
 void ShardLeader::Lose(Incarnation incarnation) {
-  proposals_.Add(LoseConnectionsEntry{incarnation, kAtOnce}, LoseProposal{incarnation});
+  proposals_.Add(LoseConnectionsEntry{incarnation, kAtOnce, claims_.GetWallTimeMs()},
+                 LoseProposal{incarnation});
 }
 
 void ShardLeader::Answer(const LoseProposal& proposal, const Applied& applied) {

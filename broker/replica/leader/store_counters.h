@@ -6,16 +6,20 @@
 namespace tern::replica {
 
 struct StoreCounters {
-  Gauge sessions;             // durable, connected or not
-  Gauge subscriptions;        // durable
-  Gauge queued;               // deliveries that durable sessions are owed
-  Gauge claims_queued;        // see ClaimQueue
-  Gauge claims_behind_wills;  // see RetainedWills
+  Gauge sessions;              // durable, connected or not
+  Gauge subscriptions;         // durable
+  Gauge queued;                // deliveries that durable sessions are owed
+  Gauge claims_queued;         // see ClaimQueue
+  Gauge claims_behind_wills;   // see RetainedWills
+  Gauge claims_behind_events;  // see Claims
   Gauge retained;
+  Gauge presence_retained;
   Gauge retained_bytes;
   Gauge queue_memory;  // bytes of queued messages that are in memory
   Counter pages;       // of queued messages, read from the tables
   Counter wills_published;
+  Counter presence_events;
+  Counter presence_not_retained;
   Counter sessions_expired;
 };
 

@@ -28,6 +28,7 @@ void ClusterStore::Align() {
   for (const auto& section : sections_) {
     section->ListUnreleased(common >= life::kListsUnreleased);
     section->proxy().Number(numbers);
+    section->proxy().AllowPresence(common >= life::kPublishesPresence);
     section->store().TellOldest(numbers);
     section->store().CompareStates(compares);
     section->store().ReplicateLimits(common >= life::kLogsLimits);

@@ -7,6 +7,7 @@
 #include "broker/replica/office/wire_fields.h"
 #include "broker/replica/shard/bridge_record.h"
 #include "broker/replica/shard/message_fields.h"
+#include "broker/replica/shard/presence_event.h"
 #include "broker/replica/shard/will_owner.h"
 #include "storage/base/check.h"
 
@@ -40,14 +41,15 @@ enum class Form : std::uint8_t { kPlain, kNumbered, kOfStore };
 constexpr std::uint8_t kFirstFlag = 1;
 constexpr std::uint8_t kSecondFlag = 2;
 constexpr std::uint8_t kThirdFlag = 4;
+constexpr std::uint8_t kFourthFlag = 8;
 
 void Begin(FieldWriter& out, RequestKind kind) {
   out.Put(static_cast<std::uint8_t>(kind));
 }
 
-std::uint8_t Flags(bool first, bool second = false, bool third = false) {
+std::uint8_t Flags(bool first, bool second = false, bool third = false, bool fourth = false) {
   return static_cast<std::uint8_t>((first ? kFirstFlag : 0U) | (second ? kSecondFlag : 0U) |
-                                   (third ? kThirdFlag : 0U));
+                                   (third ? kThirdFlag : 0U) | (fourth ? kFourthFlag : 0U));
 }
 
 std::uint8_t ReadFlags(FieldReader& in, unsigned known) {
@@ -60,13 +62,15 @@ void ReadClaim(FieldReader& in, Office& office) {
   session::ClaimRequest request;
   request.connection = ReadConnection(in);
   request.client_id = SharedText(in.GetText());
-  const std::uint8_t flags = ReadFlags(in, kFirstFlag | kSecondFlag | kThirdFlag);
+  const std::uint8_t flags = ReadFlags(in, kFirstFlag | kSecondFlag | kThirdFlag | kFourthFlag);
   request.clean_start = (flags & kFirstFlag) != 0;
   request.expiry_s = in.Get<std::uint32_t>();
   request.window = in.Get<std::uint32_t>();
   request.user_name = in.GetText();
   in.Demand(!request.client_id.empty());
   if ((flags & kThirdFlag) != 0) Read(in, request.bridge.emplace());
+  if ((flags & kFourthFlag) != 0) Read(in, request.presence.emplace());
+  in.Demand(!request.bridge || !request.presence);
   if ((flags & kSecondFlag) != 0) {
     session::Will will;
     will.delay_s = in.Get<std::uint32_t>();
@@ -84,11 +88,12 @@ void ReadClaim(FieldReader& in, Office& office) {
 void ReadEnd(FieldReader& in, Office& office) {
   session::EndRequest request;
   request.connection = ReadConnection(in);
-  const std::uint8_t flags = ReadFlags(in, kFirstFlag | kSecondFlag);
+  const std::uint8_t flags = ReadFlags(in, kFirstFlag | kSecondFlag | kThirdFlag);
   request.publish_will = (flags & kFirstFlag) != 0;
   const auto expiry_s = in.Get<std::uint32_t>();
   if ((flags & kSecondFlag) != 0) request.expiry_s = expiry_s;
   request.sent_up_to = in.Get<std::uint64_t>();
+  if ((flags & kThirdFlag) != 0) Read(in, request.reason);
   if (in.ok()) office.End(request);
 }
 
@@ -284,11 +289,13 @@ void RequestWriter::Claim(session::ClaimRequest request) {
   Begin(out_, RequestKind::kClaim);
   out_.Put(request.connection.raw());
   out_.PutText(request.client_id);
-  out_.Put(Flags(request.clean_start, request.will.has_value(), request.bridge.has_value()));
+  out_.Put(Flags(request.clean_start, request.will.has_value(), request.bridge.has_value(),
+                 request.presence.has_value()));
   out_.Put(request.expiry_s);
   out_.Put(request.window);
   out_.PutText(request.user_name);
   if (request.bridge) Write(out_, *request.bridge);
+  if (request.presence) Write(out_, *request.presence);
   if (!request.will) return;
   out_.Put(request.will->delay_s);
   out_.PutBytes(request.will->owner != nullptr ? EncodeOwner(*request.will->owner)
@@ -299,9 +306,11 @@ void RequestWriter::Claim(session::ClaimRequest request) {
 void RequestWriter::End(const session::EndRequest& request) {
   Begin(out_, RequestKind::kEnd);
   out_.Put(request.connection.raw());
-  out_.Put(Flags(request.publish_will, request.expiry_s.has_value()));
+  const bool has_reason = request.reason != session::DisconnectReason::kUnknown;
+  out_.Put(Flags(request.publish_will, request.expiry_s.has_value(), has_reason));
   out_.Put(request.expiry_s.value_or(0));
   out_.Put(request.sent_up_to);
+  if (has_reason) out_.Put(static_cast<std::uint8_t>(request.reason));
 }
 
 void RequestWriter::Subscribe(net::ConnectionHandle connection,

@@ -104,13 +104,19 @@ void StoreProxy::Claim(session::ClaimRequest request) {
   connection = {};
   connection.client_id = request.client_id;
   connection.window = request.window;
+  if (!allows_presence_) request.presence.reset();
+  connection.has_presence = request.presence.has_value();
   const net::ConnectionHandle handle = request.connection;
   writer_.Claim(std::move(request));
   SendOwed(handle, Answer::kClaimed, 0);
 }
 
 void StoreProxy::End(const session::EndRequest& request) {
-  writer_.End(request);
+  session::EndRequest sent = request;
+  // Older leaders cannot read a reason.
+  const Connection* const from = Find(request.connection);
+  if (from == nullptr || !from->has_presence) sent.reason = session::DisconnectReason::kUnknown;
+  writer_.End(sent);
   SendOwed(request.connection, Answer::kEnded, 0);
 }
 

@@ -52,6 +52,8 @@ class StoreProxy final : public session::StoreEvents {
   void SetWay(Way* way);
   // Whether every node understands requests with numbers, so that another leader takes none twice.
   void Number(bool numbers) { numbers_ = numbers; }
+  // Whether every node supports presence. Until then it is removed from claims.
+  void AllowPresence(bool allowed) { allows_presence_ = allowed; }
   // This node's life is over, or begins: nobody is connected, nothing is owed.
   void Forget();
 
@@ -136,6 +138,7 @@ class StoreProxy final : public session::StoreEvents {
     std::uint32_t window = 0;
     bool granted = false;
     bool durable = false;
+    bool has_presence = false;
     bool published = false;  // see Remember()
     std::uint64_t sent_up_to = 0;
     std::vector<ResumeRequest::Unfinished> unfinished;  // by number
@@ -164,6 +167,7 @@ class StoreProxy final : public session::StoreEvents {
   std::map<std::uint64_t, Waiting> waiting_;  // in the order of the requests
   std::uint64_t last_order_ = 0;
   bool numbers_ = false;
+  bool allows_presence_ = false;
   Gauge unanswered_;
 };
 

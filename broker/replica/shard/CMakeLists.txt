@@ -4,6 +4,7 @@ tern_library(tern_shard
     entry.cc
     message_fields.cc
     message_page.cc
+    presence_event.cc
     retained_values.cc
     rows.cc
     session_queue.cc

@@ -7,6 +7,7 @@
 
 #include "broker/replica/shard/bridge_record.h"
 #include "broker/replica/shard/message_fields.h"
+#include "broker/replica/shard/presence_event.h"
 #include "storage/base/fields.h"
 
 namespace tern::replica {
@@ -32,10 +33,15 @@ constexpr std::uint8_t kBridgeEntryVersion = 3;
 // Of the entries that cluster format 8 adds.
 constexpr std::uint8_t kFormat8EntryVersion = 4;
 
-// An entry begins with its source or its bridge, if it has one. Only that differs between versions.
+// An entry begins with its source, its bridge or its wall time. Only that differs between versions.
 template <typename Fields>
 concept HasSource = requires(const Fields& fields) {
   fields.source;
+};
+
+template <typename Fields>
+concept HasWallTime = requires(const Fields& fields) {
+  fields.wall_time_ms;
 };
 
 template <typename Fields>
@@ -46,8 +52,39 @@ std::uint8_t VersionOf(const Fields& fields) {
     }
   }
   if constexpr (HasSource<Fields>) return fields.source.oldest != 0 ? 2 : 1;
-  if constexpr (std::is_same_v<Fields, OpenEntry>) return fields.bridge ? kBridgeEntryVersion : 1;
+  if constexpr (std::is_same_v<Fields, OpenEntry>) {
+    if (fields.bridge) return kBridgeEntryVersion;
+  }
+  if constexpr (HasWallTime<Fields>) return fields.wall_time_ms != 0 ? kFormat8EntryVersion : 1;
   return 1;
+}
+
+template <typename Fields>
+void WritePresenceFields(FieldWriter& out, std::uint8_t version, const Fields& fields) {
+  if (version != kFormat8EntryVersion) return;
+  out.Put(fields.wall_time_ms);
+  if constexpr (std::is_same_v<Fields, OpenEntry>) {
+    out.Put(static_cast<std::uint8_t>(fields.presence.has_value()));
+    if (fields.presence) Write(out, *fields.presence);
+  } else if constexpr (std::is_same_v<Fields, CloseEntry>) {
+    out.Put(static_cast<std::uint8_t>(fields.reason));
+  }
+}
+
+template <typename Fields>
+void ReadPresenceFields(FieldReader& in, std::uint8_t version, Fields& fields) {
+  const bool present = version == kFormat8EntryVersion;
+  fields.wall_time_ms = present ? in.Get<std::uint64_t>() : 0;
+  in.Demand(fields.wall_time_ms <= kWallTimeMsMax);
+  if constexpr (std::is_same_v<Fields, OpenEntry>) {
+    const std::uint8_t flags = present ? in.Get<std::uint8_t>() : std::uint8_t{0};
+    in.Demand(flags <= 1);
+    fields.presence.reset();
+    if (flags == 1) Read(in, fields.presence.emplace());
+  } else if constexpr (std::is_same_v<Fields, CloseEntry>) {
+    fields.reason = session::DisconnectReason::kUnknown;
+    if (present) Read(in, fields.reason);
+  }
 }
 
 template <typename Fields>
@@ -386,6 +423,7 @@ void EncodeFields(std::uint64_t time_ms, const Fields& fields, FieldWriter& out)
   out.Put(KindOf<Fields>());
   out.Put(time_ms);
   WriteSource(out, version, fields);
+  if constexpr (HasWallTime<Fields>) WritePresenceFields(out, version, fields);
   Write(out, fields);
 }
 
@@ -415,8 +453,9 @@ Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& 
   if (!in.ok() || version == 0 || kind == 0) {
     return {Status::Kind::kCorrupt, "a shard log entry has a truncated header"};
   }
-  const auto read = [&](auto& of_kind) {
+  const auto read = [&]<typename OfKind>(OfKind& of_kind) {
     ReadSource(in, version, of_kind);
+    if constexpr (HasWallTime<OfKind>) ReadPresenceFields(in, version, of_kind);
     Read(in, of_kind);
     in.Demand(version == VersionOf(of_kind));
     fields = &of_kind;

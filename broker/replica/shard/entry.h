@@ -15,6 +15,7 @@
 #include "broker/mqtt/protocol.h"
 #include "broker/replica/shard/limits.h"
 #include "broker/session/bridge_claim.h"
+#include "broker/session/presence.h"
 #include "broker/session/subscription.h"
 #include "storage/base/fields.h"
 #include "storage/base/named_type.h"
@@ -74,6 +75,10 @@ struct OpenEntry {
   std::string_view user_name;  // verified; a session is resumed by the user who began it only
   Incarnation incarnation;     // of the node that has the connection
   std::optional<session::BridgeClaim> bridge = {};
+  // The leader's wall clock, for the presence events that the entry causes. 0: not logged, as in a
+  // bridge's entry.
+  std::uint64_t wall_time_ms = 0;
+  std::optional<session::PresenceClaim> presence = {};  // only with a wall time
 };
 
 struct CloseEntry {
@@ -82,8 +87,10 @@ struct CloseEntry {
   bool publish_will = false;
   std::optional<std::uint32_t> expiry_s;
   std::uint64_t sent_up_to = 0;
-  Incarnation incarnation;  // as in the entry that opened it
-  bool unseen = false;      // nobody knows what was sent: `sent_up_to` is 0
+  Incarnation incarnation;         // as in the entry that opened it
+  bool unseen = false;             // nobody knows what was sent: `sent_up_to` is 0
+  std::uint64_t wall_time_ms = 0;  // see OpenEntry
+  session::DisconnectReason reason = session::DisconnectReason::kUnknown;  // only with a wall time
 };
 
 struct SubscribeEntry {
@@ -164,6 +171,7 @@ struct ReplayEntry {
 struct LoseConnectionsEntry {
   Incarnation incarnation;
   std::uint32_t at_most = 0;
+  std::uint64_t wall_time_ms = 0;  // see OpenEntry
 };
 
 // The parts of a shard's state in the order in which they are looked at.

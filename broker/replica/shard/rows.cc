@@ -19,6 +19,8 @@ constexpr std::uint8_t kLimitsVersion = 3;
 constexpr std::uint8_t kDroppedVersion = 2;
 // Of the session of a bridge.
 constexpr std::uint8_t kBridgeRowVersion = 2;
+// Of a record whose connection has presence.
+constexpr std::uint8_t kPresenceRowVersion = 3;
 // Of an item of the outbox with picks.
 constexpr std::uint8_t kPicksVersion = 2;
 constexpr std::uint8_t kDurable = 1;
@@ -136,7 +138,13 @@ Status DecodeRow(std::string_view value, ShardCounts& counts) {
 
 std::string_view EncodeRow(FieldWriter& out, const SessionRecord& record) {
   out.Clear();
-  out.Put(record.bridge != nullptr ? kBridgeRowVersion : kRowVersion);
+  if (record.presence != nullptr) {
+    out.Put(kPresenceRowVersion);
+    Write(out, *record.presence);
+    out.Put(static_cast<std::uint8_t>(record.bridge != nullptr));
+  } else {
+    out.Put(record.bridge != nullptr ? kBridgeRowVersion : kRowVersion);
+  }
   if (record.bridge != nullptr) record.bridge->Encode(out);
   out.Put(static_cast<std::uint8_t>((record.durable ? kDurable : 0U) |
                                     (record.will != nullptr ? kHasWill : 0U) |
@@ -159,7 +167,15 @@ std::string_view EncodeRow(FieldWriter& out, const SessionRecord& record) {
 
 Status DecodeRow(std::string_view value, SessionRecord& record) {
   const auto read = [&](std::uint8_t version, FieldReader& in) {
-    if (version == kBridgeRowVersion) {
+    bool has_bridge = version == kBridgeRowVersion;
+    if (version == kPresenceRowVersion) {
+      record.presence = std::make_unique<session::PresenceClaim>();
+      Read(in, *record.presence);
+      const auto more = in.Get<std::uint8_t>();
+      in.Demand(more <= 1);
+      has_bridge = more == 1;
+    }
+    if (has_bridge) {
       record.bridge = std::make_unique<BridgeRecord>();
       record.bridge->Decode(in);
     }
@@ -170,6 +186,7 @@ Status DecodeRow(std::string_view value, SessionRecord& record) {
     record.id = SessionId(in.Get<std::uint64_t>());
     in.Demand(record.id.raw() != 0);
     record.connection = ConnectionId(in.Get<std::uint64_t>());
+    in.Demand(record.presence == nullptr || record.connected());
     record.incarnation = Incarnation(in.Get<std::uint64_t>());
     record.window = in.Get<std::uint16_t>();
     record.expiry_s = in.Get<std::uint32_t>();
@@ -183,7 +200,7 @@ Status DecodeRow(std::string_view value, SessionRecord& record) {
     record.will->owner = AsText(in.GetBytes());
     record.will->message = ReadMessage(in);
   };
-  return DecodeVersions("a session", value, kBridgeRowVersion, read);
+  return DecodeVersions("a session", value, kPresenceRowVersion, read);
 }
 
 std::string_view EncodeRow(FieldWriter& out, const session::SubscriptionOptions& options) {

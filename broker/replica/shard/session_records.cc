@@ -73,6 +73,10 @@ void SessionRecord::AddTo(StateHash& hash) const {
     Add(hash, replay.options);
   }
   if (bridge != nullptr) bridge->AddTo(hash);
+  if (presence != nullptr) {
+    hash.Add(presence->address);
+    hash.Add(static_cast<std::uint8_t>(presence->retain));
+  }
 }
 
 SessionRecords::Opened SessionRecords::Open(const OpenEntry& open, std::uint64_t now_ms) {
@@ -91,6 +95,7 @@ SessionRecords::Opened SessionRecords::Open(const OpenEntry& open, std::uint64_t
     if (record->connected()) {
       // Nobody has said how the older connection ended.
       opened.previous = record->connection;
+      AnnounceDisconnect(*record, session::DisconnectReason::kTakenOver, open.wall_time_ms);
       EndUnseen(*record, now_ms);
     }
     ClearDeadline(*record);
@@ -105,7 +110,7 @@ SessionRecords::Opened SessionRecords::Open(const OpenEntry& open, std::uint64_t
   }
   opened.present = record != nullptr && record->durable;
   opened.durable = opened.present || open.expiry_s > 0;
-  if (!opened.durable && !open.will) {
+  if (!opened.durable && !open.will && !open.presence) {
     if (record != nullptr) EraseIfIdle(*record);
     return opened;
   }
@@ -132,6 +137,10 @@ SessionRecords::Opened SessionRecords::Open(const OpenEntry& open, std::uint64_t
                                                        session::MessageRef(open.will->message),
                                                        std::string(AsText(open.will->owner))});
   }
+  if (open.presence) {
+    record->presence = std::make_unique<session::PresenceClaim>(*open.presence);
+    handlers_.announce({open.client_id, open.user_name, *open.presence, {}, open.wall_time_ms});
+  }
   connected_.emplace(record->incarnation, record->id);
   List(*record);
   opened.session = record->id;
@@ -151,6 +160,7 @@ bool SessionRecords::Close(const CloseEntry& close, std::uint64_t now_ms) {
   } else {
     record.queue.EndConnection(close.sent_up_to);
   }
+  AnnounceDisconnect(record, close.reason, close.wall_time_ms);
   EndConnection(record, close.publish_will, now_ms);
   SetDeadline(record);
   EraseIfIdle(record);
@@ -183,19 +193,27 @@ void SessionRecords::EndReplay(SessionRecord& record, std::uint64_t number) {
   EraseReplays(record, [number](const KeptReplay& replay) { return replay.number == number; });
 }
 
-std::vector<SessionId> SessionRecords::Lose(Incarnation incarnation, std::uint32_t at_most,
+std::vector<SessionId> SessionRecords::Lose(const LoseConnectionsEntry& lose,
                                             std::uint64_t now_ms) {
   std::vector<SessionId> lost;
-  while (lost.size() < at_most) {
-    const auto at = connected_.lower_bound({incarnation, SessionId()});
-    if (at == connected_.end() || at->first != incarnation) break;
+  while (lost.size() < lose.at_most) {
+    const auto at = connected_.lower_bound({lose.incarnation, SessionId()});
+    if (at == connected_.end() || at->first != lose.incarnation) break;
     SessionRecord& record = *by_id_.at(at->second);
     lost.push_back(record.id);
+    AnnounceDisconnect(record, session::DisconnectReason::kNodeLost, lose.wall_time_ms);
     EndUnseen(record, now_ms);
     SetDeadline(record);
     EraseIfIdle(record);
   }
   return lost;
+}
+
+void SessionRecords::AnnounceDisconnect(SessionRecord& record, session::DisconnectReason reason,
+                                        std::uint64_t wall_time_ms) {
+  if (record.presence == nullptr) return;
+  handlers_.announce({record.client_id, record.user_name, *record.presence, reason, wall_time_ms});
+  record.presence.reset();
 }
 
 void SessionRecords::EndUnseen(SessionRecord& record, std::uint64_t now_ms) {

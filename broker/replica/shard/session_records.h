@@ -26,6 +26,7 @@
 
 #include "broker/replica/shard/bridge_record.h"
 #include "broker/replica/shard/entry.h"
+#include "broker/replica/shard/presence_event.h"
 #include "broker/replica/shard/row_mark.h"
 #include "broker/replica/shard/session_queue.h"
 #include "broker/replica/shard/shard_time.h"
@@ -90,7 +91,8 @@ struct SessionRecord {
   std::uint64_t expires_at_ms = kNeverMs;  // while nobody is connected
   std::uint64_t will_at_ms = kNeverMs;     // after the connection has ended
   std::unique_ptr<KeptWill> will;
-  std::unique_ptr<BridgeRecord> bridge;  // null unless a bridge has claimed the session
+  std::unique_ptr<BridgeRecord> bridge;              // null unless a bridge has claimed the session
+  std::unique_ptr<session::PresenceClaim> presence;  // set while a disconnected event is owed
   KeptSubscriptions subscriptions;
   SessionQueue queue;
   std::map<std::uint16_t, ReceivedQos2> received;  // by packet identifier
@@ -118,6 +120,7 @@ class SessionRecords {
   struct Handlers {
     std::function<void(const SessionRecord&, KeptWill)> publish;
     std::function<void(SessionRecord&)> ended;  // a session, before it goes
+    std::function<void(const PresenceEvent&)> announce;
   };
   SessionRecords(YoungRows& young, Handlers handlers)
       : young_(young), handlers_(std::move(handlers)) {}
@@ -132,7 +135,7 @@ class SessionRecords {
   // False when the client has another connection by now, or none.
   bool Close(const CloseEntry& close, std::uint64_t now_ms);
   // Ends up to `at_most` connections of this incarnation, in the order of their sessions.
-  std::vector<SessionId> Lose(Incarnation incarnation, std::uint32_t at_most, std::uint64_t now_ms);
+  std::vector<SessionId> Lose(const LoseConnectionsEntry& lose, std::uint64_t now_ms);
   // Deals with up to `at_most` records whose time has come; returns with how many.
   std::uint32_t PassTime(std::uint64_t now_ms, std::uint32_t at_most);
 
@@ -176,6 +179,9 @@ class SessionRecords {
   [[nodiscard]] SessionRecord& Make(std::string_view client_id);
   void EndConnection(SessionRecord& record, bool publish_will, std::uint64_t now_ms);
   void EndUnseen(SessionRecord& record, std::uint64_t now_ms);
+  // Before the connection ends. Does nothing unless its beginning was announced.
+  void AnnounceDisconnect(SessionRecord& record, session::DisconnectReason reason,
+                          std::uint64_t wall_time_ms);
   void EndSession(SessionRecord& record);
   void PublishWill(SessionRecord& record);
   void Number(SessionRecord& record);

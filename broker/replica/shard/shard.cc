@@ -33,7 +33,10 @@ Shard::Shard(const ShardLimits& limits)
       sessions_(young_, {[this](const SessionRecord& record, KeptWill will) {
                            PublishWill(record, std::move(will));
                          },
-                         [this](SessionRecord& record) { SessionEnded(record); }}),
+                         [this](SessionRecord& record) { SessionEnded(record); },
+                         [this](const PresenceEvent& event) {
+                           outbox_.Push({.message = MakePresenceMessage(event)});
+                         }}),
       retained_(young_),
       outbox_(young_) {}
 
@@ -76,7 +79,7 @@ void Shard::Do(const PassTimeEntry& pass) {
 }
 
 void Shard::Do(const LoseConnectionsEntry& lose) {
-  applied_->lost = sessions_.Lose(lose.incarnation, lose.at_most, now_ms_);
+  applied_->lost = sessions_.Lose(lose, now_ms_);
   taken_.erase(SourceOf(lose.incarnation));
   applied_->dealt_with = static_cast<std::uint32_t>(applied_->lost.size());
 }

@@ -37,8 +37,9 @@ class ShardOutbox {
     session::MessageRef message = {};
     std::string group =
         {};  // for one member of this shared subscription only; empty: for everybody
-    std::string client_id = {};    // who published it; empty: left by a member of `group`
-    std::string owner = {};        // of a will, see WillFields; empty: nobody asks
+    std::string client_id =
+        {};                  // who published it; empty: left by a member of `group`, or presence
+    std::string owner = {};  // of a will, see WillFields; empty: nobody asks
     ConnectionId connection = {};  // of QoS 2: for No Local
     Incarnation incarnation = {};
     // A message (and its group) that is in the tables alone: the row of a queue whose session has
@@ -64,6 +65,7 @@ class ShardOutbox {
     [[nodiscard]] bool is_will() const {
       return !client_id.empty() && connection == ConnectionId(0);
     }
+    [[nodiscard]] bool is_presence() const { return !away() && client_id.empty() && group.empty(); }
   };
 
   explicit ShardOutbox(YoungRows& young) : young_(young) {}

@@ -9,7 +9,7 @@
 //   before any of these: --fault NAME plants a fault, --trace and --log as above; --sections N
 //   divides the store, instead of what the seed says; --moving has nodes join and leave, and
 //   parts of the store move between them; --brief makes runs of few, long steps; --bridge adds
-//   a bridge to such runs
+//   a bridge to such runs, and --presence the events of all clients
 //
 // Exit codes: 0 all promises held (or all faults caught), 1 not so, 2 usage.
 #include <algorithm>
@@ -98,6 +98,8 @@ int Main(int argc, char** argv) {
       draw = &Plan::DrawBrief;
     } else if (word == "--bridge") {
       draw = &Plan::DrawBridged;
+    } else if (word == "--presence") {
+      draw = &Plan::DrawWithPresence;
     } else if (word == "--log") {
       log::SetLevel(log::Level::kInfo);
     } else if (word == "--fault" && i + 1 < argc) {

@@ -233,6 +233,7 @@ void Node::AddReactor(std::uint32_t number) {
   session::Sessions::Environment environment{
       reactor,     options_.settings,         epochs_, index_, authority_.GateOn(reactor),
       rng_.Next(), auth::ListenerPolicy{true}};
+  environment.presence = &options_.presence;
   environment.routes = route_links_.back().get();
   if (Lacks(Fault::kNoBarrier) || Lacks(Fault::kOnlyFirstWaits)) {
     hasty_.push_back(

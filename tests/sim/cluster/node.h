@@ -53,6 +53,7 @@ struct Disk {
 
 struct NodeOptions {
   config::Mqtt settings;
+  config::Presence presence;
   std::uint32_t reactors = 1;
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;

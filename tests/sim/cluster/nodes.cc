@@ -35,6 +35,13 @@ Nodes::Nodes(const Options& options, Rng rng, bool trace)
     mqtt::Stage& stage = *this;
     bridge_ = std::make_unique<BridgeRig>(stage, *options_.bridge, options_.each.fault);
   }
+  if (!options_.each.presence.clients.empty()) {
+    mqtt::Stage& stage = *this;
+    presence_ = std::make_unique<PresenceWatcher>(stage, [this] {
+      Node* const node = At(rng_.Below(count()));
+      return node != nullptr && node->listens() && !node->draining() ? node->Open() : -1;
+    });
+  }
   life::Record founding{cluster_, options_.shards, {}, options_.sections};
   for (std::uint32_t place = 0; place < options_.count + options_.later; ++place) {
     const std::string name = "tern-" + std::to_string(place);
@@ -72,6 +79,7 @@ void Nodes::Step() {
     if (rng_.Chance(turns)) client->Turn();
   }
   if (bridge_ != nullptr) bridge_->remote.Turn();
+  if (presence_ != nullptr) presence_->Turn();
   Show();
 }
 
@@ -85,8 +93,19 @@ void Nodes::SettleBridge() {
   }
 }
 
+void Nodes::SettlePresence() {
+  if (presence_ == nullptr) return;
+  presence_->ReadRetained();
+  for (last_news = now_; now_ < last_news + 2 * kSecond;) Step();
+}
+
 std::vector<mqtt::Verdict> Nodes::JudgeRun() const {
   std::vector<mqtt::Verdict> verdicts = mqtt::Judge(story);
+  if (presence_ != nullptr) {
+    for (mqtt::Verdict& verdict : presence_->Check(options_.each.presence.retain)) {
+      verdicts.push_back(std::move(verdict));
+    }
+  }
   if (bridge_ == nullptr) return verdicts;
   for (mqtt::Verdict& verdict : CheckBridge(story, bridge_->remote)) {
     verdicts.push_back(std::move(verdict));
@@ -199,6 +218,7 @@ void Nodes::Empty(std::size_t place) {
 int Nodes::OpenAt(std::size_t place, const std::string& client) {
   Node* const node = At(place);
   if (node == nullptr || !node->listens() || node->draining()) return -1;
+  if (presence_ != nullptr && !presence_->subscribed()) return -1;
   if (options_.each.fault == Fault::kOwnerForgotten) {
     for (const auto& host : hosts_) {
       if (host->node && host->node->leads()) host->node->ForgetOwnerOf(client);

@@ -20,6 +20,7 @@
 #include "cluster/life/record.h"
 #include "tests/peer/simulated_net.h"
 #include "tests/sim/cluster/node.h"
+#include "tests/sim/cluster/presence_watcher.h"
 #include "tests/sim/mqtt/judge.h"
 #include "tests/sim/mqtt/play.h"
 
@@ -90,7 +91,9 @@ class Nodes : public mqtt::Play {
   [[nodiscard]] BridgeRig& bridge() const { return *bridge_; }
   // After Heal(): gives a bridge the time to connect and finish its exchanges.
   void SettleBridge();
-  // The verdicts of mqtt::Judge() and CheckBridge().
+  // After Drain(): lets the presence watcher read the retained events.
+  void SettlePresence();
+  // The verdicts of mqtt::Judge(), CheckBridge() and the presence watcher.
   [[nodiscard]] std::vector<mqtt::Verdict> JudgeRun() const;
 
  private:
@@ -135,6 +138,7 @@ class Nodes : public mqtt::Play {
   std::vector<std::unique_ptr<Host>> hosts_;
   std::map<std::uint32_t, std::size_t> homes_;  // connection -> node
   std::vector<CutLink> cuts_;
+  std::unique_ptr<PresenceWatcher> presence_;  // null: presence is off
 };
 
 }  // namespace tern::sim::cluster

@@ -21,6 +21,7 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.sections = plan.sections;
   options.step_max = plan.step_max;
   options.bridge = plan.bridge;
+  options.each.presence = plan.presence;
   options.each.reactors = plan.reactors;
   options.each.queue_memory = plan.queue_memory;
   options.each.slice_items = plan.slice_items;
@@ -51,6 +52,7 @@ class World final : public Nodes {
     Heal();
     SettleBridge();
     Drain(kQuiet);
+    SettlePresence();
   }
 
   // What the clients saw, and what the nodes found out about each other.
@@ -208,6 +210,13 @@ Plan Plan::DrawBridged(std::uint64_t seed) {
   plan.length *= 2;
   plan.calm_max *= 2;
   plan.step_max /= 2;
+  return plan;
+}
+
+Plan Plan::DrawWithPresence(std::uint64_t seed) {
+  Plan plan = DrawBrief(seed);
+  plan.presence = {{"*"}, seed % 3 != 0};
+  plan.step_max /= 2;  // Events take several commits each.
   return plan;
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/config/bridge_settings.h"
+#include "broker/config/hook_settings.h"
 #include "broker/replica/leader/slice.h"
 #include "tests/sim/cluster/fault.h"
 #include "tests/sim/mqtt/cast.h"
@@ -50,6 +51,7 @@ struct Plan {
   std::uint64_t checkpoint_ms = 10'000;
   mqtt::Pace pace;
   std::optional<config::BridgeVersion> bridge;
+  config::Presence presence;
   Fault fault = Fault::kNone;
 
   static Plan Draw(std::uint64_t seed);
@@ -61,6 +63,8 @@ struct Plan {
   static Plan DrawBrief(std::uint64_t seed);
   // A brief run, twice as long, with a bridge to a remote broker that has faults of its own.
   static Plan DrawBridged(std::uint64_t seed);
+  // A brief run in which every client has presence.
+  static Plan DrawWithPresence(std::uint64_t seed);
 };
 
 [[nodiscard]] std::string Describe(const Plan& plan);

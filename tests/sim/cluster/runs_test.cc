@@ -23,6 +23,7 @@ void RunSeeds(std::uint64_t first, std::uint64_t count, Plan (*draw)(std::uint64
                                   << (draw == &Plan::DrawMoving ? "--moving " : "")
                                   << (draw == &Plan::DrawBrief ? "--brief " : "")
                                   << (draw == &Plan::DrawBridged ? "--bridge " : "")
+                                  << (draw == &Plan::DrawWithPresence ? "--presence " : "")
                                   << "--trace --log --seed " << seed;
   }
 }
@@ -51,6 +52,11 @@ TEST(ClusterSimulation, BriefRunsKeepAllPromises) {
 TEST(ClusterSimulation, RunsWithABridgeKeepAllPromises) {
   log::SetLevel(log::Level::kError);
   RunSeeds(1, kSanitized ? 2 : 8, &Plan::DrawBridged);
+}
+
+TEST(ClusterSimulation, RunsWithPresenceKeepAllPromises) {
+  log::SetLevel(log::Level::kError);
+  RunSeeds(1, kSanitized ? 2 : 8, &Plan::DrawWithPresence);
 }
 
 // What a sanitizer would see in them it sees above.

@@ -13,8 +13,9 @@ namespace tern::sim::cluster {
 const std::vector<Scenario>& Scenarios() {
   static const std::vector<Scenario> all = [] {
     std::vector<Scenario> scenarios;
-    for (const auto& part : {LifeScenarios(), OwnerScenarios(), MessageScenarios(),
-                             StateScenarios(), LimitScenarios(), BridgeScenarios()}) {
+    for (const auto& part :
+         {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios(), LimitScenarios(),
+          BridgeScenarios(), PresenceScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());
     }
     return scenarios;

@@ -144,6 +144,7 @@ std::vector<mqtt::Verdict> Scene::Finish() {
   Heal();
   SettleBridge();
   Drain(kQuietAfterScene);
+  SettlePresence();
   std::vector<mqtt::Verdict> verdicts = std::move(broken_);
   for (mqtt::Verdict& verdict : JudgeRun()) verdicts.push_back(std::move(verdict));
   return verdicts;
