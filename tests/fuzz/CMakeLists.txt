@@ -86,6 +86,7 @@ tern_fuzz(websocket_handshake LIBS tern_net_websocket SOURCES websocket_handshak
 tern_fuzz(proxy_header LIBS tern_net SOURCES proxy_header_fuzz.cc)
 tern_fuzz(mosquitto_db LIBS ternctl_mosquitto SOURCES mosquitto_db_fuzz.cc)
 tern_fuzz(psk_file LIBS tern_tls SOURCES psk_file_fuzz.cc)
+tern_fuzz(vernemq_response LIBS tern_hook_vernemq SOURCES vernemq_response_fuzz.cc RUNS 5000)
 tern_fuzz(tls_server LIBS tern_tls SOURCES tls_server_fuzz.cc)
 tern_fuzz(client_certificate LIBS tern_tls SOURCES client_certificate_fuzz.cc)
 # One run starts a broker and a bridge.

@@ -1,0 +1,313 @@
+"""Services written for VerneMQ's webhooks: the requests that they get, and what each of their responses does."""
+
+import base64
+import http.server
+import json
+import os
+import ssl
+import tempfile
+import threading
+
+from harness import BrokerTest, OwnBrokerTest, main, mosquitto_pub, ternmq_only, wait_for
+from raw_client import CONNACK, PUBACK, RawClient, connect_packet, unique
+from support.certificates import Authority
+
+OK = {"result": "ok"}
+NEXT = {"result": "next"}
+ERROR = {"result": {"error": "not_allowed"}}
+AUTH_HOOKS = ["auth_on_register", "auth_on_subscribe", "auth_on_publish"]
+EVENT_HOOKS = ["on_register", "on_subscribe", "on_unsubscribe", "on_publish"]
+SESSION_HOOKS = ["on_client_wakeup", "on_client_offline", "on_client_gone"]
+
+
+def encode(text):
+    return base64.b64encode(text if isinstance(text, bytes) else text.encode()).decode()
+
+
+def modified(**modifiers):
+    return {"result": "ok", "modifiers": modifiers}
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    """Python's defaults, as in many small services: HTTP/1.0, one connection per request."""
+
+    def do_POST(self):
+        name = self.headers["vernemq-hook"]
+        request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.server.requests.append((name, request))
+        response = self.server.responses.get((name.removesuffix("_m5"), request["client_id"]), OK)
+        status, body, headers = response if isinstance(response, tuple) else (200, response, {})
+        body = body if isinstance(body, bytes) else json.dumps(body).encode()
+        self.send_response(status)
+        for header in {"Content-Length": str(len(body)), **headers}.items():
+            self.send_header(*header)
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+class Service(http.server.ThreadingHTTPServer):
+    request_queue_size = 64
+
+    def __init__(self, tls=None):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.requests = []
+        self.responses = {}  # by hook and client ID
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}/hook"
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def close(self):
+        self.shutdown()
+        self.server_close()
+
+    def find_requests(self, name, client_id):
+        return [request for hook, request in list(self.requests) if hook == name and request["client_id"] == client_id]
+
+    def await_request(self, name, client_id):
+        wait_for(lambda: self.find_requests(name, client_id), name)
+        return self.find_requests(name, client_id)[0]
+
+
+def make_settings(service, hooks, vernemq=(), **hook):
+    return {"auth.allow_anonymous": False,
+            "hooks": [{"name": "legacy", "vernemq": {"url": service.url, "hooks": hooks, **dict(vernemq)}, **hook}]}
+
+
+def try_login(port, client_id="someone", **options):
+    """Returns the reason code of the CONNACK."""
+    with RawClient(port, connect=False) as client:
+        client.send(connect_packet(client_id, **{"username": "alice", "password": "secret", **options}))
+        return client.expect(CONNACK).reason
+
+
+@ternmq_only
+class AllHooks(BrokerTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.service = Service()
+        cls.addClassCleanup(cls.service.close)
+        paired = AUTH_HOOKS + EVENT_HOOKS
+        cls.settings = make_settings(cls.service, paired + [name + "_m5" for name in paired] + SESSION_HOOKS)
+        super().setUpClass()
+
+    def connect(self, version=5, client_id=None, **options):
+        client = RawClient(self.port, version, client_id, username="alice", password="secret", **options)
+        self.addCleanup(client.close)
+        return client
+
+    def respond(self, name, client_id, response):
+        self.service.responses[name, client_id] = response
+
+    def watch(self, topic):
+        watcher = self.connect()
+        watcher.subscribe(topic, qos=1, options=0x08)  # Retain As Published
+        return watcher
+
+    def test_requests_of_a_311_client(self):
+        name = unique('quote " and \\ and é')
+        client = self.connect(4, name, clean=False)
+        session = {"mountpoint": "", "client_id": name}
+        user = {**session, "username": "alice"}
+        peer = {**user, "peer_addr": "127.0.0.1", "peer_port": client.socket.getsockname()[1]}
+        client.subscribe("a/+", qos=1)
+        client.publish_acked("b/c", b"\x00\xff", retain=True)
+        client.unsubscribe("a/+")
+        client.disconnect()
+        subscription = {**user, "topics": [{"topic": "a/+", "qos": 1}]}
+        message = {**user, "topic": "b/c", "qos": 1, "retain": True, "payload": "AP8="}
+        expected = {"auth_on_register": {**peer, "password": "secret", "clean_session": False}, "on_register": peer,
+                    "auth_on_subscribe": subscription, "on_subscribe": subscription, "auth_on_publish": message,
+                    "on_publish": message, "on_unsubscribe": {**user, "topics": ["a/+"]}, "on_client_wakeup": session,
+                    "on_client_offline": session}
+        self.assertEqual({hook: self.service.await_request(hook, name) for hook in expected}, expected)
+        self.assertEqual(self.service.find_requests("on_client_gone", name), [])
+
+    def test_requests_of_a_5_client(self):
+        client = self.connect(props={"user_property": [("site", "7")]})
+        client.publish_acked("b/c", "x", props={"content_type": "text/plain", "message_expiry_interval": 60,
+                                                "payload_format_indicator": 1, "user_property": [("k", "v")]})
+        client.disconnect()
+        login = self.service.await_request("auth_on_register_m5", client.client_id)
+        self.assertEqual((login["clean_start"], login["properties"]),
+                         (True, {"p_user_property": [{"key": encode("site"), "val": encode("7")}]}))
+        self.assertEqual(self.service.await_request("auth_on_publish_m5", client.client_id)["properties"],
+                         {"p_content_type": "text/plain", "p_message_expiry_interval": 60, "p_payload_format_indicator": "utf8",
+                          "p_user_property": [{"key": encode("k"), "val": encode("v")}]})
+        self.service.await_request("on_client_gone", client.client_id)
+        self.assertEqual(self.service.find_requests("auth_on_register", client.client_id), [])
+
+    def test_the_service_decides_about_clients_without_credentials(self):
+        name = unique()
+        self.assertEqual(try_login(self.port, name, username=None, password=None), 0)
+        login = self.service.await_request("auth_on_register_m5", name)
+        self.assertEqual((login["username"], login["password"]), (None, None))
+
+    def test_responses_to_a_login(self):
+        accepted = [OK, modified(), {"result": "ok", "modifiers": []}, modified(mountpoint="", username=None),
+                    modified(max_message_size=65535, max_inflight_messages=10000, retry_interval=20000),
+                    modified(clean_start=True, max_message_rate=0)]
+        denied = [ERROR, NEXT, {"result": {}}]
+        failed = [b"", b"ok", b"[]", {}, {"result": True}, {"result": "OK "}, (500, OK, {}), (204, b"", {}),
+                  (302, OK, {"Location": self.service.url}), b"[" * 100_000, modified(mountpoint="tenant"),
+                  modified(subscriber_id={"mountpoint": "", "client_id": "another"}), modified(clean_start=False),
+                  modified(max_message_rate=5), modified(max_message_size=-1), modified(username=7), modified(new_limit=1),
+                  modified(properties={"p_max_qos": 0}), {"result": "ok", "modifiers": "none"}]
+        for responses, reasons in ((accepted, [0]), (denied, [0x86, 0x87]), (failed, [0x88])):
+            for response in responses:
+                with self.subTest(str(response)[:100]):
+                    name = unique()
+                    self.respond("auth_on_register", name, response)
+                    self.assertIn(try_login(self.port, name), reasons)
+
+    def test_a_password_that_json_cannot_carry_is_denied(self):
+        self.assertIn(try_login(self.port, unique(), password=b"\xff"), [0x86, 0x87])
+
+    def test_a_login_can_rename_the_user_and_limit_its_messages(self):
+        name = unique()
+        self.respond("auth_on_register", name, modified(username="bob", max_message_size=10))
+        client = self.connect(client_id=name)
+        self.assertLess(client.publish_acked("t", "x" * 10).reason, 0x80)
+        self.assertEqual(self.service.await_request("auth_on_publish_m5", name)["username"], "bob")
+        self.assertGreaterEqual(client.publish_acked("t", "x" * 11).reason, 0x80)
+
+    def test_responses_to_a_subscribe(self):
+        def granted(*pairs):
+            return [{"topic": topic, "qos": qos} for topic, qos in pairs]
+
+        cases = [(granted(("s/a", 0), ("s/b", 128)), [0, 0x87]), (granted(("s/b", 1)), [0x87, 1]),
+                 (granted(("s/b", 135), ("s/a", 1)), [1, 0x87]), ([], [1, 1]),
+                 (granted(("s/other", 1)), [0x80, 0x80]), (granted(("s/a", 3), ("s/b", 1)), [0x80, 0x80]),
+                 (granted(("s/a", 1), ("s/b", 1), ("#", 1)), [0x80, 0x80]), (["s/a"], [0x80, 0x80])]
+        for topics, reasons in cases:
+            for version, response in ((4, {"result": "ok", "topics": topics}), (5, modified(topics=topics))):
+                with self.subTest(response):
+                    client = self.connect(version)
+                    self.respond("auth_on_subscribe", client.client_id, response)
+                    self.assertEqual(client.subscribe("s/a", "s/b", qos=1).reasons,
+                                     reasons if version == 5 else [min(reason, 0x80) for reason in reasons])
+        for response in (ERROR, NEXT):
+            client = self.connect()
+            self.respond("auth_on_subscribe", client.client_id, response)
+            self.assertEqual(client.subscribe("s/a").reasons, [0x87])
+
+    def test_a_rewritten_subscription_receives(self):
+        client = self.connect(4)
+        self.respond("auth_on_subscribe", client.client_id, {"result": "ok", "topics": [{"topic": "real/#", "qos": 0}]})
+        self.assertEqual(client.subscribe("asked/#").reasons, [0])
+        mosquitto_pub(self.broker, "-u", "alice", "-P", "secret", "-t", "real/1", "-m", "hello")
+        client.expect_publish("hello", topic="real/1")
+
+    def test_a_message_is_rewritten(self):
+        watcher, client = self.watch("rewritten/#"), self.connect()
+        self.respond("auth_on_publish", client.client_id, modified(
+            topic="rewritten/1", payload=encode(b"\x00new"), retain=True, qos=2,
+            properties={"p_content_type": "new", "p_user_property": [{"key": encode("k"), "val": encode("v")}]}))
+        self.assertEqual(client.publish_acked("original", "old", props={"response_topic": "gone"}).reason, 0)
+        watcher.expect_publish(b"\x00new", topic="rewritten/1", qos=1, retain=True,
+                               properties={"content_type": "new", "user_property": [("k", "v")]})
+
+    def test_a_message_that_is_not_allowed_is_not_delivered(self):
+        watcher, client = self.watch("refused/#"), self.connect()
+        cases = [(ERROR, 0x87), (NEXT, 0x87), ((503, OK, {}), 0x80), (modified(payload="not base64!"), 0x80),
+                 (modified(mountpoint="tenant"), 0x80), (modified(throttle=100), 0x80), (modified(topic="refused/#"), 0x80),
+                 (modified(retain="yes"), 0x80), (modified(properties={"p_content_type": "x" * 70_000}), 0x80)]
+        for response, reason in cases:
+            with self.subTest(str(response)[:100]):
+                self.respond("auth_on_publish", client.client_id, response)
+                self.assertEqual(client.publish_acked("refused/1", "bad").reason, reason)
+        self.assertEqual(client.publish_acked("$aws/things/1", "bad").reason, 0x80)
+        self.respond("auth_on_publish", client.client_id, OK)
+        client.publish_acked("refused/1", "good")
+        watcher.expect_publish("good")
+
+    def test_a_burst_reaches_service_and_subscriber_in_order(self):
+        watcher, client = self.watch("burst"), self.connect(4)
+        numbers = [str(number) for number in range(100)]
+        for number in numbers:
+            client.publish("burst", number, qos=1)
+        for number in numbers:
+            client.expect(PUBACK)
+            watcher.ack(PUBACK, watcher.expect_publish(number).packet_id)
+        asked = self.service.find_requests("auth_on_publish", client.client_id)
+        self.assertEqual([request["payload"] for request in asked], [encode(number) for number in numbers])
+
+    def test_max_age_caches_what_was_allowed(self):
+        cached = {"Cache-Control": "private, max-age=600"}
+        watcher, name = self.watch("cache/#"), unique()
+        for hook in ("auth_on_register", "auth_on_subscribe"):
+            self.respond(hook, name, (200, OK, cached))
+        self.respond("auth_on_publish", name, (200, modified(topic="cache/to"), cached))
+        for payload in ("1", "2"):
+            client = self.connect(4, name)
+            client.subscribe("cached")
+            client.publish_acked("cache/from", payload)
+            watcher.expect_publish(payload, topic="cache/to")
+            client.disconnect()
+        self.assertEqual([len(self.service.find_requests(hook, name)) for hook in AUTH_HOOKS], [1, 1, 1])
+        self.respond("auth_on_register", name, ERROR)
+        self.assertNotEqual(try_login(self.port, name, version=4, password="another"), 0)
+
+    def test_max_age_caches_neither_errors_nor_payloads(self):
+        client = self.connect()
+        for response in (ERROR, modified(payload=encode("new"))) * 2:
+            self.respond("auth_on_publish", client.client_id, (200, response, {"Cache-Control": "max-age=600"}))
+            client.publish_acked("uncached", "old")
+        self.assertEqual(len(self.service.find_requests("auth_on_publish_m5", client.client_id)), 4)
+
+
+@ternmq_only
+class Settings(OwnBrokerTest):
+    def serve(self, tls=None):
+        service = Service(tls)
+        self.addCleanup(service.close)
+        return service
+
+    def test_one_variant_serves_all_versions_and_payloads_may_be_text(self):
+        service = self.serve()
+        broker = self.start(make_settings(service, AUTH_HOOKS, {"base64": False}))
+        service.responses["auth_on_publish", "new"] = modified(payload="réponse")
+        with RawClient(broker.port, 5, "new", username="alice", password="secret") as client:
+            client.subscribe("t")
+            client.publish("t", "café")
+            client.expect_publish("réponse")
+        self.assertEqual(service.await_request("auth_on_publish", "new")["payload"], "café")
+        self.assertTrue(service.await_request("auth_on_register", "new")["clean_session"])
+
+    def test_next_leaves_the_decision_to_the_acl_file(self):
+        service = self.serve()
+        service.responses = {(hook, "c"): NEXT for hook in ("auth_on_subscribe", "auth_on_publish")}
+        with tempfile.TemporaryDirectory() as folder:
+            acl = os.path.join(folder, "acl")
+            with open(acl, "w", encoding="ascii") as file:
+                file.write("user alice\ntopic mine/#\n")
+            broker = self.start({**make_settings(service, AUTH_HOOKS), "auth.acl_file": acl})
+        with RawClient(broker.port, 5, "c", username="alice", password="secret") as client:
+            self.assertEqual(client.subscribe("mine/in", "other").reasons, [0, 0x87])
+            self.assertEqual([client.publish_acked(topic).reason for topic in ("mine/out", "other")], [0x10, 0x87])
+
+    def test_a_service_that_is_down_admits_nobody_and_is_named_in_the_log(self):
+        service = Service()
+        service.close()
+        broker = self.start(make_settings(service, AUTH_HOOKS))
+        self.assertEqual(try_login(broker.port), 0x88)
+        wait_for(lambda: any("legacy" in line and "auth_on_register" in line for line in broker.log().splitlines()), "a log line")
+
+    def test_https_with_a_private_ca_and_a_client_certificate(self):
+        with tempfile.TemporaryDirectory() as folder:
+            authority, stranger = Authority(folder), Authority(folder, "stranger")
+            context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=authority.cert)
+            context.load_cert_chain(*authority.issue("service", "service"))
+            context.verify_mode = ssl.CERT_REQUIRED
+            service = self.serve(context)
+            cert, key = authority.issue("broker", "broker")
+            for ca, reason in ((authority.cert, 0), (stranger.cert, 0x88)):
+                broker = self.start(make_settings(service, AUTH_HOOKS, tls={"ca": ca, "cert": cert, "key": key}))
+                self.assertEqual(try_login(broker.port), reason)
+
+
+if __name__ == "__main__":
+    main()
