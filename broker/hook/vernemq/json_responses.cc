@@ -16,23 +16,13 @@ namespace tern::hook::vernemq {
 namespace {
 
 using nlohmann::json;
-using namespace std::string_view_literals;
 
 // Modifiers that decide nothing about what a client may do.
-constexpr std::array kTuningModifiers{"allow_publish"sv,
-                                      "allow_register"sv,
-                                      "allow_subscribe"sv,
-                                      "allow_unsubscribe"sv,
-                                      "max_inflight_messages"sv,
-                                      "max_offline_messages"sv,
-                                      "max_online_messages"sv,
-                                      "queue_deliver_mode"sv,
-                                      "queue_type"sv,
-                                      "reg_view"sv,
-                                      "retry_interval"sv,
-                                      "shared_subscription_policy"sv,
-                                      "trade_consistency"sv,
-                                      "upgrade_qos"sv};
+constexpr auto kTuningModifiers = std::to_array<std::string_view>(
+    {"allow_publish", "allow_register", "allow_subscribe", "allow_unsubscribe",
+     "max_inflight_messages", "max_offline_messages", "max_online_messages", "queue_deliver_mode",
+     "queue_type", "reg_view", "retry_interval", "shared_subscription_policy", "trade_consistency",
+     "upgrade_qos"});
 
 struct InvalidResponse : std::runtime_error {
   using std::runtime_error::runtime_error;
