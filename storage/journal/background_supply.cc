@@ -18,13 +18,20 @@ BackgroundSupply::~BackgroundSupply() {
   thread_.join();
 }
 
-Status BackgroundSupply::Take(SegmentNumber number, Segment& segment) {
+Status BackgroundSupply::Take(SegmentNumber number, std::uint64_t min_bytes, Segment& segment) {
   std::unique_lock lock(mutex_);
   TERN_CHECK(number == next_, "segments are taken one after the other");
-  changed_.wait(lock, [this] { return ready_.has_value() || !last_.ok(); });
+  min_bytes_ = min_bytes;
+  while (true) {
+    changed_.wait(lock, [this] { return ready_.has_value() || !last_.ok(); });
+    if (!ready_ || ready_->bytes >= min_bytes) break;
+    ready_.reset();  // a larger one replaces it
+    changed_.notify_all();
+  }
   if (!ready_) return last_;
   segment = std::move(*ready_);
   ready_.reset();
+  min_bytes_ = 0;
   ++next_;
   changed_.notify_all();
   return {};
@@ -67,9 +74,10 @@ void BackgroundSupply::RecycleOne(std::unique_lock<std::mutex>& lock) {
 
 void BackgroundSupply::MakeOne(std::unique_lock<std::mutex>& lock) {
   const SegmentNumber number = next_;
+  const std::uint64_t min_bytes = min_bytes_;
   lock.unlock();
   Segment segment;
-  Status status = maker_.Make(number, segment);
+  Status status = maker_.Make(number, segment, min_bytes);
   lock.lock();
   const bool full = status.kind() == Status::Kind::kFull;
   if (status.ok()) ready_ = std::move(segment);

@@ -26,7 +26,7 @@ class BackgroundSupply : public SegmentSupply {
   BackgroundSupply& operator=(const BackgroundSupply&) = delete;
 
   // Waits while one is being made; does not wait for room.
-  Status Take(SegmentNumber number, Segment& segment) override;
+  Status Take(SegmentNumber number, std::uint64_t min_bytes, Segment& segment) override;
   // An error here is told by the next Take().
   void Recycle(SegmentNumber number) override;
 
@@ -41,6 +41,7 @@ class BackgroundSupply : public SegmentSupply {
   std::condition_variable changed_;
   bool stop_ = false;
   SegmentNumber next_;
+  std::uint64_t min_bytes_ = 0;  // of segment next_
   std::optional<Segment> ready_;
   Status last_;  // of the last attempt; ok while the first is under way
   std::deque<SegmentNumber> recycled_;

@@ -73,7 +73,7 @@ Journal::~Journal() {
 }
 
 std::uint64_t Journal::SubmissionBytesMax() const {
-  return Writer::SubmissionBytesMax(options_.segment_bytes);
+  return Writer::SubmissionBytesMax(std::max(options_.segment_bytes, options_.large_segment_bytes));
 }
 
 bool Journal::TrySubmit(Owner& owner, Submission& submission) {

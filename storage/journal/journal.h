@@ -66,6 +66,9 @@ struct Options {
   // Bytes of one segment file, at least 64 KiB. Small ones are switched often, large ones take long
   // to make and to give back.
   std::uint64_t segment_bytes = 32ULL << 20U;
+  // If larger than segment_bytes: a submission that does not fit gets a segment of its own size, up
+  // to this one. It is made on demand, and all writes wait for it.
+  std::uint64_t large_segment_bytes = 0;
   // Files that are not needed any more are kept for later, up to so much, while the device has as
   // much left besides; two are kept in any case. Good is what is written between two checkpoints:
   // with less, files are made and removed all the time.

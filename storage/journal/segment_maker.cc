@@ -9,6 +9,7 @@ namespace tern::journal {
 namespace {
 
 constexpr std::size_t kZeroesAtOnce = 256 * 1024;
+constexpr std::uint64_t kSegmentBlockBytes = 4096;
 
 }  // namespace
 
@@ -31,11 +32,13 @@ std::uint64_t SegmentMaker::DrawSalt() {
   return (static_cast<std::uint64_t>(device()) << 32U) | device();
 }
 
-Status SegmentMaker::Make(SegmentNumber number, Segment& segment) {
+Status SegmentMaker::Make(SegmentNumber number, Segment& segment, std::uint64_t min_bytes) {
+  const std::uint64_t blocks = (min_bytes + kSegmentBlockBytes - 1) / kSegmentBlockBytes;
+  const std::uint64_t size = std::max(segment_bytes_, blocks * kSegmentBlockBytes);
   std::string name;
   std::unique_ptr<disk::File> file;
-  if (Status status = OpenSpare(name, file); !status.ok()) return status;
-  const SegmentHeader header{{number, DrawSalt()}, identity_, segment_bytes_};
+  if (Status status = OpenSpare(size, name, file); !status.ok()) return status;
+  const SegmentHeader header{{number, DrawSalt()}, identity_, size};
   const auto bytes = EncodeSegmentHeader(header);
   const std::span<const std::uint8_t> parts[] = {bytes};
   Status status = file->WriteAt(0, parts);
@@ -43,13 +46,15 @@ Status SegmentMaker::Make(SegmentNumber number, Segment& segment) {
   if (status.ok()) status = files_.Rename(name, SegmentName(number));
   if (status.ok()) status = files_.SyncFolder(kJournalFolder);
   if (!status.ok()) return status;
-  segment = Segment{header.key, segment_bytes_, std::move(file)};
+  if (size > segment_bytes_) large_segments_.insert(number);
+  segment = Segment{header.key, size, std::move(file)};
   return {};
 }
 
 // A spare of the right size, or else a new file.
-Status SegmentMaker::OpenSpare(std::string& name, std::unique_ptr<disk::File>& file) {
-  while (!spares_.empty()) {
+Status SegmentMaker::OpenSpare(std::uint64_t segment_bytes, std::string& name,
+                               std::unique_ptr<disk::File>& file) {
+  while (segment_bytes == segment_bytes_ && !spares_.empty()) {
     name = SpareName(spares_.back());
     spares_.pop_back();
     std::uint64_t bytes = 0;
@@ -61,12 +66,13 @@ Status SegmentMaker::OpenSpare(std::string& name, std::unique_ptr<disk::File>& f
     if (Status status = files_.Remove(name); !status.ok()) return status;
   }
   name = SpareName(next_spare_++);
-  return MakeFile(name, file);
+  return MakeFile(segment_bytes, name, file);
 }
 
-Status SegmentMaker::MakeFile(const std::string& name, std::unique_ptr<disk::File>& file) {
+Status SegmentMaker::MakeFile(std::uint64_t bytes, const std::string& name,
+                              std::unique_ptr<disk::File>& file) {
   if (Status status = files_.Open(name, disk::OpenMode::kMake, file); !status.ok()) return status;
-  Status status = Fill(*file);
+  Status status = Fill(*file, bytes);
   if (!status.ok()) {
     // Room that cannot be used is given back; the first error is the one to tell.
     file.reset();
@@ -77,12 +83,12 @@ Status SegmentMaker::MakeFile(const std::string& name, std::unique_ptr<disk::Fil
 
 // Written zeroes, not just reserved room: otherwise the file system would write its own records at
 // each sync into a place that is used for the first time.
-Status SegmentMaker::Fill(disk::File& file) {
-  if (Status status = file.Reserve(segment_bytes_); !status.ok()) return status;
-  const std::vector<std::uint8_t> zeroes(std::min<std::uint64_t>(kZeroesAtOnce, segment_bytes_));
-  for (std::uint64_t at = 0; at < segment_bytes_; at += zeroes.size()) {
+Status SegmentMaker::Fill(disk::File& file, std::uint64_t bytes) {
+  if (Status status = file.Reserve(bytes); !status.ok()) return status;
+  const std::vector<std::uint8_t> zeroes(std::min<std::uint64_t>(kZeroesAtOnce, bytes));
+  for (std::uint64_t at = 0; at < bytes; at += zeroes.size()) {
     const std::span<const std::uint8_t> parts[] = {
-        std::span(zeroes).first(std::min<std::uint64_t>(zeroes.size(), segment_bytes_ - at))};
+        std::span(zeroes).first(std::min<std::uint64_t>(zeroes.size(), bytes - at))};
     if (Status status = file.WriteAt(at, parts); !status.ok()) return status;
   }
   return file.Sync();
@@ -93,6 +99,7 @@ Status SegmentMaker::Recycle(SegmentNumber number) {
   Status status = files_.Rename(SegmentName(number), SpareName(spare));
   if (status.ok()) status = files_.SyncFolder(kJournalFolder);
   if (!status.ok()) return status;
+  if (large_segments_.erase(number) > 0) return files_.Remove(SpareName(spare));
   spares_.push_back(spare);
   for (const std::size_t kept = SparesMax(); spares_.size() > kept && status.ok();) {
     status = files_.Remove(SpareName(spares_.back()));

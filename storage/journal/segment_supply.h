@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <random>
+#include <set>
 #include <vector>
 
 #include "storage/disk/files.h"
@@ -18,7 +19,8 @@ class SegmentSupply {
   virtual ~SegmentSupply() = default;
   // Segment `number`, synced, with a new salt and no frame. Numbers come one after the other. May
   // wait. kFull: there is no room now; ask again later. Any other error is there to stay.
-  virtual Status Take(SegmentNumber number, Segment& segment) = 0;
+  // It has the usual size, or `min_bytes` if that is more.
+  virtual Status Take(SegmentNumber number, std::uint64_t min_bytes, Segment& segment) = 0;
   // `number` is not needed any more, nor any before it.
   virtual void Recycle(SegmentNumber number) = 0;
 };
@@ -34,15 +36,17 @@ class SegmentMaker {
                std::vector<std::uint64_t> spares, std::uint64_t salt_seed,
                std::uint64_t spare_bytes_max = 0);
 
-  Status Make(SegmentNumber number, Segment& segment);
+  // Atomically replaces an unused segment of that number.
+  Status Make(SegmentNumber number, Segment& segment, std::uint64_t min_bytes = 0);
   Status Recycle(SegmentNumber number);
   // True if Make() would take a spare and not the time to write one.
   [[nodiscard]] bool HasSpare() const { return !spares_.empty(); }
 
  private:
-  Status OpenSpare(std::string& name, std::unique_ptr<disk::File>& file);
-  Status MakeFile(const std::string& name, std::unique_ptr<disk::File>& file);
-  Status Fill(disk::File& file);
+  Status OpenSpare(std::uint64_t segment_bytes, std::string& name,
+                   std::unique_ptr<disk::File>& file);
+  Status MakeFile(std::uint64_t bytes, const std::string& name, std::unique_ptr<disk::File>& file);
+  static Status Fill(disk::File& file, std::uint64_t bytes);
   std::uint64_t DrawSalt();
   [[nodiscard]] std::size_t SparesMax();
 
@@ -51,6 +55,7 @@ class SegmentMaker {
   std::uint64_t segment_bytes_;
   std::uint64_t spare_bytes_max_;
   std::vector<std::uint64_t> spares_;
+  std::set<SegmentNumber> large_segments_;  // of no use as spares
   std::uint64_t next_spare_ = 1;
   std::uint64_t salt_seed_;
   std::mt19937_64 test_salts_;
@@ -59,8 +64,8 @@ class SegmentMaker {
 class InlineSupply : public SegmentSupply {
  public:
   explicit InlineSupply(SegmentMaker maker) : maker_(std::move(maker)) {}
-  Status Take(SegmentNumber number, Segment& segment) override {
-    return maker_.Make(number, segment);
+  Status Take(SegmentNumber number, std::uint64_t min_bytes, Segment& segment) override {
+    return maker_.Make(number, segment, min_bytes);
   }
   void Recycle(SegmentNumber number) override { recycled_ = maker_.Recycle(number); }
   // The result of the last Recycle().

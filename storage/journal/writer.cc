@@ -30,24 +30,26 @@ std::uint64_t Writer::SubmissionBytesMax(std::uint64_t segment_bytes) {
 
 Status Writer::Start(const Boot& boot) {
   boot_ = boot;
-  if (Status status = BeginSegment(); !status.ok()) return status;
+  if (Status status = BeginSegment(0); !status.ok()) return status;
   return Sync();
 }
 
 // A frame of a later segment vouches for all of the earlier one, so that one is synced first.
-Status Writer::BeginSegment() {
+Status Writer::BeginSegment(std::uint64_t frame_bytes) {
   if (!AllSynced()) {
     if (Status status = Sync(); !status.ok()) return status;
   }
+  RecordBuffer records;
+  records.AddBoot(boot_);
+  for (const auto& [group, state] : groups_) records.AddGroupState(group, state);
+  const std::uint64_t min_bytes =
+      kSegmentHeaderBytes + kFrameHeaderBytes + records.bytes().size() + frame_bytes;
   Segment next;
-  if (Status status = supply_.Take(next_segment_, next); !status.ok()) return status;
+  if (Status status = supply_.Take(next_segment_, min_bytes, next); !status.ok()) return status;
   segment_ = std::move(next);
   ++next_segment_;
   offset_ = kSegmentHeaderBytes;
   uses_.Begin(segment_.key.number);
-  RecordBuffer records;
-  records.AddBoot(boot_);
-  for (const auto& [group, state] : groups_) records.AddGroupState(group, state);
   parts_.assign({{}, records.bytes()});
   return WriteFrame(records.bytes().size(), static_cast<std::uint32_t>(records.checksums().size()),
                     ExtendRecordsChecksum(0, records.checksums()));
@@ -57,7 +59,7 @@ Status Writer::Write(std::span<Submission* const> submissions, std::size_t& take
   taken = 0;
   const std::uint64_t least = kFrameHeaderBytes + submissions.front()->records().bytes().size();
   if (offset_ + least > segment_.bytes) {
-    if (Status status = BeginSegment(); !status.ok()) return status;
+    if (Status status = BeginSegment(least); !status.ok()) return status;
     TERN_CHECK(offset_ + least <= segment_.bytes, "a submission fits into an empty segment");
   }
   const std::uint64_t room = segment_.bytes - offset_ - kFrameHeaderBytes;

@@ -48,7 +48,8 @@ class Writer {
   [[nodiscard]] const std::map<GroupId, GroupState>& groups() const { return groups_; }
 
  private:
-  Status BeginSegment();
+  // The new segment has room for a further frame of `frame_bytes`.
+  Status BeginSegment(std::uint64_t frame_bytes);
   // Writes parts_, whose first is room for the header.
   Status WriteFrame(std::uint64_t bytes, std::uint32_t records, std::uint32_t records_checksum);
 

@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 #include <stdlib.h>
 
+#include <algorithm>
+#include <atomic>
 #include <filesystem>
 
 #include "storage/disk/real_files.h"
@@ -326,6 +328,64 @@ TEST(Journal, AFullDeviceMakesItWaitAndLosesNothing) {
   Recovery after;
   ASSERT_TRUE(Recover(files, {}, after).ok());
   EXPECT_EQ(GroupLog(GroupId(1), after.groups[GroupId(1)]).Last(), Index(600));
+}
+
+TEST(Journal, ALargeSubmissionWaitsForASegmentOfItsOwnWhichIsNotKept) {
+  constexpr std::size_t kLarge = 400 * 1024;
+  MemoryFiles files;
+  files.SetCapacity(kLarge);
+  Options options = SmallOptions();
+  options.large_segment_bytes = 1024 * 1024;
+  Recovery recovery;
+  const auto journal = OpenJournal(files, options, recovery);
+  Group group(1, *journal);
+  const auto has_large_file = [&] {
+    return std::ranges::any_of(files.Names(), [&](const std::string& name) {
+      std::unique_ptr<disk::File> file;
+      std::uint64_t bytes = 0;
+      return files.Open(name, disk::OpenMode::kRead, file).ok() && file->Size(bytes).ok() &&
+             bytes > kLarge;
+    });
+  };
+  const Ticket large = group.Submit(kLarge);
+  ASSERT_TRUE(Eventually([&] { return journal->GetState() == State::kFull; }));
+  files.SetCapacity(UINT64_MAX);
+  ASSERT_TRUE(group.listener.WaitFor(large));
+  EXPECT_TRUE(has_large_file());
+  group.Submit(8000);
+  group.CompactAll();
+  ASSERT_TRUE(group.listener.WaitFor(group.Submit(8000)));
+  EXPECT_TRUE(Eventually([&] { return !has_large_file(); }));
+}
+
+TEST(Journal, APowerFailureWhileALargeSegmentIsMadeLosesNothing) {
+  bool completed = false;
+  for (std::uint64_t steps = 0; !completed; ++steps) {
+    MemoryFiles files;
+    std::atomic<bool> failed = false;
+    Options options = SmallOptions();
+    options.large_segment_bytes = 1024 * 1024;
+    options.on_fatal = [&](const Status&) { failed = true; };
+    {
+      Recovery recovery;
+      const auto journal = OpenJournal(files, options, recovery);
+      Group group(1, *journal);
+      ASSERT_TRUE(group.listener.WaitFor(group.Submit(10)));
+      auto taken = std::make_shared<std::atomic<std::uint64_t>>(0);
+      files.SetHook([taken, steps](Step, const std::string&) {
+        return (*taken)++ < steps ? Status() : Status(Status::Kind::kIo, "cut");
+      });
+      const Ticket large = group.Submit(200 * 1024);
+      ASSERT_TRUE(Eventually([&] { return failed || group.listener.durable() == large; }));
+      completed = group.listener.durable() == large;
+      journal->Stop();
+    }
+    files.SetHook({});
+    files.Crash(MemoryFiles::Survivors::kRandom, steps);
+    Recovery after;
+    ASSERT_NE(OpenJournal(files, SmallOptions(), after), nullptr) << steps;
+    EXPECT_GE(GroupLog(GroupId(1), after.groups[GroupId(1)]).Last(), Index(completed ? 2 : 1));
+  }
 }
 
 TEST(Journal, StopsOnAFullDeviceWithoutReportingWhatIsNotThere) {
