@@ -7,5 +7,7 @@ tern_library(tern_config
   SOURCES apply.cc bridge_address.cc bridge_check.cc bridge_rules.cc bridge_table.cc
           entry_checker.cc hook_check.cc hook_table.cc
           check.cc command_line.cc field.cc known_keys.cc load.cc nearest_key.cc
-          override_source.cc quantity.cc setting_table.cc show.cc version.cc yaml_source.cc)
+          override_source.cc quantity.cc setting_table.cc show.cc version.cc yaml_source.cc
+          convert.cc mosquitto_bridges.cc mosquitto_file.cc mosquitto_globals.cc mosquitto_host.cc
+          mosquitto_keys.cc mosquitto_listeners.cc mosquitto_source.cc mosquitto_translator.cc)
 set_property(SOURCE version.cc APPEND PROPERTY COMPILE_DEFINITIONS TERN_VERSION="${PROJECT_VERSION}")

@@ -259,6 +259,7 @@ class Source {
     auto* addresses = std::get_if<std::vector<HostPort>*>(&field);
     auto* urls = std::get_if<std::vector<BridgeAddress>*>(&field);
     const auto quote = [&](const std::string& value) {
+      if (setting.form == Form::kSecret) return std::string("the value");
       return Quoted(urls != nullptr ? RedactCredentials(value) : value);
     };
     const bool is_list = assignment.kind == Kind::kList;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,9 +39,16 @@ struct Assignment {
   return text.append(": ").append(sentence);
 }
 
+// Escapes control characters, which messages may quote from their source.
+void MakeOneLineEach(std::vector<std::string>& sentences);
+
+// Reads up to 1 MiB. On failure, `problem` is a sentence without the path.
+[[nodiscard]] std::optional<std::string> ReadConfigurationFile(const std::filesystem::path& file,
+                                                               std::string& problem);
+
 // Each appends to both lists. Keys come in the order of the source.
-void ReadYamlFile(const std::filesystem::path& file, std::vector<Assignment>& assignments,
-                  std::vector<std::string>& problems);
+void ReadYamlText(const std::filesystem::path& file, const std::string& text,
+                  std::vector<Assignment>& assignments, std::vector<std::string>& problems);
 void ReadEnvironment(const Variables& environment, std::vector<Assignment>& assignments,
                      std::vector<std::string>& problems);
 void ReadSets(const std::vector<std::string>& sets, std::vector<Assignment>& assignments,

@@ -29,7 +29,8 @@ class BridgeChecker : EntryChecker {
     CheckConflictsWithEarlierBridges();
     CheckConnection();
     CheckTlsKeys();
-    CheckFiles(BridgeSettings(), bridge_);
+    CheckInlineSecrets();
+    CheckFiles(BridgeSettings(), bridge_, "tls.ca");
     bool rules_valid = true;
     for (std::size_t i = 0; i < bridge_.topics.size(); ++i) rules_valid &= CheckRule(i);
     if (rules_valid) CheckEcho();
@@ -130,6 +131,28 @@ class BridgeChecker : EntryChecker {
     if (std::ranges::any_of(tls.alpn,
                             [](const std::string& name) { return name.size() > kMaxAlpnBytes; })) {
       Report(entry_key() + ".tls.alpn", "a protocol name must not be longer than 255 bytes");
+    }
+  }
+
+  void CheckInlineSecrets() {
+    if (!bridge_.password.empty()) {
+      if (!bridge_.password_file.empty()) {
+        Report(entry_key() + ".password", "cannot be combined with password_file");
+      } else if (bridge_.password.size() > mqtt::kMaxStringSize) {
+        Report(entry_key() + ".password", "exceeds MQTT's limit of 65535 bytes");
+      } else if (bridge_.user_name.empty() && bridge_.version != BridgeVersion::k5) {
+        Report(entry_key() + ".user_name", "is required with password, unless version is 5.0");
+      }
+    }
+    const BridgeTls& tls = bridge_.tls;
+    if (tls.psk.empty()) {
+      if (!tls.psk_identity.empty()) {
+        Report(entry_key() + ".tls.psk", "is required with tls.psk_identity");
+      }
+    } else if (tls.psk_identity.empty()) {
+      Report(entry_key() + ".tls.psk_identity", "is required with tls.psk");
+    } else if (!tls.psk_file.empty() || !tls.cert.empty() || !tls.ca.empty()) {
+      Report(entry_key() + ".tls.psk", "cannot be combined with tls.psk_file, tls.cert or tls.ca");
     }
   }
 

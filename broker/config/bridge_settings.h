@@ -46,8 +46,10 @@ struct BridgeTls {
   std::string cert;
   std::string key;
   std::vector<std::string> alpn;
-  std::string server_name;  // empty: the address's host
-  std::string psk_file;     // one line, IDENTITY:HEXKEY
+  std::string server_name;   // empty: the address's host
+  std::string psk_file;      // one line, IDENTITY:HEXKEY
+  std::string psk_identity;  // with psk, instead of psk_file
+  std::string psk;           // hexadecimal
   TlsVersion min_version = TlsVersion::k12;
 
   bool operator==(const BridgeTls&) const = default;
@@ -96,6 +98,7 @@ struct Bridge {
   bool loop_guard = true;
   std::string client_id;  // Load() sets the name if it is not given
   std::string user_name;
+  std::string password;  // instead of password_file
   std::string password_file;
   std::string bind;        // numeric source address; empty: any
   std::string local_user;  // whose access rules apply; empty: no rules apply

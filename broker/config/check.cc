@@ -106,6 +106,7 @@ class Checker {
   void FitSegment() {
     std::uint64_t& bytes = settings_.storage.segment_bytes;
     std::uint64_t least = Storage::SegmentBytesMin(settings_.mqtt.max_packet_size);
+    if (settings_.storage.grow_segments) least = 0;
     if (!Given("storage.segment_bytes") && bytes < least) {
       bytes = least;
       loaded_.origins["storage.segment_bytes"] = "for mqtt.max_packet_size";
@@ -131,8 +132,7 @@ class Checker {
   void CheckListeners() {
     if (settings_.listeners.empty()) Add("listeners", "expected at least one listener");
     for (std::size_t i = 0; i < settings_.listeners.size(); ++i) {
-      Listener& listener = settings_.listeners[i];
-      if (!Given(ListenerKeyOf(i, "path"))) listener.path.clear();  // any path
+      const Listener& listener = settings_.listeners[i];
       CheckTls(i, listener);
       CheckProxy(i, listener);
       CheckWebSocket(i, listener);

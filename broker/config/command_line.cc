@@ -33,7 +33,8 @@ CommandLine ParseCommandLine(int argc, const char* const* argv, std::string_view
   bool version = false;
   bool help_config = false;
   CLI::Option* config_option =
-      app.add_option("-c,--config", config, "YAML configuration file")->type_name("FILE");
+      app.add_option("-c,--config", config, "Configuration file: YAML or mosquitto.conf")
+          ->type_name("FILE");
   app.add_option("--set", result.sets, "Override one configuration key; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false)

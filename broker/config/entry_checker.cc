@@ -41,14 +41,15 @@ void EntryChecker::CheckTlsClient(const std::string& cert, const std::string& ke
   }
 }
 
-void EntryChecker::CheckFile(std::string_view row_key, const std::string& path) {
+void EntryChecker::CheckFile(std::string_view row_key, const std::string& path,
+                             bool may_be_directory) {
   if (path.empty()) return;
   const std::string key = key_ + '.' + std::string(row_key);
   std::error_code error;
   if (access(path.c_str(), R_OK) != 0) {
     error.assign(errno, std::generic_category());
     Report(key, path + " cannot be read: " + error.message());
-  } else if (std::filesystem::is_directory(path, error)) {
+  } else if (!may_be_directory && std::filesystem::is_directory(path, error)) {
     Report(key, path + " is a directory, not a file");
   }
 }

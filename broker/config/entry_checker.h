@@ -32,16 +32,18 @@ class EntryChecker {
   void CheckTlsClient(const std::string& cert, const std::string& key,
                       const std::string& server_name);
 
-  // Checks that the files are readable, not their contents.
+  // Checks that the files are readable, not their contents. `directory_key` may name a directory.
   template <typename Entry>
-  void CheckFiles(std::span<const Setting<Entry>> rows, Entry& entry) {
+  void CheckFiles(std::span<const Setting<Entry>> rows, Entry& entry,
+                  std::string_view directory_key = {}) {
     for (const Setting<Entry>& row : rows) {
-      if (row.form == Form::kPath) CheckFile(row.key, FormatValue(row.form, row.field(entry)));
+      if (row.form != Form::kPath) continue;
+      CheckFile(row.key, FormatValue(row.form, row.field(entry)), row.key == directory_key);
     }
   }
 
  private:
-  void CheckFile(std::string_view row_key, const std::string& path);
+  void CheckFile(std::string_view row_key, const std::string& path, bool may_be_directory);
 
   Loaded& loaded_;
   std::string key_;

@@ -240,9 +240,21 @@ std::string JoinWords(const auto& words) {
 
 // Each overload of Parse() writes *out and returns true, or returns false and leaves it.
 bool Parse(std::string_view text, Form, Range, bool* out) {
-  const bool is_true = EqualsIgnoringCase(text, "true");
-  if (!is_true && !EqualsIgnoringCase(text, "false")) return false;
+  const auto matches = [text](std::string_view word) { return EqualsIgnoringCase(text, word); };
+  const bool is_true = matches("true") || matches("yes") || matches("on");
+  if (!is_true && !matches("false") && !matches("no") && !matches("off")) return false;
   *out = is_true;
+  return true;
+}
+
+bool Parse(std::string_view text, Form form, Range range, AllowAnonymous* out) {
+  if (EqualsIgnoringCase(text, "inherit")) {
+    *out = AllowAnonymous::kInherit;
+    return true;
+  }
+  bool allow = false;
+  if (!Parse(text, form, range, &allow)) return false;
+  *out = allow ? AllowAnonymous::kTrue : AllowAnonymous::kFalse;
   return true;
 }
 
@@ -263,8 +275,11 @@ bool Parse(std::string_view text, Form form, Range, HostPort* out) {
   }
   const bool bind = form == Form::kBind || form == Form::kBindOrOff;
   const bool is_unix = form == Form::kBind && text.starts_with("unix:");
-  // A listener's "1883" or ":1883" is that port on all addresses.
   std::string address(text);
+  if (form == Form::kBindOrOff && text.find(':') == std::string_view::npos) {
+    address.insert(0, "127.0.0.1:");
+  }
+  // A listener's "1883" or ":1883" is that port on all addresses.
   if (form == Form::kBind && text.find(':', 1) == std::string_view::npos) {
     address.insert(0, text.starts_with(':') ? "0.0.0.0" : "0.0.0.0:");
   }
@@ -446,7 +461,8 @@ std::optional<std::string> ParseValue(std::string_view text, Form form, Range ra
   const auto parse = [&]<typename T>(T* out) -> std::optional<std::string> {
     // Blanks are data in paths and free text. Elsewhere they are left over from "a, b" or from the
     // line ending of a variable's value.
-    const bool verbatim = form == Form::kPath || text.starts_with("unix:") ||
+    const bool verbatim = form == Form::kPath || form == Form::kSecret ||
+                          text.starts_with("unix:") ||
                           (std::is_same_v<T, std::string> && form == Form::kPlain);
     if (!verbatim) text = Trim(text);
     if constexpr (std::is_same_v<T, std::vector<BridgeAddress>>) {

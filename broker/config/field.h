@@ -26,6 +26,7 @@ using Field =
 // What the C++ type alone does not say about a value.
 enum class Form : std::uint8_t {
   kPlain,
+  kSecret,     // text that is never shown
   kBytes,      // a number of bytes: "1MiB"
   kOrNever,    // a duration, or "never" for the maximum of its range
   kName,       // text of letters, digits, '.', '_' and '-', at most 64

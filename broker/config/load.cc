@@ -9,9 +9,10 @@
 #include "broker/config/bridge_check.h"
 #include "broker/config/check.h"
 #include "broker/config/hook_check.h"
+#include "broker/config/mosquitto_file.h"
+#include "broker/config/mosquitto_source.h"
 
 namespace tern::config {
-namespace {
 
 // Sentences quote what they are about: a value with a line end in it, or the character that the
 // YAML library did not like.
@@ -31,17 +32,29 @@ void MakeOneLineEach(std::vector<std::string>& sentences) {
   }
 }
 
-}  // namespace
-
 Loaded Load(const Sources& sources) {
   Loaded loaded;
   std::vector<Assignment> file, environment, sets;
-  if (sources.file) ReadYamlFile(*sources.file, file, loaded.problems);
+  MosquittoSource mosquitto;
+  if (sources.file) {
+    const std::filesystem::path& path = *sources.file;
+    std::string problem;
+    const std::optional<std::string> text = ReadConfigurationFile(path, problem);
+    if (!text) {
+      loaded.problems.push_back(Problem(path.string(), "", problem));
+    } else if (IsMosquittoConfiguration(path, *text)) {
+      mosquitto = ReadMosquittoSource(path.string(), *text, InspectMosquittoHost(), loaded);
+    } else {
+      ReadYamlText(path, *text, file, loaded.problems);
+    }
+  }
   ReadEnvironment(sources.environment, environment, loaded.problems);
   ReadSets(sources.sets, sets, loaded.problems);
   Apply(file, loaded);
+  Apply(mosquitto.assignments, loaded);
   Apply(environment, loaded);
   Apply(sets, loaded);
+  CheckMosquittoPaths(mosquitto, loaded);
   FinishAndCheckHooks(loaded);  // first: it finds out whether a hook authenticates
   FinishAndCheck(loaded, sources.file.has_value());
   FinishAndCheckBridges(loaded);

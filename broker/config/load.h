@@ -3,7 +3,7 @@
 //   config::Loaded loaded = config::Load({.file = path, .sets = sets, .environment = variables});
 //   if (!loaded.ok()) { print loaded.problems; exit 2; }
 //
-// Sources, each overriding the one before: defaults, the YAML file, variables of the environment
+// Sources, each overriding the one before: defaults, the file (YAML or mosquitto.conf), variables
 // (cluster.expect is TERNMQ_CLUSTER__EXPECT, listeners[0].bind is TERNMQ_LISTENERS__0__BIND), --set
 // KEY=VALUE. Every key goes through the same table, whatever its source. Nothing is ignored: a key
 // that is unknown, of a wrong type, out of range, given twice, or not yet in this version is a
@@ -50,6 +50,7 @@ struct Loaded {
 [[nodiscard]] Variables ProcessEnvironment();
 
 // The settings in force as YAML that Load() accepts, each line with its origin as a comment.
+// Secrets are shown as "***", here and below.
 [[nodiscard]] std::string EffectiveYaml(const Loaded& loaded);
 
 // The same one by one, in the order of the reference, listeners included.

@@ -52,12 +52,14 @@ struct ListenerTls {
   // The first is for clients that ask for no name or an unknown one (SNI); keys in the same order.
   std::vector<std::string> cert;
   std::vector<std::string> key;
+  std::string chain_ca;  // completes the chains of `cert`; empty: client_ca does
   std::string client_ca;
   bool require_client_cert = false;
   std::string crl;
   TlsUserName user_name = TlsUserName::kNone;
   std::string psk_file;
   std::string psk_hint;
+  bool psk_user_name = true;
   TlsVersion min_version = TlsVersion::k12;
   TlsVersion max_version = TlsVersion::k13;
   std::string ciphers;       // TLS 1.2; empty: the broker's choice
@@ -74,7 +76,7 @@ enum class AllowAnonymous : std::uint8_t { kInherit, kFalse, kTrue };
 struct Listener {
   ListenerType type = ListenerType::kMqtt;
   HostPort bind;
-  std::string path = "/mqtt";  // WebSocket only
+  std::string path = {};  // WebSocket only; empty: any
   bool proxy_protocol = false;
   std::uint32_t max_connections = 0;  // 0 = as many as the open files of the process allow
   ListenerTls tls = {};
@@ -256,6 +258,7 @@ struct Storage {
   Sync sync;
   std::uint64_t journal_bytes = 256U << 20U;
   std::uint64_t segment_bytes = 32U << 20U;
+  bool grow_segments = false;
   std::uint64_t young_bytes = 128U << 20U;
   std::chrono::seconds checkpoint_interval{60};
   std::uint64_t table_memory = 64U << 20U;

@@ -1,21 +1,25 @@
 // Settings shown to people: what is in force and why, the reference, and what a reload changes.
 #include <algorithm>
-#include <functional>
 
 #include "broker/config/bridge_table.h"
 #include "broker/config/hook_table.h"
 #include "broker/config/load.h"
 #include "broker/config/redact.h"
 #include "broker/config/setting_table.h"
+#include "broker/config/yaml_text.h"
 
 namespace tern::config {
 namespace {
+
+constexpr const char* kHiddenSecret = "***";
 
 // FormatValue() reads only, but a Field points to what could be written.
 template <typename Struct>
 std::string ValueOf(const Setting<Struct>& setting, const Struct& from) {
   Struct copy = from;
-  return FormatValue(setting.form, setting.field(copy));
+  std::string value = FormatValue(setting.form, setting.field(copy));
+  if (setting.form == Form::kSecret && !value.empty()) value = kHiddenSecret;
+  return value;
 }
 
 template <typename Struct>
@@ -29,30 +33,6 @@ template <typename Struct>
 bool HoldsList(const Setting<Struct>& setting) {
   Struct scratch;
   return IsList(setting.field(scratch));
-}
-
-std::string YamlString(const std::string& text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (const auto byte = static_cast<unsigned char>(c); byte < 0x20) {
-      constexpr std::string_view kDigits = "0123456789abcdef";
-      quoted.append("\\x").append({kDigits[byte >> 4U], kDigits[byte & 0xFU]});
-      continue;
-    }
-    if (c == '"' || c == '\\') quoted += '\\';
-    quoted += c;
-  }
-  return quoted + '"';
-}
-
-template <typename Item, typename Projection = std::identity>
-std::string FormatYamlList(const std::vector<Item>& items, Projection text_of = {}) {
-  std::string list = "[";
-  for (const Item& item : items) {
-    if (list.size() > 1) list += ", ";
-    list += YamlString(std::invoke(text_of, item));
-  }
-  return list + ']';
 }
 
 // As a YAML scalar. Numbers, words, sizes and durations need no quotes.
@@ -176,6 +156,13 @@ void CompareBridge(std::size_t index, const Bridge& before, const Bridge& after,
     Compare(FormatBridgeKey(index).append(".").append(setting.key), ValueOf(setting, before),
             ValueOf(setting, after), setting.reload, changes);
   }
+  // Two hidden secrets look alike.
+  const auto compare_secret = [&](const char* key, const std::string& a, const std::string& b) {
+    if (a.empty() || b.empty() || a == b) return;
+    changes.push_back({FormatBridgeKey(index).append(key), kHiddenSecret, kHiddenSecret, true});
+  };
+  compare_secret(".password", before.password, after.password);
+  compare_secret(".tls.psk", before.tls.psk, after.tls.psk);
   for (std::size_t r = 0; r < std::max(before.topics.size(), after.topics.size()); ++r) {
     for (const Setting<BridgeTopic>& setting : BridgeRuleSettings()) {
       const auto value = [&](const Bridge& of) {
@@ -283,13 +270,11 @@ std::string Reference() {
   // The reference shows the defaults that apply with a configuration file.
   Settings defaults;
   defaults.auth.allow_anonymous = false;
-  Listener listener_defaults;
-  listener_defaults.path.clear();
   std::string_view section;
   for (const Setting<Settings>& setting : NodeSettings()) {
     if (SectionOf(setting.key) == "auth" && section != "auth") {
       for (const Setting<Listener>& listener : ListenerSettings()) {
-        text += ReferenceRow(listener, "listeners[].", listener_defaults);
+        text += ReferenceRow(listener, "listeners[].");
       }
     }
     section = SectionOf(setting.key);

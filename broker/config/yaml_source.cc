@@ -108,35 +108,6 @@ class Flattener {
   bool overflowed_ = false;
 };
 
-std::optional<std::string> ReadFile(const std::filesystem::path& file, std::string& problem) {
-  std::error_code error;
-  if (std::filesystem::is_directory(file, error)) {
-    problem = "is a directory, not a file";
-    return std::nullopt;
-  }
-  std::ifstream in(file, std::ios::binary);
-  if (!in) {
-    problem = std::string("cannot be read: ") + std::strerror(errno);
-    return std::nullopt;
-  }
-  std::string text;
-  text.resize(kFileBytesMax + 1);
-  in.read(text.data(), static_cast<std::streamsize>(text.size()));
-  text.resize(static_cast<std::size_t>(in.gcount()));
-  if (text.size() > kFileBytesMax) {
-    problem = "exceeds the 1 MiB limit for configuration files";
-    return std::nullopt;
-  }
-  // yaml-cpp decodes UTF-16 and UTF-32, which contain zero bytes, but takes no lone CR for a line
-  // ending: one comment would hide the rest of the file.
-  if (text.find('\0') == std::string::npos) {
-    for (std::size_t at = 0; at < text.size(); ++at) {
-      if (text[at] == '\r' && text[at + 1] != '\n') text[at] = '\n';
-    }
-  }
-  return text;
-}
-
 // yaml-cpp reports a tab in the indentation as some other error, in that line or a later one.
 std::string DescribeYamlError(const std::string& bytes, const YAML::Exception& error) {
   const std::string text = DecodeText(bytes);
@@ -183,20 +154,44 @@ bool HoldsSeveralDocuments(const std::string& text) {
 
 }  // namespace
 
-void ReadYamlFile(const std::filesystem::path& file, std::vector<Assignment>& assignments,
-                  std::vector<std::string>& problems) {
-  std::string problem;
-  const std::optional<std::string> text = ReadFile(file, problem);
-  if (!text) {
-    problems.push_back(Problem(file.string(), "", problem));
-    return;
+std::optional<std::string> ReadConfigurationFile(const std::filesystem::path& file,
+                                                 std::string& problem) {
+  std::error_code error;
+  if (std::filesystem::is_directory(file, error)) {
+    problem = "is a directory, not a file";
+    return std::nullopt;
   }
+  std::ifstream in(file, std::ios::binary);
+  if (!in) {
+    problem = std::string("cannot be read: ") + std::strerror(errno);
+    return std::nullopt;
+  }
+  std::string text;
+  text.resize(kFileBytesMax + 1);
+  in.read(text.data(), static_cast<std::streamsize>(text.size()));
+  text.resize(static_cast<std::size_t>(in.gcount()));
+  if (text.size() > kFileBytesMax) {
+    problem = "exceeds the 1 MiB limit for configuration files";
+    return std::nullopt;
+  }
+  // yaml-cpp decodes UTF-16 and UTF-32, which contain zero bytes, but takes no lone CR for a line
+  // ending: one comment would hide the rest of the file.
+  if (text.find('\0') == std::string::npos) {
+    for (std::size_t at = 0; at < text.size(); ++at) {
+      if (text[at] == '\r' && text[at + 1] != '\n') text[at] = '\n';
+    }
+  }
+  return text;
+}
+
+void ReadYamlText(const std::filesystem::path& file, const std::string& text,
+                  std::vector<Assignment>& assignments, std::vector<std::string>& problems) {
   try {
-    if (HoldsSeveralDocuments(*text)) {
+    if (HoldsSeveralDocuments(text)) {
       problems.push_back(Problem(file.string(), "", "contains more than one YAML document"));
       return;
     }
-    const YAML::Node root = YAML::Load(*text);
+    const YAML::Node root = YAML::Load(text);
     if (root.IsNull()) return;
     if (!root.IsMap()) {
       problems.push_back(Problem(file.string() + ':' + std::to_string(root.Mark().line + 1), "",
@@ -208,7 +203,7 @@ void ReadYamlFile(const std::filesystem::path& file, std::vector<Assignment>& as
     Flattener(file.string(), folder, assignments, problems).Map("", root, 0);
   } catch (const YAML::Exception& error) {
     problems.push_back(Problem(file.string() + ':' + std::to_string(error.mark.line + 1), "",
-                               "invalid YAML: " + DescribeYamlError(*text, error)));
+                               "invalid YAML: " + DescribeYamlError(text, error)));
   }
 }
 

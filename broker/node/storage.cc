@@ -37,6 +37,10 @@ home::Options OptionsOf(const config::Settings& settings, const Chosen& chosen,
     options.membership = {membership->self.disk, membership->record.cluster};
   }
   options.journal.segment_bytes = storage.segment_bytes;
+  if (storage.grow_segments) {
+    options.journal.large_segment_bytes =
+        config::Storage::SegmentBytesMin(settings.mqtt.max_packet_size);
+  }
   options.journal.spare_bytes_max = storage.journal_bytes;
   if (!storage.sync.always()) {
     options.journal.sync = journal::SyncMode::kInterval;

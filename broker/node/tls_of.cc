@@ -80,12 +80,14 @@ tls::Options TlsOptionsOf(const config::ListenerTls& settings) {
   tls::Options options;
   options.certs = settings.cert;
   options.keys = settings.key;
+  options.chain_ca = settings.chain_ca;
   options.client_ca = settings.client_ca;
   options.require_client_cert = settings.require_client_cert;
   options.crl = settings.crl;
   options.user_name = UserNameOf(settings.user_name);
   options.psk_file = settings.psk_file;
   options.psk_hint = settings.psk_hint;
+  options.psk_user_name = settings.psk_user_name;
   options.min_version = VersionOf(settings.min_version);
   options.max_version = VersionOf(settings.max_version);
   options.ciphers = settings.ciphers;

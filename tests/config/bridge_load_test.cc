@@ -85,6 +85,8 @@ TEST_F(BridgeLoad, EveryKeyReachesItsMember) {
               {"mqtt", "x"},
               "b",
               "",
+              "",
+              "",
               TlsVersion::k13},
       .session_expiry = std::chrono::seconds(0),
       .keepalive = std::chrono::minutes(2),

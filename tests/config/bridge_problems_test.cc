@@ -86,7 +86,17 @@ TEST_F(BridgeProblems, FilesMustBeReadable) {
                                                (folder() / "missing").string() +
                                                " cannot be read: No such file or directory");
   }
-  EXPECT_THAT(FindProblem(WithKeys("tls: {ca: .}")), HasSubstr("is a directory"));
+  EXPECT_THAT(FindProblem(WithKeys("tls: {psk_file: .}")), HasSubstr("is a directory"));
+}
+
+TEST_F(BridgeProblems, InlineSecretsThatConflict) {
+  for (const auto& [keys, sentence] : ProblemCases{
+           {"password: p", "user_name: is required"},
+           {"password: p\n    password_file: file\n    user_name: u", "cannot be combined"},
+           {"tls: {psk_identity: i}", "tls.psk: is required"},
+           {"tls: {psk_identity: i, psk: ab, ca: file}", "cannot be combined"}}) {
+    EXPECT_THAT(FindProblem(WithKeys(keys)), HasSubstr(sentence));
+  }
 }
 
 TEST_F(BridgeProblems, InvalidRules) {

@@ -97,11 +97,18 @@ TEST(ConfigField, AValueThatDoesNotFitItsTypeIsOutOfRangeWithoutARange) {
   EXPECT_EQ(number, 5);
 }
 
-TEST(ConfigField, TruthIsTrueOrFalseOnly) {
+TEST(ConfigField, BooleansAreWordsInAnyCase) {
   bool truth = false;
-  EXPECT_FALSE(ParseValue("true", Form::kPlain, {}, &truth));
-  EXPECT_TRUE(truth);
-  for (const char* text : {"yes", "no", "on", "1", "Truee", ""}) {
+  AllowAnonymous allow = AllowAnonymous::kInherit;
+  bool expected = true;
+  for (const char* text : {"true", "False", "YES", "no", "On", "OFF"}) {
+    EXPECT_FALSE(ParseValue(text, Form::kPlain, {}, &truth));
+    EXPECT_FALSE(ParseValue(text, Form::kPlain, {}, &allow));
+    EXPECT_EQ(truth, expected) << text;
+    EXPECT_EQ(allow, expected ? AllowAnonymous::kTrue : AllowAnonymous::kFalse) << text;
+    expected = !expected;
+  }
+  for (const char* text : {"y", "1", "Truee", ""}) {
     EXPECT_EQ(ParseValue(text, Form::kPlain, {}, &truth), "expected true or false") << text;
   }
 }

@@ -54,8 +54,8 @@ INSTANTIATE_TEST_SUITE_P(
         BadText{
             "WrongWord", "mqtt: {queue_full: drop}\n",
             ":2: mqtt.queue_full: \"drop\" is not valid; expected reject_newest or drop_oldest"},
-        BadText{"WrongAddress", "admin: {http: 8080}\n",
-                ":2: admin.http: \"8080\" is not valid; expected ADDRESS:PORT, for example "
+        BadText{"WrongAddress", "admin: {http: 80800}\n",
+                ":2: admin.http: \"80800\" is not valid; expected ADDRESS:PORT, for example "
                 "127.0.0.1:8080, or off"},
         BadText{"NoValue", "mqtt:\n  max_qos:\n",
                 ":3: mqtt.max_qos: has no value; expected a number from 0 to 2"},

@@ -37,9 +37,15 @@ class Table(unittest.TestCase):
     def test_every_key_of_ours_exists(self):
         known = known_keys()
         self.assertGreater(len(known), 80)
-        named = {key for _, ours in rows() for key in re.findall(r"`((?:listeners\[\]|[a-z]+)\.[a-z_.]+)`", ours)}
+        named = {key for _, ours in rows() for key in re.findall(r"`([a-z]+(?:\[\])?\.[a-z_0-9.]+)`", ours)}
         self.assertGreater(len(named), 35)
         self.assertEqual(named - known, set())
+
+    def test_the_page_names_every_key_that_the_parser_knows(self):
+        keys = re.findall(r'\{"([^"]+)", Scope::', (TOP / "broker/config/mosquitto_keys.cc").read_text())
+        self.assertGreater(len(keys), 120)
+        page = (TOP / "deploy/docs/mosquitto.md").read_text()
+        self.assertEqual([key for key in keys if f"`{key}`" not in page], [])
 
     @unittest.skipIf(MOSQUITTO is None, "not installed: mosquitto")
     def test_every_key_of_mosquitto_exists(self):

@@ -76,6 +76,7 @@ tern_fuzz(ban_file LIBS tern_admission SOURCES ban_file_fuzz.cc)
 tern_fuzz(decode_packets LIBS tern_mqtt tern_mqtt_testing SOURCES decode_packets_fuzz.cc)
 # One run reads a whole configuration twice: some ten thousand times as much work as a packet.
 tern_fuzz(config_values LIBS tern_config SOURCES config_values_fuzz.cc RUNS 400)
+tern_fuzz(mosquitto_conf LIBS tern_config SOURCES mosquitto_conf_fuzz.cc RUNS 3000)
 tern_fuzz(access_files LIBS tern_auth SOURCES access_files_fuzz.cc RUNS 5000)
 # One run may try every key format that OpenSSL knows.
 tern_fuzz(credentials LIBS tern_auth SOURCES credentials_fuzz.cc RUNS 4000)

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "broker/config/load.h"
+#include "broker/config/mosquitto_file.h"
 #include "tests/fuzz/expect.h"
 
 using namespace tern::config;  // NOLINT: a program of its own
@@ -96,6 +97,8 @@ void Check(const Loaded& loaded) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   const std::string_view text(reinterpret_cast<const char*>(data) + 1, size - 1);
+  // That format resolves names and reads directories; mosquitto_conf_fuzz.cc covers it without.
+  if (data[0] % 2 == 0 && IsMosquittoConfiguration("", text)) return 0;
   Check(data[0] % 2 == 0 ? LoadFile(text) : LoadLines(text));
   return 0;
 }

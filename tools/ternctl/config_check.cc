@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/auth/access_set.h"
+#include "broker/config/convert.h"
 #include "broker/config/load.h"
 #include "broker/node/tls_of.h"
 
@@ -36,6 +37,27 @@ Answer CheckConfiguration(const std::string& file, const std::vector<std::string
   for (const std::string& problem : loaded.problems) answer.problem += problem + "\n";
   for (const std::string& warning : loaded.warnings) answer.output += "warning: " + warning + "\n";
   if (loaded.ok()) answer.output += "the configuration is valid\n";
+  return answer;
+}
+
+Answer ConvertConfiguration(const std::string& file, Output output) {
+  const config::Converted converted = config::ConvertMosquittoFile(file);
+  Answer answer;
+  answer.exit_code = converted.problems.empty() ? 0 : kFailed;
+  if (output == Output::kJson) {
+    nlohmann::ordered_json json;
+    json["ok"] = converted.problems.empty();
+    json["problems"] = converted.problems;
+    json["warnings"] = converted.warnings;
+    json["yaml"] = converted.yaml;
+    answer.output = json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+    return answer;
+  }
+  for (const std::string& problem : converted.problems) answer.problem += problem + "\n";
+  for (const std::string& warning : converted.warnings) {
+    answer.problem += "warning: " + warning + "\n";
+  }
+  answer.output = converted.yaml;
   return answer;
 }
 

@@ -116,7 +116,7 @@ const char* DescribeGroup(std::string_view name) {
   if (name == "subscriptions") return "List subscriptions";
   if (name == "retained") return "List, read and delete retained messages";
   if (name == "bridge") return "Inspect bridges; skip a message or delete a queue";
-  if (name == "config") return "Show, validate and reload the configuration";
+  if (name == "config") return "Show, validate, convert and reload the configuration";
   return "";
 }
 
@@ -131,7 +131,7 @@ void AddConfig(CLI::App& app, Arguments& arguments) {
   CLI::App& config = Group(app, "config");
   CLI::App* check =
       config.add_subcommand("check", "Validate a configuration and the files it references");
-  check->add_option("FILE", arguments.config_file, "YAML configuration file");
+  check->add_option("FILE", arguments.config_file, "Configuration file: YAML or mosquitto.conf");
   check->add_option("--set", arguments.sets, "Override one configuration key; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false)
@@ -139,6 +139,14 @@ void AddConfig(CLI::App& app, Arguments& arguments) {
   check->callback([&] {
     arguments.command = [&] {
       return ctl::CheckConfiguration(arguments.config_file, arguments.sets, arguments.output);
+    };
+  });
+  CLI::App* convert =
+      config.add_subcommand("convert", "Print the YAML that is equivalent to a mosquitto.conf");
+  convert->add_option("FILE", arguments.config_file, "Mosquitto's configuration file")->required();
+  convert->callback([&] {
+    arguments.command = [&] {
+      return ctl::ConvertConfiguration(arguments.config_file, arguments.output);
     };
   });
   config.add_subcommand("reload", "Reload the node's configuration and the files it references")

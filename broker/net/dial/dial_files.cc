@@ -58,6 +58,7 @@ tls::ConnectorOptions MakeConnectorOptions(const config::BridgeTls& settings,
       .cert = settings.cert,
       .key = settings.key,
       .psk_file = settings.psk_file,
+      .psk_line = settings.psk.empty() ? "" : settings.psk_identity + ':' + settings.psk,
       .alpn = settings.alpn,
       .min_version =
           settings.min_version == config::TlsVersion::k12 ? tls::Version::k12 : tls::Version::k13,
@@ -75,6 +76,7 @@ void AppendTlsProblems(const std::vector<tls::Complaint>& found,
 DialFiles LoadDialFiles(const config::Bridge& bridge, const config::BridgeAddress& address) {
   DialFiles files;
   files.password = ReadPassword(bridge.password_file, files.problems);
+  if (!bridge.password.empty()) files.password = bridge.password;
   if (!address.tls || RejectSpecialTlsFiles(bridge.tls, files.problems)) return files;
   std::vector<tls::Complaint> found;
   files.connector = tls::Connector::Load(MakeConnectorOptions(bridge.tls, address.host), found);

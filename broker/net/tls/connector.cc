@@ -110,7 +110,7 @@ void Connector::LoadFiles(std::vector<Complaint>& problems) {
 
 void Connector::LoadCas(std::vector<Complaint>& problems) {
   std::string problem;
-  const std::vector<X509Ptr> cas = ReadCertificates(options_.ca, problem);
+  const std::vector<X509Ptr> cas = ReadCaCertificates(options_.ca, problem);
   if (cas.empty()) return problems.push_back({"ca", problem});
   X509_STORE* store = SSL_CTX_get_cert_store(context_.get());
   for (const X509Ptr& ca : cas) {
@@ -144,19 +144,31 @@ void Connector::LoadCertificate(std::vector<Complaint>& problems) {
   if (!used) problems.push_back({"cert", options_.cert + " cannot be used: " + TakeError()});
 }
 
-void Connector::LoadPsk(std::vector<Complaint>& problems) {
+bool Connector::ReadPsk(std::vector<Complaint>& problems) {
+  const auto reject = [&](const char* key, std::string sentence) {
+    problems.push_back({key, std::move(sentence)});
+    return false;
+  };
   const std::string& path = options_.psk_file;
   std::string problem;
+  if (path.empty()) {
+    return (psk_.Parse(options_.psk_line, problem) && psk_.size() == 1) ||
+           reject("psk",
+                  "expected 1 to 64 bytes in hexadecimal, and an identity of up to 127 bytes "
+                  "without ':'");
+  }
   std::optional<std::string> text = ReadFile(path, problem);
-  if (!text) return problems.push_back({"psk_file", problem});
+  if (!text) return reject("psk_file", problem);
   std::string& secret = *text;
   const bool parsed = psk_.Parse(secret, problem);
   OPENSSL_cleanse(secret.data(), secret.size());
-  if (!parsed) return problems.push_back({"psk_file", path + ": " + problem});
-  if (psk_.size() != 1) {
-    return problems.push_back({"psk_file", path + " contains " + std::to_string(psk_.size()) +
-                                               " keys; expected one line, IDENTITY:HEXKEY"});
-  }
+  if (!parsed) return reject("psk_file", path + ": " + problem);
+  return psk_.size() == 1 || reject("psk_file", path + " contains " + std::to_string(psk_.size()) +
+                                                    " keys; expected one line, IDENTITY:HEXKEY");
+}
+
+void Connector::LoadPsk(std::vector<Complaint>& problems) {
+  if (!ReadPsk(problems)) return;
   SSL_CTX* context = context_.get();
   if (SSL_CTX_set_cipher_list(context, std::string(kPskCiphers).c_str()) != 1 ||
       SSL_CTX_set_ciphersuites(context, kClientPskSuites) != 1) {

@@ -19,7 +19,8 @@ struct ConnectorOptions {
   std::string ca;           // empty: the system's CAs
   std::string cert;
   std::string key;
-  std::string psk_file;  // if set, only the key authenticates the remote
+  std::string psk_file;       // if set, only the key authenticates the remote
+  std::string psk_line = {};  // IDENTITY:HEXKEY, instead of psk_file
   std::vector<std::string> alpn;
   Version min_version = Version::k12;
 };
@@ -48,11 +49,14 @@ class Connector {
   void LoadFiles(std::vector<Complaint>& problems);
   void LoadCas(std::vector<Complaint>& problems);
   void LoadCertificate(std::vector<Complaint>& problems);
+  bool ReadPsk(std::vector<Complaint>& problems);
   void LoadPsk(std::vector<Complaint>& problems);
   void SetServerName(std::vector<Complaint>& problems);
   void SetAlpn(std::vector<Complaint>& problems);
   [[nodiscard]] std::string ExplainCertificate(long verify_result) const;
-  [[nodiscard]] bool uses_psk() const { return !options_.psk_file.empty(); }
+  [[nodiscard]] bool uses_psk() const {
+    return !options_.psk_file.empty() || !options_.psk_line.empty();
+  }
 
   static unsigned ProvidePsk(SSL* ssl, const char* hint, char* identity, unsigned identity_max,
                              unsigned char* key, unsigned key_max);

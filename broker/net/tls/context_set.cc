@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <filesystem>
 #include <limits>
 #include <string>
 #include <utility>
@@ -79,7 +80,7 @@ class ContextSet::Loader {
       : options_(options), set_(set), complaints_(complaints) {}
 
   bool Run() {
-    if (!LoadPskKeys() || !LoadClientCa() || !LoadRevocationLists()) return false;
+    if (!LoadPskKeys() || !LoadChainCa() || !LoadClientCa() || !LoadRevocationLists()) return false;
     for (std::size_t i = 0; i < options_.certs.size(); ++i) {
       if (!LoadPair(i)) return false;
     }
@@ -100,6 +101,7 @@ class ContextSet::Loader {
 
   bool LoadPskKeys() {
     if (options_.psk_file.empty()) return true;
+    set_.psk_user_name_ = options_.psk_user_name;
     std::string problem;
     const std::optional<std::string> text = ReadFile(options_.psk_file, problem);
     if (!text) return Problem("psk_file", problem);
@@ -117,10 +119,23 @@ class ContextSet::Loader {
     return true;
   }
 
+  // A directory without certificates only leaves the chain as it is.
+  bool LoadChainCa() {
+    if (options_.chain_ca.empty()) return true;
+    std::string problem;
+    intermediates_ = ReadCaCertificates(options_.chain_ca, problem);
+    if (!intermediates_.empty()) return true;
+    if (std::error_code ignored; !std::filesystem::is_directory(options_.chain_ca, ignored)) {
+      return Problem("chain_ca", problem);
+    }
+    Warn("chain_ca", problem);
+    return true;
+  }
+
   bool LoadClientCa() {
     if (options_.client_ca.empty()) return true;
     std::string problem;
-    authorities_ = ReadCertificates(options_.client_ca, problem);
+    authorities_ = ReadCaCertificates(options_.client_ca, problem);
     if (authorities_.empty()) return Problem("client_ca", problem);
     for (const X509Ptr& authority : authorities_)
       WarnOfTime("client_ca", options_.client_ca, authority.get());
@@ -171,17 +186,18 @@ class ContextSet::Loader {
     return true;
   }
 
-  // The issuers of `certificate` in client_ca, without the root. Mosquitto sends those of its
-  // cafile, so many deployments keep their chain there.
+  // The issuers of `certificate` in chain_ca or client_ca, without the root. Mosquitto sends those
+  // of its cafile, so many deployments keep their chain there.
   std::vector<X509Ptr> FindIntermediates(X509* certificate) const {
     std::vector<X509Ptr> chain;
-    while (chain.size() < authorities_.size()) {  // CAs may have signed one another
-      const auto issuer = std::ranges::find_if(authorities_, [&](const X509Ptr& authority) {
+    const std::vector<X509Ptr>& cas = options_.chain_ca.empty() ? authorities_ : intermediates_;
+    while (chain.size() < cas.size()) {  // CAs may have signed one another
+      const auto issuer = std::ranges::find_if(cas, [&](const X509Ptr& authority) {
         return X509_check_issued(authority.get(), certificate) == X509_V_OK &&
                X509_cmp_current_time(X509_get0_notAfter(authority.get())) > 0 &&
                X509_verify(certificate, X509_get0_pubkey(authority.get())) == 1;
       });
-      if (issuer == authorities_.end() || X509_self_signed(issuer->get(), 0) == 1) break;
+      if (issuer == cas.end() || X509_self_signed(issuer->get(), 0) == 1) break;
       certificate = issuer->get();
       X509_up_ref(certificate);
       chain.emplace_back(certificate);
@@ -323,6 +339,7 @@ class ContextSet::Loader {
   const Options& options_;
   ContextSet& set_;
   Complaints& complaints_;
+  std::vector<X509Ptr> intermediates_;
   std::vector<X509Ptr> authorities_;
   std::vector<CrlPtr> crls_;
 };

@@ -34,6 +34,7 @@ class ContextSet {
   // The one whose certificate is for that name; the first when none is.
   [[nodiscard]] SSL_CTX* ForName(std::string_view server_name) const;
   [[nodiscard]] const PskKeys& psk_keys() const noexcept { return psk_keys_; }
+  [[nodiscard]] bool psk_user_name() const noexcept { return psk_user_name_; }
   // When the first of the broker's certificates ends, in seconds since 1970; 0 without any.
   [[nodiscard]] std::int64_t not_after() const noexcept { return not_after_; }
 
@@ -48,6 +49,7 @@ class ContextSet {
 
   std::vector<Context> contexts_;
   PskKeys psk_keys_;
+  bool psk_user_name_ = true;
   std::int64_t not_after_ = 0;
 };
 

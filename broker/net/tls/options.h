@@ -17,12 +17,14 @@ struct Options {
   // ask for no name or an unknown one. May be empty when there is a psk_file.
   std::vector<std::string> certs;
   std::vector<std::string> keys;
+  std::string chain_ca;   // Searched for the intermediates of `certs`, instead of client_ca.
   std::string client_ca;  // Empty: clients are not asked for certificates.
   bool require_client_cert = false;
   std::string crl;  // Empty: no revocation lists.
   UserNameFrom user_name = UserNameFrom::kNone;
   std::string psk_file;
   std::string psk_hint;
+  bool psk_user_name = true;
   Version min_version = Version::k12;
   Version max_version = Version::k13;
   std::string ciphers;       // TLS 1.2, OpenSSL's notation; empty: ours.

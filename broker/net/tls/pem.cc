@@ -49,6 +49,13 @@ std::vector<Ptr> ReadAll(const std::string& path, const char* what, Read read,
   return all;
 }
 
+bool IsHashedCertificateName(const std::string& name) {
+  constexpr std::size_t kHashDigits = 8;
+  return name.size() > kHashDigits + 1 && name[kHashDigits] == '.' &&
+         name.find_first_not_of("0123456789abcdef") == kHashDigits &&
+         name.find_first_not_of("0123456789", kHashDigits + 1) == std::string::npos;
+}
+
 }  // namespace
 
 std::optional<std::string> ReadFile(const std::string& path, std::string& problem) {
@@ -76,6 +83,29 @@ std::optional<std::string> ReadFile(const std::string& path, std::string& proble
 std::vector<X509Ptr> ReadCertificates(const std::string& path, std::string& problem) {
   const auto read = [](BIO* bio) { return PEM_read_bio_X509(bio, nullptr, nullptr, nullptr); };
   return ReadAll<X509Ptr>(path, "certificate", read, problem);
+}
+
+std::vector<X509Ptr> ReadCaCertificates(const std::string& path, std::string& problem) {
+  std::error_code error;
+  if (!std::filesystem::is_directory(path, error)) return ReadCertificates(path, problem);
+  std::vector<X509Ptr> all;
+  for (std::filesystem::directory_iterator entry(path, error), end; !error && entry != end;
+       entry.increment(error)) {
+    std::error_code dangling;
+    if (!IsHashedCertificateName(entry->path().filename()) || !entry->is_regular_file(dangling)) {
+      continue;
+    }
+    std::vector<X509Ptr> some = ReadCertificates(entry->path(), problem);
+    if (some.empty()) return {};
+    for (X509Ptr& one : some) all.push_back(std::move(one));
+  }
+  if (error) {
+    problem = path + " cannot be read: " + error.message();
+    all.clear();
+  } else if (all.empty()) {
+    problem = path + " is a directory without hashed certificates; run openssl rehash on it";
+  }
+  return all;
 }
 
 std::vector<CrlPtr> ReadRevocationLists(const std::string& path, std::string& problem) {

@@ -15,6 +15,10 @@ namespace tern::tls {
 
 // At least one certificate, in the order of the file; empty with a sentence in `problem`.
 [[nodiscard]] std::vector<X509Ptr> ReadCertificates(const std::string& path, std::string& problem);
+// The same, but `path` may also be a directory. As in OpenSSL, only its entries that `openssl
+// rehash` has named HASH.N count.
+[[nodiscard]] std::vector<X509Ptr> ReadCaCertificates(const std::string& path,
+                                                      std::string& problem);
 // Null with a sentence in `problem`; also for a key that needs a passphrase.
 [[nodiscard]] KeyPtr ReadKey(const std::string& path, std::string& problem);
 [[nodiscard]] std::vector<CrlPtr> ReadRevocationLists(const std::string& path,

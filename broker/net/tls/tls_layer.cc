@@ -8,7 +8,8 @@ namespace {
 std::vector<std::string> FilesOf(const Options& options) {
   std::vector<std::string> files = options.certs;
   files.insert(files.end(), options.keys.begin(), options.keys.end());
-  for (const std::string* file : {&options.client_ca, &options.crl, &options.psk_file}) {
+  for (const std::string* file :
+       {&options.chain_ca, &options.client_ca, &options.crl, &options.psk_file}) {
     if (!file->empty()) files.push_back(*file);
   }
   return files;

@@ -310,7 +310,9 @@ bool TlsPipe::TakeIdentity() {
   }
   const X509Ptr certificate(SSL_get1_peer_certificate(ssl_.get()));
   if (certificate == nullptr) {
-    opening_->user_name = opening_->psk_identity;
+    if (!opening_->psk_identity.empty() && opening_->set->psk_user_name()) {
+      opening_->user_name = opening_->psk_identity;
+    }
     return true;
   }
   std::unique_ptr<net::ClientCertificate> names = ReadNames(certificate.get());
