@@ -14,7 +14,7 @@ using Value = MosquittoKey::Value;
 // clang-format off
 constexpr std::string_view kNoPlugins =
     "TernMQ loads no plugins. Remove this line, and use hooks (plugins.md) for your own logic, "
-    "`ternctl user` and `ternctl role` instead of dynamic security, or password_file and acl_file";
+    "`ternctl user import --dynsec FILE` for dynamic security (users.md), or password_file and acl_file";
 constexpr std::string_view kPluginOption = "TernMQ loads no plugins";
 constexpr std::string_view kNoEngines = "TernMQ uses no OpenSSL engines. Put a PEM key into keyfile, and remove this line";
 constexpr std::string_view kAlwaysSaved = "every change is on disk before it is acknowledged";
