@@ -22,3 +22,10 @@ protobuf_generate(TARGET tern_proto LANGUAGE cpp PROTOC_OUT_DIR ${generated}
 set_target_properties(tern_proto PROPERTIES UNITY_BUILD OFF)
 target_include_directories(tern_proto SYSTEM PUBLIC ${generated})
 target_link_libraries(tern_proto PUBLIC protobuf::libprotobuf)
+
+# A library of its own, so that only the gRPC hook backend waits for it.
+add_library(tern_hook_proto STATIC ternmq/hook/v1/hook.proto)
+protobuf_generate(TARGET tern_hook_proto LANGUAGE cpp PROTOC_OUT_DIR ${generated}
+  IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})
+target_include_directories(tern_hook_proto SYSTEM PUBLIC ${generated})
+target_link_libraries(tern_hook_proto PUBLIC protobuf::libprotobuf)

@@ -80,6 +80,7 @@ tern_fuzz(mosquitto_conf LIBS tern_config SOURCES mosquitto_conf_fuzz.cc RUNS 30
 tern_fuzz(access_files LIBS tern_auth SOURCES access_files_fuzz.cc RUNS 5000)
 # One run may try every key format that OpenSSL knows.
 tern_fuzz(credentials LIBS tern_auth SOURCES credentials_fuzz.cc RUNS 4000)
+tern_fuzz(hook_grpc_responses LIBS tern_hook_grpc SOURCES hook_grpc_responses_fuzz.cc RUNS 10000)
 tern_fuzz(shard_records LIBS tern_shard SOURCES shard_records_fuzz.cc)
 tern_fuzz(topic_filter LIBS tern_mqtt tern_mqtt_testing SOURCES topic_filter_fuzz.cc)
 tern_fuzz(websocket_frames LIBS tern_net_websocket SOURCES websocket_frames_fuzz.cc)
