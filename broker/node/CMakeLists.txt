@@ -13,6 +13,9 @@ tern_library(tern_node
     configuration.cc
     file_budget.cc
     founding_of.cc
+    hook_calls.cc
+    hook_metrics.cc
+    hook_setup.cc
     joining_of.cc
     listeners.cc
     node.cc
@@ -29,7 +32,7 @@ tern_library(tern_node
   DEPS tern_base tern_admission tern_disk tern_home tern_group tern_config tern_net tern_tls tern_net_websocket
        tern_routing tern_auth tern_session tern_replica tern_office tern_peer tern_life tern_journal
        tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_question
-       tern_bridge tern_net_dial)
+       tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq)
 
 add_executable(ternmq main.cc)
 target_link_libraries(ternmq PRIVATE tern_node tern_options)

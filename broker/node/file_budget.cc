@@ -28,6 +28,8 @@ constexpr std::uint32_t kJournalAndMiscFiles = 16;
 constexpr std::uint32_t kAdminPortFiles = 80;
 // The remote connection, a dial with its name lookup, and two pipe pairs during a handover.
 constexpr std::uint32_t kBridgeFiles = 8;
+// A gRPC connection, the one that it replaces, a name lookup, TLS files and gRPC's own descriptors.
+constexpr std::uint32_t kGrpcHookFiles = 8;
 // One connection for each of five lane classes in both directions, in the largest cluster, and 64
 // for handshakes and name lookups.
 constexpr auto kPeerFiles = static_cast<std::uint32_t>(directory::kNodesMax * 10 + 64);
@@ -45,6 +47,9 @@ FileBudget PlanFileBudget(const config::Settings& settings, std::uint32_t limit)
   // Each request may also have a name lookup in progress.
   if (!settings.auth.http.url.empty()) {
     budget.wanted_reserve += 2 * settings.auth.http.max_concurrent;
+  }
+  for (const config::Hook& hook : settings.hooks) {
+    budget.wanted_reserve += hook.grpc.empty() ? 2 * hook.max_calls + 2 : kGrpcHookFiles;
   }
   budget.reserve =
       std::min({budget.wanted_reserve, limit / 2, limit - std::min(limit, kUnreservedMin)});

@@ -12,6 +12,8 @@
 #include "broker/node/admission_of.h"
 #include "broker/node/bridge_calls.h"
 #include "broker/node/config_calls.h"
+#include "broker/node/hook_calls.h"
+#include "broker/node/hook_setup.h"
 #include "broker/node/status_calls.h"
 #include "storage/base/log.h"
 
@@ -57,8 +59,9 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       listeners_(settings.listeners),
       entrance_(EntranceOptionsOf(settings.limits, RandomSeed()), pressure_),
       guard_(FlappingRuleOf(settings.limits), RandomSeed()),
+      hooks_(MakeHookDefinitions(settings, storage.node_name()), settings.mqtt),
       index_(epochs_),
-      authority_(settings.auth, std::move(access)),
+      authority_(settings.auth, std::move(access), nullptr, hooks_.MakeLoginProvider()),
       cluster_(MakeCluster()),
       store_({epochs_,
               index_,
@@ -76,6 +79,9 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
   }
   authority_.UseAccounts(accounts_.source());
   store_.Guard(authority_.GateOn(store_.loop()));
+  for (std::size_t i = 0; i < session::kDropReasons; ++i) {
+    hooks_.WatchDrops(ToString(static_cast<session::DropReason>(i)), store_.counters().dropped[i]);
+  }
   std::uint32_t count = ReactorCount(settings.node);
   std::uint32_t first = 0;
   net::ReactorOptions options = OptionsOf(settings.mqtt);
@@ -102,6 +108,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     environment.pressure = &pressure_;
     environment.disk = &disk_;
     environment.presence = &settings.presence;
+    environment.hooks = &hooks_;
     environment.rates = PublishRatesOf(settings.limits);
     environment.drop_denied_wills = settings.auth.deny_will == config::Denied::kDrop;
     if (cluster_ != nullptr) {
@@ -137,6 +144,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
 // there. The journal reports to the store until it is closed.
 Node::~Node() {
   admin_.reset();
+  hooks_.Stop({});
   if (store_open_) {
     store_.RequestStop();
     store_.Join();
@@ -303,6 +311,7 @@ admin::CallTable Node::MakeCalls() {
   admin::CallTable calls;
   calls.Describe(admin::AdminService());
   calls_->AddTo(calls);
+  AddHookCalls(calls_->name(), settings_.hooks, hooks_, calls);
   AddConfigCalls(configuration_, calls);
   AddBridgeCalls(*calls_, *bridges_, calls);
   const StatusSources sources{*calls_, *groups_, cluster_.get(), [this] { return Ready(); }};
@@ -397,6 +406,7 @@ void Node::Stop() {
   calls_->Stop();
   for (const auto& reactor : reactors_) reactor->RequestStop();
   for (const auto& reactor : reactors_) reactor->Join();
+  hooks_.Stop();
   authority_.Stop();
   if (cluster_ != nullptr) LeaveOthers();
   store_.RequestStop();
@@ -420,6 +430,7 @@ void Node::UseLimits(const config::Settings& now) {
 void Node::Reload(const config::Settings& now, std::vector<std::string>& problems) {
   listeners_.Reload();
   UseLimits(now);
+  hooks_.ClearCaches();
   bridges_->Apply(now.bridges);
   ReadBans(now.limits.ban_file, problems);
   ReadAdminTokens(problems);

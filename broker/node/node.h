@@ -34,6 +34,7 @@
 #include "broker/auth/authority.h"
 #include "broker/bridge/bridges.h"
 #include "broker/config/settings.h"
+#include "broker/hook/hooks.h"
 #include "broker/net/acceptor.h"
 #include "broker/net/dial/dialer.h"
 #include "broker/net/handshaker.h"
@@ -150,6 +151,7 @@ class Node {
   admission::Entrance entrance_;
   admission::Guard guard_;
   admin::AccountService accounts_;
+  hook::Hooks hooks_;
   routing::EpochDomain epochs_;
   routing::Index index_;
   auth::Authority authority_;

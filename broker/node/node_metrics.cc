@@ -7,6 +7,7 @@
 
 #include "broker/node/bridge_metrics.h"
 #include "broker/node/cluster_metrics.h"
+#include "broker/node/hook_metrics.h"
 #include "broker/node/node.h"
 #include "broker/node/storage_metrics.h"
 
@@ -291,6 +292,7 @@ void Node::RegisterMetrics() {
   AddGroupMetrics(metrics_, *groups_);
   if (cluster_ != nullptr) AddClusterMetrics(metrics_, *cluster_, *store_.cluster());
   AddBridgeMetrics(metrics_, *bridges_, store_);
+  AddHookMetrics(metrics_, hooks_);
   AddDisk(metrics_, *disk_watch_, disk_);
   AddAdmission(metrics_, entrance_, guard_, *memory_watch_);
   listeners_.RegisterMetrics(metrics_);

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "broker/net/dial/dialer.h"
+#include "broker/net/tls/connector.h"
 #include "broker/net/tls/context_set.h"
 #include "broker/net/tls/node_certificate.h"
 
@@ -74,6 +75,20 @@ void CheckClusterTlsFiles(config::Loaded& loaded) {
   AddComplaints(loaded, "cluster.tls.", complaints);
 }
 
+// gRPC and libcurl read these files themselves, and would fail only at the first call.
+void CheckHookTlsFiles(config::Loaded& loaded) {
+  for (std::size_t i = 0; i < loaded.settings.hooks.size(); ++i) {
+    const config::HookTls& settings = loaded.settings.hooks[i].tls;
+    if (!settings.enabled) continue;
+    tls::ConnectorOptions options;
+    options.ca = settings.ca;
+    options.cert = settings.cert;
+    options.key = settings.key;
+    AddComplaints(loaded, "hooks[" + std::to_string(i) + "].tls.",
+                  {tls::Connector::CheckFiles(options), {}});
+  }
+}
+
 }  // namespace
 
 tls::Options TlsOptionsOf(const config::ListenerTls& settings) {
@@ -104,6 +119,7 @@ void CheckTlsFiles(config::Loaded& loaded) {
     AddComplaints(loaded, "listeners[" + std::to_string(i) + "].tls.", complaints);
   }
   CheckClusterTlsFiles(loaded);
+  CheckHookTlsFiles(loaded);
   CheckBridgeFiles(loaded);
 }
 

@@ -8,8 +8,9 @@ namespace tern::node {
 
 [[nodiscard]] tls::Options TlsOptionsOf(const config::ListenerTls& settings);
 
-// Loads the files of every TLS listener, cluster.tls and bridge, and adds what is wrong to the
-// problems and warnings of the configuration, with place and key: for the start and for --check.
+// Loads the files of every TLS listener, cluster.tls, hook and bridge, and adds what is wrong to
+// the problems and warnings of the configuration, with place and key: for the start and for
+// --check.
 void CheckTlsFiles(config::Loaded& loaded);
 // The part for bridges alone, for a reload.
 void CheckBridgeFiles(config::Loaded& loaded);

@@ -61,6 +61,8 @@ CASES = {
                         ("ternmq_journal_sync_seconds_bucket", 'le="0.5"', "0+100x30", "0+100x30"),
                         ("ternmq_journal_sync_seconds_bucket", 'le="+Inf"', "0+100x30", "0+100x30")], 20, {}),
     "TernmqReplicasDiffer": ([("ternmq_replicas_differ_total", 'wrong="this"', "0x3 1x20", "1x23")], 8, {"wrong": "this"}),
+    "TernmqHookFailing": ([("ternmq_hook_failures_total", 'hook="h",call="intercept",cause="timeout"', "0+1x30", "0x7 9x20")], 10,
+                          {"hook": "h"}),
     "TernmqBridgeDefinitionsDiffer": ([("ternmq_bridge_definition_differs", 'bridge="b"', "1x30", "0x10 1x10 0x10")], 20,
                                       {"bridge": "b"}),
     "TernmqLogLinesDropped": ([("ternmq_log_lines_dropped_total", "", "0x3 7x20", "7x23")], 8, {}),

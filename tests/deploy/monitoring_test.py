@@ -80,7 +80,8 @@ class Monitoring(OwnBrokerTest):
 
         def start(i):
             return self.start({"node.name": f"tern-{i}", "cluster.listen": seeds[i], "cluster.seeds": seeds, "cluster.expect": 2,
-                               "auth.http.url": "http://127.0.0.1:9/", "auth.password_file": passwords, "bridges": [bridge]},
+                               "auth.http.url": "http://127.0.0.1:9/", "auth.password_file": passwords, "bridges": [bridge],
+                               "hooks": [{"name": "h", "grpc": "unix:hook.sock", "intercept": {"topics": ["hooked"]}}]},
                               ready=False, listener={"type": "mqtts", "tls": {"cert": cert, "key": key}})
 
         nodes = [node.await_ready() for node in [start(0), start(1)]]

@@ -57,6 +57,8 @@ def live_metrics(program):
         settings = {"auth.http.url": "http://127.0.0.1:9/"}
         if "`bridges[]" in configuration(program):  # tests/compat also describes earlier releases
             settings["bridges"] = [{"name": "b", "addresses": [f"127.0.0.1:{free_port()}"], "topics": [{"filter": "t"}]}]
+        if "`hooks[]" in configuration(program):
+            settings["hooks"] = [{"name": "h", "grpc": "unix:hook.sock", "intercept": {"topics": ["hooked"]}}]
         with Cluster(2, settings, program=program, listener={"type": "mqtts", "tls": {"cert": cert, "key": key}}) as nodes:
             whole = wait_for(lambda: [node for node in nodes if "bridges" not in settings
                                       or node.metric("ternmq_bridge_queue_max_bytes")], "the bridge's queue")

@@ -115,6 +115,7 @@ const char* DescribeGroup(std::string_view name) {
   if (name == "sessions") return "List, inspect and delete durable sessions";
   if (name == "subscriptions") return "List subscriptions";
   if (name == "retained") return "List, read and delete retained messages";
+  if (name == "hook") return "Inspect hooks, the calls to plugins";
   if (name == "bridge") return "Inspect bridges; skip a message or delete a queue";
   if (name == "config") return "Show, validate, convert and reload the configuration";
   return "";

@@ -200,6 +200,14 @@ groups:
           summary: "A replica on {{ $labels.instance }} has diverged"
           description: "wrong={{ $labels.wrong }}. With wrong=this, the node resyncs from the majority automatically. With wrong=unknown, no majority agrees and an operator must act."
 
+      - alert: TernmqHookFailing
+        expr: sum without (call, cause) (rate(ternmq_hook_failures_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Hook {{ $labels.hook }} is failing on {{ $labels.instance }}"
+          description: "The service is down, slow or answers incorrectly. Clients and messages that depend on it are refused."
+
       # A bridge and its queue move between nodes, so the next three alerts name the bridge instead of a node.
       - alert: TernmqBridgeDisconnected
         expr: max by (job, bridge) (ternmq_bridge_connected) == 0
