@@ -24,16 +24,16 @@ SCENARIOS = os.path.join(HERE, "mqttjs_scenarios.js")
 MODULES = os.environ.get("TERNMQ_CLIENT_MODULES", os.path.join(HERE, "..", "..", "build", "client-modules"))
 
 
-def installed_modules():
-    """Path of node_modules with the packages of the lock file; raises SkipTest with the reason."""
+def installed_modules(source=HERE, folder=MODULES):
+    """Path of node_modules with the packages of the lock file in `source`; raises SkipTest with the reason."""
     for program in ("node", "npm"):
         if shutil.which(program) is None:
             raise unittest.SkipTest(f"{program} is not installed")
-    os.makedirs(MODULES, exist_ok=True)
-    with open(os.path.join(HERE, "package-lock.json"), "rb") as file:
+    os.makedirs(folder, exist_ok=True)
+    with open(os.path.join(source, "package-lock.json"), "rb") as file:
         want = hashlib.sha256(file.read()).hexdigest()
-    stamp = os.path.join(MODULES, "installed")
-    with open(os.path.join(MODULES, "lock"), "w", encoding="ascii") as lock:
+    stamp = os.path.join(folder, "installed")
+    with open(os.path.join(folder, "lock"), "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         try:
             with open(stamp, encoding="ascii") as file:
@@ -42,14 +42,14 @@ def installed_modules():
             have = None
         if have != want:
             for name in ("package.json", "package-lock.json"):
-                shutil.copy(os.path.join(HERE, name), MODULES)
-            done = subprocess.run(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=MODULES,
+                shutil.copy(os.path.join(source, name), folder)
+            done = subprocess.run(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=folder,
                                   capture_output=True, text=True, timeout=180, check=False)
             if done.returncode:
                 raise unittest.SkipTest(f"npm ci failed (no registry?): {done.stderr.strip().splitlines()[-3:]}")
             with open(stamp, "w", encoding="ascii") as file:
                 file.write(want)
-    return os.path.join(MODULES, "node_modules")
+    return os.path.join(folder, "node_modules")
 
 
 class Scenarios(BrokerTest):

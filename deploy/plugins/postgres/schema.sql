@@ -1,0 +1,12 @@
+-- The table that VerneMQ's PostgreSQL authentication uses. An existing one needs no change.
+CREATE EXTENSION IF NOT EXISTS pgcrypto;  -- only to hash passwords in INSERT statements
+
+CREATE TABLE IF NOT EXISTS vmq_auth_acl (
+    mountpoint    text NOT NULL DEFAULT '',
+    client_id     text NOT NULL,  -- '*': any
+    username      text NOT NULL,
+    password      text,           -- a bcrypt hash
+    publish_acl   json,           -- [{"pattern": "devices/%c/#"}]
+    subscribe_acl json,
+    PRIMARY KEY (mountpoint, client_id, username)
+);
