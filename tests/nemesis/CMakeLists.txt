@@ -24,6 +24,7 @@ endfunction()
 
 if(TARGET ternmq)
   tern_nemesis_test(undisturbed --kills 0 --seconds 5 --seed 1)
+  tern_nemesis_test(hook --hook --load 0.3 --pace 3 --kills 100 --seconds 10 --seed 1)
   add_test(NAME nemesis.bridge COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/bridge_nemesis.py --kills 6 --seed 1)
   set_tests_properties(nemesis.bridge PROPERTIES
     ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;PYTHONDONTWRITEBYTECODE=1" LABELS "integration" TIMEOUT 300)

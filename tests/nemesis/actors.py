@@ -175,7 +175,8 @@ class Voice(Client):
             self.connect(now)
 
     def on_finished(self, out, reason):
-        if reason == 0x97 and self.world.counts.get("full"):
+        counts = self.world.counts
+        if (reason == 0x97 and counts.get("full")) or (reason == 0x80 and counts.get("hook killed")):
             self._prober.on_refused(out.message)
 
     def shunned(self):

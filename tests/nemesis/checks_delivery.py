@@ -26,12 +26,13 @@ def lost(tables):
 
 
 def unanswered(tables):
-    """What a client sent before it left takes effect although nobody waited for the answer, unless a node failed
+    """What a client sent before it left takes effect although nobody waited for the answer, unless a node or a hook failed
     meanwhile or shortly before. The client's next CONNACK shows that the broker is done with the connection."""
     if tables.drained is None:
         return
     history = tables.history
-    troubles = [place for place, event in enumerate(history) if event.kind in NODE_FAULTS | {"resume", "mended", "join"}]
+    kinds = NODE_FAULTS | {"resume", "mended", "join", "hook killed", "hook paused", "hook back"}
+    troubles = [place for place, event in enumerate(history) if event.kind in kinds]
 
     def undisturbed(connection):
         done = min((later.connack for later in tables.of_client[connection.client]

@@ -18,6 +18,8 @@ cannot grow for a while; `lost`, a node comes back with an empty disk; `join`, o
 or with the one that it has left with; `leave`, a node is told to go for good; `clock`, the time of day of one jumps by
 up to 400 days (libjumping_clock.so, which lies beside the other library); `everything`, all of these.
 
+--hook sends every message and will through an intercepting gRPC hook, whose service is killed and paused as well.
+
 --seconds ends the killing earlier or, with --kills 0, is the length of an undisturbed run. --acts N does that
 N times to the same nodes, each time with new clients that are judged by themselves, so a run can last as long
 as one likes. The seed is
@@ -48,6 +50,7 @@ import faults  # noqa: E402
 from faulty_disk import FaultyDisk  # noqa: E402
 from farewell import say_farewell  # noqa: E402
 from figures import Figures  # noqa: E402
+from hook_faults import HookFaults  # noqa: E402
 from impatient import FireAndLeave, OftenRefused  # noqa: E402
 import network  # noqa: E402
 from nodes import Node  # noqa: E402
@@ -123,6 +126,9 @@ class Run:
         self.world = World(options.seed, options.rest)
         self.cluster = None
         settings, program = {**SETTINGS, **dict(options.set)}, os.environ.get("TERNMQ")
+        self.hook = HookFaults(self.world) if options.hook else None
+        if self.hook:
+            settings.update(self.hook.get_settings())
         if options.cluster:
             self.world.patience_s = PATIENCE_S * SLOWNESS
             later = faults.LATER if {"join", "leave"} & set(options.fault) else 0
@@ -146,6 +152,8 @@ class Run:
     def play(self):
         """The whole run; violations."""
         world = self.world
+        if self.hook:
+            self.hook.service.start()
         if self.cluster:
             self.cluster.start()
             world.front = Front(self.cluster) if self.options.haproxy else None
@@ -162,6 +170,8 @@ class Run:
         numbers = {}
         if not violations:
             wrong, numbers = account.run(world, self._settle)
+            if self.hook:
+                self.hook.check_used()
             for node in world.nodes:
                 node.stop()
             violations = wrong or check(world.history)
@@ -195,6 +205,8 @@ class Run:
                     shutil.move(os.path.join(node.process.folder, name), os.path.join(folder, f"{node.name}.{name}"))
 
     def close(self):
+        if self.hook:
+            self.hook.service.cleanup()
         if self.world.front:
             self.world.front.close()
         if self.cluster:
@@ -218,7 +230,11 @@ class Run:
             self._turn()
             if options.kills:
                 killer.act(world.now())
+            if self.hook:
+                self.hook.act(world.now())
         killer.calm()
+        if self.hook:
+            self.hook.calm()
 
     def _drain(self):
         """All flows end, everybody who was away comes back, and then it is quiet."""
@@ -267,6 +283,7 @@ def report(run, violations, numbers, seed):
             "of them torn": sum(disk.torn for disk in disks), "seconds": round(world.now(), 1),
             "events": run.events + len(world.history),
             "counts": world.counts, "connections": world.connections, "violations": kinds, "account": numbers,
+            **({"hook": run.hook.get_report()} if run.hook else {}),
             **({"figures": run.figures.summary()} if run.cluster else {})}
 
 
@@ -303,6 +320,7 @@ def arguments():
     parser.add_argument("--cluster", type=int, default=0, metavar="NODES", help="run several nodes that are one broker")
     parser.add_argument("--fault", default="kill,leader,pause", help=", ".join(faults.KINDS) + ", several with commas, or everything")
     parser.add_argument("--haproxy", action="store_true", help="all clients of the cluster go through HAProxy")
+    parser.add_argument("--hook", action="store_true", help="intercept the load with a service that is killed and paused too")
     parser.add_argument("--load", type=float, default=1.0, help="factor for what is published: 1 is 500 messages a second")
     parser.add_argument("--rest", type=float, default=0.0, metavar="SECONDS",
                         help="clients act in bursts so far apart, which leaves the machine room for other work")
