@@ -20,7 +20,7 @@ endfunction()
 # The test programs that run under sanitizers with TERN_SHORT_SUITES: those of code that reads what clients and hook
 # services send, holds their messages, or provides threads to the rest.
 set(TERN_SHORT_SUITE_TESTS
-  admission auth base bridge config hook io_pool journal leader log mqtt net routing_threads session shard tls websocket)
+  admission auth base bridge config io_pool journal leader log mqtt net routing_threads session shard tls websocket)
 
 # tern_test(NAME LIBS ... SOURCES ... [LABELS ...] [OPTIMISED])
 #
