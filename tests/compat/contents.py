@@ -8,8 +8,9 @@ record the addition in the manifest that write_stage() returns, and check it whe
 """
 
 import itertools
+import json
 
-from raw_client import PUBACK, PUBCOMP, PUBREC, PUBREL, RawClient
+from raw_client import CONNACK, PUBACK, PUBCOMP, PUBREC, PUBREL, RawClient, connect_packet
 from support.admin_port import ask
 from support.broker_process import wait_for
 
@@ -17,12 +18,14 @@ STAGES = ("tables", "journal")
 CENTURY_S = 100 * 365 * 86400
 DURABLE = {"session_expiry_interval": CENTURY_S}
 SETTINGS = {"mqtt.max_session_expiry": "4294967295s", "storage.segment_bytes": "16MiB"}
+WRITER_SETTINGS = {"mqtt.queue_qos0": True, "presence.clients": ["present-*"]}
 DEADLINE_S = 60
 
 # Enough sessions and topics to reach the shards of every store leader.
 COPIES = 8
 UNRELEASED_ID = 77
 BRIDGE_QUEUE = 3
+OWN_TOPICS = ("$SYS/broker/connection/", "$events/clients/present-")
 
 
 def make_payload(topic):
@@ -82,6 +85,11 @@ class Contents:
 
 
 class Writer(Contents):
+    def post(self, path, body):
+        status, answer, _ = ask(next(self._nodes), "POST", path, body)
+        if status != 200:
+            raise AssertionError(f"POST {path} answered {status}: {answer}")
+
     def write_stage(self, stage):
         """Returns the manifest of the stage: the values that the broker chose."""
         self._write_sessions(stage)
@@ -112,8 +120,25 @@ class Writer(Contents):
         packet_ids = self._write_in_flight(stage, publisher)
         wait_for(lambda: ask(next(self._nodes), "GET", get_bridge_path(stage))[1].get("subscriptions"), "the bridge", DEADLINE_S)
         self.publish(publisher, f"bridged/{stage}", 1)
+        self._write_queued_qos0(stage, publisher)
         publisher.disconnect()
-        return {"in_flight_packet_ids": packet_ids, "bridge": True}
+        self._write_accounts(stage)
+        # It stays connected until its node is killed, if the caller keeps this object.
+        self.present = self.connect(f"present-{stage}")
+        return {"in_flight_packet_ids": packet_ids, "bridge": True, "format_8": True}
+
+    def _write_queued_qos0(self, stage, publisher):
+        client = self.connect(f"{stage}-qos0", props=DURABLE)
+        topic = f"qos0/{stage}"
+        client.subscribe(topic)
+        client.disconnect()
+        self.publish(publisher, topic, 1)
+
+    def _write_accounts(self, stage):
+        self.post("/roles", {"name": stage, "add_rules": [{"access": "write", "filter": "users/%u/#"}]})
+        self.post("/users", {"name": stage, "password": f"{stage}-secret", "add_roles": [stage],
+                             "add_rules": [{"access": "deny", "filter": f"users/{stage}/denied"}]})
+        self.post("/bans", {"kind": "client", "value": f"{stage}-banned"})
 
     def _write_sessions(self, stage):
         for number in range(COPIES):
@@ -154,7 +179,14 @@ class Checker(Contents):
 
     def check_all(self, manifest, restored=False):
         bridges = [stage for stage in STAGES if manifest[stage].get("bridge")]
-        self._check_lists(bridges)
+        format_8 = all(manifest[stage].get("format_8") for stage in STAGES)
+        if format_8 and not restored:
+            self._check_presence()
+        self._check_lists(bridges, format_8)
+        for stage in STAGES if format_8 else ():
+            self._check_accounts(stage)
+            with self._resume(f"{stage}-qos0") as client:
+                self._check_message(client.expect_publish(qos=0), f"qos0/{stage}")
         for stage in bridges:
             self._check_bridge(stage, restored)
         self._check_retained()
@@ -181,8 +213,26 @@ class Checker(Contents):
                                      delta=CENTURY_S // 2)
         self._test.assertEqual(packet.properties, wanted)
 
-    def _check_lists(self, bridges):
-        names = [*range(COPIES), "v311", "worker", "sender", "receiver", "will"]
+    def _check_presence(self):
+        """The client was connected when its node was killed. The event of the first stage may have expired."""
+        with self.connect("presence-watcher") as watcher:
+            watcher.subscribe("$events/clients/present-journal")
+            while (event := json.loads(watcher.expect_publish().payload))["event"] == "connected":
+                pass
+        self._test.assertEqual((event["client_id"], event["reason"]), ("present-journal", "node_lost"))
+
+    def _check_accounts(self, stage):
+        with self.connect(f"{stage}-user", username=stage, password=f"{stage}-secret") as client:
+            topics = (f"users/{stage}/allowed", f"users/{stage}/denied", "other")
+            self._test.assertEqual([client.publish_acked(topic).reason for topic in topics], [0x10, 0x87, 0x87])
+        for packet, reason in ((connect_packet("intruder", username=stage, password="wrong"), 0x86),
+                               (connect_packet(f"{stage}-banned"), 0x8A)):
+            with self.connect("unused", connect=False) as client:
+                client.send(packet)
+                client.expect(CONNACK, reason=reason)
+
+    def _check_lists(self, bridges, format_8):
+        names = [*range(COPIES), "v311", "worker", "sender", "receiver", "will", *(["qos0"] if format_8 else [])]
         self._test.assertCountEqual([session["client_id"] for session in self.get("/sessions")["sessions"]],
                                     [f"{stage}-{name}" for stage in STAGES for name in names] +
                                     [f"$bridge/{stage}" for stage in bridges])
@@ -207,7 +257,7 @@ class Checker(Contents):
         wanted = {f"retained/{stage}/{number}": number % 2 + 1 for stage in STAGES for number in range(COPIES)}
         # No will is among them: each is still waiting for its delay.
         topics = [message["topic"] for message in self.get("/retained")["topics"]]
-        self._test.assertCountEqual([topic for topic in topics if not topic.startswith("$SYS/broker/connection/")], wanted)
+        self._test.assertCountEqual([topic for topic in topics if not topic.startswith(OWN_TOPICS)], wanted)
         with self.connect("reader") as client:
             client.subscribe("retained/#", qos=2)
             while wanted:

@@ -21,7 +21,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent), str(HERE.parent / "integration")]
 
-from contents import DEADLINE_S, SETTINGS, Writer, await_leaders, make_bridge  # noqa: E402
+from contents import DEADLINE_S, SETTINGS, WRITER_SETTINGS, Writer, await_leaders, make_bridge  # noqa: E402
 from interface import list_interface, read_output  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.broker_process import BrokerProcess, free_port, wait_for  # noqa: E402
@@ -44,7 +44,8 @@ def make_settings(count, leaders):
 def run_nodes(ternmq, folder, settings, stage, checkpoint_interval):
     """Ends with kill -9, because a clean stop writes a checkpoint."""
     with contextlib.ExitStack() as stack:
-        shared = {"storage.checkpoint_interval": checkpoint_interval, "bridges": [make_bridge(stage, free_port())]}
+        shared = {**WRITER_SETTINGS, "storage.checkpoint_interval": checkpoint_interval,
+                  "bridges": [make_bridge(stage, free_port())]}
         nodes = [BrokerProcess({**own, **shared}, program=ternmq, data_dir=str(folder / own["node.name"])) for own in settings]
         for node in nodes:
             stack.callback(node.cleanup)
@@ -83,13 +84,15 @@ def write_layout(name, ternmq, ternctl, scratch, output):
     folder = scratch / name
     manifest = {"nodes": make_settings(*LAYOUTS[name])}
     with run_nodes(ternmq, folder, manifest["nodes"], "tables", "1s") as nodes:
-        manifest["tables"] = Writer(nodes).write_stage("tables")
+        writer = Writer(nodes)
+        manifest["tables"] = writer.write_stage("tables")
         await_replication(nodes)
         wait_for(lambda: all(count_checkpoints(node) and not node.metric("ternmq_log_bytes") for node in nodes),
                  "a checkpoint of everything", DEADLINE_S)
     with run_nodes(ternmq, folder, manifest["nodes"], "journal", "1d") as nodes:
         before = list(map(count_checkpoints, nodes))
-        manifest["journal"] = Writer(nodes).write_stage("journal")
+        writer = Writer(nodes)
+        manifest["journal"] = writer.write_stage("journal")
         await_replication(nodes)
         if len(nodes) == 1:
             (scratch / "backup").mkdir()
