@@ -76,6 +76,7 @@ TEST_F(BridgeLoad, EveryKeyReachesItsMember) {
       .loop_guard = false,
       .client_id = "plant-7",
       .user_name = "line\nbreak",
+      .password = "",
       .password_file = folder() / "password",
       .bind = "192.0.2.7",
       .local_user = "bridge",

@@ -77,10 +77,10 @@ def make_settings(service, hooks, vernemq=(), **hook):
             "hooks": [{"name": "legacy", "vernemq": {"url": service.url, "hooks": hooks, **dict(vernemq)}, **hook}]}
 
 
-def try_login(port, client_id="someone", **options):
+def try_login(port, client_id="someone", version=5, **options):
     """Returns the reason code of the CONNACK."""
-    with RawClient(port, connect=False) as client:
-        client.send(connect_packet(client_id, **{"username": "alice", "password": "secret", **options}))
+    with RawClient(port, version, connect=False) as client:
+        client.send(connect_packet(client_id, version, **{"username": "alice", "password": "secret", **options}))
         return client.expect(CONNACK).reason
 
 
