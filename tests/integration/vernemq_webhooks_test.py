@@ -241,9 +241,11 @@ class AllHooks(BrokerTest):
         for hook in ("auth_on_register", "auth_on_subscribe"):
             self.respond(hook, name, (200, OK, cached))
         self.respond("auth_on_publish", name, (200, modified(topic="cache/to"), cached))
-        for payload in ("1", "2"):
+        # Each reactor caches subscriptions for itself, and the next connection may get another.
+        for payload, filters in (("1", ["cached", "cached"]), ("2", [])):
             client = self.connect(4, name)
-            client.subscribe("cached")
+            for topic_filter in filters:
+                self.assertEqual(client.subscribe(topic_filter).reasons, [0])
             client.publish_acked("cache/from", payload)
             watcher.expect_publish(payload, topic="cache/to")
             client.disconnect()
