@@ -486,7 +486,7 @@ void MemoryStore::Feed(Client& client) {
     session::Delivery delivery;
     delivery.sequence = entry.sequence;
     delivery.qos = entry.qos;
-    delivery.duplicate = step->duplicate;
+    delivery.duplicate = step->duplicate && entry.qos != mqtt::QoS::k0;  // [MQTT-3.3.1-2]
     delivery.retain = entry.retain;
     if (entry.expires_at_ms != kNever) {
       // What was sent in time keeps its place even when its time is over: at least one second.
