@@ -101,7 +101,7 @@ class Editor {
       return result;
     }
     RecordChange(RowKind::kUser, edit.name);
-    if (edit.mode == Mode::kDelete) {
+    if (old != nullptr && edit.mode == Mode::kDelete) {
       CountUser(*old, false);
       accounts_.users.Erase(edit.name);
       return {};
@@ -127,7 +127,7 @@ class Editor {
     }
     RecordChange(RowKind::kRole, edit.name);
     if (old != nullptr) accounts_.bytes -= CountBytes(*old);
-    if (edit.mode == Mode::kDelete) {
+    if (old != nullptr && edit.mode == Mode::kDelete) {
       if (old->users > 0) {
         return {Code::kConflict, subject + " is assigned to " + std::to_string(old->users) +
                                      " users; remove it from them first"};

@@ -62,6 +62,7 @@ std::string FormatGivenEntry(const Loaded& loaded, const std::string& key,
   return FormatGivenRows(loaded, key + '.', 4, rows, entry).replace(0, 4, "  - ");
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): Setting::field needs a mutable rule.
 std::string FormatRuleLine(const Loaded& loaded, const std::string& key, BridgeTopic rule) {
   std::string text;
   for (const Setting<BridgeTopic>& row : BridgeRuleSettings()) {

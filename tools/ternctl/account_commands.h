@@ -6,7 +6,7 @@
 #include "tools/ternctl/admin_port.h"
 #include "tools/ternctl/answer.h"
 
-namespace CLI {
+namespace CLI {  // NOLINT(readability-identifier-naming): CLI11's name
 class App;
 }
 

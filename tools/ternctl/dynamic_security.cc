@@ -221,7 +221,7 @@ class Converter {
               type == "subscribeLiteral", entry.value("priority", 0.0)};
       if (acl.topic.starts_with("$CONTROL")) continue;  // the plugin's own API
       if (type == "unsubscribeLiteral" || type == "unsubscribePattern") {
-        if (!acl.allow) RefuseFeature("role " + name + ": denying " + type);
+        if (!acl.allow) RefuseFeature(("role " + name).append(": denying ").append(type));
         continue;
       }
       if (type == "publishClientSend") {

@@ -101,6 +101,7 @@ void AddClusterWideChange(AccountService& service, Nodes& nodes, CallTable& tabl
                           const char* method) {
   table.Add<Request, v1::AccountRevision>(
       method, [&service, &nodes, method](const Request& original, v1::AccountRevision& response) {
+        // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): a user request is changed.
         Request request = original;
         // Before forwarding, because an older leader would not know the method.
         Outcome outcome = service.CheckFormat();

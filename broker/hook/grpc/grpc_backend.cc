@@ -249,12 +249,14 @@ class GrpcBackend final : public Backend {
     thread_.join();
     if (connection_->calls.empty()) return;
     // A write is stuck, and destroying its memory or the queue would be an error.
+    // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new): without memory the process ends anyway.
     static auto* const abandoned = new std::vector<std::unique_ptr<GrpcConnection>>;
     static std::mutex abandoned_mutex;
     const std::scoped_lock lock(abandoned_mutex);
     abandoned->push_back(std::move(connection_));
   }
 
+  // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): std::function frees its target.
   void Authenticate(std::shared_ptr<const Login> login, Timeout timeout,
                     std::function<void(OrFailure<LoginResult>)> done) override {
     Post({"/ternmq.hook.v1.Hook/Authenticate", GrpcClock::now() + timeout,
@@ -282,6 +284,7 @@ class GrpcBackend final : public Backend {
           [this, events = std::move(events)] { return EncodeObserveRequest(node_, *events); },
           MakeFinisher(&DecodeObserveResponse, std::move(done))});
   }
+  // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
  private:
   using Finisher = decltype(GrpcRequest::finish);
