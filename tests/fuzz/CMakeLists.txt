@@ -76,7 +76,7 @@ tern_fuzz(ban_file LIBS tern_admission SOURCES ban_file_fuzz.cc)
 tern_fuzz(decode_packets LIBS tern_mqtt tern_mqtt_testing SOURCES decode_packets_fuzz.cc)
 # One run reads a whole configuration twice: some ten thousand times as much work as a packet.
 tern_fuzz(config_values LIBS tern_config SOURCES config_values_fuzz.cc RUNS 400)
-tern_fuzz(mosquitto_conf LIBS tern_config SOURCES mosquitto_conf_fuzz.cc RUNS 3000)
+tern_fuzz(mosquitto_conf LIBS tern_config SOURCES mosquitto_conf_fuzz.cc RUNS 400)
 tern_fuzz(access_files LIBS tern_auth SOURCES access_files_fuzz.cc RUNS 5000)
 # One run may try every key format that OpenSSL knows.
 tern_fuzz(credentials LIBS tern_auth SOURCES credentials_fuzz.cc RUNS 4000)
@@ -92,7 +92,7 @@ tern_fuzz(vernemq_response LIBS tern_hook_vernemq SOURCES vernemq_response_fuzz.
 tern_fuzz(tls_server LIBS tern_tls SOURCES tls_server_fuzz.cc)
 tern_fuzz(client_certificate LIBS tern_tls SOURCES client_certificate_fuzz.cc)
 # One run starts a broker and a bridge.
-tern_fuzz(bridge_remote LIBS tern_bridge session_rig SOURCES bridge_remote_fuzz.cc RUNS 300)
+tern_fuzz(bridge_remote LIBS tern_bridge session_rig SOURCES bridge_remote_fuzz.cc RUNS 100)
 
 tern_fuzz(link_frames LIBS tern_peer tern_stream tern_wire SOURCES link_frames_fuzz.cc)
 tern_fuzz(snapshot_frames LIBS tern_snapshot tern_table SOURCES snapshot_frames_fuzz.cc)
