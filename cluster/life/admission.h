@@ -20,7 +20,7 @@
 namespace tern::life {
 
 // What nodes of this program understand. 2: others that came later, and members that change.
-inline constexpr directory::FormatVersion kUnderstood(8);
+inline constexpr directory::FormatVersion kUnderstood(9);
 // From which version on nodes number what they ask of each other, and shards remember it.
 inline constexpr directory::FormatVersion kNumbersRequests(3);
 // From which version on a claim's answer lists the session's unreleased QoS 2 identifiers.
@@ -37,6 +37,10 @@ inline constexpr directory::FormatVersion kRunsBridges(7);
 inline constexpr directory::FormatVersion kPublishesPresence(8);
 // From which version on users, roles and bans are replicated.
 inline constexpr directory::FormatVersion kReplicatesUsers(8);
+// From which version on a shard stores a message body once, and logs a large one in chunks.
+inline constexpr directory::FormatVersion kSharesBodies(9);
+// From which version on nodes send each other a body once, and a large one in chunks.
+inline constexpr directory::FormatVersion kSendsChunks(9);
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.
