@@ -106,6 +106,10 @@ class Checker {
   void FitSegment() {
     std::uint64_t& bytes = settings_.storage.segment_bytes;
     std::uint64_t least = Storage::SegmentBytesMin(settings_.mqtt.max_packet_size);
+    if (bytes < least && !Given("storage.segment_bytes") && !Given("storage.grow_segments")) {
+      settings_.storage.grow_segments = true;
+      loaded_.origins["storage.grow_segments"] = "for mqtt.max_packet_size";
+    }
     if (settings_.storage.grow_segments) least = 0;
     if (!Given("storage.segment_bytes") && bytes < least) {
       bytes = least;

@@ -19,10 +19,7 @@ void AddJournal(Metrics& metrics, const journal::Journal& journal) {
   metrics.AddCounter("ternmq_journal_records_total", "Records written to the journal.", {},
                      counters.records);
   metrics.AddGauge("ternmq_journal_bytes", "Disk space of the journal segments in use.", {},
-                   [&journal] {
-                     return static_cast<double>(journal.counters().segments.Value()) *
-                            static_cast<double>(journal.SegmentBytes());
-                   });
+                   counters.disk_bytes);
   metrics.AddGauge("ternmq_journal_queue_bytes",
                    "Bytes that were queued for the most recent journal write.", {},
                    counters.inbox_bytes);

@@ -65,6 +65,7 @@ Journal::Journal(Options options, std::unique_ptr<BackgroundSupply> supply,
       writer_(std::move(writer)),
       boot_(boot) {
   counters_.segments.Set(static_cast<std::int64_t>(writer_->Segments()));
+  counters_.disk_bytes.Set(static_cast<std::int64_t>(writer_->DiskBytes()));
   if (!options_.by_hand) thread_ = std::thread([this] { Run(); });
 }
 
@@ -220,6 +221,7 @@ void Journal::CountFrame(std::span<Submission* const> submissions) {
   counters_.submissions.Add(submissions.size());
   counters_.bytes.Add(writer_->BytesWritten() - counters_.bytes.Value());
   counters_.segments.Set(static_cast<std::int64_t>(writer_->Segments()));
+  counters_.disk_bytes.Set(static_cast<std::int64_t>(writer_->DiskBytes()));
 }
 
 // False when the end was asked for meanwhile.
@@ -261,6 +263,7 @@ bool Journal::SyncNow() {
   sync_due_.reset();
   if (written_ == taken_.size()) must_sync_ = false;
   writer_->ReleaseUnused();
+  counters_.disk_bytes.Set(static_cast<std::int64_t>(writer_->DiskBytes()));
   return true;
 }
 

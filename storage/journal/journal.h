@@ -100,6 +100,7 @@ struct Counters {
   Counter records;
   Counter bytes;      // written, frame headers included
   Gauge segments;     // in use
+  Gauge disk_bytes;   // of those
   Gauge inbox_bytes;  // when last taken
   Histogram sync_seconds;
   Histogram frame_records{kFrameRecordsBounds};

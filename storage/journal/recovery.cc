@@ -111,7 +111,7 @@ class Reader {
       // The oldest segment says with which frame the journal begins.
       if (!last_used_) recovery_.next_frame = frame->header.number;
       if (frame->header.number != recovery_.next_frame) break;
-      if (!any) replay_.BeginSegment(number);
+      if (!any) replay_.BeginSegment(number, bytes.size());
       any = true;
       last_used_ = number;
       places.emplace_back(frame->header.number, offset);

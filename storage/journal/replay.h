@@ -24,7 +24,7 @@ void ApplyChange(const GroupChange& change, std::map<GroupId, GroupState>& group
 
 class Replay {
  public:
-  void BeginSegment(SegmentNumber number) { uses_.Begin(number); }
+  void BeginSegment(SegmentNumber number, std::uint64_t bytes) { uses_.Begin(number, bytes); }
   // The next record, which verified. The sentence of an error says what is wrong with it, not where
   // it is. Its data is copied.
   Status Apply(const RecordView& record);

@@ -6,10 +6,11 @@
 
 namespace tern::journal {
 
-void SegmentUses::Begin(SegmentNumber number) {
+void SegmentUses::Begin(SegmentNumber number, std::uint64_t bytes) {
   TERN_CHECK(segments_.empty() || segments_.back().number < number,
              "segments are numbered upwards");
-  segments_.push_back({number, {}});
+  segments_.push_back({number, bytes, {}});
+  bytes_ += bytes;
 }
 
 void SegmentUses::NoteEntries(GroupId group, Index first, Index last) {
@@ -40,6 +41,7 @@ std::vector<SegmentNumber> SegmentUses::TakeUnused(const std::map<GroupId, Group
     });
     if (needed) break;
     unused.push_back(segments_.front().number);
+    bytes_ -= segments_.front().bytes;
     segments_.pop_front();
   }
   return unused;

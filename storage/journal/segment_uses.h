@@ -17,7 +17,7 @@ namespace tern::journal {
 class SegmentUses {
  public:
   // From here on entries go to `number`, which is higher than those before.
-  void Begin(SegmentNumber number);
+  void Begin(SegmentNumber number, std::uint64_t bytes);
   // Entries [first, last] replace those from `first` on.
   void NoteEntries(GroupId group, Index first, Index last);
   // No entry written so far counts.
@@ -27,14 +27,17 @@ class SegmentUses {
   // They are forgotten here.
   [[nodiscard]] std::vector<SegmentNumber> TakeUnused(const std::map<GroupId, GroupState>& groups);
   [[nodiscard]] std::size_t Count() const { return segments_.size(); }
+  [[nodiscard]] std::uint64_t Bytes() const { return bytes_; }
 
  private:
   struct Use {
     SegmentNumber number;
+    std::uint64_t bytes;
     std::unordered_map<GroupId, Index> highest;
   };
 
   std::deque<Use> segments_;
+  std::uint64_t bytes_ = 0;
   std::unordered_map<GroupId, Index> last_;  // of each group, in any segment
 };
 

@@ -49,7 +49,7 @@ Status Writer::BeginSegment(std::uint64_t frame_bytes) {
   segment_ = std::move(next);
   ++next_segment_;
   offset_ = kSegmentHeaderBytes;
-  uses_.Begin(segment_.key.number);
+  uses_.Begin(segment_.key.number, segment_.bytes);
   parts_.assign({{}, records.bytes()});
   return WriteFrame(records.bytes().size(), static_cast<std::uint32_t>(records.checksums().size()),
                     ExtendRecordsChecksum(0, records.checksums()));

@@ -44,6 +44,7 @@ class Writer {
 
   [[nodiscard]] bool AllSynced() const { return synced_.Next() == next_frame_; }
   [[nodiscard]] std::size_t Segments() const { return uses_.Count(); }
+  [[nodiscard]] std::uint64_t DiskBytes() const { return uses_.Bytes(); }
   [[nodiscard]] std::uint64_t BytesWritten() const { return bytes_written_; }
   [[nodiscard]] const std::map<GroupId, GroupState>& groups() const { return groups_; }
 

@@ -143,6 +143,20 @@ TEST_F(ConfigLoad, TheDefaultPacketSizeKeepsOlderConfigurationsValid) {
   EXPECT_EQ(Load({}).settings.mqtt.max_output_bytes, 16U << 20U);
 }
 
+TEST_F(ConfigLoad, LargePacketsEnlargeNoSegmentUnlessGrowingIsTurnedOff) {
+  const std::string large = "mqtt.max_packet_size=256MiB";
+  const Storage grown = Load({.sets = {large}}).settings.storage;
+  EXPECT_TRUE(grown.grow_segments);
+  EXPECT_EQ(grown.segment_bytes, 32U << 20U);
+  for (const char* const set : {"storage.grow_segments=false", "storage.segment_bytes=512MiB"}) {
+    const Loaded loaded = Load({.sets = {large, set}});
+    EXPECT_THAT(loaded.problems, IsEmpty()) << set;
+    EXPECT_FALSE(loaded.settings.storage.grow_segments) << set;
+    EXPECT_GT(loaded.settings.storage.segment_bytes, 256U << 20U) << set;
+  }
+  EXPECT_FALSE(Load({}).settings.storage.grow_segments);
+}
+
 TEST_F(ConfigLoad, OnlyAddressesOfOneFamilyClash) {
   const auto clash = [](const std::string& first, const std::string& second) {
     return !Load({.sets = {"auth.allow_anonymous=false", "listeners[0].bind=" + first + ":1883",
