@@ -1,6 +1,7 @@
 // Output, pausing and closing of a connection; its input side is in connection_input.cc.
 #include "broker/net/connection.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -78,11 +79,19 @@ void Connection::AboveHighWater(std::size_t appended) {
 void Connection::WriteSome() {
   std::array<iovec, kEntriesPerWrite> entries;
   std::size_t offered = 0;
+  // A peer that reads as fast as TLS encrypts would keep the reactor here for a whole large
+  // message.
+  std::size_t budget = std::size_t{8} << 20;
   IoResult result;
   do {
-    const std::size_t count = output_.Gather(entries);
-    offered = 0;
-    for (std::size_t i = 0; i < count; ++i) offered += entries[i].iov_len;
+    if (budget == 0) return WantFlush();
+    const std::size_t gathered = output_.Gather(entries);
+    std::size_t count = 0;
+    for (offered = 0; count < gathered && offered < budget; ++count) {
+      entries[count].iov_len = std::min(entries[count].iov_len, budget - offered);
+      offered += entries[count].iov_len;
+    }
+    budget -= offered;
     reactor_.counters_.writes.Add();
     result = pipe_->Write({entries.data(), count});
   } while (Written(result, offered) && !output_.empty());

@@ -3,7 +3,8 @@
 // Small rests are kept in a buffer of exactly their size and copied in front of the next read. A
 // large unit is gathered in this buffer directly. The buffer grows with what has arrived (at most
 // twice that), never by what the peer announced: an announced length costs the peer the bytes
-// themselves (CVE-2017-7651 is the classic failure). Belongs to one connection.
+// themselves (CVE-2017-7651 is the classic failure). After 16 MiB it takes the unit's size, so that
+// it is not moved again. Belongs to one connection.
 #pragma once
 
 #include <cstddef>

@@ -20,6 +20,9 @@ using State = UnansweredPublish::State;
 
 // Deferred messages of one client that are kept before its reading pauses.
 constexpr std::uint64_t kDeferredBytesMax = std::uint64_t{4} << 20;
+// Likewise for the payloads of unacknowledged publishes. A single one pauses nothing, so that its
+// client's PINGREQs are answered meanwhile.
+constexpr std::uint64_t kUnansweredBytesMax = std::uint64_t{64} << 20;
 
 }  // namespace
 
@@ -122,6 +125,7 @@ void Inbound::ReceiveDurableQos2(mqtt::PacketId packet_id, const mqtt::MessageVi
   UnansweredPublish entry;
   entry.qos = QoS::k2;
   entry.packet_id = packet_id;
+  entry.payload_bytes = static_cast<std::uint32_t>(message.payload.size());
   entry.awaited = 1;
   entry.durable = true;
   const Ticket ticket{connection_.handle(), Remember(std::move(entry))};
@@ -194,6 +198,7 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
   UnansweredPublish entry;
   entry.qos = publish.qos;
   entry.packet_id = publish.packet_id;
+  entry.payload_bytes = static_cast<std::uint32_t>(message.payload.size());
   if (publish.qos == QoS::k2) {
     if (durable_) return ReceiveDurableQos2(publish.packet_id, retained, shared_payload);
     kept().received.Insert(publish.packet_id);
@@ -207,7 +212,9 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
     sessions_.store().SetRetained(retained, shared_payload, ticket);
     return;
   }
-  if (publish.retain) sessions_.store().SetRetained(retained, shared_payload, {});
+  if (publish.retain) {
+    sessions_.store().SetRetained(retained, shared_payload, {connection_.handle(), 0});
+  }
   if (unanswered() != nullptr && unanswered()->unmatched()) {
     entry.state = State::kDeferred;
     entry.message = MessageRef(message, shared_payload);
@@ -299,7 +306,7 @@ void Inbound::OnRetainedSet(std::uint64_t number, Reason reason) {
 
 std::optional<std::uint64_t> Inbound::waiting_since_ms() const {
   if (unanswered() == nullptr || unanswered()->empty()) return std::nullopt;
-  return unanswered()->front().since_ns / 1'000'000;
+  return unanswered()->front().since_ns / 1'000'000 + unanswered()->front().transfer_ms;
 }
 
 void Inbound::GiveUpAnswers(Unrouted unrouted) {
@@ -410,8 +417,9 @@ void Inbound::LimitReading() {
   const std::uint16_t window = serves_bridge()
                                    ? kept_->bridge_window
                                    : std::min(settings.receive_maximum, settings.publish_window);
-  const bool full = (waiting != nullptr && (waiting->size() >= window ||
-                                            waiting->deferred_bytes() > kDeferredBytesMax)) ||
+  const bool full = (waiting != nullptr &&
+                     (waiting->size() >= window || waiting->deferred_bytes() > kDeferredBytesMax ||
+                      (waiting->size() > 1 && waiting->payload_bytes() > kUnansweredBytesMax))) ||
                     (kept_->held != nullptr && HeldPausesReading(window));
   if (full && !kept_->paused) {
     connection_.PauseReading(net::PauseCause::kUnanswered);

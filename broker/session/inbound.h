@@ -61,7 +61,8 @@ class Inbound {
     if (kept_ != nullptr && kept_->rate_limit != nullptr) kept_->rate_limit->RatesChanged();
   }
 
-  // Since when the oldest publish waits for an answer.
+  // Since when the oldest publish waits for an answer, not counting the time that its payload may
+  // take to be replicated. So it can be in the future.
   [[nodiscard]] std::optional<std::uint64_t> waiting_since_ms() const;
   // No publish waits for an answer.
   [[nodiscard]] bool idle() const noexcept {

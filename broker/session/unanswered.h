@@ -31,12 +31,17 @@ struct UnansweredPublish {
   bool matched = false;
   bool durable = false;  // somebody else's answer is needed
   std::uint32_t awaited = 0;
-  std::uint64_t since_ns = 0;  // 0: of this turn
-  MessageRef message;          // while storing or deferred
+  std::uint32_t payload_bytes = 0;
+  std::uint32_t transfer_ms = 0;  // allowed for its payload and those before it
+  std::uint64_t since_ns = 0;     // 0: of this turn
+  MessageRef message;             // while storing or deferred
 };
 
 class Unanswered {
  public:
+  // The slowest replication that is waited for: 2 MiB a second.
+  static constexpr std::uint64_t kTransferBytesPerMs = 2097;
+
   // The number of the entry that Push() will add next. Never 0.
   [[nodiscard]] std::uint64_t next_number() const noexcept {
     return first_number_ + entries_.size();
@@ -45,6 +50,8 @@ class Unanswered {
   UnansweredPublish& Push(UnansweredPublish entry) {
     if (entry.message) deferred_bytes_ += entry.message->cost();
     if (WaitsForMatch(entry)) ++unmatched_;
+    payload_bytes_ += entry.payload_bytes;
+    entry.transfer_ms = static_cast<std::uint32_t>(payload_bytes_ / kTransferBytesPerMs);
     entries_.push_back(std::move(entry));
     return entries_.back();
   }
@@ -80,8 +87,10 @@ class Unanswered {
   [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
   [[nodiscard]] std::uint64_t deferred_bytes() const noexcept { return deferred_bytes_; }
+  [[nodiscard]] std::uint64_t payload_bytes() const noexcept { return payload_bytes_; }
   [[nodiscard]] const UnansweredPublish& front() const { return entries_.front(); }
   void PopFront() {
+    payload_bytes_ -= entries_.front().payload_bytes;
     entries_.pop_front();
     ++first_number_;
     if (match_at_ > 0) --match_at_;
@@ -96,6 +105,7 @@ class Unanswered {
   std::deque<UnansweredPublish> entries_;
   std::size_t match_at_ = 0;  // no entry before it is deferred
   std::uint64_t deferred_bytes_ = 0;
+  std::uint64_t payload_bytes_ = 0;
   std::uint64_t first_number_ = 1;
   std::uint32_t unmatched_ = 0;
 };

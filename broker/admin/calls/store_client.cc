@@ -230,7 +230,8 @@ bool StoreClient::Publish(session::MessageRef message, std::function<void(Publis
     store_.SetRetained(view, request->message->shared_payload(), ticket);
     return true;
   }
-  if (view.retain) store_.SetRetained(view, request->message->shared_payload(), {});
+  if (view.retain)
+    store_.SetRetained(view, request->message->shared_payload(), {ticket.connection, 0});
   Match(ticket.connection, *request);
   return true;
 }
