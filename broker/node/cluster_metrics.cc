@@ -76,6 +76,19 @@ void AddTransfers(Metrics& metrics, const snapshot::Transfers& transfers) {
                      {}, transfers.sent().failed);
 }
 
+void AddBodies(Metrics& metrics, const replica::BodyCounters& bodies) {
+  constexpr std::string_view kBytes = "ternmq_cluster_body_bytes";
+  constexpr std::string_view kBytesHelp =
+      "Message payloads in transfer between nodes or cached for further deliveries, by direction.";
+  metrics.AddGauge(kBytes, kBytesHelp, {{"direction", "out"}}, bodies.outgoing_bytes);
+  metrics.AddGauge(kBytes, kBytesHelp, {{"direction", "in"}}, bodies.incoming_bytes);
+  constexpr std::string_view kTotal = "ternmq_cluster_bodies_total";
+  constexpr std::string_view kTotalHelp =
+      "Payloads sent to another node apart from their message, or reused from that node's cache.";
+  metrics.AddCounter(kTotal, kTotalHelp, {{"result", "sent"}}, bodies.sent);
+  metrics.AddCounter(kTotal, kTotalHelp, {{"result", "reused"}}, bodies.reused);
+}
+
 }  // namespace
 
 void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
@@ -119,6 +132,7 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
                    compared.mending);
   AddChannel(metrics, node.environment().channel);
   AddTransfers(metrics, store.transfers());
+  AddBodies(metrics, store.body_counters());
   metrics.AddHistogram("ternmq_barrier_seconds",
                        "Time a SUBACK waited for the subscription to propagate to all nodes.", {},
                        store.neighbours().barrier_seconds());

@@ -45,10 +45,15 @@ void State(std::span<const std::uint8_t> bytes) {
   Expect(again.Decode(directory.Encode()).ok(), "a directory comes back");
 }
 
+// Keeps announced sizes within the fuzzer's memory.
+constexpr std::size_t kBodyBytesMax = 65536;
+
 // Writes what it reads.
 void Requests(std::span<const std::uint8_t> bytes) {
   replica::RequestWriter writer;
-  const bool whole = replica::ReadRequests(bytes, writer);
+  replica::BodyCounters counters;
+  replica::BodyReceiver bodies(counters, kBodyBytesMax);
+  const bool whole = replica::ReadRequests(bytes, writer, &bodies);
   const std::vector<std::uint8_t> written = writer.Take();
   replica::RequestWriter again;
   Expect(replica::ReadRequests(written, again), "requests that were read can be read again");
@@ -58,7 +63,11 @@ void Requests(std::span<const std::uint8_t> bytes) {
 
 void Events(std::span<const std::uint8_t> bytes) {
   replica::EventWriter writer;
-  static_cast<void>(replica::ReadEvents(bytes, writer));
+  replica::BodyCounters counters;
+  replica::BodyReceiver bodies(counters, kBodyBytesMax);
+  static_cast<void>(replica::ReadEvents(bytes, writer, &bodies));
+  bodies.Clear();
+  Expect(counters.incoming_bytes.Value() == 0, "every body is accounted for");
   const std::vector<std::uint8_t> written = writer.Take();
   replica::EventWriter again;
   Expect(replica::ReadEvents(written, again), "events that were read can be read again");

@@ -7,6 +7,7 @@ tern_test(office
   SOURCES
     ../replica/shared_group_test.cc
     ../replica/will_matrix_test.cc
+    bodies_test.cc
     failover_test.cc
     large_office_test.cc
     neighbours_test.cc

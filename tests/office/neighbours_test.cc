@@ -73,6 +73,7 @@ struct Node {
         publisher,
         frames,
         counters,
+        bodies,
         [this](const session::Ticket& ticket) { answers.OnPublished(ticket, true); },
         {},
         1,
@@ -130,6 +131,7 @@ struct Node {
   Reactors reactors;
   Answers answers;
   session::Counters counters;
+  BodyEnvironment bodies{{.chunk_bytes = 4096, .window_bytes = 8192}, true, {}};
   session::Outbox outbox;
   mqtt::FrameBuilder frames;
   session::Publisher publisher;
@@ -316,6 +318,68 @@ TEST_F(NeighboursTest, MessagesOfQos0AreConfirmedManyAtOnceAndWhenSomebodyWaits_
                          b_.index.Now(), {});
   Steps();
   EXPECT_EQ(told(), before + 3);
+}
+
+class NeighboursLargeTest : public NeighboursTest {
+ protected:
+  static constexpr net::ConnectionHandle kPublisher{32, 1, 1};
+
+  NeighboursLargeTest() {
+    a_.Subscribe("#");
+    Meet();
+  }
+  void Publish(std::string_view topic, std::size_t bytes, net::ConnectionHandle from,
+               std::uint64_t ticket, const Source& item = {}) {
+    const std::vector<std::uint8_t> payload(bytes);
+    mqtt::MessageView message = Message(topic, ticket == 0 ? mqtt::QoS::k0 : mqtt::QoS::k1);
+    message.payload = payload;
+    const session::SlotPick slot{};
+    b_.neighbours->Publish(NodeNumber(0), message, {from, 0}, {&slot, 1}, b_.index.Now(),
+                           {from, ticket}, item);
+  }
+};
+
+TEST_F(NeighboursLargeTest, OnlyOtherPublishersOvertakeALargeMessage_G4_G9) {
+  Publish("large", 50'000, kPublisher, 1);
+  Publish("after", 1, kPublisher, 0);
+  Publish("other", 1, {32, 2, 1}, 2);
+  std::size_t delivered_at_end = 0;
+  b_.neighbours->AwaitMessagesOf(kPublisher, [&] { delivered_at_end = a_.reactors.topics.size(); });
+  Steps();
+  EXPECT_EQ(a_.reactors.topics, (std::vector<std::string>{"other", "large", "after"}));
+  EXPECT_EQ(b_.answers.published, (std::vector<std::uint64_t>{2, 1}));
+  EXPECT_EQ(delivered_at_end, 3U);
+  EXPECT_EQ(a_.bodies.counters.incoming_bytes.Value(), 0);
+  EXPECT_EQ(b_.bodies.counters.outgoing_bytes.Value(), 0);
+}
+
+TEST_F(NeighboursLargeTest, ItemsOfAnOutboxStayInOrder_G2) {
+  Publish("large", 50'000, kPublisher, 1, {SourceId(1), 1, 1});
+  Publish("after", 1, {32, 2, 1}, 2, {SourceId(1), 2, 1});
+  Steps();
+  EXPECT_EQ(a_.reactors.topics, (std::vector<std::string>{"large", "after"}));
+}
+
+TEST_F(NeighboursLargeTest, NobodyWaitsForATransferToARemovedNode) {
+  net_.Cut(b_.name, a_.name);
+  Publish("large", 50'000, kPublisher, 1);
+  bool ended = false;
+  b_.neighbours->AwaitMessagesOf(kPublisher, [&] { ended = true; });
+  Steps();
+  EXPECT_FALSE(ended);
+  b_.neighbours->Remove(NodeNumber(0));
+  Steps(1);
+  EXPECT_TRUE(ended);
+  EXPECT_EQ(b_.answers.published, std::vector<std::uint64_t>{1});
+  EXPECT_EQ(b_.bodies.counters.outgoing_bytes.Value(), 0);
+}
+
+TEST_F(NeighboursLargeTest, NoBodyIsSentBeforeEveryNodeSupportsIt) {
+  b_.bodies.enabled = false;
+  Publish("large", 50'000, kPublisher, 1);
+  Steps();
+  EXPECT_EQ(a_.reactors.topics, std::vector<std::string>{"large"});
+  EXPECT_EQ(b_.bodies.counters.sent.Value(), 0U);
 }
 
 TEST_F(NeighboursTest, NobodyWaitsForAProcessThatHasEnded) {

@@ -72,10 +72,10 @@ class ProxiedStore::Door final : public session::Store {
 class ProxiedStore::Way final : public StoreProxy::Way {
  public:
   explicit Way(ProxiedStore& owner) : owner_(owner) {}
-  void Send(std::span<const std::uint8_t> requests) override {
-    EXPECT_TRUE(ReadRequests(requests, *owner_.leader_));
+  void Send(const Operation& request) override {
+    EXPECT_TRUE(ReadRequests(request.bytes, *owner_.leader_));
   }
-  [[nodiscard]] std::size_t backlog() const override { return 0; }
+  [[nodiscard]] std::size_t GetBacklog(const SharedBytes&) override { return 0; }
 
  private:
   ProxiedStore& owner_;

@@ -82,10 +82,10 @@ TEST(ClaimedEvent, CarriesABridgesFiltersOrItsRefusal) {
 
 class Leader final : public StoreProxy::Way {
  public:
-  void Send(std::span<const std::uint8_t> requests) override {
-    bytes.insert(bytes.end(), requests.begin(), requests.end());
+  void Send(const Operation& request) override {
+    bytes.insert(bytes.end(), request.bytes.begin(), request.bytes.end());
   }
-  [[nodiscard]] std::size_t backlog() const override { return bytes.size(); }
+  [[nodiscard]] std::size_t GetBacklog(const SharedBytes&) override { return bytes.size(); }
   std::vector<std::uint8_t> bytes;
 };
 

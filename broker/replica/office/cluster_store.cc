@@ -51,8 +51,8 @@ class ClusterStore::Messages final : public session::HandoffReceiver {
     session::HandoffReader reader(batch);
     session::HandoffRecord record;
     while (reader.Next(record)) {
-      store_.neighbours_->Publish(to_, record.message, record.origin, record.slots, batch.stamp,
-                                  {});
+      store_.neighbours_->Publish(to_, record.message, record.origin, record.slots, batch.stamp, {},
+                                  {}, record.shared_payload);
     }
   }
 
@@ -82,9 +82,10 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
           *this),
       clients_(MakeClients()),
       vacant_since_ms_(environment.record.sections) {
+  bodies_.limits = environment.body_limits;
   for (std::uint32_t number = 0; number < environment.record.sections; ++number) {
-    sections_.push_back(std::make_unique<Section>(
-        Section::Environment{number, self_, port_, *clients_, parts.counters, parts.slice_items}));
+    sections_.push_back(std::make_unique<Section>(Section::Environment{
+        number, self_, port_, *clients_, parts.counters, parts.slice_items, bodies_}));
   }
   wire::GroupTransport::Options options;
   options.post = [this](peer::Batch batch) {
@@ -133,9 +134,9 @@ void ClusterStore::Attach(const std::vector<StoreLeader*>& leaders, group::Host&
   const auto led = [this](std::uint32_t section, const std::string& node, std::uint64_t term) {
     if (section != 0) sections_[section]->Follow(node, term);
   };
-  neighbours_ = std::make_unique<Neighbours>(
-      Neighbours::Environment{self_, port_, parts_.index, parts_.publisher, parts_.frames,
-                              parts_.counters, published, led, sections(), parts_.slice_items});
+  neighbours_ = std::make_unique<Neighbours>(Neighbours::Environment{
+      self_, port_, parts_.index, parts_.publisher, parts_.frames, parts_.counters, bodies_,
+      published, led, sections(), parts_.slice_items});
   for (std::uint32_t number = 0; number < sections(); ++number) {
     StoreLeader& store = *leaders[number];
     Section& section = *sections_[number];

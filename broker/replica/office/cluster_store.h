@@ -71,6 +71,7 @@ struct ClusterEnvironment {
   // Calls `ended`, on any thread, when the process that listened there turns out to have ended;
   // perhaps never. Null: nobody finds out before it is declared down.
   std::function<void(const std::string& address, std::function<void()> ended)> find_end;
+  BodyLimits body_limits = {};
 };
 
 class ClusterStore final : public session::Store,
@@ -130,6 +131,7 @@ class ClusterStore final : public session::Store,
   [[nodiscard]] const Gauge& leads() const { return leads_; }
   [[nodiscard]] std::int64_t unanswered() const;
   [[nodiscard]] const Neighbours& neighbours() const { return *neighbours_; }
+  [[nodiscard]] const BodyCounters& body_counters() const { return bodies_.counters; }
   [[nodiscard]] const life::Member& member() const { return member_; }
   [[nodiscard]] const snapshot::Transfers& transfers() const { return *transfers_; }
   // The node that leads the section of this client; empty: none that is known.
@@ -158,9 +160,9 @@ class ClusterStore final : public session::Store,
                std::span<const session::SlotPick> slots, routing::Stamp stamp,
                session::Ticket ticket) override;
   void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
-                   const mqtt::MessageView& message, const SharedBytes&,
+                   const mqtt::MessageView& message, const SharedBytes& shared_payload,
                    session::Ticket ticket) override {
-    ProxyOf(origin.connection).ReceiveQos2(origin, packet_id, message, ticket);
+    ProxyOf(origin.connection).ReceiveQos2(origin, packet_id, message, ticket, shared_payload);
   }
   void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override {
     ProxyOf(connection).ReleaseQos2(connection, packet_id);
@@ -171,9 +173,9 @@ class ClusterStore final : public session::Store,
   void Received(net::ConnectionHandle connection, std::uint64_t sequence) override {
     ProxyOf(connection).Received(connection, sequence);
   }
-  void SetRetained(const mqtt::MessageView& message, const SharedBytes&,
+  void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                    session::Ticket ticket) override {
-    sections_.front()->proxy().SetRetained(message, ticket);
+    sections_.front()->proxy().SetRetained(message, ticket, {}, shared_payload);
   }
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
                     std::string_view cursor, std::uint32_t count) override {
@@ -262,6 +264,7 @@ class ClusterStore final : public session::Store,
   std::unique_ptr<snapshot::Transfers> transfers_;
   wire::StreamPort port_;
   life::Member member_;
+  BodyEnvironment bodies_;
   std::unique_ptr<Neighbours> neighbours_;
   std::vector<session::Ticket> reached_;  // of stores that lead here: others have that
   const std::unique_ptr<session::StoreEvents> clients_;  // before what the stores ask themselves

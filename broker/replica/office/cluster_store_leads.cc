@@ -23,6 +23,7 @@ void ClusterStore::Align() {
   const directory::FormatVersion common = directory.founded() ? directory.nodes().CommonVersion()
                                           : sections() > 1    ? life::kSections
                                                               : directory::FormatVersion(0);
+  bodies_.enabled = common >= life::kSendsChunks;
   const bool numbers = common >= life::kNumbersRequests;
   const bool compares = common >= life::kComparesStates && directory.nodes().Up().size() > 1;
   for (const auto& section : sections_) {

@@ -118,14 +118,14 @@ std::shared_ptr<std::size_t> ClusterStore::EndElsewhere(net::ConnectionHandle co
 }
 
 void ClusterStore::Publish(routing::Destination to, const mqtt::MessageView& message,
-                           const SharedBytes&, const session::Origin& origin,
+                           const SharedBytes& shared_payload, const session::Origin& origin,
                            std::span<const session::SlotPick> slots, routing::Stamp stamp,
                            session::Ticket ticket) {
   const bool of_store = ticket.number != 0 && !ticket.connection;
   const Source item = of_store ? sections_[SectionOf(ticket)]->store().ItemOf(ticket) : Source();
   if (to.kind() == routing::Destination::Kind::kNode) {
     return neighbours_->Publish(NodeNumber(to.number()), message, origin, slots, stamp, ticket,
-                                item);
+                                item, shared_payload);
   }
   const std::uint32_t section = session::SectionOf(to);
   StoreProxy& proxy = sections_[section]->proxy();
@@ -133,7 +133,8 @@ void ClusterStore::Publish(routing::Destination to, const mqtt::MessageView& mes
   Unmatched unmatched{groups.views};
   // Matched before its filters were known here.
   unmatched.every_group = session::IsCatchAll(to);
-  if (sections() == 1) return proxy.PublishUnmatched(message, origin, unmatched, ticket);
+  if (sections() == 1)
+    return proxy.PublishUnmatched(message, origin, unmatched, ticket, {}, shared_payload);
   Names had = NamesOf(slots, stamp, [](const session::SlotPick& pick) {
     return pick.member == session::SlotPick::kSomebodyElse;
   });
@@ -146,11 +147,11 @@ void ClusterStore::Publish(routing::Destination to, const mqtt::MessageView& mes
       std::ranges::count(slots, session::SlotPick::kEverybody, &session::SlotPick::member) != 0;
   if (of_store) {
     return proxy.PublishUnmatched(message, origin, unmatched, AskFor(ticket),
-                                  {item.number, item.oldest, item.id});
+                                  {item.number, item.oldest, item.id}, shared_payload);
   }
   const StoreProxy& home = ProxyOf(origin.connection);
   if (&home != &proxy && home.Owns(origin.connection)) proxy.Remember(origin.connection);
-  proxy.PublishUnmatched(message, origin, unmatched, ticket);
+  proxy.PublishUnmatched(message, origin, unmatched, ticket, {}, shared_payload);
 }
 
 template <typename IsWanted>

@@ -8,21 +8,19 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <span>
-#include <vector>
+
+#include "broker/replica/office/bodies.h"
 
 namespace tern::replica {
 
 class EndWindow {
  public:
-  using Request = std::span<const std::uint8_t>;
-
   explicit EndWindow(std::size_t size) : size_(size) {}
 
   // True: it goes now. False: a copy waits here.
-  [[nodiscard]] bool Pass(Request request, bool is_end) {
+  [[nodiscard]] bool Pass(const Operation& request, bool is_end) {
     if (held_.empty() && Enter(is_end)) return true;
-    held_.push_back({{request.begin(), request.end()}, is_end});
+    held_.push_back({request, is_end});
     bytes_ += request.size();
     return false;
   }
@@ -44,7 +42,7 @@ class EndWindow {
 
  private:
   struct Held {
-    std::vector<std::uint8_t> request;
+    Operation request;
     bool is_end;
   };
 

@@ -51,10 +51,10 @@ std::vector<mqtt::Reason> ReadCodes(FieldReader& in) {
   return codes;
 }
 
-session::MessageRef ReadMessage(FieldReader& in) {
+session::MessageRef ReadMessage(FieldReader& in, BodyReceiver* bodies) {
   mqtt::MessageView message;
-  Read(in, message);
-  return in.ok() ? session::MessageRef(message, SharedPayloadOf(message)) : session::MessageRef();
+  const SharedBytes payload = DecodeMessage(in, bodies, message);
+  return in.ok() ? session::MessageRef(message, payload) : session::MessageRef();
 }
 
 session::ClaimAnswer ReadClaimAnswer(FieldReader& in) {
@@ -82,8 +82,9 @@ session::ClaimAnswer ReadClaimAnswer(FieldReader& in) {
 
 class EventReader {
  public:
-  EventReader(std::span<const std::uint8_t> bytes, session::StoreEvents& events)
-      : in_(bytes), events_(events) {}
+  EventReader(std::span<const std::uint8_t> bytes, session::StoreEvents& events,
+              BodyReceiver* bodies)
+      : in_(bytes), events_(events), bodies_(bodies) {}
 
   bool Read() {
     while (in_.ok() && in_.left() > 0) ReadOne();
@@ -92,7 +93,9 @@ class EventReader {
 
  private:
   void ReadOne() {
-    const auto kind = static_cast<EventKind>(in_.Get<std::uint8_t>());
+    const auto raw_kind = in_.Get<std::uint8_t>();
+    if (bodies_ != nullptr && bodies_->ReadOperation(raw_kind, in_)) return;
+    const auto kind = static_cast<EventKind>(raw_kind);
     const auto connection = ReadConnection(in_);
     switch (kind) {
       case EventKind::kClaimed: {
@@ -161,7 +164,7 @@ class EventReader {
     std::vector<std::uint32_t> identifiers(in_.GetCount(4));
     for (std::uint32_t& identifier : identifiers) identifier = in_.Get<std::uint32_t>();
     delivery.subscription_identifiers = identifiers;
-    if ((flags & kSameMessage) == 0) last_ = ReadMessage(in_);
+    if ((flags & kSameMessage) == 0) last_ = ReadMessage(in_, bodies_);
     in_.Demand(static_cast<bool>(last_));
     if (!in_.ok()) return;
     delivery.message = last_;
@@ -174,7 +177,7 @@ class EventReader {
     in_.Demand(flags <= kMore);
     const std::string cursor(AsText(in_.GetBytes()));
     std::vector<session::MessageRef> messages(in_.GetCount(15));
-    for (session::MessageRef& message : messages) message = ReadMessage(in_);
+    for (session::MessageRef& message : messages) message = ReadMessage(in_, bodies_);
     if (!in_.ok()) return;
     const auto next = flags != 0 ? std::optional(cursor) : std::nullopt;
     events_.OnRetainedPage(connection, scan, messages, next);
@@ -182,6 +185,7 @@ class EventReader {
 
   FieldReader in_;
   session::StoreEvents& events_;
+  BodyReceiver* const bodies_;
   session::MessageRef last_;
 };
 
@@ -257,7 +261,7 @@ void EventWriter::OnDelivery(net::ConnectionHandle connection, const session::De
   out_.Put(static_cast<std::uint32_t>(delivery.subscription_identifiers.size()));
   for (const std::uint32_t identifier : delivery.subscription_identifiers) out_.Put(identifier);
   if (same) return;
-  Write(out_, delivery.message->view());
+  out_.PutMessage(delivery.message->view(), delivery.message->shared_payload());
   last_ = delivery.message;
 }
 
@@ -274,11 +278,14 @@ void EventWriter::OnRetainedPage(net::ConnectionHandle connection, std::uint32_t
   out_.Put(static_cast<std::uint8_t>(next ? kMore : 0U));
   out_.PutBytes(AsBytes(next.value_or("")));
   out_.Put(static_cast<std::uint32_t>(messages.size()));
-  for (const session::MessageRef& message : messages) Write(out_, message->view());
+  for (const session::MessageRef& message : messages) {
+    out_.PutMessage(message->view(), message->shared_payload());
+  }
 }
 
-bool ReadEvents(std::span<const std::uint8_t> bytes, session::StoreEvents& events) {
-  return EventReader(bytes, events).Read();
+bool ReadEvents(std::span<const std::uint8_t> bytes, session::StoreEvents& events,
+                BodyReceiver* bodies) {
+  return EventReader(bytes, events, bodies).Read();
 }
 
 }  // namespace tern::replica

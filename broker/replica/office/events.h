@@ -5,8 +5,8 @@
 #include <span>
 #include <vector>
 
+#include "broker/replica/office/operation_writer.h"
 #include "broker/session/store.h"
-#include "storage/base/fields.h"
 
 namespace tern::replica {
 
@@ -16,11 +16,14 @@ class EventWriter final : public session::StoreEvents {
   [[nodiscard]] bool empty() const { return out_.text().empty(); }
   [[nodiscard]] std::size_t bytes() const { return out_.text().size(); }
   [[nodiscard]] std::vector<std::uint8_t> Take() {
-    last_ = {};
-    std::vector<std::uint8_t> bytes = out_.Take();
-    out_.Clear();
-    return bytes;
+    ForgetMessage();
+    return out_.Take();
   }
+  // Unlike Take(), lets the next delivery refer to the message of the last one. Call
+  // ForgetMessage() unless both go into the same record, in this order.
+  [[nodiscard]] Operation TakeOperation() { return out_.TakeOperation(); }
+  void ForgetMessage() { last_ = {}; }
+  void DetachAbove(std::size_t bytes) { out_.DetachAbove(bytes); }
 
   void OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) override;
   void OnTakenOver(net::ConnectionHandle connection) override;
@@ -39,11 +42,12 @@ class EventWriter final : public session::StoreEvents {
                       const std::optional<std::string>& next) override;
 
  private:
-  FieldWriter out_;
+  OperationWriter out_;
   session::MessageRef last_;  // held, so that no other message gets its place in memory
 };
 
 // As ReadRequests().
-[[nodiscard]] bool ReadEvents(std::span<const std::uint8_t> bytes, session::StoreEvents& events);
+[[nodiscard]] bool ReadEvents(std::span<const std::uint8_t> bytes, session::StoreEvents& events,
+                              BodyReceiver* bodies = nullptr);
 
 }  // namespace tern::replica

@@ -5,7 +5,7 @@
 
 #include "broker/replica/leader/store_leader.h"
 #include "broker/replica/office/backlog.h"
-#include "broker/replica/office/wire_fields.h"
+#include "broker/replica/office/operation_writer.h"
 #include "broker/replica/shard/message_fields.h"
 #include "broker/routing/dollar_filter.h"
 #include "storage/base/log.h"
@@ -32,6 +32,9 @@ constexpr std::uint8_t kPlainFlag = 1;
 constexpr std::size_t kUntoldRecords = 64;
 constexpr std::size_t kUntoldBytes = std::size_t{1} << 20;
 constexpr std::uint64_t kUntoldMs = 20;
+
+// An outbox's items are deduplicated by their highest number, so they keep their order.
+constexpr BodySender::Key kOutboxKeys = std::uint64_t{1} << 32U;
 
 Destination NodeAt(NodeNumber node) {
   return Destination::Node(node.raw());
@@ -95,6 +98,9 @@ void Neighbours::Add(NodeNumber number, const std::string& name, std::uint64_t i
   node.stream = std::make_unique<wire::OutStream>(environment_.port, name, kStream,
                                                   stream::Writer{incarnation_, node.id},
                                                   stream::Term(incarnation));
+  BodyEnvironment& bodies = environment_.bodies;
+  node.sender = std::make_unique<BodySender>(*node.stream, bodies.WithoutCache(), bodies.counters);
+  node.receiver = std::make_unique<BodyReceiver>(bodies.counters);
   Tell(node, Whose::Node());
   for (std::uint32_t section = 0; section < stores_.size(); ++section) {
     if (stores_[section].in_office) Tell(node, Whose::Store(section));
@@ -112,9 +118,8 @@ void Neighbours::Remove(NodeNumber number) {
   Node& node = found->second;
   environment_.port.Resign(node.name, kStream);
   // Its clients are gone, so nobody there waits for what is not confirmed.
-  for (const Unconfirmed& each : node.unconfirmed) {
-    if (each.ticket.number != 0) environment_.published(each.ticket);
-  }
+  node.sender->Close();
+  for (const Unconfirmed& each : node.unconfirmed) Complete(each);
   nodes_.erase(found);
   old_routes_.Doubt(NodeAt(number));
   old_routes_.Sweep(NodeAt(number));
@@ -229,6 +234,10 @@ void Neighbours::AwaitMessagesOf(net::ConnectionHandle connection, std::function
   barrier.connection = connection;
   if (others != nullptr) barrier.others.push_back(others);
   for (auto& [number, node] : nodes_) {
+    if (node.sender->IsHeld(BodySender::GetKey(connection))) {
+      barrier.others.push_back(AwaitHeldMessages(node, connection));
+      continue;
+    }
     const auto last = std::find_if(
         node.unconfirmed.rbegin(), node.unconfirmed.rend(),
         [connection](const Unconfirmed& each) { return each.ticket.connection == connection; });
@@ -244,6 +253,15 @@ void Neighbours::AwaitMessagesOf(net::ConnectionHandle connection, std::function
   if (!AwaitsPlaceOf(connection) && Arrived(barrier)) return there();
   barrier.known = std::move(there);
   ends_.push_back(std::move(barrier));
+}
+
+Neighbours::Left Neighbours::AwaitHeldMessages(Node& node, net::ConnectionHandle connection) {
+  const auto left = std::make_shared<std::size_t>(1);
+  node.sender->Hold(BodySender::GetKey(connection), {}, [&node, left](const Operation&) {
+    AskWhetherThere(node);
+    node.unconfirmed.push_back({node.stream->last(), {}, left});
+  });
+  return left;
 }
 
 bool Neighbours::AwaitsPlaceOf(net::ConnectionHandle connection) const {
@@ -314,7 +332,8 @@ std::vector<std::string> Neighbours::GroupsOf(std::span<const session::SlotPick>
 
 void Neighbours::Publish(NodeNumber number, const mqtt::MessageView& message,
                          const session::Origin& origin, std::span<const session::SlotPick> slots,
-                         routing::Stamp stamp, session::Ticket ticket, const Source& item) {
+                         routing::Stamp stamp, session::Ticket ticket, const Source& item,
+                         const SharedBytes& shared_payload) {
   const auto found = nodes_.find(number);
   if (found == nodes_.end()) {
     // It was there when the message was matched.
@@ -322,18 +341,19 @@ void Neighbours::Publish(NodeNumber number, const mqtt::MessageView& message,
     return;
   }
   Node& node = found->second;
-  if (message.qos == mqtt::QoS::k0 && node.stream->backlog() > kBacklogMax) {
+  if (message.qos == mqtt::QoS::k0 && node.sender->GetBacklog(shared_payload) > kBacklogMax) {
     environment_.counters.Drop(session::DropReason::kHandoffFull);
     return;
   }
   const bool plain = std::ranges::any_of(slots, [](const auto& pick) { return !pick.shared(); });
   const std::vector<std::string> groups = GroupsOf(slots, stamp);
-  if (ticket.number != 0) {
-    node.unconfirmed.push_back({node.stream->next(), ticket});
-  } else if (origin.connection) {
-    Remember(node, origin.connection);
-  }
-  FieldWriter& out = node.stream->out();
+  const BodyEnvironment& bodies = environment_.bodies;
+  const std::size_t inline_max = bodies.enabled ? bodies.limits.chunk_bytes : SIZE_MAX;
+  const BodySender::Key key =
+      item.oldest == 0 ? BodySender::GetKey(origin.connection) : kOutboxKeys + item.id.raw();
+  const bool waits = message.payload.size() > inline_max || node.sender->IsHeld(key);
+  OperationWriter held;
+  FieldWriter& out = waits ? held : node.stream->out();
   if (item.oldest == 0) {
     out.Put(static_cast<std::uint8_t>(WordKind::kMessage));
   } else {
@@ -346,9 +366,29 @@ void Neighbours::Publish(NodeNumber number, const mqtt::MessageView& message,
   out.Put(static_cast<std::uint8_t>(plain ? kPlainFlag : 0U));
   out.Put(static_cast<std::uint32_t>(groups.size()));
   for (const std::string& group : groups) out.PutText(group);
-  Write(out, message);
-  if (ticket.number != 0 && message.qos == mqtt::QoS::k0) AskWhetherThere(node);
-  node.stream->Operation();
+  if (!waits) {
+    Write(out, message);
+    TrackMessage(node, ticket, origin.connection, message.qos);
+    return node.stream->Operation();
+  }
+  held.DetachAbove(inline_max);
+  held.PutMessage(message, shared_payload);
+  node.sender->Hold(key, held.TakeOperation(),
+                    [&node, ticket, publisher = origin.connection,
+                     qos = message.qos](const Operation& operation) {
+                      TrackMessage(node, ticket, publisher, qos);
+                      node.sender->Write(operation);
+                    });
+}
+
+void Neighbours::TrackMessage(Node& node, const session::Ticket& ticket,
+                              net::ConnectionHandle publisher, mqtt::QoS qos) {
+  if (ticket.number != 0) {
+    node.unconfirmed.push_back({node.stream->next(), ticket});
+    if (qos == mqtt::QoS::k0) AskWhetherThere(node);
+  } else if (publisher) {
+    Remember(node, publisher);
+  }
 }
 
 bool Neighbours::TakeItem(const Source& item) {
@@ -379,9 +419,14 @@ void Neighbours::Confirm(Node& node) {
   while (!node.unconfirmed.empty()) {
     const Unconfirmed first = node.unconfirmed.front();
     if (first.record > node.stream->answered() && !node.ended) return;
-    if (first.ticket.number != 0) environment_.published(first.ticket);
+    Complete(first);
     node.unconfirmed.pop_front();
   }
+}
+
+void Neighbours::Complete(const Unconfirmed& message) const {
+  if (message.ticket.number != 0) environment_.published(message.ticket);
+  if (message.left != nullptr) *message.left = 0;
 }
 
 void Neighbours::Flush(std::uint64_t now_ms) {
@@ -389,7 +434,7 @@ void Neighbours::Flush(std::uint64_t now_ms) {
   old_routes_.Turn();
   for (auto& [number, node] : nodes_) {
     if (node.TakesSlice()) TellSlice(node, node.telling.begin()->first);
-    node.stream->Flush(now_ms);
+    node.sender->Flush(now_ms);
     Confirm(node);
     if (node.untold.records > 0 && now_ms >= node.untold.since_ms + kUntoldMs) TellTaken(node);
   }
@@ -420,6 +465,7 @@ void Neighbours::Take(const std::string& name, const stream::Record& record) {
   if (found == nodes_.end()) return;
   Node& node = found->second;
   node.ended = false;
+  node.receiver->BeginRecord(record.number.raw());
   const Content content = Read(found->first, node, record.bytes.bytes());
   if (content == Content::kUnreadable) {
     log::Error("cannot decode a route update from a peer", {{"node", name}});
@@ -442,12 +488,15 @@ Neighbours::Content Neighbours::Read(NodeNumber number, Node& node,
   FieldReader in(bytes);
   Content content = Content::kQos0;
   while (in.ok() && in.left() > 0) {
-    const auto kind = static_cast<WordKind>(in.Get<std::uint8_t>());
+    const auto raw_kind = in.Get<std::uint8_t>();
+    const auto kind = static_cast<WordKind>(raw_kind);
     if (kind == WordKind::kMessage || kind == WordKind::kItem) {
-      if (ReadMessage(in, kind == WordKind::kItem) != mqtt::QoS::k0) content = Content::kAwaited;
+      if (ReadMessage(in, node, kind == WordKind::kItem) != mqtt::QoS::k0)
+        content = Content::kAwaited;
       continue;
     }
     content = Content::kAwaited;
+    if (node.receiver->ReadOperation(raw_kind, in)) continue;
     if (kind == WordKind::kRoute) {
       ReadRoute(in, number, node);
     } else if (kind == WordKind::kBegin) {
@@ -517,7 +566,7 @@ void Neighbours::ReadRoute(FieldReader& in, NodeNumber number, const Node& node)
   }
 }
 
-mqtt::QoS Neighbours::ReadMessage(FieldReader& in, bool is_item) {
+mqtt::QoS Neighbours::ReadMessage(FieldReader& in, Node& node, bool is_item) {
   Source item;
   if (is_item) {
     item.id = SourceId(in.Get<std::uint64_t>());
@@ -539,11 +588,11 @@ mqtt::QoS Neighbours::ReadMessage(FieldReader& in, bool is_item) {
         [&groups](const routing::EnumeratedFilter& found) { groups.push_back(found.slot); });
   }
   mqtt::MessageView message;
-  tern::replica::Read(in, message);
+  const SharedBytes payload = DecodeMessage(in, node.receiver.get(), message);
   if (!in.ok()) return mqtt::QoS::k0;
   // Members of groups were picked by this leader, whoever an earlier one picked.
   if (is_item) plain = TakeItem(item) && plain;
-  session::Publication publication(message, SharedPayloadOf(message), origin, environment_.frames);
+  session::Publication publication(message, payload, origin, environment_.frames);
   environment_.publisher.PublishShare(publication, {Destination::Kind::kReactor, plain, groups},
                                       {});
   return message.qos;

@@ -18,6 +18,9 @@
 // filters as well; until a node has them all, everything that is published there goes to that
 // section (its catch-all).
 //
+// Only a message with a large payload falls out of that order: it waits in the BodySender, with the
+// later messages of its publisher or outbox.
+//
 // The index is the only memory of routes: what is told is looked up there at that moment, so it
 // does not matter in which order threads report their changes, or that all routes are told in
 // slices with changes in between. Home: the worker.
@@ -37,6 +40,8 @@
 
 #include "broker/replica/leader/node_lives.h"
 #include "broker/replica/leader/slice.h"
+#include "broker/replica/office/body_receiver.h"
+#include "broker/replica/office/body_sender.h"
 #include "broker/replica/office/old_routes.h"
 #include "broker/routing/index.h"
 #include "broker/session/publisher.h"
@@ -55,6 +60,7 @@ class Neighbours final : private wire::Taker {
     session::Publisher& publisher;  // of the worker's loop
     mqtt::FrameBuilder& frames;
     session::Counters& counters;
+    BodyEnvironment& bodies;
     // The answer to a ticket of Publish(); may come from within it.
     std::function<void(const session::Ticket& ticket)> published;
     // A node has told that it leads a section of the store, in the newest office that was heard of.
@@ -109,7 +115,8 @@ class Neighbours final : private wire::Taker {
   // it does: clients that share nothing get it from one leader of the store only.
   void Publish(NodeNumber node, const mqtt::MessageView& message, const session::Origin& origin,
                std::span<const session::SlotPick> slots, routing::Stamp stamp,
-               session::Ticket ticket, const Source& item = {});
+               session::Ticket ticket, const Source& item = {},
+               const SharedBytes& shared_payload = {});
   // Whether clients of this node are to get this item now, which is the newest of its outbox from
   // then on; false: they had it.
   [[nodiscard]] bool TakeItem(const Source& item);
@@ -141,7 +148,8 @@ class Neighbours final : private wire::Taker {
 
   struct Unconfirmed {
     std::uint64_t record;
-    session::Ticket ticket;  // number 0: nobody waits for an answer
+    session::Ticket ticket;                  // number 0: nobody waits for an answer
+    std::shared_ptr<std::size_t> left = {};  // of a barrier; set to 0 with the confirmation
   };
   // Records of another node that are not confirmed yet, as nobody there waits for that.
   struct Untold {
@@ -161,6 +169,8 @@ class Neighbours final : private wire::Taker {
     std::uint64_t last_slice = 0;  // the record of it that has to be answered before the next one
     std::vector<std::uint64_t> store_terms;  // of its offices, by section; 0: it has none
     std::unique_ptr<wire::OutStream> stream;
+    std::unique_ptr<BodySender> sender;
+    std::unique_ptr<BodyReceiver> receiver;
     std::deque<Unconfirmed> unconfirmed;
     Untold untold;
 
@@ -180,7 +190,7 @@ class Neighbours final : private wire::Taker {
   enum class Content : std::uint8_t { kUnreadable, kAwaited, kQos0 };
   [[nodiscard]] Content Read(NodeNumber number, Node& node, std::span<const std::uint8_t> bytes);
   void ReadRoute(FieldReader& in, NodeNumber number, const Node& node);
-  mqtt::QoS ReadMessage(FieldReader& in, bool is_item);
+  mqtt::QoS ReadMessage(FieldReader& in, Node& node, bool is_item);
   void TellTaken(Node& node);
 
   // Groups as "share/filter".
@@ -209,11 +219,17 @@ class Neighbours final : private wire::Taker {
   void ReadEnd(Whose whose, Node& node);
   // Everything that is published here goes to a section while its filters are not known.
   void SetCatchAll(std::uint32_t section);
+  // The open record has a message that is to be confirmed.
+  static void TrackMessage(Node& node, const session::Ticket& ticket,
+                           net::ConnectionHandle publisher, mqtt::QoS qos);
+  // Reaches 0 when the connection's held messages are confirmed.
+  [[nodiscard]] static Left AwaitHeldMessages(Node& node, net::ConnectionHandle connection);
   // That a message without a ticket is under way.
   static void Remember(Node& node, net::ConnectionHandle connection);
   // The confirmation of what `node` was sent comes at once, even if it is all of QoS 0.
   static void AskWhetherThere(Node& node);
   void Confirm(Node& node);
+  void Complete(const Unconfirmed& message) const;
   [[nodiscard]] bool Arrived(const Barrier& barrier) const;
 
   const Environment environment_;

@@ -155,7 +155,7 @@ void WriteGroups(FieldWriter& out, std::span<const std::string_view> groups) {
   for (const std::string_view group : groups) out.PutText(group);
 }
 
-void ReadPublish(FieldReader& in, Office& office, Form form) {
+void ReadPublish(FieldReader& in, Office& office, BodyReceiver* bodies, Form form) {
   const RequestNumber number = ReadNumber(in, form);
   const session::Ticket ticket = ReadTicket(in);
   in.Demand(form == Form::kPlain || ticket.number != 0);
@@ -169,33 +169,33 @@ void ReadPublish(FieldReader& in, Office& office, Form form) {
   std::vector<std::string_view> had;
   if ((flags & kThirdFlag) != 0) had = ReadGroups(in);
   mqtt::MessageView message;
-  Read(in, message);
+  const SharedBytes payload = DecodeMessage(in, bodies, message);
   if (!in.ok()) return;
   office.PublishUnmatched(
-      message, SharedPayloadOf(message), origin,
+      message, payload, origin,
       Unmatched{groups, (flags & kFirstFlag) != 0, had, (flags & kSecondFlag) == 0}, ticket,
       number);
 }
 
-void ReadReceiveQos2(FieldReader& in, Office& office) {
+void ReadReceiveQos2(FieldReader& in, Office& office, BodyReceiver* bodies) {
   const session::Ticket ticket = ReadTicket(in);
   const session::Origin origin{ticket.connection, in.Get<std::uint32_t>()};
   const auto packet_id = in.Get<std::uint16_t>();
   in.Demand(packet_id != 0);
   mqtt::MessageView message;
-  Read(in, message);
+  const SharedBytes payload = DecodeMessage(in, bodies, message);
   if (in.ok()) {
-    office.ReceiveQos2(origin, packet_id, message, SharedPayloadOf(message), ticket);
+    office.ReceiveQos2(origin, packet_id, message, payload, ticket);
   }
 }
 
-void ReadRetain(FieldReader& in, Office& office, Form form) {
+void ReadRetain(FieldReader& in, Office& office, BodyReceiver* bodies, Form form) {
   const RequestNumber number = ReadNumber(in, form);
   const session::Ticket ticket = ReadTicket(in);
   in.Demand(form == Form::kPlain || ticket.number != 0);
   mqtt::MessageView message;
-  Read(in, message);
-  if (in.ok()) office.Retain(message, SharedPayloadOf(message), ticket, number);
+  const SharedBytes payload = DecodeMessage(in, bodies, message);
+  if (in.ok()) office.Retain(message, payload, ticket, number);
 }
 
 void ReadScan(FieldReader& in, Office& office) {
@@ -227,8 +227,10 @@ void ReadResume(FieldReader& in, Office& office) {
   if (in.ok()) office.Resume(request);
 }
 
-void ReadOne(FieldReader& in, Office& office) {
-  switch (static_cast<RequestKind>(in.Get<std::uint8_t>())) {
+void ReadOne(FieldReader& in, Office& office, BodyReceiver* bodies) {
+  const auto kind = in.Get<std::uint8_t>();
+  if (bodies != nullptr && bodies->ReadOperation(kind, in)) return;
+  switch (static_cast<RequestKind>(kind)) {
     case RequestKind::kClaim:
       return ReadClaim(in, office);
     case RequestKind::kEnd:
@@ -238,13 +240,13 @@ void ReadOne(FieldReader& in, Office& office) {
     case RequestKind::kUnsubscribe:
       return ReadUnsubscribe(in, office);
     case RequestKind::kPublish:
-      return ReadPublish(in, office, Form::kPlain);
+      return ReadPublish(in, office, bodies, Form::kPlain);
     case RequestKind::kNumberedPublish:
-      return ReadPublish(in, office, Form::kNumbered);
+      return ReadPublish(in, office, bodies, Form::kNumbered);
     case RequestKind::kStorePublish:
-      return ReadPublish(in, office, Form::kOfStore);
+      return ReadPublish(in, office, bodies, Form::kOfStore);
     case RequestKind::kReceiveQos2:
-      return ReadReceiveQos2(in, office);
+      return ReadReceiveQos2(in, office, bodies);
     case RequestKind::kReleaseQos2: {
       const net::ConnectionHandle connection = ReadConnection(in);
       const auto packet_id = in.Get<std::uint16_t>();
@@ -264,11 +266,11 @@ void ReadOne(FieldReader& in, Office& office) {
       return;
     }
     case RequestKind::kRetain:
-      return ReadRetain(in, office, Form::kPlain);
+      return ReadRetain(in, office, bodies, Form::kPlain);
     case RequestKind::kNumberedRetain:
-      return ReadRetain(in, office, Form::kNumbered);
+      return ReadRetain(in, office, bodies, Form::kNumbered);
     case RequestKind::kStoreRetain:
-      return ReadRetain(in, office, Form::kOfStore);
+      return ReadRetain(in, office, bodies, Form::kOfStore);
     case RequestKind::kScan:
       return ReadScan(in, office);
     case RequestKind::kResume:
@@ -339,7 +341,8 @@ void RequestWriter::Publish(routing::Destination, const mqtt::MessageView&, cons
   TERN_CHECK(false, "another node matches a message itself");
 }
 
-void RequestWriter::PublishUnmatched(const mqtt::MessageView& message, const SharedBytes&,
+void RequestWriter::PublishUnmatched(const mqtt::MessageView& message,
+                                     const SharedBytes& shared_payload,
                                      const session::Origin& origin, const Unmatched& unmatched,
                                      session::Ticket ticket, RequestNumber number) {
   constexpr RequestKind kKinds[] = {RequestKind::kPublish, RequestKind::kNumberedPublish,
@@ -357,17 +360,17 @@ void RequestWriter::PublishUnmatched(const mqtt::MessageView& message, const Sha
   out_.Put(Flags(unmatched.every_group, !unmatched.plain, !unmatched.had.empty()));
   WriteGroups(out_, unmatched.groups);
   if (!unmatched.had.empty()) WriteGroups(out_, unmatched.had);
-  Write(out_, message);
+  out_.PutMessage(message, shared_payload);
 }
 
 void RequestWriter::ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
-                                const mqtt::MessageView& message, const SharedBytes&,
+                                const mqtt::MessageView& message, const SharedBytes& shared_payload,
                                 session::Ticket ticket) {
   Begin(out_, RequestKind::kReceiveQos2);
   WriteTicket(out_, {origin.connection, ticket.number});
   out_.Put(origin.client_hash);
   out_.Put(packet_id);
-  Write(out_, message);
+  out_.PutMessage(message, shared_payload);
 }
 
 void RequestWriter::ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) {
@@ -393,7 +396,7 @@ void RequestWriter::SetRetained(const mqtt::MessageView& message, const SharedBy
   Retain(message, shared_payload, ticket, {});
 }
 
-void RequestWriter::Retain(const mqtt::MessageView& message, const SharedBytes&,
+void RequestWriter::Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                            session::Ticket ticket, RequestNumber number) {
   constexpr RequestKind kKinds[] = {RequestKind::kRetain, RequestKind::kNumberedRetain,
                                     RequestKind::kStoreRetain};
@@ -401,7 +404,7 @@ void RequestWriter::Retain(const mqtt::MessageView& message, const SharedBytes&,
   Begin(out_, kKinds[static_cast<std::size_t>(form)]);
   WriteNumber(out_, form, number);
   WriteTicket(out_, ticket);
-  Write(out_, message);
+  out_.PutMessage(message, shared_payload);
 }
 
 void RequestWriter::ScanRetained(net::ConnectionHandle connection, std::uint32_t scan,
@@ -434,10 +437,20 @@ void RequestWriter::Resumed(NodeNumber node) {
   out_.Put(node.raw());
 }
 
-bool ReadRequests(std::span<const std::uint8_t> bytes, Office& office) {
+bool ReadRequests(std::span<const std::uint8_t> bytes, Office& office, BodyReceiver* bodies) {
   FieldReader in(bytes);
-  while (in.ok() && in.left() > 0) ReadOne(in, office);
+  while (in.ok() && in.left() > 0) ReadOne(in, office, bodies);
   return in.Complete();
+}
+
+void RenumberRequest(std::span<std::uint8_t> request, RequestNumber number) {
+  const auto kind = static_cast<RequestKind>(request.front());
+  const bool has_source = kind == RequestKind::kStorePublish || kind == RequestKind::kStoreRetain;
+  TERN_CHECK(
+      has_source || kind == RequestKind::kNumberedPublish || kind == RequestKind::kNumberedRetain,
+      "the request has a number");
+  std::uint8_t* const at = request.data() + 1 + (has_source ? sizeof(std::uint64_t) : 0);
+  PutLittle(PutLittle(at, number.number), number.oldest);
 }
 
 }  // namespace tern::replica

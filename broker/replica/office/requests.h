@@ -11,18 +11,16 @@
 #include <vector>
 
 #include "broker/replica/leader/office.h"
-#include "storage/base/fields.h"
+#include "broker/replica/office/operation_writer.h"
 
 namespace tern::replica {
 
 // Writes each call behind the others. No state but the bytes.
 class RequestWriter final : public Office {
  public:
-  [[nodiscard]] std::vector<std::uint8_t> Take() {
-    std::vector<std::uint8_t> bytes = out_.Take();
-    out_.Clear();
-    return bytes;
-  }
+  [[nodiscard]] std::vector<std::uint8_t> Take() { return out_.Take(); }
+  [[nodiscard]] Operation TakeOperation() { return out_.TakeOperation(); }
+  void DetachAbove(std::size_t bytes) { out_.DetachAbove(bytes); }
 
   void Claim(session::ClaimRequest request) override;
   void End(const session::EndRequest& request) override;
@@ -53,10 +51,14 @@ class RequestWriter final : public Office {
               session::Ticket ticket, RequestNumber number) override;
 
  private:
-  FieldWriter out_;
+  OperationWriter out_;
 };
 
 // Carries out the requests in order. False: the bytes are no such row; what stood before is done.
-[[nodiscard]] bool ReadRequests(std::span<const std::uint8_t> bytes, Office& office);
+[[nodiscard]] bool ReadRequests(std::span<const std::uint8_t> bytes, Office& office,
+                                BodyReceiver* bodies = nullptr);
+
+// Replaces the number in one encoded publish or retain request that has a number.
+void RenumberRequest(std::span<std::uint8_t> request, RequestNumber number);
 
 }  // namespace tern::replica

@@ -55,12 +55,16 @@ class Section::Answers final : public session::StoreEvents {
          [&](session::StoreEvents& events) { events.OnUnsubscribed(connection, codes); });
   }
   void OnPublished(session::Ticket ticket, bool matched) override {
-    Tell(ticket.connection,
-         [&](session::StoreEvents& events) { events.OnPublished(ticket, matched); });
+    Tell(
+        ticket.connection,
+        [&](session::StoreEvents& events) { events.OnPublished(ticket, matched); },
+        /*ordered=*/false);
   }
   void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override {
-    Tell(ticket.connection,
-         [&](session::StoreEvents& events) { events.OnRetainedSet(ticket, reason); });
+    Tell(
+        ticket.connection,
+        [&](session::StoreEvents& events) { events.OnRetainedSet(ticket, reason); },
+        /*ordered=*/false);
   }
   void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                       mqtt::Reason reason) override {
@@ -71,7 +75,7 @@ class Section::Answers final : public session::StoreEvents {
   void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override {
     const auto node = section_.nodes_.find(NodeOf(connection));
     if (delivery.sequence == 0 && node != section_.nodes_.end() && node->second.events != nullptr &&
-        node->second.events->backlog() > kBacklogMax) {
+        node->second.events->GetBacklog(delivery.message->shared_payload()) > kBacklogMax) {
       return section_.environment_.counters.Drop(session::DropReason::kHandoffFull);
     }
     Tell(connection,
@@ -90,7 +94,7 @@ class Section::Answers final : public session::StoreEvents {
 
  private:
   template <typename Call>
-  void Tell(net::ConnectionHandle connection, const Call& call) {
+  void Tell(net::ConnectionHandle connection, const Call& call, bool ordered = true) {
     const NodeNumber number = NodeOf(connection);
     if (number == section_.environment_.self) {
       if (section_.there_ == nullptr) call(section_.proxy_);
@@ -99,56 +103,69 @@ class Section::Answers final : public session::StoreEvents {
     const auto node = section_.nodes_.find(number);
     // A node that is gone has no clients; one that speaks to another leader asks that one.
     if (node == section_.nodes_.end() || node->second.events == nullptr) return;
-    call(writer_);
-    const std::vector<std::uint8_t> bytes = writer_.Take();
-    node->second.events->Append(bytes);
-    node->second.events->Operation();
+    if (!ordered) return node->second.events->SendUnordered(call);
+    node->second.events->Send(connection, call);
   }
 
   Section& section_;
-  EventWriter writer_;
 };
 
 // To the store of this node. What is asked is done at one point of the turn: answers come at once,
 // and the proxy must not be in the middle of something.
 class Section::WayHere final : public StoreProxy::Way {
  public:
-  explicit WayHere(StoreLeader& store) : store_(store) {}
-  void Send(std::span<const std::uint8_t> requests) override { asked_.Append(requests); }
-  [[nodiscard]] std::size_t backlog() const override { return asked_.text().size(); }
+  WayHere(StoreLeader& store, BodyCounters& counters) : store_(store), bodies_(counters) {}
+  void Send(const Operation& request) override {
+    asked_.Append(request.bytes);
+    for (const SharedBytes& body : request.bodies) bodies_.Attach(body);
+  }
+  [[nodiscard]] std::size_t GetBacklog(const SharedBytes&) override { return asked_.text().size(); }
   void Run() {
     if (asked_.text().empty()) return;
     const std::vector<std::uint8_t> requests = asked_.Take();
     asked_.Clear();
-    const bool readable = ReadRequests(requests, store_);
+    const bool readable = ReadRequests(requests, store_, &bodies_);
     TERN_CHECK(readable, "what this node wrote it can read");
   }
   [[nodiscard]] bool busy() const { return !asked_.text().empty(); }
   // The store leads no more: the next one is asked all of it.
-  void Forget() { asked_.Clear(); }
+  void Forget() {
+    asked_.Clear();
+    bodies_.Clear();
+  }
 
  private:
   StoreLeader& store_;
   FieldWriter asked_;
+  BodyReceiver bodies_;
 };
 
 class Section::WayThere final : public StoreProxy::Way {
  public:
   WayThere(wire::StreamPort& port, const std::string& node, stream::StreamId requests,
-           const stream::Writer& writer, std::uint64_t term)
-      : node_(node), stream_(port, node, requests, writer, stream::Term(term)) {}
-  void Send(std::span<const std::uint8_t> requests) override {
-    stream_.Append(requests);
-    stream_.Operation();
+           const stream::Writer& writer, std::uint64_t term, BodyEnvironment& bodies)
+      : node_(node),
+        stream_(port, node, requests, writer, stream::Term(term)),
+        sender_(stream_, bodies.WithoutCache(), bodies.counters) {}
+  // The proxy has sent its large bodies ahead, unless it repeats the request for a new leader.
+  void Send(const Operation& request) override {
+    if (!sender_.MustHold(kAllRequests, request)) return sender_.Write(request);
+    sender_.Send(kAllRequests, request);
   }
-  [[nodiscard]] std::size_t backlog() const override { return stream_.backlog(); }
-  void Flush(std::uint64_t now_ms) { stream_.Flush(now_ms); }
+  [[nodiscard]] std::size_t GetBacklog(const SharedBytes& payload) override {
+    return sender_.GetBacklog(payload);
+  }
+  [[nodiscard]] BodySender* body_sender() override { return &sender_; }
+  void Flush(std::uint64_t now_ms) { sender_.Flush(now_ms); }
   [[nodiscard]] bool broken() const { return stream_.broken(); }
   [[nodiscard]] const std::string& node() const { return node_; }
 
  private:
+  static constexpr BodySender::Key kAllRequests = UINT64_MAX;
+
   const std::string node_;
   wire::OutStream stream_;
+  BodySender sender_;
 };
 
 Section::Section(const Environment& environment)
@@ -156,7 +173,8 @@ Section::Section(const Environment& environment)
       requests_(kRequests + 2 * environment.number),
       events_(kEvents + 2 * environment.number),
       proxy_(environment.self, environment.clients, environment.counters, environment.slice_items),
-      answers_(std::make_unique<Answers>(*this)) {}
+      answers_(std::make_unique<Answers>(*this)),
+      event_bodies_(environment.bodies.counters) {}
 
 Section::~Section() = default;
 
@@ -167,12 +185,13 @@ session::StoreEvents& Section::answers() {
 void Section::Attach(StoreLeader& store, Neighbours& neighbours) {
   store_ = &store;
   neighbours_ = &neighbours;
-  here_ = std::make_unique<WayHere>(store);
+  here_ = std::make_unique<WayHere>(store, environment_.bodies.counters);
 }
 
 // ---- Turns ------------------------------------------------------------------------------------
 
 void Section::Run() {
+  if (environment_.bodies.enabled) proxy_.DetachAbove(environment_.bodies.limits.chunk_bytes);
   ServeWhenStoresAreKnown();
   here_->Run();
   if (!store_->leads()) return;
@@ -195,10 +214,22 @@ bool Section::busy() const {
 }
 
 void Section::Take(const std::string& name, const stream::Record& record) {
-  const bool readable = record.stream == requests_ ? ReadRequests(record.bytes.bytes(), *store_)
-                                                   : ReadEvents(record.bytes.bytes(), proxy_);
+  const bool readable = ReadRecord(name, record);
   if (!readable) log::Error("cannot decode a session store message from a peer", {{"node", name}});
   environment_.port.Applied(name, record.stream, record.number);
+}
+
+bool Section::ReadRecord(const std::string& name, const stream::Record& record) {
+  if (record.stream == events_) {
+    event_bodies_.BeginRecord(record.number.raw());
+    return ReadEvents(record.bytes.bytes(), proxy_, &event_bodies_);
+  }
+  BodyReceiver* bodies = nullptr;
+  for (const auto& [number, node] : nodes_) {
+    if (node.name == name) bodies = node.request_bodies.get();
+  }
+  if (bodies != nullptr) bodies->BeginRecord(record.number.raw());
+  return ReadRequests(record.bytes.bytes(), *store_, bodies);
 }
 
 // ---- Offices ----------------------------------------------------------------------------------
@@ -207,6 +238,7 @@ void Section::Leave() {
   proxy_.SetWay(nullptr);
   if (there_ != nullptr) environment_.port.Resign(there_->node(), events_);
   there_.reset();
+  event_bodies_.Clear();
 }
 
 std::string Section::leader() const {
@@ -230,7 +262,8 @@ void Section::Approach(const std::string& name) {
   proxy_.SetWay(nullptr);
   there_.reset();
   there_ = std::make_unique<WayThere>(environment_.port, node, requests_,
-                                      stream::Writer{incarnation_, ++last_epoch_}, term_);
+                                      stream::Writer{incarnation_, ++last_epoch_}, term_,
+                                      environment_.bodies);
   proxy_.SetWay(there_.get());
 }
 
@@ -268,6 +301,7 @@ void Section::Resign() {
   for (auto& [number, node] : nodes_) {
     if (node.events != nullptr) environment_.port.Resign(node.name, requests_);
     node.events.reset();
+    node.request_bodies.reset();
   }
 }
 
@@ -278,8 +312,10 @@ void Section::Serve(NodeNumber number, Node& node) {
   environment_.port.Listen(node.name, requests_,
                            stream::Receiver(requests_, term, {}, stream::Receiver::Memory::kEvery),
                            *this);
-  node.events = std::make_unique<wire::OutStream>(
-      environment_.port, node.name, events_, stream::Writer{incarnation_, ++last_epoch_}, term);
+  node.events = std::make_unique<EventStream>(environment_.port, node.name, events_,
+                                              stream::Writer{incarnation_, ++last_epoch_}, term,
+                                              environment_.bodies);
+  node.request_bodies = std::make_unique<BodyReceiver>(environment_.bodies.counters);
 }
 
 // Whoever leads right after a start may not have been told them yet. Two sections whose members of

@@ -14,6 +14,8 @@
 #include <string>
 
 #include "broker/replica/leader/store_leader.h"
+#include "broker/replica/office/body_receiver.h"
+#include "broker/replica/office/event_stream.h"
 #include "broker/replica/office/neighbours.h"
 #include "broker/replica/office/store_proxy.h"
 #include "cluster/wire/out_stream.h"
@@ -30,6 +32,7 @@ class Section final : private wire::Taker {
     session::StoreEvents& clients;  // of this node
     session::Counters& counters;
     std::size_t slice_items;
+    BodyEnvironment& bodies;
   };
 
   explicit Section(const Environment& environment);
@@ -86,11 +89,13 @@ class Section final : private wire::Taker {
     std::string name;
     bool up = false;
     // While the section is led here:
-    std::unique_ptr<wire::OutStream> events;
+    std::unique_ptr<EventStream> events;
+    std::unique_ptr<BodyReceiver> request_bodies;
     bool resumed = false;
   };
 
   void Take(const std::string& name, const stream::Record& record) override;
+  [[nodiscard]] bool ReadRecord(const std::string& name, const stream::Record& record);
   // Begins a new row of requests with all that the leader has to know.
   void Approach(const std::string& name);
   // Leaves the office before.
@@ -107,6 +112,7 @@ class Section final : private wire::Taker {
   Neighbours* neighbours_ = nullptr;
   StoreProxy proxy_;
   std::unique_ptr<Answers> answers_;
+  BodyReceiver event_bodies_;
   std::map<NodeNumber, Node> nodes_;
   std::unique_ptr<WayHere> here_;
   std::unique_ptr<WayThere> there_;  // null: it is led here or nowhere

@@ -8,7 +8,11 @@ namespace tern::replica {
 // ---- Leaders ----------------------------------------------------------------------------------
 
 void StoreProxy::SetWay(Way* way) {
-  if (way_ != nullptr) GiveUpMessagesOfEnded();
+  if (Way* const old = std::exchange(way_, nullptr)) {
+    GiveUpMessagesOfEnded();
+    // The old leader has seen none of the staged requests. They join those that wait.
+    if (BodySender* const sender = old->body_sender()) sender->Close();
+  }
   way_ = way;
   ends_.Reset();
   if (way_ != nullptr) Resume();
@@ -35,12 +39,12 @@ void StoreProxy::Resume() {
     if (!connection.granted) continue;
     writer_.Resume({handle, connection.client_id, connection.durable, connection.window,
                     connection.sent_up_to, connection.unfinished});
-    Send();
+    Pass(writer_.TakeOperation(), false);
   }
   for (const auto& [order, kept] : waiting_) Pass(kept.request, kept.answer == Answer::kEnded);
   // Last: what a connection waits for tells, too, that it is there.
   writer_.Resumed(self_);
-  Send();
+  Pass(writer_.TakeOperation(), false);
 }
 
 void StoreProxy::Forget() {
@@ -62,16 +66,38 @@ net::ConnectionHandle StoreProxy::ConnectionOf(std::string_view client_id) const
   return found == connections_.end() ? net::ConnectionHandle() : found->first;
 }
 
-void StoreProxy::Send() {
-  Pass(writer_.Take(), false);
+BodySender* StoreProxy::FindStage(net::ConnectionHandle connection, const Operation& request) {
+  BodySender* const sender = way_ == nullptr ? nullptr : way_->body_sender();
+  const bool waits = sender != nullptr && sender->MustHold(BodySender::GetKey(connection), request);
+  return waits ? sender : nullptr;
 }
 
-void StoreProxy::Pass(std::span<const std::uint8_t> request, bool is_end) {
+void StoreProxy::Send(net::ConnectionHandle connection) {
+  Operation request = writer_.TakeOperation();
+  BodySender* const stage = FindStage(connection, request);
+  if (stage == nullptr) return Pass(request, false);
+  stage->Hold(BodySender::GetKey(connection), std::move(request),
+              [this](const Operation& released) { Pass(released, false); });
+}
+
+void StoreProxy::Pass(const Operation& request, bool is_end) {
   if (way_ != nullptr && ends_.Pass(request, is_end)) way_->Send(request);
 }
 
-void StoreProxy::SendOwed(net::ConnectionHandle connection, Answer answer, std::uint64_t number) {
-  std::vector<std::uint8_t> request = writer_.Take();
+void StoreProxy::SendOwed(net::ConnectionHandle connection, Answer answer, std::uint64_t number,
+                          bool numbered) {
+  Operation request = writer_.TakeOperation();
+  BodySender* const stage = FindStage(connection, request);
+  if (stage == nullptr) return KeepAndPass(std::move(request), connection, answer, number);
+  stage->Hold(BodySender::GetKey(connection), std::move(request),
+              [this, connection, answer, number, numbered](Operation released) {
+                if (numbered) RenumberRequest(released.bytes, NextNumber({connection, number}));
+                KeepAndPass(std::move(released), connection, answer, number);
+              });
+}
+
+void StoreProxy::KeepAndPass(Operation request, net::ConnectionHandle connection, Answer answer,
+                             std::uint64_t number) {
   // The same again (a PUBREL that is repeated) takes the place of the first.
   Answered(connection, answer, number);
   // The admin API asks without having claimed anything.
@@ -139,20 +165,23 @@ RequestNumber StoreProxy::NextNumber(const session::Ticket& ticket) const {
 
 void StoreProxy::PublishUnmatched(const mqtt::MessageView& message, const session::Origin& origin,
                                   const Unmatched& unmatched, session::Ticket ticket,
-                                  RequestNumber number) {
+                                  RequestNumber number, const SharedBytes& shared_payload) {
   const bool may_drop = ticket.number == 0 && message.qos == mqtt::QoS::k0;
-  if (may_drop && way_ != nullptr && ends_.bytes() + way_->backlog() > kBacklogMax) {
+  if (may_drop && way_ != nullptr &&
+      ends_.bytes() + way_->GetBacklog(shared_payload) > kBacklogMax) {
     return counters_.Drop(session::DropReason::kHandoffFull);
   }
+  const bool numbered = number.number == 0 && numbers_;
   if (number.number == 0) number = NextNumber(ticket);
-  writer_.PublishUnmatched(message, {}, origin, unmatched, ticket, number);
-  if (ticket.number == 0) return Send();
-  SendOwed(ticket.connection, Answer::kPublished, ticket.number);
+  writer_.PublishUnmatched(message, shared_payload, origin, unmatched, ticket, number);
+  if (ticket.number == 0) return Send(origin.connection);
+  SendOwed(ticket.connection, Answer::kPublished, ticket.number, numbered);
 }
 
 void StoreProxy::ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
-                             const mqtt::MessageView& message, session::Ticket ticket) {
-  writer_.ReceiveQos2(origin, packet_id, message, {}, ticket);
+                             const mqtt::MessageView& message, session::Ticket ticket,
+                             const SharedBytes& shared_payload) {
+  writer_.ReceiveQos2(origin, packet_id, message, shared_payload, ticket);
   SendOwed(ticket.connection, Answer::kPublished, ticket.number);
 }
 
@@ -167,7 +196,7 @@ void StoreProxy::Finished(net::ConnectionHandle connection, std::uint64_t sequen
   std::erase_if(from->unfinished,
                 [sequence](const auto& each) { return each.sequence == sequence; });
   writer_.Finished(connection, sequence);
-  Send();
+  Send(connection);
 }
 
 void StoreProxy::Received(net::ConnectionHandle connection, std::uint64_t sequence) {
@@ -175,14 +204,14 @@ void StoreProxy::Received(net::ConnectionHandle connection, std::uint64_t sequen
   if (from == nullptr) return;
   for (auto& each : from->unfinished) each.received |= each.sequence == sequence;
   writer_.Received(connection, sequence);
-  Send();
+  Send(connection);
 }
 
 void StoreProxy::SetRetained(const mqtt::MessageView& message, session::Ticket ticket,
-                             RequestNumber number) {
-  writer_.Retain(message, {}, ticket, number.number == 0 ? NextNumber(ticket) : number);
-  if (ticket.number == 0) return Send();
-  SendOwed(ticket.connection, Answer::kRetainedSet, ticket.number);
+                             RequestNumber number, const SharedBytes& shared_payload) {
+  writer_.Retain(message, shared_payload, ticket, number.number == 0 ? NextNumber(ticket) : number);
+  if (ticket.number == 0) return Send(ticket.connection);
+  SendOwed(ticket.connection, Answer::kRetainedSet, ticket.number, number.number == 0 && numbers_);
 }
 
 void StoreProxy::ScanRetained(net::ConnectionHandle connection, std::uint32_t scan,
@@ -211,7 +240,7 @@ void StoreProxy::OnTakenOver(net::ConnectionHandle connection) {
 }
 
 void StoreProxy::OnEnded(net::ConnectionHandle connection) {
-  ends_.Answered([this](std::span<const std::uint8_t> request) { way_->Send(request); });
+  ends_.Answered([this](const Operation& request) { way_->Send(request); });
   if (!Answered(connection, Answer::kEnded, 0)) return;
   // One that was forgotten, because the node was declared down, has nothing else.
   if (const auto ended = connections_.extract(connection)) {

@@ -8,6 +8,9 @@
 // leader dies (DESIGN, rules 6 and 9). What nobody is owed an answer for is lost with it: QoS 0,
 // and what a connection has left unacknowledged whose end that leader was told.
 //
+// A request with a large payload is staged, with all later ones of its connection, until the leader
+// has the body. Only then is it numbered and kept, because shards need the numbers in rising order.
+//
 // Bounded by the windows of the clients: a connection waits for as many answers as its limits let
 // it have; and QoS 0 by kBacklogMax. Home: the worker.
 #pragma once
@@ -23,6 +26,7 @@
 
 #include "broker/replica/leader/slice.h"
 #include "broker/replica/office/backlog.h"
+#include "broker/replica/office/body_sender.h"
 #include "broker/replica/office/end_window.h"
 #include "broker/replica/office/requests.h"
 #include "broker/session/counters.h"
@@ -37,10 +41,12 @@ class StoreProxy final : public session::StoreEvents {
   class Way {
    public:
     virtual ~Way() = default;
-    // Encoded requests, behind those before.
-    virtual void Send(std::span<const std::uint8_t> requests) = 0;
-    // Bytes of them that the leader has not taken yet.
-    [[nodiscard]] virtual std::size_t backlog() const = 0;
+    // Behind those before.
+    virtual void Send(const Operation& request) = 0;
+    // Bytes of them that the leader has not taken yet; see BodySender::GetBacklog().
+    [[nodiscard]] virtual std::size_t GetBacklog(const SharedBytes& payload) = 0;
+    // Null if bodies are passed by reference.
+    [[nodiscard]] virtual BodySender* body_sender() { return nullptr; }
   };
 
   // Half a slice of ends, as those of all nodes come together.
@@ -54,6 +60,8 @@ class StoreProxy final : public session::StoreEvents {
   void Number(bool numbers) { numbers_ = numbers; }
   // Whether every node supports presence. Until then it is removed from claims.
   void AllowPresence(bool allowed) { allows_presence_ = allowed; }
+  // Larger payloads travel as bodies.
+  void DetachAbove(std::size_t bytes) { writer_.DetachAbove(bytes); }
   // This node's life is over, or begins: nobody is connected, nothing is owed.
   void Forget();
 
@@ -64,18 +72,19 @@ class StoreProxy final : public session::StoreEvents {
                  std::vector<session::Subscription> subscriptions);
   void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters);
   void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
-                   const mqtt::MessageView& message, session::Ticket ticket);
+                   const mqtt::MessageView& message, session::Ticket ticket,
+                   const SharedBytes& shared_payload = {});
   void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id);
   void Finished(net::ConnectionHandle connection, std::uint64_t sequence);
   void Received(net::ConnectionHandle connection, std::uint64_t sequence);
   void SetRetained(const mqtt::MessageView& message, session::Ticket ticket,
-                   RequestNumber number = {});
+                   RequestNumber number = {}, const SharedBytes& shared_payload = {});
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
                     std::string_view cursor, std::uint32_t count);
   // As Office. `number`: an outbox's; others are numbered here.
   void PublishUnmatched(const mqtt::MessageView& message, const session::Origin& origin,
                         const Unmatched& unmatched, session::Ticket ticket,
-                        RequestNumber number = {});
+                        RequestNumber number = {}, const SharedBytes& shared_payload = {});
 
   // This connection, whose client is of another section, has published here; nobody may have been
   // promised an answer.
@@ -130,7 +139,7 @@ class StoreProxy final : public session::StoreEvents {
     std::uint64_t order;   // in waiting_
   };
   struct Waiting {
-    std::vector<std::uint8_t> request;
+    Operation request;
     Answer answer;
   };
   struct Connection {
@@ -147,10 +156,15 @@ class StoreProxy final : public session::StoreEvents {
 
   // Of the request that SendOwed() gets next.
   [[nodiscard]] RequestNumber NextNumber(const session::Ticket& ticket) const;
-  // Sends what the writer has; keeps it when an answer is owed.
-  void Send();
-  void SendOwed(net::ConnectionHandle connection, Answer answer, std::uint64_t number);
-  void Pass(std::span<const std::uint8_t> request, bool is_end);
+  // Sends what the writer has; keeps it when an answer is owed. `numbered`: by NextNumber().
+  void Send(net::ConnectionHandle connection);
+  void SendOwed(net::ConnectionHandle connection, Answer answer, std::uint64_t number,
+                bool numbered = false);
+  // The sender that the request has to wait in; null if it can go now.
+  [[nodiscard]] BodySender* FindStage(net::ConnectionHandle connection, const Operation& request);
+  void KeepAndPass(Operation request, net::ConnectionHandle connection, Answer answer,
+                   std::uint64_t number);
+  void Pass(const Operation& request, bool is_end);
   // Whether somebody waits for that answer.
   bool Answered(net::ConnectionHandle connection, Answer answer, std::uint64_t number);
   [[nodiscard]] Connection* Find(net::ConnectionHandle connection);

@@ -1,0 +1,55 @@
+// Reassembles the bodies of one stream and keeps each until the sender releases it, so the sender's
+// limits bound this side too. Every message that refers to a body shares its buffer.
+//
+// Home: the store thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <unordered_map>
+
+#include "broker/mqtt/protocol.h"
+#include "broker/replica/office/bodies.h"
+#include "storage/base/fields.h"
+
+namespace tern::replica {
+
+class BodyReceiver {
+ public:
+  explicit BodyReceiver(BodyCounters& counters, std::size_t body_bytes_max = mqtt::kMaxPacketSize)
+      : counters_(counters), body_bytes_max_(body_bytes_max) {}
+  ~BodyReceiver() { Clear(); }
+  BodyReceiver(const BodyReceiver&) = delete;
+  BodyReceiver& operator=(const BodyReceiver&) = delete;
+
+  // Call before each record. Record 1 comes from a new sender, which knows none of the bodies.
+  void BeginRecord(std::uint64_t number);
+  // Reads the operation that begins with `kind`, and fails `in` if it is invalid. Returns false,
+  // having read nothing, if `kind` is no BodyKind.
+  [[nodiscard]] bool ReadOperation(std::uint8_t kind, FieldReader& in);
+
+  // Queues a body for the next message that has none of its own.
+  void Attach(SharedBytes body) { attached_.push_back(std::move(body)); }
+  // Empty if nothing is attached.
+  [[nodiscard]] SharedBytes TakeAttached();
+
+  void Clear();
+
+ private:
+  struct Body {
+    SharedBytes buffer;
+    std::uint8_t* data = nullptr;  // of `buffer`, which is not shared until it is complete
+    std::size_t received = 0;
+  };
+
+  void ReadBegin(std::uint64_t id, FieldReader& in);
+  static void ReadChunk(Body& body, FieldReader& in);
+
+  BodyCounters& counters_;
+  const std::size_t body_bytes_max_;
+  std::unordered_map<std::uint64_t, Body> bodies_;
+  std::deque<SharedBytes> attached_;
+};
+
+}  // namespace tern::replica
