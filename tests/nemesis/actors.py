@@ -14,6 +14,14 @@ from support.broker_process import SLOWNESS
 
 SIZES = (16, 40, 40, 200, 200, 1000, 5000)
 TOPICS = 3
+LARGE_SHARE = 0.02
+
+
+def draw_size(client):
+    largest = client.world.large_bytes
+    if largest and client.random.random() < LARGE_SHARE:
+        return client.random.randint(largest // 20, largest)
+    return client.random.choice(SIZES)
 
 
 class Publisher(Client):
@@ -37,7 +45,7 @@ class Publisher(Client):
             while self._credit >= 1 and len(self.flow) < self.window and self.link.unsent() < 1 << 18:
                 self._credit -= 1
                 self.publish(self.random.choice(self.topics), self.random.choice(self.qos),
-                             self.random.choice(SIZES))
+                             draw_size(self))
             if self.breaks_s and self.random.random() < step / self.breaks_s:
                 self.drop()
 
@@ -204,7 +212,7 @@ class RetainedWriter(Client):
             topic, empty = self.random.choice(self.topics), self.random.random() < 0.25
             shared = self.world.retained.setdefault(topic, {"set": False, "deletes": 0})
             shared["deletes"] += empty
-            self.publish(topic, self.random.choice((1, 2)), self.random.choice(SIZES), retain=True, empty=empty)
+            self.publish(topic, self.random.choice((1, 2)), draw_size(self), retain=True, empty=empty)
 
     def on_finished(self, out, reason):
         if reason < 0x80:  # a delete that was refused may still come
@@ -365,6 +373,12 @@ class Contender(Subscriber):
             message = self._late(self._said)
             self.world.tell("send", self.name, link.number, message)
             link.send(publish_packet(message.topic, encode(message, 20), 1, 60000 + self._said, self.version))
+
+
+def make_fan_out(world, count):
+    """Durable subscribers of one topic that come and go."""
+    return [Subscriber(world, f"s-fan-{number}", [("n/p-eph/0", 1)], durable=True, stays_s=2, away_s=3)
+            for number in range(count)]
 
 
 def cast(world, load=1.0):

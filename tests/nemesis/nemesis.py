@@ -18,6 +18,8 @@ cannot grow for a while; `lost`, a node comes back with an empty disk; `join`, o
 or with the one that it has left with; `leave`, a node is told to go for good; `clock`, the time of day of one jumps by
 up to 400 days (libjumping_clock.so, which lies beside the other library); `everything`, all of these.
 
+--large BYTES makes one message in 50 large, up to that size, and --fan-out N adds N durable subscribers of one topic.
+
 --hook sends every message and will through an intercepting gRPC hook, whose service is killed and paused as well.
 
 --seconds ends the killing earlier or, with --kills 0, is the length of an undisturbed run. --acts N does that
@@ -43,7 +45,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from world import Stuck, World  # noqa: E402  (makes the test support importable)
 import account  # noqa: E402
-from actors import cast  # noqa: E402
+from actors import cast, make_fan_out  # noqa: E402
 from checker import check  # noqa: E402
 from cluster import Cluster, Front  # noqa: E402
 import faults  # noqa: E402
@@ -124,6 +126,7 @@ class Run:
     def __init__(self, options):
         self.options = options
         self.world = World(options.seed, options.rest)
+        self.world.large_bytes = options.large
         self.cluster = None
         settings, program = {**SETTINGS, **dict(options.set)}, os.environ.get("TERNMQ")
         self.hook = HookFaults(self.world) if options.hook else None
@@ -181,7 +184,8 @@ class Run:
         """Its violations."""
         world = self.world
         world.actors = [*cast(world, self.options.load), FireAndLeave(world, "f-eph", durable=False),
-                        FireAndLeave(world, "f-dur", durable=True), OftenRefused(world, "p-refused", 20)]
+                        FireAndLeave(world, "f-dur", durable=True), OftenRefused(world, "p-refused", 20),
+                        *make_fan_out(world, self.options.fan_out)]
         self._kill()
         self._drain()
         self.figures.add(world.history)
@@ -322,6 +326,8 @@ def arguments():
     parser.add_argument("--haproxy", action="store_true", help="all clients of the cluster go through HAProxy")
     parser.add_argument("--hook", action="store_true", help="intercept the load with a service that is killed and paused too")
     parser.add_argument("--load", type=float, default=1.0, help="factor for what is published: 1 is 500 messages a second")
+    parser.add_argument("--large", type=int, default=0, metavar="BYTES", help="size of the largest of some large messages")
+    parser.add_argument("--fan-out", type=int, default=0, metavar="N", help="further durable subscribers of one topic")
     parser.add_argument("--rest", type=float, default=0.0, metavar="SECONDS",
                         help="clients act in bursts so far apart, which leaves the machine room for other work")
     options = parser.parse_args()

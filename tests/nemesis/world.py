@@ -41,6 +41,7 @@ class World:
         self.connections = 0
         self.at_port = {}  # a client's port -> number of the last connection from there
         self.retained = {}  # topic -> what readers may wait for, see RetainedWriter
+        self.large_bytes = 0  # largest payload, if there are to be large ones
         self.draining = False
         self.counts = {}  # kind of event -> how many
         self._began = time.monotonic()

@@ -10,6 +10,7 @@
 //   divides the store, instead of what the seed says; --moving has nodes join and leave, and
 //   parts of the store move between them; --brief makes runs of few, long steps; --bridge adds
 //   a bridge to such runs, and --presence the events of all clients
+//   --chunked: brief runs with chunked bodies and a wide fan-out
 //
 // Exit codes: 0 all promises held (or all faults caught), 1 not so, 2 usage.
 #include <algorithm>
@@ -96,6 +97,8 @@ int Main(int argc, char** argv) {
       draw = &Plan::DrawMoving;
     } else if (word == "--brief") {
       draw = &Plan::DrawBrief;
+    } else if (word == "--chunked") {
+      draw = &Plan::DrawChunked;
     } else if (word == "--bridge") {
       draw = &Plan::DrawBridged;
     } else if (word == "--presence") {

@@ -143,6 +143,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
       std::move(cluster), membership, boot,
       Lacks(Fault::kClockReadBefore) ? &ClockOfTurn : &FreshClock);
   replica::ClusterEnvironment environment = cluster_->environment();
+  environment.body_limits = options_.body_limits;
   if (Lacks(Fault::kClientsKept)) environment.on_end = [] {};
   environment.on_duty = [this, on_duty = environment.on_duty](directory::Node::Duty duty) {
     if (!gone_) on_duty(duty);

@@ -25,6 +25,7 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.reactors = plan.reactors;
   options.each.queue_memory = plan.queue_memory;
   options.each.slice_items = plan.slice_items;
+  options.each.body_limits = plan.body_limits;
   options.each.checkpoint_ms = plan.checkpoint_ms;
   options.each.disk_turns = plan.disk_turns;
   options.each.fault = plan.fault;
@@ -37,6 +38,7 @@ class World final : public Nodes {
       : Nodes(OptionsOf(plan), chance.Fork(), trace), plan_(plan), chance_(chance.Fork()) {
     Rng cast = chance_.Fork();
     clients_ = MakeCast(*this, cast, plan.cast, plan.pace);
+    AddFanOut(*this, cast, plan.fan_out, plan.pace, clients_);
     next_trouble_ = chance_.Below(plan.calm_max);
     if (plan.later != 0) next_change_ = chance_.Below(kChangeMax);
     if (plan.bridge) bridge_traffic_.emplace(*this, bridge().remote, chance_.Fork(), clients_);
@@ -200,6 +202,19 @@ Plan Plan::DrawBrief(std::uint64_t seed) {
   plan.checkpoint_ms /= 2;
   plan.pace.leave *= 3;
   plan.pace.back *= 3;
+  return plan;
+}
+
+Plan Plan::DrawChunked(std::uint64_t seed) {
+  Rng rng(seed ^ 0x6368756e6b73ULL);
+  Plan plan = DrawBrief(seed);
+  // Payloads have 7 to 15 bytes, depending on the publisher's name and the message's number.
+  plan.body_limits.chunk_bytes = rng.Between(4, 11);
+  plan.body_limits.window_bytes = rng.Between(8, 200);
+  plan.body_limits.cache_bytes = rng.Between(0, 400);
+  plan.body_limits.cache_ms = rng.Between(50, 3000);
+  plan.fan_out = static_cast<int>(rng.Between(0, 12));
+  plan.step_max /= 2;  // A large message takes several round trips.
   return plan;
 }
 

@@ -12,6 +12,7 @@
 #include "broker/config/bridge_settings.h"
 #include "broker/config/hook_settings.h"
 #include "broker/replica/leader/slice.h"
+#include "broker/replica/office/bodies.h"
 #include "tests/sim/cluster/fault.h"
 #include "tests/sim/mqtt/cast.h"
 #include "tests/sim/mqtt/judge.h"
@@ -48,6 +49,8 @@ struct Plan {
   std::uint16_t sections = 1;
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
+  replica::BodyLimits body_limits;
+  int fan_out = 0;  // further durable subscribers
   std::uint64_t checkpoint_ms = 10'000;
   mqtt::Pace pace;
   std::optional<config::BridgeVersion> bridge;
@@ -61,6 +64,8 @@ struct Plan {
   // Either of them in a twentieth of the steps, for searches: all is slow, so that leases and
   // elections take few steps, and trouble comes thick.
   static Plan DrawBrief(std::uint64_t seed);
+  // A brief run with a wide fan-out, in which chunks are so small that most messages are large.
+  static Plan DrawChunked(std::uint64_t seed);
   // A brief run, twice as long, with a bridge to a remote broker that has faults of its own.
   static Plan DrawBridged(std::uint64_t seed);
   // A brief run in which every client has presence.

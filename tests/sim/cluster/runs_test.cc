@@ -22,6 +22,7 @@ void RunSeeds(std::uint64_t first, std::uint64_t count, Plan (*draw)(std::uint64
                                   << ": " << verdicts.front().text << "\nsee it with: cluster_sim "
                                   << (draw == &Plan::DrawMoving ? "--moving " : "")
                                   << (draw == &Plan::DrawBrief ? "--brief " : "")
+                                  << (draw == &Plan::DrawChunked ? "--chunked " : "")
                                   << (draw == &Plan::DrawBridged ? "--bridge " : "")
                                   << (draw == &Plan::DrawWithPresence ? "--presence " : "")
                                   << "--trace --log --seed " << seed;
@@ -47,6 +48,11 @@ TEST(ClusterSimulation, NodesJoinAndLeaveAndAllPromisesAreKept) {
 TEST(ClusterSimulation, BriefRunsKeepAllPromises) {
   log::SetLevel(log::Level::kError);
   RunSeeds(1, kSanitized ? 3 : 20, &Plan::DrawBrief);
+}
+
+TEST(ClusterSimulation, RunsWithChunkedBodiesKeepAllPromises) {
+  log::SetLevel(log::Level::kError);
+  RunSeeds(1, kSanitized ? 2 : 8, &Plan::DrawChunked);
 }
 
 TEST(ClusterSimulation, RunsWithABridgeKeepAllPromises) {

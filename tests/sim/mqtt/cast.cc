@@ -397,4 +397,14 @@ std::vector<std::unique_ptr<Client>> MakeCast(Stage& stage, Rng& rng, std::uint3
   return cast;
 }
 
+void AddFanOut(Stage& stage, Rng& rng, int count, const Pace& pace,
+               std::vector<std::unique_ptr<Client>>& cast) {
+  for (int number = 0; number < count; ++number) {
+    const auto habit = static_cast<Subscriber::Habit>(number % 3);
+    cast.push_back(std::make_unique<Subscriber>(stage, rng.Fork(),
+                                                "s-fan-" + std::to_string(number), true, habit,
+                                                pace, std::map<std::string, int>{{"n/+/0", 1}}));
+  }
+}
+
 }  // namespace tern::sim::mqtt

@@ -33,4 +33,8 @@ inline constexpr int kFirstImpatientKind = 10;
 }
 [[nodiscard]] std::string_view CastKindName(int kind);
 
+// Adds durable subscribers of the same topics, which stay, come and go, or return at the end.
+void AddFanOut(Stage& stage, Rng& rng, int count, const Pace& pace,
+               std::vector<std::unique_ptr<Client>>& cast);
+
 }  // namespace tern::sim::mqtt
