@@ -354,7 +354,7 @@ class Contender(Subscriber):
     def on_old_packet(self, link, got):
         super().on_old_packet(link, got)
         if got.kind == PUBACK:
-            self.world.tell("acked", self.name, link.number, self._late(got.packet_id - 60000), by="PUBACK", reason=0)
+            self.world.tell("acked", self.name, link.number, self._late(got.packet_id - 60000), by="PUBACK", reason=got.reason)
 
     def on_gone(self, link):
         super().on_gone(link)

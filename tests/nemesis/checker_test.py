@@ -3,11 +3,15 @@
 import os
 import sys
 import unittest
+from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
+from world import World  # noqa: E402  (makes the test support importable)
+from actors import Contender  # noqa: E402
 from checker import check, check_account  # noqa: E402
 from history import Event, Message, matches  # noqa: E402
+from raw_client import CONNACK, PUBACK, PUBLISH, Packet  # noqa: E402
 
 
 class Story:
@@ -377,6 +381,44 @@ class Owners(unittest.TestCase):
         self.story.publishes(self.old, message(1, publisher="x", topic="m"))
         self.story.gone("x", self.old)
         self.assertEqual(self.found(), ["double owner"])
+
+
+class LatePublishes(unittest.TestCase):
+    """A Contender publishes on its older connection, and the subscriber gets nothing."""
+
+    def find_violations(self, taken_over, reason):
+        story, world = Story(), World(seed=1)
+        self.addCleanup(world.selector.close)
+        story.subscribes("s", story.opens("s"), "x/#")
+        old, new = (mock.Mock(number=number, closed=False, unsent=lambda: 0) for number in (2, 3))
+        world.tell, world.open = story.tell, mock.Mock(side_effect=(old, new, None))
+        contender = Contender(world, "c", [], durable=False)
+        connack = Packet(CONNACK, 0, bytes(3), 5)
+        contender.act(0)
+        contender.on_packet(old, connack)
+        contender.act(0)
+        if taken_over:
+            contender.on_packet(new, connack)
+        else:
+            contender.on_gone(new)
+        contender.act(0)
+        publish = Packet(PUBLISH, 2, old.send.call_args.args[0][2:], 5)
+        contender.on_packet(old, Packet(PUBACK, 0, publish.packet_id.to_bytes(2, "big") + bytes([reason]), 5))
+        contender.on_gone(old)
+        story.drained()
+        return [violation.kind for violation in check(story.history)]
+
+    def test_refused_after_a_failed_takeover_is_not_lost(self):
+        for reason in (0x80, 0x97):
+            self.assertEqual(self.find_violations(taken_over=False, reason=reason), [])
+
+    def test_accepted_after_a_failed_takeover_is_lost(self):
+        for reason in (0, 0x10):
+            self.assertEqual(self.find_violations(taken_over=False, reason=reason), ["lost"])
+
+    def test_any_answer_after_a_takeover_shows_two_owners(self):
+        for reason in (0, 0x80):
+            self.assertIn("double owner", self.find_violations(taken_over=True, reason=reason))
 
 
 class Wills(unittest.TestCase):
