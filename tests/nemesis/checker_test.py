@@ -10,6 +10,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from world import World  # noqa: E402  (makes the test support importable)
 from actors import Contender  # noqa: E402
 from checker import check, check_account  # noqa: E402
+from figures import Figures  # noqa: E402
 from history import Event, Message, matches  # noqa: E402
 from raw_client import CONNACK, PUBACK, PUBLISH, Packet  # noqa: E402
 
@@ -617,6 +618,18 @@ class Faults(unittest.TestCase):
         story = Story()
         story.tell("fault", "p", 1, text="PUBACK for a packet identifier that is not in use")
         self.assertEqual([one.kind for one in check(story.history)], ["protocol"])
+
+
+class FailoverFigures(unittest.TestCase):
+    def test_a_refusal_does_not_end_the_outage(self):
+        story, figures = Story(), Figures()
+        conn = story.opens("p", node="node-1")
+        story.tell("kill", "node-0", whole=True, leads=True)
+        story.sends(conn, message(1))
+        story.tell("acked", "p", conn, message(1), by="PUBACK", reason=0x80)
+        story.publishes(conn, message(2))
+        figures.add(story.history)
+        self.assertEqual(figures.summary()["kill -9 of the leading node"]["publish"]["max_ms"], 40)  # 10 ms per event
 
 
 class Account(unittest.TestCase):

@@ -60,7 +60,7 @@ def _felt(history, place, nodes, standing):
             sent.add(event.message)
             if event.conn in standing:
                 name = "publish"
-        elif event.kind == "acked" and publish is None and event.message in sent:
+        elif event.kind == "acked" and publish is None and event.message in sent and event.info["reason"] < 0x80:
             publish = after
         elif event.kind == "got" and event.client in WATCHED and event.conn in standing:
             gap = max(gap or 0.0, event.at - last.get(event.conn, hit.at))
