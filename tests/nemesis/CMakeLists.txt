@@ -31,6 +31,9 @@ if(TARGET ternmq)
   tern_nemesis_test(cluster --cluster 3 --load 0.3 --fault kill,leader,pause,join,leave --kills 15 --seconds 40 --seed 1)
   # A minute where there is a free core.
   set_tests_properties(nemesis.cluster PROPERTIES TIMEOUT 900)
+  tern_nemesis_test(large_messages --cluster 3 --load 0.05 --rest 0.05 --large 1000000 --fan-out 8
+    --fault kill,leader --kills 3 --seconds 25 --seed 1)
+  set_tests_properties(nemesis.large_messages PROPERTIES LABELS "integration;long")
   if(NOT TERN_SANITIZE)
     tern_nemesis_test(every_fault --cluster 3 --haproxy --load 0.2 --rest 0.05 --set cluster.shards=4
       --fault everything --kills 100000 --seconds 100 --seed 1)
