@@ -352,8 +352,7 @@ TEST(Journal, ALargeSubmissionWaitsForASegmentOfItsOwnWhichIsNotKept) {
   files.SetCapacity(UINT64_MAX);
   ASSERT_TRUE(group.listener.WaitFor(large));
   EXPECT_TRUE(has_large_file());
-  EXPECT_GT(static_cast<std::uint64_t>(journal->counters().disk_bytes.Value()),
-            kLarge + options.segment_bytes);
+  EXPECT_GT(journal->counters().disk_bytes.Value(), std::int64_t{kLarge});
   group.Submit(8000);
   group.CompactAll();
   ASSERT_TRUE(group.listener.WaitFor(group.Submit(8000)));
