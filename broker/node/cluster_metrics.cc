@@ -117,6 +117,13 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
       "Lease renewals and retained reads waiting for a quorum to confirm leadership (read index).",
       {}, member.reads);
   metrics.AddGauge("ternmq_store_leader", "Shard sets that this node leads.", {}, store.leads());
+  metrics.AddGauge(
+      "ternmq_slow_disk_demoted",
+      "1 while this node avoids leadership because its disk is much slower than the others.", {},
+      store.member().disks().demoted());
+  metrics.AddCounter("ternmq_slow_disk_demotions_total",
+                     "Times this node was demoted from leadership because of its slow disk.", {},
+                     store.member().disks().demotions());
   metrics.AddGauge("ternmq_store_unanswered",
                    "Requests from this node's clients that are waiting for the session store.", {},
                    [&store] { return static_cast<double>(store.unanswered()); });

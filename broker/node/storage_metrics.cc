@@ -63,6 +63,9 @@ void AddStorageMetrics(Metrics& metrics, Storage& storage) {
 void AddGroupMetrics(Metrics& metrics, replica::ShardGroups& groups) {
   const group::Host& host = groups.groups();
   AddCheckpoints(metrics, host.checkpoint_counters());
+  metrics.AddGauge("ternmq_journal_slow",
+                   "1 while journal writes persistently take more than 200 ms, or one hangs.", {},
+                   host.journal_slow());
   metrics.AddGauge("ternmq_young_rows_bytes",
                    "Bytes of dirty rows: changes in memory that are not yet checkpointed.", {},
                    host.young_bytes());

@@ -167,6 +167,7 @@ void Host::Receive(std::uint64_t now_ms) {
   now_ = HostedGroup::Clock::now();
   if (failed_) return;
   TakeReports();
+  CheckWriteLatency();
   TickGroups();
   PumpGroups();
 }
@@ -206,6 +207,18 @@ void Host::TakeReports() {
     slot->awaiting = slot->group->AwaitsDisk();
     return !slot->awaiting;
   });
+}
+
+void Host::CheckWriteLatency() {
+  write_timer_.RecordTurn(reported_, now_ms_);
+  const bool was_slow = slow_writes_.is_slow();
+  slow_writes_.Update(write_timer_.sample(), now_ms_);
+  if (slow_writes_.is_slow() == was_slow) return;
+  journal_slow_.Set(was_slow ? 0 : 1);
+  if (was_slow) return log::Info("journal writes are fast again");
+  log::Warn(
+      "journal writes are slow, which delays durable messages. Check the device of node.data_dir",
+      {{"write_ms", write_timer_.GetRecentLatencyMs()}});
 }
 
 void Host::TickGroups() {
@@ -282,7 +295,10 @@ void Host::HandOver() {
     return;
   }
   ++submitted_;
-  if (!lazy) awaited_ = submitted_;
+  if (!lazy) {
+    awaited_ = submitted_;
+    write_timer_.RecordSubmission(submitted_, now_ms_);
+  }
   for (Slot* const slot : written_) {
     slot->in_submission = false;
     slot->group->Submitted(submitted_);

@@ -35,6 +35,7 @@
 #include "cluster/group/machine.h"
 #include "cluster/group/removals.h"
 #include "cluster/group/transport.h"
+#include "cluster/group/write_latency.h"
 #include "storage/base/status.h"
 #include "storage/journal/journal.h"
 #include "storage/table/engine.h"
@@ -151,6 +152,10 @@ class Host : private journal::Owner {
   [[nodiscard]] table::Engine& tables() const { return engine_; }
   [[nodiscard]] const IoTask::RunIo& run_io() const { return options_.run_io; }
 
+  [[nodiscard]] const WriteTimer& write_timer() const { return write_timer_; }
+  // Any thread: 1 while journal writes are persistently slow.
+  [[nodiscard]] const Gauge& journal_slow() const { return journal_slow_; }
+
   [[nodiscard]] const CheckpointCounters& checkpoint_counters() const {
     return checkpoints_.counters();
   }
@@ -182,6 +187,7 @@ class Host : private journal::Owner {
   [[nodiscard]] Status OpenLog(const GroupSetup& setup, const table::ShardState& state,
                                std::optional<JournalLog>& log);
   void TakeReports();
+  void CheckWriteLatency();
   void TickGroups();
   void FlushLazy();
   void PumpGroups();
@@ -236,6 +242,9 @@ class Host : private journal::Owner {
   Checkpoints checkpoints_;
   Installs installs_;
   Removals removals_;
+  WriteTimer write_timer_;
+  SlowWriteDetector slow_writes_;
+  Gauge journal_slow_;
 
   Gauge log_bytes_;
   Gauge young_bytes_;

@@ -37,6 +37,8 @@ inline constexpr directory::FormatVersion kRunsBridges(7);
 inline constexpr directory::FormatVersion kPublishesPresence(8);
 // From which version on users, roles and bans are replicated.
 inline constexpr directory::FormatVersion kReplicatesUsers(8);
+// From which version on nodes report their disk latency to each other.
+inline constexpr directory::FormatVersion kReportsDisks(9);
 // From which version on a shard stores a message body once, and logs a large one in chunks.
 inline constexpr directory::FormatVersion kSharesBodies(9);
 // From which version on nodes send each other a body once, and a large one in chunks.

@@ -26,6 +26,7 @@ Member::Member(Options options, Send send, Listener& listener)
       seating_(directory_, options_.record.sections,
                [this](const directory::PlaceChange& news) { Tell(EncodeWord(news), now_ms_); }),
       own_seats_(directory_, self_, options_.record.sections),
+      disks_(directory_, self_, options_.record.sections, send_),
       lease_(options_.lease) {}
 
 Member::~Member() = default;
@@ -96,6 +97,7 @@ void Member::Turn(std::uint64_t now_ms) {
     gauges_.leads.Set(in_office_ ? 1 : 0);
   }
   if (std::exchange(changed_, false)) Reconcile();
+  disks_.Turn(host_->write_timer(), now_ms);
   if (leader_) Lead(now_ms);
   if (options_.record.sections > 1 && now_ms >= seated_ms_ + kLeadMs) {
     seated_ms_ = now_ms;
@@ -121,15 +123,19 @@ void Member::Lead(std::uint64_t now_ms) {
   led_ms_ = now_ms;
   leader_->Tick(now_ms);
   seating_.Turn();
-  if (!MayLead(*directory_.nodes().Find(self_))) static_cast<void>(HandOver());
+  if (!MayLead(*directory_.nodes().Find(self_))) {
+    static_cast<void>(HandOver());
+  } else if (disks_.IsDemoted(self_)) {
+    static_cast<void>(TransferDirectory(false));
+  }
 }
 
-bool Member::HandOver() {
+bool Member::TransferDirectory(bool to_demoted) {
   const raft::Membership& members = host_->Find(directory::kGroup)->core().LatestMembership();
   for (const NodeId id : directory_.nodes().Up()) {
     const raft::ReplicaId replica(id.raw());
     if (id == self_ || !members.IsVoter(replica)) continue;
-    if (!MayLead(*directory_.nodes().Find(id))) continue;
+    if (!MayLead(*directory_.nodes().Find(id)) || disks_.IsDemoted(id) != to_demoted) continue;
     static_cast<void>(host_->Core(directory::kGroup)->Transfer(replica));
     return true;
   }
@@ -268,6 +274,7 @@ void Member::Receive(const std::string& node, const SharedBytes& bytes, std::uin
   if (const auto* denial = std::get_if<Denial>(&*word)) {
     return Deny(options_.name, denial->refusal);
   }
+  if (const auto* report = std::get_if<DiskReport>(&*word)) return disks_.Receive(*report, now_ms);
   if (!leader_) return;
   if (const auto* question = std::get_if<directory::LeaseQuestion>(&*word)) {
     return leader_->OnQuestion(*question, now_ms);

@@ -25,6 +25,7 @@
 #include "cluster/group/host.h"
 #include "cluster/life/admission.h"
 #include "cluster/life/directory_machine.h"
+#include "cluster/life/disk_monitor.h"
 #include "cluster/life/own_seats.h"
 #include "cluster/life/record.h"
 #include "cluster/life/seating.h"
@@ -101,8 +102,9 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   void Ask(NodeId node, directory::Node::Duty duty);
   // This node was told to leave, and nobody lacks it any more.
   [[nodiscard]] bool MayGo() const;
-  // Asks another node that keeps the shards to lead the directory. False: there is none.
-  bool HandOver();
+  // Asks another node that keeps the shards to lead the directory, a demoted one only if there is
+  // no other. False: there is none.
+  bool HandOver() { return TransferDirectory(false) || TransferDirectory(true); }
   // This node goes: its life ends without waiting for its lease.
   void Farewell();
   [[nodiscard]] bool over() const { return farewell_ && !IsAlive(self_); }
@@ -123,6 +125,7 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   // Who leads the directory: node and term; node 0: nobody that is known.
   [[nodiscard]] NodeId leader() const { return NodeId(office_.leader.raw()); }
   [[nodiscard]] raft::Term term() const { return office_.term; }
+  [[nodiscard]] const DiskMonitor& disks() const { return disks_; }
   [[nodiscard]] bool leads() const { return leader_ != nullptr; }
   [[nodiscard]] const MemberGauges& gauges() const { return gauges_; }
 
@@ -148,6 +151,7 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   [[nodiscard]] const Founder& Self() const;
   [[nodiscard]] bool MayLead(const directory::Node& node) const;
   void Lead(std::uint64_t now_ms);
+  bool TransferDirectory(bool to_demoted);
   void Found();
   void Reconcile();
   void TellConfirmed();
@@ -174,6 +178,7 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   std::unique_ptr<directory::Leader> leader_;
   Seating seating_;
   OwnSeats own_seats_;
+  DiskMonitor disks_;
   directory::LeaseHolder lease_;
   directory::LeaseRefusal refusal_ = directory::LeaseRefusal::kNone;  // the last answer's
   Incarnation incarnation_;

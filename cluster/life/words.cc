@@ -9,6 +9,9 @@ using directory::LeaseAnswer;
 using directory::LeaseQuestion;
 using directory::PlaceChange;
 
+constexpr unsigned kDiskDemoted = 1;
+constexpr unsigned kDiskWantsReply = 2;
+
 void Put(FieldWriter& out, const Wish& wish) {
   out.PutText(wish.name);
   out.Append(wish.disk);
@@ -53,6 +56,13 @@ void Put(FieldWriter& out, const PlaceChange& change) {
   out.Put(change.shard.raw());
   out.Put(change.node.raw());
   out.Put(change.replica.raw());
+}
+
+void Put(FieldWriter& out, const DiskReport& report) {
+  out.Put(report.node.raw());
+  out.Put(report.latency_ms);
+  out.Put(static_cast<std::uint8_t>((report.demoted ? kDiskDemoted : 0U) |
+                                    (report.wants_reply ? kDiskWantsReply : 0U)));
 }
 
 Wish GetWish(FieldReader& in) {
@@ -119,6 +129,17 @@ PlaceChange GetChange(FieldReader& in) {
   return change;
 }
 
+DiskReport GetDiskReport(FieldReader& in) {
+  DiskReport report;
+  report.node = directory::NodeId(in.Get<std::uint64_t>());
+  report.latency_ms = in.Get<std::uint32_t>();
+  const unsigned flags = in.Get<std::uint8_t>();
+  in.Demand(flags <= (kDiskDemoted | kDiskWantsReply));
+  report.demoted = (flags & kDiskDemoted) != 0;
+  report.wants_reply = (flags & kDiskWantsReply) != 0;
+  return report;
+}
+
 }  // namespace
 
 SharedBytes EncodeWord(const Word& word) {
@@ -152,6 +173,9 @@ std::optional<Word> DecodeWord(const SharedBytes& bytes) {
       break;
     case 7:
       word = GetChange(in);
+      break;
+    case 8:
+      word = GetDiskReport(in);
       break;
     default:
       return std::nullopt;

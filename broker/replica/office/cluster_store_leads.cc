@@ -53,6 +53,8 @@ void ClusterStore::Align() {
 // being it hands it over. Who has no replica has no part in it.
 void ClusterStore::AlignGroups(std::uint32_t section) {
   const directory::NodeId home = HomeOf(section);
+  // An election that waits for a slow disk holds up the others.
+  const bool demoted = member_.disks().IsDemoted(member_.self());
   bool vacant = false;
   for (std::uint64_t number = section + 1; number <= environment_.record.shards;
        number += sections()) {
@@ -67,7 +69,7 @@ void ClusterStore::AlignGroups(std::uint32_t section) {
     vacant |= !led;
     if (led) campaigns_[group].Led(status.term);
     if (!led && campaigns_[group].MayStand(status.term, is_home, aligned_ms_) &&
-        (is_home || SomebodyHasToCampaign(section))) {
+        (is_home || (!demoted && SomebodyHasToCampaign(section)))) {
       core.Campaign();
     } else if (status.role == raft::Role::kLeader && home.raw() != 0 && !is_home &&
                !status.transfer_to) {
@@ -86,9 +88,10 @@ directory::NodeId ClusterStore::HomeOf(std::uint32_t section) const {
   return section == 0 ? member_.leader() : PlaceOf(section);
 }
 
-// Who cannot is passed over.
+// Skips nodes that are down or draining. A node that is demoted for its disk is the last resort.
 directory::NodeId ClusterStore::PlaceOf(std::uint32_t section) const {
   if (leaders_.empty()) return {};
+  directory::NodeId last_resort;
   for (const directory::NodeId id : leaders_[section]) {
     const directory::Node& node = *member_.directory().nodes().Find(id);
     const bool serves =
@@ -97,9 +100,11 @@ directory::NodeId ClusterStore::PlaceOf(std::uint32_t section) const {
     const bool mends = here && transfers_->compared().mending.Value() != 0;
     // Whoever has no life any more hears of nobody, and still hands over what it leads.
     const bool reached = here || member_.over() || IsLinked(node.id);
-    if (serves && !mends && reached) return node.id;
+    if (!serves || mends || !reached) continue;
+    if (!member_.disks().IsDemoted(id)) return id;
+    if (last_resort.raw() == 0) last_resort = id;
   }
-  return {};
+  return last_resort;
 }
 
 void ClusterStore::BringDirectoryHome() {
@@ -153,7 +158,8 @@ void ClusterStore::Suspect(const directory::Node& node, bool led) {
   // One does not wait for chance to choose among the others.
   const std::vector<directory::NodeId> up = directory.nodes().Up();
   const auto next = std::ranges::find_if(up, [&](directory::NodeId other) {
-    return other != node.id && directory.placement().Keeps(other, member_.OfVoters());
+    return other != node.id && !member_.disks().IsDemoted(other) &&
+           directory.placement().Keeps(other, member_.OfVoters());
   });
   if (led && next != up.end() && *next == member_.self()) {
     host_->Find(directory::kGroup)->core().Campaign();

@@ -193,6 +193,22 @@ groups:
           summary: "The disk of {{ $labels.instance }} is slow"
           description: "The p99 journal fsync latency is {{ $value | humanizeDuration }}, which delays every durable write."
 
+      - alert: TernmqDiskStalling
+        expr: ternmq_journal_slow == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Journal writes are stalling on {{ $labels.instance }}"
+          description: "Writes have taken more than 200 ms for a minute. Durable messages wait for them, unless a quorum of other nodes has faster disks."
+
+      - alert: TernmqSlowDiskDemoted
+        # The counter shows a demotion that has already ended.
+        expr: ternmq_slow_disk_demoted == 1 or increase(ternmq_slow_disk_demotions_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} gave up leadership because of its slow disk"
+          description: "Its disk was much slower than those of the other nodes, which lead instead until it recovers. The log has the measured latencies."
+
       - alert: TernmqReplicasDiffer
         expr: increase(ternmq_replicas_differ_total[15m]) > 0
         labels: {severity: warning}
