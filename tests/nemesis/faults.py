@@ -8,7 +8,9 @@ and takes no time away from the clients.
 from support.broker_process import SLOWNESS
 from world import Stuck
 
-KINDS = ("kill", "leader", "pause", "hang", "all", "rolling", "cut", "slow", "lossy", "full", "lost", "join", "leave", "clock")
+KINDS = ("kill", "leader", "pause", "hang", "all", "rolling", "cut", "slow", "lossy", "full", "lost", "join", "leave", "clock",
+         "slow-disk")
+OF_DISK = frozenset(("full", "slow-disk"))  # these need faulty_disk.py
 OF_NETWORK = frozenset(("cut", "slow", "lossy"))  # these need network.py
 LATER = 3  # nodes that can join
 HEAL_DEADLINE_S = 90.0  # clients of a node that leaves have 30
@@ -52,13 +54,14 @@ class Faults:
             node.resume()
             if node.disk:
                 node.disk.fill(False)
+                node.disk.slow(0)
 
     # The faults
 
     def _strike(self, kind):
         yield from self._pass(self.random.expovariate(1 / self.pace_s))
         self.count += 1
-        yield from getattr(self, "_" + kind)()
+        yield from getattr(self, "_" + kind.replace("-", "_"))()
         if self._lets_heal():
             yield from self._until_ready()
 
@@ -188,6 +191,20 @@ class Faults:
         node.disk.fill(True)
         yield from self._pass(self.random.choice((0.5, 2.0, 6.0)))
         node.disk.fill(False)
+
+    def _slow_disk(self):
+        """The syncs of the leader, of any node or of all nodes are slow or hang, often for long enough to move leadership."""
+        self._whole = False
+        members = self.cluster.members
+        one = self.random.choice(members)
+        nodes = self.random.choice(([self.cluster.leading() or one], [one], members))
+        sync_s = self.random.choice((0.4, 1.0, 60.0))
+        for node in nodes:
+            self.world.tell("slow disk", node.name, sync_s=sync_s)
+            node.disk.slow(sync_s)
+        yield from self._pass(self.random.choice((2.0, 7.0, 10.0)))
+        for node in nodes:
+            node.disk.slow(0)
 
     def _clock(self):
         """A node's time of day jumps, and stays wrong through all that follows."""

@@ -1,4 +1,4 @@
-"""The disk beneath a broker that forgets what was not synced, fails to sync, or is full: the library
+"""The disk beneath a broker that forgets what was not synced, fails to sync, is slow or is full: the library
 disk/faulty_disk.cc, preloaded into the broker. Needs no rights, no mounts."""
 
 import os
@@ -12,13 +12,14 @@ class FaultyDisk:
         self.failing = self.full = False
         self.was_full = False  # at some time since the process was started
         self.lost = self.torn = 0  # writes, so far
-        self._data = self._undo = self._fail = self._full = None
+        self._data = self._undo = self._fail = self._full = self._slow = None
 
     def put_beneath(self, broker):
         """Before its first start."""
         self._data = broker.data_dir
         self._undo, self._fail, self._full = (os.path.join(broker.folder, name) for name in ("undo", "fail", "full"))
         broker.preload(self.library, TERN_DISK_FOLDER=self._data, TERN_DISK_FAIL=self._fail, TERN_DISK_FULL=self._full)
+        self._slow = broker.env["TERN_DISK_SLOW"] = os.path.join(broker.folder, "slow")
         if self.forgets:
             broker.env["TERN_DISK_UNDO"] = self._undo
 
@@ -32,6 +33,12 @@ class FaultyDisk:
     def fail(self, on):
         self.failing = on
         _switch(self._fail, on)
+
+    def slow(self, seconds):
+        """Each sync takes so much longer, including one that is in progress."""
+        with open(self._slow + ".new", "w", encoding="ascii") as file:
+            file.write(str(round(seconds * 1000)))
+        os.replace(self._slow + ".new", self._slow)
 
     def fill(self, on):
         self.full = on

@@ -20,6 +20,7 @@ entered before the first byte leaves, what it gets when it has read it.
     start, kill, ended    of a node (its name in client); ended {code} when nobody killed it
     pause, resume, term, left, cut, mended         of a node, see nodes.py and cluster.py
     slow, lossy                                    its line to the others, until it is mended
+    slow disk                                      its syncs take `sync_s` longer, for a while
     full                                           its disk, for a while
     failing                                        its next sync, which ends the process
     clock                                          its time of day is {offset_s} ahead; this excuses nothing
@@ -37,7 +38,7 @@ import typing
 
 
 # After these a node may have carried out what it did not tell, or not what it was told.
-NODE_FAULTS = frozenset(("kill", "ended", "pause", "term", "cut", "slow", "lossy", "full", "failing", "leave"))
+NODE_FAULTS = frozenset(("kill", "ended", "pause", "term", "cut", "slow", "lossy", "full", "slow disk", "failing", "leave"))
 
 
 class Message(typing.NamedTuple):

@@ -16,7 +16,8 @@ with --haproxy). --fault says what happens to them, several with commas; --kills
 `slow` and `lossy`, what one of them sends the others comes late, or some of it not at all; `full`, the files of one
 cannot grow for a while; `lost`, a node comes back with an empty disk; `join`, one more node comes, with an empty disk
 or with the one that it has left with; `leave`, a node is told to go for good; `clock`, the time of day of one jumps by
-up to 400 days (libjumping_clock.so, which lies beside the other library); `everything`, all of these.
+up to 400 days (libjumping_clock.so, which lies beside the other library); `slow-disk`, the syncs of one or all are slow or
+hang for a while; `everything`, all of these.
 
 --large BYTES makes one message in 50 large, up to that size, and --fan-out N adds N durable subscribers of one topic.
 
@@ -150,7 +151,7 @@ class Run:
     def _disk(self):
         """One node's."""
         options = self.options
-        return FaultyDisk(options.library, "forgetful" in options.disk) if options.disk or "full" in options.fault else None
+        return FaultyDisk(options.library, "forgetful" in options.disk) if _needs_faulty_disk(options) else None
 
     def play(self):
         """The whole run; violations."""
@@ -336,7 +337,7 @@ def arguments():
     options.library = os.path.abspath(os.environ.get("TERN_FAULTY_DISK", LIBRARY))
     if set(options.disk) - {"forgetful", "failing", "full"}:
         parser.error("--disk takes forgetful, failing and full")
-    if (options.disk or "full" in options.fault) and not os.path.exists(options.library):
+    if _needs_faulty_disk(options) and not os.path.exists(options.library):
         parser.error(f"{options.library} is not built: TERN_FAULTY_DISK names the library")
     options.clock_library = os.path.join(os.path.dirname(options.library), "libjumping_clock.so")
     if "clock" in options.fault and not os.path.exists(options.clock_library):
@@ -346,6 +347,10 @@ def arguments():
     if options.seed is None:
         options.seed = random.SystemRandom().randrange(1 << 32)
     return options
+
+
+def _needs_faulty_disk(options):
+    return options.disk or faults.OF_DISK & set(options.fault)
 
 
 def _check_cluster(parser, options):

@@ -8,6 +8,7 @@
 //   TERN_DISK_FAIL     while this file exists, syncing fails with EIO
 //   TERN_DISK_FULL     while this file exists, files do not grow (ENOSPC) and the device has no
 //   room
+//   TERN_DISK_SLOW     each sync takes as many milliseconds longer as this file says
 //
 // The undo file is a list of records in the order of what they describe, each a Record and then its
 // old bytes. A write is recorded before it happens; to undo one that never did does no harm. What
@@ -20,6 +21,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
@@ -58,6 +60,21 @@ bool Exists(const char* setting) {
 
 bool IsFull() {
   return Exists("TERN_DISK_FULL");
+}
+
+std::chrono::milliseconds ReadSyncDelay() {
+  const int fd = open(Setting("TERN_DISK_SLOW"), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return {};
+  char text[16] = {};
+  const bool has_text = read(fd, text, sizeof text - 1) > 0;
+  close(fd);
+  return std::chrono::milliseconds(has_text ? std::strtol(text, nullptr, 10) : 0);
+}
+
+// Rereads the delay, so that a test can end a sync that hangs.
+void DelaySync() {
+  const auto start = std::chrono::steady_clock::now();
+  while (std::chrono::steady_clock::now() - start < ReadSyncDelay()) usleep(5000);
 }
 
 class Watch {
@@ -188,6 +205,7 @@ int Synced(int fd, const Real& real) {
     return -1;
   }
   const std::uint64_t up_to = watch.written();
+  DelaySync();
   const int result = real();
   if (result == 0) watch.Synced(status, up_to);
   return result;

@@ -11,6 +11,7 @@
 //   parts of the store move between them; --brief makes runs of few, long steps; --bridge adds
 //   a bridge to such runs, and --presence the events of all clients
 //   --chunked: brief runs with chunked bodies and a wide fan-out
+//   --slow-disks: longer brief runs with disks that are slow or hang for a while
 //
 // Exit codes: 0 all promises held (or all faults caught), 1 not so, 2 usage.
 #include <algorithm>
@@ -99,6 +100,8 @@ int Main(int argc, char** argv) {
       draw = &Plan::DrawBrief;
     } else if (word == "--chunked") {
       draw = &Plan::DrawChunked;
+    } else if (word == "--slow-disks") {
+      draw = &Plan::DrawWithSlowDisks;
     } else if (word == "--bridge") {
       draw = &Plan::DrawBridged;
     } else if (word == "--presence") {

@@ -34,6 +34,9 @@ enum class Fault : std::uint8_t {
   // Limits.
   kQueuePushesBack,     // a publisher is not read while a queue that it fills is full
   kUnreleasedPushBack,  // nor while a window of its QoS 2 messages waits for PUBREL
+  // Slow disks.
+  kPeerDisksLookSlow,  // a node never learns that the other nodes' disks are faster
+  kPeerDisksLookFast,  // nor that they are as slow as its own
   // Bridges.
   kBridgePlainClaim,     // a bridge's claim takes the session over from any node
   kBridgeAcksEarly,      // an inbound QoS 1 message is acknowledged before it is committed
@@ -45,7 +48,7 @@ enum class Fault : std::uint8_t {
 };
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 27> kFaultNames = {
+inline constexpr std::array<std::string_view, 29> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -66,6 +69,8 @@ inline constexpr std::array<std::string_view, 27> kFaultNames = {
     "leaders-time",
     "queue-pushes-back",
     "unreleased-push-back",
+    "peer-disks-look-slow",
+    "peer-disks-look-fast",
     "bridge-plain-claim",
     "bridge-acks-early",
     "bridge-clean-start",

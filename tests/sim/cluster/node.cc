@@ -283,7 +283,7 @@ void Node::Turn() {
     if (at_next_look || rng_.Chance(0.8)) reactor->RunTurn(0);
   }
   turn_began_ms = of_another;
-  if (rng_.Chance(options_.disk_turns)) data_->journal().Turn();
+  if (rng_.Chance(options_.disk_turns)) TurnJournal();
   if (rng_.Chance(options_.disk_turns)) io_.RunOne();
   const bool listened = listens_;
   listens_ = !stops_ && (listens_ || Lacks(Fault::kNoLease) || serves());
@@ -293,6 +293,16 @@ void Node::Turn() {
   const bool empty =
       std::ranges::all_of(reactors_, [](const auto& reactor) { return reactor->load() == 0; });
   if (stops_ && empty && !std::exchange(leaves_, true)) store_->cluster()->Leave();
+}
+
+void Node::TurnJournal() {
+  const Micros now = VirtualTime();
+  if (now < disk_.slow_until) {
+    if (!sync_started_ && groups_->host()->write_timer().has_pending_write()) sync_started_ = now;
+    if (!sync_started_ || now < *sync_started_ + disk_.sync_time) return;
+  }
+  sync_started_.reset();
+  data_->journal().Turn();
 }
 
 void Node::BeginStop() {

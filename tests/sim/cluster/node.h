@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -48,7 +49,9 @@ struct Disk {
 
   disk::MemoryFiles files;
   std::filesystem::path folder;
-  bool left = false;  // its node may leave for good: nobody lacks what is here
+  bool left = false;      // its node may leave for good: nobody lacks what is here
+  Micros sync_time = 0;   // added to each journal write
+  Micros slow_until = 0;  // when that ends
 };
 
 struct NodeOptions {
@@ -120,6 +123,7 @@ class Node {
   void MakeBridges(std::span<session::Sessions* const> reactors);
   [[nodiscard]] std::string_view WhyBridgesAreBlocked() const;
   void TurnStore();
+  void TurnJournal();
   // Fault::kQueuePushesBack and Fault::kUnreleasedPushBack, for a client of this leading node.
   void PushBack(const std::string& client_id);
   [[nodiscard]] net::LoopOptions OnItsClock() const;
@@ -146,6 +150,7 @@ class Node {
   std::unique_ptr<bridge::Bridges> bridges_;
   std::function<void()> meanwhile_;
   life::FrontDesk* desk_ = nullptr;  // the cluster node's
+  std::optional<Micros> sync_started_;
   bool listens_ = false;
   bool stops_ = false;
   bool leaves_ = false;

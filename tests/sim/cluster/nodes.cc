@@ -268,6 +268,13 @@ void Nodes::Resume(std::size_t place) {
   net_.Resume(NameOf(place));
 }
 
+void Nodes::SetSyncTime(std::size_t place, Micros sync_time, Micros length) {
+  Tell(Kind::kTrouble, NameOf(place),
+       "syncs in " + std::to_string(sync_time / kMillisecond) + " ms");
+  hosts_[place]->disk->sync_time = sync_time;
+  hosts_[place]->disk->slow_until = sync_time == 0 ? 0 : now_ + length;
+}
+
 void Nodes::Join(std::size_t place) {
   Tell(Kind::kTrouble, NameOf(place), "joins");
   hosts_[place]->outside = false;
@@ -303,6 +310,7 @@ void Nodes::Heal() {
   for (CutLink& cut : cuts_) cut.until = 0;
   for (std::size_t place = 0; place < hosts_.size(); ++place) {
     hosts_[place]->start_at = 0;
+    hosts_[place]->disk->slow_until = 0;
     Resume(place);
   }
 }

@@ -74,6 +74,8 @@ class Nodes : public mqtt::Play {
   }
   void Pause(std::size_t place, Micros length);
   void Resume(std::size_t place);
+  // Each journal write of that node takes `sync_time`, also after a restart; 0 ends that.
+  void SetSyncTime(std::size_t place, Micros sync_time, Micros length = 3600 * kSecond);
   // A node that is outside comes, with an empty disk.
   void Join(std::size_t place);
   // It is told to leave for good, through another node or itself.
@@ -82,7 +84,7 @@ class Nodes : public mqtt::Play {
   void PauseInTurn(std::size_t place, std::function<void()> meanwhile);
   // Nothing from one comes to the other, and no connection is made; or both ways.
   void Cut(std::size_t from, std::size_t to, bool both, Micros length);
-  // All cuts and pauses are over, who is away starts.
+  // All cuts, pauses and slow disks are over, who is away starts.
   void Heal();
 
   peer::SimulatedNet& net() { return net_; }

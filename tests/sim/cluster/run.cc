@@ -50,6 +50,7 @@ class World final : public Nodes {
       if (bridge_traffic_) bridge_traffic_->Turn();
       if (now_ >= next_trouble_) MakeTrouble();
       if (now_ >= next_change_) ChangeMembers();
+      if (plan_.slow_disks && now_ >= next_slow_disk_) SlowDownDisks();
     }
     Heal();
     SettleBridge();
@@ -130,6 +131,19 @@ class World final : public Nodes {
     }
   }
 
+  // Mostly one disk, sometimes all.
+  void SlowDownDisks() {
+    constexpr Micros kSyncTimes[] = {400 * kMillisecond, kSecond, 2 * kSecond, 60 * kSecond};
+    const Micros sync_time = kSyncTimes[chance_.Below(std::size(kSyncTimes))];
+    const Micros length = chance_.Between(2 * kSecond, 12 * kSecond);
+    const std::size_t chosen = chance_.Below(count());
+    const bool all = chance_.Chance(0.15);
+    for (std::size_t place = 0; place < count(); ++place) {
+      if (all || place == chosen) SetSyncTime(place, sync_time, length);
+    }
+    next_slow_disk_ = now_ + length + chance_.Below(plan_.calm_max);
+  }
+
   // Short ones and such that outlast a lease.
   Micros PauseLength() {
     return chance_.Chance(0.5) ? chance_.Between(100 * kMillisecond, kSecond)
@@ -140,6 +154,7 @@ class World final : public Nodes {
   Rng chance_;
   std::optional<BridgeTraffic> bridge_traffic_;
   Micros next_trouble_ = 0;
+  Micros next_slow_disk_ = 2 * kSecond;
   Micros next_change_ = UINT64_MAX;  // of who belongs to the cluster
 };
 
@@ -218,6 +233,15 @@ Plan Plan::DrawChunked(std::uint64_t seed) {
   return plan;
 }
 
+Plan Plan::DrawWithSlowDisks(std::uint64_t seed) {
+  Plan plan = DrawBrief(seed);
+  plan.slow_disks = true;
+  // A demotion takes seconds in which the other nodes work.
+  plan.length *= 3;
+  plan.calm_max *= 3;
+  return plan;
+}
+
 Plan Plan::DrawBridged(std::uint64_t seed) {
   Plan plan = DrawBrief(seed);
   plan.bridge = seed % 2 == 0 ? config::BridgeVersion::k5 : config::BridgeVersion::k311;
@@ -244,6 +268,7 @@ std::string Describe(const Plan& plan) {
   for (int kind = 0; kind < kTroubles; ++kind) {
     if ((plan.trouble >> kind & 1U) != 0) out.append(" ").append(kNames[kind]);
   }
+  if (plan.slow_disks) out += " slow-disks";
   out += ", cast:";
   for (int kind = 0; kind < mqtt::kCastKinds; ++kind) {
     if ((plan.cast >> kind & 1U) != 0) out += " " + std::string(mqtt::CastKindName(kind));

@@ -42,6 +42,7 @@ struct Plan {
   Micros calm_max = 4 * kSecond;  // between two troubles
   Micros step_max = 1000;
   double disk_turns = 0.5;
+  bool slow_disks = false;
   std::uint32_t nodes = 3;
   std::uint32_t later = 0;  // more that join, and leave as the others do
   std::uint32_t reactors = 1;
@@ -66,6 +67,8 @@ struct Plan {
   static Plan DrawBrief(std::uint64_t seed);
   // A brief run with a wide fan-out, in which chunks are so small that most messages are large.
   static Plan DrawChunked(std::uint64_t seed);
+  // A brief run, three times as long, in which disks are slow or hang for a while.
+  static Plan DrawWithSlowDisks(std::uint64_t seed);
   // A brief run, twice as long, with a bridge to a remote broker that has faults of its own.
   static Plan DrawBridged(std::uint64_t seed);
   // A brief run in which every client has presence.

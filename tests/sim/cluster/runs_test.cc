@@ -23,6 +23,7 @@ void RunSeeds(std::uint64_t first, std::uint64_t count, Plan (*draw)(std::uint64
                                   << (draw == &Plan::DrawMoving ? "--moving " : "")
                                   << (draw == &Plan::DrawBrief ? "--brief " : "")
                                   << (draw == &Plan::DrawChunked ? "--chunked " : "")
+                                  << (draw == &Plan::DrawWithSlowDisks ? "--slow-disks " : "")
                                   << (draw == &Plan::DrawBridged ? "--bridge " : "")
                                   << (draw == &Plan::DrawWithPresence ? "--presence " : "")
                                   << "--trace --log --seed " << seed;
@@ -53,6 +54,11 @@ TEST(ClusterSimulation, BriefRunsKeepAllPromises) {
 TEST(ClusterSimulation, RunsWithChunkedBodiesKeepAllPromises) {
   log::SetLevel(log::Level::kError);
   RunSeeds(1, kSanitized ? 2 : 8, &Plan::DrawChunked);
+}
+
+TEST(ClusterSimulation, RunsWithSlowDisksKeepAllPromises) {
+  log::SetLevel(log::Level::kError);
+  RunSeeds(1, kSanitized ? 1 : 8, &Plan::DrawWithSlowDisks);
 }
 
 TEST(ClusterSimulation, RunsWithABridgeKeepAllPromises) {

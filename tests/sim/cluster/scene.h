@@ -58,6 +58,7 @@ class Scene final : private Nodes {
   using Nodes::Dismiss;
   using Nodes::IsOutside;
   using Nodes::Join;
+  using Nodes::SetSyncTime;
   using Nodes::Stop;
   [[nodiscard]] bool Lives(Place node) const { return At(node) != nullptr; }
   void Pause(Place node) { Nodes::Pause(node, kUntilResumed); }

@@ -22,6 +22,14 @@ void LeaveOutOfQuestion(Fault fault, peer::Frame& frame) {
   frame.bytes = life::EncodeWord(*word);
 }
 
+void ReplaceDiskLatency(std::uint32_t latency_ms, peer::Frame& frame) {
+  auto word = life::DecodeWord(frame.bytes);
+  auto* const report = word ? std::get_if<life::DiskReport>(&*word) : nullptr;
+  if (report == nullptr) return;
+  report->latency_ms = latency_ms;
+  frame.bytes = life::EncodeWord(*report);
+}
+
 // Of a record that begins with all filters of the store (broker/replica/office/FORMAT.md).
 void LeaveOutRoutes(peer::Frame& frame) {
   constexpr std::uint8_t kBegin = 1, kRoute = 2, kOfStore = 2;
@@ -49,6 +57,10 @@ void LeaveOutRoutes(peer::Frame& frame) {
 
 void LeaveOut(Fault fault, peer::Frame& frame) {
   if (frame.kind == wire::kLifeFrame) LeaveOutOfQuestion(fault, frame);
+  if (frame.kind == wire::kLifeFrame && fault == Fault::kPeerDisksLookSlow)
+    ReplaceDiskLatency(UINT32_MAX, frame);
+  if (frame.kind == wire::kLifeFrame && fault == Fault::kPeerDisksLookFast)
+    ReplaceDiskLatency(0, frame);
   if (frame.kind == wire::kStreamFrame && fault == Fault::kRoutesUnrestored) LeaveOutRoutes(frame);
 }
 

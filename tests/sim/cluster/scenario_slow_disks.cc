@@ -1,0 +1,182 @@
+// A slow disk costs only its own node, and leadership moves only if that helps (G9).
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "tests/sim/cluster/scenario.h"
+#include "tests/sim/cluster/scene.h"
+
+namespace tern::sim::cluster {
+namespace {
+
+constexpr Micros kHungSync = 3600 * kSecond;
+constexpr Micros kHealthyRoundTrip = 400 * kMillisecond;
+
+// Durable clients on a healthy node that publish to themselves, each one message at a time.
+class DurableLoad {
+ public:
+  DurableLoad(Scene& scene, Scene::Place node, int count) : scene_(scene) {
+    for (int number = 0; number < count; ++number) {
+      const std::string name = "client-" + std::to_string(number);
+      Actor& client = scene.Enter(name, node, Scene::Session::kDurable);
+      client.Wants(name, 1);
+      scene.Until(name + " has subscribed", [&] { return client.subscribed(); });
+      clients_.push_back(&client);
+    }
+  }
+
+  // Keeps publishing until `holds`; false if that takes longer than `within`.
+  bool RunUntil(const std::function<bool()>& holds, Micros within) {
+    for (Micros passed = 0; passed < within && !holds(); passed += kPause) {
+      if (IsAcknowledged()) Publish();
+      scene_.Run(kPause);
+    }
+    return holds();
+  }
+
+  void Run(Micros duration) {
+    RunUntil([] { return false; }, duration);
+  }
+
+  void Promise(const std::string& what, const std::function<bool()>& holds, Micros within) {
+    RunUntil(holds, within);
+    scene_.Promise("G9", what, holds, 0);
+  }
+
+  void PromiseLowLatency(const std::string& when) {
+    const auto acknowledged = [this] { return IsAcknowledged(); };
+    for (int round = 0; round < 5; ++round) {
+      Publish();
+      scene_.Promise("G9", "fast acknowledgements " + when, acknowledged, kHealthyRoundTrip);
+      scene_.Run(kPause);
+    }
+  }
+
+ private:
+  static constexpr Micros kPause = 250 * kMillisecond;
+
+  [[nodiscard]] bool IsAcknowledged() const { return std::ranges::all_of(clients_, &Actor::heard); }
+  void Publish() {
+    for (Actor* const client : clients_) client->Says(client->name(), 1);
+  }
+
+  Scene& scene_;
+  std::vector<Actor*> clients_;
+};
+
+void UseLongerSteps(Nodes::Options& options) {
+  options.step_max = 10 * kMillisecond;
+}
+
+void UsePreferredLeaders(Nodes::Options& options) {
+  UseLongerSteps(options);
+  options.shards = 3;
+  options.sections = 3;
+}
+
+void PromiseNoLeaderChange(Scene& s, mqtt::Place since, const std::string& when) {
+  const auto stable = [&] { return !s.Happened(mqtt::Kind::kLeads, since); };
+  s.Promise("G9", "no change of leader " + when, stable, 0);
+}
+
+void PlayHandover(Scene& s, Micros sync_time) {
+  DurableLoad load(s, s.other(1), 1);
+  s.SetSyncTime(s.leader(), sync_time);
+  load.Promise(
+      "another node leads", [&] { return s.Leads(s.other(0)) || s.Leads(s.other(1)); },
+      7 * kSecond);
+  load.Run(3 * kSecond);
+  const mqtt::Place after_handover = s.story_size();
+  load.PromiseLowLatency("after the handover");
+  load.Run(5 * kSecond);
+  load.PromiseLowLatency("later");
+  PromiseNoLeaderChange(s, after_handover, "after the handover");
+}
+
+void PlaySlowLeader(Scene& s) {
+  PlayHandover(s, kSecond);
+}
+
+void PlayHungLeader(Scene& s) {
+  PlayHandover(s, kHungSync);
+}
+
+void PlayAllDisksSlow(Scene& s) {
+  DurableLoad load(s, s.other(1), 1);
+  const mqtt::Place start = s.story_size();
+  s.SetSyncTime(s.other(0), kSecond);
+  load.Run(6 * kSecond);
+  load.PromiseLowLatency("with a slow follower");
+  s.SetSyncTime(s.other(0), 0);
+
+  s.SetSyncTime(s.leader(), kHungSync);
+  load.Run(3 * kSecond);
+  s.SetSyncTime(s.leader(), 0);
+  load.Run(3 * kSecond);
+  PromiseNoLeaderChange(s, start, "for a slow follower or a hiccup");
+
+  // The leader's comes first: nodes that are demoted all at once would have no successor anyway.
+  s.SetSyncTime(s.leader(), kSecond);
+  load.Run(2 * kSecond);
+  for (const Scene::Place node : {s.other(0), s.other(1)}) s.SetSyncTime(node, kSecond);
+  load.Run(20 * kSecond);
+  PromiseNoLeaderChange(s, start, "while all disks are slow");
+}
+
+void PlaySlowPreferredLeader(Scene& s) {
+  const auto all_lead = [&] { return s.Leads(0) && s.Leads(1) && s.Leads(2); };
+  s.Until("each node leads a shard set", all_lead);
+  DurableLoad load(s, 2, 6);
+  // The first node also leads the directory.
+  s.SetSyncTime(0, kSecond);
+  load.Promise(
+      "the slow node leads nothing", [&] { return !s.Leads(0); }, 7 * kSecond);
+  load.Run(3 * kSecond);
+  const mqtt::Place after_handover = s.story_size();
+  load.Run(8 * kSecond);
+  load.PromiseLowLatency("after the handover");
+  s.SetSyncTime(0, 0);
+  load.Run(25 * kSecond);
+  PromiseNoLeaderChange(s, after_handover, "before the probation is over");
+  load.Promise("the recovered node leads again", all_lead, 20 * kSecond);
+
+  s.SetSyncTime(1, kSecond);
+  load.Promise(
+      "the second slow node leads nothing", [&] { return !s.Leads(1); }, 7 * kSecond);
+  load.Run(3 * kSecond);
+  load.PromiseLowLatency("after the second handover");
+}
+
+}  // namespace
+
+std::vector<Scenario> SlowDiskScenarios() {
+  return {
+      {"slow-leader-disk",
+       "each sync of the leader takes a second, and it hands over",
+       3,
+       {{Fault::kPeerDisksLookSlow, "another node leads"}},
+       PlaySlowLeader,
+       UseLongerSteps},
+      {"hung-leader-disk",
+       "a sync of the leader never returns, and it hands over",
+       3,
+       {{Fault::kPeerDisksLookSlow, "another node leads"}},
+       PlayHungLeader,
+       UseLongerSteps},
+      {"all-disks-slow",
+       "a slow follower, a hiccup of the leader, then three slow disks: the leader stays",
+       3,
+       {{Fault::kPeerDisksLookFast, "no change of leader"}},
+       PlayAllDisksSlow,
+       UseLongerSteps},
+      {"slow-preferred-leader-disk",
+       "it gets its shard set back only after its disk has recovered",
+       3,
+       {{Fault::kPeerDisksLookSlow, "the slow node leads nothing"}},
+       PlaySlowPreferredLeader,
+       UsePreferredLeaders},
+  };
+}
+
+}  // namespace tern::sim::cluster
