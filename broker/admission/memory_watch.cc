@@ -60,6 +60,7 @@ void MemoryWatch::Begin() {
 void MemoryWatch::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   const std::uint64_t used = memory_.used_bytes();
   used_bytes_.Set(static_cast<std::int64_t>(used));
+  if (growth_.IsTrimDue(used, now_ms)) memory_.give_back();
   const Pressure level = LevelAt(used, budget_bytes(), gauge_.level());
   if (level != gauge_.level()) Enter(level, used);
   if (level != Pressure::kNone && now_ms - relieved_ms_ >= kReliefMs) {

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "broker/admission/growth_watch.h"
 #include "broker/admission/pressure.h"
 #include "broker/net/loop.h"
 #include "broker/net/timer_wheel.h"
@@ -60,6 +61,7 @@ class MemoryWatch final : private net::TimerOwner {
   net::Loop& home_;
   std::atomic<std::uint64_t> budget_bytes_;
   PressureGauge& gauge_;
+  GrowthWatch growth_;
   const Memory memory_;
   std::uint64_t relieved_ms_ = 0;
   net::Timer timer_;

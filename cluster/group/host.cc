@@ -72,6 +72,10 @@ Status Host::Add(GroupSetup setup) {
                      submission_bytes_ <=
                  journal_.SubmissionBytesMax(),
              "what a group writes in one turn fits a submission");
+  // JournalLog has all entries in memory. The core's cache only repeats them, and it keeps them
+  // alive after a checkpoint, small ones at three times their counted size.
+  constexpr std::size_t kCoreCacheBytes = std::size_t{16} << 10U;
+  setup.config.limits.cache_bytes = std::min(limits.cache_bytes, kCoreCacheBytes);
   const auto shards = engine_.Shards();
   const auto known = shards.find(ShardOf(id));
   const table::ShardState state = known == shards.end() ? table::ShardState() : known->second;
