@@ -26,4 +26,5 @@ tern_test(leader
     session_import_test.cc
     shard_machine_test.cc
     store_comparison_test.cc
+    subscriptions_test.cc
     turns_test.cc)

@@ -6,6 +6,7 @@ tern_test(shard
     bridge_record_test.cc
     checkpoint_test.cc
     entry_test.cc
+    filter_map_test.cc
     likely_entry.cc
     presence_event_test.cc
     rows_test.cc

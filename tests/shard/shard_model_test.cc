@@ -232,10 +232,10 @@ class Comparison {
     for (const Client& client : clients_) {
       const SessionRecord* record = shard_.sessions().FindClient(client.id);
       if (record == nullptr || !record->durable) continue;
-      const auto found = record->subscriptions.find(message.topic);
-      if (found == record->subscriptions.end()) continue;
+      const KeptSubscription* found = record->subscriptions.Find(message.topic);
+      if (found == nullptr) continue;
       enqueue.targets.push_back(
-          {record->id, std::min(message.qos, found->second.options.qos), false, {}, {}});
+          {record->id, std::min(message.qos, found->options.qos), false, {}, {}});
     }
     if (!enqueue.targets.empty()) Apply(enqueue);
   }

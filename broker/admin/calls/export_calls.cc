@@ -37,7 +37,7 @@ void ShowSession(const replica::SessionRecord& record, v1::StoredSession& sessio
   session.set_session_expiry_s(record.expiry_s);
   for (const auto& [text, kept] : record.subscriptions) {
     v1::Subscription& subscription = *session.add_subscriptions();
-    subscription.set_filter(text);
+    subscription.set_filter(std::string(text));
     subscription.set_qos(static_cast<std::uint32_t>(kept.options.qos));
     subscription.set_no_local(kept.options.no_local);
     subscription.set_retain_as_published(kept.options.retain_as_published);

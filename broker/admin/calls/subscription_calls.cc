@@ -92,17 +92,19 @@ SubscriptionSlice ReadDurable(const replica::StoreLeaders& leader, const Subscri
     // The filter is of the client that the place names; that one may have gone.
     const bool goes_on = at->first == from.client_id && !from.filter.empty();
     const auto& kept = record.subscriptions;
-    for (auto each = goes_on ? kept.upper_bound(from.filter) : kept.begin(); each != kept.end();
-         ++each) {
+    std::string_view previous = goes_on ? std::string_view(from.filter) : std::string_view();
+    for (auto each = kept.UpperBound(previous); each != kept.end(); ++each) {
       if (slice.found.size() == wanted || ++steps > kSliceSteps) {
         slice.next.home = from.home;
         slice.next.client_id = record.client_id;
-        if (each != kept.begin()) slice.next.filter = std::prev(each)->first;
+        slice.next.filter = previous;
         return slice;
       }
-      if (!query.Wants(each->first)) continue;
-      v1::Subscription& row = AddTo(slice, record.client_id, each->first);
-      const session::SubscriptionOptions& options = each->second.options;
+      const auto [text, subscription] = *each;
+      previous = text;
+      if (!query.Wants(text)) continue;
+      v1::Subscription& row = AddTo(slice, record.client_id, text);
+      const session::SubscriptionOptions& options = subscription.options;
       row.set_qos(static_cast<std::uint32_t>(options.qos));
       row.set_no_local(options.no_local);
       row.set_retain_as_published(options.retain_as_published);

@@ -114,7 +114,7 @@ void Claims::OnApplied(const OpenProposal& proposal, const Applied& applied) {
     if (record->bridge != nullptr) {
       client.session->queues_qos0 = record->bridge->claim().queue.keep_qos0;
       for (const auto& [text, kept] : record->subscriptions) {
-        opened.answer.filters.push_back({text, kept.options.qos});
+        opened.answer.filters.push_back({std::string(text), kept.options.qos});
       }
     }
   }
@@ -297,9 +297,9 @@ LedSession& Claims::BeginSession(LedClient& client, SessionId id) {
 
 void Claims::EndSession(LedClient& client) {
   LedSession& session = *client.session;
-  for (auto& [text, subscription] : session.subscriptions) worker_.lists.Remove(subscription);
   worker_.store_counters.subscriptions.Add(
       -static_cast<std::int64_t>(session.subscriptions.size()));
+  worker_.lists.RemoveAll(session);
   worker_.store_counters.sessions.Add(-1);
   feeder_.Forget(session);
   sessions_.erase(session.id);
@@ -335,10 +335,7 @@ bool Claims::Restore(Slice& slice) {
 
 void Claims::RestoreSubscriptions(LedSession& session, const SessionRecord& record) {
   for (const auto& [text, kept] : record.subscriptions) {
-    LedSubscription& subscription = session.subscriptions[text];
-    subscription.asked = ParseSubscription(text);
-    subscription.asked.options = kept.options;
-    const bool placed = worker_.lists.Add(session, subscription, false);
+    const bool placed = worker_.lists.Add(session, text, kept.options, false, /*in_log=*/0);
     TERN_CHECK(placed, "the index has room for what it had room for before");
   }
   worker_.store_counters.subscriptions.Add(static_cast<std::int64_t>(record.subscriptions.size()));

@@ -13,6 +13,9 @@ using What = AcknowledgeEntry::What;
 
 // Retained messages that a new subscription puts into the queue at once.
 constexpr std::uint32_t kReplayPage = 64;
+// Work budget of one batch of replays. A filter with "+" may pass many topics without a match.
+constexpr std::uint32_t kReplayBatchBudget = 64;
+constexpr std::uint32_t kWildcardScanCost = 8;
 // By which the ways from a publisher to two sections of the store may differ.
 constexpr std::int64_t kSkewMs = 5000;
 
@@ -134,6 +137,7 @@ void Feeder::OnApplied(const AcknowledgeProposal::Item& item) {
 }
 
 void Feeder::OnApplied(const ReplayProposal& proposal) {
+  if (!proposal.ends_batch) return;
   LedSession* session = proposal.client->session.get();
   if (session == nullptr || session->id != proposal.session) return;
   session->feed.page_asked = false;
@@ -273,15 +277,24 @@ void Feeder::AskForPage(LedSession& session, const SessionRecord& record) {
     return;
   }
   if (session.feed.page_asked || !AllSent(session, record)) return;
-  const KeptReplay& kept = record.replays.front();
   session.feed.page_asked = true;
-  if (worker_.section != 0) return AskElsewhere(session, kept, kReplayPage);
-  ProposePage(session, kept,
-              worker_.retained.ScanBounded(kept.filter, kept.cursor, kReplayPage, worker_.now_ms));
+  if (worker_.section != 0) return AskElsewhere(session, record.replays.front(), kReplayPage);
+  // Most filters match no retained message. Their replays end in one commit instead of one each,
+  // and so do not stay in memory and on disk when the client leaves right after its SUBACK.
+  std::uint32_t spent = 0;
+  for (const KeptReplay& kept : record.replays) {
+    const RetainedView::Page page =
+        worker_.retained.ScanBounded(kept.filter, kept.cursor, kReplayPage, worker_.now_ms);
+    spent += kept.filter.find('+') == std::string::npos ? 1 : kWildcardScanCost;
+    const bool ends_batch = !page.messages.empty() || page.next || spent >= kReplayBatchBudget ||
+                            &kept == &record.replays.back() || proposals_.is_backlogged();
+    ProposePage(session, kept, page, ends_batch);
+    if (ends_batch) return;
+  }
 }
 
 void Feeder::ProposePage(LedSession& session, const KeptReplay& kept,
-                         const RetainedView::Page& page) {
+                         const RetainedView::Page& page, bool ends_batch) {
   ReplayEntry entry;
   entry.session = session.id;
   entry.replay = kept.number;
@@ -293,7 +306,7 @@ void Feeder::ProposePage(LedSession& session, const KeptReplay& kept,
     entry.messages.push_back(message->view());
   }
   ++session.client.in_log;
-  proposals_.Add(std::move(entry), ReplayProposal{&session.client, session.id});
+  proposals_.Add(std::move(entry), ReplayProposal{&session.client, session.id, ends_batch});
 }
 
 void Feeder::AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count) {
@@ -327,7 +340,7 @@ void Feeder::TakePage(std::uint32_t scan, std::span<const session::MessageRef> m
   for (const session::MessageRef& message : messages) {
     if (!session.feed.live->Has(message->view().topic)) page.messages.push_back(message);
   }
-  ProposePage(session, replays.front(), page);
+  ProposePage(session, replays.front(), page, /*ends_batch=*/true);
 }
 
 void Feeder::Count(LedSession& session, std::uint64_t owed) {

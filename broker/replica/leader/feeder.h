@@ -86,7 +86,8 @@ class Feeder {
   void ReadAhead(LedSession& session, const SessionRecord& record);
   void AskForPage(LedSession& session, const SessionRecord& record);
   void AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count);
-  void ProposePage(LedSession& session, const KeptReplay& kept, const RetainedView::Page& page);
+  void ProposePage(LedSession& session, const KeptReplay& kept, const RetainedView::Page& page,
+                   bool ends_batch);
   [[nodiscard]] static bool AllSent(const LedSession& session, const SessionRecord& record);
   void CountFinished(LedSession& session);
   [[nodiscard]] static bool HasRoom(const LedSession& session);

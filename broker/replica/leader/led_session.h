@@ -15,6 +15,7 @@
 
 #include "broker/net/connection_handle.h"
 #include "broker/replica/shard/entry.h"
+#include "broker/replica/shard/filter_map.h"
 #include "broker/routing/destination.h"
 #include "broker/session/inflight.h"
 #include "broker/session/limit_log.h"
@@ -28,8 +29,8 @@ class ShardLeader;
 struct SessionRecord;
 struct LedClient;
 
+// Its options are in the slot's list (SubscriberLists).
 struct LedSubscription {
-  session::Subscription asked;
   routing::Slot slot;
   std::uint32_t position = 0;  // in the slot's list of subscribers or members
   std::uint32_t in_log = 0;    // changes of it that are proposed and not applied
@@ -73,7 +74,7 @@ struct LedSession {
 
   LedClient& client;
   const SessionId id;
-  std::map<std::string, LedSubscription, std::less<>> subscriptions;  // by text
+  FilterMap<LedSubscription> subscriptions;  // by text
   Feed feed;
   // Acknowledged by the client, and not taken out of the queue by an entry yet.
   std::uint64_t finished_in_log = 0;

@@ -92,6 +92,7 @@ struct RetainProposal {
 struct ReplayProposal {
   LedClient* client;
   SessionId session;
+  bool ends_batch = true;  // no further page of the session follows it in the log
 };
 struct PassTimeProposal {};
 struct LoseProposal {

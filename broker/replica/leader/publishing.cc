@@ -65,7 +65,7 @@ bool Publishing::IsOf(const session::Publication& publication, const LedClient& 
 void Publishing::Collect(const session::Publication& publication,
                          const SubscriberLists::Subscriber& subscriber) {
   LedSession& session = *subscriber.session;
-  const session::SubscriptionOptions& options = subscriber.subscription->asked.options;
+  const session::SubscriptionOptions& options = subscriber.options;
   if (options.no_local && IsOf(publication, session.client)) return;  // [MQTT-3.8.3-3]
   if (session.merge_mark != mark_) {
     session.merge_mark = mark_;
@@ -89,9 +89,10 @@ void Publishing::DeliverToMember(session::Publication& publication, session::Slo
     for (; outcome.awaited > 0; --outcome.awaited) worker_.waiters.Await(waiter_);
     return;
   }
-  const session::Subscription& asked = member->subscription->asked;
-  Copy copy{member->session, asked.options.qos, asked.options.retain_as_published, asked.text, {}};
-  if (asked.options.identifier != 0) copy.identifiers.push_back(asked.options.identifier);
+  const session::SubscriptionOptions& options = member->subscriber.options;
+  Copy copy{
+      member->subscriber.session, options.qos, options.retain_as_published, *member->group, {}};
+  if (options.identifier != 0) copy.identifiers.push_back(options.identifier);
   DeliverCopy(publication, std::move(copy));
 }
 

@@ -1,54 +1,112 @@
 #include "broker/replica/leader/subscriber_lists.h"
 
+#include "storage/base/check.h"
+
 namespace tern::replica {
 
 namespace {
 
-void Moved(SubscriberLists::Subscriber& entry, std::uint32_t position) {
-  entry.subscription->position = position;
+constexpr std::string_view kSharePrefix = "$share/";
+
+struct SubscriptionParts {
+  std::string_view share_name;  // empty: not shared
+  std::string_view filter;
+};
+
+// Different texts have different parts, so all subscribers of a slot have the same text.
+SubscriptionParts SplitSubscription(std::string_view text) {
+  if (!text.starts_with(kSharePrefix)) return {{}, text};
+  const std::string_view rest = text.substr(kSharePrefix.size());
+  const std::size_t slash = rest.find('/');
+  if (slash == 0 || slash == std::string_view::npos) return {{}, text};
+  return {rest.substr(0, slash), rest.substr(slash + 1)};
+}
+
+LedSubscription& GetSubscription(LedSession& session, std::string_view text) {
+  LedSubscription* subscription = session.subscriptions.Find(text);
+  TERN_CHECK(subscription != nullptr, "a listed subscriber has the subscription");
+  return *subscription;
+}
+
+void UpdateMemberPosition(SubscriberLists::Member& member, std::uint32_t position) {
+  GetSubscription(*member.subscriber.session, *member.group).position = position;
 }
 
 }  // namespace
 
-bool SubscriberLists::Add(LedSession& session, LedSubscription& subscription, bool connected) {
-  const session::Subscription& asked = subscription.asked;
-  const Subscriber entry{&session, &subscription};
-  if (!asked.shared()) {
-    const auto placed = index_.Apply(routing::Change::Add(asked.filter, self_));
+bool SubscriberLists::Add(LedSession& session, std::string_view text,
+                          const session::SubscriptionOptions& options, bool connected,
+                          std::uint32_t in_log) {
+  const auto [share_name, filter] = SplitSubscription(text);
+  const Subscriber subscriber{&session, options};
+  if (share_name.empty()) {
+    const auto placed = index_.Apply(routing::Change::Add(filter, self_));
     if (placed.status != routing::ChangeStatus::kDone) return false;
-    subscription.slot = placed.slot;
-    const auto added = subscribers_.Add(placed.slot, placed.birth, entry);
-    subscription.position = added.position;
-    if (added.first) Tell(asked);
+    const auto added = subscribers_.Add(placed.slot, placed.birth, subscriber);
+    session.subscriptions.Insert(text, {placed.slot, added.position, in_log});
+    if (added.first) Tell(share_name, filter);
     return true;
   }
   // The index answers with the slot; the counts are right when the member stands in the list.
-  const auto placed =
-      index_.Apply(routing::Change::Shared(asked.share_name, asked.filter, self_, 1, 1));
+  const auto placed = index_.Apply(routing::Change::Shared(share_name, filter, self_, 1, 1));
   if (placed.status != routing::ChangeStatus::kDone) return false;
-  subscription.slot = placed.slot;
-  Announce(asked, members_.Add(placed.slot, placed.birth, entry, connected, Moved));
-  Tell(asked);
+  session.subscriptions.Insert(text, {placed.slot, 0, in_log});
+  const Member member{subscriber, &groups_.try_emplace(placed.slot.raw(), text).first->second};
+  Announce(share_name, filter,
+           members_.Add(placed.slot, placed.birth, member, connected, UpdateMemberPosition));
+  Tell(share_name, filter);
   return true;
 }
 
-void SubscriberLists::Remove(LedSubscription& subscription) {
-  const session::Subscription& asked = subscription.asked;
-  if (asked.shared()) {
-    Announce(asked, members_.Remove(subscription.slot, subscription.position, Moved));
-    Tell(asked);
-  } else if (subscribers_.Remove(subscription.slot, subscription.position, Moved)) {
-    index_.Apply(routing::Change::Remove(asked.filter, self_));
-    Tell(asked);
+void SubscriberLists::SetOptions(std::string_view text, const LedSubscription& subscription,
+                                 const session::SubscriptionOptions& options) {
+  if (SplitSubscription(text).share_name.empty()) {
+    subscribers_.Find(subscription.slot)[subscription.position].options = options;
+  } else {
+    members_.Find(subscription.slot)[subscription.position].subscriber.options = options;
+  }
+}
+
+void SubscriberLists::Remove(LedSession& session, std::string_view text) {
+  Unlink(text, GetSubscription(session, text));
+  session.subscriptions.Erase(text);
+}
+
+void SubscriberLists::RemoveAll(LedSession& session) {
+  for (const auto& [text, subscription] : session.subscriptions) Unlink(text, subscription);
+  session.subscriptions.clear();
+}
+
+void SubscriberLists::Unlink(std::string_view text, const LedSubscription& subscription) {
+  const auto [share_name, filter] = SplitSubscription(text);
+  if (!share_name.empty()) {
+    const routing::MemberCounts counts =
+        members_.Remove(subscription.slot, subscription.position, UpdateMemberPosition);
+    if (counts.total == 0) groups_.erase(subscription.slot.raw());
+    Announce(share_name, filter, counts);
+    Tell(share_name, filter);
+    return;
+  }
+  const auto update_position = [text](Subscriber& moved, std::uint32_t position) {
+    GetSubscription(*moved.session, text).position = position;
+  };
+  if (subscribers_.Remove(subscription.slot, subscription.position, update_position)) {
+    index_.Apply(routing::Change::Remove(filter, self_));
+    Tell(share_name, filter);
   }
 }
 
 void SubscriberLists::SetConnected(LedSession& session, bool connected) {
-  for (auto& [text, subscription] : session.subscriptions) {
-    if (!subscription.asked.shared()) continue;
-    Announce(subscription.asked,
-             members_.SetConnected(subscription.slot, subscription.position, connected, Moved));
-    Tell(subscription.asked);
+  const FilterMap<LedSubscription>& all = session.subscriptions;
+  for (auto each = all.UpperBound(kSharePrefix); each != all.end(); ++each) {
+    const auto [text, subscription] = *each;
+    if (!text.starts_with(kSharePrefix)) break;
+    const auto [share_name, filter] = SplitSubscription(text);
+    if (share_name.empty()) continue;
+    Announce(share_name, filter,
+             members_.SetConnected(subscription.slot, subscription.position, connected,
+                                   UpdateMemberPosition));
+    Tell(share_name, filter);
   }
 }
 
@@ -58,25 +116,21 @@ routing::Slot SubscriberLists::SlotOf(const session::Subscription& group) {
   const auto placed =
       index_.Apply(routing::Change::Shared(group.share_name, group.filter, self_, 0, 1));
   if (placed.status != routing::ChangeStatus::kDone) return {};
-  Announce(group, members_.Counts(placed.slot));
+  Announce(group.share_name, group.filter, members_.Counts(placed.slot));
   return placed.slot;
 }
 
-void SubscriberLists::Announce(const session::Subscription& group, routing::MemberCounts counts) {
-  index_.Apply(routing::Change::Shared(group.share_name, group.filter, self_, counts.connected,
-                                       counts.total));
+void SubscriberLists::Announce(std::string_view share_name, std::string_view filter,
+                               routing::MemberCounts counts) {
+  index_.Apply(routing::Change::Shared(share_name, filter, self_, counts.connected, counts.total));
 }
 
 session::Subscription ParseSubscription(std::string_view text) {
-  constexpr std::string_view kShare = "$share/";
+  const SubscriptionParts parts = SplitSubscription(text);
   session::Subscription parsed;
-  parsed.text = parsed.filter = text;
-  if (!text.starts_with(kShare)) return parsed;
-  const std::string_view rest = text.substr(kShare.size());
-  const std::size_t slash = rest.find('/');
-  if (slash == std::string_view::npos) return parsed;
-  parsed.share_name = rest.substr(0, slash);
-  parsed.filter = rest.substr(slash + 1);
+  parsed.text = text;
+  parsed.share_name = parts.share_name;
+  parsed.filter = parts.filter;
   return parsed;
 }
 

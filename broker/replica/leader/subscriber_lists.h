@@ -9,7 +9,9 @@
 #include <cstdint>
 #include <functional>
 #include <span>
+#include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 
 #include "broker/mqtt/protocol.h"
@@ -24,15 +26,25 @@ class SubscriberLists {
  public:
   struct Subscriber {
     LedSession* session;
-    LedSubscription* subscription;
+    session::SubscriptionOptions options;
+  };
+  struct Member {
+    Subscriber subscriber;
+    const std::string* group;  // "$share/name/filter"; valid while the group has members here
   };
 
   SubscriberLists(routing::Index& index, routing::Destination self) : index_(index), self_(self) {}
 
-  // False when the index has no room for the filter; nothing changed. Both arguments stay where
-  // they are until Remove().
-  [[nodiscard]] bool Add(LedSession& session, LedSubscription& subscription, bool connected);
-  void Remove(LedSubscription& subscription);
+  // Adds a subscription that the session does not have, to the session too. False when the index
+  // has no room for the filter; nothing changed.
+  [[nodiscard]] bool Add(LedSession& session, std::string_view text,
+                         const session::SubscriptionOptions& options, bool connected,
+                         std::uint32_t in_log);
+  void SetOptions(std::string_view text, const LedSubscription& subscription,
+                  const session::SubscriptionOptions& options);
+  // Removes a subscription that the session has, from the session too.
+  void Remove(LedSession& session, std::string_view text);
+  void RemoveAll(LedSession& session);
   // The session's memberships of shared groups count as connected, or not.
   void SetConnected(LedSession& session, bool connected);
 
@@ -40,8 +52,8 @@ class SubscriberLists {
     return subscribers_.Find(slot, stamp);
   }
   // Null: the group has no member here any more.
-  [[nodiscard]] const Subscriber* Pick(routing::Slot slot, routing::Stamp stamp,
-                                       std::uint32_t ordinal, bool connected) {
+  [[nodiscard]] const Member* Pick(routing::Slot slot, routing::Stamp stamp, std::uint32_t ordinal,
+                                   bool connected) {
     return members_.Pick(slot, stamp, ordinal, connected);
   }
   // Called with share name (or nothing) and filter when that changes, or the number of members.
@@ -54,16 +66,18 @@ class SubscriberLists {
   [[nodiscard]] routing::Slot SlotOf(const session::Subscription& group);
 
  private:
-  void Announce(const session::Subscription& group, routing::MemberCounts counts);
-  void Tell(const session::Subscription& asked) {
-    if (changed_) changed_(asked.share_name, asked.filter);
+  void Unlink(std::string_view text, const LedSubscription& subscription);
+  void Announce(std::string_view share_name, std::string_view filter, routing::MemberCounts counts);
+  void Tell(std::string_view share_name, std::string_view filter) {
+    if (changed_) changed_(share_name, filter);
   }
 
   routing::Index& index_;
   const routing::Destination self_;
   Changed changed_;
   routing::LocalSubscribers<Subscriber> subscribers_;
-  routing::LocalMembers<Subscriber> members_;
+  routing::LocalMembers<Member> members_;
+  std::unordered_map<std::uint32_t, std::string> groups_;  // by slot; see Member::group
 };
 
 // "$share/name/filter" and "filter" as a client wrote them, taken apart.

@@ -17,8 +17,7 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
     if (replay && worker_.section != 0 && session.feed.live == nullptr) {
       session.feed.live = std::make_unique<LiveTopics>();
     }
-    std::string text = subscription.text;
-    if (!Place(session, std::move(subscription))) {
+    if (!Place(session, subscription)) {
       proposal.codes.push_back(Reason::kQuotaExceeded);
       continue;
     }
@@ -26,7 +25,7 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
       LiveHold::Begin(session);
     }
     proposal.codes.push_back(Reason::kSuccess);
-    proposal.filters.push_back(std::move(text));
+    proposal.filters.push_back(std::move(subscription.text));
     entry.items.push_back({{}, options, replay});
   }
   if (entry.items.empty()) {
@@ -41,12 +40,11 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
   proposals_.Add(std::move(entry), std::move(proposal));
 }
 
-bool Subscribing::Place(LedSession& session, session::Subscription asked) {
-  const auto found = session.subscriptions.find(asked.text);
-  if (found != session.subscriptions.end()) {
+bool Subscribing::Place(LedSession& session, const session::Subscription& asked) {
+  if (LedSubscription* found = session.subscriptions.Find(asked.text)) {
     // Replaced in place: no message is missed or repeated by it [MQTT-3.8.4-3].
-    found->second.asked.options = asked.options;
-    ++found->second.in_log;
+    worker_.lists.SetOptions(asked.text, *found, asked.options);
+    ++found->in_log;
     return true;
   }
   if (session.subscriptions.size() >= worker_.settings.max_subscriptions) {
@@ -54,14 +52,8 @@ bool Subscribing::Place(LedSession& session, session::Subscription asked) {
                                                 static_cast<std::uint64_t>(worker_.now_ms));
     return false;
   }
-  const auto placed = session.subscriptions.try_emplace(asked.text).first;
-  LedSubscription& subscription = placed->second;
-  subscription.asked = std::move(asked);
-  subscription.in_log = 1;
-  if (!worker_.lists.Add(session, subscription, session.client.open)) {
-    session.subscriptions.erase(placed);
+  if (!worker_.lists.Add(session, asked.text, asked.options, session.client.open, /*in_log=*/1))
     return false;
-  }
   worker_.store_counters.subscriptions.Add(1);
   return true;
 }
@@ -74,8 +66,7 @@ void Subscribing::Unsubscribe(LedSession& session, std::vector<std::string> filt
   entry.session = session.id;
   for (const std::string& filter : filters) {
     entry.filters.push_back(filter);
-    const auto found = session.subscriptions.find(filter);
-    if (found != session.subscriptions.end()) ++found->second.in_log;
+    if (LedSubscription* found = session.subscriptions.Find(filter)) ++found->in_log;
   }
   ++client.in_log;
   UnsubscribeProposal proposal{&client, session.id, client.owner, std::move(filters)};
@@ -110,11 +101,10 @@ void Subscribing::Settle(LedClient& client, SessionId id, const std::vector<std:
   if (session == nullptr || session->id != id) return;
   const SessionRecord* record = shard_->sessions().FindSession(id);
   for (const std::string& filter : filters) {
-    const auto found = session->subscriptions.find(filter);
-    if (found == session->subscriptions.end() || found->second.in_log == 0) continue;
-    if (--found->second.in_log > 0 || record->subscriptions.contains(filter)) continue;
-    worker_.lists.Remove(found->second);
-    session->subscriptions.erase(found);
+    LedSubscription* found = session->subscriptions.Find(filter);
+    if (found == nullptr || found->in_log == 0) continue;
+    if (--found->in_log > 0 || record->subscriptions.contains(filter)) continue;
+    worker_.lists.Remove(*session, filter);
     worker_.store_counters.subscriptions.Add(-1);
   }
 }

@@ -30,7 +30,7 @@ class Subscribing {
 
  private:
   // False when there is no room for one more; nothing changed.
-  [[nodiscard]] bool Place(LedSession& session, session::Subscription asked);
+  [[nodiscard]] bool Place(LedSession& session, const session::Subscription& asked);
   void Settle(LedClient& client, SessionId id, const std::vector<std::string>& filters);
 
   WorkerParts& worker_;

@@ -183,6 +183,7 @@ void SessionRecords::EraseReplays(SessionRecord& record, const Which& which) {
     if (replay.row.in_tables()) young_.Delete(table::Table::kReplays, ReplayKey(record, replay));
     return true;
   });
+  if (record.replays.empty()) record.replays.shrink_to_fit();
 }
 
 void SessionRecords::CancelReplay(SessionRecord& record, std::string_view filter) {

@@ -26,6 +26,7 @@
 
 #include "broker/replica/shard/bridge_record.h"
 #include "broker/replica/shard/entry.h"
+#include "broker/replica/shard/filter_map.h"
 #include "broker/replica/shard/presence_event.h"
 #include "broker/replica/shard/row_mark.h"
 #include "broker/replica/shard/session_queue.h"
@@ -65,7 +66,7 @@ struct KeptReplay {
   RowMark row;
 };
 
-using KeptSubscriptions = std::map<std::string, KeptSubscription, std::less<>>;  // by text
+using KeptSubscriptions = FilterMap<KeptSubscription>;  // by text
 
 // What of a record is not as the tables have it.
 enum class Part : std::uint8_t {

@@ -40,7 +40,7 @@ void SessionRecords::Give(SessionRecord& record, table::Batch& batch, FieldWrite
   record.given = parts;
   if (record.row.Give()) batch.Put(Table::kSessions, record.client_id, EncodeRow(out, record));
   if (Has(parts, Part::kSubscriptions)) {
-    for (auto& [text, subscription] : record.subscriptions) {
+    for (const auto& [text, subscription] : record.subscriptions) {
       if (!subscription.row.Give()) continue;
       batch.Put(Table::kSubscriptions, table::SubscriptionKey(NumberOf(record), text),
                 EncodeRow(out, subscription.options));
@@ -74,7 +74,7 @@ void SessionRecords::Done(bool durable) {
     const std::uint8_t parts = std::exchange(record->given, std::uint8_t{0});
     record->row.Done(durable);
     if (Has(parts, Part::kSubscriptions)) {
-      for (auto& [text, subscription] : record->subscriptions) subscription.row.Done(durable);
+      for (const auto& [text, subscription] : record->subscriptions) subscription.row.Done(durable);
     }
     if (Has(parts, Part::kReceived)) {
       for (auto& [packet_id, received] : record->received) received.row.Done(durable);
@@ -163,8 +163,7 @@ Status SessionRecords::LoadSubscription(std::string_view key, std::string_view v
   if (Status status = DecodeRow(value, subscription.options); !status.ok()) return status;
   if (key.size() == kNumberBytes) return DamagedSessions("a subscription has no filter");
   subscription.row.Loaded();
-  auto& all = record->subscriptions;
-  all.emplace_hint(all.end(), key.substr(kNumberBytes), subscription);
+  record->subscriptions.Insert(key.substr(kNumberBytes), subscription);
   ++young_.totals.subscriptions;
   return {};
 }

@@ -115,18 +115,18 @@ void Shard::Do(const SubscribeEntry& subscribe) {
   const std::uint32_t limit =
       logged_limits_ ? logged_limits_->subscriptions : limits_.subscriptions;
   for (const SubscribeEntry::Item& item : subscribe.items) {
-    const auto found = record->subscriptions.find(item.filter);
-    const bool existed = found != record->subscriptions.end();
+    KeptSubscription* const found = record->subscriptions.Find(item.filter);
+    const bool existed = found != nullptr;
     if (!existed && record->subscriptions.size() >= limit) {
       applied_->codes.push_back(Reason::kQuotaExceeded);
       applied_->outcome = Applied::Outcome::kRefused;
       continue;
     }
     if (existed) {
-      found->second.options = item.options;
-      found->second.row.Change();
+      found->options = item.options;
+      found->row.Change();
     } else {
-      record->subscriptions.emplace(item.filter, KeptSubscription{item.options, {}});
+      record->subscriptions.Insert(item.filter, KeptSubscription{item.options, {}});
       ++young_.totals.subscriptions;
     }
     sessions_.Touch(*record, Part::kSubscriptions);
@@ -142,7 +142,7 @@ void Shard::BeginReplay(SessionRecord& record, const SubscribeEntry::Item& item,
   const bool wanted = handling == session::RetainHandling::kSend ||
                       (handling == session::RetainHandling::kSendIfNew && !existed);
   if (!wanted || !item.replay) return;
-  sessions_.CancelReplay(record, item.filter);
+  if (existed) sessions_.CancelReplay(record, item.filter);
   KeptReplay replay;
   replay.number = ++record.last_replay;
   replay.filter = item.filter;
@@ -156,14 +156,14 @@ void Shard::Do(const UnsubscribeEntry& unsubscribe) {
   SessionRecord* record = Session(unsubscribe.session);
   if (record == nullptr) return;
   for (const std::string_view filter : unsubscribe.filters) {
-    const auto found = record->subscriptions.find(filter);
-    const bool existed = found != record->subscriptions.end();
+    const KeptSubscription* const found = record->subscriptions.Find(filter);
+    const bool existed = found != nullptr;
     if (existed) {
-      if (found->second.row.in_tables()) {
+      if (found->row.in_tables()) {
         young_.Delete(table::Table::kSubscriptions,
                       table::SubscriptionKey(table::SessionNumber(record->id.raw()), filter));
       }
-      record->subscriptions.erase(found);
+      record->subscriptions.Erase(filter);
       --young_.totals.subscriptions;
     }
     sessions_.CancelReplay(*record, filter);
