@@ -12,10 +12,19 @@ namespace {
 constexpr std::int64_t kMosquittoPort = 1883;
 constexpr std::int64_t kMosquittoTopicAliases = 10;
 
+// Mosquitto 2.0 does not know these keys, so they are no reason to open its default listener.
+bool NeedsListenerLine(const MosquittoOption& option) {
+  const std::string_view key = option.key->name;
+  return key == "listener_allow_anonymous" || key == "listener_auto_id_prefix" ||
+         key == "websockets_origin" || key == "enable_proxy_protocol" ||
+         key == "accept_protocol_versions";
+}
+
 // Mosquitto 2.0 opens its default listener beside the others if one of that listener's settings
 // differs from the default, with some exceptions.
 bool OpensDefaultListener(const MosquittoOption& option) {
   const std::string_view key = option.key->name;
+  if (NeedsListenerLine(option)) return false;
   if (key == "protocol") return option.text != "mqtt";
   if (key == "max_connections") return option.number >= 0;
   if (key == "max_qos") return option.number != 2;
@@ -101,6 +110,11 @@ class ListenerTranslator {
     const MosquittoSection& section = file_.default_listener;
     const auto cause = std::ranges::find_if(section.options, OpensDefaultListener);
     if (cause == section.options.end()) {
+      for (const MosquittoOption& option : section.options) {
+        if (!NeedsListenerLine(option)) continue;
+        report_.AddProblem(option,
+                           "belongs to a listener; put it after a listener line of this file");
+      }
       WarnOfUnusedKeys(
           section,
           {"allow_anonymous", "acl_file", "auto_id_prefix", "tls_version", "max_topic_alias"},

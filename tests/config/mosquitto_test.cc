@@ -134,6 +134,19 @@ TEST_F(MosquittoConf, TheDefaultListenerOpensAsInMosquitto) {
   EXPECT_THAT(warnings, Contains(HasSubstr(":2: allow_anonymous: has no effect")));
 }
 
+TEST_F(MosquittoConf, KeysOfLaterVersionsOpenNoDefaultListener) {
+  for (const char* line : {"listener_allow_anonymous true", "listener_allow_anonymous false",
+                           "listener_auto_id_prefix p-", "websockets_origin http://a",
+                           "enable_proxy_protocol 2", "accept_protocol_versions 3,4,5"}) {
+    EXPECT_THAT(LoadConf(std::string(line) + "\nlistener 1884 127.0.0.1\n").problems,
+                ElementsAre(AllOf(HasSubstr(":1: "), HasSubstr("belongs to a listener"))))
+        << line;
+  }
+  const Settings settings = LoadValid("port 1884\nlistener_allow_anonymous true\n");
+  EXPECT_THAT(ListBinds(settings), ElementsAre("*:1884"));
+  EXPECT_NE(settings.listeners.at(0).allow_anonymous, AllowAnonymous::kInherit);
+}
+
 TEST_F(MosquittoConf, SecuritySettingsAreGlobalOrPerListener) {
   const std::string file = Touch("pass word #1");
   const std::string text = "listener 1\npassword_file " + file + "\nacl_file  " + file +
