@@ -209,6 +209,18 @@ class MosquittoImport(OwnBrokerTest):
             reader.expect_publish("yes")
             self.assertEqual(reader.ping(), [])
 
+    def test_a_psk_listener_verifies_user_names_only_if_the_identity_is_the_name(self):
+        old = self.start_mosquitto()
+        self.subscribe_and_leave(old, "device", "t", username="claimed")
+        old.stop()
+        keys = os.path.join(old.folder, "keys")
+        with open(keys, "w", encoding="ascii") as file:
+            file.write(f"device:{'ab' * 16}\n")
+        for names_user, owner in ((True, "claimed"), (False, "")):
+            new = self.start(listener={"type": "mqtts", "tls": {"psk_file": keys, "psk_user_name": names_user}})
+            self.run_import(new)
+            self.assertEqual([row["user_name"] for row in self.get(new, "/sessions")["sessions"]], [owner])
+
     def test_a_repeated_import_keeps_what_exists_unless_told_to_replace(self):
         old = self.start_mosquitto()
         self.subscribe_and_leave(old, "c", "t")

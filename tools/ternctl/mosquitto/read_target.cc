@@ -85,10 +85,10 @@ void ReadListeners(const NodeSettings& settings, Target& target) {
     };
     const std::string bind = get("bind");
     const auto port = config::ParseCount(std::string_view(bind).substr(bind.rfind(':') + 1));
+    const bool psk_names_user = !get("tls.psk_file").empty() && get("tls.psk_user_name") != "false";
     target.listeners.push_back({static_cast<std::uint16_t>(port.value_or(0)),
                                 verifies_everywhere || !get("password_file").empty() ||
-                                    !get("tls.psk_file").empty() ||
-                                    get("tls.user_name") != "none"});
+                                    psk_names_user || get("tls.user_name") != "none"});
     if (!get("acl_file").empty()) target.checks_retain_source = false;
   }
 }
