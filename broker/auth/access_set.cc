@@ -174,6 +174,11 @@ bool Allowed(const AccessSet& set, const Identity& identity, Action action, std:
       !IsOwnStateTopic(topic, identity.client_id)) {
     return false;
   }
+  // A deleted user's rules are gone some turns before its connections are.
+  if (accounts != nullptr && identity.provider == kAccountProvider &&
+      accounts->users.Find(identity.user_name) == nullptr) {
+    return false;
+  }
   const Names names = identity.names();
   if (identity.rules != nullptr) {
     const Opinion opinion = identity.rules->Ask(action, topic, names);

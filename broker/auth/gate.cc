@@ -165,7 +165,10 @@ void Gate::Use(std::shared_ptr<const AccessSet> access) {
 void Gate::RefreshAccounts() {
   if (account_source_ == nullptr || account_source_->IsCurrent(accounts_.get())) return;
   accounts_ = account_source_->Get();
+  // The last restricted user may have been deleted and still be connected.
+  const bool was_restricted = restricted_;
   Use(access_);
+  restricted_ = restricted_ || was_restricted;
 }
 
 bool Gate::StillKnows(const Identity& identity) const {

@@ -6,7 +6,10 @@
 
 #include "broker/accounts/validation.h"
 #include "broker/auth/account_provider.h"
+#include "broker/auth/account_source.h"
+#include "broker/auth/gate.h"
 #include "broker/auth/password_text.h"
+#include "broker/net/worker_loop.h"
 #include "tests/accounts/test_accounts.h"
 #include "tests/support/seed.h"
 
@@ -131,6 +134,80 @@ TEST(AccountChange, EnforcesLimits) {
   accounts.state = nearly_full;
   EXPECT_EQ(accounts.Apply({UserEdit{.name = "a"}}), Code::kOk);
   EXPECT_EQ(accounts.Apply({UserEdit{.name = "b"}}), Code::kConflict);
+}
+
+// Adds `count` rows, whose names are numbers.
+template <typename Row>
+void FillTable(std::size_t count, auth::SortedTable<Row>& table) {
+  for (std::size_t i = 0; i < count; ++i) {
+    Row row;
+    row.name = std::to_string(i);
+    table.Put(std::move(row));
+  }
+}
+
+TEST(AccountChange, AFullTableTakesUpdatesAndReplacementsButNoFurtherRow) {
+  auto nearly_full = std::make_shared<auth::Accounts>();
+  FillTable(kUsersMax - 1, nearly_full->users);
+  FillTable(kRolesMax - 1, nearly_full->roles);
+  TestAccounts accounts;
+  accounts.state = nearly_full;
+  const auto check = [&accounts](auto make_edit, const std::string& limit) {
+    auth::Accounts copy(*accounts.state);
+    std::vector<std::string> keys;
+    const Change two{0, {make_edit(Mode::kCreate, "a"), make_edit(Mode::kCreate, "b")}};
+    EXPECT_EQ(ApplyChange(two, copy, keys).message,
+              "the limit of " + limit + " is reached; remove some first");
+    EXPECT_EQ(accounts.Apply({make_edit(Mode::kCreate, "a")}), Code::kOk);
+    for (const Mode mode : {Mode::kCreate, Mode::kPut, Mode::kEnsure}) {
+      EXPECT_EQ(accounts.Apply({make_edit(mode, "b")}), Code::kConflict);
+    }
+    for (const Mode mode : {Mode::kUpdate, Mode::kPut, Mode::kEnsure}) {
+      EXPECT_EQ(accounts.Apply({make_edit(mode, "a")}), Code::kOk);
+    }
+    EXPECT_EQ(accounts.Apply({make_edit(Mode::kDelete, "a"), make_edit(Mode::kCreate, "b")}),
+              Code::kOk);
+  };
+  check([](Mode mode, const char* name) { return UserEdit{mode, name}; }, "100000 users");
+  check([](Mode mode, const char* name) { return RoleEdit{mode, name}; }, "10000 roles");
+  EXPECT_EQ(accounts.state->users.size(), kUsersMax);
+  EXPECT_EQ(accounts.state->roles.size(), kRolesMax);
+
+  UserEdit edit{Mode::kUpdate, "b"};
+  for (std::size_t i = 0; i < kRolesPerUserMax; ++i) edit.add_roles.push_back(std::to_string(i));
+  EXPECT_EQ(accounts.Apply({edit}), Code::kOk);
+  edit.add_roles = {"0"};
+  EXPECT_EQ(accounts.Apply({edit}), Code::kOk);
+  edit.add_roles = {"b"};
+  EXPECT_EQ(accounts.Apply({edit}), Code::kConflict);
+}
+
+TEST(AccountRules, ADeletedUserGainsNothingUntilItIsDisconnected) {
+  TestAccounts accounts;
+  ASSERT_EQ(accounts.Apply({UserEdit{.name = "a", .rules = AddRule(Access::kRead, "own")}}),
+            Code::kOk);
+  auth::AccountSource source;
+  source.Publish(accounts.state);
+  net::WorkerLoop loop(0, "gate");
+  auth::Gate gate({.loop = loop,
+                   .chain = {},
+                   .access = std::make_shared<const auth::AccessSet>(),
+                   .accounts = &source});
+  auto identity = std::make_shared<auth::Identity>();
+  identity->user_name = "a";
+  identity->verified = true;
+  identity->provider = auth::kAccountProvider;
+  const auto subject = gate.Enter(identity);
+  const auto other = gate.Enter(std::make_shared<auth::Identity>());
+  EXPECT_TRUE(gate.Authorize(*subject, auth::Action::kReceive, "own"));
+
+  ASSERT_EQ(accounts.Apply({UserEdit{Mode::kDelete, "a"}}), Code::kOk);
+  source.Publish(accounts.state);
+  gate.RefreshAccounts();
+  for (const auth::Action action : {auth::Action::kReceive, auth::Action::kPublish}) {
+    EXPECT_FALSE(gate.Authorize(*subject, action, "secret"));
+    EXPECT_TRUE(gate.Authorize(*other, action, "secret"));
+  }
 }
 
 TEST(AccountRules, DenialsWinAndOtherUsersAreUnaffected) {
