@@ -1,10 +1,14 @@
 """Run-time users, roles and bans, through ternctl and the API, on one node and on a cluster."""
 
+import contextlib
+import ctypes
 import json
 import os
+import pathlib
 import signal
 import sys
 import tempfile
+import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "..", "ternctl"), os.path.join(HERE, "..", "integration")]
@@ -17,6 +21,23 @@ from ternctl_test import ternctl  # noqa: E402
 
 BAD_LOGIN, NOT_AUTHORIZED, BANNED = 0x86, 0x87, 0x8A
 CLOSED = {"auth.allow_anonymous": False, "cluster.shards": 2}
+
+
+@contextlib.contextmanager
+def stall_reactor(broker):
+    """Stops one reactor's thread. The others run, so the node keeps its lease."""
+    seize, interrupt, detach, wait_all = 0x4206, 0x4207, 17, 0x40000000
+    ptrace = ctypes.CDLL(None).ptrace
+    names = pathlib.Path(f"/proc/{broker.process.pid}/task").glob("*/comm")
+    thread = next(int(name.parent.name) for name in names if name.read_text().startswith("reactor"))
+    if ptrace(seize, thread, None, None) != 0:
+        raise unittest.SkipTest("ptrace is not permitted")
+    try:
+        ptrace(interrupt, thread, None, None)
+        os.waitpid(thread, wait_all)
+        yield
+    finally:
+        ptrace(detach, thread, None, None)
 
 
 class UsersCase(OwnBrokerTest):
@@ -235,6 +256,19 @@ class SeveralNodes(UsersCase):
             paused.kill()
             wait_for(lambda: ask(other, "GET", "/users")[0] == 503, "the lease to end")
             self.assertRegex(self.ctl(other, "role", "add", "r", code=1), "nothing was changed|may or may not take effect")
+
+    def test_a_change_that_a_node_does_not_confirm_is_reported_as_committed(self):
+        with Cluster(2, CLOSED) as nodes:
+            leader = wait_for(lambda: leading(nodes), "a leader")
+            slow = next(node for node in nodes if node is not leader)
+            self.add_user(leader, "ann")
+            client = self.connect(slow, "ann")
+            with stall_reactor(slow):
+                error = self.ctl(leader, "user", "disable", "ann", code=1)
+            self.assertRegex(error, f"committed as revision 2 and need not be repeated, .* on {slow.settings['node.name']};")
+            client.expect_closed(NOT_AUTHORIZED)
+            self.assertEqual(self.call(slow, "GET", "/accounts?min_revision=2")["revision"], "2")
+            self.assertEqual([self.log_in(node, "ann") for node in nodes], [NOT_AUTHORIZED] * 2)
 
     def test_a_standalone_node_grows_into_a_cluster_with_its_users(self):
         first = self.start({**CLOSED, "node.name": "tern-0", "cluster.replication_factor": 1})

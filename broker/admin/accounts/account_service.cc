@@ -110,11 +110,13 @@ Outcome AccountService::MaybeAddGroup() {
 }
 
 std::uint64_t AccountService::AwaitEnforced(std::uint64_t revision) const {
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(1);
-  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(1))) {
-    const auto enforced = static_cast<std::uint64_t>(enforced_revision_.Value());
-    if (enforced >= revision || std::chrono::steady_clock::now() > end) return enforced;
-  }
+  const auto get_enforced = [this] {
+    return static_cast<std::uint64_t>(enforced_revision_.Value());
+  };
+  std::unique_lock lock(enforced_mutex_);
+  enforced_changed_.wait_for(lock, std::chrono::seconds(1),
+                             [&] { return get_enforced() >= revision; });
+  return get_enforced();
 }
 
 void AccountService::OnChange() {
@@ -140,7 +142,11 @@ void AccountService::MaybeStartRound() {
 
 void AccountService::FinishRoundOnReactor(std::uint64_t revision) {
   if (--reactors_in_round_ > 0) return;
-  enforced_revision_.Set(static_cast<std::int64_t>(revision));
+  {
+    const std::lock_guard lock(enforced_mutex_);
+    enforced_revision_.Set(static_cast<std::int64_t>(revision));
+  }
+  enforced_changed_.notify_all();
   MaybeStartRound();
 }
 

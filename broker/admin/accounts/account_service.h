@@ -4,6 +4,7 @@
 // Life: made before the store worker, which it outlives. Attach() before the worker is opened.
 #pragma once
 
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -61,7 +62,9 @@ class AccountService {
   std::mutex group_mutex_;  // guards environment_.has_group after Attach()
   // One round runs at a time, so that a stream of changes cannot keep a reactor from finishing.
   std::size_t reactors_in_round_ = 0;
-  Gauge enforced_revision_;
+  Gauge enforced_revision_;  // set under the next mutex
+  mutable std::mutex enforced_mutex_;
+  mutable std::condition_variable enforced_changed_;
 };
 
 }  // namespace tern::admin
