@@ -1,6 +1,7 @@
 """The real broker against a gRPC hook service whose answers the test chooses (support/scripted_hook.py)."""
 
 import base64
+import collections
 import json
 import os
 import signal
@@ -260,6 +261,28 @@ class Outages(OwnBrokerTest):
             wait_for(lambda: is_event_received(client_id), f"an event after {instruction}", 20, 0.1)
         self.assertGreater(broker.metric("ternmq_hook_events_dropped_total"), 0)
         broker.stop()
+
+    def test_dropped_events_count_the_drops_of_reactors_and_store(self):
+        service = self.enterContext(HookService()).start()
+        broker = self.start({"mqtt.max_queued_messages": 1, "hooks": [
+            {"name": "h", "grpc": service.address, "timeout": "25s", "intercept": {"topics": ["i/#"]}, "events": ["dropped"]}]})
+        with RawClient(broker.port, 4, clean=False) as away:
+            away.subscribe("queued", qos=1)
+            away.disconnect()
+        for topic in ["i/drop"] * 3 + ["$SYS/x"] + ["queued"] * 3:
+            publish(broker, topic)
+        counts = collections.Counter()
+
+        def have_all_arrived():
+            counts.clear()
+            for request in service.get_requests("Observe"):
+                for event in request["events"]:
+                    counts[event["kind"], event["reason"], "client" in event] += int(event["count"])
+            return counts.total() >= 6
+
+        wait_for(have_all_arrived, "six drops to be reported", poll_s=0.1)
+        self.assertEqual(counts, {("DROPPED", "hook_dropped", False): 3, ("DROPPED", "not_authorized", False): 1,
+                                  ("DROPPED", "queue_full", False): 2})
 
     def test_ternctl_shows_a_missing_method_on_the_node_that_called_it(self):
         service = self.enterContext(HookService("--only", "pass")).start()
