@@ -16,6 +16,7 @@ tern_library(tern_auth
     file_providers.cc
     gate.cc
     http_answer.cc
+    http_poster.cc
     http_provider.cc
     jwt.cc
     jwt_key_file.cc

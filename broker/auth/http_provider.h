@@ -1,22 +1,19 @@
 // Clients that an HTTP service knows.
 //
-// One thread of its own drives all requests (libcurl's multi interface), so a slow service holds up
+// One thread of its own (HttpPoster) drives all requests, so a slow service holds up
 // nobody but those who wait for it. Bounded in every direction: requests at once, requests that
 // wait, time, size of an answer, cached answers. A service that fails is left alone for a while
 // (CircuitBreaker), and whoever asks meanwhile is told at once that the broker cannot say.
 // The cache holds "allowed" only, under a hash of everything the service was told but the port.
 //
 // Life: made and destroyed by the Authority; Stop() ends the thread, questions without answer stay
-// so. The lock guards the list of new questions only.
+// so.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <mutex>
-#include <string>
-#include <thread>
-#include <vector>
+#include <string_view>
 
 #include "broker/auth/provider.h"
 #include "broker/config/settings.h"
@@ -57,21 +54,12 @@ class HttpProvider final : public Provider {
   void Stop();
 
  private:
-  struct Question {
-    std::shared_ptr<const Credentials> credentials;
-    Reply reply;
-  };
   class Driver;
 
   const config::AuthHttp settings_;
   HttpCounters counters_;
-  std::mutex mutex_;
-  std::vector<Question> fresh_;  // asked and not yet seen by the thread
-  bool stopping_ = false;
-  bool forget_ = false;
   std::atomic<std::size_t> waiting_{0};  // not yet sent to the service
   std::unique_ptr<Driver> driver_;
-  std::thread thread_;
 };
 
 }  // namespace tern::auth

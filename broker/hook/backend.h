@@ -19,6 +19,8 @@
 
 namespace tern::hook {
 
+inline constexpr std::chrono::seconds kCacheTimeMax = std::chrono::hours(24);
+
 using Attributes = std::vector<std::pair<std::string, std::string>>;
 
 // Made once per connection and shared by its requests.
@@ -166,6 +168,8 @@ class Backend {
   // The caller has at most one of these calls in progress.
   virtual void Observe(Batch<Event> events, Timeout timeout,
                        std::function<void(OrFailure<Received>)> done) = 0;
+  // For a backend that caches responses which the caller cannot.
+  virtual void ClearCache() {}
 };
 
 }  // namespace tern::hook

@@ -4,8 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/auth/expiring_cache.h"
 #include "broker/hook/cache_key.h"
-#include "broker/hook/expiring_cache.h"
 #include "broker/hook/footprint.h"
 #include "broker/hook/hooks.h"
 #include "broker/hook/service.h"
@@ -34,7 +34,7 @@ struct Link::PerHook {
   OpenJob<Publish, PublishResult> publishes;
   std::vector<Event> events;
   Usage usage;  // not yet added to the service's
-  ExpiringCache<AccessResult> cache{kAccessCacheBytes};
+  auth::ExpiringCache<AccessResult> cache{kAccessCacheBytes};
   std::uint64_t cache_generation = 0;
 };
 

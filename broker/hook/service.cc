@@ -204,6 +204,7 @@ void Service::ClearCaches() {
   const std::lock_guard lock(mutex_);
   cache_generation_.fetch_add(1, std::memory_order_relaxed);
   login_cache_.Clear();
+  if (backend_ != nullptr) backend_->ClearCache();
 }
 
 void Service::Submit(AccessJob job) {

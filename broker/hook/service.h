@@ -22,8 +22,8 @@
 #include <vector>
 
 #include "broker/auth/circuit_breaker.h"
+#include "broker/auth/expiring_cache.h"
 #include "broker/hook/backend.h"
-#include "broker/hook/expiring_cache.h"
 #include "broker/hook/hooks.h"
 #include "broker/hook/status.h"
 #include "storage/base/line_limit.h"
@@ -34,7 +34,6 @@ namespace tern::hook {
 inline constexpr std::size_t kBatchBytesMax = std::size_t{1} << 20;
 inline constexpr std::uint32_t kBreakerFailures = 5;
 inline constexpr std::uint64_t kBreakerPauseMs = 1000;
-inline constexpr std::chrono::seconds kCacheTimeMax = std::chrono::hours(24);
 
 // Requests that stay together in one call: at most `batch` of them.
 template <typename Request, typename Result>
@@ -174,7 +173,7 @@ class Service {
   Lane<AccessRequest, AccessResult> accesses_{CallKind::kAuthorize};
   Lane<Publish, PublishResult> publishes_{CallKind::kIntercept};
   Calls observes_{CallKind::kObserve};
-  ExpiringCache<CachedLogin> login_cache_;
+  auth::ExpiringCache<CachedLogin> login_cache_;
   std::deque<Event> events_;
   std::size_t event_bytes_ = 0;  // queued or in a call
   std::uint64_t last_event_number_ = 0;

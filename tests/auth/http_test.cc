@@ -233,6 +233,21 @@ TEST(HttpProvider, CachesAnAnswerForOneClientAddress) {
   }
 }
 
+TEST(HttpProvider, AFullCacheEvictsItsOldestAnswer) {
+  const Server server("200 OK", R"({"result":"allow"})");
+  config::AuthHttp settings;
+  settings.url = server.url();
+  settings.cache_ttl = std::chrono::hours(1);
+  settings.cache_entries = 2;
+  HttpProvider provider(settings);
+  for (const auto& [password, requests] :
+       {std::pair{"a", 1}, std::pair{"b", 2}, std::pair{"a", 2}, std::pair{"c", 3},
+        std::pair{"b", 3}, std::pair{"a", 4}}) {
+    EXPECT_EQ(AskAndWait(provider, Shown("u", password)).reason, Reason::kSuccess);
+    EXPECT_EQ(server.requests(), requests) << password;
+  }
+}
+
 TEST(HttpProvider, ADenialIsNotKept) {
   Server server("200 OK", R"({"result":"deny"})");
   config::AuthHttp settings;

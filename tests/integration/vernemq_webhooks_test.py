@@ -1,20 +1,24 @@
 """Services written for VerneMQ's webhooks: the requests that they get, and what each of their responses does."""
 
 import base64
+import contextlib
 import http.server
 import json
 import os
+import signal
 import ssl
 import tempfile
 import threading
 
-from harness import BrokerTest, OwnBrokerTest, main, mosquitto_pub, ternmq_only, wait_for
+from harness import BrokerTest, OwnBrokerTest, SLOWNESS, main, mosquitto_pub, run, ternmq_only, wait_for
 from raw_client import CONNACK, PUBACK, RawClient, connect_packet, unique
 from support.certificates import Authority
 
 OK = {"result": "ok"}
 NEXT = {"result": "next"}
 ERROR = {"result": {"error": "not_allowed"}}
+HANG = object()  # no response until the service closes
+ENDLESS = object()  # "ok", followed by blanks without end
 AUTH_HOOKS = ["auth_on_register", "auth_on_subscribe", "auth_on_publish"]
 EVENT_HOOKS = ["on_register", "on_subscribe", "on_unsubscribe", "on_publish"]
 SESSION_HOOKS = ["on_client_wakeup", "on_client_offline", "on_client_gone"]
@@ -36,6 +40,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
         request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         self.server.requests.append((name, request))
         response = self.server.responses.get((name.removesuffix("_m5"), request["client_id"]), OK)
+        self.server.host_header = self.headers["Host"]
+        if response is HANG:
+            self.server.closed.wait()
+        elif response is ENDLESS:
+            self.send_endless_body()
+        else:
+            self.send_body(response)
+
+    def send_endless_body(self):
+        self.send_response(200)
+        self.end_headers()
+        with contextlib.suppress(ConnectionError):
+            self.wfile.write(json.dumps(OK).encode())
+            while not self.server.closed.is_set():
+                self.wfile.write(b" " * 2**20)
+
+    def send_body(self, response):
         status, body, headers = response if isinstance(response, tuple) else (200, response, {})
         body = body if isinstance(body, bytes) else json.dumps(body).encode()
         self.send_response(status)
@@ -55,12 +76,15 @@ class Service(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.requests = []
         self.responses = {}  # by hook and client ID
+        self.host_header = None  # of the last request
+        self.closed = threading.Event()
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}/hook"
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def close(self):
+        self.closed.set()
         self.shutdown()
         self.server_close()
 
@@ -297,6 +321,59 @@ class Settings(OwnBrokerTest):
         broker = self.start(make_settings(service, AUTH_HOOKS))
         self.assertEqual(try_login(broker.port), 0x88)
         wait_for(lambda: any("legacy" in line and "auth_on_register" in line for line in broker.log().splitlines()), "a log line")
+
+    def check_failure(self, response, why, **hook):
+        """`response` admits nobody, gets no message acknowledged or delivered, and is explained with `why`."""
+        service = self.serve()
+        service.responses = {("auth_on_register", "login"): response, ("auth_on_publish", "new"): response,
+                             ("auth_on_publish", "old"): response}
+        broker = self.start(make_settings(service, ["auth_on_register", "auth_on_publish"], **hook))
+        watcher, new, old = (self.enterContext(RawClient(broker.port, version, name, username="alice", password="secret"))
+                             for name, version in (("watcher", 5), ("new", 5), ("old", 4)))
+        watcher.subscribe("t")
+        for client in (new, old):
+            client.publish("t", "failed", qos=1)
+        self.assertEqual(try_login(broker.port, "login"), 0x88)
+        new.expect(PUBACK, reason=0x80)
+        self.assertIsNone(old.expect_closed())
+        watcher.publish("t", "passed")
+        watcher.expect_publish("passed")
+        for name in ("auth_on_register", "auth_on_publish"):
+            self.assertIn("hook=legacy", broker.await_lines(f"{name}: {why}")[0])
+        listed = run([os.environ["TERNCTL"], "--endpoint", f"127.0.0.1:{broker.admin_port}", "hook", "list"]).decode()
+        self.assertRegex(listed, rf"(?m)^legacy .* failing .* auth_on_\w+: {why}")
+
+    def test_a_service_that_hangs_fails_closed_G1(self):
+        self.check_failure(HANG, "no response in time", timeout=f"{int(1000 * SLOWNESS)}ms")
+
+    def test_an_oversized_response_fails_closed_G1(self):
+        self.check_failure(ENDLESS, "the response is too large", timeout="25s")
+
+    def test_a_reload_clears_cached_publishes(self):
+        service = self.serve()
+        broker = self.start(make_settings(service, AUTH_HOOKS))
+        with RawClient(broker.port, 5, "c", username="alice", password="secret") as client:
+            for response in ((200, OK, {"Cache-Control": "max-age=600"}), ERROR):
+                service.responses["auth_on_publish", "c"] = response
+                self.assertLess(client.publish_acked("t").reason, 0x80)
+            broker.process.send_signal(signal.SIGHUP)
+            wait_for(lambda: client.publish_acked("t").reason == 0x87, "the service to be asked again", poll_s=0.05)
+
+    def test_https_verifies_server_name_with_the_current_ca_file(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        authority, stranger = Authority(folder), Authority(folder, "stranger")
+        context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+        context.load_cert_chain(*authority.issue("service", "service", san="DNS:hook.test,IP:127.0.0.1"))
+        service = self.serve(context)
+        names = {"named": "hook.test", "misnamed": "other.test"}
+        broker = self.start({"hooks": [
+            {"name": name, "vernemq": {"url": service.url, "hooks": ["auth_on_publish"]}, "intercept": {"topics": [name]},
+             "tls": {"ca": authority.cert, "server_name": server_name}} for name, server_name in names.items()]})
+        client = self.enterContext(RawClient(broker.port))
+        self.assertEqual([client.publish_acked(name).reason for name in names], [0x10, 0x80])
+        self.assertEqual(service.host_header, f"127.0.0.1:{service.server_port}")
+        os.replace(stranger.cert, authority.cert)
+        self.assertEqual(client.publish_acked("named").reason, 0x80)
 
     def test_https_with_a_private_ca_and_a_client_certificate(self):
         with tempfile.TemporaryDirectory() as folder:

@@ -2,7 +2,7 @@
 
 #include <thread>
 
-#include "broker/hook/expiring_cache.h"
+#include "broker/auth/expiring_cache.h"
 #include "broker/hook/service.h"
 #include "tests/session/captured_log.h"
 #include "tests/session/hook_rig.h"
@@ -148,7 +148,7 @@ TEST_F(HookService, StopWaitsForQueuedEvents) {
 }
 
 TEST(HookCache, EvictsTheOldestAndKeepsItsBound) {
-  hook::ExpiringCache<int> cache(10'000);
+  auth::ExpiringCache<int> cache(10'000);
   for (int i = 0; i < 1000; ++i) cache.Put(std::to_string(i % 500), i, 100, 50);
   cache.Put("huge", 0, 5000, 50);
   EXPECT_LE(cache.bytes(), 10'000U);

@@ -1,11 +1,9 @@
-find_package(CURL REQUIRED)
 find_package(nlohmann_json CONFIG REQUIRED)
 
 tern_library(tern_hook_vernemq
   SOURCES
-    http_poster.cc
     json_requests.cc
     json_responses.cc
     vernemq_backend.cc
   DEPS tern_base tern_auth tern_config tern_hook tern_mqtt
-  LIBS CURL::libcurl nlohmann_json::nlohmann_json Threads::Threads)
+  LIBS nlohmann_json::nlohmann_json)

@@ -1,13 +1,16 @@
 #include "broker/hook/vernemq/vernemq_backend.h"
 
 #include <algorithm>
+#include <chrono>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
 
-#include "broker/hook/vernemq/http_poster.h"
+#include "broker/auth/expiring_cache.h"
+#include "broker/auth/http_poster.h"
 #include "broker/hook/vernemq/json_requests.h"
 #include "broker/hook/vernemq/json_responses.h"
 #include "broker/mqtt/utf8.h"
@@ -16,50 +19,42 @@ namespace tern::hook {
 namespace vernemq {
 namespace {
 
-// Responses of auth_on_publish that carried a max-age, by everything in the request but the
-// payload.
-class PublishCache {
- public:
-  static std::string MakeKey(const Publish& publish, Dialect dialect) {
-    const Message& message = publish.message;
-    // The properties are appended as bytes, because JSON cannot tell all correlation data apart.
-    return EncodePublish(*publish.client,
-                         {message.topic, {}, {}, message.expiry_s, message.qos, message.retain},
-                         dialect) +
-           message.properties;
+using Clock = std::chrono::steady_clock;
+using auth::HttpResponse;
+
+// A response may be this much larger than its request, whose payload it may repeat.
+constexpr std::size_t kResponseAllowance = std::size_t{16} << 20U;
+constexpr std::size_t kPublishCacheBytes = std::size_t{32} << 20U;
+
+std::uint64_t ToCacheTime(Clock::time_point time) {
+  return static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count());
+}
+
+// Everything in the request of auth_on_publish but the payload.
+std::string MakePublishKey(const Publish& publish, Dialect dialect) {
+  const Message& message = publish.message;
+  // The properties are appended as bytes, because JSON cannot tell all correlation data apart.
+  return EncodePublish(*publish.client,
+                       {message.topic, {}, {}, message.expiry_s, message.qos, message.retain},
+                       dialect) +
+         message.properties;
+}
+
+std::optional<Failure> FindHttpFailure(const HttpResponse& response) {
+  switch (response.error) {
+    case HttpResponse::Error::kUnreachable:
+      return Failure{Failure::Kind::kUnreachable, response.error_text};
+    case HttpResponse::Error::kTimeout:
+      return Failure{Failure::Kind::kTimeout, response.error_text};
+    case HttpResponse::Error::kTooLarge:
+      return Failure{Failure::Kind::kInvalidResponse, response.error_text};
+    case HttpResponse::Error::kNone:
+      break;
   }
-
-  [[nodiscard]] bool empty() const { return entries_.empty(); }
-
-  [[nodiscard]] const std::string* Find(const std::string& key) const {
-    const auto found = entries_.find(key);
-    return found == entries_.end() || found->second.expires <= Clock::now() ? nullptr
-                                                                            : &found->second.body;
-  }
-
-  void Store(std::string key, std::string body, std::chrono::seconds max_age) {
-    // Entries that were overwritten still count, which at worst empties the cache early.
-    const std::size_t bytes = key.size() + body.size() + kEntryOverhead;
-    if (bytes > kMaxBytes) return;
-    if (bytes_ + bytes > kMaxBytes) {
-      entries_.clear();
-      bytes_ = 0;
-    }
-    bytes_ += bytes;
-    entries_[std::move(key)] = {std::move(body), Clock::now() + max_age};
-  }
-
- private:
-  static constexpr std::size_t kMaxBytes = std::size_t{32} << 20U;
-  static constexpr std::size_t kEntryOverhead = 128;
-
-  struct Entry {
-    std::string body;
-    Clock::time_point expires;
-  };
-  std::unordered_map<std::string, Entry> entries_;
-  std::size_t bytes_ = 0;
-};
+  if (response.status == 200) return std::nullopt;
+  return Failure{Failure::Kind::kServiceError, "HTTP status " + std::to_string(response.status)};
+}
 
 // Runs the steps of one client one after another, and those of different clients side by side.
 class ClientSequences : public std::enable_shared_from_this<ClientSequences> {
@@ -120,7 +115,16 @@ std::vector<std::string_view> ListEventHooks(const Event& event) {
 
 class VernemqBackend final : public Backend {
  public:
-  explicit VernemqBackend(const config::Hook& hook) : settings_(hook.vernemq), poster_(hook) {}
+  explicit VernemqBackend(const config::Hook& hook)
+      : settings_(hook.vernemq),
+        poster_({.owner = "hook " + hook.name,
+                 .thread_name = "hook-vernemq",
+                 .url = hook.vernemq.url,
+                 .max_connections = hook.max_calls,
+                 .ca = hook.tls.ca,
+                 .cert = hook.tls.cert,
+                 .key = hook.tls.key,
+                 .server_name = hook.tls.server_name}) {}
 
   void Authenticate(std::shared_ptr<const Login> login, Timeout timeout,
                     std::function<void(OrFailure<LoginResult>)> done) override {
@@ -179,6 +183,13 @@ class VernemqBackend final : public Backend {
     });
   }
 
+  void ClearCache() override {
+    poster_.Schedule([this] {
+      cache_.Clear();
+      ++cache_generation_;
+    });
+  }
+
  private:
   struct Call {
     std::string hook_name;
@@ -210,18 +221,18 @@ class VernemqBackend final : public Backend {
   template <typename Result>
   void Send(const Call& call, std::string body, Done<Result> done,
             std::function<OrFailure<Result>(const HttpResponse&)> decode) {
-    poster_.Send({call.hook_name, std::move(body), call.deadline,
-                  [name = call.hook_name, done = std::move(done),
-                   decode = std::move(decode)](const OrFailure<HttpResponse>& response) {
-                    const auto* failed = std::get_if<Failure>(&response);
-                    OrFailure<Result> result = failed != nullptr
-                                                   ? OrFailure<Result>(*failed)
-                                                   : decode(std::get<HttpResponse>(response));
-                    if (auto* failure = std::get_if<Failure>(&result)) {
-                      failure->detail.insert(0, name + ": ");
-                    }
-                    done(std::move(result));
-                  }});
+    const std::size_t response_bytes_max = body.size() + kResponseAllowance;
+    poster_.Send(
+        {"vernemq-hook: " + call.hook_name, std::move(body), response_bytes_max, call.deadline,
+         [name = call.hook_name, done = std::move(done),
+          decode = std::move(decode)](const HttpResponse& response) {
+           const std::optional<Failure> failed = FindHttpFailure(response);
+           OrFailure<Result> result = failed ? OrFailure<Result>(*failed) : decode(response);
+           if (auto* failure = std::get_if<Failure>(&result)) {
+             failure->detail.insert(0, name + ": ");
+           }
+           done(std::move(result));
+         }});
   }
 
   template <typename Request, typename Result>
@@ -274,18 +285,22 @@ class VernemqBackend final : public Backend {
                                                            Done<PublishResult> done) {
     const Call call = PrepareCall("auth_on_publish", *publish.client, deadline);
     if (!cache_.empty()) {
-      if (const std::string* body = cache_.Find(PublishCache::MakeKey(publish, call.dialect))) {
+      if (const std::string* body =
+              cache_.Find(MakePublishKey(publish, call.dialect), ToCacheTime(Clock::now()))) {
         return DecodePublishResponse(*body, publish.message, call.dialect);
       }
     }
     Send<PublishResult>(
         call, EncodePublish(*publish.client, publish.message, call.dialect), std::move(done),
-        [this, &publish, dialect = call.dialect](const HttpResponse& response) {
+        [this, &publish, dialect = call.dialect,
+         generation = cache_generation_](const HttpResponse& response) {
           auto result = DecodePublishResponse(response.body, publish.message, dialect);
-          const std::chrono::seconds max_age = ParseMaxAge(response.cache_control);
-          if (max_age.count() > 0 && std::holds_alternative<PublishResult>(result) &&
-              AllowsAnyPayload(response.body)) {
-            cache_.Store(PublishCache::MakeKey(publish, dialect), response.body, max_age);
+          const std::chrono::seconds max_age =
+              std::min(ParseMaxAge(response.cache_control), kCacheTimeMax);
+          if (max_age.count() > 0 && generation == cache_generation_ &&
+              std::holds_alternative<PublishResult>(result) && AllowsAnyPayload(response.body)) {
+            cache_.Put(MakePublishKey(publish, dialect), response.body, response.body.size(),
+                       ToCacheTime(Clock::now() + max_age));
           }
           return result;
         });
@@ -293,8 +308,10 @@ class VernemqBackend final : public Backend {
   }
 
   const config::HookVernemq settings_;
-  PublishCache cache_;
-  HttpPoster poster_;  // last: its thread uses the members above
+  auth::ExpiringCache<std::string> cache_{
+      kPublishCacheBytes};  // bodies of auth_on_publish responses
+  std::uint64_t cache_generation_ = 0;
+  auth::HttpPoster poster_;  // last: its thread uses the members above
 };
 
 }  // namespace

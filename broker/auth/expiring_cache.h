@@ -1,5 +1,5 @@
-// Answers that a service has allowed to be reused for a while. Bounded in bytes: the oldest entry
-// is evicted first. Time is a parameter; not thread-safe.
+// Answers that a service has allowed to be reused for a while. Bounded in bytes and entries: the
+// oldest entry is evicted first. Time is a parameter; not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -11,12 +11,13 @@
 #include <unordered_map>
 #include <utility>
 
-namespace tern::hook {
+namespace tern::auth {
 
 template <typename Value>
 class ExpiringCache {
  public:
-  explicit ExpiringCache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+  explicit ExpiringCache(std::size_t bytes_max, std::size_t entries_max = SIZE_MAX)
+      : bytes_max_(bytes_max), entries_max_(entries_max) {}
   ExpiringCache(const ExpiringCache&) = delete;
   ExpiringCache& operator=(const ExpiringCache&) = delete;
 
@@ -33,8 +34,8 @@ class ExpiringCache {
   void Put(std::string_view key, Value value, std::size_t value_bytes, std::uint64_t until_ms) {
     if (const auto found = by_key_.find(key); found != by_key_.end()) Erase(found->second);
     const std::size_t bytes = kNodeBytes + sizeof(Entry) + key.size() + value_bytes;
-    if (bytes > bytes_max_ / 8) return;
-    while (bytes_ + bytes > bytes_max_) Erase(entries_.begin());
+    if (bytes > bytes_max_ / 8 || entries_max_ == 0) return;
+    while (bytes_ + bytes > bytes_max_ || entries_.size() >= entries_max_) Erase(entries_.begin());
     entries_.push_back({std::string(key), std::move(value), bytes, until_ms});
     by_key_.emplace(entries_.back().key, std::prev(entries_.end()));
     bytes_ += bytes;
@@ -67,9 +68,10 @@ class ExpiringCache {
   }
 
   const std::size_t bytes_max_;
+  const std::size_t entries_max_;
   std::size_t bytes_ = 0;
   std::list<Entry> entries_;
   std::unordered_map<std::string_view, Position> by_key_;
 };
 
-}  // namespace tern::hook
+}  // namespace tern::auth
