@@ -86,6 +86,16 @@ config: {}
 #         topics: [{filter: "sensors/#", direction: out, qos: 1}]
 bridgeSecrets: []
 
+# Names of Secrets that hold the TLS files of the hooks in config.hooks. Each is mounted at /etc/ternmq/hooks/NAME. For example:
+#   hookSecrets: [policy]
+#   config:
+#     hooks:
+#       - name: policy
+#         grpc: policy.example.org:50051
+#         tls: {ca: /etc/ternmq/hooks/policy/ca.crt}
+#         authenticate: true
+hookSecrets: []
+
 # Additional environment variables for the container, as a list of Kubernetes EnvVar objects.
 extraEnv: []
 

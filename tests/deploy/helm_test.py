@@ -83,6 +83,9 @@ SETS = {
         "user_name": "plant-7", "password_file": "/etc/ternmq/bridges/central/password",
         "tls": {"ca": "/etc/ternmq/bridges/central.tls/ca.crt"},
         "topics": [{"filter": "#", "direction": "out", "qos": 1, "local_prefix": "", "remote_prefix": "plant7/"}]}]}},
+    "with a hook": {"hookSecrets": ["policy"], "auth": USERS, "config": {"hooks": [{
+        "name": "policy", "grpc": "policy.example.org:50051", "authenticate": True,
+        "tls": {"ca": "/etc/ternmq/hooks/policy/ca.crt"}}]}},
     "three nodes": {"replicaCount": 3, "auth": {"allowAnonymous": True}, "admin": TOKEN,
                     "cluster": {"tls": {"secretName": "mqtt-nodes"}}},
     "three nodes in production": {
@@ -120,6 +123,7 @@ BAD = [
     ({"listeners": {"mqtts": {"enabled": True}}, "tls": {"certManager": {"enabled": True}}}, "needs issuerRef.name"),
     ({"tls": {"requireClientCert": True}}, "tls.requireClientCert needs tls.clientCa"),
     ({"serviceMonitor": {"enabled": True}}, "serviceMonitor needs admin.tokenSecret.name"),
+    ({"hookSecrets": ["../tls"]}, "at '/hookSecrets/0': '../tls' does not match pattern"),
     ({"bridgeSecrets": ["../tls"]}, "at '/bridgeSecrets/0': '../tls' does not match pattern"),
     ({"preStopSeconds": 60}, "terminationGracePeriodSeconds must be longer than preStopSeconds"),
 ]
@@ -274,7 +278,8 @@ class Rendered(unittest.TestCase):
                       "/etc/ternmq/users/passwd": "passwd", "/etc/ternmq/acl/acl": "acl", "/etc/ternmq/admin/token": "token",
                       "/etc/ternmq/nodes/ca.crt": "tls-ca.crt", "/etc/ternmq/nodes/tls.crt": "tls.crt",
                       "/etc/ternmq/nodes/tls.key": "tls.key",
-                      "/etc/ternmq/bridges/central/password": "token", "/etc/ternmq/bridges/central.tls/ca.crt": "tls-ca.crt"}
+                      "/etc/ternmq/bridges/central/password": "token", "/etc/ternmq/bridges/central.tls/ca.crt": "tls-ca.crt",
+                      "/etc/ternmq/hooks/policy/ca.crt": "tls-ca.crt"}
             for name, values in SETS.items():
                 objects = manifests(values)
                 text = of_kind(objects, "ConfigMap")[0]["data"]["ternmq.yaml"]
@@ -344,12 +349,14 @@ class Rendered(unittest.TestCase):
     def test_lifecycle_test_runs_what_the_chart_says(self):
         self.assertEqual(json.loads(THREE_PODS.read_text()), pods(manifests(SETS["three nodes"])), "run helm_test.py --update")
 
-    def test_secrets_of_bridges_are_mounted(self):
-        pod = of_kind(manifests(SETS["bridged"]), "StatefulSet")[0]["spec"]["template"]["spec"]
-        secrets = {volume["name"]: volume["secret"]["secretName"] for volume in pod["volumes"] if "secret" in volume}
-        mounted = {mount["mountPath"]: secrets[mount["name"]] for mount in pod["containers"][0]["volumeMounts"]
-                   if mount["mountPath"].startswith("/etc/ternmq/bridges/") and mount["readOnly"]}
-        self.assertEqual(mounted, {"/etc/ternmq/bridges/central": "central", "/etc/ternmq/bridges/central.tls": "central.tls"})
+    def test_secrets_of_bridges_and_hooks_are_mounted(self):
+        for values, folder, names in (("bridged", "/etc/ternmq/bridges/", ["central", "central.tls"]),
+                                      ("with a hook", "/etc/ternmq/hooks/", ["policy"])):
+            pod = of_kind(manifests(SETS[values]), "StatefulSet")[0]["spec"]["template"]["spec"]
+            secrets = {volume["name"]: volume["secret"]["secretName"] for volume in pod["volumes"] if "secret" in volume}
+            mounted = {mount["mountPath"]: secrets[mount["name"]] for mount in pod["containers"][0]["volumeMounts"]
+                       if mount["mountPath"].startswith(folder) and mount["readOnly"]}
+            self.assertEqual(mounted, {folder + name: name for name in names})
 
     def test_no_secret_is_made(self):
         for name, values in SETS.items():

@@ -149,6 +149,9 @@ spec:
             {{- range $i, $name := .Values.bridgeSecrets }}
             - {name: bridge-{{ $i }}, mountPath: /etc/ternmq/bridges/{{ $name }}, readOnly: true}
             {{- end }}
+            {{- range $i, $name := .Values.hookSecrets }}
+            - {name: hook-{{ $i }}, mountPath: /etc/ternmq/hooks/{{ $name }}, readOnly: true}
+            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ include "ternmq.fullname" . }}}
@@ -174,6 +177,10 @@ spec:
         {{- end }}
         {{- range $i, $name := .Values.bridgeSecrets }}
         - name: bridge-{{ $i }}
+          secret: {secretName: {{ $name | quote }}, defaultMode: 0440}
+        {{- end }}
+        {{- range $i, $name := .Values.hookSecrets }}
+        - name: hook-{{ $i }}
           secret: {secretName: {{ $name | quote }}, defaultMode: 0440}
         {{- end }}
         {{- if not .Values.persistence.enabled }}
