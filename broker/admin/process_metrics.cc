@@ -53,7 +53,8 @@ std::string Compiler() {
 }  // namespace
 
 void AddProcessMetrics(Metrics& metrics) {
-  const double started =
+  // The same for every set of metrics, or the end of a start would look like a restart.
+  static const double kStarted =
       std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count();
   metrics.AddCounter("process_cpu_seconds_total", "User and system CPU time of the process.", {},
                      CpuSeconds);
@@ -65,7 +66,7 @@ void AddProcessMetrics(Metrics& metrics) {
   metrics.AddGauge("process_max_fds", "Limit on open file descriptors.", {}, OpenFilesLimit);
   metrics.AddGauge("process_start_time_seconds",
                    "Start time of the process, in seconds since the Unix epoch.", {},
-                   [started] { return started; });
+                   [] { return kStarted; });
   metrics.AddCounter("ternmq_log_lines_dropped_total",
                      "Log lines dropped because stderr was too slow.", {},
                      [] { return static_cast<double>(log::DroppedLines()); });

@@ -12,6 +12,7 @@
 #include <atomic>
 #include <chrono>
 #include <exception>
+#include <mutex>
 #include <nlohmann/json.hpp>
 #include <string_view>
 #include <thread>
@@ -56,7 +57,7 @@ Answer HealthAnswer(const char* word, const std::function<Health()>& probe) {
 class Server::Impl {
  public:
   Impl(const config::HostPort& http, const Metrics& metrics, Probes probes, Api* api)
-      : metrics_(metrics), probes_(std::move(probes)), api_(api) {
+      : sources_{&metrics, std::move(probes), api} {
     Start(http);
   }
   ~Impl() {
@@ -76,10 +77,26 @@ class Server::Impl {
 
   [[nodiscard]] std::uint16_t port() const { return port_; }
 
+  void Switch(const Metrics& metrics, Probes probes, Api* api) {
+    const std::scoped_lock lock(mutex_);
+    sources_ = {&metrics, std::move(probes), api};
+  }
+
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
  private:
+  struct Sources {
+    const Metrics* metrics;
+    Probes probes;
+    Api* api;
+  };
+
+  [[nodiscard]] Sources GetSources() const {
+    const std::scoped_lock lock(mutex_);
+    return sources_;
+  }
+
   // Connects to the own port and lets go.
   void Knock() const {
     const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -143,9 +160,11 @@ class Server::Impl {
       const std::string_view method = request->request_method;
       const bool of_api =
           path.starts_with(kApiPath) && path.substr(kApiPath.size()).starts_with('/');
-      const Answer answer = of_api && api_ != nullptr
-                                ? AskApi(connection, *request, path.substr(kApiPath.size()))
-                                : Get(method, path);
+      const Sources sources = GetSources();
+      const Answer answer =
+          of_api && sources.api != nullptr
+              ? AskApi(*sources.api, connection, *request, path.substr(kApiPath.size()))
+              : Get(sources, method, path);
       Send(connection, answer, method == "HEAD");
       return answer.status;
     } catch (const std::exception& error) {
@@ -154,24 +173,25 @@ class Server::Impl {
     }
   }
 
-  [[nodiscard]] Answer Get(std::string_view method, std::string_view path) const {
+  [[nodiscard]] static Answer Get(const Sources& sources, std::string_view method,
+                                  std::string_view path) {
     if (method != "GET" && method != "HEAD") {
       return {405, "text/plain", "GET and HEAD only\n", "Allow: GET, HEAD\r\n"};
     }
     if (path == "/metrics") {
-      return {200, "text/plain; version=0.0.4; charset=utf-8", metrics_.Text()};
+      return {200, "text/plain; version=0.0.4; charset=utf-8", sources.metrics->Text()};
     }
-    if (path == "/livez") return HealthAnswer("live", probes_.live);
-    if (path == "/readyz") return HealthAnswer("ready", probes_.ready);
-    if (const PageFile* file = api_ == nullptr ? nullptr : FindPageFile(path)) {
+    if (path == "/livez") return HealthAnswer("live", sources.probes.live);
+    if (path == "/readyz") return HealthAnswer("ready", sources.probes.ready);
+    if (const PageFile* file = sources.api == nullptr ? nullptr : FindPageFile(path)) {
       return {200, file->type, std::string(file->text), std::string(kPageHeaders)};
     }
     return {404, "text/plain",
             "not found; try /, /metrics, /livez, /readyz or /api/v1/openapi.json\n"};
   }
 
-  [[nodiscard]] Answer AskApi(mg_connection* connection, const mg_request_info& info,
-                              std::string_view path) const {
+  [[nodiscard]] static Answer AskApi(Api& api, mg_connection* connection,
+                                     const mg_request_info& info, std::string_view path) {
     HttpRequest request;
     request.verb = info.request_method;
     request.path = path;
@@ -183,7 +203,7 @@ class Server::Impl {
     request.read_body = [connection, &info](std::size_t bytes_max, std::string& body) {
       return ReadBody(connection, info.content_length, bytes_max, body);
     };
-    HttpAnswer answer = api_->Answer(request);
+    HttpAnswer answer = api.Answer(request);
     return {answer.status, "application/json", std::move(answer.body), std::move(answer.headers)};
   }
 
@@ -221,9 +241,8 @@ class Server::Impl {
     mg_write(connection, text.data(), text.size());
   }
 
-  const Metrics& metrics_;
-  Probes probes_;
-  Api* const api_;
+  mutable std::mutex mutex_;  // of sources_
+  Sources sources_;
   std::string start_messages_;
   std::atomic<bool> started_ = false;
   mg_context* context_ = nullptr;
@@ -234,6 +253,10 @@ class Server::Impl {
 Server::Server(const config::HostPort& http, const Metrics& metrics, Probes probes, Api* api)
     : impl_(std::make_unique<Impl>(http, metrics, std::move(probes), api)) {}
 Server::~Server() = default;
+
+void Server::Switch(const Metrics& metrics, Probes probes, Api* api) {
+  impl_->Switch(metrics, std::move(probes), api);
+}
 
 std::uint16_t Server::port() const {
   return impl_->port();

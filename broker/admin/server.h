@@ -5,8 +5,8 @@
 // are files, touch nothing else of the broker, take GET and HEAD and need no token. They have
 // threads left whatever the API does: it takes half of them at most (Api::kCallsMax).
 //
-// Life: started when the listeners are up, destroyed (joins its threads) before anything that the
-// metrics or the probes read.
+// Life: started before the storage is opened, destroyed (joins its threads) before anything that
+// the metrics or the probes read.
 #pragma once
 
 #include <cstdint>
@@ -47,6 +47,9 @@ class Server {
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
+
+  // Answers further requests from these instead. The earlier ones must still outlive the server.
+  void Switch(const Metrics& metrics, Probes probes, Api* api);
 
   // The port in use, also where the settings said 0.
   [[nodiscard]] std::uint16_t port() const;

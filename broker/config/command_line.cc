@@ -39,8 +39,15 @@ CommandLine ParseCommandLine(int argc, const char* const* argv, std::string_view
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
-  app.add_flag("--check", result.check,
-               "Validate the configuration, print the effective settings and exit");
+  CLI::Option* check = app.add_flag(
+      "--check", result.check, "Validate the configuration, print the effective settings and exit");
+  CLI::Option* force =
+      app.add_flag("--force-new-cluster", result.force_new_cluster,
+                   "After a permanent loss of quorum: show what a new cluster made of this stopped "
+                   "node's data would keep and lose, and exit")
+          ->excludes(check);
+  app.add_flag("--accept-data-loss", result.accept_data_loss, "Make that new cluster, and exit")
+      ->needs(force);
   app.add_flag("--version", version, "Print the version and the commit, and exit");
   app.add_flag("--help-config", help_config, "Print the configuration reference and exit");
   try {

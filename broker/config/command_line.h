@@ -1,6 +1,7 @@
 // The arguments of ternmq.
 //
 //   ternmq [--config FILE] [--set KEY=VALUE]... [--check] [--version] [--help] [--help-config]
+//          [--force-new-cluster [--accept-data-loss]]
 #pragma once
 
 #include <optional>
@@ -14,6 +15,8 @@ struct CommandLine {
   std::optional<std::string> config;  // --config
   std::vector<std::string> sets;      // --set, in order
   bool check = false;                 // --check: read the configuration, say what is wrong, leave
+  bool force_new_cluster = false;
+  bool accept_data_loss = false;
 
   // When set, everything is done: print `output` to stdout (exit 0) or stderr and leave with this
   // code. 0 after --help, --help-config and --version, 2 after arguments that make no sense.

@@ -1,5 +1,6 @@
 tern_library(tern_node
   SOURCES
+    admin_port.cc
     admission_of.cc
     bridge_calls.cc
     bridge_metrics.cc
@@ -12,6 +13,7 @@ tern_library(tern_node
     config_calls.cc
     configuration.cc
     file_budget.cc
+    force_new_cluster.cc
     founding_of.cc
     hook_calls.cc
     hook_metrics.cc
@@ -20,6 +22,8 @@ tern_library(tern_node
     listeners.cc
     node.cc
     node_metrics.cc
+    quorum_calls.cc
+    quorum_watch.cc
     service_notifier.cc
     shard_calls.cc
     start_failure.cc
@@ -32,7 +36,7 @@ tern_library(tern_node
   DEPS tern_base tern_admission tern_disk tern_home tern_group tern_config tern_net tern_tls tern_net_websocket
        tern_routing tern_auth tern_session tern_replica tern_office tern_peer tern_life tern_journal
        tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_question
-       tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq)
+       tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq tern_recovery)
 
 add_executable(ternmq main.cc)
 target_link_libraries(ternmq PRIVATE tern_node tern_options)

@@ -92,12 +92,18 @@ void AddBodies(Metrics& metrics, const replica::BodyCounters& bodies) {
 }  // namespace
 
 void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
-                       const replica::ClusterStore& store) {
+                       const replica::ClusterStore& store, const QuorumWatch& quorum) {
   const life::MemberGauges& member = store.member().gauges();
   constexpr std::string_view kNodes = "ternmq_nodes";
   constexpr std::string_view kNodesHelp = "Cluster nodes as seen by this node, by state.";
-  metrics.AddGauge(kNodes, kNodesHelp, {{"state", "up"}}, member.up);
-  metrics.AddGauge(kNodes, kNodesHelp, {{"state", "down"}}, member.down);
+  metrics.AddGauge(kNodes, kNodesHelp, {{"state", "up"}}, [&member, &quorum] {
+    return static_cast<double>(
+        std::max<std::int64_t>(member.up.Value() - quorum.GetStatus().wrongly_up, 0));
+  });
+  metrics.AddGauge(kNodes, kNodesHelp, {{"state", "down"}}, [&member, &quorum] {
+    return static_cast<double>(member.down.Value() + quorum.GetStatus().wrongly_alive);
+  });
+  metrics.AddCollector([&quorum](Metrics& collected) { quorum.AddMetrics(collected); });
   metrics.AddGauge(
       "ternmq_formats",
       "Data format version that the cluster writes: the highest that all nodes support.", {},

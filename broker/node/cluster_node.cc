@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/config/field.h"
+#include "cluster/life/succession.h"
 #include "cluster/peer/nobody_listens.h"
 #include "storage/base/log.h"
 
@@ -27,8 +28,12 @@ std::unique_ptr<peer::Channel> OpenClusterPort(const config::Settings& settings,
   options.listen = FormatHostPort(settings.cluster.listen);
   options.advertise = membership.self.address;
   options.tls = TlsFilesOf(settings.cluster);
-  options.answer = [&desk](std::span<const std::uint8_t> question) {
-    return desk.Answer(question);
+  options.answer = [&desk,
+                    own = membership.record.cluster](std::span<const std::uint8_t> question) {
+    // Not left to the desk, which has no answer to a first question.
+    const std::optional<life::Newcomer> asker = life::DecodeNewcomer(question);
+    const auto fenced = asker ? life::FenceOldMember(own, *asker) : std::nullopt;
+    return fenced ? life::EncodeAdmission(*fenced) : desk.Answer(question);
   };
   options.limits.frame_bytes = FrameBytes(settings);
   std::unique_ptr<peer::Channel> channel;

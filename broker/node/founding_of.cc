@@ -188,11 +188,12 @@ std::vector<Meeting::Place> AskAll(Meeting& meeting, Assembly& assembly,
 // those of founders, with the nodes that are there now.
 std::optional<Membership> ComeLater(disk::Files& files, Meeting& meeting, Assembly& assembly,
                                     const std::vector<Meeting::Place>& members, life::Card card,
-                                    directory::FormatVersion formats) {
+                                    directory::FormatVersion formats, std::string& refusal) {
   for (const Meeting::Place& place : members) {
     const auto admission = AskToJoin(meeting, place, {card.self, card.shards, formats, {}});
     if (!admission) continue;
     assembly.Complain(place, admission->refusal);
+    if (!admission->refusal.empty()) refusal = admission->refusal;
     if (!admission->record) continue;
     card.record = admission->record;
     card.complete = true;
@@ -255,7 +256,8 @@ life::Card FoundWithData(const config::Cluster& cluster, disk::Files& files) {
 }
 
 std::optional<Membership> FindCluster(const config::Settings& settings, disk::Files& files,
-                                      const std::function<bool()>& stopped);
+                                      const std::function<bool()>& stopped,
+                                      const ReportPhase& report);
 
 }  // namespace
 
@@ -271,8 +273,9 @@ peer::TlsFiles TlsFilesOf(const config::Cluster& cluster) {
 }
 
 std::optional<Membership> JoinCluster(const config::Settings& settings, disk::Files& files,
-                                      const std::function<bool()>& stopped) {
-  std::optional<Membership> membership = FindCluster(settings, files, stopped);
+                                      const std::function<bool()>& stopped,
+                                      const ReportPhase& report) {
+  std::optional<Membership> membership = FindCluster(settings, files, stopped, report);
   if (!membership) return std::nullopt;
   // The data directory has the address of its first start.
   life::Record& record = membership->record;
@@ -288,7 +291,8 @@ std::optional<Membership> JoinCluster(const config::Settings& settings, disk::Fi
 namespace {
 
 std::optional<Membership> FindCluster(const config::Settings& settings, disk::Files& files,
-                                      const std::function<bool()>& stopped) {
+                                      const std::function<bool()>& stopped,
+                                      const ReportPhase& report) {
   std::optional<life::Card> card = RecallCard(files);
   if (settings.cluster.seeds.empty()) {
     if (!card || !card->record) return std::nullopt;
@@ -297,6 +301,7 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
                     "set cluster.seeds, or use a different node.data_dir");
   }
   if (card && card->left) {
+    report("waiting to rejoin: this node has left its cluster");
     BeginAnew(settings, files, *card, stopped);
     card.reset();
   }
@@ -327,7 +332,9 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
       FormatHostPort(settings.cluster.listen), TlsFilesOf(settings.cluster),
       [&assembly](const Meeting::Bytes& question) { return assembly.Answer(question); }, meeting);
   if (!status.ok()) throw std::runtime_error("cluster.listen: " + status.sentence());
+  report("checking this node's cluster port and certificate");
   AwaitOwnCertificate(*meeting, settings.cluster, self, stopped);
+  report("waiting for seeds");
   log::Info("bootstrapping the cluster",
             {{"node", self.name}, {"address", self.address}, {"expect", settings.cluster.expect}});
   auto tell_at = std::chrono::steady_clock::now() + kMeetingTellEvery;
@@ -339,14 +346,17 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
     for (Meeting::Place& place : assembly.Founders()) places.push_back(std::move(place));
     const auto members = AskAll(*meeting, assembly, places);
     assembly.SetTooLate(!members.empty());
-    if (auto joined =
-            ComeLater(files, *meeting, assembly, members, before, FormatsOf(settings.cluster))) {
+    std::string refusal;
+    if (auto joined = ComeLater(files, *meeting, assembly, members, before,
+                                FormatsOf(settings.cluster), refusal)) {
       return joined;
     }
     if (assembly.Done()) break;
+    const std::string missing = members.empty() ? assembly.Missing() : "admission to the cluster";
+    report("waiting for seeds: " + (refusal.empty() ? "missing: " + missing : refusal));
     if (std::chrono::steady_clock::now() >= tell_at) {
       tell_at += kMeetingTellEvery;
-      log::Info("waiting for other nodes", {{"missing", assembly.Missing()}});
+      log::Info("waiting for other nodes", {{"missing", missing}});
     }
     if (assembly.Show() == at_start) std::this_thread::sleep_for(kMeetingPause);
   }

@@ -29,12 +29,15 @@ struct Membership {
 // Somebody has asked the program to end while it waited for its place in a cluster.
 struct Stopped {};
 
+// Is told what the start waits for.
+using ReportPhase = std::function<void(const std::string& phase)>;
+
 // Nothing: no seeds, a cluster of one. While it is founded this waits for the other nodes; throws
 // Stopped when `stopped` says so, disk::DataDirError for a directory that does not fit,
 // std::runtime_error for a port that cannot be had.
-[[nodiscard]] std::optional<Membership> JoinCluster(const config::Settings& settings,
-                                                    disk::Files& files,
-                                                    const std::function<bool()>& stopped);
+[[nodiscard]] std::optional<Membership> JoinCluster(
+    const config::Settings& settings, disk::Files& files, const std::function<bool()>& stopped,
+    const ReportPhase& report = [](const std::string&) {});
 
 // How this process introduces itself to the others.
 [[nodiscard]] peer::Identity IdentityOf(const Membership& membership, peer::Boot boot);

@@ -53,8 +53,11 @@ std::optional<life::Admission> AskToJoin(Meeting& meeting, const Meeting::Place&
       meeting.Ask(place, Meeting::Subject::kJoin, life::EncodeNewcomer(newcomer), kMeetingPatience);
   if (reply.outcome == Meeting::Outcome::kAnswered) return life::DecodeAdmission(reply.answer);
   if (reply.outcome != Meeting::Outcome::kOver) return std::nullopt;
-  return life::Admission{Text(newcomer.self) + " cannot join: the node at " + place.address +
-                             " runs a version that does not support adding nodes; upgrade it first",
+  // A member also asks nodes that are still bootstrapping, which know no such question.
+  if (newcomer.cluster != directory::ClusterId()) return std::nullopt;
+  return life::Admission{Text(newcomer.self) + " cannot join: the service at " + place.address +
+                             " does not answer join requests; check that cluster.seeds names the "
+                             "cluster ports of TernMQ nodes",
                          life::Loss::kNone, std::nullopt};
 }
 
@@ -78,6 +81,21 @@ PlaceWatch::PlaceWatch(const config::Cluster& cluster, const Membership& members
   notice_.assign(bytes.bytes().begin(), bytes.bytes().end());
 }
 
+void PlaceWatch::RequireNotFenced(const std::vector<std::string>& addresses) const {
+  std::unique_ptr<Meeting> meeting;
+  if (!Meeting::OpenToAsk(TlsFilesOf(cluster_), meeting).ok()) return;
+  const life::Record& record = membership_.record;
+  const life::Newcomer self{membership_.self, record.shards, FormatsOf(cluster_), record.cluster};
+  std::vector<Meeting::Place> places = Resolve(cluster_.seeds);
+  for (const std::string& address : addresses) places.push_back(PlaceAt(address));
+  for (const Meeting::Place& place : places) {
+    const std::optional<life::Admission> admission = AskToJoin(*meeting, place, self);
+    if (admission && admission->loss == life::Loss::kReplaced) {
+      throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);
+    }
+  }
+}
+
 std::vector<life::Record> PlaceWatch::Look() {
   if (std::chrono::steady_clock::now() < next_) return {};
   std::unique_ptr<Meeting> meeting;
@@ -87,6 +105,7 @@ std::vector<life::Record> PlaceWatch::Look() {
   std::vector<Meeting::Place> places = Resolve(cluster_.seeds);
   for (const life::Founder& other : record.founders) places.push_back(PlaceAt(other.address));
   std::vector<life::Record> records;
+  rejection_.clear();
   for (const Meeting::Place& place : places) {
     const std::optional<life::Admission> admission = AskToJoin(*meeting, place, self);
     if (!admission) continue;
@@ -94,7 +113,11 @@ std::vector<life::Record> PlaceWatch::Look() {
       throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);
     }
     complaints_.Tell(place, admission->refusal);
-    if (admission->record) records.push_back(*admission->record);
+    if (!admission->refusal.empty()) rejection_ = admission->refusal;
+    // Answers are cached by disk, and a disk keeps its ID when it forces a new cluster.
+    if (admission->record && admission->record->cluster == record.cluster) {
+      records.push_back(*admission->record);
+    }
     meeting->Ask(place, Meeting::Subject::kNotice, notice_, kMeetingPatience);
   }
   next_ = std::chrono::steady_clock::now() + kPause;

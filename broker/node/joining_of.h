@@ -52,12 +52,18 @@ class PlaceWatch {
   // this data directory any more. Returns who belongs to the cluster, as each has said who was
   // asked.
   [[nodiscard]] std::vector<life::Record> Look();
+  // Throws disk::DataDirError if a seed or a node at one of `addresses` says that this node has no
+  // place any more. Asks at once, also while this node has a lease.
+  void RequireNotFenced(const std::vector<std::string>& addresses) const;
+  // Why a node rejected this one when it last asked; empty if none did.
+  [[nodiscard]] const std::string& rejection() const { return rejection_; }
 
  private:
   const config::Cluster& cluster_;
   const Membership& membership_;
   peer::Meeting::Bytes notice_;
   Complaints complaints_;
+  std::string rejection_;
   std::chrono::steady_clock::time_point next_ = std::chrono::steady_clock::now() + kPause;
   static constexpr auto kPause = std::chrono::seconds(2);
 };

@@ -5,14 +5,18 @@
 
 #include <exception>
 #include <iostream>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/auth/access_set.h"
 #include "broker/config/command_line.h"
 #include "broker/config/load.h"
+#include "broker/node/admin_port.h"
 #include "broker/node/configuration.h"
 #include "broker/node/file_budget.h"
+#include "broker/node/force_new_cluster.h"
 #include "broker/node/node.h"
 #include "broker/node/service_notifier.h"
 #include "broker/node/start_failure.h"
@@ -53,6 +57,8 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
   tern::node::RaiseOpenFileLimit();
   tern::node::RequireRoomForClients(tern::node::PlanFileBudget(settings));
   tern::node::ServiceNotifier notifier;
+  auto admin_port = std::make_unique<tern::node::AdminPort>(settings.admin);
+  admin_port->TryOpen();
   try {
     const tern::node::Chosen chosen{loaded.origins.contains("node.name"),
                                     loaded.origins.contains("cluster.shards")};
@@ -68,10 +74,14 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
       return asked;
     };
     tern::node::Storage storage(settings, chosen, [&](tern::disk::Files& files) {
-      return tern::node::JoinCluster(settings, files, stopped);
+      auto membership = tern::node::JoinCluster(
+          settings, files, stopped, [&](const std::string& phase) { admin_port->SetPhase(phase); });
+      admin_port->SetPhase("opening storage");
+      return membership;
     });
+    admin_port->SetPhase("replaying the journal");
     tern::node::Configuration configuration(sources, loaded);
-    tern::node::Node node(settings, access.set, storage, &configuration);
+    tern::node::Node node(settings, access.set, storage, &configuration, std::move(admin_port));
     if (!node.Start(stopped)) {
       node.Stop();
       storage.Close();
@@ -131,9 +141,16 @@ int main(int argc, char** argv) {
   sources.sets = command.sets;
   sources.environment = config::ProcessEnvironment();
   config::Loaded loaded = config::Load(sources);
-  if (loaded.ok()) tern::node::CheckTlsFiles(loaded);
+  if (loaded.ok() && !command.force_new_cluster) tern::node::CheckTlsFiles(loaded);
   for (const std::string& problem : loaded.problems) std::cerr << problem << '\n';
   if (!loaded.ok()) return kConfiguration;
+  if (command.force_new_cluster) {
+    signal(SIGXFSZ, SIG_IGN);
+    log::Configure(loaded.settings.log.level, loaded.settings.log.format);
+    // StartFailureHandler turns its errors into a log line and an exit code.
+    tern::node::ForceNewCluster(loaded.settings, command.accept_data_loss, std::cout);
+    return 0;
+  }
   const auth::LoadedAccess access =
       auth::LoadAccess(loaded.settings.auth, loaded.settings.listeners);
   for (const std::string& problem : access.problems) std::cerr << problem << '\n';

@@ -14,6 +14,7 @@
 #include "broker/node/config_calls.h"
 #include "broker/node/hook_calls.h"
 #include "broker/node/hook_setup.h"
+#include "broker/node/quorum_calls.h"
 #include "broker/node/status_calls.h"
 #include "storage/base/log.h"
 
@@ -51,7 +52,7 @@ std::uint32_t HandshakerCount(const config::Node& settings, std::size_t reactors
 }  // namespace
 
 Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessSet> access,
-           Storage& storage, Configuration* configuration)
+           Storage& storage, Configuration* configuration, std::unique_ptr<AdminPort> admin_port)
     : settings_(settings),
       storage_(storage),
       configuration_(configuration),
@@ -72,8 +73,10 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
               settings.storage.queue_memory},
              [this](net::Loop& loop, group::Transport* transport) {
                return MakeGroups(loop, transport);
-             }) {
+             }),
+      admin_(admin_port ? std::move(admin_port) : std::make_unique<AdminPort>(settings.admin)) {
   if (cluster_ != nullptr) {
+    quorum_.emplace(*cluster_, store_, *groups_);
     const journal::Boot& boot = storage.data().journal().boot();
     place_.emplace(settings.cluster, *storage.membership(), peer::Boot{boot.number, boot.nonce});
   }
@@ -143,7 +146,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
 // One that could not start has opened its store: it ends as in Stop(), while what it speaks to is
 // there. The journal reports to the store until it is closed.
 Node::~Node() {
-  admin_.reset();
+  admin_->Close();
   hooks_.Stop({});
   if (store_open_) {
     store_.RequestStop();
@@ -242,16 +245,23 @@ void Node::LogResourceLimits() const {
 bool Node::JoinOthers(const std::function<bool()>& stopped) {
   store_.Start();
   cluster_->Start();
+  admin_->WaitForQuorum(*quorum_);
   while (!cluster_->licence().Good()) {
     if (stopped()) return false;
     LookForPlace();
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
+  LookForPlace();
   return true;
 }
 
 void Node::LookForPlace() {
-  if (!place_ || cluster_->licence().Good()) return;
+  if (!place_) return;
+  const bool has_lease = cluster_->licence().Good();
+  quorum_->Poll(has_lease ? std::string() : place_->rejection());
+  // Two old members have a quorum of their own after a recovery, so a lease proves nothing.
+  if (quorum_->TakeForeignRejection()) place_->RequireNotFenced(quorum_->GetPeerAddresses());
+  if (has_lease) return;
   for (const life::Record& record : place_->Look()) {
     store_.loop().PostCall([this, record] { store_.cluster()->HearOf(record); });
   }
@@ -322,6 +332,7 @@ admin::CallTable Node::MakeCalls() {
   nodes_ = std::make_unique<admin::Nodes>(*calls_, calls, cluster_->questions());
   admin::AddClusterWideCalls(*nodes_, calls);
   admin::AddClusterWideAccountCalls(accounts_, *nodes_, calls);
+  ReportQuorumInCalls(*quorum_, calls);
   return calls;
 }
 
@@ -330,10 +341,8 @@ void Node::OpenAdminPort(admin::CallTable calls) {
   std::vector<std::string> problems;
   ReadAdminTokens(problems);
   if (!problems.empty()) throw admin::StartError("admin.token_file: " + problems.front());
-  admin_ = std::make_unique<admin::Server>(
-      settings_.admin.http, metrics_,
-      admin::Probes{[] { return admin::Health{}; }, [this] { return Ready(); }}, api_.get());
-  log::Info("admin port open", {{"http", BindText({settings_.admin.http.host, admin_->port()})}});
+  admin_->Open();
+  admin_->Serve(metrics_, {nullptr, [this] { return Ready(); }}, api_.get());
 }
 
 // A file with problems changes nothing.
@@ -413,7 +422,7 @@ void Node::Stop() {
   store_.Join();
   if (cluster_ != nullptr) cluster_->Stop();
   store_open_ = false;
-  admin_.reset();
+  admin_->Close();
 }
 
 void Node::UseLimits(const config::Settings& now) {
@@ -458,7 +467,7 @@ std::string_view Node::WhyBridgesAreBlocked() {
 admin::Health Node::Ready() const {
   if (!serving_) return {false, "not listening"};
   if (cluster_ != nullptr && !cluster_->licence().Good()) {
-    return {false, "this node has no serving lease: it cannot reach a quorum"};
+    return {false, "this node has no serving lease: " + quorum_->ExplainMissingLease()};
   }
   if (cluster_ != nullptr && cluster_->draining()) {
     // Balancers look for the word "drained": deploy/proxy/haproxy.cfg.

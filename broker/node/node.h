@@ -39,11 +39,13 @@
 #include "broker/net/dial/dialer.h"
 #include "broker/net/handshaker.h"
 #include "broker/net/reactor.h"
+#include "broker/node/admin_port.h"
 #include "broker/node/cluster_node.h"
 #include "broker/node/configuration.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/joining_of.h"
 #include "broker/node/listeners.h"
+#include "broker/node/quorum_watch.h"
 #include "broker/node/storage.h"
 #include "broker/node/sys_publisher.h"
 #include "broker/replica/office/route_link.h"
@@ -85,9 +87,11 @@ class ListenError final : public std::runtime_error {
 class Node {
  public:
   // `settings` and `storage` must outlive the node. `access` is what auth::LoadAccess() made of
-  // them. `configuration`: for the admin API; null: it shows none.
+  // them. `configuration`: for the admin API; null: it shows none. `admin_port`: null if main has
+  // made none.
   Node(const config::Settings& settings, std::shared_ptr<const auth::AccessSet> access,
-       Storage& storage, Configuration* configuration = nullptr);
+       Storage& storage, Configuration* configuration = nullptr,
+       std::unique_ptr<AdminPort> admin_port = nullptr);
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -109,7 +113,7 @@ class Node {
   void Reload(const config::Settings& now, std::vector<std::string>& problems);
   // Where it listens, in the order of the settings, and the admin port (0: none); after Start().
   [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return ports_; }
-  [[nodiscard]] std::uint16_t admin_port() const { return admin_ ? admin_->port() : 0; }
+  [[nodiscard]] std::uint16_t admin_port() const { return admin_->port(); }
   // What /readyz answers.
   [[nodiscard]] admin::Health Ready() const;
 
@@ -159,6 +163,7 @@ class Node {
   std::optional<PlaceWatch> place_;             // likewise
   replica::ShardGroups* groups_ = nullptr;      // the store's
   replica::StoreWorker store_;
+  std::optional<QuorumWatch> quorum_;  // none in a cluster of one
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<session::Sessions>> sessions_;
   std::vector<std::unique_ptr<replica::StoreLink>> links_;
@@ -176,7 +181,7 @@ class Node {
   std::unique_ptr<admin::NodeCalls> calls_;
   std::unique_ptr<admin::Nodes> nodes_;  // null: a cluster of one
   std::unique_ptr<admin::Api> api_;
-  std::unique_ptr<admin::Server> admin_;
+  const std::unique_ptr<AdminPort> admin_;
   std::atomic<bool> serving_{false};
   bool store_open_ = false;
 };

@@ -268,6 +268,7 @@ void AddAdmission(Metrics& metrics, const admission::Entrance& entrance,
 
 void Node::RegisterMetrics() {
   admin::AddProcessMetrics(metrics_);
+  AddStartingMetric(metrics_, false);
   metrics_.AddGauge(
       "ternmq_reserved_fds",
       "File descriptors that clients cannot use: reserved for storage, peers and the admin port.",
@@ -290,7 +291,7 @@ void Node::RegisterMetrics() {
   for (std::size_t i = 0; i < acceptor_->listeners(); ++i) AddListener(metrics_, *acceptor_, i);
   AddStorageMetrics(metrics_, storage_);
   AddGroupMetrics(metrics_, *groups_);
-  if (cluster_ != nullptr) AddClusterMetrics(metrics_, *cluster_, *store_.cluster());
+  if (cluster_ != nullptr) AddClusterMetrics(metrics_, *cluster_, *store_.cluster(), *quorum_);
   AddBridgeMetrics(metrics_, *bridges_, store_);
   AddHookMetrics(metrics_, hooks_);
   AddDisk(metrics_, *disk_watch_, disk_);

@@ -3,6 +3,7 @@
 #include "broker/node/card_file.h"
 #include "broker/node/coming_back.h"
 #include "broker/node/file_budget.h"
+#include "broker/node/force_new_cluster.h"
 #include "cluster/directory/placement.h"
 #include "storage/base/log.h"
 #include "storage/disk/whole_file.h"
@@ -82,6 +83,7 @@ void VerifyDataBeforeJoin(const config::Settings& settings, disk::Files& files) 
 
 std::optional<Membership> VerifyAndJoin(const config::Settings& settings, disk::Files& files,
                                         const Storage::Join& join) {
+  ResolveInterruptedRecovery(settings, files);
   if (!join) return std::nullopt;
   if (settings.cluster.seeds.empty()) return join(files);
   const std::optional<life::Card> card = RecallCard(files);

@@ -104,6 +104,9 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
   if (known != nullptr) return {{}, Loss::kNone, RecordOf(directory, sections)};
   for (const auto& [id, node] : nodes.all()) {
     if (!node.Gone() && node.version < kAdmits) {
+      if (node.incarnation == directory::Incarnation(0)) {
+        return refuse(Text(node) + " has not registered since the bootstrap; start it first");
+      }
       return refuse(Text(node) +
                     " runs a version that does not support adding nodes; upgrade it first");
     }
@@ -128,7 +131,17 @@ std::vector<std::uint8_t> FrontDesk::Answer(std::span<const std::uint8_t> questi
   const std::scoped_lock lock(mutex_);
   if (asked_.size() < directory::kNodesMax) asked_[newcomer->self.disk] = *newcomer;
   const auto answer = answers_.find(newcomer->self.disk);
-  return EncodeAdmission(answer == answers_.end() ? Admission() : answer->second);
+  Admission admission = answer == answers_.end() ? Admission() : answer->second;
+  if (!quorum_problem_.empty() && !admission.record &&
+      newcomer->cluster == directory::ClusterId()) {
+    admission.refusal = Text(newcomer->self) + " cannot join: " + quorum_problem_;
+  }
+  return EncodeAdmission(admission);
+}
+
+void FrontDesk::SetQuorumProblem(std::string problem) {
+  const std::scoped_lock lock(mutex_);
+  quorum_problem_ = std::move(problem);
 }
 
 std::vector<Newcomer> FrontDesk::TakeAsked() {

@@ -88,9 +88,13 @@ class FrontDesk {
   // The member's thread: those who have asked since the last call; and what to tell one of them.
   [[nodiscard]] std::vector<Newcomer> TakeAsked();
   void Tell(const Newcomer& newcomer, Admission admission);
+  // Any thread. While it is not empty, it is the answer to new nodes: what the member says rests on
+  // a directory that cannot change.
+  void SetQuorumProblem(std::string problem);
 
  private:
   std::mutex mutex_;
+  std::string quorum_problem_;
   std::map<directory::DiskId, Newcomer> asked_;     // kNodesMax at most, as the other
   std::map<directory::DiskId, Admission> answers_;  // to disks that may ask again
 };

@@ -9,9 +9,6 @@
 namespace tern::life {
 namespace {
 
-// One row has all of it: nodes and places are few.
-constexpr std::string_view kKey = "directory";
-
 void EndProcess(std::string_view what, const Status& status) {
   log::Fatal(ExitCode::kFailure, what, {{"error", status.sentence()}});
 }
@@ -22,7 +19,7 @@ void DirectoryMachine::Load(const table::Engine& engine, table::ShardId shard,
                             const table::ShardState& state) {
   if (state.applied_index == 0) return;
   std::string value;
-  Status status = engine.Get(shard, table::Table::kShard, kKey, value);
+  Status status = engine.Get(shard, table::Table::kShard, kDirectoryRowKey, value);
   if (status.ok()) status = directory_.Decode(AsBytes(value));
   if (!status.ok()) {
     log::Fatal(ExitCode::kDataDirectory, "cannot load the cluster directory; exiting",
@@ -41,7 +38,7 @@ void DirectoryMachine::Apply(const raft::Entry& command, group::Tag) {
 
 void DirectoryMachine::Checkpoint(table::Batch& batch) {
   const std::vector<std::uint8_t> bytes = directory_.Encode();
-  batch.Put(table::Table::kShard, kKey, AsText(bytes));
+  batch.Put(table::Table::kShard, kDirectoryRowKey, AsText(bytes));
 }
 
 }  // namespace tern::life

@@ -4,10 +4,15 @@
 // host's thread.
 #pragma once
 
+#include <string_view>
+
 #include "cluster/directory/directory.h"
 #include "cluster/group/machine.h"
 
 namespace tern::life {
+
+// One row has all of it: nodes and places are few.
+inline constexpr std::string_view kDirectoryRowKey = "directory";
 
 class DirectoryMachine final : public group::Machine {
  public:

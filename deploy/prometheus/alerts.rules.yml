@@ -4,12 +4,12 @@ groups:
   - name: ternmq
     rules:
       - alert: TernmqNodeDown
-        expr: up{job="ternmq"} == 0
+        expr: up{job="ternmq"} == 0 or ternmq_starting == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is down"
-          description: "Scrapes of the admin port have failed for one minute. In a cluster, clients reconnect to other nodes and fault tolerance is reduced by one node."
+          description: "For one minute, scrapes of the admin port have failed or the node has been starting. In a cluster, clients reconnect to other nodes and fault tolerance is reduced by one node."
 
       - alert: TernmqNodeCutOff
         # Only nodes of several have a lease.
@@ -19,6 +19,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no serving lease"
           description: "The node has not reached a quorum for 30 seconds and serves no clients. If this fires for all nodes, the cluster is unavailable."
+
+      - alert: TernmqQuorumLost
+        expr: ternmq_quorum_lost == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has lost quorum"
+          description: "The node has reached too few voters of the cluster directory or of a shard set for one minute. Its log names the unreachable nodes."
 
       - alert: TernmqRestarts
         expr: changes(process_start_time_seconds{job="ternmq"}[15m]) >= 3

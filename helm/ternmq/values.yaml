@@ -131,8 +131,8 @@ preStopSeconds: 5
 podDisruptionBudget: {enabled: true}
 
 probes:
-  # Allows one hour for startup. A large data directory takes time to load, and a cluster node responds only once it
-  # has reached a quorum; restarting it earlier would not help.
+  # Passes once the admin port is open, which is the first step of a start. Images up to 0.2.0 open it only after they
+  # have loaded their data and reached a quorum, so this allows one hour.
   startup: {periodSeconds: 5, failureThreshold: 720}
   # Checks the local process only.
   liveness: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}

@@ -73,7 +73,8 @@ std::string PidIn(int fd) {
 
 }  // namespace
 
-DataDirLock::DataDirLock(const std::filesystem::path& directory) : directory_(directory) {
+DataDirLock::DataDirLock(const std::filesystem::path& directory, bool write_pid)
+    : directory_(directory) {
   MakeDirectory(directory_);
   const std::filesystem::path file = directory_ / "LOCK";
   fd_ = open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, kFileMode);
@@ -86,6 +87,7 @@ DataDirLock::DataDirLock(const std::filesystem::path& directory) : directory_(di
     Fail(Kind::kLocked, directory_,
          "is in use by another ternmq" + (pid.empty() ? "" : " (pid " + pid + ")"));
   }
+  if (!write_pid) return;
   const std::string pid = std::to_string(getpid()) + "\n";
   const bool written = ftruncate(fd_, 0) == 0 &&
                        pwrite(fd_, pid.data(), pid.size(), 0) == static_cast<ssize_t>(pid.size());

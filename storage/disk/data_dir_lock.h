@@ -26,8 +26,8 @@ class DataDirError : public std::runtime_error {
 class DataDirLock {
  public:
   // Throws DataDirError with a sentence that names the directory and what is wrong; then nothing is
-  // locked.
-  explicit DataDirLock(const std::filesystem::path& directory);
+  // locked. Without `write_pid` an existing LOCK is not modified.
+  explicit DataDirLock(const std::filesystem::path& directory, bool write_pid = true);
   ~DataDirLock();
   DataDirLock(const DataDirLock&) = delete;
   DataDirLock& operator=(const DataDirLock&) = delete;

@@ -14,16 +14,6 @@ constexpr char kRestore[] =
     ". Restore a backup of the data directory or, if other nodes hold replicas, move this "
     "directory away so that the node rejoins empty";
 
-Id DrawId() {
-  std::random_device device;
-  Id id;
-  for (std::size_t i = 0; i < id.size(); i += 4) {
-    const std::uint32_t word = device();
-    for (std::size_t j = 0; j < 4; ++j) id[i + j] = static_cast<std::uint8_t>(word >> (8 * j));
-  }
-  return id;
-}
-
 // What comes from the file system names the file; this adds what to do about it.
 Status WithWayOut(Status status) {
   switch (status.kind()) {
@@ -96,6 +86,16 @@ Status IsOurs(disk::Files& files, const Options& options, const Identity& identi
 }
 
 }  // namespace
+
+Id DrawId() {
+  std::random_device device;
+  Id id;
+  for (std::size_t i = 0; i < id.size(); i += 4) {
+    const std::uint32_t word = device();
+    for (std::size_t j = 0; j < 4; ++j) id[i + j] = static_cast<std::uint8_t>(word >> (8 * j));
+  }
+  return id;
+}
 
 Status RequireNoData(disk::Files& files, const std::filesystem::path& folder) {
   bool segments = false;

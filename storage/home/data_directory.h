@@ -48,6 +48,9 @@ struct Options {
   table::Options tables;
 };
 
+// A random ID for a directory or a cluster.
+[[nodiscard]] Id DrawId();
+
 // For a folder without IDENTITY: kCorrupt if it holds a journal or tables.
 Status RequireNoData(disk::Files& files, const std::filesystem::path& folder);
 

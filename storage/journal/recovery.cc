@@ -20,7 +20,7 @@ class Reader {
   Reader(disk::Files& files, const Identity& identity, Recovery& recovery)
       : files_(files), identity_(identity), recovery_(recovery) {}
 
-  Status Run(bool must_exist) {
+  Status Run(bool must_exist, bool read_only = false) {
     if (Status status = ListSegments(); !status.ok()) return status;
     if (Status status = ReadFrames(); !status.ok()) return status;
     if (Status status = JudgeEnd(); !status.ok()) return status;
@@ -30,8 +30,10 @@ class Reader {
     if (Status status = replay_.Finish(); !status.ok()) {
       return {status.kind(), files_.Describe(kJournalFolder) + ": " + status.sentence() + kWayOut};
     }
-    if (Status status = SyncTail(); !status.ok()) return status;
-    if (Status status = SpareUnused(); !status.ok()) return status;
+    if (!read_only) {
+      if (Status status = SyncTail(); !status.ok()) return status;
+      if (Status status = SpareUnused(); !status.ok()) return status;
+    }
     recovery_.boot = replay_.boot();
     recovery_.uses = replay_.TakeUses();
     recovery_.groups = replay_.TakeGroups();
@@ -236,6 +238,10 @@ Status Recover(disk::Files& files, const Identity& identity, Recovery& recovery,
   if (Status status = files.MakeFolder(kJournalFolder); !status.ok()) return status;
   if (Status status = files.SyncFolder(""); !status.ok()) return status;
   return Reader(files, identity, recovery).Run(must_exist);
+}
+
+Status Inspect(disk::Files& files, const Identity& identity, Recovery& recovery) {
+  return Reader(files, identity, recovery).Run(true, true);
 }
 
 }  // namespace tern::journal

@@ -37,4 +37,8 @@ struct Recovery {
 Status Recover(disk::Files& files, const Identity& identity, Recovery& recovery,
                bool must_exist = false);
 
+// Reads a journal that must exist as Recover() does, but writes nothing. Its result cannot be
+// appended to.
+Status Inspect(disk::Files& files, const Identity& identity, Recovery& recovery);
+
 }  // namespace tern::journal

@@ -294,7 +294,7 @@ Status Engine::Open(const Options& options, std::unique_ptr<Engine>& engine) {
   // RocksDB would do it too, and call it an error that it had to. For its owner alone: the files in
   // it are not.
   std::filesystem::create_directory(options.folder, error);
-  if (!error) {
+  if (!error && !options.read_only) {
     std::filesystem::permissions(options.folder, std::filesystem::perms::owner_all, error);
   }
   if (error) {
@@ -302,7 +302,9 @@ Status Engine::Open(const Options& options, std::unique_ptr<Engine>& engine) {
             options.folder.string() + ": cannot be created: " + error.message()};
   }
   rocksdb::DB* db = nullptr;
-  const rocksdb::Status opened = rocksdb::DB::Open(rocks, options.folder.string(), &db);
+  const rocksdb::Status opened =
+      options.read_only ? rocksdb::DB::OpenForReadOnly(rocks, options.folder.string(), &db)
+                        : rocksdb::DB::Open(rocks, options.folder.string(), &db);
   // What RocksDB finds missing or out of place in its own files is damage, whatever it calls it.
   if (!opened.ok() && !fresh && !opened.IsNoSpace() && !opened.IsIOError()) {
     return {Status::Kind::kCorrupt, parts->Where() + ": " + opened.ToString() + kWayOut};
@@ -318,7 +320,9 @@ Status Engine::Open(const Options& options, std::unique_ptr<Engine>& engine) {
   auto whole = std::unique_ptr<Engine>(new Engine(std::move(parts)));
   if (Status status = whole->parts_->CheckFormat(fresh); !status.ok()) return status;
   if (Status status = whole->parts_->LoadShards(); !status.ok()) return status;
-  if (Status status = whole->parts_->DropLeftovers(); !status.ok()) return status;
+  if (!options.read_only) {
+    if (Status status = whole->parts_->DropLeftovers(); !status.ok()) return status;
+  }
   engine = std::move(whole);
   return {};
 }

@@ -52,6 +52,8 @@ struct Options {
   std::uint32_t open_files = kOpenFilesMax;  // Size of the cache of open table files.
   // The tables were created earlier, so missing or empty ones are damage and are not created.
   bool must_exist = false;
+  // With must_exist: no file is changed, and every write fails.
+  bool read_only = false;
 };
 
 // What the tables say of a shard.

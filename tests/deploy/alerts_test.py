@@ -17,7 +17,9 @@ import tempfile
 # alert: [(metric, labels, samples of the bad node, samples of the good node)], minutes until it must fire, its own labels.
 # Samples as promtool writes them: "0+60x9" is 0, 60, 120 ... (ten of them).
 CASES = {
-    "TernmqNodeDown": ([("up", 'job="ternmq"', "1x3 0x20", "1x23")], 10, {"job": "ternmq"}),
+    "TernmqNodeDown": ([("up", 'job="ternmq"', "1x3 0x5 1x14", "1x23"),
+                        ("ternmq_starting", 'job="ternmq"', "0x3 stale _x5 1x13", "1 0x22")], 10, {"job": "ternmq"}),
+    "TernmqQuorumLost": ([("ternmq_quorum_lost", "", "0 1x20", "0 1 0x19")], 5, {}),
     "TernmqNodeCutOff": ([("ternmq_lease_remaining_seconds", "", "1.5 0x20", "1.5 0 1.5x19")], 5, {}),
     "TernmqRestarts": ([("process_start_time_seconds", 'job="ternmq"', "1 2 3 4x10", "1 2 3x11")], 8, {"job": "ternmq"}),
     "TernmqMessagesDropped": ([("ternmq_messages_dropped_total", 'reason="queue_full"', "0+120x30", "0+30x30"),

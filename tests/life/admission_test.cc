@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "cluster/life/succession.h"
+
 namespace tern::life {
 namespace {
 
@@ -106,7 +108,45 @@ TEST_F(Admitting, WhatDoesNotFitIsNamed) {
               HasSubstr("formats up to 1, but the cluster writes 9; upgrade the node"));
   Found();  // None of them has said that it is newer.
   EXPECT_THAT(Receive(directory, kSectionsHere, Coming("d", 4)).refusal,
-              HasSubstr("upgrade it first"));
+              HasSubstr("has not registered since the bootstrap"));
+}
+
+TEST_F(Admitting, OnlyMembersOfAReplacedClusterAreFenced) {
+  const auto is_fenced = [&](const directory::ClusterId& own, const directory::ClusterId& old) {
+    Newcomer asker = Coming("b", 4);
+    asker.cluster = old;
+    const std::optional<Admission> answer = FenceOldMember(own, asker);
+    return answer && answer->loss == Loss::kReplaced;
+  };
+  const directory::ClusterId random{1, 2, 3};
+  for (const int byte : {1, 127, 254, 255}) {  // The generation wraps around.
+    directory::ClusterId first;
+    first.fill(static_cast<std::uint8_t>(byte));
+    const directory::ClusterId second = DeriveSuccessorId(first, random);
+    const directory::ClusterId third = DeriveSuccessorId(second, random);
+    EXPECT_TRUE(is_fenced(second, first));
+    EXPECT_TRUE(is_fenced(third, first));
+    EXPECT_FALSE(is_fenced(first, second));
+    EXPECT_FALSE(is_fenced(second, second));
+    EXPECT_FALSE(is_fenced(second, DeriveSuccessorId(first, {9}))) << "forced on another node";
+    EXPECT_FALSE(is_fenced(second, {})) << "a new node";
+    first.back() ^= 1U;
+    EXPECT_FALSE(is_fenced(second, first)) << "an unrelated cluster";
+  }
+}
+
+TEST_F(Admitting, WithoutQuorumTheDeskTellsNewNodesSo) {
+  FrontDesk desk;
+  Newcomer newcomer = Coming("b", 4);
+  desk.Tell(newcomer, {"the name is in use", Loss::kNone, std::nullopt});
+  const auto ask = [&] { return DecodeAdmission(desk.Answer(EncodeNewcomer(newcomer)))->refusal; };
+  desk.SetQuorumProblem("quorum is lost");
+  EXPECT_THAT(ask(), HasSubstr("cannot join: quorum is lost"));
+  newcomer.cluster[0] = 7;  // A member that returns is what restores the quorum.
+  EXPECT_EQ(ask(), "the name is in use");
+  newcomer.cluster = {};
+  desk.SetQuorumProblem({});
+  EXPECT_EQ(ask(), "the name is in use");
 }
 
 TEST_F(Admitting, TheDeskAnswersWhatTheMemberHasSaidLast) {

@@ -321,6 +321,7 @@ Answer RunList(const AdminCommand& command, const AdminPort& port, const AdminPo
   RowWriter writer(command, output);
   Json missing = Json::array();
   std::string cursor;
+  std::string quorum_problem;
   do {
     AdminPort::Fields page = asked;
     if (paged) page.emplace_back("limit", std::to_string(std::min(left, kPageRows)));
@@ -331,10 +332,13 @@ Answer RunList(const AdminCommand& command, const AdminPort& port, const AdminPo
     for (const Json& node : answer.value("missing", Json::array())) missing.push_back(node);
     left -= rows.size();
     cursor = answer.value("next", "");
+    quorum_problem = answer.value("quorum_problem", "");
   } while (!cursor.empty() && left > 0 && std::cout);
   writer.End(missing);
-  if (missing.empty()) return {};
-  return {kFailed, {}, "ternctl: the list is incomplete\n" + ShowMissing(missing)};
+  const std::string warning =
+      quorum_problem.empty() ? "" : "ternctl: " + Printable(quorum_problem) + "\n";
+  if (missing.empty()) return {0, {}, warning};
+  return {kFailed, {}, "ternctl: the list is incomplete\n" + ShowMissing(missing) + warning};
 }
 
 }  // namespace

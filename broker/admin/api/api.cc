@@ -99,6 +99,11 @@ Api::Api(CallTable table, std::shared_ptr<const admission::AdminTokens> tokens)
   TERN_CHECK(table_.complete(), "what the proto file promises can be called");
 }
 
+Api::Api(std::function<std::string()> why_unavailable)
+    : why_unavailable_(std::move(why_unavailable)),
+      table_(),
+      refused_lines_(kRefusedLinesPerSecond) {}
+
 Api::~Api() {
   Close();
 }
@@ -120,6 +125,7 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
     TellRefused(request, known);
     return Refusal(known);
   }
+  if (why_unavailable_) return Refusal({Kind::kUnavailable, why_unavailable_()});
   const std::string_view verb = request.verb == "HEAD" ? "GET" : request.verb;
   std::string header;
   CallTable::Found found;

@@ -53,6 +53,8 @@ class Api {
 
   // `tokens` null: see above.
   Api(CallTable table, std::shared_ptr<const admission::AdminTokens> tokens);
+  // Has no calls: whoever is authenticated gets kUnavailable, with this reason.
+  explicit Api(std::function<std::string()> why_unavailable);
   ~Api();
   Api(const Api&) = delete;
   Api& operator=(const Api&) = delete;
@@ -75,6 +77,7 @@ class Api {
              const HttpRequest& request, std::string_view summary, const Outcome& outcome);
   void TellRefused(const HttpRequest& request, const Outcome& outcome);
 
+  const std::function<std::string()> why_unavailable_;
   const CallTable table_;
   const std::string description_;  // of the API, see openapi.h
   mutable std::mutex mutex_;       // of what follows; held for a few moves

@@ -79,6 +79,8 @@ class CallTable {
   // All of them can be called.
   [[nodiscard]] bool complete() const;
   [[nodiscard]] const std::vector<Call>& calls() const { return calls_; }
+  // To wrap what they do.
+  [[nodiscard]] std::vector<Call>& calls() { return calls_; }
 
  private:
   using Run = decltype(Call::run);

@@ -126,15 +126,16 @@ const DROPS = [
 
 function showTotals (nodes) {
   const sum = (read) => nodes.reduce((total, node) => total + (read(node) || 0), 0)
-  const leader = nodes.find((node) => node.leads) || {}
+  const leader = nodes.find((node) => node.leads)
+  const stored = (name) => leader ? number(leader[name] || 0) : '–'
   const totals = [
     ['Clients', number(sum((node) => node.connections))],
     ['Messages in', rate(sum((node) => node.rates.received))],
     ['Messages out', rate(sum((node) => node.rates.sent))],
     ['Dropped', rate(sum((node) => node.rates.dropped))],
-    ['Durable sessions', number(leader.sessions || 0)],
-    ['Queued', number(leader.queued || 0)],
-    ['Retained', number(leader.retained || 0)]
+    ['Durable sessions', stored('sessions')],
+    ['Queued', stored('queued')],
+    ['Retained', stored('retained')]
   ]
   $('totals').replaceChildren(...totals.map(([name, value]) => {
     const total = document.createElement('div')
@@ -169,6 +170,7 @@ async function look () {
     $('logout').hidden = !sessionStorage.getItem(TOKEN)
     const ready = nodes.filter((node) => stateOf(node)[0] === 'ready').length
     $('state').textContent = `${ready} of ${nodes.length} nodes ready`
+    tell('quorum-problem', status.quorum_problem || '')
   } catch (problem) {
     if (problem.status !== 401) $('state').textContent = problem.message
   }

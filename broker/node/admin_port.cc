@@ -1,0 +1,85 @@
+#include "broker/node/admin_port.h"
+
+#include <utility>
+
+#include "broker/node/listeners.h"
+#include "broker/node/quorum_watch.h"
+#include "storage/base/log.h"
+
+namespace tern::node {
+
+AdminPort::AdminPort(const config::Admin& settings)
+    : settings_(settings), api_([this] { return "the node is " + DescribeStart(); }) {
+  admin::AddProcessMetrics(metrics_);
+  AddStartingMetric(metrics_, true);
+  metrics_.AddCollector([this](admin::Metrics& collected) {
+    const QuorumWatch* const quorum = GetQuorum();
+    if (quorum == nullptr) return;
+    quorum->AddMetrics(collected);
+    // The alert for a node without a lease must also cover one that has never had one.
+    collected.AddGauge("ternmq_lease_remaining_seconds",
+                       "Time left on this node's serving lease. At 0 it serves no clients.", {},
+                       [] { return 0.0; });
+  });
+}
+
+void AdminPort::Open() {
+  if (server_ != nullptr || settings_.http.empty()) return;
+  if (!settings_.token_file.empty()) {
+    admission::ParsedAdminTokens parsed = admission::ReadAdminTokens(settings_.token_file);
+    if (!parsed.problems.empty()) {
+      throw admin::StartError("admin.token_file: " + parsed.problems.front());
+    }
+    api_.UseTokens(std::make_shared<const admission::AdminTokens>(std::move(parsed.tokens)));
+  }
+  const auto ready = [this] { return admin::Health{false, DescribeStart()}; };
+  server_ = std::make_unique<admin::Server>(settings_.http, metrics_, admin::Probes{nullptr, ready},
+                                            &api_);
+  log::Info("admin port open", {{"http", BindText({settings_.http.host, server_->port()})}});
+}
+
+void AdminPort::TryOpen() {
+  try {
+    Open();
+  } catch (const admin::StartError& error) {
+    log::Warn("cannot open the admin port; trying again at the end of the start",
+              {{"error", error.what()}});
+  }
+}
+
+void AdminPort::SetPhase(std::string phase) {
+  const std::scoped_lock lock(mutex_);
+  phase_ = std::move(phase);
+}
+
+void AdminPort::WaitForQuorum(const QuorumWatch& quorum) {
+  const std::scoped_lock lock(mutex_);
+  phase_ = "waiting for quorum";
+  quorum_ = &quorum;
+}
+
+void AdminPort::Serve(const admin::Metrics& metrics, admin::Probes probes, admin::Api* api) {
+  if (server_ != nullptr) server_->Switch(metrics, std::move(probes), api);
+}
+
+std::string AdminPort::DescribeStart() const {
+  std::unique_lock lock(mutex_);
+  std::string text = "starting: " + phase_;
+  const QuorumWatch* const quorum = quorum_;
+  lock.unlock();
+  if (quorum != nullptr) text += ": " + quorum->ExplainMissingLease();
+  return text;
+}
+
+const QuorumWatch* AdminPort::GetQuorum() const {
+  const std::scoped_lock lock(mutex_);
+  return quorum_;
+}
+
+void AddStartingMetric(admin::Metrics& metrics, bool starting) {
+  metrics.AddGauge("ternmq_starting",
+                   "1 until the node first serves clients; most other metrics are absent then.", {},
+                   [starting] { return starting ? 1.0 : 0.0; });
+}
+
+}  // namespace tern::node

@@ -1,0 +1,58 @@
+// The admin port through the life of a process. Until Serve() it reports the phase of the start:
+// live, not ready, a few metrics, and 503 for every authenticated API call.
+//
+// Life: made by main before the storage, then owned by the node. Used by the main thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "broker/admin/server.h"
+#include "broker/config/settings.h"
+
+namespace tern::node {
+
+class QuorumWatch;
+
+class AdminPort {
+ public:
+  // `settings` must outlive the port.
+  explicit AdminPort(const config::Admin& settings);
+
+  // Does nothing if the port is open or off. Throws admin::StartError.
+  void Open();
+  // For the first moment of a start. Failure is left to a later Open(), so that a locked or
+  // corrupted data directory still decides the exit code.
+  void TryOpen();
+  // Waits for the requests in progress.
+  void Close() { server_.reset(); }
+
+  void SetPhase(std::string phase);
+  // The last phase. `quorum` must stay valid until Close().
+  void WaitForQuorum(const QuorumWatch& quorum);
+  // Ends the start. The arguments must stay valid until Close().
+  void Serve(const admin::Metrics& metrics, admin::Probes probes, admin::Api* api);
+
+  // 0 while closed.
+  [[nodiscard]] std::uint16_t port() const { return server_ ? server_->port() : 0; }
+
+ private:
+  // Any thread.
+  [[nodiscard]] std::string DescribeStart() const;
+  [[nodiscard]] const QuorumWatch* GetQuorum() const;
+
+  const config::Admin& settings_;
+  mutable std::mutex mutex_;  // of the next two
+  std::string phase_ = "opening storage";
+  const QuorumWatch* quorum_ = nullptr;
+  admin::Metrics metrics_;
+  admin::Api api_;
+  std::unique_ptr<admin::Server> server_;
+};
+
+// ternmq_starting.
+void AddStartingMetric(admin::Metrics& metrics, bool starting);
+
+}  // namespace tern::node

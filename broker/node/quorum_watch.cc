@@ -1,0 +1,186 @@
+#include "broker/node/quorum_watch.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "storage/base/log.h"
+
+namespace tern::node {
+namespace {
+
+constexpr auto kQuorumPollInterval = std::chrono::milliseconds(250);
+// A node that starts needs a moment to connect.
+constexpr auto kQuorumLogDelay = std::chrono::seconds(2);
+constexpr auto kQuorumReminderInterval = std::chrono::minutes(1);
+
+constexpr char kQuorumAdvice[] =
+    ". Start them or repair the network. If they are gone for good, recover with "
+    "ternmq --force-new-cluster (recovery.md in the manual)";
+
+std::string JoinNodeNames(const std::vector<std::string>& names) {
+  std::string text;
+  for (const std::string& name : names) text += (text.empty() ? "" : ", ") + name;
+  return text;
+}
+
+// Empty if `self` reaches a majority of `voters`, or does not know them yet.
+std::string DescribeMissingQuorum(const std::string& self, const std::vector<std::string>& voters,
+                                  const std::vector<std::string>& reachable) {
+  std::vector<std::string> missing;
+  for (const std::string& voter : voters) {
+    if (voter == self || std::ranges::count(reachable, voter) != 0) continue;
+    missing.push_back(voter.empty() ? "a removed node" : voter);
+  }
+  const std::size_t reached = voters.size() - missing.size();
+  const std::size_t needed = voters.size() / 2 + 1;
+  if (voters.empty() || reached >= needed) return {};
+  std::ranges::sort(missing);
+  return "node " + self + " reaches " + std::to_string(reached) + " of " +
+         std::to_string(voters.size()) + " voters and needs " + std::to_string(needed) +
+         "; unreachable: " + JoinNodeNames(missing);
+}
+
+}  // namespace
+
+QuorumWatch::Members QuorumWatch::ReadMembers() const {
+  const life::Member& member = store_.cluster()->member();
+  const directory::Directory& directory = member.directory();
+  Members members;
+  for (const auto& [id, node] : directory.nodes().all()) {
+    if (node.Gone() || id == member.self()) continue;
+    members.peers.push_back(
+        {node.name, node.address, node.life == directory::Node::Life::kUp, node.Alive()});
+  }
+  if (!directory.founded()) {
+    for (const life::Founder& founder : cluster_.environment().record.founders) {
+      if (founder.name != cluster_.environment().name)
+        members.peers.push_back({founder.name, founder.address});
+    }
+  }
+  const auto add_voter = [&](directory::NodeId id) {
+    const directory::Node* const node = directory.nodes().Find(id);
+    members.voters.back().push_back(node != nullptr && node->Gone() ? "" : member.NameOf(id));
+  };
+  members.voters.emplace_back();
+  const raft::Core& core = groups_.host()->Find(directory::kGroup)->core();
+  for (const raft::ReplicaId voter : core.LatestMembership().voters) {
+    add_voter(directory::NodeId(voter.raw()));
+  }
+  if (!directory.founded() || !member.KeptApart()) return members;
+  // A set moves as a whole, so its first shard stands for it.
+  for (std::uint32_t set = 0; set < store_.cluster()->sections(); ++set) {
+    members.voters.emplace_back();
+    for (const directory::Seat& seat : directory.placement().shards()[set].seats) {
+      if (seat.voter && !seat.leaving) add_voter(seat.node);
+    }
+  }
+  return members;
+}
+
+void QuorumWatch::Poll(const std::string& rejection) {
+  const Clock::time_point now = Clock::now();
+  if (now < next_poll_) return;
+  next_poll_ = now + kQuorumPollInterval;
+  bool refresh = false;
+  {
+    const std::scoped_lock lock(mutex_);
+    rejection_ = rejection;
+    refresh = !std::exchange(refreshing_, true);
+  }
+  if (refresh) {
+    store_.loop().PostCall([this] {
+      Members members = ReadMembers();
+      const std::scoped_lock lock(mutex_);
+      members_ = std::move(members);
+      refreshing_ = false;
+    });
+  }
+  LogChanges(GetStatus(), now);
+}
+
+void QuorumWatch::LogChanges(const QuorumStatus& status, Clock::time_point now) {
+  life::FrontDesk& desk = *cluster_.environment().desk;
+  if (status.problem.empty()) {
+    problem_since_.reset();
+    if (std::exchange(logged_, {}).empty()) return;
+    desk.SetQuorumProblem({});
+    log::Info("quorum is restored");
+    return;
+  }
+  if (!problem_since_) problem_since_ = now;
+  if (now < *problem_since_ + kQuorumLogDelay) return;
+  desk.SetQuorumProblem(status.lost ? status.problem : "");
+  if (status.problem == logged_ && now < next_reminder_) return;
+  logged_ = status.problem;
+  next_reminder_ = now + kQuorumReminderInterval;
+  log::Warn(status.problem);
+}
+
+QuorumStatus QuorumWatch::GetStatus() const {
+  std::unique_lock lock(mutex_);
+  const Members members = members_;
+  const std::string rejection = rejection_;
+  lock.unlock();
+  QuorumStatus status;
+  for (const Members::Peer& other : members.peers) {
+    const std::shared_ptr<peer::Link> link = cluster_.environment().channel.Find(other.name);
+    const bool reachable = link != nullptr && link->Up(peer::Lane{peer::LaneClass::kConfirm});
+    (reachable ? status.reachable : status.unreachable).push_back(other.name);
+    if (!reachable && other.up) ++status.wrongly_up;
+    if (!reachable && other.alive) ++status.wrongly_alive;
+  }
+  const bool has_lease = cluster_.licence().Good();
+  for (std::size_t group = has_lease ? 1 : 0; group < members.voters.size(); ++group) {
+    const std::string missing =
+        DescribeMissingQuorum(cluster_.environment().name, members.voters[group], status.reachable);
+    if (missing.empty()) continue;
+    status.lost = group == 0;
+    status.problem = "quorum is lost";
+    if (!status.lost) status.problem += " for shard set " + std::to_string(group - 1);
+    status.problem += ": " + missing;
+    // The others are not gone then, and a recovery here would split the cluster.
+    status.problem += has_lease || rejection.empty() ? kQuorumAdvice : ". Cause: " + rejection;
+    break;
+  }
+  if (!status.lost) status.wrongly_up = status.wrongly_alive = 0;
+  return status;
+}
+
+std::string QuorumWatch::ExplainMissingLease() const {
+  const QuorumStatus status = GetStatus();
+  if (status.lost) return status.problem;
+  std::string text = "an election or this node's registration is pending";
+  if (!status.unreachable.empty()) text += "; unreachable: " + JoinNodeNames(status.unreachable);
+  return text + ". If this persists, see the node's log";
+}
+
+std::vector<std::string> QuorumWatch::GetPeerAddresses() const {
+  const std::scoped_lock lock(mutex_);
+  std::vector<std::string> addresses;
+  addresses.reserve(members_.peers.size());
+  for (const Members::Peer& other : members_.peers) addresses.push_back(other.address);
+  return addresses;
+}
+
+bool QuorumWatch::TakeForeignRejection() {
+  const peer::RefusalCounts counts = cluster_.environment().channel.Report().refused_us;
+  const std::uint64_t count = counts[static_cast<std::size_t>(peer::RefusalReason::kCluster)];
+  return std::exchange(foreign_rejections_, count) != count;
+}
+
+void QuorumWatch::AddMetrics(admin::Metrics& metrics) const {
+  const QuorumStatus status = GetStatus();
+  metrics.AddGauge(
+      "ternmq_quorum_lost",
+      "1 if this node reaches too few voters of the cluster directory or of a shard set.", {},
+      [lost = !status.problem.empty()] { return lost ? 1.0 : 0.0; });
+  for (const bool reachable : {true, false}) {
+    for (const std::string& name : reachable ? status.reachable : status.unreachable) {
+      metrics.AddGauge("ternmq_peer_reachable", "1 if this node has a link to that cluster member.",
+                       {{"peer", name}}, [reachable] { return reachable ? 1.0 : 0.0; });
+    }
+  }
+}
+
+}  // namespace tern::node
