@@ -1,5 +1,5 @@
-"""Runs the `sh` blocks of the README, the tutorial and the install page as typed, on scratch machines. A `text` block that
-follows one directly is its exact output. A block that no test takes fails the test.
+"""Runs the `sh` blocks of the README, the tutorial, the install page and the recovery runbook as typed, on scratch machines. A
+`text` block that follows one directly is its exact output. A block that no test takes fails the test.
 
 Not run, or not by the real program:
 
@@ -9,6 +9,7 @@ Not run, or not by the real program:
   systemctl               a stand-in runs the installed unit's commands as its user, without the unit's sandbox
   docker, kubectl, helm   only the repository paths in their arguments are checked; image_test.py, files_test.py, helm_test.py
                           and kubernetes_test.py use the image, the Compose file and the chart
+  kubectl in the runbook  a stand-in takes one machine for the surviving pod, and runs what `exec` is given there
   commands in running text
 """
 
@@ -32,14 +33,15 @@ PASSWORD = "PASSWORD\n"  # the install page's placeholder
 
 SYSTEMCTL = r"""
 case $* in
-  "enable --now ternmq" | "start ternmq.service") ;;
-  "stop ternmq") kill "$(cat /run/ternmq.pid)" && exec flock /var/lib/ternmq/LOCK true ;;
+  "enable --now ternmq" | "start ternmq.service" | "start ternmq") ;;
+  "stop ternmq") pkill -F /run/ternmq.pid || true; exec flock /var/lib/ternmq/LOCK true ;;
   "--system daemon-reload") exit 0 ;;
   *) exit 1 ;;
 esac
 value() { sed -n "s/^$1=//p" /usr/lib/systemd/system/ternmq.service; }
 install -d -o "$(value User)" -g "$(value Group)" -m "$(value StateDirectoryMode)" "/var/lib/$(value StateDirectory)"
 cd "$(value WorkingDirectory)"
+: > /tmp/ternmq.log
 setsid env "$(value Environment)" setpriv --reuid "$(value User)" --regid "$(value Group)" --init-groups \
   sh -c "exec $(value ExecStart)" < /dev/null > /tmp/ternmq.log 2>&1 &
 echo $! > /run/ternmq.pid
@@ -56,6 +58,18 @@ mkdir -p /run/systemd/system
 deploy/package/debian/postinst configure"""
 CPACK = 'mkdir -p "$4" && touch "$4/ternmq_0_any.deb"'
 CHECK_PATHS = 'for word in "$@"; do case $word in deploy/* | helm/*) ls "$word" > /dev/null ;; esac; done'
+KUBECTL = r"""
+echo "$*" >> /tmp/kubectl.calls
+case $* in
+  "scale statefulset mqtt-ternmq --replicas=0") systemctl stop ternmq ;;
+  "scale statefulset mqtt-ternmq --replicas=3") systemctl start ternmq ;;
+  "get statefulset mqtt-ternmq "*) printf registry/ternmq:1 ;;
+  "apply -f -") cat > /tmp/pod.yaml ;;
+  "exec ternmq-recovery -- "*) exec runuser -u ternmq -- "${@:4}" ;;
+  "wait "* | "delete "* | "rollout status "*) ;;
+  *) exit 1 ;;
+esac
+"""
 
 Block = collections.namedtuple("Block", "commands output")
 
@@ -174,7 +188,7 @@ class Install(PageTest):
         self.assertEqual(machine.run("pgrep -c -u ternmq -x ternmq"), "1\n")
         self.assertIn("not authorised", machine.run("mosquitto_pub -t test -m anonymous 2>&1 || true"))
 
-    def test_several_machines(self):
+    def test_several_machines_and_their_recovery(self):
         machines = [self.boot(f"tern-{i}") for i in range(3)]
         connect(machines, "example.org")
         first = machines[0]
@@ -189,7 +203,47 @@ class Install(PageTest):
         wait_for(lambda: len(re.findall(r"^tern-\d .* up ", self.type(first, self.members), re.MULTILINE)) == 3,
                  "three nodes that are up")
         first.run("mosquitto_pub -u alice -P PASSWORD -q 1 -r -t a -m across")
-        self.assertEqual(machines[2].run("mosquitto_sub -u alice -P PASSWORD -t a -C 1"), "across\n")
+        self.assert_has_retained(machines[2])
+        blocks = self.take("deploy/docs/recovery.md", "ternctl cluster members", "systemctl stop", "runuser", "systemctl stop",
+                           "ternctl cluster members", "rm -r", "survivor=", "image=", "kubectl exec", "kubectl delete pod")
+        self.recover_with_systemd(machines, blocks[:6])
+        self.recover_with_kubectl(first, blocks[6:])
+
+    def assert_has_retained(self, machine):
+        machine.wait_until("ternctl health")
+        self.assertEqual(machine.run("mosquitto_sub -u alice -P PASSWORD -t a -C 1"), "across\n")
+
+    def recover_with_systemd(self, machines, blocks):
+        confirm, preview, recover, rejoin, check, clean_up = blocks
+        survivor, *others = machines
+        others[0].run("pkill -KILL -F /run/ternmq.pid")
+        # Acknowledged by the two that are left, so the survivor has it.
+        survivor.wait_until("mosquitto_pub -u alice -P PASSWORD -q 1 -r -t a -m across")
+        others[1].run("pkill -KILL -F /run/ternmq.pid")
+        survivor.wait_until("grep 'quorum is lost' /tmp/ternmq.log")
+        self.assertEqual(re.findall(r"^(tern-\d) .* down ", self.type(survivor, confirm), re.MULTILINE), ["tern-1", "tern-2"])
+        self.assertIn("retained messages: 1", self.type(survivor, preview))
+        self.assertIn("not as root", survivor.run("! ternmq --config /etc/ternmq/ternmq.yaml --force-new-cluster 2>&1"))
+        self.assertIn("only member of the new cluster", self.type(survivor, recover))
+        self.assert_has_retained(survivor)
+        for machine in others:
+            self.type(machine, rejoin)
+        for machine in others:
+            self.assert_has_retained(machine)
+        self.assertEqual(len(re.findall(r"^tern-\d .* up ", self.type(survivor, check), re.MULTILINE)), 3)
+        self.type(survivor, clean_up)
+
+    def recover_with_kubectl(self, survivor, blocks):
+        survivor.add_stand_in("kubectl", KUBECTL)
+        self.assertIn("only member of the new cluster", self.type(survivor, *blocks))
+        self.assert_has_retained(survivor)
+        self.assertEqual(re.findall(r"delete pvc (\S+)", survivor.run("cat /tmp/kubectl.calls")),
+                         ["data-mqtt-ternmq-1", "data-mqtt-ternmq-2"])
+        pod, chart = survivor.run("cat /tmp/pod.yaml"), (TOP / "helm/ternmq/templates/statefulset.yaml").read_text()
+        self.assertIn("claimName: data-mqtt-ternmq-0", pod)
+        for setting in ("runAsUser: 10001", "runAsGroup: 10001", "{name: data, mountPath: /var/lib/ternmq}"):
+            self.assertIn(setting, pod)
+            self.assertIn(setting, chart)
 
     def test_what_surrounds_docker_and_helm(self):
         machine = self.boot()
