@@ -47,7 +47,7 @@ Answer HealthAnswer(const char* word, const std::function<Health()>& probe) {
   const Health health = probe ? probe() : Health{};
   nlohmann::json body;
   body[word] = health.ok;
-  if (!health.ok) body["reason"] = health.reason;
+  if (!health.ok || !health.reason.empty()) body["reason"] = health.reason;
   return {health.ok ? 200 : 503, "application/json",
           body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n"};
 }

@@ -22,6 +22,7 @@
 namespace tern::admin {
 
 // The answer of a probe; the reason is shown as {"ready":false,"reason":"..."} where `ok` is not.
+// With `ok`, a reason says how service is restricted.
 struct Health {
   bool ok = true;
   std::string reason;

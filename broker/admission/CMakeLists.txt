@@ -8,6 +8,7 @@ tern_library(tern_admission
     entrance.cc
     flapping.cc
     guard.cc
+    memory_plan.cc
     memory_watch.cc
     process_limits.cc
   DEPS tern_base tern_net

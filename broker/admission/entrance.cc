@@ -63,8 +63,11 @@ void Entrance::SetRates(const Rate& node, const Rate& per_address) {
 }
 
 Entry Entrance::Knock(std::uint64_t now_ms) {
-  if (pressure_.level() == Pressure::kFull) return Entry::kMemory;
   const std::lock_guard lock(mutex_);
+  if (pressure_.level() == Pressure::kFull &&
+      !screened_.TryTake({options_.screened_per_second, options_.screened_per_second}, now_ms)) {
+    return Entry::kMemory;
+  }
   return node_.TryTake(options_.node, now_ms) ? Entry::kWelcome : Entry::kNodeRate;
 }
 

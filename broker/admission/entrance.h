@@ -26,6 +26,8 @@ struct EntranceOptions {
   Rate per_address = {};  // of one IPv4 address, or one IPv6 network of 64 bits
   // Of those that are not let in, so many a second are told why in the answer to their CONNECT.
   std::uint64_t told_per_second = 100;
+  // While memory is full, so many a second get as far as CONNECT, which may resume a session.
+  std::uint64_t screened_per_second = 100;
   std::uint32_t log_lines_per_second = 5;
   std::uint64_t seed = 0;  // of the keyed hash of addresses; a secret
 };
@@ -59,6 +61,7 @@ class Entrance final : public net::Door {
   std::mutex mutex_;
   TokenBucket node_;
   TokenBucket told_;
+  TokenBucket screened_;
   std::unique_ptr<SeenTable<TokenBucket>> addresses_;  // null where nothing was limited yet
   std::vector<net::Network> banned_;
   log::LineLimit log_limit_;

@@ -3,9 +3,11 @@
 #include <malloc.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <fstream>
 #include <utility>
 
+#include "broker/admission/memory_plan.h"
 #include "broker/admission/process_limits.h"
 #include "storage/base/log.h"
 
@@ -13,10 +15,18 @@ namespace tern::admission {
 namespace {
 
 // In hundredths of the budget.
+constexpr std::uint64_t kEnterReclaim = 65;
+constexpr std::uint64_t kLeaveReclaim = 55;
 constexpr std::uint64_t kEnterHigh = 80;
 constexpr std::uint64_t kLeaveHigh = 70;
 constexpr std::uint64_t kEnterFull = 95;
 constexpr std::uint64_t kLeaveFull = 88;
+
+// Releasing memory locks the allocator's arenas, so it must be worth it.
+constexpr std::uint64_t kReleaseBytesMin = std::uint64_t{8} << 20U;
+constexpr std::uint64_t kReleaseWhileReclaimingMs = 200;
+constexpr std::uint64_t kReleaseWhenUnusedMs = 5000;
+constexpr std::uint64_t kReclaimLineMs = 60'000;
 
 // The second number of /proc/self/statm, in pages.
 std::uint64_t ResidentBytes() {
@@ -63,11 +73,48 @@ void MemoryWatch::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   if (growth_.IsTrimDue(used, now_ms)) memory_.give_back();
   const Pressure level = LevelAt(used, budget_bytes(), gauge_.level());
   if (level != gauge_.level()) Enter(level, used);
-  if (level != Pressure::kNone && now_ms - relieved_ms_ >= kReliefMs) {
+  if (UpdateReclaim(used, now_ms) || IsReleaseDue(used, now_ms)) {
     relieved_ms_ = now_ms;
+    store_peak_bytes_ = 0;
     memory_.give_back();
   }
   home_.ArmAfter(timer, kPeriodMs);
+}
+
+bool MemoryWatch::UpdateReclaim(std::uint64_t used, std::uint64_t now_ms) {
+  const std::uint64_t budget = budget_bytes();
+  const std::uint64_t before = gauge_.reclaim_bytes();
+  const bool reclaims = used / (budget / 100 + 1) >= (before != 0 ? kLeaveReclaim : kEnterReclaim);
+  const std::uint64_t bytes = reclaims ? PlanMemory(budget).reclaim_bytes : 0;
+  if (bytes == before) return false;
+  gauge_.SetReclaimBytes(bytes);
+  if (memory_.wake_store) memory_.wake_store();
+  if (before != 0) return false;
+  reclaims_.Add();
+  if (now_ms >= next_reclaim_line_ms_) {
+    next_reclaim_line_ms_ = now_ms + kReclaimLineMs;
+    log::Info("memory use is high: checkpointing early and paging queued messages out",
+              {{"used_bytes", used}, {"budget_bytes", budget}});
+  }
+  return true;
+}
+
+bool MemoryWatch::IsReleaseDue(std::uint64_t used, std::uint64_t now_ms) {
+  const auto held =
+      static_cast<std::uint64_t>(gauge_.log_bytes.Value() + gauge_.backlog_bytes.Value());
+  store_peak_bytes_ = std::max(store_peak_bytes_, held);
+  const std::uint64_t freed = store_peak_bytes_ - held;
+  if (freed < std::max(kReleaseBytesMin, used / 8)) near_peak_ms_ = now_ms;
+  const std::uint64_t waited_ms = now_ms - relieved_ms_;
+  if (gauge_.level() != Pressure::kNone && waited_ms >= kReliefMs) return true;
+  const std::uint64_t reclaim_bytes = gauge_.reclaim_bytes();
+  if (reclaim_bytes != 0 && freed >= reclaim_bytes) return waited_ms >= kReleaseWhileReclaimingMs;
+  return now_ms - near_peak_ms_ >= kReleaseWhenUnusedMs;
+}
+
+bool MemoryWatch::CanDrainingRelieve() const noexcept {
+  return static_cast<std::uint64_t>(gauge_.backlog_bytes.Value()) >=
+         budget_bytes() / 100 * (kEnterFull - kLeaveFull);
 }
 
 void MemoryWatch::Enter(Pressure level, std::uint64_t used) {
@@ -81,9 +128,12 @@ void MemoryWatch::Enter(Pressure level, std::uint64_t used) {
               {{"used_bytes", used}, {"budget_bytes", budget_bytes()}});
   } else if (level > before) {
     log::Warn(level == Pressure::kFull
-                  ? "memory budget exhausted: rejecting new connections; raise node.memory or "
-                    "reduce the load"
+                  ? "memory budget exhausted: rejecting clients unless they resume a session; "
+                    "raise node.memory or reduce the load"
                   : "memory budget nearly exhausted: applying backpressure to publishers",
+              {{"used_bytes", used}, {"budget_bytes", budget_bytes()}});
+  } else {
+    log::Info("accepting all clients again; publishers still get backpressure",
               {{"used_bytes", used}, {"budget_bytes", budget_bytes()}});
   }
 }

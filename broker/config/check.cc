@@ -9,6 +9,7 @@
 #include "broker/admission/admin_tokens.h"
 #include "broker/admission/ban_list.h"
 #include "broker/config/assignment.h"
+#include "broker/config/derived_limits.h"
 #include "broker/config/field.h"
 #include "broker/mqtt/utf8.h"
 
@@ -29,6 +30,8 @@ class Checker {
 
   void Run() {
     FillNodeName();
+    DeriveStorageBuffers(loaded_);
+    DeriveDurableQueueLimits(loaded_);
     ChoosePacketSize();
     FitToPacketSize();
     if (Given("mqtt.receive_maximum"))

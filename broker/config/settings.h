@@ -181,6 +181,9 @@ struct Mqtt {
   std::uint16_t receive_maximum = 4096;  // unacknowledged publishes of one client
   std::uint32_t max_queued_messages = 10'000;
   std::uint64_t max_queued_bytes = 64U << 20U;
+  // The same for durable sessions, whose queues are on disk. 0: as above; Load() leaves no 0.
+  std::uint32_t durable_queue_messages = 0;
+  std::uint64_t durable_queue_bytes = 0;
   QueueFull queue_full = QueueFull::kRejectNewest;
   bool queue_qos0 = false;
   std::uint32_t max_subscriptions = 10'000;

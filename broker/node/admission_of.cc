@@ -1,5 +1,7 @@
 #include "broker/node/admission_of.h"
 
+#include "broker/admission/memory_watch.h"
+
 namespace tern::node {
 namespace {
 
@@ -28,6 +30,10 @@ admission::FlappingRule FlappingRuleOf(const config::Limits& limits) {
 
 session::PublishRates PublishRatesOf(const config::Limits& limits) {
   return {.messages = RateOf(limits.publish_rate), .bytes = RateOf(limits.publish_bytes_rate)};
+}
+
+admission::MemoryPlan PlanMemory(const config::Node& settings) {
+  return admission::PlanMemory(admission::BudgetOf(settings.memory));
 }
 
 }  // namespace tern::node

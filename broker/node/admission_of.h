@@ -5,6 +5,7 @@
 
 #include "broker/admission/entrance.h"
 #include "broker/admission/flapping.h"
+#include "broker/admission/memory_plan.h"
 #include "broker/config/settings.h"
 #include "broker/session/rate_limit.h"
 
@@ -14,5 +15,8 @@ namespace tern::node {
                                                            std::uint64_t seed);
 [[nodiscard]] admission::FlappingRule FlappingRuleOf(const config::Limits& limits);
 [[nodiscard]] session::PublishRates PublishRatesOf(const config::Limits& limits);
+
+// The shares of the memory budget that the node was started with.
+[[nodiscard]] admission::MemoryPlan PlanMemory(const config::Node& settings);
 
 }  // namespace tern::node

@@ -73,7 +73,7 @@ void ReadSurvivor(const config::Settings& settings, disk::Files& files, Survivor
     RefuseRecovery(files.Describe(kCardFile) + " belongs to another data directory");
   }
   survivor.card = *card;
-  const replica::SessionLimits configured = replica::GetSessionLimits(settings.mqtt);
+  const replica::SessionLimits configured = replica::GetUnloggedLimits(settings.mqtt);
   survivor.limits = {configured.queue, configured.subscriptions, card->record->sections};
   table::Options options;
   options.folder = std::filesystem::path(settings.node.data_dir) / home::kTablesFolder;

@@ -81,6 +81,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     place_.emplace(settings.cluster, *storage.membership(), peer::Boot{boot.number, boot.nonce});
   }
   authority_.UseAccounts(accounts_.source());
+  store_.WatchResources(pressure_, disk_);
   store_.Guard(authority_.GateOn(store_.loop()));
   for (std::size_t i = 0; i < session::kDropReasons; ++i) {
     hooks_.WatchDrops(ToString(static_cast<session::DropReason>(i)), store_.counters().dropped[i]);
@@ -94,11 +95,13 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     first = replica::FirstReactorOf(replica::NodeNumber(directory::PlaceOf(cluster_->id())));
     options.licence = &cluster_->licence();
   }
+  const admission::MemoryPlan memory = PlanMemory(settings.node);
   std::vector<session::Sessions*> all;
   for (std::uint32_t id = 0; id < count; ++id) {
     auto& reactor = reactors_.emplace_back(std::make_unique<net::Reactor>(first + id, options));
     // The link is asked first at the end of a turn, then the sessions pass their quiet point.
-    links_.push_back(std::make_unique<replica::StoreLink>(*reactor, store_.loop(), store_.store()));
+    links_.push_back(
+        std::make_unique<replica::StoreLink>(*reactor, store_.loop(), store_.store(), &pressure_));
     session::Sessions::Environment environment{*reactor,
                                                settings.mqtt,
                                                epochs_,
@@ -109,6 +112,11 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
                                                settings.auth.deny_3_1_1 == config::Denied::kClose};
     environment.guard = &guard_;
     environment.pressure = &pressure_;
+    environment.door = &entrance_;
+    environment.handoff_bytes_max = memory.handoff_bytes;
+    environment.publish_bytes_max = memory.publish_bytes / count;
+    environment.resumed_clients_max =
+        std::max<std::size_t>(environment.resumed_clients_max, memory.resumed_clients / count);
     environment.disk = &disk_;
     environment.presence = &settings.presence;
     environment.hooks = &hooks_;
@@ -204,8 +212,14 @@ bool Node::Start(const std::function<bool()>& stopped) {
   acceptor_options.client_fd_limit = file_budget_.client_fd_limit;
   acceptor_ = std::make_unique<net::Acceptor>(std::move(reactors), acceptor_options,
                                               std::move(handshakers));
+  admission::MemoryWatch::Memory memory = admission::MemoryWatch::OfProcess();
+  memory.give_back = [this, trim_heap = memory.give_back] {
+    storage_.data().tables().ReleaseCache();
+    trim_heap();
+  };
+  memory.wake_store = [this] { store_.loop().PostCall([] {}); };
   memory_watch_ = std::make_unique<admission::MemoryWatch>(
-      *acceptor_, admission::BudgetOf(settings_.node.memory), pressure_);
+      *acceptor_, admission::BudgetOf(settings_.node.memory), pressure_, std::move(memory));
   memory_watch_->Begin();
   disk_watch_ = std::make_unique<admission::DiskWatch>(
       *acceptor_, settings_.storage.free_bytes_min, disk_,
@@ -474,6 +488,12 @@ admin::Health Node::Ready() const {
     return {false, "this node is drained: clients must use other nodes"};
   }
   if (disk_.full()) return {false, "the disk of the data directory is full"};
+  if (pressure_.level() == admission::Pressure::kFull) {
+    // Every replica holds the same backlog. If all reported 503, a load balancer would keep out
+    // the subscribers that can end the pressure.
+    return {memory_watch_->CanDrainingRelieve(),
+            "the memory budget is exhausted: only clients that resume a session are accepted"};
+  }
   return {};
 }
 

@@ -244,7 +244,7 @@ void AddAdmission(Metrics& metrics, const admission::Entrance& entrance,
   for (std::size_t i = 1; i < net::kEntries; ++i) {
     const auto entry = static_cast<net::Entry>(i);
     metrics.AddCounter("ternmq_connections_turned_away_total",
-                       "Connections rejected by admission control before CONNECT, by reason.",
+                       "Connections rejected by admission control, by reason.",
                        {{"reason", std::string(admission::ToString(entry))}},
                        entrance.refused(entry));
   }
@@ -262,6 +262,9 @@ void AddAdmission(Metrics& metrics, const admission::Entrance& entrance,
       "Times memory use crossed a pressure threshold, by level.";
   metrics.AddCounter(kTimes, kTimesHelp, {{"level", "high"}}, memory.times_high());
   metrics.AddCounter(kTimes, kTimesHelp, {{"level", "full"}}, memory.times_full());
+  metrics.AddCounter("ternmq_memory_reclaims_total",
+                     "Times memory use made the store checkpoint early and page queues out.", {},
+                     memory.reclaims());
 }
 
 }  // namespace

@@ -1,5 +1,8 @@
 #include "broker/node/storage.h"
 
+#include <algorithm>
+
+#include "broker/node/admission_of.h"
 #include "broker/node/card_file.h"
 #include "broker/node/coming_back.h"
 #include "broker/node/file_budget.h"
@@ -43,6 +46,7 @@ home::Options OptionsOf(const config::Settings& settings, const Chosen& chosen,
         config::Storage::SegmentBytesMin(settings.mqtt.max_packet_size);
   }
   options.journal.spare_bytes_max = storage.journal_bytes;
+  options.journal.inbox_bytes_max = PlanMemory(settings.node).journal_inbox_bytes;
   if (!storage.sync.always()) {
     options.journal.sync = journal::SyncMode::kInterval;
     options.journal.interval = storage.sync.interval;
@@ -145,6 +149,8 @@ replica::Backing Storage::backing() {
   group::CheckpointOptions checkpoints;
   checkpoints.log_bytes_max = settings_.storage.journal_bytes;
   checkpoints.young_bytes_max = settings_.storage.young_bytes;
+  checkpoints.stall_bytes =
+      std::max(PlanMemory(settings_.node).stall_bytes, settings_.storage.journal_bytes / 4 * 5);
   checkpoints.interval_ms =
       static_cast<std::uint64_t>(settings_.storage.checkpoint_interval.count()) * 1000;
   raft::Limits limits;

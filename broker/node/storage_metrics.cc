@@ -69,6 +69,9 @@ void AddGroupMetrics(Metrics& metrics, replica::ShardGroups& groups) {
   metrics.AddGauge("ternmq_young_rows_bytes",
                    "Bytes of dirty rows: changes in memory that are not yet checkpointed.", {},
                    host.young_bytes());
+  metrics.AddCounter("ternmq_write_stalls_total",
+                     "Checkpoints that writes had to wait for, to stay within the memory budget.",
+                     {}, host.write_stalls());
   metrics.AddGauge(
       "ternmq_log_bytes",
       "Bytes of Raft log entries since the last checkpoints, held in memory and in the journal.",

@@ -60,6 +60,7 @@ void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> 
   const auto found = known.find(journal::GroupId(static_cast<std::uint32_t>(group.raw())));
   if (found != known.end()) setup.recovered = &found->second;
   setup.machine = std::move(machine);
+  setup.may_stall = group != directory::kGroup;  // Leases depend on the directory.
   const Status status = host_.Add(std::move(setup));
   if (!status.ok()) {
     throw disk::DataDirError(disk::DataDirError::Kind::kOther, status.sentence());

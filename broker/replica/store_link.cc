@@ -32,8 +32,9 @@ class Batch final : public net::Task {
 
 }  // namespace
 
-StoreLink::StoreLink(net::Loop& reactor, net::Loop& worker, session::Store& store)
-    : worker_(worker), store_(store) {
+StoreLink::StoreLink(net::Loop& reactor, net::Loop& worker, session::Store& store,
+                     admission::PressureGauge* pressure)
+    : worker_(worker), store_(store), pressure_(pressure) {
   reactor.AddTurnHook(*this);
 }
 
@@ -46,6 +47,11 @@ bool StoreLink::OnTurn(std::uint64_t now_ms) {
 void StoreLink::Post() {
   if (requests_.empty()) return;
   const bool brief = requests_.size() <= kBriefRequests;
+  if (const std::int64_t bytes = std::exchange(retained_bytes_, 0); bytes != 0) {
+    pressure_->AddRetainedInTransit(bytes);
+    requests_.emplace_back(
+        [pressure = pressure_, bytes](session::Store&) { pressure->AddRetainedInTransit(-bytes); });
+  }
   auto batch =
       std::make_unique<Batch<session::Store, Request>>(store_, std::exchange(requests_, {}));
   if (brief) {
@@ -111,6 +117,10 @@ void StoreLink::Received(net::ConnectionHandle connection, std::uint64_t sequenc
 
 void StoreLink::SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                             session::Ticket ticket) {
+  if (ticket.number == 0 && pressure_ != nullptr) {
+    retained_bytes_ +=
+        static_cast<std::int64_t>(sizeof(Request) + message.topic.size() + message.payload.size());
+  }
   requests_.emplace_back([=, copy = MessageRef(message, shared_payload)](session::Store& store) {
     store.SetRetained(copy->view(), copy->shared_payload(), ticket);
   });

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/admission/pressure.h"
 #include "broker/net/loop.h"
 #include "broker/session/store.h"
 
@@ -27,7 +28,8 @@ class StoreLink : public session::Store, private net::TurnHook {
   using Request = absl::AnyInvocable<void(session::Store&)>;
 
   // Requests of `reactor` go to `store`, which lives on `worker`.
-  StoreLink(net::Loop& reactor, net::Loop& worker, session::Store& store);
+  StoreLink(net::Loop& reactor, net::Loop& worker, session::Store& store,
+            admission::PressureGauge* pressure = nullptr);
 
   void Claim(session::ClaimRequest request) override;
   void End(const session::EndRequest& request) override;
@@ -56,7 +58,9 @@ class StoreLink : public session::Store, private net::TurnHook {
 
   net::Loop& worker_;
   session::Store& store_;
+  admission::PressureGauge* const pressure_;  // null: nothing is counted
   std::vector<Request> requests_;
+  std::int64_t retained_bytes_ = 0;  // of the requests, where nobody waits for an answer
 };
 
 class EventLink final : public session::StoreEvents {

@@ -142,12 +142,14 @@ void StoreWorker::Join() {
 bool StoreWorker::OnTurn(std::uint64_t now_ms) {
   const StoreLeaders::Sections& sections = leaders_.sections();
   Advance(now_ms);
+  ApplyResourcePressure();
   hosting_->Receive(now_ms);
   if (cluster_ != nullptr) cluster_->Receive();
   for (const auto& section : sections) section->Flush();
   if (cluster_ != nullptr) cluster_->Flush();
   for (const auto& section : sections) section->LetGo();
   hosting_->Submit();
+  ReportMemoryUse();
   if (cluster_ != nullptr) cluster_->Send();
   const auto soonest = static_cast<std::int64_t>(now_ms) + 1;
   std::int64_t next = INT64_MAX;
@@ -170,6 +172,26 @@ void StoreWorker::Advance(std::uint64_t now_ms) {
   for (const auto& section : leaders_.sections()) {
     section->Advance(static_cast<std::int64_t>(now_ms));
   }
+}
+
+void StoreWorker::ApplyResourcePressure() {
+  if (memory_ == nullptr) return;
+  const std::uint64_t reclaim_bytes = memory_->reclaim_bytes();
+  const StoreLeaders::Sections& sections = leaders_.sections();
+  for (const auto& section : sections) {
+    section->SetResourcePressure(reclaim_bytes / sections.size(), disk_->full());
+  }
+  hosting_->host()->SetReclaimBytes(reclaim_bytes);
+}
+
+void StoreWorker::ReportMemoryUse() {
+  if (memory_ == nullptr) return;
+  std::uint64_t backlog_bytes = 0;
+  for (const auto& section : leaders_.sections()) backlog_bytes += section->CountBacklogBytes();
+  const group::Host& host = *hosting_->host();
+  memory_->backlog_bytes.Set(static_cast<std::int64_t>(backlog_bytes));
+  memory_->log_bytes.Set(host.log_bytes().Value());
+  memory_->log_backlogged.Set(host.backlogged() ? 1 : 0);
 }
 
 void StoreWorker::AfterSleep() {

@@ -18,6 +18,8 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/admission/disk_gauge.h"
+#include "broker/admission/pressure.h"
 #include "broker/auth/gate.h"
 #include "broker/config/settings.h"
 #include "broker/mqtt/frame_builder.h"
@@ -61,6 +63,11 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   StoreWorker(const StoreWorker&) = delete;
   StoreWorker& operator=(const StoreWorker&) = delete;
 
+  // Before Open(); both outlive the worker. The loop must be woken when reclaim_bytes() changes.
+  void WatchResources(admission::PressureGauge& memory, const admission::DiskGauge& disk) {
+    memory_ = &memory;
+    disk_ = &disk;
+  }
   // What asks for the right to publish wills; before Start().
   void Guard(const auth::Gate::Environment& access);
   // New files that say who may do what; any thread.
@@ -112,6 +119,8 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   void BeforeSleep() override { reader_.Offline(); }
   void AfterSleep() override;
   void Advance(std::uint64_t now_ms);
+  void ApplyResourcePressure();
+  void ReportMemoryUse();
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
   [[nodiscard]] std::vector<std::unique_ptr<session::Publisher>> MakePublishers(
       const Environment& environment);
@@ -129,6 +138,8 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   const std::unique_ptr<ShardHosting> hosting_;
   const StoreLeaders leaders_;
   accounts::Replica* accounts_ = nullptr;
+  admission::PressureGauge* memory_ = nullptr;  // null: resources are unlimited
+  const admission::DiskGauge* disk_ = nullptr;
   bool has_account_group_ = false;
   bool open_ = false;
   routing::EpochDomain::Reader reader_;

@@ -27,5 +27,6 @@ tern_library(tern_session
     publisher.cc
     rate_limit.cc
     sessions.cc
+    sessions_memory.cc
     trace.cc
   DEPS tern_base tern_mqtt tern_net tern_admission tern_routing tern_auth tern_config tern_hook)

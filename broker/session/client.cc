@@ -145,8 +145,11 @@ void Client::OnPublish(const mqtt::Frame& frame) {
   if (!inbound_.idle()) WakeBy(sessions_.now_ms() + kUnansweredMsMax);
   if (sessions_.rates().limited()) [[unlikely]]
     inbound_.PayFor(frame.size);
-  if (sessions_.overloaded()) [[unlikely]]
+  if (publish->retain) {
+    sessions_.ThrottleRetained(connection_, publish->qos, publish->payload.empty());
+  } else if (sessions_.overloaded()) [[unlikely]] {
     sessions_.PauseForOverload(connection_);
+  }
 }
 
 void Client::OnPublishesDecided() {

@@ -65,6 +65,11 @@ class Client final : public net::Handler, private net::TimerOwner {
     return state_ == State::kEnding || connection_.output_ended();
   }
 
+  // Connected, and no delivery is in flight.
+  [[nodiscard]] bool IsDrained() const noexcept {
+    return state_ == State::kConnected && outbound_.outstanding() == 0;
+  }
+
   // Instead of CONNECT, for a bridge that this node runs (client_bridge.cc).
   void LogInBridge(const BridgeLogin& login);
   [[nodiscard]] bool is_own_bridge() const noexcept {
@@ -170,6 +175,7 @@ class Client final : public net::Handler, private net::TimerOwner {
   [[nodiscard]] std::optional<Refusal> Unwelcome() const;
   [[nodiscard]] std::optional<Refusal> MustLeave(std::string_view user) const;
   void Claim();
+  void RejectForMemory();
   void OnBridgeClaimed(const ClaimAnswer& answer);
   // Its remote broker is away. The store then delivers only QoS 0 and owed PUBRELs.
   [[nodiscard]] bool is_parked_bridge() const noexcept { return terms_.send_window == 0; }
@@ -260,6 +266,7 @@ class Client final : public net::Handler, private net::TimerOwner {
     std::string user_name;  // as shown, for the log of a refusal
     std::string last_data;  // of enhanced authentication, for CONNACK
     std::shared_ptr<hook::PublishQueue> will_check;
+    bool must_resume = false;  // memory is full: a new session is rejected
   };
   // Of a client that named an authentication method.
   struct Enhanced {

@@ -18,6 +18,8 @@ using mqtt::Reason;
 // Those that ask others have shorter limits of their own.
 constexpr std::uint64_t kAnswerMsMax = 30'000;
 
+constexpr char kMemoryExhausted[] = "the node's memory budget is exhausted";
+
 Will MakeWill(const mqtt::Will& will, Sessions& sessions) {
   mqtt::MessageView message;
   message.topic = will.topic;
@@ -58,6 +60,7 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   if (const auto refusal = Unwelcome()) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }
+  if (terms_.clean_start && sessions_.IsMemoryFull()) return RejectForMemory();
   if (const auto refusal = ChooseClientId(*connect)) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }
@@ -197,7 +200,7 @@ std::optional<Refusal> Client::Unwelcome() const {
     case net::Entry::kBanned:
       return Refusal{Reason::kBanned, "the network of the client is banned", rule};
     case net::Entry::kMemory:
-      return Refusal{Reason::kServerBusy, "the node's memory budget is exhausted", rule};
+      return Refusal{Reason::kServerBusy, kMemoryExhausted, rule};
   }
   return std::nullopt;
 }
@@ -217,7 +220,16 @@ std::optional<Refusal> Client::MustLeave(std::string_view user) const {
   return std::nullopt;
 }
 
+void Client::RejectForMemory() {
+  sessions_.RecordMemoryRejection(connection_.peer());
+  Refuse(Reason::kServerBusy, kMemoryExhausted, admission::RuleOf(net::Entry::kMemory));
+}
+
 void Client::Claim() {
+  if (sessions_.IsMemoryFull()) {
+    if (terms_.clean_start || !sessions_.AdmitResumingClient(handle())) return RejectForMemory();
+    connecting_->must_resume = true;
+  }
   state_ = State::kClaiming;
   claimed_ = true;
   ClaimRequest request;
@@ -241,6 +253,13 @@ void Client::Claim() {
 void Client::OnClaimed(const ClaimAnswer& answer) {
   if (state_ != State::kClaiming) return;
   if (is_own_bridge()) return OnBridgeClaimed(answer);
+  if (connecting_->must_resume && !answer.session_present) {
+    RejectForMemory();
+    // Undoes the claim: the session that it created ends, and its will is not published.
+    ending_->session_expiry_s = 0;
+    publish_will_ = false;
+    return;
+  }
   const std::unique_ptr<PendingConnect> connecting = std::move(connecting_);
   durable_ = answer.durable;
   mqtt::Connack connack;

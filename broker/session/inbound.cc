@@ -391,7 +391,9 @@ void Inbound::Refuse(const mqtt::Publish& publish, std::string_view topic, Reaso
 }
 
 std::uint64_t Inbound::Remember(UnansweredPublish entry) {
-  if (kept().unanswered == nullptr) kept_->unanswered = std::make_unique<Unanswered>();
+  if (kept().unanswered == nullptr) {
+    kept_->unanswered = std::make_unique<Unanswered>(sessions_.unanswered_bytes());
+  }
   const std::uint64_t number = unanswered()->next_number();
   if (entry.qos == QoS::k1) ++kept_->open_qos1;
   entry.since_ns = sessions_.now_ns();
@@ -417,9 +419,13 @@ void Inbound::LimitReading() {
   const std::uint16_t window = serves_bridge()
                                    ? kept_->bridge_window
                                    : std::min(settings.receive_maximum, settings.publish_window);
-  const bool full = (waiting != nullptr &&
-                     (waiting->size() >= window || waiting->deferred_bytes() > kDeferredBytesMax ||
-                      (waiting->size() > 1 && waiting->payload_bytes() > kUnansweredBytesMax))) ||
+  // Beyond the reactor's limit each client has a window of two, so its own answers resume it.
+  const bool too_large =
+      waiting != nullptr && waiting->size() > 1 &&
+      (waiting->payload_bytes() > kUnansweredBytesMax || sessions_.ExceedsPublishBytes());
+  const bool full = too_large ||
+                    (waiting != nullptr && (waiting->size() >= window ||
+                                            waiting->deferred_bytes() > kDeferredBytesMax)) ||
                     (kept_->held != nullptr && HeldPausesReading(window));
   if (full && !kept_->paused) {
     connection_.PauseReading(net::PauseCause::kUnanswered);

@@ -18,7 +18,8 @@ std::string_view DescribeSubscriberDrop(DropReason reason, std::string_view clie
                "bridges[].queue.messages and bridges[].queue.bytes";
       }
       return "messages dropped: the session's queue is full; let the client read faster, or raise "
-             "mqtt.max_queued_messages and mqtt.max_queued_bytes";
+             "mqtt.max_queued_messages and mqtt.max_queued_bytes (durable sessions: "
+             "mqtt.durable_queue_messages and mqtt.durable_queue_bytes)";
     case DropReason::kSlowSubscriber:
       return "QoS 0 messages dropped: the client reads too slowly; use QoS 1, or raise "
              "mqtt.output_high_water";

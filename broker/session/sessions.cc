@@ -255,12 +255,14 @@ void Sessions::LogEnd(const End& end) {
 
 void Sessions::OnTimer(net::Timer& timer, std::uint64_t now) {
   if (&timer == &pressure_timer_) return ResumeOverloaded();
+  if (&timer == &retained_timer_) return ResumeRetainedPublishers();
   TellSuppressed(end_lines_.TakeSuppressed(std::chrono::milliseconds(now)));
 }
 
 void Sessions::FeelPressure() {
   if (environment_.pressure == nullptr) return;
   const admission::Pressure level = environment_.pressure->level();
+  if (level != admission::Pressure::kFull) resumed_clients_.clear();
   pressed_ = level != admission::Pressure::kNone;
   if (!pressed_ || overload_paused_.empty() || pressure_timer_.armed()) return;
   Arm(pressure_timer_,

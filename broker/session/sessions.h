@@ -23,6 +23,7 @@
 #include "broker/config/settings.h"
 #include "broker/mqtt/frame_builder.h"
 #include "broker/net/address.h"
+#include "broker/net/door.h"
 #include "broker/net/handler.h"
 #include "broker/net/reactor.h"
 #include "broker/net/timer_wheel.h"
@@ -90,6 +91,9 @@ class Sessions final : public net::HandlerFactory,
     hook::Hooks* hooks = nullptr;                         // null: none
     const Gauge* cluster_format = nullptr;                // see PacketLimit
     bool drop_denied_wills = false;                       // instead of refusing the connection
+    net::Door* door = nullptr;  // counts and logs clients that are rejected for memory
+    std::uint64_t publish_bytes_max = UINT64_MAX;  // of publishes that wait for the store
+    std::size_t resumed_clients_max = 16;          // admitted while memory is full
   };
 
   explicit Sessions(const Environment& environment);
@@ -238,6 +242,19 @@ class Sessions final : public net::HandlerFactory,
   // The connection pauses (kOverload) until the loop is not overloaded any more.
   void PauseForOverload(net::Connection& connection);
 
+  // Memory (sessions_memory.cc).
+  [[nodiscard]] std::uint64_t& unanswered_bytes() noexcept { return unanswered_bytes_; }
+  [[nodiscard]] bool ExceedsPublishBytes() const noexcept {
+    return unanswered_bytes_ > environment_.publish_bytes_max;
+  }
+  // Applies backpressure after a PUBLISH with RETAIN, in place of overloaded().
+  void ThrottleRetained(net::Connection& connection, mqtt::QoS qos, bool deletes);
+  [[nodiscard]] bool IsMemoryFull() const noexcept;
+  // Takes one of the places for clients that connect while memory is full. If none is free, a
+  // client that has no delivery in flight loses its own.
+  [[nodiscard]] bool AdmitResumingClient(net::ConnectionHandle handle);
+  void RecordMemoryRejection(const net::PeerAddress& peer);
+
  private:
   bool OnTurn(std::uint64_t now_ms) override;
   void AfterTurn(std::uint64_t turn_ns) override;
@@ -245,6 +262,8 @@ class Sessions final : public net::HandlerFactory,
   void AfterSleep() override;
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
   void FeelPressure();
+  [[nodiscard]] bool IsStoreBacklogged() const noexcept;
+  void ResumeRetainedPublishers();
   void TellSuppressed(std::uint64_t lines) const;
   void PickAgainNow();
   void ResumeOverloaded();
@@ -265,6 +284,7 @@ class Sessions final : public net::HandlerFactory,
   Publisher publisher_;
   Fanout fanout_;
   Store* store_ = nullptr;
+  std::uint64_t unanswered_bytes_ = 0;  // outlives the clients
   routing::EpochDomain::Reader reader_;
   std::unique_ptr<hook::Link> hooks_;                          // outlives the clients
   std::vector<std::unique_ptr<Client>> clients_;               // by the slot of their handle
@@ -284,6 +304,10 @@ class Sessions final : public net::HandlerFactory,
   bool overloaded_ = false;
   bool pressed_ = false;       // the node is short of memory
   net::Timer pressure_timer_;  // lets each paused publisher send one message more
+  std::vector<net::ConnectionHandle> resumed_clients_;  // while memory is full, oldest first
+  std::vector<net::ConnectionHandle> retained_paused_;  // until the store has caught up
+  std::uint64_t retained_paused_ms_ = 0;                // since when
+  net::Timer retained_timer_{*this};
 };
 
 }  // namespace tern::session

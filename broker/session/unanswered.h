@@ -42,6 +42,12 @@ class Unanswered {
   // The slowest replication that is waited for: 2 MiB a second.
   static constexpr std::uint64_t kTransferBytesPerMs = 2097;
 
+  // `total_bytes` sums up payload_bytes() of all clients of a reactor, and outlives this.
+  explicit Unanswered(std::uint64_t& total_bytes) : total_bytes_(total_bytes) {}
+  ~Unanswered() { total_bytes_ -= payload_bytes_; }
+  Unanswered(const Unanswered&) = delete;
+  Unanswered& operator=(const Unanswered&) = delete;
+
   // The number of the entry that Push() will add next. Never 0.
   [[nodiscard]] std::uint64_t next_number() const noexcept {
     return first_number_ + entries_.size();
@@ -51,6 +57,7 @@ class Unanswered {
     if (entry.message) deferred_bytes_ += entry.message->cost();
     if (WaitsForMatch(entry)) ++unmatched_;
     payload_bytes_ += entry.payload_bytes;
+    total_bytes_ += entry.payload_bytes;
     entry.transfer_ms = static_cast<std::uint32_t>(payload_bytes_ / kTransferBytesPerMs);
     entries_.push_back(std::move(entry));
     return entries_.back();
@@ -91,6 +98,7 @@ class Unanswered {
   [[nodiscard]] const UnansweredPublish& front() const { return entries_.front(); }
   void PopFront() {
     payload_bytes_ -= entries_.front().payload_bytes;
+    total_bytes_ -= entries_.front().payload_bytes;
     entries_.pop_front();
     ++first_number_;
     if (match_at_ > 0) --match_at_;
@@ -102,6 +110,7 @@ class Unanswered {
            entry.state == UnansweredPublish::State::kDeferred;
   }
 
+  std::uint64_t& total_bytes_;
   std::deque<UnansweredPublish> entries_;
   std::size_t match_at_ = 0;  // no entry before it is deferred
   std::uint64_t deferred_bytes_ = 0;

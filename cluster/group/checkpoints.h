@@ -35,6 +35,9 @@ struct CheckpointOptions {
   // together, and never more than a quarter of log_bytes_max. A member that needs older ones gets
   // the whole state instead. Too small: a short absence costs that; too large: memory and journal.
   std::uint64_t keep_bytes_max = 64ULL << 20U;
+  // While a round runs and the logs are this large, large proposals wait for its end; from one and
+  // a half times as much, all proposals and appends do. Only for GroupSetup::may_stall.
+  std::uint64_t stall_bytes = UINT64_MAX;
   // After the last one, where anything was applied since. 0: never for this reason.
   std::uint64_t interval_ms = 60'000;
   // After one that found no room.

@@ -13,6 +13,9 @@ namespace {
 // A turn's submission is handed over in the middle when it has grown to this, or to an eighth of
 // what the journal takes; the rest is one group's.
 constexpr std::size_t kSubmissionBytes = 1U << 20U;
+// Proposals up to this size (connects, acknowledgements) are the last to be stalled.
+constexpr std::size_t kSmallProposalBytes = 4096;
+constexpr std::uint64_t kStallLineMs = 60'000;
 
 void EndProcess(const Status& status) {
   log::Fatal(ExitCode::kFailure, "fatal error in a Raft group; exiting",
@@ -87,6 +90,7 @@ Status Host::Add(GroupSetup setup) {
   slot.group =
       std::make_unique<HostedGroup>(setup.config, std::move(*log), std::move(setup.machine),
                                     raft::LogIndex(state.applied_index), transport_);
+  slot.may_stall = setup.may_stall;
   // Whatever opening its log has written.
   MarkWritten(slot);
   if (setup.recovered == nullptr) slot.known_by = journal::Ticket(UINT64_MAX);
@@ -163,6 +167,7 @@ void Host::Wake() {
 void Host::Receive(std::uint64_t now_ms) {
   // First: what comes from now on asks for the next turn.
   woken_.store(false);
+  proposal_waits_ = false;
   if (now_ms_ == 0) {
     next_tick_ms_ = now_ms + options_.tick_ms;
     checkpoints_.StartClock(now_ms);
@@ -349,8 +354,7 @@ void Host::RunCheckpoints() {
   if (last && !checkpoints_.Running()) {
     last_round_ = true;
     BeginRound();
-  } else if (!stopping_ && checkpoints_.Due(now_ms_, static_cast<std::uint64_t>(log_bytes_.Value()),
-                                            static_cast<std::uint64_t>(young_bytes_.Value()))) {
+  } else if (!stopping_ && IsCheckpointDue()) {
     BeginRound();
   }
   if (!checkpoints_.Running()) return;
@@ -358,17 +362,58 @@ void Host::RunCheckpoints() {
   const Status status = checkpoints_.Continue(now_ms_, done);
   if (done) CompactLogs(*done);
   if (!status.ok() && status.kind() != Status::Kind::kFull) Fail(status);
+  if (!checkpoints_.Running() && std::exchange(stalled_, false)) Wake();
 }
 
-void Host::CompactLogs(const Checkpoints::Done& done) {
+bool Host::IsCheckpointDue() const {
+  const auto log_bytes = static_cast<std::uint64_t>(log_bytes_.Value());
+  const auto young_bytes = static_cast<std::uint64_t>(young_bytes_.Value());
+  // Twice reclaim_bytes_ of the logs may be kept for members that lag.
+  const bool reclaims =
+      reclaim_bytes_ != 0 && (young_bytes >= reclaim_bytes_ || log_bytes >= 3 * reclaim_bytes_);
+  return checkpoints_.Due(now_ms_, reclaims ? UINT64_MAX : log_bytes, young_bytes);
+}
+
+void Host::SetReclaimBytes(std::uint64_t bytes) {
+  if (std::exchange(reclaim_bytes_, bytes) == bytes || bytes == 0) return;
+  if (checkpoints_.Running() || stopping_) return;
+  for (auto& [id, slot] : slots_) {
+    if (slot.group->AppliedMeta() && slot.group->CompactAgain(GetKeepBytes())) MarkWritten(slot);
+    Measure(slot);
+  }
+}
+
+bool Host::StallWrite(const Slot& slot, bool is_large) {
+  if (!slot.may_stall || !checkpoints_.Running()) return false;
+  const auto log_bytes = static_cast<std::uint64_t>(log_bytes_.Value());
+  if ((is_large ? log_bytes : log_bytes / 3 * 2) < options_.checkpoints.stall_bytes) return false;
+  if (std::exchange(stalled_, true)) return true;
+  write_stalls_.Add();
+  if (now_ms_ >= next_stall_line_ms_) {
+    next_stall_line_ms_ = now_ms_ + kStallLineMs;
+    log::Info(
+        "writes wait for a checkpoint, because they arrive faster than the tables take them; a "
+        "faster disk or a larger node.memory shortens the waits",
+        {{"log_bytes", log_bytes}});
+  }
+  return true;
+}
+
+// Of each group's log.
+std::uint64_t Host::GetKeepBytes() const {
   const CheckpointOptions& options = options_.checkpoints;
   // What is kept for absent members keeps all segments after it, whoever wrote them. When those
   // have grown to twice what they should take, nobody is waited for.
   const std::uint64_t segment = journal_.SegmentBytes();
   const auto segments = static_cast<std::uint64_t>(journal_.counters().segments.Value());
   const bool grown = segments > 4 && (segments - 4) * segment / 2 > options.log_bytes_max;
-  const std::uint64_t keep =
-      grown ? 0 : std::min(options.keep_bytes_max, options.log_bytes_max / 4) / slots_.size();
+  std::uint64_t keep = grown ? 0 : std::min(options.keep_bytes_max, options.log_bytes_max / 4);
+  if (reclaim_bytes_ != 0) keep = std::min(keep, 2 * reclaim_bytes_);
+  return keep / slots_.size();
+}
+
+void Host::CompactLogs(const Checkpoints::Done& done) {
+  const std::uint64_t keep = GetKeepBytes();
   done.group->Compact(done.meta, keep);
   MarkWritten(slots_.at(done.group->id()));
   for (auto& [id, slot] : slots_) {
@@ -425,7 +470,14 @@ raft::Refusal Host::Propose(raft::GroupId id, std::span<const SharedBytes> comma
   const auto found = slots_.find(id);
   if (found == slots_.end()) return raft::Refusal::kWrongGroup;
   Slot& slot = found->second;
+  std::size_t bytes = 0;
+  for (const SharedBytes& command : commands) bytes += command.size();
+  if (StallWrite(slot, bytes > kSmallProposalBytes)) {
+    proposal_waits_ = true;
+    return raft::Refusal::kQueueFull;
+  }
   const raft::Refusal refusal = slot.group->Propose(commands, first_tag, urgency, now_);
+  proposal_waits_ |= refusal == raft::Refusal::kQueueFull;
   Touch(slot);
   if (!slot.lazy && slot.group->HoldsLazy()) {
     if (lazy_.empty()) lazy_due_ms_ = now_ms_ + options_.lazy_ms;
@@ -459,6 +511,8 @@ void Host::Step(raft::Message message) {
   if (slot == slots_.end()) return;
   if (stopping_ && !slot->second.group->Leads()) return;
   if (message.type == raft::MessageType::kSnapshot && Needs(message)) return;
+  // As if it were lost: heartbeats continue, and the leader sends the entries again.
+  if (!message.entries.empty() && StallWrite(slot->second, false)) return;
   Touch(slot->second);
   // A refusal is counted by the core and needs no answer.
   static_cast<void>(slot->second.group->Step(std::move(message)));

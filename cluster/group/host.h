@@ -66,6 +66,7 @@ struct GroupSetup {
   raft::Membership founding;                           // for a group that is not in the journal
   const journal::RecoveredGroup* recovered = nullptr;  // as the journal has it
   std::unique_ptr<Machine> machine;
+  bool may_stall = false;  // see CheckpointOptions::stall_bytes
 };
 
 class Host : private journal::Owner {
@@ -138,6 +139,12 @@ class Host : private journal::Owner {
 
   // Somebody waits for the next round of checkpoints.
   void HastenCheckpoint() { checkpoints_.Hasten(); }
+  // Memory is short: checkpoints at `bytes` of dirty rows and keeps little of the logs. 0 ends it.
+  void SetReclaimBytes(std::uint64_t bytes);
+  // A proposal of this turn, or a submission, waits for room.
+  [[nodiscard]] bool backlogged() const { return refused_ || proposal_waits_; }
+  // Any thread: rounds of checkpoints that writes had to wait for.
+  [[nodiscard]] const Counter& write_stalls() const { return write_stalls_; }
 
   // Submits what is lazy, lets others lead where there are any, waits until everything submitted is
   // durable and applied, then puts all groups into the tables, so that the next start replays
@@ -174,6 +181,7 @@ class Host : private journal::Owner {
     bool awaiting = false;       // in awaiting_
     bool ticking = false;        // in ticking_
     bool lazy = false;           // in lazy_
+    bool may_stall = false;
     // The journal knows the group when this is durable; 0: it did before.
     journal::Ticket known_by;
     std::uint64_t log_bytes = 0;  // as added to the sums
@@ -197,6 +205,10 @@ class Host : private journal::Owner {
   void RunRemovals();
   [[nodiscard]] bool MayInstall() const;
   void RunCheckpoints();
+  [[nodiscard]] bool IsCheckpointDue() const;
+  [[nodiscard]] std::uint64_t GetKeepBytes() const;
+  // Whether a write must wait for the running round; if so, the stall is recorded.
+  [[nodiscard]] bool StallWrite(const Slot& slot, bool is_large);
   void BeginRound();
   void CompactLogs(const Checkpoints::Done& done);
   void LeaveOffices();
@@ -248,6 +260,12 @@ class Host : private journal::Owner {
 
   Gauge log_bytes_;
   Gauge young_bytes_;
+
+  std::uint64_t reclaim_bytes_ = 0;
+  bool stalled_ = false;  // a write waits for the running round
+  bool proposal_waits_ = false;
+  std::uint64_t next_stall_line_ms_ = 0;
+  Counter write_stalls_;
 };
 
 }  // namespace tern::group

@@ -142,7 +142,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has exhausted its memory budget"
-          description: "{{ $value | humanizePercentage }} of node.memory is in use; new connections are rejected."
+          description: "{{ $value | humanizePercentage }} of node.memory is in use; clients are rejected unless they resume a session."
 
       - alert: TernmqFilesRunOut
         expr: instance:process_fds_used:ratio > 0.8

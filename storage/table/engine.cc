@@ -383,6 +383,10 @@ MemoryUse Engine::Memory() const {
   return use;
 }
 
+void Engine::ReleaseCache() {
+  parts_->cache->EraseUnRefEntries();
+}
+
 Batch::Batch(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 Batch::~Batch() = default;
 Batch::Batch(Batch&&) noexcept = default;

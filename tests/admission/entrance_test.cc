@@ -107,12 +107,15 @@ TEST_F(EntranceTest, RatesChangeWhileItStands) {
   EXPECT_EQ(entrance.Knock(kOpened), Entry::kWelcome);
 }
 
-TEST_F(EntranceTest, NobodyComesInWhenMemoryIsFull) {
-  Entrance entrance({}, pressure_);
+TEST_F(EntranceTest, FewReachConnectWhenMemoryIsFull) {
+  Entrance entrance({.screened_per_second = 2}, pressure_);
   pressure_.Set(Pressure::kHigh);
   EXPECT_EQ(entrance.Knock(kOpened), Entry::kWelcome);
   pressure_.Set(Pressure::kFull);
+  EXPECT_EQ(entrance.Knock(kOpened), Entry::kWelcome);
+  EXPECT_EQ(entrance.Knock(kOpened), Entry::kWelcome);
   EXPECT_EQ(entrance.Knock(kOpened), Entry::kMemory);
+  EXPECT_EQ(entrance.Knock(kOpened + 1000), Entry::kWelcome);
 }
 
 TEST_F(EntranceTest, RefusalsAreCountedAndSoManyAreToldWhy) {

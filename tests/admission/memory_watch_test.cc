@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/admission/memory_plan.h"
 #include "broker/net/worker_loop.h"
 
 namespace tern::admission {
@@ -88,6 +89,84 @@ TEST(MemoryWatch, TakesAnotherBudgetOver) {
   EXPECT_EQ(watch.times_high().Value(), 1u) << "passed on the way to full";
   watch.SetBudget(kBudget);
   EXPECT_EQ(look(), Pressure::kNone);
+}
+
+class MemoryReclaim : public testing::Test {
+ protected:
+  MemoryReclaim() { watch_.Begin(); }
+
+  void RunFor(std::uint64_t used_percent, std::uint64_t ms = 40) {
+    used_ = used_percent * (kBudget / 100 + 1);
+    for (std::uint64_t passed = 0; passed < ms; passed += 40) {
+      virtual_ns += 40'000'000;
+      loop_.RunTurn(0);
+    }
+  }
+
+  net::WorkerLoop loop_{0, "watch", {.clock_ns = +[]() noexcept { return virtual_ns; }}};
+  PressureGauge gauge_;
+  std::uint64_t used_ = 0;
+  int releases_ = 0;
+  int wakes_ = 0;
+  MemoryWatch watch_{loop_,
+                     kBudget,
+                     gauge_,
+                     {[this] { return used_; }, [this] { ++releases_; }, [this] { ++wakes_; }}};
+};
+
+TEST_F(MemoryReclaim, StartsBeforeBackpressureAndEndsAfterIt) {
+  RunFor(64);
+  EXPECT_EQ(gauge_.reclaim_bytes(), 0U);
+  RunFor(65);
+  EXPECT_EQ(gauge_.reclaim_bytes(), PlanMemory(kBudget).reclaim_bytes);
+  EXPECT_EQ(gauge_.level(), Pressure::kNone);
+  EXPECT_EQ(wakes_, 1);
+  RunFor(99);
+  RunFor(55);
+  EXPECT_NE(gauge_.reclaim_bytes(), 0U);
+  EXPECT_EQ(gauge_.level(), Pressure::kNone);
+  RunFor(54);
+  EXPECT_EQ(gauge_.reclaim_bytes(), 0U);
+  EXPECT_EQ(wakes_, 2);
+  EXPECT_EQ(watch_.reclaims().Value(), 1U);
+}
+
+TEST_F(MemoryReclaim, ReleasesMemoryOnlyAfterTheStoreHasFreedSome) {
+  gauge_.log_bytes.Set(20'000'000);
+  RunFor(70, 10'000);
+  EXPECT_EQ(releases_, 1);
+  gauge_.log_bytes.Set(10'000'000);
+  RunFor(70, 10'000);
+  EXPECT_EQ(releases_, 2);
+}
+
+TEST_F(MemoryReclaim, WithoutPressureReleasesWhatStaysUnused) {
+  for (int checkpoint = 0; checkpoint < 5; ++checkpoint) {
+    gauge_.backlog_bytes.Set(20'000'000);
+    RunFor(40);
+    gauge_.backlog_bytes.Set(0);
+    RunFor(40, 2000);
+  }
+  EXPECT_EQ(releases_, 0);
+  RunFor(40, 20'000);
+  EXPECT_EQ(releases_, 1);
+}
+
+TEST_F(MemoryReclaim, DrainingRelievesOnlyIfTheBacklogIsLarge) {
+  gauge_.backlog_bytes.Set(6'000'000);
+  EXPECT_FALSE(watch_.CanDrainingRelieve());
+  gauge_.backlog_bytes.Set(7'000'000);
+  EXPECT_TRUE(watch_.CanDrainingRelieve());
+}
+
+TEST(MemoryPlan, LeavesHalfOfTheBudgetToClients) {
+  for (std::uint64_t budget = std::uint64_t{128} << 20U; budget < UINT64_MAX / 2; budget *= 2) {
+    const MemoryPlan plan = PlanMemory(budget);
+    EXPECT_LE(plan.journal_bytes + plan.young_bytes + plan.table_memory + plan.queue_memory +
+                  plan.publish_bytes + plan.journal_inbox_bytes,
+              budget / 2);
+    EXPECT_GT(plan.stall_bytes, plan.journal_bytes);
+  }
 }
 
 TEST(MemoryWatch, SeesTheMemoryOfThisProcess) {

@@ -181,6 +181,46 @@ TEST_F(ConfigLoad, LimitsAboveThePacketSizeFollowItUnlessGiven) {
             64U << 10U);
 }
 
+TEST_F(ConfigLoad, StorageBuffersFollowTheMemoryBudget) {
+  const auto buffers_mib = [](const std::string& memory) {
+    const Loaded loaded = Load({.sets = {"node.memory=" + memory}});
+    EXPECT_THAT(loaded.warnings, IsEmpty());
+    const Storage& storage = loaded.settings.storage;
+    return std::vector{storage.journal_bytes >> 20U, storage.young_bytes >> 20U,
+                       storage.table_memory >> 20U, storage.queue_memory >> 20U};
+  };
+  EXPECT_THAT(buffers_mib("1"), ElementsAre(16U, 2U, 8U, 2U));
+  EXPECT_THAT(buffers_mib("256MiB"), ElementsAre(32U, 16U, 32U, 16U));
+  EXPECT_THAT(buffers_mib("2GiB"), ElementsAre(256U, 128U, 64U, 128U));
+  EXPECT_THAT(buffers_mib("1024TiB"), ElementsAre(256U, 128U, 64U, 128U));
+}
+
+TEST_F(ConfigLoad, StorageBuffersThatAreSetStayAndWarnIfTheyDoNotFit) {
+  const Loaded fits = Load({.sets = {"node.memory=256MiB", "storage.queue_memory=32MiB"}});
+  EXPECT_EQ(fits.settings.storage.queue_memory, 32U << 20U);
+  EXPECT_THAT(fits.warnings, IsEmpty());
+  EXPECT_EQ(fits.origins.at("storage.young_bytes"), "for node.memory");
+  const Loaded large = Load({.sets = {"node.memory=256MiB", "storage.journal_bytes=256MiB"}});
+  EXPECT_THAT(large.problems, IsEmpty());
+  EXPECT_EQ(large.settings.storage.journal_bytes, 256U << 20U);
+  EXPECT_THAT(large.warnings, ElementsAre(HasSubstr("unset storage.journal_bytes, or raise")));
+}
+
+TEST_F(ConfigLoad, DurableQueuesAreLongerUnlessALimitIsSet) {
+  const auto limits = [](std::vector<std::string> sets) {
+    const Mqtt mqtt = Load({.sets = std::move(sets)}).settings.mqtt;
+    return std::vector<std::uint64_t>{mqtt.max_queued_messages, mqtt.max_queued_bytes >> 20U,
+                                      mqtt.durable_queue_messages, mqtt.durable_queue_bytes >> 20U};
+  };
+  EXPECT_THAT(limits({}), ElementsAre(10'000U, 64U, 500'000U, 1024U));
+  EXPECT_THAT(limits({"mqtt.max_packet_size=256MiB"}), ElementsAre(10'000U, 512U, 500'000U, 1024U));
+  EXPECT_THAT(limits({"mqtt.max_queued_messages=10000", "mqtt.max_queued_bytes=2MiB"}),
+              ElementsAre(10'000U, 2U, 10'000U, 2U));
+  EXPECT_THAT(limits({"mqtt.max_queued_messages=5", "mqtt.durable_queue_messages=7"}),
+              ElementsAre(5U, 64U, 7U, 1024U));
+  EXPECT_THAT(limits({"cluster.formats=5"}), ElementsAre(10'000U, 64U, 10'000U, 64U));
+}
+
 TEST_F(ConfigLoad, VariablesOfKubernetesForAServiceOfThisNameAreNotOurs) {
   const Loaded loaded = Load({.environment = {{"TERNMQ_SERVICE_HOST", "10.0.0.1"},
                                               {"TERNMQ_PORT", "tcp://10.0.0.1:1883"},
@@ -216,7 +256,7 @@ TEST_F(ConfigLoad, ChangesSayWhatCanBeTakenOverWhileRunning) {
 }
 
 TEST_F(ConfigLoad, LimitsBudgetAndLogLevelAreTakenOverAndNothingElse) {
-  Settings running = Load({}).settings;
+  Settings running = Load({.sets = {"node.memory=1025MiB"}}).settings;  // the same storage buffers
   const Loaded loaded = Load(
       {.sets = {"limits.connect_rate=7", "limits.flapping_window=2m",
                 "limits.publish_bytes_rate=1MiB", "limits.ban_file=/dev/null", "node.memory=1GiB",

@@ -181,6 +181,7 @@ class ClusterOfOne : public testing::Test {
     const auto known = recovery_.groups.find(journal::GroupId(id));
     if (known != recovery_.groups.end()) setup.recovered = &known->second;
     setup.machine = std::make_unique<ListMachine>(boards_[id]);
+    setup.may_stall = id == 1;
     return host_->Add(std::move(setup));
   }
 
@@ -362,6 +363,43 @@ TEST_F(ClusterOfOne, ACheckpointShortensTheReplayAndFreesTheJournal) {
   Propose(1, 401);
   ASSERT_TRUE(WaitForAnswers(1, 1));
   EXPECT_EQ(Applied(1), Numbers(1, 401));
+}
+
+TEST_F(ClusterOfOne, ReclaimingCheckpointsAtOnce) {
+  Begin(1);
+  ASSERT_TRUE(WaitForLeadership(1));
+  for (std::uint64_t i = 1; i <= 20; ++i) Propose(1, i);
+  ASSERT_TRUE(WaitForAnswers(1, 20));
+  thread_->Post([](Host& host) { host.SetReclaimBytes(10); });
+  EXPECT_TRUE(
+      Eventually([&] { return boards_[1].With([](Board& board) { return board.stored == 20; }); }));
+}
+
+TEST_F(ClusterOfOne, WritesWaitForARunningCheckpointWhileTheLogIsTooLarge) {
+  options_.checkpoints.young_bytes_max = 10'000;
+  options_.checkpoints.stall_bytes = 10'000;
+  io_refused_ = INT32_MAX;  // The checkpoint begins, and does not end.
+  Begin(2);
+  ASSERT_TRUE(WaitForLeadership(1) && WaitForLeadership(2));
+  std::uint64_t tag = 0;
+  const auto propose = [&](std::uint32_t group, std::size_t bytes) {
+    const auto answer = std::make_shared<std::atomic<int>>(-1);
+    thread_->Post([answer, group, bytes, own_tag = Tag(++tag)](Host& host) {
+      const SharedBytes command[] = {Text(std::string(bytes, 'x'))};
+      *answer = host.Propose(GroupId(group), command, own_tag) == raft::Refusal::kNone ? 1 : 0;
+    });
+    return Eventually([&] { return *answer >= 0; }) && *answer == 1;
+  };
+  EXPECT_TRUE(propose(1, 11'000));
+  EXPECT_TRUE(Eventually([&] { return io_refused_ < INT32_MAX; }));
+  EXPECT_FALSE(propose(1, 5000));
+  EXPECT_TRUE(propose(1, 10));
+  EXPECT_TRUE(propose(2, 5000)) << "a group that may not stall";
+  EXPECT_TRUE(WaitForAnswers(2, 1));
+  EXPECT_FALSE(propose(1, 10));
+  io_refused_ = 0;
+  EXPECT_TRUE(Eventually([&] { return propose(1, 5000); }));
+  EXPECT_EQ(host_->write_stalls().Value(), 1U);
 }
 
 TEST_F(ClusterOfOne, TablesThatAreOlderThanTheJournalAreRefused) {

@@ -1,19 +1,22 @@
 """Who may come in, and how often: rates, bans, flapping clients, a budget for memory. Each limit at its
 edge, with the reason code that the client gets, the metric and the line in the log."""
 
+import json
 import os
 import signal
 import tempfile
 import time
 
 from harness import OwnBrokerTest, main, needs, run, ternmq_only, wait_for
-from raw_client import CONNACK, Closed, RawClient, connect_packet
+from raw_client import CONNACK, PUBACK, Closed, RawClient, connect_packet
 from support.certificates import secure_listener
 
 RATE_EXCEEDED, BANNED, BUSY = 0x9F, 0x8A, 0x89
 
 # So many connections, one after the other, are faster than the rate even where each takes 0.2 s.
 RATE, TRIES = 5, 100
+
+DURABLE = {"clean": False, "props": {"session_expiry_interval": 3600}}
 
 
 def attempt(port, version=5, client_id=None, source=None, **options):
@@ -228,6 +231,29 @@ class Reload(OwnBrokerTest):
         self.write(broker, memory="0")
         wait_for(lambda: attempt(broker.port) == 0, "clients to be welcome again")
 
+    def test_an_exhausted_budget_admits_only_clients_that_resume_a_session(self):
+        broker = self.write()
+        client = RawClient(broker.port, 5, "backlog", **DURABLE)
+        client.subscribe("backlog", qos=1)
+        client.disconnect()
+        watcher = RawClient(broker.port, 5)
+        watcher.subscribe("will")
+        for _ in range(20):
+            watcher.publish_acked("backlog", b"x" * 10_000)
+        self.write(broker, memory="1MiB")
+        wait_for(lambda: "budget is exhausted" in broker.get("/readyz")[1], "/readyz to name the problem")
+        self.assertEqual(broker.get("/readyz")[0], 200, "a load balancer must let the subscriber through")
+        self.assertEqual(attempt(broker.port, client_id="backlog"), BUSY, "a clean start")
+        self.assertEqual(attempt(broker.port, client_id="new", will={"topic": "will", "payload": b"gone"}, **DURABLE), BUSY)
+        client = RawClient(broker.port, 5, "backlog", **DURABLE)
+        for _ in range(20):
+            client.ack(PUBACK, client.expect_publish().packet_id)
+        wait_for(lambda: broker.get("/readyz")[0] == 503, "/readyz to fail when draining cannot help")
+        watcher.ping()  # No will precedes the answer.
+        self.write(broker)
+        wait_for(lambda: json.loads(broker.get("/readyz")[1]) == {"ready": True}, "the node to be ready")
+        self.assertFalse(RawClient(broker.port, 5, "new", **DURABLE).connack.session_present)
+
     def test_another_ban_file_and_none(self):
         with tempfile.TemporaryDirectory() as folder:
             path = os.path.join(folder, "bans")
@@ -266,6 +292,45 @@ class Reload(OwnBrokerTest):
 
 @ternmq_only
 class Memory(OwnBrokerTest):
+    def test_drained_clients_make_room_for_others_that_resume(self):
+        broker = self.start({"node.threads": 1})
+        for number in range(17):
+            RawClient(broker.port, 5, f"c{number}", **DURABLE).disconnect()
+        broker.stop()
+        broker.settings["node.memory"] = "1MiB"
+        broker.start_again()
+        broker.await_lines("memory budget exhausted")
+        clients = [RawClient(broker.port, 5, f"c{number}", **DURABLE) for number in range(17)]
+        clients[0].expect_closed(BUSY)
+        clients[1].ping()
+
+    def test_a_backlog_larger_than_the_budget_fills_and_drains_within_it(self):
+        probe = self.start({"node.threads": 2})
+        budget = probe.rss_bytes() + (96 << 20)
+        probe.stop()
+        broker = self.start({"node.memory": budget, "node.threads": 2})
+        names, payload, batch = [f"s{number}" for number in range(8)], b"x" * 50_000, 40
+        rounds = 2 * budget // (len(names) * batch * len(payload))
+        for name in names:
+            client = RawClient(broker.port, 5, name, **DURABLE)
+            client.subscribe(name, qos=1)
+            client.disconnect()
+        senders = {name: RawClient(broker.port, 5, deadline_s=60) for name in names}
+        for _ in range(rounds):
+            for name, sender in senders.items():
+                for _ in range(batch):
+                    sender.publish(name, payload, qos=1)
+            for sender in senders.values():
+                for _ in range(batch):
+                    sender.expect(PUBACK, reason=0)
+        for name in names:
+            client = RawClient(broker.port, 5, name, deadline_s=60, **DURABLE)
+            for _ in range(rounds * batch):
+                client.ack(PUBACK, client.expect_publish(payload).packet_id)
+        print(f"budget {budget >> 20} MiB, peak {broker.peak_rss_bytes() >> 20} MiB")
+        self.assertLess(broker.peak_rss_bytes(), budget)
+        self.assertEqual(broker.metric("ternmq_memory_pressure_total", level="full"), 0)
+
     def test_at_the_budget_publishers_wait_and_nobody_new_comes_in(self):
         """Retained messages fill the memory: publishers are held back before, new clients are told that the
         server is busy, and when the messages are gone all is as before."""
@@ -275,8 +340,7 @@ class Memory(OwnBrokerTest):
         budget = idle + (64 << 20)
         broker = self.start({"node.memory": budget, "mqtt.retain_max_bytes": "1GiB"})
         sender = RawClient(broker.port, 5, deadline_s=60)
-        # Each is held to a message a second while memory is full, so it takes some to make room.
-        cleaners = [RawClient(broker.port, 5, deadline_s=60) for _ in range(20)]
+        cleaner = RawClient(broker.port, 5, deadline_s=60)
         sender.socket.settimeout(1)
         sent = 0
         try:
@@ -289,14 +353,14 @@ class Memory(OwnBrokerTest):
         wait_for(lambda: attempt(broker.port) == BUSY, "new clients to be told that the server is busy", 60)
         self.assertGreater(broker.metric("ternmq_connections_turned_away_total", reason="memory"), 0)
         broker.await_lines("memory budget")
-        cleaners[0].ping()
+        cleaner.ping()
         sender.reset()
         peak = broker.peak_rss_bytes()
         print(f"budget {budget >> 20} MiB, peak {peak >> 20} MiB, {sent} messages of 100 kB sent")
         self.assertLess(peak, budget * 1.25)
-        # Room again.
+        # Deletes are not held back.
         for number in range(sent + 1):
-            cleaners[number % len(cleaners)].publish(f"full/{number}", b"", retain=True)
+            cleaner.publish(f"full/{number}", b"", retain=True)
         wait_for(lambda: attempt(broker.port) == 0, "clients to be welcome again", 60)
 
 

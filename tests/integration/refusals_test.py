@@ -90,7 +90,7 @@ class Refusals(OwnBrokerTest):
         os.chmod(passwords, 0o600)
         values = {"cert": cert, "key": key, "ca": self.authority.cert, "passwd": passwords, "acl": self.write("acl", ACL),
                   "bans": self.write("bans", BANS), "secret": self.write("secret", "0" * 32), "memory": memory, "limits": limits}
-        self.broker = self.start(config_text=CONFIG % values)
+        self.broker = self.start(config_text=CONFIG % values, ready=memory == "0")
         self.broker.await_lines("INFO  serving ")
         return [int(port) for port in re.findall(r"listening type=\w+ address=127.0.0.1:(\d+)", self.broker.log())]
 
@@ -145,6 +145,7 @@ class Refusals(OwnBrokerTest):
     def test_memory(self):
         port = self.serve(memory="1MiB")[0]
         self.broker.await_lines("memory budget exhausted")
+        self.assertEqual(self.broker.get("/readyz")[0], 503)
         code, peer = self.answer(port, connect("late", **ALICE))
         self.assertEqual(code, 0x89)
         self.logged(peer, ["connection refused", "reason=memory", "rule=node.memory"])

@@ -84,6 +84,49 @@ TEST_F(Paging, ALongQueueComesInOrderAfterARestart_G1_G4) {
   EXPECT_EQ(rig().queued(), 0);
 }
 
+TEST_F(Paging, ALargeReceiveMaximumDoesNotLoadTheWholeBacklog) {
+  Subscriber("c", "t");
+  for (int i = 0; i < 100; ++i) rig().Publish("t", std::string(20'000, 'x'), QoS::k1);
+  PutAway();
+  const auto connection = Come("c", 60'000);
+  const auto first = rig().TakeDeliveries(connection);
+  EXPECT_THAT(first, SizeIs(config::Mqtt().max_inflight));
+  rig().End(connection);
+  EXPECT_THAT(rig().Drain(Come("c", 60'000)), SizeIs(100));
+}
+
+TEST(QueueMemory, ShrinksUnderPressure) {
+  TableRig tables;
+  StoreRig rig(config::Mqtt{}, [&tables](const auto& environment) {
+    return std::make_unique<LedStore>(environment, LedStore::Storage{&tables.engine(), 1U << 20U});
+  });
+  auto& led = static_cast<LedStore&>(rig.tested());
+  const auto connection = rig.Claim("c", {.expiry_s = mqtt::kSessionNeverExpires});
+  rig.Subscribe(connection, "t", QoS::k1);
+  rig.End(connection);
+  for (int i = 0; i < 10; ++i) rig.Publish("t", std::string(1000, 'x'), QoS::k1);
+  led.Settle();
+  led.host().Checkpoint();
+  led.Settle();
+  EXPECT_GT(led.leader().CountBacklogBytes(), 10'000U);
+  led.leader().SetResourcePressure(1000, false);
+  led.Settle();
+  EXPECT_EQ(led.leader().CountBacklogBytes(), 10 * sizeof(QueuedMessage));
+}
+
+TEST(DurableQueueLimit, AppliesOnlyThroughTheLog) {
+  config::Mqtt settings;
+  settings.max_queued_messages = 2;
+  settings.durable_queue_messages = 5;
+  EXPECT_EQ(GetUnloggedLimits(settings).queue.messages, 2U);
+  StoreRig rig(settings, MakeLedStore);
+  const auto connection = rig.Claim("c", {.expiry_s = mqtt::kSessionNeverExpires});
+  rig.Subscribe(connection, "t", QoS::k1);
+  rig.End(connection);
+  for (int i = 0; i < 10; ++i) rig.Publish("t", "x", QoS::k1);
+  EXPECT_EQ(rig.queued(), 5);
+}
+
 TEST_F(Paging, WhatIsInMemoryWaitsForWhatIsNot_G4) {
   Subscriber("c", "t");
   Publish(1, 3);

@@ -101,6 +101,16 @@ TEST_F(QueuedQos0Test, ARetainedValueIsRepeatedWithoutDup) {
   EXPECT_EQ(Receive(Connect()), "a0 ");
 }
 
+TEST_F(QueuedQos0Test, IsNotQueuedWhileTheDiskIsFull) {
+  SubscribeAndLeave(mqtt::QoS::k1);
+  led().leader().SetResourcePressure(0, true);
+  rig_.Publish("t", "a", mqtt::QoS::k0);
+  EXPECT_EQ(rig_.Dropped(session::DropReason::kDiskFull), 1U);
+  led().leader().SetResourcePressure(0, false);
+  rig_.Publish("t", "b", mqtt::QoS::k0);
+  EXPECT_EQ(Receive(Connect()), "b0 ");
+}
+
 TEST_F(QueuedQos0Test, IsNotQueuedWhileANodeLacksTheFormat) {
   led().leader().WriteFormat8(false);
   SubscribeAndLeave(mqtt::QoS::k1);

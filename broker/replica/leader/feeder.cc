@@ -24,6 +24,14 @@ Awaits AwaitedBy(const QueuedMessage& queued) {
   return queued.qos == mqtt::QoS::k2 ? Awaits::kAwaitsPubrec : Awaits::kAwaitsPuback;
 }
 
+// Deliveries in flight are in memory, and a client's Receive Maximum may span its whole backlog.
+// Their size is estimated from the next message.
+bool FitsMemory(const WorkerParts& worker, std::uint64_t in_flight, const QueuedMessage& next) {
+  if (in_flight < worker.settings.max_inflight) return true;
+  constexpr std::uint64_t kWindowBytesMin = std::uint64_t{256} << 10U;
+  return in_flight * next.cost < std::max(kWindowBytesMin, worker.queue_memory_limit() / 16);
+}
+
 }  // namespace
 
 void Feeder::Open(LedSession& session, std::uint32_t window) {
@@ -208,7 +216,8 @@ void Feeder::SendNext(LedSession& session, const SessionRecord& record) {
     }
     // Owed PUBRELs go out whatever the window: they carry no message [MQTT-3.3.4-7].
     const bool fits = feed.inflight.outstanding() < feed.window && HasRoom(session) &&
-                      feed.inflight.Fits(at->sequence);
+                      feed.inflight.Fits(at->sequence) &&
+                      FitsMemory(worker_, feed.inflight.outstanding(), *at);
     if (!at->received && !fits) return;
     if (at->away()) return Fetch(session, at->sequence);
     feed.cursor = at->sequence + 1;

@@ -41,7 +41,7 @@ class Paging final : private PageTaker {
   // Nothing should be read that is not sent at once.
   [[nodiscard]] bool short_of_memory() const {
     return static_cast<std::uint64_t>(worker_.store_counters.queue_memory.Value()) >=
-           worker_.queue_memory;
+           worker_.queue_memory_limit();
   }
   void LetGo(std::uint64_t bytes_max) { shard_->LetGo(bytes_max); }
 

@@ -114,6 +114,9 @@ void Publishing::DeliverCopy(session::Publication& publication, Copy&& copy) {
     if (message.qos == QoS::k0 && client.shard.proposals().is_backlogged()) {
       return worker_.counters.Drop(DropReason::kHandoffFull);
     }
+    if (message.qos == QoS::k0 && worker_.disk_full) {
+      return worker_.counters.Drop(DropReason::kDiskFull);
+    }
     if (copy.session->queues_qos0) qos = QoS::k1;
   }
   const bool retain = message.retain && copy.retain_as_published;

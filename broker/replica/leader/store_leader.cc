@@ -16,7 +16,7 @@ constexpr std::int64_t kSweepMs = 60'000;
 constexpr std::int64_t kCompareMs = 300;
 
 ShardLimits LimitsOf(const config::Mqtt& settings, std::uint32_t sections) {
-  const SessionLimits configured = GetSessionLimits(settings);
+  const SessionLimits configured = GetUnloggedLimits(settings);
   return {configured.queue, configured.subscriptions, sections};
 }
 
@@ -202,15 +202,21 @@ void StoreLeader::LetGo() {
   std::uint64_t bytes = 0;
   for (const auto& shard : shards_) bytes += shard->shard().totals().queued_bytes;
   // Each shard may keep an equal part; what others do not need of theirs is for all.
-  const std::uint64_t part = parts_.queue_memory / shards_.size();
+  const std::uint64_t part = parts_.queue_memory_limit() / shards_.size();
   for (const auto& shard : shards_) {
-    if (bytes <= parts_.queue_memory) break;
+    if (bytes <= parts_.queue_memory_limit()) break;
     const std::uint64_t& here = shard->shard().totals().queued_bytes;
     const std::uint64_t before = here;
-    shard->LetGo(std::max(part, before - std::min(before, bytes - parts_.queue_memory)));
+    shard->LetGo(std::max(part, before - std::min(before, bytes - parts_.queue_memory_limit())));
     bytes -= before - here;
   }
   parts_.store_counters.queue_memory.Set(static_cast<std::int64_t>(bytes));
+}
+
+std::uint64_t StoreLeader::CountBacklogBytes() const {
+  auto bytes = static_cast<std::uint64_t>(parts_.store_counters.queue_memory.Value());
+  for (const auto& shard : shards_) bytes += shard->shard().totals().queued * sizeof(QueuedMessage);
+  return bytes;
 }
 
 // What is in the log is applied in one turn if it is committed at once, on every replica.

@@ -129,6 +129,14 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void Flush();
   // After it: lets queued messages go that are too much for the memory and that the tables have.
   void LetGo();
+  // While `reclaim_bytes` is not 0, LetGo() keeps no more than that. On a full disk, QoS 0 is not
+  // queued.
+  void SetResourcePressure(std::uint64_t reclaim_bytes, bool disk_full) {
+    parts_.reclaim_bytes = reclaim_bytes;
+    parts_.disk_full = disk_full;
+  }
+  // Memory of the queued messages of this replica, with the index of those that are paged out.
+  [[nodiscard]] std::uint64_t CountBacklogBytes() const;
   // Values of QoS 0 that wait to be logged are logged with the next Flush(). Before the end.
   void LogAll() { retaining_.LogAll(); }
 

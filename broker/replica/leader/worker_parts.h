@@ -3,6 +3,7 @@
 // Home: the worker. The store leader owns it; the parts of the shard leaders refer to it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "broker/auth/gate.h"
@@ -77,6 +78,8 @@ struct WorkerParts {
   OtherSections* others = nullptr;  // null: there are none
   NodeLives lives;
   const std::uint64_t queue_memory;
+  std::uint64_t reclaim_bytes = 0;  // not 0: memory is short, and queues keep at most this much
+  bool disk_full = false;
   const auth::Gate* gate = nullptr;
   StoreCounters store_counters;
   SubscriberLists lists;
@@ -99,6 +102,10 @@ struct WorkerParts {
   OwnerTable<LedClient> owners;   // waiting claims included
   std::size_t claims_in_log = 0;  // proposed in this office, and not applied
   std::int64_t now_ms = 0;        // of the loop
+
+  [[nodiscard]] std::uint64_t queue_memory_limit() const {
+    return reclaim_bytes != 0 ? std::min(queue_memory, reclaim_bytes) : queue_memory;
+  }
 
   // For what a waiter waits for outside of this section. Its connection is none.
   [[nodiscard]] session::Ticket TicketOf(std::uint32_t waiter) const {

@@ -23,9 +23,18 @@ struct SessionLimits {
   friend bool operator==(const SessionLimits&, const SessionLimits&) = default;
 };
 
-[[nodiscard]] inline SessionLimits GetSessionLimits(const config::Mqtt& settings) {
+// For entries before a shard's first LimitsEntry, which must be applied as older versions did.
+[[nodiscard]] inline SessionLimits GetUnloggedLimits(const config::Mqtt& settings) {
   return {{settings.max_queued_messages, settings.max_queued_bytes, settings.queue_full},
           settings.max_subscriptions};
+}
+
+// What a leader writes to the log.
+[[nodiscard]] inline SessionLimits GetSessionLimits(const config::Mqtt& settings) {
+  SessionLimits limits = GetUnloggedLimits(settings);
+  if (settings.durable_queue_messages != 0) limits.queue.messages = settings.durable_queue_messages;
+  if (settings.durable_queue_bytes != 0) limits.queue.bytes = settings.durable_queue_bytes;
+  return limits;
 }
 
 struct RetainedLimits {

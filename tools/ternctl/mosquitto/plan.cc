@@ -178,10 +178,14 @@ class ImportPlanner {
     const QueueSize size =
         TrimQueue(target_.max_queued_messages, target_.max_queued_bytes, planned.queue);
     if (size.messages > target_.max_queued_messages) {
-      plan_.problems.Add("queues exceed mqtt.max_queued_messages", client_id, size.messages);
+      plan_.problems.Add(target_.has_own_message_limit ? "queues exceed mqtt.durable_queue_messages"
+                                                       : "queues exceed mqtt.max_queued_messages",
+                         client_id, size.messages);
     }
     if (size.bytes > target_.max_queued_bytes) {
-      plan_.problems.Add("queues exceed mqtt.max_queued_bytes", client_id, size.bytes);
+      plan_.problems.Add(target_.has_own_byte_limit ? "queues exceed mqtt.durable_queue_bytes"
+                                                    : "queues exceed mqtt.max_queued_bytes",
+                         client_id, size.bytes);
     }
     NumberQueue(client_id, true, planned.queue);
   }

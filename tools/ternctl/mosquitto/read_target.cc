@@ -57,6 +57,14 @@ void ReadLimits(const NodeSettings& settings, Target& target) {
   target.max_topic_levels = settings.GetNumber("mqtt.max_topic_levels");
   target.max_queued_messages = settings.GetNumber("mqtt.max_queued_messages");
   target.max_queued_bytes = settings.GetNumber("mqtt.max_queued_bytes");
+  if (settings.Has("mqtt.durable_queue_messages")) {
+    const std::uint64_t messages = settings.GetNumber("mqtt.durable_queue_messages");
+    const std::uint64_t bytes = settings.GetNumber("mqtt.durable_queue_bytes");
+    target.has_own_message_limit = messages != target.max_queued_messages;
+    target.has_own_byte_limit = bytes != target.max_queued_bytes;
+    target.max_queued_messages = messages;
+    target.max_queued_bytes = bytes;
+  }
   target.max_subscriptions = settings.GetNumber("mqtt.max_subscriptions");
   target.max_session_expiry_s = settings.GetSeconds("mqtt.max_session_expiry");
   target.retain_max_messages = settings.GetNumber("mqtt.retain_max_messages");

@@ -32,6 +32,9 @@ struct Target {
   std::uint64_t retain_max_messages = UINT64_MAX;
   std::uint64_t retain_max_bytes = UINT64_MAX;
   bool retain_available = true;
+  // The queue limit above is mqtt.durable_queue_*, and differs from mqtt.max_queued_*.
+  bool has_own_message_limit = false;
+  bool has_own_byte_limit = false;
 
   bool checks_retain_source = false;  // against one ACL file for all listeners
   std::vector<Listener> listeners;

@@ -1,0 +1,30 @@
+// Divides the memory budget among the buffers of a node. See README.md.
+#pragma once
+
+#include <cstdint>
+
+namespace tern::admission {
+
+// All sizes are bytes, for the whole node.
+struct MemoryPlan {
+  // Defaults of the storage settings with these names.
+  std::uint64_t journal_bytes = 0;
+  std::uint64_t young_bytes = 0;
+  std::uint64_t table_memory = 0;
+  std::uint64_t queue_memory = 0;
+
+  std::uint64_t stall_bytes = 0;          // Raft log at which writes wait for a running checkpoint
+  std::uint64_t reclaim_bytes = 0;        // what each storage buffer shrinks to under pressure
+  std::uint64_t publish_bytes = 0;        // publishes that wait for the store
+  std::uint64_t journal_inbox_bytes = 0;  // records that wait for the journal's thread
+  std::uint64_t handoff_bytes = 0;        // on the way from one reactor to another
+  std::uint64_t mmap_threshold = 0;       // for the allocator; 0 leaves it adaptive
+  std::uint64_t resumed_clients = 0;      // how many may connect while the budget is exhausted
+};
+
+[[nodiscard]] MemoryPlan PlanMemory(std::uint64_t budget_bytes) noexcept;
+
+// Applies MemoryPlan::mmap_threshold to this process. Call it before other threads start.
+void ConfigureAllocator(const MemoryPlan& plan);
+
+}  // namespace tern::admission
