@@ -201,6 +201,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
                                                          life::kLogsLimits);
     store_.leaders().sections().front()->WriteFormat8(FormatsOf(settings_.cluster) >=
                                                       life::kPublishesPresence);
+    store_.leaders().sections().front()->WriteBodies(FormatsOf(settings_.cluster) >=
+                                                     life::kSharesBodies);
   }
   store_.Open();
   store_open_ = true;

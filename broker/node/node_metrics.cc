@@ -179,6 +179,12 @@ void AddStoreCounters(Metrics& metrics, const replica::StoreCounters& counters) 
                    counters.queue_memory);
   metrics.AddCounter("ternmq_queue_pages_total", "Pages of queued messages read back from RocksDB.",
                      {}, counters.pages);
+  metrics.AddGauge("ternmq_stored_bodies",
+                   "Large or widely shared payloads that this node stores, counted once per shard.",
+                   {}, counters.bodies);
+  metrics.AddGauge("ternmq_body_pending_bytes",
+                   "Bytes of large payloads that wait to be written to the Raft log in chunks.", {},
+                   counters.body_pending_bytes);
   metrics.AddGauge("ternmq_retained_messages", "Retained messages.", {}, counters.retained);
   metrics.AddGauge("ternmq_retained_bytes", "Bytes of retained messages.", {},
                    counters.retained_bytes);

@@ -64,6 +64,10 @@ class ShardGroups : public ShardHosting, private net::TimerOwner {
     return host_.Propose(GroupOf(shard), commands, first_tag, urgency);
   }
   void ReadPage(std::uint32_t shard, const PageWanted& wanted, PageTaker& taker) override;
+  bool RequestCheckpoint() override {
+    host_.HastenCheckpoint();
+    return true;
+  }
 
   // In order: everything proposed is applied and in the tables, as far as the disk lets it be.
   void BeginStop() override;

@@ -43,6 +43,9 @@ void Entries(std::string_view in) {
     ShardEntry entry;
     if (!DecodeEntry(Bytes(one), entry).ok()) continue;
     Expect(EncodeEntry(entry) == std::vector<std::uint8_t>(one.begin(), one.end()), kSame);
+    // A resident body takes its declared size at once.
+    const auto* chunk = std::get_if<ChunkEntry>(&entry.fields);
+    if (chunk != nullptr && chunk->resident && chunk->size > UINT16_MAX) continue;
     Expect(shard.Apply(Bytes(one), applied).ok(), "an entry can be applied");
   }
   (void)shard.Hash();
@@ -124,6 +127,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 11:
       Owner(in);
+      break;
+    case 12:
+      Row<BodyHead>(in);
+      break;
+    case 13:
+      Row<ChunkRow>(in);
       break;
     default:
       break;

@@ -64,6 +64,28 @@ class ClusterBodies(unittest.TestCase):
         self.expect_payload(reader, payload)
         self.assertGreater(self.first.metric("ternmq_cluster_bodies_total", result="sent"), 0)
 
+    def test_stored_bodies_survive_the_leader_and_go_with_their_last_message(self):
+        payloads = [random.Random(3).randbytes(size) for size in (100_000, 2 * MIB)]
+        names = [f"offline-{number}" for number in range(12)]
+        for name in names:
+            client = self.connect(self.first, client_id=name, **DURABLE)
+            client.subscribe("stored", qos=1)
+            client.disconnect()
+        publisher = self.connect(self.first)
+        for payload in payloads:
+            publisher.publish_acked("stored", payload)
+        wait_for(lambda: self.second.metric("ternmq_stored_bodies") > 1, "bodies on a follower", 60)
+        self.leader.kill()
+        self.leader.start_again().await_ready(60)
+        for name in names:
+            client = self.connect(self.second, client_id=name, **DURABLE)
+            for payload in payloads:
+                self.expect_payload(client, payload)
+        publisher = self.connect(self.first)
+        publisher.publish_acked("large/retained", b"", retain=True)
+        self.connect(self.first, client_id="durable", clean=True, version=4)
+        wait_for(lambda: all(node.metric("ternmq_stored_bodies") == 0 for node in self.nodes), "no bodies", 60)
+
     def test_allowing_large_packets_does_not_enlarge_the_journal(self):
         for node in self.nodes:
             self.assertIn(node.metric("ternmq_journal_bytes"), (32 * MIB, 64 * MIB))

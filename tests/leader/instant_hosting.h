@@ -31,6 +31,7 @@ class InstantHosting final : public ShardHosting {
   raft::Refusal Propose(std::uint32_t shard, std::span<const SharedBytes> commands,
                         group::Tag first_tag, group::Urgency urgency) override;
   void ReadPage(std::uint32_t shard, const PageWanted& wanted, PageTaker& taker) override;
+  bool RequestCheckpoint() override { return takes_checkpoint_requests_; }
   void Receive(std::uint64_t now_ms) override;
   void Submit() override;
   void BeginStop() override {}
@@ -40,6 +41,8 @@ class InstantHosting final : public ShardHosting {
   bool ApplyOne();
   // Everything applied is put into the tables.
   void Checkpoint();
+  // From now on the leader may wait for Checkpoint().
+  void TakeCheckpointRequests() { takes_checkpoint_requests_ = true; }
   // Reads the pages that are asked for, as the tables are now.
   void ReadPages();
   // Gives the page that was asked for first; false when there is none.
@@ -75,6 +78,7 @@ class InstantHosting final : public ShardHosting {
   std::uint64_t boot_ = 1;
   bool in_office_ = false;
   bool refuse_ = false;
+  bool takes_checkpoint_requests_ = false;
 };
 
 }  // namespace tern::replica

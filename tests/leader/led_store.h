@@ -18,6 +18,7 @@ class LedStore final : public TestedStore {
   struct Storage {
     table::Engine* tables = nullptr;
     std::uint64_t queue_memory = 0;
+    BodyOptions bodies = {};
   };
 
   explicit LedStore(const Environment& environment) : LedStore(environment, Storage()) {}

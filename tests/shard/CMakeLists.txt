@@ -3,6 +3,7 @@ tern_test(shard
   SOURCES
     ../replica/model_under_test.cc
     any_entry.cc
+    bodies_test.cc
     bridge_record_test.cc
     checkpoint_test.cc
     entry_test.cc

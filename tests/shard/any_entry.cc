@@ -169,6 +169,19 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
                                   static_cast<std::uint32_t>(random_())}};
       break;
     }
+    case 17: {
+      const auto bytes = AsBytes(Text(1));
+      const auto offset = static_cast<std::uint32_t>(Below(100));
+      entry.fields = ChunkEntry{random_() | 1, offset + 100, offset, Below(2) == 0, bytes};
+      break;
+    }
+    case 18:
+      entry.fields = UnpinEntry{std::vector<BodyId>(Below(4), random_())};
+      break;
+    case 19:
+      entry.fields = DeferEntry{
+          {SourceId(random_() | 1), random_() | 1, random_() | 1}, Below(2) == 0, Below(2) == 0};
+      break;
     default: {
       PickEntry pick;
       pick.number = random_();
@@ -178,6 +191,9 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       entry.fields = pick;
       break;
     }
+  }
+  if (Below(3) == 0) {
+    std::visit([body = random_() | 1](auto& fields) { ReferToBody(fields, body); }, entry.fields);
   }
   return entry;
 }

@@ -10,6 +10,20 @@
 
 namespace tern::replica {
 
+// Replaces the payload of an entry that has one (of a replay: the first) with this body.
+template <typename Fields>
+void ReferToBody(Fields& fields, BodyId body) {
+  if constexpr (requires { fields.message; }) {
+    fields.message.payload = {};
+    fields.body = body;
+  } else if constexpr (requires { fields.messages; }) {
+    if (fields.messages.empty()) return;
+    fields.messages.front().payload = {};
+    fields.bodies.resize(fields.messages.size());
+    fields.bodies.front() = body;
+  }
+}
+
 class AnyEntry {
  public:
   static constexpr std::uint8_t kKinds = std::variant_size_v<EntryFields>;

@@ -34,9 +34,9 @@ ShardLimits SmallLimits() {
 class Life {
  public:
   // With `away` queued messages go away and come back at random.
-  Life(std::uint64_t seed, bool away)
+  Life(std::uint64_t seed, bool away, bool bodies)
       : away_(away),
-        likely_(seed),
+        likely_(seed, bodies),
         straight_(SmallLimits()),
         shard_(std::make_unique<Shard>(SmallLimits())) {}
 
@@ -70,7 +70,13 @@ class Life {
     // And nothing but what the shard counts is young any more.
     table::Batch again = tables_.engine().NewBatch(kShard);
     shard_->Checkpoint(again);
-    EXPECT_LT(again.Bytes(), 200u);
+    std::size_t deferred = 0;
+    for (const auto& [source, taken] : shard_->taken()) {
+      deferred += taken.deferred_enqueues.size() + taken.deferred_retains.size();
+    }
+    // Each has 8 bytes, and while there are any, so have the two list counts of each source.
+    const std::size_t deferred_bytes = deferred == 0 ? 0 : 8 * (deferred + shard_->taken().size());
+    EXPECT_LT(again.Bytes(), 200u + deferred_bytes);
     Crash();
   }
 
@@ -172,11 +178,11 @@ class Life {
   std::vector<Bytes> applied_;
 };
 
-void Live(bool away) {
+void Live(bool away, bool bodies = false) {
   const std::uint64_t seed = routing::TestSeed();
   for (std::uint64_t round = 0; round < 3; ++round) {
     SCOPED_TRACE("seed " + std::to_string(seed) + " round " + std::to_string(round));
-    Life life(seed + round, away);
+    Life life(seed + round, away, bodies);
     for (int step = 0; step < 250 && !testing::Test::HasFatalFailure(); ++step) life.Step();
     if (testing::Test::HasFatalFailure()) return;
     life.CompareRows();
@@ -190,6 +196,11 @@ TEST(Checkpoint, WhateverHappensTheRowsAreTheState_G1_G2) {
 
 TEST(Checkpoint, WhereverMessagesAreTheStateIsTheSame_G1_G2) {
   Live(true);
+}
+
+TEST(Checkpoint, WhateverHappensBodiesHaveTheirReferences_G1) {
+  Live(false, true);
+  Live(true, true);
 }
 
 // ---- One thing at a time ------------------------------------------------------------------------

@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "tests/shard/any_entry.h"
+
 namespace tern::replica {
 
 namespace {
@@ -17,7 +19,23 @@ std::vector<std::uint8_t> LikelyEntry::Make(const Shard& shard) {
   texts_.clear();
   now_ms_ += Below(300);
   if (Below(30) == 0) now_ms_ += 20'000;
-  return EncodeEntry({now_ms_, Fields(shard)});
+  return EncodeEntry({now_ms_, bodies_ ? MakeFieldsWithBodies(shard) : Fields(shard)});
+}
+
+EntryFields LikelyEntry::MakeFieldsWithBodies(const Shard& shard) {
+  const BodyId id = 1 + Below(3);
+  const Bodies::Body* body = shard.bodies().Find(id);
+  if (Below(4) == 0) {
+    if (shard.bodies().IsReady(id)) return UnpinEntry{{id}};
+    const std::uint32_t offset = body == nullptr || body->is_complete() ? 0 : body->head.received;
+    return ChunkEntry{id, 6, offset, id == 1,
+                      AsBytes(std::string_view("abcdef").substr(offset, 3))};
+  }
+  if (Below(20) == 0) return DeferEntry{{SourceId(1), ++numbers_}, Below(2) == 0};
+  EntryFields fields = Fields(shard);
+  if (shard.bodies().IsReady(id))
+    std::visit([id](auto& of_kind) { ReferToBody(of_kind, id); }, fields);
+  return fields;
 }
 
 EntryFields LikelyEntry::Fields(const Shard& shard) {

@@ -13,7 +13,7 @@ namespace tern::replica {
 
 class LikelyEntry {
  public:
-  explicit LikelyEntry(std::uint64_t seed) : random_(seed) {}
+  explicit LikelyEntry(std::uint64_t seed, bool bodies = false) : random_(seed), bodies_(bodies) {}
 
   // The bytes of an entry for a shard in this state.
   std::vector<std::uint8_t> Make(const Shard& shard);
@@ -22,6 +22,7 @@ class LikelyEntry {
 
  private:
   EntryFields Fields(const Shard& shard);
+  EntryFields MakeFieldsWithBodies(const Shard& shard);
   EntryFields Open();
   EntryFields Close(const Shard& shard);
   EntryFields Subscribe(const Shard& shard);
@@ -39,6 +40,7 @@ class LikelyEntry {
   SessionId AnySession(const Shard& shard);
 
   std::mt19937_64 random_;
+  const bool bodies_;
   std::vector<std::unique_ptr<std::string>> texts_;  // of the entry that is being made
   std::uint64_t connections_ = 0;
   std::uint64_t numbers_ = 0;

@@ -139,6 +139,14 @@ std::vector<Sample> Samples() {
     std::vector<QueuedMessage> messages;
     return DecodeRow(value, 1, messages);
   });
+  queued.body = item.body = retained.body = 7;
+  add("block, version 2", std::span<const QueuedMessage>(&queued, 1), samples.back().decode);
+  add("outbox, version 3", item, plain(ShardOutbox::Item{}));
+  add("retained, version 2", retained, plain(RetainedValues::Value{}));
+  add("counts, version 4", ShardCounts{1, 2, 3, {{SourceId(4), {5, 6, {}, {3}, {4}}}}},
+      plain(ShardCounts{}));
+  add("body", BodyHead{10, 4, 1}, plain(BodyHead{}));
+  add("chunk", ChunkRow{AsBytes(std::string_view("abcd"))}, plain(ChunkRow{}));
   return samples;
 }
 
@@ -154,7 +162,7 @@ TEST(Rows, ThatEndEarlyGoOnOrAreNewerAreRefused) {
     }
     EXPECT_EQ(sample.decode(sample.value + '\0').kind(), Status::Kind::kCorrupt);
     std::string newer = sample.value;
-    newer[0] = 4;
+    newer[0] = 5;
     EXPECT_EQ(sample.decode(newer).kind(), Status::Kind::kNotSupported);
   }
 }

@@ -119,6 +119,28 @@ class Backup(OwnBrokerTest):
                 client.expect_publish(b"a", qos=0, dup=False)
                 client.expect_publish(b"b", qos=1)
 
+    def test_payloads_that_are_stored_once_are_in_every_session(self):
+        payloads = [RANDOM.randbytes(size) for size in (40_000, 5, 100_000, 1_200_000)]
+        for formats, bodies in ((8, 0), (9, 3)):
+            old = self.start({"cluster.shards": 1, "cluster.formats": formats})
+            for name in "ab":
+                client = self.connect(old, name, props=DAY)
+                client.subscribe("t", qos=1)
+                client.disconnect()
+            with RawClient(old.port) as publisher:
+                for payload in payloads:
+                    publisher.publish_acked("t", payload)
+            old.stop()
+            old.start_again().await_ready()
+            self.assertEqual(old.metric("ternmq_stored_bodies"), bodies)
+        self.assertIn("2 sessions with 8 queued messages", self.ctl(old, "backup", self.file))
+        new = self.start()
+        self.ctl(new, "restore", self.file)
+        for broker in (old, new):
+            for name in "ab":
+                client = self.connect(broker, name, clean=False, props=DAY)
+                self.assertTrue([client.expect_publish().payload for _ in payloads] == payloads, "the payloads differ")
+
     def test_only_a_write_token_makes_a_backup_and_only_its_owner_reads_it(self):
         tokens = {"read": "r" * 32, "write": "w" * 32, "wrong": "x" * 32}
         for name, text in {**tokens, "tokens": f"{tokens['read']} read r\n{tokens['write']} write w\n", "part": ""}.items():

@@ -111,10 +111,11 @@ Outcome ReadFirstBridgeMessage(replica::StoreWorker& store, const std::string& n
   const BridgeQueueFront& front = read->first;
   if (!front.found) return ReportUnknownBridge(name);
   if (front.place.next == 0) return {};
-  const QueueSlice slice = read->second.get();
+  QueueSlice slice = read->second.get();
   if (!slice.readable) {
     return {Outcome::Kind::kInternal, "cannot read the first queued message from disk"};
   }
+  AttachPayloads(slice);
   v1::BridgeMessage message;
   message.set_qos(static_cast<std::uint32_t>(front.qos));
   if (!slice.messages.empty()) {

@@ -119,6 +119,7 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
     });
     if (!slice) return TooSlow();
     if (!slice->readable) return {Kind::kInternal, "cannot read the queued messages from disk"};
+    AttachPayloads(*slice);
     for (v1::StoredMessage& message : slice->messages) {
       bytes += message.ByteSizeLong();
       answer.add_queued()->Swap(&message);

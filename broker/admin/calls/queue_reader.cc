@@ -18,6 +18,78 @@ using replica::QueuedMessage;
 constexpr std::size_t kSliceMessages = 100;
 constexpr std::size_t kSliceBytes = std::size_t{128} << 10;
 
+// A slice whose messages may still lack payloads that are stored as bodies.
+struct PartialSlice : QueueSlice {
+  struct Missing {
+    std::size_t index;  // in `messages`
+    std::uint64_t sequence;
+  };
+  std::vector<Missing> missing;
+};
+
+// Reads the missing payloads, last to first, and is gone when it has kept the promise.
+class PayloadReader final : public replica::PageTaker {
+ public:
+  static void Read(replica::StoreWorker& store, std::uint32_t shard, replica::SessionId session,
+                   PartialSlice slice, std::promise<QueueSlice> promise) {
+    auto reader = std::make_shared<PayloadReader>(store, shard, session, std::move(slice),
+                                                  std::move(promise));
+    reader->ReadNext(reader);
+  }
+  PayloadReader(replica::StoreWorker& store, std::uint32_t shard, replica::SessionId session,
+                PartialSlice slice, std::promise<QueueSlice> promise)
+      : store_(store),
+        shard_(shard),
+        session_(session),
+        slice_(std::move(slice)),
+        promise_(std::move(promise)) {}
+
+  void TakePage(const Status& status, const replica::MessagePage& page) override {
+    const auto self = std::move(self_);
+    // If the message is gone, its body may be too, and ReadNext() leaves it out.
+    if (FindNextBody() != 0) {
+      slice_.readable = status.ok() && page.payload;
+      slice_.payloads.resize(std::max(slice_.payloads.size(), slice_.messages.size()));
+      slice_.payloads[slice_.missing.back().index] = page.payload;
+      slice_.missing.pop_back();
+    }
+    ReadNext(self);
+  }
+
+ private:
+  // 0 if the client has the message by now.
+  [[nodiscard]] replica::BodyId FindNextBody() const {
+    const auto* record = store_.leaders().shard(shard_).sessions().FindSession(session_);
+    const QueuedMessage* queued =
+        record == nullptr ? nullptr : record->queue.Find(slice_.missing.back().sequence);
+    return queued == nullptr ? 0 : queued->body;
+  }
+
+  void ReadNext(std::shared_ptr<PayloadReader> self) {
+    for (; slice_.readable && !slice_.missing.empty(); slice_.missing.pop_back()) {
+      if (const replica::BodyId body = FindNextBody(); body != 0) {
+        replica::PageWanted wanted;
+        wanted.body = std::make_shared<const replica::BodyRead>(
+            store_.leaders().shard(shard_).bodies().PrepareRead(body));
+        self_ = std::move(self);
+        return store_.ReadPage(shard_, wanted, *this);
+      }
+      const auto index = static_cast<std::ptrdiff_t>(slice_.missing.back().index);
+      slice_.messages.erase(slice_.messages.begin() + index);
+      if (!slice_.payloads.empty()) slice_.payloads.erase(slice_.payloads.begin() + index);
+    }
+    QueueSlice& whole = slice_;
+    promise_.set_value(std::move(whole));
+  }
+
+  replica::StoreWorker& store_;
+  const std::uint32_t shard_;
+  const replica::SessionId session_;
+  PartialSlice slice_;
+  std::promise<QueueSlice> promise_;
+  std::shared_ptr<PayloadReader> self_;
+};
+
 // The identifier under which the client of this session may have a message of its queue.
 std::uint32_t PacketIdOf(const replica::SessionRecord& record, const QueuedMessage& queued) {
   const auto messages = record.queue.messages();
@@ -39,7 +111,7 @@ void AddReceived(const replica::SessionRecord& record, const QueuedMessage& queu
 // `queued`: what the queue says of the message; `message`: itself, which may come from a page.
 void Add(const replica::StoreLeaders& leader, std::uint32_t shard,
          const replica::SessionRecord& record, const QueuedMessage& queued,
-         const QueuedMessage& message, QueueSlice& slice) {
+         const QueuedMessage& message, PartialSlice& slice) {
   std::int64_t left_ms = 0;
   if (queued.expires_at_ms != replica::kNeverMs) {
     left_ms = leader.shard_leader(shard).LoopTime(queued.expires_at_ms) - leader.now_ms();
@@ -47,6 +119,7 @@ void Add(const replica::StoreLeaders& leader, std::uint32_t shard,
     if (left_ms <= 0 && queued.sequence > record.queue.sent_up_to()) return;
     left_ms = std::max<std::int64_t>(left_ms, 1);
   }
+  if (queued.body != 0) slice.missing.push_back({slice.messages.size(), queued.sequence});
   ternmq::admin::v1::StoredMessage& shown = slice.messages.emplace_back();
   ShowStored(message.message->view(), shown);
   shown.clear_expires_in_s();
@@ -74,19 +147,21 @@ class PageOfQueue final : public replica::PageTaker {
   void TakePage(const Status& status, const replica::MessagePage& page) override {
     const auto self = std::move(self_);
     const replica::StoreLeaders& leader = store_.leaders();
-    QueueSlice slice;
+    PartialSlice slice;
     slice.readable = status.ok();
     slice.next = page.covered.last + 1;
     const replica::SessionRecord* record =
         leader.shard(shard_).sessions().FindSession(page.covered.session);
     if (record != nullptr) Gather(page, *record, slice);
-    promise_.set_value(std::move(slice));
+    PayloadReader::Read(store_, shard_, page.covered.session, std::move(slice),
+                        std::move(promise_));
   }
 
  private:
   // Its messages, and between them those that are only owed a release and have no rows.
   void Gather(const replica::MessagePage& page, const replica::SessionRecord& record,
-              QueueSlice& slice) const {
+              PartialSlice& slice) const {
+    std::size_t body_bytes = 0;
     auto row = page.rows.begin();
     const auto messages = record.queue.messages();
     for (auto at =
@@ -96,6 +171,11 @@ class PageOfQueue final : public replica::PageTaker {
         AddReceived(record, *at, slice);
         continue;
       }
+      if (body_bytes > kSliceBytes) {
+        slice.next = at->sequence;
+        return;
+      }
+      if (at->body != 0) body_bytes += at->cost;
       const auto number = [](const table::Row& of) {
         return table::BigAt(of.key, sizeof(std::uint64_t)).value_or(0);
       };
@@ -121,9 +201,9 @@ void ReadQueue(replica::StoreWorker& store, const QueuePlace& place,
   const replica::StoreLeaders& leader = store.leaders();
   const replica::Shard& shard = leader.shard(place.shard);
   const replica::SessionRecord* record = shard.sessions().FindSession(place.session);
-  QueueSlice slice;
+  if (record == nullptr) return promise.set_value({{}, place.last + 1});
+  PartialSlice slice;
   slice.next = place.last + 1;
-  if (record == nullptr) return promise.set_value(std::move(slice));
   const auto messages = record->queue.messages();
   std::size_t bytes = 0;
   for (auto at = std::ranges::lower_bound(messages, place.next, {}, &QueuedMessage::sequence);
@@ -143,7 +223,14 @@ void ReadQueue(replica::StoreWorker& store, const QueuePlace& place,
       Add(leader, place.shard, *record, *at, *at, slice);
     }
   }
-  promise.set_value(std::move(slice));
+  PayloadReader::Read(store, place.shard, place.session, std::move(slice), std::move(promise));
+}
+
+void AttachPayloads(QueueSlice& slice) {
+  for (std::size_t i = 0; i < slice.payloads.size(); ++i) {
+    const SharedBytes payload = std::move(slice.payloads[i]);
+    if (payload) slice.messages[i].set_payload(std::string(AsText(payload.bytes())));
+  }
 }
 
 }  // namespace tern::admin

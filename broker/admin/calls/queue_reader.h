@@ -24,7 +24,12 @@ struct QueueSlice {
   std::vector<ternmq::admin::v1::StoredMessage> messages;
   std::uint64_t next = 0;  // where to go on; behind the last one: that was all
   bool readable = true;    // false: the tables could not be read
+  // Empty, or for each message the payload that it still lacks; see AttachPayloads().
+  std::vector<SharedBytes> payloads = {};
 };
+
+// Completes the messages. Not on the store's loop, since the copies may be large.
+void AttachPayloads(QueueSlice& slice);
 
 // On the store's loop: reads a small part, in this turn or when a page has come. What the client
 // has finished meanwhile, and what has expired, is left out.

@@ -1,5 +1,7 @@
 tern_library(tern_leader
   SOURCES
+    body_cache.cc
+    body_writer.cc
     bridge_queue_editor.cc
     claims.cc
     comparing.cc
@@ -19,6 +21,7 @@ tern_library(tern_leader
     shard_leader.cc
     shard_machine.cc
     store_leader.cc
+    store_leader_bodies.cc
     subscriber_lists.cc
     subscribing.cc
   DEPS tern_base tern_auth tern_config tern_mqtt tern_net tern_routing tern_session tern_shard

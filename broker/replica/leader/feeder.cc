@@ -19,6 +19,12 @@ constexpr std::uint32_t kWildcardScanCost = 8;
 // By which the ways from a publisher to two sections of the store may differ.
 constexpr std::int64_t kSkewMs = 5000;
 
+// Subscribers that replay a retained value within this time of each other share its body.
+constexpr std::int64_t kReplayBodyKeepMs = 2000;
+// Bodies that are read ahead with one that is missing.
+constexpr std::size_t kBodiesAheadMax = 16;
+constexpr std::uint64_t kBodyBytesAheadMax = std::uint64_t{256} << 10U;
+
 Awaits AwaitedBy(const QueuedMessage& queued) {
   if (queued.received) return Awaits::kAwaitsPubcomp;
   return queued.qos == mqtt::QoS::k2 ? Awaits::kAwaitsPubrec : Awaits::kAwaitsPuback;
@@ -67,6 +73,7 @@ void Feeder::Resume(LedSession& session, const ResumeRequest& request) {
 
 void Feeder::Close(LedSession& session) {
   session.feed.open = false;
+  session.feed.body.reset();
   live_hold_.Discard(session, session::DropReason::kOffline);
   session.feed.inflight = session::Inflight(session::kQueueNumbered);
 }
@@ -74,6 +81,7 @@ void Feeder::Close(LedSession& session) {
 void Feeder::Forget(LedSession& session) {
   Count(session, 0);
   live_hold_.Discard(session, session::DropReason::kSessionEnded);
+  StopAwaitingBody(session);
   if (session.feed.dirty) std::erase(touched_, &session);
   std::erase_if(asked_, [&](const auto& asked) { return asked.second.session == &session; });
 }
@@ -81,6 +89,7 @@ void Feeder::Forget(LedSession& session) {
 void Feeder::Abandon() {
   touched_.clear();
   asked_.clear();
+  body_readers_.clear();
 }
 
 void Feeder::Touch(LedSession& session) {
@@ -96,6 +105,7 @@ bool Feeder::InFlight(const LedSession& session, std::uint64_t sequence) {
 void Feeder::Finished(LedSession& session, std::uint64_t sequence) {
   if (!InFlight(session, sequence)) return;
   session.feed.inflight.Finish(sequence);
+  if (session.feed.inflight.outstanding() == 0) session.feed.body.reset();
   proposals_.Acknowledge(session.client, session.id, session.client.owner, sequence,
                          What::kFinished);
   CountFinished(session);
@@ -153,6 +163,7 @@ void Feeder::OnApplied(const ReplayProposal& proposal) {
 }
 
 void Feeder::Flush() {
+  if (!body_readers_.empty()) TouchBodyReaders();
   // A session that is touched meanwhile has its turn in the next round of the loop below.
   while (!touched_.empty()) {
     feeding_.swap(touched_);
@@ -173,6 +184,7 @@ void Feeder::Flush() {
     }
     feeding_.clear();
   }
+  attached_.clear();
   live_hold_.ReleaseDue();
 }
 
@@ -219,6 +231,8 @@ void Feeder::SendNext(LedSession& session, const SessionRecord& record) {
                       feed.inflight.Fits(at->sequence) &&
                       FitsMemory(worker_, feed.inflight.outstanding(), *at);
     if (!at->received && !fits) return;
+    // The body first: the feed holds it, whereas a page may be evicted while the body is read.
+    if (at->body != 0 && !FetchBody(session, {at, messages.end()})) return;
     if (at->away()) return Fetch(session, at->sequence);
     feed.cursor = at->sequence + 1;
     feed.inflight.Add(at->sequence, AwaitedBy(*at));
@@ -237,6 +251,46 @@ void Feeder::Fetch(LedSession& session, std::uint64_t from) {
   }
   feed.fetching = true;
   paging_.Fetch(*wanted);
+}
+
+bool Feeder::FetchBody(LedSession& session, std::span<const QueuedMessage> messages) {
+  Feed& feed = session.feed;
+  const BodyId body = messages.front().body;
+  feed.body = paging_.FetchBody(body);
+  if (feed.body != nullptr) return true;
+  if (feed.awaited_body == body) return false;
+  StopAwaitingBody(session);
+  feed.awaited_body = body;
+  body_readers_[{body, session.id}] = &session;
+  if (paging_.short_of_memory()) return false;
+  std::uint64_t bytes = 0;
+  for (const QueuedMessage& next : messages.first(std::min(messages.size(), kBodiesAheadMax))) {
+    bytes += next.cost;
+    if (bytes > kBodyBytesAheadMax) break;
+    if (next.body != 0) static_cast<void>(paging_.FetchBody(next.body));
+  }
+  return false;
+}
+
+void Feeder::StopAwaitingBody(LedSession& session) {
+  const BodyId body = std::exchange(session.feed.awaited_body, 0);
+  if (body != 0) body_readers_.erase({body, session.id});
+}
+
+void Feeder::TouchBodyReaders() {
+  for (const BodyId body : worker_.bodies.finished_reads) {
+    auto at = body_readers_.lower_bound({body, SessionId(0)});
+    for (; at != body_readers_.end() && at->first.first == body; at = body_readers_.erase(at)) {
+      at->second->feed.awaited_body = 0;
+      Touch(*at->second);
+    }
+  }
+}
+
+session::MessageRef Feeder::AttachBody(const LedSession& session, const QueuedMessage& queued) {
+  session::MessageRef& whole = attached_[queued.message.get()];
+  if (!whole) whole = AttachPayload(queued.message->view(), *session.feed.body);
+  return whole;
 }
 
 // The next page while the client is busy with this one.
@@ -274,15 +328,15 @@ void Feeder::Send(LedSession& session, const SessionRecord& record, const Queued
     delivery.expiry_s = static_cast<std::uint32_t>((left_ms + 999) / 1000);
   }
   delivery.subscription_identifiers = queued.identifiers();
-  delivery.message = queued.message;
+  delivery.message = queued.body == 0 ? queued.message : AttachBody(session, queued);
   worker_.events.OnDelivery(owner, delivery);
 }
 
 // A page at a time, while the client takes what there is: a slow one costs one page.
 void Feeder::AskForPage(LedSession& session, const SessionRecord& record) {
   if (record.replays.empty()) {
-    // None is about to begin either.
-    if (session.feed.live != nullptr && session.client.in_log == 0) session.feed.live.reset();
+    // None is about to begin either, and no page waits.
+    if (session.client.in_log == 0 && !session.feed.page_asked) session.feed.live.reset();
     return;
   }
   if (session.feed.page_asked || !AllSent(session, record)) return;
@@ -304,15 +358,60 @@ void Feeder::AskForPage(LedSession& session, const SessionRecord& record) {
 
 void Feeder::ProposePage(LedSession& session, const KeptReplay& kept,
                          const RetainedView::Page& page, bool ends_batch) {
+  std::vector<BodyId> bodies(page.messages.size());
+  // A held message of one of these topics may be older, and must not follow the page (G7).
+  std::vector<OrderKey> keys;
+  for (std::size_t i = 0; i < bodies.size(); ++i) {
+    const session::MessageRef& message = page.messages[i];
+    const mqtt::MessageView& view = message->view();
+    if (body_writer_.is_holding()) keys.push_back(MakeOrderKey(OrderBy::kTopic, view.topic));
+    if (!body_writer_.ShouldShare(view.payload.size(), 2)) continue;
+    bodies[i] =
+        body_writer_.Add(SharePayload(view, message->shared_payload()), false, kReplayBodyKeepMs);
+  }
+  if (!body_writer_.MustWait(bodies, keys)) {
+    return ProposeReplay(session, kept, page, bodies, ends_batch);
+  }
+  if (worker_.section == 0) session.feed.live = std::make_unique<LiveTopics>();
+  body_writer_.Await(
+      bodies, std::move(keys),
+      [this, scan = BeginScan(session, kept), page, bodies] { ResumeReplay(scan, page, bodies); });
+}
+
+void Feeder::ResumeReplay(std::uint32_t scan, const RetainedView::Page& page,
+                          std::span<const BodyId> bodies) {
+  LedSession* session = EndScan(scan);
+  if (session == nullptr) return;
+  RetainedView::Page current;
+  current.next = page.next;
+  std::vector<BodyId> current_bodies;
+  for (std::size_t i = 0; i < bodies.size(); ++i) {
+    if (session->feed.live->Has(page.messages[i]->view().topic)) continue;
+    current.messages.push_back(page.messages[i]);
+    current_bodies.push_back(bodies[i]);
+  }
+  if (worker_.section == 0) session->feed.live.reset();
+  const KeptReplay& kept = shard_->sessions().FindSession(session->id)->replays.front();
+  ProposeReplay(*session, kept, current, current_bodies, /*ends_batch=*/true);
+}
+
+void Feeder::ProposeReplay(LedSession& session, const KeptReplay& kept,
+                           const RetainedView::Page& page, std::span<const BodyId> bodies,
+                           bool ends_batch) {
   ReplayEntry entry;
   entry.session = session.id;
   entry.replay = kept.number;
   entry.page = kept.pages + 1;
   entry.done = !page.next;
   if (page.next) entry.cursor = *page.next;
-  for (const session::MessageRef& message : page.messages) {
-    if (live_hold_.HoldsUpdateOf(session, message->view().topic)) continue;
-    entry.messages.push_back(message->view());
+  for (std::size_t i = 0; i < bodies.size(); ++i) {
+    const mqtt::MessageView& message = page.messages[i]->view();
+    if (live_hold_.HoldsUpdateOf(session, message.topic)) continue;
+    entry.messages.push_back(bodies[i] == 0 ? message : StripPayload(message));
+    entry.bodies.push_back(bodies[i]);
+  }
+  if (std::ranges::all_of(entry.bodies, [](BodyId body) { return body == 0; })) {
+    entry.bodies.clear();
   }
   ++session.client.in_log;
   proposals_.Add(std::move(entry), ReplayProposal{&session.client, session.id, ends_batch});
@@ -321,15 +420,18 @@ void Feeder::ProposePage(LedSession& session, const KeptReplay& kept,
 void Feeder::AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count) {
   if (session.feed.live == nullptr) session.feed.live = std::make_unique<LiveTopics>();
   session.feed.live->Forget(worker_.now_ms - kSkewMs);
-  const std::uint32_t scan = ++last_scan_ * kShardsMax + number_;
-  asked_[scan] = {&session, kept.number, kept.pages + 1};
-  worker_.others->ScanRetained(scan, kept.filter, kept.cursor, count);
+  worker_.others->ScanRetained(BeginScan(session, kept), kept.filter, kept.cursor, count);
 }
 
-void Feeder::TakePage(std::uint32_t scan, std::span<const session::MessageRef> messages,
-                      const std::optional<std::string>& next) {
+std::uint32_t Feeder::BeginScan(LedSession& session, const KeptReplay& kept) {
+  const std::uint32_t scan = ++last_scan_ * kShardsMax + number_;
+  asked_[scan] = {&session, kept.number, kept.pages + 1};
+  return scan;
+}
+
+LedSession* Feeder::EndScan(std::uint32_t scan) {
   const auto found = asked_.find(scan);
-  if (found == asked_.end()) return;  // An earlier office has asked.
+  if (found == asked_.end()) return nullptr;  // An earlier office has asked.
   const Asked asked = found->second;
   asked_.erase(found);
   LedSession& session = *asked.session;
@@ -337,8 +439,18 @@ void Feeder::TakePage(std::uint32_t scan, std::span<const session::MessageRef> m
   if (replays.empty() || replays.front().number != asked.replay) {
     // It was subscribed again meanwhile, or not at all.
     session.feed.page_asked = false;
-    return Touch(session);
+    Touch(session);
+    return nullptr;
   }
+  return &session;
+}
+
+void Feeder::TakePage(std::uint32_t scan, std::span<const session::MessageRef> messages,
+                      const std::optional<std::string>& next) {
+  LedSession* const asker = EndScan(scan);
+  if (asker == nullptr) return;
+  LedSession& session = *asker;
+  const auto& replays = shard_->sessions().FindSession(session.id)->replays;
   std::size_t bytes = 0;
   for (const session::MessageRef& message : messages) bytes += message->cost();
   if (bytes > RetainedView::kPageBytes && messages.size() > 1) {

@@ -16,8 +16,10 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "broker/replica/leader/body_writer.h"
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/live_hold.h"
 #include "broker/replica/leader/office.h"
@@ -30,9 +32,11 @@ namespace tern::replica {
 
 class Feeder {
  public:
-  Feeder(WorkerParts& worker, Proposals& proposals, Paging& paging, std::uint32_t shard)
+  Feeder(WorkerParts& worker, Proposals& proposals, BodyWriter& body_writer, Paging& paging,
+         std::uint32_t shard)
       : worker_(worker),
         proposals_(proposals),
+        body_writer_(body_writer),
         paging_(paging),
         number_(shard),
         live_hold_(worker) {}
@@ -83,17 +87,31 @@ class Feeder {
   void SendNext(LedSession& session, const SessionRecord& record);
   void Send(LedSession& session, const SessionRecord& record, const QueuedMessage& queued);
   void Fetch(LedSession& session, std::uint64_t from);
+  // Of the first of these messages, into Feed::body. False: the session waits for it.
+  [[nodiscard]] bool FetchBody(LedSession& session, std::span<const QueuedMessage> messages);
+  void StopAwaitingBody(LedSession& session);
+  void TouchBodyReaders();
+  [[nodiscard]] session::MessageRef AttachBody(const LedSession& session,
+                                               const QueuedMessage& queued);
   void ReadAhead(LedSession& session, const SessionRecord& record);
   void AskForPage(LedSession& session, const SessionRecord& record);
   void AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count);
   void ProposePage(LedSession& session, const KeptReplay& kept, const RetainedView::Page& page,
                    bool ends_batch);
+  // `bodies`: one for each message.
+  void ProposeReplay(LedSession& session, const KeptReplay& kept, const RetainedView::Page& page,
+                     std::span<const BodyId> bodies, bool ends_batch);
+  void ResumeReplay(std::uint32_t scan, const RetainedView::Page& page,
+                    std::span<const BodyId> bodies);
+  [[nodiscard]] std::uint32_t BeginScan(LedSession& session, const KeptReplay& kept);
+  // Null if the session no longer wants the page.
+  [[nodiscard]] LedSession* EndScan(std::uint32_t scan);
   [[nodiscard]] static bool AllSent(const LedSession& session, const SessionRecord& record);
   void CountFinished(LedSession& session);
   [[nodiscard]] static bool HasRoom(const LedSession& session);
   [[nodiscard]] static bool InFlight(const LedSession& session, std::uint64_t sequence);
 
-  // A page of retained messages that is asked of another section.
+  // A page of retained messages that is asked of another section, or waits for a body.
   struct Asked {
     LedSession* session;
     std::uint64_t replay;
@@ -103,12 +121,16 @@ class Feeder {
 
   WorkerParts& worker_;
   Proposals& proposals_;
+  BodyWriter& body_writer_;
   Paging& paging_;
   const std::uint32_t number_;
   LiveHold live_hold_;
   const Shard* shard_ = nullptr;
   std::map<std::uint32_t, Asked> asked_;  // by scan
   std::uint32_t last_scan_ = 0;
+  std::map<std::pair<BodyId, SessionId>, LedSession*> body_readers_;
+  // During Flush(): messages with their payloads, by the message without it.
+  std::map<const session::StoredMessage*, session::MessageRef> attached_;
   std::uint64_t now_ms_ = 0;
   std::vector<LedSession*> touched_;
   std::vector<LedSession*> feeding_;

@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "broker/net/connection_handle.h"
+#include "broker/replica/leader/body_cache.h"
 #include "broker/replica/shard/entry.h"
 #include "broker/replica/shard/filter_map.h"
 #include "broker/routing/destination.h"
@@ -66,7 +67,9 @@ struct Feed {
   bool dirty = false;                // in the feeder's list
   bool holds_live = false;           // see LiveHold
   std::int64_t held_until_ms = 0;    // 0: it holds no message
-  std::unique_ptr<LiveTopics> live;  // while pages of replays may come from elsewhere
+  std::unique_ptr<LiveTopics> live;  // while pages of replays may come from elsewhere, or wait
+  BodyId awaited_body = 0;           // is being read
+  CachedBody body;                   // the next or last one sent, so that others find the same copy
 };
 
 struct LedSession {

@@ -98,6 +98,10 @@ bool OutboxSender::Advance(Sending& sending) {
   if (sending.step == Step::kNew) {
     if (!worker_.knows_routes) return false;
     const ShardOutbox::Item& item = ItemOf(sending.number);
+    if (item.body != 0 && sending.body == nullptr) {
+      sending.body = paging_.FetchBody(item.body);
+      if (sending.body == nullptr) return false;
+    }
     if (item.away()) {
       Fetch(sending.number);
       return false;
@@ -122,8 +126,12 @@ void OutboxSender::OnFetched(SessionId session) {
   if (fetching_ == session) fetching_ = {};
 }
 
+session::MessageRef OutboxSender::GetMessage(const Sending& sending,
+                                             const ShardOutbox::Item& item) {
+  return item.body == 0 ? item.message : AttachPayload(item.message->view(), *sending.body);
+}
+
 void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
-  const mqtt::MessageView& message = item.message->view();
   sending.retains = Retains(item);
   if (item.is_will()) {
     if (!MayPublish(item)) {
@@ -139,8 +147,9 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
     return;
   }
   sending.step = Step::kRetaining;
+  const session::MessageRef message = GetMessage(sending, item);
   target_.RetainFor(worker_.waiters.Begin({{}, this, sending.number}), SourceOf(sending.number),
-                    message);
+                    message->view(), message->shared_payload());
 }
 
 // The clients of a dead node wait for their wills (RetainedWills): not a commit for each of them.
@@ -152,6 +161,7 @@ void OutboxSender::RetainAhead() {
     Sending& sending = sending_[place];
     const ShardOutbox::Item& item = ItemOf(sending.number);
     if (item.away() || !topics.insert(item.message->view().topic).second) return;
+    if (sending.step == Step::kNew && item.body != 0) return;  // Advance() fetches it.
     if (sending.step == Step::kNew && Retains(item)) Begin(sending, item);
   }
 }
@@ -162,10 +172,11 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
   if (!origin.connection && item.incarnation == worker_.lives.Of(connection)) {
     origin.connection = connection;
   }
-  mqtt::MessageView live = item.message->view();
+  const session::MessageRef message = GetMessage(sending, item);
+  mqtt::MessageView live = message->view();
   live.publisher = {};                                      // for the retained value only
   if (item.is_presence()) live.expiry_s = mqtt::kNoExpiry;  // likewise
-  session::Publication publication(live, item.message->shared_payload(), origin, worker_.frames);
+  session::Publication publication(live, message->shared_payload(), origin, worker_.frames);
   session::Subscription parsed;
   if (!item.group.empty()) parsed = ParseSubscription(item.group);
   const session::Subscription* const group = item.group.empty() ? nullptr : &parsed;
@@ -173,6 +184,7 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
   const auto picks = target_.PickFor(source, publication, group, item.picks, sending.picked);
   if (!picks.empty()) return LogPicks(sending, picks);
   sending.step = Step::kPublishing;
+  sending.body.reset();
   target_.PublishFor(worker_.waiters.Begin({{}, this, sending.number}), source, publication,
                      item.client_id, group, item.picks);
 }

@@ -31,7 +31,7 @@ class OutboxTarget {
  public:
   // Readers see it, and its shard has it, when `waiter` has arrived.
   virtual void RetainFor(std::uint32_t waiter, const Source& source,
-                         const mqtt::MessageView& message) = 0;
+                         const mqtt::MessageView& message, const SharedBytes& shared_payload) = 0;
   // Members of shared groups in other sections of the store that are to get this message, besides
   // those of `before`. They have to be in the log before PublishFor(). `again`: only where nobody
   // else is left. `group`: as there.
@@ -89,12 +89,16 @@ class OutboxSender {
     bool retains = false;
     session::Ticket ticket = {};
     session::Origin origin = {};
+    CachedBody body = {};  // the item's, until it is published
   };
 
   // False: what is behind it has to wait.
   [[nodiscard]] bool Advance(Sending& sending);
   void Trim();
   void Fetch(std::uint64_t number);
+  // With its payload.
+  [[nodiscard]] static session::MessageRef GetMessage(const Sending& sending,
+                                                      const ShardOutbox::Item& item);
   void Begin(Sending& sending, const ShardOutbox::Item& item);
   void RetainAhead();
   void Publish(Sending& sending, const ShardOutbox::Item& item);

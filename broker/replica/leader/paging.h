@@ -38,6 +38,9 @@ class Paging final : private PageTaker {
     wanted.state = state_;
     worker_.host.ReadPage(number_, wanted, *this);
   }
+  // The payload of a body of this shard. Null while it is being read: ask again in the turn in
+  // which LeaderBodies::finished_reads has it.
+  [[nodiscard]] CachedBody FetchBody(BodyId id);
   // Nothing should be read that is not sent at once.
   [[nodiscard]] bool short_of_memory() const {
     return static_cast<std::uint64_t>(worker_.store_counters.queue_memory.Value()) >=
@@ -47,6 +50,7 @@ class Paging final : private PageTaker {
 
  private:
   void TakePage(const Status& status, const MessagePage& page) override;
+  void TakeBody(const BodyRead& read, const Status& status, const SharedBytes& payload);
 
   WorkerParts& worker_;
   const std::uint32_t number_;

@@ -28,6 +28,14 @@ void Proposals::Acknowledge(LedClient& client, SessionId session, net::Connectio
   if (acknowledged_.items.size() >= kAcknowledgements) FlushAcknowledgements();
 }
 
+void Proposals::AddEncoded(SharedBytes command, Proposal proposal) {
+  FlushAcknowledgements();
+  command_bytes_ += command.size();
+  commands_.push_back(std::move(command));
+  waiting_.push_back(std::move(proposal));
+  urgency_ = Urgency::kNow;
+}
+
 void Proposals::FlushAcknowledgements() {
   if (acknowledged_.items.empty()) return;
   Put(acknowledged_, std::exchange(acknowledgers_, {}));

@@ -129,6 +129,14 @@ class Proposals {
     Put(fields, std::move(proposal));
     if (urgency == Urgency::kNow) urgency_ = Urgency::kNow;
   }
+  // Add() in two steps, for an entry that is held back.
+  template <typename Fields>
+  [[nodiscard]] SharedBytes Encode(const Fields& fields) {
+    encoded_.Clear();
+    EncodeFields(now_ms_, fields, encoded_);
+    return SharedBytes::Copy(AsBytes(encoded_.text()));
+  }
+  void AddEncoded(SharedBytes command, Proposal proposal);
   void Acknowledge(LedClient& client, SessionId session, net::ConnectionHandle connection,
                    std::uint64_t sequence, AcknowledgeEntry::What what);
   // What has been acknowledged is waited for: it is not lazy any more.
@@ -154,9 +162,7 @@ class Proposals {
 
   template <typename Fields>
   void Put(const Fields& fields, Proposal proposal) {
-    encoded_.Clear();
-    EncodeFields(now_ms_, fields, encoded_);
-    commands_.push_back(SharedBytes::Copy(AsBytes(encoded_.text())));
+    commands_.push_back(Encode(fields));
     command_bytes_ += commands_.back().size();
     waiting_.push_back(std::move(proposal));
   }

@@ -1,6 +1,7 @@
 #include "broker/replica/leader/publishing.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "broker/replica/leader/placement.h"
@@ -111,7 +112,9 @@ void Publishing::DeliverCopy(session::Publication& publication, Copy&& copy) {
   const bool queued_qos0 = qos == QoS::k0 && MustQueueQos0(*copy.session);
   if (queued_qos0) [[unlikely]] {
     // Nothing slows a publisher of QoS 0 down, so what waits for the log needs a bound.
-    if (message.qos == QoS::k0 && client.shard.proposals().is_backlogged()) {
+    if (message.qos == QoS::k0 &&
+        (client.shard.proposals().is_backlogged() ||
+         client.shard.body_writer().IsBacklogged(message.payload.size()))) {
       return worker_.counters.Drop(DropReason::kHandoffFull);
     }
     if (message.qos == QoS::k0 && worker_.disk_full) {
@@ -153,6 +156,12 @@ void Publishing::Propose(session::Publication& publication) {
     EnqueueEntry& entry = entry_;
     entry.targets.clear();
     entry.message = publication.message();
+    entry.body = 0;
+    BodyWriter& body_writer = of_shard.shard->body_writer();
+    if (body_writer.ShouldShare(entry.message.payload.size(), of_shard.targets.size())) {
+      entry.body = body_writer.Add(publication.shared_payload());
+      entry.message.payload = {};
+    }
     // Each entry of an outbox's message has a number of its own in its shard.
     entry.source = source_;
     entry.source.number *= kEntriesOfMessageMax;
@@ -187,7 +196,16 @@ void Publishing::ProposePart(ShardLeader& shard, const EnqueueEntry& entry,
         EnqueueProposal::Traced{publication.stored(), publication.origin().client_hash});
   }
   worker_.waiters.Await(waiter_);
-  shard.proposals().Add(entry, std::move(proposal));
+  BodyWriter& body_writer = shard.body_writer();
+  if (entry.body == 0 && !body_writer.is_holding()) [[likely]] {
+    return shard.proposals().Add(entry, std::move(proposal));
+  }
+  // G4 needs the order of a topic only. Users expect that of a publisher too, where it is known.
+  const std::uint32_t publisher = publication.origin().client_hash;
+  const std::array<OrderKey, 2> keys = {MakeOrderKey(OrderBy::kTopic, entry.message.topic),
+                                        OrderKey(OrderBy::kPublisher, publisher)};
+  body_writer.Propose(entry, entry.body, std::span(keys).first(publisher == 0 ? 1 : 2),
+                      std::move(proposal));
 }
 
 }  // namespace tern::replica

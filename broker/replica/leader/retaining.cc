@@ -39,7 +39,7 @@ void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_
   } else if (const auto fitting = FitIntoLimits(message)) {
     RetainProposal proposal;
     proposal.ticket = ticket;
-    Propose(*fitting, source, std::move(proposal));
+    Propose(*fitting, shared_payload, source, std::move(proposal));
     return;
   } else {
     reason = Reason::kQuotaExceeded;
@@ -51,8 +51,8 @@ void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_
   }
 }
 
-void Retaining::SetFor(std::uint32_t waiter, const Source& source,
-                       const mqtt::MessageView& message) {
+void Retaining::SetFor(std::uint32_t waiter, const Source& source, const mqtt::MessageView& message,
+                       const SharedBytes& shared_payload) {
   const auto fitting = FitIntoLimits(message);
   if (!fitting) {
     if (!message.topic.starts_with(session::kPresenceTopicPrefix))
@@ -62,7 +62,7 @@ void Retaining::SetFor(std::uint32_t waiter, const Source& source,
   RetainProposal proposal;
   proposal.waiter = waiter;
   worker_.waiters.Await(waiter);
-  Propose(*fitting, source, std::move(proposal));
+  Propose(*fitting, shared_payload, source, std::move(proposal));
 }
 
 std::optional<mqtt::MessageView> Retaining::FitIntoLimits(const mqtt::MessageView& message) {
@@ -92,13 +92,24 @@ std::optional<mqtt::MessageView> Retaining::FitPresenceEvent(const mqtt::Message
   return deletion;
 }
 
-void Retaining::Propose(const mqtt::MessageView& message, const Source& source,
-                        RetainProposal proposal) {
+void Retaining::Propose(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+                        const Source& source, RetainProposal proposal) {
   // In the order in which they came.
   if (worker_.retained.TakeUnlogged(message.topic)) LogShown(message.topic);
   proposal.topic = message.topic;
   proposal.order = worker_.retained.Proposed(message);
-  ShardOfTopic(message.topic).proposals().Add(RetainEntry{message, source}, std::move(proposal));
+  ProposeEntry({message, source}, shared_payload, std::move(proposal), Proposals::Urgency::kNow);
+}
+
+void Retaining::ProposeEntry(RetainEntry entry, const SharedBytes& shared_payload,
+                             RetainProposal proposal, Proposals::Urgency urgency) {
+  BodyWriter& body_writer = ShardOfTopic(entry.message.topic).body_writer();
+  if (body_writer.IsLarge(entry.message.payload.size())) {
+    entry.body = body_writer.Add(SharePayload(entry.message, shared_payload), true);
+    entry.message.payload = {};
+  }
+  const OrderKey key = MakeOrderKey(OrderBy::kRetainedTopic, entry.message.topic);
+  body_writer.Propose(entry, entry.body, {&key, 1}, std::move(proposal), urgency);
 }
 
 void Retaining::LogShown(std::string_view topic) {
@@ -111,8 +122,8 @@ void Retaining::LogShown(std::string_view topic) {
   proposal.topic = topic;
   proposal.shown = true;
   proposal.order = worker_.retained.Proposed(message);
-  ShardOfTopic(topic).proposals().Add(RetainEntry{message, {}}, std::move(proposal),
-                                      Proposals::Urgency::kLazy);
+  ProposeEntry({message, {}}, value ? value->shared_payload() : SharedBytes(), std::move(proposal),
+               Proposals::Urgency::kLazy);
 }
 
 void Retaining::OnApplied(const RetainProposal& proposal, const Applied& applied,

@@ -28,7 +28,8 @@ class Retaining {
   void Set(const mqtt::MessageView& message, const SharedBytes& shared_payload,
            session::Ticket ticket, const Source& source);
   // `waiter` has arrived when it is applied, or refused.
-  void SetFor(std::uint32_t waiter, const Source& source, const mqtt::MessageView& message);
+  void SetFor(std::uint32_t waiter, const Source& source, const mqtt::MessageView& message,
+              const SharedBytes& shared_payload);
   void OnApplied(const RetainProposal& proposal, const Applied& applied, const ShardLeader& shard);
 
   // The end of a turn: proposes what has waited long enough.
@@ -42,7 +43,10 @@ class Retaining {
   // What to log for a message; nullopt: nothing, for lack of room.
   [[nodiscard]] std::optional<mqtt::MessageView> FitIntoLimits(const mqtt::MessageView& message);
   [[nodiscard]] std::optional<mqtt::MessageView> FitPresenceEvent(const mqtt::MessageView& event);
-  void Propose(const mqtt::MessageView& message, const Source& source, RetainProposal proposal);
+  void Propose(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+               const Source& source, RetainProposal proposal);
+  void ProposeEntry(RetainEntry entry, const SharedBytes& shared_payload, RetainProposal proposal,
+                    Proposals::Urgency urgency);
   void LogShown(std::string_view topic);
 
   WorkerParts& worker_;

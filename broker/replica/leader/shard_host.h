@@ -37,6 +37,9 @@ class ShardHost {
   // in one of the next turns, before StoreLeader::Flush() and never from within this call. Few are
   // read at once, the others wait in their order; whoever asks does so for one page at a time.
   virtual void ReadPage(std::uint32_t shard, const PageWanted& wanted, PageTaker& taker) = 0;
+
+  // Asks for a checkpoint of all shards soon. False if this host makes none on request.
+  virtual bool RequestCheckpoint() { return false; }
 };
 
 }  // namespace tern::replica

@@ -32,8 +32,9 @@ ShardLeader::ShardLeader(WorkerParts& worker, WorkerTarget& target, std::uint32_
       target_(target),
       number_(shard),
       proposals_(worker.host, shard),
+      body_writer_(worker, proposals_),
       paging_(worker, shard, [this](const PageWanted& page) { OnFetched(page); }),
-      feeder_(worker, proposals_, paging_, shard),
+      feeder_(worker, proposals_, body_writer_, paging_, shard),
       claims_(worker, proposals_, feeder_, *this),
       subscribing_(worker, proposals_, feeder_),
       outbox_(worker, proposals_, paging_, target, shard),
@@ -41,6 +42,7 @@ ShardLeader::ShardLeader(WorkerParts& worker, WorkerTarget& target, std::uint32_
 
 void ShardLeader::Read(Shard& shard) {
   shard_ = &shard;
+  body_writer_.SetShard(shard);
   paging_.Read(shard);
   feeder_.Read(shard);
   claims_.Read(shard);
@@ -49,7 +51,11 @@ void ShardLeader::Read(Shard& shard) {
   comparing_.Read(shard);
 }
 
-void ShardLeader::LeadershipGained() {
+void ShardLeader::LeadershipGained(raft::Term term) {
+  // No two leaders choose the same body IDs: a forced recovery may keep entries of both.
+  if (number_ == worker_.section) {
+    worker_.last_body_id = std::max(worker_.last_body_id, BodyId{term.raw()} << 32U);
+  }
   elected_ = true;
   target_.ElectionChanged();
 }
@@ -83,6 +89,7 @@ void ShardLeader::TakeOffice() {
   comparing_.Begin();
   MaybeProposeLimits();
   Advance();
+  body_writer_.BecomeLeader();
   worker_.earlier_picks.Add(*shard_);
   outbox_.Restore();
   // Nobody is connected by a connection of a life of a node that is over.
@@ -104,6 +111,7 @@ void ShardLeader::LeaveOffice() {
   leads_ = time_runs_ = false;
   restored_.clear();
   returning_ += proposals_.Clear();
+  body_writer_.StepDown();
   feeder_.Abandon();
   outbox_.Abandon();
   paging_.Abandon();
@@ -172,13 +180,21 @@ void ShardLeader::Answer(const LoseProposal& proposal, const Applied& applied) {
 
 void ShardLeader::TakeQos2(const LedSession& session, const session::Origin& origin,
                            std::uint16_t packet_id, const mqtt::MessageView& message,
-                           session::Ticket ticket) {
-  proposals_.Add(TakeQos2Entry{session.id, packet_id, message}, TakeQos2Proposal{ticket, origin});
+                           const SharedBytes& shared_payload, session::Ticket ticket) {
+  TakeQos2Entry entry{session.id, packet_id, message};
+  if (body_writer_.IsLarge(message.payload.size())) {
+    entry.body = body_writer_.Add(SharePayload(message, shared_payload));
+    entry.message.payload = {};
+  }
+  const OrderKey key(OrderBy::kQos2Session, session.id.raw());
+  body_writer_.Propose(entry, entry.body, {&key, 1}, TakeQos2Proposal{ticket, origin});
 }
 
 void ShardLeader::ReleaseQos2(const LedSession& session, std::uint16_t packet_id) {
-  proposals_.Add(ReleaseQos2Entry{session.id, packet_id},
-                 ReleaseQos2Proposal{session.client.owner, packet_id});
+  // It must not overtake a repeat of its message, which would then count as a new one (G2).
+  const OrderKey key(OrderBy::kQos2Session, session.id.raw());
+  body_writer_.Propose(ReleaseQos2Entry{session.id, packet_id}, 0, {&key, 1},
+                       ReleaseQos2Proposal{session.client.owner, packet_id});
 }
 
 void ShardLeader::FlushOutbox() {
@@ -188,7 +204,9 @@ void ShardLeader::FlushOutbox() {
 void ShardLeader::Flush() {
   if (!leads_) return;
   claims_.Flush();
+  body_writer_.Release();
   feeder_.Flush();
+  body_writer_.Flush();
   proposals_.Flush();
 }
 
@@ -212,6 +230,8 @@ void ShardLeader::OnApplied(group::Tag tag, const Applied& applied) {
                                  static_cast<std::uint64_t>(worker_.now_ms));
   }
   claims_.OnEnded(applied);
+  std::vector<BodyId>& freed = worker_.bodies.freed;
+  freed.insert(freed.end(), applied.freed.begin(), applied.freed.end());
   const Proposal proposal = proposals_.Take(tag);
   if (MayChange(proposal, applied)) comparing_.Changed();
   std::visit([this, &applied](const auto& of_kind) { Answer(of_kind, applied); }, proposal);

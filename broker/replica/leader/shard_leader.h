@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 
+#include "broker/replica/leader/body_writer.h"
 #include "broker/replica/leader/claims.h"
 #include "broker/replica/leader/comparing.h"
 #include "broker/replica/leader/feeder.h"
@@ -59,7 +60,7 @@ class ShardLeader {
   // The machine that this shard is; before anything else, and again while this node does not lead,
   // when another state has taken its place.
   void Read(Shard& shard);
-  void LeadershipGained();
+  void LeadershipGained(raft::Term term);
   void LeadershipLost();
   // The offices of all shards begin and end together (StoreLeader). While it is elected: Restore()
   // until that is true, then TakeOffice(). LeaveOffice(), also where that did not come about; then
@@ -97,9 +98,11 @@ class ShardLeader {
   [[nodiscard]] Subscribing& subscribing() { return subscribing_; }
   [[nodiscard]] Feeder& feeder() { return feeder_; }
   [[nodiscard]] Proposals& proposals() { return proposals_; }
+  [[nodiscard]] BodyWriter& body_writer() { return body_writer_; }
 
   void TakeQos2(const LedSession& session, const session::Origin& origin, std::uint16_t packet_id,
-                const mqtt::MessageView& message, session::Ticket ticket);
+                const mqtt::MessageView& message, const SharedBytes& shared_payload,
+                session::Ticket ticket);
   void ReleaseQos2(const LedSession& session, std::uint16_t packet_id);
   // From shard time to loop time; INT64_MAX: never. Where another node leads the shard, about.
   [[nodiscard]] std::int64_t LoopTime(std::uint64_t shard_ms) const;
@@ -137,6 +140,7 @@ class ShardLeader {
   const std::uint32_t number_;
   const Shard* shard_ = nullptr;
   Proposals proposals_;
+  BodyWriter body_writer_;
   Paging paging_;
   Feeder feeder_;
   Claims claims_;

@@ -51,8 +51,7 @@ void ShardMachine::Apply(const raft::Entry& command, group::Tag tag) {
 }
 
 void ShardMachine::LeadershipGained(raft::Term term) {
-  (void)term;
-  leader_.LeadershipGained();
+  leader_.LeadershipGained(term);
 }
 
 }  // namespace tern::replica

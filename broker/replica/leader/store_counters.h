@@ -15,8 +15,10 @@ struct StoreCounters {
   Gauge retained;
   Gauge presence_retained;
   Gauge retained_bytes;
-  Gauge queue_memory;  // bytes of queued messages that are in memory
-  Counter pages;       // of queued messages, read from the tables
+  Gauge queue_memory;        // bytes of queued messages that are in memory
+  Counter pages;             // of queued messages, read from the tables
+  Gauge bodies;              // in this replica's shards
+  Gauge body_pending_bytes;  // of large payloads, not proposed yet
   Counter wills_published;
   Counter presence_events;
   Counter presence_not_retained;

@@ -14,6 +14,8 @@ namespace {
 constexpr std::int64_t kSweepMs = 60'000;
 // One slice of one shard this often: so much it costs at most, however many there are.
 constexpr std::int64_t kCompareMs = 300;
+// Chunks that wait for a checkpoint are looked at this often.
+constexpr std::int64_t kChunkRetryMs = 10;
 
 ShardLimits LimitsOf(const config::Mqtt& settings, std::uint32_t sections) {
   const SessionLimits configured = GetUnloggedLimits(settings);
@@ -57,6 +59,7 @@ void StoreLeader::BecomeCluster() {
   parts_.tells_oldest = false;
   parts_.replicates_limits = false;
   parts_.writes_format8 = false;
+  parts_.writes_bodies = false;
   may_lead_ = false;
 }
 
@@ -112,6 +115,7 @@ void StoreLeader::LeaveOffice() {
   if (led && observer_.office) observer_.office(false);
   for (const auto& shard : shards_) shard->LeaveOffice();
   parts_.waiters = Waiters();
+  parts_.bodies = LeaderBodies();
   ++parts_.office;
   parts_.earlier_picks.Forget();
   parts_.retained.Forget();
@@ -169,8 +173,12 @@ void StoreLeader::Advance(std::int64_t now_ms) {
 
 std::optional<std::int64_t> StoreLeader::NextDeadline() const {
   std::optional<std::int64_t> next = retaining_.NextDeadline();
+  if (parts_.bodies.pending_bytes > 0) {
+    next = std::min(next.value_or(INT64_MAX), parts_.now_ms + kChunkRetryMs);
+  }
   for (const auto& shard : shards_) {
-    for (const auto due : {shard->NextDeadline(), shard->feeder().live_hold().NextDeadline()}) {
+    for (const auto due : {shard->NextDeadline(), shard->feeder().live_hold().NextDeadline(),
+                           shard->body_writer().NextDeadline()}) {
       if (due && (!next || *due < *next)) next = due;
     }
   }
@@ -186,7 +194,12 @@ void StoreLeader::Flush() {
   // First all outboxes: what they send becomes entries of any shard.
   for (const auto& shard : shards_) shard->FlushOutbox();
   if (parts_.compares) CompareNextSlice();
-  for (const auto& shard : shards_) shard->Flush();
+  ProposeChunks();
+  // Feeding may begin the replay of a large retained value.
+  do {
+    for (const auto& shard : shards_) shard->Flush();
+    parts_.bodies.finished_reads.clear();
+  } while (ProposeChunks());
 }
 
 void StoreLeader::CompareNextSlice() {
@@ -199,7 +212,7 @@ void StoreLeader::CompareNextSlice() {
 }
 
 void StoreLeader::LetGo() {
-  std::uint64_t bytes = 0;
+  std::uint64_t bytes = EvictBodies(parts_.queue_memory_limit() / 2);
   for (const auto& shard : shards_) bytes += shard->shard().totals().queued_bytes;
   // Each shard may keep an equal part; what others do not need of theirs is for all.
   const std::uint64_t part = parts_.queue_memory_limit() / shards_.size();
@@ -488,10 +501,9 @@ void StoreLeader::Arrived(const Waiter& waiter) {
 void StoreLeader::ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
                               const mqtt::MessageView& message, const SharedBytes& shared_payload,
                               session::Ticket ticket) {
-  (void)shared_payload;  // The entry has the bytes.
   LedSession* session = SessionOf(origin.connection);
   if (session == nullptr) return;
-  session->client.shard.TakeQos2(*session, origin, packet_id, message, ticket);
+  session->client.shard.TakeQos2(*session, origin, packet_id, message, shared_payload, ticket);
 }
 
 void StoreLeader::ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) {
@@ -531,9 +543,9 @@ void StoreLeader::ScanRetained(net::ConnectionHandle connection, std::uint32_t s
 }
 
 void StoreLeader::RetainFor(std::uint32_t waiter, const Source& source,
-                            const mqtt::MessageView& message) {
+                            const mqtt::MessageView& message, const SharedBytes& shared_payload) {
   if (parts_.section == 0) {
-    retaining_.SetFor(waiter, source, message);
+    retaining_.SetFor(waiter, source, message, shared_payload);
   } else {
     parts_.waiters.Await(waiter);
     parts_.others->Retain(message, source, parts_.TicketOf(waiter));

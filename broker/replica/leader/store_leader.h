@@ -103,6 +103,10 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void ReplicateLimits(bool supported);
   // Whether all nodes support queued QoS 0 and presence; in a cluster of several false at first.
   void WriteFormat8(bool supported) { parts_.writes_format8 = supported; }
+  // Whether all nodes support bodies; in a cluster of several false at first.
+  void WriteBodies(bool supported) { parts_.writes_bodies = supported; }
+  // For tests, while no body is being written.
+  void SetBodyOptions(const BodyOptions& options) { parts_.body_options = options; }
   // What the publisher's loop hands to Store::Publish() with this ticket (of
   // WorkerParts::TicketOf()) comes out of an outbox, as this item of it. Number 0: it does not.
   [[nodiscard]] Source ItemOf(const session::Ticket& ticket) const;
@@ -138,7 +142,10 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   // Memory of the queued messages of this replica, with the index of those that are paged out.
   [[nodiscard]] std::uint64_t CountBacklogBytes() const;
   // Values of QoS 0 that wait to be logged are logged with the next Flush(). Before the end.
-  void LogAll() { retaining_.LogAll(); }
+  void LogAll() {
+    is_stopping_ = true;
+    retaining_.LogAll();
+  }
 
   [[nodiscard]] const StoreCounters& store_counters() const { return parts_.store_counters; }
   // For whoever looks without changing anything; on the worker. Shards of this section, by their
@@ -203,8 +210,8 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
 
   // WorkerTarget
   void ElectionChanged() override;
-  void RetainFor(std::uint32_t waiter, const Source& source,
-                 const mqtt::MessageView& message) override;
+  void RetainFor(std::uint32_t waiter, const Source& source, const mqtt::MessageView& message,
+                 const SharedBytes& shared_payload) override;
   std::vector<ShardOutbox::Item::Pick> PickFor(const Source& source,
                                                const session::Publication& publication,
                                                const session::Subscription* group,
@@ -238,6 +245,11 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void TakeEarlyRequests();
   void CompareNextSlice();
   void Close(std::uint32_t waiter);
+  // Proposes as many chunks of large payloads as may be in flight. False if none.
+  bool ProposeChunks();
+  // Returns the bytes that the cache of bodies keeps.
+  std::uint64_t EvictBodies(std::uint64_t bytes_max);
+  [[nodiscard]] std::uint64_t CountDirtyChunkBytes() const;
 
   WorkerParts parts_;
   std::vector<std::unique_ptr<ShardLeader>> shards_;
@@ -256,6 +268,8 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   std::vector<std::pair<net::ConnectionHandle, std::vector<session::Subscription>>>
       early_subscribes_;
   std::vector<std::pair<net::ConnectionHandle, std::vector<std::string>>> early_unsubscribes_;
+  bool is_stopping_ = false;         // chunks are no longer paced
+  std::size_t uploading_shard_ = 0;  // the last one to propose a chunk
   std::int64_t swept_ms_ = 0;
   std::int64_t compared_ms_ = 0;
   std::size_t compared_ = 0;  // the shard that was last

@@ -10,6 +10,7 @@
 #include "broker/config/settings.h"
 #include "broker/mqtt/frame_builder.h"
 #include "broker/replica/leader/earlier_picks.h"
+#include "broker/replica/leader/leader_bodies.h"
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/node_lives.h"
 #include "broker/replica/leader/other_sections.h"
@@ -97,6 +98,11 @@ struct WorkerParts {
   bool replicates_limits = true;
   // Every node that may apply them supports the entries of cluster format 8.
   bool writes_format8 = true;
+  // Every node that may apply them supports bodies (cluster format 9).
+  bool writes_bodies = true;
+  BodyOptions body_options;
+  LeaderBodies bodies;
+  BodyId last_body_id = 0;
   session::LimitLog limit_log;
   session::Tracer tracer;
   OwnerTable<LedClient> owners;   // waiting claims included

@@ -34,6 +34,7 @@ void ClusterStore::Align() {
     section->store().CompareStates(compares);
     section->store().ReplicateLimits(common >= life::kLogsLimits);
     section->store().WriteFormat8(common >= life::kPublishesPresence);
+    section->store().WriteBodies(common >= life::kSharesBodies);
   }
   // Whoever has a wrong state decides nothing by it.
   if (member_.leads() && transfers_->compared().mending.Value() != 0) {

@@ -1,5 +1,6 @@
 tern_library(tern_shard
   SOURCES
+    bodies.cc
     bridge_record.cc
     entry.cc
     message_fields.cc

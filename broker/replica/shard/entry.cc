@@ -32,6 +32,8 @@ constexpr std::size_t kMessageBytesMin = 1 + 4 + 2 + 4 + 4;
 constexpr std::uint8_t kBridgeEntryVersion = 3;
 // Of the entries that cluster format 8 adds.
 constexpr std::uint8_t kFormat8EntryVersion = 4;
+// Of an entry that refers to a body.
+constexpr std::uint8_t kBodyEntryVersion = 5;
 
 // An entry begins with its source, its bridge or its wall time. Only that differs between versions.
 template <typename Fields>
@@ -45,7 +47,19 @@ concept HasWallTime = requires(const Fields& fields) {
 };
 
 template <typename Fields>
+concept HasBody = requires(const Fields& fields) {
+  fields.message;
+  fields.body;
+};
+
+template <typename Fields>
 std::uint8_t VersionOf(const Fields& fields) {
+  if constexpr (HasBody<Fields>) {
+    if (fields.body != 0) return kBodyEntryVersion;
+  }
+  if constexpr (std::is_same_v<Fields, ReplayEntry>) {
+    if (!fields.bodies.empty()) return kBodyEntryVersion;
+  }
   if constexpr (std::is_same_v<Fields, EnqueueEntry>) {
     if (std::ranges::count(fields.targets, QoS::k0, &EnqueueEntry::Target::qos) != 0) {
       return kFormat8EntryVersion;
@@ -117,6 +131,30 @@ void ReadSource(FieldReader& in, std::uint8_t version, Fields& fields) {
   } else if constexpr (std::is_same_v<Fields, OpenEntry>) {
     fields.bridge.reset();
     if (version == kBridgeEntryVersion) Read(in, fields.bridge.emplace());
+  }
+}
+
+template <typename Fields>
+void WriteBodyIds(FieldWriter& out, const Fields& fields) {
+  if constexpr (HasBody<Fields>) {
+    if (fields.body != 0) out.Put(fields.body);
+  } else if constexpr (std::is_same_v<Fields, ReplayEntry>) {
+    for (const BodyId body : fields.bodies) out.Put(body);
+  }
+}
+
+template <typename Fields>
+void ReadBodyIds(FieldReader& in, std::uint8_t version, Fields& fields) {
+  const bool present = version == kBodyEntryVersion;
+  if constexpr (HasBody<Fields>) {
+    fields.body = present ? in.Get<BodyId>() : 0;
+    in.Demand(!present || fields.message.payload.empty());
+  } else if constexpr (std::is_same_v<Fields, ReplayEntry>) {
+    fields.bodies.resize(present ? fields.messages.size() : 0);
+    for (std::size_t i = 0; i < fields.bodies.size(); ++i) {
+      fields.bodies[i] = in.Get<BodyId>();
+      in.Demand(fields.bodies[i] == 0 || fields.messages[i].payload.empty());
+    }
   }
 }
 
@@ -387,6 +425,46 @@ void Read(FieldReader& in, LimitsEntry& entry) {
   Read(in, entry.limits);
 }
 
+void Write(FieldWriter& out, const ChunkEntry& chunk) {
+  out.Put(chunk.body);
+  out.Put(chunk.size);
+  out.Put(chunk.offset);
+  out.Put(static_cast<std::uint8_t>(chunk.resident));
+  out.PutBytes(chunk.bytes);
+}
+
+void Read(FieldReader& in, ChunkEntry& chunk) {
+  chunk.body = in.Get<BodyId>();
+  chunk.size = in.Get<std::uint32_t>();
+  chunk.offset = in.Get<std::uint32_t>();
+  const auto flags = in.Get<std::uint8_t>();
+  chunk.resident = flags == 1;
+  chunk.bytes = in.GetBytes();
+  in.Demand(chunk.body != 0 && flags <= 1 && chunk.size <= kBodyBytesMax && !chunk.bytes.empty() &&
+            chunk.offset + chunk.bytes.size() <= chunk.size);
+}
+
+void Write(FieldWriter& out, const UnpinEntry& unpin) {
+  out.Put(static_cast<std::uint32_t>(unpin.bodies.size()));
+  for (const BodyId body : unpin.bodies) out.Put(body);
+}
+
+void Read(FieldReader& in, UnpinEntry& unpin) {
+  unpin.bodies.resize(in.GetCount(sizeof(BodyId)));
+  for (BodyId& body : unpin.bodies) body = in.Get<BodyId>();
+}
+
+void Write(FieldWriter& out, const DeferEntry& defer) {
+  out.Put(static_cast<std::uint8_t>((defer.retain ? 1U : 0U) | (defer.prunes ? 2U : 0U)));
+}
+
+void Read(FieldReader& in, DeferEntry& defer) {
+  const auto flags = in.Get<std::uint8_t>();
+  defer.retain = (flags & 1U) != 0;
+  defer.prunes = (flags & 2U) != 0;
+  in.Demand(flags <= 3 && defer.source.number != 0);
+}
+
 // Calls `read` with the fields of this kind out of `kinds`; false when there is no such kind.
 template <std::size_t kAt = 0, typename Tuple, typename ReadFields>
 bool ReadKind(Tuple& kinds, std::uint8_t kind, const ReadFields& read) {
@@ -425,6 +503,7 @@ void EncodeFields(std::uint64_t time_ms, const Fields& fields, FieldWriter& out)
   WriteSource(out, version, fields);
   if constexpr (HasWallTime<Fields>) WritePresenceFields(out, version, fields);
   Write(out, fields);
+  WriteBodyIds(out, fields);
 }
 
 template void EncodeFields(std::uint64_t, const OpenEntry&, FieldWriter&);
@@ -443,6 +522,9 @@ template void EncodeFields(std::uint64_t, const LoseConnectionsEntry&, FieldWrit
 template void EncodeFields(std::uint64_t, const CompareEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const PickEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const LimitsEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const ChunkEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const UnpinEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const DeferEntry&, FieldWriter&);
 
 Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms,
                             Fields& fields) {
@@ -457,6 +539,7 @@ Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& 
     ReadSource(in, version, of_kind);
     if constexpr (HasWallTime<OfKind>) ReadPresenceFields(in, version, of_kind);
     Read(in, of_kind);
+    ReadBodyIds(in, version, of_kind);
     in.Demand(version == VersionOf(of_kind));
     fields = &of_kind;
   };

@@ -13,6 +13,7 @@
 
 #include "broker/mqtt/message.h"
 #include "broker/mqtt/protocol.h"
+#include "broker/replica/shard/body_id.h"
 #include "broker/replica/shard/limits.h"
 #include "broker/session/bridge_claim.h"
 #include "broker/session/presence.h"
@@ -120,6 +121,7 @@ struct EnqueueEntry {
   mqtt::MessageView message;
   std::vector<Target> targets;
   Source source;
+  BodyId body = 0;  // the payload, which `message` then lacks
 };
 
 struct AcknowledgeEntry {
@@ -136,6 +138,7 @@ struct TakeQos2Entry {
   SessionId session;
   std::uint16_t packet_id = 0;
   mqtt::MessageView message;
+  BodyId body = 0;  // see EnqueueEntry
 };
 
 struct ReleaseQos2Entry {
@@ -146,6 +149,7 @@ struct ReleaseQos2Entry {
 struct RetainEntry {
   mqtt::MessageView message;
   Source source;
+  BodyId body = 0;  // see EnqueueEntry; a resident one
 };
 
 struct PassTimeEntry {
@@ -164,6 +168,7 @@ struct ReplayEntry {
   bool done = false;        // the last one
   std::string_view cursor;  // where the next page begins; the leader's own
   std::vector<mqtt::MessageView> messages;
+  std::vector<BodyId> bodies = {};  // empty, or one for each message; see EnqueueEntry
 };
 
 // A node's incarnation is over, or a connection's node is not the one that leads: its connections
@@ -207,11 +212,33 @@ struct LimitsEntry {
   SessionLimits limits;
 };
 
+// The next part of a body. The first part creates the body and pins it.
+struct ChunkEntry {
+  BodyId body = 0;
+  std::uint32_t size = 0;  // of the whole body
+  std::uint32_t offset = 0;
+  bool resident = false;  // replicas keep the whole body in memory
+  std::span<const std::uint8_t> bytes;
+};
+
+// No later entry refers to these bodies, so each is deleted with its last reference.
+struct UnpinEntry {
+  std::vector<BodyId> bodies;
+};
+
+// Takes a source's number in its order on behalf of an entry that follows out of order.
+struct DeferEntry {
+  Source source;
+  bool retain = false;  // the entry is a RetainEntry, not an EnqueueEntry
+  bool prunes = false;  // no entry follows for the source's deferred numbers below its oldest
+};
+
 // In the order of their kinds, from 1.
-using EntryFields = std::variant<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry,
-                                 EnqueueEntry, AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry,
-                                 RetainEntry, PassTimeEntry, TrimOutboxEntry, ReplayEntry,
-                                 LoseConnectionsEntry, CompareEntry, PickEntry, LimitsEntry>;
+using EntryFields =
+    std::variant<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry, EnqueueEntry,
+                 AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry, RetainEntry, PassTimeEntry,
+                 TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
+                 LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry>;
 
 struct ShardEntry {
   std::uint64_t time_ms = 0;
@@ -219,7 +246,7 @@ struct ShardEntry {
 };
 
 // The newest that this program reads. Each entry is written in the oldest version that has it.
-inline constexpr std::uint8_t kEntryVersion = 4;
+inline constexpr std::uint8_t kEntryVersion = 5;
 
 [[nodiscard]] std::vector<std::uint8_t> EncodeEntry(const ShardEntry& entry);
 // The same bytes of an entry with these fields, behind what `out` has. For each kind of
@@ -232,11 +259,13 @@ void EncodeFields(std::uint64_t time_ms, const Fields& fields, FieldWriter& out)
 class EntryDecoder {
  public:
   // The fields of the entry decoded last, good until the next one.
-  using Fields = std::variant<
-      const OpenEntry*, const CloseEntry*, const SubscribeEntry*, const UnsubscribeEntry*,
-      const EnqueueEntry*, const AcknowledgeEntry*, const TakeQos2Entry*, const ReleaseQos2Entry*,
-      const RetainEntry*, const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
-      const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*, const LimitsEntry*>;
+  using Fields =
+      std::variant<const OpenEntry*, const CloseEntry*, const SubscribeEntry*,
+                   const UnsubscribeEntry*, const EnqueueEntry*, const AcknowledgeEntry*,
+                   const TakeQos2Entry*, const ReleaseQos2Entry*, const RetainEntry*,
+                   const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
+                   const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*,
+                   const LimitsEntry*, const ChunkEntry*, const UnpinEntry*, const DeferEntry*>;
 
   // As DecodeEntry().
   Status Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms, Fields& fields);
@@ -245,7 +274,7 @@ class EntryDecoder {
   std::tuple<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry, EnqueueEntry,
              AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry, RetainEntry, PassTimeEntry,
              TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
-             LimitsEntry>
+             LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry>
       kinds_;
 };
 

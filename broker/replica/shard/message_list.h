@@ -14,6 +14,7 @@
 
 #include "broker/mqtt/message.h"
 #include "broker/mqtt/protocol.h"
+#include "broker/replica/shard/body_id.h"
 #include "broker/replica/shard/shard_time.h"
 #include "broker/session/message.h"
 
@@ -37,7 +38,8 @@ struct QueuedMessage {
   std::unique_ptr<Details> details;
   std::uint64_t sequence = 0;
   std::uint64_t expires_at_ms = kNeverMs;
-  std::uint32_t cost = 0;  // MessageCost()
+  BodyId body = 0;         // the payload, which `message` then lacks; 0 once received
+  std::uint32_t cost = 0;  // MessageCost(), the body included
   mqtt::QoS qos = mqtt::QoS::k1;
   bool retain = false;
   bool received = false;
@@ -45,6 +47,10 @@ struct QueuedMessage {
 
   // Only the tables have it: Shard::NeedsPage().
   [[nodiscard]] bool away() const { return !message && !received; }
+  // The part of `cost` that `message` accounts for, while that is in memory.
+  [[nodiscard]] std::uint64_t memory_cost() const {
+    return body == 0 ? cost : MessageCost(message->view());
+  }
   [[nodiscard]] std::string_view group() const {
     return details != nullptr ? std::string_view(details->group) : std::string_view();
   }

@@ -8,6 +8,8 @@ namespace tern::replica {
 
 Status ReadMessagePage(const table::Engine& engine, table::ShardId shard, const PageWanted& wanted,
                        MessagePage& page) {
+  page.covered = wanted;
+  if (wanted.body != nullptr) return ReadBody(engine, shard, *wanted.body, page.payload);
   const table::SessionNumber session(wanted.session.raw());
   table::PageRequest request;
   request.table = table::Table::kQueues;
@@ -16,7 +18,6 @@ Status ReadMessagePage(const table::Engine& engine, table::ShardId shard, const 
   request.rows_max = wanted.messages_max;
   request.bytes_max = kPageBytes;
   std::string next;
-  page.covered = wanted;
   Status status = engine.ReadPage(shard, request, page.rows, next);
   if (!next.empty()) {
     page.covered.last = table::BigAt(next, sizeof(std::uint64_t)).value_or(1) - 1;

@@ -8,8 +8,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <vector>
 
+#include "broker/replica/shard/bodies.h"
 #include "broker/replica/shard/entry.h"
 #include "storage/base/status.h"
 #include "storage/table/engine.h"
@@ -25,13 +27,15 @@ struct PageWanted {
   SessionId session;
   std::uint64_t first = 0;
   std::uint64_t last = 0;
-  std::size_t messages_max = kPageMessages;  // at least 1
-  std::uint32_t state = 0;                   // the asker's own, comes back with the page
+  std::size_t messages_max = kPageMessages;   // at least 1
+  std::uint32_t state = 0;                    // the asker's own, comes back with the page
+  std::shared_ptr<const BodyRead> body = {};  // if set, this is read instead of a queue
 };
 
 struct MessagePage {
   PageWanted covered;  // what it holds all there was of; may end before what was wanted
   std::vector<table::Row> rows;
+  SharedBytes payload = {};  // of PageWanted::body
 };
 
 Status ReadMessagePage(const table::Engine& engine, table::ShardId shard, const PageWanted& wanted,

@@ -6,7 +6,7 @@
 
 namespace tern::replica {
 
-void RetainedValues::Set(const session::MessageRef& stored, std::uint64_t now_ms) {
+void RetainedValues::Set(const session::MessageRef& stored, std::uint64_t now_ms, BodyId body) {
   const mqtt::MessageView& message = stored->view();
   const auto before = values_.find(message.topic);
   if (message.payload.empty()) {
@@ -14,6 +14,8 @@ void RetainedValues::Set(const session::MessageRef& stored, std::uint64_t now_ms
     return;
   }
   Value value{stored, SecondsAfter(now_ms, message.expiry_s, mqtt::kNoExpiry)};
+  value.body = body;
+  if (body != 0) young_.bodies.AddReference(body);
   if (before == values_.end()) {
     Add(message.topic, std::move(value));
     return;
@@ -23,6 +25,8 @@ void RetainedValues::Set(const session::MessageRef& stored, std::uint64_t now_ms
   deadlines_.erase({kept.expires_at_ms, before->first});
   if (value.expires_at_ms != kNeverMs) deadlines_.emplace(value.expires_at_ms, before->first);
   bytes_ += MessageCost(message) - MessageCost(kept.message->view());
+  if (kept.body != 0) young_.bodies.DropReference(kept.body);
+  kept.body = body;
   kept.message = std::move(value.message);
   kept.expires_at_ms = value.expires_at_ms;
   if (kept.row.Change()) Young(*before);
@@ -39,7 +43,7 @@ void RetainedValues::Add(std::string_view topic, Value value) {
 
 void RetainedValues::Young(Values::value_type& one) {
   ListChanged(one);
-  young_.Add(one.first.size() + MessageCost(one.second.message->view()));
+  young_.Add(one.first.size() + MessageCost(one.second.GetRowMessage()));
 }
 
 void RetainedValues::ListChanged(Values::value_type& one) {
@@ -62,13 +66,15 @@ void RetainedValues::Erase(Values::iterator at) {
   if (at->second.row.in_tables()) young_.Delete(table::Table::kRetained, at->first);
   bytes_ -= MessageCost(at->second.message->view());
   deadlines_.erase({at->second.expires_at_ms, at->first});
+  if (at->second.body != 0) young_.bodies.DropReference(at->second.body);
   values_.erase(at);
 }
 
 void RetainedValues::AddTo(StateHash& hash, std::string_view after, std::string_view last) const {
   const auto [begin, end] = Between(values_, after, last);
   for (auto at = begin; at != end; ++at) {
-    AddMessage(hash, at->second.message->view());
+    AddMessage(hash, at->second.GetRowMessage());
+    if (at->second.body != 0) hash.Add(at->second.body);
     hash.Add(at->second.expires_at_ms);
   }
 }

@@ -35,12 +35,18 @@ class RetainedValues {
     // Places in the lists below, from 1; 0: it is not there.
     std::uint32_t changed_at = 0;
     std::uint32_t given_at = 0;
+    BodyId body = 0;  // a resident one, whose bytes `message` shares
+
+    // The message as its row and the state hash have it.
+    [[nodiscard]] mqtt::MessageView GetRowMessage() const {
+      return body == 0 ? message->view() : StripPayload(message->view());
+    }
   };
 
   explicit RetainedValues(YoungRows& young) : young_(young) {}
 
   // Stores the message of its topic; an empty payload removes it [MQTT-3.3.1-6].
-  void Set(const session::MessageRef& message, std::uint64_t now_ms);
+  void Set(const session::MessageRef& message, std::uint64_t now_ms, BodyId body = 0);
   // Removes up to `at_most` values that are over, the earliest first; returns how many.
   std::uint32_t Expire(std::uint64_t now_ms, std::uint32_t at_most);
 

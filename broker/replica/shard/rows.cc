@@ -23,6 +23,13 @@ constexpr std::uint8_t kBridgeRowVersion = 2;
 constexpr std::uint8_t kPresenceRowVersion = 3;
 // Of an item of the outbox with picks.
 constexpr std::uint8_t kPicksVersion = 2;
+// Of a shard's numbers while some are deferred.
+constexpr std::uint8_t kDeferredVersion = 4;
+// Of an index block, a retained value and an item of the outbox that refer to a body.
+constexpr std::uint8_t kBodyRowVersion = 2;
+constexpr std::uint8_t kOutboxBodyVersion = 3;
+constexpr std::uint8_t kPinned = 1;
+constexpr std::uint8_t kResident = 2;
 constexpr std::uint8_t kDurable = 1;
 constexpr std::uint8_t kHasWill = 2;
 constexpr std::uint8_t kResumed = 4;
@@ -31,6 +38,7 @@ constexpr std::uint8_t kRetain = 4;
 constexpr std::uint8_t kReceived = 8;
 constexpr std::uint8_t kGrouped = 16;
 constexpr std::uint8_t kExpires = 32;
+constexpr std::uint8_t kHasBody = 64;
 constexpr std::uint8_t kInQueue = 1;
 // Place, flags and cost of a message in a block.
 constexpr std::size_t kPlacedBytesMin = 1 + 1 + 4;
@@ -74,16 +82,51 @@ void ReadOptions(FieldReader& in, session::SubscriptionOptions& options) {
   options.identifier = in.Get<std::uint32_t>();
 }
 
+bool HasDeferred(const ShardCounts& counts) {
+  return std::ranges::any_of(counts.taken, [](const auto& entry) {
+    return !entry.second.deferred_enqueues.empty() || !entry.second.deferred_retains.empty();
+  });
+}
+
+void WriteNumbers(FieldWriter& out, const std::set<std::uint64_t>& numbers) {
+  out.Put(static_cast<std::uint32_t>(numbers.size()));
+  for (const std::uint64_t number : numbers) out.Put(number);
+}
+
+void ReadNumbers(FieldReader& in, std::set<std::uint64_t>& numbers) {
+  for (std::uint32_t left = in.GetCount(8); left > 0; --left) {
+    const auto number = in.Get<std::uint64_t>();
+    in.Demand(numbers.empty() || *numbers.rbegin() < number);
+    numbers.insert(numbers.end(), number);
+  }
+}
+
+bool RefersToBody(std::span<const QueuedMessage> messages) {
+  return std::ranges::any_of(messages, [](const auto& message) { return message.body != 0; });
+}
+
+BodyId ReadBodyId(FieldReader& in) {
+  const auto body = in.Get<BodyId>();
+  in.Demand(body != 0);
+  return body;
+}
+
 }  // namespace
 
 // ---- The shard ----------------------------------------------------------------------------------
 
 std::string_view EncodeRow(FieldWriter& out, const ShardCounts& counts) {
-  const bool first = !counts.limits && std::ranges::all_of(counts.taken, [](const auto& entry) {
-    return entry.first.raw() <= UINT32_MAX && entry.second.picked.empty();
-  });
+  const bool deferred = HasDeferred(counts);
+  const bool first =
+      !deferred && !counts.limits && std::ranges::all_of(counts.taken, [](const auto& entry) {
+        return entry.first.raw() <= UINT32_MAX && entry.second.picked.empty();
+      });
   out.Clear();
-  if (counts.limits) {
+  if (deferred) {
+    out.Put(kDeferredVersion);
+    out.Put(static_cast<std::uint8_t>(counts.limits.has_value()));
+    if (counts.limits) Write(out, *counts.limits);
+  } else if (counts.limits) {
     out.Put(kLimitsVersion);
     Write(out, *counts.limits);
   } else {
@@ -107,13 +150,19 @@ std::string_view EncodeRow(FieldWriter& out, const ShardCounts& counts) {
       out.Put(picked.number);
       out.PutText(picked.group);
     }
+    if (!deferred) continue;
+    WriteNumbers(out, taken.deferred_enqueues);
+    WriteNumbers(out, taken.deferred_retains);
   }
   return out.text();
 }
 
 Status DecodeRow(std::string_view value, ShardCounts& counts) {
   const auto read = [&](std::uint8_t version, FieldReader& in) {
-    if (version == kLimitsVersion) Read(in, counts.limits.emplace());
+    const bool deferred = version == kDeferredVersion;
+    const std::uint8_t flags = deferred ? in.Get<std::uint8_t>() : std::uint8_t{0};
+    in.Demand(flags <= 1);
+    if (version == kLimitsVersion || flags == 1) Read(in, counts.limits.emplace());
     counts.now_ms = in.Get<std::uint64_t>();
     counts.last_session = in.Get<std::uint64_t>();
     counts.last_outbox = in.Get<std::uint64_t>();
@@ -129,9 +178,13 @@ Status DecodeRow(std::string_view value, ShardCounts& counts) {
         const auto number = in.Get<std::uint64_t>();
         taken.picked.push_back({number, std::string(in.GetText())});
       }
+      if (!deferred) continue;
+      ReadNumbers(in, taken.deferred_enqueues);
+      ReadNumbers(in, taken.deferred_retains);
     }
+    in.Demand(deferred == HasDeferred(counts));
   };
-  return DecodeVersions("a shard's counters", value, kLimitsVersion, read);
+  return DecodeVersions("a shard's counters", value, kDeferredVersion, read);
 }
 
 // ---- Sessions -----------------------------------------------------------------------------------
@@ -268,23 +321,26 @@ Status DecodeRow(std::string_view value, QueueHead& head) {
 }
 
 std::string_view EncodeRow(FieldWriter& out, std::span<const QueuedMessage> block) {
-  Begin(out);
+  out.Clear();
+  out.Put(RefersToBody(block) ? kBodyRowVersion : kRowVersion);
   for (const QueuedMessage& message : block) {
     const bool expires = message.expires_at_ms != kNeverMs;
     out.Put(static_cast<std::uint8_t>(message.sequence % kQueueBlock));
     out.Put(static_cast<std::uint8_t>(
         static_cast<unsigned>(message.qos) | (message.retain ? kRetain : 0U) |
         (message.received ? kReceived : 0U) | (message.grouped ? kGrouped : 0U) |
-        (expires ? kExpires : 0U)));
+        (expires ? kExpires : 0U) | (message.body != 0 ? kHasBody : 0U)));
     out.Put(message.cost);
     if (expires) out.Put(message.expires_at_ms);
+    if (message.body != 0) out.Put(message.body);
   }
   return out.text();
 }
 
 Status DecodeRow(std::string_view value, std::uint64_t block,
                  std::vector<QueuedMessage>& messages) {
-  return DecodeFields("a block of a queue's index", value, [&](FieldReader& in) {
+  const auto read = [&](std::uint8_t version, FieldReader& in) {
+    const std::size_t before = messages.size();
     unsigned next_place = 0;
     in.Demand(in.left() >= kPlacedBytesMin && block < UINT64_MAX / kQueueBlock);
     // A short queue gets what it takes; a long one grows as fast as it does otherwise.
@@ -299,7 +355,7 @@ Status DecodeRow(std::string_view value, std::uint64_t block,
       message.cost = in.Get<std::uint32_t>();
       message.sequence = block * kQueueBlock + place;
       in.Demand(place >= next_place && place < kQueueBlock && message.sequence != 0 &&
-                (flags & kQosBits) <= 2 && flags < 2 * kExpires);
+                (flags & kQosBits) <= 2 && flags < 2 * kHasBody);
       next_place = place + 1U;
       message.qos = static_cast<mqtt::QoS>(flags & kQosBits);
       message.retain = (flags & kRetain) != 0;
@@ -309,10 +365,13 @@ Status DecodeRow(std::string_view value, std::uint64_t block,
         message.expires_at_ms = in.Get<std::uint64_t>();
         in.Demand(message.expires_at_ms != kNeverMs);
       }
+      if ((flags & kHasBody) != 0) message.body = ReadBodyId(in);
       if (!in.ok()) return;
       messages.push_back(std::move(message));
     }
-  });
+    in.Demand((version == kBodyRowVersion) == RefersToBody(std::span(messages).subspan(before)));
+  };
+  return DecodeVersions("a block of a queue's index", value, kBodyRowVersion, read);
 }
 
 std::string_view EncodeRow(FieldWriter& out, const QueuedMessage& message) {
@@ -343,14 +402,19 @@ Status DecodeRow(std::string_view value, QueuedMessage& message) {
 
 std::string_view EncodeRow(FieldWriter& out, const ShardOutbox::Item& item) {
   out.Clear();
-  out.Put(item.picks.empty() ? kRowVersion : kPicksVersion);
+  if (item.body != 0) {
+    out.Put(kOutboxBodyVersion);
+    out.Put(item.body);
+  } else {
+    out.Put(item.picks.empty() ? kRowVersion : kPicksVersion);
+  }
   out.Put(static_cast<std::uint8_t>(item.from.sequence != 0 ? kInQueue : 0U));
   out.PutText(item.group);
   out.PutText(item.client_id);
   out.PutBytes(AsBytes(item.owner));
   out.Put(item.connection.raw());
   out.Put(item.incarnation.raw());
-  if (!item.picks.empty()) {
+  if (item.body != 0 || !item.picks.empty()) {
     out.Put(static_cast<std::uint32_t>(item.picks.size()));
     for (const ShardOutbox::Item::Pick& pick : item.picks) {
       out.PutText(pick.group);
@@ -368,7 +432,8 @@ std::string_view EncodeRow(FieldWriter& out, const ShardOutbox::Item& item) {
 
 Status DecodeRow(std::string_view value, ShardOutbox::Item& item) {
   return DecodeVersions(
-      "the outbox", value, kPicksVersion, [&](std::uint8_t version, FieldReader& in) {
+      "the outbox", value, kOutboxBodyVersion, [&](std::uint8_t version, FieldReader& in) {
+        if (version == kOutboxBodyVersion) item.body = ReadBodyId(in);
         const auto flags = in.Get<std::uint8_t>();
         in.Demand(flags <= kInQueue);
         item.group = in.GetText();
@@ -391,17 +456,60 @@ Status DecodeRow(std::string_view value, ShardOutbox::Item& item) {
 }
 
 std::string_view EncodeRow(FieldWriter& out, const RetainedValues::Value& value) {
-  Begin(out);
+  out.Clear();
+  out.Put(value.body != 0 ? kBodyRowVersion : kRowVersion);
+  if (value.body != 0) out.Put(value.body);
   out.Put(value.expires_at_ms);
-  Write(out, value.message->view());
+  Write(out, value.GetRowMessage());
   return out.text();
 }
 
 Status DecodeRow(std::string_view value, RetainedValues::Value& value_of_topic) {
-  return DecodeFields("a retained message", value, [&](FieldReader& in) {
+  const auto read = [&](std::uint8_t version, FieldReader& in) {
+    const bool has_body = version == kBodyRowVersion;
+    if (has_body) value_of_topic.body = ReadBodyId(in);
     value_of_topic.expires_at_ms = in.Get<std::uint64_t>();
     value_of_topic.message = ReadMessage(in);
-    in.Demand(value_of_topic.message && !value_of_topic.message->view().payload.empty());
+    in.Demand(value_of_topic.message && value_of_topic.message->view().payload.empty() == has_body);
+  };
+  return DecodeVersions("a retained message", value, kBodyRowVersion, read);
+}
+
+// ---- Bodies -------------------------------------------------------------------------------------
+
+std::string_view EncodeRow(FieldWriter& out, const BodyHead& head) {
+  Begin(out);
+  out.Put(
+      static_cast<std::uint8_t>((head.pinned ? kPinned : 0U) | (head.resident ? kResident : 0U)));
+  out.Put(head.size);
+  out.Put(head.received);
+  out.Put(head.chunks);
+  return out.text();
+}
+
+Status DecodeRow(std::string_view value, BodyHead& head) {
+  return DecodeFields("a body", value, [&](FieldReader& in) {
+    const auto flags = in.Get<std::uint8_t>();
+    head.pinned = (flags & kPinned) != 0;
+    head.resident = (flags & kResident) != 0;
+    head.size = in.Get<std::uint32_t>();
+    head.received = in.Get<std::uint32_t>();
+    head.chunks = in.Get<std::uint32_t>();
+    in.Demand(flags <= (kPinned | kResident) && head.size <= kBodyBytesMax &&
+              head.received <= head.size && head.chunks <= head.received && head.chunks != 0);
+  });
+}
+
+std::string_view EncodeRow(FieldWriter& out, const ChunkRow& chunk) {
+  Begin(out);
+  out.PutBytes(chunk.bytes);
+  return out.text();
+}
+
+Status DecodeRow(std::string_view value, ChunkRow& chunk) {
+  return DecodeFields("a body's chunks", value, [&](FieldReader& in) {
+    chunk.bytes = in.GetBytes();
+    in.Demand(!chunk.bytes.empty());
   });
 }
 

@@ -9,11 +9,13 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "broker/replica/shard/bodies.h"
 #include "broker/replica/shard/entry.h"
 #include "broker/replica/shard/message_list.h"
 #include "broker/replica/shard/retained_values.h"
@@ -35,6 +37,13 @@ struct Taken {
   std::uint64_t enqueued = 0;
   std::uint64_t retained = 0;
   std::deque<Picked> picked;  // of messages that may come again, in the order of the log
+  // Numbers up to the last ones whose entries are still to come (DeferEntry).
+  std::set<std::uint64_t> deferred_enqueues = {};
+  std::set<std::uint64_t> deferred_retains = {};
+};
+
+struct ChunkRow {
+  std::span<const std::uint8_t> bytes;  // decoded: a view into the row
 };
 
 // What a shard counts.
@@ -58,6 +67,8 @@ std::string_view EncodeRow(FieldWriter& out, const ReceivedQos2& received);
 std::string_view EncodeRow(FieldWriter& out, const KeptReplay& replay);
 std::string_view EncodeRow(FieldWriter& out, const ShardOutbox::Item& item);
 std::string_view EncodeRow(FieldWriter& out, const RetainedValues::Value& value);
+std::string_view EncodeRow(FieldWriter& out, const BodyHead& head);
+std::string_view EncodeRow(FieldWriter& out, const ChunkRow& chunk);
 
 Status DecodeRow(std::string_view value, ShardCounts& counts);
 // All but the client identifier and what has rows of its own.
@@ -73,6 +84,9 @@ Status DecodeRow(std::string_view value, ReceivedQos2& received);
 Status DecodeRow(std::string_view value, KeptReplay& replay);
 // All but the number.
 Status DecodeRow(std::string_view value, ShardOutbox::Item& item);
+// Without the payload if that is a body.
 Status DecodeRow(std::string_view value, RetainedValues::Value& value_of_topic);
+Status DecodeRow(std::string_view value, BodyHead& head);
+Status DecodeRow(std::string_view value, ChunkRow& chunk);
 
 }  // namespace tern::replica

@@ -8,6 +8,7 @@ namespace tern::replica {
 SessionQueue::Pushed SessionQueue::Push(QueuedMessage message, const QueueLimits& limits,
                                         std::size_t in_flight_max) {
   message.cost = static_cast<std::uint32_t>(MessageCost(message.message->view()));
+  if (message.body != 0) message.cost += young_.bodies.GetSize(message.body);
   Pushed result{0, 0};
   while (waiting_ >= limits.messages ||
          (waiting_ > 0 && waiting_bytes_ + message.cost > limits.bytes)) {
@@ -20,8 +21,9 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage message, const QueueLimits
   waiting_bytes_ += message.cost;
   ++waiting_;
   ++young_.totals.queued;
-  young_.totals.queued_bytes += message.cost;
-  young_.Add(message.cost);
+  young_.totals.queued_bytes += message.memory_cost();
+  young_.Add(message.memory_cost());
+  if (message.body != 0) young_.bodies.AddReference(message.body);
   messages_.Append(std::move(message));
   result.sequence = last_sequence_;
   return result;
@@ -84,6 +86,7 @@ void SessionQueue::AddTo(StateHash& hash) const {
     hash.Add(static_cast<std::uint8_t>(message.retain));
     hash.Add(static_cast<std::uint8_t>(message.received));
     hash.Add(static_cast<std::uint8_t>(message.grouped));
+    if (message.body != 0) hash.Add(message.body);
     if (!hash.with_texts() || !message.message) continue;
     hash.Add(message.group());
     for (const std::uint32_t identifier : message.identifiers()) hash.Add(identifier);
@@ -114,9 +117,10 @@ void SessionQueue::Forget(QueuedMessage& message) {
     gone_.push_back(message.sequence);
     young_.Add(sizeof(message.sequence));
   } else if (!message.received) {
-    young_.Sub(message.cost);
+    young_.Sub(message.memory_cost());
   }
-  if (message.message) young_.totals.queued_bytes -= message.cost;
+  if (message.message) young_.totals.queued_bytes -= message.memory_cost();
+  if (message.body != 0) young_.bodies.DropReference(std::exchange(message.body, 0));
   message.message = {};
   message.details.reset();
 }

@@ -79,9 +79,10 @@ void SessionQueue::Clear(SessionId session) {
   };
   for (const std::uint64_t sequence : gone_) delete_row(sequence);
   for (const QueuedMessage& message : all) {
-    if (message.message) young_.totals.queued_bytes -= message.cost;
+    if (message.message) young_.totals.queued_bytes -= message.memory_cost();
+    if (message.body != 0) young_.bodies.DropReference(message.body);
     if (message.sequence > given_up_to_) {
-      if (!message.received) young_.Sub(message.cost);
+      if (!message.received) young_.Sub(message.memory_cost());
     } else if (message.away() && message.grouped) {
       blocks.push_back(message.sequence / kQueueBlock);
     } else {
@@ -110,7 +111,7 @@ void SessionQueue::LetGo() {
   for (auto at = std::lower_bound(all.begin(), all.end(), away_up_to_ + 1, kBefore);
        at != all.end() && at->sequence <= stored_up_to_; ++at) {
     if (!at->message) continue;
-    young_.totals.queued_bytes -= at->cost;
+    young_.totals.queued_bytes -= at->memory_cost();
     at->message = {};
     at->details.reset();
   }
@@ -123,12 +124,13 @@ Status SessionQueue::Bring(std::uint64_t sequence, std::string_view value) {
   QueuedMessage& message = messages_.view()[at];
   if (!message.away()) return {};
   if (Status status = DecodeRow(value, message); !status.ok()) return status;
-  if (message.cost != MessageCost(message.message->view()) ||
+  const std::uint32_t body_size = message.body == 0 ? 0 : young_.bodies.GetSize(message.body);
+  if (message.cost != MessageCost(message.message->view()) + body_size ||
       message.grouped == message.group().empty()) {
     message.message = {};
     return DamagedQueue("a message does not match its index block");
   }
-  young_.totals.queued_bytes += message.cost;
+  young_.totals.queued_bytes += message.memory_cost();
   away_up_to_ = std::min(away_up_to_, sequence - 1);
   return {};
 }
@@ -160,6 +162,11 @@ Status SessionQueue::FinishLoad() {
   const std::span<const QueuedMessage> all = messages_.view();
   if (!all.empty() && all.back().sequence > last_sequence_) {
     return DamagedQueue("a message has an unallocated sequence number");
+  }
+  for (const QueuedMessage& message : all) {
+    if (message.body != 0 && !young_.bodies.AddReference(message.body)) {
+      return DamagedQueue("the body of a message is missing");
+    }
   }
   young_.totals.queued += all.size();
   Recount();

@@ -19,6 +19,7 @@ void Applied::Clear() {
   ended.clear();
   lost.clear();
   overflows.clear();
+  freed.clear();
   outcome = Outcome::kDone;
   session = {};
   session_present = durable = fresh = false;
@@ -48,6 +49,7 @@ Status Shard::Apply(std::span<const std::uint8_t> entry, Applied& applied) {
   now_ms_ = std::max(now_ms_, time_ms);
   applied_ = &applied;
   std::visit([this](const auto* of_kind) { Do(*of_kind); }, fields);
+  young_.bodies.TakeFreed(applied.freed);
   applied_ = nullptr;
   return {};
 }
@@ -99,9 +101,10 @@ void Shard::SessionEnded(SessionRecord& record) {
     if (!queued.grouped) {
       ++applied_->session_ended;
     } else if (queued.away()) {
-      outbox_.Push({.from = {record.id, queued.sequence}});
+      outbox_.Push({.from = {record.id, queued.sequence}, .body = queued.body});
     } else {
-      outbox_.Push({.message = queued.message, .group = std::string(queued.group())});
+      outbox_.Push(
+          {.message = queued.message, .group = std::string(queued.group()), .body = queued.body});
     }
   }
   applied_->ended.push_back({record.id, record.client_id, std::move(record.subscriptions)});
@@ -174,9 +177,11 @@ void Shard::Do(const UnsubscribeEntry& unsubscribe) {
 // ---- Queues -----------------------------------------------------------------------------------
 
 void Shard::Do(const EnqueueEntry& enqueue) {
+  if (!CheckBody(enqueue.body)) return;
   const Source& source = enqueue.source;
   Taken* const taken = source.number == 0 ? nullptr : &taken_[source.id];
-  const bool fresh = taken == nullptr || Take(taken->enqueued, source.number);
+  const bool fresh =
+      taken == nullptr || Take(taken->enqueued, taken->deferred_enqueues, source.number);
   if (!fresh && source.oldest == 0) return;
   session::MessageRef message;
   for (const EnqueueEntry::Target& target : enqueue.targets) {
@@ -224,12 +229,13 @@ void Shard::Enqueue(const EnqueueEntry& enqueue, const EnqueueEntry::Target& tar
     if (target.group.empty()) {
       ++applied_->session_ended;
     } else {
-      outbox_.Push({.message = message, .group = std::string(target.group)});
+      outbox_.Push({.message = message, .group = std::string(target.group), .body = enqueue.body});
     }
     return;
   }
   QueuedMessage queued;
   queued.message = message;
+  queued.body = enqueue.body;
   queued.expires_at_ms = SecondsAfter(now_ms_, enqueue.message.expiry_s, mqtt::kNoExpiry);
   queued.qos = target.qos;
   queued.retain = target.retain;
@@ -242,6 +248,7 @@ void Shard::Enqueue(const EnqueueEntry& enqueue, const EnqueueEntry::Target& tar
 }
 
 void Shard::Do(const ReplayEntry& replay) {
+  if (!std::ranges::all_of(replay.bodies, [this](BodyId body) { return CheckBody(body); })) return;
   SessionRecord* record = Session(replay.session);
   if (record == nullptr) return;
   const auto found =
@@ -260,8 +267,10 @@ void Shard::Do(const ReplayEntry& replay) {
     found->row.Change();
     sessions_.Touch(*record, Part::kReplays);
   }
-  for (const mqtt::MessageView& message : replay.messages) {
+  for (std::size_t i = 0; i < replay.messages.size(); ++i) {
+    const mqtt::MessageView& message = replay.messages[i];
     QueuedMessage queued;
+    if (!replay.bodies.empty()) queued.body = replay.bodies[i];
     queued.message = Keep(message);
     queued.expires_at_ms = SecondsAfter(now_ms_, message.expiry_s, mqtt::kNoExpiry);
     queued.qos = std::min(message.qos, options.qos);
@@ -326,13 +335,14 @@ bool Shard::Acknowledge(SessionQueue& queue, const AcknowledgeEntry::Item& item)
 
 void Shard::Do(const TakeQos2Entry& take) {
   SessionRecord* record = Session(take.session);
-  if (record == nullptr) return;
+  if (record == nullptr || !CheckBody(take.body)) return;
   const auto [received, fresh] = record->received.try_emplace(take.packet_id);
   if (fresh) {
     received->second.outbox_number = outbox_.Push({.message = Keep(take.message),
                                                    .client_id = record->client_id,
                                                    .connection = record->connection,
-                                                   .incarnation = record->incarnation});
+                                                   .incarnation = record->incarnation,
+                                                   .body = take.body});
     sessions_.Touch(*record, Part::kReceived);
   }
   applied_->fresh = fresh;
@@ -357,9 +367,19 @@ void Shard::Do(const ReleaseQos2Entry& release) {
 // ---- Retained messages and the outbox ---------------------------------------------------------
 
 void Shard::Do(const RetainEntry& retain) {
-  const Source& source = retain.source;
-  if (source.number != 0 && !Take(taken_[source.id].retained, source.number)) return;
-  retained_.Set(Keep(retain.message), now_ms_);
+  if (!CheckBody(retain.body)) return;
+  const Bodies::Body* body = young_.bodies.Find(retain.body);
+  if (body != nullptr && !body->head.resident) {
+    applied_->outcome = Applied::Outcome::kStale;
+    return;
+  }
+  if (const Source& source = retain.source; source.number != 0) {
+    Taken& taken = taken_[source.id];
+    if (!Take(taken.retained, taken.deferred_retains, source.number)) return;
+  }
+  retained_.Set(
+      body != nullptr ? AttachPayload(retain.message, body->payload) : Keep(retain.message),
+      now_ms_, retain.body);
 }
 
 void Shard::Do(const TrimOutboxEntry& trim) {
@@ -376,11 +396,44 @@ void Shard::PublishWill(const SessionRecord& record, KeptWill will) {
                 .owner = std::move(will.owner)});
 }
 
-bool Shard::Take(std::uint64_t& last, std::uint64_t number) {
+// ---- Bodies -----------------------------------------------------------------------------------
+
+void Shard::Do(const ChunkEntry& chunk) {
+  if (!young_.bodies.AppendChunk(chunk, ShareBytes(chunk.bytes))) {
+    applied_->outcome = Applied::Outcome::kStale;
+  }
+}
+
+void Shard::Do(const UnpinEntry& unpin) {
+  for (const BodyId body : unpin.bodies) young_.bodies.Unpin(body);
+}
+
+void Shard::Do(const DeferEntry& defer) {
+  Taken& taken = taken_[defer.source.id];
+  auto& deferred = defer.retain ? taken.deferred_retains : taken.deferred_enqueues;
+  if (defer.prunes) {
+    const std::uint64_t oldest = defer.source.oldest * (defer.retain ? 1 : kEntriesOfMessageMax);
+    deferred.erase(deferred.begin(), deferred.lower_bound(oldest));
+  }
+  if (Take(defer.retain ? taken.retained : taken.enqueued, deferred, defer.source.number)) {
+    deferred.insert(defer.source.number);
+  }
+}
+
+bool Shard::CheckBody(BodyId body) {
+  if (body == 0 || young_.bodies.IsReady(body)) return true;
+  applied_->outcome = Applied::Outcome::kStale;
+  return false;
+}
+
+// ---- Parts of entries -------------------------------------------------------------------------
+
+bool Shard::Take(std::uint64_t& last, std::set<std::uint64_t>& deferred, std::uint64_t number) {
   if (number > last) {
     last = number;
     return true;
   }
+  if (deferred.erase(number) != 0) return true;
   applied_->outcome = Applied::Outcome::kStale;
   return false;
 }
@@ -389,8 +442,13 @@ session::MessageRef Shard::Keep(const mqtt::MessageView& message) const {
   if (entry_ == nullptr || message.payload.size() <= mqtt::kInlinePayloadMax) {
     return session::MessageRef(message);
   }
-  const auto offset = static_cast<std::size_t>(message.payload.data() - entry_->bytes().data());
-  return session::MessageRef(message, entry_->Slice(offset, message.payload.size()));
+  return session::MessageRef(message, ShareBytes(message.payload));
+}
+
+SharedBytes Shard::ShareBytes(std::span<const std::uint8_t> bytes) const {
+  if (entry_ == nullptr) return SharedBytes::Copy(bytes);
+  return entry_->Slice(static_cast<std::size_t>(bytes.data() - entry_->bytes().data()),
+                       bytes.size());
 }
 
 SessionRecord* Shard::Session(SessionId id) {

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -76,6 +77,7 @@ struct Applied {
   std::vector<EndedSession> ended;  // open, close, pass time, lose connections
   std::vector<SessionId> lost;      // lose connections: whose they were
   std::vector<Overflow> overflows;  // enqueue, replay: the sessions behind `queue_full`
+  std::vector<BodyId> freed;        // bodies that the entry deleted
   std::uint64_t queued = 0;         // enqueue, replay: queues that it entered
   std::uint64_t queue_full = 0;     // messages dropped, by reason
   std::uint64_t session_ended = 0;
@@ -127,6 +129,11 @@ class Shard {
   // Every page at once; waits for the disk.
   Status BringAll(const table::Engine& engine, table::ShardId shard);
 
+  // See Bodies::AdoptPayload(). Changes no state.
+  void AdoptPayload(BodyId body, const SharedBytes& payload) {
+    young_.bodies.AdoptPayload(body, payload);
+  }
+
   // What it remembers of those who may send something again.
   [[nodiscard]] const std::map<SourceId, Taken>& taken() const { return taken_; }
   // Lives of nodes of which something is here: connections, or numbers.
@@ -136,6 +143,7 @@ class Shard {
   [[nodiscard]] const SessionRecords& sessions() const { return sessions_; }
   [[nodiscard]] const RetainedValues& retained() const { return retained_; }
   [[nodiscard]] const ShardOutbox& outbox() const { return outbox_; }
+  [[nodiscard]] const Bodies& bodies() const { return young_.bodies; }
   [[nodiscard]] const ShardTotals& totals() const { return young_.totals; }
   [[nodiscard]] std::uint64_t now_ms() const { return now_ms_; }
   // Of the last LimitsEntry; empty if there has been none.
@@ -160,6 +168,9 @@ class Shard {
   void Do(const CompareEntry& compare);
   void Do(const PickEntry& pick);
   void Do(const LimitsEntry& entry) { logged_limits_ = entry.limits; }
+  void Do(const ChunkEntry& chunk);
+  void Do(const UnpinEntry& unpin);
+  void Do(const DeferEntry& defer);
 
   // What is no session and no retained message; of the outbox so many items.
   void AddRest(StateHash& hash, std::size_t outbox_items) const;
@@ -171,7 +182,10 @@ class Shard {
   // Null, and the entry is stale, when there is no such session.
   [[nodiscard]] SessionRecord* Session(SessionId id);
   // False, and the entry is stale, when this number has been taken before.
-  [[nodiscard]] bool Take(std::uint64_t& last, std::uint64_t number);
+  [[nodiscard]] bool Take(std::uint64_t& last, std::set<std::uint64_t>& deferred,
+                          std::uint64_t number);
+  // False, and the entry is stale, when it refers to a body that is not complete and pinned.
+  [[nodiscard]] bool CheckBody(BodyId body);
   // Whether this one of an entry that may have come before is still to get its message.
   [[nodiscard]] bool Picks(Taken& taken, const Source& source, std::string_view group) const;
   void Enqueue(const EnqueueEntry& enqueue, const EnqueueEntry::Target& target,
@@ -179,6 +193,8 @@ class Shard {
   // A row of the queues whose message is wanted, or is not any more.
   Status Bring(std::string_view key, std::string_view value);
   [[nodiscard]] session::MessageRef Keep(const mqtt::MessageView& message) const;
+  // Bytes of the entry that is being applied.
+  [[nodiscard]] SharedBytes ShareBytes(std::span<const std::uint8_t> bytes) const;
 
   const ShardLimits limits_;
   std::optional<SessionLimits> logged_limits_;

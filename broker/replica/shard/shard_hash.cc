@@ -48,7 +48,10 @@ void Shard::AddRest(StateHash& hash, std::size_t outbox_items) const {
       hash.Add(picked.number);
       hash.Add(picked.group);
     }
+    for (const std::uint64_t number : taken.deferred_enqueues) hash.Add(number);
+    for (const std::uint64_t number : taken.deferred_retains) hash.Add(number);
   }
+  young_.bodies.AddTo(hash);
   if (!logged_limits_) return;
   hash.Add(logged_limits_->queue.messages);
   hash.Add(logged_limits_->queue.bytes);

@@ -57,6 +57,7 @@ class ShardOutbox {
       std::uint32_t section = 0;
     };
     std::vector<Pick> picks = {};
+    BodyId body = 0;  // the payload, which `message` then lacks
     RowMark row = {};
 
     // Its message has to be read first: Shard::NeedsPage().
@@ -74,6 +75,7 @@ class ShardOutbox {
   std::uint64_t Push(Item item) {
     item.number = ++last_number_;
     young_.Add(YoungBytes(item));
+    if (item.body != 0) young_.bodies.AddReference(item.body);
     Append(std::move(item));
     return last_number_;
   }
@@ -136,6 +138,7 @@ class ShardOutbox {
         hash.Add(pick.group);
         hash.Add(pick.section);
       }
+      if (item.body != 0) hash.Add(item.body);
       // What a member of a group has left may have been in the tables alone, and be so still.
       if (item.away() || (item.client_id.empty() && !hash.with_texts())) continue;
       hash.Add(item.group);

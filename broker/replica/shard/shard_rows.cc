@@ -16,6 +16,7 @@ void Shard::Checkpoint(table::Batch& batch) {
   sessions_.Give(batch, out);
   retained_.Give(batch, out);
   outbox_.Give(batch, out);
+  young_.bodies.WriteCheckpoint(batch, out);
   batch.Put(Table::kShard, {},
             EncodeRow(out, ShardCounts{now_ms_, sessions_.last_id(), outbox_.last_number(), taken_,
                                        logged_limits_}));
@@ -26,6 +27,7 @@ void Shard::CheckpointDone(bool durable) {
   sessions_.Done(durable);
   retained_.Done(durable);
   outbox_.Done(durable);
+  young_.bodies.FinishCheckpoint(durable);
 }
 
 Status Shard::Load(const table::Engine& engine, table::ShardId shard, bool with_messages) {
@@ -33,9 +35,11 @@ Status Shard::Load(const table::Engine& engine, table::ShardId shard, bool with_
   Status status = engine.Scan(shard, Table::kShard, [&](std::string_view, std::string_view value) {
     return DecodeRow(value, counts);
   });
+  if (status.ok()) status = young_.bodies.Load(engine, shard);
   if (status.ok()) status = sessions_.Load(engine, shard, counts.last_session);
   if (status.ok()) status = retained_.Load(engine, shard);
   if (status.ok()) status = outbox_.Load(engine, shard, counts.last_outbox);
+  if (status.ok()) status = young_.bodies.CheckReferences();
   if (status.ok() && with_messages) status = BringAll(engine, shard);
   now_ms_ = counts.now_ms;
   logged_limits_ = counts.limits;
@@ -76,6 +80,13 @@ Status RetainedValues::Load(const table::Engine& engine, table::ShardId shard) {
     if (value.message->view().topic != topic) {
       return Status(Status::Kind::kCorrupt, "a retained message is stored under the wrong topic");
     }
+    if (value.body != 0) {
+      const Bodies::Body* body = young_.bodies.Find(value.body);
+      if (!young_.bodies.AddReference(value.body) || !body->head.resident) {
+        return Status(Status::Kind::kCorrupt, "the body of a retained message is missing");
+      }
+      value.message = AttachPayload(value.message->view(), body->payload);
+    }
     value.row.Loaded();
     Add(topic, std::move(value));
     return Status();
@@ -107,6 +118,7 @@ void ShardOutbox::Forget(const Item& item) {
     young_.Sub(YoungBytes(item));
   }
   if (item.from.sequence != 0) young_.Delete(Table::kQueues, PlaceKey(item.from));
+  if (item.body != 0) young_.bodies.DropReference(item.body);
 }
 
 Status ShardOutbox::Bring(const Item::Place& place, std::string_view value) {
@@ -153,6 +165,9 @@ Status ShardOutbox::Load(const table::Engine& engine, table::ShardId shard,
     item.number = table::BigAt(key, 0).value_or(0);
     if (key.size() != sizeof(item.number) || item.number == 0 || item.number > last_number_) {
       return Status(Status::Kind::kCorrupt, "an outbox row has an invalid sequence number");
+    }
+    if (item.body != 0 && !young_.bodies.AddReference(item.body)) {
+      return Status(Status::Kind::kCorrupt, "the body of an outbox item is missing");
     }
     item.row.Loaded();
     Append(std::move(item));

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/replica/shard/bodies.h"
 #include "storage/table/engine.h"
 
 namespace tern::replica {
@@ -47,9 +48,10 @@ class YoungRows {
     given_bytes_ = 0;
   }
   // About, with what is given and not done.
-  [[nodiscard]] std::uint64_t bytes() const { return bytes_ + given_bytes_; }
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_ + given_bytes_ + bodies.dirty_bytes(); }
 
   ShardTotals totals;
+  Bodies bodies;  // queues, the outbox and retained values count their references here
 
  private:
   struct Row {

@@ -156,6 +156,9 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
                                         OnItsClock(), &environment, options_.queue_memory,
                                         options_.slice_items},
       [this](net::Loop& loop, group::Transport* transport) { return MakeGroups(loop, transport); });
+  for (const auto& section : store_->leaders().sections()) {
+    section->SetBodyOptions(options_.stored_bodies);
+  }
   store_->Guard(authority_.GateOn(store_->loop()));
   for (std::uint32_t number = 0; number < options_.reactors; ++number) AddReactor(number);
   std::vector<session::Sessions*> all;

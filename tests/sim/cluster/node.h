@@ -61,6 +61,7 @@ struct NodeOptions {
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
   replica::BodyLimits body_limits;
+  replica::BodyOptions stored_bodies;
   std::uint64_t checkpoint_ms = 10'000;
   double disk_turns = 0.5;              // how often the disk gets on, in a step
   bool restarts_an_hour_ahead = false;  // by the clock of its loops

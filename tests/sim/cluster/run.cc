@@ -26,6 +26,7 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.queue_memory = plan.queue_memory;
   options.each.slice_items = plan.slice_items;
   options.each.body_limits = plan.body_limits;
+  options.each.stored_bodies = plan.stored_bodies;
   options.each.checkpoint_ms = plan.checkpoint_ms;
   options.each.disk_turns = plan.disk_turns;
   options.each.fault = plan.fault;
@@ -229,6 +230,11 @@ Plan Plan::DrawChunked(std::uint64_t seed) {
   plan.body_limits.cache_bytes = rng.Between(0, 400);
   plan.body_limits.cache_ms = rng.Between(50, 3000);
   plan.fan_out = static_cast<int>(rng.Between(0, 12));
+  plan.stored_bodies.chunk_bytes = rng.Between(4, 14);
+  plan.stored_bodies.shared_bytes_min = 1;
+  plan.stored_bodies.saved_bytes_min = rng.Between(0, 20);
+  plan.stored_bodies.chunks_in_flight_max = rng.Between(8, 100);
+  plan.stored_bodies.checkpoint_bytes = rng.Between(2000, 20'000);
   plan.step_max /= 2;  // A large message takes several round trips.
   return plan;
 }

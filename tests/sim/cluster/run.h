@@ -11,6 +11,7 @@
 
 #include "broker/config/bridge_settings.h"
 #include "broker/config/hook_settings.h"
+#include "broker/replica/leader/leader_bodies.h"
 #include "broker/replica/leader/slice.h"
 #include "broker/replica/office/bodies.h"
 #include "tests/sim/cluster/fault.h"
@@ -51,6 +52,7 @@ struct Plan {
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
   replica::BodyLimits body_limits;
+  replica::BodyOptions stored_bodies;
   int fan_out = 0;  // further durable subscribers
   std::uint64_t checkpoint_ms = 10'000;
   mqtt::Pace pace;

@@ -27,6 +27,7 @@ Node::Worker::Worker(routing::EpochDomain& epochs, routing::Index& index,
               options.shards, replica::Incarnation(incarnation), options.queue_memory}),
       reader_(epochs.Register()) {
   publisher_.Wire(store_, store_);
+  store_.SetBodyOptions(options.bodies);
   loop_.AddTurnHook(*this);
 }
 

@@ -30,6 +30,7 @@ struct NodeOptions {
   std::uint32_t shards = 4;
   ShardLogHost::Options log;
   std::uint64_t queue_memory = 0;
+  replica::BodyOptions bodies;
 };
 
 class Node {

@@ -24,6 +24,8 @@ class World final : public Play {
     options_.log.checkpoint = plan.checkpoint;
     options_.log.fault = fault;
     options_.queue_memory = plan.queue_memory;
+    // Planted faults tamper with entries and rows that hold their payloads.
+    if (fault == Fault::kNone) options_.bodies = plan.bodies;
     Rng cast = rng_.Fork();
     clients_ = MakeCast(*this, cast, plan.cast, plan.pace);
     SetVirtualTime(now_);  // The run before has left it later, and no timer would fire until then.
@@ -110,6 +112,13 @@ Plan Plan::Draw(std::uint64_t seed) {
   // Many checkpoints: messages leave the memory soon.
   if (rng.Chance(0.4)) plan.checkpoint = 0.3;
   plan.cast |= DrawImpatientKinds(rng);
+  if (rng.Chance(0.5)) {
+    // Payloads have 7 to 15 bytes, so some are chunked, and others shared.
+    plan.bodies.chunk_bytes = rng.Between(4, 14);
+    plan.bodies.shared_bytes_min = 1;
+    plan.bodies.saved_bytes_min = rng.Between(0, 20);
+    plan.bodies.chunks_in_flight_max = rng.Between(4, 60);
+  }
   return plan;
 }
 

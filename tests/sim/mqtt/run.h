@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/replica/leader/leader_bodies.h"
 #include "tests/sim/mqtt/cast.h"
 #include "tests/sim/mqtt/fault.h"
 #include "tests/sim/mqtt/judge.h"
@@ -29,6 +30,7 @@ struct Plan {
   std::uint32_t reactors = 1;
   std::uint32_t shards = 4;
   std::uint64_t queue_memory = 0;  // bytes of queued messages in memory
+  replica::BodyOptions bodies;
   Pace pace;
 
   static Plan Draw(std::uint64_t seed);

@@ -1,0 +1,49 @@
+// What the shards of one shard set share about bodies while this node leads them. Home: the worker.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <tuple>
+#include <vector>
+
+#include "broker/replica/leader/body_cache.h"
+#include "broker/replica/shard/body_id.h"
+
+namespace tern::replica {
+
+// The leader's choices. Applying depends on none of them. Only tests change them.
+struct BodyOptions {
+  // A larger payload is logged in chunks of this size.
+  std::size_t chunk_bytes = std::size_t{1} << 20U;
+  // A smaller payload becomes a body if it has at least `shared_bytes_min`, and if that saves at
+  // least `saved_bytes_min` in a shard.
+  std::size_t shared_bytes_min = 256;
+  std::size_t saved_bytes_min = std::size_t{16} << 10U;
+  // Chunks that are proposed and not applied, which other entries may have to wait behind.
+  std::size_t chunks_in_flight_max = 4;
+  // So many bytes of dirty chunks start a checkpoint; twice as many pause the uploads.
+  std::uint64_t checkpoint_bytes = std::uint64_t{16} << 20U;
+};
+
+// Identifies a buffer for as long as somebody holds it: address, size, whether it is resident.
+using PayloadKey = std::tuple<std::uintptr_t, std::size_t, bool>;
+
+struct LeaderBodies {
+  // The ID of a payload that is pinned in `shards` shards.
+  struct Named {
+    BodyId id = 0;
+    std::uint32_t shards = 0;
+  };
+
+  BodyCache cache;
+  std::map<PayloadKey, Named> named;
+  std::set<BodyId> reading;            // from the tables
+  std::vector<BodyId> finished_reads;  // in this turn
+  std::vector<BodyId> freed;           // by some shard, in this turn
+  std::uint64_t pending_bytes = 0;     // of chunks that are not proposed yet
+  std::size_t chunks_in_flight = 0;
+};
+
+}  // namespace tern::replica

@@ -1,0 +1,52 @@
+// The store leader's part in bodies: the pace of chunks, and the memory that bodies take.
+#include <algorithm>
+
+#include "broker/replica/leader/store_leader.h"
+
+namespace tern::replica {
+
+std::uint64_t StoreLeader::CountDirtyChunkBytes() const {
+  std::uint64_t bytes = 0;
+  for (const auto& shard : shards_) bytes += shard->shard().bodies().dirty_large_bytes();
+  return bytes;
+}
+
+bool StoreLeader::ProposeChunks() {
+  const LeaderBodies& bodies = parts_.bodies;
+  const BodyOptions& options = parts_.body_options;
+  if (bodies.pending_bytes == 0) return false;
+  const bool waits_for_checkpoint = !is_stopping_ &&
+                                    CountDirtyChunkBytes() >= 2 * options.checkpoint_bytes &&
+                                    parts_.host.RequestCheckpoint();
+  if (waits_for_checkpoint) return false;
+  bool proposed = false;
+  while (bodies.pending_bytes > 0 &&
+         (is_stopping_ || bodies.chunks_in_flight < options.chunks_in_flight_max)) {
+    uploading_shard_ = (uploading_shard_ + 1) % shards_.size();
+    proposed = shards_[uploading_shard_]->body_writer().ProposeNextChunk() || proposed;
+  }
+  return proposed;
+}
+
+std::uint64_t StoreLeader::EvictBodies(std::uint64_t bytes_max) {
+  LeaderBodies& bodies = parts_.bodies;
+  for (const BodyId id : bodies.freed) {
+    const auto has_body = [id](const auto& shard) {
+      return shard->shard().bodies().Find(id) != nullptr;
+    };
+    if (std::ranges::none_of(shards_, has_body)) bodies.cache.Drop(id);
+  }
+  bodies.freed.clear();
+  bodies.cache.Evict(bytes_max);
+  // A checkpoint copies all dirty chunks in one turn, on followers too.
+  if (CountDirtyChunkBytes() >= parts_.body_options.checkpoint_bytes) {
+    parts_.host.RequestCheckpoint();
+  }
+  std::size_t stored = 0;
+  for (const auto& shard : shards_) stored += shard->shard().bodies().size();
+  parts_.store_counters.bodies.Set(static_cast<std::int64_t>(stored));
+  parts_.store_counters.body_pending_bytes.Set(static_cast<std::int64_t>(bodies.pending_bytes));
+  return bodies.cache.bytes();
+}
+
+}  // namespace tern::replica
