@@ -84,6 +84,19 @@ class Lint(unittest.TestCase):
         self.lint(0, "clang-tidy")
         self.assertIn("clang-analyzer-core.NullDereference", self.lint(1, "clang-tidy", "--deep"))
 
+    def test_only_a_deep_analysis_runs_the_slowest_checks(self):
+        self.add_target("a", {"broker/a.cc": "void __reserved();\n"})
+        self.assertNotIn("bugprone-reserved-identifier", self.lint(0, "clang-tidy"))
+        self.assertIn("bugprone-reserved-identifier", self.lint(1, "clang-tidy", "--deep"))
+
+    def test_fuzzers_share_a_translation_unit(self):
+        entry = 'extern "C" int LLVMFuzzerTestOneInput(const char*, long) { return 0; }\n'
+        self.add_target("a", {"tests/a_fuzz.cc": entry})
+        self.add_target("b", {"tests/b_fuzz.cc": entry + NULL_AS_ZERO.format("Second")})
+        output = self.lint(1, "clang-tidy")
+        self.assertEqual(output.count("analysing"), 1)
+        self.assertRegex(output, r"tests/b_fuzz.cc:2:\d+: error: .*modernize-use-nullptr")
+
     def test_targets_share_a_translation_unit_unless_their_names_collide(self):
         self.add_target("a", {"broker/a.cc": "static int count;\n"})
         self.add_target("b", {"cluster/b.cc": "static int total;\n"})
