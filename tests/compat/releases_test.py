@@ -80,12 +80,17 @@ class ReleaseCases:
         run([TERNCTL, "--endpoint", f"127.0.0.1:{node.admin_port}", "restore", str(self.folder / "backup.jsonl")], DEADLINE_S)
         Checker(self, [node]).check_all(self.manifest, restored=True)
 
+
+class Interface(OwnBrokerTest):
     def test_keys_flags_routes_fields_metrics_and_chart_values_still_exist(self):
-        released = (self.release / "interface.txt").read_text().splitlines()
-        self.assertLessEqual({"config", "flag", "route", "response", "metric", "chart"}, {line.split()[0] for line in released})
-        missing = sorted(set(released) - set(list_interface(broker_program(), TERNCTL, TOP)))
-        if missing:
-            self.fail("\n".join([f"release {self.release.name} has these, so they must stay:", *missing]))
+        current = set(list_interface(broker_program(), TERNCTL, TOP))
+        for release in sorted((HERE / "releases").iterdir()):
+            with self.subTest(release.name):
+                released = set((release / "interface.txt").read_text().splitlines())
+                self.assertLessEqual({"config", "flag", "route", "response", "metric", "chart"},
+                                     {line.split()[0] for line in released})
+                if missing := sorted(released - current):
+                    self.fail("\n".join([f"release {release.name} has these, so they must stay:", *missing]))
 
 
 for folder in sorted((HERE / "releases").iterdir()):
