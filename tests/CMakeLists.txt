@@ -21,6 +21,27 @@ endfunction()
 # services send, holds their messages, or provides threads to the rest.
 set(TERN_SHORT_SUITE_TESTS
   admission auth base bridge config io_pool journal leader log mqtt net routing_threads session shard tls websocket)
+# Those of them that thread sanitizer repeats.
+set(TERN_SHORT_TSAN_TESTS io_pool journal log net routing_threads)
+
+# Starting a process under a sanitizer costs more than most cases do, so a program runs as three tests, NAME.0 to NAME.2,
+# each with a third of its cases.
+function(tern_add_to_short_suites name)
+  if(NOT name IN_LIST TERN_SHORT_SUITE_TESTS)
+    return()
+  endif()
+  set(labels unit)
+  add_dependencies(unit_tests ${name}_test)
+  if(name IN_LIST TERN_SHORT_TSAN_TESTS)
+    list(APPEND labels tsan)
+    add_dependencies(tsan_tests ${name}_test)
+  endif()
+  foreach(shard RANGE 2)
+    add_test(NAME ${name}.${shard} COMMAND ${name}_test --gtest_brief=1)
+    set_tests_properties(${name}.${shard} PROPERTIES
+      LABELS "${labels}" TIMEOUT 600 ENVIRONMENT "GTEST_TOTAL_SHARDS=3;GTEST_SHARD_INDEX=${shard}")
+  endforeach()
+endfunction()
 
 # tern_test(NAME LIBS ... SOURCES ... [LABELS ...] [OPTIMISED])
 #
@@ -42,7 +63,12 @@ function(tern_test name)
   else()
     target_compile_options(${name}_test PRIVATE -O0)
   endif()
-  if(TERN_SHORT_SUITES AND NOT name IN_LIST TERN_SHORT_SUITE_TESTS)
+  if(TERN_BUILD_ONCE AND name IN_LIST TERN_SHORT_SUITE_TESTS)
+    set_target_properties(${name}_test PROPERTIES EXCLUDE_FROM_ALL ON)
+    return()
+  endif()
+  if(TERN_SHORT_SUITES)
+    tern_add_to_short_suites(${name})
     return()
   endif()
   gtest_discover_tests(${name}_test TEST_PREFIX ${name}. DISCOVERY_TIMEOUT 60 TEST_LIST ${name}_cases
@@ -138,4 +164,12 @@ endif()
 foreach(fixture fake_calls group_testing instant_hosting led_store model_store proxied_store raft_testing replica_rig
                 session_rig tls_testing)
   target_compile_options(${fixture} PRIVATE -O0)
+  set_target_properties(${fixture} PROPERTIES EXCLUDE_FROM_ALL ON)
 endforeach()
+
+# The simulators spend their time in the broker's libraries, so their own code gains little from -O2.
+if(NOT TERN_SANITIZE AND NOT TERN_COVERAGE AND CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo)
+  foreach(simulator cluster_sim cluster_sim_lib mqtt_sim_lib)
+    target_compile_options(${simulator} PRIVATE -O1)
+  endforeach()
+endif()

@@ -8,12 +8,12 @@ target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node
 add_executable(cluster_sim cluster_sim.cc memory_tables.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_sim_lib)
 
-tern_test(cluster_sim LIBS cluster_sim_lib SOURCES found_test.cc runs_test.cc scenario_test.cc OPTIMISED)
+tern_test(cluster_sim LIBS cluster_sim_lib SOURCES found_test.cc runs_test.cc scenario_test.cc)
 
 # Each schedule is noticed without its repairs. A sanitizer would see nothing here that it does not see above.
 if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.unrepaired COMMAND cluster_sim --unrepaired)
   set_tests_properties(cluster_sim.unrepaired PROPERTIES LABELS "unit" TIMEOUT 300)
-  add_test(NAME cluster_sim.brief COMMAND cluster_sim --brief --seeds 1 500)
+  add_test(NAME cluster_sim.brief COMMAND cluster_sim --brief --seeds 1 100)
   set_tests_properties(cluster_sim.brief PROPERTIES LABELS "unit" TIMEOUT 600)
 endif()

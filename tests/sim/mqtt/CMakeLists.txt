@@ -6,7 +6,7 @@ target_link_libraries(mqtt_sim_lib PUBLIC tern_options tern_replica tern_leader)
 add_executable(mqtt_sim mqtt_sim.cc)
 target_link_libraries(mqtt_sim PRIVATE mqtt_sim_lib)
 
-tern_test(mqtt_sim LIBS mqtt_sim_lib SOURCES judge_test.cc runs_test.cc OPTIMISED)
+tern_test(mqtt_sim LIBS mqtt_sim_lib SOURCES judge_test.cc runs_test.cc)
 
 # Each planted fault is caught within a few runs. A sanitizer would see nothing here that it does not see above.
 if(NOT TERN_SANITIZE)
