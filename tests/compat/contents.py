@@ -25,7 +25,11 @@ DEADLINE_S = 60
 COPIES = 8
 UNRELEASED_ID = 77
 BRIDGE_QUEUE = 3
-OWN_TOPICS = ("$SYS/broker/connection/", "$events/clients/present-")
+# Retained messages that have a check of their own.
+OWN_TOPICS = ("$SYS/broker/connection/", "$events/clients/present-", "bodies/")
+# The period is a prime, so that swapped chunks show.
+SHARED_BODY = bytes(range(251)) * 100
+CHUNKED_BODY = bytes(range(251)) * 9000
 
 
 def make_payload(topic):
@@ -121,11 +125,21 @@ class Writer(Contents):
         wait_for(lambda: ask(next(self._nodes), "GET", get_bridge_path(stage))[1].get("subscriptions"), "the bridge", DEADLINE_S)
         self.publish(publisher, f"bridged/{stage}", 1)
         self._write_queued_qos0(stage, publisher)
+        self._write_bodies(stage, publisher)
         publisher.disconnect()
         self._write_accounts(stage)
         # It stays connected until its node is killed, if the caller keeps this object.
         self.present = self.connect(f"present-{stage}")
-        return {"in_flight_packet_ids": packet_ids, "bridge": True, "format_8": True}
+        return {"in_flight_packet_ids": packet_ids, "bridge": True, "format_8": True, "format_9": True}
+
+    def _write_bodies(self, stage, publisher):
+        """One body for all sessions, and one of several chunks that is retained and queued for the first session."""
+        for number in range(COPIES):
+            with self.connect(f"{stage}-bodies-{number}", props=DURABLE) as client:
+                client.subscribe(f"bodies/{stage}/shared" if number else f"bodies/{stage}/#", qos=1)
+                client.disconnect()
+        publisher.publish_acked(f"bodies/{stage}/shared", SHARED_BODY, 1)
+        publisher.publish_acked(f"bodies/{stage}/chunked", CHUNKED_BODY, 1, retain=True)
 
     def _write_queued_qos0(self, stage, publisher):
         client = self.connect(f"{stage}-qos0", props=DURABLE)
@@ -182,7 +196,10 @@ class Checker(Contents):
         format_8 = all(manifest[stage].get("format_8") for stage in STAGES)
         if format_8 and not restored:
             self._check_presence()
-        self._check_lists(bridges, format_8)
+        format_9 = all(manifest[stage].get("format_9") for stage in STAGES)
+        self._check_lists(bridges, format_8, format_9)
+        for stage in STAGES if format_9 else ():
+            self._check_bodies(stage)
         for stage in STAGES if format_8 else ():
             self._check_accounts(stage)
             with self._resume(f"{stage}-qos0") as client:
@@ -231,8 +248,19 @@ class Checker(Contents):
                 client.send(packet)
                 client.expect(CONNACK, reason=reason)
 
-    def _check_lists(self, bridges, format_8):
-        names = [*range(COPIES), "v311", "worker", "sender", "receiver", "will", *(["qos0"] if format_8 else [])]
+    def _check_bodies(self, stage):
+        for number in range(COPIES):
+            with self._resume(f"{stage}-bodies-{number}") as client:
+                client.expect_publish(SHARED_BODY, topic=f"bodies/{stage}/shared", qos=1)
+                if number == 0:
+                    client.expect_publish(CHUNKED_BODY, topic=f"bodies/{stage}/chunked", qos=1)
+        with self.connect("reader") as client:
+            client.subscribe(f"bodies/{stage}/#", qos=1)
+            client.expect_publish(CHUNKED_BODY, topic=f"bodies/{stage}/chunked", retain=True)
+
+    def _check_lists(self, bridges, format_8, format_9):
+        names = [*range(COPIES), "v311", "worker", "sender", "receiver", "will", *(["qos0"] if format_8 else []),
+                 *(f"bodies-{number}" for number in range(COPIES) if format_9)]
         self._test.assertCountEqual([session["client_id"] for session in self.get("/sessions")["sessions"]],
                                     [f"{stage}-{name}" for stage in STAGES for name in names] +
                                     [f"$bridge/{stage}" for stage in bridges])
