@@ -26,6 +26,8 @@ struct DurabilityFlag final : journal::Owner {
 void RewindTaken(std::uint64_t last_outbox, replica::Taken& taken) {
   taken.enqueued = std::min(taken.enqueued, (last_outbox + 1) * replica::kEntriesOfMessageMax - 1);
   taken.retained = std::min(taken.retained, last_outbox);
+  std::erase_if(taken.deferred_enqueues, [&](auto number) { return number > taken.enqueued; });
+  std::erase_if(taken.deferred_retains, [&](auto number) { return number > taken.retained; });
   for (replica::Taken::Picked& picked : taken.picked) {
     // Without a group it marks all messages up to its number as done.
     if (picked.group.empty()) picked.number = std::min(picked.number, last_outbox);
