@@ -73,7 +73,7 @@ void ComesBack(const RecordView& record) {
 void AsRecords(std::span<const std::uint8_t> bytes) {
   const std::vector<std::uint8_t> records = PutRight(bytes);
   Replay replay;
-  replay.BeginSegment(SegmentNumber(1));
+  replay.BeginSegment(SegmentNumber(1), 0);
   std::span<const std::uint8_t> rest(records);
   while (!rest.empty()) {
     const auto record = TakeRecord(rest);

@@ -170,7 +170,7 @@ TEST(Replaying, RefusesWhatANewerProgramWrote) {
 
 TEST(Replaying, FindsEntriesThatAreMissing) {
   Replay replay;
-  replay.BeginSegment(SegmentNumber(1));
+  replay.BeginSegment(SegmentNumber(1), 0);
   RecordBuffer buffer;
   buffer.AddGroupState(GroupId(1), {});
   buffer.AddEntry(GroupId(1), MakeEntry(1, 5, "x"));
