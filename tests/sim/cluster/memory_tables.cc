@@ -82,6 +82,8 @@ MemoryUse Engine::Memory() const {
   return {};
 }
 
+void Engine::ReleaseCache() {}
+
 Status Engine::Flush() {
   return {};
 }
