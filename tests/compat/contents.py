@@ -210,7 +210,7 @@ class Checker(Contents):
         for stage in STAGES:
             self._check_unreleased(stage)
             self._check_in_flight(stage, manifest[stage]["in_flight_packet_ids"], restored)
-            self._check_will(stage)
+            self._check_will(stage, restored)
         # The last message of each queue shows that its subscription works, and that nothing came twice before it.
         with self.connect("publisher") as publisher:
             for topic in ("data/new", *(f"jobs/{stage}" for stage in STAGES)):
@@ -311,8 +311,10 @@ class Checker(Contents):
             client.ack(PUBREC, packet_ids[2])
             client.expect(PUBREL, packet_id=packet_ids[2])
 
-    def _check_will(self, stage):
-        self._test.assertEqual(self.get(f"/sessions/{stage}-will")["will_delay_s"], CENTURY_S)
+    def _check_will(self, stage, restored):
+        # A backup records the delay that remained when it was taken.
+        elapsed_s = CENTURY_S - self.get(f"/sessions/{stage}-will")["will_delay_s"]
+        self._test.assertIn(elapsed_s, range(DEADLINE_S) if restored else [0])
         with self.connect(f"{stage}-watcher") as watcher:
             watcher.subscribe(f"will/{stage}", qos=2, options=1 << 3)
             # A clean start ends the session, and with it the delay.
