@@ -111,7 +111,7 @@ class SlowSubscriber(OwnBrokerTest):
         """The queue, and what may be in memory besides until it is in the tables: log and young rows of 16 MiB
         each, and as much again while a checkpoint of them is written."""
         self.start_pair(1, {"storage.journal_bytes": "16MiB", "storage.young_bytes": "16MiB",
-                            "storage.table_memory": "8MiB"}, durable=True)
+                            "storage.table_memory": "8MiB", "mqtt.durable_queue_bytes": "64MiB"}, durable=True)
         reader = Reader(self.healthy, COUNT)
         reader.start()
         self.publish_in_step(1, reader)
