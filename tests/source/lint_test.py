@@ -94,21 +94,21 @@ class Lint(unittest.TestCase):
         self.add_target("a", {"tests/a_fuzz.cc": entry})
         self.add_target("b", {"tests/b_fuzz.cc": entry + NULL_AS_ZERO.format("Second")})
         output = self.lint(1, "clang-tidy")
-        self.assertEqual(output.count("analysing"), 1)
+        self.assertEqual(output.count("analysed"), 1)
         self.assertRegex(output, r"tests/b_fuzz.cc:2:\d+: error: .*modernize-use-nullptr")
 
     def test_targets_share_a_translation_unit_unless_their_names_collide(self):
         self.add_target("a", {"broker/a.cc": "static int count;\n"})
         self.add_target("b", {"cluster/b.cc": "static int total;\n"})
-        self.assertEqual(self.lint(0, "clang-tidy").count("analysing"), 1)
+        self.assertEqual(self.lint(0, "clang-tidy").count("analysed"), 1)
         self.write("cluster/b.cc", "static bool count;\n")
-        self.assertEqual(self.lint(0, "clang-tidy").count("analysing"), 2)
+        self.assertEqual(self.lint(0, "clang-tidy").count("analysed"), 2)
 
     def test_a_clean_result_is_cached_until_an_included_file_changes(self):
         self.write("broker/old.h", "using Result = int;\n")
         self.add_target("a", {"broker/a.cc": '#include "broker/old.h"\nResult Get() { return 0; }\n'})
-        self.assertIn("analysing", self.lint(0, "clang-tidy"))
-        self.assertNotIn("analysing", self.lint(0, "clang-tidy"))
+        self.assertIn("analysed", self.lint(0, "clang-tidy"))
+        self.assertNotIn("analysed", self.lint(0, "clang-tidy"))
         self.write("broker/old.h", "using Result = int*;\n")
         for _ in range(2):
             self.assertIn("modernize-use-nullptr", self.lint(1, "clang-tidy"))
