@@ -16,7 +16,7 @@ if(TARGET ternmq AND TARGET ternctl)
   # Builds everything anew, inside a container.
   tern_deploy_test(image TIMEOUT 1800 LABELS slow)
   # A whole Kubernetes, which it starts and ends.
-  tern_deploy_test(kubernetes TIMEOUT 1500 LABELS slow PROPERTIES SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
+  tern_deploy_test(kubernetes TIMEOUT 1500 LABELS slow long PROPERTIES SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
   tern_deploy_test(lifecycle TIMEOUT 400)
   tern_deploy_test(monitoring TIMEOUT 300)
   tern_deploy_test(notify TIMEOUT 120)
