@@ -15,7 +15,7 @@ option(TERN_WERROR "Treat compiler warnings as errors" ON)
 option(TERN_COVERAGE "Instrument for gcov" OFF)
 option(TERN_PRECOMPILE_HEADERS "Use precompiled headers for test code and sanitizer builds" OFF)
 option(TERN_SHORT_SUITES "Under sanitizers, build and run only the unit tests that CI has time for" OFF)
-option(TERN_BUILD_ONCE "Leave to the asan suite the test programs that it builds too" OFF)
+option(TERN_BUILD_ONCE "Leave to the asan suite the test programs that it builds too, and omit the benchmarks" OFF)
 option(TERN_SUITES "Have the sanitizer and fuzzing suites as tests of this build" OFF)
 
 # Where a preset asks for a unity build, a target is one translation unit: headers are read and

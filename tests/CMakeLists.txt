@@ -123,7 +123,11 @@ add_subdirectory(conformance)
 add_subdirectory(ternbench)
 add_subdirectory(ternctl)
 add_subdirectory(mqtt)
-add_subdirectory(bench)
+if(TERN_BUILD_ONCE)
+  add_subdirectory(bench EXCLUDE_FROM_ALL)
+else()
+  add_subdirectory(bench)
+endif()
 add_subdirectory(group)
 add_subdirectory(home)
 add_subdirectory(hook)
@@ -166,6 +170,10 @@ foreach(fixture fake_calls group_testing instant_hosting led_store model_store p
   target_compile_options(${fixture} PRIVATE -O0)
   set_target_properties(${fixture} PROPERTIES EXCLUDE_FROM_ALL ON)
 endforeach()
+
+if(TERN_BUILD_ONCE)
+  set_target_properties(packet_seeds tern_mqtt_testing PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
 
 # The simulators spend their time in the broker's libraries, so their own code gains little from -O2.
 if(NOT TERN_SANITIZE AND NOT TERN_COVERAGE AND CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo)

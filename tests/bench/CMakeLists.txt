@@ -1,4 +1,4 @@
-# Measurements. Built with everything else so that they keep compiling, run by hand.
+# Measurements. Built with everything else, except by a plain tools/test, and run by hand.
 
 # tern_bench(NAME LIBS ... SOURCES ...)
 function(tern_bench name)

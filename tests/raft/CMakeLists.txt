@@ -7,6 +7,10 @@ tern_test(raft LIBS raft_testing
           paper_replication_test.cc paper_snapshot_read_transfer_test.cc parts_test.cc progress_test.cc quiet_test.cc
           quorum_test.cc refusals_test.cc scenario_file_test.cc)
 
+if(TERN_SHORT_SUITES)
+  return()
+endif()
+
 # Each scenario file is a test. `raft_scenarios --rewrite FILE` writes the trace that happens.
 add_executable(raft_scenarios scenario_main.cc)
 target_link_libraries(raft_scenarios PRIVATE raft_testing)

@@ -1,4 +1,7 @@
 tern_test(raftread LIBS tern_raftread SOURCES raftread_test.cc)
+if(TERN_SHORT_SUITES)
+  return()
+endif()
 
 set(scenario ${PROJECT_SOURCE_DIR}/tests/raft/scenarios/elections.txt)
 add_test(NAME raftread.program.trace COMMAND raftread trace --only 1 --without store ${scenario})
