@@ -189,7 +189,8 @@ void ClusterStore::Receive() {
   }
   SeekOffice();
   leads_.Set(std::ranges::count_if(sections_, [](const auto& each) { return each->leads(); }));
-  for (const auto& section : sections_) section->Run();
+  const bool has_lease = now_ms < environment_.licence.until_ms();
+  for (const auto& section : sections_) section->Run(has_lease);
 }
 
 void ClusterStore::Flush() {

@@ -190,12 +190,14 @@ void Section::Attach(StoreLeader& store, Neighbours& neighbours) {
 
 // ---- Turns ------------------------------------------------------------------------------------
 
-void Section::Run() {
+void Section::Run(bool has_lease) {
   if (environment_.bodies.enabled) proxy_.DetachAbove(environment_.bodies.limits.chunk_bytes);
   ServeWhenStoresAreKnown();
   here_->Run();
   if (!store_->leads()) return;
-  store_->KnowRoutes(KnowsRoutes());
+  // Without a lease this node may have been declared down, and SUBACKs no longer wait for it to
+  // learn their routes. It can still lead shards, so their outboxes must wait (G1).
+  store_->KnowRoutes(has_lease && KnowsRoutes());
   OpenDoorsWhenAllAreHere();
 }
 

@@ -71,7 +71,7 @@ class Section final : private wire::Taker {
   void ListUnreleased(bool lists) { lists_unreleased_ = lists; }
 
   // What was asked of the store here since the last turn.
-  void Run();
+  void Run(bool has_lease);
   // The end of a turn.
   void Flush(std::uint64_t now_ms);
   // Answers have let requests go that the store here has not seen yet: Run() is due.
