@@ -15,5 +15,7 @@ if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.unrepaired COMMAND cluster_sim --unrepaired)
   set_tests_properties(cluster_sim.unrepaired PROPERTIES LABELS "unit" TIMEOUT 300)
   add_test(NAME cluster_sim.brief COMMAND cluster_sim --brief --seeds 1 100)
-  set_tests_properties(cluster_sim.brief PROPERTIES LABELS "unit" TIMEOUT 600)
+  # In this run, a node that was declared down leads a shard set whose outbox is not empty.
+  add_test(NAME cluster_sim.stale_routes COMMAND cluster_sim --slow-disks --seed 1160676005)
+  set_tests_properties(cluster_sim.brief cluster_sim.stale_routes PROPERTIES LABELS "unit" TIMEOUT 600)
 endif()
