@@ -213,6 +213,23 @@ class Delivery(unittest.TestCase):
             self.story.gets("s", self.s, message(number))
         self.assertEqual(self.found(), ["overtaken"])
 
+    def test_only_the_repeat_of_what_a_hook_may_have_failed_on_comes_late(self):
+        for version, fault, repeated, expected in ((5, True, True, []), (4, True, True, ["overtaken"]),
+                                                   (5, False, True, ["overtaken"]), (5, True, False, ["overtaken"])):
+            self.setUp()
+            self.story.gone("p", self.p, by="client")
+            old = self.story.opens("p", durable=False, version=version)
+            if fault:
+                self.story.tell("hook paused", "hook")
+            for number in (1, 2):
+                self.story.sends(old, message(number))
+            self.story.gone("p", old, by="client")
+            self.story.gets("s", self.s, message(2))
+            if repeated:
+                self.story.publishes(self.story.opens("p", durable=False), message(1), again=True)
+            self.story.gets("s", self.s, message(1))
+            self.assertEqual(self.found(), expected)
+
     def test_what_is_sent_again_may_come_late_only_across_an_unsubscribe(self):
         for crossed, expected in ((False, ["overtaken"]), (True, [])):
             self.setUp()

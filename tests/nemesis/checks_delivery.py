@@ -2,10 +2,12 @@
 
 import bisect
 import collections
+import math
 
 from history import NODE_FAULTS, Violation, matches
 
 TROUBLE_S = 20.0  # so long after a node's fault another one may still be taking over
+HOOK_RECOVERY_S = 3.0  # so long after a hook service is back, calls to it may still fail
 
 
 def lost(tables):
@@ -127,7 +129,10 @@ def overtaken(tables):
     """A first copy came behind that of a later message of its publisher, topic and QoS (G4).
 
     What was sent before the SUBACK, or was on its way when an UNSUBSCRIBE came, and is sent again because it was not
-    acknowledged, may do that."""
+    acknowledged, may do that. So may the repeat of what a hook failed on (plugins.md, "Repeats")."""
+    begins = [event.at for event in tables.history if event.kind in ("hook killed", "hook paused")]
+    ends = [event.at + HOOK_RECOVERY_S for event in tables.history if event.kind == "hook back"]
+    hook_faults = list(zip(begins, [*ends, math.inf]))
     for session in tables.sessions:
         if any(subscription.shared for subscription in session.subscriptions):
             continue
@@ -137,10 +142,21 @@ def overtaken(tables):
                 if not _sent_to_subscriber(tables, session, message):
                     continue
                 if highest and message.number < highest.number:
+                    if _may_repeat_refusal(tables, message, session.got[message][0], hook_faults):
+                        continue
                     yield Violation("overtaken", "G4", f"{session} got {message} behind {highest}",
                                     (session.got[highest][0], session.got[message][0]))
                 elif not highest or message.number > highest.number:
                     highest = message
+
+
+def _may_repeat_refusal(tables, message, got, hook_faults):
+    """Only MQTT 5.0 goes on after a refusal, and the refusal can be lost with the connection."""
+    sends = tables.sent[message].sends
+    first = tables.history[sends[0]]
+    if len(sends) < 2 or got < sends[1] or tables.connections[first.conn].connect.info.get("version") != 5:
+        return False
+    return any(begin < tables.history[sends[1]].at and first.at < end for begin, end in hook_faults)
 
 
 def _sent_to_subscriber(tables, session, message):

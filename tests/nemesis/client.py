@@ -210,7 +210,7 @@ class Client:
         self.link, self.state = link, CONNECTING
         clean = self.clean_start
         info = {"delay_s": delay_s} if will else {}
-        self._tell("connect", will[0] if will else None, clean=clean, durable=self.durable,
+        self._tell("connect", will[0] if will else None, clean=clean, durable=self.durable, version=self.version,
                    node=link.node.name, **info)
         options = {}
         if will:
