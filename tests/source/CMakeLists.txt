@@ -14,11 +14,8 @@ foreach(linter clang-tidy flake8 mypy shellcheck)
   add_test(NAME lint.${linter} COMMAND ${PROJECT_SOURCE_DIR}/tools/lint --build ${PROJECT_BINARY_DIR} ${linter})
   set_tests_properties(lint.${linter} PROPERTIES LABELS lint TIMEOUT 300)
 endforeach()
-# It takes minutes when nothing is cached. tools/test fills the cache in the background until suite.asan starts.
+# It takes minutes when nothing is cached. It comes last, because tools/test fills the cache while the other tests run.
 set_tests_properties(lint.clang-tidy PROPERTIES TIMEOUT 1800 COST -1)
-if(TERN_SUITES)
-  set_tests_properties(lint.clang-tidy PROPERTIES DEPENDS suite.asan)
-endif()
 
 foreach(tool lint soak)
   add_test(NAME source.${tool} COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${tool}_test.py)
