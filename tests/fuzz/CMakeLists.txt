@@ -31,7 +31,8 @@ endfunction()
 # In the asan and fuzz presets (libFuzzer) NAME_fuzz is the fuzzer, and the test fuzz.NAME runs it a little
 # over the kept corpus in corpus/NAME, each time the same way (a gate must be repeatable). Without
 # sanitizers NAME_replay runs the corpus once, so that what was found stays found with any compiler:
-# the test fuzz_corpus.NAME. `tools/soak fuzz` searches for longer, with a new seed each time.
+# the test fuzz_corpus.NAME, which TERN_BUILD_ONCE omits.
+# `tools/soak fuzz` searches for longer, with a new seed each time.
 # What crashes becomes a file of the corpus and, where it shows a rule, a case of the unit tests.
 function(tern_fuzz name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "RUNS" "LIBS;SOURCES")
