@@ -173,7 +173,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Number of shard sets, each with its own leader. Fixed at bootstrap. 1: one node leads all shards, which is the most efficient choice for a small cluster."},
   {"cluster.replication_factor", [](S& s) -> Field { return &s.cluster.replication_factor; }, kPlain, {1, 7}, kRestart, kNow,
    "Replicas per shard. Fixed at bootstrap. If cluster.store_leaders is 1, the same nodes (at least all bootstrap nodes) replicate every shard, and additional nodes only serve clients."},
-  {"cluster.formats", [](S& s) -> Field { return &s.cluster.formats; }, kPlain, {0, 9}, kRestart, kNow,
+  {"cluster.formats", [](S& s) -> Field { return &s.cluster.formats; }, kPlain, {0, 10}, kRestart, kNow,
    "Highest data format this node accepts. The cluster writes the highest that all nodes support. 0: the highest this version supports. To keep a rollback possible during an upgrade, set it to the old version's ternmq_formats value."},
   {"cluster.tls.cert", [](S& s) -> Field { return &s.cluster.tls.cert; }, kPath, {}, kRestart, kNow,
    "This node's certificate (PEM) for mutual TLS between nodes."},

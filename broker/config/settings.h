@@ -32,6 +32,8 @@ struct HostPort {
   bool operator==(const HostPort&) const = default;
 };
 
+enum class NodeRole : std::uint8_t { kServer, kArbiter };
+
 struct Node {
   std::string name;  // empty only before Load(), which puts the host name in
   std::string data_dir = "./data";
@@ -41,6 +43,8 @@ struct Node {
   std::uint64_t memory = 0;             // bytes; 0 = 75 % of what the machine or container allows
   std::uint32_t handshake_threads = 0;  // 0 = one per four reactors
   std::uint32_t max_handshakes = 2000;  // at once
+  std::string zone;                     // failure domain; empty: unknown
+  NodeRole role = NodeRole::kServer;
 };
 
 enum class ListenerType : std::uint8_t { kMqtt, kMqtts, kWs, kWss };
@@ -244,7 +248,8 @@ struct Cluster {
   std::uint16_t shards = 16;
   std::uint16_t store_leaders = 1;
   std::uint16_t replication_factor = 3;
-  std::uint16_t formats = 0;  // 0: the newest that this program knows
+  std::chrono::seconds replace_after{600};  // 0: replicas of a down node are never rebuilt
+  std::uint16_t formats = 0;                // 0: the newest that this program knows
   ClusterTls tls;
 };
 

@@ -20,7 +20,7 @@
 namespace tern::life {
 
 // What nodes of this program understand. 2: others that came later, and members that change.
-inline constexpr directory::FormatVersion kUnderstood(9);
+inline constexpr directory::FormatVersion kUnderstood(10);
 // From which version on nodes number what they ask of each other, and shards remember it.
 inline constexpr directory::FormatVersion kNumbersRequests(3);
 // From which version on a claim's answer lists the session's unreleased QoS 2 identifiers.
@@ -43,6 +43,18 @@ inline constexpr directory::FormatVersion kReportsDisks(9);
 inline constexpr directory::FormatVersion kSharesBodies(9);
 // From which version on nodes send each other a body once, and a large one in chunks.
 inline constexpr directory::FormatVersion kSendsChunks(9);
+// From which version on retained messages may be stored in the shards of every shard set.
+inline constexpr directory::FormatVersion kSpreadsRetained(10);
+// From which version on a live copy of a retained message carries its log index.
+inline constexpr directory::FormatVersion kOrdersRetained(10);
+// From which version on the choice of an ephemeral member of a shared group is logged.
+inline constexpr directory::FormatVersion kLogsEphemeralPicks(10);
+// From which version on nodes keep a shard set's routes through a leader change.
+inline constexpr directory::FormatVersion kKeepsRoutes(10);
+// From which version on the directory knows zones, arbiters and the replication factor.
+inline constexpr directory::FormatVersion kRepairsPlacement(10);
+// From which version on a cluster can change to one leader per shard.
+inline constexpr directory::FormatVersion kLeadsByShard(10);
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.
