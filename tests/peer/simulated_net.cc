@@ -230,6 +230,9 @@ class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
     if (net_.tamper_) {
       for (Frame& frame : *frames) net_.tamper_(*window_->from, lane_, frame);
     }
+    if (net_.observer_) {
+      for (const Frame& frame : *frames) net_.observer_(from_node_, to_node_, frame);
+    }
     Batch batch(window_->from, lane_, *std::move(frames), window_);
     if (Owner* owner = to_->OwnerOf(lane_)) owner->OnFrames(std::move(batch));
     return true;

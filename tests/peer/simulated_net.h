@@ -49,6 +49,10 @@ class SimulatedNet {
   // Sees each frame before its receiver does and may change it. No real lane does that.
   using Tamper = std::function<void(const Identity& from, Lane lane, Frame& frame)>;
   void SetTamper(Tamper tamper) { tamper_ = std::move(tamper); }
+  // Sees each frame that is delivered, with the names of both nodes.
+  using Observer =
+      std::function<void(const std::string& from, const std::string& to, const Frame& frame)>;
+  void SetObserver(Observer observer) { observer_ = std::move(observer); }
 
  private:
   friend class SimulatedChannel;
@@ -67,6 +71,7 @@ class SimulatedNet {
   std::set<std::string> paused_;
   std::set<std::tuple<std::string, std::string, LaneClass>> held_;
   Tamper tamper_;
+  Observer observer_;
 };
 
 }  // namespace tern::peer

@@ -4,6 +4,7 @@
 
 #include "broker/mqtt/frame_builder.h"
 #include "broker/replica/leader/subscriber_lists.h"
+#include "broker/replica/office/request_count.h"
 #include "broker/replica/office/wire_fields.h"
 #include "broker/replica/shard/bridge_record.h"
 #include "broker/replica/shard/message_fields.h"
@@ -439,7 +440,7 @@ void RequestWriter::Resumed(NodeNumber node) {
 
 bool ReadRequests(std::span<const std::uint8_t> bytes, Office& office, BodyReceiver* bodies) {
   FieldReader in(bytes);
-  while (in.ok() && in.left() > 0) ReadOne(in, office, bodies);
+  for (; in.ok() && in.left() > 0; ++requests_executed) ReadOne(in, office, bodies);
   return in.Complete();
 }
 

@@ -6,11 +6,13 @@
 //   cluster_sim --scenarios               the named schedules
 //   cluster_sim --scenario NAME [SEED]    plays one
 //   cluster_sim --unrepaired [SEED]       plays all without each of their repairs
+//   cluster_sim --work [NODES...]         counts the work of the store threads (3, 9, 27 nodes)
 //   before any of these: --fault NAME plants a fault, --trace and --log as above; --sections N
 //   divides the store, instead of what the seed says; --moving has nodes join and leave, and
 //   parts of the store move between them; --brief makes runs of few, long steps; --bridge adds
 //   a bridge to such runs, and --presence the events of all clients
 //   --chunked: brief runs with chunked bodies and a wide fan-out
+//   --wide: any of these with 3 to 9 nodes and up to 16 shards
 //   --slow-disks: longer brief runs with disks that are slow or hang for a while
 //
 // Exit codes: 0 all promises held (or all faults caught), 1 not so, 2 usage.
@@ -19,10 +21,13 @@
 #include <cstdlib>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "storage/base/log.h"
 #include "tests/sim/cluster/run.h"
 #include "tests/sim/cluster/scenario.h"
+#include "tests/sim/cluster/wide_plan.h"
+#include "tests/sim/cluster/work_count.h"
 #include "tests/sim/mqtt/search.h"
 
 namespace tern::sim::cluster {
@@ -30,9 +35,11 @@ namespace {
 
 std::uint16_t sections = 0;  // 0: as drawn
 Plan (*draw)(std::uint64_t) = &Plan::Draw;
+bool wide = false;
 
 Plan PlanOf(std::uint64_t seed, Fault fault) {
   Plan plan = fault >= kFirstBridgeFault ? Plan::DrawBridged(seed) : draw(seed);
+  if (wide) plan = Widen(plan);
   plan.fault = fault;
   if (sections != 0) plan.sections = std::min(sections, plan.shards);
   return plan;
@@ -79,7 +86,7 @@ int Usage() {
                "       cluster_sim [--fault NAME] [--trace] [--log] --seed N |\n"
                "       cluster_sim --planted [FIRST [RUNS]] | --unrepaired [SEED] |\n"
                "       cluster_sim [--fault NAME] [--trace] [--log] --scenario NAME [SEED] |\n"
-               "       cluster_sim --scenarios\n");
+               "       cluster_sim --scenarios | [--sections N] --work [NODES (3 to 32)...]\n");
   return 2;
 }
 
@@ -96,6 +103,8 @@ int Main(int argc, char** argv) {
       trace = true;
     } else if (word == "--moving") {
       draw = &Plan::DrawMoving;
+    } else if (word == "--wide") {
+      wide = true;
     } else if (word == "--brief") {
       draw = &Plan::DrawBrief;
     } else if (word == "--chunked") {
@@ -118,6 +127,14 @@ int Main(int argc, char** argv) {
       return RunSeed(PlanOf(number(i + 1, 1), fault), trace);
     } else if (word == "--seeds" && i + 2 < argc) {
       return RunSeeds(number(i + 1, 1), number(i + 2, 1), fault);
+    } else if (word == "--work") {
+      std::vector<std::uint32_t> sizes;
+      while (++i < argc) {
+        if (number(i, 0) < 3 || number(i, 0) > 32) return Usage();
+        sizes.push_back(static_cast<std::uint32_t>(number(i, 0)));
+      }
+      if (sizes.empty()) sizes = {3, 9, 27};
+      return ReportWork(sizes, sections) ? 0 : 1;
     } else if (word == "--scenarios") {
       return List();
     } else if (word == "--scenario" && i + 1 < argc) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/replica/leader/placement.h"
+#include "broker/replica/office/request_count.h"
 #include "cluster/raft/describe.h"
 #include "storage/base/check.h"
 #include "storage/base/log.h"
@@ -129,6 +130,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   const journal::Boot& boot = data_->journal().boot();
   node::ClusterNode::Options cluster;
   cluster.keepers = static_cast<std::uint8_t>(membership.record.founders.size());
+  if (options_.replication_factor != 0) cluster.keepers = options_.replication_factor;
   if (Lacks(Fault::kStatesUncompared)) {
     cluster.formats = directory::FormatVersion(life::kComparesStates.raw() - 1);
   }
@@ -325,7 +327,9 @@ void Node::TurnStore() {
   if (Lacks(Fault::kDoorsOpen)) {
     for (const auto& section : store_->leaders().sections()) section->OpenDoors();
   }
+  const std::uint64_t requests_before = replica::requests_executed;
   store_->loop().RunTurn(0);
+  requests_executed_ += replica::requests_executed - requests_before;
   if (Lacks(Fault::kQueuePushesBack) || Lacks(Fault::kUnreleasedPushBack)) PushBack("client");
   if (Lacks(Fault::kNoCatchAll)) {
     index_.Apply(routing::Change::Remove("#", replica::StoreLeader::CatchAll()));
@@ -375,6 +379,15 @@ void Node::LoseQueueOf(const std::string& client_id) {
   entry.data = SharedBytes::Copy(replica::EncodeEntry({0, lost}));
   const raft::GroupId group(replica::ShardOf(client_id, store.shards()) + 1ULL);
   groups_->host()->Find(group)->machine().Apply(entry, group::Tag(0));
+}
+
+std::uint64_t Node::CountEntries() const {
+  std::uint64_t entries = 0;
+  for (std::uint64_t number = 0; number <= groups_->shards(); ++number) {
+    const group::HostedGroup* const hosted = groups_->host()->Find(raft::GroupId(number));
+    if (hosted != nullptr) entries += hosted->core().GetStatus().last.raw();
+  }
+  return entries;
 }
 
 std::uint64_t Node::lives_ended() const {

@@ -58,6 +58,7 @@ struct NodeOptions {
   config::Mqtt settings;
   config::Presence presence;
   std::uint32_t reactors = 1;
+  std::uint8_t replication_factor = 0;  // 0: the number of nodes in its bootstrap record
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
   replica::BodyLimits body_limits;
@@ -98,6 +99,15 @@ class Node {
   // It has left for good, and is to end as if it had been asked to.
   [[nodiscard]] bool left() const { return left_; }
   [[nodiscard]] bool leads() const { return store_->cluster()->leads().Value() != 0; }
+  [[nodiscard]] std::uint64_t CountLedSets() const {
+    return static_cast<std::uint64_t>(store_->cluster()->leads().Value());
+  }
+  // The last log indexes of its replicas of all Raft groups, summed.
+  [[nodiscard]] std::uint64_t CountEntries() const;
+  [[nodiscard]] const directory::Placement& placement() const {
+    return store_->cluster()->member().directory().placement();
+  }
+  [[nodiscard]] std::uint64_t requests_executed() const { return requests_executed_; }
   // As far as it knows.
   [[nodiscard]] std::size_t nodes_up() const {
     return static_cast<std::size_t>(store_->cluster()->member().gauges().up.Value());
@@ -152,6 +162,7 @@ class Node {
   std::function<void()> meanwhile_;
   life::FrontDesk* desk_ = nullptr;  // the cluster node's
   std::optional<Micros> sync_started_;
+  std::uint64_t requests_executed_ = 0;
   bool listens_ = false;
   bool stops_ = false;
   bool leaves_ = false;

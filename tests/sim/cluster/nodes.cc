@@ -19,7 +19,6 @@ constexpr Micros kLookEvery = 2 * kSecond;
 constexpr Micros kGoodbye = 4 * kSecond;
 // Where steps are so long, clients have their turn in more of them.
 constexpr Micros kLongStep = 10 * kMillisecond;
-constexpr std::uint64_t kFramesMax = 40;  // that move in a step
 // For a takeover, 10 s of doubt about the remote session, and a backlog.
 constexpr Micros kBridgeSettleMax = 60 * kSecond;
 
@@ -72,7 +71,7 @@ void Nodes::Step() {
     net_.Heal(cut.from, cut.to);
     return true;
   });
-  for (std::uint64_t left = rng_.Below(kFramesMax); left > 0 && net_.Step(); --left) {
+  for (std::uint64_t left = rng_.Below(options_.frames_per_step); left > 0 && net_.Step(); --left) {
   }
   const double turns = options_.step_max < kLongStep ? 0.2 : 0.6;
   for (const auto& client : clients_) {

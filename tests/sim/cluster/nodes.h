@@ -34,6 +34,7 @@ class Nodes : public mqtt::Play {
     std::uint16_t shards = 4;
     std::uint16_t sections = 1;
     Micros step_max = 1000;
+    std::uint64_t frames_per_step = 40;           // network events, at most
     std::optional<config::BridgeVersion> bridge;  // of the one bridge that all nodes have
     NodeOptions each;
   };

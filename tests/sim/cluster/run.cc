@@ -16,7 +16,11 @@ constexpr Micros kChangeMax = 6 * kSecond;
 Nodes::Options OptionsOf(const Plan& plan) {
   Nodes::Options options;
   options.count = plan.nodes;
-  options.later = plan.later;
+  options.later = plan.joiners + plan.later;
+  // The network's capacity grows with the number of links.
+  const std::uint64_t size = plan.nodes + plan.joiners;
+  options.frames_per_step = options.frames_per_step * size * (size - 1) / 6;
+  options.each.replication_factor = plan.replication_factor;
   options.shards = plan.shards;
   options.sections = plan.sections;
   options.step_max = plan.step_max;
@@ -40,8 +44,9 @@ class World final : public Nodes {
     Rng cast = chance_.Fork();
     clients_ = MakeCast(*this, cast, plan.cast, plan.pace);
     AddFanOut(*this, cast, plan.fan_out, plan.pace, clients_);
-    next_trouble_ = chance_.Below(plan.calm_max);
-    if (plan.later != 0) next_change_ = chance_.Below(kChangeMax);
+    for (std::size_t joiner = 0; joiner < plan.joiners; ++joiner) Join(plan.nodes + joiner);
+    next_trouble_ = plan.first_trouble + chance_.Below(plan.calm_max);
+    if (plan.later != 0) next_change_ = plan.first_trouble + chance_.Below(kChangeMax);
     if (plan.bridge) bridge_traffic_.emplace(*this, bridge().remote, chance_.Fork(), clients_);
   }
 
@@ -63,6 +68,10 @@ class World final : public Nodes {
   [[nodiscard]] std::vector<mqtt::Verdict> Verdicts() const {
     std::vector<mqtt::Verdict> verdicts = JudgeRun();
     for (std::size_t place = 0; place < count(); ++place) {
+      if (plan_.joiners != 0 && plan_.later == 0 &&
+          (At(place) == nullptr || !At(place)->serves())) {
+        verdicts.push_back({"G8", "node does not serve", NameOf(place) + ", after the last fault"});
+      }
       if (At(place) == nullptr) continue;
       const snapshot::ComparisonCounters& compared = At(place)->compared();
       if (compared.wrong.Value() + compared.undecided.Value() == 0) continue;
@@ -76,7 +85,7 @@ class World final : public Nodes {
   [[nodiscard]] Micros patience() const override { return 5 * kSecond; }
 
  private:
-  // One joins, or one of all that are there leaves if more are than founded it.
+  // One joins, or one of all that are there leaves if more are than at the start.
   void ChangeMembers() {
     next_change_ = now_ + chance_.Below(kChangeMax);
     std::vector<std::size_t> outside;
@@ -84,7 +93,7 @@ class World final : public Nodes {
     for (std::size_t place = 0; place < count(); ++place) {
       (IsOutside(place) ? outside : members).push_back(place);
     }
-    const bool may_leave = members.size() > plan_.nodes;
+    const bool may_leave = members.size() > plan_.nodes + plan_.joiners;
     if (!outside.empty() && (!may_leave || chance_.Chance(0.5))) {
       Join(outside[chance_.Below(outside.size())]);
     } else if (may_leave) {
@@ -266,15 +275,17 @@ Plan Plan::DrawWithPresence(std::uint64_t seed) {
 }
 
 std::string Describe(const Plan& plan) {
-  std::string out = "seed " + std::to_string(plan.seed) + ": " +
-                    std::to_string(plan.length / kSecond) + " s, " + std::to_string(plan.shards) +
-                    " shards in " + std::to_string(plan.sections) + " sections, " +
-                    std::to_string(plan.reactors) + " reactors, " + std::to_string(plan.later) +
-                    " later nodes, slices of " + std::to_string(plan.slice_items) + ", trouble:";
+  std::string out =
+      "seed " + std::to_string(plan.seed) + ": " + std::to_string(plan.length / kSecond) + " s, " +
+      std::to_string(plan.nodes) + " + " + std::to_string(plan.joiners) + " nodes, " +
+      std::to_string(plan.shards) + " shards in " + std::to_string(plan.sections) + " sections, " +
+      std::to_string(plan.reactors) + " reactors, " + std::to_string(plan.later) +
+      " later nodes, slices of " + std::to_string(plan.slice_items) + ", trouble:";
   for (int kind = 0; kind < kTroubles; ++kind) {
     if ((plan.trouble >> kind & 1U) != 0) out.append(" ").append(kNames[kind]);
   }
   if (plan.slow_disks) out += " slow-disks";
+  if (plan.replication_factor != 0) out += ", replicas: " + std::to_string(plan.replication_factor);
   out += ", cast:";
   for (int kind = 0; kind < mqtt::kCastKinds; ++kind) {
     if ((plan.cast >> kind & 1U) != 0) out += " " + std::string(mqtt::CastKindName(kind));

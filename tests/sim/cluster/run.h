@@ -41,11 +41,14 @@ struct Plan {
   std::uint32_t trouble = 0;  // bit by kind
   Micros length = 20 * kSecond;
   Micros calm_max = 4 * kSecond;  // between two troubles
+  Micros first_trouble = 0;       // at the earliest
   Micros step_max = 1000;
   double disk_turns = 0.5;
   bool slow_disks = false;
   std::uint32_t nodes = 3;
-  std::uint32_t later = 0;  // more that join, and leave as the others do
+  std::uint32_t joiners = 0;            // more that join at the start
+  std::uint8_t replication_factor = 0;  // see NodeOptions
+  std::uint32_t later = 0;              // more that join, and leave as the others do
   std::uint32_t reactors = 1;
   std::uint16_t shards = 4;
   std::uint16_t sections = 1;

@@ -1,0 +1,16 @@
+// Turns any random plan into one for a larger cluster. The plan's seed decides the size, and the
+// plans that are not widened stay the same, so seeds that tests name keep their meaning.
+#pragma once
+
+#include <cstdint>
+
+#include "tests/sim/cluster/run.h"
+
+namespace tern::sim::cluster {
+
+inline constexpr std::uint16_t kShardSetsMax = 8;  // of cluster.store_leaders
+
+// 3 to 9 nodes, 3 or 5 replicas, 2 to 16 shards, and mostly as many shard sets as possible.
+[[nodiscard]] Plan Widen(Plan plan);
+
+}  // namespace tern::sim::cluster
