@@ -23,6 +23,8 @@ hang for a while; `everything`, all of these.
 
 --hook sends every message and will through an intercepting gRPC hook, whose service is killed and paused as well.
 
+--upgrade-from PROGRAM starts the cluster with an older ternmq; its only fault is a rolling upgrade (upgrade.py).
+
 --seconds ends the killing earlier or, with --kills 0, is the length of an undisturbed run. --acts N does that
 N times to the same nodes, each time with new clients that are judged by themselves, so a run can last as long
 as one likes. The seed is
@@ -58,7 +60,8 @@ from impatient import FireAndLeave, OftenRefused  # noqa: E402
 import network  # noqa: E402
 from nodes import Node  # noqa: E402
 from support import haproxy  # noqa: E402
-from support.broker_process import SLOWNESS  # noqa: E402
+from support.broker_process import SLOWNESS, broker_program  # noqa: E402
+from upgrade import Upgrade  # noqa: E402
 
 SETTINGS = {"mqtt.max_queued_messages": 1000000, "mqtt.max_queued_bytes": "1GiB"}
 LIBRARY = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..",
@@ -129,7 +132,7 @@ class Run:
         self.world = World(options.seed, options.rest)
         self.world.large_bytes = options.large
         self.cluster = None
-        settings, program = {**SETTINGS, **dict(options.set)}, os.environ.get("TERNMQ")
+        settings, program = {**SETTINGS, **dict(options.set)}, options.upgrade_from or os.environ.get("TERNMQ")
         self.hook = HookFaults(self.world) if options.hook else None
         if self.hook:
             settings.update(self.hook.get_settings())
@@ -198,9 +201,13 @@ class Run:
         self.earlier += violations
         if self.options.history:
             write(f"{self.options.history}.{act}", self.world.history)
+        if self.options.logs:
+            os.makedirs(self.options.logs, exist_ok=True)
+            write(os.path.join(self.options.logs, f"history.{act}"), self.world.history)
 
     def keep_logs(self, folder):
         os.makedirs(folder, exist_ok=True)
+        write(os.path.join(folder, "history"), self.world.history)
         for node in self.world.nodes:
             if not node.starts:
                 continue
@@ -228,8 +235,12 @@ class Run:
 
     def _kill(self):
         options, world = self.options, self.world
-        killer = (faults.Faults(world, self.cluster, options.fault, options.pace, options.overlap) if self.cluster
-                  else Killer(world, world.nodes[0], options))
+        if options.upgrade_from:
+            killer = Upgrade(world, self.cluster, os.path.abspath(broker_program()), dict(options.upgrade_set))
+        elif self.cluster:
+            killer = faults.Faults(world, self.cluster, options.fault, options.pace, options.overlap)
+        else:
+            killer = Killer(world, world.nodes[0], options)
         end = world.now() + options.seconds if options.seconds else float("inf")
         while killer.busy or ((killer.count < options.kills or not options.kills) and world.now() < end):
             self._turn()
@@ -318,12 +329,15 @@ def arguments():
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--report", help="write the JSON report to this file, too")
     parser.add_argument("--history", help="write the last act's history to this file, that of act N with violations to FILE.N")
-    parser.add_argument("--logs", help="keep the nodes' logs, and cores, in this folder")
+    parser.add_argument("--logs", help="keep the history, the nodes' logs, and cores, in this folder")
     parser.add_argument("--set", action="append", default=[], type=lambda text: tuple(text.split("=", 1)),
                         help="KEY=VALUE for the broker's configuration")
     parser.add_argument("--disk", default="", help="forgetful, failing, full, or several with commas")
     parser.add_argument("--cluster", type=int, default=0, metavar="NODES", help="run several nodes that are one broker")
     parser.add_argument("--fault", default="kill,leader,pause", help=", ".join(faults.KINDS) + ", several with commas, or everything")
+    parser.add_argument("--upgrade-from", type=os.path.abspath, metavar="PROGRAM", help="the older ternmq to upgrade")
+    parser.add_argument("--upgrade-set", action="append", default=[], type=lambda text: tuple(text.split("=", 1)),
+                        help="KEY=VALUE that each node gets with the upgrade")
     parser.add_argument("--haproxy", action="store_true", help="all clients of the cluster go through HAProxy")
     parser.add_argument("--hook", action="store_true", help="intercept the load with a service that is killed and paused too")
     parser.add_argument("--load", type=float, default=1.0, help="factor for what is published: 1 is 500 messages a second")
@@ -342,6 +356,10 @@ def arguments():
     options.clock_library = os.path.join(os.path.dirname(options.library), "libjumping_clock.so")
     if "clock" in options.fault and not os.path.exists(options.clock_library):
         parser.error(f"{options.clock_library} is not built")
+    if options.upgrade_from:
+        if not options.cluster or options.acts != 1 or not os.access(options.upgrade_from, os.X_OK):
+            parser.error("--upgrade-from needs an executable program, --cluster, and a single act")
+        options.kills, options.seconds = 1, 0
     if not options.kills and not options.seconds:
         options.seconds = 10
     if options.seed is None:
@@ -388,10 +406,12 @@ def main():
         for path, lines in ((options.report, [text]), (options.history, run.world.history)):
             if path:
                 write(path, lines)
-        if options.logs:
-            run.keep_logs(options.logs)
     finally:
-        run.close()
+        try:
+            if options.logs:
+                run.keep_logs(options.logs)
+        finally:
+            run.close()
     return 2 if stuck else 1 if violations or run.earlier else 0
 
 

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import unittest.mock
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 
@@ -51,6 +52,20 @@ class Soak(unittest.TestCase):
                                check=False)
         self.assertRegex(again.stdout, r"^broken by \d+ on\n")
         self.assertEqual(pathlib.Path(re.search(r"log: +(.*)", output).group(1)).read_text(), again.stdout)
+
+    def test_the_wanted_number_of_seeds_runs_however_long_it_takes(self):
+        self.add_program("cluster_sim", "")
+        counts = re.findall(r"--wide .*--seeds \d+ (\d+)", self.soak(0, "wide", "--seeds", "777"))
+        self.assertEqual(sum(map(int, counts)), 777)
+        self.soak(2, "wide", "--seeds", "0")
+
+    def test_a_failed_upgrade_keeps_the_history_and_the_logs_of_the_nodes(self):
+        old = self.add_program("old", "exit 1")
+        with unittest.mock.patch.dict(os.environ, TERNMQ_TEST_SLOWNESS="0.01"):  # shortens the wait for ready nodes
+            output = self.soak(1, "upgrade", "--old", old)
+        kept = pathlib.Path(re.search(r"history and node logs: (.*)", output).group(1))
+        self.assertIn("tern-0 start", (kept / "history").read_text())
+        self.assertTrue((kept / "tern-0.log").is_file())
 
     def test_every_fuzzer_runs(self):
         names = re.findall(r"^tern_fuzz\((\w+)", (TOP / "tests/fuzz/CMakeLists.txt").read_text(), re.MULTILINE)

@@ -1,0 +1,102 @@
+"""A rolling upgrade under the nemesis's load, from an older program to the current one.
+
+Besides what checker.py finds, it fails if a node closes the connection of a client while another node restarts or the
+format changes, or if the cluster does not end in a newer format and with the configured number of store leaders.
+"""
+
+from actors import Publisher, Subscriber
+from faults import POLL_S, Faults
+from impatient import FireAndLeave, OftenRefused
+from world import Link
+
+STAGE_S = 3.0  # of undisturbed load, with each mix of versions and afterwards
+
+
+class Pinned:
+    """Mixin for a client that connects to one node only, and must stay connected unless that node restarts."""
+
+    def pin(self, node, upgrade):
+        self.node, self.upgrade = node, upgrade
+        self.patience_s = 0
+        return self
+
+    def connect(self, now, will=None, delay_s=0):
+        if now < self.retry_at or not self.node.up:
+            return False
+        try:
+            link = Link(self.world, self, self.node)
+        except OSError:
+            self.retry_at = now + 0.02
+            return False
+        self._begin(link, will, delay_s)
+        return True
+
+    def on_gone(self, link):
+        if self.upgrade.restarting is not self.node:
+            self._fault(f"{self.node.name} closed the connection during {self.upgrade.stage}")
+        super().on_gone(link)
+
+
+class PinnedPublisher(Pinned, Publisher):
+    pass
+
+
+class PinnedSubscriber(Pinned, Subscriber):
+    pass
+
+
+class Upgrade(Faults):
+    """Has a single fault: the upgrade of all nodes to `program`, with `settings` added."""
+
+    def __init__(self, world, cluster, program, settings):
+        super().__init__(world, cluster, kinds=("upgrade",), pace_s=0.1, overlap=0)
+        self.program, self.settings = program, settings
+        self.restarting = None
+        self.stage = "the start"
+        self._pinned = [client.pin(node, self) for node in cluster.nodes for client in self._make_clients(node)]
+        # Versions before 0.2.0 lose messages of these clients (see the changelog), so they start after the upgrade.
+        self._deferred = [actor for actor in world.actors if isinstance(actor, (FireAndLeave, OftenRefused))]
+        world.actors = [actor for actor in world.actors if actor not in self._deferred] + self._pinned
+
+    def _make_clients(self, node):
+        for durable in (False, True):
+            name = f"{node.name}-{'dur' if durable else 'eph'}"
+            yield PinnedPublisher(self.world, f"p-{name}", 10, durable)
+            yield PinnedSubscriber(self.world, f"s-{name}", [("n/+/0", 2)], durable)
+
+    def _upgrade(self):
+        nodes = self.cluster.nodes
+        yield from self._await_leaders()
+        old_format = max(self._read_metric("ternmq_formats"))
+        for node in self.random.sample(nodes, len(nodes)):
+            yield from self._run_load()
+            self.restarting, self.stage = node, f"the restart of {node.name}"
+            node.process.program = self.program
+            node.process.settings.update(self.settings)
+            starts = node.starts
+            node.send_away(self.random.choice((0, 0.3, 2)), **self._facts(node))
+            yield from self._until(lambda: node.starts > starts, f"{node.name} to exit after SIGTERM")
+            yield from self._until_ready()
+            self.restarting, self.stage = None, f"the time after the restart of {node.name}"
+        self.stage = "the change of format"
+        yield from self._until(lambda: min(self._read_metric("ternmq_formats")) > old_format, "a newer format", 5 * POLL_S)
+        yield from self._await_leaders()
+        self.world.actors += self._deferred
+        yield from self._run_load()
+
+    def _run_load(self):
+        yield from self._until(lambda: all(client.settled() for client in self._pinned), "the clients of each node to connect")
+        yield from self._pass(STAGE_S)
+
+    def _read_metric(self, name):
+        return [int(node.process.metric(name)) for node in self.cluster.nodes]
+
+    def _await_leaders(self):
+        sets = int(self.cluster.nodes[0].process.settings.get("cluster.store_leaders", 1))
+
+        def are_spread():
+            led = self._read_metric("ternmq_store_leader")
+            return sum(led) == sets and sum(count > 0 for count in led) == min(sets, len(led))
+
+        yield from self._until(are_spread, f"{sets} shard sets with leaders spread over the nodes", 5 * POLL_S)
+        print(f"{self.world.now():7.1f} s  {sets} shard sets, formats {self._read_metric('ternmq_formats')}", flush=True)
