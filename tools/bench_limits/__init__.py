@@ -1,1 +1,1 @@
-"""The modules of tools/bench-limits."""
+"""The modules of tools/bench-limits. tools/bench-scale uses them too."""

@@ -6,16 +6,17 @@ import sys
 import threading
 import time
 from pathlib import Path
-from typing import Any, Callable, Iterator, Sequence
+from typing import Any, Callable, ContextManager, Iterator, Sequence
 
 # The test helpers have no type annotations.
 from support.broker_process import BrokerProcess, wait_for  # type: ignore[import]
-from support.cluster import cluster_settings  # type: ignore[import]
+from support.cluster import cluster_settings, newcomer_settings  # type: ignore[import]
 
 from .client import TIMEOUT_S, Client
 from .report import Report, at_most
 
 MIB = 1 << 20
+FOUNDERS = 3
 SESSIONS_AT_ONCE = 100
 BYSTANDER_PAUSE_S = 0.05
 
@@ -41,22 +42,32 @@ class Options:
         return max(1, round(size * self.scale))
 
 
-@contextlib.contextmanager
 def run_nodes(options: Options, count: int, settings: dict[str, Any],
-              prepare: Callable[[Node], None] = lambda node: None) -> Iterator[list[Node]]:
+              prepare: Callable[[Node], None] = lambda node: None) -> ContextManager[list[Node]]:
+    return run_cluster(options.ternmq, count, settings, prepare)
+
+
+@contextlib.contextmanager
+def run_cluster(program: str, count: int, settings: dict[str, Any],
+                prepare: Callable[[Node], None] = lambda node: None) -> Iterator[list[Node]]:
     """Ready nodes, the leader first. `prepare` is called for each before its start."""
     # Restores the defaults that BrokerProcess changes for tests. With mqtt.max_packet_size it leaves the segments alone.
     defaults: dict[str, Any] = {"node.threads": 0, "log.level": "warn"}
     if "mqtt.max_packet_size" not in settings:
         defaults["storage.segment_bytes"] = "32MiB"
     nodes: list[Node] = []
+
+    def start_node(own: dict[str, Any]) -> Node:
+        nodes.append(BrokerProcess({**defaults, **settings, **own}, program=program))
+        prepare(nodes[-1])
+        return nodes[-1].start(ready=False)
+
     try:
-        for own in cluster_settings(count) if count > 1 else [{}]:
-            nodes.append(BrokerProcess({**defaults, **settings, **own}, program=options.ternmq))
-            prepare(nodes[-1])
-            nodes[-1].start(ready=False)
-        for node in nodes:
+        founders = cluster_settings(min(count, FOUNDERS)) if count > 1 else [{}]
+        for node in [start_node(own) for own in founders]:
             node.await_ready(60)
+        for number in range(FOUNDERS, count):
+            start_node({**founders[0], **newcomer_settings(number)}).await_ready(60)
         leader = nodes[0] if count == 1 else wait_for(lambda: find_leader(nodes), "a leader", 30, 0.1)
         yield sorted(nodes, key=lambda node: node is not leader)
     except Exception:

@@ -21,7 +21,7 @@ Report = Callable[[Row], None]
 
 
 def at_most(figure: str, value: float, limit: float, unit: str = "", digits: int = 0) -> Row:
-    target = f"at most {limit:,g} {unit}".strip() if limit else "0"
+    target = f"at most {round(limit, 2):,g} {unit}".strip() if limit else "0"
     return Row(figure, f"{value:,.{digits}f} {unit}".strip(), target, value <= limit)
 
 

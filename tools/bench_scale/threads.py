@@ -1,0 +1,43 @@
+"""CPU time per thread, from the scheduler's statistics, which count nanoseconds."""
+
+import contextlib
+import dataclasses
+from pathlib import Path
+from typing import Iterable
+
+STORE_PREFIX = "store"
+
+CpuSample = dict[tuple[int, str], int]  # (thread ID, name) -> nanoseconds
+
+
+@dataclasses.dataclass(frozen=True)
+class Shares:
+    """In percent."""
+
+    store_of_store: float  # the busiest store thread, of all store threads
+    store_of_all: float  # the same, of all threads
+    busiest_of_all: float  # the busiest thread of any kind
+    busiest_name: str
+
+
+def sample_threads(pids: Iterable[int]) -> CpuSample:
+    sample = {}
+    for pid in pids:
+        for task in Path(f"/proc/{pid}/task").iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has exited
+                sample[int(task.name), (task / "comm").read_text().strip()] = int((task / "schedstat").read_text().split()[0])
+    return sample
+
+
+def count_store_threads(pid: int) -> int:
+    return sum(name.startswith(STORE_PREFIX) for _, name in sample_threads([pid]))
+
+
+def compute_shares(before: CpuSample, after: CpuSample) -> Shares:
+    used = {thread: time - before.get(thread, 0) for thread, time in after.items()}
+    store = [time for (_, name), time in used.items() if name.startswith(STORE_PREFIX)]
+    if not sum(store):
+        raise OSError(f"/proc/PID/task/*/schedstat shows no CPU time for threads named {STORE_PREFIX}*")
+    total = sum(used.values())
+    busiest = max(used, key=lambda thread: used[thread])
+    return Shares(100 * max(store) / sum(store), 100 * max(store) / total, 100 * used[busiest] / total, busiest[1])
