@@ -10,13 +10,18 @@ namespace tern::net {
 namespace {
 
 constexpr std::size_t kSmallestDirectBuffer = std::size_t{16} << 10;
-// Moving more than this would stall the reactor. Pages that nothing has arrived in cost no memory.
-constexpr std::size_t kMovedBytesMax = std::size_t{16} << 20;
+// Moving more than this would stall the reactor, and double the memory of a large unit meanwhile.
+// Pages that nothing has arrived in cost no memory.
+constexpr std::size_t kMovedBytesMax = std::size_t{1} << 20;
+// The whole unit gets its room only once this fraction of it has arrived.
+constexpr std::size_t kReservedPerArrivedByte = 16;
 
 // Twice what has arrived, so that all the moving costs one copy per byte; not past the end of a
 // unit of known length.
 std::size_t GrownCapacity(std::size_t arrived, std::size_t unit_bytes) {
-  if (arrived >= kMovedBytesMax && unit_bytes > arrived) return unit_bytes;
+  const bool reserves_unit =
+      arrived >= std::max(kMovedBytesMax, unit_bytes / kReservedPerArrivedByte);
+  if (reserves_unit && unit_bytes > arrived) return unit_bytes;
   const std::size_t capacity = std::max(arrived * 2, kSmallestDirectBuffer);
   return unit_bytes > arrived ? std::min(capacity, unit_bytes) : capacity;
 }
