@@ -24,6 +24,7 @@ MemoryPlan PlanMemory(std::uint64_t budget_bytes) noexcept {
   plan.publish_bytes = share(32, 2, kUnlimited);
   plan.journal_inbox_bytes = share(64, 2, 16);
   plan.handoff_bytes = share(16, 8, 64);
+  plan.body_cache_bytes = share(16, 4, 160);
   plan.mmap_threshold = budget_bytes < kAdaptiveAllocatorBudget ? share(256, 1, 16) : 0;
   plan.resumed_clients = std::min<std::uint64_t>(budget_bytes / 20 / kConnectionBytes, 4096);
   return plan;

@@ -72,6 +72,7 @@ ClusterNode::ClusterNode(const OpenPort& open_port, Options options, const Membe
                    [this](const std::string& address, std::function<void()> ended) {
                      FindEnd(address, std::move(ended));
                    }} {
+  environment_.body_limits = options_.body_limits;
   std::vector<peer::Peer> peers;
   for (const life::Founder& founder : membership.record.founders) {
     if (founder.name == membership.self.name) continue;

@@ -33,6 +33,7 @@ class ClusterNode {
 
   struct Options {
     std::uint8_t keepers = 3;  // nodes that are to have a copy of each shard
+    replica::BodyLimits body_limits = {};
     directory::FormatVersion formats = life::kUnderstood;
     std::size_t question_bytes = question::kBytesMax;  // see question::Questions
     // For what waits for files or other machines; ends before this. Null: nobody looks after silent

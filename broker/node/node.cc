@@ -172,6 +172,7 @@ std::unique_ptr<ClusterNode> Node::MakeCluster() const {
     return OpenClusterPort(settings_, *membership, boot, desk);
   };
   ClusterNode::Options options;
+  options.body_limits.node_cache_bytes = PlanMemory(settings_.node).body_cache_bytes;
   options.keepers = static_cast<std::uint8_t>(settings_.cluster.replication_factor);
   options.formats = FormatsOf(settings_.cluster);
   options.question_bytes = FrameBytes(settings_) - 64;  // with what is around it

@@ -185,6 +185,10 @@ void AddStoreCounters(Metrics& metrics, const replica::StoreCounters& counters) 
   metrics.AddGauge("ternmq_body_pending_bytes",
                    "Bytes of large payloads that wait to be written to the Raft log in chunks.", {},
                    counters.body_pending_bytes);
+  metrics.AddGauge(
+      "ternmq_retained_deferred",
+      "Retained QoS 0 messages that are only in memory because the Raft log is backlogged.", {},
+      counters.retained_deferred);
   metrics.AddGauge("ternmq_retained_messages", "Retained messages.", {}, counters.retained);
   metrics.AddGauge("ternmq_retained_bytes", "Bytes of retained messages.", {},
                    counters.retained_bytes);

@@ -43,6 +43,8 @@ inline constexpr directory::FormatVersion kReportsDisks(9);
 inline constexpr directory::FormatVersion kSharesBodies(9);
 // From which version on nodes send each other a body once, and a large one in chunks.
 inline constexpr directory::FormatVersion kSendsChunks(9);
+// From which version on a large body carries a tag, by which streams share its buffer.
+inline constexpr directory::FormatVersion kTagsBodies(10);
 // From which version on retained messages may be stored in the shards of every shard set.
 inline constexpr directory::FormatVersion kSpreadsRetained(10);
 // From which version on a live copy of a retained message carries its log index.

@@ -63,8 +63,9 @@ void Requests(std::span<const std::uint8_t> bytes) {
 
 void Events(std::span<const std::uint8_t> bytes) {
   replica::EventWriter writer;
-  replica::BodyCounters counters;
-  replica::BodyReceiver bodies(counters, kBodyBytesMax);
+  replica::BodyEnvironment environment;
+  const replica::BodyCounters& counters = environment.counters;
+  replica::BodyReceiver bodies(environment, kBodyBytesMax);
   static_cast<void>(replica::ReadEvents(bytes, writer, &bodies));
   bodies.Clear();
   Expect(counters.incoming_bytes.Value() == 0, "every body is accounted for");

@@ -44,11 +44,12 @@ class LeaderBodiesTest : public testing::Test {
     led().Settle();
   }
   // Not settled.
-  void SetRetained(std::string_view payload) {
+  void SetRetained(std::string_view payload, mqtt::QoS qos = mqtt::QoS::k1,
+                   std::string_view topic = "t") {
     mqtt::MessageView message;
-    message.topic = "t";
+    message.topic = topic;
     message.payload = AsBytes(payload);
-    message.qos = mqtt::QoS::k1;
+    message.qos = qos;
     message.retain = true;
     rig().store().SetRetained(message, {}, {});
   }
@@ -73,7 +74,8 @@ class LeaderBodiesTest : public testing::Test {
 
  private:
   std::unique_ptr<TestedStore> Make(const TestedStore::Environment& environment) {
-    const BodyOptions options{kChunkBytes, 20, 80, 2, 10 * kChunkBytes};
+    const BodyOptions options{kChunkBytes,      20,         80, 2, 10 * kChunkBytes,
+                              10 * kChunkBytes, kChunkBytes};
     return std::make_unique<LedStore>(environment,
                                       LedStore::Storage{&tables_.engine(), 0, options});
   }
@@ -145,6 +147,51 @@ TEST_F(LeaderBodiesTest, ChunksWaitForCheckpoints_G9) {
   EXPECT_THAT(rig().published, testing::IsEmpty());
   Checkpoint();
   EXPECT_THAT(rig().published, testing::ElementsAre(1));
+}
+
+TEST_F(LeaderBodiesTest, RetainedQos0BehindABackloggedLogKeepsOnlyTheLatestValue_G9) {
+  constexpr std::int64_t kValueBytes = 4'000'000;
+  led().leader().SetBodyOptions({});
+  led().host().Refuse(true);
+  std::string value = MakePayload(kValueBytes);
+  for (char version = 'a'; version <= 'z'; ++version) {
+    value.front() = version;
+    SetRetained(value, mqtt::QoS::k0);
+    rig().Pass(1000);
+  }
+  const StoreCounters& counters = rig().store_counters();
+  EXPECT_LE(counters.body_pending_bytes.Value(), (32 << 20) + kValueBytes);
+  EXPECT_TRUE(rig().Retained()["t"] == value);
+  SetRetained("small", mqtt::QoS::k0, "other");
+  rig().Pass(1000);
+  EXPECT_EQ(counters.retained_deferred.Value(), 1) << "the small value is not held up";
+  led().host().Refuse(false);
+  led().Settle();
+  rig().Pass(1000);
+  EXPECT_EQ(counters.retained_deferred.Value(), 0);
+  led().Restart();
+  EXPECT_TRUE(rig().Retained()["t"] == value);
+  EXPECT_EQ(rig().Retained()["other"], "small");
+}
+
+TEST(ChunkPacerTest, ShardSetsShareOneBudgetThatGrowsWithABurst_G9) {
+  const BodyOptions options;
+  const auto load = std::make_shared<ChunkLoad>();
+  ChunkPacer idle(load);
+  {
+    ChunkPacer busy(load);
+    busy.Update(2 * options.checkpoint_bytes_min, options.chunks_in_flight_max, 0);
+    EXPECT_TRUE(idle.MustPause(options));
+    EXPECT_EQ(idle.GetWindow(options), 1U);
+    EXPECT_EQ(busy.GetWindow(options), options.chunks_in_flight_max);
+    busy.Update(100 * options.checkpoint_bytes, 0, 1);
+    busy.Update(options.checkpoint_bytes - 1, 0, 2);
+    EXPECT_FALSE(idle.NeedsCheckpoint(options));
+    busy.Update(options.checkpoint_bytes, 1, 60'000);
+    EXPECT_TRUE(idle.MustPause(options)) << "a new burst starts small";
+  }
+  EXPECT_FALSE(idle.NeedsCheckpoint(options));
+  EXPECT_EQ(idle.GetWindow(options), options.chunks_in_flight_max);
 }
 
 TEST_F(LeaderBodiesTest, ExpiryAndTheEndOfASessionFreeABody) {

@@ -33,15 +33,18 @@ class OtherSection final : public OtherSections {
     session::Ticket ticket;
   };
 
-  void PublishToGroups(std::uint32_t section, const mqtt::MessageView&, const session::Origin&,
+  void PublishToGroups(std::uint32_t section, const mqtt::MessageView&,
+                       const SharedBytes& shared_payload, const session::Origin&,
                        std::span<const std::string_view> groups, const Source& source,
                        const session::Ticket& ticket) override {
     published.push_back({section, {groups.begin(), groups.end()}, source.number, ticket});
+    payloads.push_back(shared_payload);
   }
-  void Retain(const mqtt::MessageView& message, const Source&,
+  void Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload, const Source&,
               const session::Ticket& ticket) override {
     retained.emplace_back(message.topic);
     retain_ticket = ticket;
+    payloads.push_back(shared_payload);
   }
   void ScanRetained(std::uint32_t scan, std::string_view filter, std::string_view cursor,
                     std::uint32_t) override {
@@ -52,6 +55,7 @@ class OtherSection final : public OtherSections {
 
   std::vector<Published> published;
   std::vector<std::string> retained;
+  std::vector<SharedBytes> payloads;  // of both kinds of request
   session::Ticket retain_ticket;
   std::uint32_t last_scan = 0;
   std::vector<std::string> scans;
@@ -189,6 +193,25 @@ TEST_F(Sections, APageForASubscriptionThatHasEndedIsForNobody) {
   EXPECT_TRUE(Payloads(client).empty());
   ASSERT_EQ(store_.other.scans.size(), 2U);
   EXPECT_EQ(store_.other.scans.back(), "s ");
+}
+
+TEST_F(Sections, ALargeOutboxItemGoesToOtherSetsWithoutACopy_G9) {
+  store_.index().Apply(routing::Change::Shared("g", "t", StoreLeader::Elsewhere(0), 1, 1));
+  const auto publisher = rig_.Claim(Client("p"), {.expiry_s = 100});
+  const SharedBytes payload = SharedBytes::Copy(AsBytes(std::string(2'000'000, 'x')));
+  mqtt::MessageView message;
+  message.topic = "t";
+  message.payload = payload.bytes();
+  message.qos = QoS::k2;
+  message.retain = true;
+  store_.leader().ReceiveQos2({publisher}, 1, message, payload, {publisher, 1});
+  store_.Settle();
+  store_.leader().Reached(store_.other.retain_ticket);
+  store_.Settle();
+  ASSERT_EQ(store_.other.payloads.size(), 2U);
+  for (const SharedBytes& passed : store_.other.payloads) {
+    EXPECT_EQ(passed.bytes().data(), payload.bytes().data());
+  }
 }
 
 // Another leader must not choose anew: the message would have two members.

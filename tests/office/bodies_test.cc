@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/replica/office/backlog.h"
 #include "broker/replica/office/event_stream.h"
 #include "broker/replica/office/store_proxy.h"
 #include "tests/peer/simulated_net.h"
@@ -118,7 +119,7 @@ class BodyStreamTest : public testing::Test, private wire::Taker {
   peer::SimulatedNet net_{1};
   StreamEnd from_{net_, "from", "to"};
   StreamEnd to_{net_, "to", "from"};
-  BodyReceiver receiver_{to_.bodies.counters};
+  BodyReceiver receiver_{to_.bodies};
   EventRecorder events_;
   std::uint64_t now_ms_ = 1000;
   std::size_t received_bytes_ = 0;
@@ -270,6 +271,109 @@ TEST_F(EventBodies, OlderNodesGetPayloadsInline) {
   EXPECT_EQ(from_.bodies.counters.sent.Value(), 0U);
 }
 
+// The events streams of two shard sets between the same nodes.
+class TwoSetsBodies : public EventBodies {
+ protected:
+  static constexpr stream::StreamId kSecondStream{5};
+
+  struct SecondEnd final : wire::Taker {
+    SecondEnd(StreamEnd& node, EventRecorder& recorder)
+        : end(node), events(recorder), receiver(node.bodies) {}
+    void Take(const std::string& node, const stream::Record& record) override {
+      receiver.BeginRecord(record.number.raw());
+      EXPECT_TRUE(ReadEvents(record.bytes.bytes(), events, &receiver));
+      end.port->Applied(node, record.stream, record.number);
+    }
+
+    StreamEnd& end;
+    EventRecorder& events;
+    BodyReceiver receiver;
+  };
+
+  TwoSetsBodies() {
+    from_.bodies.sends_tags = true;
+    to_.port->Listen(
+        "from", kSecondStream,
+        stream::Receiver(kSecondStream, stream::Term(1), {}, stream::Receiver::Memory::kEvery),
+        second_end_);
+  }
+  void Flush() override {
+    stream_->Flush(now_ms_);
+    if (second_ != nullptr) second_->Flush(now_ms_);
+    for (StreamEnd* end : {&from_, &to_})
+      end->bodies.pool.EvictExpired(now_ms_, end->bodies.limits);
+  }
+  void DeliverSecond(const session::MessageRef& message) {
+    session::Delivery delivery;
+    delivery.message = message;
+    second_->Send(MakeHandle(9),
+                  [&](session::StoreEvents& out) { out.OnDelivery(MakeHandle(9), delivery); });
+  }
+
+  SecondEnd second_end_{to_, events_};
+  std::unique_ptr<EventStream> second_ = std::make_unique<EventStream>(
+      *from_.port, "to", kSecondStream, stream::Writer{1, 1}, stream::Term(1), from_.bodies);
+};
+
+TEST_F(TwoSetsBodies, OnePayloadIsAssembledInOneBufferWhichExpires_G9) {
+  const session::MessageRef large = MakePatternMessage("large", 150'000);
+  Deliver(1, large);
+  RunUntilReceived(30'000);
+  DeliverSecond(large);
+  Settle();
+  EXPECT_TRUE(HasArrived(0, large) && HasArrived(1, large));
+  EXPECT_EQ(events_.buffers.size(), 1U);
+  for (int round = 0; round < 2; ++round) {
+    now_ms_ += kSmallBodyLimits.cache_ms;
+    Settle();
+  }
+  EXPECT_EQ(from_.bodies.pool.CountBytes() + to_.bodies.pool.CountBytes(), 0U);
+}
+
+TEST_F(TwoSetsBodies, ATransferSurvivesTheEndOfTheOtherStream) {
+  const session::MessageRef large = MakePatternMessage("large", 150'000);
+  DeliverSecond(large);
+  Deliver(1, large);
+  RunUntilReceived(30'000);
+  second_.reset();
+  Settle();
+  ASSERT_EQ(events_.messages.size(), 1U);
+  EXPECT_TRUE(HasArrived(0, large));
+}
+
+TEST_F(TwoSetsBodies, PayloadsWithTheSameTagAreNotConfused) {
+  const session::MessageRef first = MakePatternMessage("t", 50'000);
+  std::vector<std::uint8_t> payload(first->view().payload.begin(), first->view().payload.end());
+  ++payload[40'000];
+  mqtt::MessageView view = first->view();
+  view.payload = payload;
+  const session::MessageRef second(view);
+  for (const session::MessageRef& message : {first, second}) {
+    from_.bodies.pool.SetFirstTag(7);
+    Deliver(1, message);
+    Settle();
+  }
+  EXPECT_TRUE(HasArrived(0, first) && HasArrived(1, second));
+}
+
+TEST_F(TwoSetsBodies, AllCachesTogetherKeepToTheNodesBudget_G9) {
+  constexpr std::int64_t kBudget = 250'000;
+  stream_.reset();
+  second_.reset();
+  for (StreamEnd* end : {&from_, &to_}) end->bodies.limits.node_cache_bytes = kBudget;
+  OpenStream(2);
+  second_ = std::make_unique<EventStream>(*from_.port, "to", kSecondStream, stream::Writer{1, 2},
+                                          stream::Term(1), from_.bodies);
+  for (std::size_t i = 0; i < 20; ++i) {
+    Deliver(1, MakePatternMessage("t", 10'000, 2 * i));
+    DeliverSecond(MakePatternMessage("t", 10'000, 2 * i + 1));
+  }
+  Settle();
+  ASSERT_EQ(events_.messages.size(), 40U);
+  EXPECT_EQ(to_.bodies.counters.incoming_bytes.Value(), kBudget / 5);
+  EXPECT_LE(to_.bodies.pool.CountBytes(), std::size_t{kBudget / 5 + kBudget / 10});
+}
+
 // A proxy and the receiving end of its leader.
 class RequestBodies : public BodyStreamTest, private StoreProxy::Way {
  protected:
@@ -284,13 +388,17 @@ class RequestBodies : public BodyStreamTest, private StoreProxy::Way {
     stream_.reset();
     stream_ = std::make_unique<wire::OutStream>(*from_.port, "to", kBodyStream,
                                                 stream::Writer{1, ++epoch_}, stream::Term(1));
-    sender_ =
-        std::make_unique<BodySender>(*stream_, from_.bodies.WithoutCache(), from_.bodies.counters);
+    sender_ = std::make_unique<BodySender>(*stream_, from_.bodies);
     proxy_.SetWay(this);
   }
   void Publish(std::uint32_t slot, std::uint64_t ticket, const session::MessageRef& message) {
     proxy_.PublishUnmatched(message->view(), {MakeHandle(slot)}, {}, {MakeHandle(slot), ticket}, {},
                             message->shared_payload());
+  }
+  // Returns how many messages have been dropped so far.
+  std::uint64_t RetainQos0(const session::MessageRef& message) {
+    proxy_.SetRetained(message->view(), {MakeHandle(1), 0}, {}, message->shared_payload());
+    return counters_.dropped[static_cast<std::size_t>(session::DropReason::kHandoffFull)].Value();
   }
   void Flush() override { sender_->Flush(now_ms_); }
   bool Read(std::span<const std::uint8_t> record) override {
@@ -336,6 +444,16 @@ TEST_F(RequestBodies, NumbersRiseAlthoughOthersOvertakeALargeRequest_G1_G4) {
   EXPECT_EQ(to_.bodies.counters.incoming_bytes.Value(), 0);
 }
 
+TEST_F(RequestBodies, RetainedQos0ForASlowLeaderIsBounded_G9) {
+  const std::string payload(kBacklogMax / 4 + 1, 'x');
+  mqtt::MessageView view;
+  view.topic = "t";
+  view.payload = AsBytes(payload);
+  for (int i = 0; i < 4; ++i) EXPECT_EQ(RetainQos0(session::MessageRef(view)), 0U);
+  EXPECT_EQ(RetainQos0(session::MessageRef(view)), 1U);
+  EXPECT_EQ(RetainQos0(small_), 1U) << "large values do not push out small ones";
+}
+
 TEST_F(RequestBodies, ANewLeaderGetsWhatWasInTransfer_G1_G4) {
   Publish(1, 1, large_);
   Publish(1, 2, small_);
@@ -356,8 +474,10 @@ TEST(BodyRecords, InvalidOperationsMakeARecordUnreadable) {
     FieldWriter out;
     out.Put(static_cast<std::uint8_t>(kind));
     out.Put(std::uint64_t{1});
-    if (kind == BodyKind::kBegin) out.Put(size);
-    if (kind == BodyKind::kBegin || kind == BodyKind::kChunk) out.PutBytes(AsBytes(chunk));
+    const bool begins = kind == BodyKind::kBegin || kind == BodyKind::kBeginTagged;
+    if (kind == BodyKind::kBeginTagged) out.Put(std::uint64_t{7});
+    if (begins) out.Put(size);
+    if (begins || kind == BodyKind::kChunk) out.PutBytes(AsBytes(chunk));
     return std::string(out.text());
   };
   EventWriter writer;
@@ -376,6 +496,10 @@ TEST(BodyRecords, InvalidOperationsMakeARecordUnreadable) {
     return ReadEvents(AsBytes(record), events, &receiver);
   };
   EXPECT_TRUE(is_readable(whole + attach + detached + encode(BodyKind::kRelease)));
+  const std::string tagged = encode(BodyKind::kBeginTagged, 4, "abcd");
+  EXPECT_TRUE(is_readable(tagged + attach + detached));
+  EXPECT_FALSE(is_readable(tagged.substr(0, 12))) << "cut off in the tag";
+  EXPECT_FALSE(is_readable(half + tagged)) << "begun twice";
   EXPECT_FALSE(is_readable(whole + detached)) << "not attached";
   EXPECT_FALSE(is_readable(half + attach)) << "incomplete";
   EXPECT_FALSE(is_readable(half + half)) << "begun twice";

@@ -1,7 +1,7 @@
 // Logs the bodies of one shard, and holds back the entries that must wait for a large one.
 //
-//   shared payload:  Add() -> one chunk -> the entries that refer to it -> unpin
-//   large payload:   Add() -> chunks, paced by the store leader -> the held entries -> unpin
+//   small body:  Add() -> one chunk -> the entries that refer to it -> unpin
+//   other body:  Add() -> chunks, paced by the store leader -> the held entries -> unpin
 //
 // An entry is also held while an earlier held one has one of its order keys. All others overtake.
 // What is held is as bounded as the requests that wait for it. Home: the worker.
@@ -53,13 +53,15 @@ class BodyWriter {
 
   // The payload must go through the log in chunks.
   [[nodiscard]] bool IsLarge(std::size_t bytes) const {
-    return worker_.writes_bodies && bytes > worker_.body_options.chunk_bytes;
+    return worker_.writes_bodies && bytes > worker_.body_options.large_bytes;
   }
   // A payload for so many queues of this shard is stored as a body.
   [[nodiscard]] bool ShouldShare(std::size_t bytes, std::size_t queues) const;
   // So much waits that an entry with such a payload should be dropped if nobody waits for it.
   [[nodiscard]] bool IsBacklogged(std::size_t bytes) const {
-    return (IsLarge(bytes) ? worker_.bodies.pending_bytes : held_bytes_) > kBacklogBytesMax;
+    const bool may_be_chunked = bytes > worker_.body_options.chunk_bytes;
+    return (may_be_chunked && worker_.bodies.pending_bytes > kBacklogBytesMax) ||
+           held_bytes_ > kBacklogBytesMax;
   }
   // False: an entry without a body may go straight to the proposals.
   [[nodiscard]] bool is_holding() const { return !held_.empty(); }

@@ -15,16 +15,20 @@ namespace tern::replica {
 
 // The leader's choices. Applying depends on none of them. Only tests change them.
 struct BodyOptions {
-  // A larger payload is logged in chunks of this size.
-  std::size_t chunk_bytes = std::size_t{1} << 20U;
-  // A smaller payload becomes a body if it has at least `shared_bytes_min`, and if that saves at
-  // least `saved_bytes_min` in a shard.
+  // A larger body is logged in chunks of this size.
+  std::size_t chunk_bytes = std::size_t{256} << 10U;
+  // A payload that is not large becomes a body if it has at least `shared_bytes_min`, and if that
+  // saves at least `saved_bytes_min` in a shard.
   std::size_t shared_bytes_min = 256;
   std::size_t saved_bytes_min = std::size_t{16} << 10U;
-  // Chunks that are proposed and not applied, which other entries may have to wait behind.
-  std::size_t chunks_in_flight_max = 4;
-  // So many bytes of dirty chunks start a checkpoint; twice as many pause the uploads.
+  // Chunks of a node that are proposed and not applied, which other entries may wait behind.
+  std::size_t chunks_in_flight_max = 8;
+  // The most and the least bytes of a node's dirty chunks that start a checkpoint (see ChunkPacer).
+  // Twice as many pause the uploads.
   std::uint64_t checkpoint_bytes = std::uint64_t{16} << 20U;
+  std::uint64_t checkpoint_bytes_min = std::uint64_t{3} << 20U;
+  // A larger payload always becomes a body.
+  std::size_t large_bytes = std::size_t{1} << 20U;
 };
 
 // Identifies a buffer for as long as somebody holds it: address, size, whether it is resident.

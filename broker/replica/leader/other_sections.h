@@ -22,12 +22,12 @@ class OtherSections {
   // For one member of each of these groups ("share/filter"), and nobody else. `ticket` comes back
   // through StoreLeader::Reached().
   virtual void PublishToGroups(std::uint32_t section, const mqtt::MessageView& message,
-                               const session::Origin& origin,
+                               const SharedBytes& shared_payload, const session::Origin& origin,
                                std::span<const std::string_view> groups, const Source& source,
                                const session::Ticket& ticket) = 0;
   // Retained messages are in the first section. `ticket` likewise.
-  virtual void Retain(const mqtt::MessageView& message, const Source& source,
-                      const session::Ticket& ticket) = 0;
+  virtual void Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+                      const Source& source, const session::Ticket& ticket) = 0;
   // As session::Store::ScanRetained(); the page comes through StoreLeader::TakePage().
   virtual void ScanRetained(std::uint32_t scan, std::string_view filter, std::string_view cursor,
                             std::uint32_t count) = 0;

@@ -134,7 +134,9 @@ class Proposals {
   [[nodiscard]] SharedBytes Encode(const Fields& fields) {
     encoded_.Clear();
     EncodeFields(now_ms_, fields, encoded_);
-    return SharedBytes::Copy(AsBytes(encoded_.text()));
+    SharedBytes command = SharedBytes::Copy(AsBytes(encoded_.text()));
+    if (command.size() > kKeptBufferBytes) encoded_ = {};
+    return command;
   }
   void AddEncoded(SharedBytes command, Proposal proposal);
   void Acknowledge(LedClient& client, SessionId session, net::ConnectionHandle connection,
@@ -159,6 +161,7 @@ class Proposals {
 
  private:
   static constexpr std::size_t kBacklogBytes = std::size_t{32} << 20U;
+  static constexpr std::size_t kKeptBufferBytes = std::size_t{128} << 10U;  // by each shard
 
   template <typename Fields>
   void Put(const Fields& fields, Proposal proposal) {

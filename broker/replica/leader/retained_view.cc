@@ -21,17 +21,20 @@ mqtt::Reason RetainedView::Show(const mqtt::MessageView& message, const SharedBy
   const bool ends = message.payload.empty();
   if (!ends && !MakeRoom(message, now_ms)) return mqtt::Reason::kQuotaExceeded;
   store_.Take(message, shared_payload, now_ms);
-  std::string topic(message.topic);
   ++last_number_;
-  if (RetainedInLog::Topic* in_log = in_log_.Find(topic)) {
+  if (RetainedInLog::Topic* in_log = in_log_.Find(message.topic)) {
     in_log->seen = last_number_;
     const std::uint64_t cost = ends ? 0 : RetainedStore::CostOf(message);
     in_log_.SetCosts(*in_log, cost, cost);
   }
+  MarkUnlogged(std::string(message.topic));
+  return mqtt::Reason::kSuccess;
+}
+
+void RetainedView::MarkUnlogged(std::string topic) {
   if (place_of_unlogged_.emplace(topic, unlogged_.size()).second) {
     unlogged_.push_back(std::move(topic));
   }
-  return mqtt::Reason::kSuccess;
 }
 
 std::vector<std::string> RetainedView::TakeUnlogged() {

@@ -51,6 +51,8 @@ class RetainedView {
   [[nodiscard]] std::vector<std::string> TakeUnlogged();
   // The same for one topic; false when its value is in the log.
   [[nodiscard]] bool TakeUnlogged(std::string_view topic);
+  // Gives a topic back whose value could not be logged yet.
+  void MarkUnlogged(std::string topic);
   [[nodiscard]] std::size_t unlogged() const { return unlogged_.size(); }
   // What is seen under a topic now; empty: nothing.
   [[nodiscard]] session::MessageRef Find(std::string_view topic, std::int64_t now_ms) const {

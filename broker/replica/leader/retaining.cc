@@ -19,6 +19,8 @@ constexpr std::int64_t kUnloggedMs = 1000;
 constexpr std::size_t kUnloggedMax = 4096;
 // And how many bytes: until they are logged, their entry will be a second copy of them.
 constexpr std::size_t kUnloggedBytesMax = std::size_t{1} << 20;
+// Values that wait for a backlogged log are tried again this often.
+constexpr std::int64_t kDeferredRetryMs = 200;
 
 }  // namespace
 
@@ -149,18 +151,51 @@ void Retaining::OnApplied(const RetainProposal& proposal, const Applied& applied
 }
 
 void Retaining::Flush() {
-  if (worker_.retained.unlogged() == 0) return;
-  const bool due = worker_.now_ms - unlogged_since_ms_ >= kUnloggedMs ||
-                   worker_.retained.unlogged() >= kUnloggedMax ||
-                   unlogged_bytes_ >= kUnloggedBytesMax;
+  if (worker_.retained.unlogged() == 0) {
+    if (has_deferred_) ReportDeferred();
+    return;
+  }
+  const bool is_full =
+      worker_.retained.unlogged() >= kUnloggedMax || unlogged_bytes_ >= kUnloggedBytesMax;
+  const bool due = worker_.now_ms >= NextDeadline() || (is_full && !has_deferred_);
   if (!due && !log_all_) return;
   unlogged_bytes_ = 0;
-  for (const std::string& topic : worker_.retained.TakeUnlogged()) LogShown(topic);
+  unlogged_since_ms_ = worker_.now_ms;
+  for (std::string& topic : worker_.retained.TakeUnlogged()) {
+    if (!log_all_ && MustDefer(topic)) {
+      worker_.retained.MarkUnlogged(std::move(topic));
+    } else {
+      LogShown(topic);
+    }
+  }
+  ReportDeferred();
+}
+
+bool Retaining::MustDefer(std::string_view topic) const {
+  ShardLeader& shard = ShardOfTopic(topic);
+  const bool is_log_full = shard.proposals().is_backlogged();
+  if (!is_log_full && !shard.body_writer().IsBacklogged(SIZE_MAX)) return false;
+  // A deletion takes no room in the view, so nothing would bound it there.
+  const session::MessageRef value = worker_.retained.Find(topic, worker_.now_ms);
+  return value && (is_log_full || shard.body_writer().IsBacklogged(value->view().payload.size()));
+}
+
+void Retaining::ReportDeferred() {
+  const std::size_t topics = worker_.retained.unlogged();
+  has_deferred_ = topics > 0;
+  worker_.store_counters.retained_deferred.Set(static_cast<std::int64_t>(topics));
+  if (!has_deferred_) return;
+  if (const auto admitted = deferred_lines_.Admit(std::chrono::milliseconds(worker_.now_ms))) {
+    log::Warn(
+        "retained QoS 0 messages arrive faster than they can be stored; the latest per topic is "
+        "served from memory, and lost if this node fails. Publish less often, or use QoS 1",
+        {{"topics", topics}, {"suppressed", admitted->suppressed}});
+  }
 }
 
 std::optional<std::int64_t> Retaining::NextDeadline() const {
   if (worker_.retained.unlogged() == 0) return std::nullopt;
-  return unlogged_since_ms_ + kUnloggedMs;
+  return unlogged_since_ms_ + (has_deferred_ ? kDeferredRetryMs : kUnloggedMs);
 }
 
 void Retaining::Count() {

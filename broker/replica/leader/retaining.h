@@ -48,11 +48,17 @@ class Retaining {
   void ProposeEntry(RetainEntry entry, const SharedBytes& shared_payload, RetainProposal proposal,
                     Proposals::Urgency urgency);
   void LogShown(std::string_view topic);
+  // The log is so far behind that the topic's value waits in the view, where a newer one replaces
+  // it and the limits of retained messages bound it.
+  [[nodiscard]] bool MustDefer(std::string_view topic) const;
+  void ReportDeferred();
 
   WorkerParts& worker_;
   const std::vector<std::unique_ptr<ShardLeader>>& shards_;
   std::int64_t unlogged_since_ms_ = 0;
   std::size_t unlogged_bytes_ = 0;
+  bool has_deferred_ = false;
+  log::LineLimit deferred_lines_{1};
   bool log_all_ = false;
   log::LineLimit presence_lines_{1};
 };

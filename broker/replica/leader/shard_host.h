@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 
+#include "broker/replica/leader/chunk_pacer.h"
 #include "broker/replica/shard/message_page.h"
 #include "cluster/group/hosted_group.h"
 #include "cluster/raft/ready.h"
@@ -40,6 +42,12 @@ class ShardHost {
 
   // Asks for a checkpoint of all shards soon. False if this host makes none on request.
   virtual bool RequestCheckpoint() { return false; }
+
+  // Shared by the leaders of all shard sets on this host.
+  [[nodiscard]] const std::shared_ptr<ChunkLoad>& chunk_load() const { return chunk_load_; }
+
+ private:
+  std::shared_ptr<ChunkLoad> chunk_load_ = std::make_shared<ChunkLoad>();
 };
 
 }  // namespace tern::replica

@@ -15,6 +15,7 @@ struct StoreCounters {
   Gauge retained;
   Gauge presence_retained;
   Gauge retained_bytes;
+  Gauge retained_deferred;   // values of QoS 0 that wait for a backlogged log
   Gauge queue_memory;        // bytes of queued messages that are in memory
   Counter pages;             // of queued messages, read from the tables
   Gauge bodies;              // in this replica's shards

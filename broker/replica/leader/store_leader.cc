@@ -119,6 +119,7 @@ void StoreLeader::LeaveOffice() {
   ++parts_.office;
   parts_.earlier_picks.Forget();
   parts_.retained.Forget();
+  parts_.store_counters.retained_deferred.Set(0);
   parts_.claims_in_log = 0;
   queued_claims_.DropIf([](net::ConnectionHandle) { return true; });
   last_early_claim_.reset();
@@ -453,8 +454,9 @@ void StoreLeader::PublishFor(std::uint32_t waiter, const Source& source,
   }
   for (const ShardOutbox::Item::Pick& pick : picks) {
     const std::string_view name = pick.group;
-    parts_.others->PublishToGroups(pick.section, publication.message(), publication.origin(),
-                                   {&name, 1}, source, ticket);
+    parts_.others->PublishToGroups(pick.section, publication.message(),
+                                   publication.shared_payload(), publication.origin(), {&name, 1},
+                                   source, ticket);
     ++outcome.awaited;
   }
   for (; outcome.awaited > 0; --outcome.awaited) parts_.waiters.Await(waiter);
@@ -548,7 +550,7 @@ void StoreLeader::RetainFor(std::uint32_t waiter, const Source& source,
     retaining_.SetFor(waiter, source, message, shared_payload);
   } else {
     parts_.waiters.Await(waiter);
-    parts_.others->Retain(message, source, parts_.TicketOf(waiter));
+    parts_.others->Retain(message, shared_payload, source, parts_.TicketOf(waiter));
   }
   Close(waiter);
 }

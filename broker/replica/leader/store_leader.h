@@ -249,7 +249,7 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   bool ProposeChunks();
   // Returns the bytes that the cache of bodies keeps.
   std::uint64_t EvictBodies(std::uint64_t bytes_max);
-  [[nodiscard]] std::uint64_t CountDirtyChunkBytes() const;
+  void UpdateChunkLoad();
 
   WorkerParts parts_;
   std::vector<std::unique_ptr<ShardLeader>> shards_;

@@ -5,26 +5,26 @@
 
 namespace tern::replica {
 
-std::uint64_t StoreLeader::CountDirtyChunkBytes() const {
+void StoreLeader::UpdateChunkLoad() {
   std::uint64_t bytes = 0;
   for (const auto& shard : shards_) bytes += shard->shard().bodies().dirty_large_bytes();
-  return bytes;
+  parts_.chunk_pacer.Update(bytes, parts_.bodies.chunks_in_flight, parts_.now_ms);
 }
 
 bool StoreLeader::ProposeChunks() {
   const LeaderBodies& bodies = parts_.bodies;
   const BodyOptions& options = parts_.body_options;
   if (bodies.pending_bytes == 0) return false;
-  const bool waits_for_checkpoint = !is_stopping_ &&
-                                    CountDirtyChunkBytes() >= 2 * options.checkpoint_bytes &&
-                                    parts_.host.RequestCheckpoint();
-  if (waits_for_checkpoint) return false;
+  UpdateChunkLoad();
+  const ChunkPacer& pacer = parts_.chunk_pacer;
+  if (!is_stopping_ && pacer.MustPause(options) && parts_.host.RequestCheckpoint()) return false;
+  const std::size_t window = is_stopping_ ? SIZE_MAX : pacer.GetWindow(options);
   bool proposed = false;
-  while (bodies.pending_bytes > 0 &&
-         (is_stopping_ || bodies.chunks_in_flight < options.chunks_in_flight_max)) {
+  while (bodies.pending_bytes > 0 && bodies.chunks_in_flight < window) {
     uploading_shard_ = (uploading_shard_ + 1) % shards_.size();
     proposed = shards_[uploading_shard_]->body_writer().ProposeNextChunk() || proposed;
   }
+  UpdateChunkLoad();
   return proposed;
 }
 
@@ -39,9 +39,8 @@ std::uint64_t StoreLeader::EvictBodies(std::uint64_t bytes_max) {
   bodies.freed.clear();
   bodies.cache.Evict(bytes_max);
   // A checkpoint copies all dirty chunks in one turn, on followers too.
-  if (CountDirtyChunkBytes() >= parts_.body_options.checkpoint_bytes) {
-    parts_.host.RequestCheckpoint();
-  }
+  UpdateChunkLoad();
+  if (parts_.chunk_pacer.NeedsCheckpoint(parts_.body_options)) parts_.host.RequestCheckpoint();
   std::size_t stored = 0;
   for (const auto& shard : shards_) stored += shard->shard().bodies().size();
   parts_.store_counters.bodies.Set(static_cast<std::int64_t>(stored));

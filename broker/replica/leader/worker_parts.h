@@ -102,6 +102,7 @@ struct WorkerParts {
   bool writes_bodies = true;
   BodyOptions body_options;
   LeaderBodies bodies;
+  ChunkPacer chunk_pacer{host.chunk_load()};
   BodyId last_body_id = 0;
   session::LimitLog limit_log;
   session::Tracer tracer;

@@ -1,5 +1,5 @@
 tern_library(tern_office
-  SOURCES body_receiver.cc body_sender.cc body_table.cc
+  SOURCES body_pool.cc body_receiver.cc body_sender.cc body_table.cc
           cluster_store.cc cluster_store_leads.cc cluster_store_ways.cc events.cc neighbours.cc old_routes.cc requests.cc route_link.cc
           section.cc store_proxy.cc
   DEPS tern_base tern_auth tern_mqtt tern_net tern_raft tern_routing tern_session tern_shard tern_leader tern_stream

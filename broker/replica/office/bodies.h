@@ -2,10 +2,15 @@
 // from the operations that refer to it (FORMAT.md).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
 #include <vector>
 
+#include "broker/replica/office/body_pool.h"
 #include "storage/base/counter.h"
 #include "storage/base/shared_bytes.h"
 
@@ -24,17 +29,35 @@ struct Operation {
 };
 
 // Operation kinds that all three streams have in common.
-enum class BodyKind : std::uint8_t { kBegin = 128, kChunk = 129, kAttach = 130, kRelease = 131 };
+enum class BodyKind : std::uint8_t {
+  kBegin = 128,
+  kChunk = 129,
+  kAttach = 130,
+  kRelease = 131,
+  kBeginTagged = 132
+};
 
-// Per stream. Tests lower them.
+// Tests lower them.
 struct BodyLimits {
   // A larger body is *large*: it is sent in chunks of this size, and other traffic overtakes it.
   std::size_t chunk_bytes = std::size_t{128} << 10;
-  // Unconfirmed chunks. This is the most that a small message waits behind.
+  // Unconfirmed chunks of a stream. This is the most that a small message waits behind.
   std::size_t window_bytes = std::size_t{2} << 20;
-  // Unused bodies that are kept for later deliveries (see BodyTable). 0: none.
+  // Unused bodies that are kept for later deliveries to one peer, per size class (see BodyTable).
+  // 0: none.
   std::size_t cache_bytes = std::size_t{16} << 20;
   std::uint64_t cache_ms = 10'000;
+  // All caches of a node: a tenth for its BodyPool, the rest in equal parts for what it has sent
+  // and what it has received.
+  std::size_t node_cache_bytes = std::size_t{160} << 20;
+
+  [[nodiscard]] std::size_t GetPoolBytes() const {
+    return std::min(cache_bytes, node_cache_bytes / 10);
+  }
+  // The size classes of one peer add up to 2.25 times this.
+  [[nodiscard]] std::size_t GetClassBytes(std::size_t peers) const {
+    return std::min(cache_bytes, node_cache_bytes / 5 / peers);
+  }
 };
 
 // Written by the store thread, read by any.
@@ -45,18 +68,17 @@ struct BodyCounters {
   Counter reused;
 };
 
+class BodyTable;
+
 // One per node.
 struct BodyEnvironment {
   BodyLimits limits;
   bool enabled = false;  // every node supports life::kSendsChunks
   BodyCounters counters;
-
-  // For streams that rarely carry a payload twice.
-  [[nodiscard]] BodyLimits WithoutCache() const {
-    BodyLimits uncached = limits;
-    uncached.cache_bytes = 0;
-    return uncached;
-  }
+  bool sends_tags = false;  // every node supports life::kTagsBodies
+  BodyPool pool = {};
+  // By peer, while an events stream goes there.
+  std::map<std::string, std::weak_ptr<BodyTable>> peer_tables = {};
 };
 
 }  // namespace tern::replica

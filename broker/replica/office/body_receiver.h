@@ -1,5 +1,6 @@
 // Reassembles the bodies of one stream and keeps each until the sender releases it, so the sender's
-// limits bound this side too. Every message that refers to a body shares its buffer.
+// limits bound this side too. Every message that refers to a body shares its buffer, and so do
+// other streams that carry it under the same tag (BodyPool).
 //
 // Home: the store thread.
 #pragma once
@@ -17,6 +18,12 @@ namespace tern::replica {
 
 class BodyReceiver {
  public:
+  explicit BodyReceiver(BodyEnvironment& environment,
+                        std::size_t body_bytes_max = mqtt::kMaxPacketSize)
+      : environment_(&environment),
+        counters_(environment.counters),
+        body_bytes_max_(body_bytes_max) {}
+  // Shares no buffers with other streams.
   explicit BodyReceiver(BodyCounters& counters, std::size_t body_bytes_max = mqtt::kMaxPacketSize)
       : counters_(counters), body_bytes_max_(body_bytes_max) {}
   ~BodyReceiver() { Clear(); }
@@ -38,14 +45,16 @@ class BodyReceiver {
 
  private:
   struct Body {
-    SharedBytes buffer;
-    std::uint8_t* data = nullptr;  // of `buffer`, which is not shared until it is complete
+    BodyPool::Handle buffer;
     std::size_t received = 0;
+
+    [[nodiscard]] std::size_t size() const { return buffer->bytes().size(); }
   };
 
-  void ReadBegin(std::uint64_t id, FieldReader& in);
+  void ReadBegin(std::uint64_t id, bool is_tagged, FieldReader& in);
   static void ReadChunk(Body& body, FieldReader& in);
 
+  BodyEnvironment* const environment_ = nullptr;
   BodyCounters& counters_;
   const std::size_t body_bytes_max_;
   std::unordered_map<std::uint64_t, Body> bodies_;

@@ -7,12 +7,31 @@
 
 namespace tern::replica {
 
-BodySender::BodySender(wire::OutStream& stream, const BodyLimits& limits, BodyCounters& counters)
+BodySender::BodySender(wire::OutStream& stream, BodyEnvironment& environment,
+                       std::shared_ptr<BodyTable> table)
     : stream_(stream),
-      limits_(limits),
-      counters_(counters),
-      table_(limits, counters.outgoing_bytes,
-             [this](std::uint64_t id) { WriteHeader(BodyKind::kRelease, id); }) {}
+      environment_(environment),
+      limits_(environment.limits),
+      counters_(environment.counters),
+      table_(table != nullptr ? std::move(table) : std::make_shared<BodyTable>(environment)) {}
+
+BodySender::~BodySender() {
+  table_->RemoveStream(*this);
+  for (const auto& [key, queue] : held_) {
+    for (const Held& held : queue) {
+      for (Body* const body : held.pinned) table_->Unpin(*body);
+    }
+  }
+}
+
+bool BodySender::IsSent(const Body& body) {
+  const auto found = body.transfers.find(this);
+  return found != body.transfers.end() && found->second.sent == body.payload.size();
+}
+
+void BodySender::OnEvicted(std::uint64_t id) {
+  if (!closed_) WriteHeader(BodyKind::kRelease, id);
+}
 
 void BodySender::Send(Key key, Operation operation) {
   if (!MustHold(key, operation)) return Write(operation);
@@ -22,8 +41,8 @@ void BodySender::Send(Key key, Operation operation) {
 bool BodySender::MustHold(Key key, const Operation& operation) {
   return IsHeld(key) || std::ranges::any_of(operation.bodies, [this](const SharedBytes& payload) {
            if (!IsLarge(payload)) return false;
-           const Body* const body = table_.Find(payload);
-           return body == nullptr || !body->complete();
+           const Body* const body = table_->Find(payload);
+           return body == nullptr || !IsSent(*body);
          });
 }
 
@@ -32,8 +51,8 @@ void BodySender::Hold(Key key, Operation operation, Release release) {
   held.bytes += held.operation.size();
   for (SharedBytes& payload : held.operation.bodies) {
     if (!IsLarge(payload)) continue;
-    if (table_.Find(payload) == nullptr) unsent_bytes_ += payload.size();
-    Body& body = table_.Pin(payload);
+    Body& body = table_->Pin(payload);
+    if (body.transfers.try_emplace(this).second) unsent_bytes_ += payload.size();
     payload = body.payload;  // frees a duplicate
     held.pinned.push_back(&body);
     held.bytes -= payload.size();
@@ -48,16 +67,17 @@ void BodySender::ReleaseReady(Key key) {
   std::deque<Held>& queue = held_.at(key);
   while (!queue.empty()) {
     for (Body* const body : queue.front().pinned) {
-      if (body->complete()) continue;
-      if (body->waiters.empty()) scheduled_.push_back(body);
-      body->waiters.push_back(key);
+      if (IsSent(*body)) continue;
+      std::vector<Key>& waiters = body->transfers.at(this).waiters;
+      if (waiters.empty()) scheduled_.push_back(body);
+      waiters.push_back(key);
       return;
     }
     Held held = std::move(queue.front());
     queue.pop_front();
     held_bytes_ -= held.bytes;
     held.release(std::move(held.operation));
-    for (Body* const body : held.pinned) table_.Unpin(*body);
+    for (Body* const body : held.pinned) table_->Unpin(*body);
   }
   held_.erase(key);
 }
@@ -68,19 +88,20 @@ void BodySender::Write(const Operation& operation) {
   std::vector<Body*> pinned(operation.bodies.size());
   for (const bool large : {true, false}) {
     for (std::size_t i = 0; i < pinned.size(); ++i) {
-      if (IsLarge(operation.bodies[i]) == large) pinned[i] = &table_.Pin(operation.bodies[i]);
+      if (IsLarge(operation.bodies[i]) == large) pinned[i] = &table_->Pin(operation.bodies[i]);
     }
   }
   for (Body* const body : pinned) {
-    if (!body->complete()) {
+    if (!IsSent(*body)) {
       TERN_CHECK(!IsLarge(body->payload), "a large body is sent before its operation");
       WriteChunk(*body);
     }
-    (std::exchange(body->attached, true) ? counters_.reused : counters_.sent).Add();
+    (std::exchange(body->transfers.at(this).attached, true) ? counters_.reused : counters_.sent)
+        .Add();
     WriteHeader(BodyKind::kAttach, body->id);
   }
   stream_.Append(operation.bytes);
-  for (Body* const body : pinned) table_.Unpin(*body);
+  for (Body* const body : pinned) table_->Unpin(*body);
   stream_.Operation();
 }
 
@@ -90,11 +111,20 @@ void BodySender::WriteHeader(BodyKind kind, std::uint64_t id) {
 }
 
 std::size_t BodySender::WriteChunk(Body& body) {
-  const std::size_t size = std::min(limits_.chunk_bytes, body.payload.size() - body.sent);
-  WriteHeader(body.sent == 0 ? BodyKind::kBegin : BodyKind::kChunk, body.id);
-  if (body.sent == 0) stream_.out().Put(static_cast<std::uint32_t>(body.payload.size()));
-  stream_.out().PutBytes(body.payload.bytes().subspan(body.sent, size));
-  body.sent += size;
+  BodyTable::Transfer& transfer = body.transfers[this];
+  const std::size_t size = std::min(limits_.chunk_bytes, body.payload.size() - transfer.sent);
+  if (transfer.sent > 0) {
+    WriteHeader(BodyKind::kChunk, body.id);
+  } else if (environment_.sends_tags && IsLarge(body.payload)) {
+    transfer.tagged = environment_.pool.Register(body.payload, limits_);
+    WriteHeader(BodyKind::kBeginTagged, body.id);
+    stream_.out().Put(transfer.tagged->tag());
+  } else {
+    WriteHeader(BodyKind::kBegin, body.id);
+  }
+  if (transfer.sent == 0) stream_.out().Put(static_cast<std::uint32_t>(body.payload.size()));
+  stream_.out().PutBytes(body.payload.bytes().subspan(transfer.sent, size));
+  transfer.sent += size;
   return size;
 }
 
@@ -103,7 +133,7 @@ void BodySender::Flush(std::uint64_t now_ms) {
     unconfirmed_bytes_ -= unconfirmed_.front().bytes;
     unconfirmed_.pop_front();
   }
-  table_.EvictExpired(now_ms);
+  table_->EvictExpired(now_ms);
   while (!scheduled_.empty() && unconfirmed_bytes_ < limits_.window_bytes) {
     Body& body = *scheduled_.front();
     scheduled_.pop_front();
@@ -112,8 +142,8 @@ void BodySender::Flush(std::uint64_t now_ms) {
     unconfirmed_bytes_ += size;
     unsent_bytes_ -= size;
     stream_.Operation();
-    if (body.complete()) {
-      for (const Key key : std::exchange(body.waiters, {})) ReleaseReady(key);
+    if (IsSent(body)) {
+      for (const Key key : std::exchange(body.transfers.at(this).waiters, {})) ReleaseReady(key);
     } else {
       scheduled_.push_back(&body);
     }
@@ -125,12 +155,17 @@ void BodySender::Close() {
   closed_ = true;
   scheduled_.clear();
   for (auto& [key, queue] : std::exchange(held_, {})) {
-    for (Held& held : queue) held.release(std::move(held.operation));
+    for (Held& held : queue) {
+      held.release(std::move(held.operation));
+      for (Body* const body : held.pinned) table_->Unpin(*body);
+    }
   }
 }
 
 std::size_t BodySender::GetBacklog(const SharedBytes& payload) {
-  const bool adds_large = IsLarge(payload) && table_.Find(payload) == nullptr;
+  const Body* const known = IsLarge(payload) ? table_->Find(payload) : nullptr;
+  const bool adds_large =
+      IsLarge(payload) && (known == nullptr || !known->transfers.contains(this));
   return stream_.backlog() + held_bytes_ + (adds_large ? unsent_bytes_ : 0);
 }
 

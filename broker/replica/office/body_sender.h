@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <vector>
 
 #include "broker/net/connection_handle.h"
@@ -23,7 +24,7 @@
 
 namespace tern::replica {
 
-class BodySender {
+class BodySender final : private BodyTable::Stream {
  public:
   // Keys from 2^32 on are free for the caller's own use.
   using Key = std::uint64_t;
@@ -34,7 +35,12 @@ class BodySender {
     return net::ConnectionHandle(connection.reactor(), connection.slot(), 0).raw();
   }
 
-  BodySender(wire::OutStream& stream, const BodyLimits& limits, BodyCounters& counters);
+  // Without a `table` nothing is cached, for streams that rarely carry a payload twice.
+  BodySender(wire::OutStream& stream, BodyEnvironment& environment,
+             std::shared_ptr<BodyTable> table = nullptr);
+  ~BodySender();
+  BodySender(const BodySender&) = delete;
+  BodySender& operator=(const BodySender&) = delete;
 
   // Writes the operation now, or as soon as its key and its bodies allow.
   void Send(Key key, Operation operation);
@@ -72,15 +78,18 @@ class BodySender {
   [[nodiscard]] bool IsLarge(const SharedBytes& payload) const {
     return payload.size() > limits_.chunk_bytes;
   }
+  [[nodiscard]] bool IsSent(const Body& body);
+  void OnEvicted(std::uint64_t id) override;
   // Releases the key's operations up to the first that lacks a body, and schedules that body.
   void ReleaseReady(Key key);
   void WriteHeader(BodyKind kind, std::uint64_t id);
   std::size_t WriteChunk(Body& body);
 
   wire::OutStream& stream_;
+  BodyEnvironment& environment_;
   const BodyLimits limits_;
   BodyCounters& counters_;
-  BodyTable table_;
+  const std::shared_ptr<BodyTable> table_;
   std::map<Key, std::deque<Held>> held_;
   std::size_t held_bytes_ = 0;
   std::size_t unsent_bytes_ = 0;  // of large bodies

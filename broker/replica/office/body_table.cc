@@ -21,14 +21,27 @@ std::size_t ComputeFingerprint(const SharedBytes& payload) {
 
 }  // namespace
 
-BodyTable::BodyTable(const BodyLimits& limits, Gauge& bytes,
-                     std::function<void(std::uint64_t)> on_evict)
-    : limits_(limits), bytes_(bytes), on_evict_(std::move(on_evict)) {
-  for (Cache& cache : caches_) cache.bytes_max = limits.cache_bytes;
-  caches_.front().bytes_max /= 4;
+std::shared_ptr<BodyTable> BodyTable::OpenShared(BodyEnvironment& environment,
+                                                 const std::string& peer) {
+  std::weak_ptr<BodyTable>& known = environment.peer_tables[peer];
+  std::shared_ptr<BodyTable> table = known.lock();
+  if (table == nullptr) {
+    table = std::make_shared<BodyTable>(environment, peer);
+    known = table;
+  }
+  return table;
+}
+
+BodyTable::BodyTable(BodyEnvironment& environment, std::string peer)
+    : environment_(environment),
+      peer_(std::move(peer)),
+      limits_(environment.limits),
+      bytes_(environment.counters.outgoing_bytes) {
+  if (peer_.empty()) limits_.cache_bytes = 0;
 }
 
 BodyTable::~BodyTable() {
+  environment_.peer_tables.erase(peer_);
   for (const auto& [address, body] : bodies_) {
     bytes_.Add(-static_cast<std::int64_t>(body.payload.size()));
   }
@@ -42,6 +55,12 @@ BodyTable::Address BodyTable::GetAddress(const SharedBytes& payload) {
 BodyTable::Cache& BodyTable::GetCache(std::size_t size) {
   if (size <= limits_.chunk_bytes) return caches_[0];
   return caches_[size <= limits_.cache_bytes / 4 ? 1 : 2];
+}
+
+std::size_t BodyTable::GetBytesMax(const Cache& cache) const {
+  if (peer_.empty()) return 0;
+  const std::size_t bytes = limits_.GetClassBytes(environment_.peer_tables.size());
+  return &cache == &caches_.front() ? bytes / 4 : bytes;
 }
 
 BodyTable::Body* BodyTable::Find(const SharedBytes& payload) {
@@ -66,7 +85,7 @@ BodyTable::Body& BodyTable::Pin(const SharedBytes& payload) {
     }
     return *known;
   }
-  while (!cache.bodies.empty() && cache.bytes + payload.size() > cache.bytes_max) {
+  while (!cache.bodies.empty() && cache.bytes + payload.size() > GetBytesMax(cache)) {
     EvictOldest(cache);
   }
   Body& body = bodies_[GetAddress(payload)];
@@ -86,7 +105,7 @@ void BodyTable::Unpin(Body& body) {
   body.position_ = cache.bodies.insert(cache.bodies.end(), &body);
   cache.bytes += body.payload.size();
   const std::size_t kept_min = limits_.cache_bytes == 0 ? 0 : 1;
-  while (cache.bodies.size() > kept_min && cache.bytes > cache.bytes_max) EvictOldest(cache);
+  while (cache.bodies.size() > kept_min && cache.bytes > GetBytesMax(cache)) EvictOldest(cache);
 }
 
 void BodyTable::EvictExpired(std::uint64_t now_ms) {
@@ -102,6 +121,10 @@ void BodyTable::EvictExpired(std::uint64_t now_ms) {
   }
 }
 
+void BodyTable::RemoveStream(Stream& stream) {
+  for (auto& [address, body] : bodies_) body.transfers.erase(&stream);
+}
+
 void BodyTable::EvictOldest(Cache& cache) {
   const Body& body = *cache.bodies.front();
   cache.bodies.pop_front();
@@ -109,7 +132,9 @@ void BodyTable::EvictOldest(Cache& cache) {
   bytes_.Add(-static_cast<std::int64_t>(body.payload.size()));
   const auto indexed = by_fingerprint_.find(body.fingerprint_);
   if (indexed != by_fingerprint_.end() && indexed->second == &body) by_fingerprint_.erase(indexed);
-  on_evict_(body.id);
+  for (const auto& [stream, transfer] : body.transfers) {
+    if (transfer.sent > 0) stream->OnEvicted(body.id);
+  }
   bodies_.erase(GetAddress(body.payload));
 }
 

@@ -1,9 +1,10 @@
-// The bodies that the receiver of one stream has or is about to get, as the sender tracks them.
+// The bodies that a peer has or is about to get, as the sender tracks them. The events streams of
+// all shard sets to one peer share a table, so its limits do not depend on the number of sets.
 //
 // A body is pinned while an operation needs it. Afterwards it stays cached for
 // BodyLimits::cache_ms, in one of three size classes, so that a flow of small bodies does not evict
-// a large one. Bodies of one chunk have a quarter of BodyLimits::cache_bytes, the other classes all
-// of it each. A class may exceed its limit with a single body.
+// a large one. Bodies of one chunk have a quarter of BodyLimits::GetClassBytes(), the other classes
+// all of it each. A class may exceed its limit with a single body.
 //
 // Home: the store thread.
 #pragma once
@@ -11,9 +12,10 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <list>
 #include <map>
+#include <memory>
+#include <string>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -24,14 +26,25 @@ namespace tern::replica {
 
 class BodyTable {
  public:
-  struct Body {
-    std::uint64_t id = 0;
-    SharedBytes payload;
+  class Stream {
+   public:
+    // The stream has begun to send this body, and the table has now removed it.
+    virtual void OnEvicted(std::uint64_t id) = 0;
+
+   protected:
+    ~Stream() = default;
+  };
+  // Of one body on one stream.
+  struct Transfer {
     std::size_t sent = 0;                // bytes
     std::vector<std::uint64_t> waiters;  // keys whose next operation needs the rest
     bool attached = false;               // at least once
-
-    [[nodiscard]] bool complete() const { return sent == payload.size(); }
+    BodyPool::Handle tagged;
+  };
+  struct Body {
+    std::uint64_t id = 0;
+    SharedBytes payload;
+    std::map<Stream*, Transfer> transfers;
 
    private:
     friend class BodyTable;
@@ -42,8 +55,11 @@ class BodyTable {
     std::list<Body*>::iterator position_;  // in its cache, while it is not pinned
   };
 
-  // `on_evict` gets the ID of each body that is removed.
-  BodyTable(const BodyLimits& limits, Gauge& bytes, std::function<void(std::uint64_t)> on_evict);
+  // The table that the streams to this peer share.
+  [[nodiscard]] static std::shared_ptr<BodyTable> OpenShared(BodyEnvironment& environment,
+                                                             const std::string& peer);
+  // Without a peer it caches nothing.
+  explicit BodyTable(BodyEnvironment& environment, std::string peer = {});
   ~BodyTable();
   BodyTable(const BodyTable&) = delete;
   BodyTable& operator=(const BodyTable&) = delete;
@@ -55,22 +71,24 @@ class BodyTable {
   [[nodiscard]] Body& Pin(const SharedBytes& payload);
   void Unpin(Body& body);
   void EvictExpired(std::uint64_t now_ms);
+  void RemoveStream(Stream& stream);
 
  private:
   using Address = std::pair<std::uintptr_t, std::size_t>;
   struct Cache {
     std::list<Body*> bodies;  // least recently used first
     std::size_t bytes = 0;
-    std::size_t bytes_max = 0;
   };
 
   [[nodiscard]] static Address GetAddress(const SharedBytes& payload);
   [[nodiscard]] Cache& GetCache(std::size_t size);
+  [[nodiscard]] std::size_t GetBytesMax(const Cache& cache) const;
   void EvictOldest(Cache& cache);
 
-  const BodyLimits limits_;
+  BodyEnvironment& environment_;
+  const std::string peer_;
+  BodyLimits limits_;
   Gauge& bytes_;
-  const std::function<void(std::uint64_t)> on_evict_;
   std::map<Address, Body> bodies_;
   std::unordered_map<std::size_t, Body*> by_fingerprint_;  // the newest of each
   std::array<Cache, 3> caches_;

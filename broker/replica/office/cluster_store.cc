@@ -83,6 +83,7 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
       clients_(MakeClients()),
       vacant_since_ms_(environment.record.sections) {
   bodies_.limits = environment.body_limits;
+  bodies_.pool.SetFirstTag(environment.boot.nonce ^ std::hash<std::string>()(environment.name));
   for (std::uint32_t number = 0; number < environment.record.sections; ++number) {
     sections_.push_back(std::make_unique<Section>(Section::Environment{
         number, self_, port_, *clients_, parts.counters, parts.slice_items, bodies_}));
@@ -195,6 +196,7 @@ void ClusterStore::Receive() {
 
 void ClusterStore::Flush() {
   const std::uint64_t now_ms = environment_.licence.NowMs();
+  bodies_.pool.EvictExpired(now_ms, bodies_.limits);
   neighbours_->Flush(now_ms);
   for (const session::Ticket& ticket : std::exchange(reached_, {})) {
     sections_[SectionOf(ticket)]->store().Reached(ticket);

@@ -201,10 +201,11 @@ class ClusterStore final : public session::Store,
   void OnLease(std::uint64_t until_ms) override { environment_.on_lease(until_ms); }
   // OtherSections
   void PublishToGroups(std::uint32_t section, const mqtt::MessageView& message,
-                       const session::Origin& origin, std::span<const std::string_view> groups,
-                       const Source& source, const session::Ticket& ticket) override;
-  void Retain(const mqtt::MessageView& message, const Source& source,
-              const session::Ticket& ticket) override;
+                       const SharedBytes& shared_payload, const session::Origin& origin,
+                       std::span<const std::string_view> groups, const Source& source,
+                       const session::Ticket& ticket) override;
+  void Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+              const Source& source, const session::Ticket& ticket) override;
   void ScanRetained(std::uint32_t scan, std::string_view filter, std::string_view cursor,
                     std::uint32_t count) override;
   [[nodiscard]] std::string GroupName(routing::Slot group) const override;

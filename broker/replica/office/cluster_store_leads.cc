@@ -24,6 +24,7 @@ void ClusterStore::Align() {
                                           : sections() > 1    ? life::kSections
                                                               : directory::FormatVersion(0);
   bodies_.enabled = common >= life::kSendsChunks;
+  bodies_.sends_tags = common >= life::kTagsBodies;
   const bool numbers = common >= life::kNumbersRequests;
   const bool compares = common >= life::kComparesStates && directory.nodes().Up().size() > 1;
   for (const auto& section : sections_) {

@@ -181,18 +181,18 @@ void ClusterStore::TakeAnswer(std::uint64_t number) {
 }
 
 void ClusterStore::PublishToGroups(std::uint32_t section, const mqtt::MessageView& message,
-                                   const session::Origin& origin,
+                                   const SharedBytes& shared_payload, const session::Origin& origin,
                                    std::span<const std::string_view> groups, const Source& source,
                                    const session::Ticket& ticket) {
-  sections_[section]->proxy().PublishUnmatched(message, origin, {groups, false, {}, false},
-                                               AskFor(ticket),
-                                               {source.number, source.oldest, source.id});
+  sections_[section]->proxy().PublishUnmatched(
+      message, origin, {groups, false, {}, false}, AskFor(ticket),
+      {source.number, source.oldest, source.id}, shared_payload);
 }
 
-void ClusterStore::Retain(const mqtt::MessageView& message, const Source& source,
-                          const session::Ticket& ticket) {
+void ClusterStore::Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+                          const Source& source, const session::Ticket& ticket) {
   sections_.front()->proxy().SetRetained(message, AskFor(ticket),
-                                         {source.number, source.oldest, source.id});
+                                         {source.number, source.oldest, source.id}, shared_payload);
 }
 
 void ClusterStore::ScanRetained(std::uint32_t scan, std::string_view filter,

@@ -23,7 +23,7 @@ class EventStream {
               const stream::Writer& writer, stream::Term term, BodyEnvironment& bodies)
       : bodies_(bodies),
         stream_(port, node, id, writer, term),
-        sender_(stream_, bodies.limits, bodies.counters) {}
+        sender_(stream_, bodies, BodyTable::OpenShared(bodies, node)) {}
 
   // `call` makes one call on the session::StoreEvents that it is given.
   template <typename Call>

@@ -99,8 +99,8 @@ void Neighbours::Add(NodeNumber number, const std::string& name, std::uint64_t i
                                                   stream::Writer{incarnation_, node.id},
                                                   stream::Term(incarnation));
   BodyEnvironment& bodies = environment_.bodies;
-  node.sender = std::make_unique<BodySender>(*node.stream, bodies.WithoutCache(), bodies.counters);
-  node.receiver = std::make_unique<BodyReceiver>(bodies.counters);
+  node.sender = std::make_unique<BodySender>(*node.stream, bodies);
+  node.receiver = std::make_unique<BodyReceiver>(bodies);
   Tell(node, Whose::Node());
   for (std::uint32_t section = 0; section < stores_.size(); ++section) {
     if (stores_[section].in_office) Tell(node, Whose::Store(section));

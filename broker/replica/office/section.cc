@@ -146,7 +146,7 @@ class Section::WayThere final : public StoreProxy::Way {
            const stream::Writer& writer, std::uint64_t term, BodyEnvironment& bodies)
       : node_(node),
         stream_(port, node, requests, writer, stream::Term(term)),
-        sender_(stream_, bodies.WithoutCache(), bodies.counters) {}
+        sender_(stream_, bodies) {}
   // The proxy has sent its large bodies ahead, unless it repeats the request for a new leader.
   void Send(const Operation& request) override {
     if (!sender_.MustHold(kAllRequests, request)) return sender_.Write(request);
@@ -174,7 +174,7 @@ Section::Section(const Environment& environment)
       events_(kEvents + 2 * environment.number),
       proxy_(environment.self, environment.clients, environment.counters, environment.slice_items),
       answers_(std::make_unique<Answers>(*this)),
-      event_bodies_(environment.bodies.counters) {}
+      event_bodies_(environment.bodies) {}
 
 Section::~Section() = default;
 
@@ -317,7 +317,7 @@ void Section::Serve(NodeNumber number, Node& node) {
   node.events = std::make_unique<EventStream>(environment_.port, node.name, events_,
                                               stream::Writer{incarnation_, ++last_epoch_}, term,
                                               environment_.bodies);
-  node.request_bodies = std::make_unique<BodyReceiver>(environment_.bodies.counters);
+  node.request_bodies = std::make_unique<BodyReceiver>(environment_.bodies);
 }
 
 // Whoever leads right after a start may not have been told them yet. Two sections whose members of

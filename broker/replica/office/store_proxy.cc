@@ -209,6 +209,11 @@ void StoreProxy::Received(net::ConnectionHandle connection, std::uint64_t sequen
 
 void StoreProxy::SetRetained(const mqtt::MessageView& message, session::Ticket ticket,
                              RequestNumber number, const SharedBytes& shared_payload) {
+  // Nobody waits for a value of QoS 0, so nothing else bounds it. A deletion has no payload.
+  if (ticket.number == 0 && !message.payload.empty() && way_ != nullptr &&
+      ends_.bytes() + way_->GetBacklog(shared_payload) > kBacklogMax) {
+    return counters_.Drop(session::DropReason::kHandoffFull);
+  }
   writer_.Retain(message, shared_payload, ticket, number.number == 0 ? NextNumber(ticket) : number);
   if (ticket.number == 0) return Send(ticket.connection);
   SendOwed(ticket.connection, Answer::kRetainedSet, ticket.number, number.number == 0 && numbers_);

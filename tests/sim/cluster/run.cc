@@ -240,6 +240,7 @@ Plan Plan::DrawChunked(std::uint64_t seed) {
   plan.body_limits.cache_ms = rng.Between(50, 3000);
   plan.fan_out = static_cast<int>(rng.Between(0, 12));
   plan.stored_bodies.chunk_bytes = rng.Between(4, 14);
+  plan.stored_bodies.large_bytes = plan.stored_bodies.chunk_bytes;
   plan.stored_bodies.shared_bytes_min = 1;
   plan.stored_bodies.saved_bytes_min = rng.Between(0, 20);
   plan.stored_bodies.chunks_in_flight_max = rng.Between(8, 100);

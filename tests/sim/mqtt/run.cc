@@ -115,6 +115,7 @@ Plan Plan::Draw(std::uint64_t seed) {
   if (rng.Chance(0.5)) {
     // Payloads have 7 to 15 bytes, so some are chunked, and others shared.
     plan.bodies.chunk_bytes = rng.Between(4, 14);
+    plan.bodies.large_bytes = plan.bodies.chunk_bytes;
     plan.bodies.shared_bytes_min = 1;
     plan.bodies.saved_bytes_min = rng.Between(0, 20);
     plan.bodies.chunks_in_flight_max = rng.Between(4, 60);
