@@ -181,6 +181,42 @@ TEST(Limits, ProgressTimeoutEndsAClientThatAcknowledgesNothing) {
   EXPECT_EQ(rig.counters().progress_timeouts.Value(), 1u);
 }
 
+TEST(Limits, RetainedQos0PausesItsPublisherWhileTheStoreLags_G9) {
+  admission::PressureGauge pressure;
+  Rig rig({.settings = {}, .pressure = &pressure, .publish_bytes_max = 5000});
+  Peer& publisher = rig.Connect("p");
+  Peer& other = rig.Connect("other");
+  Peer& subscriber = rig.Connect("s");
+  subscriber.Subscribe("#", QoS::k0);
+  rig.HoldStore();
+  for (int i = 0; i < 20; ++i) publisher.Publish("t", std::string(1000, 'x'), QoS::k0, true);
+  const std::size_t read = subscriber.TakePublishes().size();
+  EXPECT_GE(read, 4U);
+  EXPECT_LE(read, 6U);
+  for (int i = 0; i < 3; ++i) other.Publish("live", "x");
+  EXPECT_EQ(subscriber.TakePublishes().size(), 3U) << "only retained messages are held up";
+  rig.GoOn();
+  rig.Pass(seconds(10));
+  EXPECT_EQ(read + subscriber.TakePublishes().size(), 20U);
+  EXPECT_EQ(pressure.retained_in_transit(), 0);
+}
+
+TEST(Limits, RetainedQos0IsReadOnceASecondWhileTheLogIsFull_G9) {
+  admission::PressureGauge pressure;
+  Rig rig({.settings = {}, .pressure = &pressure});
+  Peer& publisher = rig.Connect("p");
+  Peer& subscriber = rig.Connect("s");
+  subscriber.Subscribe("t", QoS::k0);
+  pressure.log_backlogged.Set(1);
+  for (int i = 0; i < 10; ++i) publisher.Publish("t", "x", QoS::k0, true);
+  EXPECT_EQ(subscriber.TakePublishes().size(), 1U);
+  rig.Pass(seconds(1));
+  EXPECT_EQ(subscriber.TakePublishes().size(), 1U);
+  pressure.log_backlogged.Set(0);
+  rig.Pass(milliseconds(100));
+  EXPECT_EQ(subscriber.TakePublishes().size(), 8U);
+}
+
 TEST(Limits, OutputOfOneConnection) {
   config::Mqtt settings;
   settings.output_high_water = 64 << 10;

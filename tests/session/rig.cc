@@ -254,8 +254,8 @@ Rig::Rig(const Options& options)
     reactor.limits.output_low_water = settings_.output_high_water / 4;
     reactor.limits.output_bytes_max = settings_.max_output_bytes;
     reactors_.push_back(std::make_unique<net::Reactor>(id, reactor));
-    links_.push_back(
-        std::make_unique<replica::StoreLink>(*reactors_.back(), store_->loop(), store_->store()));
+    links_.push_back(std::make_unique<replica::StoreLink>(*reactors_.back(), store_->loop(),
+                                                          store_->store(), options.pressure));
     Sessions::Environment environment{*reactors_.back(),
                                       settings_,
                                       epochs_,
@@ -270,6 +270,8 @@ Rig::Rig(const Options& options)
                                       {},
                                       &disk_};
     environment.hooks = options.hooks;
+    environment.pressure = options.pressure;
+    environment.publish_bytes_max = options.publish_bytes_max;
     sessions_.push_back(std::make_unique<Sessions>(environment));
     all.push_back(sessions_.back().get());
   }

@@ -107,6 +107,8 @@ class Rig {
     auth::AccessSet access = {};
     const net::Licence* licence = nullptr;
     hook::Hooks* hooks = nullptr;
+    admission::PressureGauge* pressure = nullptr;
+    std::uint64_t publish_bytes_max = UINT64_MAX;
   };
 
   Rig() : Rig(Options{}) {}
