@@ -149,6 +149,18 @@ TEST_F(LeaderBodiesTest, ChunksWaitForCheckpoints_G9) {
   EXPECT_THAT(rig().published, testing::ElementsAre(1));
 }
 
+TEST_F(LeaderBodiesTest, AFanOutBelowTheLargeSizeIsPacedToo_G9) {
+  led().leader().SetBodyOptions({});
+  AddFleet(40);
+  const std::string payload = MakePayload(1'000'000);
+  rig().PublishAsked("t", payload, mqtt::QoS::k1, 1);
+  led().leader().Flush();
+  led().leader().LetGo();
+  EXPECT_GT(led().store_counters().body_pending_bytes.Value(), 1'000'000);
+  EXPECT_TRUE(rig().Drain(Connect("c7")) == std::vector{payload});
+  EXPECT_THAT(rig().published, testing::ElementsAre(1));
+}
+
 TEST_F(LeaderBodiesTest, RetainedQos0BehindABackloggedLogKeepsOnlyTheLatestValue_G9) {
   constexpr std::int64_t kValueBytes = 4'000'000;
   led().leader().SetBodyOptions({});
