@@ -183,6 +183,10 @@ class Server::Impl {
     }
     if (path == "/livez") return HealthAnswer("live", sources.probes.live);
     if (path == "/readyz") return HealthAnswer("ready", sources.probes.ready);
+    if (path == "/healthz") {
+      const Probes& probes = sources.probes;
+      return HealthAnswer("healthy", probes.healthy ? probes.healthy : probes.ready);
+    }
     if (const PageFile* file = sources.api == nullptr ? nullptr : FindPageFile(path)) {
       return {200, file->type, std::string(file->text), std::string(kPageHeaders)};
     }

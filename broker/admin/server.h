@@ -32,6 +32,8 @@ struct Health {
 struct Probes {
   std::function<Health()> live;   // does the process work?
   std::function<Health()> ready;  // should clients be sent here?
+  // Does the node do its job, which for an arbiter is not to serve clients? Empty: as `ready`.
+  std::function<Health()> healthy = {};
 };
 
 // The port could not be opened; what() names the key.

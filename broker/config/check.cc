@@ -296,6 +296,9 @@ class Checker {
         Add("cluster.expect",
             "is greater than 1, but cluster.seeds is empty; list the other nodes there");
       }
+      if (settings_.node.role == NodeRole::kArbiter) {
+        Add("node.role", "is arbiter, but cluster.seeds is empty; list the cluster's nodes there");
+      }
       return;
     }
     if (cluster.expect < 2) {
@@ -319,6 +322,9 @@ class Checker {
     }
     if (cluster.store_leaders > 1 && cluster.formats != 0 && cluster.formats < 4) {
       Add("cluster.formats", "must be at least 4 when cluster.store_leaders is greater than 1");
+    }
+    if (settings_.node.role == NodeRole::kArbiter && cluster.formats != 0 && cluster.formats < 10) {
+      Add("cluster.formats", "must be at least 10 when node.role is arbiter");
     }
     const ClusterTls& tls = cluster.tls;
     const bool all = !tls.ca.empty() && !tls.cert.empty() && !tls.key.empty();

@@ -76,6 +76,8 @@ constexpr std::array kBridgeVersions{Word<BridgeVersion>{"auto", BridgeVersion::
 constexpr std::array kBridgeDirections{Word<BridgeDirection>{"out", BridgeDirection::kOut},
                                        Word<BridgeDirection>{"in", BridgeDirection::kIn},
                                        Word<BridgeDirection>{"both", BridgeDirection::kBoth}};
+constexpr std::array kNodeRoles{Word<NodeRole>{"server", NodeRole::kServer},
+                                Word<NodeRole>{"arbiter", NodeRole::kArbiter}};
 constexpr std::array kHookOnFailures{Word<HookOnFailure>{"refuse", HookOnFailure::kRefuse},
                                      Word<HookOnFailure>{"pass", HookOnFailure::kPass}};
 
@@ -111,6 +113,9 @@ constexpr const auto& Words(const BridgeVersion*) {
 }
 constexpr const auto& Words(const BridgeDirection*) {
   return kBridgeDirections;
+}
+constexpr const auto& Words(const NodeRole*) {
+  return kNodeRoles;
 }
 constexpr const auto& Words(const HookOnFailure*) {
   return kHookOnFailures;
@@ -260,6 +265,7 @@ bool Parse(std::string_view text, Form form, Range range, AllowAnonymous* out) {
 
 bool Parse(std::string_view text, Form form, Range, std::string* out) {
   if (form == Form::kName && !IsName(text)) return false;
+  if (form == Form::kLabel && !text.empty() && !IsName(text)) return false;
   if (form == Form::kUrlPath && !text.empty() && !text.starts_with('/')) return false;
   if (form == Form::kMode && !IsMode(text)) return false;
   if (text.find('\0') != std::string_view::npos) return false;
@@ -396,6 +402,7 @@ std::string Describe(Form, Range, const bool*) {
 std::string Describe(Form form, Range, const std::string*) {
   switch (form) {
     case Form::kName:
+    case Form::kLabel:
       return "up to 64 letters, digits, '.', '_' and '-'";
     case Form::kUrlPath:
       return "a path that begins with '/'";

@@ -21,7 +21,7 @@ using Field =
                  std::vector<HostPort>*, std::vector<std::string>*, ListenerType*, AllowAnonymous*,
                  Denied*, TlsVersion*, TlsUserName*, QueueFull*, SharedStrategy*, Sync*,
                  log::Level*, log::Format*, std::vector<BridgeAddress>*, BridgeVersion*,
-                 BridgeDirection*, HookOnFailure*>;
+                 BridgeDirection*, HookOnFailure*, NodeRole*>;
 
 // What the C++ type alone does not say about a value.
 enum class Form : std::uint8_t {
@@ -30,6 +30,7 @@ enum class Form : std::uint8_t {
   kBytes,      // a number of bytes: "1MiB"
   kOrNever,    // a duration, or "never" for the maximum of its range
   kName,       // text of letters, digits, '.', '_' and '-', at most 64
+  kLabel,      // the same, or empty
   kPath,       // a file or folder, relative to the folder of the configuration file
   kUrlPath,    // begins with '/'
   kBind,       // a numeric address (or localhost) of this machine, and a port; or a Unix socket

@@ -104,6 +104,13 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
     return static_cast<double>(member.down.Value() + quorum.GetStatus().wrongly_alive);
   });
   metrics.AddCollector([&quorum](Metrics& collected) { quorum.AddMetrics(collected); });
+  const life::PlacementMonitor& placement = store.member().placement();
+  metrics.AddGauge("ternmq_under_replicated_shards",
+                   "Shards with a voting replica on a down node, or with fewer voting replicas "
+                   "than the replication factor although the cluster has more nodes.",
+                   {}, placement.under_replicated());
+  metrics.AddGauge("ternmq_replication_factor", "Replicas per shard that the cluster aims for.", {},
+                   placement.replication_factor());
   metrics.AddGauge(
       "ternmq_formats",
       "Data format version that the cluster writes: the highest that all nodes support.", {},

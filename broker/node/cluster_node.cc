@@ -73,6 +73,7 @@ ClusterNode::ClusterNode(const OpenPort& open_port, Options options, const Membe
                      FindEnd(address, std::move(ended));
                    }} {
   environment_.body_limits = options_.body_limits;
+  environment_.placement = options_.placement;
   std::vector<peer::Peer> peers;
   for (const life::Founder& founder : membership.record.founders) {
     if (founder.name == membership.self.name) continue;

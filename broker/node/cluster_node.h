@@ -34,6 +34,7 @@ class ClusterNode {
   struct Options {
     std::uint8_t keepers = 3;  // nodes that are to have a copy of each shard
     replica::BodyLimits body_limits = {};
+    life::PlacementOptions placement;
     directory::FormatVersion formats = life::kUnderstood;
     std::size_t question_bytes = question::kBytesMax;  // see question::Questions
     // For what waits for files or other machines; ends before this. Null: nobody looks after silent
@@ -54,6 +55,7 @@ class ClusterNode {
 
   // It was told to serve no clients for a while, or to leave. Any thread.
   [[nodiscard]] bool draining() const { return draining_.Value() != 0; }
+  [[nodiscard]] bool is_arbiter() const { return options_.placement.arbiter; }
   [[nodiscard]] question::Questions& questions() { return questions_; }
 
   // In the order of their numbers, before Start().

@@ -95,7 +95,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
                           {"commit", tern::GetCommit()}});
     try {
       for (;;) {
-        notifier.ReportRunning(node.Ready().reason);
+        notifier.ReportRunning(node.Ready().reason, node.is_arbiter());
         const timespec second{1, 0};
         const int received = sigtimedwait(&signals, nullptr, &second);
         if (received == SIGHUP) {

@@ -174,6 +174,10 @@ std::unique_ptr<ClusterNode> Node::MakeCluster() const {
   ClusterNode::Options options;
   options.body_limits.node_cache_bytes = PlanMemory(settings_.node).body_cache_bytes;
   options.keepers = static_cast<std::uint8_t>(settings_.cluster.replication_factor);
+  options.placement.zone = settings_.node.zone;
+  options.placement.arbiter = settings_.node.role == config::NodeRole::kArbiter;
+  options.placement.replace_after_ms =
+      static_cast<std::uint64_t>(settings_.cluster.replace_after.count()) * 1000;
   options.formats = FormatsOf(settings_.cluster);
   options.question_bytes = FrameBytes(settings_) - 64;  // with what is around it
   options.io = &storage_.io();
@@ -293,6 +297,7 @@ std::vector<std::string> Node::BindPorts() {
   std::vector<net::HandlerFactory*> factories;
   for (const auto& factory : factories_) factories.push_back(factory.get());
   for (const net::ListenerOptions& options : listeners_.Options(factories)) {
+    if (is_arbiter()) break;
     const std::uint16_t port = acceptor_->Listen(options);
     ports_.push_back(port);
     addresses.push_back(BindText({settings_.listeners[addresses.size()].bind.host, port}));
@@ -328,6 +333,7 @@ void Node::OpenListeners() {
   }
   serving_ = true;
   bridges_->Apply(settings_.bridges);
+  if (is_arbiter()) log::Info("this node is an arbiter and opens no MQTT listeners");
   for (std::size_t i = 0; i < addresses.size(); ++i) {
     log::Info("listening",
               {{"type", TypeText(settings_.listeners[i].type)}, {"address", addresses[i]}});
@@ -359,7 +365,14 @@ void Node::OpenAdminPort(admin::CallTable calls) {
   ReadAdminTokens(problems);
   if (!problems.empty()) throw admin::StartError("admin.token_file: " + problems.front());
   admin_->Open();
-  admin_->Serve(metrics_, {nullptr, [this] { return Ready(); }}, api_.get());
+  admin::Probes probes;
+  probes.healthy = [this] { return Ready(); };
+  // ternctl health looks for the beginning of the reason.
+  probes.ready = [this] {
+    return is_arbiter() ? admin::Health{false, "this node is an arbiter: it accepts no clients"}
+                        : Ready();
+  };
+  admin_->Serve(metrics_, std::move(probes), api_.get());
 }
 
 // A file with problems changes nothing.
@@ -471,6 +484,7 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
 }
 
 std::string_view Node::WhyBridgesAreBlocked() {
+  if (is_arbiter()) return "this node is an arbiter";
   if (cluster_ != nullptr && cluster_->draining()) return "this node is drained";
   const std::int64_t formats = cluster_ != nullptr
                                    ? store_.cluster()->member().gauges().formats.Value()

@@ -114,7 +114,8 @@ class Node {
   // Where it listens, in the order of the settings, and the admin port (0: none); after Start().
   [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return ports_; }
   [[nodiscard]] std::uint16_t admin_port() const { return admin_->port(); }
-  // What /readyz answers.
+  [[nodiscard]] bool is_arbiter() const { return cluster_ != nullptr && cluster_->is_arbiter(); }
+  // What /healthz answers, and /readyz unless this node is an arbiter.
   [[nodiscard]] admin::Health Ready() const;
 
  private:

@@ -56,8 +56,9 @@ void ServiceNotifier::ReportWaiting() {
          "Not serving clients: waiting for other nodes of the cluster");
 }
 
-void ServiceNotifier::ReportRunning(std::string_view problem) {
-  Report(true, problem.empty() ? "Serving clients" : "Degraded: " + std::string(problem));
+void ServiceNotifier::ReportRunning(std::string_view problem, bool arbiter) {
+  const char* const healthy = arbiter ? "Running as an arbiter" : "Serving clients";
+  Report(true, problem.empty() ? healthy : "Degraded: " + std::string(problem));
 }
 
 void ServiceNotifier::ReportReloading() {

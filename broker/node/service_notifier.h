@@ -27,7 +27,7 @@ class ServiceNotifier {
   void ReportWaiting();
   // Call after the start and after each reload, and now and then. `problem` says why clients are
   // not served, or is empty. Only changes are sent.
-  void ReportRunning(std::string_view problem);
+  void ReportRunning(std::string_view problem, bool arbiter = false);
   void ReportReloading();
   void ReportStopping();
 

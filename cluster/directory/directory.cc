@@ -1,5 +1,7 @@
 #include "cluster/directory/directory.h"
 
+#include <algorithm>
+
 namespace tern::directory {
 
 Status Directory::Apply(std::span<const std::uint8_t> bytes, Applied& applied) {
@@ -8,6 +10,7 @@ Status Directory::Apply(std::span<const std::uint8_t> bytes, Applied& applied) {
   applied_ = {};
   if (founded() != std::holds_alternative<FoundEntry>(entry)) {
     std::visit([&](const auto& fields) { Do(fields); }, entry);
+    AdoptAgreedFactor();
   }
   applied = std::move(applied_);
   return {};
@@ -80,6 +83,19 @@ void Directory::Do(const SectionEntry& section) {
   const Node* const node = nodes_.Find(section.change.node);
   if (section.change.keeps && (node == nullptr || node->Gone())) return;
   applied_.changed = placement_.Apply(section.change);
+}
+
+void Directory::Do(const ProfileEntry& entry) {
+  applied_.changed = nodes_.SetProfile(entry.node, entry.incarnation, entry.profile);
+}
+
+// The first agreement can only raise the factor: a cluster that was bootstrapped with more nodes
+// than cluster.replication_factor has a replica on each, and must not lose any unasked.
+void Directory::AdoptAgreedFactor() {
+  const std::uint8_t agreed = nodes_.GetAgreedFactor();
+  if (agreed == 0 || agreed == agreed_factor_) return;
+  replicas_ = agreed_factor_ == 0 ? std::max(replicas_, agreed) : agreed;
+  agreed_factor_ = agreed;
 }
 
 void Directory::Do(const AdmitEntry& admit) {

@@ -64,6 +64,13 @@ class Directory {
   [[nodiscard]] const Placement& placement() const { return placement_; }
   // Every node knows of sections with keepers of their own.
   [[nodiscard]] bool PlacesSections() const { return nodes_.CommonVersion() >= kPlacesSections; }
+  [[nodiscard]] bool RepairsPlacement() const {
+    return nodes_.CommonVersion() >= kRepairsPlacement;
+  }
+  // Replicas are assigned by shard set (sections.h), not shard by shard (keepers.cc).
+  [[nodiscard]] bool PlacesBySet(std::uint16_t sets) const {
+    return sets > 1 ? PlacesSections() : RepairsPlacement();
+  }
   [[nodiscard]] const Routes& routes() const { return routes_; }
   [[nodiscard]] const std::map<std::string, std::string, std::less<>>& settings() const {
     return settings_;
@@ -82,11 +89,14 @@ class Directory {
   void Do(const SettingEntry& setting);
   void Do(const AdmitEntry& admit);
   void Do(const SectionEntry& section);
+  void Do(const ProfileEntry& entry);
 
+  void AdoptAgreedFactor();
   void Judge(NodeRefusal refusal);
 
   ClusterId cluster_{};
-  std::uint8_t replicas_ = 0;  // 0: not founded
+  std::uint8_t replicas_ = 0;       // 0: not founded
+  std::uint8_t agreed_factor_ = 0;  // the last one that all nodes had configured
   Nodes nodes_;
   Placement placement_;
   Routes routes_;

@@ -10,7 +10,11 @@
 namespace tern::directory {
 namespace {
 
-constexpr std::uint8_t kReplicasMax = 7;
+constexpr std::size_t kAccountsKind = 13;
+
+constexpr std::size_t GetKindAt(std::size_t index) {
+  return index + 1 < kAccountsKind ? index + 1 : index + 2;
+}
 
 // ---- writing ----
 
@@ -101,6 +105,12 @@ void PutFields(FieldWriter& out, const SectionEntry& entry) {
   out.Put(static_cast<std::uint8_t>(entry.change.keeps));
 }
 
+void PutFields(FieldWriter& out, const ProfileEntry& entry) {
+  out.Put(entry.node.raw());
+  out.Put(entry.incarnation.raw());
+  PutProfile(out, entry.profile);
+}
+
 // ---- reading ----
 
 template <typename Number>
@@ -135,7 +145,7 @@ void GetFields(FieldReader& in, FoundEntry& found) {
     founder.version = GetNumber<FormatVersion>(in);
   }
   in.Demand(found.shards >= 1 && found.shards <= kShardsMax);
-  in.Demand(found.replicas >= 1 && found.replicas <= kReplicasMax);
+  in.Demand(found.replicas >= 1 && found.replicas <= Profile::kReplicationFactorMax);
   in.Demand(!found.founders.empty() && found.founders.size() <= kNodesMax);
 }
 
@@ -212,10 +222,16 @@ void GetFields(FieldReader& in, SectionEntry& entry) {
   entry.change.keeps = keeps != 0;
 }
 
+void GetFields(FieldReader& in, ProfileEntry& entry) {
+  entry.node = GetNumber<NodeId>(in);
+  entry.incarnation = GetNumber<Incarnation>(in);
+  entry.profile = GetProfile(in);
+}
+
 template <std::size_t kIndex = 0>
-bool GetKind(FieldReader& in, std::size_t index, Entry& entry) {
+bool GetKind(FieldReader& in, std::size_t kind, Entry& entry) {
   if constexpr (kIndex < std::variant_size_v<Entry>) {
-    if (index != kIndex) return GetKind<kIndex + 1>(in, index, entry);
+    if (kind != GetKindAt(kIndex)) return GetKind<kIndex + 1>(in, kind, entry);
     GetFields(in, entry.emplace<kIndex>());
     return true;
   } else {
@@ -225,7 +241,25 @@ bool GetKind(FieldReader& in, std::size_t index, Entry& entry) {
 
 }  // namespace
 
+void PutProfile(FieldWriter& out, const Profile& profile) {
+  out.PutText(profile.zone);
+  out.Put(static_cast<std::uint8_t>(profile.arbiter));
+  out.Put(profile.replication_factor);
+}
+
+Profile GetProfile(FieldReader& in) {
+  Profile profile;
+  profile.zone = in.GetText();
+  const auto role = in.Get<std::uint8_t>();
+  profile.arbiter = role != 0;
+  profile.replication_factor = in.Get<std::uint8_t>();
+  in.Demand(profile.zone.size() <= Profile::kZoneBytesMax && role <= 1);
+  in.Demand(profile.IsReported() && profile.replication_factor <= Profile::kReplicationFactorMax);
+  return profile;
+}
+
 std::uint8_t VersionOf(const Entry& entry) {
+  if (std::holds_alternative<ProfileEntry>(entry)) return 10;
   if (std::holds_alternative<SectionEntry>(entry)) return 5;
   const auto* const drain = std::get_if<DrainEntry>(&entry);
   const bool leaves = drain != nullptr && drain->duty == Node::Duty::kLeaving;
@@ -235,7 +269,7 @@ std::uint8_t VersionOf(const Entry& entry) {
 std::vector<std::uint8_t> EncodeEntry(const Entry& entry) {
   FieldWriter out;
   out.Put(VersionOf(entry));
-  out.Put(static_cast<std::uint8_t>(entry.index() + 1));
+  out.Put(static_cast<std::uint8_t>(GetKindAt(entry.index())));
   std::visit([&](const auto& fields) { PutFields(out, fields); }, entry);
   return out.Take();
 }
@@ -244,13 +278,14 @@ Status DecodeEntry(std::span<const std::uint8_t> bytes, Entry& entry) {
   FieldReader in(bytes);
   const auto version = in.Get<std::uint8_t>();
   const auto kind = in.Get<std::uint8_t>();
-  const bool newer_kind = version == kEntryVersion && kind > std::variant_size_v<Entry>;
+  const bool newer_kind =
+      version == kEntryVersion && kind > GetKindAt(std::variant_size_v<Entry> - 1);
   if (in.ok() && (version > kEntryVersion || newer_kind)) {
     return {Status::Kind::kNotSupported,
             "a cluster directory entry has version " + std::to_string(version) + " and kind " +
                 std::to_string(kind) + ", written by a newer TernMQ; upgrade this node"};
   }
-  const bool known = kind != 0 && GetKind(in, kind - 1U, entry);
+  const bool known = GetKind(in, kind, entry);
   if (known && in.Complete() && version == VersionOf(entry)) return {};
   return {Status::Kind::kCorrupt, "a cluster directory entry of kind " + std::to_string(kind) +
                                       " with " + std::to_string(bytes.size()) +

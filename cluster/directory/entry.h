@@ -13,6 +13,7 @@
 #include "cluster/directory/placement.h"
 #include "cluster/directory/types.h"
 #include "cluster/raft/types.h"
+#include "storage/base/fields.h"
 #include "storage/base/status.h"
 
 namespace tern::directory {
@@ -87,16 +88,25 @@ struct SectionEntry {
   SectionChange change;
 };
 
-// In the order of their kinds, from 1.
-using Entry =
-    std::variant<FoundEntry, RegisterEntry, UpEntry, DownEntry, DrainEntry, LeaveEntry, PlaceEntry,
-                 WriteRoutesEntry, RoutesEntry, SettingEntry, AdmitEntry, SectionEntry>;
+// Since version 10. Owns its text: it is also the message that asks the leader for the entry.
+struct ProfileEntry {
+  NodeId node;
+  Incarnation incarnation;
+  Profile profile;
+};
+
+// In the order of their kinds, from 1. Kind 13 is skipped: it belongs to broker/accounts.
+using Entry = std::variant<FoundEntry, RegisterEntry, UpEntry, DownEntry, DrainEntry, LeaveEntry,
+                           PlaceEntry, WriteRoutesEntry, RoutesEntry, SettingEntry, AdmitEntry,
+                           SectionEntry, ProfileEntry>;
 
 // The newest that this program reads. Each entry is written in the oldest version that has it, and
 // proposed only when every node understands that one (Nodes::CommonVersion).
-inline constexpr std::uint8_t kEntryVersion = 5;
+inline constexpr std::uint8_t kEntryVersion = 10;
 // From which version on sections of a store have keepers of their own.
 inline constexpr FormatVersion kPlacesSections(5);
+// From which version on the directory knows zones, arbiters and the replication factor.
+inline constexpr FormatVersion kRepairsPlacement(10);
 [[nodiscard]] std::uint8_t VersionOf(const Entry& entry);
 
 [[nodiscard]] std::vector<std::uint8_t> EncodeEntry(const Entry& entry);
@@ -104,5 +114,9 @@ inline constexpr FormatVersion kPlacesSections(5);
 // kCorrupt: these bytes are no entry. kNotSupported: a newer program wrote them; the sentence names
 // version and kind. `entry` means something only when the status is ok.
 Status DecodeEntry(std::span<const std::uint8_t> bytes, Entry& entry);
+
+// Shared by the entry, the directory's state and the membership message.
+void PutProfile(FieldWriter& out, const Profile& profile);
+[[nodiscard]] Profile GetProfile(FieldReader& in);
 
 }  // namespace tern::directory

@@ -1,6 +1,8 @@
+// Placement and preferred leaders of clusters below format 10.
 #include <algorithm>
 #include <tuple>
 
+#include "cluster/directory/leaders.h"
 #include "cluster/directory/placement.h"
 
 namespace tern::directory {
@@ -94,12 +96,81 @@ class KeeperPlanner {
   std::size_t filling_ = 0;  // learners
 };
 
+// Gives each section a leader, none more than `most` of them: bipartite matching by augmenting
+// paths. The first section gets the first of its keepers, and keeps it.
+class Match {
+ public:
+  Match(const std::vector<std::vector<NodeId>>& keepers, std::size_t most)
+      : keepers_(keepers), most_(most), leaders_(keepers.size()) {}
+
+  [[nodiscard]] bool All() {
+    for (std::size_t section = 0; section < keepers_.size(); ++section) {
+      std::vector<NodeId> asked;
+      if (!keepers_[section].empty() && !Place(section, asked)) return false;
+    }
+    return true;
+  }
+  [[nodiscard]] NodeId LeaderOf(std::size_t section) const { return leaders_[section]; }
+
+ private:
+  bool Place(std::size_t section, std::vector<NodeId>& asked) {
+    for (const NodeId node : keepers_[section]) {
+      if (std::ranges::count(asked, node) > 0) continue;
+      asked.push_back(node);
+      if (HasRoom(node, asked)) {
+        leaders_[section] = node;
+        return true;
+      }
+    }
+    return false;
+  }
+  bool HasRoom(NodeId node, std::vector<NodeId>& asked) {
+    if (static_cast<std::size_t>(std::ranges::count(leaders_, node)) < most_) return true;
+    for (std::size_t other = 1; other < leaders_.size(); ++other) {
+      if (leaders_[other] == node && Place(other, asked)) return true;
+    }
+    return false;
+  }
+
+  const std::vector<std::vector<NodeId>>& keepers_;
+  const std::size_t most_;
+  std::vector<NodeId> leaders_;
+};
+
 }  // namespace
 
 std::optional<PlaceChange> NextChange(const Placement& placement, std::size_t keepers,
                                       std::span<const Candidate> candidates,
                                       const HasCaughtUp& has_caught_up) {
   return KeeperPlanner(placement, keepers, candidates, has_caught_up).Next();
+}
+
+std::vector<std::vector<NodeId>> LeadersOf(const Placement& placement, std::uint16_t sections,
+                                           bool kept_apart) {
+  std::vector<std::vector<NodeId>> keepers(sections);
+  if (placement.shards().empty()) return keepers;
+  for (std::uint16_t number = 0; number < sections; ++number) {
+    std::vector<NodeId>& order = keepers[number];
+    const Section kept = kept_apart ? Section{number, sections} : Section();
+    for (const Seat& seat : placement.shards()[number].seats) {
+      if (placement.Keeps(seat.node, kept)) order.push_back(seat.node);
+    }
+    std::ranges::sort(order);
+    if (order.empty()) continue;
+    const auto turn = static_cast<std::ptrdiff_t>(number % order.size());
+    std::rotate(order.begin(), order.begin() + turn, order.end());
+  }
+  for (std::size_t most = 1; most <= sections; ++most) {
+    Match match(keepers, most);
+    if (!match.All()) continue;
+    for (std::size_t number = 0; number < sections; ++number) {
+      std::vector<NodeId>& order = keepers[number];
+      const auto first = std::ranges::find(order, match.LeaderOf(number));
+      if (first != order.end()) std::rotate(order.begin(), first, order.end());
+    }
+    break;
+  }
+  return keepers;
 }
 
 }  // namespace tern::directory

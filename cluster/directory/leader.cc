@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
-#include "cluster/directory/sections.h"
-
 namespace tern::directory {
 namespace {
 
 // Of one node, that wait for a majority. A confirmation that takes so long does not come.
 constexpr std::ptrdiff_t kQuestionsMax = 8;
+// A node that has been down for less is expected back.
+constexpr std::uint64_t kRestartMs = 10'000;
 
 }  // namespace
 
@@ -144,9 +144,11 @@ void Leader::MoveShards() {
       moving_ = duties_.Propose(LeaveEntry{id});
       return;
     }
-    candidates.push_back({id, node.life == Node::Life::kUp, leaving});
+    candidates.push_back(MakeCandidate(node));
   }
-  if (options_.sections > 1) return MoveSections(candidates);
+  if (directory_.PlacesBySet(options_.sections)) return MoveSections(candidates);
+  // Several sets stay where they are until all nodes can move them.
+  if (options_.sections > 1) return;
   const auto change = NextChange(placement, directory_.replicas(), candidates,
                                  [this](ShardNumber shard, raft::ReplicaId replica) {
                                    return duties_.HasCaughtUp(shard, replica);
@@ -161,16 +163,31 @@ void Leader::MoveShards() {
   moving_ = duties_.Propose(PlaceEntry{*change});
 }
 
+Candidate Leader::MakeCandidate(const Node& node) const {
+  Candidate candidate{node.id, node.life == Node::Life::kUp, node.duty == Node::Duty::kLeaving};
+  candidate.arbiter = node.profile.arbiter;
+  candidate.zone = node.profile.zone;
+  if (candidate.up) return candidate;
+  const std::uint64_t downtime_ms = duties_.GetDowntimeMs(node.id);
+  candidate.overdue = directory_.RepairsPlacement() && options_.replace_after_ms != 0 &&
+                      downtime_ms >= options_.replace_after_ms;
+  candidate.restarting = !candidate.overdue && downtime_ms < kRestartMs;
+  return candidate;
+}
+
 void Leader::MoveSections(std::span<const Candidate> candidates) {
-  // Until then everything stays where it is.
-  if (!directory_.PlacesSections()) return;
-  const auto change =
-      NextChange(directory_.placement(), options_.sections, directory_.replicas(), candidates);
-  if (!change) return;
-  // The first section is led from here. The others are handed over when they are to leave.
-  const bool own = !change->keeps && change->node == self_ && change->section.number == 0;
-  if (own) return duties_.StepAside();
-  moving_ = duties_.Propose(SectionEntry{*change});
+  for (const PlannedChange& planned : rebalancer_.Plan(options_.sections, candidates, applied_)) {
+    const SectionChange& change = planned.change;
+    // The first section is led from here. The others are handed over when they are to leave.
+    if (!change.keeps && change.node == self_ && change.section.number == 0) {
+      duties_.StepAside();
+      continue;
+    }
+    const std::optional<raft::LogIndex> index = duties_.Propose(SectionEntry{change});
+    if (!index) return;
+    moving_ = index;
+    rebalancer_.LogProposed(planned);
+  }
 }
 
 void Leader::OnSeated(const PlaceChange& change) {

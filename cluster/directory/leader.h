@@ -19,6 +19,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/directory/lease.h"
 #include "cluster/directory/links.h"
+#include "cluster/directory/rebalancer.h"
 
 namespace tern::directory {
 
@@ -55,11 +56,14 @@ class Leader {
     [[nodiscard]] virtual bool Unseat(const PlaceChange& withdrawal) = 0;
     // This node is in the way of what comes next while it leads: another one shall.
     virtual void StepAside() = 0;
+    // How long the node has not been up, also before this term.
+    [[nodiscard]] virtual std::uint64_t GetDowntimeMs(NodeId node) const = 0;
   };
 
   struct Options {
     LeaseTimes lease;
-    std::uint16_t sections = 1;  // of the store
+    std::uint16_t sections = 1;          // of the store
+    std::uint64_t replace_after_ms = 0;  // 0: replicas of down nodes are never rebuilt
   };
 
   // `directory` has applied everything of earlier terms. All outlive this.
@@ -106,6 +110,7 @@ class Leader {
   void LetGo(std::uint64_t now_ms);
   void BringUp(std::uint64_t now_ms);
   void MoveShards();
+  [[nodiscard]] Candidate MakeCandidate(const Node& node) const;
   void MoveSections(std::span<const Candidate> candidates);
   void CountApplied();
 
@@ -115,6 +120,7 @@ class Leader {
   Duties& duties_;
   LeaseGrantor grantor_;
   LinkWatch links_;
+  Rebalancer rebalancer_{directory_};
   std::vector<Waiting> waiting_;  // by round; one a node
   std::uint64_t last_round_ = 0;
   std::map<NodeId, Known> known_;

@@ -194,6 +194,22 @@ NodeRefusal Nodes::SetDuty(NodeId id, Node::Duty duty) {
   return NodeRefusal::kNone;
 }
 
+bool Nodes::SetProfile(NodeId id, Incarnation incarnation, const Profile& profile) {
+  Node* const node = Mutable(id);
+  if (node == nullptr || node->incarnation != incarnation) return false;
+  return std::exchange(node->profile, profile) != profile;
+}
+
+std::uint8_t Nodes::GetAgreedFactor() const {
+  std::optional<std::uint8_t> agreed;
+  for (const auto& [id, node] : nodes_) {
+    if (!node.Stays()) continue;
+    if (agreed && *agreed != node.profile.replication_factor) return 0;
+    agreed = node.profile.replication_factor;
+  }
+  return agreed.value_or(0);
+}
+
 NodeRefusal Nodes::SetLeft(NodeId id) {
   Node* const node = Mutable(id);
   if (node == nullptr) return NodeRefusal::kUnknown;

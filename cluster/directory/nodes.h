@@ -19,6 +19,20 @@
 
 namespace tern::directory {
 
+// The settings of a node that placement depends on. Reported from format 10 on.
+struct Profile {
+  static constexpr std::size_t kZoneBytesMax = 64;
+  static constexpr std::uint8_t kReplicationFactorMax = 7;
+
+  std::string zone;
+  bool arbiter = false;
+  std::uint8_t replication_factor = 0;  // as configured there
+
+  [[nodiscard]] bool IsReported() const { return replication_factor != 0; }
+
+  friend bool operator==(const Profile&, const Profile&) = default;
+};
+
 struct Node {
   enum class Life : std::uint8_t {
     kJoining = 1,   // registered, catching up; serves nobody yet
@@ -43,9 +57,11 @@ struct Node {
   FormatVersion version;  // the newest that it understands
   Life life = Life::kDown;
   Duty duty = Duty::kFull;
+  Profile profile = {};
 
   [[nodiscard]] bool Alive() const { return life == Life::kJoining || life == Life::kUp; }
   [[nodiscard]] bool Gone() const { return life == Life::kLeft || life == Life::kReplaced; }
+  [[nodiscard]] bool Stays() const { return !Gone() && duty != Duty::kLeaving; }
 
   friend bool operator==(const Node&, const Node&) = default;
 };
@@ -97,6 +113,8 @@ class Nodes {
   NodeRefusal SetDown(NodeId node, Incarnation incarnation);
   // kLastVoters: every other node leaves, too. kStale: it leaves, and there is no way back.
   NodeRefusal SetDuty(NodeId node, Node::Duty duty);
+  // False if nothing changed, or the incarnation is not the current one.
+  bool SetProfile(NodeId node, Incarnation incarnation, const Profile& profile);
   // The node's replicas must have been moved away.
   NodeRefusal SetLeft(NodeId node);
 
@@ -108,6 +126,8 @@ class Nodes {
   [[nodiscard]] std::vector<NodeId> Up() const;  // by id
   // The newest version that all nodes understand which are not gone and have told it.
   [[nodiscard]] FormatVersion CommonVersion() const;
+  // The replication factor that all staying nodes, up or down, have reported. 0: there is none.
+  [[nodiscard]] std::uint8_t GetAgreedFactor() const;
   // By id.
   [[nodiscard]] const std::map<NodeId, Node>& all() const { return nodes_; }
 

@@ -78,24 +78,34 @@ bool Placement::Apply(const SectionChange& change) {
   if (section.count == 0 || section.count > shards_.size() || section.number >= section.count) {
     return false;
   }
-  std::vector<ShardPlace> changed = shards_;
+  if (!change.keeps && !HasOtherVoter(section, change.node)) return false;
   for (std::size_t shard = section.number; shard < shards_.size(); shard += section.count) {
-    ShardPlace& place = changed[shard];
+    const Seat* const seat = shards_[shard].On(change.node);
+    const bool full = shards_[shard].seats.size() >= raft::kMembersMax;
+    if (change.keeps && (seat == nullptr ? full : seat->leaving)) return false;
+  }
+  bool changed = false;
+  for (std::size_t shard = section.number; shard < shards_.size(); shard += section.count) {
+    ShardPlace& place = shards_[shard];
     const auto seat = std::ranges::find(place.seats, change.node, &Seat::node);
-    if (!change.keeps) {
-      if (seat == place.seats.end()) continue;
-      seat->leaving = true;
-      if (std::ranges::none_of(place.seats, StaysAndVotes)) return false;
-    } else if (seat == place.seats.end()) {
-      if (place.seats.size() >= raft::kMembersMax) return false;
+    if (seat != place.seats.end()) {
+      if (!change.keeps) changed |= !std::exchange(seat->leaving, true);
+    } else if (change.keeps) {
       place.highest = NumberAfter(place.highest, change.node);
       place.seats.push_back({place.highest, change.node});
-    } else if (seat->leaving) {
-      return false;
+      changed = true;
     }
   }
-  if (changed == shards_) return false;
-  shards_ = std::move(changed);
+  return changed;
+}
+
+bool Placement::HasOtherVoter(const Section& section, NodeId node) const {
+  const auto is_other = [node](const Seat& seat) {
+    return seat.node != node && StaysAndVotes(seat);
+  };
+  for (std::size_t shard = section.number; shard < shards_.size(); shard += section.count) {
+    if (std::ranges::none_of(shards_[shard].seats, is_other)) return false;
+  }
   return true;
 }
 

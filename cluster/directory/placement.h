@@ -16,6 +16,7 @@
 #include <functional>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "cluster/directory/types.h"
@@ -106,6 +107,8 @@ class Placement {
   [[nodiscard]] std::size_t SeatsOn(NodeId node) const;
   // It votes, or is to vote, in every shard of the section, and stays.
   [[nodiscard]] bool Keeps(NodeId node, const Section& section = {}) const;
+  // Every shard of the section has a voter that stays, on another node than this one.
+  [[nodiscard]] bool HasOtherVoter(const Section& section, NodeId node) const;
   // Replicas with its number can be added: no later node has any.
   [[nodiscard]] bool MayBegin(NodeId node) const;
 
@@ -120,6 +123,13 @@ struct Candidate {
   NodeId node;
   bool up = false;
   bool leaving = false;
+  // These matter only to the planner of sections.h.
+  bool restarting = false;  // down for only a few seconds
+  bool overdue = false;     // down for so long that its replicas should be rebuilt
+  bool arbiter = false;
+  std::string zone = {};  // empty: shared with no other node
+
+  friend bool operator==(const Candidate&, const Candidate&) = default;
 };
 
 // Whether a learner has got all that the others have, and votes in its group by now.

@@ -1,19 +1,18 @@
-// Sections of a store that have keepers of their own: who is to keep which, and who is to lead it.
+// The placement planner: which nodes host the replicas of which shard set.
 //
-//   a node comes     keeps a section as a learner -> votes there -> another one leaves the section
-//   a node leaves    another one keeps its section first, where there is one
+//   a move:  the target becomes a learner -> it votes -> the replica that fits worst is removed
 //
-// The first section stays with the nodes that vote in the directory, and moves only when one of
-// them leaves. The others are spread, so that in the end no node that can keep has two sections
-// more than another. One section is copied at a time, and a node has nothing taken away before its
-// successor votes.
+// The goals, by priority: each set has as many voters as the replication factor, on nodes that stay
+// and are not overdue; its replicas are in different zones; they are on servers rather than on
+// arbiters; no node hosts two sets more than another that could take one. The first set, whose
+// replicas are the directory's voters, is never moved for the last goal.
 //
-// Pure, and a function of the picture alone, as keepers.cc for stores whose shards all lie on the
-// same nodes.
+// A set makes one change at a time, and a node receives one set at a time. The plan is a pure
+// function of its arguments, so a new leader of the directory continues where the old one stopped.
 #pragma once
 
 #include <cstddef>
-#include <optional>
+#include <cstdint>
 #include <span>
 #include <vector>
 
@@ -21,20 +20,34 @@
 
 namespace tern::directory {
 
-// The next change that brings `placement` nearer to that; each section is kept by so many nodes as
-// `keepers` says, or as there are. Nothing when it is so, or when somebody is waited for: a learner
-// that catches up, a replica that leaves its group, a node without which too few would be up.
-//
-// A node that is down keeps what it votes on until it leaves or is gone; what it was only learning
-// somebody else begins to learn.
-[[nodiscard]] std::optional<SectionChange> NextChange(const Placement& placement,
-                                                      std::uint16_t sections, std::size_t keepers,
-                                                      std::span<const Candidate> candidates);
+enum class MoveReason : std::uint8_t {
+  kNodeLeaves,   // or has left, or was replaced by a new disk
+  kLearnerDown,  // the target of a copy went down
+  kRepair,
+  kTooFew,
+  kSurplus,
+  kZone,
+  kArbiter,
+  kBalance,
+};
 
-// For each section its keepers in the order in which they are to lead it: the first one that can.
-// The first ones are as many different nodes as possible, and the first section's is the eldest.
-// `kept_apart`: sections have keepers of their own; else all are kept by the same nodes.
-[[nodiscard]] std::vector<std::vector<NodeId>> LeadersOf(const Placement& placement,
-                                                         std::uint16_t sections, bool kept_apart);
+// Why replicas on an overdue node are not being rebuilt.
+enum class RepairObstacle : std::uint8_t { kNone, kNoSpareNode, kLargeOutage, kNoQuorum };
+
+struct PlannedChange {
+  SectionChange change;
+  MoveReason reason = MoveReason::kBalance;
+};
+
+struct PlacementPlan {
+  // At most one per set. Any subset may be applied, in any order.
+  std::vector<PlannedChange> changes;
+  RepairObstacle obstacle = RepairObstacle::kNone;
+};
+
+// No changes: the goals are met as far as possible, or a copy, a removal or a node is awaited.
+[[nodiscard]] PlacementPlan PlanPlacement(const Placement& placement, std::uint16_t sets,
+                                          std::size_t replication_factor,
+                                          std::span<const Candidate> candidates);
 
 }  // namespace tern::directory

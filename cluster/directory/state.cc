@@ -8,7 +8,9 @@
 namespace tern::directory {
 namespace {
 
-constexpr std::uint8_t kStateVersion = 2;
+constexpr std::uint8_t kStateVersion = 3;
+// That of a state without profiles.
+constexpr std::uint8_t kLeavingVersion = 2;
 // That of a state without seats that are leaving: older programs can read it.
 constexpr std::uint8_t kFirstVersion = 1;
 
@@ -68,8 +70,11 @@ std::vector<std::uint8_t> Directory::Encode() const {
   const bool leaving = std::ranges::any_of(placement_.shards(), [](const ShardPlace& place) {
     return std::ranges::any_of(place.seats, &Seat::leaving);
   });
+  const auto profiles = std::ranges::count_if(
+      nodes_.all(), [](const auto& entry) { return entry.second.profile.IsReported(); });
+  const std::uint8_t older_version = leaving ? kLeavingVersion : kFirstVersion;
   FieldWriter out;
-  out.Put(leaving ? kStateVersion : kFirstVersion);
+  out.Put(profiles > 0 ? kStateVersion : older_version);
   out.Put(replicas_);
   out.Append(cluster_);
   out.Put(static_cast<std::uint32_t>(nodes_.all().size()));
@@ -101,6 +106,14 @@ std::vector<std::uint8_t> Directory::Encode() const {
     out.PutText(filter);
     out.Put(static_cast<std::uint32_t>(shards.size()));
     for (const ShardNumber shard : shards) out.Put(shard.raw());
+  }
+  if (profiles == 0) return out.Take();
+  out.Put(agreed_factor_);
+  out.Put(static_cast<std::uint32_t>(profiles));
+  for (const auto& [id, node] : nodes_.all()) {
+    if (!node.profile.IsReported()) continue;
+    out.Put(id.raw());
+    PutProfile(out, node.profile);
   }
   return out.Take();
 }
@@ -141,6 +154,14 @@ Status Directory::Decode(std::span<const std::uint8_t> bytes) {
     ShardSet wanting(in.GetCount(2));
     for (ShardNumber& shard : wanting) shard = ShardNumber(in.Get<std::uint16_t>());
     if (in.ok()) routes_.Restore(filter, std::move(wanting));
+  }
+  if (version > kLeavingVersion) {
+    agreed_factor_ = in.Get<std::uint8_t>();
+    for (std::uint32_t left = in.GetCount(12); left > 0 && in.ok(); --left) {
+      const Node* const node = nodes_.Find(NodeId(in.Get<std::uint64_t>()));
+      const Profile profile = GetProfile(in);
+      in.Demand(node != nullptr && nodes_.SetProfile(node->id, node->incarnation, profile));
+    }
   }
   if (in.Complete()) return {};
   return {Status::Kind::kCorrupt, "the stored cluster directory is corrupted"};

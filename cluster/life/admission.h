@@ -53,8 +53,6 @@ inline constexpr directory::FormatVersion kOrdersRetained(10);
 inline constexpr directory::FormatVersion kLogsEphemeralPicks(10);
 // From which version on nodes keep a shard set's routes through a leader change.
 inline constexpr directory::FormatVersion kKeepsRoutes(10);
-// From which version on the directory knows zones, arbiters and the replication factor.
-inline constexpr directory::FormatVersion kRepairsPlacement(10);
 // From which version on a cluster can change to one leader per shard.
 inline constexpr directory::FormatVersion kLeadsByShard(10);
 

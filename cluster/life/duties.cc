@@ -46,6 +46,15 @@ std::string WhyNot(const directory::Directory& directory, directory::NodeId id, 
     return "node " + node->name + " is leaving the cluster, which cannot be undone";
   }
   if (duty == Node::Duty::kFull) return {};
+  const bool other_server = std::ranges::any_of(directory.nodes().all(), [id](const auto& other) {
+    return other.first != id && other.second.Stays() && !other.second.profile.arbiter;
+  });
+  const bool other_node = std::ranges::any_of(directory.nodes().all(), [id](const auto& other) {
+    return other.first != id && other.second.Stays();
+  });
+  if (!node->profile.arbiter && other_node && !other_server) {
+    return "node " + node->name + " is the last server: arbiters accept no clients";
+  }
   const bool moves_sections = sections > 1 && duty == Node::Duty::kLeaving;
   const directory::FormatVersion needed =
       moves_sections ? directory::kPlacesSections : directory::FormatVersion(2);

@@ -61,18 +61,24 @@ std::string Member::NameOf(NodeId node) const {
 
 bool Member::Keeps(NodeId node) const {
   const directory::Placement& placement = directory_.placement();
-  if (KeptApart()) {
-    return std::ranges::any_of(placement.shards(), [node](const directory::ShardPlace& place) {
-      const directory::Seat* const seat = place.On(node);
-      return seat != nullptr && seat->voter && !seat->leaving;
-    });
+  // A replica that is being removed still counts towards its group's quorum.
+  for (const directory::ShardPlace& place : placement.shards()) {
+    const directory::Seat* const seat = place.On(node);
+    if (seat != nullptr && seat->voter && seat->leaving) return true;
   }
-  const auto meta = host_->Find(directory::kGroup)->AppliedMeta();
-  return placement.Keeps(node) && meta && meta->membership.IsVoter(raft::ReplicaId(node.raw()));
+  if (placement.Keeps(node, OfVoters())) {
+    const auto meta = host_->Find(directory::kGroup)->AppliedMeta();
+    return meta && meta->membership.IsVoter(raft::ReplicaId(node.raw()));
+  }
+  const std::uint16_t sets = OfVoters().count;
+  for (std::uint16_t set = 1; set < sets; ++set) {
+    if (placement.Keeps(node, {set, sets})) return true;
+  }
+  return false;
 }
 
 bool Member::MayLead(const directory::Node& node) const {
-  return node.duty == directory::Node::Duty::kFull &&
+  return node.duty == directory::Node::Duty::kFull && !node.profile.arbiter &&
          directory_.placement().Keeps(node.id, OfVoters());
 }
 
@@ -90,16 +96,20 @@ void Member::Turn(std::uint64_t now_ms) {
       directory::Leader::Options options;
       options.lease = options_.lease;
       options.sections = options_.record.sections;
+      options.replace_after_ms = options_.placement.replace_after_ms;
       directory::Leader::Duties& duties = *this;
       leader_ = std::make_unique<directory::Leader>(options, directory_, self_, duties, now_ms);
     }
     registering_.clear();
     gauges_.leads.Set(in_office_ ? 1 : 0);
   }
-  if (std::exchange(changed_, false)) Reconcile();
+  if (std::exchange(changed_, false)) {
+    Reconcile();
+    placement_.Update(incarnation_ != Incarnation(0), now_ms);
+  }
   disks_.Turn(host_->write_timer(), now_ms);
   if (leader_) Lead(now_ms);
-  if (options_.record.sections > 1 && now_ms >= seated_ms_ + kLeadMs) {
+  if (now_ms >= seated_ms_ + kLeadMs && (options_.record.sections > 1 || KeptApart())) {
     seated_ms_ = now_ms;
     if (!leader_) seating_.Turn();
     own_seats_.Turn(incarnation_ != Incarnation(0));
@@ -107,6 +117,7 @@ void Member::Turn(std::uint64_t now_ms) {
   ReceiveNewcomers(now_ms);
   TellConfirmed();
   Register(now_ms);
+  ReportProfile(now_ms);
   AskForLease(now_ms);
   if (until_ms_ != 0 && now_ms >= until_ms_) {
     gauges_.leases_lost.Add();
@@ -136,6 +147,8 @@ bool Member::TransferDirectory(bool to_demoted) {
     const raft::ReplicaId replica(id.raw());
     if (id == self_ || !members.IsVoter(replica)) continue;
     if (!MayLead(*directory_.nodes().Find(id)) || disks_.IsDemoted(id) != to_demoted) continue;
+    // A transfer to a node that has just crashed would block the entry that declares it down.
+    if (!farewell_ && incarnation_ != Incarnation(0) && !listener_.IsLinked(id)) continue;
     static_cast<void>(host_->Core(directory::kGroup)->Transfer(replica));
     return true;
   }
@@ -222,6 +235,15 @@ void Member::Register(std::uint64_t now_ms) {
        now_ms);
 }
 
+void Member::ReportProfile(std::uint64_t now_ms) {
+  if (incarnation_ == Incarnation(0) || now_ms < next_profile_ms_) return;
+  next_profile_ms_ = now_ms + kRegisterMs;
+  const directory::Profile profile{options_.placement.zone, options_.placement.arbiter,
+                                   options_.keepers};
+  if (!directory_.RepairsPlacement() || directory_.nodes().Find(self_)->profile == profile) return;
+  Tell(EncodeWord(directory::ProfileEntry{self_, incarnation_, profile}), now_ms);
+}
+
 void Member::AskForLease(std::uint64_t now_ms) {
   if (farewell_ || incarnation_ == Incarnation(0) || office_.leader == raft::kNoReplica) return;
   const std::optional<std::uint64_t> number = lease_.Ask(now_ms);
@@ -284,6 +306,10 @@ void Member::Receive(const std::string& node, const SharedBytes& bytes, std::uin
   }
   if (const auto* news = std::get_if<directory::PlaceChange>(&*word)) {
     return leader_->OnSeated(*news);
+  }
+  if (const auto* profile = std::get_if<directory::ProfileEntry>(&*word)) {
+    Propose(*profile);
+    return;
   }
   if (const auto* order = std::get_if<Order>(&*word)) {
     const std::uint16_t sections = options_.record.sections;

@@ -27,6 +27,7 @@
 #include "cluster/life/directory_machine.h"
 #include "cluster/life/disk_monitor.h"
 #include "cluster/life/own_seats.h"
+#include "cluster/life/placement_monitor.h"
 #include "cluster/life/record.h"
 #include "cluster/life/seating.h"
 #include "storage/base/counter.h"
@@ -72,12 +73,12 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
     std::string name;
     directory::BootId boot;
     directory::LeaseTimes lease;
-    // Nodes that are to keep each shard of a cluster that is founded now. Where they keep all, all
-    // founders do.
+    // The configured replication factor. A new cluster with one shard set uses all its founders.
     std::uint8_t keepers = 3;
     directory::FormatVersion formats = kUnderstood;
     // Where newcomers ask; null: nobody can come later. Outlives the member.
     FrontDesk* desk = nullptr;
+    PlacementOptions placement = {};
   };
   // May be lost.
   using Send = std::function<void(const std::string& node, SharedBytes bytes)>;
@@ -126,6 +127,7 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   [[nodiscard]] NodeId leader() const { return NodeId(office_.leader.raw()); }
   [[nodiscard]] raft::Term term() const { return office_.term; }
   [[nodiscard]] const DiskMonitor& disks() const { return disks_; }
+  [[nodiscard]] const PlacementMonitor& placement() const { return placement_; }
   [[nodiscard]] bool leads() const { return leader_ != nullptr; }
   [[nodiscard]] const MemberGauges& gauges() const { return gauges_; }
 
@@ -142,6 +144,9 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
     return seating_.Unseat(withdrawal);
   }
   void StepAside() override { static_cast<void>(HandOver()); }
+  [[nodiscard]] std::uint64_t GetDowntimeMs(NodeId node) const override {
+    return placement_.GetDowntimeMs(node, now_ms_);
+  }
   // DirectoryMachine::Owner
   void OnApplied(const directory::Applied& applied, raft::LogIndex index) override;
   void OnOffice(bool leads, raft::Term term) override;
@@ -156,6 +161,7 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   void Reconcile();
   void TellConfirmed();
   void Register(std::uint64_t now_ms);
+  void ReportProfile(std::uint64_t now_ms);
   void AskForLease(std::uint64_t now_ms);
   void ReceiveNewcomers(std::uint64_t now_ms);
   void TakeRegistration(const directory::Registration& registration, std::uint64_t now_ms);
@@ -179,6 +185,7 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   Seating seating_;
   OwnSeats own_seats_;
   DiskMonitor disks_;
+  PlacementMonitor placement_{directory_};
   directory::LeaseHolder lease_;
   directory::LeaseRefusal refusal_ = directory::LeaseRefusal::kNone;  // the last answer's
   Incarnation incarnation_;
@@ -188,6 +195,7 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   std::uint64_t until_ms_ = 0;  // as told
   std::uint64_t now_ms_ = 0;
   std::uint64_t registered_ms_ = 0;  // asked for
+  std::uint64_t next_profile_ms_ = 0;
   std::uint64_t led_ms_ = 0;
   std::uint64_t seated_ms_ = 0;
   std::map<directory::DiskId, std::uint64_t> registering_;  // proposed at

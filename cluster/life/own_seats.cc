@@ -19,7 +19,7 @@ bool IsEmpty(const raft::Core& core) {
 }  // namespace
 
 void OwnSeats::Turn(bool registered) {
-  if (sections_ == 1 || !directory_.founded() || !directory_.PlacesSections()) return;
+  if (!directory_.founded() || !directory_.PlacesBySet(sections_)) return;
   const auto& shards = directory_.placement().shards();
   for (std::size_t shard = 0; shard < shards.size(); ++shard) {
     const raft::GroupId group(shard + 1);

@@ -61,7 +61,7 @@ class Seating {
     return {0, KeptApart() ? sections_ : std::uint16_t{1}};
   }
   // Sections have keepers of their own.
-  [[nodiscard]] bool KeptApart() const { return sections_ > 1 && directory_.PlacesSections(); }
+  [[nodiscard]] bool KeptApart() const { return directory_.PlacesBySet(sections_); }
 
  private:
   // `highest`: a greater replica was seated by somebody who knows a newer directory.

@@ -65,6 +65,18 @@ void Put(FieldWriter& out, const DiskReport& report) {
                                     (report.wants_reply ? kDiskWantsReply : 0U)));
 }
 
+void Put(FieldWriter& out, const directory::ProfileEntry& entry) {
+  out.Put(entry.node.raw());
+  out.Put(entry.incarnation.raw());
+  directory::PutProfile(out, entry.profile);
+}
+
+directory::ProfileEntry GetProfileEntry(FieldReader& in) {
+  const directory::NodeId node(in.Get<std::uint64_t>());
+  const directory::Incarnation incarnation(in.Get<std::uint64_t>());
+  return {node, incarnation, directory::GetProfile(in)};
+}
+
 Wish GetWish(FieldReader& in) {
   Wish wish;
   wish.name = in.GetText();
@@ -176,6 +188,9 @@ std::optional<Word> DecodeWord(const SharedBytes& bytes) {
       break;
     case 8:
       word = GetDiskReport(in);
+      break;
+    case 9:
+      word = GetProfileEntry(in);
       break;
     default:
       return std::nullopt;

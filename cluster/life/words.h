@@ -38,7 +38,7 @@ struct Order {
 // A PlaceChange is what has come about in a shard's group, as its leader says (see
 // directory::Leader::OnSeated). Since version 5.
 using Word = std::variant<Wish, directory::LeaseQuestion, directory::LeaseAnswer, Goodbye, Denial,
-                          Order, directory::PlaceChange, DiskReport>;
+                          Order, directory::PlaceChange, DiskReport, directory::ProfileEntry>;
 
 [[nodiscard]] SharedBytes EncodeWord(const Word& word);
 // Nothing if the bytes are no such word.

@@ -28,6 +28,15 @@ groups:
           summary: "{{ $labels.instance }} has lost quorum"
           description: "The node has reached too few voters of the cluster directory or of a shard set for one minute. Its log names the unreachable nodes."
 
+      - alert: TernmqShardsUnderReplicated
+        # Longer than cluster.replace_after and the repair that follows.
+        expr: ternmq_under_replicated_shards > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees shards with too few replicas"
+          description: "For 20 minutes, shards have had fewer replicas on running nodes than the replication factor. The log of the directory's leader says why no repair is possible."
+
       - alert: TernmqRestarts
         expr: changes(process_start_time_seconds{job="ternmq"}[15m]) >= 3
         labels: {severity: critical}

@@ -2,10 +2,14 @@
 
 # Number of nodes: 1, 3 or 5. Three nodes tolerate one failure and five tolerate two; 2 and 4 are accepted but tolerate
 # no more than 1 and 3. The nodes of the first installation host the replicas. Nodes added later serve clients, and host
-# replicas only if there are fewer than three. See deploy/docs/install.md before you change the number.
+# replicas up to config.cluster.replication_factor (3), or in place of a node that has been down for
+# config.cluster.replace_after (10m). See deploy/docs/install.md before you change the number.
 replicaCount: 1
 
 cluster:
+  # Spread each shard's replicas over zones, by the pod label topology.kubernetes.io/zone. Kubernetes 1.35 and later copy
+  # that label from the machine; without it, this has no effect.
+  zoneFromPodLabel: false
   # Mutual TLS between nodes. Without it, anyone who can reach port 7883 can impersonate a node, so enable this or
   # networkPolicy. Decide before the first installation; see deploy/docs/install.md for changing it later.
   tls:

@@ -54,6 +54,12 @@ INSTANTIATE_TEST_SUITE_P(
         BadText{
             "WrongWord", "mqtt: {queue_full: drop}\n",
             ":2: mqtt.queue_full: \"drop\" is not valid; expected reject_newest or drop_oldest"},
+        BadText{"WrongZone", "node: {zone: eu west}\n",
+                ":2: node.zone: \"eu west\" is not valid; expected up to 64 letters, digits, '.', "
+                "'_' and '-'"},
+        BadText{"StandaloneArbiter", "node: {role: arbiter}\n",
+                ":2: node.role: is arbiter, but cluster.seeds is empty; list the cluster's nodes "
+                "there"},
         BadText{"WrongAddress", "admin: {http: 80800}\n",
                 ":2: admin.http: \"80800\" is not valid; expected ADDRESS:PORT, for example "
                 "127.0.0.1:8080, or off"},

@@ -20,6 +20,7 @@ CASES = {
     "TernmqNodeDown": ([("up", 'job="ternmq"', "1x3 0x5 1x14", "1x23"),
                         ("ternmq_starting", 'job="ternmq"', "0x3 stale _x5 1x13", "1 0x22")], 10, {"job": "ternmq"}),
     "TernmqQuorumLost": ([("ternmq_quorum_lost", "", "0 1x20", "0 1 0x19")], 5, {}),
+    "TernmqShardsUnderReplicated": ([("ternmq_under_replicated_shards", "", "16x30", "16x12 0x18")], 25, {}),
     "TernmqNodeCutOff": ([("ternmq_lease_remaining_seconds", "", "1.5 0x20", "1.5 0 1.5x19")], 5, {}),
     "TernmqRestarts": ([("process_start_time_seconds", 'job="ternmq"', "1 2 3 4x10", "1 2 3x11")], 8, {"job": "ternmq"}),
     "TernmqMessagesDropped": ([("ternmq_messages_dropped_total", 'reason="queue_full"', "0+120x30", "0+30x30"),

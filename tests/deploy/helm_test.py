@@ -86,6 +86,8 @@ SETS = {
     "with a hook": {"hookSecrets": ["policy"], "auth": USERS, "config": {"hooks": [{
         "name": "policy", "grpc": "policy.example.org:50051", "authenticate": True,
         "tls": {"ca": "/etc/ternmq/hooks/policy/ca.crt"}}]}},
+    "zones": {"replicaCount": 5, "auth": USERS, "cluster": {"zoneFromPodLabel": True},
+              "config": {"cluster": {"replication_factor": 5, "replace_after": "30m"}}},
     "three nodes": {"replicaCount": 3, "auth": {"allowAnonymous": True}, "admin": TOKEN,
                     "cluster": {"tls": {"secretName": "mqtt-nodes"}}},
     "three nodes in production": {
@@ -102,6 +104,7 @@ BAD = [
     ({"replicaCount": "3"}, "at '/replicaCount': got string, want integer"),
     ({"replicaCount": 3, "persistence": {"enabled": False}}, "every pod restart would lose a replica"),
     ({"replicaCount": 3, "config": {"cluster": {"expect": 5}}}, "config.cluster.expect: cannot be set; the chart generates it"),
+    ({"config": {"node": {"role": "arbiter"}}}, "config.node.role: cannot be set"),
     ({"config": {"cluster": {"seeds": ["a:7883"]}}}, "config.cluster.seeds: cannot be set; the chart generates it"),
     ({"replicaCount": 3, "listeners": {"ws": {"enabled": True, "port": 7883}}}, "listeners.ws.port is 7883, which"),
     ({"replicaCount": 3, "cluster": {"tls": {"certManager": {"enabled": True}}}}, "cluster.tls.certManager needs issuerRef.name"),

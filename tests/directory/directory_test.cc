@@ -50,10 +50,30 @@ TEST_F(DirectoryMachine, NothingHappensBeforeTheFounding) {
   EXPECT_TRUE(directory.nodes().all().empty());
 }
 
+TEST_F(DirectoryMachine, TheReplicationFactorChangesWhenAllNodesAgreeOnANewOne) {
+  const auto configure = [this](std::uint64_t first, std::uint64_t last, std::uint8_t factor) {
+    for (std::uint64_t node = first; node <= last; ++node) {
+      Do(ProfileEntry{NodeId(node), Incarnation(0), {"", false, factor}});
+      EXPECT_TRUE(directory.Decode(directory.Encode()).ok());
+    }
+    return directory.replicas();
+  };
+  Do(Founding(3));
+  EXPECT_EQ(configure(1, 3, 1), 3U) << "an upgrade alone removes no replica";
+  EXPECT_EQ(configure(1, 2, 5), 3U);
+  EXPECT_EQ(configure(1, 2, 1), 3U) << "nor does a change that was taken back";
+  EXPECT_EQ(configure(1, 3, 5), 5U);
+  EXPECT_EQ(configure(1, 2, 3), 5U);
+  Do(DrainEntry{NodeId(3), Node::Duty::kLeaving});
+  EXPECT_EQ(directory.replicas(), 3U) << "a node that leaves has no say";
+}
+
 TEST_F(DirectoryMachine, ACheckpointHasAllOfIt) {
   Do(Founding(3));
   Do(Registering("tern-1", 1, 3));
   Do(UpEntry{NodeId(2), Incarnation(1)});
+  EXPECT_FALSE(Do(ProfileEntry{NodeId(2), Incarnation(7), {"stale", false, 3}}).changed);
+  EXPECT_TRUE(Do(ProfileEntry{NodeId(2), Incarnation(1), {"eu-1a", true, 5}}).changed);
   Do(SettingEntry{"key", "value"});
   Do(WriteRoutesEntry{ShardNumber(4), raft::Term(7)});
   Do(RoutesEntry{ShardNumber(4), raft::Term(7), 1, {}, {"a/#", "b"}});
@@ -187,7 +207,8 @@ std::vector<Entry> OneOfEach() {
           RoutesEntry{ShardNumber(7), raft::Term(12), 3, {"gone", ""}, {"a/#"}},
           SettingEntry{"key", "value"},
           AdmitEntry{{"tern-3", Disk(3), "host:1", {}, FormatVersion(2)}},
-          SectionEntry{{{1, 4}, NodeId(2), true}}};
+          SectionEntry{{{1, 4}, NodeId(2), true}},
+          ProfileEntry{NodeId(2), Incarnation(3), {"eu-1a", true, 5}}};
 }
 
 TEST(DirectoryEntry, EveryKindComesBackAsItWas) {
@@ -220,10 +241,10 @@ TEST(DirectoryEntry, CutOrLengthenedItIsDamage) {
 TEST(DirectoryEntry, ANewerOneIsNamed) {
   auto bytes = EncodeEntry(LeaveEntry{NodeId(1)});
   Entry entry;
-  bytes[0] = 6;
-  EXPECT_THAT(DecodeEntry(bytes, entry).sentence(), HasSubstr("version 6 and kind 6"));
-  bytes[0] = 5;
-  bytes[1] = 13;
+  bytes[0] = 11;
+  EXPECT_THAT(DecodeEntry(bytes, entry).sentence(), HasSubstr("version 11 and kind 6"));
+  bytes[0] = 10;
+  bytes[1] = 20;
   EXPECT_EQ(DecodeEntry(bytes, entry).kind(), Status::Kind::kNotSupported);
 }
 
@@ -233,6 +254,7 @@ TEST(DirectoryEntry, EachIsWrittenInTheOldestVersionThatHasIt) {
   EXPECT_EQ(VersionOf(DrainEntry{NodeId(1), Node::Duty::kLeaving}), 2);
   EXPECT_EQ(VersionOf(AdmitEntry{}), 2);
   EXPECT_EQ(VersionOf(SectionEntry{}), 5);
+  EXPECT_EQ(VersionOf(ProfileEntry{}), 10);
   EXPECT_EQ(VersionOf(LeaveEntry{}), 1);
 }
 
@@ -245,6 +267,11 @@ TEST(DirectoryEntry, ValuesThatAreNotNamedAreDamage) {
   drain.back() = 2;
   EXPECT_EQ(DecodeEntry(drain, entry).kind(), Status::Kind::kCorrupt);
   EXPECT_EQ(DecodeEntry(EncodeEntry(SettingEntry{"", "x"}), entry).kind(), Status::Kind::kCorrupt);
+  for (const Profile& profile :
+       {Profile{"", false, 0}, Profile{"", false, 8}, Profile{std::string(65, 'z'), false, 3}}) {
+    const auto bytes = EncodeEntry(ProfileEntry{NodeId(1), Incarnation(1), profile});
+    EXPECT_EQ(DecodeEntry(bytes, entry).kind(), Status::Kind::kCorrupt);
+  }
   EXPECT_EQ(DecodeEntry(EncodeEntry(FoundEntry{}), entry).kind(), Status::Kind::kCorrupt);
 }
 

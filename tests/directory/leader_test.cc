@@ -64,6 +64,7 @@ class DirectoryLeader : public testing::Test, public Leader::Duties {
   [[nodiscard]] bool HasCaughtUp(ShardNumber, raft::ReplicaId) const override { return caught_up; }
   [[nodiscard]] bool Unseat(const PlaceChange&) override { return unseated; }
   void StepAside() override { stepped_aside = true; }
+  [[nodiscard]] std::uint64_t GetDowntimeMs(NodeId) const override { return 0; }
 
   void CommitProposed() {
     for (const auto& bytes : std::exchange(proposed, {})) {

@@ -4,15 +4,16 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <map>
 #include <random>
 #include <set>
+
+#include "cluster/directory/leaders.h"
 
 namespace tern::directory {
 namespace {
 
 using Kind = PlaceChange::Kind;
-
-constexpr std::size_t kKeepers = 3;
 
 // The directory's leader and the leaders of the shards, who do what they are told: learners catch
 // up where their nodes are up, and who has to leave leaves.
@@ -34,6 +35,26 @@ class DirectorySections : public testing::Test {
   Candidate& At(std::uint64_t id) {
     return *std::ranges::find(candidates, NodeId(id), &Candidate::node);
   }
+  void SetDown(std::uint64_t id, bool overdue = true) {
+    At(id).up = false;
+    At(id).overdue = overdue;
+  }
+  void RestartAll() {
+    for (Candidate& candidate : candidates) {
+      candidate.up = true;
+      candidate.overdue = candidate.restarting = false;
+    }
+  }
+  // Of each shard.
+  [[nodiscard]] std::vector<std::size_t> CountVotersUp() const {
+    std::vector<std::size_t> counts;
+    for (const ShardPlace& place : placement.shards()) {
+      counts.push_back(static_cast<std::size_t>(std::ranges::count_if(
+          place.seats, [this](const Seat& s) { return s.voter && !s.leaving && IsUp(s.node); })));
+    }
+    return counts;
+  }
+  [[nodiscard]] std::size_t GetLeastVotersUp() const { return std::ranges::min(CountVotersUp()); }
   void Lose(std::uint64_t id) {
     std::erase_if(candidates, [id](const Candidate& c) { return c.node == NodeId(id); });
   }
@@ -61,10 +82,14 @@ class DirectorySections : public testing::Test {
   }
   // One decision of the directory. False: there is none.
   bool Decide() {
-    const auto change = NextChange(placement, sections, kKeepers, candidates);
-    if (!change) return false;
-    EXPECT_TRUE(placement.Apply(*change)) << "what is proposed in vain is proposed for ever";
-    copies += change->keeps ? 1 : 0;
+    const PlacementPlan plan = PlanPlacement(placement, sections, factor, candidates);
+    obstacle = plan.obstacle;
+    if (plan.changes.empty()) return false;
+    for (const PlannedChange& planned : plan.changes) {
+      EXPECT_TRUE(placement.Apply(planned.change))
+          << "what is proposed in vain is proposed for ever";
+      copies += planned.change.keeps ? 1 : 0;
+    }
     for (const ShardPlace& place : placement.shards()) {
       EXPECT_TRUE(
           std::ranges::any_of(place.seats, [](const Seat& s) { return s.voter && !s.leaving; }));
@@ -93,7 +118,7 @@ class DirectorySections : public testing::Test {
     for (const Candidate& candidate : candidates) {
       if (!candidate.leaving) staying.push_back(candidate.node);
     }
-    const std::size_t wanted = std::min(kKeepers, staying.size());
+    const std::size_t wanted = std::min(factor, staying.size());
     for (std::size_t shard = 0; shard < placement.shards().size(); ++shard) {
       const ShardPlace& place = placement.shards()[shard];
       EXPECT_EQ(place.Voters(), wanted) << "shard " << shard;
@@ -106,6 +131,8 @@ class DirectorySections : public testing::Test {
 
   Placement placement;
   std::uint16_t sections = 5;
+  std::size_t factor = 3;
+  RepairObstacle obstacle = RepairObstacle::kNone;
   std::vector<Candidate> candidates;
   std::size_t copies = 0;  // sections that a node has begun to keep
 };
@@ -141,8 +168,13 @@ TEST_F(DirectorySections, AKeeperGoesWhenItsSuccessorVotes) {
   EXPECT_EQ(copies, 1U);
   EXPECT_FALSE(Decide()) << "one section is copied at a time, and nobody goes before";
   CarryOut();
+  const auto leaves = [](const ShardPlace& place) {
+    return std::ranges::any_of(place.seats, &Seat::leaving);
+  };
+  EXPECT_FALSE(std::ranges::any_of(placement.shards(), leaves));
   ASSERT_TRUE(Decide());
-  EXPECT_EQ(copies, 1U);
+  EXPECT_TRUE(leaves(placement.shards()[1]));
+  EXPECT_EQ(copies, 2U) << "the target is free for the next set";
   EXPECT_FALSE(Decide()) << "it has not left yet";
 }
 
@@ -270,6 +302,160 @@ TEST_F(DirectorySections, AnyPictureComesToRestEvenAndComplete) {
   }
 }
 
+// ---- Repair, zones and arbiters ----------------------------------------------------------------
+
+TEST_F(DirectorySections, ARepairWaitsForASpareNodeAndAddsBeforeItRemoves) {
+  Found(3, 1);
+  SetDown(3);
+  EXPECT_FALSE(Decide());
+  EXPECT_EQ(obstacle, RepairObstacle::kNoSpareNode);
+  Join(4);
+  ASSERT_TRUE(Decide());
+  EXPECT_FALSE(Decide());
+  EXPECT_TRUE(placement.Keeps(NodeId(3))) << "until its successor votes";
+  Settle();
+  EXPECT_EQ(placement.SeatsOn(NodeId(3)), 0U);
+  EXPECT_EQ(GetLeastVotersUp(), 3U);
+  EXPECT_EQ(obstacle, RepairObstacle::kNone);
+}
+
+TEST_F(DirectorySections, NodesThatWereRepairedAwayDoNotHoldUpLaterRepairs) {
+  Found(3, 16);
+  for (std::uint64_t id = 4; id <= 6; ++id) Join(id);
+  Settle();
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    SetDown(id);
+    Settle();
+    EXPECT_EQ(GetLeastVotersUp(), 3U) << "without node " << id;
+  }
+  RestartAll();
+  Settle();
+  ExpectOrder();
+}
+
+TEST_F(DirectorySections, ALostZoneIsRebuiltOnlyIfItIsLessThanAThirdOfTheNodes) {
+  Found(3, 16);
+  for (std::uint64_t id = 4; id <= 6; ++id) Join(id);
+  for (Candidate& candidate : candidates) candidate.zone = std::to_string(candidate.node.raw() % 3);
+  Settle();
+  SetDown(1);
+  SetDown(4);
+  EXPECT_FALSE(Decide());
+  EXPECT_EQ(obstacle, RepairObstacle::kLargeOutage);
+  EXPECT_EQ(GetLeastVotersUp(), 2U);
+  Join(7);
+  Settle();
+  EXPECT_EQ(GetLeastVotersUp(), 3U);
+}
+
+TEST_F(DirectorySections, ASetWithoutAQuorumGetsNoLearner) {
+  Found(3, 1);
+  for (std::uint64_t id = 4; id <= 9; ++id) Join(id);
+  SetDown(1);
+  SetDown(2);
+  EXPECT_FALSE(Decide());
+  EXPECT_EQ(obstacle, RepairObstacle::kNoQuorum);
+}
+
+TEST_F(DirectorySections, ARestartingNodeIsNotTheOneThatIsRemoved) {
+  Found(4, 1);
+  SetDown(1, false);
+  At(1).restarting = true;
+  EXPECT_FALSE(Decide());
+  At(1).restarting = false;
+  Settle();
+  EXPECT_EQ(placement.SeatsOn(NodeId(1)), 0U);
+}
+
+TEST_F(DirectorySections, EachNodeReceivesOneSetAtATime) {
+  Found(3, 16);
+  for (std::uint64_t id = 4; id <= 9; ++id) Join(id);
+  while (Decide()) {
+  }
+  for (std::uint64_t id = 4; id <= 9; ++id) EXPECT_EQ(placement.SeatsOn(NodeId(id)), 1U);
+  Settle();
+  ExpectOrder();
+  EXPECT_EQ(copies, 30U) << "five for each new node, and none twice";
+}
+
+TEST_F(DirectorySections, AnArbiterHostsOnlyWhatNoServerCanOrWhatNeedsItsZone) {
+  Found(3, 4);
+  At(1).arbiter = true;
+  Settle();
+  EXPECT_EQ(LoadOf(NodeId(1)), 4U);
+  Join(4);
+  Join(5);
+  Settle();
+  EXPECT_EQ(LoadOf(NodeId(1)), 0U);
+  for (Candidate& candidate : candidates) candidate.zone = std::to_string(candidate.node.raw() / 2);
+  Settle();
+  EXPECT_EQ(LoadOf(NodeId(1)), 4U) << "it is alone in the third zone";
+}
+
+// Nodes join in any zone and role, fail, return and leave, and the factor changes, also in the
+// middle of moves.
+TEST_F(DirectorySections, AnyHistoryEndsFullyReplicatedOverAllZones) {
+  std::mt19937_64 random(20261227);
+  for (int round = 0; round < 150; ++round) {
+    constexpr std::uint16_t kSetCounts[] = {1, 3, 16};
+    const std::uint16_t sets = kSetCounts[random() % 3];
+    Found(1 + random() % 5, sets, std::max<std::uint16_t>(sets, 4));
+    factor = 3;
+    const std::uint64_t zones = random() % 5;
+    const auto describe = [&](Candidate& candidate) {
+      if (zones != 0) candidate.zone = std::to_string(random() % zones);
+      candidate.arbiter = candidate.node != NodeId(1) && random() % 8 == 0;
+    };
+    std::ranges::for_each(candidates, describe);
+    for (int event = 0; event < 16; ++event) {
+      Candidate& one = candidates[random() % candidates.size()];
+      const std::uint64_t kind = random() % 8;
+      if (kind < 2) SetDown(one.node.raw(), kind == 0);
+      if (kind == 2) RestartAll();
+      if (kind == 3 && one.node != NodeId(1)) one.leaving = true;
+      if (kind == 4) factor = 1 + 2 * (random() % 3);
+      if (kind > 4) {
+        Join(candidates.size() + 1);
+        describe(candidates.back());
+      }
+      for (std::size_t steps = random() % 10; steps > 0; --steps) {
+        const std::vector<std::size_t> before = CountVotersUp();
+        const bool calm = std::ranges::none_of(candidates, &Candidate::leaving);
+        Decide();
+        const std::vector<std::size_t> after = CountVotersUp();
+        for (std::size_t shard = 0; calm && shard < before.size(); ++shard) {
+          EXPECT_GE(after[shard], std::min(before[shard], factor)) << "shard " << shard;
+        }
+        CarryOut([&random] { return random() % 2 == 0; });
+      }
+    }
+    RestartAll();
+    Settle();
+    std::erase_if(candidates, [](const Candidate& c) { return c.leaving; });
+    std::set<std::string> all_zones;
+    for (const Candidate& candidate : candidates) all_zones.insert(candidate.zone);
+    for (const ShardPlace& place : placement.shards()) {
+      ASSERT_EQ(place.seats.size(), std::min(factor, candidates.size())) << "round " << round;
+      std::set<std::string> used;
+      bool has_server = false;
+      for (const Seat& seat : place.seats) {
+        ASSERT_TRUE(seat.voter && !seat.leaving && IsUp(seat.node)) << "round " << round;
+        used.insert(At(seat.node.raw()).zone);
+        has_server |= !At(seat.node.raw()).arbiter;
+      }
+      EXPECT_EQ(used.size(), std::min(factor, all_zones.size()));
+      EXPECT_TRUE(has_server);
+    }
+    for (const Candidate& one : candidates) {
+      for (const Candidate& other : candidates) {
+        if (one.zone != other.zone || one.arbiter != other.arbiter) continue;
+        EXPECT_LE(LoadOf(one.node), LoadOf(other.node) + 1);
+      }
+    }
+    if (HasFailure()) FAIL() << "in round " << round;
+  }
+}
+
 // ---- Leaders ----------------------------------------------------------------------------------
 
 TEST_F(DirectorySections, LeadersAreAsManyNodesAsPossible) {
@@ -286,6 +472,45 @@ TEST_F(DirectorySections, LeadersAreAsManyNodesAsPossible) {
   }
   EXPECT_EQ(first.size(), 5U);
   EXPECT_EQ(order[0].front(), NodeId(1)) << "the eldest, as the directory's";
+}
+
+TEST_F(DirectorySections, LeadersOfManyShardsAreEvenAndAMoveChangesFew) {
+  constexpr std::uint16_t kSets = 1024;
+  std::mt19937_64 random(7);
+  for (std::uint16_t set = 0; set < kSets; ++set) {
+    ShardPlace place;
+    while (place.seats.size() < 3) {
+      const NodeId node(1 + random() % 32);
+      if (place.On(node) == nullptr) place.seats.push_back({++place.highest, node, true});
+    }
+    placement.Restore(ShardNumber(set), place);
+  }
+  const NodeId arbiter(1);
+  const auto before = SpreadLeaders(placement, kSets, {arbiter});
+  std::map<NodeId, int> led;
+  for (const std::vector<NodeId>& order : before) {
+    ASSERT_EQ(order.size(), 3U);
+    EXPECT_NE(order[1], arbiter);
+    ++led[order.front()];
+  }
+  EXPECT_FALSE(led.contains(arbiter));
+  for (const auto& [node, count] : led) EXPECT_TRUE(count == 33 || count == 34) << count;
+  ASSERT_TRUE(placement.Apply(SectionChange{{500, kSets}, before[500].front(), false}));
+  const auto after = SpreadLeaders(placement, kSets, {arbiter});
+  int changed = 0;
+  for (std::size_t set = 0; set < kSets; ++set) changed += before[set][0] != after[set][0] ? 1 : 0;
+  EXPECT_LE(changed, kSets / 20) << "a fresh assignment would change two thirds";
+}
+
+TEST_F(DirectorySections, SixteenSetsAreLedEvenlyByAnyNumberOfNodes) {
+  Found(3, 16);
+  for (std::uint64_t nodes = 3; nodes <= 16; Join(++nodes)) {
+    Settle();
+    std::map<NodeId, std::uint64_t> led;
+    for (const auto& order : SpreadLeaders(placement, sections, {})) ++led[order.front()];
+    EXPECT_EQ(led.size(), nodes);
+    for (const auto& [node, count] : led) EXPECT_LE(count, (16 + nodes - 1) / nodes);
+  }
 }
 
 // As it was before sections had keepers of their own; older nodes of the cluster do the same.

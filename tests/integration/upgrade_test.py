@@ -9,7 +9,7 @@ from harness import main, ternmq_only, wait_for
 from raw_client import PUBREC, RawClient
 from support.cluster import Cluster, leading
 
-OLDER, NEWER = 2, 9
+OLDER, NEWER = 2, 10
 
 
 def formats(nodes):

@@ -47,6 +47,14 @@ class Duties : public testing::Test {
   directory::Directory directory;
 };
 
+TEST_F(Duties, TheLastServerCannotLeaveTheClusterToArbiters) {
+  for (const std::uint64_t node : {2U, 3U}) {
+    Commit(directory::ProfileEntry{NodeId(node), Incarnation(1), {"", true, 3}});
+  }
+  EXPECT_THAT(WhyNotLeave(1), HasSubstr("is the last server"));
+  EXPECT_THAT(WhyNotLeave(2), IsEmpty());
+}
+
 TEST_F(Duties, OneOfThreeMayLeaveAlsoIfItIsDead) {
   EXPECT_THAT(WhyNotLeave(1), IsEmpty());
   End(1);

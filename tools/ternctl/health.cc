@@ -40,11 +40,11 @@ Check Judge(std::string name, long status, const std::string& body) {
   return {std::move(name), ok, ok ? "" : json.value("reason", "no reason given")};
 }
 
-Check Ask(const std::string& endpoint, std::string name) {
+Check Ask(const std::string& endpoint, const char* path, std::string name) {
   const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(curl_easy_init(),
                                                                  &curl_easy_cleanup);
   if (curl == nullptr) return {std::move(name), false, "out of memory"};
-  const std::string url = "http://" + endpoint + "/" + name + "z";
+  const std::string url = "http://" + endpoint + path;
   std::string body;
   curl_easy_setopt(curl.get(), CURLOPT_URL, url.c_str());
   curl_easy_setopt(curl.get(), CURLOPT_TIMEOUT_MS, kHealthTimeoutMs);
@@ -58,6 +58,14 @@ Check Ask(const std::string& endpoint, std::string name) {
   long status = 0;
   curl_easy_getinfo(curl.get(), CURLINFO_RESPONSE_CODE, &status);
   return Judge(std::move(name), status, body);
+}
+
+// An arbiter is never ready for clients, and must not fail a container's health check for that.
+Check AskReadiness(const std::string& endpoint) {
+  Check ready = Ask(endpoint, "/readyz", "ready");
+  if (!ready.reason.starts_with("this node is an arbiter")) return ready;
+  const Check healthy = Ask(endpoint, "/healthz", "healthy");
+  return {ready.name, healthy.ok, healthy.reason};
 }
 
 std::string Table(const std::vector<Check>& checks) {
@@ -83,8 +91,8 @@ std::string AsJson(const std::string& endpoint, const std::vector<Check>& checks
 }  // namespace
 
 Answer Health(const std::string& endpoint, bool live_only, Output output) {
-  std::vector<Check> checks{Ask(endpoint, "live")};
-  if (!live_only) checks.push_back(Ask(endpoint, "ready"));
+  std::vector<Check> checks{Ask(endpoint, "/livez", "live")};
+  if (!live_only) checks.push_back(AskReadiness(endpoint));
   Answer answer;
   answer.output = output == Output::kJson ? AsJson(endpoint, checks) : Table(checks);
   for (const Check& check : checks) {

@@ -28,6 +28,8 @@ std::vector<v1::Member> ReadMembers(const life::Member& self) {
     member.set_answers(id == self.self());
     member.set_keeps(self.Keeps(id));
     member.set_duty(std::string(directory::Name(node.duty)));
+    member.set_zone(node.profile.zone);
+    member.set_role(node.profile.arbiter ? "arbiter" : "server");
   }
   return members;
 }

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "broker/replica/leader/placement.h"
+#include "cluster/directory/leaders.h"
 #include "cluster/directory/placement.h"
-#include "cluster/directory/sections.h"
 #include "cluster/life/duties.h"
 #include "storage/base/log.h"
 
@@ -75,7 +75,8 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
            {},
            environment.keepers,
            environment.formats,
-           environment.desk},
+           environment.desk,
+           environment.placement},
           [this](const std::string& node, SharedBytes bytes) {
             transport_->SendLife(node, std::move(bytes));
           },
@@ -269,8 +270,7 @@ void ClusterStore::OnNodes() {
   const directory::Directory& directory = member_.directory();
   if (!directory.founded()) return;
   aligned_ms_ = 0;  // Who is to lead what may have changed.
-  leaders_ = directory::LeadersOf(directory.placement(), environment_.record.sections,
-                                  member_.KeptApart());
+  leaders_ = directory::ListPreferredLeaders(directory, environment_.record.sections);
   const auto& nodes = directory.nodes().all();
   for (const auto& [id, node] : nodes) {
     if (node.Gone()) continue;

@@ -72,6 +72,7 @@ struct ClusterEnvironment {
   // perhaps never. Null: nobody finds out before it is declared down.
   std::function<void(const std::string& address, std::function<void()> ended)> find_end;
   BodyLimits body_limits = {};
+  life::PlacementOptions placement = {};
 };
 
 class ClusterStore final : public session::Store,

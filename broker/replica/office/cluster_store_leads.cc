@@ -90,7 +90,8 @@ directory::NodeId ClusterStore::HomeOf(std::uint32_t section) const {
   return section == 0 ? member_.leader() : PlaceOf(section);
 }
 
-// Skips nodes that are down or draining. A node that is demoted for its disk is the last resort.
+// Skips nodes that are down or draining. A node that is demoted for its disk is the last resort,
+// before the arbiters, which end the list.
 directory::NodeId ClusterStore::PlaceOf(std::uint32_t section) const {
   if (leaders_.empty()) return {};
   directory::NodeId last_resort;
@@ -103,7 +104,7 @@ directory::NodeId ClusterStore::PlaceOf(std::uint32_t section) const {
     // Whoever has no life any more hears of nobody, and still hands over what it leads.
     const bool reached = here || member_.over() || IsLinked(node.id);
     if (!serves || mends || !reached) continue;
-    if (!member_.disks().IsDemoted(id)) return id;
+    if (!member_.disks().IsDemoted(id) && !node.profile.arbiter) return id;
     if (last_resort.raw() == 0) last_resort = id;
   }
   return last_resort;
@@ -161,6 +162,7 @@ void ClusterStore::Suspect(const directory::Node& node, bool led) {
   const std::vector<directory::NodeId> up = directory.nodes().Up();
   const auto next = std::ranges::find_if(up, [&](directory::NodeId other) {
     return other != node.id && !member_.disks().IsDemoted(other) &&
+           !directory.nodes().Find(other)->profile.arbiter &&
            directory.placement().Keeps(other, member_.OfVoters());
   });
   if (led && next != up.end() && *next == member_.self()) {

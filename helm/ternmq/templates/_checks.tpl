@@ -19,6 +19,9 @@
 {{- fail (printf "config.cluster.%s: cannot be set; the chart generates it from replicaCount and cluster.tls" $key) -}}
 {{- end -}}
 {{- end -}}
+{{- if hasKey (default dict .Values.config.node) "role" -}}
+{{- fail "config.node.role: cannot be set; it would apply to every pod, and the chart deploys only servers" -}}
+{{- end -}}
 {{- $issuer := .Values.cluster.tls.certManager.issuerRef -}}
 {{- if and .Values.cluster.tls.certManager.enabled (not $issuer.name) -}}
 {{- fail "cluster.tls.certManager needs issuerRef.name, the name of your issuer" -}}

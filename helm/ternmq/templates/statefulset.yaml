@@ -94,6 +94,10 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.uid}}
             - name: TERNMQ_CLUSTER__ADVERTISE
               value: "$(TERNMQ_NODE__NAME).{{ include "ternmq.fullname" . }}-headless:{{ include "ternmq.clusterPort" . }}"
+            {{- if .Values.cluster.zoneFromPodLabel }}
+            - name: TERNMQ_NODE__ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            {{- end }}
             {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}

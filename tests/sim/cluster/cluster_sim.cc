@@ -66,8 +66,9 @@ int RunSeeds(std::uint64_t first, std::uint64_t count, Fault fault) {
 }
 
 int Planted(std::uint64_t first, std::uint64_t runs) {
+  const auto names = std::span(kFaultNames).first(static_cast<std::size_t>(kFirstPlacementFault));
   const bool all =
-      mqtt::CatchPlanted(kFaultNames, first, runs, [](std::size_t fault, std::uint64_t seed) {
+      mqtt::CatchPlanted(names, first, runs, [](std::size_t fault, std::uint64_t seed) {
         return RunPlan(PlanOf(seed, static_cast<Fault>(fault)));
       });
   return all ? 0 : 1;

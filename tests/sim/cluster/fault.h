@@ -45,10 +45,16 @@ enum class Fault : std::uint8_t {
   kBridgeResumeIgnored,  // they are released although the remote session was resumed
   kBridgeNoReplay,       // a new remote session gets no retained messages
   kBridgeNoMarker,       // the resync marker is not stored
+  // Placement.
+  kNoRepair,      // replicas of a down node are never rebuilt
+  kZonesIgnored,  // nodes do not report their zone
+  kArbiterLeads,  // nor their role
 };
+// Only scenarios show the faults from here on: in a random run, every node comes back.
+inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 29> kFaultNames = {
+inline constexpr std::array<std::string_view, 32> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -78,6 +84,9 @@ inline constexpr std::array<std::string_view, 29> kFaultNames = {
     "bridge-resume-ignored",
     "bridge-no-replay",
     "bridge-no-marker",
+    "no-repair",
+    "zones-ignored",
+    "arbiter-leads",
 };
 
 [[nodiscard]] constexpr std::string_view Name(Fault fault) {

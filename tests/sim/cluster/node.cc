@@ -137,6 +137,10 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   if (Lacks(Fault::kLocalLimits)) {
     cluster.formats = directory::FormatVersion(life::kLogsLimits.raw() - 1);
   }
+  cluster.placement = options_.placement;
+  if (Lacks(Fault::kNoRepair)) cluster.placement.replace_after_ms = 0;
+  if (Lacks(Fault::kZonesIgnored)) cluster.placement.zone.clear();
+  if (Lacks(Fault::kArbiterLeads)) cluster.placement.arbiter = false;
   cluster_ = std::make_unique<node::ClusterNode>(
       [&](life::FrontDesk& desk) {
         desk_ = &desk;

@@ -66,6 +66,7 @@ struct NodeOptions {
   std::uint64_t checkpoint_ms = 10'000;
   double disk_turns = 0.5;              // how often the disk gets on, in a step
   bool restarts_an_hour_ahead = false;  // by the clock of its loops
+  life::PlacementOptions placement;
   Fault fault = Fault::kNone;
   BridgeRig* bridge = nullptr;  // null: no bridge is configured
 };
@@ -95,7 +96,8 @@ class Node {
   // Has a node leave for good, as the admin API does, if nothing is against it.
   void Dismiss(const std::string& name);
   // It was told to serve nobody, so balancers send it no clients.
-  [[nodiscard]] bool draining() const { return cluster_->draining(); }
+  [[nodiscard]] bool draining() const { return cluster_->draining() || options_.placement.arbiter; }
+  [[nodiscard]] const life::Member& member() const { return store_->cluster()->member(); }
   // It has left for good, and is to end as if it had been asked to.
   [[nodiscard]] bool left() const { return left_; }
   [[nodiscard]] bool leads() const { return store_->cluster()->leads().Value() != 0; }

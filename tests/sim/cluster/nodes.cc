@@ -173,6 +173,12 @@ void Nodes::Start(std::size_t place) {
   NodeOptions options = options_.each;
   options.bridge = bridge_.get();
   if (host.settings) options.settings = *host.settings;
+  if (options.replication_factor == 0) {
+    options.replication_factor = static_cast<std::uint8_t>(options_.count);
+  }
+  const std::vector<std::string>& zones = options_.zones;
+  if (!zones.empty()) options.placement.zone = zones[place % zones.size()];
+  options.placement.arbiter = options_.arbiter == place;
   host.node = std::make_unique<Node>(net_, *host.disk, node::Membership{*host.record, host.self},
                                      options, rng_.Fork());
   host.look_at = now_ + kLookEvery;

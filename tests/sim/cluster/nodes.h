@@ -37,6 +37,8 @@ class Nodes : public mqtt::Play {
     std::uint64_t frames_per_step = 40;           // network events, at most
     std::optional<config::BridgeVersion> bridge;  // of the one bridge that all nodes have
     NodeOptions each;
+    std::vector<std::string> zones;      // given to the nodes in turn
+    std::optional<std::size_t> arbiter;  // its place
   };
 
   ~Nodes() override;
@@ -67,6 +69,8 @@ class Nodes : public mqtt::Play {
 
   // It starts again after so long.
   void Kill(std::size_t place, Micros away);
+  // Cuts short the time that it is away.
+  void Restart(std::size_t place) { hosts_[place]->start_at = 0; }
   // It ends in order, and starts again after so long.
   void Stop(std::size_t place, Micros away);
   // Takes effect at the node's next start.

@@ -34,6 +34,12 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.checkpoint_ms = plan.checkpoint_ms;
   options.each.disk_turns = plan.disk_turns;
   options.each.fault = plan.fault;
+  if (plan.nodes + plan.later > 3) {
+    // So short that most kills and pauses start a repair.
+    if (plan.seed % 3 != 0) options.each.placement.replace_after_ms = 100 + plan.seed % 1000;
+    if (plan.seed % 5 < 2) options.zones = {"a", "a", "b", "c"};
+    if (plan.seed % 7 == 0) options.arbiter = plan.seed / 7 % plan.nodes;
+  }
   return options;
 }
 

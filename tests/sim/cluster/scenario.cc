@@ -15,7 +15,7 @@ const std::vector<Scenario>& Scenarios() {
     std::vector<Scenario> scenarios;
     for (const auto& part :
          {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios(), LimitScenarios(),
-          BridgeScenarios(), PresenceScenarios(), SlowDiskScenarios()}) {
+          BridgeScenarios(), PresenceScenarios(), SlowDiskScenarios(), PlacementScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());
     }
     return scenarios;

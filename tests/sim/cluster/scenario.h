@@ -38,6 +38,7 @@ struct Scenario {
 [[nodiscard]] std::vector<Scenario> StateScenarios();
 [[nodiscard]] std::vector<Scenario> SlowDiskScenarios();
 [[nodiscard]] std::vector<Scenario> LimitScenarios();
+[[nodiscard]] std::vector<Scenario> PlacementScenarios();
 [[nodiscard]] std::vector<Scenario> BridgeScenarios();
 [[nodiscard]] std::vector<Scenario> PresenceScenarios();
 

@@ -40,6 +40,22 @@ bool Scene::AllServe() const {
   return led;
 }
 
+const directory::Directory& Scene::GetDirectory() const {
+  const Node* best = nullptr;
+  for (Place node = 0; node < count(); ++node) {
+    if (At(node) != nullptr && (best == nullptr || At(node)->member().leads())) best = At(node);
+  }
+  if (best == nullptr) throw Unreached("a node runs");
+  return best->member().directory();
+}
+
+Scene::Place Scene::FindPlace(const std::string& name) const {
+  Place node = 0;
+  while (node < count() && NameOf(node) != name) ++node;
+  Expect(node < count(), name + " is a node");
+  return node;
+}
+
 std::ptrdiff_t Scene::CountGot(const Actor& actor) const {
   return std::ranges::count_if(story.events(), [&](const mqtt::Event& event) {
     return event.kind == mqtt::Kind::kGot && event.client == actor.name();

@@ -29,6 +29,9 @@ class Scene final : private Nodes {
   [[nodiscard]] bool Leads(Place node) const { return At(node) != nullptr && At(node)->leads(); }
   // All members live, are up, and one leads.
   [[nodiscard]] bool AllServe() const;
+  // The copy of the directory's leader; without one, that of any running node.
+  [[nodiscard]] const directory::Directory& GetDirectory() const;
+  [[nodiscard]] Place FindPlace(const std::string& name) const;
   // Something of that kind, since there were `before` events.
   [[nodiscard]] mqtt::Place story_size() const { return story.size(); }
   [[nodiscard]] bool Happened(mqtt::Kind kind, mqtt::Place before) const;
@@ -43,6 +46,7 @@ class Scene final : private Nodes {
   [[nodiscard]] std::ptrdiff_t CountGot(const Actor& actor) const;
 
   // Time.
+  [[nodiscard]] Micros elapsed() const { return now_; }
   void Run(Micros duration);
   // False if it does not come to that.
   bool Comes(const std::function<bool()>& holds, Micros within = 20 * kSecond);
@@ -58,6 +62,7 @@ class Scene final : private Nodes {
   using Nodes::Dismiss;
   using Nodes::IsOutside;
   using Nodes::Join;
+  using Nodes::Restart;
   using Nodes::SetSyncTime;
   using Nodes::Stop;
   [[nodiscard]] bool Lives(Place node) const { return At(node) != nullptr; }
