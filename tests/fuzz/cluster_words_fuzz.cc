@@ -1,5 +1,6 @@
 // What nodes say of their lives and of clients, on any bytes: cards, words of members, the
-// directory as a checkpoint keeps it, requests and events of the store. The first byte says which.
+// directory as a checkpoint keeps it, requests and events of the store, routes and forwarded
+// messages. The first byte says which.
 //
 // Demands: nothing is read outside the bytes; what is taken comes back as it was read.
 #include <algorithm>
@@ -8,7 +9,10 @@
 #include <vector>
 
 #include "broker/replica/office/events.h"
+#include "broker/replica/office/peer_records.h"
 #include "broker/replica/office/requests.h"
+#include "broker/replica/office/route_table.h"
+#include "broker/replica/shard/message_fields.h"
 #include "cluster/directory/directory.h"
 #include "cluster/life/admission.h"
 #include "cluster/life/record.h"
@@ -74,11 +78,66 @@ void Events(std::span<const std::uint8_t> bytes) {
   Expect(replica::ReadEvents(written, again), "events that were read can be read again");
 }
 
+// Encodes what it is given, and applies the routes to an index.
+class PeerRecordCopier final : public replica::PeerRecordHandler {
+ public:
+  void OnRoutesBegin(replica::RouteOwner owner, std::uint64_t term) override {
+    replica::EncodeRoutesBegin(out_, owner, term);
+    table_.ReceiveBegin(kPeer, owner, term);
+  }
+  void OnRoute(replica::RouteOwner owner, const replica::Route& route) override {
+    replica::EncodeRoute(out_, owner, route);
+    table_.ReceiveRoute(kPeer, owner, route);
+  }
+  void OnRoutesEnd(replica::RouteOwner owner) override {
+    replica::EncodeRoutesEnd(out_, owner);
+    table_.ReceiveEnd(kPeer, owner);
+  }
+  void OnMessage(const replica::Envelope& envelope, const mqtt::MessageView& message,
+                 const SharedBytes&) override {
+    replica::EncodeEnvelope(out_, envelope);
+    replica::Write(out_, message);
+  }
+  std::vector<std::uint8_t> Finish() {
+    table_.RemovePeer(kPeer);
+    while (table_.busy()) table_.Sweep();
+    return out_.Take();
+  }
+
+ private:
+  static constexpr replica::NodeNumber kPeer{1};
+
+  FieldWriter out_;
+  routing::EpochDomain epochs_;
+  routing::Index index_{epochs_};
+  replica::RouteTable table_{index_, /*shard_sets=*/2, /*slice_items=*/4};
+};
+
+void PeerRecords(std::span<const std::uint8_t> bytes) {
+  replica::BodyCounters counters;
+  replica::BodyReceiver bodies(counters, kBodyBytesMax);
+  PeerRecordCopier copier;
+  static_cast<void>(replica::DecodePeerRecord(bytes, bodies, copier));
+  bodies.Clear();
+  const std::vector<std::uint8_t> written = copier.Finish();
+  PeerRecordCopier again;
+  Expect(replica::DecodePeerRecord(written, bodies, again) != replica::PeerRecordContent::kInvalid,
+         "routes and messages that were read can be read again");
+  Expect(again.Finish() == written, "and are the same");
+}
+
+// A first byte that no input of the other decoders in the corpus has.
+constexpr std::uint8_t kPeerRecords = 'R';
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   const std::span<const std::uint8_t> bytes(data + 1, size - 1);
+  if (data[0] == kPeerRecords) {
+    PeerRecords(bytes);
+    return 0;
+  }
   switch (data[0] % 4) {
     case 0:
       Words(bytes);

@@ -12,4 +12,5 @@ tern_test(office
     large_office_test.cc
     neighbours_test.cc
     office_under_test.cc
+    route_table_test.cc
     store_proxy_test.cc)

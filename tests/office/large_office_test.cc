@@ -136,6 +136,48 @@ TEST_F(Storm, WhoGivesUpWhileQueuedLeavesNothing) {
   EXPECT_EQ(rig_.store_counters().sessions.Value(), kClients - 1);
 }
 
+TEST_F(Storm, AFleetIsResumedInSlices_G5_G9) {
+  Connect(0);
+  ExpectAllGranted();
+  EXPECT_EQ(proxied().FailOver(), 2) << "turns after the first";
+  for (std::uint32_t client = 0; client < kClients; ++client) {
+    ASSERT_EQ(proxied().leader().ConnectionOf(std::to_string(client)), Handle(client));
+  }
+}
+
+TEST_F(Storm, ALostNodeIsEndedInSlicesAndClaimsWait_G5_G9) {
+  Connect(0);
+  ExpectAllGranted();
+  StoreLeader& leader = proxied().leader();
+  const auto claim = [&leader](net::ConnectionHandle connection, std::uint32_t client) {
+    session::ClaimRequest request;
+    request.connection = connection;
+    request.client_id = SharedText(std::to_string(client));
+    leader.Claim(std::move(request));
+  };
+  const net::ConnectionHandle elsewhere(kReactorsPerNode, 1, 1);
+  const NodeNumber node(0);
+  leader.LoseNode(node, leader.lives().Of(Handle(0)));
+  claim(elsewhere, kClients - 1);
+  leader.Flush();
+  EXPECT_TRUE(leader.IsLosing(node) && leader.busy());
+  EXPECT_EQ(queued(), 1);
+  leader.Flush();
+  EXPECT_FALSE(leader.IsLosing(node));
+  EXPECT_FALSE(leader.ConnectionOf("0"));
+  EXPECT_EQ(leader.ConnectionOf(std::to_string(kClients - 1)), elsewhere);
+}
+
+TEST_F(Storm, UnresumedConnectionsAreClosedInSlices_G6_G9) {
+  Connect(60, "will");
+  ExpectAllGranted();
+  proxied().ForgetClients();
+  proxied().FailOver();
+  EXPECT_TRUE(proxied().leader().busy());
+  proxied().Settle();
+  EXPECT_EQ(rig_.store_counters().wills_published.Value(), kClients);
+}
+
 TEST_F(Storm, ClaimsThatWereLoggedAndComeAgainKeepTheirWills_G6) {
   Connect(60, "will");
   // All are applied, and no answer gets out.

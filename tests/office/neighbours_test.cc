@@ -12,6 +12,7 @@
 #include "broker/mqtt/frame_builder.h"
 #include "broker/net/worker_loop.h"
 #include "broker/replica/leader/store_leader.h"
+#include "broker/replica/office/backlog.h"
 #include "tests/peer/simulated_net.h"
 
 namespace tern::replica {
@@ -374,6 +375,15 @@ TEST_F(NeighboursLargeTest, NobodyWaitsForATransferToARemovedNode) {
   EXPECT_EQ(b_.bodies.counters.outgoing_bytes.Value(), 0);
 }
 
+TEST_F(NeighboursLargeTest, ADroppedItemOfQos0IsAnswered_G9) {
+  net_.Cut(b_.name, a_.name);
+  b_.bodies.enabled = false;
+  Publish("large", kBacklogMax + 1, kPublisher, 1);
+  b_.neighbours->Publish(NodeNumber(0), Message("will", mqtt::QoS::k0), {}, {}, b_.index.Now(),
+                         {{}, 2}, {SourceId(1), 1, 1});
+  EXPECT_EQ(b_.answers.published, std::vector<std::uint64_t>{2});
+}
+
 TEST_F(NeighboursLargeTest, NoBodyIsSentBeforeEveryNodeSupportsIt) {
   b_.bodies.enabled = false;
   Publish("large", 50'000, kPublisher, 1);
@@ -455,6 +465,7 @@ TEST_F(NeighboursTest, UntilTheStoreHasToldItsFiltersEverythingIsForIt_G1) {
   a_.index.Apply(Change::Remove("durable", StoreLeader::Self()));
   b_.index.Apply(Change::Add("other", StoreLeader::Self()));
   b_.neighbours->OfficeBegins(0, 6);
+  b_.Turn(now_ms_);
   EXPECT_TRUE(b_.Match("durable").empty());
   Steps();
   EXPECT_TRUE(a_.Match("durable").empty());
@@ -504,8 +515,10 @@ TEST_F(NeighboursTest, AnOfficeThatEndsBeforeAllIsToldLeavesTheCatchAll_G3) {
   Meet();
   a_.AddMany(StoreLeader::Self());
   a_.neighbours->OfficeBegins(0, 5);
+  a_.Turn(now_ms_);
   a_.neighbours->OfficeEnds(0);
   Steps();
+  EXPECT_GT(b_.CountMany(StoreLeader::Elsewhere()), 0);
   EXPECT_LT(b_.CountMany(StoreLeader::Elsewhere()), kMany);
   EXPECT_TRUE(b_.Match("anything").contains(StoreLeader::CatchAll()));
 }
@@ -534,6 +547,24 @@ TEST_F(NeighboursTest, TheSweepOfANodesRoutesSparesThoseOfItsNextLife_G3) {
   EXPECT_FALSE(b_.neighbours->busy());
   for (int i = 0; i < kMany; ++i)
     EXPECT_EQ(b_.Match(std::to_string(i)).contains(kA), i % 2 == 1) << i;
+}
+
+TEST_F(NeighboursTest, ManyShardSetsShareOneScanOfTheIndex) {
+  constexpr std::uint32_t kSets = 1024;
+  a_.neighbours->ResetShardSets(kSets);
+  b_.neighbours->ResetShardSets(kSets);
+  Meet();
+  for (std::uint32_t set = 0; set < kSets; ++set) {
+    a_.index.Apply(Change::Add(std::to_string(set), StoreLeader::Self(set)));
+    a_.neighbours->OfficeBegins(set, 1);
+    if (set == kSets / 2) Steps(20);  // The others join in the middle of a lap.
+  }
+  // A lap is about 100 slices, each a round trip of a few steps.
+  for (int step = 0; step < 3000 && !b_.neighbours->KnowsStores(); ++step) Steps(1);
+  ASSERT_TRUE(b_.neighbours->KnowsStores());
+  for (std::uint32_t set = 0; set < kSets; ++set) {
+    ASSERT_EQ(b_.Match(std::to_string(set)), std::set{StoreLeader::Elsewhere(set)});
+  }
 }
 
 // A leader that hears late of its end drops its own filters when the next one has told its.

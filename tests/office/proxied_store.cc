@@ -96,7 +96,7 @@ session::Store& ProxiedStore::store() {
   return *door_;
 }
 
-void ProxiedStore::Lead() {
+int ProxiedStore::Lead() {
   leader_.emplace(LeaderEnvironment{
       answers_, environment_.index, environment_.settings, environment_.publisher,
       environment_.frames, environment_.counters, host_, kShards, Incarnation(host_.boot())});
@@ -113,7 +113,10 @@ void ProxiedStore::Lead() {
   EXPECT_TRUE(leader_->leads());
   leader_->KnowRoutes(true);
   proxy_.SetWay(way_.get());
+  int turns = 0;
+  for (; proxy_.CanContinueResume(); ++turns) proxy_.ContinueResume();
   leader_->OpenDoors();
+  return turns;
 }
 
 void ProxiedStore::Advance(std::int64_t now_ms) {
@@ -154,11 +157,11 @@ void ProxiedStore::ApplyUnheard() {
   } while (host_.ApplyOne() || leader_->busy());
 }
 
-void ProxiedStore::FailOver() {
+int ProxiedStore::FailOver() {
   static_cast<void>(answers_.Take());
   host_.Die();
   proxy_.SetWay(nullptr);
-  Lead();
+  return Lead();
 }
 
 void ProxiedStore::LoseClients() {
@@ -167,6 +170,7 @@ void ProxiedStore::LoseClients() {
   static_cast<void>(answers_.Take());
   leader_->lives().End(kNode);
   leader_->LoseNode(kNode, kLife);
+  while (leader_->IsLosing(kNode)) leader_->Flush();
   leader_->lives().Begin(kNode, Incarnation(kLife.raw() + 1));
   proxy_.SetWay(way_.get());
   known_ = false;

@@ -32,8 +32,10 @@ class ProxiedStore final : public TestedStore {
   // Applies all of it, and sends no answer yet.
   void ApplyUnheard();
   // The leader dies; answers that it had not sent are lost. The next one has what is committed and
-  // is told the rest.
-  void FailOver();
+  // is told the rest. Returns the turns that this took after the first.
+  int FailOver();
+  // The next leader is told of no connection.
+  void ForgetClients() { proxy_.Forget(); }
   // The clients' node dies instead.
   void LoseClients();
 
@@ -43,7 +45,7 @@ class ProxiedStore final : public TestedStore {
   class Door;
   class Way;
 
-  void Lead();
+  int Lead();
   void TakeAnswers();
 
   const Environment environment_;

@@ -202,6 +202,7 @@ TEST_F(StoreProxyTest, EndsBeyondTheWindowWaitAndNothingOvertakesThem_G4_G9) {
 
   Leader next;
   proxy_.SetWay(&next);
+  proxy_.ContinueResume();  // The connections and their ends are more than a slice.
   EXPECT_GE(std::exchange(next.bytes, {}).size(), kWindow * of_an_end);
   proxy_.OnEnded({0, 1, 1});
   EXPECT_GT(next.bytes.size(), of_an_end) << "the last end, and that all is resumed";

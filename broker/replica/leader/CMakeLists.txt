@@ -8,6 +8,7 @@ tern_library(tern_leader
     fatal.cc
     feeder.cc
     live_hold.cc
+    lost_nodes.cc
     outbox_sender.cc
     paging.cc
     proposals.cc

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "broker/replica/shard/will_owner.h"
@@ -171,8 +172,7 @@ void Claims::Flush() {
 void Claims::End(LedClient& client, const session::EndRequest& request) {
   const net::ConnectionHandle connection = request.connection;
   if (client.waiting != nullptr && client.waiting->connection == connection) {
-    worker_.owners.Clear(connection);
-    client.waiting.reset();
+    DropWaiting(client);
     worker_.events.OnEnded(connection);
     return;
   }
@@ -212,6 +212,10 @@ void Claims::Disconnect(LedClient& client) {
 
 // Nobody owns the client identifier any more.
 void Claims::GoOn(LedClient& client) {
+  if (client.waiting != nullptr &&
+      worker_.lost_nodes.Contains(NodeOf(client.waiting->connection))) {
+    DropWaiting(client);
+  }
   if (client.waiting == nullptr) return EraseIfIdle(client);
   const auto waiting = std::exchange(client.waiting, nullptr);
   Begin(client, std::move(*waiting));
@@ -240,23 +244,25 @@ void Claims::Resume(const ResumeRequest& request) {
   feeder_.Resume(*client.session, request);
 }
 
-void Claims::LoseWaiting(net::ConnectionHandle connection) {
-  LedClient* client = worker_.owners.Find(connection);
-  if (client == nullptr || client->waiting == nullptr) return;
-  if (client->waiting->connection != connection) return;
-  worker_.owners.Clear(connection);
-  client->waiting.reset();
+void Claims::DropWaiting(LedClient& client) {
+  worker_.owners.Clear(client.waiting->connection);
+  client.waiting.reset();
 }
 
-void Claims::Lose(net::ConnectionHandle connection) {
-  LedClient* client = worker_.owners.Find(connection);
-  if (client == nullptr || client->owner != connection) return;
-  Disconnect(*client);
-  GoOn(*client);
+void Claims::LoseConnectionsOf(LedClient& client, NodeNumber node) {
+  if (client.waiting != nullptr && NodeOf(client.waiting->connection) == node) DropWaiting(client);
+  if (!client.owner || NodeOf(client.owner) != node) return;
+  Disconnect(client);
+  GoOn(client);
 }
 
-void Claims::CloseUnresumed() {
-  for (const auto& [client_id, record] : shard_->sessions().all()) {
+bool Claims::CloseUnresumed(Slice& slice) {
+  const auto& all = shard_->sessions().all();
+  const auto first = checked_ ? all.upper_bound(*checked_) : all.begin();
+  auto next = first;
+  for (; next != all.end() && !slice.spent(); ++next) {
+    const auto& [client_id, record] = *next;
+    slice.Spend(1);
     if (!record->connected()) continue;
     const auto connection = net::ConnectionHandle::FromRaw(record->connection.raw());
     const auto known = clients_.find(client_id);
@@ -272,6 +278,8 @@ void Claims::CloseUnresumed() {
     close.reason = session::DisconnectReason::kConnectionLost;
     proposals_.Add(close, OtherProposal{});
   }
+  if (next != first) checked_ = std::prev(next)->first;
+  return next == all.end();
 }
 
 void Claims::OnApplied(const CloseProposal& proposal) {
@@ -318,18 +326,25 @@ void Claims::EraseIfIdle(LedClient& client) {
 
 bool Claims::Restore(Slice& slice) {
   const auto& all = shard_->sessions().all();
-  auto next = restored_ ? all.upper_bound(*restored_) : all.begin();
+  if (!restored_) {
+    // Growing would hash every identifier again, and miss the cache for each.
+    clients_.reserve(all.size());
+    sessions_.reserve(all.size());
+  }
+  const auto first = restored_ ? all.upper_bound(*restored_) : all.begin();
+  auto next = first;
   for (; next != all.end() && !slice.spent(); ++next) {
     const auto& [client_id, record] = *next;
-    restored_ = client_id;
     slice.Spend(1 + record->subscriptions.size());
     has_presence_ = has_presence_ || record->presence != nullptr;
     if (!record->durable) continue;
-    LedSession& session = BeginSession(FindOrMake(SharedText(client_id)), record->id);
+    const LedClient& client = *clients_.emplace(SharedText(client_id), leader_).first;
+    LedSession& session = BeginSession(const_cast<LedClient&>(client), record->id);
     session.queues_qos0 = record->bridge != nullptr && record->bridge->claim().queue.keep_qos0;
     RestoreSubscriptions(session, *record);
     feeder_.Count(session, record->queue.messages().size());
   }
+  if (next != first) restored_ = std::prev(next)->first;
   return next == all.end();
 }
 
@@ -355,6 +370,7 @@ bool Claims::Abandon(Slice& slice) {
     if (client.session != nullptr) EndSession(client);
   }
   restored_.reset();
+  checked_.reset();
   wills_ = {};
   worker_.store_counters.claims_behind_wills.Add(-std::ssize(behind_wills_));
   behind_wills_.clear();

@@ -45,12 +45,12 @@ class Claims {
   void End(LedClient& client, const session::EndRequest& request);
   // A connection that an earlier leader has let in; see Office.
   void Resume(const ResumeRequest& request);
-  // Connections whose node is gone: first all that only wait, so that none of them comes next. The
-  // log hears of the others by LoseConnectionsEntry, which is proposed before.
-  void LoseWaiting(net::ConnectionHandle connection);
-  void Lose(net::ConnectionHandle connection);
-  // Ends the connections of living nodes that the log has and nobody has resumed.
-  void CloseUnresumed();
+  // Ends the client's connections on a node that is down; the client may be gone afterwards. The
+  // log learns of it by LoseConnectionsEntry, which is proposed before.
+  void LoseConnectionsOf(LedClient& client, NodeNumber node);
+  // Ends the next connections of living nodes that the log has and nobody has resumed. True when
+  // all are done; once per leadership.
+  [[nodiscard]] bool CloseUnresumed(Slice& slice);
   void OnApplied(const OpenProposal& proposal, const Applied& applied);
   void OnApplied(const CloseProposal& proposal);
   // Sessions that an entry ended are no more.
@@ -116,6 +116,7 @@ class Claims {
   void Grant(LedClient& client, const Opened& opened);
   void Disconnect(LedClient& client);
   void GoOn(LedClient& client);
+  void DropWaiting(LedClient& client);
   void ProposeOpen(LedClient& client, const session::ClaimRequest& request);
   LedSession& BeginSession(LedClient& client, SessionId id);
   void RestoreSubscriptions(LedSession& session, const SessionRecord& record);
@@ -130,6 +131,7 @@ class Claims {
   std::unordered_set<LedClient, HashOfId, SameId> clients_;
   std::unordered_map<SessionId, LedSession*> sessions_;
   std::optional<std::string> restored_;  // the last client identifier that Restore() has seen
+  std::optional<std::string> checked_;   // likewise for CloseUnresumed()
   RetainedWills wills_;
   std::map<std::uint64_t, Opened> behind_wills_;  // by the number of the will
   // With the number up to which the outbox must be trimmed; rising.

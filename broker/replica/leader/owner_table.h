@@ -8,7 +8,6 @@
 // the store's thread.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <unordered_map>
@@ -42,21 +41,19 @@ class OwnerTable {
       here = &client;
     }
   }
-  // The connections that are set for reactors [from, to).
-  [[nodiscard]] std::vector<net::ConnectionHandle> Of(std::uint32_t from, std::uint32_t to) const {
+  // For walking over a reactor's slots. That misses the connections that are kept aside.
+  [[nodiscard]] std::size_t CountSlots(std::uint32_t reactor) const {
+    return reactor < reactors_.size() ? reactors_[reactor].size() : 0;
+  }
+  [[nodiscard]] Client* GetSlot(std::uint32_t reactor, std::size_t slot) const {
+    return reactors_[reactor][slot];
+  }
+  // Those of the reactors [from, to).
+  [[nodiscard]] std::vector<net::ConnectionHandle> ListAside(std::uint32_t from,
+                                                             std::uint32_t to) const {
     std::vector<net::ConnectionHandle> found;
     for (const auto& [connection, client] : aside_) {
       if (connection.reactor() >= from && connection.reactor() < to) found.push_back(connection);
-    }
-    for (std::size_t reactor = from; reactor < std::min<std::size_t>(to, reactors_.size());
-         ++reactor) {
-      for (const Client* client : reactors_[reactor]) {
-        if (client == nullptr) continue;
-        if (client->owner.reactor() == reactor) found.push_back(client->owner);
-        if (client->waiting != nullptr && client->waiting->connection.reactor() == reactor) {
-          found.push_back(client->waiting->connection);
-        }
-      }
     }
     return found;
   }

@@ -71,6 +71,8 @@ void StoreLeader::ReplicateLimits(bool supported) {
 void StoreLeader::Observe(Observer observer) {
   observer_ = std::move(observer);
   parts_.lists.Observe(observer_.route_changed);
+  parts_.lists.ObserveSubscribes(observer_.route_subscribed);
+  parts_.lists.ObserveRemovals(observer_.route_leaving);
 }
 
 void StoreLeader::SetMayLead(bool may_lead) {
@@ -123,6 +125,8 @@ void StoreLeader::LeaveOffice() {
   parts_.claims_in_log = 0;
   queued_claims_.DropIf([](net::ConnectionHandle) { return true; });
   last_early_claim_.reset();
+  closes_unresumed_ = false;
+  parts_.lost_nodes.Clear();
   early_subscribes_.clear();
   early_unsubscribes_.clear();
 }
@@ -143,13 +147,16 @@ void StoreLeader::LoseNode(NodeNumber node, Incarnation incarnation) {
   queued_claims_.DropIf(is_lost);
   std::erase_if(early_subscribes_, [&](const auto& early) { return is_lost(early.first); });
   std::erase_if(early_unsubscribes_, [&](const auto& early) { return is_lost(early.first); });
-  const auto lost = parts_.owners.Of(FirstReactorOf(node), FirstReactorOf(node) + kReactorsPerNode);
-  for (const auto lose : {&Claims::LoseWaiting, &Claims::Lose}) {
-    for (const net::ConnectionHandle connection : lost) {
-      LedClient* const client = parts_.owners.Find(connection);
-      if (client != nullptr) (client->shard.claims().*lose)(connection);
-    }
-  }
+  parts_.lost_nodes.Add(node);
+  EndStaleConnections();
+}
+
+void StoreLeader::EndStaleConnections() {
+  Slice slice(slice_items_);
+  parts_.lost_nodes.EndConnections(parts_.owners, slice);
+  if (!closes_unresumed_) return;
+  closes_unresumed_ = !std::ranges::all_of(
+      shards_, [&slice](const auto& shard) { return shard->claims().CloseUnresumed(slice); });
 }
 
 void StoreLeader::Resume(const ResumeRequest& request) {
@@ -189,6 +196,7 @@ std::optional<std::int64_t> StoreLeader::NextDeadline() const {
 void StoreLeader::Flush() {
   if (stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning) ChangeOffice();
   if (!leads()) return;
+  if (HasStaleConnections()) EndStaleConnections();
   if (doors_open_) TakeEarlyRequests();
   claims_in_turn_ = 0;
   retaining_.Flush();
@@ -235,7 +243,8 @@ std::uint64_t StoreLeader::CountBacklogBytes() const {
 
 // What is in the log is applied in one turn if it is committed at once, on every replica.
 bool StoreLeader::TakesClaim() const {
-  return leads() && doors_open_ && std::max(claims_in_turn_, parts_.claims_in_log) < slice_items_;
+  return leads() && doors_open_ && !HasStaleConnections() &&
+         std::max(claims_in_turn_, parts_.claims_in_log) < slice_items_;
 }
 
 void StoreLeader::TakeClaim(session::ClaimRequest request) {
@@ -256,7 +265,8 @@ void StoreLeader::TakeEarlyRequests() {
   // resumed, and has not ended either: its will must stay (G6).
   if (!last_early_claim_ || !queued_claims_.IsThrough(*last_early_claim_)) return;
   last_early_claim_.reset();
-  for (const auto& shard : shards_) shard->claims().CloseUnresumed();
+  closes_unresumed_ = true;
+  EndStaleConnections();
 }
 
 // ---- Clients ----------------------------------------------------------------------------------

@@ -70,7 +70,7 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   [[nodiscard]] bool leads() const { return stage_ == Stage::kInOffice; }
   // Flush() has left something for the next turn, which should come at once.
   [[nodiscard]] bool busy() const {
-    return stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning ||
+    return stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning || HasStaleConnections() ||
            (!queued_claims_.empty() && TakesClaim());
   }
 
@@ -80,6 +80,9 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   // the office (true: it has begun). Set before the first turn.
   struct Observer {
     std::function<void(std::string_view share, std::string_view filter)> route_changed;
+    // See SubscriberLists::ObserveSubscribes() and ObserveRemovals().
+    SubscriberLists::Changed route_subscribed;
+    SubscriberLists::Changed route_leaving;
     std::function<void(bool begun)> office;
     // All connections of a node have been resumed.
     std::function<void(NodeNumber node)> resumed;
@@ -124,6 +127,10 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   [[nodiscard]] NodeLives& lives() { return parts_.lives; }
   // A node's life is over: its connections end as if they had been cut off.
   void LoseNode(NodeNumber node, Incarnation incarnation);
+  // That takes several turns. Until then the node's next incarnation must not be served.
+  [[nodiscard]] bool IsLosing(NodeNumber node) const { return parts_.lost_nodes.Contains(node); }
+  // For tests.
+  [[nodiscard]] SubscriberLists& lists() { return parts_.lists; }
 
   // Time goes on: wills and expiries that are due happen. `now_ms` is the loop's, never goes back.
   void Advance(std::int64_t now_ms);
@@ -240,6 +247,12 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void LeaveOffice();
   // The next slice of kRestoring or kAbandoning, and what follows when that is over.
   void ChangeOffice();
+  // Connections of lost nodes, or that nobody has resumed, are being ended a slice per turn. Claims
+  // wait for the last slice (G5, G6).
+  [[nodiscard]] bool HasStaleConnections() const {
+    return closes_unresumed_ || !parts_.lost_nodes.empty();
+  }
+  void EndStaleConnections();
   [[nodiscard]] bool TakesClaim() const;
   void TakeClaim(session::ClaimRequest request);
   void TakeEarlyRequests();
@@ -260,6 +273,7 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   std::size_t slice_items_;
   Stage stage_ = Stage::kOut;
   bool doors_open_ = true;
+  bool closes_unresumed_ = false;
   ClaimQueue queued_claims_{parts_.store_counters.claims_queued};
   std::size_t claims_in_turn_ = 0;
   // The last claim that came before the doors opened, until it has been taken.

@@ -80,6 +80,7 @@ void SubscriberLists::RemoveAll(LedSession& session) {
 void SubscriberLists::Unlink(std::string_view text, const LedSubscription& subscription) {
   const auto [share_name, filter] = SplitSubscription(text);
   if (!share_name.empty()) {
+    if (leaving_) leaving_(share_name, filter);
     const routing::MemberCounts counts =
         members_.Remove(subscription.slot, subscription.position, UpdateMemberPosition);
     if (counts.total == 0) groups_.erase(subscription.slot.raw());
@@ -91,6 +92,7 @@ void SubscriberLists::Unlink(std::string_view text, const LedSubscription& subsc
     GetSubscription(*moved.session, text).position = position;
   };
   if (subscribers_.Remove(subscription.slot, subscription.position, update_position)) {
+    if (leaving_) leaving_(share_name, filter);
     index_.Apply(routing::Change::Remove(filter, self_));
     Tell(share_name, filter);
   }

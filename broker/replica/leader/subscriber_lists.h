@@ -59,6 +59,14 @@ class SubscriberLists {
   // Called with share name (or nothing) and filter when that changes, or the number of members.
   using Changed = std::function<void(std::string_view, std::string_view)>;
   void Observe(Changed changed) { changed_ = std::move(changed); }
+  // Called by ReportSubscribe().
+  void ObserveSubscribes(Changed subscribed) { subscribed_ = std::move(subscribed); }
+  // Called before a filter, or a member of a group, leaves the index.
+  void ObserveRemovals(Changed leaving) { leaving_ = std::move(leaving); }
+  // A client has subscribed, whether the filter is new or not.
+  void ReportSubscribe(const session::Subscription& subscription) const {
+    if (subscribed_) subscribed_(subscription.share_name, subscription.filter);
+  }
 
   // Whether a shared group has any here.
   [[nodiscard]] bool HasMembers(routing::Slot group) { return members_.Counts(group).total != 0; }
@@ -75,6 +83,8 @@ class SubscriberLists {
   routing::Index& index_;
   const routing::Destination self_;
   Changed changed_;
+  Changed subscribed_;
+  Changed leaving_;
   routing::LocalSubscribers<Subscriber> subscribers_;
   routing::LocalMembers<Member> members_;
   std::unordered_map<std::uint32_t, std::string> groups_;  // by slot; see Member::group

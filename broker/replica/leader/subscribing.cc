@@ -21,6 +21,7 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
       proposal.codes.push_back(Reason::kQuotaExceeded);
       continue;
     }
+    worker_.lists.ReportSubscribe(subscription);
     if (replay && options.retain_handling != session::RetainHandling::kDoNotSend) {
       LiveHold::Begin(session);
     }

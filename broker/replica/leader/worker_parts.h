@@ -12,6 +12,7 @@
 #include "broker/replica/leader/earlier_picks.h"
 #include "broker/replica/leader/leader_bodies.h"
 #include "broker/replica/leader/led_session.h"
+#include "broker/replica/leader/lost_nodes.h"
 #include "broker/replica/leader/node_lives.h"
 #include "broker/replica/leader/other_sections.h"
 #include "broker/replica/leader/owner_table.h"
@@ -78,6 +79,7 @@ struct WorkerParts {
   const std::uint32_t sections;
   OtherSections* others = nullptr;  // null: there are none
   NodeLives lives;
+  LostNodes lost_nodes;
   const std::uint64_t queue_memory;
   std::uint64_t reclaim_bytes = 0;  // not 0: memory is short, and queues keep at most this much
   bool disk_full = false;

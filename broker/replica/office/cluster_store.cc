@@ -149,6 +149,12 @@ void ClusterStore::Attach(const std::vector<StoreLeader*>& leaders, group::Host&
     observer.route_changed = [this, number](std::string_view share, std::string_view filter) {
       neighbours_->StoreRouteChanged(number, share, filter);
     };
+    observer.route_subscribed = [this, number](std::string_view share, std::string_view filter) {
+      neighbours_->RepeatRoute(number, share, filter);
+    };
+    observer.route_leaving = [this, number](std::string_view share, std::string_view filter) {
+      neighbours_->KeepOwnRoute(number, share, filter);
+    };
     observer.office = [this, number](bool begun) { OnOffice(number, begun); };
     observer.resumed = [&section](NodeNumber node) { section.Resumed(node); };
     observer.confirm = [this](std::function<void()> confirmed) {

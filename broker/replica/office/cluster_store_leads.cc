@@ -25,6 +25,7 @@ void ClusterStore::Align() {
                                                               : directory::FormatVersion(0);
   bodies_.enabled = common >= life::kSendsChunks;
   bodies_.sends_tags = common >= life::kTagsBodies;
+  neighbours_->SetKeepsRoutes(common >= life::kKeepsRoutes);
   const bool numbers = common >= life::kNumbersRequests;
   const bool compares = common >= life::kComparesStates && directory.nodes().Up().size() > 1;
   for (const auto& section : sections_) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 
+#include "broker/replica/leader/slice.h"
 #include "broker/replica/office/bodies.h"
 
 namespace tern::replica {
@@ -19,7 +20,7 @@ class EndWindow {
 
   // True: it goes now. False: a copy waits here.
   [[nodiscard]] bool Pass(const Operation& request, bool is_end) {
-    if (held_.empty() && Enter(is_end)) return true;
+    if (!paused_ && held_.empty() && Enter(is_end)) return true;
     held_.push_back({request, is_end});
     bytes_ += request.size();
     return false;
@@ -28,14 +29,27 @@ class EndWindow {
   template <typename Send>
   void Answered(const Send& send) {
     if (unanswered_ > 0) --unanswered_;
-    for (; !held_.empty() && Enter(held_.front().is_end); held_.pop_front()) {
+    Slice all(SIZE_MAX);
+    if (!paused_) Release(all, send);
+  }
+  // Holds every request back, until Release() has sent all that may go.
+  void Pause() { paused_ = true; }
+  [[nodiscard]] bool paused() const { return paused_; }
+  template <typename Send>
+  void Release(Slice& slice, const Send& send) {
+    for (; !held_.empty(); held_.pop_front()) {
+      if (slice.spent()) return;
+      if (!Enter(held_.front().is_end)) break;
+      slice.Spend(1);
       bytes_ -= held_.front().request.size();
       send(held_.front().request);
     }
+    paused_ = false;
   }
   // Nothing that was sent will be answered.
   void Reset() {
     held_.clear();
+    paused_ = false;
     bytes_ = unanswered_ = 0;
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
@@ -55,6 +69,7 @@ class EndWindow {
 
   const std::size_t size_;
   std::size_t unanswered_ = 0;
+  bool paused_ = false;
   std::deque<Held> held_;
   std::size_t bytes_ = 0;  // of them
 };

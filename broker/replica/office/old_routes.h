@@ -1,16 +1,18 @@
-// Takes routes out of the index that their writer has not told again, or whose writer is gone.
+// Mark and sweep for routes that their owner has not advertised again, or whose owner is gone.
 //
-//   Doubt(destination) -> Keep() for each route that is told -> Sweep(destination) -> Turn()...
+//   StartMarking(destination) -> Mark() for each advertised route -> StartSweep() -> Step()...
 //
-// A sweep goes through the whole index, so it takes a slice in each turn. Routes may be told
-// meanwhile, by the next life of a node too, and stay. Until it is through, messages may go to
-// where nobody wants them any more. Home: the worker.
+// All running sweeps share one scan of the index, a slice per turn. Routes that are marked
+// meanwhile stay. Until a sweep is done, messages may go where nobody wants them. Home: the store
+// thread.
 #pragma once
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <vector>
 
+#include "broker/replica/office/index_scan.h"
 #include "broker/routing/index.h"
 
 namespace tern::replica {
@@ -20,27 +22,31 @@ class OldRoutes {
   OldRoutes(routing::Index& index, std::size_t slice_items)
       : index_(index), slice_items_(slice_items) {}
 
-  // All routes that lead there now are old.
-  void Doubt(routing::Destination destination) { kept_[destination].clear(); }
-  // That of this slot is not.
-  void Keep(routing::Destination destination, routing::Slot slot);
-  // The old ones go, the first slice of them at once.
-  void Sweep(routing::Destination destination);
-  // A slice of one sweep.
-  void Turn();
-  [[nodiscard]] bool busy() const { return !sweeps_.empty(); }
+  // Unmarks all routes to this destination, and stops its sweep.
+  void StartMarking(routing::Destination destination);
+  // Without effect unless the destination is being marked or swept.
+  void Mark(routing::Destination destination, routing::Slot slot, bool is_current);
+  // Removes its unmarked routes: all, unless StartMarking() came before.
+  void StartSweep(routing::Destination destination);
+  // Stops marking and sweeping.
+  void Cancel(routing::Destination destination);
+
+  void Step();
+  [[nodiscard]] bool busy() const { return sweep_count_ != 0; }
 
  private:
-  using Sweeps = std::map<routing::Destination, routing::EnumerateCursor>;
+  struct Job {
+    std::vector<bool> marked;                       // by slot
+    std::optional<IndexScan::Position> swept_when;  // set while it sweeps
+  };
 
-  void GoOn(Sweeps::iterator sweep);
+  [[nodiscard]] bool IsGarbage(routing::Destination destination, routing::Slot slot) const;
 
   routing::Index& index_;
   const std::size_t slice_items_;
-  // By slot. A bit may outlive its filter: the next one of that number gets the destination only by
-  // being told, and is kept then anyway.
-  std::map<routing::Destination, std::vector<bool>> kept_;
-  Sweeps sweeps_;
+  std::map<routing::Destination, Job> jobs_;
+  std::size_t sweep_count_ = 0;
+  IndexScan scan_;
 };
 
 }  // namespace tern::replica

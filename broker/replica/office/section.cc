@@ -193,6 +193,8 @@ void Section::Attach(StoreLeader& store, Neighbours& neighbours) {
 void Section::Run(bool has_lease) {
   if (environment_.bodies.enabled) proxy_.DetachAbove(environment_.bodies.limits.chunk_bytes);
   ServeWhenStoresAreKnown();
+  ServeDeferredNodes();
+  proxy_.ContinueResume();
   here_->Run();
   if (!store_->leads()) return;
   // Without a lease this node may have been declared down, and SUBACKs no longer wait for it to
@@ -212,7 +214,7 @@ void Section::Flush(std::uint64_t now_ms) {
 }
 
 bool Section::busy() const {
-  return here_->busy();
+  return here_->busy() || proxy_.CanContinueResume();
 }
 
 void Section::Take(const std::string& name, const stream::Record& record) {
@@ -307,9 +309,20 @@ void Section::Resign() {
   }
 }
 
+void Section::ServeDeferredNodes() {
+  if (!std::exchange(has_deferred_nodes_, false) || !serves_) return;
+  for (auto& [number, node] : nodes_) {
+    if (number != environment_.self && node.events == nullptr) Serve(number, node);
+  }
+}
+
 void Section::Serve(NodeNumber number, Node& node) {
   node.resumed = false;
   if (number == environment_.self) return;
+  if (store_->IsLosing(number)) {
+    has_deferred_nodes_ = true;
+    return;
+  }
   const stream::Term term(term_);
   environment_.port.Listen(node.name, requests_,
                            stream::Receiver(requests_, term, {}, stream::Receiver::Memory::kEvery),

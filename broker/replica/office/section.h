@@ -101,7 +101,9 @@ class Section final : private wire::Taker {
   // Leaves the office before.
   void Leave();
   void ServeWhenStoresAreKnown();
+  // Defers a node while the connections of its previous incarnation are being ended.
   void Serve(NodeNumber number, Node& node);
+  void ServeDeferredNodes();
   [[nodiscard]] bool KnowsRoutes() const;
   void OpenDoorsWhenAllAreHere();
 
@@ -120,6 +122,7 @@ class Section final : private wire::Taker {
   std::uint64_t term_ = 0;        // of the newest office that this node knows of
   std::uint64_t last_epoch_ = 0;  // of the streams that this node writes
   bool lists_unreleased_ = false;
+  bool has_deferred_nodes_ = false;
   bool leads_ = false;
   bool serves_ = false;  // and takes requests
 };

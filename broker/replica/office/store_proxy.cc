@@ -4,6 +4,12 @@
 #include <utility>
 
 namespace tern::replica {
+namespace {
+
+// Unacknowledged bytes at which the next slice waits, so that the leader's turns stay short too.
+constexpr std::size_t kResumeBacklogMax = std::size_t{256} << 10;
+
+}  // namespace
 
 // ---- Leaders ----------------------------------------------------------------------------------
 
@@ -15,13 +21,12 @@ void StoreProxy::SetWay(Way* way) {
   }
   way_ = way;
   ends_.Reset();
-  if (way_ != nullptr) Resume();
+  if (way_ != nullptr) BeginResume();
 }
 
 // The leader that was told of an end may have let the client's next connection in, and lost the
 // last messages of this one. Asked again, they would come behind those of the next (G4).
 void StoreProxy::GiveUpMessagesOfEnded() {
-  const auto is_end = [](const Owed& owed) { return owed.answer == Answer::kEnded; };
   const auto give_up = [this](const Owed& owed) {
     if (owed.answer != Answer::kPublished && owed.answer != Answer::kRetainedSet) return false;
     waiting_.erase(owed.order);
@@ -29,22 +34,53 @@ void StoreProxy::GiveUpMessagesOfEnded() {
     counters_.Drop(session::DropReason::kLeaderChanged);
     return true;
   };
-  for (auto& [handle, connection] : connections_) {
-    if (std::ranges::any_of(connection.owed, is_end)) std::erase_if(connection.owed, give_up);
+  std::vector<net::ConnectionHandle> ended;
+  for (const auto& [order, kept] : waiting_) {
+    if (kept.answer == Answer::kEnded) ended.push_back(kept.connection);
+  }
+  for (const net::ConnectionHandle handle : ended) {
+    if (Connection* const connection = Find(handle)) std::erase_if(connection->owed, give_up);
   }
 }
 
-void StoreProxy::Resume() {
-  for (const auto& [handle, connection] : connections_) {
-    if (!connection.granted) continue;
-    writer_.Resume({handle, connection.client_id, connection.durable, connection.window,
-                    connection.sent_up_to, connection.unfinished});
-    Pass(writer_.TakeOperation(), false);
-  }
+void StoreProxy::BeginResume() {
+  ++leader_epoch_;
+  resume_bucket_ = 0;
+  ends_.Pause();
   for (const auto& [order, kept] : waiting_) Pass(kept.request, kept.answer == Answer::kEnded);
   // Last: what a connection waits for tells, too, that it is there.
   writer_.Resumed(self_);
   Pass(writer_.TakeOperation(), false);
+  SendResumeSlice();
+}
+
+bool StoreProxy::CanContinueResume() const {
+  return ends_.paused() && way_->GetBacklog({}) < kResumeBacklogMax;
+}
+
+void StoreProxy::ContinueResume() {
+  if (CanContinueResume()) SendResumeSlice();
+}
+
+void StoreProxy::SendResumeSlice() {
+  Slice slice(slice_items_);
+  // New claims may have caused a rehash. Connections that are resumed already are skipped.
+  const std::size_t buckets = connections_.bucket_count();
+  if (std::exchange(resume_buckets_, buckets) != buckets) resume_bucket_ = 0;
+  for (; resume_bucket_ < buckets; ++resume_bucket_) {
+    if (slice.spent()) return;
+    for (auto each = connections_.begin(resume_bucket_); each != connections_.end(resume_bucket_);
+         ++each) {
+      auto& [handle, connection] = *each;
+      slice.Spend(1);
+      if (!AwaitsResume(connection)) continue;
+      connection.leader_epoch = leader_epoch_;
+      writer_.Resume({handle, connection.client_id, connection.durable, connection.window,
+                      connection.sent_up_to, connection.unfinished});
+      way_->Send(writer_.TakeOperation());
+    }
+  }
+  ends_.Release(slice, [this](const Operation& request) { way_->Send(request); });
 }
 
 void StoreProxy::Forget() {
@@ -102,8 +138,8 @@ void StoreProxy::KeepAndPass(Operation request, net::ConnectionHandle connection
   Answered(connection, answer, number);
   // The admin API asks without having claimed anything.
   connections_[connection].owed.push_back({answer, number, ++last_order_});
-  const auto kept =
-      waiting_.emplace_hint(waiting_.end(), last_order_, Waiting{std::move(request), answer});
+  const auto kept = waiting_.emplace_hint(waiting_.end(), last_order_,
+                                          Waiting{std::move(request), answer, connection});
   unanswered_.Add(1);
   Pass(kept->second.request, answer == Answer::kEnded);
 }
@@ -195,6 +231,7 @@ void StoreProxy::Finished(net::ConnectionHandle connection, std::uint64_t sequen
   if (from == nullptr) return;
   std::erase_if(from->unfinished,
                 [sequence](const auto& each) { return each.sequence == sequence; });
+  if (AwaitsResume(*from)) return;
   writer_.Finished(connection, sequence);
   Send(connection);
 }
@@ -203,6 +240,7 @@ void StoreProxy::Received(net::ConnectionHandle connection, std::uint64_t sequen
   Connection* const from = Find(connection);
   if (from == nullptr) return;
   for (auto& each : from->unfinished) each.received |= each.sequence == sequence;
+  if (AwaitsResume(*from)) return;
   writer_.Received(connection, sequence);
   Send(connection);
 }
@@ -232,6 +270,7 @@ void StoreProxy::OnClaimed(net::ConnectionHandle connection, const session::Clai
   if (!Answered(connection, Answer::kClaimed, 0)) return;
   Connection& from = *Find(connection);
   from.granted = !answer.runner_definition;
+  from.leader_epoch = leader_epoch_;
   from.durable = answer.durable;
   clients_.OnClaimed(connection, answer);
 }

@@ -52,10 +52,18 @@ class StoreProxy final : public session::StoreEvents {
   // Half a slice of ends, as those of all nodes come together.
   StoreProxy(NodeNumber self, session::StoreEvents& clients, session::Counters& counters,
              std::size_t slice_items = kSliceItems)
-      : self_(self), clients_(clients), counters_(counters), ends_((slice_items + 1) / 2) {}
+      : self_(self),
+        clients_(clients),
+        counters_(counters),
+        slice_items_(slice_items),
+        ends_((slice_items + 1) / 2) {}
 
   // Another leader, or (null) none: then requests wait. Never called from within Way::Send().
   void SetWay(Way* way);
+  // A new leader gets the connections and then the waiting requests, a slice per turn. SetWay()
+  // sends the first. New requests queue behind the last.
+  void ContinueResume();
+  [[nodiscard]] bool CanContinueResume() const;
   // Whether every node understands requests with numbers, so that another leader takes none twice.
   void Number(bool numbers) { numbers_ = numbers; }
   // Whether every node supports presence. Until then it is removed from claims.
@@ -141,10 +149,12 @@ class StoreProxy final : public session::StoreEvents {
   struct Waiting {
     Operation request;
     Answer answer;
+    net::ConnectionHandle connection;
   };
   struct Connection {
     SharedText client_id;
     std::uint32_t window = 0;
+    std::uint32_t leader_epoch = 0;  // of the last leader that knows it as granted
     bool granted = false;
     bool durable = false;
     bool has_presence = false;
@@ -168,13 +178,22 @@ class StoreProxy final : public session::StoreEvents {
   // Whether somebody waits for that answer.
   bool Answered(net::ConnectionHandle connection, Answer answer, std::uint64_t number);
   [[nodiscard]] Connection* Find(net::ConnectionHandle connection);
-  void Resume();
+  void BeginResume();
+  void SendResumeSlice();
+  // Its state is still to be sent to the new leader.
+  [[nodiscard]] bool AwaitsResume(const Connection& connection) const {
+    return connection.granted && connection.leader_epoch != leader_epoch_;
+  }
   void GiveUpMessagesOfEnded();
 
   const NodeNumber self_;
   session::StoreEvents& clients_;
   session::Counters& counters_;
+  const std::size_t slice_items_;
   Way* way_ = nullptr;
+  std::uint32_t leader_epoch_ = 0;  // counts the ways
+  std::size_t resume_bucket_ = 0;   // of connections_: the next one to resume
+  std::size_t resume_buckets_ = 0;  // how many it had then
   EndWindow ends_;
   RequestWriter writer_;
   std::unordered_map<net::ConnectionHandle, Connection> connections_;

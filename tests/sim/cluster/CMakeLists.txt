@@ -2,7 +2,7 @@
 add_library(cluster_sim_lib STATIC scenario_placement.cc actor.cc bridge_checker.cc bridge_rig.cc bridge_traffic.cc
   node.cc nodes.cc presence_watcher.cc remote_broker.cc run.cc scenario.cc scenario_bridges.cc scenario_presence.cc
   scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_states.cc scene.cc unrepaired.cc
-  scenario_slow_disks.cc)
+  scenario_routes.cc scenario_slow_disks.cc)
 target_sources(cluster_sim_lib PRIVATE wide_plan.cc work_count.cc)
 target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node disk_testing peer_testing)
 
@@ -16,9 +16,7 @@ if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.unrepaired COMMAND cluster_sim --unrepaired)
   set_tests_properties(cluster_sim.unrepaired PROPERTIES LABELS "unit" TIMEOUT 300)
   add_test(NAME cluster_sim.brief COMMAND cluster_sim --brief --seeds 1 100)
-  # In this run, a node that was declared down leads a shard set whose outbox is not empty.
-  add_test(NAME cluster_sim.stale_routes COMMAND cluster_sim --slow-disks --seed 1160676005)
-  set_tests_properties(cluster_sim.brief cluster_sim.stale_routes PROPERTIES LABELS "unit" TIMEOUT 600)
+  set_tests_properties(cluster_sim.brief PROPERTIES LABELS "unit" TIMEOUT 600)
   add_test(NAME cluster_sim.wide COMMAND cluster_sim --wide --brief --seeds 1 40)
   set_tests_properties(cluster_sim.wide PROPERTIES LABELS "unit;long" TIMEOUT 600)
 endif()

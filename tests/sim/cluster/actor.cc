@@ -4,8 +4,8 @@
 
 namespace tern::sim::cluster {
 
-void Actor::LeavesWill(const std::string& topic, int qos, bool retain) {
-  will_ = WillToGive{{name_, topic, qos, 1}, 0, retain};
+void Actor::LeavesWill(const std::string& topic, int qos, bool retain, std::uint32_t delay_s) {
+  will_ = WillToGive{{name_, topic, qos, 1}, delay_s, retain};
 }
 
 void Actor::Wants(const std::string& filter, int qos) {

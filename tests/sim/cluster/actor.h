@@ -14,7 +14,8 @@ class Actor final : public mqtt::Client {
   using Client::Client;
 
   // Before its first connection.
-  void LeavesWill(const std::string& topic, int qos, bool retain = false);
+  void LeavesWill(const std::string& topic, int qos, bool retain = false,
+                  std::uint32_t delay_s = 0);
   void Speaks(tern::mqtt::Version version) { version_ = version; }
   void AnswersWithin(Micros delay) { ack_delay_ = delay; }
 

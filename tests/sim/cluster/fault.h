@@ -49,12 +49,17 @@ enum class Fault : std::uint8_t {
   kNoRepair,      // replicas of a down node are never rebuilt
   kZonesIgnored,  // nodes do not report their zone
   kArbiterLeads,  // nor their role
+  // Routes at a leader change.
+  kRoutesDropped,      // a node that steps down forgets the routes of its own subscriptions
+  kOldRoutesIgnored,   // a node ignores a deposed leader's routes once it has heard of the next one
+  kOnlyNewRoutesSent,  // a SUBACK does not repeat a route that the leader has already
+  kOutboxWithoutLease,  // outboxes are published whatever has become of their node's lease
 };
 // Only scenarios show the faults from here on: in a random run, every node comes back.
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 32> kFaultNames = {
+inline constexpr std::array<std::string_view, 36> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -87,6 +92,10 @@ inline constexpr std::array<std::string_view, 32> kFaultNames = {
     "no-repair",
     "zones-ignored",
     "arbiter-leads",
+    "routes-dropped",
+    "old-routes-ignored",
+    "only-new-routes-sent",
+    "outbox-without-lease",
 };
 
 [[nodiscard]] constexpr std::string_view Name(Fault fault) {

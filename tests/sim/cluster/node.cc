@@ -72,6 +72,15 @@ std::unique_ptr<peer::Channel> OpenPort(peer::SimulatedNet& net, const node::Mem
   return net.NewChannel(options);
 }
 
+// The store's view of the lease only; the reactors keep the real one.
+replica::ClusterEnvironment ReplaceLease(const replica::ClusterEnvironment& real,
+                                         const net::Licence& lease) {
+  return {real.channel, real.record,   real.name,        real.boot,
+          lease,        real.on_lease, real.on_end,      real.routes_known,
+          real.desk,    real.keepers,  real.formats,     real.on_duty,
+          real.on_left, real.find_end, real.body_limits, real.placement};
+}
+
 // What whoever asks why a cluster hangs wants to know first.
 void LogLastState(const life::Member& member, group::Host& host) {
   const std::string name = member.NameOf(member.self());
@@ -122,7 +131,8 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
       rng_(rng),
       index_(epochs_),
       authority_(config::Auth{}, std::make_shared<const auth::AccessSet>(), &at_once_),
-      io_(0) {
+      io_(0),
+      endless_lease_(&FreshClock) {
   const Status opened = home::DataDirectory::Open(
       disk_.files, DirectoryOptions(disk, membership, options.fault, rng_), data_);
   if (!opened.ok()) log::Error(opened.sentence());
@@ -131,6 +141,9 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   node::ClusterNode::Options cluster;
   cluster.keepers = static_cast<std::uint8_t>(membership.record.founders.size());
   if (options_.replication_factor != 0) cluster.keepers = options_.replication_factor;
+  if (!options_.keeps_routes) {
+    cluster.formats = directory::FormatVersion(life::kKeepsRoutes.raw() - 1);
+  }
   if (Lacks(Fault::kStatesUncompared)) {
     cluster.formats = directory::FormatVersion(life::kComparesStates.raw() - 1);
   }
@@ -148,7 +161,10 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
       },
       std::move(cluster), membership, boot,
       Lacks(Fault::kClockReadBefore) ? &ClockOfTurn : &FreshClock);
-  replica::ClusterEnvironment environment = cluster_->environment();
+  endless_lease_.SetUntil(UINT64_MAX);
+  replica::ClusterEnvironment environment =
+      Lacks(Fault::kOutboxWithoutLease) ? ReplaceLease(cluster_->environment(), endless_lease_)
+                                        : cluster_->environment();
   environment.body_limits = options_.body_limits;
   if (Lacks(Fault::kClientsKept)) environment.on_end = [] {};
   environment.on_duty = [this, on_duty = environment.on_duty](directory::Node::Duty duty) {
@@ -332,6 +348,10 @@ void Node::TurnStore() {
     for (const auto& section : store_->leaders().sections()) section->OpenDoors();
   }
   const std::uint64_t requests_before = replica::requests_executed;
+  for (const auto& section : store_->leaders().sections()) {
+    if (Lacks(Fault::kRoutesDropped)) section->lists().ObserveRemovals({});
+    if (Lacks(Fault::kOnlyNewRoutesSent)) section->lists().ObserveSubscribes({});
+  }
   store_->loop().RunTurn(0);
   requests_executed_ += replica::requests_executed - requests_before;
   if (Lacks(Fault::kQueuePushesBack) || Lacks(Fault::kUnreleasedPushBack)) PushBack("client");

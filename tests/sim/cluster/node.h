@@ -65,6 +65,7 @@ struct NodeOptions {
   replica::BodyOptions stored_bodies;
   std::uint64_t checkpoint_ms = 10'000;
   double disk_turns = 0.5;              // how often the disk gets on, in a step
+  bool keeps_routes = true;             // false: the cluster format before life::kKeepsRoutes
   bool restarts_an_hour_ahead = false;  // by the clock of its loops
   life::PlacementOptions placement;
   Fault fault = Fault::kNone;
@@ -110,6 +111,10 @@ class Node {
     return store_->cluster()->member().directory().placement();
   }
   [[nodiscard]] std::uint64_t requests_executed() const { return requests_executed_; }
+  [[nodiscard]] bool LeadsSessionOf(std::string_view client_id) const {
+    return store_->leaders().OfClient(client_id).leads();
+  }
+  [[nodiscard]] bool leads_directory() const { return store_->cluster()->member().leads(); }
   // As far as it knows.
   [[nodiscard]] std::size_t nodes_up() const {
     return static_cast<std::size_t>(store_->cluster()->member().gauges().up.Value());
@@ -151,6 +156,7 @@ class Node {
   auth::Authority authority_;
   std::unique_ptr<home::DataDirectory> data_;
   disk::IoPool io_;
+  net::Licence endless_lease_;  // Fault::kOutboxWithoutLease
   std::unique_ptr<node::ClusterNode> cluster_;
   std::unique_ptr<replica::StoreWorker> store_;
   replica::ShardGroups* groups_ = nullptr;  // its

@@ -28,7 +28,11 @@ Nodes::Nodes(const Options& options, Rng rng, bool trace)
     : Play(trace), options_(options), rng_(rng), net_(rng_.Next()) {
   mqtt::SetVirtualTime(0);
   if (const Fault fault = options_.each.fault; fault != Fault::kNone) {
-    net_.SetTamper([fault](const auto&, auto, peer::Frame& frame) { LeaveOut(fault, frame); });
+    net_.SetTamper([fault, old_routes = OldRouteFilter()](const peer::Identity& from, auto,
+                                                          peer::Frame& frame) mutable {
+      LeaveOut(fault, frame);
+      if (fault == Fault::kOldRoutesIgnored) old_routes.Apply(from.node, frame);
+    });
   }
   if (options_.bridge) {
     mqtt::Stage& stage = *this;

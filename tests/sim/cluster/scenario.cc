@@ -15,7 +15,8 @@ const std::vector<Scenario>& Scenarios() {
     std::vector<Scenario> scenarios;
     for (const auto& part :
          {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios(), LimitScenarios(),
-          BridgeScenarios(), PresenceScenarios(), SlowDiskScenarios(), PlacementScenarios()}) {
+          BridgeScenarios(), PresenceScenarios(), SlowDiskScenarios(), PlacementScenarios(),
+          RouteScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());
     }
     return scenarios;

@@ -35,6 +35,7 @@ struct Scenario {
 [[nodiscard]] std::vector<Scenario> LifeScenarios();
 [[nodiscard]] std::vector<Scenario> OwnerScenarios();
 [[nodiscard]] std::vector<Scenario> MessageScenarios();
+[[nodiscard]] std::vector<Scenario> RouteScenarios();
 [[nodiscard]] std::vector<Scenario> StateScenarios();
 [[nodiscard]] std::vector<Scenario> SlowDiskScenarios();
 [[nodiscard]] std::vector<Scenario> LimitScenarios();

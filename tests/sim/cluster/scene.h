@@ -27,6 +27,12 @@ class Scene final : private Nodes {
   [[nodiscard]] Place leader() const { return leader_; }
   [[nodiscard]] Place other(std::size_t which) const { return others_[which]; }
   [[nodiscard]] bool Leads(Place node) const { return At(node) != nullptr && At(node)->leads(); }
+  [[nodiscard]] bool LeadsSessionOf(Place node, const std::string& client_id) const {
+    return At(node) != nullptr && At(node)->LeadsSessionOf(client_id);
+  }
+  [[nodiscard]] bool LeadsDirectory(Place node) const {
+    return At(node) != nullptr && At(node)->leads_directory();
+  }
   // All members live, are up, and one leads.
   [[nodiscard]] bool AllServe() const;
   // The copy of the directory's leader; without one, that of any running node.
@@ -92,6 +98,9 @@ class Scene final : private Nodes {
   void Cut(Place one, Place other) { Nodes::Cut(one, other, true, kUntilResumed - now_); }
   void Hold(Place from, Place to, peer::LaneClass kind);
   void Release();
+  void Release(Place from, Place to, peer::LaneClass kind) {
+    net().Release(NameOf(from), NameOf(to), kind);
+  }
   using Nodes::net;
 
   // Mends everything, has everybody finish, and judges what the clients saw.

@@ -1,10 +1,14 @@
 #include "tests/sim/cluster/unrepaired.h"
 
+#include <algorithm>
+#include <functional>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "broker/replica/office/peer_stream.h"
 #include "broker/replica/shard/entry.h"
+#include "broker/replica/shard/message_fields.h"
 #include "cluster/life/words.h"
 #include "cluster/wire/group_transport.h"
 #include "cluster/wire/stream_port.h"
@@ -30,26 +34,41 @@ void ReplaceDiskLatency(std::uint32_t latency_ms, peer::Frame& frame) {
   frame.bytes = life::EncodeWord(*report);
 }
 
-// Of a record that begins with all filters of the store (broker/replica/office/FORMAT.md).
-void LeaveOutRoutes(peer::Frame& frame) {
-  constexpr std::uint8_t kBegin = 1, kRoute = 2, kOfStore = 2;
+// Copies a record of routes and messages, without the routes of shard sets.
+struct RecordCopier final : replica::PeerRecordHandler {
+  void OnRoutesBegin(replica::RouteOwner owner, std::uint64_t term) override {
+    begun_term = std::max(begun_term, term);
+    replica::EncodeRoutesBegin(out, owner, term);
+  }
+  void OnRoute(replica::RouteOwner owner, const replica::Route& route) override {
+    if (!owner.is_shard_set()) replica::EncodeRoute(out, owner, route);
+  }
+  void OnRoutesEnd(replica::RouteOwner owner) override { replica::EncodeRoutesEnd(out, owner); }
+  void OnMessage(const replica::Envelope& envelope, const tern::mqtt::MessageView& message,
+                 const SharedBytes&) override {
+    replica::EncodeEnvelope(out, envelope);
+    replica::Write(out, message);
+  }
+
+  FieldWriter out;
+  std::uint64_t begun_term = 0;
+};
+
+// Removes the routes of shard sets from a record if `must_remove` says so. That gets the term of
+// the leadership that the record announces, or 0.
+void RemoveShardRoutes(peer::Frame& frame, const std::function<bool(std::uint64_t)>& must_remove) {
+  if (frame.kind != wire::kStreamFrame) return;
   auto decoded = stream::Decode(frame.bytes);
   auto* const record = decoded ? std::get_if<stream::Record>(&*decoded) : nullptr;
-  if (record == nullptr || record->stream != stream::StreamId(1)) return;
-  const std::span<const std::uint8_t> bytes = record->bytes.bytes();
-  FieldReader in(bytes);
-  if (in.Get<std::uint8_t>() != kBegin || in.Get<std::uint8_t>() != kOfStore) return;
-  static_cast<void>(in.Get<std::uint64_t>());
-  FieldWriter kept;
-  kept.Append(bytes.first(bytes.size() - in.left()));
-  while (in.Get<std::uint8_t>() == kRoute) {
-    static_cast<void>(in.Get<std::uint8_t>());
-    static_cast<void>(in.GetText());
-    static_cast<void>(in.GetText());
-    static_cast<void>(in.Get<std::uint64_t>());
-  }
-  kept.Append(bytes.last(in.left() + 1));
-  record->bytes = SharedBytes::Copy(kept.Take());
+  if (record == nullptr || record->stream != replica::PeerStream::kId) return;
+  replica::BodyEnvironment environment;
+  replica::BodyReceiver bodies(environment);
+  RecordCopier copier;
+  const auto content = replica::DecodePeerRecord(record->bytes.bytes(), bodies, copier);
+  if (content == replica::PeerRecordContent::kInvalid || !must_remove(copier.begun_term)) return;
+  // A record is never empty. This operation only requests the acknowledgement.
+  if (copier.out.text().empty()) copier.OnRoutesEnd(replica::RouteOwner::Node());
+  record->bytes = SharedBytes::Copy(copier.out.Take());
   frame.bytes = stream::Encode(*decoded);
 }
 
@@ -61,7 +80,19 @@ void LeaveOut(Fault fault, peer::Frame& frame) {
     ReplaceDiskLatency(UINT32_MAX, frame);
   if (frame.kind == wire::kLifeFrame && fault == Fault::kPeerDisksLookFast)
     ReplaceDiskLatency(0, frame);
-  if (frame.kind == wire::kStreamFrame && fault == Fault::kRoutesUnrestored) LeaveOutRoutes(frame);
+  if (fault == Fault::kRoutesUnrestored) {
+    RemoveShardRoutes(frame, [](std::uint64_t term) { return term != 0; });
+  }
+}
+
+void OldRouteFilter::Apply(const std::string& sender, peer::Frame& frame) {
+  RemoveShardRoutes(frame, [&](std::uint64_t term) {
+    if (term > term_) {
+      term_ = term;
+      leader_ = sender;
+    }
+    return sender != leader_;
+  });
 }
 
 void HastyRoutes::Changed(std::string_view share, std::string_view filter) {

@@ -1,7 +1,9 @@
 // Parts that lack a repair. Each stands in a simulated node where the program has its own.
 #pragma once
 
+#include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "broker/net/reactor.h"
@@ -61,6 +63,16 @@ class CarelessGroups final : public replica::ShardGroups {
  private:
   const net::Loop& clock_;
   const Fault fault_;
+};
+
+// Fault::kOldRoutesIgnored, for one shard set: removes the routes of any but its newest leader.
+class OldRouteFilter {
+ public:
+  void Apply(const std::string& sender, peer::Frame& frame);
+
+ private:
+  std::string leader_;
+  std::uint64_t term_ = 0;
 };
 
 // Leaves out of a frame between nodes what one with this fault would not have said.

@@ -1,0 +1,143 @@
+#include "broker/replica/office/peer_records.h"
+
+#include "broker/mqtt/topic.h"
+#include "broker/replica/office/operation_writer.h"
+
+namespace tern::replica {
+namespace {
+
+enum class PeerOperation : std::uint8_t {
+  kBegin = 1,
+  kRoute = 2,
+  kEnd = 3,
+  kMessage = 4,
+  kItem = 5,
+};
+
+constexpr std::uint8_t kNodeOwner = 1;
+constexpr std::uint8_t kFirstSetOwner = 2;
+constexpr std::uint8_t kWideSetOwner = 255;  // two bytes with the set's number follow
+constexpr std::uint32_t kFirstWideSet = kWideSetOwner - kFirstSetOwner;
+
+constexpr std::uint8_t kEnvelopePlain = 1;
+
+void EncodeHeader(FieldWriter& out, PeerOperation kind, RouteOwner owner) {
+  out.Put(static_cast<std::uint8_t>(kind));
+  if (!owner.is_shard_set()) {
+    out.Put(kNodeOwner);
+  } else if (owner.shard_set() < kFirstWideSet) {
+    out.Put(static_cast<std::uint8_t>(kFirstSetOwner + owner.shard_set()));
+  } else {
+    out.Put(kWideSetOwner);
+    out.Put(static_cast<std::uint16_t>(owner.shard_set()));
+  }
+}
+
+RouteOwner DecodeRouteOwner(FieldReader& in) {
+  const auto raw = in.Get<std::uint8_t>();
+  in.Demand(raw != 0);
+  if (raw < kFirstSetOwner) return RouteOwner::Node();
+  if (raw != kWideSetOwner) return RouteOwner::ShardSet(std::uint32_t{raw} - kFirstSetOwner);
+  const std::uint32_t set = in.Get<std::uint16_t>();
+  in.Demand(set >= kFirstWideSet);
+  return RouteOwner::ShardSet(set);
+}
+
+// The index takes valid filters only. A group's filter may itself begin with "$share/".
+bool IsValidRoute(const Route& route) {
+  const std::string_view filter = route.filter.substr(mqtt::IsShared(route.filter) ? 1 : 0);
+  return mqtt::ValidTopicFilter(filter) && route.share.find('/') == std::string_view::npos &&
+         route.connected <= route.total;
+}
+
+void DecodeRouteOperation(PeerOperation kind, FieldReader& in, PeerRecordHandler& handler) {
+  const RouteOwner owner = DecodeRouteOwner(in);
+  if (kind == PeerOperation::kBegin) {
+    const auto term = in.Get<std::uint64_t>();
+    if (in.ok()) handler.OnRoutesBegin(owner, term);
+  } else if (kind == PeerOperation::kEnd) {
+    if (in.ok()) handler.OnRoutesEnd(owner);
+  } else {
+    Route route;
+    route.share = in.GetText();
+    route.filter = in.GetText();
+    route.connected = in.Get<std::uint32_t>();
+    route.total = in.Get<std::uint32_t>();
+    in.Demand(kind == PeerOperation::kRoute && IsValidRoute(route));
+    if (in.ok()) handler.OnRoute(owner, route);
+  }
+}
+
+Envelope DecodeEnvelope(PeerOperation kind, FieldReader& in) {
+  Envelope envelope;
+  if (kind == PeerOperation::kItem) {
+    Source& item = envelope.item;
+    item.id = SourceId(in.Get<std::uint64_t>());
+    item.number = item.oldest = in.Get<std::uint64_t>();
+    in.Demand(item.id.raw() != 0 && item.number != 0);
+  }
+  envelope.origin.connection = net::ConnectionHandle::FromRaw(in.Get<std::uint64_t>());
+  envelope.origin.client_hash = in.Get<std::uint32_t>();
+  envelope.plain = (in.Get<std::uint8_t>() & kEnvelopePlain) != 0;
+  for (std::uint32_t left = in.GetCount(2); left > 0 && in.ok(); --left) {
+    in.Demand(envelope.groups.emplace_back(in.GetText()).find('/') != std::string::npos);
+  }
+  return envelope;
+}
+
+}  // namespace
+
+void EncodeRoutesBegin(FieldWriter& out, RouteOwner owner, std::uint64_t term) {
+  EncodeHeader(out, PeerOperation::kBegin, owner);
+  out.Put(term);
+}
+
+void EncodeRoute(FieldWriter& out, RouteOwner owner, const Route& route) {
+  EncodeHeader(out, PeerOperation::kRoute, owner);
+  out.PutText(route.share);
+  out.PutText(route.filter);
+  out.Put(route.connected);
+  out.Put(route.total);
+}
+
+void EncodeRoutesEnd(FieldWriter& out, RouteOwner owner) {
+  EncodeHeader(out, PeerOperation::kEnd, owner);
+}
+
+void EncodeEnvelope(FieldWriter& out, const Envelope& envelope) {
+  if (envelope.item.oldest == 0) {
+    out.Put(static_cast<std::uint8_t>(PeerOperation::kMessage));
+  } else {
+    out.Put(static_cast<std::uint8_t>(PeerOperation::kItem));
+    out.Put(envelope.item.id.raw());
+    out.Put(envelope.item.number);
+  }
+  out.Put(envelope.origin.connection.raw());
+  out.Put(envelope.origin.client_hash);
+  out.Put(static_cast<std::uint8_t>(envelope.plain ? kEnvelopePlain : 0U));
+  out.Put(static_cast<std::uint32_t>(envelope.groups.size()));
+  for (const std::string& group : envelope.groups) out.PutText(group);
+}
+
+PeerRecordContent DecodePeerRecord(std::span<const std::uint8_t> bytes, BodyReceiver& bodies,
+                                   PeerRecordHandler& handler) {
+  FieldReader in(bytes);
+  PeerRecordContent content = PeerRecordContent::kOnlyQos0;
+  while (in.ok() && in.left() > 0) {
+    const auto raw_kind = in.Get<std::uint8_t>();
+    const auto kind = static_cast<PeerOperation>(raw_kind);
+    if (kind == PeerOperation::kMessage || kind == PeerOperation::kItem) {
+      const Envelope envelope = DecodeEnvelope(kind, in);
+      mqtt::MessageView message;
+      const SharedBytes payload = DecodeMessage(in, &bodies, message);
+      if (in.ok()) handler.OnMessage(envelope, message, payload);
+      if (message.qos == mqtt::QoS::k0) continue;
+    } else if (!bodies.ReadOperation(raw_kind, in)) {
+      DecodeRouteOperation(kind, in, handler);
+    }
+    content = PeerRecordContent::kAwaited;
+  }
+  return in.Complete() ? content : PeerRecordContent::kInvalid;
+}
+
+}  // namespace tern::replica

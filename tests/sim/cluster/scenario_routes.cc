@@ -1,0 +1,171 @@
+// Routes through a leader change: no node ever lacks the route of an acknowledged subscription.
+#include <string>
+#include <vector>
+
+#include "tests/sim/cluster/scenario.h"
+#include "tests/sim/cluster/scene.h"
+
+namespace tern::sim::cluster {
+namespace {
+
+using peer::LaneClass;
+using Place = Scene::Place;
+using Session = Scene::Session;
+
+// With slices of one item, each costs a round trip to advertise.
+constexpr int kBallastFilters = 120;
+
+void UseTinySlices(Nodes::Options& options) {
+  options.each.slice_items = 1;
+}
+
+void SubscribeBallast(Scene& s, Place node) {
+  Actor& ballast = s.Enter("ballast", node, Session::kDurable);
+  for (int i = 0; i < kBallastFilters; ++i) {
+    ballast.Wants("ballast/" + std::to_string(i), 1);
+    // The client has few packet identifiers.
+    if (i % 4 == 3) s.Until("the ballast is subscribed", [&] { return ballast.subscribed(); });
+  }
+}
+
+// Several, because the scan of the index may reach any one filter first. Each one's topic is its
+// name.
+std::vector<Actor*> EnterSubscribers(Scene& s, Place node, const std::string& suffix = {}) {
+  std::vector<Actor*> subscribers;
+  for (const char* name : {"sub-1", "sub-2", "sub-3", "sub-4"}) {
+    Actor& subscriber = s.Enter(name + suffix, node, Session::kDurable);
+    s.Until("a subscriber is connected", [&] { return subscriber.up(); });
+    subscribers.push_back(&subscriber);
+  }
+  return subscribers;
+}
+
+// Returns when the subscriptions are committed.
+void SubscribeAll(Scene& s, const std::vector<Actor*>& subscribers) {
+  for (Actor* subscriber : subscribers) subscriber->Wants(subscriber->name(), 1);
+  s.Run(100 * kMillisecond);
+}
+
+void PublishAfterSubacks(Scene& s, const std::vector<Actor*>& subscribers,
+                         const std::vector<Actor*>& publishers) {
+  for (Actor* subscriber : subscribers) {
+    s.Until("the SUBACK has come", [&] { return subscriber->subscribed(); });
+    for (Actor* publisher : publishers) publisher->Says(subscriber->name(), 1);
+  }
+  s.Run(100 * kMillisecond);
+}
+
+// The successor acknowledges the routes before the election, and the third node after it. False if
+// the third node wins instead.
+bool TrySubackFromDeposedLeader(Scene& s, const std::string& suffix) {
+  s.Until("all nodes serve", [&] { return s.AllServe(); });
+  Place leader = 0;
+  while (!s.Leads(leader)) ++leader;
+  const Place successor = (leader + 1) % 3;
+  const Place third = (leader + 2) % 3;
+  const std::vector<Actor*> subscribers = EnterSubscribers(s, leader, suffix);
+  Actor& publisher = s.Enter("publisher" + suffix, third);
+  s.Until("the publisher is connected", [&] { return publisher.up(); });
+  s.Hold(leader, third, LaneClass::kMessages);
+  SubscribeAll(s, subscribers);
+  // The leader does not learn of its successor, and its lease is not over yet.
+  for (const Place other : {successor, third}) {
+    for (const LaneClass lane : {LaneClass::kConfirm, LaneClass::kAppend}) {
+      s.Hold(leader, other, lane);
+      s.Hold(other, leader, lane);
+    }
+  }
+  s.Until("another node leads", [&] { return s.Leads(successor) || s.Leads(third); });
+  if (s.Leads(third)) return false;
+  s.Run(20 * kMillisecond);
+  s.Expect(!subscribers[0]->subscribed(), "the SUBACKs still wait");
+  s.Release(leader, third, LaneClass::kMessages);
+  PublishAfterSubacks(s, subscribers, {&publisher});
+  return true;
+}
+
+void SubackFromDeposedLeader(Scene& s) {
+  SubscribeBallast(s, s.other(0));
+  for (int attempt = 0; !TrySubackFromDeposedLeader(s, "-" + std::to_string(attempt)); ++attempt) {
+    s.Expect(attempt < 8, "the intended successor wins");
+    s.Release();
+    s.Run(3 * kSecond);
+  }
+}
+
+void SubackBeforeFullRouteSet(Scene& s) {
+  SubscribeBallast(s, s.other(0));
+  const std::vector<Actor*> subscribers = EnterSubscribers(s, s.other(0));
+  const std::vector<Actor*> publishers = {&s.Enter("one", s.other(0)), &s.Enter("two", s.other(1))};
+  s.Until("all are there", [&] { return publishers[0]->up() && publishers[1]->up(); });
+  for (const std::size_t other : {0U, 1U}) s.Hold(s.leader(), s.other(other), LaneClass::kMessages);
+  SubscribeAll(s, subscribers);
+  s.Stop(s.leader(), 5 * kSecond);  // It deregisters, so the next leader does not wait for it.
+  PublishAfterSubacks(s, subscribers, publishers);
+}
+
+// A client identifier whose session this node leads.
+std::string FindClientLedBy(Scene& s, Place node, const std::string& prefix) {
+  for (int i = 0; i < 100; ++i) {
+    std::string name = prefix + std::to_string(i);
+    if (s.LeadsSessionOf(node, name)) return name;
+  }
+  return {};
+}
+
+void OutboxOnNodeDeclaredDown(Scene& s) {
+  constexpr std::uint32_t kWillDelayS = 10;
+  s.Run(4 * kSecond);  // The leaders settle.
+  Place live = 0;
+  while (live < 2 && !s.LeadsDirectory(live)) ++live;
+  const Place stale = (live + 1) % 3;
+  const std::string mortal_name = FindClientLedBy(s, stale, "mortal-");
+  const std::string watcher_name = FindClientLedBy(s, live, "watcher-");
+  s.Expect(!mortal_name.empty() && !watcher_name.empty(), "both nodes lead a shard");
+  Actor& mortal = s.Enter(mortal_name, live, Session::kDurable);
+  mortal.Speaks(tern::mqtt::Version::k5);
+  mortal.LeavesWill("w/1", 1, false, kWillDelayS);
+  Actor& watcher = s.Enter(watcher_name, live, Session::kDurable);
+  s.Until("both are there", [&] { return mortal.up() && watcher.up(); });
+  mortal.Dies();
+  s.Run(200 * kMillisecond);
+  // It gets no directory entries, so it loses its lease and never learns that it is declared down.
+  s.Hold(live, stale, LaneClass::kAppend);
+  s.Hold(live, stale, LaneClass::kSnapshot);
+  s.Kill((live + 2) % 3, 100 * kMillisecond);  // Its next incarnation is an entry.
+  s.Run(6 * kSecond);
+  watcher.Wants("w/1", 1);
+  s.Expect(s.Comes([&] { return watcher.subscribed(); }, 2 * kSecond), "SUBACK skips that node");
+  s.Run(5 * kSecond);
+  s.Expect(s.LeadsSessionOf(stale, mortal_name), "it still leads when the will is due");
+  s.Release();
+  s.Promise("G6", "the will reaches who subscribed before it was due",
+            [&] { return watcher.got() == 1; });
+}
+
+}  // namespace
+
+std::vector<Scenario> RouteScenarios() {
+  return {
+      {"suback-from-deposed-leader",
+       "its routes arrive after the next leader has begun to advertise its own",
+       3,
+       {{Fault::kOldRoutesIgnored, "G1 lost"}},
+       SubackFromDeposedLeader,
+       UseTinySlices},
+      {"suback-before-full-route-set",
+       "the new leader has the filter from the log, and has not advertised it yet",
+       3,
+       {{Fault::kOnlyNewRoutesSent, "G1 lost"}},
+       SubackBeforeFullRouteSet,
+       UseTinySlices},
+      {"outbox-on-node-declared-down",
+       "it still leads a shard whose will is due, and lacks a newer subscription",
+       3,
+       {{Fault::kOutboxWithoutLease, "G6"}},
+       OutboxOnNodeDeclaredDown,
+       [](Nodes::Options& options) { options.shards = options.sections = 3; }},
+  };
+}
+
+}  // namespace tern::sim::cluster
