@@ -39,7 +39,10 @@ std::optional<life::Card> RecallCard(disk::Files& files) {
 void KeepCard(disk::Files& files, const life::Card& card) {
   // A record supersedes the vote, and older releases can read the file without it.
   life::Card stored = card;
-  if (stored.record) stored.vote.reset();
+  if (stored.record) {
+    stored.vote.reset();
+    stored.spreads_retained = stored.record->spreads_retained;
+  }
   const std::vector<std::uint8_t> bytes = life::EncodeCard(stored);
   FieldWriter out;  // a checksum and the card
   out.Put(Crc32c(bytes));

@@ -323,6 +323,8 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
     card->expect = settings.cluster.expect;
     card->shards = settings.cluster.shards;
     card->sections = settings.cluster.store_leaders;
+    card->spreads_retained =
+        card->sections > 1 && FormatsOf(settings.cluster) >= life::kSpreadsRetained;
   }
   const life::Card before = *card;
   const life::Founder self = card->self;

@@ -64,6 +64,9 @@ class ShardGroups : public ShardHosting, private net::TimerOwner {
     return host_.Propose(GroupOf(shard), commands, first_tag, urgency);
   }
   void ReadPage(std::uint32_t shard, const PageWanted& wanted, PageTaker& taker) override;
+  raft::Refusal RequestReadIndex(std::uint32_t shard, raft::ReadId read) override {
+    return host_.Read(GroupOf(shard), read);
+  }
   bool RequestCheckpoint() override {
     host_.HastenCheckpoint();
     return true;

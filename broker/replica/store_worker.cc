@@ -66,7 +66,8 @@ StoreLeaders::Sections StoreWorker::MakeLeaders(const Environment& environment) 
     sections.push_back(std::make_unique<StoreLeader>(LeaderEnvironment{
         answers, environment.index, environment.settings, *publishers_[section], frames_, counters_,
         *hosting_, hosting_->shards(), Incarnation(hosting_->boot()),
-        environment.queue_memory / count, section, count, environment.slice_items}));
+        environment.queue_memory / count, section, count, environment.slice_items,
+        cluster_ == nullptr ? 1 : cluster_->layout().retained_stride}));
   }
   return sections;
 }

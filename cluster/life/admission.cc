@@ -16,9 +16,11 @@ std::string Text(const directory::Node& node) {
   return life::Text({node.name, node.disk, node.address, node.id});
 }
 
-Record RecordOf(const directory::Directory& directory, std::uint16_t sections) {
+Record RecordOf(const directory::Directory& directory, std::uint16_t sections,
+                bool spreads_retained) {
   Record record;
   record.sections = sections;
+  record.spreads_retained = spreads_retained;
   record.cluster = directory.cluster();
   record.shards = static_cast<std::uint16_t>(directory.placement().shards().size());
   for (const auto& [id, node] : directory.nodes().all()) {
@@ -80,7 +82,7 @@ std::optional<Admission> DecodeAdmission(std::span<const std::uint8_t> bytes) {
 }
 
 Admission Receive(const directory::Directory& directory, std::uint16_t sections,
-                  const Newcomer& newcomer) {
+                  const Newcomer& newcomer, bool spreads_retained) {
   const directory::Nodes& nodes = directory.nodes();
   const std::string who = Text(newcomer.self);
   const auto refuse = [&](const std::string& because) {
@@ -96,12 +98,15 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
             known->life == directory::Node::Life::kLeft ? Loss::kLeft : Loss::kReplaced,
             std::nullopt};
   }
-  if (newcomer.version < nodes.CommonVersion()) {
+  // The common version is 1 until all founders have registered.
+  const directory::FormatVersion written =
+      spreads_retained ? std::max(nodes.CommonVersion(), kSpreadsRetained) : nodes.CommonVersion();
+  if (newcomer.version < written) {
     return refuse("it supports data formats up to " + std::to_string(newcomer.version.raw()) +
-                  ", but the cluster writes " + std::to_string(nodes.CommonVersion().raw()) +
+                  ", but the cluster writes " + std::to_string(written.raw()) +
                   "; upgrade the node");
   }
-  if (known != nullptr) return {{}, Loss::kNone, RecordOf(directory, sections)};
+  if (known != nullptr) return {{}, Loss::kNone, RecordOf(directory, sections, spreads_retained)};
   for (const auto& [id, node] : nodes.all()) {
     if (!node.Gone() && node.version < kAdmits) {
       if (node.incarnation == directory::Incarnation(0)) {

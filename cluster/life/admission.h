@@ -88,9 +88,10 @@ struct Admission {
 [[nodiscard]] std::vector<std::uint8_t> EncodeAdmission(const Admission& admission);
 [[nodiscard]] std::optional<Admission> DecodeAdmission(std::span<const std::uint8_t> bytes);
 
-// What a member whose directory is this one says. `sections`: of the store, as the founders agreed.
+// What a member whose directory is this one says. `sections`: of the store, as the founders agreed,
+// and so is `spreads_retained`.
 [[nodiscard]] Admission Receive(const directory::Directory& directory, std::uint16_t sections,
-                                const Newcomer& newcomer);
+                                const Newcomer& newcomer, bool spreads_retained = false);
 
 // Questions come on any thread and are answered with what the member has said of them last.
 class FrontDesk {

@@ -14,7 +14,7 @@ constexpr std::uint64_t kBallotRounds = 5;
 BootstrapVote::BootstrapVote(const Card& card, const directory::ClusterId& cluster)
     : self_(card.self),
       expect_(card.expect),
-      blank_{cluster, card.shards, {}, card.sections},
+      blank_{cluster, card.shards, {}, card.sections, card.spreads_retained},
       state_(card.vote.value_or(Vote())),
       quorum_(card.expect) {}
 

@@ -57,6 +57,9 @@ std::string Founding::Heard(const Card& other) {
   if (other.self == card_.self) return {};  // Its own voice.
   if (std::string clash = Clash(other); !clash.empty()) return clash;
   others_[other.self.name].card = other;
+  // A proposer has heard all whom it names. Older releases accept its card only without the flag.
+  if (!other.spreads_retained) card_.spreads_retained = false;
+  vote_.SetSpreadsRetained(card_.spreads_retained);
   if (other.record) vote_.AdoptDecision(*other.record);
   if (other.vote) vote_.ObserveVote(other.self, *other.vote);
   Decide();
@@ -72,7 +75,7 @@ void Founding::Advance(std::vector<Seed> seeds, std::uint64_t now_ms) {
 // the first of these proposes. Returns that record if it names such a node.
 std::optional<Record> Founding::MakeRecordWithoutVote() const {
   if (vote_.state().proposal || others_.size() + 1 < card_.expect) return std::nullopt;
-  Record record{cluster_, card_.shards, {card_.self}, card_.sections};
+  Record record{cluster_, card_.shards, {card_.self}, card_.sections, card_.spreads_retained};
   for (const auto& [name, other] : others_) record.founders.push_back(other.card.self);
   std::ranges::sort(record.founders, {}, &Founder::name);
   record.founders.resize(card_.expect);

@@ -353,7 +353,8 @@ void Member::Deny(const std::string& name, directory::NodeRefusal refusal) {
 void Member::ReceiveNewcomers(std::uint64_t now_ms) {
   if (options_.desk == nullptr) return;
   for (const Newcomer& newcomer : options_.desk->TakeAsked()) {
-    const Admission admission = life::Receive(directory_, options_.record.sections, newcomer);
+    const Admission admission = life::Receive(directory_, options_.record.sections, newcomer,
+                                              options_.record.spreads_retained);
     if (admission.refusal.empty() && !admission.record && directory_.founded()) {
       const Founder& self = newcomer.self;
       Tell(EncodeWord(Wish{self.name, self.disk, self.address, {}, newcomer.version}), now_ms);
@@ -378,13 +379,7 @@ std::optional<raft::LogIndex> Member::Propose(const directory::Entry& entry) {
 }
 
 void Member::Confirm(std::uint64_t round) {
-  questions_.push_back({++last_read_, round, nullptr, std::nullopt});
-  static_cast<void>(host_->Read(directory::kGroup, raft::ReadId(last_read_)));
-}
-
-// None is dropped: whoever asks waits for the answer before he asks again, and that is the bound.
-void Member::Confirm(std::function<void()> confirmed) {
-  questions_.push_back({++last_read_, 0, std::move(confirmed), std::nullopt});
+  questions_.push_back({++last_read_, round, std::nullopt});
   static_cast<void>(host_->Read(directory::kGroup, raft::ReadId(last_read_)));
 }
 
@@ -421,11 +416,7 @@ void Member::TellConfirmed() {
                                   std::make_move_iterator(open));
   questions_.erase(questions_.begin(), open);
   for (const Question& question : due) {
-    if (question.confirmed) {
-      question.confirmed();
-    } else if (leader_) {
-      leader_->Confirmed(question.round, *question.index, now_ms_);
-    }
+    if (leader_) leader_->Confirmed(question.round, *question.index, now_ms_);
   }
 }
 

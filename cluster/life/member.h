@@ -96,8 +96,6 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   void Turn(std::uint64_t now_ms);
   // What another node's member says.
   void Receive(const std::string& node, const SharedBytes& bytes, std::uint64_t now_ms);
-  // Calls `confirmed` if this node still leads the directory as of now; else never.
-  void Confirm(std::function<void()> confirmed);
   // Has the directory's leader give a node this duty, which shows in the directory when it has it.
   // WhyNot() has nothing against it.
   void Ask(NodeId node, directory::Node::Duty duty);
@@ -202,8 +200,7 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   std::uint64_t last_read_ = 0;
   struct Question {
     std::uint64_t number;
-    std::uint64_t round;              // of the leader's duties, or
-    std::function<void()> confirmed;  // somebody else's
+    std::uint64_t round;  // of the leader's duties
     std::optional<raft::LogIndex> index;
   };
   std::vector<Question> questions_;

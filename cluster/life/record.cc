@@ -13,19 +13,25 @@ constexpr std::uint8_t kHasRecord = 1;
 constexpr std::uint8_t kComplete = 2;
 constexpr std::uint8_t kCameLater = 4;  // the record has numbers of nodes
 constexpr std::uint8_t kLeft = 8;
+// Repeats Record::spreads_retained, so that an older program refuses the data directory.
+constexpr std::uint8_t kSpreadRecord = 16;
 
 // Shards and sections are one number. An older program takes it for an impossible number of shards.
 constexpr std::uint16_t kShardsBits = 12;
+// So it does with this bit of the shards.
+constexpr std::uint16_t kSpreadsRetainedBit = 1U << 11U;
 
 template <typename Of>
 void PutShards(FieldWriter& out, const Of& of) {
-  out.Put(static_cast<std::uint16_t>(of.shards | (of.sections - 1U) << kShardsBits));
+  const unsigned spreads = of.spreads_retained ? kSpreadsRetainedBit : 0U;
+  out.Put(static_cast<std::uint16_t>(of.shards | spreads | (of.sections - 1U) << kShardsBits));
 }
 
 template <typename Of>
 void GetShards(FieldReader& in, Of& of) {
   const auto both = in.Get<std::uint16_t>();
-  of.shards = both & ((1U << kShardsBits) - 1);
+  of.shards = both & (kSpreadsRetainedBit - 1U);
+  of.spreads_retained = (both & kSpreadsRetainedBit) != 0;
   of.sections = static_cast<std::uint16_t>((both >> kShardsBits) + 1U);
 }
 
@@ -96,7 +102,9 @@ std::vector<std::uint8_t> EncodeCard(const Card& card) {
   out.Put(card.expect);
   PutShards(out, card);
   const bool came_later = card.record && !card.record->OfFounders();
+  const bool spreads = card.record && card.record->spreads_retained;
   out.Put(static_cast<std::uint8_t>((card.record ? kHasRecord : 0U) |
+                                    (spreads ? kSpreadRecord : 0U) |
                                     (card.complete ? kComplete : 0U) |
                                     (came_later ? kCameLater : 0U) | (card.left ? kLeft : 0U)));
   if (card.record) PutRecord(out, *card.record);
@@ -132,10 +140,11 @@ std::optional<Card> DecodeCard(std::span<const std::uint8_t> bytes) {
   card.expect = in.Get<std::uint16_t>();
   GetShards(in, card);
   const auto flags = in.Get<std::uint8_t>();
-  in.Demand(flags <= (kHasRecord | kComplete | kCameLater | kLeft));
+  in.Demand(flags <= (kHasRecord | kComplete | kCameLater | kLeft | kSpreadRecord));
   in.Demand((flags & kHasRecord) != 0 || flags == 0);
   card.complete = (flags & kComplete) != 0;
   if ((flags & kHasRecord) != 0) card.record = GetRecord(in, (flags & kCameLater) != 0);
+  in.Demand(((flags & kSpreadRecord) != 0) == (card.record && card.record->spreads_retained));
   if ((flags & kLeft) != 0) card.left = in.GetText();
   if (version == kVoteVersion) card.vote = GetVote(in);
   if (!in.Complete()) return std::nullopt;

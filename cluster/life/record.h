@@ -37,7 +37,14 @@ struct Record {
   std::vector<Founder> founders;  // by name
   // Into which the store is divided: so many nodes can lead it at a time. At most `shards`.
   std::uint16_t sections = 1;
+  // Every set holds retained messages, not just the first. Never with one set, which holds them
+  // all.
+  bool spreads_retained = false;
 
+  // Retained messages are in the shards whose numbers are multiples of this.
+  [[nodiscard]] std::uint16_t retained_stride() const {
+    return spreads_retained ? std::uint16_t{1} : sections;
+  }
   // From 0; nothing: it is none of them.
   [[nodiscard]] std::optional<std::size_t> PlaceOf(const std::string& name) const;
   [[nodiscard]] directory::NodeId IdAt(std::size_t place) const;
@@ -76,6 +83,9 @@ struct Card {
   std::optional<std::string> left;
   std::uint16_t sections = 1;  // as `shards`
   std::optional<Vote> vote;    // absent in cards of version 1, whose nodes do not vote
+  // It would propose a record with this flag: it accepts that format, as does every node it has
+  // heard.
+  bool spreads_retained = false;
 
   friend bool operator==(const Card&, const Card&) = default;
 };

@@ -62,9 +62,9 @@ void GroupTransport::Send(raft::Message message) {
   }
 }
 
-void GroupTransport::SendLife(const std::string& node, SharedBytes bytes) {
+void GroupTransport::SendSmall(const std::string& node, peer::FrameKind kind, SharedBytes bytes) {
   const std::shared_ptr<peer::Link> link = channel_.Find(node);
-  if (!link || link->Send(kConfirm, kLifeFrame, std::move(bytes)) != peer::SendResult::kQueued) {
+  if (!link || link->Send(kConfirm, kind, std::move(bytes)) != peer::SendResult::kQueued) {
     return counters_.dropped_down.Add();
   }
   Touch(link, kConfirm);
@@ -87,6 +87,10 @@ void GroupTransport::Receive(const peer::Batch& batch,
   for (const peer::Frame& frame : batch.frames()) {
     if (frame.kind == kLifeFrame && options_.on_life) {
       options_.on_life(batch.from().node, frame.bytes);
+      continue;
+    }
+    if (frame.kind == kNoticeFrame && options_.on_notice) {
+      options_.on_notice(batch.from().node, frame.bytes);
       continue;
     }
     std::optional<raft::Message> message;

@@ -27,6 +27,7 @@ namespace tern::wire {
 
 inline constexpr peer::FrameKind kRaftFrame{1};
 inline constexpr peer::FrameKind kLifeFrame{3};
+inline constexpr peer::FrameKind kNoticeFrame{5};
 
 struct TransportCounters {
   Counter sent;
@@ -49,6 +50,8 @@ class GroupTransport : public group::Transport, public peer::Owner {
     std::function<void(const std::string& node, const SharedBytes& bytes)> on_life;
     // Nothing comes from a node any more. Called on the peer thread.
     std::function<void(const std::string& node)> on_down;
+    // What SendNotice() has sent. From within Receive().
+    std::function<void(const std::string& node, const SharedBytes& bytes)> on_notice;
   };
 
   // Becomes the owner of the lanes for confirmations and appends, so before Channel::Start().
@@ -63,7 +66,13 @@ class GroupTransport : public group::Transport, public peer::Owner {
 
   void Send(raft::Message message) override;
   // May be lost, as messages may.
-  void SendLife(const std::string& node, SharedBytes bytes);
+  void SendLife(const std::string& node, SharedBytes bytes) {
+    SendSmall(node, kLifeFrame, std::move(bytes));
+  }
+  // Likewise, a few bytes for the owner of the groups on that node.
+  void SendNotice(const std::string& node, SharedBytes bytes) {
+    SendSmall(node, kNoticeFrame, std::move(bytes));
+  }
   // At the end of a turn of the host.
   void Flush();
   // Calls `step` with each message of the batch.
@@ -88,6 +97,7 @@ class GroupTransport : public group::Transport, public peer::Owner {
     peer::Lane lane;
   };
 
+  void SendSmall(const std::string& node, peer::FrameKind kind, SharedBytes bytes);
   void Touch(const std::shared_ptr<peer::Link>& link, peer::Lane lane);
 
   peer::Channel& channel_;

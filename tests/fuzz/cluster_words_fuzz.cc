@@ -11,6 +11,7 @@
 #include "broker/replica/office/events.h"
 #include "broker/replica/office/peer_records.h"
 #include "broker/replica/office/requests.h"
+#include "broker/replica/office/retained_usage_exchange.h"
 #include "broker/replica/office/route_table.h"
 #include "broker/replica/shard/message_fields.h"
 #include "cluster/directory/directory.h"
@@ -40,6 +41,15 @@ void Words(std::span<const std::uint8_t> bytes) {
     Expect(life::DecodeAdmission(life::EncodeAdmission(*admission)) == admission,
            "an admission comes back");
   }
+}
+
+void RetainedReport(std::span<const std::uint8_t> bytes) {
+  replica::RetainedUsageExchange exchange;
+  exchange.budget().Configure({16, 3, 1}, {100, 10'000});
+  exchange.budget().SetLed(0, true);
+  const bool readable = exchange.ReadReport(bytes);
+  Expect(exchange.budget().GetUsage(0) == replica::RetainedUsage(), "a led set ignores reports");
+  Expect(readable || exchange.budget().HasRoom(0, 100), "a damaged report changes nothing");
 }
 
 void State(std::span<const std::uint8_t> bytes) {
@@ -141,6 +151,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   switch (data[0] % 4) {
     case 0:
       Words(bytes);
+      RetainedReport(bytes);
       break;
     case 1:
       State(bytes);

@@ -63,8 +63,9 @@ class OtherSection final : public OtherSections {
 
 class SectionStore final : public TestedStore {
  public:
-  explicit SectionStore(const Environment& environment)
+  SectionStore(const Environment& environment, std::uint32_t retained_stride)
       : environment_(environment),
+        retained_stride_(retained_stride),
         publisher_(StoreLeader::Self(kSection), environment.index,
                    routing::SharedStrategy::kRoundRobin, 1, outbox_, environment.counters) {
     Start();
@@ -114,6 +115,7 @@ class SectionStore final : public TestedStore {
                                   Incarnation(1)};
     environment.section = kSection;
     environment.sections = kSections;
+    environment.retained_stride = retained_stride_;
     leader_.emplace(environment);
     leader_->Know(other);
     publisher_.Wire(*leader_, *leader_);
@@ -125,6 +127,7 @@ class SectionStore final : public TestedStore {
   }
 
   const Environment environment_;
+  const std::uint32_t retained_stride_;
   session::Outbox outbox_;
   session::Publisher publisher_;
   InstantHosting host_{kShards};
@@ -133,6 +136,9 @@ class SectionStore final : public TestedStore {
 
 class Sections : public ::testing::Test {
  protected:
+  explicit Sections(std::uint32_t retained_stride = kSections)
+      : retained_stride_(retained_stride) {}
+
   // A client identifier whose session is in this section.
   static std::string Client(const std::string& name) {
     std::string id = name;
@@ -153,8 +159,9 @@ class Sections : public ::testing::Test {
     return payloads;
   }
 
-  StoreRig rig_{{}, [](const TestedStore::Environment& environment) {
-                  return std::make_unique<SectionStore>(environment);
+  const std::uint32_t retained_stride_;
+  StoreRig rig_{{}, [this](const TestedStore::Environment& environment) {
+                  return std::make_unique<SectionStore>(environment, retained_stride_);
                 }};
   SectionStore& store_ = static_cast<SectionStore&>(rig_.tested());
 };
@@ -176,7 +183,10 @@ TEST_F(Sections, RetainedMessagesComeFromTheFirstOneAPageAtATime) {
 TEST_F(Sections, APageThatIsOlderThanWhatWasSentLiveTakesNothingBack_G7) {
   const auto client = rig_.Claim(Client("c"), {.expiry_s = 100});
   rig_.Subscribe(client, "r/+", QoS::k1);
-  rig_.Publish("r/a", "new", QoS::k1, true);
+  // Stored by the first section, and matched after that.
+  const session::MessageRef live = Retained("r/a", "new");
+  store_.leader().PublishUnmatched(live->view(), {}, {}, {}, {}, {});
+  store_.Settle();
   const session::MessageRef page[] = {Retained("r/a", "old"), Retained("r/b", "other")};
   store_.leader().TakePage(store_.other.last_scan, page, std::nullopt);
   EXPECT_EQ(Payloads(client), (std::vector<std::string>{"new", "other"}));
@@ -212,6 +222,81 @@ TEST_F(Sections, ALargeOutboxItemGoesToOtherSetsWithoutACopy_G9) {
   for (const SharedBytes& passed : store_.other.payloads) {
     EXPECT_EQ(passed.bytes().data(), payload.bytes().data());
   }
+}
+
+// Both sets hold retained messages.
+class SpreadSets : public Sections {
+ protected:
+  SpreadSets() : Sections(1) {}
+
+  static std::string MakeTopic(std::string topic, std::uint32_t set) {
+    while (ShardLayout{kShards, kSections, 1}.SetOfRetained(topic) != set) topic += "'";
+    return topic;
+  }
+};
+
+TEST_F(SpreadSets, OnlyAnExactFilterOfThisSetIsReadLocally) {
+  const std::string here = MakeTopic("r/a", kSection);
+  rig_.store().SetRetained(Retained(here, "local")->view(), {}, {});
+  store_.Settle();
+  const auto client = rig_.Claim(Client("c"), {.expiry_s = 100});
+  rig_.Subscribe(client, here, QoS::k1);
+  EXPECT_EQ(Payloads(client), std::vector<std::string>{"local"});
+  EXPECT_TRUE(store_.other.scans.empty());
+  rig_.Subscribe(client, "r/+", QoS::k1);
+  EXPECT_EQ(store_.other.scans, std::vector<std::string>{"r/+ "});
+  EXPECT_TRUE(Payloads(client).empty());
+}
+
+TEST_F(SpreadSets, EmptyReplaysDoNotWaitForEachOthersCommits) {
+  const auto client = rig_.Claim(Client("c"), {.expiry_s = 100});
+  const std::vector<std::string> filters{MakeTopic("a", 0), MakeTopic("b", kSection), "c/#",
+                                         MakeTopic("d", 0)};
+  for (const std::string& filter : filters) rig_.Subscribe(client, filter, QoS::k1);
+  // Nothing is applied in between.
+  store_.leader().TakePage(store_.other.last_scan, {}, std::nullopt);
+  store_.leader().TakePage(store_.other.last_scan, {}, std::nullopt);
+  EXPECT_EQ(store_.other.scans,
+            (std::vector<std::string>{filters[0] + " ", "c/# ", filters[3] + " "}));
+  const session::MessageRef page[] = {Retained(filters[3], "last")};
+  store_.leader().TakePage(store_.other.last_scan, page, std::nullopt);
+  EXPECT_EQ(Payloads(client), std::vector<std::string>{"last"});
+  EXPECT_TRUE(store_.leader().FindSession(Client("c"))->replays.empty());
+  EXPECT_EQ(store_.other.scans.size(), 3U);
+}
+
+TEST_F(SpreadSets, ARetainedWillGoesToTheSetOfItsTopic_G6) {
+  for (const std::uint32_t set : {kSection, 0U}) {
+    const std::string topic = MakeTopic("w", set);
+    rig_.End(rig_.Claim(Client("c" + topic), {.will = StoreRig::WillAsked{topic, 0, true}}), true);
+  }
+  EXPECT_EQ(store_.other.retained, std::vector<std::string>{MakeTopic("w", 0)});
+  EXPECT_EQ(store_.store_counters().retained.Value(), 1);
+}
+
+TEST_F(SpreadSets, ANewLeaderCountsItsRetainedMessagesAtOnce) {
+  const session::MessageRef value = Retained(MakeTopic("r", kSection), "v");
+  rig_.store().SetRetained(value->view(), {}, {});
+  store_.Settle();
+  store_.Restart();
+  EXPECT_EQ(store_.store_counters().retained.Value(), 1);
+}
+
+TEST_F(SpreadSets, AReadWaitsForAReadIndexThatWasRequestedAfterIt_G7) {
+  ReadIndexQueue reads;
+  int served = 0;
+  for (int i = 0; i < 3; ++i) reads.Add([&served] { ++served; });
+  reads.Confirm(raft::ReadId(2));
+  reads.RunConfirmed();
+  EXPECT_EQ(served, 2);
+  reads.Clear();
+  reads.Add([&served] { ++served; });
+  reads.Confirm(raft::ReadId(3));  // requested by the earlier leadership
+  reads.RunConfirmed();
+  EXPECT_EQ(served, 2);
+  reads.Confirm(raft::ReadId(4));
+  reads.RunConfirmed();
+  EXPECT_EQ(served, 3);
 }
 
 // Another leader must not choose anew: the message would have two members.

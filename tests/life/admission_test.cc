@@ -69,6 +69,19 @@ TEST_F(Admitting, ANewcomerWaitsForItsNumberAndIsToldOfAll) {
   EXPECT_EQ(DecodeAdmission(EncodeAdmission(admission)), admission);
 }
 
+TEST_F(Admitting, AClusterThatSpreadsRetainedMessagesSaysSoAndRefusesOlderNodes) {
+  Found();  // No founder has registered its version yet.
+  Newcomer newcomer = Coming("a", 1);
+  const Admission admission = Receive(directory, kSectionsHere, newcomer, true);
+  ASSERT_TRUE(admission.record);
+  EXPECT_EQ(admission.record->retained_stride(), 1);
+  EXPECT_EQ(DecodeAdmission(EncodeAdmission(admission)), admission);
+  newcomer.version = FormatVersion(9);
+  EXPECT_THAT(Receive(directory, kSectionsHere, newcomer, true).refusal,
+              HasSubstr("up to 9, but the cluster writes 10"));
+  EXPECT_EQ(Receive(directory, kSectionsHere, newcomer).record->retained_stride(), kSectionsHere);
+}
+
 TEST_F(Admitting, ANameBelongsToANodeUntilItIsDown) {
   EXPECT_THAT(Receive(directory, kSectionsHere, Coming("b", 9)).refusal,
               HasSubstr("node b (h:1) has the same name"));

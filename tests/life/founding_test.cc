@@ -70,6 +70,25 @@ TEST(Founding, ThreeNodesAgreeWhateverTheOrder) {
   }
 }
 
+TEST(Founding, RetainedMessagesAreSpreadOnlyIfAllFoundersAcceptIt) {
+  for (const int older : {-1, 0, 2}) {
+    std::vector<Founding> nodes;
+    for (int i = 0; i < 3; ++i) {
+      Card card = CardOf(i);
+      card.sections = 3;
+      card.spreads_retained = i != older;
+      nodes.emplace_back(card, ClusterOf(i));
+    }
+    for (std::size_t i = 0; i < 9; ++i) Ask(nodes[i % 3], nodes[(i + 1) % 3]);
+    for (const Founding& node : nodes) {
+      ASSERT_TRUE(node.card().complete);
+      EXPECT_EQ(node.card().record->retained_stride(), older < 0 ? 1 : 3);
+      EXPECT_EQ(node.card().spreads_retained, older < 0);
+      EXPECT_EQ(DecodeCard(EncodeCard(node.card())), node.card());
+    }
+  }
+}
+
 TEST(Founding, NobodyGoesOnBeforeAllHaveConsented) {
   std::vector<Founding> nodes = Nodes(3);
   Ask(nodes[0], nodes[1]);

@@ -13,4 +13,5 @@ tern_test(office
     neighbours_test.cc
     office_under_test.cc
     route_table_test.cc
+    spread_retained_test.cc
     store_proxy_test.cc)

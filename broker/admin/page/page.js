@@ -126,8 +126,8 @@ const DROPS = [
 
 function showTotals (nodes) {
   const sum = (read) => nodes.reduce((total, node) => total + (read(node) || 0), 0)
-  const leader = nodes.find((node) => node.leads)
-  const stored = (name) => leader ? number(leader[name] || 0) : '–'
+  const led = nodes.some((node) => node.leads)
+  const stored = (name) => led ? number(sum((node) => node.leads && Number(node[name]))) : '–'
   const totals = [
     ['Clients', number(sum((node) => node.connections))],
     ['Messages in', rate(sum((node) => node.rates.received))],

@@ -13,6 +13,7 @@ tern_library(tern_leader
     paging.cc
     proposals.cc
     publishing.cc
+    retained_budget.cc
     retained_in_log.cc
     retained_store.cc
     retained_view.cc

@@ -341,19 +341,36 @@ void Feeder::AskForPage(LedSession& session, const SessionRecord& record) {
   }
   if (session.feed.page_asked || !AllSent(session, record)) return;
   session.feed.page_asked = true;
-  if (worker_.section != 0) return AskElsewhere(session, record.replays.front(), kReplayPage);
-  // Most filters match no retained message. Their replays end in one commit instead of one each,
-  // and so do not stay in memory and on disk when the client leaves right after its SUBACK.
-  std::uint32_t spent = 0;
-  for (const KeptReplay& kept : record.replays) {
+  ReadReplays(session, record.replays, 0);
+}
+
+void Feeder::ReadReplays(LedSession& session, std::span<const KeptReplay> replays,
+                         std::uint32_t spent) {
+  for (;; replays = replays.subspan(1)) {
+    const KeptReplay& kept = replays.front();
+    if (!HoldsAllMatches(kept.filter)) return AskElsewhere(session, kept, kReplayPage, spent);
     const RetainedView::Page page =
         worker_.retained.ScanBounded(kept.filter, kept.cursor, kReplayPage, worker_.now_ms);
-    spent += kept.filter.find('+') == std::string::npos ? 1 : kWildcardScanCost;
-    const bool ends_batch = !page.messages.empty() || page.next || spent >= kReplayBatchBudget ||
-                            &kept == &record.replays.back() || proposals_.is_backlogged();
-    ProposePage(session, kept, page, ends_batch);
-    if (ends_batch) return;
+    if (!AddToBatch(session, replays, page, spent)) return;
   }
+}
+
+// Most filters match no retained message. Their replays end in one commit instead of one each, and
+// so do not stay in memory and on disk when the client leaves right after its SUBACK.
+bool Feeder::AddToBatch(LedSession& session, std::span<const KeptReplay> replays,
+                        const RetainedView::Page& page, std::uint32_t& spent) {
+  const KeptReplay& kept = replays.front();
+  spent += kept.filter.find('+') == std::string::npos ? 1 : kWildcardScanCost;
+  const bool ends_batch = !page.messages.empty() || page.next || spent >= kReplayBatchBudget ||
+                          replays.size() == 1 || proposals_.is_backlogged();
+  ProposePage(session, kept, page, ends_batch);
+  return !ends_batch;
+}
+
+bool Feeder::HoldsAllMatches(std::string_view filter) const {
+  return worker_.holds_all_retained() ||
+         (ShardLayout::IsExactFilter(filter) &&
+          worker_.layout().SetOfRetained(filter) == worker_.section);
 }
 
 void Feeder::ProposePage(LedSession& session, const KeptReplay& kept,
@@ -372,7 +389,9 @@ void Feeder::ProposePage(LedSession& session, const KeptReplay& kept,
   if (!body_writer_.MustWait(bodies, keys)) {
     return ProposeReplay(session, kept, page, bodies, ends_batch);
   }
-  if (worker_.section == 0) session.feed.live = std::make_unique<LiveTopics>();
+  if (worker_.holds_all_retained() || session.feed.live == nullptr) {
+    session.feed.live = std::make_unique<LiveTopics>();
+  }
   body_writer_.Await(
       bodies, std::move(keys),
       [this, scan = BeginScan(session, kept), page, bodies] { ResumeReplay(scan, page, bodies); });
@@ -380,7 +399,8 @@ void Feeder::ProposePage(LedSession& session, const KeptReplay& kept,
 
 void Feeder::ResumeReplay(std::uint32_t scan, const RetainedView::Page& page,
                           std::span<const BodyId> bodies) {
-  LedSession* session = EndScan(scan);
+  const EndedScan ended = EndScan(scan);
+  LedSession* session = ended.session;
   if (session == nullptr) return;
   RetainedView::Page current;
   current.next = page.next;
@@ -390,9 +410,8 @@ void Feeder::ResumeReplay(std::uint32_t scan, const RetainedView::Page& page,
     current.messages.push_back(page.messages[i]);
     current_bodies.push_back(bodies[i]);
   }
-  if (worker_.section == 0) session->feed.live.reset();
-  const KeptReplay& kept = shard_->sessions().FindSession(session->id)->replays.front();
-  ProposeReplay(*session, kept, current, current_bodies, /*ends_batch=*/true);
+  if (worker_.holds_all_retained()) session->feed.live.reset();
+  ProposeReplay(*session, ended.replays.front(), current, current_bodies, /*ends_batch=*/true);
 }
 
 void Feeder::ProposeReplay(LedSession& session, const KeptReplay& kept,
@@ -414,54 +433,58 @@ void Feeder::ProposeReplay(LedSession& session, const KeptReplay& kept,
     entry.bodies.clear();
   }
   ++session.client.in_log;
-  proposals_.Add(std::move(entry), ReplayProposal{&session.client, session.id, ends_batch});
+  proposals_.Add(std::move(entry), ReplayProposal{&session.client, session.id, ends_batch},
+                 ends_batch ? Proposals::Urgency::kNow : Proposals::Urgency::kLazy);
 }
 
-void Feeder::AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count) {
+void Feeder::AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count,
+                          std::uint32_t spent) {
   if (session.feed.live == nullptr) session.feed.live = std::make_unique<LiveTopics>();
   session.feed.live->Forget(worker_.now_ms - kSkewMs);
-  worker_.others->ScanRetained(BeginScan(session, kept), kept.filter, kept.cursor, count);
+  worker_.others->ScanRetained(BeginScan(session, kept, spent), kept.filter, kept.cursor, count);
 }
 
-std::uint32_t Feeder::BeginScan(LedSession& session, const KeptReplay& kept) {
+std::uint32_t Feeder::BeginScan(LedSession& session, const KeptReplay& kept, std::uint32_t spent) {
   const std::uint32_t scan = ++last_scan_ * kShardsMax + number_;
-  asked_[scan] = {&session, kept.number, kept.pages + 1};
+  asked_[scan] = {&session, kept.number, kept.pages + 1, spent};
   return scan;
 }
 
-LedSession* Feeder::EndScan(std::uint32_t scan) {
+Feeder::EndedScan Feeder::EndScan(std::uint32_t scan) {
   const auto found = asked_.find(scan);
-  if (found == asked_.end()) return nullptr;  // An earlier office has asked.
+  if (found == asked_.end()) return {};  // An earlier office has asked.
   const Asked asked = found->second;
   asked_.erase(found);
   LedSession& session = *asked.session;
   const auto& replays = shard_->sessions().FindSession(session.id)->replays;
-  if (replays.empty() || replays.front().number != asked.replay) {
+  // Those before it in its batch are there until their entries are applied.
+  const auto scanned = std::ranges::find(replays, asked.replay, &KeptReplay::number);
+  if (scanned == replays.end()) {
     // It was subscribed again meanwhile, or not at all.
     session.feed.page_asked = false;
     Touch(session);
-    return nullptr;
+    return {};
   }
-  return &session;
+  return {&session, {scanned, replays.end()}, asked.spent};
 }
 
 void Feeder::TakePage(std::uint32_t scan, std::span<const session::MessageRef> messages,
                       const std::optional<std::string>& next) {
-  LedSession* const asker = EndScan(scan);
+  auto [asker, replays, spent] = EndScan(scan);
   if (asker == nullptr) return;
   LedSession& session = *asker;
-  const auto& replays = shard_->sessions().FindSession(session.id)->replays;
   std::size_t bytes = 0;
   for (const session::MessageRef& message : messages) bytes += message->cost();
   if (bytes > RetainedView::kPageBytes && messages.size() > 1) {
-    return AskElsewhere(session, replays.front(), static_cast<std::uint32_t>(messages.size() / 2));
+    return AskElsewhere(session, replays.front(), static_cast<std::uint32_t>(messages.size() / 2),
+                        spent);
   }
   RetainedView::Page page;
   page.next = next;
   for (const session::MessageRef& message : messages) {
     if (!session.feed.live->Has(message->view().topic)) page.messages.push_back(message);
   }
-  ProposePage(session, replays.front(), page, /*ends_batch=*/true);
+  if (AddToBatch(session, replays, page, spent)) ReadReplays(session, replays.subspan(1), spent);
 }
 
 void Feeder::Count(LedSession& session, std::uint64_t owed) {

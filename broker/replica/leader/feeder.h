@@ -16,6 +16,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -95,7 +96,15 @@ class Feeder {
                                                const QueuedMessage& queued);
   void ReadAhead(LedSession& session, const SessionRecord& record);
   void AskForPage(LedSession& session, const SessionRecord& record);
-  void AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count);
+  // Goes on with a batch of replays, of whose work budget `spent` is used, up to its end or the
+  // first replay that another set must answer.
+  void ReadReplays(LedSession& session, std::span<const KeptReplay> replays, std::uint32_t spent);
+  // Proposes the page of the first of `replays`. True if the batch goes on with the second.
+  [[nodiscard]] bool AddToBatch(LedSession& session, std::span<const KeptReplay> replays,
+                                const RetainedView::Page& page, std::uint32_t& spent);
+  [[nodiscard]] bool HoldsAllMatches(std::string_view filter) const;
+  void AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count,
+                    std::uint32_t spent);
   void ProposePage(LedSession& session, const KeptReplay& kept, const RetainedView::Page& page,
                    bool ends_batch);
   // `bodies`: one for each message.
@@ -103,9 +112,14 @@ class Feeder {
                      std::span<const BodyId> bodies, bool ends_batch);
   void ResumeReplay(std::uint32_t scan, const RetainedView::Page& page,
                     std::span<const BodyId> bodies);
-  [[nodiscard]] std::uint32_t BeginScan(LedSession& session, const KeptReplay& kept);
-  // Null if the session no longer wants the page.
-  [[nodiscard]] LedSession* EndScan(std::uint32_t scan);
+  [[nodiscard]] std::uint32_t BeginScan(LedSession& session, const KeptReplay& kept,
+                                        std::uint32_t spent = 0);
+  struct EndedScan {
+    LedSession* session = nullptr;        // null if it no longer wants the page
+    std::span<const KeptReplay> replays;  // from the scanned one on
+    std::uint32_t spent = 0;
+  };
+  [[nodiscard]] EndedScan EndScan(std::uint32_t scan);
   [[nodiscard]] static bool AllSent(const LedSession& session, const SessionRecord& record);
   void CountFinished(LedSession& session);
   [[nodiscard]] static bool HasRoom(const LedSession& session);
@@ -116,6 +130,7 @@ class Feeder {
     LedSession* session;
     std::uint64_t replay;
     std::uint32_t page;
+    std::uint32_t spent;  // of its batch's work budget
   };
   static constexpr std::uint32_t kShardsMax = 1024;
 

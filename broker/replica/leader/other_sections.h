@@ -25,7 +25,7 @@ class OtherSections {
                                const SharedBytes& shared_payload, const session::Origin& origin,
                                std::span<const std::string_view> groups, const Source& source,
                                const session::Ticket& ticket) = 0;
-  // Retained messages are in the first section. `ticket` likewise.
+  // To the section of the message's topic. `ticket` likewise.
   virtual void Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                       const Source& source, const session::Ticket& ticket) = 0;
   // As session::Store::ScanRetained(); the page comes through StoreLeader::TakePage().

@@ -1,5 +1,6 @@
 #include "broker/replica/leader/retained_store.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/session/presence.h"
@@ -52,6 +53,7 @@ bool RetainedStore::HasRoom(std::uint64_t before, std::uint64_t after, const Mor
 void RetainedStore::Put(session::MessageRef message, std::int64_t expires_at_ms) {
   Value value{std::move(message), expires_at_ms};
   bytes_ += value.message->cost();
+  largest_bytes_ = std::max<std::uint64_t>(largest_bytes_, value.message->cost());
   const std::string_view topic = value.message->view().topic;  // lives as long as the value
   if (topic.starts_with(session::kPresenceTopicPrefix)) {
     ++presence_messages_;

@@ -69,6 +69,9 @@ class RetainedStore {
   [[nodiscard]] std::uint64_t messages() const { return tree_.size(); }
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
   [[nodiscard]] std::uint64_t presence_messages() const { return presence_messages_; }
+  [[nodiscard]] std::uint64_t presence_bytes() const { return presence_bytes_; }
+  // Of the largest value that it has ever held.
+  [[nodiscard]] std::uint64_t largest_bytes() const { return largest_bytes_; }
   // Presence events take less than half of each limit.
   [[nodiscard]] bool HasRoomForPresence() const {
     return 2 * presence_messages_ < limits_.messages && 2 * presence_bytes_ < limits_.bytes;
@@ -92,6 +95,7 @@ class RetainedStore {
   std::uint64_t bytes_ = 0;
   std::uint64_t presence_messages_ = 0;
   std::uint64_t presence_bytes_ = 0;
+  std::uint64_t largest_bytes_ = 0;
 };
 
 }  // namespace tern::replica

@@ -1,5 +1,6 @@
 #include "broker/replica/leader/retained_view.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/base/check.h"
@@ -61,9 +62,23 @@ bool RetainedView::MakeRoom(const mqtt::MessageView& message, std::int64_t now_m
   for (;;) {
     const std::uint64_t before =
         in_log != nullptr ? in_log->cost_to_come : store_.CostOf(message.topic);
-    if (store_.HasRoom(before, RetainedStore::CostOf(message), in_log_.to_come())) return true;
+    const std::uint64_t after = RetainedStore::CostOf(message);
+    if (store_.HasRoom(before, after, in_log_.to_come()) &&
+        (budget_ == nullptr || budget_->HasRoom(before, after))) {
+      return true;
+    }
     if (!ExpireFirst(now_ms)) return false;
+    UpdateBudget();
   }
+}
+
+void RetainedView::UpdateBudget() {
+  if (budget_ == nullptr) return;
+  const RetainedStore::More& more = in_log_.to_come();
+  const RetainedUsage usage{store_.messages() + static_cast<std::uint64_t>(more.messages),
+                            store_.bytes() + static_cast<std::uint64_t>(more.bytes),
+                            store_.presence_messages(), store_.presence_bytes()};
+  budget_->UpdateLocal(set_, usage, std::max(store_.largest_bytes(), largest_proposed_bytes_));
 }
 
 bool RetainedView::ExpireFirst(std::int64_t now_ms) {
@@ -80,6 +95,8 @@ std::uint64_t RetainedView::Proposed(const mqtt::MessageView& message) {
   const std::uint64_t cost = message.payload.empty() ? 0 : RetainedStore::CostOf(message);
   in_log_.SetCosts(in_log, in_log.cost, cost);
   ++in_log.entries;
+  largest_proposed_bytes_ = std::max(largest_proposed_bytes_, cost);
+  UpdateBudget();
   return ++last_number_;
 }
 

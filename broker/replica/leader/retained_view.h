@@ -8,7 +8,7 @@
 //
 // Whether there is room for one more is decided here, where the values of all shards are, and once:
 // a shard takes what was let in. What counts is what there will be when the log is applied, so no
-// two values get the same room (G9).
+// two values get the same room (G9). If other sets hold values too, RetainedBudget must agree.
 //
 // Values share their bytes with the shards' state. Time is the loop's. Home: the worker.
 #pragma once
@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "broker/mqtt/message.h"
+#include "broker/replica/leader/retained_budget.h"
 #include "broker/replica/leader/retained_in_log.h"
 #include "broker/replica/leader/retained_store.h"
 #include "broker/session/message.h"
@@ -32,6 +33,18 @@ class RetainedView {
   using Page = RetainedStore::Page;
 
   explicit RetainedView(RetainedLimits limits) : store_(limits) {}
+
+  // Other sets count against the same limits.
+  void ShareBudget(RetainedBudget& budget, std::uint32_t set) {
+    budget_ = &budget;
+    set_ = set;
+  }
+  [[nodiscard]] bool shares_budget() const { return budget_ != nullptr; }
+  // Whether this view is complete, and so the source of its set's usage.
+  void SetLed(bool is_led) {
+    if (budget_ != nullptr) budget_->SetLed(set_, is_led);
+  }
+  void UpdateBudget();
 
   // As RetainedStore::Scan().
   [[nodiscard]] Page Scan(std::string_view filter, std::string_view cursor, std::uint32_t count,
@@ -91,13 +104,18 @@ class RetainedView {
   [[nodiscard]] bool Has(std::string_view topic) {
     return store_.CostOf(topic) != 0 || in_log_.Find(topic) != nullptr;
   }
-  [[nodiscard]] bool HasRoomForPresence() const { return store_.HasRoomForPresence(); }
+  [[nodiscard]] bool HasRoomForPresence() const {
+    return store_.HasRoomForPresence() && (budget_ == nullptr || budget_->HasRoomForPresence());
+  }
 
  private:
   bool ExpireFirst(std::int64_t now_ms);
 
   RetainedStore store_;
   RetainedInLog in_log_;
+  RetainedBudget* budget_ = nullptr;
+  std::uint32_t set_ = 0;
+  std::uint64_t largest_proposed_bytes_ = 0;
   // In the order in which they came first.
   std::vector<std::string> unlogged_;
   std::unordered_map<std::string, std::size_t> place_of_unlogged_;

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/replica/leader/placement.h"
+#include "storage/base/check.h"
 #include "storage/base/log.h"
 
 namespace tern::replica {
@@ -25,7 +25,11 @@ constexpr std::int64_t kDeferredRetryMs = 200;
 }  // namespace
 
 ShardLeader& Retaining::ShardOfTopic(std::string_view topic) const {
-  return *shards_[ShardOf(topic, static_cast<std::uint32_t>(shards_.size()))];
+  const ShardLayout layout = worker_.layout();
+  const std::uint32_t shard = layout.ShardOfRetained(topic);
+  TERN_CHECK(layout.SetOfShard(shard) == worker_.section,
+             "a retained write reaches its topic's set");
+  return *shards_[layout.IndexInSet(shard)];
 }
 
 void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_payload,
@@ -45,6 +49,10 @@ void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_
     return;
   } else {
     reason = Reason::kQuotaExceeded;
+    // No client is told that another set's outbox item was refused.
+    if (of_outbox && !message.topic.starts_with(session::kPresenceTopicPrefix)) {
+      worker_.counters.Drop(DropReason::kQuota);
+    }
   }
   if (ticket.number != 0) {
     worker_.events.OnRetainedSet(ticket, reason);
@@ -199,6 +207,7 @@ std::optional<std::int64_t> Retaining::NextDeadline() const {
 }
 
 void Retaining::Count() {
+  worker_.retained.UpdateBudget();
   worker_.store_counters.presence_retained.Set(
       static_cast<std::int64_t>(worker_.retained.presence_messages()));
   worker_.store_counters.retained.Set(static_cast<std::int64_t>(worker_.retained.messages()));

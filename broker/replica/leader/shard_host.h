@@ -40,6 +40,12 @@ class ShardHost {
   // read at once, the others wait in their order; whoever asks does so for one page at a time.
   virtual void ReadPage(std::uint32_t shard, const PageWanted& wanted, PageTaker& taker) = 0;
 
+  // Asks for a read index of a shard, which comes back through group::Machine::Confirmed(). Only
+  // the host of a cluster node is asked.
+  virtual raft::Refusal RequestReadIndex(std::uint32_t /*shard*/, raft::ReadId /*read*/) {
+    return raft::Refusal::kWrongGroup;
+  }
+
   // Asks for a checkpoint of all shards soon. False if this host makes none on request.
   virtual bool RequestCheckpoint() { return false; }
 

@@ -34,6 +34,7 @@ class WorkerTarget : public OutboxTarget {
   // office is on its way any more.
   virtual void ElectionChanged() = 0;
   virtual void Arrived(const Waiter& waiter) = 0;
+  virtual void OnReadConfirmed(raft::ReadId read) = 0;
   virtual void RetainApplied(const RetainProposal& proposal, const Applied& applied,
                              const ShardLeader& shard) = 0;
   // This node's replica has looked at a slice of its state, whoever leads.
@@ -75,6 +76,7 @@ class ShardLeader {
   void Lose(Incarnation incarnation);
   void OnApplied(group::Tag tag, const Applied& applied);
   void OnDropped(group::Tag tag);
+  void OnReadConfirmed(raft::ReadId read) { target_.OnReadConfirmed(read); }
   // An entry of whatever leader had the replicas look at a slice of their states.
   void OnCompared(raft::LogIndex index, const Applied& applied) {
     target_.Compared(number_, index, applied);

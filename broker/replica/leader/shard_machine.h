@@ -25,6 +25,9 @@ class ShardMachine final : public group::Machine {
                                                 const table::ShardState& state) override;
   void Apply(const raft::Entry& command, group::Tag tag) override;
   void Dropped(group::Tag tag) override { leader_.OnDropped(tag); }
+  void Confirmed(raft::ReadId read, raft::LogIndex /*index*/) override {
+    leader_.OnReadConfirmed(read);
+  }
   void Checkpoint(table::Batch& batch) override { shard_->Checkpoint(batch); }
   void CheckpointDone(bool durable) override { shard_->CheckpointDone(durable); }
   [[nodiscard]] std::uint64_t YoungBytes() const override { return shard_->YoungBytes(); }

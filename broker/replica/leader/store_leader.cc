@@ -12,6 +12,8 @@ namespace {
 
 // Retained messages that have expired leave the memory of readers this often.
 constexpr std::int64_t kSweepMs = 60'000;
+// The same where they take room from other sets, which cannot remove them.
+constexpr std::int64_t kSharedSweepMs = 1000;
 // One slice of one shard this often: so much it costs at most, however many there are.
 constexpr std::int64_t kCompareMs = 300;
 // Chunks that wait for a checkpoint are looked at this often.
@@ -68,6 +70,13 @@ void StoreLeader::ReplicateLimits(bool supported) {
   for (const auto& shard : shards_) shard->MaybeProposeLimits();
 }
 
+void StoreLeader::ShareRetainedBudget(RetainedBudget& budget) {
+  const ShardLayout layout = parts_.layout();
+  if (layout.CountRetainedSets() == 1 || !layout.SetHoldsRetained(parts_.section)) return;
+  budget.Configure(layout, {parts_.settings.retain_max_messages, parts_.settings.retain_max_bytes});
+  parts_.retained.ShareBudget(budget, parts_.section);
+}
+
 void StoreLeader::Observe(Observer observer) {
   observer_ = std::move(observer);
   parts_.lists.Observe(observer_.route_changed);
@@ -99,12 +108,15 @@ void StoreLeader::ChangeOffice() {
     const auto abandon = [&slice](const auto& shard) { return shard->Abandon(slice); };
     if (!std::ranges::all_of(shards_, abandon) || !parts_.retained.Clear(slice)) return;
     stage_ = Stage::kOut;
+    retaining_.Count();
   }
   if (!Elected()) return;
   stage_ = Stage::kRestoring;
   const auto restore = [&slice](const auto& shard) { return shard->Restore(slice); };
   if (!std::ranges::all_of(shards_, restore)) return;
   stage_ = Stage::kInOffice;
+  parts_.retained.SetLed(true);
+  retaining_.Count();
   doors_open_ = !parts_.lives.clustered();
   // What the last office knew is forgotten if this node has been declared down since (G3).
   parts_.knows_routes = !parts_.lives.clustered();
@@ -120,8 +132,10 @@ void StoreLeader::LeaveOffice() {
   parts_.bodies = LeaderBodies();
   ++parts_.office;
   parts_.earlier_picks.Forget();
+  parts_.retained.SetLed(false);
   parts_.retained.Forget();
   parts_.store_counters.retained_deferred.Set(0);
+  reads_.Clear();
   parts_.claims_in_log = 0;
   queued_claims_.DropIf([](net::ConnectionHandle) { return true; });
   last_early_claim_.reset();
@@ -173,7 +187,8 @@ void StoreLeader::Resumed(NodeNumber node) {
 void StoreLeader::Advance(std::int64_t now_ms) {
   parts_.now_ms = std::max(parts_.now_ms, now_ms);
   for (const auto& shard : shards_) shard->Advance();
-  if (parts_.now_ms - swept_ms_ < kSweepMs) return;
+  if (parts_.now_ms - swept_ms_ < (parts_.retained.shares_budget() ? kSharedSweepMs : kSweepMs))
+    return;
   swept_ms_ = parts_.now_ms;
   parts_.retained.Expire(parts_.now_ms);
   retaining_.Count();
@@ -199,6 +214,7 @@ void StoreLeader::Flush() {
   if (HasStaleConnections()) EndStaleConnections();
   if (doors_open_) TakeEarlyRequests();
   claims_in_turn_ = 0;
+  reads_.Request(parts_.host, parts_.section);
   retaining_.Flush();
   // First all outboxes: what they send becomes entries of any shard.
   for (const auto& shard : shards_) shard->FlushOutbox();
@@ -556,7 +572,7 @@ void StoreLeader::ScanRetained(net::ConnectionHandle connection, std::uint32_t s
 
 void StoreLeader::RetainFor(std::uint32_t waiter, const Source& source,
                             const mqtt::MessageView& message, const SharedBytes& shared_payload) {
-  if (parts_.section == 0) {
+  if (parts_.layout().SetOfRetained(message.topic) == parts_.section) {
     retaining_.SetFor(waiter, source, message, shared_payload);
   } else {
     parts_.waiters.Await(waiter);

@@ -14,8 +14,8 @@
 // node has left the store that led before, or is gone (rule 9 of the design): until then somebody
 // may be connected, or publish, who is not known here.
 //
-// Retained messages are in the first section, as whoever subscribes wants them in one order. The
-// others ask it for them, and each other for members of shared groups (OtherSections).
+// A retained message is in the section of its topic (ShardLayout). Sections ask each other for
+// those, and for members of shared groups (OtherSections).
 //
 // Life: made before the shards' groups, which get their machines from it; outlives them. Requests
 // that come before a shard leads wait for it. Home: the worker.
@@ -34,6 +34,7 @@
 #include "broker/replica/leader/claim_queue.h"
 #include "broker/replica/leader/office.h"
 #include "broker/replica/leader/publishing.h"
+#include "broker/replica/leader/read_index_queue.h"
 #include "broker/replica/leader/retaining.h"
 #include "broker/replica/leader/session_import.h"
 #include "broker/replica/leader/shard_leader.h"
@@ -64,6 +65,8 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void Guard(const auth::Gate& gate) { parts_.gate = &gate; }
   // A store of several sections. Before the first turn.
   void Know(OtherSections& others) { parts_.others = &others; }
+  // The node's budget, which applies if other sets hold retained messages too. Not while it leads.
+  void ShareRetainedBudget(RetainedBudget& budget);
   // For the group of this shard, which is of this section; once for each.
   [[nodiscard]] std::unique_ptr<ShardMachine> MakeMachine(std::uint32_t shard);
   // In office: whoever is served now gets true answers.
@@ -71,7 +74,7 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   // Flush() has left something for the next turn, which should come at once.
   [[nodiscard]] bool busy() const {
     return stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning || HasStaleConnections() ||
-           (!queued_claims_.empty() && TakesClaim());
+           reads_.has_confirmed() || (!queued_claims_.empty() && TakesClaim());
   }
 
   // A cluster of several nodes. Before the first turn.
@@ -95,6 +98,10 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
     std::function<bool(const Source& item)> is_new;
   };
   void Observe(Observer observer);
+  // Has ServeConfirmedReads() call `read` if this node still leads the set as of now; else never.
+  void ConfirmRead(std::function<void()> read) { reads_.Add(std::move(read)); }
+  // Before the Flush() of any set, because a read may be the answer to another set's leader.
+  void ServeConfirmedReads() { reads_.RunConfirmed(); }
   // Whether all nodes understand Source::oldest; in a cluster of several false at first.
   void TellOldest(bool tells) { parts_.tells_oldest = tells; }
   // Whether the index has what the clients of all nodes want; in a cluster of several false when
@@ -228,6 +235,7 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
                   std::string_view client_id, const session::Subscription* group,
                   std::span<const ShardOutbox::Item::Pick> picks) override;
   void Arrived(const Waiter& waiter) override;
+  void OnReadConfirmed(raft::ReadId read) override { reads_.Confirm(read); }
   void RetainApplied(const RetainProposal& proposal, const Applied& applied,
                      const ShardLeader& shard) override;
   void Compared(std::uint32_t shard, raft::LogIndex index, const Applied& applied) override {
@@ -268,6 +276,7 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   std::vector<std::unique_ptr<ShardLeader>> shards_;
   Publishing publishing_;
   Retaining retaining_;
+  ReadIndexQueue reads_;
   Observer observer_;
   bool may_lead_ = true;
   std::size_t slice_items_;

@@ -14,7 +14,7 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
   for (session::Subscription& subscription : asked) {
     const session::SubscriptionOptions options = subscription.options;
     const bool replay = worker_.settings.retain_available && !subscription.shared();
-    if (replay && worker_.section != 0 && session.feed.live == nullptr) {
+    if (replay && !worker_.holds_all_retained() && session.feed.live == nullptr) {
       session.feed.live = std::make_unique<LiveTopics>();
     }
     if (!Place(session, subscription)) {

@@ -18,6 +18,7 @@
 #include "broker/replica/leader/owner_table.h"
 #include "broker/replica/leader/retained_view.h"
 #include "broker/replica/leader/shard_host.h"
+#include "broker/replica/leader/shard_layout.h"
 #include "broker/replica/leader/slice.h"
 #include "broker/replica/leader/store_counters.h"
 #include "broker/replica/leader/subscriber_lists.h"
@@ -49,6 +50,7 @@ struct LeaderEnvironment {
   std::uint32_t section = 0;
   std::uint32_t sections = 1;
   std::size_t slice_items = kSliceItems;
+  std::uint32_t retained_stride = 1;  // see ShardLayout
 };
 
 struct WorkerParts {
@@ -62,6 +64,7 @@ struct WorkerParts {
         shards(environment.shards),
         section(environment.section),
         sections(environment.sections),
+        retained_stride(environment.retained_stride),
         lives(environment.incarnation),
         queue_memory(environment.queue_memory),
         lists(environment.index, self),
@@ -77,6 +80,7 @@ struct WorkerParts {
   const std::uint32_t shards;
   const std::uint32_t section;
   const std::uint32_t sections;
+  const std::uint32_t retained_stride;
   OtherSections* others = nullptr;  // null: there are none
   NodeLives lives;
   LostNodes lost_nodes;
@@ -111,6 +115,12 @@ struct WorkerParts {
   OwnerTable<LedClient> owners;   // waiting claims included
   std::size_t claims_in_log = 0;  // proposed in this office, and not applied
   std::int64_t now_ms = 0;        // of the loop
+
+  [[nodiscard]] ShardLayout layout() const { return {shards, sections, retained_stride}; }
+  // No other set holds retained messages.
+  [[nodiscard]] bool holds_all_retained() const {
+    return section == 0 && layout().CountRetainedSets() == 1;
+  }
 
   [[nodiscard]] std::uint64_t queue_memory_limit() const {
     return reclaim_bytes != 0 ? std::min(queue_memory, reclaim_bytes) : queue_memory;

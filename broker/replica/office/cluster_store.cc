@@ -99,6 +99,10 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
   options.on_life = [this](const std::string& node, const SharedBytes& bytes) {
     member_.Receive(node, bytes, environment_.licence.NowMs());
   };
+  options.on_notice = [this](const std::string& node, const SharedBytes& bytes) {
+    if (retained_usage_.ReadReport(bytes.bytes())) return;
+    log::Error("cannot decode a report of retained messages from a peer", {{"node", node}});
+  };
   options.on_down = [this](const std::string& node) {
     parts_.loop.PostCall([this, node] { PeerDown(node); });
   };
@@ -145,6 +149,7 @@ void ClusterStore::Attach(const std::vector<StoreLeader*>& leaders, group::Host&
     section.Attach(store, *neighbours_);
     store.BecomeCluster();
     if (sections() > 1) store.Know(*this);
+    store.ShareRetainedBudget(retained_usage_.budget());
     StoreLeader::Observer observer;
     observer.route_changed = [this, number](std::string_view share, std::string_view filter) {
       neighbours_->StoreRouteChanged(number, share, filter);
@@ -157,8 +162,8 @@ void ClusterStore::Attach(const std::vector<StoreLeader*>& leaders, group::Host&
     };
     observer.office = [this, number](bool begun) { OnOffice(number, begun); };
     observer.resumed = [&section](NodeNumber node) { section.Resumed(node); };
-    observer.confirm = [this](std::function<void()> confirmed) {
-      member_.Confirm(std::move(confirmed));
+    observer.confirm = [&store](std::function<void()> confirmed) {
+      store.ConfirmRead(std::move(confirmed));
     };
     observer.compared = [this](std::uint32_t shard, raft::LogIndex index, const Applied& applied) {
       transfers_->Compare(raft::GroupId(shard + 1ULL), index, *applied.hash, applied.slice);
@@ -209,6 +214,7 @@ void ClusterStore::Flush() {
     sections_[SectionOf(ticket)]->store().Reached(ticket);
   }
   for (const auto& section : sections_) section->Flush(now_ms);
+  ReportRetainedUsage(now_ms);
 }
 
 bool ClusterStore::busy() const {
@@ -248,6 +254,7 @@ void ClusterStore::OnUp(directory::NodeId id) {
   const NodeNumber number = replica::NumberOf(id);
   nodes_[number].up = true;
   neighbours_->SetUp(number);
+  retained_usage_.ScheduleFullReport();
   for (const auto& section : sections_) section->SetUp(number);
 }
 
@@ -269,6 +276,7 @@ void ClusterStore::OnEnded(directory::NodeId id, directory::Incarnation incarnat
   for (const auto& section : sections_) section->EndLife();
   for (const auto& [connection, left] : std::exchange(ending_, {})) *left = 0;
   asked_.clear();
+  scanner_.Clear();
   neighbours_->Begin(0);
 }
 

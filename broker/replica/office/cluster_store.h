@@ -33,6 +33,8 @@
 #include "broker/replica/leader/other_sections.h"
 #include "broker/replica/leader/store_leader.h"
 #include "broker/replica/office/neighbours.h"
+#include "broker/replica/office/retained_scanner.h"
+#include "broker/replica/office/retained_usage_exchange.h"
 #include "broker/replica/office/section.h"
 #include "cluster/group/host.h"
 #include "cluster/life/campaigns.h"
@@ -99,6 +101,9 @@ class ClusterStore final : public session::Store,
   void TakeSeats() { member_.TakeSeats(); }
   [[nodiscard]] std::uint32_t sections() const {
     return static_cast<std::uint32_t>(sections_.size());
+  }
+  [[nodiscard]] ShardLayout layout() const {
+    return {environment_.record.shards, sections(), environment_.record.retained_stride()};
   }
   // What the leader of a section answers, whosever client it is.
   [[nodiscard]] session::StoreEvents& answers(std::uint32_t section) {
@@ -175,12 +180,10 @@ class ClusterStore final : public session::Store,
     ProxyOf(connection).Received(connection, sequence);
   }
   void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                   session::Ticket ticket) override {
-    sections_.front()->proxy().SetRetained(message, ticket, {}, shared_payload);
-  }
+                   session::Ticket ticket) override;
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
                     std::string_view cursor, std::uint32_t count) override {
-    sections_.front()->proxy().ScanRetained(connection, scan, filter, cursor, count);
+    scanner_.Scan(layout(), connection, scan, filter, cursor, count);
   }
 
  private:
@@ -234,6 +237,8 @@ class ClusterStore final : public session::Store,
   // many have not answered; null: there are none.
   [[nodiscard]] std::shared_ptr<std::size_t> EndElsewhere(net::ConnectionHandle connection);
 
+  void ReportRetainedUsage(std::uint64_t now_ms);
+
   void OnOffice(std::uint32_t section, bool begun);
   void SetPeers();
   void Align();
@@ -270,6 +275,10 @@ class ClusterStore final : public session::Store,
   std::unique_ptr<Neighbours> neighbours_;
   std::vector<session::Ticket> reached_;  // of stores that lead here: others have that
   const std::unique_ptr<session::StoreEvents> clients_;  // before what the stores ask themselves
+  RetainedScanner scanner_{
+      self_, [this](std::uint32_t set) -> StoreProxy& { return sections_[set]->proxy(); },
+      *clients_};
+  RetainedUsageExchange retained_usage_;
   std::vector<std::unique_ptr<Section>> sections_;
   std::map<std::uint64_t, session::Ticket> asked_;  // of stores that lead here, by AskFor()
   std::uint64_t last_asked_ = 0;

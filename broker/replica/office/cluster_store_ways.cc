@@ -51,6 +51,7 @@ class ClusterStore::Clients final : public session::StoreEvents {
   void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
                       std::span<const session::MessageRef> messages,
                       const std::optional<std::string>& next) override {
+    if (store_.scanner_.TakePage(connection, scan, messages, next)) return;
     if (!IsOurs(connection)) return clients_.OnRetainedPage(connection, scan, messages, next);
     const std::uint32_t section = Feeder::ShardOf(scan) % store_.sections();
     store_.sections_[section]->store().TakePage(scan, messages, next);
@@ -98,6 +99,7 @@ void ClusterStore::Claim(session::ClaimRequest request) {
 
 // Whoever comes next with this identifier, on any node, publishes after this connection.
 void ClusterStore::End(const session::EndRequest& request) {
+  scanner_.Cancel(request.connection);
   neighbours_->AwaitMessagesOf(
       request.connection, [this, request] { ProxyOf(request.connection).End(request); },
       EndElsewhere(request.connection));
@@ -154,6 +156,27 @@ void ClusterStore::Publish(routing::Destination to, const mqtt::MessageView& mes
   proxy.PublishUnmatched(message, origin, unmatched, ticket, {}, shared_payload);
 }
 
+void ClusterStore::SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+                               session::Ticket ticket) {
+  StoreProxy& proxy = sections_[layout().SetOfRetained(message.topic)]->proxy();
+  // The connection's end must follow a write that is not answered, too: the client's will and its
+  // next connection may write the same topic (G4, G7).
+  if (ticket.number == 0 && sections() > 1) {
+    const StoreProxy& home = ProxyOf(ticket.connection);
+    if (&home != &proxy && home.Owns(ticket.connection)) proxy.Remember(ticket.connection);
+  }
+  proxy.SetRetained(message, ticket, {}, shared_payload);
+}
+
+void ClusterStore::ReportRetainedUsage(std::uint64_t now_ms) {
+  const std::vector<std::uint8_t> report = retained_usage_.TakeReport(now_ms);
+  if (report.empty()) return;
+  const SharedBytes bytes = SharedBytes::Copy(report);
+  for (const auto& [number, node] : nodes_) {
+    if (number != self_) transport_->SendNotice(node.name, bytes);
+  }
+}
+
 template <typename IsWanted>
 ClusterStore::Names ClusterStore::NamesOf(std::span<const session::SlotPick> slots,
                                           routing::Stamp stamp, const IsWanted& is_wanted) const {
@@ -191,13 +214,14 @@ void ClusterStore::PublishToGroups(std::uint32_t section, const mqtt::MessageVie
 
 void ClusterStore::Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                           const Source& source, const session::Ticket& ticket) {
-  sections_.front()->proxy().SetRetained(message, AskFor(ticket),
-                                         {source.number, source.oldest, source.id}, shared_payload);
+  StoreProxy& proxy = sections_[layout().SetOfRetained(message.topic)]->proxy();
+  proxy.SetRetained(message, AskFor(ticket), {source.number, source.oldest, source.id},
+                    shared_payload);
 }
 
 void ClusterStore::ScanRetained(std::uint32_t scan, std::string_view filter,
                                 std::string_view cursor, std::uint32_t count) {
-  sections_.front()->proxy().ScanRetained(StoreOf(self_), scan, filter, cursor, count);
+  scanner_.Scan(layout(), StoreOf(self_), scan, filter, cursor, count);
 }
 
 std::string ClusterStore::GroupName(routing::Slot group) const {

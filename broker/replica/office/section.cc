@@ -196,6 +196,7 @@ void Section::Run(bool has_lease) {
   ServeDeferredNodes();
   proxy_.ContinueResume();
   here_->Run();
+  store_->ServeConfirmedReads();
   if (!store_->leads()) return;
   // Without a lease this node may have been declared down, and SUBACKs no longer wait for it to
   // learn their routes. It can still lead shards, so their outboxes must wait (G1).

@@ -54,12 +54,14 @@ enum class Fault : std::uint8_t {
   kOldRoutesIgnored,   // a node ignores a deposed leader's routes once it has heard of the next one
   kOnlyNewRoutesSent,  // a SUBACK does not repeat a route that the leader has already
   kOutboxWithoutLease,  // outboxes are published whatever has become of their node's lease
+  // Merged scans of retained messages.
+  kScanNotRepeated,  // a set's new leader is not asked for the page that the old one owed
 };
 // Only scenarios show the faults from here on: in a random run, every node comes back.
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 36> kFaultNames = {
+inline constexpr std::array<std::string_view, 37> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -96,6 +98,7 @@ inline constexpr std::array<std::string_view, 36> kFaultNames = {
     "old-routes-ignored",
     "only-new-routes-sent",
     "outbox-without-lease",
+    "scan-not-repeated",
 };
 
 [[nodiscard]] constexpr std::string_view Name(Fault fault) {

@@ -46,6 +46,7 @@ Nodes::Nodes(const Options& options, Rng rng, bool trace)
     });
   }
   life::Record founding{cluster_, options_.shards, {}, options_.sections};
+  founding.spreads_retained = options_.spreads_retained && options_.sections > 1;
   for (std::uint32_t place = 0; place < options_.count + options_.later; ++place) {
     const std::string name = "tern-" + std::to_string(place);
     hosts_.push_back(std::make_unique<Host>(life::Founder{name, {++disks_}, name, {}}));

@@ -33,6 +33,7 @@ class Nodes : public mqtt::Play {
     std::uint32_t later = 0;  // nodes that may join them; outside at first
     std::uint16_t shards = 4;
     std::uint16_t sections = 1;
+    bool spreads_retained = true;  // false: as bootstrapped before cluster format 10
     Micros step_max = 1000;
     std::uint64_t frames_per_step = 40;           // network events, at most
     std::optional<config::BridgeVersion> bridge;  // of the one bridge that all nodes have

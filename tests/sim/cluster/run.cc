@@ -23,6 +23,7 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.replication_factor = plan.replication_factor;
   options.shards = plan.shards;
   options.sections = plan.sections;
+  options.spreads_retained = plan.spreads_retained;
   options.step_max = plan.step_max;
   options.bridge = plan.bridge;
   options.each.presence = plan.presence;
@@ -204,6 +205,7 @@ Plan Plan::Draw(std::uint64_t seed) {
   plan.pace.ack_delay = rng.Chance(0.5) ? rng.Below(40 * kMillisecond) : 0;
   if (rng.Chance(0.5)) plan.sections = static_cast<std::uint16_t>(rng.Between(1, 3));
   plan.sections = std::min(plan.sections, plan.shards);
+  plan.spreads_retained = seed % 5 >= 2;
   // The few sessions and filters of a run are as many turns of work as a fleet's.
   if (rng.Chance(0.5)) plan.slice_items = rng.Between(2, 12);
   plan.cast |= mqtt::DrawImpatientKinds(rng);
@@ -293,6 +295,7 @@ std::string Describe(const Plan& plan) {
   }
   if (plan.slow_disks) out += " slow-disks";
   if (plan.replication_factor != 0) out += ", replicas: " + std::to_string(plan.replication_factor);
+  if (plan.sections > 1 && !plan.spreads_retained) out += ", retained messages in the first set";
   out += ", cast:";
   for (int kind = 0; kind < mqtt::kCastKinds; ++kind) {
     if ((plan.cast >> kind & 1U) != 0) out += " " + std::string(mqtt::CastKindName(kind));

@@ -52,6 +52,7 @@ struct Plan {
   std::uint32_t reactors = 1;
   std::uint16_t shards = 4;
   std::uint16_t sections = 1;
+  bool spreads_retained = true;  // see Nodes::Options
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
   replica::BodyLimits body_limits;

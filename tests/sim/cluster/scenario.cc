@@ -16,7 +16,7 @@ const std::vector<Scenario>& Scenarios() {
     for (const auto& part :
          {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios(), LimitScenarios(),
           BridgeScenarios(), PresenceScenarios(), SlowDiskScenarios(), PlacementScenarios(),
-          RouteScenarios()}) {
+          RouteScenarios(), RetainedScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());
     }
     return scenarios;

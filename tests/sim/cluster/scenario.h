@@ -36,6 +36,7 @@ struct Scenario {
 [[nodiscard]] std::vector<Scenario> OwnerScenarios();
 [[nodiscard]] std::vector<Scenario> MessageScenarios();
 [[nodiscard]] std::vector<Scenario> RouteScenarios();
+[[nodiscard]] std::vector<Scenario> RetainedScenarios();
 [[nodiscard]] std::vector<Scenario> StateScenarios();
 [[nodiscard]] std::vector<Scenario> SlowDiskScenarios();
 [[nodiscard]] std::vector<Scenario> LimitScenarios();

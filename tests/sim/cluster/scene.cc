@@ -62,6 +62,16 @@ std::ptrdiff_t Scene::CountGot(const Actor& actor) const {
   });
 }
 
+std::vector<std::string> Scene::ListTopicsGot(const Actor& actor) const {
+  std::vector<std::string> topics;
+  for (const mqtt::Event& event : story.events()) {
+    if (event.kind == mqtt::Kind::kGot && event.client == actor.name() && event.message) {
+      topics.push_back(event.message->topic);
+    }
+  }
+  return topics;
+}
+
 mqtt::Message Scene::LastGot(const Actor& actor) const {
   std::optional<mqtt::Message> last;
   for (const mqtt::Event& event : story.events()) {

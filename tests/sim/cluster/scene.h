@@ -50,6 +50,7 @@ class Scene final : private Nodes {
   // The last message that it was given, as its publisher sent it.
   [[nodiscard]] mqtt::Message LastGot(const Actor& actor) const;
   [[nodiscard]] std::ptrdiff_t CountGot(const Actor& actor) const;
+  [[nodiscard]] std::vector<std::string> ListTopicsGot(const Actor& actor) const;
 
   // Time.
   [[nodiscard]] Micros elapsed() const { return now_; }

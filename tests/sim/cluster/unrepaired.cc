@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <string>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -72,6 +73,20 @@ void RemoveShardRoutes(peer::Frame& frame, const std::function<bool(std::uint64_
   frame.bytes = stream::Encode(*decoded);
 }
 
+// The first record of a stream of requests repeats those that are unanswered
+// (broker/replica/office/FORMAT.md). Its scans are changed to match nothing.
+void LeaveOutRepeatedScans(peer::Frame& frame) {
+  auto decoded = stream::Decode(frame.bytes);
+  auto* const record = decoded ? std::get_if<stream::Record>(&*decoded) : nullptr;
+  if (record == nullptr || record->stream.raw() % 2 != 0 || record->number.raw() != 1) return;
+  std::string bytes(AsText(record->bytes.bytes()));
+  for (std::size_t at = 0; (at = bytes.find(kMergedScanFilter, at)) != std::string::npos;) {
+    bytes[at] = 'x';
+  }
+  record->bytes = SharedBytes::Copy(AsBytes(bytes));
+  frame.bytes = stream::Encode(*decoded);
+}
+
 }  // namespace
 
 void LeaveOut(Fault fault, peer::Frame& frame) {
@@ -80,6 +95,9 @@ void LeaveOut(Fault fault, peer::Frame& frame) {
     ReplaceDiskLatency(UINT32_MAX, frame);
   if (frame.kind == wire::kLifeFrame && fault == Fault::kPeerDisksLookFast)
     ReplaceDiskLatency(0, frame);
+  if (frame.kind == wire::kStreamFrame && fault == Fault::kScanNotRepeated) {
+    LeaveOutRepeatedScans(frame);
+  }
   if (fault == Fault::kRoutesUnrestored) {
     RemoveShardRoutes(frame, [](std::uint64_t term) { return term != 0; });
   }

@@ -75,6 +75,9 @@ class OldRouteFilter {
   std::uint64_t term_ = 0;
 };
 
+// The only filter that Fault::kScanNotRepeated affects.
+inline constexpr std::string_view kMergedScanFilter = "merged/#";
+
 // Leaves out of a frame between nodes what one with this fault would not have said.
 void LeaveOut(Fault fault, peer::Frame& frame);
 

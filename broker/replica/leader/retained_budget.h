@@ -1,0 +1,71 @@
+// The cluster-wide limits on retained messages, as one node enforces them while several shard sets
+// hold such messages (G9).
+//
+// A write that adds a message or bytes must pass two checks:
+//   - The total stays within the limit. It is exact for the sets that this node leads, and as last
+//     reported for the others.
+//   - This node stays within its shards' share of the limit, plus a margin that topics spread by
+//     hash practically never use up. This bounds a burst that outruns the reports.
+//
+// Pure. Home: the worker.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "broker/replica/leader/shard_layout.h"
+#include "broker/replica/shard/limits.h"
+
+namespace tern::replica {
+
+struct RetainedUsage {
+  std::uint64_t messages = 0;
+  std::uint64_t bytes = 0;
+  // Of these, presence events.
+  std::uint64_t presence_messages = 0;
+  std::uint64_t presence_bytes = 0;
+
+  friend bool operator==(const RetainedUsage&, const RetainedUsage&) = default;
+};
+
+class RetainedBudget {
+ public:
+  // Forgets all usage if the layout differs from the previous one.
+  void Configure(const ShardLayout& layout, const RetainedLimits& limits);
+  [[nodiscard]] const ShardLayout& layout() const { return layout_; }
+
+  // The usage of a set that this node stops leading counts until its next leader reports.
+  void SetLed(std::uint32_t set, bool is_led);
+  [[nodiscard]] bool IsLed(std::uint32_t set) const { return sets_[set].is_led; }
+  // Ignored unless the set is led here. `largest_bytes`: of the largest message that it has held.
+  void UpdateLocal(std::uint32_t set, const RetainedUsage& usage, std::uint64_t largest_bytes);
+  // Ignored if the set is led here.
+  void UpdateRemote(std::uint32_t set, const RetainedUsage& usage);
+  [[nodiscard]] const RetainedUsage& GetUsage(std::uint32_t set) const { return sets_[set].usage; }
+
+  // For a message that costs `after` bytes in place of one that costs `before` (0: none).
+  [[nodiscard]] bool HasRoom(std::uint64_t before, std::uint64_t after) const;
+  // Presence events take less than half of each limit.
+  [[nodiscard]] bool HasRoomForPresence() const;
+  // Whether the set's usage is so far from `reported` that other nodes should know now. The
+  // threshold shrinks with the free room, down to every change at the limit.
+  [[nodiscard]] bool NeedsReport(std::uint32_t set, const RetainedUsage& reported) const;
+
+ private:
+  struct SetState {
+    RetainedUsage usage;
+    bool is_led = false;
+  };
+
+  [[nodiscard]] bool FitsShare(std::uint64_t used, std::uint64_t limit, std::uint64_t unit) const;
+
+  ShardLayout layout_;
+  RetainedLimits limits_{0, 0};
+  std::vector<SetState> sets_ = std::vector<SetState>(1);
+  RetainedUsage total_;
+  RetainedUsage led_;
+  std::uint32_t led_shards_ = 0;
+  std::uint64_t largest_bytes_ = 0;
+};
+
+}  // namespace tern::replica

@@ -1,0 +1,342 @@
+// Retained messages in several shard sets: where they are, merged scans, and the shared limits.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/replica/leader/retained_view.h"
+#include "broker/replica/leader/shard_layout.h"
+#include "broker/replica/office/retained_scanner.h"
+#include "broker/replica/office/retained_usage_exchange.h"
+#include "broker/session/presence.h"
+#include "storage/base/fields.h"
+
+namespace tern::replica {
+namespace {
+
+mqtt::MessageView MakeRetainedView(std::string_view topic, std::string_view payload) {
+  mqtt::MessageView message;
+  message.topic = topic;
+  message.payload = AsBytes(payload);
+  message.retain = true;
+  return message;
+}
+
+TEST(ShardLayout, AnOlderClusterKeepsItsRetainedMessagesInTheShardsOfTheFirstSet) {
+  const ShardLayout founded{16, 3, 3};
+  const ShardLayout by_shard{16, 16, 3};
+  EXPECT_EQ(founded.CountRetainedSets(), 1U);
+  EXPECT_EQ(by_shard.CountRetainedSets(), 6U);
+  for (int number = 0; number < 200; ++number) {
+    const std::string topic = "t/" + std::to_string(number);
+    EXPECT_EQ(founded.ShardOfRetained(topic), 3 * ShardOf(topic, 6));
+    EXPECT_EQ(founded.SetOfRetained(topic), 0U);
+    EXPECT_EQ(by_shard.SetOfRetained(topic), founded.ShardOfRetained(topic));
+    EXPECT_EQ((ShardLayout{16, 3, 1}.ShardOfRetained(topic)), ShardOf(topic, 16));
+  }
+}
+
+// A scanner with real proxies. Each set's leader is a RetainedView that answers when told to.
+class ScannedSets {
+ public:
+  static constexpr net::ConnectionHandle kReader{0, 1, 1};
+
+  explicit ScannedSets(const ShardLayout& layout)
+      : layout_(layout),
+        scanner_(
+            NodeNumber(0), [this](std::uint32_t set) -> StoreProxy& { return sets_[set]->proxy; },
+            results_) {
+    for (std::uint32_t set = 0; set < layout.sets; ++set) {
+      sets_.push_back(std::make_unique<Set>(*this));
+    }
+  }
+
+  void Put(const std::string& topic, const std::string& payload = "v") {
+    for (RetainedView* view : {&whole_, &sets_[layout_.SetOfRetained(topic)]->view}) {
+      ASSERT_EQ(view->Show(MakeRetainedView(topic, payload), {}, 0), mqtt::Reason::kSuccess);
+    }
+  }
+  // Of a single tree with all topics.
+  [[nodiscard]] std::vector<std::string> ListExpected(std::string_view filter) const {
+    std::vector<std::string> topics;
+    for (const auto& message : whole_.Scan(filter, {}, 100'000, 0).messages) {
+      topics.emplace_back(message->view().topic);
+    }
+    return topics;
+  }
+  void Scan(std::string_view filter, std::string_view cursor = {}, std::uint32_t count = 64) {
+    scanner_.Scan(layout_, kReader, 1, filter, cursor, count);
+  }
+  // Last come, first served.
+  void AnswerAll() {
+    while (!requests_.empty()) {
+      in_flight_max = std::max(in_flight_max, requests_.size());
+      const Request request = std::move(requests_.back());
+      requests_.pop_back();
+      const auto page =
+          request.set->view.ScanBounded(request.filter, request.cursor, request.count, 0);
+      request.set->proxy.OnRetainedPage(request.connection, request.number, page.messages,
+                                        page.next);
+    }
+  }
+  std::vector<std::string> ListAll(std::string_view filter, std::uint32_t count) {
+    std::vector<std::string> topics;
+    for (std::optional<std::string> cursor = ""; cursor; cursor = pages.back().next) {
+      pages.clear();
+      Scan(filter, *cursor, count);
+      AnswerAll();
+      if (pages.size() != 1) return {"not one page"};
+      EXPECT_LE(pages.back().messages.size(), count);
+      for (const auto& message : pages.back().messages) topics.emplace_back(message->view().topic);
+    }
+    return topics;
+  }
+  [[nodiscard]] RetainedScanner& scanner() { return scanner_; }
+
+  std::vector<RetainedView::Page> pages;
+  std::size_t requests = 0;
+  std::size_t in_flight_max = 0;
+
+ private:
+  // Hands pages to the scanner, and keeps those that it returns.
+  struct Results final : session::StoreEvents {
+    explicit Results(ScannedSets& sets) : owner(sets) {}
+    void OnClaimed(net::ConnectionHandle, const session::ClaimAnswer&) override {}
+    void OnTakenOver(net::ConnectionHandle) override {}
+    void OnEnded(net::ConnectionHandle) override {}
+    void OnSubscribed(net::ConnectionHandle, std::span<const mqtt::Reason>) override {}
+    void OnUnsubscribed(net::ConnectionHandle, std::span<const mqtt::Reason>) override {}
+    void OnPublished(session::Ticket, bool) override {}
+    void OnRetainedSet(session::Ticket, mqtt::Reason) override {}
+    void OnQos2Released(net::ConnectionHandle, std::uint16_t, mqtt::Reason) override {}
+    void OnDelivery(net::ConnectionHandle, const session::Delivery&) override {}
+    void OnRelease(net::ConnectionHandle, std::uint64_t) override {}
+    void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t number,
+                        std::span<const session::MessageRef> messages,
+                        const std::optional<std::string>& next) override {
+      if (owner.scanner_.TakePage(connection, number, messages, next)) return;
+      owner.pages.push_back({{messages.begin(), messages.end()}, next});
+    }
+    ScannedSets& owner;
+  };
+  struct Set final : StoreProxy::Way {
+    explicit Set(ScannedSets& sets)
+        : owner(sets), proxy(NodeNumber(0), sets.results_, sets.counters_) {
+      proxy.SetWay(this);
+    }
+    void Send(const Operation& operation) override {
+      constexpr std::uint8_t kScanRequest = 11;
+      FieldReader in(operation.bytes);
+      if (in.Get<std::uint8_t>() != kScanRequest) return;
+      Request& request = owner.requests_.emplace_back();
+      request.set = this;
+      request.connection = net::ConnectionHandle::FromRaw(in.Get<std::uint64_t>());
+      request.number = in.Get<std::uint32_t>();
+      request.count = in.Get<std::uint32_t>();
+      request.filter = in.GetText();
+      request.cursor = AsText(in.GetBytes());
+      ++owner.requests;
+    }
+    std::size_t GetBacklog(const SharedBytes&) override { return 0; }
+    ScannedSets& owner;
+    StoreProxy proxy;
+    RetainedView view{{UINT32_MAX, UINT32_MAX}};
+  };
+  struct Request {
+    Set* set = nullptr;
+    net::ConnectionHandle connection;
+    std::uint32_t number = 0;
+    std::uint32_t count = 0;
+    std::string filter;
+    std::string cursor;
+  };
+
+  const ShardLayout layout_;
+  session::Counters counters_;
+  Results results_{*this};
+  RetainedScanner scanner_;
+  std::deque<Request> requests_;
+  std::vector<std::unique_ptr<Set>> sets_;
+  RetainedView whole_{{UINT32_MAX, UINT32_MAX}};
+};
+
+TEST(RetainedScanner, ReturnsWhatOneTreeWouldInEveryLayout) {
+  for (const ShardLayout& layout : {ShardLayout{16, 1, 1}, ShardLayout{16, 3, 1},
+                                    ShardLayout{16, 16, 3}, ShardLayout{1024, 1024, 1}}) {
+    SCOPED_TRACE(layout.sets);
+    ScannedSets sets(layout);
+    // "!" is below "/" as a byte, and above it in the tree; the last suffix has bytes above 127.
+    for (int number = 0; number < 30; ++number) {
+      for (const char* suffix : {"", "/x", "!/x", "/", "\xC3\xA4/x"}) {
+        sets.Put("a/" + std::to_string(number) + suffix);
+      }
+    }
+    sets.Put("$dollar/x");
+    for (const char* filter : {"#", "a/+/x", "a/7/#", "$#", "none/#"}) {
+      EXPECT_EQ(sets.ListAll(filter, 64), sets.ListExpected(filter)) << filter;
+    }
+    EXPECT_EQ(sets.ListAll("a/7/#", 1), sets.ListExpected("a/7/#"));
+    EXPECT_LE(sets.in_flight_max, RetainedScanner::kSetsInFlightMax);
+    EXPECT_TRUE(sets.scanner().idle());
+  }
+}
+
+TEST(RetainedScanner, AnExactFilterCostsOneRequest) {
+  ScannedSets sets({16, 16, 1});
+  sets.Put("a/b");
+  EXPECT_THAT(sets.ListAll("a/b", 64), testing::ElementsAre("a/b"));
+  EXPECT_EQ(sets.requests, 1U);
+}
+
+TEST(RetainedScanner, AMergedPageIsBoundedInBytes_G9) {
+  ScannedSets sets({16, 16, 1});
+  for (int number = 0; number < 24; ++number) {
+    sets.Put("a/" + std::to_string(number), std::string(number == 5 ? 2'000'000 : 100'000, 'v'));
+  }
+  sets.Scan("#");
+  sets.AnswerAll();
+  EXPECT_THAT(sets.pages.at(0).messages.size(), testing::AllOf(testing::Ge(1U), testing::Le(10U)));
+  EXPECT_EQ(sets.ListAll("#", 64), sets.ListExpected("#"));
+}
+
+TEST(RetainedScanner, AScanThatWasGivenUpIsNotAnswered) {
+  ScannedSets sets({16, 16, 1});
+  sets.Put("a/1");
+  sets.Put("b/1");
+  sets.Scan("a/#");
+  sets.Scan("b/#");
+  sets.AnswerAll();
+  ASSERT_EQ(sets.pages.size(), 1U);
+  EXPECT_EQ(sets.pages[0].messages.at(0)->view().topic, "b/1");
+  sets.Scan("a/#");
+  sets.scanner().Cancel(ScannedSets::kReader);
+  sets.AnswerAll();
+  EXPECT_EQ(sets.pages.size(), 1U);
+  EXPECT_TRUE(sets.scanner().idle());
+}
+
+// Three nodes, of which node n leads set n.
+class ReportingNodes {
+ public:
+  static constexpr ShardLayout kLayout{16, 3, 1};
+
+  explicit ReportingNodes(RetainedLimits limits) {
+    for (std::uint32_t set = 0; set < kLayout.sets; ++set) {
+      RetainedBudget& budget = exchanges.emplace_back().budget();
+      budget.Configure(kLayout, limits);
+      views.emplace_back(limits).ShareBudget(budget, set);
+      views.back().SetLed(true);
+    }
+  }
+  bool Write(int number, const std::string& payload = "v", const std::string& prefix = "t/") {
+    const std::string topic = prefix + std::to_string(number);
+    RetainedView& view = views[kLayout.SetOfRetained(topic)];
+    const auto reason = view.Show(MakeRetainedView(topic, payload), {}, 0);
+    view.UpdateBudget();
+    return reason == mqtt::Reason::kSuccess;
+  }
+  void Report(std::uint64_t now_ms = 0) {
+    for (RetainedUsageExchange& from : exchanges) {
+      const std::vector<std::uint8_t> report = from.TakeReport(now_ms);
+      if (report.empty()) continue;
+      ++reports;
+      for (RetainedUsageExchange& to : exchanges) EXPECT_TRUE(to.ReadReport(report));
+    }
+  }
+  // Returns how many were admitted.
+  int WriteMany(int count, bool with_reports, const std::string& payload = "v") {
+    int admitted = 0;
+    for (int number = 0; number < count; ++number) {
+      admitted += Write(number, payload) ? 1 : 0;
+      if (with_reports) Report();
+    }
+    return admitted;
+  }
+
+  std::deque<RetainedUsageExchange> exchanges;
+  std::deque<RetainedView> views;
+  int reports = 0;
+};
+
+TEST(RetainedBudget, IsExactWhileReportsKeepUp_G9) {
+  for (const int limit : {1, 10, 2000}) {
+    ReportingNodes nodes({static_cast<std::uint64_t>(limit), UINT32_MAX});
+    EXPECT_EQ(nodes.WriteMany(limit + 50, true), limit);
+    EXPECT_LT(nodes.reports, 250) << "far from the limit, few changes are reported";
+    EXPECT_TRUE(nodes.Write(0, "replaced"));
+    EXPECT_TRUE(nodes.Write(0, ""));
+    nodes.Report();
+    EXPECT_TRUE(nodes.Write(-1)) << "a deletion makes room in every set";
+  }
+}
+
+TEST(RetainedBudget, BoundsABurstWithoutAnyReport_G9) {
+  ReportingNodes by_count({2000, UINT32_MAX});
+  EXPECT_THAT(by_count.WriteMany(9000, false),
+              testing::AllOf(testing::Ge(2000), testing::Le(2350)));
+  EXPECT_TRUE(by_count.Write(0, "w")) << "values can be replaced above the limit";
+
+  const std::uint64_t cost = RetainedStore::CostOf(MakeRetainedView("t/1000", "v"));
+  ReportingNodes by_bytes({UINT32_MAX, 2000 * cost});
+  EXPECT_THAT(by_bytes.WriteMany(9000, false),
+              testing::AllOf(testing::Ge(2000), testing::Le(2400)));
+  by_bytes.Report();
+  EXPECT_TRUE(by_bytes.Write(0, "w"));
+  EXPECT_FALSE(by_bytes.Write(0, "larger"));
+}
+
+TEST(RetainedBudget, OneSetMayHoldAMessageOfMostOfTheLimit_G9) {
+  ReportingNodes nodes({1000, 100'000});
+  EXPECT_TRUE(nodes.Write(-1, std::string(80'000, 'v')));
+  nodes.Report();
+  EXPECT_EQ(nodes.WriteMany(30, true, std::string(4000, 'v')), 4);
+}
+
+TEST(RetainedBudget, PresenceTakesHalfOfTheTotal_G9) {
+  ReportingNodes nodes({20, UINT32_MAX});
+  for (int number = 0; number < 10; ++number) {
+    EXPECT_TRUE(nodes.views[0].HasRoomForPresence());
+    EXPECT_TRUE(nodes.Write(number, "v", std::string(session::kPresenceTopicPrefix)));
+    nodes.Report();
+  }
+  for (const RetainedView& view : nodes.views) EXPECT_FALSE(view.HasRoomForPresence());
+}
+
+TEST(RetainedBudget, ASetCountsWhileItHasNoLeaderAndALostReportIsRepeated_G9) {
+  ReportingNodes nodes({30, UINT32_MAX});
+  EXPECT_EQ(nodes.WriteMany(30, false), 30);
+  for (RetainedUsageExchange& exchange : nodes.exchanges) static_cast<void>(exchange.TakeReport(0));
+  nodes.Report(999);
+  EXPECT_TRUE(nodes.exchanges[0].budget().HasRoom(0, 1));
+  nodes.Report(1000);
+  EXPECT_FALSE(nodes.exchanges[0].budget().HasRoom(0, 1));
+  nodes.views[1].SetLed(false);
+  Slice slice(SIZE_MAX);
+  ASSERT_TRUE(nodes.views[1].Clear(slice));
+  nodes.views[1].UpdateBudget();
+  nodes.Report(2000);
+  for (RetainedUsageExchange& exchange : nodes.exchanges)
+    EXPECT_FALSE(exchange.budget().HasRoom(0, 1));
+}
+
+TEST(RetainedUsageExchange, RejectsDamageAndIgnoresOtherLayouts) {
+  ReportingNodes nodes({30, UINT32_MAX});
+  nodes.WriteMany(30, false);
+  std::vector<std::uint8_t> report = nodes.exchanges[1].TakeReport(0);
+  RetainedUsageExchange& reader = nodes.exchanges[0];
+  for (std::size_t size = 0; size < report.size(); ++size) {
+    EXPECT_FALSE(reader.ReadReport(std::span(report).first(size)));
+  }
+  report[1] = 1;  // fewer sets than the number of the reported one
+  EXPECT_FALSE(reader.ReadReport(report));
+  report[1] = 16;
+  EXPECT_TRUE(reader.ReadReport(report));
+  EXPECT_EQ(reader.budget().GetUsage(1), RetainedUsage());
+}
+
+}  // namespace
+}  // namespace tern::replica
