@@ -13,9 +13,10 @@
 namespace tern::journal {
 namespace {
 
-// Empty submissions kept for their memory: how many, and how large each.
+// Empty submissions kept for their memory: how many, how large each, and how large together.
 constexpr std::size_t kSpentMax = 64;
 constexpr std::size_t kSpentBytesMax = 512 * 1024;
+constexpr std::size_t kAllSpentBytesMax = 4 * kSpentBytesMax;
 
 void EndProcess(const Status& status) {
   log::Fatal(ExitCode::kFailure, "fatal journal error; exiting", {{"error", status.sentence()}});
@@ -99,6 +100,7 @@ bool Journal::TrySubmit(Owner& owner, Submission& submission) {
     } else {
       submission = std::move(spent_.back());
       spent_.pop_back();
+      spent_bytes_ -= submission.MemoryBytes();
     }
   }
   if (wake) arrived_.notify_one();
@@ -281,7 +283,9 @@ void Journal::GiveBack() {
   const std::scoped_lock lock(mutex_);
   for (Item& item : taken_) {
     if (spent_.size() >= kSpentMax) break;
-    if (item.submission.MemoryBytes() > kSpentBytesMax) continue;
+    const std::size_t bytes = item.submission.MemoryBytes();
+    if (bytes > kSpentBytesMax || spent_bytes_ + bytes > kAllSpentBytesMax) continue;
+    spent_bytes_ += bytes;
     spent_.push_back(std::move(item.submission));
   }
   taken_.clear();

@@ -177,6 +177,7 @@ class Journal {
   Clock::time_point inbox_since_;
   std::vector<Owner*> refused_;
   std::vector<Submission> spent_;  // empty, for their memory
+  std::size_t spent_bytes_ = 0;
   bool stop_ = false;
   bool sleeping_ = false;
 

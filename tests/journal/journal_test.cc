@@ -96,6 +96,7 @@ class Group {
   Group(std::uint32_t id, Journal& journal)
       : journal_(journal), log_(GroupLog::Create(GroupId(id), {1}, next_)) {}
 
+  [[nodiscard]] std::size_t next_buffer_bytes() const { return next_.MemoryBytes(); }
   // The next entry in a submission of its own.
   Ticket Submit(std::size_t bytes, bool lazy = false, bool must_sync = false) {
     const std::vector<std::uint8_t> data(bytes, static_cast<std::uint8_t>(log_.Last().raw()));
@@ -200,6 +201,26 @@ TEST(Journal, WhatArrivesDuringASyncIsTheNextFrame) {
   EXPECT_EQ(syncs, 2);
   EXPECT_EQ(journal->counters().frames.Value(), 2u);
   files.SetHook(nullptr);
+}
+
+TEST(Journal, KeepsFewOfTheBuffersOfABurst) {
+  MemoryFiles files;
+  Options options = SmallOptions();
+  options.segment_bytes = 16U << 20U;
+  options.by_hand = true;
+  Recovery recovery;
+  const auto journal = OpenJournal(files, options, recovery);
+  Group group(1, *journal);
+  for (int i = 0; i < 60; ++i) group.Submit(100'000);
+  journal->Turn();
+  std::size_t reused_bytes = 0;
+  for (int i = 0; i < 60; ++i) {
+    group.Submit(10);
+    reused_bytes += group.next_buffer_bytes();
+  }
+  EXPECT_GT(reused_bytes, 1U << 20U);
+  EXPECT_LE(reused_bytes, 2U << 20U);
+  journal->Stop();
 }
 
 TEST(Journal, AFullInboxPushesBackAndTellsWhenThereIsRoom) {
