@@ -4,6 +4,8 @@ import hashlib
 import json
 import os
 import pathlib
+import random
+import re
 import shutil
 import subprocess
 import tempfile
@@ -185,6 +187,60 @@ class LostQuorum(OwnBrokerTest):
             for meter in meters:
                 meter.publish(nodes[2], 3)
                 meter.read(nodes[2])
+
+    def test_shared_and_chunked_bodies_are_recovered_from_the_log(self):
+        payloads = {"large": random.Random(1).randbytes(2_500_000), "wide": random.Random(2).randbytes(50_000)}
+        names = [f"device-{number}" for number in range(12)]
+        with Cluster(3, {**SMALL, "mqtt.max_packet_size": "4MiB"}) as nodes:
+            for name in names:
+                with RawClient(nodes[0].port, client_id=name, props=LONG) as client:
+                    client.subscribe("firmware/#", qos=1)
+            with RawClient(nodes[0].port) as client:
+                for topic, payload in payloads.items():
+                    client.publish_acked("firmware/" + topic, payload, retain=topic == "large")
+            wait_for(lambda: is_replicated(nodes[0]), "every replica to have everything", 30, 0.1)
+            for node in nodes:
+                node.kill()
+            survivor = nodes[2]
+            self.assert_done(force_new_cluster(survivor.data_dir, CONFIRM), 0, "queued messages: 24", "retained messages: 1")
+            survivor.start_again().await_ready(60)
+            for name in names:
+                with RawClient(survivor.port, client_id=name, clean=False, props=LONG) as client:
+                    for payload in payloads.values():
+                        client.expect_publish(payload)
+            with RawClient(survivor.port) as client:
+                client.subscribe("firmware/large")
+                client.expect_publish(payloads["large"])
+
+    def test_shards_without_a_replica_on_the_survivor_are_named_and_start_empty(self):
+        names = [f"device-{number}" for number in range(24)]
+        with Cluster(3, {**SMALL, "cluster.store_leaders": 4, "cluster.replication_factor": 1}) as nodes:
+            def list_hosts():
+                return [[copy["node"] for copy in shard["copies"]] for shard in ask(nodes[0], "GET", "/cluster/shards")[1]["shards"]]
+
+            wait_for(lambda: is_replicated(nodes[0]) and all(len(hosts) == 1 for hosts in list_hosts()) and
+                     len({hosts[0] for hosts in list_hosts()}) == 3, "one replica of each shard, on all nodes", 60, 0.1)
+            survivor = nodes[2]
+            lost = [str(number) for number, hosts in enumerate(list_hosts()) if hosts != [get_name(survivor)]]
+            for name in names:
+                with RawClient(nodes[0].port, client_id=name, props=LONG) as client:
+                    client.subscribe("news", qos=1)
+            for node in nodes:
+                node.kill()
+            done = force_new_cluster(survivor.data_dir, CONFIRM)
+            self.assert_done(done, 0)
+            named = re.findall(r"\d+", " ".join(re.findall(r"(?:start empty|far behind): (.*)", done.stdout)))
+            self.assertEqual(sorted(named), lost, done.stdout)
+            survivor.start_again().await_ready(60)
+            present = 0
+            for name in names:
+                with RawClient(survivor.port, client_id=name, clean=False, props=LONG) as client:
+                    present += client.connack.session_present
+                    client.subscribe(name, qos=1)
+                    client.publish(name, b"again", qos=0)
+                    client.expect_publish(b"again")
+            self.assertIn(f"durable sessions: {present}\n", done.stdout)
+            self.assertTrue(0 < present < len(names), present)
 
     def test_wrong_uses_change_nothing(self):
         self.assert_done(run_program(broker_program(), CONFIRM), 2, "--force-new-cluster")
