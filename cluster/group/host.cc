@@ -15,7 +15,6 @@ namespace {
 constexpr std::size_t kSubmissionBytes = 1U << 20U;
 // Proposals up to this size (connects, acknowledgements) are the last to be stalled.
 constexpr std::size_t kSmallProposalBytes = 4096;
-constexpr std::uint64_t kStallLineMs = 60'000;
 
 void EndProcess(const Status& status) {
   log::Fatal(ExitCode::kFailure, "fatal error in a Raft group; exiting",
@@ -58,6 +57,7 @@ Host::Host(journal::Journal& journal, table::Engine& engine, Transport& transpor
       options_(std::move(options)),
       submission_bytes_(std::min<std::size_t>(kSubmissionBytes, journal.SubmissionBytesMax() / 8)),
       checkpoints_(engine, options_.checkpoints, options_.run_io, [this] { Wake(); }),
+      policy_(options_.checkpoints),
       installs_(engine, options_.run_io, [this] { Wake(); }),
       removals_(engine, options_.run_io, [this] { Wake(); }) {
   if (!options_.on_fatal) options_.on_fatal = EndProcess;
@@ -362,21 +362,18 @@ void Host::RunCheckpoints() {
   const Status status = checkpoints_.Continue(now_ms_, done);
   if (done) CompactLogs(*done);
   if (!status.ok() && status.kind() != Status::Kind::kFull) Fail(status);
-  if (!checkpoints_.Running() && std::exchange(stalled_, false)) Wake();
+  if (!checkpoints_.Running() && policy_.EndStall()) Wake();
 }
 
 bool Host::IsCheckpointDue() const {
   const auto log_bytes = static_cast<std::uint64_t>(log_bytes_.Value());
   const auto young_bytes = static_cast<std::uint64_t>(young_bytes_.Value());
-  // Twice reclaim_bytes_ of the logs may be kept for members that lag.
-  const bool reclaims =
-      reclaim_bytes_ != 0 && (young_bytes >= reclaim_bytes_ || log_bytes >= 3 * reclaim_bytes_);
+  const bool reclaims = policy_.MustReclaim(log_bytes, young_bytes);
   return checkpoints_.Due(now_ms_, reclaims ? UINT64_MAX : log_bytes, young_bytes);
 }
 
 void Host::SetReclaimBytes(std::uint64_t bytes) {
-  if (std::exchange(reclaim_bytes_, bytes) == bytes || bytes == 0) return;
-  if (checkpoints_.Running() || stopping_) return;
+  if (!policy_.SetReclaimBytes(bytes) || checkpoints_.Running() || stopping_) return;
   for (auto& [id, slot] : slots_) {
     if (slot.group->AppliedMeta() && slot.group->CompactAgain(GetKeepBytes())) MarkWritten(slot);
     Measure(slot);
@@ -384,32 +381,14 @@ void Host::SetReclaimBytes(std::uint64_t bytes) {
 }
 
 bool Host::StallWrite(const Slot& slot, bool is_large) {
-  if (!slot.may_stall || !checkpoints_.Running()) return false;
-  const auto log_bytes = static_cast<std::uint64_t>(log_bytes_.Value());
-  if ((is_large ? log_bytes : log_bytes / 3 * 2) < options_.checkpoints.stall_bytes) return false;
-  if (std::exchange(stalled_, true)) return true;
-  write_stalls_.Add();
-  if (now_ms_ >= next_stall_line_ms_) {
-    next_stall_line_ms_ = now_ms_ + kStallLineMs;
-    log::Info(
-        "writes wait for a checkpoint, because they arrive faster than the tables take them; a "
-        "faster disk or a larger node.memory shortens the waits",
-        {{"log_bytes", log_bytes}});
-  }
-  return true;
+  return slot.may_stall && checkpoints_.Running() &&
+         policy_.StallWrite(static_cast<std::uint64_t>(log_bytes_.Value()), is_large, now_ms_);
 }
 
 // Of each group's log.
 std::uint64_t Host::GetKeepBytes() const {
-  const CheckpointOptions& options = options_.checkpoints;
-  // What is kept for absent members keeps all segments after it, whoever wrote them. When those
-  // have grown to twice what they should take, nobody is waited for.
-  const std::uint64_t segment = journal_.SegmentBytes();
   const auto segments = static_cast<std::uint64_t>(journal_.counters().segments.Value());
-  const bool grown = segments > 4 && (segments - 4) * segment / 2 > options.log_bytes_max;
-  std::uint64_t keep = grown ? 0 : std::min(options.keep_bytes_max, options.log_bytes_max / 4);
-  if (reclaim_bytes_ != 0) keep = std::min(keep, 2 * reclaim_bytes_);
-  return keep / slots_.size();
+  return policy_.GetKeepBytes(segments, journal_.SegmentBytes()) / slots_.size();
 }
 
 void Host::CompactLogs(const Checkpoints::Done& done) {

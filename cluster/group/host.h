@@ -29,6 +29,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/group/checkpoint_policy.h"
 #include "cluster/group/checkpoints.h"
 #include "cluster/group/hosted_group.h"
 #include "cluster/group/installs.h"
@@ -144,7 +145,7 @@ class Host : private journal::Owner {
   // A proposal of this turn, or a submission, waits for room.
   [[nodiscard]] bool backlogged() const { return refused_ || proposal_waits_; }
   // Any thread: rounds of checkpoints that writes had to wait for.
-  [[nodiscard]] const Counter& write_stalls() const { return write_stalls_; }
+  [[nodiscard]] const Counter& write_stalls() const { return policy_.stalls(); }
 
   // Submits what is lazy, lets others lead where there are any, waits until everything submitted is
   // durable and applied, then puts all groups into the tables, so that the next start replays
@@ -252,6 +253,7 @@ class Host : private journal::Owner {
   std::uint64_t next_tick_ms_ = 0;
   std::uint64_t lazy_due_ms_ = 0;
   Checkpoints checkpoints_;
+  CheckpointPolicy policy_;
   Installs installs_;
   Removals removals_;
   WriteTimer write_timer_;
@@ -261,11 +263,7 @@ class Host : private journal::Owner {
   Gauge log_bytes_;
   Gauge young_bytes_;
 
-  std::uint64_t reclaim_bytes_ = 0;
-  bool stalled_ = false;  // a write waits for the running round
   bool proposal_waits_ = false;
-  std::uint64_t next_stall_line_ms_ = 0;
-  Counter write_stalls_;
 };
 
 }  // namespace tern::group

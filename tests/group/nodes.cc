@@ -147,6 +147,7 @@ void Node::AddGroup(std::uint32_t id, const std::vector<ReplicaId>& members) {
   const auto known = recovery_.groups.find(journal::GroupId(id));
   if (known != recovery_.groups.end()) setup.recovered = &known->second;
   setup.machine = std::make_unique<RowsMachine>(boards_[id]);
+  setup.may_stall = true;
   const Status status = host_->Add(std::move(setup));
   ASSERT_TRUE(status.ok()) << status.sentence();
 }

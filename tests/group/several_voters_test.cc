@@ -66,6 +66,29 @@ TEST(SeveralVoters, WhatWasAnsweredOutlivesAPowerLossOfAll) {
   }
 }
 
+TEST(SeveralVoters, AFollowerWithAStuckCheckpointBoundsItsLogAndCatchesUpAfterwards) {
+  ClusterOptions options = Options();
+  options.host.checkpoints.log_bytes_max = 20'000;
+  options.host.checkpoints.stall_bytes = 100'000;
+  Cluster cluster(options);
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.Commit(1, "a=1"));
+  Node& leader = *cluster.Leader(1);
+  Node& follower = cluster.node(leader.number() % 3 + 1);
+  const raft::Term term = leader.host().Find(GroupId(1))->core().GetStatus().term;
+  follower.SetIoGate([] { return false; });
+  for (int first = 0; first < 600; first += 10) {
+    ASSERT_TRUE(cluster.CommitMany(1, "row", first, first + 10, 1000));
+  }
+  cluster.Pass(5000);
+  EXPECT_EQ(follower.host().write_stalls().Value(), 1U);
+  EXPECT_LT(follower.host().log_bytes().Value(), 200'000);
+  follower.SetIoGate(nullptr);
+  ASSERT_TRUE(cluster.Agree(1));
+  EXPECT_EQ(follower.board(1).rows.size(), 601U);
+  EXPECT_EQ(follower.host().Find(GroupId(1))->core().GetStatus().term, term);
+}
+
 TEST(SeveralVoters, ALeaderThatStopsHandsItsOfficeOver) {
   Cluster cluster(Options());
   cluster.StartAll();

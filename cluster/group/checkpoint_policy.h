@@ -1,0 +1,41 @@
+// Decides how much log and dirty state a host may hold: when memory pressure makes a checkpoint
+// due, how much log stays for members that lag, and when writes must wait for a running checkpoint.
+//
+// Used on the host's thread only.
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/group/checkpoints.h"
+#include "storage/base/counter.h"
+
+namespace tern::group {
+
+class CheckpointPolicy {
+ public:
+  explicit CheckpointPolicy(const CheckpointOptions& options) : options_(options) {}
+
+  // Memory is short while `bytes` is not 0. Returns true if logs should be compacted now.
+  [[nodiscard]] bool SetReclaimBytes(std::uint64_t bytes);
+  // Whether memory pressure calls for a checkpoint before the configured limits are reached.
+  [[nodiscard]] bool MustReclaim(std::uint64_t log_bytes, std::uint64_t dirty_bytes) const;
+  // The checkpointed log that all groups together may keep, given the journal's present size.
+  [[nodiscard]] std::uint64_t GetKeepBytes(std::uint64_t segments,
+                                           std::uint64_t segment_bytes) const;
+
+  // While a checkpoint runs: whether a write must wait for it. A stall is counted and logged.
+  [[nodiscard]] bool StallWrite(std::uint64_t log_bytes, bool is_large, std::uint64_t now_ms);
+  // The checkpoint has ended. Returns true if a write waited for it.
+  [[nodiscard]] bool EndStall();
+  // Any thread: checkpoints that writes had to wait for.
+  [[nodiscard]] const Counter& stalls() const { return stalls_; }
+
+ private:
+  const CheckpointOptions options_;
+  std::uint64_t reclaim_bytes_ = 0;
+  bool stalled_ = false;
+  std::uint64_t next_log_line_ms_ = 0;
+  Counter stalls_;
+};
+
+}  // namespace tern::group
