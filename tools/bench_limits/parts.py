@@ -233,5 +233,5 @@ PARTS: dict[str, tuple[Callable[[Options, Report], None], int]] = {
     "large": (functools.partial(measure_large_message, retain=False), 60),
     "retained": (functools.partial(measure_large_message, retain=True), 60),
     "fanout": (measure_fanout, 150),
-    "backlog": (measure_backlog, 300),
+    "backlog": (measure_backlog, 900),
 }
