@@ -47,14 +47,8 @@ inline constexpr directory::FormatVersion kSendsChunks(9);
 inline constexpr directory::FormatVersion kTagsBodies(10);
 // From which version on retained messages may be stored in the shards of every shard set.
 inline constexpr directory::FormatVersion kSpreadsRetained(10);
-// From which version on a live copy of a retained message carries its log index.
-inline constexpr directory::FormatVersion kOrdersRetained(10);
-// From which version on the choice of an ephemeral member of a shared group is logged.
-inline constexpr directory::FormatVersion kLogsEphemeralPicks(10);
 // From which version on nodes keep a shard set's routes through a leader change.
 inline constexpr directory::FormatVersion kKeepsRoutes(10);
-// From which version on a cluster can change to one leader per shard.
-inline constexpr directory::FormatVersion kLeadsByShard(10);
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.
