@@ -208,8 +208,9 @@ void Client::ContinueReplay() {
     return;
   }
   if (!outbound_.WantsReplayPage()) return;
-  if (const Replay::Scan* scan = replay_->Ask()) {
-    sessions_.store().ScanRetained(handle(), replay_->number(), scan->filter, scan->cursor,
+  const std::uint32_t number = sessions_.NextScanNumber();
+  if (const Replay::Scan* scan = replay_->Ask(number)) {
+    sessions_.store().ScanRetained(handle(), number, scan->filter, scan->cursor,
                                    Replay::kPageMessages);
   }
 }

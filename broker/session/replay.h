@@ -49,14 +49,14 @@ class Replay {
   }
 
   // The scan whose next page should be asked for now, or null: nothing is left, or a page is on
-  // its way. The caller asks for it under number().
-  [[nodiscard]] const Scan* Ask() {
+  // its way. The caller asks for it under `number`, which no cancelled page may have.
+  [[nodiscard]] const Scan* Ask(std::uint32_t number) {
     if (asked_ || scans_.empty()) return nullptr;
     asked_ = true;
+    number_ = number;
     if (!holds_live_) live_.clear();
     return &scans_.front();
   }
-  [[nodiscard]] std::uint32_t number() const { return number_; }
   // The scan that the page under `number` belongs to, or null when that page is of no use any more.
   [[nodiscard]] const Scan* Current(std::uint32_t number) const {
     return asked_ && number == number_ ? &scans_.front() : nullptr;
@@ -69,7 +69,6 @@ class Replay {
     } else {
       scans_.erase(scans_.begin());
     }
-    ++number_;
   }
 
   // A publish with RETAIN was delivered live, or is held. The stored value must not overtake a held
@@ -85,10 +84,7 @@ class Replay {
   void Cancel(std::string_view filter) {
     for (std::size_t i = 0; i < scans_.size(); ++i) {
       if (scans_[i].filter != filter) continue;
-      if (i == 0 && asked_) {
-        asked_ = false;
-        ++number_;
-      }
+      if (i == 0) asked_ = false;
       scans_.erase(scans_.begin() + static_cast<std::ptrdiff_t>(i));
       return;
     }
@@ -100,7 +96,7 @@ class Replay {
   std::vector<Scan> scans_;
   std::unordered_set<std::size_t> live_;  // hashes of topics
   std::uint64_t hold_deadline_ms_ = UINT64_MAX;
-  std::uint32_t number_ = 1;
+  std::uint32_t number_ = 0;
   bool asked_ = false;
   bool holds_live_ = false;
 };

@@ -254,6 +254,11 @@ class Sessions final : public net::HandlerFactory,
   // client that has no delivery in flight loses its own.
   [[nodiscard]] bool AdmitResumingClient(net::ConnectionHandle handle);
   void RecordMemoryRejection(const net::PeerAddress& peer);
+  // For a page of a retained scan: from 1 to 2^31 - 1. A cancelled page may arrive after its replay
+  // has gone, so replays cannot count for themselves.
+  [[nodiscard]] std::uint32_t NextScanNumber() {
+    return last_scan_ = last_scan_ % 0x7FFF'FFFFU + 1;
+  }
 
  private:
   bool OnTurn(std::uint64_t now_ms) override;
@@ -308,6 +313,7 @@ class Sessions final : public net::HandlerFactory,
   std::vector<net::ConnectionHandle> retained_paused_;  // until the store has caught up
   std::uint64_t retained_paused_ms_ = 0;                // since when
   net::Timer retained_timer_{*this};
+  std::uint32_t last_scan_ = 0;
 };
 
 }  // namespace tern::session

@@ -160,6 +160,28 @@ TEST(ReplayOrderOfQos1, HoldsForAnEphemeralSessionUntilTheReplayEndsOrIsCancelle
   EXPECT_EQ(home.TakeUnsuback().size(), 1U);
 }
 
+TEST(ReplayOfAnEphemeralSession, DoesNotTakeThePageOfACancelledSubscription_G7) {
+  Rig rig;
+  Peer& device = rig.Connect("device");
+  device.Publish("first", "cancelled", QoS::k1, true);
+  device.Publish("second", "wanted", QoS::k1, true);
+  Peer& home = rig.Connect("home");
+
+  rig.HoldStore();
+  home.Subscribe("first", QoS::k1);
+  const std::string_view filter = "first";
+  mqtt::Unsubscribe unsubscribe;
+  unsubscribe.packet_id = 9;
+  unsubscribe.filters = mqtt::TopicFilters(std::span(&filter, 1));
+  home.Send(unsubscribe);
+  EXPECT_EQ(home.TakeUnsuback().size(), 1U);
+  home.Subscribe("second", QoS::k1);
+  rig.GoOn();
+  const std::vector<Received> received = home.TakePublishes();
+  ASSERT_EQ(received.size(), 1U);
+  EXPECT_EQ(received[0].payload, "wanted");
+}
+
 TEST(ReplayOrderOfQos0, WaitsForRetainedMessagesButNotForAFullWindow) {
   Rig rig;
   Peer& device = rig.Connect("device");
