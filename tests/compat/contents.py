@@ -30,6 +30,8 @@ OWN_TOPICS = ("$SYS/broker/connection/", "$events/clients/present-", "bodies/")
 # The period is a prime, so that swapped chunks show.
 SHARED_BODY = bytes(range(251)) * 100
 CHUNKED_BODY = bytes(range(251)) * 9000
+# How much of it is written. Two copies must stay below the 3 MiB of chunks that start a checkpoint.
+CHUNKED_BYTES = 1_200_000
 
 
 def make_payload(topic):
@@ -130,7 +132,8 @@ class Writer(Contents):
         self._write_accounts(stage)
         # It stays connected until its node is killed, if the caller keeps this object.
         self.present = self.connect(f"present-{stage}")
-        return {"in_flight_packet_ids": packet_ids, "bridge": True, "format_8": True, "format_9": True}
+        return {"in_flight_packet_ids": packet_ids, "bridge": True, "format_8": True, "format_9": True,
+                "chunked_bytes": CHUNKED_BYTES}
 
     def _write_bodies(self, stage, publisher):
         """One body for all sessions, and one of several chunks that is retained and queued for the first session."""
@@ -139,7 +142,7 @@ class Writer(Contents):
                 client.subscribe(f"bodies/{stage}/shared" if number else f"bodies/{stage}/#", qos=1)
                 client.disconnect()
         publisher.publish_acked(f"bodies/{stage}/shared", SHARED_BODY, 1)
-        publisher.publish_acked(f"bodies/{stage}/chunked", CHUNKED_BODY, 1, retain=True)
+        publisher.publish_acked(f"bodies/{stage}/chunked", CHUNKED_BODY[:CHUNKED_BYTES], 1, retain=True)
 
     def _write_queued_qos0(self, stage, publisher):
         client = self.connect(f"{stage}-qos0", props=DURABLE)
@@ -199,7 +202,7 @@ class Checker(Contents):
         format_9 = all(manifest[stage].get("format_9") for stage in STAGES)
         self._check_lists(bridges, format_8, format_9)
         for stage in STAGES if format_9 else ():
-            self._check_bodies(stage)
+            self._check_bodies(stage, CHUNKED_BODY[:manifest[stage].get("chunked_bytes")])
         for stage in STAGES if format_8 else ():
             self._check_accounts(stage)
             with self._resume(f"{stage}-qos0") as client:
@@ -248,15 +251,15 @@ class Checker(Contents):
                 client.send(packet)
                 client.expect(CONNACK, reason=reason)
 
-    def _check_bodies(self, stage):
+    def _check_bodies(self, stage, chunked):
         for number in range(COPIES):
             with self._resume(f"{stage}-bodies-{number}") as client:
                 client.expect_publish(SHARED_BODY, topic=f"bodies/{stage}/shared", qos=1)
                 if number == 0:
-                    client.expect_publish(CHUNKED_BODY, topic=f"bodies/{stage}/chunked", qos=1)
+                    client.expect_publish(chunked, topic=f"bodies/{stage}/chunked", qos=1)
         with self.connect("reader") as client:
             client.subscribe(f"bodies/{stage}/#", qos=1)
-            client.expect_publish(CHUNKED_BODY, topic=f"bodies/{stage}/chunked", retain=True)
+            client.expect_publish(chunked, topic=f"bodies/{stage}/chunked", retain=True)
 
     def _check_lists(self, bridges, format_8, format_9):
         names = [*range(COPIES), "v311", "worker", "sender", "receiver", "will", *(["qos0"] if format_8 else []),
