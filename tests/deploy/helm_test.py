@@ -296,7 +296,7 @@ class Rendered(unittest.TestCase):
                                       env={**os.environ, **variables(container, "release-ternmq-0")})
                 self.assertEqual(done.returncode, 0, f"{name}: {done.stderr}\n{text}")
                 self.assertEqual("no client can connect" in done.stdout, name == "default", name)
-                open_port = values.get("replicaCount", 1) > 1 and "cluster" not in values
+                open_port = values.get("replicaCount", 1) > 1 and "tls" not in values.get("cluster", {})
                 self.assertEqual("can join the cluster or impersonate a node" in done.stdout, open_port, name)
 
     def test_wrong_values_are_refused_with_the_reason(self):

@@ -216,7 +216,8 @@ class LostQuorum(OwnBrokerTest):
         names = [f"device-{number}" for number in range(24)]
         with Cluster(3, {**SMALL, "cluster.store_leaders": 4, "cluster.replication_factor": 1}) as nodes:
             def list_hosts():
-                return [[copy["node"] for copy in shard["copies"]] for shard in ask(nodes[0], "GET", "/cluster/shards")[1]["shards"]]
+                shards = ask(nodes[0], "GET", "/cluster/shards")[1]["shards"]
+                return [[copy["node"] for copy in shard["copies"]] for shard in shards]
 
             wait_for(lambda: is_replicated(nodes[0]) and all(len(hosts) == 1 for hosts in list_hosts()) and
                      len({hosts[0] for hosts in list_hosts()}) == 3, "one replica of each shard, on all nodes", 60, 0.1)
