@@ -17,7 +17,7 @@ class IndexScan {
     std::uint64_t lap = 0;
     std::size_t part = 0;
 
-    auto operator<=>(const Position&) const = default;
+    auto operator<=>(const Position&) const = default;  // NOLINT(modernize-use-nullptr): no pointer
   };
 
   // Where a job that starts now is done.

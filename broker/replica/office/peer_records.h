@@ -24,7 +24,7 @@ class RouteOwner {
 
   [[nodiscard]] constexpr bool is_shard_set() const { return number_ != 0; }
   [[nodiscard]] constexpr std::uint32_t shard_set() const { return number_ - 1; }
-  constexpr auto operator<=>(const RouteOwner&) const = default;
+  auto operator<=>(const RouteOwner&) const = default;  // NOLINT(modernize-use-nullptr): no pointer
 
  private:
   explicit constexpr RouteOwner(std::uint32_t number) : number_(number) {}

@@ -276,14 +276,15 @@ TEST(OnceFound, WhatAnOfficeLeavesToTheNextOneOfItsNodeArrives_G3) {
 TEST(OnceFound, TheNextLeaderDoesNotBringAnAnsweredValueBack_G7) {
   ExpectHarmless(
       [](Scene& s) {
-        Actor& writer = s.Enter("writer", s.other(0), Session::kDurable);
+        // Not in the first shard, which confirms the read.
+        Actor& writer = s.Enter("author", s.other(0), Session::kDurable);
         Actor& newer = s.Enter("newer", s.other(0));
         Actor& reader = s.Enter("reader", s.other(1));
         s.Until("all are there", [&] { return writer.up() && newer.up() && reader.up(); });
         const mqtt::Place before = s.story_size();
         writer.Says("r", 2, true);
         s.Until("it has its PUBREC", [&] { return s.Happened(mqtt::Kind::kAcked, before); });
-        const raft::GroupId silent(replica::ShardOf("writer", 8) + 1ULL);
+        const raft::GroupId silent(replica::ShardOf(writer.name(), 8) + 1ULL);
         Lose(s, [silent](const raft::Message& message) { return message.group == silent; });
         newer.Says("r", 1, true);
         s.Until("there is a newer value", [&] { return newer.heard(); });
@@ -320,7 +321,8 @@ TEST(OnceFound, TheNextLeaderDoesNotSendARetainedWillAfterItsClientIsBack_G7) {
   ExpectHarmless(
       [](Scene& s) {
         Actor& reader = s.Enter("reader", s.other(1));
-        Actor& writer = s.Enter("writer", s.other(0));
+        // Not in the first shard, which confirms the read.
+        Actor& writer = s.Enter("author", s.other(0));
         ReconnectsWithoutTrim(s, writer);
         writer.Says("w/1", 2, true);
         s.Run(100 * kMillisecond);
