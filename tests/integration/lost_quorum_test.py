@@ -178,6 +178,10 @@ class LostQuorum(OwnBrokerTest):
             meters = [Meter(nodes[0]) for _ in range(4)]
             for meter in meters:
                 meter.publish(nodes[0], 3)
+            topics = [f"kept/{number}" for number in range(10, 30)]  # in both shard sets
+            with RawClient(nodes[0].port) as client:
+                for topic in topics:
+                    client.publish_acked(topic, b"value", retain=True)
             wait_for(lambda: is_replicated(nodes[0]), "every replica to have everything", 30, 0.1)
             nodes[2].stop(deadline_s=30)
             self.assert_done(force_new_cluster(nodes[2].data_dir, CONFIRM), 0, "queued messages: 12")
@@ -187,6 +191,10 @@ class LostQuorum(OwnBrokerTest):
             for meter in meters:
                 meter.publish(nodes[2], 3)
                 meter.read(nodes[2])
+            with RawClient(nodes[2].port) as client:
+                for topic in topics:
+                    client.subscribe(topic)
+                    client.expect_publish("value", topic=topic)
 
     def test_shared_and_chunked_bodies_are_recovered_from_the_log(self):
         payloads = {"large": random.Random(1).randbytes(2_500_000), "wide": random.Random(2).randbytes(50_000)}
