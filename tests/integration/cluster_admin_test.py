@@ -64,6 +64,21 @@ class ClusterAdmin(unittest.TestCase):
         self.assertEqual(self.do(self.nodes[0], "GET", "/clients/nobody", status=404)["message"],
                          "no client nobody is connected")
 
+    def test_a_message_published_through_any_node_reaches_durable_subscribers(self):
+        topic = unique("durable")
+        subscribers = [self.connect(node, unique("durable"), expiry_s=1000) for node in self.nodes]
+        for subscriber in subscribers:
+            subscriber.subscribe(topic, qos=1)
+        for node in self.nodes:
+            for qos, retain in ((1, False), (2, False), (1, True), (0, False)):
+                body = {"topic": topic, "text": f"{qos} {retain}", "qos": qos, "retain": retain}
+                self.assertTrue(self.do(node, "POST", "/publish", body)["matched"])
+                for subscriber in subscribers:
+                    subscriber.expect_publish(body["text"].encode())
+        self.do(self.nodes[0], "DELETE", f"/retained/{topic}")
+        for subscriber in subscribers:
+            self.do(self.nodes[0], "DELETE", f"/sessions/{subscriber.client_id}")
+
     def test_sessions_are_those_of_the_cluster(self):
         names = [unique("session") for _ in range(6)]
         for index, name in enumerate(names):

@@ -355,7 +355,8 @@ void RequestWriter::PublishUnmatched(const mqtt::MessageView& message,
     WriteTicket(out_, ticket);
     out_.Put(origin.connection.raw());
   } else {
-    WriteTicket(out_, {origin.connection, ticket.number});
+    // The admin API's messages have no publishing connection, but their tickets do.
+    WriteTicket(out_, ticket.number != 0 ? ticket : session::Ticket{origin.connection, 0});
   }
   out_.Put(origin.client_hash);
   out_.Put(Flags(unmatched.every_group, !unmatched.plain, !unmatched.had.empty()));
