@@ -307,6 +307,12 @@ void Node::RegisterMetrics() {
   if (cluster_ != nullptr) AddClusterMetrics(metrics_, *cluster_, *store_.cluster(), *quorum_);
   AddBridgeMetrics(metrics_, *bridges_, store_);
   AddHookMetrics(metrics_, hooks_);
+  metrics_.AddGauge("ternmq_admin_feeds", "Live feeds of the admin API that are open.", {},
+                    calls_->feeds().open());
+  metrics_.AddCounter("ternmq_admin_feed_skipped_total",
+                      "Messages that a live feed left out because of its rate limit. Subscribers "
+                      "are not affected.",
+                      {}, calls_->feeds().skipped());
   AddDisk(metrics_, *disk_watch_, disk_);
   AddAdmission(metrics_, entrance_, guard_, *memory_watch_);
   listeners_.RegisterMetrics(metrics_);

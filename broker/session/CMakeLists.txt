@@ -19,6 +19,7 @@ tern_library(tern_session
     inflight.cc
     limit_log.cc
     message.cc
+    message_tap.cc
     negotiation.cc
     outbound.cc
     outbound_replay.cc

@@ -30,6 +30,10 @@ Publisher::Publisher(routing::Destination self, const routing::Index& index,
 
 Publisher::Outcome Publisher::Publish(Publication& publication, Ticket ticket,
                                       const Reached* reached) {
+  if (tracer_ != nullptr && !tracer_->taps().empty()) [[unlikely]] {
+    const bool repeated = reached != nullptr && reached->reactors;
+    if (!repeated) tracer_->taps().Offer(publication.message());
+  }
   index_.Match(publication.message().topic, found_);
   if (found_.empty()) {
     Drop(DropReason::kNoSubscriber, publication);

@@ -24,6 +24,7 @@
 #include "broker/mqtt/message.h"
 #include "broker/mqtt/protocol.h"
 #include "broker/net/connection_handle.h"
+#include "broker/session/message_tap.h"
 
 namespace tern::session {
 
@@ -88,6 +89,8 @@ class Tracer {
   [[nodiscard]] bool on() const noexcept { return on_; }
   // From now on these and no other.
   void Use(std::vector<std::shared_ptr<Trace>> traces);
+  // Independent of on(): a tap costs nothing per delivery.
+  [[nodiscard]] MessageTaps& taps() noexcept { return taps_; }
 
   struct Details {
     std::uint32_t publisher = 0;  // Origin::client_hash
@@ -115,6 +118,7 @@ class Tracer {
 
   std::vector<std::shared_ptr<Trace>> traces_;
   std::map<Key, Open> open_;  // what awaits an answer
+  MessageTaps taps_;
   bool on_ = false;
 };
 

@@ -35,6 +35,7 @@ if(TARGET ternmq)
   tern_python_test(integration.failed_start failed_start_test.py TIMEOUT 300 LABELS integration
     ENVIRONMENT TERN_FAILING_THREADS=${preloaded})
   tern_integration_test(failover TIMEOUT 240)
+  tern_integration_test(feed TIMEOUT 240)
   # Memory and CPU of the whole machine are what these look at.
   tern_integration_test(flood TIMEOUT 400 PROPERTIES RUN_SERIAL ON)
   tern_integration_test(huge_payload TIMEOUT 300 LABELS slow PROPERTIES RUN_SERIAL ON)

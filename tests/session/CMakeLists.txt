@@ -14,6 +14,7 @@ tern_test(session
     inflight_test.cc
     limit_log_test.cc
     limits_test.cc
+    message_tap_test.cc
     packet_id_test.cc
     pause_test.cc
     publish_refusal_test.cc

@@ -155,6 +155,9 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
     outcome = Run(found, request, answer.body, summary);
   }
   if (found.call->changes() || forbidden) Audit(*found.call, caller, request, summary, outcome);
+  // The console enables its actions by this header.
+  answer.headers =
+      caller.role == AdminRole::kWrite ? "TernMQ-Role: write\r\n" : "TernMQ-Role: read\r\n";
   return outcome.done() ? answer : Refusal(outcome);
 }
 

@@ -6,6 +6,8 @@ tern_library(tern_admin_calls
     client_calls.cc
     cluster_calls.cc
     export_calls.cc
+    feed_calls.cc
+    feeds.cc
     import_calls.cc
     node_calls.cc
     page.cc

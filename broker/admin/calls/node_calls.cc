@@ -13,7 +13,8 @@ NodeCalls::NodeCalls(std::string name, const StoreClient::Environment& environme
       disk_(disk),
       formats_(formats),
       client_(environment),
-      traces_(client_.loop(), [this](const Traces::Set& running) { UseTraces(running); }) {}
+      traces_(client_.loop(), [this](const Traces::Set& running) { UseTraces(running); }),
+      feeds_(client_.loop(), ListFeedSources()) {}
 
 void NodeCalls::AddTo(CallTable& table) {
   AddClientCalls(*this, table);
@@ -23,6 +24,7 @@ void NodeCalls::AddTo(CallTable& table) {
   AddRetainedCalls(*this, table);
   AddPublishCalls(*this, table);
   AddTraceCalls(*this, table);
+  AddFeedCalls(*this, table);
   AddExportCalls(*this, table);
   AddImportCalls(*this, table);
   AddWillCalls(*this, table);
@@ -37,6 +39,19 @@ std::optional<std::uint32_t> NodeCalls::ReactorOf(net::ConnectionHandle connecti
 directory::FormatVersion NodeCalls::GetCommonFormat() {
   const replica::ClusterStore* cluster = store_.cluster();
   return cluster == nullptr ? formats_ : cluster->member().directory().nodes().CommonVersion();
+}
+
+std::vector<Feeds::Source> NodeCalls::ListFeedSources() {
+  std::vector<Feeds::Source> sources;
+  sources.push_back({&client_.loop(), {&client_.tracer().taps()}});
+  for (const auto& sessions : reactors_) {
+    sources.push_back({&sessions->reactor(), {&sessions->tracer().taps()}});
+  }
+  sources.push_back({&store_.loop(), {}});
+  for (const auto& leader : store_.leaders().sections()) {
+    sources.back().taps.push_back(&leader->tracer().taps());
+  }
+  return sources;
 }
 
 void NodeCalls::Stop() {

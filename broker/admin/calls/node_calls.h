@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "broker/admin/api/call_table.h"
+#include "broker/admin/calls/feeds.h"
 #include "broker/admin/calls/store_client.h"
 #include "broker/admin/calls/traces.h"
 #include "broker/admission/disk_gauge.h"
@@ -51,6 +52,7 @@ class NodeCalls {
   [[nodiscard]] replica::StoreWorker& store() { return store_; }
   [[nodiscard]] StoreClient& client() { return client_; }
   [[nodiscard]] Traces& traces() { return traces_; }
+  [[nodiscard]] Feeds& feeds() { return feeds_; }
   [[nodiscard]] const config::Mqtt& settings() const { return settings_; }
   [[nodiscard]] const session::PacketLimit& packet_limit() const {
     return reactors_.front()->packet_limit();
@@ -61,6 +63,7 @@ class NodeCalls {
 
  private:
   void UseTraces(const Traces::Set& running);
+  [[nodiscard]] std::vector<Feeds::Source> ListFeedSources();
 
   const std::string name_;
   const std::span<const std::unique_ptr<session::Sessions>> reactors_;
@@ -70,6 +73,7 @@ class NodeCalls {
   const directory::FormatVersion formats_;
   StoreClient client_;
   Traces traces_;
+  Feeds feeds_;
 };
 
 // Ends the connection of a client.
@@ -91,6 +95,7 @@ void AddSubscriptionCalls(NodeCalls& node, CallTable& table);
 void AddRetainedCalls(NodeCalls& node, CallTable& table);
 void AddPublishCalls(NodeCalls& node, CallTable& table);
 void AddTraceCalls(NodeCalls& node, CallTable& table);
+void AddFeedCalls(NodeCalls& node, CallTable& table);
 void AddExportCalls(NodeCalls& node, CallTable& table);
 void AddImportCalls(NodeCalls& node, CallTable& table);
 void AddWillCalls(NodeCalls& node, CallTable& table);

@@ -211,6 +211,7 @@ void AddClusterWideCalls(Nodes& nodes, CallTable& table) {
   table.Add<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>(
       "GetClusterStatus", [&nodes](const auto&, auto& answer) { return GetStatus(nodes, answer); });
   AddClusterWideBridges(nodes, table);
+  AddClusterWideFeeds(nodes, table);
   AddClusterWideHooks(nodes, table);
   AddClusterWideLists(nodes, table);
   AddClusterWideTraces(nodes, table);

@@ -6,6 +6,7 @@
 //   one session                        the node that leads its section
 //   bridges                            merged from all nodes               cluster_bridges.cc
 //   hooks                              collected from all nodes            cluster_hooks.cc
+//   live feeds                         merged from all nodes               cluster_feeds.cc
 //   traces                             on all nodes, read as one           cluster_traces.cc
 //   everything else                    as the node that is asked does it: through the store, which
 //                                      is the same everywhere, or about itself
@@ -22,6 +23,7 @@ void AddClusterWideCalls(Nodes& nodes, CallTable& table);
 
 // Its parts.
 void AddClusterWideBridges(Nodes& nodes, CallTable& table);
+void AddClusterWideFeeds(Nodes& nodes, CallTable& table);
 void AddClusterWideHooks(Nodes& nodes, CallTable& table);
 void AddClusterWideLists(Nodes& nodes, CallTable& table);
 void AddClusterWideTraces(Nodes& nodes, CallTable& table);

@@ -1,0 +1,138 @@
+// The calls of feed.proto, as one node executes them.
+#include <google/protobuf/util/time_util.h>
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+
+#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/node_calls.h"
+#include "broker/mqtt/topic.h"
+#include "ternmq/admin/v1/feed.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+constexpr std::size_t kFeedIdBytesMax = 64;
+constexpr std::uint32_t kFeedPayloadBytesDefault = 4096;
+constexpr std::uint32_t kFeedPayloadBytesMax = 65'536;
+// Per publishing loop.
+constexpr std::uint32_t kFeedMessagesPerSecond = 500;
+constexpr std::uint32_t kFeedBytesPerSecond = 256 * 1024;
+// Per response of one node, however many loops it has.
+constexpr int kFeedResponseMessagesMax = 2000;
+constexpr std::size_t kFeedResponseBytesMax = std::size_t{768} * 1024;
+
+Outcome CheckFeedRequest(const v1::ReadFeedRequest& request) {
+  if (request.feed_id().size() > kFeedIdBytesMax) {
+    return {Outcome::Kind::kInvalid, "feed_id: expected up to 64 bytes"};
+  }
+  if (request.max_payload_bytes() > kFeedPayloadBytesMax) {
+    return {Outcome::Kind::kInvalid, "max_payload_bytes: expected up to 65536"};
+  }
+  if (request.filter().empty()) return {};
+  const char* rule = mqtt::TopicFilterRule(request.filter());
+  if (rule == nullptr && mqtt::IsShared(request.filter())) {
+    rule = "must not be a shared subscription filter";
+  }
+  if (rule == nullptr) return {};
+  return {Outcome::Kind::kInvalid, std::string("filter: ") + rule};
+}
+
+void DescribeFeedMessage(const session::TappedMessage& message, v1::FeedMessage& report) {
+  *report.mutable_time() = google::protobuf::util::TimeUtil::MicrosecondsToTimestamp(
+      std::chrono::duration_cast<std::chrono::microseconds>(message.time.time_since_epoch())
+          .count());
+  report.set_topic(message.topic);
+  report.set_qos(static_cast<std::uint32_t>(message.qos));
+  report.set_retain(message.retain);
+  report.set_payload_bytes(message.payload_bytes);
+  if (message.withheld) return;
+  report.set_payload(message.payload);
+  const auto properties = mqtt::DecodeForwarded(message.properties);
+  if (!properties) return;
+  report.set_content_type(std::string(properties->content_type.value_or("")));
+  report.set_response_topic(std::string(properties->response_topic.value_or("")));
+  if (const auto& data = properties->correlation_data) {
+    report.set_correlation_data(std::string(data->begin(), data->end()));
+  }
+  for (const mqtt::UserProperty& property : properties->user_properties) {
+    v1::UserProperty& added = *report.add_user_properties();
+    added.set_name(std::string(property.key));
+    added.set_value(std::string(property.value));
+  }
+}
+
+void FillFeedResponse(const std::string& node, session::TapBatch batch,
+                      v1::ReadFeedResponse& response) {
+  std::ranges::stable_sort(batch.messages, {}, &session::TappedMessage::time);
+  std::size_t bytes = 0;
+  for (const session::TappedMessage& message : batch.messages) {
+    if (response.messages_size() == kFeedResponseMessagesMax) break;
+    v1::FeedMessage report;
+    report.set_node(node);
+    DescribeFeedMessage(message, report);
+    bytes += report.ByteSizeLong();
+    if (bytes > kFeedResponseBytesMax) break;
+    *response.add_messages() = std::move(report);
+  }
+  response.set_skipped(batch.skipped + batch.messages.size() -
+                       static_cast<std::size_t>(response.messages_size()));
+}
+
+Outcome ReadFeed(NodeCalls& node, const v1::ReadFeedRequest& request, bool all_payloads,
+                 v1::ReadFeedResponse& response) {
+  if (Outcome checked = CheckFeedRequest(request); !checked.done()) return checked;
+  session::TapOptions options;
+  options.filter = request.filter().empty() ? "#" : request.filter();
+  options.max_payload_bytes =
+      request.max_payload_bytes() == 0 ? kFeedPayloadBytesDefault : request.max_payload_bytes();
+  options.only_retained_payloads = !all_payloads;
+  options.messages_per_s = kFeedMessagesPerSecond;
+  options.bytes_per_s = kFeedBytesPerSecond;
+  // The prefix keeps a read token from restarting the feed of a write token.
+  const std::string id = (all_payloads ? "export/" : "read/") + request.feed_id();
+
+  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  Feeds& feeds = node.feeds();
+  auto batches =
+      Ask(node.client().loop(), [&feeds, id, options] { return feeds.Read(id, options); });
+  if (!batches) return TooSlow();
+  if (batches->empty()) {
+    return {Outcome::Kind::kConflict,
+            "8 live feeds are already open, which is the limit; a feed closes 15 seconds after its "
+            "last read"};
+  }
+  session::TapBatch all;
+  for (std::future<session::TapBatch>& pending : *batches) {
+    if (pending.wait_until(deadline) != std::future_status::ready) return TooSlow();
+    session::TapBatch batch = pending.get();
+    std::ranges::move(batch.messages, std::back_inserter(all.messages));
+    all.skipped += batch.skipped;
+  }
+  FillFeedResponse(node.name(), std::move(all), response);
+  if (response.skipped() != 0) {
+    node.client().loop().PostCall(
+        [&feeds, count = response.skipped()] { feeds.CountSkipped(count); });
+  }
+  return {};
+}
+
+}  // namespace
+
+void AddFeedCalls(NodeCalls& node, CallTable& table) {
+  table.Describe(*v1::FeedMessage::descriptor()->file());
+  table.Add<v1::ReadFeedRequest, v1::ReadFeedResponse>(
+      "ReadFeed", [&node](const auto& request, auto& response) {
+        return ReadFeed(node, request, /*all_payloads=*/false, response);
+      });
+  table.Add<v1::ReadFeedRequest, v1::ReadFeedResponse>(
+      "ExportFeed", [&node](const auto& request, auto& response) {
+        return ReadFeed(node, request, /*all_payloads=*/true, response);
+      });
+}
+
+}  // namespace tern::admin
