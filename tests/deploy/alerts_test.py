@@ -90,6 +90,39 @@ BRIDGE_CASES = {
                                                            ("max_messages", 100), ("max_bytes", 100))], 5, ["many", "large"]),
 }
 
+# alert: scenarios of [(node, metric, labels, samples)] and the labels of the alert after 10 minutes, or None if it must be quiet.
+JOB = 'job="ternmq"'
+VANISHED_CASES = {
+    "TernmqNodeMissing": [
+        ([("a", "up", JOB, "1x12"), ("b", "up", JOB, "1x3 stale"),
+          ("a", "ternmq_peer_reachable", f'{JOB},peer="b"', "1x3 0x9")], f'{JOB},peer="b"'),
+        # TernmqNodeDown covers a target that is still there.
+        ([("a", "up", JOB, "1x12"), ("b", "up", JOB, "1x3 0x9"),
+          ("a", "ternmq_peer_reachable", f'{JOB},peer="b"', "1x3 0x9")], None),
+        # A restart, and a node that only one other cannot reach.
+        ([("a", "ternmq_peer_reachable", f'{JOB},peer="b"', "1x8 0 0 1"),
+          ("a", "ternmq_peer_reachable", f'{JOB},peer="c"', "0x12"),
+          ("b", "ternmq_peer_reachable", f'{JOB},peer="c"', "1x12")], None),
+    ],
+    "TernmqNoTargets": [([("a", "up", JOB, "1x2 stale")], JOB),
+                        ([("a", "up", JOB, "1x2 stale"), ("b", "up", JOB, "0x12")], None)],
+}
+
+
+def vanished_group(name, case, severity):
+    inputs, labels = case
+    firing = f'alertname="{name}",alertstate="firing"'
+    return {
+        "name": f"{name} {inputs}",
+        "interval": "1m",
+        "input_series": [series(*each) for each in inputs],
+        "promql_expr_test": [{
+            "expr": f"ALERTS{{{firing}}}",
+            "eval_time": "10m",
+            "exp_samples": [{"labels": f'ALERTS{{{firing},severity="{severity}",{labels}}}', "value": 1}] if labels else [],
+        }],
+    }
+
 
 def bridge_group(name, case, severity):
     inputs, minutes, bridges = case
@@ -137,7 +170,7 @@ def main():
     top = pathlib.Path(sys.argv[1]).resolve()
     folder = top / "deploy/prometheus"
     alerts = severities((folder / "alerts.rules.yml").read_text())
-    tested = CASES.keys() | BRIDGE_CASES.keys()
+    tested = CASES.keys() | BRIDGE_CASES.keys() | VANISHED_CASES.keys()
     wrong = [f"{name} has no case in alerts_test.py" for name in sorted(alerts.keys() - tested)]
     wrong += [f"alerts_test.py has a case for {name}, which is no alert" for name in sorted(tested - alerts.keys())]
     pages = re.findall(r"^## (Ternmq\w+)$", (top / "deploy/docs/runbooks.md").read_text(), re.MULTILINE)
@@ -154,6 +187,7 @@ def main():
             "rule_files": [str(folder / "recording.rules.yml"), str(folder / "alerts.rules.yml")],
             "evaluation_interval": "1m",
             "tests": [*(group(name, case, alerts[name]) for name, case in CASES.items()),
+                      *(vanished_group(name, case, alerts[name]) for name, cases in VANISHED_CASES.items() for case in cases),
                       *(bridge_group(name, case, alerts[name]) for name, case in BRIDGE_CASES.items())],
         }))
         for command in (["promtool", "check", "rules", str(folder / "recording.rules.yml"), str(folder / "alerts.rules.yml")],

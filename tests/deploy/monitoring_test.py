@@ -29,7 +29,7 @@ DASHBOARDS = sorted((DEPLOY / "grafana/dashboards").glob("*.json"))
 
 # Names that come from Prometheus, not from a node, and its labels for every series.
 FROM_PROMETHEUS = {"up"}
-SCRAPED = {"instance", "job"}
+SCRAPED = {"instance", "job", "namespace"}  # the last one on Kubernetes
 
 
 def rule_expressions(text):

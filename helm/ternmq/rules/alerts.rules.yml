@@ -11,6 +11,25 @@ groups:
           summary: "{{ $labels.instance }} is down"
           description: "For one minute, scrapes of the admin port have failed or the node has been starting. In a cluster, clients reconnect to other nodes and fault tolerance is reduced by one node."
 
+      - alert: TernmqNodeMissing
+        # A scrape target that vanishes, as a deleted pod's does, has no `up` of 0. The other nodes still miss it.
+        expr: |
+          max by (job, namespace, peer) (ternmq_peer_reachable) == 0
+            unless on (job, namespace) up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster member {{ $labels.peer }} is missing"
+          description: "For two minutes no node has reached this member, although no scrape fails. Its scrape target has probably vanished. Fault tolerance is reduced by one node."
+
+      - alert: TernmqNoTargets
+        expr: absent(up{job="ternmq"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "No TernMQ node is being scraped"
+          description: "For five minutes the job ternmq has had no scrape target. All nodes may be gone, and no other alert can fire."
+
       - alert: TernmqNodeCutOff
         # Only nodes of several have a lease.
         expr: ternmq_lease_remaining_seconds == 0
