@@ -6,7 +6,9 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cmath>
 #include <deque>
+#include <limits>
 #include <map>
 #include <sstream>
 #include <utility>
@@ -22,6 +24,9 @@ using prometheus::MetricType;
 
 using ReadValue = std::function<double()>;
 using ReadHistogram = std::function<HistogramSnapshot()>;
+
+// Makes the sum of a gauge unknown, so that its series is left out.
+constexpr double kUnknownValue = std::numeric_limits<double>::quiet_NaN();
 
 // All registrations of one name and one set of labels; their values are added up.
 struct Series {
@@ -94,6 +99,13 @@ class Metrics::Exposition : public prometheus::Collectable {
     return family->series[std::move(labels)];
   }
 
+  Series& FindGauge(std::string_view name, const Labels& labels) {
+    const auto family = std::ranges::find(families_, name, &Family::name);
+    TERN_CHECK(family != families_.end() && family->series.contains(labels),
+               "the gauge is registered");
+    return At(name, family->help, MetricType::Gauge, labels);
+  }
+
   [[nodiscard]] std::vector<MetricFamily> Collect() const override {
     read_.store(true);
     std::vector<MetricFamily> result;
@@ -115,6 +127,7 @@ class Metrics::Exposition : public prometheus::Collectable {
             break;
           default:
             metric.gauge.value = Sum(series.values);
+            if (std::isnan(metric.gauge.value)) out.metric.pop_back();
         }
       }
     }
@@ -161,6 +174,18 @@ void Metrics::AddGauge(std::string_view name, std::string_view help, Labels labe
 void Metrics::AddHistogram(std::string_view name, std::string_view help, Labels labels,
                            const Histogram& histogram) {
   AddHistogram(name, help, std::move(labels), [&histogram] { return histogram.Snapshot(); });
+}
+
+void Metrics::AddOptionalGauge(std::string_view name, std::string_view help,
+                               std::function<std::optional<double>()> read) {
+  AddGauge(name, help, {}, [read = std::move(read)] { return read().value_or(kUnknownValue); });
+}
+
+void Metrics::HideGaugeUnless(std::string_view name, const Labels& labels,
+                              std::function<bool()> is_known) {
+  exposition_->FindGauge(name, labels).values.emplace_back([is_known = std::move(is_known)] {
+    return is_known() ? 0.0 : kUnknownValue;
+  });
 }
 
 void Metrics::AddCollector(std::function<void(Metrics&)> collect) {

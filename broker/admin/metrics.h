@@ -15,6 +15,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -50,6 +51,12 @@ class Metrics {
   void AddGauge(std::string_view name, std::string_view help, Labels labels, const Gauge& gauge);
   void AddHistogram(std::string_view name, std::string_view help, Labels labels,
                     const Histogram& histogram);
+
+  // A gauge without labels that is absent while `read` returns nothing.
+  void AddOptionalGauge(std::string_view name, std::string_view help,
+                        std::function<std::optional<double>()> read);
+  // Makes a gauge that is already registered absent while `is_known` returns false.
+  void HideGaugeUnless(std::string_view name, const Labels& labels, std::function<bool()> is_known);
 
   // For series that come and go: at each Text(), `collect` registers them with an empty Metrics.
   void AddCollector(std::function<void(Metrics&)> collect);

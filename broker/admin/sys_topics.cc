@@ -42,8 +42,8 @@ void LoadAverage::Update(std::uint64_t count, std::uint64_t now_ms) {
   last_count_ = count;
 }
 
-SysTopics::SysTopics(std::chrono::seconds interval)
-    : interval_(interval), kept_s_(KeptSeconds(interval)) {
+SysTopics::SysTopics(std::chrono::seconds interval, bool is_retained)
+    : interval_(interval), kept_s_(KeptSeconds(interval)), is_retained_(is_retained) {
   TERN_CHECK(interval.count() > 0, "an interval of 0 publishes nothing and needs no values");
 }
 
@@ -58,6 +58,14 @@ void SysTopics::AddText(std::string_view name, std::string_view text) {
 
 void SysTopics::AddCount(std::string_view name, ReadCount read) {
   Add(name, [read = std::move(read)](std::uint64_t) { return std::to_string(read()); });
+}
+
+void SysTopics::AddOptionalCount(std::string_view name,
+                                 std::function<std::optional<std::uint64_t>()> read) {
+  Add(name, [read = std::move(read)](std::uint64_t) {
+    const std::optional<std::uint64_t> count = read();
+    return count ? std::to_string(*count) : std::string();
+  });
 }
 
 void SysTopics::AddHighest(std::string_view name, ReadCount read) {
@@ -92,7 +100,9 @@ std::span<const SysTopics::Due> SysTopics::TakeDue(std::uint64_t now_ms) {
   const std::uint64_t half_ms = std::uint64_t{kept_s_} * 1000 / 2;
   for (Value& value : values_) {
     std::string text = value.text(now_ms);
-    if (value.published_ms && text == value.published && now_ms - *value.published_ms < half_ms) {
+    if (text.empty()) continue;
+    if (is_retained_ && value.published_ms && text == value.published &&
+        now_ms - *value.published_ms < half_ms) {
       continue;
     }
     value.published = std::move(text);

@@ -47,7 +47,8 @@ class SysTopics {
   };
 
   // `interval`: the time between two calls of TakeDue(), more than 0.
-  explicit SysTopics(std::chrono::seconds interval);
+  // Values that are not retained are due every time, because a new subscriber has none of them.
+  explicit SysTopics(std::chrono::seconds interval, bool is_retained = true);
 
   // Names are without "$SYS/broker/". A text that never changes; a number; the highest that a
   // number has been at any look; the averages of a counter under load/NAME/1min, /5min and /15min.
@@ -55,6 +56,8 @@ class SysTopics {
   void AddCount(std::string_view name, ReadCount read);
   void AddHighest(std::string_view name, ReadCount read);
   void AddLoad(std::string_view name, ReadCount read);
+  // Not due while `read` returns nothing.
+  void AddOptionalCount(std::string_view name, std::function<std::optional<std::uint64_t>()> read);
   // "N seconds" since the first look.
   void AddUptime(std::string_view name);
 
@@ -76,6 +79,7 @@ class SysTopics {
 
   const std::chrono::seconds interval_;
   const std::uint32_t kept_s_;
+  const bool is_retained_;
   std::vector<Value> values_;
   std::vector<Due> due_;
 };

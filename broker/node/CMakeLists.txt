@@ -22,6 +22,9 @@ tern_library(tern_node
     listeners.cc
     node.cc
     node_metrics.cc
+    node_reporter.cc
+    overview_sampling.cc
+    overview_service.cc
     quorum_calls.cc
     quorum_watch.cc
     service_notifier.cc
@@ -36,6 +39,7 @@ tern_library(tern_node
   DEPS tern_base tern_admission tern_disk tern_home tern_group tern_config tern_net tern_tls tern_net_websocket
        tern_routing tern_auth tern_session tern_replica tern_office tern_peer tern_life tern_journal
        tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_question
+       tern_admin_overview
        tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq tern_recovery)
 
 add_executable(ternmq main.cc)

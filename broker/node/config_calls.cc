@@ -44,7 +44,8 @@ Outcome Reload(Configuration& configuration, v1::ReloadConfigResponse& answer) {
     shown.set_needs_restart(!change.reloadable);
   }
   for (const std::string& problem : reloaded->problems) answer.add_problems(problem);
-  return {};
+  if (reloaded->problems.empty()) return {};
+  return {Outcome::Kind::kDone, reloaded->problems.front()};
 }
 
 }  // namespace

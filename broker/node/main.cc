@@ -105,6 +105,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
           break;
         } else {
           node.LookForPlace();
+          node.SampleOverview();
         }
       }
     } catch (const tern::disk::DataDirError& error) {

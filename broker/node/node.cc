@@ -14,8 +14,8 @@
 #include "broker/node/config_calls.h"
 #include "broker/node/hook_calls.h"
 #include "broker/node/hook_setup.h"
+#include "broker/node/overview_service.h"
 #include "broker/node/quorum_calls.h"
-#include "broker/node/status_calls.h"
 #include "storage/base/log.h"
 
 namespace tern::node {
@@ -288,6 +288,14 @@ void Node::LookForPlace() {
   }
 }
 
+void Node::SampleOverview() {
+  overview_->Poll();
+}
+
+StatusSources Node::GetStatusSources() {
+  return {*calls_, *groups_, cluster_.get(), [this] { return Ready(); }};
+}
+
 std::vector<std::string> Node::BindPorts() {
   std::vector<std::string> addresses;
   for (const config::Listener& listener : settings_.listeners) {
@@ -303,6 +311,9 @@ std::vector<std::string> Node::BindPorts() {
     addresses.push_back(BindText({settings_.listeners[addresses.size()].bind.host, port}));
   }
   RequireRoomForClients(file_budget_);
+  overview_ = std::make_unique<OverviewService>(
+      NodeReporter(GetStatusSources(), settings_.node, *memory_watch_),
+      quorum_ ? &*quorum_ : nullptr, settings_.mqtt.sys_interval);
   RegisterMetrics();
   accounts_.RegisterMetrics(metrics_);
   // Other nodes ask this one also where it has no port for people.
@@ -347,12 +358,17 @@ admin::CallTable Node::MakeCalls() {
   AddHookCalls(calls_->name(), settings_.hooks, hooks_, calls);
   AddConfigCalls(configuration_, calls);
   AddBridgeCalls(*calls_, *bridges_, calls);
-  const StatusSources sources{*calls_, *groups_, cluster_.get(), [this] { return Ready(); }};
+  const StatusSources sources = GetStatusSources();
   AddStatusCalls(sources, calls);
   AddShardCalls(sources, calls);
   admin::AddAccountCalls(accounts_, cluster_ == nullptr, calls);
-  if (cluster_ == nullptr) return calls;
+  overview_->AddNodeCalls(calls);
+  if (cluster_ == nullptr) {
+    overview_->AddPublicCalls(nullptr, calls);
+    return calls;
+  }
   nodes_ = std::make_unique<admin::Nodes>(*calls_, calls, cluster_->questions());
+  overview_->AddPublicCalls(nodes_.get(), calls);
   admin::AddClusterWideCalls(*nodes_, calls);
   admin::AddClusterWideAccountCalls(accounts_, *nodes_, calls);
   ReportQuorumInCalls(*quorum_, calls);

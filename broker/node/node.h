@@ -46,6 +46,7 @@
 #include "broker/node/joining_of.h"
 #include "broker/node/listeners.h"
 #include "broker/node/quorum_watch.h"
+#include "broker/node/status_calls.h"
 #include "broker/node/storage.h"
 #include "broker/node/sys_publisher.h"
 #include "broker/replica/office/route_link.h"
@@ -57,6 +58,8 @@
 #include "broker/session/sessions.h"
 
 namespace tern::node {
+
+class OverviewService;
 
 // Makes the client of a new connection of one listener where the connection lives.
 class HomeFactory final : public net::HandlerFactory {
@@ -104,6 +107,8 @@ class Node {
   // The thread of main, now and then: while this node may not serve, asks the others whether it has
   // a place among them. Throws disk::DataDirError if it never will have; Stop() is due then.
   void LookForPlace();
+  // The main thread, about once a second after Start().
+  void SampleOverview();
   // Stops accepting, tells the clients, waits for what they are still sent, ends all threads.
   void Stop();
   // The thread of main, between the two: takes over limits and the memory budget from `now`, and
@@ -132,6 +137,7 @@ class Node {
   void OpenListeners();
   [[nodiscard]] std::vector<net::Handshaker*> MakeHandshakers(
       const std::vector<net::Reactor*>& reactors);
+  [[nodiscard]] StatusSources GetStatusSources();
   void RegisterMetrics();
   // Needs the acceptor, as RegisterMetrics() does.
   [[nodiscard]] admin::SysTopics MakeSysTopics() const;
@@ -181,6 +187,7 @@ class Node {
   admin::Metrics metrics_;
   std::unique_ptr<admin::NodeCalls> calls_;
   std::unique_ptr<admin::Nodes> nodes_;  // null: a cluster of one
+  std::unique_ptr<OverviewService> overview_;
   std::unique_ptr<admin::Api> api_;
   const std::unique_ptr<AdminPort> admin_;
   std::atomic<bool> serving_{false};

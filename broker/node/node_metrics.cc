@@ -9,6 +9,7 @@
 #include "broker/node/cluster_metrics.h"
 #include "broker/node/hook_metrics.h"
 #include "broker/node/node.h"
+#include "broker/node/overview_service.h"
 #include "broker/node/storage_metrics.h"
 
 namespace tern::node {
@@ -277,6 +278,21 @@ void AddAdmission(Metrics& metrics, const admission::Entrance& entrance,
                      memory.reclaims());
 }
 
+// A node that leads no shard knows nothing of these; a 0 would look like data loss.
+void HideUnknownStoreGauges(Metrics& metrics, const replica::ClusterStore& store,
+                            const QuorumWatch& quorum) {
+  const auto leads = [&store] { return store.leads().Value() > 0; };
+  metrics.HideGaugeUnless("ternmq_sessions", {{"kind", "durable"}}, leads);
+  for (const char* name :
+       {"ternmq_retained_messages", "ternmq_retained_bytes", "ternmq_presence_retained"}) {
+    metrics.HideGaugeUnless(name, {}, leads);
+  }
+  // These include the node's ephemeral sessions.
+  for (const char* name : {"ternmq_subscriptions", "ternmq_queued_messages"}) {
+    metrics.HideGaugeUnless(name, {}, [&quorum] { return !quorum.GetStatus().lost; });
+  }
+}
+
 }  // namespace
 
 void Node::RegisterMetrics() {
@@ -306,6 +322,10 @@ void Node::RegisterMetrics() {
   AddGroupMetrics(metrics_, *groups_);
   if (cluster_ != nullptr) AddClusterMetrics(metrics_, *cluster_, *store_.cluster(), *quorum_);
   AddBridgeMetrics(metrics_, *bridges_, store_);
+  if (cluster_ != nullptr) {
+    HideUnknownStoreGauges(metrics_, *store_.cluster(), *quorum_);
+    overview_->AddClusterMetrics(metrics_);
+  }
   AddHookMetrics(metrics_, hooks_);
   metrics_.AddGauge("ternmq_admin_feeds", "Live feeds of the admin API that are open.", {},
                     calls_->feeds().open());

@@ -7,6 +7,7 @@
 
 #include "broker/config/version.h"
 #include "broker/node/node.h"
+#include "broker/node/overview_service.h"
 
 namespace tern::node {
 
@@ -54,6 +55,14 @@ void Node::AddSysClients(admin::SysTopics& topics) const {
     return sum;
   };
   const auto connected = [gauge] { return NotNegative(gauge(&session::Counters::connected)); };
+  topics.AddCount("clients/expired", [this] {
+    return store_.leaders().Sum(&replica::StoreCounters::sessions_expired);
+  });
+  if (cluster_ != nullptr) {
+    topics.AddCount("node/clients/connected", connected);
+    overview_->AddClusterSysTopics(topics);
+    return;
+  }
   // Every client has a session: one that ends with its connection, or one that the store keeps.
   const auto total = [this, gauge] {
     return NotNegative(gauge(&session::Counters::ephemeral) +
@@ -69,9 +78,6 @@ void Node::AddSysClients(admin::SysTopics& topics) const {
   topics.AddCount("clients/active", connected);
   topics.AddCount("clients/disconnected", disconnected);
   topics.AddCount("clients/inactive", disconnected);
-  topics.AddCount("clients/expired", [this] {
-    return store_.leaders().Sum(&replica::StoreCounters::sessions_expired);
-  });
 }
 
 void Node::AddSysTraffic(admin::SysTopics& topics) const {
@@ -107,11 +113,12 @@ void Node::AddSysTraffic(admin::SysTopics& topics) const {
 }
 
 admin::SysTopics Node::MakeSysTopics() const {
-  admin::SysTopics topics(settings_.mqtt.sys_interval);
+  admin::SysTopics topics(settings_.mqtt.sys_interval, /*is_retained=*/cluster_ == nullptr);
   topics.AddText("version", "ternmq version " + std::string(config::Version()));
   topics.AddUptime("uptime");
   AddSysClients(topics);
   AddSysTraffic(topics);
+  if (cluster_ != nullptr) return topics;
   topics.AddCount("subscriptions/count", [this] {
     std::int64_t sum = store_.leaders().Sum(&replica::StoreCounters::subscriptions);
     for (const auto& sessions : sessions_) sum += sessions->counters().subscriptions.Value();

@@ -35,7 +35,7 @@ void SysPublisher::Publish(std::string_view topic, std::string_view text) {
   if (home_.routes() == nullptr) {
     home_.publisher().Publish(publication, {});
   } else {
-    // Of several nodes each tells its own clients about itself, and no store keeps one's for all.
+    // Of several nodes each tells only its own clients, and no store keeps one's for all.
     home_.publisher().PublishShare(publication, {}, {});
   }
 }

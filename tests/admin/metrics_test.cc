@@ -16,6 +16,23 @@ using testing::Not;
 
 constexpr double kBounds[] = {0.5, 1};
 
+TEST(Metrics, AnUnknownGaugeHasNoSeries) {
+  bool is_known = false;
+  Metrics metrics;
+  for (const char* kind : {"durable", "ephemeral"}) {
+    metrics.AddGauge("ternmq_sessions", "Sessions.", {{"kind", kind}}, [] { return 2.0; });
+  }
+  metrics.HideGaugeUnless("ternmq_sessions", {{"kind", "durable"}}, [&] { return is_known; });
+  metrics.AddOptionalGauge("ternmq_optional", "Optional.",
+                           [&] { return is_known ? std::optional(0.0) : std::nullopt; });
+  EXPECT_THAT(metrics.Text(), HasSubstr("\nternmq_sessions{kind=\"ephemeral\"} 2"));
+  EXPECT_THAT(metrics.Text(), Not(HasSubstr("durable")));
+  EXPECT_THAT(metrics.Text(), Not(HasSubstr("\nternmq_optional")));
+  is_known = true;
+  EXPECT_THAT(metrics.Text(), HasSubstr("\nternmq_sessions{kind=\"durable\"} 2"));
+  EXPECT_THAT(metrics.Text(), HasSubstr("\nternmq_optional 0"));
+}
+
 TEST(Metrics, ValuesOfAllLoopsAreAddedUp) {
   Counter first;
   Counter second;

@@ -53,6 +53,18 @@ TEST(SysTopics, TheHighestStaysWhenTheNumberFalls) {
   EXPECT_EQ(Taken(topics, 20'000), (Map{{"$SYS/broker/clients/maximum", "9"}}));
 }
 
+TEST(SysTopics, AnUnknownValueIsNotPublishedAndOthersThatAreNotRetainedAlwaysAre) {
+  std::optional<std::uint64_t> count;
+  SysTopics topics(std::chrono::seconds(10), /*is_retained=*/false);
+  topics.AddOptionalCount("clients/total", [&] { return count; });
+  EXPECT_EQ(Taken(topics, 0), Map());
+  count = 0;
+  EXPECT_EQ(Taken(topics, 10'000), (Map{{"$SYS/broker/clients/total", "0"}}));
+  EXPECT_EQ(Taken(topics, 20'000), (Map{{"$SYS/broker/clients/total", "0"}}));
+  count.reset();
+  EXPECT_EQ(Taken(topics, 30'000), Map());
+}
+
 TEST(SysTopics, UptimeCountsFromTheFirstLook) {
   SysTopics topics(std::chrono::seconds(10));
   topics.AddUptime("uptime");

@@ -347,6 +347,7 @@ class Configuration(OwnBrokerTest):
         self.assertEqual(answer["changes"], [])
         self.assertIn("mqtt.max_inflite: unknown key", answer["problems"][0])
         broker.stop()
+        self.assertRegex(broker.log(), r"(?s)call=ReloadConfig [^\n]*outcome=done.*outcome=refused why=[^\n]*max_inflite")
 
     def test_a_reload_applies_bridges_and_an_invalid_rule_changes_nothing(self):
         remote = self.enterContext(socket.socket())
@@ -412,6 +413,22 @@ class Tokens(OwnBrokerTest):
         answer = ask(broker, "POST", "/config/reload", token="bob-bob-bob-bob-bob")[1]
         self.assertIn("admin.token_file", answer["problems"][0])
         self.assertEqual(ask(broker, "GET", "/clients", token="bob-bob-bob-bob-bob")[0], 200)
+        broker.stop()
+
+
+@ternmq_only
+class Overview(OwnBrokerTest):
+    def test_a_standalone_node_is_a_cluster_of_one(self):
+        broker = self.start({"mqtt.sys_interval": 0, "cluster.shards": 2})
+        with RawClient(broker.port) as client:
+            client.publish_acked("t", "v", retain=True)
+            wait_for(lambda: ask(broker, "GET", "/overview")[1]["totals"]["connections"] == "1", "the connection")
+        overview = ask(broker, "GET", "/overview")[1]
+        self.assertEqual((overview["partial"], overview["totals"]["retained"]), (False, "1"))
+        (node,) = overview["nodes"]
+        self.assertEqual((node["state"], node["replicas"], node["report"]["led_shards"]), ("up", 2, [0, 1]))
+        self.assertLessEqual(int(node["report"]["disk_free_bytes"]), int(node["report"]["disk_total_bytes"]))
+        wait_for(lambda: any("retained" in point for point in ask(broker, "GET", "/overview/history")[1]["points"]), "a sample")
         broker.stop()
 
 

@@ -28,7 +28,7 @@ def read(node, topic_filter, count, props=None):
 
 
 def count_retained(nodes):
-    return [node.metric("ternmq_retained_messages") for node in nodes]
+    return [node.metric("ternmq_retained_messages") or 0 for node in nodes]
 
 
 def await_three_leaders(nodes):

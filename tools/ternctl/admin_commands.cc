@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tools/ternctl/bridge_output.h"
+#include "tools/ternctl/overview_output.h"
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
@@ -105,6 +106,13 @@ const std::vector<AdminCommand> kCommands = {
      .path = "/cluster/members/{name}/leave",
      .parameters = {kNode},
      .done = "leaving: "},
+    {.group = "cluster",
+     .name = "overview",
+     .help = "Show the cluster's totals, and each node's version, resources and shards",
+     .verb = "GET",
+     .path = "/overview",
+     .parameters = {},
+     .format = &FormatOverview},
     {.group = "cluster",
      .name = "shards",
      .help = "List each shard's leader, replicas and replication lag",

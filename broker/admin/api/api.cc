@@ -200,7 +200,9 @@ Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request, std:
   Outcome outcome = ReadRequest(found, request.query, body, *question);
   summary = Summary(*question);
   if (outcome.done()) outcome = found.call->run(*question, *answer);
-  if (outcome.done()) outcome = WriteJson(*answer, json);
+  if (outcome.done()) {
+    if (Outcome written = WriteJson(*answer, json); !written.done()) outcome = std::move(written);
+  }
   json += '\n';
   return outcome;
 }
@@ -218,7 +220,7 @@ void Api::Audit(const Call& call, const AdminTokens::Owner& caller, const HttpRe
               {"from", request.from},
               {"call", call.method->name()},
               {"with", summary},
-              {"outcome", Name(outcome.kind())},
+              {"outcome", outcome.done() && !why.empty() ? "refused" : Name(outcome.kind())},
               {"why", why}});
 }
 

@@ -194,6 +194,8 @@ class Writer {
         return {{"type", "integer"}, {"minimum", 0}, {"maximum", UINT32_MAX}};
       case FieldDescriptor::TYPE_UINT64:
         return {{"type", "string"}, {"format", "uint64"}};
+      case FieldDescriptor::TYPE_DOUBLE:
+        return {{"type", "number"}};
       case FieldDescriptor::TYPE_ENUM: {
         Json values = Json::array();
         for (int i = 0; i < field.enum_type()->value_count(); ++i) {

@@ -30,7 +30,7 @@ class [[nodiscard]] Outcome {
 
   [[nodiscard]] bool done() const { return kind_ == Kind::kDone; }
   [[nodiscard]] Kind kind() const { return kind_; }
-  // Empty for kDone.
+  // Empty for kDone, unless the response reports a refusal: that is for the audit log.
   [[nodiscard]] const std::string& sentence() const { return sentence_; }
 
  private:

@@ -143,10 +143,18 @@ Outcome ListShards(Nodes& nodes, v1::ListShardsResponse& answer) {
     for (int i = 0; i < errand.answer.shards_size(); ++i) {
       const v1::Shard& shard = errand.answer.shards(i);
       if (i == answer.shards_size()) {
-        *answer.add_shards() = shard;
-      } else if (shard.leader() == errand.node) {
-        *answer.mutable_shards(i) = shard;
+        // This node may have no replica, or one that is far behind.
+        v1::Shard& added = *answer.add_shards() = shard;
+        added.clear_sessions();
+        added.clear_queued();
+        added.clear_retained();
       }
+      if (shard.leader() != errand.node) continue;
+      // An earlier release omits a count of 0.
+      v1::Shard& led = *answer.mutable_shards(i) = shard;
+      led.set_sessions(shard.sessions());
+      led.set_queued(shard.queued());
+      led.set_retained(shard.retained());
     }
   }
   return answer.shards_size() == 0 ? errands.front().outcome : Outcome();
