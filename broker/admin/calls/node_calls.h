@@ -88,6 +88,9 @@ std::vector<Outcome> ImportSessions(NodeCalls& node, std::vector<StoreClient::Im
 // The first that is wrong with the node. A conflict is not: it is about one client alone.
 Outcome NodeProblem(const std::vector<Outcome>& imported);
 
+// The cursor with which ListSubscriptions continues at the beginning of a shard.
+[[nodiscard]] std::string MakeSubscriptionCursor(std::uint32_t shard);
+
 void AddClientCalls(NodeCalls& node, CallTable& table);
 void AddClusterCalls(NodeCalls& node, CallTable& table);
 void AddSessionCalls(NodeCalls& node, CallTable& table);

@@ -235,6 +235,10 @@ class Lister {
 
 }  // namespace
 
+std::string MakeSubscriptionCursor(std::uint32_t shard) {
+  return TextOf(Place{shard, {}, {}, 0, 0});
+}
+
 void AddSubscriptionCalls(NodeCalls& node, CallTable& table) {
   table.Add<v1::ListSubscriptionsRequest, v1::ListSubscriptionsResponse>(
       "ListSubscriptions", [&node](const auto& request, auto& answer) -> Outcome {

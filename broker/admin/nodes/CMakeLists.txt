@@ -9,5 +9,6 @@ tern_library(tern_admin_nodes
     cluster_traces.cc
     errand.cc
     nodes.cc
-  DEPS tern_base tern_admin_api tern_admin_calls tern_replica tern_office tern_life tern_directory tern_question
+    shard_range.cc
+  DEPS tern_base tern_admin_api tern_admin_calls tern_leader tern_replica tern_office tern_life tern_directory tern_question
   LIBS tern_proto)

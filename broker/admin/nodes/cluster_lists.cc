@@ -6,7 +6,9 @@
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/page.h"
+#include "broker/admin/calls/record_pages.h"
 #include "broker/admin/nodes/cluster_calls.h"
+#include "broker/admin/nodes/shard_range.h"
 #include "storage/base/fields.h"
 
 namespace tern::admin {
@@ -17,8 +19,8 @@ using Kind = Outcome::Kind;
 
 // A part of a list: what one node has of one kind.
 struct Part {
-  std::string key;  // their order, the same on every node
-  std::string node;
+  std::string key;        // their order, the same on every node
+  std::string node;       // empty: the leaders of the shards
   std::string kind = {};  // of subscriptions
 };
 
@@ -53,11 +55,6 @@ int RowsOf(const v1::ListSubscriptionsResponse& answer) {
   return answer.subscriptions_size();
 }
 
-void Choose(const Part&, v1::ListClientsRequest&) {}
-void Choose(const Part& part, v1::ListSubscriptionsRequest& request) {
-  request.set_kind(part.kind);
-}
-
 // A page of one node. Rows may be so long that fewer have to do.
 template <typename Request, typename Answer>
 Outcome AskForPage(Nodes& nodes, const std::string& node, std::string_view method, Request& request,
@@ -69,9 +66,36 @@ Outcome AskForPage(Nodes& nodes, const std::string& node, std::string_view metho
   }
 }
 
+// A page of a part. `node` becomes the node that was asked, and stays empty if there is none.
+Outcome ReadPart(Nodes& nodes, const Part& part, v1::ListClientsRequest& request,
+                 v1::ListClientsResponse& rows, std::string& node) {
+  node = part.node;
+  return AskForPage(nodes, node, "ListClients", request, rows);
+}
+
+Outcome ReadPart(Nodes& nodes, const Part& part, v1::ListSubscriptionsRequest& request,
+                 v1::ListSubscriptionsResponse& rows, std::string& node) {
+  request.set_kind(part.kind);
+  node = part.node;
+  if (node.empty() && !request.client_id().empty()) {
+    const auto leaders = nodes.LeadersOf({request.client_id()});
+    if (!leaders) return TooSlow();
+    node = leaders->front();
+    if (node.empty()) return NobodyLeads();
+  }
+  if (!node.empty()) return AskForPage(nodes, node, "ListSubscriptions", request, rows);
+  ShardRange range;
+  if (Outcome found = FindShardRange(nodes, request.cursor(), range); !found.done()) return found;
+  node = range.leader;
+  Outcome outcome = AskForPage(nodes, node, "ListSubscriptions", request, rows);
+  // After a failure too, so that the list continues with the next leader.
+  ClipPage(range, MakeSubscriptionCursor(range.end), *rows.mutable_subscriptions(),
+           *rows.mutable_next());
+  return outcome;
+}
+
 template <typename Request, typename Answer>
-Outcome ListParts(Nodes& nodes, std::string_view method, Request request,
-                  const std::vector<Part>& parts, Answer& answer) {
+Outcome ListParts(Nodes& nodes, Request request, const std::vector<Part>& parts, Answer& answer) {
   auto place = ParsePlace(request.cursor());
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
@@ -86,15 +110,15 @@ Outcome ListParts(Nodes& nodes, std::string_view method, Request request,
     if (wanted == 0) break;
     request.set_limit(wanted);
     request.set_cursor(place->cursor);
-    Choose(*part, request);
     Answer rows;
-    Outcome outcome = AskForPage(nodes, part->node, method, request, rows);
-    if (outcome.kind() == Kind::kInvalid) return outcome;
+    std::string node;
+    Outcome outcome = ReadPart(nodes, *part, request, rows, node);
+    if (outcome.kind() == Kind::kInvalid || node.empty()) return outcome;
     if (outcome.kind() == Kind::kNotFound) {
       nothing = std::move(outcome);
     } else {
       found = true;
-      if (!outcome.done()) AddMissing(part->node, outcome, answer);
+      if (!outcome.done()) AddMissing(node, outcome, answer);
     }
     page.Took(static_cast<std::size_t>(RowsOf(rows)));
     place->cursor = std::exchange(*rows.mutable_next(), {});
@@ -115,7 +139,7 @@ Outcome ListClients(Nodes& nodes, const v1::ListClientsRequest& request,
   if (!places) return TooSlow();
   std::vector<Part> parts;
   for (const Nodes::Place& place : *places) parts.push_back({place.name, place.name});
-  return ListParts(nodes, "ListClients", request, parts, answer);
+  return ListParts(nodes, request, parts, answer);
 }
 
 Outcome ListSubscriptions(Nodes& nodes, const v1::ListSubscriptionsRequest& request,
@@ -123,28 +147,44 @@ Outcome ListSubscriptions(Nodes& nodes, const v1::ListSubscriptionsRequest& requ
   const auto places = nodes.Up();
   if (!places) return TooSlow();
   std::vector<Part> parts;
-  if (request.kind() != "ephemeral") {
-    const auto leading = std::ranges::find_if(*places, &Nodes::Place::leads);
-    if (leading == places->end()) return NobodyLeads();
-    parts.push_back({"durable", leading->name, "durable"});
-  }
+  if (request.kind() != "ephemeral") parts.push_back({"durable", "", "durable"});
   if (request.kind() != "durable") {
     for (const Nodes::Place& place : *places) {
       parts.push_back({"ephemeral " + place.name, place.name, "ephemeral"});
     }
   }
-  return ListParts(nodes, "ListSubscriptions", request, parts, answer);
+  return ListParts(nodes, request, parts, answer);
 }
 
-// All of them are where the store leads. The cursor means the same on every node.
 Outcome ListSessions(Nodes& nodes, v1::ListSessionsRequest request,
                      v1::ListSessionsResponse& answer) {
-  const auto places = nodes.Up();
-  if (!places) return TooSlow();
-  const auto leading = std::ranges::find_if(*places, &Nodes::Place::leads);
-  if (leading == places->end()) return NobodyLeads();
-  if (request.limit() == 0) request.set_limit(Page::kRowsUsual);
-  return AskForPage(nodes, leading->name, "ListSessions", request, answer);
+  Page page(request.limit());
+  for (std::uint32_t wanted = std::max(page.wanted(), 1U); wanted > 0; wanted = page.wanted()) {
+    ShardRange range;
+    if (Outcome found = FindShardRange(nodes, request.cursor(), range); !found.done()) return found;
+    request.set_limit(wanted);
+    v1::ListSessionsResponse rows;
+    Outcome outcome = AskForPage(nodes, range.leader, "ListSessions", request, rows);
+    if (!outcome.done()) return outcome;
+    ClipPage(range, TextOf(RecordPlace{range.end, {}}), *rows.mutable_sessions(),
+             *rows.mutable_next());
+    page.Took(static_cast<std::size_t>(rows.sessions_size()));
+    answer.mutable_sessions()->MergeFrom(rows.sessions());
+    answer.set_next(rows.next());
+    if (GetShardOfCursor(rows.next()) != range.end) break;
+    request.set_cursor(rows.next());
+  }
+  return {};
+}
+
+Outcome ExportWills(Nodes& nodes, const v1::ExportWillsRequest& request,
+                    v1::ExportWillsResponse& answer) {
+  ShardRange range;
+  if (Outcome found = FindShardRange(nodes, request.cursor(), range); !found.done()) return found;
+  Outcome outcome = nodes.RunOn(range.leader, "ExportWills", request, answer);
+  ClipPage(range, TextOf(RecordPlace{range.end, {}}), *answer.mutable_wills(),
+           *answer.mutable_next());
+  return outcome;
 }
 
 }  // namespace
@@ -156,6 +196,9 @@ void AddClusterWideLists(Nodes& nodes, CallTable& table) {
   table.Add<v1::ListSessionsRequest, v1::ListSessionsResponse>(
       "ListSessions",
       [&nodes](const auto& request, auto& answer) { return ListSessions(nodes, request, answer); });
+  table.Add<v1::ExportWillsRequest, v1::ExportWillsResponse>(
+      "ExportWills",
+      [&nodes](const auto& request, auto& answer) { return ExportWills(nodes, request, answer); });
   table.Add<v1::ListSubscriptionsRequest, v1::ListSubscriptionsResponse>(
       "ListSubscriptions", [&nodes](const auto& request, auto& answer) {
         return ListSubscriptions(nodes, request, answer);

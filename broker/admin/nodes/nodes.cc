@@ -68,6 +68,17 @@ std::optional<std::vector<std::string>> Nodes::LeadersOf(
   });
 }
 
+std::optional<std::vector<std::string>> Nodes::ListShardLeaders() {
+  const replica::ClusterStore* cluster = calls_.store().cluster();
+  return Ask(calls_.store().loop(), [cluster] {
+    std::vector<std::string> leaders(cluster->layout().shards);
+    for (std::uint32_t shard = 0; shard < leaders.size(); ++shard) {
+      leaders[shard] = cluster->GetShardLeader(shard);
+    }
+    return leaders;
+  });
+}
+
 void Nodes::RunAll(std::string_view method, const std::vector<Sent>& errands,
                    std::chrono::seconds patience) {
   std::vector<question::Question> questions;

@@ -45,6 +45,8 @@ class Nodes {
   // Nothing: this node is too busy to say.
   [[nodiscard]] std::optional<std::vector<std::string>> LeadersOf(
       const std::vector<std::string>& client_ids);
+  // The same by shard.
+  [[nodiscard]] std::optional<std::vector<std::string>> ListShardLeaders();
 
   template <typename Request, typename Answer>
   struct Errand {

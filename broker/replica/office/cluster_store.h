@@ -142,6 +142,7 @@ class ClusterStore final : public session::Store,
   [[nodiscard]] const snapshot::Transfers& transfers() const { return *transfers_; }
   // The node that leads the section of this client; empty: none that is known.
   [[nodiscard]] std::string LeaderOf(std::string_view client_id) const;
+  [[nodiscard]] std::string GetShardLeader(std::uint32_t shard) const;
   // Who is connected to this node with this identifier; nothing: nobody. Looks at every client.
   [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const;
 

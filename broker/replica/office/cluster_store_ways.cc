@@ -82,7 +82,11 @@ Section& ClusterStore::SectionOfClient(std::string_view client_id) const {
 }
 
 std::string ClusterStore::LeaderOf(std::string_view client_id) const {
-  const Section& section = SectionOfClient(client_id);
+  return GetShardLeader(ShardOf(client_id, environment_.record.shards));
+}
+
+std::string ClusterStore::GetShardLeader(std::uint32_t shard) const {
+  const Section& section = *sections_[shard % sections()];
   return section.leads() ? environment_.name : section.leader();
 }
 
