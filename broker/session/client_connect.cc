@@ -280,6 +280,7 @@ void Client::OnClaimed(const ClaimAnswer& answer) {
   Send(connection_, terms_, connack);
   sessions_.counters().connect_accepted.Add();
   BeginServing(answer);
+  sessions_.LogConnect(*this, terms_.clean_start, answer.session_present);
   if (sessions_.hooks() != nullptr) EmitConnectionEvent(true);
 }
 

@@ -46,6 +46,7 @@ Sessions::Sessions(const Environment& environment)
       fanout_(*this),
       reader_(environment.epochs.Register()),
       random_state_(environment.seed),
+      connect_lines_(kLinesPerSecond),
       end_lines_(kLinesPerSecond),
       suppressed_timer_(*this),
       pressure_timer_(*this) {
@@ -229,6 +230,32 @@ std::uint32_t Sessions::HashClientId(std::string_view client_id) noexcept {
   return static_cast<std::uint32_t>(std::hash<std::string_view>{}(client_id));
 }
 
+void Sessions::LogConnect(const Client& client, bool clean_start, bool session_present) {
+  if (!log::Enabled(log::Level::kInfo)) return;
+  const auto admitted = connect_lines_.Admit(std::chrono::milliseconds(now_ms()));
+  if (!admitted) {
+    Arm(suppressed_timer_, now_ms() + 1000);
+    return;
+  }
+  LogSuppressedConnects(admitted->suppressed);
+  const std::optional<ClientFacts> facts = client.Facts();
+  if (!facts) return;
+  log::Info("client connected", {{"client", facts->client_id},
+                                 {"peer", facts->peer},
+                                 {"user", facts->user_name},
+                                 {"listener", facts->listener},
+                                 {"protocol", mqtt::Name(facts->version)},
+                                 {"clean_start", clean_start},
+                                 {"keep_alive_s", std::uint32_t{facts->keep_alive_s}},
+                                 {"session_present", session_present}});
+}
+
+void Sessions::LogSuppressedConnects(std::uint64_t lines) const {
+  if (lines == 0) return;
+  log::Info("connect log lines were suppressed by the rate limit",
+            {{"count", lines}, {"reactor", environment_.reactor.id()}});
+}
+
 void Sessions::LogEnd(const End& end) {
   // A connection that never said anything is a balancer's health check: counted, not logged.
   const bool silent = end.client_id.empty() && end.by_client;
@@ -256,6 +283,7 @@ void Sessions::LogEnd(const End& end) {
 void Sessions::OnTimer(net::Timer& timer, std::uint64_t now) {
   if (&timer == &pressure_timer_) return ResumeOverloaded();
   if (&timer == &retained_timer_) return ResumeRetainedPublishers();
+  LogSuppressedConnects(connect_lines_.TakeSuppressed(std::chrono::milliseconds(now)));
   TellSuppressed(end_lines_.TakeSuppressed(std::chrono::milliseconds(now)));
 }
 

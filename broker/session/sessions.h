@@ -182,6 +182,7 @@ class Sessions final : public net::HandlerFactory,
   // An identifier that no client of the cluster has [MQTT-3.1.3-6].
   [[nodiscard]] std::string MakeClientId(std::string_view prefix);
   [[nodiscard]] static std::uint32_t HashClientId(std::string_view client_id) noexcept;
+  void LogConnect(const Client& client, bool clean_start, bool session_present);
   void LogEnd(const End& end);
   [[nodiscard]] LimitLog& limit_log() noexcept { return limit_log_; }
   // A PUBLISH that came in the turn of `since_ns` (0: this one) is being answered.
@@ -270,6 +271,7 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] bool IsStoreBacklogged() const noexcept;
   void ResumeRetainedPublishers();
   void TellSuppressed(std::uint64_t lines) const;
+  void LogSuppressedConnects(std::uint64_t lines) const;
   void PickAgainNow();
   void ResumeOverloaded();
   [[nodiscard]] bool CheckSomeStillKnown();
@@ -299,6 +301,7 @@ class Sessions final : public net::HandlerFactory,
   std::vector<net::ConnectionHandle> overload_paused_;
   std::uint64_t random_state_;
   LimitLog limit_log_;
+  log::LineLimit connect_lines_;
   log::LineLimit end_lines_;
   net::Timer suppressed_timer_;         // tells what a flood of ends has left untold
   std::uint32_t acks_of_turn_ = 0;      // of publishes that came in the same turn

@@ -513,9 +513,10 @@ class Logs(OperatingTest):
         with RawClient(broker.port, 5) as client:
             self.assertEqual(client.ping(), [])
         broker.stop()
-        lines = [one for one in broker.log().splitlines() if "flood" in one]
-        self.assertLessEqual(len(lines), 200 * seconds_touched)  # for each reactor
-        self.assertLess(len(lines), 2000, "no line was held back")
+        for are_connects in (True, False):
+            lines = [one for one in broker.log().splitlines() if "flood" in one and ("client connected" in one) == are_connects]
+            self.assertLessEqual(len(lines), 200 * seconds_touched)  # for each reactor
+            self.assertLess(len(lines), 2000, "no line was held back")
 
 
 if __name__ == "__main__":
