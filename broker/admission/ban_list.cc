@@ -42,10 +42,12 @@ void AddBan(std::size_t number, std::string_view line, ParsedBans& parsed) {
   } else if (is_client || EqualsIgnoringCase(word, "user")) {
     const char* warning = AddName(line, is_client ? parsed.list.clients : parsed.list.users);
     if (warning != nullptr) report(parsed.warnings, warning);
+    parsed.entries.push_back({is_client ? "client" : "user", std::string(StripNameComment(line))});
   } else if (!EqualsIgnoringCase(word, "network")) {
     report(parsed.problems, "\"" + std::string(word) + "\" is not client, user or network");
   } else if (const auto network = net::Network::Parse(StripComment(line))) {
     parsed.list.networks.push_back(*network);
+    parsed.entries.push_back({"network", std::string(StripComment(line))});
   } else {
     report(parsed.problems,
            "\"" + std::string(StripComment(line)) +

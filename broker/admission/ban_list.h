@@ -23,8 +23,15 @@ struct BanList {
   std::vector<net::Network> networks;
 };
 
+// One line of the file, for the admin API.
+struct BanEntry {
+  const char* kind;  // "client", "user" or "network"
+  std::string value;
+};
+
 struct ParsedBans {
   BanList list;
+  std::vector<BanEntry> entries;
   std::vector<std::string> problems;  // "3: expected ..."; empty when all lines are right
   std::vector<std::string> warnings;  // in the same form: names that are probably not meant
 };

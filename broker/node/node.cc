@@ -8,6 +8,7 @@
 
 #include "broker/admin/accounts/account_calls.h"
 #include "broker/admin/nodes/cluster_calls.h"
+#include "broker/admin/search/search_calls.h"
 #include "broker/admission/process_limits.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/bridge_calls.h"
@@ -362,15 +363,20 @@ admin::CallTable Node::MakeCalls() {
   AddStatusCalls(sources, calls);
   AddShardCalls(sources, calls);
   admin::AddAccountCalls(accounts_, cluster_ == nullptr, calls);
+  admin::AddFileCalls(*calls_, settings_, file_bans_, calls);
   overview_->AddNodeCalls(calls);
   if (cluster_ == nullptr) {
     overview_->AddPublicCalls(nullptr, calls);
+    admin::AddSearchCalls(*calls_, nullptr, calls);
     return calls;
   }
-  nodes_ = std::make_unique<admin::Nodes>(*calls_, calls, cluster_->questions());
+  nodes_ = std::make_unique<admin::Nodes>(*calls_, admin::WithScanCall(*calls_, calls),
+                                          cluster_->questions());
   overview_->AddPublicCalls(nodes_.get(), calls);
   admin::AddClusterWideCalls(*nodes_, calls);
   admin::AddClusterWideAccountCalls(accounts_, *nodes_, calls);
+  admin::AddClusterWideFileCalls(*nodes_, calls);
+  admin::AddSearchCalls(*calls_, nodes_.get(), calls);
   ReportQuorumInCalls(*quorum_, calls);
   return calls;
 }
@@ -432,6 +438,7 @@ void Node::ReadBans(const std::string& file, std::vector<std::string>& problems)
                                   {"users", parsed.list.users.size()},
                                   {"networks", parsed.list.networks.size()}});
   }
+  file_bans_.Set(std::move(parsed.entries));
   entrance_.SetBanned(parsed.list.networks);
   guard_.SetBanned(std::move(parsed.list));
 }

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "broker/admin/accounts/account_service.h"
+#include "broker/admin/accounts/file_calls.h"
 #include "broker/admin/api/api.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/metrics.h"
@@ -161,6 +162,7 @@ class Node {
   admission::DiskGauge disk_;
   admission::Entrance entrance_;
   admission::Guard guard_;
+  admin::FileBans file_bans_;
   admin::AccountService accounts_;
   hook::Hooks hooks_;
   routing::EpochDomain epochs_;

@@ -124,6 +124,7 @@ class Client final : public net::Handler, private net::TimerOwner {
   void RatesChanged() { inbound_.RatesChanged(); }
   // For people; nothing before it has its CONNACK.
   [[nodiscard]] std::optional<ClientFacts> Facts() const;
+  [[nodiscard]] std::optional<ClientView> GetView() const;
   // Null: it has none, or the store has them.
   [[nodiscard]] EphemeralSubscriptions* subscriptions() noexcept { return subscriptions_.get(); }
   // Ends the connection if the files do not know the client any more.

@@ -28,7 +28,21 @@ std::optional<ClientFacts> Client::Facts() const {
   facts.queued = static_cast<std::uint32_t>(outbound_.queued());
   facts.dropped = outbound_.dropped();
   facts.inflight = outbound_.outstanding();
+  facts.dropped_slow = outbound_.dropped_slow();
   return facts;
+}
+
+std::optional<ClientView> Client::GetView() const {
+  if (state_ != State::kConnected || connection_.closing()) return std::nullopt;
+  ClientView view;
+  view.client_id = client_id();
+  if (subject_ != nullptr) view.user_name = subject_->identity().names().user_name;
+  view.peer = &connection_.peer();
+  view.durable = durable_;
+  view.queued = static_cast<std::uint32_t>(outbound_.queued()) + outbound_.outstanding();
+  view.dropped = outbound_.dropped();
+  view.dropped_slow = outbound_.dropped_slow();
+  return view;
 }
 
 }  // namespace tern::session

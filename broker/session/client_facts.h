@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "broker/mqtt/protocol.h"
+#include "broker/net/address.h"
 
 namespace tern::session {
 
@@ -27,6 +28,18 @@ struct ClientFacts {
   std::uint64_t dropped = 0;  // at the full queue
   // Sent and not acknowledged.
   std::uint32_t inflight = 0;
+  std::uint64_t dropped_slow = 0;  // QoS 0, at the full output
+};
+
+// What a search filters and ranks by, without copies. Valid until the reactor does other work.
+struct ClientView {
+  std::string_view client_id;
+  std::string_view user_name;
+  const net::PeerAddress* peer = nullptr;
+  bool durable = false;
+  std::uint32_t queued = 0;  // including messages in flight
+  std::uint64_t dropped = 0;
+  std::uint64_t dropped_slow = 0;
 };
 
 }  // namespace tern::session

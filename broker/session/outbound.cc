@@ -354,6 +354,11 @@ std::uint64_t Outbound::dropped() const noexcept {
   return state_->drops->by_reason[static_cast<std::size_t>(DropReason::kQueueFull)].total;
 }
 
+std::uint64_t Outbound::dropped_slow() const noexcept {
+  if (state_ == nullptr || state_->drops == nullptr) return 0;
+  return state_->drops->by_reason[static_cast<std::size_t>(DropReason::kSlowSubscriber)].total;
+}
+
 void Outbound::Drop(DropReason reason, const mqtt::MessageView& message, std::uint32_t publisher) {
   sessions_.counters().Drop(reason);
   if (const Client* client = sessions_.Find(connection_.handle())) {

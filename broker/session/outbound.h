@@ -102,6 +102,8 @@ class Outbound {
   [[nodiscard]] std::size_t queued() const noexcept { return idle() ? 0 : state_->queue->size(); }
   // Messages that an ephemeral session has lost to its full queue.
   [[nodiscard]] std::uint64_t dropped() const noexcept;
+  // QoS 0 messages that were dropped because the client reads too slowly.
+  [[nodiscard]] std::uint64_t dropped_slow() const noexcept;
   // When deliveries wait for an acknowledgement: since when none has come. Empty otherwise.
   [[nodiscard]] std::optional<std::uint64_t> waiting_since_ms() const noexcept;
 

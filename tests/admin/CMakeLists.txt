@@ -2,7 +2,7 @@ add_library(fake_calls STATIC fake_calls.cc)
 target_link_libraries(fake_calls PUBLIC tern_options tern_admin_api)
 
 tern_test(admin
-  LIBS tern_admin tern_admin_calls tern_admin_nodes tern_admin_overview fake_calls
+  LIBS tern_admin tern_admin_calls tern_admin_nodes tern_admin_overview tern_admin_search fake_calls
   SOURCES
     api_test.cc
     bridge_merge_test.cc
@@ -11,6 +11,7 @@ tern_test(admin
     metrics_test.cc
     openapi_test.cc
     overview_test.cc
+    search_test.cc
     server_test.cc
     subscription_query_test.cc
     sys_topics_test.cc

@@ -11,6 +11,8 @@ from support.cluster import Cluster
 AWAY = {"session_expiry_interval": 1000}
 DEADLINE_S = 60
 SESSIONS = 60
+WILL = {"topic": "will", "props": {"will_delay_interval": 1000}}
+WITH_WILL = 0x04
 
 
 def shards(node):
@@ -34,6 +36,19 @@ def forgotten(node):
     return node.log().count("removing the local replica")
 
 
+def list_clients(node, path, rows):
+    """The client identifiers on all pages, sorted; None if a page fails or is partial."""
+    found, cursor = [], ""
+    while True:
+        status, page, _ = ask(node, "GET", f"{path}cursor={cursor}")
+        if status != 200 or page.get("missing"):
+            return None
+        found += [row["client_id"] for row in page[rows]]
+        cursor = page["next"]
+        if not cursor:
+            return sorted(found)
+
+
 @ternmq_only
 class Sections(unittest.TestCase):
     def await_spread(self, node, names):
@@ -48,9 +63,9 @@ class Sections(unittest.TestCase):
             self.await_spread(nodes[0], ["tern-0", "tern-1", "tern-2"])
             topic, names = unique("parts"), [unique("away") for _ in range(SESSIONS)]
             for number, name in enumerate(names):
-                with RawClient(nodes[number % 3].port, client_id=name, props=AWAY) as client:
+                with RawClient(nodes[number % 3].port, client_id=name, props=AWAY, will=WILL) as client:
                     client.subscribe(topic, qos=1)
-                    client.disconnect()
+                    client.disconnect(WITH_WILL)
             sent = []
 
             def publish(node):
@@ -70,6 +85,14 @@ class Sections(unittest.TestCase):
             wait_for(lambda: all(forgotten(node) == 16 - held[node.settings["node.name"]] for node in nodes[:3]),
                      "the old copies to go", DEADLINE_S)
             self.assertEqual(len({shard["leader"] for shard in shards(nodes[0])}), 5)
+            # No node has all shards now, yet lists, and with them backups, are complete.
+            for path, rows in [("/sessions?", "sessions"), ("/sessions?limit=7&", "sessions"), ("/export/wills?", "wills"),
+                               ("/subscriptions?limit=7&", "subscriptions"), ("/search/clients?kind=durable&", "clients")]:
+                listed = wait_for(lambda path=path, rows=rows: list_clients(nodes[1], path, rows), path, DEADLINE_S)
+                self.assertEqual(listed, sorted(names), path)
+            for name in names[:10]:
+                wait_for(lambda name=name: list_clients(nodes[1], f"/subscriptions?client_id={part(name)}&", "subscriptions"),
+                         f"the subscription of {name}", DEADLINE_S)
             # Whoever has given a part away gets it back when others leave.
             self.assertEqual(nodes[0].post("/api/v1/cluster/members/tern-4/leave")[0], 200)
             self.assertEqual(nodes[4].wait_exit(2 * DEADLINE_S), 0, nodes[4].log_tail())

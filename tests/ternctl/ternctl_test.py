@@ -89,7 +89,7 @@ class Descriptions(unittest.TestCase):
 
     def test_there_are_commands(self):
         self.assertIn("clients list", self.commands)
-        self.assertEqual(self.commands["clients list"], {"--limit"})
+        self.assertEqual(self.commands["clients list"], {"--prefix", "--user", "--address", "--node", "--sort", "--limit"})
         self.assertGreaterEqual(len(self.commands), 20)
 
     def test_help_has_every_command_and_option(self):
@@ -422,9 +422,10 @@ class AdminCommands(BrokerTest):
         port = client.socket.getsockname()[1]
         client.subscribe("a")
         head, row = self.done("clients", "list").splitlines()
-        self.assertEqual(head.split(), ["CLIENT", "USER", "NODE", "ADDRESS", "LISTENER", "MQTT", "CONNECTED", "SUBSCRIPTIONS", "QUEUED"])
+        self.assertEqual(head.split(), ["CLIENT", "USER", "NODE", "ADDRESS", "LISTENER", "MQTT", "CONNECTED", "SUBSCRIPTIONS", "QUEUED",
+                                        "INFLIGHT", "DROPPED", "DROPPED_SLOW"])
         # What a terminal would obey is shown, not obeyed.
-        self.assertRegex(row, rf"^meter 1\\x1b\[2J +\S+ +127\.0\.0\.1:{port} +mqtt +5\.0 +\S+Z +1 +0$")
+        self.assertRegex(row, rf"^meter 1\\x1b\[2J +\S+ +127\.0\.0\.1:{port} +mqtt +5\.0 +\S+Z +1 +0 +0 +0 +0$")
         shown = json.loads(self.done("--output", "json", "clients", "list"))
         self.assertEqual([row["client_id"] for row in shown["clients"]], ["meter 1\x1b[2J"])
         self.assertIn("\nprotocol          5.0\n", self.done("clients", "show", "meter 1\x1b[2J"))
@@ -439,7 +440,7 @@ class AdminCommands(BrokerTest):
         client.disconnect()
         self.assertEqual(self.done("publish", "t/1", "-m", "x", "-q", "1"), "published\n")
         self.assertRegex(self.done("sessions", "list"),
-                         r"^CLIENT  USER  CONNECTED  EXPIRES_IN_S  SUBSCRIPTIONS  QUEUED\ns +no +(100|99) +2 +1\n$")
+                         r"^CLIENT  USER  CONNECTED  EXPIRES_IN_S  SUBSCRIPTIONS  QUEUED  DROPPED\ns +no +(100|99) +2 +1 +0\n$")
         self.assertEqual(self.done("subscriptions", "list", "t/#"),
                          "CLIENT  FILTER  QOS  DURABLE\ns       t/#     1    yes\ns       t/+     1    yes\n")
         self.assertEqual(self.done("subscriptions", "list", "t/#", "--limit", "1").count("\n"), 2)

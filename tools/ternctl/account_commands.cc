@@ -21,6 +21,7 @@ namespace {
 struct AccountArguments {
   std::string name;  // of the user or role; the value of a ban
   std::string limit;
+  std::string prefix;
   std::string role;
   std::vector<std::string> roles;
   std::string access;
@@ -257,11 +258,12 @@ class AccountCommandBuilder {
 
   void AddList(const char* path, const char* rows, const char* help, std::vector<Column> columns) {
     const AdminCommand list{"", "", "", "GET", path, {}, rows, std::move(columns)};
-    AddCommand("list", help,
-               [list](const AdminPort& port, const auto& given, Output output) {
-                 return ctl::Run(list, port, {{"limit", given.limit}}, output);
-               })
-        .add_option("--limit", arguments_->limit, "Maximum number of rows; 0: all")
+    CLI::App& command =
+        AddCommand("list", help, [list](const AdminPort& port, const auto& given, Output output) {
+          return ctl::Run(list, port, {{"limit", given.limit}, {"prefix", given.prefix}}, output);
+        });
+    command.add_option("--prefix", arguments_->prefix, "Only names with this prefix");
+    command.add_option("--limit", arguments_->limit, "Maximum number of rows; 0: all")
         ->type_name("N")
         ->check(CLI::Range(0U, UINT32_MAX).description(""));
   }

@@ -19,6 +19,19 @@ const Parameter kTopic = {kArgument, "TOPIC", "topic", "Topic name"};
 const Parameter kNode = {kArgument, "NODE", "name", "Node name"};
 const Parameter kBridge = {kArgument, "NAME", "name", "Bridge name"};
 const Parameter kLimit = {kNumber, "--limit", "limit", "Maximum number of rows; 0: all"};
+const Parameter kByPrefix = {kOption, "--prefix", "prefix",
+                             "Only client identifiers with this prefix"};
+const Parameter kByUser = {kOption, "--user", "user", "Only clients of this user"};
+const Parameter kByAddress = {
+    kOption, "--address", "address",
+    "Only clients connected from this address or network, such as 10.0.0.0/8"};
+const Parameter kByNode = {kOption, "--node", "node", "Only clients connected to this node"};
+const Parameter kSort = {kOption, "--sort", "sort",
+                         "client_id, or queued or dropped, largest first"};
+const std::vector<Parameter> kFileParameters = {
+    {kOption, "--prefix", "prefix", "Only user names, or banned values, with this prefix"},
+    {kOption, "--node", "node", "Node whose files are listed; default: the queried node"},
+    kLimit};
 
 // "tern-0, tern-1 (12 behind), tern-3 (learner, copying)"
 std::string ShownCopies(const Json& copies) {
@@ -45,7 +58,7 @@ const std::vector<AdminCommand> kCommands = {
      .help = "List the connected clients of all nodes",
      .verb = "GET",
      .path = "/clients",
-     .parameters = {kLimit},
+     .parameters = {kByPrefix, kByUser, kByAddress, kByNode, kSort, kLimit},
      .rows = "clients",
      .columns = {{"CLIENT", "client_id"},
                  {"USER", "user_name"},
@@ -55,7 +68,33 @@ const std::vector<AdminCommand> kCommands = {
                  {"MQTT", "protocol"},
                  {"CONNECTED", "connected_at"},
                  {"SUBSCRIPTIONS", "subscriptions"},
-                 {"QUEUED", "queued"}}},
+                 {"QUEUED", "queued"},
+                 {"INFLIGHT", "inflight"},
+                 {"DROPPED", "dropped"},
+                 {"DROPPED_SLOW", "dropped_slow"}}},
+    {.group = "clients",
+     .name = "search",
+     .help = "Search connected clients and offline sessions together; find slow consumers",
+     .verb = "GET",
+     .path = "/search/clients",
+     .parameters = {kByPrefix,
+                    kByUser,
+                    kByAddress,
+                    kByNode,
+                    {kOption, "--state", "state", "connected or offline; default: both"},
+                    {kOption, "--kind", "kind", "durable or ephemeral; default: both"},
+                    kSort,
+                    kLimit},
+     .rows = "clients",
+     .columns = {{"CLIENT", "client_id"},
+                 {"USER", "user_name"},
+                 {"CONNECTED", "connected"},
+                 {"DURABLE", "durable"},
+                 {"NODE", "node"},
+                 {"ADDRESS", "address"},
+                 {"SUBSCRIPTIONS", "subscriptions"},
+                 {"QUEUED", "queued"},
+                 {"DROPPED", "dropped"}}},
     {.group = "clients",
      .name = "show",
      .help = "Show a connected client",
@@ -148,14 +187,15 @@ const std::vector<AdminCommand> kCommands = {
      .help = "List durable sessions",
      .verb = "GET",
      .path = "/sessions",
-     .parameters = {kLimit},
+     .parameters = {kByPrefix, kByUser, kByAddress, kByNode, kSort, kLimit},
      .rows = "sessions",
      .columns = {{"CLIENT", "client_id"},
                  {"USER", "user_name"},
                  {"CONNECTED", "connected"},
                  {"EXPIRES_IN_S", "expires_in_s"},
                  {"SUBSCRIPTIONS", "subscriptions"},
-                 {"QUEUED", "queued"}}},
+                 {"QUEUED", "queued"},
+                 {"DROPPED", "dropped"}}},
     {.group = "sessions",
      .name = "show",
      .help = "Show a durable session",
@@ -254,6 +294,34 @@ const std::vector<AdminCommand> kCommands = {
                  {"FAILURES", "failures"},
                  {"LAST_ERROR_TIME", "last_error_time"},
                  {"LAST_ERROR", "last_error"}}},
+    {.group = "files",
+     .name = "users",
+     .help = "List the users in the password and SCRAM files",
+     .verb = "GET",
+     .path = "/files/users",
+     .parameters = kFileParameters,
+     .rows = "users",
+     .columns = {{"USER", "name"}, {"KIND", "kind"}, {"FILE", "file"}}},
+    {.group = "files",
+     .name = "rules",
+     .help = "List the rules in the ACL files",
+     .verb = "GET",
+     .path = "/files/rules",
+     .parameters = kFileParameters,
+     .rows = "rules",
+     .columns = {{"SCOPE", "scope"},
+                 {"USER", "user"},
+                 {"ACCESS", "access"},
+                 {"FILTER", "filter"},
+                 {"FILE", "file"}}},
+    {.group = "files",
+     .name = "bans",
+     .help = "List the bans in the ban file",
+     .verb = "GET",
+     .path = "/files/bans",
+     .parameters = kFileParameters,
+     .rows = "bans",
+     .columns = {{"KIND", "kind"}, {"VALUE", "value"}}},
     {.group = "config",
      .name = "show",
      .help = "Show the effective settings and their sources",
@@ -339,7 +407,10 @@ Answer RunList(const AdminCommand& command, const AdminPort& port, const AdminPo
     const Json answer = port.Ask(command.verb, command.path, page);
     const Json& rows = answer.at(command.rows);
     writer.Write(rows);
-    for (const Json& node : answer.value("missing", Json::array())) missing.push_back(node);
+    for (const Json& node : answer.value("missing", Json::array())) {
+      // Every page of a search reports the same nodes.
+      if (std::find(missing.begin(), missing.end(), node) == missing.end()) missing.push_back(node);
+    }
     left -= rows.size();
     cursor = answer.value("next", "");
     quorum_problem = answer.value("quorum_problem", "");
@@ -375,7 +446,8 @@ Answer Run(const AdminCommand& command, const AdminPort& port, const AdminPort::
 std::string ShowMissing(const Json& missing) {
   std::string lines;
   for (const Json& each : missing) {
-    lines += "ternctl: " + Printable(each.value("node", "")) + ": " +
+    const std::string node = each.value("node", "");
+    lines += "ternctl: " + (node.empty() ? "" : Printable(node) + ": ") +
              Printable(each.value("reason", "")) + "\n";
   }
   return lines;

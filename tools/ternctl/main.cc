@@ -110,7 +110,8 @@ void AddPasswd(CLI::App& app, Arguments& arguments) {
 }
 
 const char* DescribeGroup(std::string_view name) {
-  if (name == "clients") return "List, inspect and disconnect clients";
+  if (name == "clients") return "List, search, inspect and disconnect clients";
+  if (name == "files") return "List the users, rules and bans that a node has loaded from files";
   if (name == "cluster") return "Inspect the cluster; drain, resume and remove nodes";
   if (name == "sessions") return "List, inspect and delete durable sessions";
   if (name == "subscriptions") return "List subscriptions";

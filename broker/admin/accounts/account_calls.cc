@@ -19,9 +19,12 @@ using accounts::Mode;
 constexpr std::size_t kPageBytesMax = std::size_t{1} << 20U;
 
 template <typename Row>
-bool IsListed(const Row& row) {
-  if constexpr (std::is_same_v<Row, auth::Ban>) return !row.IsExpired(auth::GetUnixSeconds());
-  return true;
+bool IsListed(const Row& row, const std::string& prefix) {
+  if constexpr (std::is_same_v<Row, auth::Ban>) {
+    return row.value.starts_with(prefix) && !row.IsExpired(auth::GetUnixSeconds());
+  } else {
+    return row.name.starts_with(prefix);
+  }
 }
 
 template <typename Row, typename Message>
@@ -33,7 +36,7 @@ Outcome ReadPage(const auth::SortedTable<Row>& rows, const v1::ListAccountsReque
   std::size_t bytes = 0;
   const Row* last = nullptr;
   rows.VisitAfter(AsText(*after), [&](const Row& row) {
-    if (!IsListed(row)) return true;
+    if (!IsListed(row, request.prefix())) return true;
     if (last != nullptr && (page.wanted() == 0 || bytes > kPageBytesMax)) {
       next = CursorText(AsBytes(last->name));
       return false;

@@ -6,6 +6,7 @@
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/page.h"
+#include "broker/admin/calls/row_writers.h"
 #include "broker/session/client.h"
 #include "storage/base/fields.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -88,6 +89,7 @@ void Show(const NodeCalls& node, const ClientFacts& facts, v1::Client& client) {
   client.set_subscriptions(facts.subscriptions);
   client.set_queued(facts.queued);
   client.set_dropped(facts.dropped);
+  client.set_dropped_slow(facts.dropped_slow);
   client.set_inflight(facts.inflight);
   client.set_node(node.name());
 }
@@ -161,6 +163,10 @@ Outcome Get(NodeCalls& node, const v1::GetClientRequest& request, v1::Client& an
 }
 
 }  // namespace
+
+void WriteClientRow(const NodeCalls& node, const ClientFacts& facts, v1::Client& client) {
+  Show(node, facts, client);
+}
 
 Outcome KickClient(NodeCalls& node, const std::string& client_id) {
   return WithClient(node, client_id, [](session::Client& client) {

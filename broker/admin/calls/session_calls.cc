@@ -6,6 +6,7 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/record_pages.h"
+#include "broker/admin/calls/row_writers.h"
 #include "broker/replica/leader/placement.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -78,6 +79,11 @@ Outcome Get(NodeCalls& node, const std::string& client_id, v1::Session& answer) 
 }
 
 }  // namespace
+
+void WriteSessionRow(const replica::StoreLeaders& leaders, const replica::SessionRecord& record,
+                     v1::Session& session) {
+  Show(leaders, replica::ShardOf(record.client_id, leaders.shards()), record, session);
+}
 
 Outcome DeleteSession(NodeCalls& node, const std::string& client_id) {
   v1::Session session;

@@ -38,16 +38,6 @@ Outcome RunWhereItIs(Nodes& nodes, std::string_view method, const Request& reque
 }
 
 template <typename Request, typename Answer>
-Outcome RunWhereTheStoreLeads(Nodes& nodes, std::string_view method, const Request& request,
-                              Answer& answer) {
-  const auto places = nodes.Up();
-  if (!places) return TooSlow();
-  const auto leading = std::ranges::find_if(*places, &Nodes::Place::leads);
-  if (leading == places->end()) return NobodyLeads();
-  return nodes.RunOn(leading->name, method, request, answer);
-}
-
-template <typename Request, typename Answer>
 Outcome RunWhereItIsKept(Nodes& nodes, std::string_view method, const Request& request,
                          Answer& answer) {
   const auto leaders = nodes.LeadersOf({request.client_id()});
@@ -61,6 +51,20 @@ void AddWhereItIsKept(Nodes& nodes, const char* method, CallTable& table) {
   table.Add<Request, Answer>(method, [&nodes, method](const auto& request, auto& answer) {
     return RunWhereItIsKept(nodes, method, request, answer);
   });
+}
+
+// The node of a durable client may host no replica of its session, so the shard leader is asked.
+Outcome GetClient(Nodes& nodes, const v1::GetClientRequest& request, v1::Client& client) {
+  Outcome found = RunWhereItIs(nodes, "GetClient", request, client);
+  if (!found.done() || !client.durable()) return found;
+  v1::GetSessionRequest get;
+  get.set_client_id(request.client_id());
+  v1::Session session;
+  if (!RunWhereItIsKept(nodes, "GetSession", get, session).done()) return found;
+  client.set_subscriptions(session.subscriptions());
+  client.set_queued(session.queued() - std::min(session.queued(), client.inflight()));
+  client.set_dropped(session.dropped());
+  return found;
 }
 
 Outcome DeleteSession(Nodes& nodes, const v1::DeleteSessionRequest& request,
@@ -190,9 +194,8 @@ Outcome GetStatus(Nodes& nodes, v1::GetClusterStatusResponse& answer) {
 
 void AddClusterWideCalls(Nodes& nodes, CallTable& table) {
   table.Add<v1::GetClientRequest, v1::Client>(
-      "GetClient", [&nodes](const auto& request, auto& answer) {
-        return RunWhereItIs(nodes, "GetClient", request, answer);
-      });
+      "GetClient",
+      [&nodes](const auto& request, auto& answer) { return GetClient(nodes, request, answer); });
   table.Add<v1::KickClientRequest, v1::KickClientResponse>(
       "KickClient", [&nodes](const auto& request, auto& answer) {
         return RunWhereItIs(nodes, "KickClient", request, answer);
@@ -207,10 +210,6 @@ void AddClusterWideCalls(Nodes& nodes, CallTable& table) {
   table.Add<v1::ImportSessionsRequest, v1::ImportSessionsResponse>(
       "ImportSessions", [&nodes](const auto& request, auto& answer) {
         return ImportSessions(nodes, request, answer);
-      });
-  table.Add<v1::ExportWillsRequest, v1::ExportWillsResponse>(
-      "ExportWills", [&nodes](const auto& request, auto& answer) {
-        return RunWhereTheStoreLeads(nodes, "ExportWills", request, answer);
       });
   table.Add<v1::ImportWillsRequest, v1::ImportWillsResponse>(
       "ImportWills", [&nodes](const auto& request, auto&) { return ImportWills(nodes, request); });

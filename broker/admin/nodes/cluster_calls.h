@@ -1,8 +1,8 @@
 // The calls of the admin API as the cluster answers them, whichever node is asked:
 //
 //   clients, ephemeral subscriptions   every node has its own              cluster_lists.cc
-//   lists of sessions, durable         the node that leads the directory   cluster_lists.cc
-//   subscriptions, wills               has all, a moment behind at most
+//   lists of sessions, durable         the leader of each shard in turn    cluster_lists.cc
+//   subscriptions, wills
 //   one session                        the node that leads its section
 //   bridges                            merged from all nodes               cluster_bridges.cc
 //   hooks                              collected from all nodes            cluster_hooks.cc
@@ -31,6 +31,11 @@ void AddClusterWideTraces(Nodes& nodes, CallTable& table);
 [[nodiscard]] inline Outcome NobodyLeads() {
   return {Outcome::Kind::kUnavailable,
           "the session store has no leader (election in progress or quorum lost); retry later"};
+}
+
+[[nodiscard]] inline Outcome RejectUnknownNode(const std::string& name) {
+  return {Outcome::Kind::kInvalid,
+          "node: there is no node named " + name + "; see ternctl cluster status"};
 }
 
 }  // namespace tern::admin

@@ -1,0 +1,10 @@
+tern_library(tern_admin_search
+  SOURCES
+    coordinator.cc
+    node_scan.cc
+    query.cc
+    search_calls.cc
+    top_rows.cc
+  DEPS tern_base tern_net tern_session tern_shard tern_leader tern_replica tern_admin_api tern_admin_calls
+       tern_admin_nodes
+  LIBS tern_proto)

@@ -1,0 +1,71 @@
+#include "broker/admin/search/query.h"
+
+#include <algorithm>
+
+#include "broker/admin/calls/page.h"
+#include "storage/base/fields.h"
+#include "ternmq/admin/v1/search.pb.h"
+
+namespace tern::admin {
+namespace {
+
+std::optional<SortOrder> ParseSortOrder(std::string_view text) {
+  if (text.empty() || text == "client_id") return SortOrder::kClientId;
+  if (text == "queued") return SortOrder::kQueued;
+  if (text == "dropped") return SortOrder::kDropped;
+  return std::nullopt;
+}
+
+bool ReadSearchCursor(const std::string& cursor, SearchQuery& query) {
+  const auto bytes = ParseCursor(cursor);
+  if (!bytes) return false;
+  FieldReader reader(*bytes);
+  reader.Demand(reader.Get<std::uint8_t>() == static_cast<std::uint8_t>(query.order));
+  query.after_rank = reader.Get<std::uint64_t>();
+  query.after_client_id.emplace(AsText(reader.GetBytes()));
+  return reader.Complete();
+}
+
+}  // namespace
+
+Outcome ParseSearchQuery(const ternmq::admin::v1::SearchClientsRequest& request,
+                         SearchQuery& query) {
+  constexpr auto kInvalid = Outcome::Kind::kInvalid;
+  query.prefix = request.prefix();
+  query.user = request.user();
+  query.node = request.node();
+  if (!request.address().empty()) {
+    query.network = net::Network::Parse(request.address());
+    if (!query.network) {
+      return {kInvalid,
+              "address: expected an IP address without a port, a network such as 10.0.0.0/8 whose "
+              "host bits are zero, or unix"};
+    }
+  }
+  query.connected = request.state().empty() || request.state() == "connected";
+  query.offline = request.state().empty() || request.state() == "offline";
+  if (!query.connected && !query.offline) return {kInvalid, "state: expected connected or offline"};
+  if (query.network || !query.node.empty()) query.offline = false;
+  query.durable = request.kind().empty() || request.kind() == "durable";
+  query.ephemeral = request.kind().empty() || request.kind() == "ephemeral";
+  if (!query.durable && !query.ephemeral) return {kInvalid, "kind: expected durable or ephemeral"};
+  const std::optional<SortOrder> order = ParseSortOrder(request.sort());
+  if (!order) return {kInvalid, "sort: expected client_id, queued or dropped"};
+  query.order = *order;
+  query.limit = request.limit() == 0 ? Page::kRowsUsual : std::min(request.limit(), Page::kRowsMax);
+  if (!request.cursor().empty() && !ReadSearchCursor(request.cursor(), query)) {
+    return {kInvalid,
+            "cursor: invalid; pass the value of next from the previous page of the same search"};
+  }
+  return {};
+}
+
+std::string MakeSearchCursor(SortOrder order, const SortKey& last) {
+  FieldWriter writer;
+  writer.Put(static_cast<std::uint8_t>(order));
+  writer.Put(last.rank);
+  writer.PutBytes(AsBytes(last.client_id));
+  return CursorText(writer.Take());
+}
+
+}  // namespace tern::admin
