@@ -1,6 +1,7 @@
 add_subdirectory(config)
 add_subdirectory(admin)
 add_subdirectory(admin/api)
+add_subdirectory(admin/http)
 add_subdirectory(admin/page)
 add_subdirectory(mqtt)
 add_subdirectory(routing)

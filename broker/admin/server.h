@@ -16,6 +16,7 @@
 #include <string>
 
 #include "broker/admin/api/api.h"
+#include "broker/admin/http/connection.h"
 #include "broker/admin/metrics.h"
 #include "broker/config/settings.h"
 
@@ -42,17 +43,27 @@ class StartError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+struct PortSecurity {
+  http::TransportOptions transport;
+  // Applies to every request except the health checks.
+  bool require_client_certificate = false;
+};
+
 class Server {
  public:
-  // Binds `http`, an IPv4 address (Debian builds civetweb without IPv6), and serves at once. All of
-  // them outlive the server; `api` null: there is none. Throws StartError.
-  Server(const config::HostPort& http, const Metrics& metrics, Probes probes, Api* api = nullptr);
+  // Binds `address` and serves at once. `metrics` and `api` outlive the server; `api` null: there
+  // is none. Throws StartError.
+  Server(const config::HostPort& address, const Metrics& metrics, Probes probes, Api* api = nullptr,
+         PortSecurity security = {});
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
   // Answers further requests from these instead. The earlier ones must still outlive the server.
   void Switch(const Metrics& metrics, Probes probes, Api* api);
+
+  // ternmq_admin_*. Only this server may read `metrics` afterwards.
+  void RegisterMetrics(Metrics& metrics) const;
 
   // The port in use, also where the settings said 0.
   [[nodiscard]] std::uint16_t port() const;

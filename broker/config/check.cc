@@ -176,6 +176,10 @@ class Checker {
       if (!listener.allowed_origins.empty()) {
         Add(ListenerKeyOf(i, "allowed_origins"), "applies only to listeners of type ws or wss");
       }
+      if (!listener.forwarded_for_from.empty()) {
+        Add(ListenerKeyOf(i, "forwarded_for_from"),
+            "applies only to listeners of type ws or wss; others use proxy_protocol");
+      }
       return;
     }
     for (const std::string& origin : listener.allowed_origins) {
@@ -351,12 +355,22 @@ class Checker {
     }
   }
 
+  void CheckAdminTls(const AdminTls& tls) {
+    if (tls == AdminTls()) return;
+    if (tls.cert.empty()) {
+      Add("admin.tls.cert", "is required when other admin.tls keys are set");
+    } else if (tls.key.empty()) {
+      Add("admin.tls.cert", "requires admin.tls.key");
+    }
+    if (!tls.crl.empty() && tls.client_ca.empty()) {
+      Add("admin.tls.crl", "requires admin.tls.client_ca");
+    }
+  }
+
   void CheckAdmin() {
     const Admin& admin = settings_.admin;
     if (admin.http.empty()) return;
-    if (admin.http.host.find(':') != std::string::npos) {
-      Add("admin.http", "the admin port supports only IPv4 addresses");
-    }
+    CheckAdminTls(admin.tls);
     if (admin.token_file.empty()) {
       if (!IsLoopback(admin.http.host)) {
         Add("admin.http", FormatHostPort(admin.http) +

@@ -289,7 +289,7 @@ bool Parse(std::string_view text, Form form, Range, HostPort* out) {
   if (form == Form::kBind && text.find(':', 1) == std::string_view::npos) {
     address.insert(0, text.starts_with(':') ? "0.0.0.0" : "0.0.0.0:");
   }
-  const bool both_families = form == Form::kBind && text.starts_with("*:");
+  const bool both_families = bind && text.starts_with("*:");
   if (both_families) address.replace(0, 1, "0.0.0.0");
   const std::optional<HostPort> parsed =
       is_unix ? ParseUnixPath(text) : ParseHostPort(address, bind);
@@ -431,7 +431,7 @@ std::string Describe(Form form, Range, const HostPort*) {
     case Form::kBind:
       return "ADDRESS:PORT, for example 127.0.0.1:1883 or [::]:1883, or unix:/path";
     case Form::kBindOrOff:
-      return "ADDRESS:PORT, for example 127.0.0.1:8080, or off";
+      return "ADDRESS:PORT, for example 127.0.0.1:8080 or [::1]:8080, or off";
     default:
       return "HOST:PORT, for example tern-0.tern:7883";
   }

@@ -84,7 +84,8 @@ struct Listener {
   bool proxy_protocol = false;
   std::uint32_t max_connections = 0;  // 0 = as many as the open files of the process allow
   ListenerTls tls = {};
-  std::vector<std::string> proxy_from = {};  // networks ("10.0.0.0/8") or "unix"
+  std::vector<std::string> proxy_from = {};          // networks ("10.0.0.0/8") or "unix"
+  std::vector<std::string> forwarded_for_from = {};  // likewise; WebSocket only
   // For PROXY header, TLS and WebSocket handshake together.
   std::chrono::milliseconds handshake_timeout = std::chrono::seconds(10);
   std::string unix_mode = "0660";                  // of the file of a Unix domain socket, octal
@@ -284,9 +285,21 @@ struct Storage {
   }
 };
 
+struct AdminTls {
+  std::string cert;  // empty: plain HTTP
+  std::string key;
+  std::string client_ca;  // set: all requests but health checks need a client certificate
+  std::string crl;
+  TlsVersion min_version = TlsVersion::k12;
+
+  bool operator==(const AdminTls&) const = default;
+};
+
 struct Admin {
   HostPort http{"127.0.0.1", 8080};  // empty = no admin port
   std::string token_file;
+  std::vector<std::string> proxy_from;  // empty: those of all listeners
+  AdminTls tls;
 };
 
 struct Log {

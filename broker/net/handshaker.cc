@@ -142,7 +142,7 @@ void Handshaker::Opened(Opening& opening) {
 }
 
 bool Handshaker::Admits(const Opening& opening, const PeerAddress& client) {
-  const bool proxied = opening.ticket.listener()->options().proxy_protocol;
+  const bool proxied = opening.ticket.listener()->options().IsProxy(opening.peer);
   if (options_.door == nullptr || !proxied) return true;  // The acceptor has asked.
   const Entry entry = options_.door->Show(client, now_ms());
   if (entry == Entry::kWelcome) return true;

@@ -35,6 +35,8 @@ struct ListenerOptions {
   // these networks only; anybody else is closed.
   bool proxy_protocol = false;
   std::vector<Network> proxy_from = {};
+  // Proxies whose clients the WebSocket layer identifies by X-Forwarded-For.
+  std::vector<Network> forwarded_for_from = {};
   // For the PROXY header and the handshakes of all layers together.
   std::uint32_t handshake_timeout_ms = 10'000;
   // Permissions of the socket file of a Unix domain socket.
@@ -44,6 +46,10 @@ struct ListenerOptions {
 
   // A connection has something to do before its first MQTT byte.
   [[nodiscard]] bool needs_handshake() const noexcept { return proxy_protocol || !layers.empty(); }
+  // The client's address is only known after the handshake.
+  [[nodiscard]] bool IsProxy(const PeerAddress& peer) const noexcept {
+    return proxy_protocol || AnyContains(forwarded_for_from, peer);
+  }
 };
 
 // How what precedes MQTT on a connection ended.

@@ -68,7 +68,7 @@ Entry Reception::Ask(Listener& listener, const PeerAddress& peer, std::uint64_t 
   if (!listener.TakeConnect(now_ms)) return Entry::kListenerRate;
   const Entry entry = door_->Knock(now_ms);
   // Behind a proxy the peer is the proxy; the client is shown when its header has come.
-  if (entry != Entry::kWelcome || listener.state()->options().proxy_protocol) return entry;
+  if (entry != Entry::kWelcome || listener.state()->options().IsProxy(peer)) return entry;
   return door_->Show(peer, now_ms);
 }
 

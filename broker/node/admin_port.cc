@@ -4,12 +4,30 @@
 
 #include "broker/node/listeners.h"
 #include "broker/node/quorum_watch.h"
+#include "broker/node/tls_of.h"
 #include "storage/base/log.h"
 
 namespace tern::node {
+namespace {
 
-AdminPort::AdminPort(const config::Admin& settings)
-    : settings_(settings), api_([this] { return "the node is " + DescribeStart(); }) {
+// A cloud load balancer that sends a PROXY header to a listener also sends one with its health
+// checks, so by default the admin port trusts the same networks.
+std::vector<net::Network> GetAdminProxyNetworks(const config::Settings& settings) {
+  std::vector<std::string> networks = settings.admin.proxy_from;
+  if (networks.empty()) {
+    for (const config::Listener& listener : settings.listeners) {
+      networks.insert(networks.end(), listener.proxy_from.begin(), listener.proxy_from.end());
+    }
+  }
+  return NetworksOf(networks);
+}
+
+}  // namespace
+
+AdminPort::AdminPort(const config::Settings& settings)
+    : settings_(settings.admin),
+      proxy_from_(GetAdminProxyNetworks(settings)),
+      api_([this] { return "the node is " + DescribeStart(); }) {
   admin::AddProcessMetrics(metrics_);
   AddStartingMetric(metrics_, true);
   metrics_.AddCollector([this](admin::Metrics& collected) {
@@ -32,10 +50,43 @@ void AdminPort::Open() {
     }
     api_.UseTokens(std::make_shared<const admission::AdminTokens>(std::move(parsed.tokens)));
   }
+  if (!settings_.tls.cert.empty()) LoadCertificates();
   const auto ready = [this] { return admin::Health{false, DescribeStart()}; };
-  server_ = std::make_unique<admin::Server>(settings_.http, metrics_, admin::Probes{nullptr, ready},
-                                            &api_);
-  log::Info("admin port open", {{"http", BindText({settings_.http.host, server_->port()})}});
+  server_ = std::make_unique<admin::Server>(
+      settings_.http, metrics_, admin::Probes{nullptr, ready}, &api_,
+      admin::PortSecurity{{tls_.get(), proxy_from_}, !settings_.tls.client_ca.empty()});
+  const std::string address = BindText({settings_.http.host, server_->port()});
+  if (tls_ == nullptr) {
+    log::Info("admin port open", {{"http", address}});
+    return;
+  }
+  certificate_files_ = std::make_unique<CertificateFiles>();
+  certificate_files_->Add(BindText(settings_.http), *tls_);
+  certificate_files_->Start();
+  log::Info("admin port open", {{"http", address}, {"tls", "on"}});
+}
+
+void AdminPort::LoadCertificates() {
+  tls::Complaints complaints;
+  tls_ = std::make_unique<tls::TlsLayer>(TlsOptionsOf(settings_.tls), complaints);
+  if (complaints.problems.empty()) return;
+  const tls::Complaint& problem = complaints.problems.front();
+  throw admin::StartError("admin.tls." + problem.key + ": " + problem.sentence);
+}
+
+void AdminPort::Close() {
+  server_.reset();
+  if (certificate_files_ != nullptr) certificate_files_->Stop();
+  certificate_files_.reset();
+}
+
+void AdminPort::ReloadCertificates() {
+  if (certificate_files_ != nullptr) certificate_files_->ReloadAll();
+}
+
+void AdminPort::RegisterMetrics(admin::Metrics& metrics) const {
+  server_->RegisterMetrics(metrics);
+  if (tls_ != nullptr) AddTlsMetrics(metrics, BindText(settings_.http), tls_.get());
 }
 
 void AdminPort::TryOpen() {

@@ -8,9 +8,11 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "broker/admin/server.h"
 #include "broker/config/settings.h"
+#include "broker/node/certificate_files.h"
 
 namespace tern::node {
 
@@ -19,7 +21,10 @@ class QuorumWatch;
 class AdminPort {
  public:
   // `settings` must outlive the port.
-  explicit AdminPort(const config::Admin& settings);
+  explicit AdminPort(const config::Settings& settings);
+  ~AdminPort() { Close(); }
+  AdminPort(const AdminPort&) = delete;
+  AdminPort& operator=(const AdminPort&) = delete;
 
   // Does nothing if the port is open or off. Throws admin::StartError.
   void Open();
@@ -27,7 +32,11 @@ class AdminPort {
   // corrupted data directory still decides the exit code.
   void TryOpen();
   // Waits for the requests in progress.
-  void Close() { server_.reset(); }
+  void Close();
+  // Reloads the TLS files in the background. They are also reloaded when they change.
+  void ReloadCertificates();
+  // Requires Open(). This object must outlive the readers of `metrics`.
+  void RegisterMetrics(admin::Metrics& metrics) const;
 
   void SetPhase(std::string phase);
   // The last phase. `quorum` must stay valid until Close().
@@ -39,11 +48,15 @@ class AdminPort {
   [[nodiscard]] std::uint16_t port() const { return server_ ? server_->port() : 0; }
 
  private:
+  void LoadCertificates();
   // Any thread.
   [[nodiscard]] std::string DescribeStart() const;
   [[nodiscard]] const QuorumWatch* GetQuorum() const;
 
   const config::Admin& settings_;
+  const std::vector<net::Network> proxy_from_;
+  std::unique_ptr<tls::TlsLayer> tls_;  // null without TLS
+  std::unique_ptr<CertificateFiles> certificate_files_;
   mutable std::mutex mutex_;  // of the next two
   std::string phase_ = "opening storage";
   const QuorumWatch* quorum_ = nullptr;

@@ -24,7 +24,7 @@ constexpr std::uint32_t kOpenFileLimitMin = 64;
 constexpr std::uint32_t kUnreservedMin = 48;
 // Journal segments, folder syncs, /proc, and files that a reload reads.
 constexpr std::uint32_t kJournalAndMiscFiles = 16;
-// The HTTP server's queue of 64 connections and its worker threads.
+// The HTTP server's 64 connections, its event loop, and the files that its workers read.
 constexpr std::uint32_t kAdminPortFiles = 80;
 // The remote connection, a dial with its name lookup, and two pipe pairs during a handover.
 constexpr std::uint32_t kBridgeFiles = 8;

@@ -16,6 +16,18 @@ std::uint32_t ModeOf(const std::string& octal) {
   return mode;
 }
 
+std::unique_ptr<net::websocket::Layer> WebSocketOf(const config::Listener& listener) {
+  if (!listener.has_websocket()) return nullptr;
+  net::websocket::Options options;
+  options.upgrade.path = listener.path;
+  options.upgrade.allowed_origins = listener.allowed_origins;
+  options.message_bytes_max = listener.max_message_size;
+  options.forwarded_for_from = NetworksOf(listener.forwarded_for_from);
+  return std::make_unique<net::websocket::Layer>(std::move(options));
+}
+
+}  // namespace
+
 std::vector<net::Network> NetworksOf(const std::vector<std::string>& texts) {
   std::vector<net::Network> networks;
   for (const std::string& text : texts) {
@@ -24,17 +36,6 @@ std::vector<net::Network> NetworksOf(const std::vector<std::string>& texts) {
   }
   return networks;
 }
-
-std::unique_ptr<net::websocket::Layer> WebSocketOf(const config::Listener& listener) {
-  if (!listener.has_websocket()) return nullptr;
-  net::websocket::Options options;
-  options.upgrade.path = listener.path;
-  options.upgrade.allowed_origins = listener.allowed_origins;
-  options.message_bytes_max = listener.max_message_size;
-  return std::make_unique<net::websocket::Layer>(std::move(options));
-}
-
-}  // namespace
 
 std::string_view TypeText(config::ListenerType type) noexcept {
   switch (type) {
@@ -87,6 +88,7 @@ std::vector<net::ListenerOptions> Listeners::Options(
     options.layers = LayersOf(i);
     options.proxy_protocol = listener.proxy_protocol;
     options.proxy_from = NetworksOf(listener.proxy_from);
+    options.forwarded_for_from = NetworksOf(listener.forwarded_for_from);
     options.handshake_timeout_ms = static_cast<std::uint32_t>(listener.handshake_timeout.count());
     options.unix_mode = ModeOf(listener.unix_mode);
     options.type = TypeText(listener.type);
@@ -103,30 +105,31 @@ std::vector<net::PipeLayer*> Listeners::LayersOf(std::size_t listener) const {
 
 void Listeners::RegisterMetrics(admin::Metrics& metrics) const {
   for (std::size_t i = 0; i < settings_.size(); ++i) {
-    const tls::TlsLayer* layer = tls_[i].get();
-    if (layer == nullptr) continue;
-    const std::string bind = BindText(settings_[i].bind);
-    for (std::size_t j = 0; j < tls::kHandshakeResults; ++j) {
-      const auto result = static_cast<tls::HandshakeResult>(j);
-      metrics.AddCounter("ternmq_tls_handshakes_total", "TLS handshakes, by result.",
-                         {{"listener", bind}, {"result", std::string(tls::ToString(result))}},
-                         [=] { return static_cast<double>(layer->handshakes(result)); });
-    }
-    metrics.AddGauge(
-        "ternmq_tls_certificate_not_after_seconds",
-        "Earliest expiry of the listener's active certificates, in seconds since the Unix epoch.",
-        {{"listener", bind}}, [=] { return static_cast<double>(layer->not_after()); });
-    constexpr std::string_view kReloads = "ternmq_tls_reloads_total";
-    constexpr std::string_view kHelp = "Reloads of the listener's TLS files, by result.";
-    metrics.AddCounter(kReloads, kHelp, {{"listener", bind}, {"result", "done"}},
-                       [=] { return static_cast<double>(layer->reloads()); });
-    metrics.AddCounter(kReloads, kHelp, {{"listener", bind}, {"result", "refused"}},
-                       [=] { return static_cast<double>(layer->failed_reloads()); });
-    metrics.AddGauge(
-        "ternmq_tls_files_refused",
-        "1 while the listener's TLS files are invalid and the previous ones remain in use.",
-        {{"listener", bind}}, [=] { return layer->stale() ? 1.0 : 0.0; });
+    if (tls_[i] != nullptr) AddTlsMetrics(metrics, BindText(settings_[i].bind), tls_[i].get());
   }
+}
+
+void AddTlsMetrics(admin::Metrics& metrics, const std::string& bind, const tls::TlsLayer* layer) {
+  for (std::size_t j = 0; j < tls::kHandshakeResults; ++j) {
+    const auto result = static_cast<tls::HandshakeResult>(j);
+    metrics.AddCounter("ternmq_tls_handshakes_total", "TLS handshakes, by result.",
+                       {{"listener", bind}, {"result", std::string(tls::ToString(result))}},
+                       [=] { return static_cast<double>(layer->handshakes(result)); });
+  }
+  metrics.AddGauge(
+      "ternmq_tls_certificate_not_after_seconds",
+      "Earliest expiry of the listener's active certificates, in seconds since the Unix epoch.",
+      {{"listener", bind}}, [=] { return static_cast<double>(layer->not_after()); });
+  constexpr std::string_view kReloads = "ternmq_tls_reloads_total";
+  constexpr std::string_view kHelp = "Reloads of the listener's TLS files, by result.";
+  metrics.AddCounter(kReloads, kHelp, {{"listener", bind}, {"result", "done"}},
+                     [=] { return static_cast<double>(layer->reloads()); });
+  metrics.AddCounter(kReloads, kHelp, {{"listener", bind}, {"result", "refused"}},
+                     [=] { return static_cast<double>(layer->failed_reloads()); });
+  metrics.AddGauge(
+      "ternmq_tls_files_refused",
+      "1 while the listener's TLS files are invalid and the previous ones remain in use.",
+      {{"listener", bind}}, [=] { return layer->stale() ? 1.0 : 0.0; });
 }
 
 }  // namespace tern::node

@@ -54,5 +54,9 @@ class Listeners {
 // "mqtts"; "0.0.0.0:8883", "[::1]:8883", "unix:/run/ternmq.sock".
 [[nodiscard]] std::string_view TypeText(config::ListenerType type) noexcept;
 [[nodiscard]] std::string BindText(const config::HostPort& bind);
+[[nodiscard]] std::vector<net::Network> NetworksOf(const std::vector<std::string>& texts);
+
+// The ternmq_tls_* metrics of one port. `layer` must outlive their readers.
+void AddTlsMetrics(admin::Metrics& metrics, const std::string& bind, const tls::TlsLayer* layer);
 
 }  // namespace tern::node

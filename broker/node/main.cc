@@ -59,7 +59,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
   tern::node::RaiseOpenFileLimit();
   tern::node::RequireRoomForClients(tern::node::PlanFileBudget(settings));
   tern::node::ServiceNotifier notifier;
-  auto admin_port = std::make_unique<tern::node::AdminPort>(settings.admin);
+  auto admin_port = std::make_unique<tern::node::AdminPort>(settings);
   admin_port->TryOpen();
   try {
     const tern::node::Chosen chosen{loaded.origins.contains("node.name"),

@@ -75,7 +75,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
              [this](net::Loop& loop, group::Transport* transport) {
                return MakeGroups(loop, transport);
              }),
-      admin_(admin_port ? std::move(admin_port) : std::make_unique<AdminPort>(settings.admin)) {
+      admin_(admin_port ? std::move(admin_port) : std::make_unique<AdminPort>(settings)) {
   if (cluster_ != nullptr) {
     quorum_.emplace(*cluster_, store_, *groups_);
     const journal::Boot& boot = storage.data().journal().boot();
@@ -387,6 +387,7 @@ void Node::OpenAdminPort(admin::CallTable calls) {
   ReadAdminTokens(problems);
   if (!problems.empty()) throw admin::StartError("admin.token_file: " + problems.front());
   admin_->Open();
+  admin_->RegisterMetrics(metrics_);
   admin::Probes probes;
   probes.healthy = [this] { return Ready(); };
   // ternctl health looks for the beginning of the reason.
@@ -491,6 +492,7 @@ void Node::UseLimits(const config::Settings& now) {
 
 void Node::Reload(const config::Settings& now, std::vector<std::string>& problems) {
   listeners_.Reload();
+  admin_->ReloadCertificates();
   UseLimits(now);
   hooks_.ClearCaches();
   bridges_->Apply(now.bridges);

@@ -110,6 +110,17 @@ tls::Options TlsOptionsOf(const config::ListenerTls& settings) {
   return options;
 }
 
+// The handshake does not require a client certificate, because health checks need none.
+tls::Options TlsOptionsOf(const config::AdminTls& settings) {
+  tls::Options options;
+  options.certs = {settings.cert};
+  options.keys = {settings.key};
+  options.client_ca = settings.client_ca;
+  options.crl = settings.crl;
+  options.min_version = VersionOf(settings.min_version);
+  return options;
+}
+
 void CheckTlsFiles(config::Loaded& loaded) {
   for (std::size_t i = 0; i < loaded.settings.listeners.size(); ++i) {
     const config::Listener& listener = loaded.settings.listeners[i];
@@ -117,6 +128,12 @@ void CheckTlsFiles(config::Loaded& loaded) {
     tls::Complaints complaints;
     (void)tls::ContextSet::Load(TlsOptionsOf(listener.tls), complaints);
     AddComplaints(loaded, "listeners[" + std::to_string(i) + "].tls.", complaints);
+  }
+  const config::Admin& admin = loaded.settings.admin;
+  if (!admin.http.empty() && !admin.tls.cert.empty()) {
+    tls::Complaints complaints;
+    (void)tls::ContextSet::Load(TlsOptionsOf(admin.tls), complaints);
+    AddComplaints(loaded, "admin.tls.", complaints);
   }
   CheckClusterTlsFiles(loaded);
   CheckHookTlsFiles(loaded);

@@ -7,9 +7,11 @@
 namespace tern::node {
 
 [[nodiscard]] tls::Options TlsOptionsOf(const config::ListenerTls& settings);
+[[nodiscard]] tls::Options TlsOptionsOf(const config::AdminTls& settings);
 
-// Loads the files of every TLS listener, cluster.tls, hook and bridge, and adds what is wrong to
-// the problems and warnings of the configuration, with place and key: for the start and for
+// Loads the files of every TLS listener, admin.tls, cluster.tls, hook and bridge, and adds what is
+// wrong to the problems and warnings of the configuration, with place and key: for the start and
+// for
 // --check.
 void CheckTlsFiles(config::Loaded& loaded);
 // The part for bridges alone, for a reload.

@@ -11,6 +11,7 @@ tern_test(admin
     metrics_test.cc
     openapi_test.cc
     overview_test.cc
+    request_parser_test.cc
     search_test.cc
     server_test.cc
     subscription_query_test.cc

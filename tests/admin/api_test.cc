@@ -176,6 +176,21 @@ TEST_F(AdminApi, WebPagesFromElsewhereGetNothingWithoutTokens) {
   EXPECT_EQ(api_.Answer(form).status, 200);
 }
 
+TEST_F(AdminApi, APostWithoutABodyNeedsNoTypeUnlessABrowserSendsIt) {
+  HttpRequest request = Request("POST", "/publish");
+  const HttpAnswer with_type = api_.Answer(request);
+  request.content_type = "";
+  EXPECT_EQ(api_.Answer(request).body, with_type.body);
+  request.origin = "https://elsewhere.example";
+  Refused(api_.Answer(request), 400, "invalid", "Content-Type must be application/json");
+}
+
+TEST_F(AdminApi, APayloadThatIsNotBase64NamesTheAlternative) {
+  const HttpAnswer answer = Ask("POST", "/publish", R"({"topic":"t","payload":"hello, world!"})");
+  EXPECT_EQ(answer.status, 400);
+  EXPECT_THAT(answer.body, testing::ContainsRegex("must be base64.*text"));
+}
+
 TEST_F(AdminApi, ABodyThatCannotBeReadIsTheAnswer) {
   HttpRequest request = Request("POST", "/publish");
   request.read_body = [](std::size_t, std::string&) {

@@ -10,7 +10,9 @@
 #include <array>
 #include <atomic>
 #include <chrono>
+#include <future>
 
+#include "broker/admin/http/http_server.h"
 #include "tests/admin/fake_calls.h"
 
 namespace tern::admin {
@@ -199,7 +201,7 @@ TEST_F(AdminServer, AUsedPortIsNamed) {
 }
 
 TEST_F(AdminServer, StopsAtOnce) {
-  // A machine that is busy may hold it up, but not each time; the request timeout of 2 s would.
+  // A machine that is busy may hold it up, but not each time; a timeout would.
   auto fastest = std::chrono::steady_clock::duration::max();
   for (int i = 0; i < 20 && fastest > std::chrono::milliseconds(1500); ++i) {
     auto server = Start();
@@ -212,11 +214,49 @@ TEST_F(AdminServer, StopsAtOnce) {
 
 TEST_F(AdminServer, SilentConnectionsHoldItUpForAShortTimeOnly) {
   const auto server = Start();
-  std::array<int, 2 * Api::kCallsMax + 1> silent{};
+  server->RegisterMetrics(metrics_);
+  std::array<int, http::HttpServer::kConnectionsMax> silent{};
   for (int& fd : silent) fd = Connect(server->port());
-  // All but one of them hold all threads until the request timeout of 2 s.
-  EXPECT_THAT(Request(*server, "GET /livez"), StartsWith("HTTP/1.1 200 "));
+  // They take every slot, so the oldest one has to go.
+  EXPECT_THAT(Request(*server, "GET /metrics"),
+              HasSubstr("ternmq_admin_connections_dropped_total{reason=\"overload\"} 1\n"));
   for (const int fd : silent) close(fd);
+}
+
+TEST_F(AdminServer, AsksForTheBodyOfAClientThatExpectsIt) {
+  const auto server = Start({}, true);
+  const int fd = Connect(server->port());
+  const std::string body = R"({"topic":"t","text":"x"})";
+  const std::string head =
+      "POST /api/v1/publish HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+      "Expect: 100-continue\r\nContent-Length: 24\r\n\r\n";
+  EXPECT_GT(send(fd, head.data(), head.size(), MSG_NOSIGNAL), 0);
+  std::string interim(25, ' ');
+  EXPECT_EQ(recv(fd, interim.data(), interim.size(), MSG_WAITALL), 25);
+  EXPECT_EQ(interim, "HTTP/1.1 100 Continue\r\n\r\n");
+  EXPECT_GT(send(fd, body.data(), body.size(), MSG_NOSIGNAL), 0);
+  EXPECT_THAT(Rest(fd), StartsWith("HTTP/1.1 200 "));
+}
+
+TEST_F(AdminServer, FinishesARequestInProgressWhenItStops) {
+  std::promise<void> entered;
+  std::promise<void> stopping;
+  auto server = Start({.live = {}, .ready = [&] {
+                         entered.set_value();
+                         stopping.get_future().wait();
+                         return Health{};
+                       }});
+  auto response = std::async(std::launch::async, [port = server->port()] {
+    return Exchange(port, "GET /readyz HTTP/1.0\r\n\r\n");
+  });
+  const int silent = Connect(server->port());
+  // Connections are accepted in order, so the silent one has been accepted after this.
+  EXPECT_THAT(Request(*server, "GET /livez"), StartsWith("HTTP/1.1 200 "));
+  entered.get_future().wait();
+  const auto stopped = std::async(std::launch::async, [&] { server.reset(); });
+  EXPECT_EQ(Rest(silent), "");  // closed by the stop
+  stopping.set_value();
+  EXPECT_THAT(response.get(), StartsWith("HTTP/1.1 200 "));
 }
 
 }  // namespace

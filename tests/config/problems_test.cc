@@ -62,7 +62,7 @@ INSTANTIATE_TEST_SUITE_P(
                 "there"},
         BadText{"WrongAddress", "admin: {http: 80800}\n",
                 ":2: admin.http: \"80800\" is not valid; expected ADDRESS:PORT, for example "
-                "127.0.0.1:8080, or off"},
+                "127.0.0.1:8080 or [::1]:8080, or off"},
         BadText{"NoValue", "mqtt:\n  max_qos:\n",
                 ":3: mqtt.max_qos: has no value; expected a number from 0 to 2"},
         BadText{"ListForOne", "mqtt: {max_qos: [1, 2]}\n",
@@ -95,8 +95,15 @@ INSTANTIATE_TEST_SUITE_P(
         BadText{"PublicAdminWithoutToken", "admin: {http: \"0.0.0.0:8080\"}\n",
                 ":2: admin.http: 0.0.0.0:8080 is reachable from other machines and needs "
                 "admin.token_file"},
-        BadText{"AdminOnIpv6", "admin: {http: \"[::1]:8080\"}\n",
-                ":2: admin.http: the admin port supports only IPv4 addresses"},
+        BadText{"AdminOnBothFamiliesWithoutToken", "admin: {http: \"*:8080\"}\n",
+                ":2: admin.http: *:8080 is reachable from other machines and needs "
+                "admin.token_file"},
+        BadText{"AdminCertificateWithoutKey", "admin: {tls: {cert: a.crt}}\n",
+                ":2: admin.tls.cert: requires admin.tls.key"},
+        BadText{"ForwardedForWithoutWebSocket",
+                "listeners: [{bind: \"127.0.0.1:1883\", forwarded_for_from: [10.0.0.0/8]}]\n",
+                ":2: listeners[0].forwarded_for_from: applies only to listeners of type ws or wss; "
+                "others use proxy_protocol"},
         BadText{
             "MissingTokenFile", "admin: {token_file: /nonexistent/token}\n",
             ":2: admin.token_file: /nonexistent/token: cannot be read: No such file or directory"},

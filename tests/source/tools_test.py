@@ -22,11 +22,11 @@ WORDS = {
     "cli11": r"#\s*include\s*[<\"]CLI/",
     "spdlog": r"#\s*include\s*[<\"]spdlog/",
     "fmt": r"#\s*include\s*[<\"]fmt/",
-    "civetweb": r"#\s*include\s*[<\"](?:civetweb|CivetServer)",
+    "boost": r"#\s*include\s*[<\"]boost/",
     "prometheus": r"#\s*include\s*[<\"]prometheus/",
 }
 # Their headers cost seconds, so they stay out of headers of ours whoever is allowed to use them.
-NOT_IN_HEADERS = {"grpc", "rocksdb", "json", "yaml", "cli11", "spdlog", "fmt", "civetweb", "prometheus"}
+NOT_IN_HEADERS = {"grpc", "rocksdb", "json", "yaml", "cli11", "spdlog", "fmt", "boost", "prometheus"}
 # Free to use in .cc files; a header needs a reason.
 IN_HEADERS = {"absl": re.compile(r"#\s*include\s*[<\"]absl/")}
 

@@ -165,7 +165,7 @@ Outcome Api::Identify(const HttpRequest& request, AdminTokens::Owner& caller) co
   const std::lock_guard lock(mutex_);
   if (tokens_ == nullptr) {
     caller = {"local", AdminRole::kWrite};
-    if (IsThisMachine(request.host)) return {};
+    if (IsThisMachine(request.host) && !request.proxied_from_elsewhere) return {};
     return {
         Kind::kForbidden,
         "admin.token_file is not set, so only requests for 127.0.0.1 or localhost are accepted"};
@@ -187,11 +187,14 @@ Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request, std:
   if (!turn.taken())
     return {Kind::kUnavailable,
             "too many concurrent calls, or the broker is shutting down; retry later"};
-  if (found.call->verb == "POST" && !IsJson(request.content_type)) {
-    return {Kind::kInvalid, "Content-Type must be application/json"};
-  }
+  // A POST without a body needs no type. Browsers send Origin with every POST, so a page from
+  // elsewhere cannot use this exception.
+  Outcome wrong_type(Kind::kInvalid, "Content-Type must be application/json");
+  const bool untyped = found.call->verb == "POST" && !IsJson(request.content_type);
+  if (untyped && !(request.content_type.empty() && request.origin.empty())) return wrong_type;
   std::string body;
   if (Outcome read = request.read_body(found.call->body_bytes_max, body); !read.done()) return read;
+  if (untyped && !body.empty()) return wrong_type;
   auto* factory = google::protobuf::MessageFactory::generated_factory();
   const std::unique_ptr<google::protobuf::Message> question(
       factory->GetPrototype(found.call->method->input_type())->New());

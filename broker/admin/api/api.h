@@ -35,7 +35,9 @@ struct HttpRequest {
   std::string_view authorization;
   std::string_view content_type;
   std::string_view host;
-  std::string from;  // who asks: "10.0.0.5:4242"
+  std::string_view origin;
+  std::string from;                     // who asks: "10.0.0.5:4242"
+  bool proxied_from_elsewhere = false;  // a PROXY header names a client on another machine
   // Called once at most.
   std::function<Outcome(std::size_t bytes_max, std::string& body)> read_body;
 };

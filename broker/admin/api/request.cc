@@ -34,6 +34,17 @@ Outcome UnknownField(const std::string& name, const Message& request) {
   return {Kind::kInvalid, std::move(sentence)};
 }
 
+// Protobuf's message for bad base64 only names the field's type.
+std::string DescribeJsonError(const std::string& error, const Message& request) {
+  std::string sentence = "invalid JSON body: " + error;
+  if (error.find("TYPE_BYTES") == std::string::npos) return sentence;
+  sentence += "; this field must be base64";
+  if (request.GetDescriptor()->FindFieldByName("text") != nullptr) {
+    sentence += ", and a UTF-8 payload can be sent as \"text\" instead";
+  }
+  return sentence;
+}
+
 Outcome SetField(const std::string& name, const std::string& value, Message& request) {
   const FieldDescriptor* field = request.GetDescriptor()->FindFieldByName(name);
   if (field == nullptr) return UnknownField(name, request);
@@ -75,7 +86,7 @@ Outcome ReadRequest(const CallTable::Found& found, std::string_view query, const
     if (!body.empty()) {
       const auto status = google::protobuf::util::JsonStringToMessage(body, &request);
       if (!status.ok()) {
-        return {Kind::kInvalid, "invalid JSON body: " + std::string(status.message())};
+        return {Kind::kInvalid, DescribeJsonError(std::string(status.message()), request)};
       }
     }
   } else {

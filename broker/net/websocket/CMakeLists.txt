@@ -4,6 +4,7 @@ tern_library(tern_net_websocket
   SOURCES
     client_pipe.cc
     client_upgrade.cc
+    forwarded_for.cc
     frame_decoder.cc
     http_head.cc
     upgrade.cc

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "broker/net/websocket/close_code.h"
+#include "broker/net/websocket/forwarded_for.h"
 #include "broker/net/websocket/http_head.h"
 
 namespace tern::net::websocket {
@@ -164,7 +165,12 @@ std::string_view WebSocketPipe::trouble() const {
 
 void WebSocketPipe::Describe(TransportFacts& facts) const {
   below_->Describe(facts);
-  if (opening_ != nullptr) facts.websocket_origin = opening_->origin;
+  if (opening_ == nullptr) return;
+  facts.websocket_origin = opening_->origin;
+  if (options_.forwarded_for_from.empty() || !opening_->head.ends_with(kHeadEnd)) return;
+  HttpHead head;
+  if (head.Parse(opening_->head).has_value()) return;
+  facts.peer = FindForwardedClient(head.fields(), facts.peer, options_.forwarded_for_from);
 }
 
 // Input.

@@ -14,7 +14,9 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "broker/net/network.h"
 #include "broker/net/pipe.h"
 #include "broker/net/pipe_layer.h"
 #include "broker/net/transport_facts.h"
@@ -29,6 +31,8 @@ struct Options {
   // allocated for it. The default is MQTT's own largest packet: a frame may hold many packets, so
   // it says little about them, and they have their own limit.
   std::uint64_t message_bytes_max = (std::uint64_t{256} << 20) + 16;
+  // Proxies whose X-Forwarded-For header is trusted.
+  std::vector<Network> forwarded_for_from = {};
 };
 
 // The layer of one listener.

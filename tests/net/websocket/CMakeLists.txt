@@ -4,6 +4,7 @@ tern_test(websocket
   SOURCES
     ../sockets.cc
     client_pipe_test.cc
+    forwarded_for_test.cc
     frame_decoder_test.cc
     http_head_test.cc
     other_implementation_test.cc
