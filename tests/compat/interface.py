@@ -26,7 +26,7 @@ def list_flags(program, *subcommands):
     yield f"command {command}"
     for flags in re.findall(r"^  (-[\w,-]+)", text, re.MULTILINE):
         yield from (f"flag {command} {flag}" for flag in flags.split(","))
-    yield from (f"environment {command} {name}" for name in re.findall(r"\(Env:(\w+)\)", text))
+    yield from (f"environment {command} {name}" for name in re.findall(r"(?:\(Env:|Environment: )(\w+)", text))
     for section in re.findall(r"^Subcommands:\n((?:.+\n)+)", text, re.MULTILINE):
         for name in re.findall(r"^  (\w[\w-]*)", section, re.MULTILINE):
             yield from list_flags(program, *subcommands, name)

@@ -11,6 +11,7 @@ endfunction()
 if(TARGET ternmq)
   tern_integration_test(access)
   tern_integration_test(admin_api)
+  tern_integration_test(admin_transport TIMEOUT 240)
   # Its peak memory depends on the store and the journal keeping up with a publisher.
   tern_integration_test(admission TIMEOUT 240 PROPERTIES RUN_SERIAL ON)
   tern_integration_test(article)

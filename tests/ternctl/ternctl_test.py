@@ -102,6 +102,15 @@ class Descriptions(unittest.TestCase):
         for command in {path.split()[0] for path in self.commands}:
             self.assertIn(f"\n  {command} ", out)
 
+    def test_the_help_command_shows_the_same_without_type_names(self):
+        for path in ("", "cluster", *self.commands):
+            code, out, err = ternctl("help", *path.split())
+            self.assertEqual((code, err), (0, ""), path)
+            self.assertNotRegex(out, r"TEXT|UINT|REQUIRED|Excludes:|Needs:|Env:", path)
+        self.assertEqual(ternctl("help", "cluster", "leave"), ternctl("cluster", "leave", "--help"))
+        self.assertEqual(ternctl("help", "clinets"),
+                         (2, "", "ternctl: unknown command clinets; did you mean clients?\nTry ternctl --help.\n"))
+
     def described(self, text, command_lines):
         """Each command line of the text starts with a command that there is and names only its options."""
         found = {}
@@ -494,6 +503,8 @@ class AdminCommands(BrokerTest):
         self.assertEqual(head.split(), ["TIME", "NODE", "STEP", "CLIENT", "TOPIC", "DETAILS"])
         self.assertRegex(received, r"^\d\d:\d\d:\d\d\.\d+ +\S+ +received +tr/a +qos 0, 1 bytes$")
         self.assertRegex(dropped, r" dropped +tr/a +no_subscriber, qos 0, 1 bytes$")
+        self.assertEqual({head.index("TOPIC"), received.index("tr/a"), dropped.index("tr/a")}, {head.index("TOPIC")})
+        self.assertEqual(head.index("DETAILS"), received.index("qos 0"))
         self.broker.await_lines("call=StopTrace")
 
     def test_configuration(self):

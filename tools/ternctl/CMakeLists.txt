@@ -22,6 +22,8 @@ find_library(UNISTRING_LIBRARY unistring REQUIRED)
 target_sources(ternctl PRIVATE scram_entry.cc)
 target_link_libraries(ternctl PRIVATE ${UNISTRING_LIBRARY})
 
+target_sources(ternctl PRIVATE fault_tolerance.cc help.cc http_client.cc member_commands.cc progress.cc)
+
 # Without I/O and JSON, for the unit tests and the fuzzer.
 add_library(ternctl_mosquitto STATIC
   mosquitto/database.cc mosquitto/findings.cc mosquitto/owners.cc mosquitto/packet_ids.cc mosquitto/plan.cc)

@@ -81,7 +81,7 @@ Json ConvertUser(const accounts::UserEdit& user) {
   return record;
 }
 
-// The admin port is plain HTTP, so only the hash is sent.
+// The admin port may be plain HTTP, so only the hash is sent.
 std::string ReadAndHashPassword(std::uint32_t iterations) {
   const std::string password = ReadPassword();
   if (password.empty()) throw std::runtime_error("the password is empty");

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tools/ternctl/bridge_output.h"
+#include "tools/ternctl/member_commands.h"
 #include "tools/ternctl/overview_output.h"
 #include "tools/ternctl/text_table.h"
 
@@ -123,14 +124,8 @@ const std::vector<AdminCommand> kCommands = {
                  {"INCARNATION", "incarnation"},
                  {"LEADS", "leads"},
                  {"ROLE", "role"},
-                 {"ZONE", "zone"}}},
-    {.group = "cluster",
-     .name = "drain",
-     .help = "Move clients and leadership off a node until it is resumed",
-     .verb = "POST",
-     .path = "/cluster/members/{name}/drain",
-     .parameters = {kNode},
-     .done = "draining "},
+                 {"ZONE", "zone"}},
+     .fetch = &ListMembers},
     {.group = "cluster",
      .name = "resume",
      .help = "Return a drained node to service",
@@ -138,13 +133,6 @@ const std::vector<AdminCommand> kCommands = {
      .path = "/cluster/members/{name}/resume",
      .parameters = {kNode},
      .done = "resumed "},
-    {.group = "cluster",
-     .name = "leave",
-     .help = "Remove a node permanently, after moving its replicas to other nodes",
-     .verb = "POST",
-     .path = "/cluster/members/{name}/leave",
-     .parameters = {kNode},
-     .done = "leaving: "},
     {.group = "cluster",
      .name = "overview",
      .help = "Show the cluster's totals, and each node's version, resources and shards",
@@ -404,7 +392,8 @@ Answer RunList(const AdminCommand& command, const AdminPort& port, const AdminPo
     AdminPort::Fields page = asked;
     if (paged) page.emplace_back("limit", std::to_string(std::min(left, kPageRows)));
     page.emplace_back("cursor", cursor);
-    const Json answer = port.Ask(command.verb, command.path, page);
+    const Json answer =
+        command.fetch != nullptr ? command.fetch(port) : port.Ask(command.verb, command.path, page);
     const Json& rows = answer.at(command.rows);
     writer.Write(rows);
     for (const Json& node : answer.value("missing", Json::array())) {

@@ -42,6 +42,7 @@ struct AdminCommand {
   std::vector<Column> columns = {};
   const char* done = nullptr;
   std::string (*format)(const Json& answer) = nullptr;  // replaces the table of fields
+  Json (*fetch)(const AdminPort& port) = nullptr;       // of a list: replaces the request
 };
 
 [[nodiscard]] std::span<const AdminCommand> AdminCommands();

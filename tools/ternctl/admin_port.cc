@@ -1,43 +1,26 @@
 #include "tools/ternctl/admin_port.h"
 
-#include <curl/curl.h>
-
-#include <memory>
-#include <optional>
-#include <stdexcept>
+#include <algorithm>
+#include <cstdlib>
+#include <iostream>
 
 #include "storage/base/text_file.h"
+#include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
 namespace {
 
-constexpr long kConnectTimeoutMs = 5000;
 // A reload may read large files.
-constexpr long kTimeoutMs = 40'000;
-constexpr std::size_t kAnswerBytesMax = std::size_t{64} << 20;
-
-std::size_t Append(char* data, std::size_t size, std::size_t count, void* to) {
-  auto& answer = *static_cast<std::string*>(to);
-  const std::size_t bytes = size * count;
-  if (answer.size() + bytes > kAnswerBytesMax) return 0;
-  answer.append(data, bytes);
-  return bytes;
-}
-
-std::string Escaped(CURL* curl, const std::string& text) {
-  const std::unique_ptr<char, decltype(&curl_free)> escaped(
-      curl_easy_escape(curl, text.data(), static_cast<int>(text.size())), &curl_free);
-  if (escaped == nullptr) throw std::bad_alloc();
-  return escaped.get();
-}
+constexpr auto kRequestTimeout = std::chrono::seconds(40);
+constexpr auto kProbeTimeout = std::chrono::seconds(3);
 
 // The path with its fields, and the others behind it.
-std::string Target(CURL* curl, std::string_view path, const AdminPort::Fields& fields) {
+std::string Target(std::string_view path, const AdminPort::Fields& fields) {
   std::string target(path);
   char separator = '?';
   std::string query;
   for (const auto& [name, value] : fields) {
-    const std::string escaped = Escaped(curl, value);
+    const std::string escaped = EscapeUrlPart(value);
     const std::size_t at = target.find("{" + name + "}");
     if (at != std::string::npos) {
       target.replace(at, name.size() + 2, escaped);
@@ -61,51 +44,99 @@ std::string FirstToken(const std::string& file) {
   return token;
 }
 
+// A string field of the response, safe to print; empty if there is none.
+std::string GetResponseText(const HttpResult& result, const char* field) {
+  const Json json = Json::parse(result.body, nullptr, false);
+  if (!json.is_object() || !json.contains(field) || !json[field].is_string()) return {};
+  return Printable(json[field].get<std::string>());
+}
+
+std::string DescribeFailure(const HttpResult& result, const char* field) {
+  if (!result.error.empty()) return result.error;
+  const std::string text = GetResponseText(result, field);
+  return text.empty() ? "HTTP status " + std::to_string(result.status) : text;
+}
+
+// Another node may do better.
+bool IsNodeFailure(const HttpResult& result) {
+  return !result.error.empty() || (result.status >= 502 && result.status <= 504);
+}
+
 }  // namespace
 
-AdminPort::AdminPort(std::string endpoint, const std::string& token_file)
-    : endpoint_(std::move(endpoint)) {
-  if (!token_file.empty()) authorization_ = "Authorization: Bearer " + FirstToken(token_file);
-}
+AdminPort::AdminPort(const ConnectionOptions& options)
+    : endpoints_(ParseEndpoints(options)),
+      token_(options.token_file.empty() ? "" : FirstToken(options.token_file)),
+      client_(options) {}
 
 Json AdminPort::Ask(const std::string& verb, std::string_view path, const Fields& fields,
                     const Json& body) const {
-  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(curl_easy_init(),
-                                                                 &curl_easy_cleanup);
-  if (curl == nullptr) throw std::bad_alloc();
-  const std::string url = "http://" + endpoint_ + "/api/v1" + Target(curl.get(), path, fields);
-  const std::string sent = body.is_null() ? "" : body.dump();
-  std::string answer;
-  curl_slist* headers = curl_slist_append(nullptr, "Content-Type: application/json");
-  headers = curl_slist_append(headers, "Expect:");  // nobody answers 100
-  if (!authorization_.empty()) headers = curl_slist_append(headers, authorization_.c_str());
-  const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> kept(headers,
-                                                                         &curl_slist_free_all);
-  curl_easy_setopt(curl.get(), CURLOPT_URL, url.c_str());
-  curl_easy_setopt(curl.get(), CURLOPT_PATH_AS_IS, 1L);  // a client may be called ".."
-  curl_easy_setopt(curl.get(), CURLOPT_CONNECTTIMEOUT_MS, kConnectTimeoutMs);
-  curl_easy_setopt(curl.get(), CURLOPT_TIMEOUT_MS, kTimeoutMs);
-  curl_easy_setopt(curl.get(), CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(curl.get(), CURLOPT_PROXY, "");
-  curl_easy_setopt(curl.get(), CURLOPT_HTTPHEADER, headers);
-  curl_easy_setopt(curl.get(), CURLOPT_WRITEFUNCTION, &Append);
-  curl_easy_setopt(curl.get(), CURLOPT_WRITEDATA, &answer);
-  if (verb != "GET") curl_easy_setopt(curl.get(), CURLOPT_CUSTOMREQUEST, verb.c_str());
-  if (verb == "POST") {
-    curl_easy_setopt(curl.get(), CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(sent.size()));
-    curl_easy_setopt(curl.get(), CURLOPT_POSTFIELDS, sent.data());
+  const auto [endpoint, result] = Send({verb, "/api/v1" + Target(path, fields), kRequestTimeout,
+                                        token_, body.is_null() ? "" : body.dump()});
+  if (result.status == 200) {
+    Json json = Json::parse(result.body, nullptr, false);
+    if (json.is_object()) return json;
   }
-  const CURLcode result = curl_easy_perform(curl.get());
-  if (result != CURLE_OK) throw std::runtime_error(endpoint_ + ": " + curl_easy_strerror(result));
-  long status = 0;
-  curl_easy_getinfo(curl.get(), CURLINFO_RESPONSE_CODE, &status);
-  Json json = Json::parse(answer, nullptr, false);
-  if (status == 200 && json.is_object()) return json;
-  if (json.is_object() && json.contains("message")) {
-    throw Refusal(status, json["message"].get<std::string>());
+  const std::string message = GetResponseText(result, "message");
+  if (!message.empty()) throw Refusal(result.status, message);
+  throw std::runtime_error(endpoint->name + " " + DescribeForeignResponse(result.status));
+}
+
+std::optional<double> AdminPort::ReadMetric(const std::string& name) const {
+  const HttpResult result = Send({"GET", "/metrics", kRequestTimeout, token_}).second;
+  const std::size_t line = result.body.find('\n' + name + ' ');
+  if (result.status != 200 || line == std::string::npos) return std::nullopt;
+  return std::strtod(result.body.c_str() + line + name.size() + 2, nullptr);
+}
+
+std::pair<const Endpoint*, HttpResult> AdminPort::Send(const HttpCall& call) const {
+  std::vector<const Endpoint*> candidates;
+  candidates.reserve(endpoints_.size());
+  for (const Endpoint& endpoint : endpoints_) candidates.push_back(&endpoint);
+  // The last 502 to 504, which says more than a later connection error.
+  std::pair<const Endpoint*, HttpResult> unavailable;
+  for (;;) {
+    const Endpoint* const endpoint = current_ != nullptr ? current_ : ChooseEndpoint(candidates);
+    std::erase(candidates, endpoint);
+    HttpResult result = client_.Send(*endpoint, call);
+    current_ = IsNodeFailure(result) ? nullptr : endpoint;
+    const bool may_have_effect = call.verb != "GET" && result.sent;
+    if (current_ == nullptr && !may_have_effect && !candidates.empty()) {
+      ReportSkipped(*endpoint, DescribeFailure(result, "message"));
+      if (result.error.empty()) unavailable = {endpoint, std::move(result)};
+      continue;
+    }
+    if (result.error.empty()) return {endpoint, std::move(result)};
+    if (unavailable.first != nullptr) return unavailable;
+    throw std::runtime_error(
+        endpoint->name + ": " + result.error +
+        (may_have_effect ? "; the request may have taken effect, so it was not repeated" : ""));
   }
-  throw std::runtime_error(endpoint_ + " returned HTTP status " + std::to_string(status) +
-                           " and no TernMQ response; check that --endpoint is the admin port");
+}
+
+// Probing first keeps a change away from a node that hangs or is starting: it could not be repeated
+// elsewhere afterwards.
+const Endpoint* AdminPort::ChooseEndpoint(std::vector<const Endpoint*>& candidates) const {
+  const Endpoint* first_alive = nullptr;
+  for (const Endpoint* endpoint : std::vector(candidates)) {
+    if (candidates.size() == 1) return candidates.front();
+    const HttpResult probe = client_.Send(*endpoint, {"GET", "/readyz", kProbeTimeout});
+    if (probe.error.empty() && probe.status == 200) return endpoint;
+    const std::string reason = GetResponseText(probe, "reason");
+    if (reason.empty()) {
+      ReportSkipped(*endpoint, DescribeFailure(probe, "message"));
+      std::erase(candidates, endpoint);
+    } else {
+      ReportSkipped(*endpoint, "not ready: " + reason);
+      if (first_alive == nullptr) first_alive = endpoint;
+    }
+  }
+  return first_alive;
+}
+
+void AdminPort::ReportSkipped(const Endpoint& endpoint, const std::string& reason) const {
+  if (!reported_.insert(&endpoint).second) return;
+  std::cerr << "ternctl: " << endpoint.name << ": " << reason << "; trying the other endpoints\n";
 }
 
 }  // namespace tern::ctl

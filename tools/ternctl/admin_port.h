@@ -1,12 +1,19 @@
-// The admin API of a node, as ternctl asks it.
+// The admin API of a cluster, through one of its nodes.
+//
+// With several endpoints, requests go to the first one that is ready, and to another once that
+// fails. A request that changes something is never sent twice.
 #pragma once
 
 #include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "tools/ternctl/http_client.h"
 
 namespace tern::ctl {
 
@@ -25,9 +32,9 @@ class Refusal : public std::runtime_error {
 
 class AdminPort {
  public:
-  // `endpoint`: HOST:PORT. `token_file`: the first word of its first line that is no comment is
-  // sent with each request; empty: none is. Throws std::runtime_error when it cannot be read.
-  AdminPort(std::string endpoint, const std::string& token_file);
+  // The token is the first word of the token file's first line that is no comment. Throws
+  // std::runtime_error if an endpoint is invalid or a file cannot be read.
+  explicit AdminPort(const ConnectionOptions& options);
 
   using Fields = std::vector<std::pair<std::string, std::string>>;
 
@@ -38,9 +45,21 @@ class AdminPort {
   [[nodiscard]] Json Ask(const std::string& verb, std::string_view path, const Fields& fields,
                          const Json& body = nullptr) const;
 
+  // The value of a metric without labels; nothing if the node does not have it.
+  [[nodiscard]] std::optional<double> ReadMetric(const std::string& name) const;
+
  private:
-  const std::string endpoint_;
-  std::string authorization_;  // the header; empty: none
+  // Returns a complete response and who sent it, or throws std::runtime_error.
+  [[nodiscard]] std::pair<const Endpoint*, HttpResult> Send(const HttpCall& call) const;
+  // Removes those that do not respond from `candidates`, but never the last one.
+  [[nodiscard]] const Endpoint* ChooseEndpoint(std::vector<const Endpoint*>& candidates) const;
+  void ReportSkipped(const Endpoint& endpoint, const std::string& reason) const;
+
+  const std::vector<Endpoint> endpoints_;
+  const std::string token_;
+  mutable HttpClient client_;
+  mutable const Endpoint* current_ = nullptr;  // answered the last request
+  mutable std::set<const Endpoint*> reported_;
 };
 
 }  // namespace tern::ctl

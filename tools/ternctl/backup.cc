@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <set>
@@ -19,6 +20,7 @@
 #include "broker/session/reserved_ids.h"
 #include "tools/ternctl/account_transfer.h"
 #include "tools/ternctl/backup_file.h"
+#include "tools/ternctl/progress.h"
 #include "tools/ternctl/request_size.h"
 #include "tools/ternctl/text_table.h"
 
@@ -60,6 +62,21 @@ Answer Done(const char* done, const BackupCounts& counts, const std::string& pro
   return {problems.empty() ? 0 : kFailed, std::move(text), problems};
 }
 
+std::string FormatProgress(const std::string& activity, const BackupCounts& counts) {
+  return activity + ": " + std::to_string(counts.sessions) + " sessions, " +
+         std::to_string(counts.queued) + " queued messages, " + std::to_string(counts.retained) +
+         " retained messages";
+}
+
+// " 42%"; empty for a pipe, whose size is unknown.
+std::string FormatPercentRead(std::ifstream& file, const std::string& path) {
+  std::error_code error;
+  const std::uintmax_t size = std::filesystem::file_size(path, error);
+  const std::streamoff position = file.rdbuf()->pubseekoff(0, std::ios::cur, std::ios::in);
+  if (error || size == 0 || position < 0) return {};
+  return " " + std::to_string(static_cast<std::uintmax_t>(position) * 100 / size) + "%";
+}
+
 AskWithRetry BindPort(const AdminPort& port) {
   return std::bind_front(&AskUntilItIsDone, std::cref(port));
 }
@@ -68,7 +85,8 @@ AskWithRetry BindPort(const AdminPort& port) {
 
 class Exporter {
  public:
-  Exporter(const AdminPort& port, BackupWriter& writer) : port_(port), writer_(writer) {}
+  Exporter(const AdminPort& port, BackupWriter& writer, bool show_progress)
+      : port_(port), writer_(writer), progress_(show_progress) {}
 
   void Run() {
     ForEachPage("/export/retained", {{"cursor", ""}}, [this](const Json& page) {
@@ -93,6 +111,7 @@ class Exporter {
     do {
       const Json page = AskUntilItIsDone(port_, "GET", path, fields);
       take(page);
+      progress_.Update([this] { return FormatProgress("saving", writer_.counts()); });
       fields.back().second = page.value("next", "");
     } while (!fields.back().second.empty());
   }
@@ -114,6 +133,7 @@ class Exporter {
 
   const AdminPort& port_;
   BackupWriter& writer_;
+  Progress progress_;
 };
 
 // ---- Restore ----------------------------------------------------------------------------------
@@ -381,7 +401,11 @@ Json AskUntilItIsDone(const AdminPort& port, const char* verb, const char* path,
 std::string ImportRecords(const AdminPort& port,
                           const std::function<void(const RecordSink&)>& produce) {
   Importer importer(port, 0, ReadBridgeTraces(port).state_topics);
-  produce([&importer](const std::string& kind, Json content) { importer.Take(kind, content); });
+  Progress progress;
+  produce([&](const std::string& kind, Json content) {
+    importer.Take(kind, content);
+    progress.Update([&] { return FormatProgress("importing", importer.counts()); });
+  });
   importer.Finish();
   return importer.problems();
 }
@@ -412,7 +436,8 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
   BackupWriter writer(out, arguments.sealed, has_accounts);
   if (has_accounts)
     ExportAccounts(BindPort(port), std::bind_front(&BackupWriter::Account, &writer));
-  Exporter exporter(port, writer);
+  // Records on stdout may reach the same terminal, also through a pipe.
+  Exporter exporter(port, writer, !to_stdout);
   exporter.Run();
   writer.End();
   if (to_stdout) return {};
@@ -432,7 +457,10 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   }
   std::int64_t elapsed_s = 0;
   if (arguments.sealed) {
-    const BackupRead read = ReadBackup(file, true, [](const std::string&, Json&) {});
+    Progress verification;
+    const BackupRead read = ReadBackup(file, true, [&](const std::string&, Json&) {
+      verification.Update([&] { return "verifying" + FormatPercentRead(file, arguments.file); });
+    });
     const auto elapsed = std::chrono::system_clock::now() - read.time;
     elapsed_s = std::max<std::int64_t>(
         std::chrono::duration_cast<std::chrono::seconds>(elapsed).count(), 0);
@@ -443,8 +471,13 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   if (arguments.sealed && !arguments.replace) DemandEmpty(port, bridges);
   Importer importer(port, elapsed_s, bridges.state_topics);
   AccountUploader accounts(BindPort(port), arguments.replace || !arguments.sealed);
+  Progress progress;
+  const auto describe = [&] {
+    return FormatProgress("restoring" + FormatPercentRead(file, arguments.file), importer.counts());
+  };
   ReadBackup(from_stdin ? std::cin : file, arguments.sealed,
              [&](const std::string& kind, Json& content) {
+               progress.Update(describe);
                if (IsAccountRecord(kind)) return accounts.Add(kind, std::move(content));
                accounts.Flush();  // wills are checked against them
                importer.Take(kind, content);

@@ -1,14 +1,13 @@
 // Asks a node's admin port how it is: /livez and /readyz.
 #pragma once
 
-#include <string>
-
 #include "tools/ternctl/answer.h"
+#include "tools/ternctl/http_client.h"
 
 namespace tern::ctl {
 
-// `endpoint` is HOST:PORT. Done when the node answers that it lives and, unless `live_only`, that
-// clients should be sent to it. Waits at most five seconds for each answer.
-[[nodiscard]] Answer Health(const std::string& endpoint, bool live_only, Output output);
+// Succeeds if every endpoint is live and, unless `live_only`, ready for clients. Waits at most five
+// seconds for each response.
+[[nodiscard]] Answer Health(const ConnectionOptions& options, bool live_only, Output output);
 
 }  // namespace tern::ctl

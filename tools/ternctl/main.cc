@@ -24,6 +24,8 @@
 #include "tools/ternctl/backup.h"
 #include "tools/ternctl/config_check.h"
 #include "tools/ternctl/health.h"
+#include "tools/ternctl/help.h"
+#include "tools/ternctl/member_commands.h"
 #include "tools/ternctl/messages.h"
 #include "tools/ternctl/mosquitto/import.h"
 #include "tools/ternctl/passwords.h"
@@ -38,11 +40,11 @@ using ctl::Answer;
 using ctl::Output;
 
 constexpr const char* kFooter =
-    "\nExit codes: 0 success, 1 rejected or failed (reason on stderr), 2 usage error.\n";
+    "\nThe options of ternctl --help apply to every command.\n"
+    "Exit codes: 0 success, 1 rejected or failed (reason on stderr), 2 usage error.\n";
 
 struct Arguments {
-  std::string endpoint = "127.0.0.1:8080";
-  std::string token_file;
+  ctl::ConnectionOptions connection;
   Output output = Output::kTable;
   bool live_only = false;
   ctl::PasswordChange password{.file = {}, .user = {}, .iterations = ctl::kDefaultIterations};
@@ -54,11 +56,13 @@ struct Arguments {
   ctl::PublishArguments publish;
   ctl::TraceArguments trace;
   ctl::BackupArguments backup;
+  ctl::MemberArguments member;
+  std::vector<std::string> help_words;
   ctl::mosquitto::ImportArguments mosquitto;
   std::deque<ctl::AdminPort::Fields> fields;  // of the commands of the table, in its order
   std::function<Answer()> command;
 
-  [[nodiscard]] ctl::AdminPort port() const { return {endpoint, token_file}; }
+  [[nodiscard]] ctl::AdminPort port() const { return ctl::AdminPort(connection); }
 };
 
 // Rewrites a duration such as "1h30m" as a number of seconds.
@@ -182,6 +186,33 @@ void AddAdminCommands(CLI::App& app, Arguments& arguments) {
   }
 }
 
+void AddMemberCommands(CLI::App& app, Arguments& arguments) {
+  ctl::MemberArguments& member = arguments.member;
+  const auto add = [&](const char* name, const char* help, auto run) {
+    CLI::App* command = Group(app, "cluster").add_subcommand(name, help);
+    command->add_option("NODE", member.node, "Node name")->required();
+    command->callback([&arguments, run] {
+      arguments.command = [&arguments, run] {
+        return run(arguments.port(), arguments.member, arguments.output);
+      };
+    });
+    return command;
+  };
+  CLI::App* drain =
+      add("drain", "Move clients and leadership off a node until it is resumed", &ctl::DrainMember);
+  CLI::Option* wait = drain->add_flag_callback(
+      "--wait", [&member] { member.wait = true; },
+      "Wait until the node is drained, for up to 60 s; the default on a terminal");
+  drain
+      ->add_flag_callback(
+          "--no-wait", [&member] { member.wait = false; },
+          "Return once the drain has started; the default in scripts")
+      ->excludes(wait);
+  add("leave", "Remove a node permanently, after moving its replicas to other nodes",
+      &ctl::RemoveMember)
+      ->add_flag("--force", member.force, "Remove the node even if that reduces fault tolerance");
+}
+
 void AddMessages(CLI::App& app, Arguments& arguments) {
   CLI::App* get = Group(app, "retained").add_subcommand("get", "Show a topic's retained message");
   get->add_option("TOPIC", arguments.topic, "Topic name")->required();
@@ -227,9 +258,10 @@ void AddTrace(CLI::App& app, Arguments& arguments) {
   CLI::App* trace = app.add_subcommand(
       "trace", "Trace messages live: received, matched, queued, sent, acknowledged, dropped");
   trace->require_subcommand(1);
-  const auto add = [&](const char* name, const char* help, const char* argument, std::string& of) {
+  const auto add = [&](const char* name, const char* help, const char* argument,
+                       const char* meaning, std::string& of) {
     CLI::App* command = trace->add_subcommand(name, help);
-    command->add_option(argument, of)->required();
+    command->add_option(argument, of, meaning)->required();
     command
         ->add_option("--duration", arguments.trace.duration_s,
                      "Stop after this time, 1s to 1h; a bare number is seconds")
@@ -249,8 +281,10 @@ void AddTrace(CLI::App& app, Arguments& arguments) {
       };
     });
   };
-  add("client", "Trace messages from and to a client", "CLIENT", arguments.trace.client_id);
-  add("topic", "Trace messages whose topic matches a filter", "FILTER", arguments.trace.filter);
+  add("client", "Trace messages from and to a client", "CLIENT", "Client identifier",
+      arguments.trace.client_id);
+  add("topic", "Trace messages whose topic matches a filter", "FILTER", "Topic filter",
+      arguments.trace.filter);
 }
 
 // A repeatable option whose values are CLIENT=VALUE.
@@ -356,17 +390,33 @@ void AddBackup(CLI::App& app, Arguments& arguments) {
       arguments);
 }
 
-void AddCommands(CLI::App& app, Arguments& arguments) {
-  app.add_option("--endpoint", arguments.endpoint, "Admin address of any node")
-      ->type_name("HOST:PORT")
+void AddConnectionOptions(CLI::App& app, ctl::ConnectionOptions& options) {
+  app.add_option("--endpoint", options.endpoints,
+                 "Admin port of any node: HOST:PORT, or an http:// or https:// URL.\n"
+                 "With several, separated by commas, the first ready one is used")
+      ->type_name("ENDPOINT")
       ->envname("TERNCTL_ENDPOINT")
-      ->capture_default_str();
-  app.add_option("--token-file", arguments.token_file,
-                 "File whose first word is the admin API token")
-      ->type_name("FILE")
+      ->default_str(ctl::kDefaultEndpoint)
+      ->allow_extra_args(false)
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+  app.add_option("--token-file", options.token_file, "File whose first word is the admin API token")
       ->envname("TERNCTL_TOKEN_FILE");
+  app.add_option("--ca-file", options.ca_file,
+                 "CA certificates (PEM) that verify the node, instead of the system's")
+      ->envname("TERNCTL_CA_FILE");
+  app.add_option("--cert-file", options.cert_file, "Client certificate (PEM) for mTLS")
+      ->envname("TERNCTL_CERT_FILE");
+  app.add_option("--key-file", options.key_file, "Private key (PEM) of the client certificate")
+      ->envname("TERNCTL_KEY_FILE");
+  app.add_option("--tls-server-name", options.tls_server_name,
+                 "Name to verify in the node's certificate, instead of the endpoint's host")
+      ->envname("TERNCTL_TLS_SERVER_NAME");
+}
+
+void AddCommands(CLI::App& app, Arguments& arguments) {
+  AddConnectionOptions(app, arguments.connection);
   app.add_option_function<std::string>(
-         "--output",
+         "-o,--output",
          [&](const std::string& format) {
            arguments.output =
                tern::EqualsIgnoringCase(format, "json") ? Output::kJson : Output::kTable;
@@ -383,14 +433,19 @@ void AddCommands(CLI::App& app, Arguments& arguments) {
   app.add_subcommand("version", "Print the version")->callback([&] {
     arguments.command = [&] { return Version(arguments.output); };
   });
+  CLI::App* help = app.add_subcommand("help", "Describe a command");
+  help->add_option("COMMAND", arguments.help_words, "A command, such as: clients list");
+  help->callback(
+      [&] { arguments.command = [&] { return ctl::ShowHelp(app, arguments.help_words); }; });
   CLI::App* health = app.add_subcommand("health", "Check a node's liveness and readiness");
   health->add_flag("--live", arguments.live_only, "Check liveness only");
   health->callback([&] {
     arguments.command = [&] {
-      return ctl::Health(arguments.endpoint, arguments.live_only, arguments.output);
+      return ctl::Health(arguments.connection, arguments.live_only, arguments.output);
     };
   });
   AddAdminCommands(app, arguments);
+  AddMemberCommands(app, arguments);
   ctl::AddAccountCommands(app, [&arguments](const ctl::PortCommand& run) {
     arguments.command = [&arguments, run] { return run(arguments.port(), arguments.output); };
   });
@@ -419,6 +474,7 @@ Answer Run(int argc, char** argv) {
   Arguments arguments;
   CLI::App app("Command-line administration tool for TernMQ", "ternctl");
   app.footer(kFooter);
+  ctl::UseHelpLayout(app);
   app.set_version_flag("--version",
                        "ternctl " + std::string(tern::config::Version()) + " (commit " +
                            std::string(tern::GetCommit()) + ")",

@@ -2,11 +2,13 @@
 
 #include <signal.h>
 
+#include <algorithm>
 #include <chrono>
 #include <iostream>
 #include <thread>
 
 #include "tools/ternctl/admin_commands.h"
+#include "tools/ternctl/member_commands.h"
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
@@ -56,10 +58,27 @@ std::vector<std::string> Cells(const Json& event) {
           Details(event)};
 }
 
+// The titles are written before the first event is known.
+std::vector<std::size_t> ChooseTraceWidths(const AdminPort& port, const TraceArguments& arguments) {
+  std::size_t node = std::string_view("NODE").size();
+  const Json members = ListMembers(port);
+  for (const Json& member : members.at("members")) {
+    node = std::max(node, member.value("name", "").size());
+  }
+  return {std::string_view("12:00:00.123456").size(),
+          node,
+          std::string_view("acknowledged").size(),
+          std::max<std::size_t>(24, arguments.client_id.size()),
+          std::max<std::size_t>(32, arguments.filter.size()),
+          0};
+}
+
 }  // namespace
 
 Answer FollowTrace(const AdminPort& port, const TraceArguments& arguments, Output output) {
   StopOnSignals();
+  TextTable table({"TIME", "NODE", "STEP", "CLIENT", "TOPIC", "DETAILS"});
+  if (output == Output::kTable) table.FixWidths(ChooseTraceWidths(port, arguments));
   const Json trace = port.Ask("POST", "/traces", {},
                               {{"client_id", arguments.client_id},
                                {"filter", arguments.filter},
@@ -67,7 +86,6 @@ Answer FollowTrace(const AdminPort& port, const TraceArguments& arguments, Outpu
                                {"events_max", arguments.events_max}});
   const std::string trace_id = trace.at("trace_id");
   std::cerr << ShowMissing(trace.value("missing", Json::array()));
-  TextTable table({"TIME", "NODE", "STEP", "CLIENT", "TOPIC", "DETAILS"});
   std::string cursor;
   for (bool ended = false; !ended && stopped == 0 && std::cout;) {
     const Json seen =
