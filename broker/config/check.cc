@@ -324,6 +324,10 @@ class Checker {
     if (cluster.store_leaders > cluster.shards) {
       Add("cluster.store_leaders", "must not exceed cluster.shards");
     }
+    if (cluster.store_leaders > kFoundingSetsMax && cluster.store_leaders < cluster.shards) {
+      Add("cluster.store_leaders",
+          "must be at most 8, or equal to cluster.shards for one leader per shard");
+    }
     if (cluster.store_leaders > 1 && cluster.formats != 0 && cluster.formats < 4) {
       Add("cluster.formats", "must be at least 4 when cluster.store_leaders is greater than 1");
     }

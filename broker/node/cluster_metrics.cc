@@ -129,6 +129,8 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
       "ternmq_cluster_reads_waiting",
       "Lease renewals and retained reads waiting for a quorum to confirm leadership (read index).",
       {}, member.reads);
+  metrics.AddGauge("ternmq_shard_sets", "Shard sets of the cluster, each with its own leader.", {},
+                   store.shard_sets());
   metrics.AddGauge("ternmq_store_leader", "Shard sets that this node leads.", {}, store.leads());
   metrics.AddGauge(
       "ternmq_slow_disk_demoted",

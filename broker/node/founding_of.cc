@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/config/check.h"
 #include "broker/config/field.h"
 #include "broker/node/card_file.h"
 #include "broker/node/coming_back.h"
@@ -268,6 +269,10 @@ peer::Identity IdentityOf(const Membership& membership, peer::Boot boot) {
           peer::Incarnation(record.OfFounders() ? 1 : id.raw()), boot};
 }
 
+bool WantsLeaderPerShard(const config::Cluster& cluster) {
+  return cluster.store_leaders == cluster.shards && cluster.shards > 1;
+}
+
 peer::TlsFiles TlsFilesOf(const config::Cluster& cluster) {
   return {cluster.tls.ca, cluster.tls.cert, cluster.tls.key};
 }
@@ -281,7 +286,7 @@ std::optional<Membership> JoinCluster(const config::Settings& settings, disk::Fi
   life::Record& record = membership->record;
   membership->self.address = FormatHostPort(settings.cluster.advertise);
   record.founders[*record.PlaceOf(membership->self.name)].address = membership->self.address;
-  if (record.sections != settings.cluster.store_leaders) {
+  if (record.sections != settings.cluster.store_leaders && !WantsLeaderPerShard(settings.cluster)) {
     log::Warn("ignoring cluster.store_leaders: it differs from the value fixed at bootstrap",
               {{"here", settings.cluster.store_leaders}, {"founded", record.sections}});
   }
@@ -322,7 +327,9 @@ std::optional<Membership> FindCluster(const config::Settings& settings, disk::Fi
     card->self.address = FormatHostPort(settings.cluster.advertise);
     card->expect = settings.cluster.expect;
     card->shards = settings.cluster.shards;
-    card->sections = settings.cluster.store_leaders;
+    // More leaders than that are one per shard, to which the cluster changes after its bootstrap.
+    const std::uint16_t leaders = settings.cluster.store_leaders;
+    card->sections = leaders <= config::kFoundingSetsMax ? leaders : std::uint16_t{1};
     card->spreads_retained =
         card->sections > 1 && FormatsOf(settings.cluster) >= life::kSpreadsRetained;
   }

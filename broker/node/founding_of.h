@@ -44,4 +44,8 @@ using ReportPhase = std::function<void(const std::string& phase)>;
 
 [[nodiscard]] peer::TlsFiles TlsFilesOf(const config::Cluster& cluster);
 
+// Whether this node agrees to change its cluster to one leader per shard. The change begins when
+// all live nodes do, and all nodes accept life::kLeadsByShard.
+[[nodiscard]] bool WantsLeaderPerShard(const config::Cluster& cluster);
+
 }  // namespace tern::node

@@ -180,6 +180,7 @@ std::unique_ptr<ClusterNode> Node::MakeCluster() const {
   options.placement.replace_after_ms =
       static_cast<std::uint64_t>(settings_.cluster.replace_after.count()) * 1000;
   options.formats = FormatsOf(settings_.cluster);
+  options.wants_per_shard = WantsLeaderPerShard(settings_.cluster);
   options.question_bytes = FrameBytes(settings_) - 64;  // with what is around it
   options.io = &storage_.io();
   options.keep_left = [&storage = storage_] { storage.KeepLeft(); };

@@ -314,7 +314,7 @@ void Node::RegisterMetrics() {
                         "Duration of one event-loop iteration (turn) of the store thread, which "
                         "also renews the serving lease.",
                         {}, store_.loop().loop_counters().turn_seconds);
-  for (const auto& section : store_.leaders().sections()) {
+  for (const auto& section : store_.leaders().all()) {
     AddStoreCounters(metrics_, section->store_counters());
   }
   for (std::size_t i = 0; i < acceptor_->listeners(); ++i) AddListener(metrics_, *acceptor_, i);

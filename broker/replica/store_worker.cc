@@ -17,6 +17,32 @@ std::unique_ptr<ClusterStore> MakeCluster(const ClusterEnvironment* environment,
   return environment == nullptr ? nullptr : std::make_unique<ClusterStore>(*environment, parts);
 }
 
+struct ShardSetPlan {
+  std::uint32_t number = 0;
+  std::uint32_t count = 1;  // of its layout
+  std::size_t slice_items = 0;
+};
+
+std::uint32_t CountFoundingSets(const StoreWorker::Environment& environment) {
+  return environment.cluster == nullptr ? 1 : environment.cluster->record.sections;
+}
+
+// In the order of StoreLeaders::all().
+std::vector<ShardSetPlan> PlanShardSets(const StoreWorker::Environment& environment) {
+  const std::uint32_t founding = CountFoundingSets(environment);
+  const std::uint32_t shards =
+      environment.cluster == nullptr ? 0 : environment.cluster->record.shards;
+  std::vector<ShardSetPlan> plans;
+  plans.reserve(founding + shards);
+  for (std::uint32_t set = 0; set < founding; ++set) {
+    plans.push_back({set, founding, environment.slice_items});
+  }
+  for (std::uint32_t shard = 0; shard < shards; ++shard) {
+    plans.push_back({shard, shards, DivideSlice(environment.slice_items, shards)});
+  }
+  return plans;
+}
+
 }  // namespace
 
 StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make_hosting)
@@ -26,18 +52,19 @@ StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make
           MakeCluster(environment.cluster, {loop_, environment.index, *publishers_.front(), frames_,
                                             counters_, events_, environment.slice_items})),
       hosting_(make_hosting(loop_, cluster_ == nullptr ? nullptr : &cluster_->transport())),
-      leaders_(MakeLeaders(environment), hosting_->shards()),
+      leaders_(MakeLeaders(environment), CountFoundingSets(environment), hosting_->shards()),
+      queue_memory_(environment.queue_memory),
       reader_(environment.epochs.Register()),
       timer_(*this) {
   if (cluster_ != nullptr) {
-    std::vector<StoreLeader*> leaders;
-    for (const auto& section : leaders_.sections()) leaders.push_back(section.get());
-    cluster_->Attach(leaders, *hosting_->host());
+    cluster_->Attach(leaders_, *hosting_->host());
     cluster_->AddNodesTo(outbox_);
   }
   for (std::size_t section = 0; section < publishers_.size(); ++section) {
-    StoreLeader& leader = *leaders_.sections()[section];
-    publishers_[section]->Wire(leader, store());
+    StoreLeader& leader = *leaders_.all()[section];
+    // A leader's own messages do not pass the gate: it drains its outbox while that is closed.
+    publishers_[section]->Wire(
+        leader, cluster_ != nullptr ? static_cast<session::Store&>(*cluster_) : store());
     publishers_[section]->TraceWith(leader.tracer());
   }
   loop_.AddTurnHook(*this);
@@ -45,28 +72,26 @@ StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make
 
 std::vector<std::unique_ptr<session::Publisher>> StoreWorker::MakePublishers(
     const Environment& environment) {
-  const std::uint32_t sections =
-      environment.cluster == nullptr ? 1 : environment.cluster->record.sections;
   const auto strategy =
       static_cast<routing::SharedStrategy>(environment.settings.shared_subscriptions.strategy);
   std::vector<std::unique_ptr<session::Publisher>> publishers;
-  for (std::uint32_t section = 0; section < sections; ++section) {
+  for (const ShardSetPlan& set : PlanShardSets(environment)) {
     publishers.push_back(std::make_unique<session::Publisher>(
-        StoreLeader::Self(section), environment.index, strategy, environment.seed + section,
+        StoreLeader::Self(set.number), environment.index, strategy, environment.seed + set.number,
         outbox_, counters_));
   }
   return publishers;
 }
 
 StoreLeaders::Sections StoreWorker::MakeLeaders(const Environment& environment) {
-  const auto count = static_cast<std::uint32_t>(publishers_.size());
   StoreLeaders::Sections sections;
-  for (std::uint32_t section = 0; section < count; ++section) {
-    session::StoreEvents& answers = cluster_ == nullptr ? events_ : cluster_->answers(section);
+  for (const ShardSetPlan& set : PlanShardSets(environment)) {
+    const std::size_t position = sections.size();
+    session::StoreEvents& answers = cluster_ == nullptr ? events_ : cluster_->answers(position);
     sections.push_back(std::make_unique<StoreLeader>(LeaderEnvironment{
-        answers, environment.index, environment.settings, *publishers_[section], frames_, counters_,
-        *hosting_, hosting_->shards(), Incarnation(hosting_->boot()),
-        environment.queue_memory / count, section, count, environment.slice_items,
+        answers, environment.index, environment.settings, *publishers_[position], frames_,
+        counters_, *hosting_, hosting_->shards(), Incarnation(hosting_->boot()),
+        environment.queue_memory / set.count, set.number, set.count, set.slice_items,
         cluster_ == nullptr ? 1 : cluster_->layout().retained_stride}));
   }
   return sections;
@@ -78,7 +103,7 @@ StoreWorker::~StoreWorker() {
 
 void StoreWorker::Guard(const auth::Gate::Environment& access) {
   gate_ = std::make_unique<auth::Gate>(access);
-  for (const auto& section : leaders_.sections()) section->Guard(*gate_);
+  for (const auto& section : leaders_.all()) section->Guard(*gate_);
 }
 
 void StoreWorker::UseAccess(std::shared_ptr<const auth::AccessSet> access) {
@@ -110,7 +135,7 @@ void StoreWorker::AddAsker(net::Loop& loop, session::StoreEvents& events, sessio
 
 void StoreWorker::Open() {
   for (std::uint32_t shard = 0; shard < hosting_->shards(); ++shard) {
-    hosting_->Add(shard, leaders_.OfShard(shard).MakeMachine(shard));
+    hosting_->Add(shard, leaders_.MakeMachine(shard));
   }
   if (cluster_ != nullptr || has_account_group_) AddAccountGroup();
   // Adding may throw, and Join() needs every group.
@@ -134,20 +159,21 @@ void StoreWorker::Join() {
   open_ = false;
   loop_.Join();
   // From here on this thread turns the loop, and nobody asks for anything any more.
-  for (const auto& section : leaders_.sections()) section->LogAll();
+  for (const auto& section : leaders_.all()) section->LogAll();
   loop_.RunTurn(0);
   hosting_->BeginStop();
   while (!hosting_->Stopped()) loop_.RunTurn(kPatienceMs);
 }
 
 bool StoreWorker::OnTurn(std::uint64_t now_ms) {
-  const StoreLeaders::Sections& sections = leaders_.sections();
   Advance(now_ms);
   ApplyResourcePressure();
   hosting_->Receive(now_ms);
   if (cluster_ != nullptr) cluster_->Receive();
+  const auto sections = leaders_.sections();  // The layout may just have changed.
   for (const auto& section : sections) section->Flush();
   if (cluster_ != nullptr) cluster_->Flush();
+  if (leaders_.is_per_shard()) leaders_.ShareQueueMemory(queue_memory_);
   for (const auto& section : sections) section->LetGo();
   hosting_->Submit();
   ReportMemoryUse();
@@ -178,7 +204,7 @@ void StoreWorker::Advance(std::uint64_t now_ms) {
 void StoreWorker::ApplyResourcePressure() {
   if (memory_ == nullptr) return;
   const std::uint64_t reclaim_bytes = memory_->reclaim_bytes();
-  const StoreLeaders::Sections& sections = leaders_.sections();
+  const auto sections = leaders_.sections();
   for (const auto& section : sections) {
     section->SetResourcePressure(reclaim_bytes / sections.size(), disk_->full());
   }

@@ -97,8 +97,8 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
 
   [[nodiscard]] net::Loop& loop() { return loop_; }
   [[nodiscard]] session::Store& store() {
-    return cluster_ != nullptr ? static_cast<session::Store&>(*cluster_)
-                               : *leaders_.sections().front();
+    return cluster_ != nullptr ? cluster_->gate()
+                               : static_cast<session::Store&>(*leaders_.sections().front());
   }
   [[nodiscard]] const StoreLeaders& leaders() const { return leaders_; }
   // Null in a cluster of one.
@@ -133,10 +133,11 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   std::unique_ptr<auth::Gate> gate_;
   EventLink events_;
   session::Outbox outbox_;
-  const std::vector<std::unique_ptr<session::Publisher>> publishers_;  // by section of the store
+  const std::vector<std::unique_ptr<session::Publisher>> publishers_;  // as StoreLeaders::all()
   const std::unique_ptr<ClusterStore> cluster_;                        // null: a cluster of one
   const std::unique_ptr<ShardHosting> hosting_;
-  const StoreLeaders leaders_;
+  StoreLeaders leaders_;
+  const std::uint64_t queue_memory_;
   accounts::Replica* accounts_ = nullptr;
   admission::PressureGauge* memory_ = nullptr;  // null: resources are unlimited
   const admission::DiskGauge* disk_ = nullptr;

@@ -56,6 +56,10 @@ class Index::Impl {
   void Reclaim();
   [[nodiscard]] IndexStats Stats() const;
   [[nodiscard]] Stamp Now() const noexcept { return slots_.Now(); }
+  Stamp AdvanceStamp() {
+    const std::lock_guard lock(mutex_);
+    return slots_.Advance();
+  }
 
  private:
   ChangeResult ApplyOne(const Change& change);
@@ -455,6 +459,10 @@ ChangeResult Index::Apply(const Change& change) {
 
 void Index::Match(std::string_view topic, MatchBuffer& found) const noexcept {
   impl_->Match(topic, found);
+}
+
+Stamp Index::AdvanceStamp() {
+  return impl_->AdvanceStamp();
 }
 
 Stamp Index::Now() const noexcept {

@@ -146,6 +146,8 @@ class Index {
   // The stamp for lists of slots that leave this turn: read after its matches, before its quiet
   // point.
   [[nodiscard]] Stamp Now() const noexcept;
+  // Returns a new stamp. A match that begins after reading it sees all changes before this call.
+  Stamp AdvanceStamp();
 
   // Shows filters and groups, some at a time: at least `at_least` of them if there are so many
   // left, and not many more. One that is there throughout is shown exactly once. Takes the mutex

@@ -63,6 +63,13 @@ class SlotNumbers {
     }
   }
 
+  // Moves the stamp on without reusing a number.
+  Stamp Advance() noexcept {
+    const std::uint32_t stamp = stamp_.load(std::memory_order_relaxed);
+    if (stamp != kEnd) stamp_.store(stamp + 1, std::memory_order_release);
+    return Now();
+  }
+
   // Any thread.
   [[nodiscard]] Stamp Now() const noexcept { return Stamp(stamp_.load(std::memory_order_acquire)); }
 

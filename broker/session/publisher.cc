@@ -28,13 +28,22 @@ Publisher::Publisher(routing::Destination self, const routing::Index& index,
                      Counters& counters)
     : self_(self), index_(index), outbox_(outbox), counters_(counters), picker_(strategy, seed) {}
 
+// The store tells by the stamp which layout of shard sets the destinations name, so a match must
+// not span two stamps.
+void Publisher::Match(std::string_view topic) {
+  do {
+    stamp_ = index_.Now();
+    index_.Match(topic, found_);
+  } while (index_.Now() != stamp_);
+}
+
 Publisher::Outcome Publisher::Publish(Publication& publication, Ticket ticket,
                                       const Reached* reached) {
   if (tracer_ != nullptr && !tracer_->taps().empty()) [[unlikely]] {
     const bool repeated = reached != nullptr && reached->reactors;
     if (!repeated) tracer_->taps().Offer(publication.message());
   }
-  index_.Match(publication.message().topic, found_);
+  Match(publication.message().topic);
   if (found_.empty()) {
     Drop(DropReason::kNoSubscriber, publication);
     return {};
@@ -50,7 +59,7 @@ Publisher::Outcome Publisher::Publish(Publication& publication, Ticket ticket,
 
 Publisher::Outcome Publisher::PublishShare(Publication& publication, const Share& share,
                                            Ticket ticket) {
-  index_.Match(publication.message().topic, found_);
+  Match(publication.message().topic);
   used_ = 0;
   for (const routing::MatchedSlot& matched : found_.slots()) {
     CollectShare(matched, publication, share);
@@ -115,7 +124,7 @@ void Publisher::Drop(DropReason reason, const Publication& publication) {
 
 Publisher::Outcome Publisher::PublishToGroup(Publication& publication, routing::Slot group,
                                              Ticket ticket, const Reached* reached) {
-  index_.Match(publication.message().topic, found_);
+  Match(publication.message().topic);
   used_ = 0;
   for (const routing::MatchedSlot& matched : found_.slots()) {
     if (matched.shared() && matched.slot() == group) Collect(matched, publication, reached);
@@ -130,7 +139,7 @@ Publisher::Outcome Publisher::PublishToGroup(Publication& publication, routing::
 void Publisher::PickElsewhere(const Publication& publication, std::span<const routing::Slot> had,
                               std::optional<routing::Slot> only, bool if_nobody,
                               std::vector<Elsewhere>& picks) {
-  index_.Match(publication.message().topic, found_);
+  Match(publication.message().topic);
   for (const routing::MatchedSlot& matched : found_.slots()) {
     if (!matched.shared() || std::ranges::count(had, matched.slot()) != 0) continue;
     if (only && *only != matched.slot()) continue;
@@ -188,17 +197,30 @@ void Publisher::CollectMember(const routing::MatchedSlot& matched, const Publica
   if (member) Add(member->destination, Picked(matched.slot(), *member));
 }
 
-void Publisher::Add(routing::Destination destination, SlotPick slot) {
+std::size_t Publisher::PlaceTarget(routing::Destination destination) {
   constexpr auto kShard = routing::Destination::Kind::kShard;
-  for (std::size_t i = 0; i < used_; ++i) {
-    Target& target = targets_[i];
+  if (destination.kind() != kShard) {
+    std::size_t at = 0;
+    while (at < used_ && targets_[at].destination != destination) ++at;
+    return at;
+  }
+  // A message may match a thousand sets. Positions left by earlier messages fail the check.
+  const std::uint32_t set = SectionOf(destination);
+  if (set >= set_positions_.size()) set_positions_.resize(set + std::size_t{1});
+  std::size_t& at = set_positions_[set];
+  const bool is_current = at < used_ && targets_[at].destination.kind() == kShard &&
+                          SectionOf(targets_[at].destination) == set;
+  if (!is_current) at = used_;
+  return at;
+}
+
+void Publisher::Add(routing::Destination destination, SlotPick slot) {
+  if (const std::size_t at = PlaceTarget(destination); at < used_) {
     // A section of the store is one, whatever filters call it; the greatest of its names says the
     // most.
-    const bool is_it = destination.kind() == kShard && target.destination.kind() == kShard &&
-                       SectionOf(destination) == SectionOf(target.destination);
-    if (!is_it && target.destination != destination) continue;
-    target.destination = std::max(target.destination, destination);
-    target.slots.push_back(slot);
+    Target& known = targets_[at];
+    known.destination = std::max(known.destination, destination);
+    known.slots.push_back(slot);
     return;
   }
   if (used_ == targets_.size()) targets_.emplace_back();
@@ -237,7 +259,7 @@ Publisher::Outcome Publisher::HandOver(Publication& publication, Ticket ticket) 
       continue;
     }
     store_->Publish(target.destination, message, payload, publication.origin(), target.slots,
-                    index_.Now(), ticket);
+                    stamp_, ticket);
     if (ticket.number != 0) ++outcome.awaited;
   }
   // Last: delivering here may run into things that publish (it does not today), and the lists of

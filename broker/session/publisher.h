@@ -95,6 +95,7 @@ class Publisher {
     std::vector<SlotPick> slots;
   };
 
+  void Match(std::string_view topic);
   void Collect(const routing::MatchedSlot& matched, const Publication& publication,
                const Reached* reached);
   void CollectShare(const routing::MatchedSlot& matched, const Publication& publication,
@@ -115,6 +116,8 @@ class Publisher {
   [[nodiscard]] bool IsElsewhere(routing::Destination destination) const;
   // Of several sections that are asked for groups which nobody knew, the first one chooses.
   [[nodiscard]] bool ComesFirst(const routing::MatchedSlot& matched) const;
+  // Its position in targets_; `used_` if it is new, and then the caller appends it.
+  [[nodiscard]] std::size_t PlaceTarget(routing::Destination destination);
   void Add(routing::Destination destination, SlotPick slot);
   Outcome HandOver(Publication& publication, Ticket ticket);
   void TellMatched(const Publication& publication);
@@ -129,9 +132,11 @@ class Publisher {
   Store* store_ = nullptr;
   Tracer* tracer_ = nullptr;
   routing::MatchBuffer found_;
+  routing::Stamp stamp_;  // of found_
   std::vector<routing::SharedDestination> members_;
   std::vector<Target> targets_;  // the first `used_` are of the current message
   std::size_t used_ = 0;
+  std::vector<std::size_t> set_positions_;  // in targets_, by shard set
 };
 
 }  // namespace tern::session

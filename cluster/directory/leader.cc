@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/directory/layout.h"
+
 namespace tern::directory {
 namespace {
 
@@ -176,7 +178,8 @@ Candidate Leader::MakeCandidate(const Node& node) const {
 }
 
 void Leader::MoveSections(std::span<const Candidate> candidates) {
-  for (const PlannedChange& planned : rebalancer_.Plan(options_.sections, candidates, applied_)) {
+  const std::uint16_t sets = CountShardSets(directory_, options_.sections);
+  for (const PlannedChange& planned : rebalancer_.Plan(sets, candidates, applied_)) {
     const SectionChange& change = planned.change;
     // The first section is led from here. The others are handed over when they are to leave.
     if (!change.keeps && change.node == self_ && change.section.number == 0) {

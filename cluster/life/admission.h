@@ -49,6 +49,8 @@ inline constexpr directory::FormatVersion kTagsBodies(10);
 inline constexpr directory::FormatVersion kSpreadsRetained(10);
 // From which version on nodes keep a shard set's routes through a leader change.
 inline constexpr directory::FormatVersion kKeepsRoutes(10);
+// From which version on a cluster may change to one leader per shard.
+inline constexpr directory::FormatVersion kLeadsByShard(10);
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.

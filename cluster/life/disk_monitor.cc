@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/directory/layout.h"
 #include "cluster/directory/placement.h"
 #include "cluster/life/admission.h"
 #include "cluster/life/words.h"
@@ -54,7 +55,8 @@ bool DiskMonitor::IsDemoted(directory::NodeId node) const {
 std::optional<std::uint64_t> DiskMonitor::ComputeQuorumLatencyMs() const {
   const auto& shards = directory_.placement().shards();
   std::optional<std::uint64_t> worst_ms;
-  for (std::size_t set = 0; set < shard_sets_ && set < shards.size(); ++set) {
+  const std::uint16_t sets = directory::CountShardSets(directory_, shard_sets_);
+  for (std::size_t set = 0; set < sets && set < shards.size(); ++set) {
     std::vector<directory::NodeId> voters;
     for (const directory::Seat& seat : shards[set].seats) {
       if (seat.voter) voters.push_back(seat.node);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/directory/layout.h"
+
 namespace tern::life {
 namespace {
 
@@ -38,7 +40,8 @@ Rest RestWithout(const directory::Directory& directory, directory::NodeId leaver
 }  // namespace
 
 std::string WhyNot(const directory::Directory& directory, directory::NodeId id, Node::Duty duty,
-                   std::uint16_t sections) {
+                   std::uint16_t founding_sets) {
+  const std::uint16_t sections = directory::CountShardSets(directory, founding_sets);
   const Node* const node = directory.nodes().Find(id);
   if (node == nullptr || node->Gone()) return "unknown node";
   if (node->duty == duty) return {};

@@ -9,9 +9,9 @@
 namespace tern::life {
 
 // Why `node` cannot get that duty now, as a sentence that names who is in the way. Empty: it can.
-// `sections`: of the store.
+// `founding_sets`: the shard sets of the bootstrap.
 [[nodiscard]] std::string WhyNot(const directory::Directory& directory, directory::NodeId node,
-                                 directory::Node::Duty duty, std::uint16_t sections = 1);
+                                 directory::Node::Duty duty, std::uint16_t founding_sets = 1);
 
 // It has given away all that it kept, so nobody lacks it. `votes`: it does in the directory's
 // group.

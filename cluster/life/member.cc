@@ -92,6 +92,7 @@ void Member::Turn(std::uint64_t now_ms) {
   gauges_.reads.Set(std::ssize(questions_));
   if (in_office_ != (leader_ != nullptr)) {
     leader_.reset();
+    layout_coordinator_.reset();
     if (in_office_) {
       directory::Leader::Options options;
       options.lease = options_.lease;
@@ -99,6 +100,8 @@ void Member::Turn(std::uint64_t now_ms) {
       options.replace_after_ms = options_.placement.replace_after_ms;
       directory::Leader::Duties& duties = *this;
       leader_ = std::make_unique<directory::Leader>(options, directory_, self_, duties, now_ms);
+      layout_coordinator_.emplace(directory_, options_.record.sections,
+                                  [this](const directory::Entry& entry) { return Propose(entry); });
     }
     registering_.clear();
     gauges_.leads.Set(in_office_ ? 1 : 0);
@@ -130,6 +133,7 @@ void Member::Lead(std::uint64_t now_ms) {
   if (!directory_.founded()) return Found();
   const raft::Status status = host_->Find(directory::kGroup)->core().GetStatus();
   leader_->OnApplied(applied_, status.committed, now_ms);
+  layout_coordinator_->Turn(applied_, now_ms);
   if (now_ms < led_ms_ + kLeadMs) return;
   led_ms_ = now_ms;
   leader_->Tick(now_ms);
@@ -162,8 +166,9 @@ void Member::Found() {
   found.cluster = options_.record.cluster;
   found.shards = options_.record.shards;
   const auto founders = static_cast<std::uint8_t>(options_.record.founders.size());
-  found.replicas =
-      options_.record.sections > 1 ? options_.keepers : std::max(options_.keepers, founders);
+  const bool spreads = options_.record.sections > 1 ||
+                       (options_.wants_per_shard && options_.formats >= kLeadsByShard);
+  found.replicas = spreads ? options_.keepers : std::max(options_.keepers, founders);
   for (const Founder& founder : options_.record.founders) {
     // What each understands it says itself when it registers.
     found.founders.push_back(
@@ -276,6 +281,10 @@ void Member::Ask(NodeId node, directory::Node::Duty duty) {
   Tell(EncodeWord(Order{node, duty}), now_ms_);
 }
 
+void Member::ReportLayout(const LayoutReport& report) {
+  Tell(EncodeWord(report), now_ms_);
+}
+
 bool Member::MayGo() const {
   const raft::Membership& members = host_->Find(directory::kGroup)->core().LatestMembership();
   return life::MayGo(directory_, self_, members.IsVoter(raft::ReplicaId(self_.raw())));
@@ -300,6 +309,9 @@ void Member::Receive(const std::string& node, const SharedBytes& bytes, std::uin
   if (!leader_) return;
   if (const auto* question = std::get_if<directory::LeaseQuestion>(&*word)) {
     return leader_->OnQuestion(*question, now_ms);
+  }
+  if (const auto* layout = std::get_if<LayoutReport>(&*word)) {
+    return layout_coordinator_->Receive(*layout);
   }
   if (const auto* goodbye = std::get_if<Goodbye>(&*word)) {
     return leader_->OnFarewell(goodbye->node, goodbye->incarnation);

@@ -26,6 +26,7 @@
 #include "cluster/life/admission.h"
 #include "cluster/life/directory_machine.h"
 #include "cluster/life/disk_monitor.h"
+#include "cluster/life/layout_coordinator.h"
 #include "cluster/life/own_seats.h"
 #include "cluster/life/placement_monitor.h"
 #include "cluster/life/record.h"
@@ -79,6 +80,8 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
     // Where newcomers ask; null: nobody can come later. Outlives the member.
     FrontDesk* desk = nullptr;
     PlacementOptions placement = {};
+    // A cluster that this node bootstraps will change to one shard set per shard.
+    bool wants_per_shard = false;
   };
   // May be lost.
   using Send = std::function<void(const std::string& node, SharedBytes bytes)>;
@@ -99,6 +102,8 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   // Has the directory's leader give a node this duty, which shows in the directory when it has it.
   // WhyNot() has nothing against it.
   void Ask(NodeId node, directory::Node::Duty duty);
+  // To the directory's leader; may be lost.
+  void ReportLayout(const LayoutReport& report);
   // This node was told to leave, and nobody lacks it any more.
   [[nodiscard]] bool MayGo() const;
   // Asks another node that keeps the shards to lead the directory, a demoted one only if there is
@@ -180,6 +185,7 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
   raft::Ready::Office office_;  // of group 0, as this node knows it
   bool in_office_ = false;
   std::unique_ptr<directory::Leader> leader_;
+  std::optional<LayoutCoordinator> layout_coordinator_;  // together with leader_
   Seating seating_;
   OwnSeats own_seats_;
   DiskMonitor disks_;

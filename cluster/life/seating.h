@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "cluster/directory/directory.h"
+#include "cluster/directory/layout.h"
 #include "cluster/group/host.h"
 #include "cluster/raft/membership.h"
 
@@ -58,12 +59,15 @@ class Seating {
   [[nodiscard]] bool Unseat(const directory::PlaceChange& withdrawal);
   // What those keep who vote in the directory: the first section, or all shards.
   [[nodiscard]] directory::Section OfVoters() const {
-    return {0, KeptApart() ? sections_ : std::uint16_t{1}};
+    return {0, KeptApart() ? CountSets() : std::uint16_t{1}};
   }
   // Sections have keepers of their own.
   [[nodiscard]] bool KeptApart() const { return directory_.PlacesBySet(sections_); }
 
  private:
+  [[nodiscard]] std::uint16_t CountSets() const {
+    return directory::CountShardSets(directory_, sections_);
+  }
   // `highest`: a greater replica was seated by somebody who knows a newer directory.
   void Change(raft::GroupId group, const Seated& wanted, bool may_remove,
               raft::ReplicaId highest = raft::ReplicaId(UINT64_MAX));

@@ -74,6 +74,8 @@ if(TARGET ternmq)
   tern_integration_test(tls TIMEOUT 300)
   tern_integration_test(upgrade TIMEOUT 300)
   if(TARGET ternctl)
+    tern_python_test(integration.layout layout_test.py
+      TIMEOUT 300 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
     tern_python_test(integration.vernemq_webhooks vernemq_webhooks_test.py
       TIMEOUT 120 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
   endif()

@@ -182,6 +182,9 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       entry.fields = DeferEntry{
           {SourceId(random_() | 1), random_() | 1, random_() | 1}, Below(2) == 0, Below(2) == 0};
       break;
+    case 20:
+      entry.fields = SealEntry{static_cast<std::uint32_t>(random_() | 1)};
+      break;
     default: {
       PickEntry pick;
       pick.number = random_();

@@ -143,6 +143,8 @@ std::vector<Sample> Samples() {
   add("block, version 2", std::span<const QueuedMessage>(&queued, 1), samples.back().decode);
   add("outbox, version 3", item, plain(ShardOutbox::Item{}));
   add("retained, version 2", retained, plain(RetainedValues::Value{}));
+  add("counts, version 5", ShardCounts{1, 2, 3, {{SourceId(4), {5, 6, {}}}}, SessionLimits{}, 7},
+      plain(ShardCounts{}));
   add("counts, version 4", ShardCounts{1, 2, 3, {{SourceId(4), {5, 6, {}, {3}, {4}}}}},
       plain(ShardCounts{}));
   add("body", BodyHead{10, 4, 1}, plain(BodyHead{}));
@@ -162,7 +164,7 @@ TEST(Rows, ThatEndEarlyGoOnOrAreNewerAreRefused) {
     }
     EXPECT_EQ(sample.decode(sample.value + '\0').kind(), Status::Kind::kCorrupt);
     std::string newer = sample.value;
-    newer[0] = 5;
+    newer[0] = 6;
     EXPECT_EQ(sample.decode(newer).kind(), Status::Kind::kNotSupported);
   }
 }

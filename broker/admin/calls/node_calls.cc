@@ -48,7 +48,7 @@ std::vector<Feeds::Source> NodeCalls::ListFeedSources() {
     sources.push_back({&sessions->reactor(), {&sessions->tracer().taps()}});
   }
   sources.push_back({&store_.loop(), {}});
-  for (const auto& leader : store_.leaders().sections()) {
+  for (const auto& leader : store_.leaders().all()) {
     sources.back().taps.push_back(&leader->tracer().taps());
   }
   return sources;
@@ -66,7 +66,7 @@ void NodeCalls::UseTraces(const Traces::Set& running) {
         [sessions = sessions.get(), running] { sessions->tracer().Use(running); });
   }
   store_.loop().PostCall([this, running] {
-    for (const auto& section : store_.leaders().sections()) section->tracer().Use(running);
+    for (const auto& section : store_.leaders().all()) section->tracer().Use(running);
   });
 }
 

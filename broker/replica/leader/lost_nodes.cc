@@ -8,7 +8,7 @@ void LostNodes::EndConnections(const OwnerTable<LedClient>& owners, Slice& slice
   for (; !cursors_.empty(); cursors_.erase(cursors_.begin())) {
     auto& [node, cursor] = *cursors_.begin();
     const std::uint32_t first = FirstReactorOf(node);
-    for (; cursor.reactor < first + kReactorsPerNode; cursor = {cursor.reactor + 1, 0}) {
+    for (; cursor.reactor < first + kReactorsPerNode; cursor = {cursor.reactor + 1, 0, {}}) {
       for (; cursor.slot < owners.CountSlots(cursor.reactor); ++cursor.slot) {
         LedClient* const client = owners.GetSlot(cursor.reactor, cursor.slot);
         if (client == nullptr) continue;
@@ -17,9 +17,11 @@ void LostNodes::EndConnections(const OwnerTable<LedClient>& owners, Slice& slice
         client->shard.claims().LoseConnectionsOf(*client, node);
       }
     }
-    for (const net::ConnectionHandle connection :
-         owners.ListAside(first, first + kReactorsPerNode)) {
-      LedClient* const client = owners.Find(connection);
+    if (!cursor.aside) cursor.aside = owners.ListAside(first, first + kReactorsPerNode);
+    for (; !cursor.aside->empty(); cursor.aside->pop_back()) {
+      if (slice.spent()) return;
+      slice.Spend(1);
+      LedClient* const client = owners.Find(cursor.aside->back());
       if (client != nullptr) client->shard.claims().LoseConnectionsOf(*client, node);
     }
   }

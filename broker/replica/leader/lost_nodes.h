@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <vector>
 
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/node_lives.h"
@@ -17,7 +19,7 @@ namespace tern::replica {
 
 class LostNodes {
  public:
-  void Add(NodeNumber node) { cursors_[node] = {FirstReactorOf(node), 0}; }
+  void Add(NodeNumber node) { cursors_[node] = {FirstReactorOf(node), 0, {}}; }
   void Clear() { cursors_.clear(); }
   [[nodiscard]] bool Contains(NodeNumber node) const { return cursors_.contains(node); }
   [[nodiscard]] bool empty() const { return cursors_.empty(); }
@@ -28,6 +30,8 @@ class LostNodes {
   struct Cursor {
     std::uint32_t reactor = 0;
     std::size_t slot = 0;
+    // Those without a slot that are left; listed after the last slot.
+    std::optional<std::vector<net::ConnectionHandle>> aside;
   };
 
   std::map<NodeNumber, Cursor> cursors_;

@@ -61,6 +61,7 @@ void OutboxSender::Abandon() {
   sending_.clear();
   trimming_.clear();
   next_ = 0;
+  seal_ = {};
   fetching_ = {};
 }
 
@@ -68,8 +69,12 @@ void OutboxSender::Flush() {
   for (; last_number_ < shard_->outbox().last_number(); ++last_number_) {
     sending_.push_back({last_number_ + 1});
   }
+  seal_.Update(worker_.seal_order, shard_->sealed_attempt(), last_number_);
   while (next_ < sending_.size() && Advance(sending_[next_])) ++next_;
   Trim();
+  if (const auto attempt = seal_.TakeDueSeal(trimmed_up_to_)) {
+    proposals_.Add(SealEntry{*attempt}, OtherProposal{});
+  }
 }
 
 void OutboxSender::Trim() {
@@ -96,7 +101,7 @@ void OutboxSender::Trim() {
 
 bool OutboxSender::Advance(Sending& sending) {
   if (sending.step == Step::kNew) {
-    if (!worker_.knows_routes) return false;
+    if (!worker_.knows_routes || !seal_.MayBegin(sending.number)) return false;
     const ShardOutbox::Item& item = ItemOf(sending.number);
     if (item.body != 0 && sending.body == nullptr) {
       sending.body = paging_.FetchBody(item.body);
@@ -159,6 +164,7 @@ void OutboxSender::RetainAhead() {
   std::set<std::string_view> topics;
   for (std::size_t place = next_; place < end; ++place) {
     Sending& sending = sending_[place];
+    if (!seal_.MayBegin(sending.number)) return;
     const ShardOutbox::Item& item = ItemOf(sending.number);
     if (item.away() || !topics.insert(item.message->view().topic).second) return;
     if (sending.step == Step::kNew && item.body != 0) return;  // Advance() fetches it.

@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/replica/leader/outbox_seal.h"
 #include "broker/replica/leader/paging.h"
 #include "broker/replica/leader/proposals.h"
 #include "broker/replica/leader/worker_parts.h"
@@ -114,6 +115,7 @@ class OutboxSender {
   OutboxTarget& target_;
   const SourceId id_;
   const Shard* shard_ = nullptr;
+  OutboxSeal seal_;
   std::deque<Sending> sending_;      // by number, without gaps; what is not trimmed
   std::deque<Sending> trimming_;     // with RETAIN, until their trim is applied
   std::uint64_t last_number_ = 0;    // that is in sending_

@@ -20,6 +20,9 @@ namespace tern::replica {
 template <typename Client>
 class OwnerTable {
  public:
+  // `is_sparse`: it gets few of the connections, so it keeps them all aside and has no slots.
+  explicit OwnerTable(bool is_sparse = false) : is_sparse_(is_sparse) {}
+
   // Null when nothing was set for this slot.
   [[nodiscard]] Client* Find(net::ConnectionHandle connection) const noexcept {
     if (!aside_.empty()) {
@@ -31,6 +34,10 @@ class OwnerTable {
     return connection.slot() < slots.size() ? slots[connection.slot()] : nullptr;
   }
   void Set(net::ConnectionHandle connection, Client& client) {
+    if (is_sparse_) {
+      aside_[connection] = &client;
+      return;
+    }
     if (connection.reactor() >= reactors_.size()) reactors_.resize(connection.reactor() + 1);
     std::vector<Client*>& slots = reactors_[connection.reactor()];
     if (connection.slot() >= slots.size()) slots.resize(connection.slot() + std::size_t{1});
@@ -59,10 +66,12 @@ class OwnerTable {
   }
   // The slot must have been set.
   void Clear(net::ConnectionHandle connection) noexcept {
-    if (aside_.erase(connection) == 0) reactors_[connection.reactor()][connection.slot()] = nullptr;
+    if (aside_.erase(connection) != 0 || is_sparse_) return;
+    reactors_[connection.reactor()][connection.slot()] = nullptr;
   }
 
  private:
+  bool is_sparse_;
   std::vector<std::vector<Client*>> reactors_;
   std::unordered_map<net::ConnectionHandle, Client*> aside_;
 };

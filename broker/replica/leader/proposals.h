@@ -153,6 +153,8 @@ class Proposals {
   // Nobody waits any more. How many entries are on their way to the log, or in it, and will still
   // come back.
   std::size_t Clear();
+  // Entries that `previous` proposed before its Clear() are not known here.
+  void ContinueTagsOf(const Proposals& previous) { first_tag_ = previous.first_tag_; }
 
   // Proposed or about to be, and not applied.
   [[nodiscard]] std::size_t size() const { return waiting_.size(); }

@@ -132,8 +132,9 @@ void Retaining::LogShown(std::string_view topic) {
   proposal.topic = topic;
   proposal.shown = true;
   proposal.order = worker_.retained.Proposed(message);
-  ProposeEntry({message, {}}, value ? value->shared_payload() : SharedBytes(), std::move(proposal),
-               Proposals::Urgency::kLazy);
+  ProposeEntry(
+      {message, {}}, value ? value->shared_payload() : SharedBytes(), std::move(proposal),
+      worker_.seal_order.attempt != 0 ? Proposals::Urgency::kNow : Proposals::Urgency::kLazy);
 }
 
 void Retaining::OnApplied(const RetainProposal& proposal, const Applied& applied,
@@ -165,7 +166,9 @@ void Retaining::Flush() {
   }
   const bool is_full =
       worker_.retained.unlogged() >= kUnloggedMax || unlogged_bytes_ >= kUnloggedBytesMax;
-  const bool due = worker_.now_ms >= NextDeadline() || (is_full && !has_deferred_);
+  // This leader is about to step down if the layout changes.
+  const bool is_sealing = worker_.seal_order.attempt != 0;
+  const bool due = worker_.now_ms >= NextDeadline() || ((is_full || is_sealing) && !has_deferred_);
   if (!due && !log_all_) return;
   unlogged_bytes_ = 0;
   unlogged_since_ms_ = worker_.now_ms;

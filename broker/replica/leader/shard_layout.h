@@ -41,10 +41,7 @@ struct ShardLayout {
     return CountRetainedSets() == 1 ? 0 : SetOfShard(ShardOfRetained(topic));
   }
 
-  [[nodiscard]] constexpr bool ShardHoldsRetained(std::uint32_t shard) const {
-    return shard % retained_stride == 0;
-  }
-  // Then all its shards do.
+  // Either all shards of a set hold retained messages, or none does.
   [[nodiscard]] constexpr bool SetHoldsRetained(std::uint32_t set) const {
     return set % retained_stride == 0;
   }

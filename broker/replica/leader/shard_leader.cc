@@ -51,6 +51,12 @@ void ShardLeader::Read(Shard& shard) {
   comparing_.Read(shard);
 }
 
+void ShardLeader::Succeed(const ShardLeader& previous) {
+  elected_ = previous.elected_;
+  returning_ = previous.returning_;
+  proposals_.ContinueTagsOf(previous.proposals_);
+}
+
 void ShardLeader::LeadershipGained(raft::Term term) {
   // No two leaders choose the same body IDs: a forced recovery may keep entries of both.
   if (number_ == worker_.section) {

@@ -61,6 +61,8 @@ class ShardLeader {
   // The machine that this shard is; before anything else, and again while this node does not lead,
   // when another state has taken its place.
   void Read(Shard& shard);
+  // Takes the place of `previous`, which has stepped down, towards the shard's Raft group.
+  void Succeed(const ShardLeader& previous);
   void LeadershipGained(raft::Term term);
   void LeadershipLost();
   // The offices of all shards begin and end together (StoreLeader). While it is elected: Restore()

@@ -21,8 +21,8 @@ void LoadInto(Shard& shard, const table::Engine& engine, table::ShardId id,
 }  // namespace
 
 ShardMachine::ShardMachine(const ShardLimits& limits, ShardLeader& leader)
-    : limits_(limits), shard_(std::make_unique<Shard>(limits)), leader_(leader) {
-  leader_.Read(*shard_);
+    : limits_(limits), shard_(std::make_unique<Shard>(limits)), leader_(&leader) {
+  leader_->Read(*shard_);
 }
 
 void ShardMachine::Load(const table::Engine& engine, table::ShardId shard,
@@ -37,7 +37,7 @@ std::function<void()> ShardMachine::LoadAside(const table::Engine& engine, table
   return [this, loaded] {
     // The old one goes with this function, on the thread that its messages belong to.
     shard_.swap(*loaded);
-    leader_.Read(*shard_);
+    leader_->Read(*shard_);
   };
 }
 
@@ -46,12 +46,12 @@ void ShardMachine::Apply(const raft::Entry& command, group::Tag tag) {
     // Going on would make this replica another one than the others are.
     EndProcess("cannot apply a shard log entry; exiting", status);
   }
-  if (applied_.hash) leader_.OnCompared(command.index, applied_);
-  leader_.OnApplied(tag, applied_);
+  if (applied_.hash) leader_->OnCompared(command.index, applied_);
+  leader_->OnApplied(tag, applied_);
 }
 
 void ShardMachine::LeadershipGained(raft::Term term) {
-  leader_.LeadershipGained(term);
+  leader_->LeadershipGained(term);
 }
 
 }  // namespace tern::replica

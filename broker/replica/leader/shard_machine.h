@@ -24,22 +24,28 @@ class ShardMachine final : public group::Machine {
   [[nodiscard]] std::function<void()> LoadAside(const table::Engine& engine, table::ShardId shard,
                                                 const table::ShardState& state) override;
   void Apply(const raft::Entry& command, group::Tag tag) override;
-  void Dropped(group::Tag tag) override { leader_.OnDropped(tag); }
+  void Dropped(group::Tag tag) override { leader_->OnDropped(tag); }
   void Confirmed(raft::ReadId read, raft::LogIndex /*index*/) override {
-    leader_.OnReadConfirmed(read);
+    leader_->OnReadConfirmed(read);
   }
   void Checkpoint(table::Batch& batch) override { shard_->Checkpoint(batch); }
   void CheckpointDone(bool durable) override { shard_->CheckpointDone(durable); }
   [[nodiscard]] std::uint64_t YoungBytes() const override { return shard_->YoungBytes(); }
   void LeadershipGained(raft::Term term) override;
-  void LeadershipLost() override { leader_.LeadershipLost(); }
+  void LeadershipLost() override { leader_->LeadershipLost(); }
+
+  // The previous leader has stepped down, and hears nothing from now on.
+  void SetLeader(ShardLeader& leader) {
+    leader_ = &leader;
+    leader_->Read(*shard_);
+  }
 
   [[nodiscard]] const Shard& shard() const { return *shard_; }
 
  private:
   const ShardLimits limits_;
   std::unique_ptr<Shard> shard_;
-  ShardLeader& leader_;
+  ShardLeader* leader_;
   Applied applied_;
 };
 

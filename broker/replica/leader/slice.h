@@ -13,6 +13,12 @@ namespace tern::replica {
 // Sessions, subscriptions, retained messages, filters or claims: some milliseconds of work.
 inline constexpr std::size_t kSliceItems = 2048;
 
+// The slice of each of `shards` per-shard sets, of which a node leads many at once.
+[[nodiscard]] constexpr std::size_t DivideSlice(std::size_t items, std::size_t shards) {
+  constexpr std::size_t kItemsMin = 16;
+  return std::max(items / std::max<std::size_t>(shards / 4, 1), std::min(items, kItemsMin));
+}
+
 // What is left of one slice. The item that uses it up is finished.
 class Slice {
  public:

@@ -50,6 +50,23 @@ std::unique_ptr<ShardMachine> StoreLeader::MakeMachine(std::uint32_t shard) {
                                         *shards_[shard / parts_.sections]);
 }
 
+void StoreLeader::AdoptShard(ShardMachine& machine, const StoreLeader& previous) {
+  TERN_CHECK(shards_.size() == 1 && !may_lead_ && previous.is_out(), "nobody leads the shard here");
+  parts_.office = previous.parts_.office + 1;  // Answers to the old tickets may still come.
+  parts_.now_ms = previous.parts_.now_ms;
+  parts_.last_body_id = previous.parts_.last_body_id;
+  reads_.ContinueNumbersOf(previous.reads_);
+  shards_.front()->Succeed(previous.shard_leader(parts_.section));
+  machine.SetLeader(*shards_.front());
+}
+
+void StoreLeader::Retire() {
+  parts_.chunk_pacer.Update(0, 0, parts_.now_ms);
+  parts_.store_counters.queue_memory.Set(0);
+  parts_.store_counters.bodies.Set(0);
+  parts_.store_counters.body_pending_bytes.Set(0);
+}
+
 ShardLeader& StoreLeader::ShardOfClient(std::string_view client_id) const {
   return *shards_[ShardOf(client_id, parts_.shards) / parts_.sections];
 }
@@ -228,7 +245,9 @@ void StoreLeader::Flush() {
 }
 
 void StoreLeader::CompareNextSlice() {
-  if (parts_.now_ms < compared_ms_ + kCompareMs) return;
+  constexpr std::uint32_t kSetsAtFullRate = 8;
+  const std::int64_t interval_ms = kCompareMs * std::max(parts_.sections / kSetsAtFullRate, 1U);
+  if (parts_.now_ms < compared_ms_ + interval_ms) return;
   compared_ms_ = parts_.now_ms;
   for (std::size_t tried = 0; tried < shards_.size(); ++tried) {
     compared_ = (compared_ + 1) % shards_.size();
@@ -508,7 +527,7 @@ std::vector<std::string> StoreLeader::GroupsWithItem(const session::Ticket& tick
 
 void StoreLeader::Reached(const session::Ticket& ticket) {
   const auto number = static_cast<std::uint32_t>(ticket.number);
-  if (ticket.number != parts_.TicketOf(number).number) return;
+  if (!leads() || ticket.number != parts_.TicketOf(number).number) return;
   Waiter waiter;
   if (parts_.waiters.Arrive(number, waiter)) Arrived(waiter);
 }

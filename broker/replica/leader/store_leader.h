@@ -69,6 +69,13 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void ShareRetainedBudget(RetainedBudget& budget);
   // For the group of this shard, which is of this section; once for each.
   [[nodiscard]] std::unique_ptr<ShardMachine> MakeMachine(std::uint32_t shard);
+  // The leader of a per-shard set takes its shard from the founding set's, which is_out().
+  void AdoptShard(ShardMachine& machine, const StoreLeader& previous);
+  // It has given all its shards away.
+  void Retire();
+  // It does not lead, and has nothing left of its last leadership.
+  [[nodiscard]] bool is_out() const { return stage_ == Stage::kOut; }
+  void SetSealOrder(const SealOrder& order) { parts_.seal_order = order; }
   // In office: whoever is served now gets true answers.
   [[nodiscard]] bool leads() const { return stage_ == Stage::kInOffice; }
   // Flush() has left something for the next turn, which should come at once.
@@ -153,6 +160,7 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
     parts_.reclaim_bytes = reclaim_bytes;
     parts_.disk_full = disk_full;
   }
+  void SetQueueMemory(std::uint64_t bytes) { parts_.queue_memory = bytes; }
   // Memory of the queued messages of this replica, with the index of those that are paged out.
   [[nodiscard]] std::uint64_t CountBacklogBytes() const;
   // Values of QoS 0 that wait to be logged are logged with the next Flush(). Before the end.

@@ -15,6 +15,7 @@
 #include "broker/replica/leader/lost_nodes.h"
 #include "broker/replica/leader/node_lives.h"
 #include "broker/replica/leader/other_sections.h"
+#include "broker/replica/leader/outbox_seal.h"
 #include "broker/replica/leader/owner_table.h"
 #include "broker/replica/leader/retained_view.h"
 #include "broker/replica/leader/shard_host.h"
@@ -32,6 +33,9 @@
 #include "broker/session/trace.h"
 
 namespace tern::replica {
+
+// Leaves 10 bits of a ticket's number for 1,024 shard sets.
+inline constexpr unsigned kTicketSetShift = 54;
 
 struct LeaderEnvironment {
   session::StoreEvents& events;
@@ -84,7 +88,7 @@ struct WorkerParts {
   OtherSections* others = nullptr;  // null: there are none
   NodeLives lives;
   LostNodes lost_nodes;
-  const std::uint64_t queue_memory;
+  std::uint64_t queue_memory;
   std::uint64_t reclaim_bytes = 0;  // not 0: memory is short, and queues keep at most this much
   bool disk_full = false;
   const auth::Gate* gate = nullptr;
@@ -94,6 +98,7 @@ struct WorkerParts {
   Waiters waiters;
   std::uint32_t office = 1;  // counted: tickets of earlier ones are nobody's
   EarlierPicks earlier_picks;
+  SealOrder seal_order;
   // Every node that may apply it understands what comes out of an outbox with Source::oldest.
   bool tells_oldest = true;
   // What the clients of all nodes want is in the index.
@@ -112,7 +117,10 @@ struct WorkerParts {
   BodyId last_body_id = 0;
   session::LimitLog limit_log;
   session::Tracer tracer;
-  OwnerTable<LedClient> owners;   // waiting claims included
+  // Slots cost 8 bytes per connection of the whole cluster in each set; hashing costs about 48 per
+  // connection of this set.
+  static constexpr std::uint32_t kDenseOwnerSetsMax = 8;
+  OwnerTable<LedClient> owners{sections > kDenseOwnerSetsMax};  // waiting claims included
   std::size_t claims_in_log = 0;  // proposed in this office, and not applied
   std::int64_t now_ms = 0;        // of the loop
 
@@ -129,13 +137,14 @@ struct WorkerParts {
   // For what a waiter waits for outside of this section. Its connection is none.
   [[nodiscard]] session::Ticket TicketOf(std::uint32_t waiter) const {
     if (waiter == Waiters::kNobody) return {};
-    return {{}, std::uint64_t{section} << 60U | std::uint64_t{office} << 32U | waiter};
+    const std::uint64_t short_office = office % (1U << (kTicketSetShift - 32U));
+    return {{}, std::uint64_t{section} << kTicketSetShift | short_office << 32U | waiter};
   }
 };
 
 // Whose a ticket of TicketOf() is.
 [[nodiscard]] constexpr std::uint32_t SectionOf(const session::Ticket& ticket) {
-  return static_cast<std::uint32_t>(ticket.number >> 60U);
+  return static_cast<std::uint32_t>(ticket.number >> kTicketSetShift);
 }
 
 }  // namespace tern::replica

@@ -1,6 +1,7 @@
 // How far another node may be behind before QoS 0 for it is dropped (DropReason::kHandoffFull).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 
 namespace tern::replica {
@@ -8,5 +9,11 @@ namespace tern::replica {
 // Bytes that it has not taken yet, on each way to it: requests, events, and messages between
 // neighbours.
 inline constexpr std::size_t kBacklogMax = std::size_t{64} << 20;
+
+// The same for the requests or events of one of `shards` per-shard sets, of which a node leads
+// many.
+[[nodiscard]] constexpr std::size_t DivideBacklog(std::size_t shards) {
+  return std::max(kBacklogMax / std::max<std::size_t>(shards / 4, 1), std::size_t{1} << 20);
+}
 
 }  // namespace tern::replica

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/replica/leader/placement.h"
-#include "cluster/directory/leaders.h"
 #include "cluster/directory/placement.h"
 #include "cluster/life/duties.h"
 #include "storage/base/log.h"
@@ -19,11 +18,6 @@ constexpr std::uint64_t kAlignMs = 50;
 // How long a node that ends waits at most for others to lead what it led.
 constexpr std::uint64_t kHandOverMs = 1000;
 
-// A life of a node as the logs of shards have it: unique in the cluster.
-Incarnation IncarnationOf(directory::NodeId node, directory::Incarnation incarnation) {
-  return Incarnation(node.raw() << 48U | incarnation.raw());
-}
-
 // Numbers of nodes only rise: the directory has that one, or has had it.
 bool HasComeTo(const directory::Nodes& nodes, directory::NodeId id) {
   return !nodes.all().empty() && id <= nodes.all().rbegin()->first;
@@ -33,6 +27,10 @@ bool HasComeTo(const directory::Nodes& nodes, directory::NodeId id) {
 
 NodeNumber NumberOf(directory::NodeId node) {
   return NodeNumber(directory::PlaceOf(node));
+}
+
+Incarnation IncarnationOf(directory::NodeId node, directory::Incarnation incarnation) {
+  return Incarnation(node.raw() << 48U | incarnation.raw());
 }
 
 raft::ReplicaId ReplicaOf(directory::NodeId node, raft::GroupId group, const life::Record& record) {
@@ -76,19 +74,18 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
            environment.keepers,
            environment.formats,
            environment.desk,
-           environment.placement},
+           environment.placement,
+           environment.wants_per_shard && environment.wants_per_shard()},
           [this](const std::string& node, SharedBytes bytes) {
             transport_->SendLife(node, std::move(bytes));
           },
           *this),
+      balancer_(MakeBalancer()),
       clients_(MakeClients()),
-      vacant_since_ms_(environment.record.sections) {
+      migration_(MakeMigration()) {
   bodies_.limits = environment.body_limits;
   bodies_.pool.SetFirstTag(environment.boot.nonce ^ std::hash<std::string>()(environment.name));
-  for (std::uint32_t number = 0; number < environment.record.sections; ++number) {
-    sections_.push_back(std::make_unique<Section>(Section::Environment{
-        number, self_, port_, *clients_, parts.counters, parts.slice_items, bodies_}));
-  }
+  MakeSections();
   wire::GroupTransport::Options options;
   options.post = [this](peer::Batch batch) {
     parts_.loop.PostCall([this, shared = std::make_shared<peer::Batch>(std::move(batch))] {
@@ -104,7 +101,10 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
     log::Error("cannot decode a report of retained messages from a peer", {{"node", node}});
   };
   options.on_down = [this](const std::string& node) {
-    parts_.loop.PostCall([this, node] { PeerDown(node); });
+    parts_.loop.PostCall([this, node] {
+      balancer_.OnLinkDown(node, environment_.licence.NowMs());
+      aligned_ms_ = 0;
+    });
   };
   options.on_snapshot = [this](raft::Message message) { transfers_->Send(std::move(message)); };
   transport_ = std::make_unique<wire::GroupTransport>(environment.channel, std::move(options));
@@ -125,8 +125,11 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
 
 ClusterStore::~ClusterStore() = default;
 
-void ClusterStore::Attach(const std::vector<StoreLeader*>& leaders, group::Host& host) {
+void ClusterStore::Attach(StoreLeaders& leaders, group::Host& host) {
   host_ = &host;
+  leaders_ = &leaders;
+  balancer_.Attach(host);
+  migration_.Attach(leaders);
   member_.Attach(host);
   transfers_ = std::make_unique<snapshot::Transfers>(
       environment_.channel, *transport_, host,
@@ -136,46 +139,18 @@ void ClusterStore::Attach(const std::vector<StoreLeader*>& leaders, group::Host&
     // The store may be in the middle of publishing it.
     reached_.push_back(ticket);
   };
-  // The first section is where the directory is led, whoever says so.
   const auto led = [this](std::uint32_t section, const std::string& node, std::uint64_t term) {
-    if (section != 0) sections_[section]->Follow(node, term);
+    if (!balancer_.FollowsDirectory(section)) sections_[section]->Follow(node, term);
   };
   neighbours_ = std::make_unique<Neighbours>(Neighbours::Environment{
       self_, port_, parts_.index, parts_.publisher, parts_.frames, parts_.counters, bodies_,
       published, led, sections(), parts_.slice_items});
-  for (std::uint32_t number = 0; number < sections(); ++number) {
-    StoreLeader& store = *leaders[number];
-    Section& section = *sections_[number];
-    section.Attach(store, *neighbours_);
-    store.BecomeCluster();
-    if (sections() > 1) store.Know(*this);
-    store.ShareRetainedBudget(retained_usage_.budget());
-    StoreLeader::Observer observer;
-    observer.route_changed = [this, number](std::string_view share, std::string_view filter) {
-      neighbours_->StoreRouteChanged(number, share, filter);
-    };
-    observer.route_subscribed = [this, number](std::string_view share, std::string_view filter) {
-      neighbours_->RepeatRoute(number, share, filter);
-    };
-    observer.route_leaving = [this, number](std::string_view share, std::string_view filter) {
-      neighbours_->KeepOwnRoute(number, share, filter);
-    };
-    observer.office = [this, number](bool begun) { OnOffice(number, begun); };
-    observer.resumed = [&section](NodeNumber node) { section.Resumed(node); };
-    observer.confirm = [&store](std::function<void()> confirmed) {
-      store.ConfirmRead(std::move(confirmed));
-    };
-    observer.compared = [this](std::uint32_t shard, raft::LogIndex index, const Applied& applied) {
-      transfers_->Compare(raft::GroupId(shard + 1ULL), index, *applied.hash, applied.slice);
-    };
-    observer.is_new = [this](const Source& item) { return neighbours_->TakeItem(item); };
-    store.Observe(std::move(observer));
-  }
+  AttachSections(0);
 }
 
 std::int64_t ClusterStore::unanswered() const {
-  std::int64_t sum = 0;
-  for (const auto& section : sections_) sum += section->proxy().unanswered().Value();
+  std::int64_t sum = migration_.gate().held().Value();
+  for (const auto& section : all_sections_) sum += section->proxy().unanswered().Value();
   return sum;
 }
 
@@ -190,6 +165,8 @@ void ClusterStore::Receive() {
   member_.Turn(now_ms);
   transfers_->Turn(now_ms);
   port_.SetDirectoryIndex(host_->Find(directory::kGroup)->core().GetStatus().applied.raw());
+  migration_.Turn(now_ms);
+  balancer_.RankNodes();
   if (now_ms >= aligned_ms_ + kAlignMs) {
     aligned_ms_ = now_ms;
     Align();
@@ -197,10 +174,12 @@ void ClusterStore::Receive() {
   // Whoever has no life in the cluster cannot speak to the others.
   const bool lives = member_.incarnation() != directory::Incarnation(0);
   for (std::uint32_t number = 0; number < sections(); ++number) {
-    const bool home = number == 0 ? member_.leads() : HomeOf(number) == member_.self();
-    sections_[number]->store().SetMayLead(lives && home);
+    const bool home = balancer_.FollowsDirectory(number)
+                          ? member_.leads()
+                          : balancer_.GetPreferredLeader(number) == member_.self();
+    sections_[number]->store().SetMayLead(lives && home && migration_.AreLeadersCurrent());
   }
-  SeekOffice();
+  if (balancer_.FollowsDirectory(0)) SeekOffice();
   leads_.Set(std::ranges::count_if(sections_, [](const auto& each) { return each->leads(); }));
   const bool has_lease = now_ms < environment_.licence.until_ms();
   for (const auto& section : sections_) section->Run(has_lease);
@@ -218,12 +197,26 @@ void ClusterStore::Flush() {
 }
 
 bool ClusterStore::busy() const {
-  return neighbours_->busy() || std::ranges::any_of(sections_, &Section::busy);
+  return neighbours_->busy() || migration_.busy() || std::ranges::any_of(sections_, &Section::busy);
 }
 
 void ClusterStore::Send() {
   port_.Flush();
   transport_->Flush();
+}
+
+void ClusterStore::Align() {
+  ApplyFormats();
+  // Whoever has a wrong state decides nothing by it.
+  if (member_.leads() && transfers_->compared().mending.Value() != 0) {
+    static_cast<void>(member_.HandOver());
+  }
+  if (leaving_) {
+    GoOnLeaving();
+  } else if (duty_ == directory::Node::Duty::kLeaving && member_.MayGo()) {
+    environment_.on_left();
+  }
+  balancer_.Balance(aligned_ms_);
 }
 
 // ---- Nodes ------------------------------------------------------------------------------------
@@ -233,6 +226,7 @@ void ClusterStore::OnAlive(directory::NodeId id, const std::string& name,
   const NodeNumber number = replica::NumberOf(id);
   Node& node = nodes_[number];
   node = {};
+  node.id = id;
   node.name = name;
   node.incarnation = incarnation.raw();
   for (const auto& section : sections_) {
@@ -276,6 +270,8 @@ void ClusterStore::OnEnded(directory::NodeId id, directory::Incarnation incarnat
   for (const auto& section : sections_) section->EndLife();
   for (const auto& [connection, left] : std::exchange(ending_, {})) *left = 0;
   asked_.clear();
+  client_sections_.clear();
+  migration_.DropRequests();
   scanner_.Clear();
   neighbours_->Begin(0);
 }
@@ -284,13 +280,14 @@ void ClusterStore::OnNodes() {
   const directory::Directory& directory = member_.directory();
   if (!directory.founded()) return;
   aligned_ms_ = 0;  // Who is to lead what may have changed.
-  leaders_ = directory::ListPreferredLeaders(directory, environment_.record.sections);
+  balancer_.UpdatePlacement();
+  migration_.UpdateLayout();
   const auto& nodes = directory.nodes().all();
   for (const auto& [id, node] : nodes) {
     if (node.Gone()) continue;
     for (std::uint64_t number = 0; number <= environment_.record.shards; ++number) {
       const raft::GroupId group(number);
-      const raft::ReplicaId replica = SeatOf(id, group);
+      const raft::ReplicaId replica = balancer_.FindReplica(id, group);
       if (replica != raft::kNoReplica) transport_->SetReplica(group, replica, node.name);
     }
   }
@@ -375,19 +372,12 @@ void ClusterStore::GoOnLeaving() {
   last_ = !member_.HandOver();
 }
 
-// When its life is over, it hands over what it still leads (AlignGroups), so that nobody has to
+// When its life is over, it hands over what it still leads (Align), so that nobody has to
 // elect anybody.
 bool ClusterStore::Gone() const {
   if (!leaving_ || last_) return leaving_;
-  return over_ms_ != 0 && (!LeadsOthers() || aligned_ms_ >= over_ms_ + kHandOverMs);
-}
-
-bool ClusterStore::LeadsOthers() const {
-  for (std::uint64_t number = 1; number <= environment_.record.shards; ++number) {
-    const group::HostedGroup& group = *host_->Find(raft::GroupId(number));
-    if (group.Leads() && group.core().LatestMembership().voters.size() > 1) return true;
-  }
-  return false;
+  return over_ms_ != 0 &&
+         (!balancer_.HasLeadershipToTransfer() || aligned_ms_ >= over_ms_ + kHandOverMs);
 }
 
 }  // namespace tern::replica

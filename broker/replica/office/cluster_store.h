@@ -4,11 +4,10 @@
 //   reactors -> ClusterStore -> Neighbours (messages for clients of other nodes)
 //                            -> Section -> its leader's node: the StoreLeader, here or there
 //
-// One node serves all others at a time in each section. The first one is led by the leader of the
-// directory, and most stores have no other; the others are led by nodes that keep them, as many
-// different ones as possible (HomeOf). Who leads a section has the groups of its shards handed to
-// it, serves publishes at once, and claims when every node that is up has told it its connections
-// (DESIGN, rule 9).
+// One node serves all others at a time in each section (life::LeaderBalancer chooses it). It serves
+// publishes at once, and claims when every node that is up has told it its connections (DESIGN,
+// rule 9). The sections of the bootstrap may be replaced once, by one for each shard
+// (LayoutMigration).
 //
 // Turns (by StoreWorker): Receive() after the host has received, Flush() after the store's, Send()
 // last. Home: the worker.
@@ -31,13 +30,14 @@
 #include "broker/net/licence.h"
 #include "broker/net/loop.h"
 #include "broker/replica/leader/other_sections.h"
-#include "broker/replica/leader/store_leader.h"
+#include "broker/replica/leader/store_leaders.h"
+#include "broker/replica/office/layout_migration.h"
 #include "broker/replica/office/neighbours.h"
 #include "broker/replica/office/retained_scanner.h"
 #include "broker/replica/office/retained_usage_exchange.h"
 #include "broker/replica/office/section.h"
 #include "cluster/group/host.h"
-#include "cluster/life/campaigns.h"
+#include "cluster/life/leader_balancer.h"
 #include "cluster/life/member.h"
 #include "cluster/snapshot/transfers.h"
 #include "cluster/wire/group_transport.h"
@@ -47,6 +47,9 @@ namespace tern::replica {
 
 // A node's place among those of the cluster.
 [[nodiscard]] NodeNumber NumberOf(directory::NodeId node);
+
+// A life of a node as the logs of shards have it: unique in the cluster.
+[[nodiscard]] Incarnation IncarnationOf(directory::NodeId node, directory::Incarnation incarnation);
 
 // Which replica of a group a node of `record` has, as directory::Placement says it, if it has one.
 [[nodiscard]] raft::ReplicaId ReplicaOf(directory::NodeId node, raft::GroupId group,
@@ -75,6 +78,8 @@ struct ClusterEnvironment {
   std::function<void(const std::string& address, std::function<void()> ended)> find_end;
   BodyLimits body_limits = {};
   life::PlacementOptions placement = {};
+  // Whether this node agrees to change to one leader per shard. Null: it does not.
+  std::function<bool()> wants_per_shard = {};
 };
 
 class ClusterStore final : public session::Store,
@@ -105,12 +110,14 @@ class ClusterStore final : public session::Store,
   [[nodiscard]] ShardLayout layout() const {
     return {environment_.record.shards, sections(), environment_.record.retained_stride()};
   }
-  // What the leader of a section answers, whosever client it is.
-  [[nodiscard]] session::StoreEvents& answers(std::uint32_t section) {
-    return sections_[section]->answers();
+  // What a leader answers, whosever client it is; by its position in StoreLeaders::all().
+  [[nodiscard]] session::StoreEvents& answers(std::size_t position) {
+    return all_sections_[position]->answers();
   }
-  // Before the first turn. One leader for each section; they and `host` outlive the last turn.
-  void Attach(const std::vector<StoreLeader*>& leaders, group::Host& host);
+  // Where the reactors send their requests.
+  [[nodiscard]] session::Store& gate() { return migration_.gate(); }
+  // Before the first turn. Both outlive the last turn.
+  void Attach(StoreLeaders& leaders, group::Host& host);
   // The way of messages that nobody answers for; before the first turn.
   void AddNodesTo(session::Outbox& outbox);
 
@@ -135,6 +142,7 @@ class ClusterStore final : public session::Store,
   // For metrics, any thread: how many sections are led here, and requests of this node's clients
   // that wait for an answer.
   [[nodiscard]] const Gauge& leads() const { return leads_; }
+  [[nodiscard]] const Gauge& shard_sets() const { return shard_sets_; }
   [[nodiscard]] std::int64_t unanswered() const;
   [[nodiscard]] const Neighbours& neighbours() const { return *neighbours_; }
   [[nodiscard]] const BodyCounters& body_counters() const { return bodies_.counters; }
@@ -191,6 +199,7 @@ class ClusterStore final : public session::Store,
   class Clients;
   class Messages;
   struct Node {
+    directory::NodeId id;
     std::string name;
     std::uint64_t incarnation = 0;
     bool up = false;
@@ -217,6 +226,7 @@ class ClusterStore final : public session::Store,
 
   [[nodiscard]] Section& SectionOfClient(std::string_view client_id) const;
   [[nodiscard]] std::unique_ptr<session::StoreEvents> MakeClients();
+  void PassClaim(session::ClaimRequest request);
   // Of the section that the client of this connection belongs to; the first one if it has none.
   [[nodiscard]] StoreProxy& ProxyOf(net::ConnectionHandle connection) const;
   // What a store asks another section with this ticket is asked in the name of this node.
@@ -240,38 +250,29 @@ class ClusterStore final : public session::Store,
 
   void ReportRetainedUsage(std::uint64_t now_ms);
 
+  [[nodiscard]] life::LeaderBalancer MakeBalancer();
+  [[nodiscard]] LayoutMigration MakeMigration();
+  void MakeSections();
+  // Connects the current sections with their leaders, from `first` on in StoreLeaders::all().
+  void AttachSections(std::size_t first);
+  void SwitchSections();
+  void ApplyFormats();
   void OnOffice(std::uint32_t section, bool begun);
+  void SeekOffice();
   void SetPeers();
   void Align();
-  void AlignGroups(std::uint32_t section);
-  // Who is to lead a section, as far as this node sees; 0: nobody that is known. The first one is
-  // where the directory is, which is brought to its place when all is quiet.
-  [[nodiscard]] directory::NodeId HomeOf(std::uint32_t section) const;
-  [[nodiscard]] directory::NodeId PlaceOf(std::uint32_t section) const;
-  void BringDirectoryHome();
-  [[nodiscard]] bool SomebodyHasToCampaign(std::uint32_t section) const;
-  void SeekOffice();
-  // Nothing comes from that node any more; it may live all the same.
-  void PeerDown(const std::string& node);
-  void TakeSecondLooks();
-  // `led`: the directory, and no election has begun since.
-  void Suspect(const directory::Node& node, bool led);
-  // In each `step`th group from this one on that it leads, as far as this node knows.
-  void HastenElections(directory::NodeId node, std::uint64_t first_group, std::uint64_t step);
-  // kNoReplica: it has none in that group.
-  [[nodiscard]] raft::ReplicaId SeatOf(directory::NodeId node, raft::GroupId group) const;
   void GoOnLeaving();
-  // Groups that somebody else could lead.
-  [[nodiscard]] bool LeadsOthers() const;
 
   const ClusterEnvironment environment_;
   const Parts parts_;
   const NodeNumber self_;
   group::Host* host_ = nullptr;
+  StoreLeaders* leaders_ = nullptr;
   std::unique_ptr<wire::GroupTransport> transport_;
   std::unique_ptr<snapshot::Transfers> transfers_;
   wire::StreamPort port_;
   life::Member member_;
+  life::LeaderBalancer balancer_;
   BodyEnvironment bodies_;
   std::unique_ptr<Neighbours> neighbours_;
   std::vector<session::Ticket> reached_;  // of stores that lead here: others have that
@@ -280,32 +281,25 @@ class ClusterStore final : public session::Store,
       self_, [this](std::uint32_t set) -> StoreProxy& { return sections_[set]->proxy(); },
       *clients_};
   RetainedUsageExchange retained_usage_;
-  std::vector<std::unique_ptr<Section>> sections_;
+  std::vector<std::unique_ptr<Section>> all_sections_;  // as StoreLeaders::all(); never changes
+  std::span<const std::unique_ptr<Section>> sections_;  // those of the current layout
+  LayoutMigration migration_;
+  // The section of each connection's client, where there are several.
+  std::unordered_map<net::ConnectionHandle, std::uint32_t> client_sections_;
   std::map<std::uint64_t, session::Ticket> asked_;  // of stores that lead here, by AskFor()
   std::uint64_t last_asked_ = 0;
   // Connections that end in other sections first, and in how many they have not.
   std::unordered_map<net::ConnectionHandle, std::shared_ptr<std::size_t>> ending_;
   std::vector<std::unique_ptr<Messages>> messages_;  // by number, whether there is a node or not
   std::map<NodeNumber, Node> nodes_;                 // that live, this one too
-  directory::NodeId led_by_;                         // the last one that led the directory
-  // For each section who is to lead it, in this order; empty until the directory is known.
-  std::vector<std::vector<directory::NodeId>> leaders_;
-  // Since when the home of each section could win its groups; 0: it has them, or is not known.
-  std::vector<std::uint64_t> vacant_since_ms_;
-  std::map<raft::GroupId, life::Campaigns> campaigns_;
-  struct SecondLook {
-    std::uint64_t at_ms;
-    std::optional<raft::Term> led_in;  // the directory
-  };
-  std::map<directory::NodeId, SecondLook> second_looks_;
   directory::Node::Duty duty_ = directory::Node::Duty::kFull;  // as told
   bool leaving_ = false;
   raft::Term led_in_;          // in which it first led the directory since then
   bool last_ = false;          // and nobody is there to lead after this node
   std::uint64_t over_ms_ = 0;  // since when its life is over; 0: it is not
   std::uint64_t aligned_ms_ = 0;
-  std::uint64_t away_since_ms_ = 0;  // the directory, which this node leads; 0: it is not
   Gauge leads_;
+  Gauge shard_sets_;
   std::map<directory::NodeId, life::Founder> heard_of_;  // and not in the directory here yet
 };
 

@@ -19,8 +19,13 @@ class ClusterStore::Clients final : public session::StoreEvents {
   void OnTakenOver(net::ConnectionHandle connection) override { clients_.OnTakenOver(connection); }
   void OnEnded(net::ConnectionHandle connection) override {
     const auto ending = store_.ending_.find(connection);
-    if (ending == store_.ending_.end()) return clients_.OnEnded(connection);
-    if (--*ending->second == 0) store_.ending_.erase(ending);
+    if (ending != store_.ending_.end()) {
+      if (--*ending->second == 0) store_.ending_.erase(ending);
+      return;
+    }
+    store_.client_sections_.erase(connection);
+    store_.migration_.splitter().Forget(connection);
+    clients_.OnEnded(connection);
   }
   void OnSubscribed(net::ConnectionHandle connection,
                     std::span<const mqtt::Reason> codes) override {
@@ -32,7 +37,7 @@ class ClusterStore::Clients final : public session::StoreEvents {
   }
   void OnPublished(session::Ticket ticket, bool matched) override {
     if (IsOurs(ticket.connection)) return store_.TakeAnswer(ticket.number);
-    clients_.OnPublished(ticket, matched);
+    if (!store_.migration_.splitter().AbsorbAnswer(ticket)) clients_.OnPublished(ticket, matched);
   }
   void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override {
     if (IsOurs(ticket.connection)) return store_.TakeAnswer(ticket.number);
@@ -72,13 +77,12 @@ std::unique_ptr<session::StoreEvents> ClusterStore::MakeClients() {
 
 StoreProxy& ClusterStore::ProxyOf(net::ConnectionHandle connection) const {
   if (sections_.size() == 1) return sections_.front()->proxy();
-  const auto found = std::ranges::find_if(
-      sections_, [connection](const auto& section) { return section->proxy().Owns(connection); });
-  return (found == sections_.end() ? sections_.front() : *found)->proxy();
+  const auto found = client_sections_.find(connection);
+  return sections_[found == client_sections_.end() ? 0 : found->second]->proxy();
 }
 
 Section& ClusterStore::SectionOfClient(std::string_view client_id) const {
-  return *sections_[ShardOf(client_id, environment_.record.shards) % sections()];
+  return *sections_[layout().SetOfClient(client_id)];
 }
 
 std::string ClusterStore::LeaderOf(std::string_view client_id) const {
@@ -95,10 +99,15 @@ net::ConnectionHandle ClusterStore::ConnectionOf(std::string_view client_id) con
 }
 
 void ClusterStore::Claim(session::ClaimRequest request) {
-  StoreProxy& proxy = SectionOfClient(request.client_id).proxy();
-  if (!neighbours_->AwaitsPlaceOf(request.connection)) return proxy.Claim(std::move(request));
+  if (!neighbours_->AwaitsPlaceOf(request.connection)) return PassClaim(std::move(request));
   const auto kept = std::make_shared<session::ClaimRequest>(std::move(request));
-  neighbours_->AwaitMessagesOf(kept->connection, [&proxy, kept] { proxy.Claim(std::move(*kept)); });
+  neighbours_->AwaitMessagesOf(kept->connection, [this, kept] { PassClaim(std::move(*kept)); });
+}
+
+void ClusterStore::PassClaim(session::ClaimRequest request) {
+  const std::uint32_t section = layout().SetOfClient(request.client_id);
+  if (sections() > 1) client_sections_[request.connection] = section;
+  sections_[section]->proxy().Claim(std::move(request));
 }
 
 // Whoever comes next with this identifier, on any node, publishes after this connection.

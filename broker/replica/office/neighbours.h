@@ -66,9 +66,14 @@ class Neighbours final : private wire::Taker {
   }
 
   // Shard sets; see RouteTable.
-  [[nodiscard]] bool KnowsStores() const { return !table_.has_catch_all(); }
+  [[nodiscard]] bool KnowsStores() const {
+    return !table_.has_catch_all() && !table_.has_previous_layout();
+  }
   void SetKeepsRoutes(bool keeps) { table_.SetKeepsRoutes(keeps); }
-  void ResetShardSets(std::uint32_t count) { table_.ResetShardSets(count); }
+  // From then on no leader with a term below `min_term` is believed.
+  void ResetShardSets(std::uint32_t count, std::uint64_t min_term = 0) {
+    table_.ResetShardSets(count, min_term);
+  }
   void OfficeBegins(std::uint32_t set, std::uint64_t term);
   void OfficeEnds(std::uint32_t set);
   void KeepOwnRoute(std::uint32_t set, std::string_view share, std::string_view filter) {

@@ -445,6 +445,13 @@ bool ReadRequests(std::span<const std::uint8_t> bytes, Office& office, BodyRecei
   return in.Complete();
 }
 
+bool IsSessionRequest(std::span<const std::uint8_t> request) {
+  const auto kind = static_cast<RequestKind>(request.front());
+  return kind == RequestKind::kClaim || kind == RequestKind::kEnd ||
+         kind == RequestKind::kSubscribe || kind == RequestKind::kUnsubscribe ||
+         kind == RequestKind::kReceiveQos2 || kind == RequestKind::kReleaseQos2;
+}
+
 void RenumberRequest(std::span<std::uint8_t> request, RequestNumber number) {
   const auto kind = static_cast<RequestKind>(request.front());
   const bool has_source = kind == RequestKind::kStorePublish || kind == RequestKind::kStoreRetain;

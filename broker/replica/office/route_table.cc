@@ -1,6 +1,8 @@
 #include "broker/replica/office/route_table.h"
 
+#include <algorithm>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "broker/routing/dollar_filter.h"
@@ -45,7 +47,8 @@ void RouteTable::BeginIncarnation() {
   ResetShardSets(static_cast<std::uint32_t>(sets_.size()));
 }
 
-void RouteTable::ResetShardSets(std::uint32_t count) {
+void RouteTable::ResetShardSets(std::uint32_t count, std::uint64_t min_term) {
+  if (min_term != 0 && !peers_.empty()) previous_sets_ = std::min<std::size_t>(sets_.size(), count);
   for (std::uint32_t set = count; set < sets_.size(); ++set) {
     SetCatchAll(set, false);
     old_routes_.Cancel(RemoteLeaderOf(set));
@@ -54,8 +57,17 @@ void RouteTable::ResetShardSets(std::uint32_t count) {
   sets_.resize(count);
   for (auto& [node, peer] : peers_) peer.terms.clear();
   for (std::uint32_t set = 0; set < count; ++set) {
+    sets_[set].term = std::max(sets_[set].term, min_term);
     sets_[set].is_kept = false;
     MarkIncomplete(set);
+  }
+}
+
+void RouteTable::Sweep() {
+  old_routes_.Step();
+  if (previous_sets_ == 0 || old_routes_.busy()) return;
+  if (std::ranges::all_of(std::span(sets_).first(previous_sets_), &ShardSet::is_complete)) {
+    previous_sets_ = 0;
   }
 }
 

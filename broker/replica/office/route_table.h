@@ -36,7 +36,8 @@ class RouteTable {
   // From now on every SUBACK waits for this node.
   void MarkSelfUp() { is_up_ = true; }
   // Every set has its catch-all until a leader has advertised it. No set may be led here.
-  void ResetShardSets(std::uint32_t count);
+  // With `min_term` the layout changes, and leaders of lower terms are ignored from then on.
+  void ResetShardSets(std::uint32_t count, std::uint64_t min_term = 0);
 
   void RemovePeer(NodeNumber node);
   // The peer has advertised all routes of its own clients.
@@ -58,7 +59,10 @@ class RouteTable {
   void ReceiveEnd(NodeNumber node, RouteOwner owner);
 
   // Once per turn: removes a slice of stale routes.
-  void Sweep() { old_routes_.Step(); }
+  void Sweep();
+  // Some routes may still be those of a set that had the same number in the previous layout. They
+  // name shared groups that the set has no member of, so no set could tell which one chooses (G1).
+  [[nodiscard]] bool has_previous_layout() const { return previous_sets_ != 0; }
   [[nodiscard]] bool busy() const { return old_routes_.busy(); }
 
  private:
@@ -88,6 +92,7 @@ class RouteTable {
   std::vector<ShardSet> sets_;
   std::map<NodeNumber, Peer> peers_;
   std::size_t catch_all_count_ = 0;
+  std::size_t previous_sets_ = 0;  // of the previous layout, until their routes are swept
   bool keeps_routes_ = false;
   bool is_up_ = false;
 };

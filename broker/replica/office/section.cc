@@ -17,6 +17,12 @@ namespace {
 // Of the first section; the others' follow. Number 1 is the neighbours'.
 constexpr std::uint32_t kRequests = 2;
 constexpr std::uint32_t kEvents = 3;
+// Added for per-shard sets, whose streams exist beside the founding sets' while nodes switch.
+constexpr std::uint32_t kPerShardStreams = 64;
+
+std::uint32_t GetStreamOffset(const Section::Environment& environment) {
+  return 2 * environment.number + (environment.is_per_shard ? kPerShardStreams : 0);
+}
 
 }  // namespace
 
@@ -75,7 +81,8 @@ class Section::Answers final : public session::StoreEvents {
   void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override {
     const auto node = section_.nodes_.find(NodeOf(connection));
     if (delivery.sequence == 0 && node != section_.nodes_.end() && node->second.events != nullptr &&
-        node->second.events->GetBacklog(delivery.message->shared_payload()) > kBacklogMax) {
+        node->second.events->GetBacklog(delivery.message->shared_payload()) >
+            section_.environment_.backlog_max) {
       return section_.environment_.counters.Drop(session::DropReason::kHandoffFull);
     }
     Tell(connection,
@@ -170,9 +177,10 @@ class Section::WayThere final : public StoreProxy::Way {
 
 Section::Section(const Environment& environment)
     : environment_(environment),
-      requests_(kRequests + 2 * environment.number),
-      events_(kEvents + 2 * environment.number),
-      proxy_(environment.self, environment.clients, environment.counters, environment.slice_items),
+      requests_(kRequests + GetStreamOffset(environment)),
+      events_(kEvents + GetStreamOffset(environment)),
+      proxy_(environment.self, environment.clients, environment.counters, environment.slice_items,
+             environment.backlog_max),
       answers_(std::make_unique<Answers>(*this)),
       event_bodies_(environment.bodies) {}
 
@@ -369,6 +377,11 @@ void Section::End(NodeNumber number) {
 void Section::Resumed(NodeNumber number) {
   const auto found = nodes_.find(number);
   if (found != nodes_.end()) found->second.resumed = true;
+}
+
+void Section::Retire() {
+  store_->SetMayLead(false);
+  Leave();
 }
 
 void Section::EndLife() {

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "broker/replica/leader/store_leader.h"
+#include "broker/replica/office/backlog.h"
 #include "broker/replica/office/body_receiver.h"
 #include "broker/replica/office/event_stream.h"
 #include "broker/replica/office/neighbours.h"
@@ -33,6 +34,8 @@ class Section final : private wire::Taker {
     session::Counters& counters;
     std::size_t slice_items;
     BodyEnvironment& bodies;
+    bool is_per_shard = false;
+    std::size_t backlog_max = kBacklogMax;
   };
 
   explicit Section(const Environment& environment);
@@ -54,6 +57,9 @@ class Section final : private wire::Taker {
   void BeginLife(std::uint64_t incarnation) { incarnation_ = incarnation; }
   // It is over: nobody is connected here, and no office is known.
   void EndLife();
+
+  // Its shards get sets of their own: it is led nowhere from now on.
+  void Retire();
 
   // Offices that this node hears of; older ones than it knows change nothing. Follow(): of another
   // node, whose way begins. Expect(): of this one, which the store may take up: Lead(). False: it

@@ -125,8 +125,10 @@ void StoreProxy::SendOwed(net::ConnectionHandle connection, Answer answer, std::
   Operation request = writer_.TakeOperation();
   BodySender* const stage = FindStage(connection, request);
   if (stage == nullptr) return KeepAndPass(std::move(request), connection, answer, number);
+  ++staged_;
   stage->Hold(BodySender::GetKey(connection), std::move(request),
               [this, connection, answer, number, numbered](Operation released) {
+                --staged_;
                 if (numbered) RenumberRequest(released.bytes, NextNumber({connection, number}));
                 KeepAndPass(std::move(released), connection, answer, number);
               });
@@ -204,7 +206,7 @@ void StoreProxy::PublishUnmatched(const mqtt::MessageView& message, const sessio
                                   RequestNumber number, const SharedBytes& shared_payload) {
   const bool may_drop = ticket.number == 0 && message.qos == mqtt::QoS::k0;
   if (may_drop && way_ != nullptr &&
-      ends_.bytes() + way_->GetBacklog(shared_payload) > kBacklogMax) {
+      ends_.bytes() + way_->GetBacklog(shared_payload) > backlog_max_) {
     return counters_.Drop(session::DropReason::kHandoffFull);
   }
   const bool numbered = number.number == 0 && numbers_;
@@ -249,7 +251,7 @@ void StoreProxy::SetRetained(const mqtt::MessageView& message, session::Ticket t
                              RequestNumber number, const SharedBytes& shared_payload) {
   // Nobody waits for a value of QoS 0, so nothing else bounds it. A deletion has no payload.
   if (ticket.number == 0 && !message.payload.empty() && way_ != nullptr &&
-      ends_.bytes() + way_->GetBacklog(shared_payload) > kBacklogMax) {
+      ends_.bytes() + way_->GetBacklog(shared_payload) > backlog_max_) {
     return counters_.Drop(session::DropReason::kHandoffFull);
   }
   writer_.Retain(message, shared_payload, ticket, number.number == 0 ? NextNumber(ticket) : number);

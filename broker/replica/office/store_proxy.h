@@ -12,11 +12,12 @@
 // has the body. Only then is it numbered and kept, because shards need the numbers in rising order.
 //
 // Bounded by the windows of the clients: a connection waits for as many answers as its limits let
-// it have; and QoS 0 by kBacklogMax. Home: the worker.
+// it have; and QoS 0 by `backlog_max`. Home: the worker.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -51,11 +52,12 @@ class StoreProxy final : public session::StoreEvents {
 
   // Half a slice of ends, as those of all nodes come together.
   StoreProxy(NodeNumber self, session::StoreEvents& clients, session::Counters& counters,
-             std::size_t slice_items = kSliceItems)
+             std::size_t slice_items = kSliceItems, std::size_t backlog_max = kBacklogMax)
       : self_(self),
         clients_(clients),
         counters_(counters),
         slice_items_(slice_items),
+        backlog_max_(backlog_max),
         ends_((slice_items + 1) / 2) {}
 
   // Another leader, or (null) none: then requests wait. Never called from within Way::Send().
@@ -72,6 +74,16 @@ class StoreProxy final : public session::StoreEvents {
   void DetachAbove(std::size_t bytes) { writer_.DetachAbove(bytes); }
   // This node's life is over, or begins: nobody is connected, nothing is owed.
   void Forget();
+
+  // Whether MoveClients() would drop no request that a client waits for.
+  [[nodiscard]] bool IsDrained() const;
+  // Shards deduplicate by request number, so a successor must not use one again (G1).
+  void ContinueNumbersOf(const StoreProxy& previous) { last_order_ = previous.last_order_; }
+  // Moves each connection with its session's requests to a successor, and forgets all else. Neither
+  // has a way. `client_id` is empty for a connection that has no session here.
+  using GetSuccessor =
+      std::function<StoreProxy&(net::ConnectionHandle connection, std::string_view client_id)>;
+  void MoveClients(const GetSuccessor& get_successor);
 
   // As session::Store.
   void Claim(session::ClaimRequest request);
@@ -190,6 +202,7 @@ class StoreProxy final : public session::StoreEvents {
   session::StoreEvents& clients_;
   session::Counters& counters_;
   const std::size_t slice_items_;
+  const std::size_t backlog_max_;
   Way* way_ = nullptr;
   std::uint32_t leader_epoch_ = 0;  // counts the ways
   std::size_t resume_bucket_ = 0;   // of connections_: the next one to resume
@@ -199,6 +212,7 @@ class StoreProxy final : public session::StoreEvents {
   std::unordered_map<net::ConnectionHandle, Connection> connections_;
   std::map<std::uint64_t, Waiting> waiting_;  // in the order of the requests
   std::uint64_t last_order_ = 0;
+  std::size_t staged_ = 0;  // requests that will be owed an answer
   bool numbers_ = false;
   bool allows_presence_ = false;
   Gauge unanswered_;

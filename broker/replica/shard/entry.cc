@@ -465,6 +465,15 @@ void Read(FieldReader& in, DeferEntry& defer) {
   in.Demand(flags <= 3 && defer.source.number != 0);
 }
 
+void Write(FieldWriter& out, const SealEntry& seal) {
+  out.Put(seal.attempt);
+}
+
+void Read(FieldReader& in, SealEntry& seal) {
+  seal.attempt = in.Get<std::uint32_t>();
+  in.Demand(seal.attempt != 0);
+}
+
 // Calls `read` with the fields of this kind out of `kinds`; false when there is no such kind.
 template <std::size_t kAt = 0, typename Tuple, typename ReadFields>
 bool ReadKind(Tuple& kinds, std::uint8_t kind, const ReadFields& read) {
@@ -525,6 +534,7 @@ template void EncodeFields(std::uint64_t, const LimitsEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const ChunkEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const UnpinEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const DeferEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const SealEntry&, FieldWriter&);
 
 Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms,
                             Fields& fields) {

@@ -233,12 +233,18 @@ struct DeferEntry {
   bool prunes = false;  // no entry follows for the source's deferred numbers below its oldest
 };
 
+// The outbox is drained for this attempt to change to one leader per shard. From its first seal on,
+// a shard applies entries as one of several shard sets.
+struct SealEntry {
+  std::uint32_t attempt = 0;
+};
+
 // In the order of their kinds, from 1.
 using EntryFields =
     std::variant<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry, EnqueueEntry,
                  AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry, RetainEntry, PassTimeEntry,
                  TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
-                 LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry>;
+                 LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry>;
 
 struct ShardEntry {
   std::uint64_t time_ms = 0;
@@ -259,13 +265,12 @@ void EncodeFields(std::uint64_t time_ms, const Fields& fields, FieldWriter& out)
 class EntryDecoder {
  public:
   // The fields of the entry decoded last, good until the next one.
-  using Fields =
-      std::variant<const OpenEntry*, const CloseEntry*, const SubscribeEntry*,
-                   const UnsubscribeEntry*, const EnqueueEntry*, const AcknowledgeEntry*,
-                   const TakeQos2Entry*, const ReleaseQos2Entry*, const RetainEntry*,
-                   const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
-                   const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*,
-                   const LimitsEntry*, const ChunkEntry*, const UnpinEntry*, const DeferEntry*>;
+  using Fields = std::variant<
+      const OpenEntry*, const CloseEntry*, const SubscribeEntry*, const UnsubscribeEntry*,
+      const EnqueueEntry*, const AcknowledgeEntry*, const TakeQos2Entry*, const ReleaseQos2Entry*,
+      const RetainEntry*, const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
+      const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*, const LimitsEntry*,
+      const ChunkEntry*, const UnpinEntry*, const DeferEntry*, const SealEntry*>;
 
   // As DecodeEntry().
   Status Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms, Fields& fields);
@@ -274,7 +279,7 @@ class EntryDecoder {
   std::tuple<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry, EnqueueEntry,
              AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry, RetainEntry, PassTimeEntry,
              TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
-             LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry>
+             LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry>
       kinds_;
 };
 

@@ -25,6 +25,8 @@ constexpr std::uint8_t kPresenceRowVersion = 3;
 constexpr std::uint8_t kPicksVersion = 2;
 // Of a shard's numbers while some are deferred.
 constexpr std::uint8_t kDeferredVersion = 4;
+// Of a shard's numbers after a seal.
+constexpr std::uint8_t kSealedVersion = 5;
 // Of an index block, a retained value and an item of the outbox that refer to a body.
 constexpr std::uint8_t kBodyRowVersion = 2;
 constexpr std::uint8_t kOutboxBodyVersion = 3;
@@ -116,14 +118,16 @@ BodyId ReadBodyId(FieldReader& in) {
 // ---- The shard ----------------------------------------------------------------------------------
 
 std::string_view EncodeRow(FieldWriter& out, const ShardCounts& counts) {
-  const bool deferred = HasDeferred(counts);
+  const bool sealed = counts.sealed_attempt != 0;
+  const bool deferred = sealed || HasDeferred(counts);
   const bool first =
       !deferred && !counts.limits && std::ranges::all_of(counts.taken, [](const auto& entry) {
         return entry.first.raw() <= UINT32_MAX && entry.second.picked.empty();
       });
   out.Clear();
   if (deferred) {
-    out.Put(kDeferredVersion);
+    out.Put(sealed ? kSealedVersion : kDeferredVersion);
+    if (sealed) out.Put(counts.sealed_attempt);
     out.Put(static_cast<std::uint8_t>(counts.limits.has_value()));
     if (counts.limits) Write(out, *counts.limits);
   } else if (counts.limits) {
@@ -159,7 +163,9 @@ std::string_view EncodeRow(FieldWriter& out, const ShardCounts& counts) {
 
 Status DecodeRow(std::string_view value, ShardCounts& counts) {
   const auto read = [&](std::uint8_t version, FieldReader& in) {
-    const bool deferred = version == kDeferredVersion;
+    const bool sealed = version == kSealedVersion;
+    const bool deferred = sealed || version == kDeferredVersion;
+    if (sealed) counts.sealed_attempt = in.Get<std::uint32_t>();
     const std::uint8_t flags = deferred ? in.Get<std::uint8_t>() : std::uint8_t{0};
     in.Demand(flags <= 1);
     if (version == kLimitsVersion || flags == 1) Read(in, counts.limits.emplace());
@@ -182,9 +188,9 @@ Status DecodeRow(std::string_view value, ShardCounts& counts) {
       ReadNumbers(in, taken.deferred_enqueues);
       ReadNumbers(in, taken.deferred_retains);
     }
-    in.Demand(deferred == HasDeferred(counts));
+    in.Demand(sealed ? counts.sealed_attempt != 0 : deferred == HasDeferred(counts));
   };
-  return DecodeVersions("a shard's counters", value, kDeferredVersion, read);
+  return DecodeVersions("a shard's counters", value, kSealedVersion, read);
 }
 
 // ---- Sessions -----------------------------------------------------------------------------------

@@ -53,6 +53,7 @@ struct ShardCounts {
   std::uint64_t last_outbox = 0;
   std::map<SourceId, Taken> taken;
   std::optional<SessionLimits> limits = std::nullopt;  // of the last LimitsEntry
+  std::uint32_t sealed_attempt = 0;                    // of the last SealEntry
 };
 
 std::string_view EncodeRow(FieldWriter& out, const ShardCounts& counts);

@@ -208,7 +208,7 @@ bool Shard::Picks(Taken& taken, const Source& source, std::string_view group) co
     taken.picked.pop_front();
   }
   const std::uint64_t number = source.number / kEntriesOfMessageMax;
-  if (limits_.sections > 1) {
+  if (limits_.sections > 1 || sealed_attempt_ != 0) {
     over = std::max(over, source.oldest - 1);
     if (over > 0) taken.picked.push_front({over, {}});
     if (number <= over) return false;
@@ -388,6 +388,10 @@ void Shard::Do(const TrimOutboxEntry& trim) {
 
 void Shard::Do(const PickEntry& pick) {
   if (!outbox_.Pick(pick.number, pick.items)) applied_->outcome = Applied::Outcome::kStale;
+}
+
+void Shard::Do(const SealEntry& seal) {
+  sealed_attempt_ = std::max(sealed_attempt_, seal.attempt);
 }
 
 void Shard::PublishWill(const SessionRecord& record, KeptWill will) {

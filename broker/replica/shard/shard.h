@@ -148,6 +148,8 @@ class Shard {
   [[nodiscard]] std::uint64_t now_ms() const { return now_ms_; }
   // Of the last LimitsEntry; empty if there has been none.
   [[nodiscard]] const std::optional<SessionLimits>& logged_limits() const { return logged_limits_; }
+  // Of the last SealEntry; 0: there was none.
+  [[nodiscard]] std::uint32_t sealed_attempt() const { return sealed_attempt_; }
   // Equal for equal states with the same messages in memory. Walks over everything.
   [[nodiscard]] std::uint64_t Hash() const;
 
@@ -171,6 +173,7 @@ class Shard {
   void Do(const ChunkEntry& chunk);
   void Do(const UnpinEntry& unpin);
   void Do(const DeferEntry& defer);
+  void Do(const SealEntry& seal);
 
   // What is no session and no retained message; of the outbox so many items.
   void AddRest(StateHash& hash, std::size_t outbox_items) const;
@@ -198,6 +201,7 @@ class Shard {
 
   const ShardLimits limits_;
   std::optional<SessionLimits> logged_limits_;
+  std::uint32_t sealed_attempt_ = 0;
   YoungRows young_;  // before all that counts in it
   SessionRecords sessions_;
   RetainedValues retained_;

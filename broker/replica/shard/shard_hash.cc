@@ -52,6 +52,7 @@ void Shard::AddRest(StateHash& hash, std::size_t outbox_items) const {
     for (const std::uint64_t number : taken.deferred_retains) hash.Add(number);
   }
   young_.bodies.AddTo(hash);
+  if (sealed_attempt_ != 0) hash.Add(sealed_attempt_);
   if (!logged_limits_) return;
   hash.Add(logged_limits_->queue.messages);
   hash.Add(logged_limits_->queue.bytes);

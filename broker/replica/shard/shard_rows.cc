@@ -19,7 +19,7 @@ void Shard::Checkpoint(table::Batch& batch) {
   young_.bodies.WriteCheckpoint(batch, out);
   batch.Put(Table::kShard, {},
             EncodeRow(out, ShardCounts{now_ms_, sessions_.last_id(), outbox_.last_number(), taken_,
-                                       logged_limits_}));
+                                       logged_limits_, sealed_attempt_}));
 }
 
 void Shard::CheckpointDone(bool durable) {
@@ -43,6 +43,7 @@ Status Shard::Load(const table::Engine& engine, table::ShardId shard, bool with_
   if (status.ok() && with_messages) status = BringAll(engine, shard);
   now_ms_ = counts.now_ms;
   logged_limits_ = counts.limits;
+  sealed_attempt_ = counts.sealed_attempt;
   taken_ = std::move(counts.taken);
   return status;
 }

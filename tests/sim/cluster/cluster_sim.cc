@@ -13,6 +13,7 @@
 //   a bridge to such runs, and --presence the events of all clients
 //   --chunked: brief runs with chunked bodies and a wide fan-out
 //   --wide: any of these with 3 to 9 nodes and up to 16 shards
+//   --per-shard: one leader per shard from the start, also in scenarios; --switching: from mid-run
 //   --slow-disks: longer brief runs with disks that are slow or hang for a while
 //
 // Exit codes: 0 all promises held (or all faults caught), 1 not so, 2 usage.
@@ -34,6 +35,8 @@ namespace tern::sim::cluster {
 namespace {
 
 std::uint16_t sections = 0;  // 0: as drawn
+bool per_shard = false;
+bool switching = false;
 Plan (*draw)(std::uint64_t) = &Plan::Draw;
 bool wide = false;
 
@@ -42,7 +45,10 @@ Plan PlanOf(std::uint64_t seed, Fault fault) {
   if (wide) plan = Widen(plan);
   plan.fault = fault;
   if (sections != 0) plan.sections = std::min(sections, plan.shards);
-  return plan;
+  if (per_shard) plan.per_shard_at = 0;
+  const bool needs_change =
+      fault >= Fault::kLayoutNumbersRestart && fault <= Fault::kLayoutMatchNotSplit;
+  return switching || needs_change ? AddLayoutChange(plan) : plan;
 }
 
 int Tell(const std::vector<mqtt::Verdict>& verdicts) {
@@ -106,6 +112,10 @@ int Main(int argc, char** argv) {
       draw = &Plan::DrawMoving;
     } else if (word == "--wide") {
       wide = true;
+    } else if (word == "--per-shard") {
+      per_shard = true;
+    } else if (word == "--switching") {
+      switching = true;
     } else if (word == "--brief") {
       draw = &Plan::DrawBrief;
     } else if (word == "--chunked") {
@@ -141,7 +151,7 @@ int Main(int argc, char** argv) {
     } else if (word == "--scenario" && i + 1 < argc) {
       const Scenario* const scenario = FindScenario(argv[i + 1]);
       if (scenario == nullptr) return Usage();
-      return Tell(Play(*scenario, number(i + 2, 1), fault, trace));
+      return Tell(Play(*scenario, number(i + 2, 1), fault, trace, per_shard));
     } else if (word == "--unrepaired") {
       return PlayUnrepaired(number(i + 1, 1)) ? 0 : 1;
     } else if (word == "--planted") {

@@ -8,6 +8,7 @@
 
 #include "broker/replica/leader/placement.h"
 #include "broker/replica/office/request_count.h"
+#include "cluster/directory/layout.h"
 #include "cluster/raft/describe.h"
 #include "storage/base/check.h"
 #include "storage/base/log.h"
@@ -166,6 +167,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
       Lacks(Fault::kOutboxWithoutLease) ? ReplaceLease(cluster_->environment(), endless_lease_)
                                         : cluster_->environment();
   environment.body_limits = options_.body_limits;
+  environment.wants_per_shard = options_.wants_per_shard;
   if (Lacks(Fault::kClientsKept)) environment.on_end = [] {};
   environment.on_duty = [this, on_duty = environment.on_duty](directory::Node::Duty duty) {
     if (!gone_) on_duty(duty);
@@ -178,7 +180,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
                                         OnItsClock(), &environment, options_.queue_memory,
                                         options_.slice_items},
       [this](net::Loop& loop, group::Transport* transport) { return MakeGroups(loop, transport); });
-  for (const auto& section : store_->leaders().sections()) {
+  for (const auto& section : store_->leaders().all()) {
     section->SetBodyOptions(options_.stored_bodies);
   }
   store_->Guard(authority_.GateOn(store_->loop()));
@@ -221,7 +223,8 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
   limits.proposed_bytes = limits.unstored_bytes = limits.append_bytes = kSegmentBytes / 6;
   const replica::Backing backing{*data_, io_, checkpoints, limits};
   const replica::Seats seats{*transport, cluster_->environment().record, cluster_->id()};
-  auto groups = Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLeadersTime)
+  auto groups = Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLayoutNumbersRestart) ||
+                        Lacks(Fault::kLeadersTime)
                     ? std::make_unique<CarelessGroups>(loop, backing, seats, options_.fault)
                     : std::make_unique<replica::ShardGroups>(loop, backing, seats);
   groups_ = groups.get();
@@ -245,6 +248,9 @@ void Node::AddReactor(std::uint32_t number) {
     auto link = std::make_unique<HastyStoreLink>(reactor, store_->loop(), store_->store());
     hasty_link = link.get();
     links_.push_back(std::move(link));
+  } else if (Lacks(Fault::kLayoutMatchNotSplit)) {
+    links_.push_back(
+        std::make_unique<RestampingStoreLink>(reactor, store_->loop(), store_->store()));
   } else if (options_.bridge != nullptr) {
     auto link = std::make_unique<BridgeStoreLink>(reactor, store_->loop(), store_->store(),
                                                   *options_.bridge, name_, options_.fault);
@@ -353,11 +359,25 @@ void Node::TurnStore() {
     if (Lacks(Fault::kOnlyNewRoutesSent)) section->lists().ObserveSubscribes({});
   }
   store_->loop().RunTurn(0);
+  if (Lacks(Fault::kLayoutNumbersRestart) && store_->leaders().is_per_shard()) {
+    static_cast<CarelessGroups*>(groups_)->RestartRequestNumbers();
+  }
   requests_executed_ += replica::requests_executed - requests_before;
   if (Lacks(Fault::kQueuePushesBack) || Lacks(Fault::kUnreleasedPushBack)) PushBack("client");
   if (Lacks(Fault::kNoCatchAll)) {
     index_.Apply(routing::Change::Remove("#", replica::StoreLeader::CatchAll()));
   }
+}
+
+LayoutStep Node::GetLayoutStep() const {
+  const directory::Layout layout = directory::GetLayout(store_->cluster()->member().directory());
+  if (layout.is_per_shard()) return LayoutStep::kSwitched;
+  if (!layout.is_preparing()) return LayoutStep::kFounding;
+  const replica::StoreLeaders& leaders = store_->leaders();
+  for (std::uint32_t shard = 0; shard < leaders.shards(); ++shard) {
+    if (leaders.shard(shard).sealed_attempt() == layout.attempt) return LayoutStep::kSealed;
+  }
+  return LayoutStep::kPreparing;
 }
 
 void Node::PushBack(const std::string& client_id) {

@@ -54,6 +54,9 @@ struct Disk {
   Micros slow_until = 0;  // when that ends
 };
 
+// How far a node is in the change to one leader per shard. kSealed: one of its replicas is.
+enum class LayoutStep : std::uint8_t { kFounding, kPreparing, kSealed, kSwitched };
+
 struct NodeOptions {
   config::Mqtt settings;
   config::Presence presence;
@@ -69,7 +72,8 @@ struct NodeOptions {
   bool restarts_an_hour_ahead = false;  // by the clock of its loops
   life::PlacementOptions placement;
   Fault fault = Fault::kNone;
-  BridgeRig* bridge = nullptr;  // null: no bridge is configured
+  std::function<bool()> wants_per_shard;  // set by Nodes
+  BridgeRig* bridge = nullptr;            // null: no bridge is configured
 };
 
 class Node {
@@ -115,6 +119,7 @@ class Node {
     return store_->leaders().OfClient(client_id).leads();
   }
   [[nodiscard]] bool leads_directory() const { return store_->cluster()->member().leads(); }
+  [[nodiscard]] LayoutStep GetLayoutStep() const;
   // As far as it knows.
   [[nodiscard]] std::size_t nodes_up() const {
     return static_cast<std::size_t>(store_->cluster()->member().gauges().up.Value());

@@ -177,6 +177,7 @@ void Nodes::Start(std::size_t place) {
   Host& host = *hosts_[place];
   NodeOptions options = options_.each;
   options.bridge = bridge_.get();
+  options.wants_per_shard = [this] { return wants_per_shard_ || now_ >= options_.per_shard_at; };
   if (host.settings) options.settings = *host.settings;
   if (options.replication_factor == 0) {
     options.replication_factor = static_cast<std::uint8_t>(options_.count);

@@ -23,6 +23,7 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.replication_factor = plan.replication_factor;
   options.shards = plan.shards;
   options.sections = plan.sections;
+  options.per_shard_at = plan.per_shard_at;
   options.spreads_retained = plan.spreads_retained;
   options.step_max = plan.step_max;
   options.bridge = plan.bridge;
@@ -283,6 +284,11 @@ Plan Plan::DrawWithPresence(std::uint64_t seed) {
   return plan;
 }
 
+Plan AddLayoutChange(Plan plan) {
+  plan.per_shard_at = Rng(plan.seed ^ 0x6c61796f7574ULL).Below(plan.length / 2);
+  return plan;
+}
+
 std::string Describe(const Plan& plan) {
   std::string out =
       "seed " + std::to_string(plan.seed) + ": " + std::to_string(plan.length / kSecond) + " s, " +
@@ -296,6 +302,9 @@ std::string Describe(const Plan& plan) {
   if (plan.slow_disks) out += " slow-disks";
   if (plan.replication_factor != 0) out += ", replicas: " + std::to_string(plan.replication_factor);
   if (plan.sections > 1 && !plan.spreads_retained) out += ", retained messages in the first set";
+  if (plan.per_shard_at != UINT64_MAX) {
+    out += ", per shard from " + std::to_string(plan.per_shard_at / kMillisecond) + " ms";
+  }
   out += ", cast:";
   for (int kind = 0; kind < mqtt::kCastKinds; ++kind) {
     if ((plan.cast >> kind & 1U) != 0) out += " " + std::string(mqtt::CastKindName(kind));

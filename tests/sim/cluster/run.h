@@ -52,7 +52,8 @@ struct Plan {
   std::uint32_t reactors = 1;
   std::uint16_t shards = 4;
   std::uint16_t sections = 1;
-  bool spreads_retained = true;  // see Nodes::Options
+  Micros per_shard_at = UINT64_MAX;  // see Nodes::Options
+  bool spreads_retained = true;      // see Nodes::Options
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
   replica::BodyLimits body_limits;
@@ -80,6 +81,9 @@ struct Plan {
   // A brief run in which every client has presence.
   static Plan DrawWithPresence(std::uint64_t seed);
 };
+
+// The same run, whose nodes want one leader per shard from a moment in its first half on.
+[[nodiscard]] Plan AddLayoutChange(Plan plan);
 
 [[nodiscard]] std::string Describe(const Plan& plan);
 

@@ -15,8 +15,8 @@ const std::vector<Scenario>& Scenarios() {
     std::vector<Scenario> scenarios;
     for (const auto& part :
          {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios(), LimitScenarios(),
-          BridgeScenarios(), PresenceScenarios(), SlowDiskScenarios(), PlacementScenarios(),
-          RouteScenarios(), RetainedScenarios()}) {
+          BridgeScenarios(), PresenceScenarios(), LayoutScenarios(), SlowDiskScenarios(),
+          PlacementScenarios(), RouteScenarios(), RetainedScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());
     }
     return scenarios;
@@ -31,8 +31,9 @@ const Scenario* FindScenario(std::string_view name) {
 }
 
 std::vector<mqtt::Verdict> Play(const Scenario& scenario, std::uint64_t seed, Fault fault,
-                                bool trace) {
+                                bool trace, bool per_shard) {
   Nodes::Options options;
+  if (per_shard) options.per_shard_at = 0;
   options.count = scenario.nodes;
   options.step_max = 2 * kMillisecond;
   options.each.disk_turns = 0.8;

@@ -43,6 +43,9 @@ struct Scenario {
 [[nodiscard]] std::vector<Scenario> PlacementScenarios();
 [[nodiscard]] std::vector<Scenario> BridgeScenarios();
 [[nodiscard]] std::vector<Scenario> PresenceScenarios();
+[[nodiscard]] std::vector<Scenario> LayoutScenarios();
+// Of the scenarios layout-cut-points*: one for each seed from 1 on.
+inline constexpr std::uint64_t kLayoutCutPoints = 15;
 
 // All of the above.
 [[nodiscard]] const std::vector<Scenario>& Scenarios();
@@ -51,7 +54,8 @@ struct Scenario {
 
 // What did not hold; a schedule that does not come to where it should is "not reached".
 [[nodiscard]] std::vector<mqtt::Verdict> Play(const Scenario& scenario, std::uint64_t seed,
-                                              Fault fault = Fault::kNone, bool trace = false);
+                                              Fault fault = Fault::kNone, bool trace = false,
+                                              bool per_shard = false);
 // Plays all without each of their repairs, and says what was noticed. False if one was not.
 [[nodiscard]] bool PlayUnrepaired(std::uint64_t seed);
 

@@ -12,13 +12,18 @@ constexpr Micros kQuietAfterScene = 5 * kSecond;
 }  // namespace
 
 Scene::Scene(const Options& options, std::uint64_t seed, bool trace)
-    : Nodes(options, Rng(seed), trace), chance_(seed + 1) {
+    : Nodes(options, Rng(seed), trace), chance_(seed + 1), seed_(seed) {
   for (Place node = 0; options.bridge && node < count(); ++node) {
     bridge().blocked.insert(NameOf(node));
   }
   Until("all nodes serve", [this] { return AllServe(); });
+  const bool per_shard = options.per_shard_at == 0;
+  for (Place node = 0; per_shard && node < options.count; ++node) {
+    Until("the layout changes", [&] { return GetLayoutStep(node) == LayoutStep::kSwitched; });
+  }
+  if (per_shard) Run(kSecond);  // Leaderships spread.
   for (Place node = 0; node < count(); ++node) {
-    if (Leads(node)) {
+    if (per_shard ? Lives(node) && At(node)->leads_directory() : Leads(node)) {
       leader_ = node;
     } else {
       others_.push_back(node);

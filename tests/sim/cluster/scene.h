@@ -23,6 +23,8 @@ class Scene final : private Nodes {
   // All nodes serve and one leads the store. Throws Unreached, as everything here does that waits.
   Scene(const Options& options, std::uint64_t seed, bool trace);
 
+  [[nodiscard]] std::uint64_t seed() const { return seed_; }
+
   // Who leads, and the others in the order of their numbers, as it was when the scene began.
   [[nodiscard]] Place leader() const { return leader_; }
   [[nodiscard]] Place other(std::size_t which) const { return others_[which]; }
@@ -72,6 +74,8 @@ class Scene final : private Nodes {
   using Nodes::Restart;
   using Nodes::SetSyncTime;
   using Nodes::Stop;
+  using Nodes::WantPerShard;
+  [[nodiscard]] LayoutStep GetLayoutStep(Place node) const { return At(node)->GetLayoutStep(); }
   [[nodiscard]] bool Lives(Place node) const { return At(node) != nullptr; }
   void Pause(Place node) { Nodes::Pause(node, kUntilResumed); }
   void Resume(Place node) { Nodes::Resume(node); }
@@ -111,6 +115,7 @@ class Scene final : private Nodes {
   int Open(const std::string& client) override;
 
   Rng chance_;
+  const std::uint64_t seed_;
   Place leader_ = 0;
   std::vector<Place> others_;
   std::map<std::string, Place> next_;

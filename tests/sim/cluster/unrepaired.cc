@@ -139,6 +139,13 @@ raft::Refusal CarelessGroups::Propose(std::uint32_t shard, std::span<const Share
     if (!replica::DecodeEntry(command.bytes(), entry).ok()) continue;
     auto* const enqueue = std::get_if<replica::EnqueueEntry>(&entry.fields);
     if (fault_ == Fault::kOutboxUnnumbered && enqueue != nullptr) enqueue->source = {};
+    if (restarts_numbers_ && enqueue != nullptr && replica::LifeOf(enqueue->source.id).raw() != 0) {
+      replica::Source& source = enqueue->source;
+      const std::uint64_t skipped =
+          skipped_numbers_.try_emplace({shard, source.id}, source.oldest - 1).first->second;
+      source.number -= skipped * replica::kEntriesOfMessageMax;
+      source.oldest -= skipped;
+    }
     if (fault_ == Fault::kLeadersTime) entry.time_ms = clock_.now_ms();
     command = SharedBytes::Copy(replica::EncodeEntry(entry));
   }

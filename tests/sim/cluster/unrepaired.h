@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "broker/net/reactor.h"
 #include "broker/replica/shard_groups.h"
@@ -50,7 +52,21 @@ class HastyStoreLink final : public replica::StoreLink {
   session::Sessions* sessions_ = nullptr;
 };
 
-// Changes what is proposed: Fault::kOutboxUnnumbered or Fault::kLeadersTime.
+// Fault::kLayoutMatchNotSplit: passes every match off as one of the current layout.
+class RestampingStoreLink final : public replica::StoreLink {
+ public:
+  using StoreLink::StoreLink;
+
+  void Publish(routing::Destination shard, const tern::mqtt::MessageView& message,
+               const SharedBytes& shared_payload, const session::Origin& origin,
+               std::span<const session::SlotPick> slots, routing::Stamp /*stamp*/,
+               session::Ticket ticket) override {
+    StoreLink::Publish(shard, message, shared_payload, origin, slots, routing::Stamp(UINT32_MAX),
+                       ticket);
+  }
+};
+
+// Changes what is proposed: Fault::kOutboxUnnumbered, kLeadersTime or kLayoutNumbersRestart.
 class CarelessGroups final : public replica::ShardGroups {
  public:
   CarelessGroups(net::Loop& loop, const replica::Backing& backing, const replica::Seats& seats,
@@ -59,10 +75,14 @@ class CarelessGroups final : public replica::ShardGroups {
 
   raft::Refusal Propose(std::uint32_t shard, std::span<const SharedBytes> commands,
                         group::Tag first_tag, group::Urgency urgency) override;
+  // From now on the requests of each node reach each shard numbered from 1.
+  void RestartRequestNumbers() { restarts_numbers_ = true; }
 
  private:
   const net::Loop& clock_;
   const Fault fault_;
+  bool restarts_numbers_ = false;
+  std::map<std::pair<std::uint32_t, replica::SourceId>, std::uint64_t> skipped_numbers_;
 };
 
 // Fault::kOldRoutesIgnored, for one shard set: removes the routes of any but its newest leader.

@@ -8,7 +8,7 @@
 
 namespace tern::sim::cluster {
 
-inline constexpr std::uint16_t kShardSetsMax = 8;  // of cluster.store_leaders
+inline constexpr std::uint16_t kShardSetsMax = 8;  // at bootstrap
 
 // 3 to 9 nodes, 3 or 5 replicas, 2 to 16 shards, and mostly as many shard sets as possible.
 [[nodiscard]] Plan Widen(Plan plan);

@@ -14,7 +14,6 @@
 #include "cluster/wire/stream_port.h"
 #include "tests/sim/cluster/actor.h"
 #include "tests/sim/cluster/nodes.h"
-#include "tests/sim/cluster/wide_plan.h"
 #include "tests/sim/unreached.h"
 
 namespace tern::sim::cluster {
@@ -40,7 +39,8 @@ Nodes::Options MakeLoadOptions(std::uint32_t nodes, std::uint16_t shard_sets) {
   options.count = std::min<std::uint32_t>(nodes, 3);
   options.later = nodes - options.count;
   options.shards = static_cast<std::uint16_t>(nodes * kShardsPerNode);
-  options.sections = std::min(shard_sets == 0 ? kShardSetsMax : shard_sets, options.shards);
+  options.sections = std::clamp<std::uint16_t>(shard_sets, 1, options.shards);
+  if (shard_sets == 0) options.per_shard_at = 0;
   options.step_max = 10 * kMillisecond;
   options.frames_per_step = 100ULL * nodes * nodes;  // so that the network is no bottleneck
   options.each.replication_factor = 3;

@@ -32,7 +32,7 @@ struct WorkloadResult {
 };
 
 // Grows a cluster with two shards per node, waits until it is balanced, and runs each workload for
-// the same time. `shard_sets` 0: as many as possible. Throws Unreached.
+// the same time. `shard_sets` 0: one per shard. Throws Unreached.
 [[nodiscard]] std::vector<WorkloadResult> CountWork(std::uint32_t nodes, std::uint16_t shard_sets);
 
 // Prints a Markdown table with these cluster sizes. True if the busiest thread's requests and

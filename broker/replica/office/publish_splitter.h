@@ -1,0 +1,82 @@
+// Redirects messages that were matched in the founding layout and reach the store after the change
+// to one set per shard.
+//
+// Their destination names a founding set, which the stamp of their match reveals. Such a message
+// goes to each shard of that set that has a subscriber now, and each shared group that was picked
+// goes to exactly one of them. The publisher gets one answer, after the last shard's.
+//
+// The change replaces all routes, and the index reuses their slots. So a message that has to wait
+// remembers its shared groups by name.
+//
+// Home: the worker.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/routing/index.h"
+#include "broker/session/store.h"
+
+namespace tern::replica {
+
+class PublishSplitter {
+ public:
+  // `clients` gets the answer for a message that no shard wants.
+  PublishSplitter(const routing::Index& index, std::uint32_t founding_sets, session::Store& store,
+                  session::StoreEvents& clients)
+      : index_(index), founding_sets_(founding_sets), store_(store), clients_(clients) {}
+
+  // Matches with an earlier stamp name founding sets.
+  void SetFirstPerShardStamp(routing::Stamp stamp) { first_per_shard_stamp_ = stamp; }
+
+  // As session::Store::Publish(); `to` is a shard set.
+  void Publish(routing::Destination to, const mqtt::MessageView& message,
+               const SharedBytes& shared_payload, const session::Origin& origin,
+               std::span<const session::SlotPick> slots, routing::Stamp stamp,
+               session::Ticket ticket);
+  // "share/filter" for each of `slots`; empty for a plain filter. Soon after the match.
+  [[nodiscard]] std::vector<std::string> NameGroups(std::span<const session::SlotPick> slots,
+                                                    routing::Stamp stamp) const;
+  // As Publish(), any time after NameGroups(). The index must have the routes of all sets.
+  void PublishByName(routing::Destination to, const mqtt::MessageView& message,
+                     const SharedBytes& shared_payload, const session::Origin& origin,
+                     std::span<const session::SlotPick> slots, std::span<const std::string> groups,
+                     routing::Stamp stamp, session::Ticket ticket);
+  // True if the publisher must not get this answer of a shard, because others are still to come.
+  [[nodiscard]] bool AbsorbAnswer(const session::Ticket& ticket);
+  // No more answers come for this connection, or for any.
+  void Forget(net::ConnectionHandle connection);
+  void Clear() { surplus_answers_.clear(); }
+
+ private:
+  // By shard, with the shared groups for which it chooses a member.
+  using Targets = std::map<std::uint32_t, std::vector<routing::Slot>>;
+
+  // The picks with the slots that their groups have now, without groups that have no members.
+  [[nodiscard]] std::vector<session::SlotPick> RefreshSlots(
+      std::span<const session::SlotPick> slots, std::span<const std::string> groups) const;
+  [[nodiscard]] Targets FindTargets(routing::Destination to, std::string_view topic,
+                                    std::span<const session::SlotPick> slots);
+  // Where the group has members, preferably connected ones. Otherwise the set's first shard, whose
+  // outbox then looks for a member elsewhere.
+  [[nodiscard]] std::uint32_t ChooseShardForGroup(routing::Slot group, std::uint32_t set);
+  [[nodiscard]] bool IsShardOf(routing::Destination destination, std::uint32_t set) const;
+
+  const routing::Index& index_;
+  const std::uint32_t founding_sets_;
+  session::Store& store_;
+  session::StoreEvents& clients_;
+  routing::Stamp first_per_shard_stamp_;
+  routing::MatchBuffer matches_;
+  std::size_t choices_ = 0;
+  // By connection and ticket number.
+  std::map<std::pair<std::uint64_t, std::uint64_t>, std::size_t> surplus_answers_;
+};
+
+}  // namespace tern::replica

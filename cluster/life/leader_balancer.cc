@@ -1,0 +1,195 @@
+#include "cluster/life/leader_balancer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/directory/layout.h"
+#include "cluster/directory/leaders.h"
+#include "cluster/directory/placement.h"
+
+namespace tern::life {
+namespace {
+
+// How long the preferred leader has to win its groups before other nodes campaign.
+constexpr std::uint64_t kHeadStartMs = 50;
+// After which a node that has come back may lead the directory again.
+constexpr std::uint64_t kDirectoryReturnMs = 3000;
+// After a broken link: by then a dying process is dead, and its last frames are read.
+constexpr std::uint64_t kLinkRecheckMs = 100;
+
+}  // namespace
+
+LeaderBalancer::LeaderBalancer(Environment environment)
+    : environment_(std::move(environment)),
+      member_(environment_.member),
+      sets_(environment_.founding_sets),
+      leaderless_since_ms_(sets_) {}
+
+void LeaderBalancer::UpdatePlacement() {
+  const directory::Directory& directory = member_.directory();
+  const std::uint16_t sets = directory::CountShardSets(directory, environment_.founding_sets);
+  is_per_shard_ = directory::GetLayout(directory).is_per_shard();
+  if (std::exchange(sets_, sets) != sets) leaderless_since_ms_.assign(sets, 0);
+  candidates_ = directory::ListPreferredLeaders(directory, sets);
+}
+
+void LeaderBalancer::RankNodes() {
+  if (sets_ == 1 && !is_per_shard_) return;
+  ranks_.fill(Rank::kIneligible);
+  for (const auto& [id, node] : member_.directory().nodes().all()) {
+    if (!node.Gone()) ranks_.at(directory::PlaceOf(id)) = RankNode(node);
+  }
+}
+
+LeaderBalancer::Rank LeaderBalancer::RankNode(const directory::Node& node) const {
+  if (node.life != directory::Node::Life::kUp || node.duty != directory::Node::Duty::kFull) {
+    return Rank::kIneligible;
+  }
+  // A node that has deregistered has no links, and still transfers what it leads.
+  const bool is_usable = node.id == member_.self()
+                             ? !environment_.is_resyncing()
+                             : member_.over() || environment_.is_linked(node.id);
+  if (!is_usable) return Rank::kIneligible;
+  // Arbiters end the list of candidates, so a demoted server comes before them.
+  const bool is_avoided = member_.disks().IsDemoted(node.id) || node.profile.arbiter;
+  return is_avoided ? Rank::kLastResort : Rank::kEligible;
+}
+
+NodeId LeaderBalancer::GetPreferredLeader(std::uint32_t set) const {
+  return FollowsDirectory(set) ? member_.leader() : ChooseByRank(set);
+}
+
+NodeId LeaderBalancer::ChooseByRank(std::uint32_t set) const {
+  if (candidates_.empty()) return {};
+  NodeId last_resort;
+  for (const NodeId id : candidates_[set]) {
+    // A node that is gone may still have replicas, while a newer one has its place in ranks_.
+    if (member_.directory().nodes().Find(id)->Gone()) continue;
+    const Rank rank = ranks_.at(directory::PlaceOf(id));
+    if (rank == Rank::kEligible) return id;
+    if (rank == Rank::kLastResort && last_resort.raw() == 0) last_resort = id;
+  }
+  return last_resort;
+}
+
+void LeaderBalancer::Balance(std::uint64_t now_ms) {
+  RecheckLinks(now_ms);
+  for (std::uint32_t set = 0; set < sets_; ++set) BalanceSet(set, now_ms);
+  BalanceDirectory(now_ms);
+}
+
+void LeaderBalancer::BalanceSet(std::uint32_t set, std::uint64_t now_ms) {
+  const NodeId preferred = GetPreferredLeader(set);
+  const bool is_preferred = preferred == member_.self();
+  std::uint64_t& since_ms = leaderless_since_ms_[set];
+  // The preferred leader cannot win a group whose last entry only another node has. That node wins
+  // and transfers, unless its slow disk would hold up the election.
+  const bool may_campaign = is_preferred || (!member_.disks().IsDemoted(member_.self()) &&
+                                             since_ms != 0 && now_ms >= since_ms + kHeadStartMs);
+  bool is_leaderless = false;
+  for (std::uint64_t number = set + 1; number <= environment_.shards; number += sets_) {
+    const raft::GroupId group(number);
+    if (member_.directory().founded() && FindReplica(member_.self(), group) == raft::kNoReplica) {
+      continue;
+    }
+    raft::Core& core = host_->Find(group)->core();
+    const raft::Status status = core.GetStatus();
+    const bool has_leader = status.leader != raft::kNoReplica;
+    is_leaderless = is_leaderless || !has_leader;
+    if (has_leader) campaigns_[group].Led(status.term);
+    if (!has_leader && campaigns_[group].MayStand(status.term, is_preferred, now_ms) &&
+        may_campaign) {
+      core.Campaign();
+    } else if (status.role == raft::Role::kLeader && preferred.raw() != 0 && !is_preferred &&
+               !status.transfer_to) {
+      static_cast<void>(core.Transfer(FindReplica(preferred, group)));
+    } else {
+      continue;
+    }
+    host_->Touch(group);
+  }
+  if (!is_leaderless || since_ms == 0) since_ms = is_leaderless ? now_ms : 0;
+}
+
+// Set 0 gets to its preferred leader only together with the directory.
+void LeaderBalancer::BalanceDirectory(std::uint64_t now_ms) {
+  const bool is_misplaced =
+      sets_ > 1 && FollowsDirectory(0) && member_.leads() && ChooseByRank(0) != member_.self();
+  if (!is_misplaced || misplaced_since_ms_ == 0) misplaced_since_ms_ = is_misplaced ? now_ms : 0;
+  if (!is_misplaced || now_ms < misplaced_since_ms_ + kDirectoryReturnMs) return;
+  misplaced_since_ms_ = now_ms;
+  static_cast<void>(member_.HandOver());
+}
+
+void LeaderBalancer::OnDirectoryLeader(NodeId leader) {
+  const NodeId previous = std::exchange(directory_leader_, leader);
+  if (previous.raw() != 0 && previous != leader) HastenElections(previous, 1, sets_);
+  leaderless_since_ms_.front() = 0;  // Its head start begins now.
+}
+
+void LeaderBalancer::OnLinkDown(const std::string& name, std::uint64_t now_ms) {
+  const directory::Node* const node = member_.directory().nodes().FindName(name);
+  if (node == nullptr) return;
+  const bool led_directory = member_.leader() == node->id;
+  Recheck& recheck = rechecks_[node->id];
+  recheck.at_ms = now_ms + kLinkRecheckMs;
+  if (led_directory) recheck.directory_term = member_.term();
+  Suspect(*node, led_directory);
+}
+
+// The sockets of a process close one by one. At first its port may still be open, other lanes may
+// still carry frames, and the other voters may not have noticed yet.
+void LeaderBalancer::RecheckLinks(std::uint64_t now_ms) {
+  std::erase_if(rechecks_, [this, now_ms](const auto& entry) {
+    const auto& [id, recheck] = entry;
+    if (now_ms < recheck.at_ms) return false;
+    const directory::Node* const node = member_.directory().nodes().Find(id);
+    if (node != nullptr && !member_.over() && !environment_.is_linked(id)) {
+      Suspect(*node, recheck.directory_term == member_.term());
+    }
+    return true;
+  });
+}
+
+void LeaderBalancer::Suspect(const directory::Node& node, bool led_directory) {
+  environment_.on_suspect(node);
+  HastenElections(node.id, 0, 1);
+  if (!led_directory) return;
+  // One voter campaigns at once, so that no random timeout has to choose among them.
+  const directory::Directory& directory = member_.directory();
+  const std::vector<NodeId> up = directory.nodes().Up();
+  const auto successor = std::ranges::find_if(up, [&](NodeId other) {
+    return other != node.id && !member_.disks().IsDemoted(other) &&
+           !directory.nodes().Find(other)->profile.arbiter &&
+           directory.placement().Keeps(other, member_.OfVoters());
+  });
+  if (successor == up.end() || *successor != member_.self()) return;
+  host_->Find(directory::kGroup)->core().Campaign();
+  host_->Touch(directory::kGroup);
+}
+
+void LeaderBalancer::HastenElections(NodeId node, std::uint64_t first_group, std::uint64_t step) {
+  for (std::uint64_t number = first_group; number <= environment_.shards; number += step) {
+    const raft::GroupId group(number);
+    const raft::ReplicaId replica = FindReplica(node, group);
+    if (replica != raft::kNoReplica) host_->PeerDown(replica, group);
+  }
+}
+
+raft::ReplicaId LeaderBalancer::FindReplica(NodeId node, raft::GroupId group) const {
+  if (group == directory::kGroup) return raft::ReplicaId(node.raw());
+  const directory::ShardNumber shard(static_cast<std::uint16_t>(group.raw() - 1));
+  const directory::ShardPlace* const place = member_.directory().placement().Find(shard);
+  const directory::Seat* const seat = place == nullptr ? nullptr : place->On(node);
+  return seat == nullptr ? raft::kNoReplica : seat->replica;
+}
+
+bool LeaderBalancer::HasLeadershipToTransfer() const {
+  for (std::uint64_t number = 1; number <= environment_.shards; ++number) {
+    const group::HostedGroup& group = *host_->Find(raft::GroupId(number));
+    if (group.Leads() && group.core().LatestMembership().voters.size() > 1) return true;
+  }
+  return false;
+}
+
+}  // namespace tern::life
