@@ -148,6 +148,13 @@ std::vector<life::Seed> ResolveSeeds(const config::Cluster& cluster,
   std::vector<life::Seed> seeds;
   for (const config::HostPort& configured : cluster.seeds) {
     life::Seed seed{FormatHostPort(configured), {}};
+    // A repeated seed counts again, but is contacted once.
+    if (const auto first = std::ranges::find(seeds, seed.name, &life::Seed::name);
+        first != seeds.end()) {
+      seed.addresses = first->addresses;
+      seeds.push_back(std::move(seed));
+      continue;
+    }
     for (Meeting::Place& place : Resolve({configured})) {
       if (std::ranges::count(seed.addresses, place.address) != 0) continue;
       seed.addresses.push_back(place.address);

@@ -4,7 +4,9 @@
 #include <sys/socket.h>
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -21,7 +23,9 @@ using peer::Meeting;
 
 std::vector<Meeting::Place> Resolve(const std::vector<config::HostPort>& seeds) {
   std::vector<Meeting::Place> places;
+  std::set<std::pair<std::string, std::uint16_t>> seen;
   for (const config::HostPort& seed : seeds) {
+    if (!seen.emplace(seed.host, seed.port).second) continue;
     addrinfo hints{};
     hints.ai_family = AF_UNSPEC;
     hints.ai_socktype = SOCK_STREAM;

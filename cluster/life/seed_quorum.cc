@@ -41,6 +41,7 @@ SeedQuorum::Coverage SeedQuorum::CountSeeds(std::span<const Founder> nodes) cons
     coverage.total += weight;
     coverage.covered += answers;
     if (answers == weight) continue;
+    if (&*std::ranges::find(seeds_, seed.name, &Seed::name) != &seed) continue;  // named already
     coverage.silent += (coverage.silent.empty() ? "" : ", ") + seed.name;
     if (weight == 1) continue;
     coverage.silent +=

@@ -7,6 +7,9 @@
 //   - if the seeds of one, such as a DNS name that has grown, include all nodes of the other: those
 //     are at least `expect`, so they cannot all be missed.
 //
+// A seed counts as often as it is listed, so one that is listed `expect` times is in every quorum.
+// The Helm chart relies on that.
+//
 // Pure: the caller resolves names and contacts the addresses.
 #pragma once
 

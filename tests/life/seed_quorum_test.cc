@@ -67,6 +67,25 @@ TEST(SeedQuorum, NodesThatAreNoSeedsNeedAMajorityOfTheSeeds) {
   EXPECT_FALSE(quorum.CoversAllSeeds(nodes));
 }
 
+TEST(SeedQuorum, ASeedThatIsListedExpectTimesIsInEveryQuorum) {
+  constexpr std::size_t kNodes = 9;
+  std::vector<Seed> seeds;
+  for (const Seed& seed : MakeAddressList(kNodes)) seeds.insert(seeds.end(), 3, seed);
+  EXPECT_EQ(CountNeededNodes(seeds, 3), kNodes);
+  for (std::size_t silent = 0; silent < kNodes; ++silent) {
+    SeedQuorum quorum(3);
+    quorum.SetSeeds(seeds);
+    std::vector<Founder> nodes;
+    for (std::size_t node = 0; node < kNodes; ++node) {
+      if (node == silent) continue;
+      nodes.push_back(MakeAdvertisedNode(node));
+      quorum.RecordAnswer(MakeIpv4(node), nodes.back().name);
+    }
+    EXPECT_FALSE(quorum.IsQuorum(nodes));
+    EXPECT_THAT(quorum.DescribeMissing(nodes), testing::EndsWith("node: " + MakeIpv4(silent)));
+  }
+}
+
 TEST(SeedQuorum, ANameCountsOncePerNodeInBothIpFamilies) {
   Seed service{"service:1", {}};
   std::vector<Seed> aliases;
