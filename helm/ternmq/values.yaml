@@ -1,10 +1,22 @@
-# Default values. values.schema.json rejects unknown keys, except below `config`, which the broker validates at startup.
+# Default values. values.schema.json rejects unknown keys and wrong types, also below `config`. README.md has examples.
 
-# Number of nodes: 1, 3 or 5. Three nodes tolerate one failure and five tolerate two; 2 and 4 are accepted but tolerate
-# no more than 1 and 3. The nodes of the first installation host the replicas. Nodes added later serve clients, and host
-# replicas up to config.cluster.replication_factor (3), or in place of a node that has been down for
-# config.cluster.replace_after (10m). See deploy/docs/install.md before you change the number.
+# Number of nodes, from 1 to 32. Three tolerate one failure. Five tolerate two if installed with that number, or with
+# config.cluster.replication_factor: 5. Nodes beyond the replication factor (3) serve clients, and host replicas in place
+# of a node that has been down for config.cluster.replace_after (10m). Read "Scaling" in README.md before you change it.
 replicaCount: 1
+
+# A Job runs before every upgrade and rollback. If replicaCount is lower than before, it removes the last nodes from the
+# cluster before their pods are deleted, which requires admin.tokenSecret.
+scaleDown:
+  # false: run `ternctl cluster leave` yourself before you lower replicaCount.
+  enabled: true
+  # Time for moving replicas and clients. Give Helm a --timeout that is longer.
+  timeoutSeconds: 900
+  # For example, to keep a service mesh from injecting a sidecar that never exits.
+  podAnnotations: {}
+  podLabels: {}
+  # Empty: requests 10m of CPU and 16Mi of memory, with a limit of 64Mi.
+  resources: {}
 
 cluster:
   # Spread each shard's replicas over zones, by the pod label topology.kubernetes.io/zone. Kubernetes 1.35 and later copy
@@ -27,19 +39,37 @@ image:
   repository: ternmq
   # Defaults to the chart's appVersion.
   tag: ""
+  # sha256:... Takes precedence over the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   # Names of image pull Secrets in the release's namespace.
   pullSecrets: []
 
 nameOverride: ""
 fullnameOverride: ""
+# Added to every object and pod, but not to selectors or volume claims, which are immutable.
+commonLabels: {}
+commonAnnotations: {}
 
-# Client listeners. Each port is both the container port and the Service port.
+# The Kubernetes cluster's DNS domain, for the names in certificates.
+clusterDomain: cluster.local
+# Listen on IPv6 as well as IPv4. Required in an IPv6-only cluster, and for a dual-stack Service.
+ipv6: false
+
+# Client listeners. Each also accepts:
+#   servicePort: 443      the Service's port, if it differs from the container's
+#   nodePort: 31883       with service.type NodePort or LoadBalancer
+#   proxyProtocol: true   require a PROXY header (v1 or v2) from trustedProxies, and reject all other connections
+#   forwardedFor: true    ws and wss: take the client's address from the X-Forwarded-For header of trustedProxies
+#   config: {}            further keys of the broker's listener, such as max_connections or tls.crl
 listeners:
   mqtt: {enabled: true, port: 1883}
   mqtts: {enabled: false, port: 8883}
   ws: {enabled: false, port: 8083, path: /mqtt}
   wss: {enabled: false, port: 8084, path: /mqtt}
+
+# Networks of the load balancers and ingress controllers that may report a client's address, such as 10.0.0.0/8.
+trustedProxies: []
 
 # Server certificate for mqtts and wss: an existing kubernetes.io/tls Secret, or one created by cert-manager. The broker
 # reloads renewed certificates without a restart.
@@ -72,6 +102,19 @@ admin:
   #   kubectl create secret generic ternmq-admin --from-literal=token="$(openssl rand -hex 16)"
   # Without it the admin port binds to loopback: probes run ternctl in the pod, and /metrics cannot be scraped.
   tokenSecret: {name: "", key: token}
+  # HTTPS for the console, the API and /metrics. Requires tokenSecret.
+  tls:
+    # Secret with tls.crt, tls.key and ca.crt.
+    secretName: ""
+    # The name in the certificate that the scale-down Job and Prometheus verify. Empty: NAME-headless.NAMESPACE.svc.
+    serverName: ""
+    # Alternatively, let cert-manager create the Secret, for serverName and dnsNames. The issuer must populate ca.crt.
+    certManager:
+      enabled: false
+      issuerRef: {name: "", kind: Issuer, group: cert-manager.io}
+      dnsNames: []
+      duration: 2160h
+      renewBefore: 720h
 
 # Additional broker configuration (see ternmq --help-config), for example
 #   mqtt: {max_queued_messages: 100000}
@@ -102,6 +145,15 @@ hookSecrets: []
 
 # Additional environment variables for the container, as a list of Kubernetes EnvVar objects.
 extraEnv: []
+# EnvFromSource objects. A variable such as TERNMQ_MQTT__MAX_INFLIGHT overrides the configuration file.
+envFrom: []
+
+# Volume and VolumeMount objects for the broker, for example with JWT keys, SCRAM users, bans, pre-shared keys or CRLs.
+extraVolumes: []
+extraVolumeMounts: []
+# Container objects. They can mount extraVolumes and the volume `data`.
+initContainers: []
+sidecars: []
 
 persistence:
   # false: data is lost when the pod is deleted. For testing only.
@@ -111,12 +163,29 @@ persistence:
   storageClass: ""
   accessModes: [ReadWriteOnce]
 
+# The Service for clients. Apart from labels and annotations, these are the fields of its spec; empty ones are left out.
 service:
   type: ClusterIP
+  labels: {}
   annotations: {}
   # Local preserves client source addresses behind a load balancer.
   externalTrafficPolicy: ""
+  internalTrafficPolicy: ""
   loadBalancerSourceRanges: []
+  loadBalancerIP: ""
+  loadBalancerClass: ""
+  clusterIP: ""
+  externalIPs: []
+  sessionAffinity: ""
+  ipFamilyPolicy: ""
+  ipFamilies: []
+
+# `hosts` is a list of names, and `tls` a list of IngressTLS objects.
+ingress:
+  # MQTT over WebSocket, at listeners.ws.path. Requires listeners.ws.
+  ws: {enabled: false, className: "", annotations: {}, hosts: [], tls: []}
+  # The whole admin port: the console, the API, and /metrics, which needs no token. Requires admin.tokenSecret.
+  console: {enabled: false, className: "", annotations: {}, hosts: [], tls: []}
 
 # The broker's memory budget (node.memory) defaults to 75 % of the memory limit. There is no CPU limit, because
 # throttling adds latency for every client.
@@ -129,6 +198,9 @@ resources:
 terminationGracePeriodSeconds: 60
 # Delay between the pod's removal from the Service and SIGTERM, so that load balancers can stop sending traffic.
 preStopSeconds: 5
+
+# RollingUpdate, optionally with rollingUpdate.partition for a canary, or OnDelete.
+updateStrategy: {type: RollingUpdate}
 
 # With three or more nodes, preserves quorum while Kubernetes nodes are drained. With one or two it allows one eviction
 # at a time, and the broker is unavailable until that pod is back.
@@ -143,11 +215,28 @@ probes:
   # Fails while the node should get no clients, for example without a quorum.
   readiness: {periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 2}
 
+# The defaults meet the Pod Security Standard "restricted". Set a key to null to remove it, for example runAsUser,
+# runAsGroup and fsGroup on OpenShift.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+schedulerName: ""
+dnsConfig: {}
+hostAliases: []
 # These replace the defaults, which prefer to spread the pods across Kubernetes nodes and zones.
 affinity: {}
 topologySpreadConstraints: []
@@ -161,7 +250,8 @@ serviceAccount:
 networkPolicy:
   # Allows only this ingress: clients to the listeners, monitoring to the admin port, and traffic between the nodes.
   enabled: false
-  # Lists of NetworkPolicyPeer objects. Empty: any source.
+  # Lists of NetworkPolicyPeer objects. Empty: any source. Include the ingress controller in clientsFrom for ingress.ws,
+  # and in monitoringFrom for ingress.console.
   clientsFrom: []
   monitoringFrom: []
 

@@ -8,6 +8,8 @@ if(TARGET ternmq AND TARGET ternctl)
   function(tern_deploy_test name)
     tern_python_test(deploy.${name} ${name}_test.py ${ARGN} LABELS deploy ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
   endfunction()
+  tern_deploy_test(chart_scaling TIMEOUT 600 LABELS long)
+  tern_deploy_test(chart_values TIMEOUT 300)
   tern_deploy_test(configure TIMEOUT 300)
   tern_deploy_test(commands TIMEOUT 240 PROPERTIES SKIP_REGULAR_EXPRESSION "skipped=")
   tern_deploy_test(docs TIMEOUT 60)
@@ -16,7 +18,8 @@ if(TARGET ternmq AND TARGET ternctl)
   # Builds everything anew, inside a container.
   tern_deploy_test(image TIMEOUT 1800 LABELS slow)
   # A whole Kubernetes, which it starts and ends.
-  tern_deploy_test(kubernetes TIMEOUT 1500 LABELS slow long PROPERTIES SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
+  tern_deploy_test(kubernetes TIMEOUT 2400 LABELS slow long
+    PROPERTIES RESOURCE_LOCK kubernetes SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
   tern_deploy_test(lifecycle TIMEOUT 400)
   tern_deploy_test(monitoring TIMEOUT 300)
   tern_deploy_test(notify TIMEOUT 120)

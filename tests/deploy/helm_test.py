@@ -96,11 +96,33 @@ SETS = {
         "networkPolicy": {"enabled": True}, "serviceMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}},
     "five nodes": {"replicaCount": 5, "auth": USERS, "networkPolicy": {"enabled": True}, "config": {"cluster": {"shards": 64}}},
     "two nodes": {"replicaCount": 2, "auth": USERS},
+    "nine nodes": {
+        "replicaCount": 9, "auth": USERS, "ipv6": True, "clusterDomain": "k8s.example.org", "trustedProxies": ["10.0.0.0/8"],
+        "image": {"digest": "sha256:" + 64 * "a", "pullSecrets": ["registry"]},
+        "commonLabels": {"team": "iot"}, "commonAnnotations": {"owner": "iot"},
+        "listeners": {"mqtt": {"proxyProtocol": True, "nodePort": 31883},
+                      "mqtts": {"enabled": True, "servicePort": 443, "config": {"tls": {"min_version": 1.3}}},
+                      "ws": {"enabled": True, "forwardedFor": True}},
+        "tls": {"certManager": ISSUER}, "cluster": {"tls": {"certManager": ISSUER}},
+        "admin": {**TOKEN, "tls": {"certManager": ISSUER}}, "serviceMonitor": {"enabled": True},
+        "service": {"type": "LoadBalancer", "labels": {"lb": "public"}, "loadBalancerIP": "192.0.2.7",
+                    "loadBalancerClass": "example.org/lb", "sessionAffinity": "ClientIP", "internalTrafficPolicy": "Local",
+                    "ipFamilyPolicy": "RequireDualStack", "ipFamilies": ["IPv6", "IPv4"]},
+        "ingress": {"ws": {"enabled": True, "className": "nginx", "hosts": ["mqtt.example.org"], "annotations": {"a": "b"},
+                           "tls": [{"secretName": "web", "hosts": ["mqtt.example.org"]}]},
+                    "console": {"enabled": True, "hosts": ["console.example.org"]}},
+        "networkPolicy": {"enabled": True, "monitoringFrom": [{"podSelector": {"matchLabels": {"app": "prometheus"}}}]},
+        "extraVolumes": [{"name": "jwt", "secret": {"secretName": "jwt"}}],
+        "extraVolumeMounts": [{"name": "jwt", "mountPath": "/etc/ternmq/jwt"}],
+        "initContainers": [{"name": "prepare", "image": "prepare"}], "sidecars": [{"name": "policy", "image": "policy"}],
+        "envFrom": [{"secretRef": {"name": "settings"}}], "updateStrategy": {"rollingUpdate": {"partition": 8}},
+        "tolerations": [{"key": "mqtt", "operator": "Exists"}], "nodeSelector": {"disk": "ssd"}, "schedulerName": "other",
+        "dnsConfig": {"options": [{"name": "ndots", "value": "2"}]}, "hostAliases": [{"ip": "192.0.2.9", "hostnames": ["hub"]}]},
 }
 # (values, what the refusal must say)
 BAD = [
     ({"replicaCount": 0}, "at '/replicaCount': minimum: got 0, want 1"),
-    ({"replicaCount": 6}, "at '/replicaCount': maximum: got 6, want 5"),
+    ({"replicaCount": 33}, "at '/replicaCount': maximum: got 33, want 32"),
     ({"replicaCount": "3"}, "at '/replicaCount': got string, want integer"),
     ({"replicaCount": 3, "persistence": {"enabled": False}}, "every pod restart would lose a replica"),
     ({"replicaCount": 3, "config": {"cluster": {"expect": 5}}}, "config.cluster.expect: cannot be set; the chart generates it"),
@@ -141,16 +163,16 @@ def helm(*arguments):
 
 
 @functools.lru_cache(None)
-def rendered(values, command, name):
+def rendered(values, command, name, chart):
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
         file.write(values)  # JSON is YAML
         file.flush()
-        return helm(*command, name, str(CHART), "--namespace", "iot", "--values", file.name)
+        return helm(*command, name, str(chart), "--namespace", "iot", "--values", file.name)
 
 
-def render(values, command=("template",), name="release"):
+def render(values, command=("template",), name="release", chart=CHART):
     """(exit code, stdout, stderr)."""
-    return rendered(json.dumps(values), command, name)
+    return rendered(json.dumps(values), command, name, chart)
 
 
 def notes(values):
@@ -281,6 +303,7 @@ class Rendered(unittest.TestCase):
                       "/etc/ternmq/users/passwd": "passwd", "/etc/ternmq/acl/acl": "acl", "/etc/ternmq/admin/token": "token",
                       "/etc/ternmq/nodes/ca.crt": "tls-ca.crt", "/etc/ternmq/nodes/tls.crt": "tls.crt",
                       "/etc/ternmq/nodes/tls.key": "tls.key",
+                      "/etc/ternmq/admin-tls/tls.crt": "tls.crt", "/etc/ternmq/admin-tls/tls.key": "tls.key",
                       "/etc/ternmq/bridges/central/password": "token", "/etc/ternmq/bridges/central.tls/ca.crt": "tls-ca.crt",
                       "/etc/ternmq/hooks/policy/ca.crt": "tls-ca.crt"}
             for name, values in SETS.items():
@@ -328,17 +351,17 @@ class Rendered(unittest.TestCase):
             if count == 1:
                 self.assertNotIn("cluster:", config.replace("config.cluster", ""))
                 continue
-            self.assertIn(f"  expect: {count}\n", config)
+            self.assertIn(f"  expect: {count if count <= 5 else 3}\n", config)
             full = stateful["metadata"]["name"]
             names = [variables(container, f"{full}-{i}")["TERNMQ_CLUSTER__ADVERTISE"] for i in range(count)]
-            self.assertEqual(seeds, names, name)
+            self.assertEqual(list(dict.fromkeys(seeds)), names, name)
             headless = next(one for one in of_kind(objects, "Service") if one["metadata"]["name"] == stateful["spec"]["serviceName"])
             self.assertTrue(headless["spec"]["publishNotReadyAddresses"], "they meet before they are ready")
             self.assertEqual({one.split(".")[1] for one in names}, {headless["metadata"]["name"] + ":7883"})
             self.assertIn(7883, [port["port"] for port in headless["spec"]["ports"]])
             for certificate in of_kind(objects, "Certificate"):
                 if certificate["metadata"]["name"].endswith("-nodes"):
-                    self.assertEqual([one + ":7883" for one in certificate["spec"]["dnsNames"]], names)
+                    self.assertEqual([one + ":7883" for one in certificate["spec"]["dnsNames"]][:count], names)
                     self.assertLessEqual({"server auth", "client auth"}, set(certificate["spec"]["usages"]))
             for policy in of_kind(objects, "NetworkPolicy"):
                 rule = next(rule for rule in policy["spec"]["ingress"] if rule["ports"][0]["port"] == "cluster")

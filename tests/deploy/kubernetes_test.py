@@ -4,6 +4,8 @@ through its service; nothing that was acknowledged may be missing.
 Where the programs are not there the test says so and is skipped; tools/install-kubernetes gets them.
 """
 
+import functools
+import json
 import os
 import pathlib
 import sys
@@ -15,6 +17,7 @@ sys.path.insert(0, str(HERE.parent / "integration"))
 
 import small_image  # noqa: E402
 from harness import broker_program, main, run, wait_for  # noqa: E402
+from helm_test import SETS  # noqa: E402
 from meter import Load, mqtt  # noqa: E402
 from real_kubernetes import CLASS, INSIDE, Kubernetes, enter, why_not  # noqa: E402
 from support.certificates import Authority  # noqa: E402
@@ -35,29 +38,43 @@ VALUES = {
 }
 
 
-class InKubernetes(unittest.TestCase):
-    """One release for all tests; each leaves three ready pods."""
+@functools.cache
+def start_kubernetes():
+    folder = pathlib.Path(os.environ[INSIDE].split(":")[0])
+    archive = folder / "images.tar"
+    small_image.make(archive, [broker_program(), TERNCTL], {TAG: ["ternmq"], PAUSE: ["sleep", "infinity"]})
+    kubernetes = Kubernetes(archive, PAUSE, disks=13)
+    try:
+        unittest.enterModuleContext(kubernetes)
+    except AssertionError as error:  # Nothing of ours runs yet.
+        print(f"[  SKIPPED ] Kubernetes does not run on this machine: {error}", flush=True)
+        raise unittest.SkipTest("Kubernetes does not run on this machine") from None
+    Authority(str(folder), "nodes-ca").issue(
+        "nodes", "nodes", san=",".join(f"DNS:{NAME}-{number}.{NAME}-headless" for number in range(3)))
+    kubernetes.kubectl("create", "secret", "generic", "admin", f"--from-literal=token={TOKEN}")
+    kubernetes.kubectl("create", "secret", "generic", "nodes", f"--from-file=tls.crt={folder}/nodes.crt",
+                       f"--from-file=tls.key={folder}/nodes.key", f"--from-file=ca.crt={folder}/nodes-ca.crt")
+    return kubernetes
+
+
+class ReleaseTest(unittest.TestCase):
+    """One release for all tests of a class; each leaves three ready pods."""
+
+    values = VALUES
 
     @classmethod
     def setUpClass(cls):
-        folder = pathlib.Path(os.environ[INSIDE].split(":")[0])
-        archive = folder / "images.tar"
-        small_image.make(archive, [broker_program(), TERNCTL], {TAG: ["ternmq"], PAUSE: ["sleep", "infinity"]})
-        cls.kubernetes = Kubernetes(archive, PAUSE, disks=8)
-        try:
-            cls.enterClassContext(cls.kubernetes)
-        except AssertionError as error:  # Nothing of ours runs yet.
-            print(f"[  SKIPPED ] Kubernetes does not run on this machine: {error}", flush=True)
-            raise unittest.SkipTest("Kubernetes does not run on this machine") from None
-        Authority(str(folder), "nodes-ca").issue(
-            "nodes", "nodes", san=",".join(f"DNS:{NAME}-{number}.{NAME}-headless" for number in range(5)))
-        cls.kubernetes.kubectl("create", "secret", "generic", "admin", f"--from-literal=token={TOKEN}")
-        cls.kubernetes.kubectl("create", "secret", "generic", "nodes", f"--from-file=tls.crt={folder}/nodes.crt",
-                               f"--from-file=tls.key={folder}/nodes.key", f"--from-file=ca.crt={folder}/nodes-ca.crt")
+        cls.kubernetes = start_kubernetes()
+        cls.addClassCleanup(cls.kubernetes.kubectl, "delete", "pvc", "--all", deadline_s=300)
+        cls.addClassCleanup(cls.kubernetes.helm, "uninstall", RELEASE, deadline_s=300)
         cls.begin = time.monotonic()
         cls.release("install")
         cls.say("installed")
         cls.service = cls.kubernetes.get("service", NAME)["spec"]["clusterIP"]
+
+    @classmethod
+    def format_values(cls, more):
+        return [part for key, value in {**cls.values, **more}.items() for part in ("--set", f"{key}={value}")]
 
     @classmethod
     def say(cls, what):
@@ -65,7 +82,7 @@ class InKubernetes(unittest.TestCase):
 
     @classmethod
     def release(cls, verb, **more):
-        settings = [part for key, value in {**VALUES, **more}.items() for part in ("--set", f"{key}={value}")]
+        settings = cls.format_values(more)
         cls.shown(lambda: cls.kubernetes.helm(verb, RELEASE, CHART, *settings, "--wait", "--timeout", "480s", deadline_s=500))
         cls.settled()
 
@@ -84,7 +101,7 @@ class InKubernetes(unittest.TestCase):
     def picture(cls):
         """What one asks first when something is wrong."""
         text = cls.kubernetes.kubectl("get", "pods,pvc,pv,events", "-o", "wide")
-        text += "\n".join(cls.members().values())
+        text += "\n".join(map(str, cls.members().values()))
         for pod in cls.kubernetes.get("pods")["items"]:
             name = pod["metadata"]["name"]
             for more in ((), ("--previous",)):
@@ -95,7 +112,8 @@ class InKubernetes(unittest.TestCase):
         return text
 
     def load(self):
-        load = Load(lambda: [self.service])
+        self.addresses = [self.service]
+        load = Load(lambda: self.addresses)
         load.start()
         self.goes_on(load)
         return load
@@ -124,6 +142,15 @@ class InKubernetes(unittest.TestCase):
         self.shown(lambda: self.kubernetes.kubectl("wait", "--for=condition=Ready", f"pod/{name}", "--timeout=480s", deadline_s=500))
         self.settled()
 
+    @classmethod
+    def members(cls):
+        """What `ternctl cluster members` says: name -> the last member that had it."""
+        out = cls.kubernetes.kubectl("exec", f"{NAME}-0", "--", "ternctl", "--token-file", "/etc/ternmq/admin/token", "--output", "json",
+                                     "cluster", "members")
+        return {member["name"]: member for member in json.loads(out)["members"]}
+
+
+class InKubernetes(ReleaseTest):
     def test_its_own_test_passes(self):
         self.kubernetes.helm("test", RELEASE, "--timeout", "120s", deadline_s=150)
 
@@ -146,37 +173,93 @@ class InKubernetes(unittest.TestCase):
             self.replace(load, f"{NAME}-{number}", *KILL)
         self.check(load)
 
-    @classmethod
-    def members(cls):
-        """What `ternctl cluster members` says: name -> the line of the last one that had it."""
-        out = cls.kubernetes.kubectl("exec", f"{NAME}-0", "--", "ternctl", "--token-file", "/etc/ternmq/admin/token", "cluster", "members")
-        return {line.split()[0]: line for line in out.splitlines() if line.startswith(NAME)}
-
-    def test_more_nodes_and_fewer_again_lose_nothing_G1(self):
-        load = self.load()
-        leavers = (f"{NAME}-3", f"{NAME}-4")
-        for _ in range(2):
-            # The second time on the volumes of those that have left.
-            self.release("upgrade", replicaCount=5)
-            self.goes_on(load)
-            self.say("five nodes")
-            self.assertEqual([" up " in line for line in self.members().values()], 5 * [True])
-            self.release("upgrade", replicaCount=3)
-            self.goes_on(load)
-            self.say("three nodes")
-            self.assertEqual({name for name, line in self.members().items() if " left" in line}, set(leavers))
-            # Helm gives an upgrade up if it happens to see such a pod.
-            events = self.kubernetes.get("events", "--field-selector", "reason=BackOff")["items"]
-            self.assertEqual([event["message"] for event in events if event["involvedObject"]["name"] in leavers], [])
-        self.check(load)
+    def test_the_api_server_accepts_the_optional_objects(self):
+        # This Kubernetes has one IP family, and no custom resources.
+        values = {**SETS["nine nodes"], "tls": {"secretName": "a"}, "cluster": {}, "serviceMonitor": {},
+                  "admin": {"tokenSecret": {"name": "a"}, "tls": {"secretName": "b"}}}
+        values["service"] = {**values["service"], "ipFamilyPolicy": "PreferDualStack", "ipFamilies": []}
+        objects = self.kubernetes.helm("template", "other", CHART, "--values", "-", text=json.dumps(values))
+        self.assertIn("/other-ternmq-console ", self.kubernetes.kubectl("create", "--dry-run=server", "-f", "-", text=objects))
 
     def test_a_lost_volume_is_filled_again_by_the_others_G1(self):
         load = self.load()
         self.kubernetes.kubectl("delete", "pvc", f"data-{NAME}-1", "--wait=false")
         self.replace(load, f"{NAME}-1")
-        wait_for(lambda: "yes" in self.members()[f"{NAME}-1"], "the new volume to be one of three", 120)
+        wait_for(lambda: self.members()[f"{NAME}-1"].get("keeps"), "the new volume to be one of three", 120)
         self.replace(load, f"{NAME}-0", *KILL)
         self.check(load)
+
+
+class Scaling(ReleaseTest):
+    # Nine nodes that share the CPUs of a busy machine do not finish their TLS handshakes in time.
+    values = {**VALUES, "cluster.tls.secretName": "", "config.node.threads": 1, "probes.readiness.periodSeconds": 3}
+
+    def render(self, *options, release=RELEASE, **more):
+        return self.kubernetes.helm("template", release, CHART, *self.format_values(more), *options)
+
+    def run_hook(self, **more):
+        """Runs the scale-down Job as Argo CD runs a PreSync hook. Returns its log."""
+        job = self.render("--show-only", "templates/leave.yaml", **more)
+        name = self.kubernetes.kubectl("create", "-o", "name", "-f", "-", text=job).strip()
+
+        def get_outcome():
+            conditions = self.kubernetes.get(name)["status"].get("conditions", [])
+            return {each["type"] for each in conditions} & {"Complete", "Failed"}
+
+        self.shown(lambda: wait_for(get_outcome, f"{name} to end", 480, poll_s=2))
+        log = self.kubernetes.kubectl("logs", name)
+        self.assertEqual(get_outcome(), {"Complete"}, log)
+        self.kubernetes.kubectl("delete", name, "--cascade=foreground", deadline_s=180)
+        return log
+
+    def sync(self, count):
+        """What Argo CD does: render without a cluster, run the hook, apply the rest. As Helm's field manager, for the other tests."""
+        self.run_hook(replicaCount=count)
+        self.kubernetes.kubectl("apply", "--server-side", "--field-manager=helm", "-f", "-",
+                                text=self.render("--no-hooks", replicaCount=count))
+
+    def list_processes(self):
+        """Pod name -> what changes when the pod or its container is restarted."""
+        pods = self.kubernetes.get("pods", "-l", "app.kubernetes.io/name=ternmq")["items"]
+        return {pod["metadata"]["name"]: (pod["metadata"]["uid"],
+                                          [each["restartCount"] for each in pod["status"].get("containerStatuses", [])])
+                for pod in pods}
+
+    def await_size(self, count):
+        expected = {f"{NAME}-{number}": "up" if number < count else "left" for number in range(9)}
+        self.settled()
+        self.shown(lambda: wait_for(lambda: len(self.list_processes()) == count, f"{count} pods", 240, poll_s=2))
+        self.shown(lambda: wait_for(lambda: {name: member["state"] for name, member in self.members().items()} == expected,
+                                    f"{count} members", 120, poll_s=2))
+        self.say(f"{count} nodes")
+
+    def test_scaling_to_nine_and_back_restarts_no_pod_and_loses_nothing_G1(self):
+        before = self.list_processes()
+        load = self.load()
+        with_helm = (lambda: self.release("upgrade", replicaCount=9),
+                     lambda: self.shown(lambda: self.kubernetes.helm("rollback", RELEASE, "--timeout", "480s", deadline_s=500)))
+        # The second time on the volumes of those that have left.
+        for scale_up, scale_down in (with_helm, (lambda: self.sync(9), lambda: self.sync(3))):
+            scale_up()
+            self.await_size(9)
+            # Move the subscriber to a pod that is going to be deleted.
+            load.subscriber.stop()
+            self.addresses = [self.kubernetes.get("pod", f"{NAME}-8")["status"]["podIP"]]
+            load.subscriber.start()
+            self.addresses = [self.service]
+            self.goes_on(load)
+            scale_down()
+            self.await_size(3)
+            self.goes_on(load)
+            self.assertEqual(self.list_processes(), before)
+        # Helm gives an upgrade up if it happens to see such a pod.
+        events = self.kubernetes.get("events", "--field-selector", "reason=BackOff")["items"]
+        self.assertEqual([event["message"] for event in events if event["involvedObject"]["name"] not in before], [])
+        self.check(load)
+
+    def test_the_hook_lets_a_first_sync_pass(self):
+        log = self.run_hook(release="new", **{"admin.tokenSecret.name": "not-yet"})
+        self.assertEqual(log, "there are no pods beyond the first 3\n")
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ import tarfile
 
 USER = 10001
 # What probes, hooks and the chart's own test call.
-SHELL = ("bash", "sh", "sleep", "timeout", "head", "od", "cat", "id", "ls")
+SHELL = ("bash", "sh", "sleep", "timeout", "head", "od", "cat", "id", "ls", "getent")
 
 
 def libraries(program):

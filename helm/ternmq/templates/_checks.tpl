@@ -1,16 +1,6 @@
 {{- /* What a schema cannot say, or not with its reason. Included by the stateful set, so no release goes without. */ -}}
 {{- define "ternmq.checks" -}}
 {{- $count := int .Values.replicaCount -}}
-{{- $full := include "ternmq.fullname" . -}}
-{{- /* Empty on the first installation, and for helm template. */ -}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $full -}}
-{{- if and (eq $count 1) (gt (int .spec.replicas) 1) -}}
-{{- fail (printf "replicaCount is 1, but %s has %d nodes: a cluster cannot be scaled down to a standalone node. Keep at least 2, or install a new release and migrate the clients" $full (int .spec.replicas)) -}}
-{{- end -}}
-{{- end -}}
-{{- if and (include "ternmq.nodesToGo" . | fromJsonArray) (not .Values.admin.tokenSecret.name) -}}
-{{- fail (printf "replicaCount is %d, fewer than %s has: scaling down removes nodes through the admin API, which requires admin.tokenSecret.name" $count $full) -}}
-{{- end -}}
 {{- if and (gt $count 1) (not .Values.persistence.enabled) -}}
 {{- fail (printf "persistence.enabled is false and replicaCount is %d: every pod restart would lose a replica, and two at once could lose all data. Enable persistence or set replicaCount to 1" $count) -}}
 {{- end -}}
@@ -61,5 +51,88 @@
 {{- end -}}
 {{- if le (int .Values.terminationGracePeriodSeconds) (int .Values.preStopSeconds) -}}
 {{- fail "terminationGracePeriodSeconds must be longer than preStopSeconds, or the broker is killed before it can shut down gracefully" -}}
+{{- end -}}
+{{- include "ternmq.checkNetwork" . -}}
+{{- include "ternmq.checkAdmin" . -}}
+{{- include "ternmq.checkPod" . -}}
+{{- end -}}
+
+{{- define "ternmq.checkNetwork" -}}
+{{- $service := .Values.service -}}
+{{- $ports := list -}}
+{{- range $type, $listener := .Values.listeners -}}
+{{- if $listener.enabled -}}
+{{- range $key := list "proxyProtocol" "forwardedFor" -}}
+{{- if and (index $listener $key) (not $.Values.trustedProxies) -}}
+{{- fail (printf "listeners.%s.%s needs trustedProxies: list the networks of your load balancers, because the header can claim any client address" $type $key) -}}
+{{- end -}}
+{{- end -}}
+{{- range $key := list "type" "bind" "path" -}}
+{{- if hasKey ($listener.config | default dict) $key -}}
+{{- fail (printf "listeners.%s.config.%s: cannot be set; the chart generates it from listeners.%s" $type $key $type) -}}
+{{- end -}}
+{{- end -}}
+{{- if and $listener.nodePort (eq $service.type "ClusterIP") -}}
+{{- fail (printf "listeners.%s.nodePort needs service.type NodePort or LoadBalancer" $type) -}}
+{{- end -}}
+{{- $port := include "ternmq.servicePort" $listener -}}
+{{- if has $port $ports -}}
+{{- fail (printf "listeners.%s.servicePort is %s, which the Service already uses for another listener" $type $port) -}}
+{{- end -}}
+{{- $ports = append $ports $port -}}
+{{- end -}}
+{{- end -}}
+{{- range $key := list "loadBalancerIP" "loadBalancerClass" -}}
+{{- if and (index $service $key) (ne $service.type "LoadBalancer") -}}
+{{- fail (printf "service.%s needs service.type LoadBalancer" $key) -}}
+{{- end -}}
+{{- end -}}
+{{- if and (not .Values.ipv6) (or (has "IPv6" ($service.ipFamilies | default list)) (hasSuffix "DualStack" ($service.ipFamilyPolicy | default ""))) -}}
+{{- fail "service.ipFamilies or service.ipFamilyPolicy asks for IPv6, but the broker listens on IPv4 only; set ipv6: true" -}}
+{{- end -}}
+{{- range $name, $ingress := .Values.ingress -}}
+{{- if and $ingress.enabled (not $ingress.hosts) -}}
+{{- fail (printf "ingress.%s.hosts is empty; list at least one host name" $name) -}}
+{{- end -}}
+{{- end -}}
+{{- if and ((.Values.ingress).ws).enabled (or (not .Values.listeners.ws.enabled) .Values.listeners.ws.proxyProtocol) -}}
+{{- fail "ingress.ws needs listeners.ws.enabled, without proxyProtocol; for client addresses use listeners.ws.forwardedFor" -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "ternmq.checkAdmin" -}}
+{{- if not .Values.admin.tokenSecret.name -}}
+{{- if ((.Values.ingress).console).enabled -}}
+{{- fail "ingress.console needs admin.tokenSecret.name: without a token the admin port is reachable only inside the pod" -}}
+{{- end -}}
+{{- if include "ternmq.hasAdminTls" . -}}
+{{- fail "admin.tls needs admin.tokenSecret.name: without a token the admin port is reachable only inside the pod" -}}
+{{- end -}}
+{{- end -}}
+{{- $certManager := (.Values.admin.tls).certManager -}}
+{{- if and ($certManager).enabled (not (($certManager).issuerRef).name) -}}
+{{- fail "admin.tls.certManager needs issuerRef.name, the name of your issuer" -}}
+{{- end -}}
+{{- range $key := list "cert" "key" "client_ca" -}}
+{{- if hasKey ((($.Values.config).admin).tls | default dict) $key -}}
+{{- fail (printf "config.admin.tls.%s: cannot be set, because probes and scaling down would fail; use admin.tls" $key) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "ternmq.checkPod" -}}
+{{- range $key := list "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/version" "app.kubernetes.io/managed-by" "helm.sh/chart" -}}
+{{- if hasKey ($.Values.commonLabels | default dict) $key -}}
+{{- fail (printf "commonLabels.%s: cannot be set; the chart generates it" $key) -}}
+{{- end -}}
+{{- end -}}
+{{- range .Values.extraVolumes -}}
+{{- if regexMatch "^(data|config|tls|nodes|users|acl|admin|admin-tls|(bridge|hook)-[0-9]+)$" .name -}}
+{{- fail (printf "extraVolumes: the chart uses the name %s for a volume of its own; choose another" .name) -}}
+{{- end -}}
+{{- end -}}
+{{- $strategy := .Values.updateStrategy | default dict -}}
+{{- if and $strategy.rollingUpdate (eq (toString $strategy.type) "OnDelete") -}}
+{{- fail "updateStrategy.rollingUpdate needs updateStrategy.type RollingUpdate" -}}
 {{- end -}}
 {{- end -}}

@@ -1,3 +1,6 @@
+{{- /* `helm upgrade --reuse-values` ignores this chart's values.yaml. Values that release 0.1.0 did not have may therefore be
+missing, and are read as (.Values.a).b or with a default. */ -}}
+
 {{- define "ternmq.name" -}}
 {{- default .Chart.Name .Values.nameOverride | trunc 63 | trimSuffix "-" -}}
 {{- end -}}
@@ -26,6 +29,9 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 {{ include "ternmq.selectorLabels" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- with .Values.commonLabels }}
+{{ toYaml . }}
+{{- end }}
 {{- end -}}
 
 {{- define "ternmq.serviceAccountName" -}}
@@ -38,6 +44,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{- define "ternmq.image" -}}
 {{- printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) -}}
+{{- with .Values.image.digest }}@{{ . }}{{ end -}}
 {{- end -}}
 
 {{- /* Not empty where some listener needs a certificate. */ -}}
@@ -62,34 +69,63 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- default (printf "%s-nodes" (include "ternmq.fullname" .)) .Values.cluster.tls.secretName -}}
 {{- end -}}
 
-{{- /* Names of the pods, as they find one another; also before they are ready. A YAML list. */ -}}
+{{- /* Names of the pods, as they find one another; also before they are ready. A YAML list. Dot: a list of root and count. */ -}}
 {{- define "ternmq.nodes" -}}
-{{- $full := include "ternmq.fullname" . -}}
-{{- range $i := until (int .Values.replicaCount) }}
+{{- $full := include "ternmq.fullname" (index . 0) -}}
+{{- range $i := until (index . 1 | int) }}
 - {{ printf "%s-%d.%s-headless" $full $i $full }}
 {{- end -}}
 {{- end -}}
 
+{{- /* cluster.seeds and cluster.expect, such that a bootstrap needs every pod. One pod with data, reachable or not, then keeps the
+others from forming a second cluster. Up to five pods, all are expected. Beyond that, which cluster.expect cannot express, three
+become the first members, and each seed is listed three times: no vote takes place while `expect` entries are silent. */ -}}
+{{- define "ternmq.bootstrap" -}}
+{{- $count := int .Values.replicaCount -}}
+{{- $expect := ternary 3 $count (gt $count 5) -}}
+expect: {{ $expect }}
+seeds:
+  {{- range $node := include "ternmq.nodes" (list . $count) | fromYamlArray }}
+  {{- range until (ternary $expect 1 (gt $count $expect)) }}
+  - "{{ $node }}:{{ include "ternmq.clusterPort" $ }}"
+  {{- end }}
+  {{- end }}
+{{- end -}}
+
+{{- /* What the chart generates for one listener. Dot: a list of root and type. */ -}}
+{{- define "ternmq.listener" -}}
+{{- $root := index . 0 -}}
+{{- $type := index . 1 -}}
+{{- $listener := index $root.Values.listeners $type -}}
+type: {{ $type }}
+bind: "{{ include "ternmq.anyHost" $root }}:{{ $listener.port }}"
+{{- if $listener.proxyProtocol }}
+proxy_protocol: true
+proxy_from: {{ toJson $root.Values.trustedProxies }}
+{{- end }}
+{{- if has $type (list "ws" "wss") }}
+path: {{ quote $listener.path }}
+{{- if $listener.forwardedFor }}
+forwarded_for_from: {{ toJson $root.Values.trustedProxies }}
+{{- end }}
+{{- end }}
+{{- if has $type (list "mqtts" "wss") }}
+tls:
+  cert: /etc/ternmq/tls/tls.crt
+  key: /etc/ternmq/tls/tls.key
+  {{- if $root.Values.tls.clientCa }}
+  client_ca: /etc/ternmq/tls/ca.crt
+  require_client_cert: {{ $root.Values.tls.requireClientCert }}
+  {{- end }}
+{{- end }}
+{{- end -}}
+
 {{- /* The listeners as the configuration has them, a YAML list. */ -}}
 {{- define "ternmq.listeners" -}}
-{{- $values := .Values -}}
 {{- range $type := list "mqtt" "mqtts" "ws" "wss" -}}
-{{- $listener := index $values.listeners $type -}}
+{{- $listener := index $.Values.listeners $type -}}
 {{- if $listener.enabled }}
-- type: {{ $type }}
-  bind: "0.0.0.0:{{ $listener.port }}"
-  {{- if has $type (list "ws" "wss") }}
-  path: {{ $listener.path }}
-  {{- end }}
-  {{- if has $type (list "mqtts" "wss") }}
-  tls:
-    cert: /etc/ternmq/tls/tls.crt
-    key: /etc/ternmq/tls/tls.key
-    {{- if $values.tls.clientCa }}
-    client_ca: /etc/ternmq/tls/ca.crt
-    require_client_cert: {{ $values.tls.requireClientCert }}
-    {{- end }}
-  {{- end }}
+- {{ mergeOverwrite (include "ternmq.listener" (list $ $type) | fromYaml) ($listener.config | default dict | deepCopy) | toJson }}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -109,19 +145,20 @@ auth:
   {{- end }}
 admin:
   {{- if .Values.admin.tokenSecret.name }}
-  http: "0.0.0.0:{{ .Values.admin.port }}"
+  http: "{{ include "ternmq.anyHost" . }}:{{ .Values.admin.port }}"
   token_file: /etc/ternmq/admin/{{ .Values.admin.tokenSecret.key }}
   {{- else }}
   http: "127.0.0.1:{{ .Values.admin.port }}"
   {{- end }}
+  {{- if include "ternmq.hasAdminTls" . }}
+  tls:
+    cert: /etc/ternmq/admin-tls/tls.crt
+    key: /etc/ternmq/admin-tls/tls.key
+  {{- end }}
 {{- if gt (int .Values.replicaCount) 1 }}
 cluster:
-  listen: "0.0.0.0:{{ include "ternmq.clusterPort" . }}"
-  seeds:
-    {{- range $node := include "ternmq.nodes" . | fromYamlArray }}
-    - "{{ $node }}:{{ include "ternmq.clusterPort" $ }}"
-    {{- end }}
-  expect: {{ .Values.replicaCount }}
+  listen: "{{ if .Values.ipv6 }}[::]{{ else }}0.0.0.0{{ end }}:{{ include "ternmq.clusterPort" . }}"
+  {{- include "ternmq.bootstrap" . | nindent 2 }}
   {{- if include "ternmq.hasClusterTls" . }}
   tls:
     cert: /etc/ternmq/nodes/tls.crt
@@ -134,7 +171,12 @@ log:
 {{- end -}}
 
 {{- define "ternmq.config" -}}
-{{- toYaml (mergeOverwrite (include "ternmq.ownConfig" . | fromYaml) (deepCopy .Values.config)) -}}
+{{- $config := mergeOverwrite (include "ternmq.ownConfig" . | fromYaml) (deepCopy .Values.config) -}}
+{{- /* Helm reads an unquoted `off` as false. */ -}}
+{{- if kindIs "bool" ($config.log).level -}}
+{{- $_ := set $config.log "level" "off" -}}
+{{- end -}}
+{{- toYaml $config -}}
 {{- end -}}
 
 {{- /* How a probe asks: over the network where the admin port is open, else inside. Dot: a list of root and path. */ -}}
@@ -142,21 +184,52 @@ log:
 {{- $root := index . 0 -}}
 {{- $path := index . 1 -}}
 {{- if $root.Values.admin.tokenSecret.name -}}
-httpGet: {path: {{ $path }}, port: admin}
+httpGet: {path: {{ $path }}, port: admin{{ if include "ternmq.hasAdminTls" $root }}, scheme: HTTPS{{ end }}}
 {{- else -}}
 exec:
   command: [ternctl, --endpoint, "127.0.0.1:{{ $root.Values.admin.port }}", health{{ if eq $path "/livez" }}, --live{{ end }}]
 {{- end -}}
 {{- end -}}
 
-{{- /* Pods of the release that this upgrade takes away, the last one first; a JSON list. */ -}}
-{{- define "ternmq.nodesToGo" -}}
-{{- $full := include "ternmq.fullname" . -}}
-{{- $gone := list -}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $full -}}
-{{- range $i := untilStep (sub (int .spec.replicas) 1 | int) (sub (int $.Values.replicaCount) 1 | int) -1 -}}
-{{- $gone = append $gone (printf "%s-%d" $full $i) -}}
+{{- /* Checksum of the settings that a running node needs a restart for. Seeds and expect only serve to find the cluster. */ -}}
+{{- define "ternmq.configChecksum" -}}
+{{- $config := include "ternmq.config" . | fromYaml -}}
+{{- with $config.cluster -}}
+{{- $_ := set $config "cluster" (omit . "seeds" "expect") -}}
+{{- end -}}
+{{- toYaml $config | sha256sum -}}
+{{- end -}}
+
+{{- /* The annotations of an object, with their key. Dot: a list of root and the object's own annotations. */ -}}
+{{- define "ternmq.annotations" -}}
+{{- with merge (dict) (index . 1 | default dict) ((index . 0).Values.commonAnnotations | default dict) }}
+  annotations: {{- toYaml . | nindent 4 }}
 {{- end -}}
 {{- end -}}
-{{- toJson $gone -}}
+
+{{- define "ternmq.clusterDomain" -}}
+{{- .Values.clusterDomain | default "cluster.local" -}}
+{{- end -}}
+
+{{- /* The wildcard host of the client listeners and the admin port. */ -}}
+{{- define "ternmq.anyHost" -}}
+{{- if .Values.ipv6 }}*{{ else }}0.0.0.0{{ end -}}
+{{- end -}}
+
+{{- /* Not empty if the admin port speaks HTTPS. */ -}}
+{{- define "ternmq.hasAdminTls" -}}
+{{- if or (.Values.admin.tls).secretName ((.Values.admin.tls).certManager).enabled -}}yes{{- end -}}
+{{- end -}}
+
+{{- define "ternmq.adminTlsSecret" -}}
+{{- (.Values.admin.tls).secretName | default (printf "%s-admin-tls" (include "ternmq.fullname" .)) -}}
+{{- end -}}
+
+{{- define "ternmq.adminServerName" -}}
+{{- (.Values.admin.tls).serverName | default (printf "%s-headless.%s.svc" (include "ternmq.fullname" .) .Release.Namespace) -}}
+{{- end -}}
+
+{{- /* The Service port of a listener. Dot: its values. */ -}}
+{{- define "ternmq.servicePort" -}}
+{{- .servicePort | default .port -}}
 {{- end -}}

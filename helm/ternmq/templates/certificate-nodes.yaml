@@ -5,6 +5,7 @@ kind: Certificate
 metadata:
   name: {{ include "ternmq.fullname" . }}-nodes
   labels: {{- include "ternmq.labels" . | nindent 4 }}
+  {{- include "ternmq.annotations" (list . nil) }}
 spec:
   secretName: {{ include "ternmq.clusterTlsSecret" . }}
   issuerRef: {{- toYaml $tls.issuerRef | nindent 4 }}
@@ -13,5 +14,6 @@ spec:
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
   # Each node is asked, and asks.
   usages: [server auth, client auth, digital signature]
-  dnsNames: {{- include "ternmq.nodes" . | nindent 4 }}
+  # For the largest possible cluster, so that new pods need not wait for a new certificate.
+  dnsNames: {{- include "ternmq.nodes" (list . 32) | nindent 4 }}
 {{- end }}

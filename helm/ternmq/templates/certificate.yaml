@@ -5,6 +5,7 @@ kind: Certificate
 metadata:
   name: {{ $full }}
   labels: {{- include "ternmq.labels" . | nindent 4 }}
+  {{- include "ternmq.annotations" (list . nil) }}
 spec:
   secretName: {{ include "ternmq.tlsSecret" . }}
   issuerRef: {{- toYaml .Values.tls.certManager.issuerRef | nindent 4 }}
@@ -17,6 +18,6 @@ spec:
     - {{ . | quote }}
     {{- end }}
     - {{ printf "%s.%s.svc" $full .Release.Namespace | quote }}
-    - {{ printf "%s.%s.svc.cluster.local" $full .Release.Namespace | quote }}
-    - {{ printf "*.%s-headless.%s.svc.cluster.local" $full .Release.Namespace | quote }}
+    - {{ printf "%s.%s.svc.%s" $full .Release.Namespace (include "ternmq.clusterDomain" .) | quote }}
+    - {{ printf "*.%s-headless.%s.svc.%s" $full .Release.Namespace (include "ternmq.clusterDomain" .) | quote }}
 {{- end }}

@@ -3,6 +3,7 @@ kind: ConfigMap
 metadata:
   name: {{ include "ternmq.fullname" . }}
   labels: {{- include "ternmq.labels" . | nindent 4 }}
+  {{- include "ternmq.annotations" (list . nil) }}
 data:
   ternmq.yaml: |
     {{- include "ternmq.config" . | nindent 4 }}

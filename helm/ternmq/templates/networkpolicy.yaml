@@ -4,6 +4,7 @@ kind: NetworkPolicy
 metadata:
   name: {{ include "ternmq.fullname" . }}
   labels: {{- include "ternmq.labels" . | nindent 4 }}
+  {{- include "ternmq.annotations" (list . nil) }}
 spec:
   podSelector:
     matchLabels: {{- include "ternmq.selectorLabels" . | nindent 6 }}
@@ -21,7 +22,10 @@ spec:
     - ports:
         - {port: admin, protocol: TCP}
       {{- with .Values.networkPolicy.monitoringFrom }}
-      from: {{- toYaml . | nindent 8 }}
+      from:
+        {{- toYaml . | nindent 8 }}
+        - podSelector:
+            matchLabels: {{- include "ternmq.hookPodLabels" (list $ "leave") | nindent 14 }}
       {{- end }}
     {{- if gt (int .Values.replicaCount) 1 }}
     - ports:

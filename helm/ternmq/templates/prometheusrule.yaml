@@ -3,11 +3,8 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "ternmq.fullname" . }}
-  labels:
-    {{- include "ternmq.labels" . | nindent 4 }}
-    {{- with .Values.prometheusRule.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  labels: {{- merge (dict) (.Values.prometheusRule.labels | default dict) (include "ternmq.labels" . | fromYaml) | toYaml | nindent 4 }}
+  {{- include "ternmq.annotations" (list . nil) }}
 spec:
   groups:
     {{- range $file := list "rules/recording.rules.yml" "rules/alerts.rules.yml" }}

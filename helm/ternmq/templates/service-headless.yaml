@@ -4,9 +4,8 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "ternmq.fullname" . }}-headless
-  labels:
-    {{- include "ternmq.labels" . | nindent 4 }}
-    app.kubernetes.io/component: pods
+  labels: {{- merge (dict "app.kubernetes.io/component" "pods") (include "ternmq.labels" . | fromYaml) | toYaml | nindent 4 }}
+  {{- include "ternmq.annotations" (list . nil) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

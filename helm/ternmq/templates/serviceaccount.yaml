@@ -4,9 +4,7 @@ kind: ServiceAccount
 metadata:
   name: {{ include "ternmq.serviceAccountName" . }}
   labels: {{- include "ternmq.labels" . | nindent 4 }}
-  {{- with .Values.serviceAccount.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- include "ternmq.annotations" (list . .Values.serviceAccount.annotations) }}
 # The broker asks Kubernetes nothing.
 automountServiceAccountToken: false
 {{- end }}

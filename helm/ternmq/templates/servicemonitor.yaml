@@ -3,11 +3,8 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "ternmq.fullname" . }}
-  labels:
-    {{- include "ternmq.labels" . | nindent 4 }}
-    {{- with .Values.serviceMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  labels: {{- merge (dict) (.Values.serviceMonitor.labels | default dict) (include "ternmq.labels" . | fromYaml) | toYaml | nindent 4 }}
+  {{- include "ternmq.annotations" (list . nil) }}
 spec:
   selector:
     matchLabels:
@@ -17,6 +14,12 @@ spec:
     - port: admin
       path: /metrics
       interval: {{ .Values.serviceMonitor.interval }}
+      {{- if include "ternmq.hasAdminTls" . }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ include "ternmq.adminServerName" . }}
+        ca: {secret: {name: {{ include "ternmq.adminTlsSecret" . }}, key: ca.crt}}
+      {{- end }}
       relabelings:
         # The rules look for this name, and call a node by its pod.
         - {targetLabel: job, replacement: ternmq}

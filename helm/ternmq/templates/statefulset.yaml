@@ -4,51 +4,37 @@ kind: StatefulSet
 metadata:
   name: {{ include "ternmq.fullname" . }}
   labels: {{- include "ternmq.labels" . | nindent 4 }}
+  {{- include "ternmq.annotations" (list . nil) }}
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ include "ternmq.fullname" . }}-headless
   # Nodes need one another to become ready, so none waits for the one before it.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  updateStrategy: {{- .Values.updateStrategy | default (dict "type" "RollingUpdate") | toYaml | nindent 4 }}
   {{- if gt (int .Values.replicaCount) 1 }}
   # One node after the other; each has time to catch up before the next one goes.
   minReadySeconds: 10
   {{- end }}
   selector:
     matchLabels: {{- include "ternmq.selectorLabels" . | nindent 6 }}
+  # Nothing in here may differ between clusters of different sizes, or scaling would restart every pod.
   template:
     metadata:
       labels:
         {{- include "ternmq.selectorLabels" . | nindent 8 }}
-        {{- with .Values.podLabels }}
+        {{- with merge (dict) (.Values.podLabels | default dict) (.Values.commonLabels | default dict) }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
       annotations:
         # Most keys of the configuration need a restart.
-        checksum/config: {{ include "ternmq.config" . | sha256sum }}
-        {{- with .Values.podAnnotations }}
+        checksum/config: {{ include "ternmq.configChecksum" . }}
+        {{- with merge (dict) (.Values.podAnnotations | default dict) (.Values.commonAnnotations | default dict) }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
       serviceAccountName: {{ include "ternmq.serviceAccountName" . }}
-      automountServiceAccountToken: false
-      enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . }}
-        {{- end }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "ternmq.podSettings" . | nindent 6 }}
       affinity:
         {{- if .Values.affinity }}
         {{- toYaml .Values.affinity | nindent 8 }}
@@ -71,14 +57,9 @@ spec:
           labelSelector:
             matchLabels: {{- include "ternmq.selectorLabels" . | nindent 14 }}
         {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        # The volume's files become this group's; looked at only where the root folder is not yet.
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      {{- with .Values.initContainers }}
+      initContainers: {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: ternmq
           image: {{ include "ternmq.image" . | quote }}
@@ -102,6 +83,9 @@ spec:
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             {{- range $type := list "mqtt" "mqtts" "ws" "wss" }}
             {{- $listener := index $.Values.listeners $type }}
@@ -125,10 +109,7 @@ spec:
             {{- toYaml .Values.probes.readiness | nindent 12 }}
           lifecycle:
             preStop: {exec: {command: [sleep, "{{ .Values.preStopSeconds }}"]}}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          securityContext: {{- include "ternmq.containerSecurityContext" . | nindent 12 }}
           {{- with .Values.resources }}
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}
@@ -150,12 +131,21 @@ spec:
             {{- if .Values.admin.tokenSecret.name }}
             - {name: admin, mountPath: /etc/ternmq/admin, readOnly: true}
             {{- end }}
+            {{- if include "ternmq.hasAdminTls" . }}
+            - {name: admin-tls, mountPath: /etc/ternmq/admin-tls, readOnly: true}
+            {{- end }}
             {{- range $i, $name := .Values.bridgeSecrets }}
             - {name: bridge-{{ $i }}, mountPath: /etc/ternmq/bridges/{{ $name }}, readOnly: true}
             {{- end }}
             {{- range $i, $name := .Values.hookSecrets }}
             - {name: hook-{{ $i }}, mountPath: /etc/ternmq/hooks/{{ $name }}, readOnly: true}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+        {{- with .Values.sidecars }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ include "ternmq.fullname" . }}}
@@ -179,6 +169,10 @@ spec:
         - name: admin
           secret: {secretName: {{ .Values.admin.tokenSecret.name }}, defaultMode: 0440}
         {{- end }}
+        {{- if include "ternmq.hasAdminTls" . }}
+        - name: admin-tls
+          secret: {secretName: {{ include "ternmq.adminTlsSecret" . }}, defaultMode: 0440}
+        {{- end }}
         {{- range $i, $name := .Values.bridgeSecrets }}
         - name: bridge-{{ $i }}
           secret: {secretName: {{ $name | quote }}, defaultMode: 0440}
@@ -190,6 +184,9 @@ spec:
         {{- if not .Values.persistence.enabled }}
         - name: data
           emptyDir: {}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   {{- if .Values.persistence.enabled }}
   # Kubernetes keeps these volumes when the release is upgraded, scaled down or deleted.

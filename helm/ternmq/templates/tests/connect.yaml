@@ -1,9 +1,9 @@
-{{- /* helm test: says CONNECT and expects a CONNACK, also if it refuses; over TLS only that somebody listens. */ -}}
-{{- $port := .Values.listeners.mqtt.port }}
-{{- $plain := .Values.listeners.mqtt.enabled }}
-{{- if not $plain }}
+{{- /* helm test: says CONNECT and expects a CONNACK, also if it refuses; over TLS or PROXY only that somebody listens. */ -}}
+{{- $port := include "ternmq.servicePort" .Values.listeners.mqtt }}
+{{- $plain := and .Values.listeners.mqtt.enabled (not .Values.listeners.mqtt.proxyProtocol) }}
+{{- if not .Values.listeners.mqtt.enabled }}
 {{- range $type := list "wss" "ws" "mqtts" }}
-{{- if (index $.Values.listeners $type).enabled }}{{ $port = (index $.Values.listeners $type).port }}{{ end }}
+{{- if (index $.Values.listeners $type).enabled }}{{ $port = include "ternmq.servicePort" (index $.Values.listeners $type) }}{{ end }}
 {{- end }}
 {{- end }}
 apiVersion: v1
@@ -11,21 +11,12 @@ kind: Pod
 metadata:
   name: {{ include "ternmq.fullname" . }}-test-connect
   # Not those of the nodes, or services would lead here.
-  labels:
-    app.kubernetes.io/name: {{ include "ternmq.name" . }}-test
-    app.kubernetes.io/instance: {{ .Release.Name }}
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  labels: {{- merge (include "ternmq.hookPodLabels" (list . "test") | fromYaml) (.Values.commonLabels | default dict) | toYaml | nindent 4 }}
+  {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+  {{- include "ternmq.annotations" (list . $hook) }}
 spec:
   restartPolicy: Never
-  automountServiceAccountToken: false
-  enableServiceLinks: false
-  securityContext:
-    runAsNonRoot: true
-    runAsUser: 10001
-    runAsGroup: 10001
-    seccompProfile: {type: RuntimeDefault}
+  {{- include "ternmq.podSettings" . | nindent 2 }}
   containers:
     - name: connect
       image: {{ include "ternmq.image" . | quote }}
@@ -41,10 +32,7 @@ spec:
           echo "answer:$answer"
           test "$answer" = ' 20 02'
           {{- end }}
-      securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities: {drop: [ALL]}
+      securityContext: {{- include "ternmq.containerSecurityContext" . | nindent 8 }}
       resources:
         requests: {cpu: 10m, memory: 16Mi}
         limits: {memory: 64Mi}

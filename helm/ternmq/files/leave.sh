@@ -1,0 +1,124 @@
+# shellcheck shell=bash
+# Removes the nodes from the cluster whose pods the StatefulSet is about to delete: those from ordinal REPLICAS on.
+# It runs before every upgrade, and learns from the cluster whether there are any. If it fails, the upgrade does not start.
+#
+# Environment: STATEFULSET, REPLICAS, ADMIN_PORT, TIMEOUT_SECONDS, TOKEN_FILE (optional), and ternctl's TLS variables.
+set -euo pipefail
+
+headless=$STATEFULSET-headless
+token=
+endpoint=
+problem=
+
+fail() {
+  echo "cannot scale $STATEFULSET to replicaCount $REPLICAS: $*" >&2
+  exit 1
+}
+
+# The file has lines of TOKEN [ROLE NAME]. It is missing before Argo CD's first sync, which may create the Secret.
+read_write_token() {
+  local word role
+  [[ -r ${TOKEN_FILE:-} ]] || return 0
+  while read -r word role _ || [[ $word ]]; do
+    if [[ $word && $word != '#'* && $role != read ]]; then
+      token=$word
+      return
+    fi
+  done <"$TOKEN_FILE"
+}
+
+run_ternctl() {
+  ternctl --endpoint "$endpoint" --token-file <(echo "$token") "$@" 2>&1
+}
+
+# Sets `members` to JSON from one of the remaining nodes. It must be ready, or its view could be outdated.
+fetch_members() {
+  local i
+  if [[ ! $token ]]; then
+    problem="scaling down uses the admin API, which requires a write token in admin.tokenSecret"
+    return 1
+  fi
+  for ((i = 0; i < REPLICAS; i++)); do
+    endpoint=$STATEFULSET-$i.$headless:$ADMIN_PORT
+    if members=$(run_ternctl health) && members=$(run_ternctl --output json cluster members); then return; fi
+  done
+  problem="no remaining node is ready and answers (scale down separately from changes to admin or networkPolicy): $members"
+  return 1
+}
+
+# Sets `surplus` (nodes that must go), `unasked` (those that are not leaving yet), `down` (those of the latter that are down),
+# and `healthy` (the number of remaining nodes that serve).
+classify_members() {
+  local entries entry ordinal known=0
+  surplus=() unasked=() down='' healthy=0
+  IFS='{' read -r -a entries <<<"${members//[[:space:]]/}"
+  for entry in "${entries[@]}"; do
+    [[ $entry =~ \"name\":\"$STATEFULSET-([0-9]+)\" ]] || continue
+    ordinal=${BASH_REMATCH[1]}
+    known=$((known + 1))
+    [[ ! $entry =~ \"state\":\"(left|replaced)\" ]] || continue
+    if ((ordinal >= REPLICAS)); then
+      surplus+=("$STATEFULSET-$ordinal")
+      [[ $entry != *'"duty":"leaving"'* ]] || continue
+      unasked=("$STATEFULSET-$ordinal" "${unasked[@]}")
+      [[ $entry != *'"state":"down"'* ]] || down+=" $STATEFULSET-$ordinal "
+    elif [[ $entry == *'"state":"up"'* && $entry == *'"duty":"full"'* ]]; then
+      healthy=$((healthy + 1))
+    fi
+  done
+  ((known > 0)) || fail "$endpoint lists no node of this StatefulSet: $members"
+}
+
+# Asks DNS, for when the cluster cannot be asked: before the first installation, or during an outage that the upgrade may end.
+may_have_surplus_pods() {
+  local i pods
+  if ! getent hosts kubernetes.default.svc >/dev/null; then
+    problem="DNS does not answer, so the number of pods is unknown; allow this pod to use DNS, or set scaleDown.enabled: false"
+    return 0
+  fi
+  mapfile -t pods < <(getent hosts "$headless")
+  local count=${#pods[@]}
+  for ((i = 0; i < REPLICAS && count > 0; i++)); do
+    if getent hosts "$STATEFULSET-$i.$headless" >/dev/null; then count=$((count - 1)); fi
+  done
+  ((count > 0))
+}
+
+# All at once, so that no replica or client moves to a node that goes next. The operator has chosen the smaller size, even if it
+# tolerates fewer failures; but while a remaining node is not serving, ternctl's safety check applies.
+request_leaves() {
+  local node output force=()
+  if ((healthy == REPLICAS)) && [[ $(ternctl cluster leave --help) == *--force* ]]; then force=(--force); fi
+  for node in "${unasked[@]}"; do
+    if ! output=$(run_ternctl cluster leave "$node" "${force[@]}"); then
+      problem="$node cannot leave: $output"
+      return
+    fi
+    echo "$node is leaving"
+    [[ $down != *" $node "* ]] || echo "$node was down: delete the claim data-$node before you scale up again"
+  done
+}
+
+read_write_token
+last_answer=
+reported=
+while true; do
+  if fetch_members; then
+    last_answer=$SECONDS
+    classify_members
+    if ((${#surplus[@]} == 0)); then
+      echo "the cluster has no nodes beyond the first $REPLICAS"
+      exit 0
+    fi
+    ((REPLICAS > 1)) || fail "a cluster cannot become a standalone node; keep at least 2, or migrate to a new release"
+    problem="still members: ${surplus[*]}"
+    request_leaves
+  elif [[ ! $last_answer ]] && ! may_have_surplus_pods; then
+    echo "there are no pods beyond the first $REPLICAS"
+    exit 0
+  fi
+  [[ $problem == "$reported" ]] || echo "waiting: $problem"
+  reported=$problem
+  if ((SECONDS >= TIMEOUT_SECONDS || SECONDS >= ${last_answer:-0} + 90)); then fail "$problem"; fi
+  sleep 1
+done

@@ -1,0 +1,259 @@
+"""What the chart's values do to the manifests, that released values keep working, and that wrong ones are refused by name.
+
+helm_test.py checks the same renderings against the schemas of Kubernetes and with the broker's own check.
+"""
+
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from helm_test import CHART, HERE, SETS, TERNCTL, TOKEN, TOP, main, manifests, notes, of_kind, render, yaml
+from harness import broker_program
+
+NINE = SETS["nine nodes"]
+SELECTOR = {"app.kubernetes.io/name": "ternmq", "app.kubernetes.io/instance": "release"}
+REFUSED = [
+    ({"config": {"mqqt": {}}}, "at '/config': additional properties 'mqqt' not allowed"),
+    ({"config": {"mqtt": {"max_inflite": 5}}}, "at '/config/mqtt': additional properties 'max_inflite' not allowed"),
+    ({"config": {"mqtt": {"max_inflight": 70000}}}, "at '/config/mqtt/max_inflight': maximum"),
+    ({"config": {"mqtt": {"max_queued_bytes": "lots"}}}, "at '/config/mqtt/max_queued_bytes': 'lots'"),
+    ({"config": {"mqtt": {"connect_timeout": "1 moment"}}}, "at '/config/mqtt/connect_timeout': '1 moment'"),
+    ({"config": {"mqtt": {"retain_available": "maybe"}}}, "at '/config/mqtt/retain_available': 'maybe'"),
+    ({"config": {"log": {"level": "verbose"}}}, "at '/config/log/level': 'verbose'"),
+    ({"config": {"log": {"level": True}}}, "at '/config/log/level': got boolean"),
+    ({"config": {"admin": {"http": False}}}, "at '/config/admin/http': got boolean"),
+    ({"config": {"bridges": [{"topics": [{"qos": 3}]}]}}, "at '/config/bridges/0/topics/0/qos': maximum"),
+    ({"config": {"hooks": [{"grcp": "a:1"}]}}, "at '/config/hooks/0': additional properties 'grcp' not allowed"),
+    ({"listeners": {"mqtt": {"config": {"unix_mode": 0o660}}}}, "at '/listeners/mqtt/config/unix_mode': minimum"),
+    ({"listeners": {"mqtt": {"forwardedFor": True}}}, "at '/listeners/mqtt': additional properties 'forwardedFor'"),
+    ({"image": {"digest": "abc"}}, "at '/image/digest': 'abc'"),
+    ({"podSecurityContext": {"runAsUsr": 1}}, "at '/podSecurityContext': additional properties 'runAsUsr'"),
+    ({"sidecars": [{"name": "a"}]}, "at '/sidecars/0': missing property 'image'"),
+    ({"updateStrategy": {"rollingUpdate": {"maxUnavailable": 2}}}, "at '/updateStrategy/rollingUpdate/maxUnavailable'"),
+]
+INCONSISTENT = [
+    ({"listeners": {"mqtt": {"proxyProtocol": True}}}, "listeners.mqtt.proxyProtocol needs trustedProxies"),
+    ({"listeners": {"mqtt": {"nodePort": 31883}}}, "listeners.mqtt.nodePort needs service.type"),
+    ({"listeners": {"mqtt": {"config": {"bind": "1884"}}}}, "listeners.mqtt.config.bind: cannot be set"),
+    ({"listeners": {"ws": {"enabled": True, "servicePort": 1883}}}, "listeners.ws.servicePort is 1883"),
+    ({"service": {"loadBalancerClass": "a"}}, "service.loadBalancerClass needs service.type LoadBalancer"),
+    ({"service": {"ipFamilies": ["IPv6"]}}, "set ipv6: true"),
+    ({"ingress": {"ws": {"enabled": True}}}, "ingress.ws.hosts is empty"),
+    ({"ingress": {"ws": {"enabled": True, "hosts": ["a"]}}}, "ingress.ws needs listeners.ws.enabled"),
+    ({"ingress": {"console": {"enabled": True, "hosts": ["a"]}}}, "ingress.console needs admin.tokenSecret.name"),
+    ({"admin": {"tls": {"secretName": "a"}}}, "admin.tls needs admin.tokenSecret.name"),
+    ({"admin": {**TOKEN, "tls": {"certManager": {"enabled": True}}}}, "admin.tls.certManager needs issuerRef.name"),
+    ({"config": {"admin": {"tls": {"cert": "a"}}}}, "config.admin.tls.cert: cannot be set"),
+    ({"commonLabels": {"app.kubernetes.io/name": "a"}}, "commonLabels.app.kubernetes.io/name: cannot be set"),
+    ({"extraVolumes": [{"name": "data"}]}, "extraVolumes: the chart uses the name data"),
+    ({"updateStrategy": {"type": "OnDelete", "rollingUpdate": {"partition": 1}}}, "updateStrategy.rollingUpdate needs"),
+]
+
+
+def find(values, kind, name=None):
+    found = [each for each in of_kind(manifests(values), kind) if name in (None, each["metadata"]["name"])]
+    assert len(found) == 1, found
+    return found[0]
+
+
+def get_pod(values, kind="StatefulSet"):
+    spec = find(values, kind)["spec"]
+    return spec if kind == "Pod" else spec["template"]["spec"]
+
+
+def get_config_text(values):
+    return find(values, "ConfigMap")["data"]["ternmq.yaml"]
+
+
+@unittest.skipIf(yaml is None, "not installed: python3-yaml")
+class Values(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        """Makes the tests share one process, and so their renderings."""
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+
+    def test_the_schema_matches_the_settings_of_the_broker(self):
+        done = subprocess.run([TOP / "tools/chart-schema", broker_program(), "--check"], capture_output=True, text=True,
+                              check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_wrong_values_are_refused_by_name(self):
+        for values, reason in REFUSED + INCONSISTENT:
+            with self.subTest(values):
+                code, out, err = render(values)
+                self.assertEqual((code, out), (1, ""))
+                self.assertIn(reason, err)
+
+    def test_config_takes_the_spellings_of_the_broker(self):
+        config = {
+            "log": {"level": False, "format": "JSON"}, "storage": {"sync": "interval:50ms", "journal_bytes": "1.5 GiB"},
+            "mqtt": {"max_inflight": "64", "max_queued_messages": 20000000, "max_queued_bytes": "2Gi", "queue_qos0": "yes",
+                     "max_session_expiry": "never", "connect_timeout": "1m30s", "sys_interval": 0, "retain_available": False},
+            "limits.connect_rate": 5, "presence": {"clients": "dev-*"}, "hooks": None}
+        values = {"config": config, "auth": {"allowAnonymous": True}}
+        path = self.folder / "ternmq.yaml"
+        path.write_text(get_config_text(values))
+        done = subprocess.run([TERNCTL, "config", "check", path], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        written = yaml.safe_load(path.read_text())
+        self.assertEqual((written["log"]["level"], written["mqtt"]["retain_available"]), ("off", False))
+
+    def test_config_takes_every_default_of_the_broker(self):
+        reference = subprocess.run([broker_program(), "--help-config"], capture_output=True, text=True, check=True).stdout
+        config = {}
+        for key, default in re.findall(r"^\| `(\S+)` \| .+? \| `(.+?)` \|", reference, re.MULTILINE):
+            *sections, name = key.split(".")
+            place = config
+            for section in sections:
+                place = place.setdefault(section[:-2], [{}])[0] if section.endswith("[]") else place.setdefault(section, {})
+            place[name] = default
+        del config["cluster"]["expect"], config["node"]["role"]
+        self.assertGreater(len(config["mqtt"]), 20)
+        self.assertEqual(render({"config": config})[::2], (0, ""))
+
+    def test_scaling_changes_nothing_that_restarts_a_pod(self):
+        def get_stable_parts(count):
+            values = {**NINE, "replicaCount": count}
+            return {**find(values, "StatefulSet")["spec"], "replicas": None}, of_kind(manifests(values), "Certificate")
+
+        for count in (2, 3, 5, 32):
+            self.assertEqual(get_stable_parts(count), get_stable_parts(9), count)
+        templates = [find({**NINE, "config": {"cluster": {"replace_after": "1h"}}}, "StatefulSet"), find(NINE, "StatefulSet")]
+        self.assertNotEqual(*(each["spec"]["template"] for each in templates))
+
+    def test_no_template_asks_the_cluster(self):
+        for path in (CHART / "templates").rglob("*.*"):
+            self.assertNotIn("lookup", path.read_text(), path)
+
+    def test_immutable_fields_are_those_of_release_0_1_0(self):
+        for values in ({}, NINE):
+            stateful = find(values, "StatefulSet", "release-ternmq")["spec"]
+            self.assertEqual(stateful["selector"], {"matchLabels": SELECTOR})
+            self.assertEqual((stateful["serviceName"], stateful["podManagementPolicy"]), ("release-ternmq-headless", "Parallel"))
+            self.assertEqual(stateful["volumeClaimTemplates"], [{
+                "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data", "labels": SELECTOR},
+                "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "10Gi"}}}}])
+        self.assertEqual(set(find({}, "Service", "release-ternmq")["spec"]), {"type", "selector", "ports"})
+
+    def test_the_defaults_of_release_0_1_0_give_the_same_manifests(self):
+        """`helm upgrade --reuse-values` uses them instead of the chart's own."""
+        chart = shutil.copytree(CHART, self.folder / "reused")
+        shutil.copy(HERE / "values-0.1.0.yaml", chart / "values.yaml")
+        for name in ("default", "production", "three nodes in production"):
+            objects = [manifests(SETS[name], chart=each) for each in (chart, CHART)]
+            for job in (of_kind(each, "Job")[0] for each in objects):
+                del job["metadata"]["name"]
+            self.assertEqual(*objects, name)
+        self.assertEqual(render(NINE, chart=chart)[::2], (0, ""))
+
+    def test_as_a_subchart(self):
+        parent = self.folder / "parent"
+        shutil.copytree(CHART, parent / "charts/ternmq")
+        version = yaml.safe_load((CHART / "Chart.yaml").read_text())["version"]
+        (parent / "Chart.yaml").write_text(yaml.safe_dump({
+            "apiVersion": "v2", "name": "parent", "version": "1.0.0",
+            "dependencies": [{"name": "ternmq", "version": version, "condition": "ternmq.enabled"}]}))
+        self.assertEqual(manifests({"global": {"region": "eu"}, "ternmq": {**NINE, "enabled": True}}, chart=parent),
+                         manifests(NINE))
+        self.assertEqual(manifests({"ternmq": {"enabled": False}}, chart=parent), [])
+
+    def test_the_examples_of_the_readme_render(self):
+        examples = re.findall(r"```yaml\n(# values.yaml\n.*?)```", (CHART / "README.md").read_text(), re.DOTALL)
+        self.assertGreater(len(examples), 4)
+        for example in examples:
+            self.assertEqual(render(yaml.safe_load(example))[::2], (0, ""), example)
+
+    def test_common_labels_and_annotations_are_everywhere(self):
+        objects = manifests(NINE)
+        for each in objects + [each["spec"]["template"] for each in objects if each["kind"] in ("StatefulSet", "Job")]:
+            self.assertEqual((each["metadata"]["labels"]["team"], each["metadata"]["annotations"]["owner"]), ("iot", "iot"))
+
+    def test_additions_to_the_pod(self):
+        pod = get_pod(NINE)
+        broker, sidecar = pod["containers"]
+        self.assertEqual(broker["image"].split("@")[1], NINE["image"]["digest"])
+        self.assertEqual((pod["initContainers"], [sidecar], broker["envFrom"]),
+                         (NINE["initContainers"], NINE["sidecars"], NINE["envFrom"]))
+        self.assertIn(NINE["extraVolumes"][0], pod["volumes"])
+        self.assertIn(NINE["extraVolumeMounts"][0], broker["volumeMounts"])
+        self.assertEqual(find(NINE, "StatefulSet")["spec"]["updateStrategy"],
+                         {"type": "RollingUpdate", "rollingUpdate": {"partition": 8}})
+
+    def test_every_pod_is_scheduled_and_confined_alike(self):
+        openshift = {"podSecurityContext": {"runAsUser": None, "runAsGroup": None, "fsGroup": 7},
+                     "securityContext": {"readOnlyRootFilesystem": False}}
+        for kind in ("StatefulSet", "Job", "Pod"):
+            pod = get_pod(NINE, kind)
+            for key in ("tolerations", "nodeSelector", "schedulerName", "dnsConfig", "hostAliases"):
+                self.assertEqual(pod[key], NINE[key], kind)
+            self.assertEqual(pod["imagePullSecrets"], [{"name": "registry"}])
+            pod = get_pod(openshift, kind)
+            self.assertEqual(pod["securityContext"], {"runAsNonRoot": True, "fsGroup": 7, "fsGroupChangePolicy": "OnRootMismatch",
+                                                      "seccompProfile": {"type": "RuntimeDefault"}})
+            self.assertEqual(pod["containers"][0]["securityContext"], {
+                "allowPrivilegeEscalation": False, "readOnlyRootFilesystem": False, "capabilities": {"drop": ["ALL"]}})
+
+    def test_listeners_and_service(self):
+        config = yaml.safe_load(get_config_text(NINE))
+        self.assertEqual(config["listeners"], [
+            {"type": "mqtt", "bind": "*:1883", "proxy_protocol": True, "proxy_from": ["10.0.0.0/8"]},
+            {"type": "mqtts", "bind": "*:8883",
+             "tls": {"cert": "/etc/ternmq/tls/tls.crt", "key": "/etc/ternmq/tls/tls.key", "min_version": 1.3}},
+            {"type": "ws", "bind": "*:8083", "path": "/mqtt", "forwarded_for_from": ["10.0.0.0/8"]}])
+        self.assertEqual((config["admin"]["http"], config["cluster"]["listen"]), ("*:8080", "[::]:7883"))
+        service = find(NINE, "Service", "release-ternmq")
+        self.assertEqual({**service["spec"], "labels": {"lb": service["metadata"]["labels"]["lb"]}, "ports": None},
+                         {**NINE["service"], "selector": SELECTOR, "ports": None})
+        self.assertEqual([(port["port"], port.get("nodePort")) for port in service["spec"]["ports"]],
+                         [(1883, 31883), (443, None), (8083, None)])
+        self.assertIn("release-ternmq.iot.svc.k8s.example.org", find(NINE, "Certificate", "release-ternmq")["spec"]["dnsNames"])
+
+    def test_each_ingress_leads_to_ready_pods(self):
+        for name, path, port in (("ws", "/mqtt", "ws"), ("console", "/", "admin")):
+            rule, = find(NINE, "Ingress", f"release-ternmq-{name}")["spec"]["rules"]
+            route, = rule["http"]["paths"]
+            backend = route["backend"]["service"]
+            self.assertEqual(([rule["host"]], route["path"], backend["port"]),
+                             (NINE["ingress"][name]["hosts"], path, {"name": port}))
+            service = find(NINE, "Service", backend["name"])["spec"]
+            self.assertIn(port, [each["name"] for each in service["ports"]])
+            self.assertNotIn("publishNotReadyAddresses", service)
+
+    def test_every_user_of_the_admin_port_knows_about_its_tls(self):
+        certificate = find(NINE, "Certificate", "release-ternmq-admin")["spec"]
+        name, = certificate["dnsNames"]
+        broker = get_pod(NINE)["containers"][0]
+        for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
+            self.assertEqual(broker[probe]["httpGet"]["scheme"], "HTTPS")
+        endpoint, = find(NINE, "ServiceMonitor")["spec"]["endpoints"]
+        self.assertEqual((endpoint["scheme"], endpoint["tlsConfig"]),
+                         ("https", {"serverName": name, "ca": {"secret": {"name": certificate["secretName"], "key": "ca.crt"}}}))
+        self.assertIn({"name": "TERNCTL_TLS_SERVER_NAME", "value": name}, get_pod(NINE, "Job")["containers"][0]["env"])
+        for kind in ("StatefulSet", "Job"):
+            volume, = (each for each in get_pod(NINE, kind)["volumes"] if each["name"] == "admin-tls")
+            self.assertEqual(volume["secret"]["secretName"], certificate["secretName"])
+
+    def test_the_scale_down_job(self):
+        job = find(NINE, "Job")
+        self.assertEqual(job["metadata"]["annotations"]["helm.sh/hook"], "pre-upgrade,pre-rollback")
+        labels = job["spec"]["template"]["metadata"]["labels"]
+        self.assertFalse(SELECTOR.items() <= labels.items())
+        rule, = (each for each in find(NINE, "NetworkPolicy")["spec"]["ingress"] if each["ports"][0]["port"] == "admin")
+        self.assertTrue(any(peer["podSelector"]["matchLabels"].items() <= labels.items() for peer in rule["from"]))
+        # Argo CD runs it before the first sync has created any Secret or service account.
+        self.assertEqual([volume["secret"]["optional"] for volume in get_pod(NINE, "Job")["volumes"]], [True, True])
+        self.assertNotIn("serviceAccountName", get_pod(NINE, "Job"))
+        self.assertNotEqual(job["metadata"]["name"], find({**NINE, "replicaCount": 3}, "Job")["metadata"]["name"])
+        self.assertEqual(of_kind(manifests({"scaleDown": {"enabled": False}}), "Job"), [])
+
+    def test_notes_do_not_promise_more_than_the_replication_factor(self):
+        self.assertIn("9 nodes tolerates one node failure.", notes({"replicaCount": 9}))
+        self.assertIn("9 nodes tolerates two node failures.",
+                      notes({"replicaCount": 9, "config": {"cluster": {"replication_factor": 5}}}))
+
+
+if __name__ == "__main__":
+    main()
