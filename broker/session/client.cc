@@ -389,9 +389,12 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
   Counters& counters = sessions_.counters();
   if (state_ == State::kNew || state_ == State::kExchanging) {
     counters.connect_timeouts.Add();
-    EndsBecause(Reason::kMaximumConnectTime, state_ == State::kNew
-                                                 ? "timed out waiting for CONNECT"
-                                                 : "the authentication exchange timed out");
+    const char* why = state_ == State::kNew ? "timed out waiting for CONNECT"
+                                            : "the authentication exchange timed out";
+    if (connection_.reactor().input_suspended()) {
+      why = "this node reads from no client without a serving lease; check the cluster's quorum";
+    }
+    EndsBecause(Reason::kMaximumConnectTime, why);
     state_ = State::kClosed;
     connection_.CloseNow(net::CloseCause::kTimeout);
     return true;

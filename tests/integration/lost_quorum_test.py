@@ -12,7 +12,7 @@ import tempfile
 
 from harness import SLOWNESS, OwnBrokerTest, broker_program, main, ternmq_only, wait_for
 from members_test import LONG, Meter, await_keepers, members
-from raw_client import RawClient
+from raw_client import RawClient, connect_packet
 from support.admin_port import ask
 from support.cluster import Cluster, cluster_settings, leading
 
@@ -109,6 +109,14 @@ class LostQuorum(OwnBrokerTest):
             self.assertEqual(ask(survivor, "GET", "/cluster/members")[1]["quorum_problem"], "")
             for node in nodes:
                 self.assertNotIn("upgrade", node.log())
+
+    def test_a_connect_that_is_never_read_is_not_blamed_on_the_client(self):
+        with Cluster(2, {**SMALL, "mqtt.connect_timeout": "1s"}) as nodes:
+            nodes[1].kill()
+            await_reason(nodes[0], "quorum is lost")
+            with RawClient(nodes[0].port, connect=False) as client:
+                client.send(connect_packet("early"))
+                nodes[0].await_lines("reads from no client without a serving lease")
 
     def test_a_follower_becomes_a_new_cluster_and_the_old_majority_is_fenced(self):
         with Cluster(3, SMALL) as nodes:
