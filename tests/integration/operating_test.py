@@ -75,7 +75,15 @@ class Configuration(OperatingTest):
         status, reloaded = broker.post("/api/v1/config/reload")
         self.assertEqual(status, 200, reloaded)
         broker.await_lines("bridge connection failed")
-        for shown in (reloaded, broker.get("/api/v1/config")[1], broker.get("/api/v1/bridges/b")[1], broker.log()):
+
+        def read_bridge():
+            """The reload restarts the bridge, which shows no address until it has tried one."""
+            answer = broker.get("/api/v1/bridges/b")[1]
+            self.assertNotIn("-secret", answer)
+            return answer if address in answer else None
+
+        bridge = wait_for(read_bridge, "the bridge to show its address")
+        for shown in (reloaded, broker.get("/api/v1/config")[1], bridge, broker.log()):
             self.assertIn(address, shown)
             self.assertNotIn("-secret", shown)
 

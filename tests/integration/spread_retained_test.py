@@ -31,6 +31,11 @@ def count_retained(nodes):
     return [node.metric("ternmq_retained_messages") or 0 for node in nodes]
 
 
+def await_total(nodes, total):
+    """A node updates its gauge after it has answered."""
+    wait_for(lambda: sum(count_retained(nodes)) == total, f"{total} messages, each counted once", DEADLINE_S)
+
+
 def await_three_leaders(nodes):
     wait_for(lambda: all(node.metric("ternmq_store_leader") == 1 for node in nodes), "each node to lead a set", DEADLINE_S)
 
@@ -43,7 +48,7 @@ class SpreadRetained(unittest.TestCase):
             topics = [f"r/{number:03}" for number in range(LIMIT)]
             with RawClient(nodes[0].port, deadline_s=DEADLINE_S) as writer:
                 self.assertEqual([topic for topic in topics if not write(writer, topic, "first")], [])
-                self.assertEqual(sum(count_retained(nodes)), LIMIT)
+                await_total(nodes, LIMIT)
                 self.assertGreater(min(count_retained(nodes)), LIMIT / 6)
                 self.assertEqual([number for number in range(12) if write(writer, f"more/{number}", "v")], [])
                 self.assertTrue(write(writer, topics[0], "second"))
@@ -59,10 +64,10 @@ class SpreadRetained(unittest.TestCase):
             check_reads(nodes[1])
             nodes[1].kill()
             check_reads(nodes[2])
-            self.assertEqual(sum(count_retained([nodes[0], nodes[2]])), LIMIT)
+            await_total([nodes[0], nodes[2]], LIMIT)
             nodes[1].start().await_ready()
             await_three_leaders(nodes)
-            wait_for(lambda: sum(count_retained(nodes)) == LIMIT, "each message to be counted once", DEADLINE_S)
+            await_total(nodes, LIMIT)
             check_reads(nodes[1])
 
             # A node that joins learns where the topics are.
@@ -78,7 +83,7 @@ class SpreadRetained(unittest.TestCase):
             topics = [f"r/{number:02}" for number in range(20)]
             with RawClient(nodes[0].port, deadline_s=DEADLINE_S) as writer:
                 self.assertTrue(all(write(writer, topic, "v") for topic in topics))
-            self.assertEqual(sorted(count_retained(nodes)), [0, 0, len(topics)])
+            wait_for(lambda: sorted(count_retained(nodes)) == [0, 0, len(topics)], "one node to count them all", DEADLINE_S)
             self.assertEqual(read(nodes[1], "#", len(topics), DURABLE), topics)
 
 

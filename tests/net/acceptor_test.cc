@@ -175,6 +175,8 @@ TEST(Acceptor, ReactorsAcceptPlainConnectionsThemselves) {
   Node node(2);
   TestSocket first = node.Connect();
   ASSERT_TRUE(Echoes(first));
+  // The acceptor takes the first client, who may be served before that turn is counted.
+  ASSERT_TRUE(Until([&] { return node.acceptor().loop_counters().turns.Value() > 0; }));
   const std::uint64_t turns = node.acceptor().loop_counters().turns.Value();
   std::vector<TestSocket> sockets;
   for (int i = 0; i < 100; ++i) {
