@@ -37,6 +37,9 @@ class File {
   // Makes the file `bytes` long at least, with room on the device for all of it; what is new reads
   // as zeroes. kFull changes nothing that matters.
   virtual Status Reserve(std::uint64_t bytes) = 0;
+  // Hands these written bytes to the device and waits for it, without making them durable. A long
+  // write that does so as it goes delays the syncs of other files only by one step.
+  virtual Status WriteBack(std::uint64_t /*offset*/, std::uint64_t /*bytes*/) { return {}; }
   virtual Status Sync() = 0;
   virtual Status Size(std::uint64_t& bytes) = 0;
 };

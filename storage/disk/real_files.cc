@@ -96,6 +96,14 @@ class RealFile : public File {
     return {};
   }
 
+  Status WriteBack(std::uint64_t offset, std::uint64_t bytes) override {
+    const int result = sync_file_range(fd_, static_cast<off_t>(offset), static_cast<off_t>(bytes),
+                                       SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+    // Some sandboxes lack the call. Other errors count, because Sync() would not repeat them.
+    if (result == 0 || errno == ENOSYS || errno == EPERM || errno == EOPNOTSUPP) return {};
+    return Failed(path_, "cannot be written", errno);
+  }
+
   Status Sync() override {
     if (fdatasync(fd_) != 0) return Failed(path_, "cannot be synced", errno);
     return {};

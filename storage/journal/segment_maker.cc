@@ -9,6 +9,7 @@ namespace tern::journal {
 namespace {
 
 constexpr std::size_t kZeroesAtOnce = 256 * 1024;
+constexpr std::uint64_t kWriteBackBytes = 4 * kZeroesAtOnce;
 constexpr std::uint64_t kSegmentBlockBytes = 4096;
 
 }  // namespace
@@ -90,6 +91,10 @@ Status SegmentMaker::Fill(disk::File& file, std::uint64_t bytes) {
     const std::span<const std::uint8_t> parts[] = {
         std::span(zeroes).first(std::min<std::uint64_t>(zeroes.size(), bytes - at))};
     if (Status status = file.WriteAt(at, parts); !status.ok()) return status;
+    const std::uint64_t end = at + parts[0].size();
+    if (end % kWriteBackBytes != 0) continue;
+    Status status = file.WriteBack(end - kWriteBackBytes, kWriteBackBytes);
+    if (!status.ok()) return status;
   }
   return file.Sync();
 }

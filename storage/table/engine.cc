@@ -93,6 +93,9 @@ rocksdb::Options MakeOptions(const Options& options, std::shared_ptr<rocksdb::Ca
   rocks.table_cache_numshardbits = 2;
   rocks.max_background_jobs = 2;
   rocks.wal_bytes_per_sync = 0;
+  // A table file that reached the device all at once would delay the journal's syncs.
+  rocks.bytes_per_sync = 1U << 20U;
+  rocks.strict_bytes_per_sync = true;
   rocks.write_buffer_size = std::max<std::uint64_t>(options.memory_bytes / 4, 2ULL << 20U);
   rocks.write_buffer_manager =
       std::make_shared<rocksdb::WriteBufferManager>(options.memory_bytes / 2, cache);
