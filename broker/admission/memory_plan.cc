@@ -1,7 +1,5 @@
 #include "broker/admission/memory_plan.h"
 
-#include <malloc.h>
-
 #include <algorithm>
 
 namespace tern::admission {
@@ -12,7 +10,6 @@ MemoryPlan PlanMemory(std::uint64_t budget_bytes) noexcept {
     return std::clamp(budget_mib / divisor, min_mib, max_mib) << 20U;
   };
   constexpr std::uint64_t kUnlimited = UINT32_MAX;
-  constexpr std::uint64_t kAdaptiveAllocatorBudget = std::uint64_t{4} << 30U;
   constexpr std::uint64_t kConnectionBytes = std::uint64_t{64} << 10U;  // with TLS
   MemoryPlan plan;
   plan.journal_bytes = share(8, 16, 256);
@@ -25,17 +22,8 @@ MemoryPlan PlanMemory(std::uint64_t budget_bytes) noexcept {
   plan.journal_inbox_bytes = share(64, 2, 16);
   plan.handoff_bytes = share(16, 8, 64);
   plan.body_cache_bytes = share(16, 4, 160);
-  plan.mmap_threshold = budget_bytes < kAdaptiveAllocatorBudget ? share(256, 1, 16) : 0;
   plan.resumed_clients = std::min<std::uint64_t>(budget_bytes / 20 / kConnectionBytes, 4096);
   return plan;
-}
-
-// Once glibc has freed a large block, it lets each arena keep up to 64 MiB of free memory at its
-// top, where malloc_trim() does not reach. Setting the thresholds turns that adaptation off.
-void ConfigureAllocator(const MemoryPlan& plan) {
-  if (plan.mmap_threshold == 0) return;
-  ::mallopt(M_MMAP_THRESHOLD, static_cast<int>(plan.mmap_threshold));
-  ::mallopt(M_TRIM_THRESHOLD, static_cast<int>(2 * plan.mmap_threshold));
 }
 
 }  // namespace tern::admission

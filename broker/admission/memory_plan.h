@@ -19,13 +19,9 @@ struct MemoryPlan {
   std::uint64_t journal_inbox_bytes = 0;  // records that wait for the journal's thread
   std::uint64_t handoff_bytes = 0;        // on the way from one reactor to another
   std::uint64_t body_cache_bytes = 0;     // payloads that are kept to cross a link only once
-  std::uint64_t mmap_threshold = 0;       // for the allocator; 0 leaves it adaptive
   std::uint64_t resumed_clients = 0;      // how many may connect while the budget is exhausted
 };
 
 [[nodiscard]] MemoryPlan PlanMemory(std::uint64_t budget_bytes) noexcept;
-
-// Applies MemoryPlan::mmap_threshold to this process. Call it before other threads start.
-void ConfigureAllocator(const MemoryPlan& plan);
 
 }  // namespace tern::admission

@@ -1,12 +1,12 @@
 #include "broker/admission/memory_watch.h"
 
-#include <malloc.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <fstream>
 #include <utility>
 
+#include "broker/admission/allocator.h"
 #include "broker/admission/memory_plan.h"
 #include "broker/admission/process_limits.h"
 #include "storage/base/log.h"
@@ -52,7 +52,7 @@ std::uint64_t BudgetOf(std::uint64_t setting) {
 }
 
 MemoryWatch::Memory MemoryWatch::OfProcess() {
-  return {ResidentBytes, [] { ::malloc_trim(0); }};
+  return {ResidentBytes, ReleaseFreePages};
 }
 
 MemoryWatch::MemoryWatch(net::Loop& home, std::uint64_t budget_bytes, PressureGauge& gauge,
@@ -70,7 +70,6 @@ void MemoryWatch::Begin() {
 void MemoryWatch::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   const std::uint64_t used = memory_.used_bytes();
   used_bytes_.Set(static_cast<std::int64_t>(used));
-  if (growth_.IsTrimDue(used, now_ms)) memory_.give_back();
   const Pressure level = LevelAt(used, budget_bytes(), gauge_.level());
   if (level != gauge_.level()) Enter(level, used);
   if (UpdateReclaim(used, now_ms) || IsReleaseDue(used, now_ms)) {

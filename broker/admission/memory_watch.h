@@ -12,7 +12,6 @@
 #include <cstdint>
 #include <functional>
 
-#include "broker/admission/growth_watch.h"
 #include "broker/admission/pressure.h"
 #include "broker/net/loop.h"
 #include "broker/net/timer_wheel.h"
@@ -69,7 +68,6 @@ class MemoryWatch final : private net::TimerOwner {
   net::Loop& home_;
   std::atomic<std::uint64_t> budget_bytes_;
   PressureGauge& gauge_;
-  GrowthWatch growth_;
   const Memory memory_;
   std::uint64_t relieved_ms_ = 0;
   std::uint64_t store_peak_bytes_ = 0;  // since memory was last released

@@ -14,7 +14,6 @@
 #include "broker/config/command_line.h"
 #include "broker/config/load.h"
 #include "broker/node/admin_port.h"
-#include "broker/node/admission_of.h"
 #include "broker/node/configuration.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/force_new_cluster.h"
@@ -55,7 +54,6 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
           const auth::LoadedAccess& access, const sigset_t& signals,
           tern::node::StartFailureHandler& start_failure) {
   const config::Settings& settings = loaded.settings;
-  tern::admission::ConfigureAllocator(tern::node::PlanMemory(settings.node));
   tern::node::RaiseOpenFileLimit();
   tern::node::RequireRoomForClients(tern::node::PlanFileBudget(settings));
   tern::node::ServiceNotifier notifier;

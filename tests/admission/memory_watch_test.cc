@@ -27,22 +27,6 @@ TEST(MemoryLevel, IsEnteredAtAMarkAndLeftBelowIt) {
   EXPECT_EQ(level(500, Pressure::kNone), Pressure::kFull);
 }
 
-TEST(GrowthWatch, TrimsOnceAfterSignificantGrowthHasEnded) {
-  GrowthWatch watch;
-  std::uint64_t now_ms = 0;
-  const auto count_trims = [&](std::uint64_t mib, int seconds) {
-    int trims = 0;
-    for (int i = 0; i < seconds; ++i) trims += watch.IsTrimDue(mib << 20U, now_ms += 1000) ? 1 : 0;
-    return trims;
-  };
-  EXPECT_EQ(count_trims(50, 10), 0);
-  EXPECT_EQ(count_trims(60, 10), 0) << "too little growth";
-  for (std::uint64_t mib = 100; mib <= 400; mib += 20) EXPECT_EQ(count_trims(mib, 2), 0);
-  EXPECT_EQ(count_trims(400, 60), 1);
-  EXPECT_EQ(count_trims(200, 10) + count_trims(440, 10), 0) << "near the earlier peak";
-  EXPECT_EQ(count_trims(460, 10), 1);
-}
-
 std::uint64_t virtual_ns = 10'000'000'000;
 
 TEST(MemoryWatch, FollowsWhatIsUsed) {

@@ -195,7 +195,7 @@ def measure_subscriptions(options: Options, report: Report) -> None:
         before = nodes[0].rss_bytes()
         create_offline_sessions(nodes, names, lambda name: [f"site/{name}/channel/{number}" for number in range(per_session)])
         await_checkpoints(nodes)
-        time.sleep(6)  # the node trims its heap 4 s after it has stopped growing
+        time.sleep(2)  # the allocator returns free pages within half a second
         count = len(names) * per_session
         report(at_most(f"memory per durable subscription, of {count:,}", (nodes[0].rss_bytes() - before) / count, 300, "bytes"))
 

@@ -26,7 +26,7 @@ struct BodyOptions {
   // The most and the least bytes of a node's dirty chunks that start a checkpoint (see ChunkPacer).
   // Twice as many pause the uploads.
   std::uint64_t checkpoint_bytes = std::uint64_t{16} << 20U;
-  std::uint64_t checkpoint_bytes_min = std::uint64_t{3} << 20U;
+  std::uint64_t checkpoint_bytes_min = std::uint64_t{2} << 20U;
   // A larger payload always becomes a body.
   std::size_t large_bytes = std::size_t{1} << 20U;
 };
