@@ -191,6 +191,22 @@ TEST(ShardBodies, AnEntryCannotReferToOneThatIsIncompleteOrUnpinned) {
   EXPECT_EQ(shard.totals().queued, 1U);
 }
 
+TEST(ShardBodies, AGuessedPayloadIsKeptOnlyIfEveryChunkEqualsIt) {
+  for (const std::string_view text :
+       {"0123456789", "x123456789", "01234x6789", "012345678x", "0123"}) {
+    Shard shard{ShardLimits()};
+    const SharedBytes guess = SharedBytes::Copy(AsBytes(text));
+    ApplyBodyEntry(shard, MakeChunk(kRetainedBody, 0, 4));
+    shard.BorrowPayload(kRetainedBody, guess);
+    ApplyBodyEntry(shard, MakeChunk(kRetainedBody, 4, 3));
+    ApplyBodyEntry(shard, MakeChunk(kRetainedBody, 7, 3));
+    const SharedBytes& payload = shard.bodies().Find(kRetainedBody)->payload;
+    EXPECT_EQ(AsText(payload.bytes()), kBodyText) << text;
+    EXPECT_EQ(payload.bytes().data() == guess.bytes().data(), text == kBodyText) << text;
+    EXPECT_EQ(AsText(guess.bytes()), text);
+  }
+}
+
 TEST(ShardBodies, ADeferredNumberIsTakenOnceAfterLaterOnes_G1_G2) {
   Shard shard{ShardLimits()};
   const auto from = [](std::uint64_t number, std::uint64_t oldest = 1) {

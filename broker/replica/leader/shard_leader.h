@@ -79,6 +79,10 @@ class ShardLeader {
   void OnApplied(group::Tag tag, const Applied& applied);
   void OnDropped(group::Tag tag);
   void OnReadConfirmed(raft::ReadId read) { target_.OnReadConfirmed(read); }
+  // Null if no client of this node waits for a payload of this size to be stored.
+  [[nodiscard]] SharedBytes FindOwnPayload(std::size_t size) const {
+    return worker_.find_own_payload ? worker_.find_own_payload(size) : SharedBytes();
+  }
   // An entry of whatever leader had the replicas look at a slice of their states.
   void OnCompared(raft::LogIndex index, const Applied& applied) {
     target_.Compared(number_, index, applied);

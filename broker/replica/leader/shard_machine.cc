@@ -47,6 +47,9 @@ void ShardMachine::Apply(const raft::Entry& command, group::Tag tag) {
     EndProcess("cannot apply a shard log entry; exiting", status);
   }
   if (applied_.hash) leader_->OnCompared(command.index, applied_);
+  if (const BodyId body = applied_.begun_resident; body != 0) {
+    shard_->BorrowPayload(body, leader_->FindOwnPayload(shard_->bodies().GetSize(body)));
+  }
   leader_->OnApplied(tag, applied_);
 }
 

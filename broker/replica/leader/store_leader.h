@@ -122,6 +122,9 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void WriteFormat8(bool supported) { parts_.writes_format8 = supported; }
   // Whether all nodes support bodies; in a cluster of several false at first.
   void WriteBodies(bool supported) { parts_.writes_bodies = supported; }
+  void SetPayloadFinder(std::function<SharedBytes(std::size_t)> find) {
+    parts_.find_own_payload = std::move(find);
+  }
   // For tests, while no body is being written.
   void SetBodyOptions(const BodyOptions& options) { parts_.body_options = options; }
   // What the publisher's loop hands to Store::Publish() with this ticket (of

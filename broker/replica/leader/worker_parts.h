@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 
 #include "broker/auth/gate.h"
 #include "broker/config/settings.h"
@@ -111,6 +112,8 @@ struct WorkerParts {
   bool writes_format8 = true;
   // Every node that may apply them supports bodies (cluster format 9).
   bool writes_bodies = true;
+  // Empty outside a cluster. See ShardLeader::FindOwnPayload().
+  std::function<SharedBytes(std::size_t)> find_own_payload = {};
   BodyOptions body_options;
   LeaderBodies bodies;
   ChunkPacer chunk_pacer{host.chunk_load()};

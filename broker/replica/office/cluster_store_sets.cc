@@ -52,6 +52,8 @@ void ClusterStore::AttachSections(std::size_t first) {
     Section& section = *sections_[number];
     section.Attach(store, *neighbours_);
     store.BecomeCluster();
+    store.SetPayloadFinder(
+        [&section](std::size_t size) { return section.proxy().FindUnansweredPayload(size); });
     if (sections() > 1) store.Know(*this);
     store.ShareRetainedBudget(retained_usage_.budget());
     StoreLeader::Observer observer;

@@ -102,6 +102,15 @@ net::ConnectionHandle StoreProxy::ConnectionOf(std::string_view client_id) const
   return found == connections_.end() ? net::ConnectionHandle() : found->first;
 }
 
+SharedBytes StoreProxy::FindUnansweredPayload(std::size_t size) const {
+  for (const auto& [order, waiting] : waiting_) {
+    for (const SharedBytes& body : waiting.request.bodies) {
+      if (body.size() == size) return body;
+    }
+  }
+  return {};
+}
+
 BodySender* StoreProxy::FindStage(net::ConnectionHandle connection, const Operation& request) {
   BodySender* const sender = way_ == nullptr ? nullptr : way_->body_sender();
   const bool waits = sender != nullptr && sender->MustHold(BodySender::GetKey(connection), request);

@@ -136,6 +136,8 @@ class StoreProxy final : public session::StoreEvents {
                       std::span<const session::MessageRef> messages,
                       const std::optional<std::string>& next) override;
 
+  // The first one of this size among the requests that wait for an answer; null if there is none.
+  [[nodiscard]] SharedBytes FindUnansweredPayload(std::size_t size) const;
   // Who is connected here with this identifier; nothing: nobody. Looks at every client.
   [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const;
 

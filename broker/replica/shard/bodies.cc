@@ -34,6 +34,13 @@ SharedBytes AllocatePayload(std::uint32_t size, std::uint8_t*& buffer) {
   return SharedBytes::Adopt(std::move(owned), size);
 }
 
+// A wrong guess costs a copy of the part that was equal, in one turn.
+constexpr std::size_t kBorrowedBytesMax = std::size_t{64} << 20U;
+
+bool MatchesAt(const SharedBytes& whole, std::size_t offset, std::span<const std::uint8_t> part) {
+  return std::memcmp(whole.bytes().subspan(offset).data(), part.data(), part.size()) == 0;
+}
+
 // The first `chunks` chunks must fill `to` exactly.
 Status ReadChunks(const table::Engine& engine, table::ShardId shard, BodyId id,
                   std::uint32_t chunks, std::span<std::uint8_t> to) {
@@ -90,6 +97,12 @@ bool Bodies::AppendChunk(const ChunkEntry& chunk, SharedBytes bytes) {
   if (at == bodies_.end()) return false;
   Body& body = at->second;
   if (chunk.size != body.head.size || chunk.offset != body.head.received) return false;
+  if (body.borrowed && !MatchesAt(body.payload, chunk.offset, bytes.bytes())) {
+    const SharedBytes guess =
+        std::exchange(body.payload, AllocatePayload(chunk.size, body.filling));
+    std::memcpy(body.filling, guess.bytes().data(), chunk.offset);
+    body.borrowed = false;
+  }
   if (body.filling != nullptr) {
     std::memcpy(body.filling + chunk.offset, bytes.bytes().data(), bytes.size());
   }
@@ -129,6 +142,18 @@ void Bodies::AdoptPayload(BodyId id, const SharedBytes& payload) {
   if (at == bodies_.end() || at->second.filling == nullptr) return;
   at->second.payload = payload;
   at->second.filling = nullptr;
+}
+
+void Bodies::BorrowPayload(BodyId id, const SharedBytes& guess) {
+  Body& body = bodies_.at(id);
+  if (body.filling == nullptr || guess.size() != body.head.size ||
+      guess.size() > kBorrowedBytesMax ||
+      !MatchesAt(guess, 0, {body.filling, body.head.received})) {
+    return;
+  }
+  body.payload = guess;
+  body.filling = nullptr;
+  body.borrowed = true;
 }
 
 void Bodies::TakeFreed(std::vector<BodyId>& freed) {

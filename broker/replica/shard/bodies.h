@@ -69,6 +69,7 @@ class Bodies {
     std::uint32_t given = 0;          // how many of them the running checkpoint writes
     SharedBytes payload;              // only if resident
     std::uint8_t* filling = nullptr;  // the buffer of `payload` while chunks are copied into it
+    bool borrowed = false;            // chunks are compared with `payload` instead
     RowMark row;
 
     [[nodiscard]] bool is_complete() const { return head.received == head.size; }
@@ -82,6 +83,9 @@ class Bodies {
   void DropReference(BodyId id);
   // Saves the leader a copy: it has the whole payload of this resident body already.
   void AdoptPayload(BodyId id, const SharedBytes& payload);
+  // Saves a follower a copy: `guess` may be the payload of this resident body, which has just
+  // begun. It is used for as long as the chunks equal it.
+  void BorrowPayload(BodyId id, const SharedBytes& guess);
   // Appends the bodies that were deleted since the last call.
   void TakeFreed(std::vector<BodyId>& freed);
 

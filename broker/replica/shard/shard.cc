@@ -26,6 +26,7 @@ void Applied::Clear() {
   previous = {};
   outbox_number = queued = queue_full = session_ended = expired = 0;
   dealt_with = 0;
+  begun_resident = 0;
   hash.reset();
 }
 
@@ -405,6 +406,8 @@ void Shard::PublishWill(const SessionRecord& record, KeptWill will) {
 void Shard::Do(const ChunkEntry& chunk) {
   if (!young_.bodies.AppendChunk(chunk, ShareBytes(chunk.bytes))) {
     applied_->outcome = Applied::Outcome::kStale;
+  } else if (chunk.resident && chunk.offset == 0 && chunk.bytes.size() < chunk.size) {
+    applied_->begun_resident = chunk.body;
   }
 }
 

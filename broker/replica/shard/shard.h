@@ -78,6 +78,7 @@ struct Applied {
   std::vector<SessionId> lost;      // lose connections: whose they were
   std::vector<Overflow> overflows;  // enqueue, replay: the sessions behind `queue_full`
   std::vector<BodyId> freed;        // bodies that the entry deleted
+  BodyId begun_resident = 0;        // chunk: the first of several of a resident body
   std::uint64_t queued = 0;         // enqueue, replay: queues that it entered
   std::uint64_t queue_full = 0;     // messages dropped, by reason
   std::uint64_t session_ended = 0;
@@ -132,6 +133,11 @@ class Shard {
   // See Bodies::AdoptPayload(). Changes no state.
   void AdoptPayload(BodyId body, const SharedBytes& payload) {
     young_.bodies.AdoptPayload(body, payload);
+  }
+
+  // See Bodies::BorrowPayload(). Changes no state.
+  void BorrowPayload(BodyId body, const SharedBytes& guess) {
+    young_.bodies.BorrowPayload(body, guess);
   }
 
   // What it remembers of those who may send something again.
