@@ -1,5 +1,5 @@
 // The admin port: /metrics, /livez and /readyz over HTTP, the admin API below /api/v1, and the
-// status page at / with its files (page/page.h).
+// web console at / with its files (page/page.h).
 //
 // Threads of its own answer one request each. All but the API read metrics, ask the two probes or
 // are files, touch nothing else of the broker, take GET and HEAD and need no token. They have

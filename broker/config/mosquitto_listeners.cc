@@ -146,7 +146,7 @@ class ListenerTranslator {
     if (section.HasValue("protocol", "http_api")) {
       report_.AddWarning(*section.Find("protocol"),
                          "http_api has no effect, and this listener stays closed; set admin.http "
-                         "for TernMQ's API and status page");
+                         "for TernMQ's API and web console");
       return;
     }
     CheckProtocolVersions(section.Find("accept_protocol_versions"));

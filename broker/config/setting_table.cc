@@ -213,7 +213,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Retain each client's last presence event. A retained disconnected event expires after 7 days."},
 
   {"admin.http", [](S& s) -> Field { return &s.admin.http; }, kBindOrOff, {}, kRestart, kNow,
-   "Listen address for /metrics, /livez, /readyz, the status page and the admin API. A port alone means 127.0.0.1. 0.0.0.0 is every IPv4 address, [::] every IPv6 address, and * both."},
+   "Listen address for /metrics, /livez, /readyz, the web console and the admin API. A port alone means 127.0.0.1. 0.0.0.0 is every IPv4 address, [::] every IPv6 address, and * both."},
   {"admin.token_file", [](S& s) -> Field { return &s.admin.token_file; }, kPath, {}, kRestart, kNow,
    "File of bearer tokens for the admin API, one per line: TOKEN ROLE NAME. ROLE is read or write; NAME appears in the audit log. Required unless admin.http is a loopback address. Reloaded on SIGHUP."},
   {"admin.proxy_from", [](S& s) -> Field { return &s.admin.proxy_from; }, kNetwork, {}, kRestart, kNow,

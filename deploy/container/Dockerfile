@@ -32,7 +32,7 @@ COPY --from=build /out/usr /usr
 COPY deploy/container/ternmq.yaml /etc/ternmq/ternmq.yaml
 LABEL org.opencontainers.image.title="TernMQ" \
       org.opencontainers.image.description="MQTT broker for MQTT 3.1, 3.1.1 and 5.0" \
-      org.opencontainers.image.licenses="Apache-2.0"
+      org.opencontainers.image.licenses="Apache-2.0 AND MIT"
 # By number, so that Kubernetes can see that it is not root.
 USER 10001:10001
 WORKDIR /var/lib/ternmq

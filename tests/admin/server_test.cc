@@ -160,8 +160,9 @@ TEST_F(AdminServer, HandsTheApiWhatItIsAsked) {
 
 TEST_F(AdminServer, TheStatusPageRunsNothingButItsOwnFiles) {
   const auto server = Start({}, true);
-  for (const auto& [path, type] : {std::pair("/", "text/html"), std::pair("/page.css", "text/css"),
-                                   std::pair("/page.js", "text/javascript")}) {
+  for (const auto& [path, type] :
+       {std::pair("/", "text/html"), std::pair("/page.css", "text/css"),
+        std::pair("/page.js", "text/javascript"), std::pair("/lib/api.js", "text/javascript")}) {
     const std::string answer = Request(*server, std::string("GET ") + path);
     EXPECT_THAT(answer, StartsWith("HTTP/1.1 200 ")) << path;
     EXPECT_THAT(answer,

@@ -83,6 +83,7 @@ class Prefix(unittest.TestCase):
     def test_the_manual_is_whole_and_its_links_work(self):
         manual = self.prefix / "share/doc/ternmq"
         self.assertEqual(list_files(manual / "deploy/docs"), list_files(TOP / "deploy/docs"))
+        self.assertIn("Leon Sorokin", (manual / "broker/admin/page/vendor/uplot/LICENSE").read_text())
         for page in manual.rglob("*.md"):
             for link in LINK.findall(prose(page.read_text())):
                 if "://" not in link:

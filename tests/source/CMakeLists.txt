@@ -10,7 +10,7 @@ foreach(subject banned folders format markers packages pages scripts seeds tools
     LABELS source TIMEOUT 120 SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
 endforeach()
 
-foreach(linter clang-tidy flake8 mypy shellcheck)
+foreach(linter clang-tidy eslint flake8 mypy shellcheck)
   add_test(NAME lint.${linter} COMMAND ${PROJECT_SOURCE_DIR}/tools/lint --build ${PROJECT_BINARY_DIR} ${linter})
   set_tests_properties(lint.${linter} PROPERTIES LABELS lint TIMEOUT 300)
 endforeach()

@@ -25,7 +25,7 @@ class Lint(unittest.TestCase):
     def setUp(self):
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         self.write("tools/lint-exempt.txt", "broker/old.cc\nbroker/old.h\ntools/old.py\ntools/old\n")
-        for name in ("tools/lint", ".clang-tidy", ".flake8"):
+        for name in ("tools/lint", ".clang-tidy", ".eslintrc.json", ".flake8"):
             shutil.copy(TOP / name, self.top / name)
         self.commands = []
 
@@ -127,6 +127,14 @@ class Lint(unittest.TestCase):
         self.assertNotIn("tests/a_test.py:1:", output)
         self.assertIn("tests/a_test.py:2:131: E501", output)
         self.assertIn("tools/script:2:1: F401", output)
+
+    def test_eslint_bans_markup_in_the_console_and_skips_vendored_libraries(self):
+        for name in ("broker/admin/page/lib/new.js", "broker/admin/page/vendor/library/old.js"):
+            self.write(name, "export const text = document.body?.title ?? misspelled\ndocument.body.innerHTML = text\n")
+        output = self.lint(1, "eslint")
+        self.assertRegex(output, r"new.js:1:.*no-undef")
+        self.assertRegex(output, r"new.js:2:.*innerHTML")
+        self.assertNotIn("old.js", output)
 
     def test_mypy_is_strict_outside_tests(self):
         self.write("tests/a_test.py", UNTYPED)

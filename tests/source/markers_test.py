@@ -19,7 +19,7 @@ def main():
     top = pathlib.Path(sys.argv[1])
     wrong, checked = [], 0
     for path in tree.files(top):
-        if path.suffix not in TEXT or path.parts[0] == "LICENSE":
+        if path.suffix not in TEXT or path.parts[0] == "LICENSE" or "vendor" in path.parts:
             continue
         try:
             text = (top / path).read_text()

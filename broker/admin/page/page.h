@@ -1,7 +1,8 @@
-// The status page: three files that a browser gets from the admin port. They hold no data; what the
-// page shows it asks the admin API for, with the token of whoever looks at it.
+// The files of the web console (README.md). They hold no data and need no token: the console gets
+// everything that it shows from the admin API.
 #pragma once
 
+#include <span>
 #include <string_view>
 
 namespace tern::admin {
@@ -12,6 +13,8 @@ struct PageFile {
   std::string_view text;
 };
 
+[[nodiscard]] std::span<const PageFile> ListPageFiles();
+
 // Null: there is no such file.
 [[nodiscard]] const PageFile* FindPageFile(std::string_view path);
 
@@ -20,7 +23,7 @@ struct PageFile {
 inline constexpr std::string_view kPageHeaders =
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
     "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
-    "frame-ancestors 'none'; require-trusted-types-for 'script'\r\n"
+    "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'\r\n"
     "X-Content-Type-Options: nosniff\r\n"
     "Referrer-Policy: no-referrer\r\n";
 

@@ -1,0 +1,106 @@
+// The admin API client, with the token and its role.
+
+const TOKEN_KEY = 'ternmq-token'
+const TIMEOUT_MS = 15000
+const BUSY_RETRIES = 4
+
+let role = 'read'
+
+// Emits 'unauthenticated' when the node asks for a token or rejects it.
+export const session = new EventTarget()
+
+export class ApiError extends Error {
+  // `status` is 0 if the node did not respond.
+  constructor (status, message) {
+    super(message)
+    this.status = status
+  }
+}
+
+export const canWrite = () => role === 'write'
+export const hasToken = () => sessionStorage.getItem(TOKEN_KEY) !== null
+
+export function setToken (token) {
+  role = 'read'
+  if (token) sessionStorage.setItem(TOKEN_KEY, token)
+  else sessionStorage.removeItem(TOKEN_KEY)
+}
+
+// Template tag that percent-encodes its values: path`/clients/${id}`.
+export function path (literals, ...values) {
+  // Browsers resolve these segments even when they are percent-encoded.
+  const dots = values.find((value) => value === '.' || value === '..')
+  if (dots) throw new ApiError(400, `a browser cannot address the name "${dots}"; use ternctl`)
+  return String.raw(literals, ...values.map(encodeURIComponent))
+}
+
+// Leaves out empty parameters.
+export function queryString (parameters) {
+  const pairs = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== '')
+  return pairs.map(([name, value], index) => `${index ? '&' : '?'}${name}=${encodeURIComponent(value)}`).join('')
+}
+
+async function fetchJson (method, url, body, signal) {
+  const headers = {}
+  if (hasToken()) headers.Authorization = `Bearer ${sessionStorage.getItem(TOKEN_KEY)}`
+  if (body) headers['Content-Type'] = 'application/json'
+  try {
+    // Relative, so that the console also works below a path prefix of a reverse proxy.
+    const response = await fetch(`api/v1${url}`, {
+      method,
+      headers,
+      body: body && JSON.stringify(body),
+      keepalive: method === 'DELETE', // completes even while the page closes
+      signal: AbortSignal.any([AbortSignal.timeout(TIMEOUT_MS), ...signal ? [signal] : []])
+    })
+    return { response, json: await (response.ok ? response.json() : response.json().catch(() => ({}))) }
+  } catch (error) {
+    signal?.throwIfAborted()
+    throw new ApiError(0, `the node did not respond${method === 'GET' ? '' : '; the request may still have taken effect'}`)
+  }
+}
+
+async function request (method, url, body, signal) {
+  for (let attempt = 0; ; attempt++) {
+    const { response, json } = await fetchJson(method, url, body, signal)
+    if (response.ok) {
+      role = response.headers.get('TernMQ-Role') ?? role
+      return json
+    }
+    // A call that was refused for this reason has not run.
+    if (json.message?.startsWith('too many concurrent calls') && attempt < BUSY_RETRIES) {
+      await new Promise((resolve) => setTimeout(resolve, 100 * 2 ** attempt))
+      continue
+    }
+    if (response.status === 401) session.dispatchEvent(new Event('unauthenticated'))
+    throw new ApiError(response.status, json.message ?? `the node returned HTTP status ${response.status}`)
+  }
+}
+
+export const get = (url, parameters, signal) => request('GET', url + queryString(parameters), undefined, signal)
+export const post = (url, body = {}) => request('POST', url, body)
+export const remove = (url) => request('DELETE', url)
+
+// Like get(), but undefined if there is no such object.
+export async function find (url, signal) {
+  try {
+    return await get(url, {}, signal)
+  } catch (error) {
+    if (error.status === 404) return undefined
+    throw error
+  }
+}
+
+// Follows the pages of a list until it has `max` rows of `field`. `more`: the list may go on.
+export async function getRows (url, parameters, field, max, signal) {
+  const list = { rows: [], missing: [], more: true }
+  let cursor = ''
+  while (list.more && list.rows.length < max) {
+    const page = await get(url, { ...parameters, cursor, limit: Math.min(1000, max - list.rows.length) }, signal)
+    list.rows.push(...page[field])
+    list.missing.push(...page.missing ?? [])
+    cursor = page.next
+    list.more = cursor !== ''
+  }
+  return list
+}

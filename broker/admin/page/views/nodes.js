@@ -1,0 +1,100 @@
+// The nodes with their resources, and the placement of the shards on them.
+import { get, path, post } from '../lib/api.js'
+import { describeNodeState } from '../lib/cluster.js'
+import { confirmAction } from '../lib/dialog.js'
+import { h } from '../lib/dom.js'
+import { UNKNOWN, formatBytes, formatCount, formatDuration } from '../lib/format.js'
+import { clusterPanel, livePanel } from '../lib/panel.js'
+import { linkTo } from '../lib/route.js'
+import { table } from '../lib/table.js'
+import { actionButton, badge, card, meter, muted, pageHeader } from '../lib/widgets.js'
+
+function renderState (node, overview, stale) {
+  const { label, tone, reason } = describeNodeState(node, overview)
+  if (stale) return badge('plain', UNKNOWN)
+  return [badge(tone, label), reason && h('small', {}, reason)]
+}
+
+function renderCpu ({ cpu, cpus } = {}) {
+  return meter('CPU', cpu, cpus, cpu === undefined ? UNKNOWN : `${cpu.toFixed(2)} / ${cpus}`)
+}
+
+function renderMemory ({ memory_bytes: used, memory_budget_bytes: budget } = {}) {
+  const text = used !== undefined && budget > 0 ? `${formatBytes(used)} / ${formatBytes(budget)}` : formatBytes(used)
+  return meter('Memory', Number(used), Number(budget), text)
+}
+
+function renderDisk ({ disk_free_bytes: free, disk_total_bytes: total } = {}) {
+  return meter('Disk', total - free, Number(total), free === undefined ? UNKNOWN : `${formatBytes(free)} free`)
+}
+
+function renderClients ({ node, report }) {
+  const count = report?.share?.connections
+  return count === undefined ? UNKNOWN : h('a', { href: linkTo('clients', { node }) }, formatCount(count))
+}
+
+export function nodeTable (overview, stale, moreColumns = []) {
+  const describePlace = ({ role, zone }) => [role === 'arbiter' && role, zone].filter(Boolean).join(', ')
+  return table([
+    { title: 'Node', cell: (node) => [h('strong', {}, node.node), h('small', {}, describePlace(node))] },
+    { title: 'State', cell: (node) => renderState(node, overview, stale) },
+    { title: 'Version', cell: (node) => node.version || UNKNOWN },
+    { title: 'Uptime', cell: (node) => formatDuration(node.report?.uptime_s) },
+    { title: 'CPU cores', cell: (node) => renderCpu(node.report) },
+    { title: 'Memory', cell: (node) => renderMemory(node.report) },
+    { title: 'Disk', cell: (node) => renderDisk(node.report) },
+    { title: 'Clients', numeric: true, cell: renderClients },
+    { title: 'Shards led', numeric: true, cell: (node) => formatCount(node.report?.led_shards.length) },
+    { title: 'Replicas', numeric: true, cell: (node) => formatCount(node.replicas) },
+    ...moreColumns
+  ], overview.nodes)
+}
+
+function modeButton ({ node, duty, state }, cluster) {
+  const [action, text] = duty === 'draining'
+    ? ['Resume', `${node} accepts clients and leads shards again.`]
+    : ['Drain', `${node} transfers its leadership and disconnects its clients within 30 seconds. It keeps its replicas.`]
+  return actionButton(action, async () => {
+    const run = () => post(path`/cluster/members/${node}/${action.toLowerCase()}`)
+    if (await confirmAction({ title: `${action} this node?`, text, action, run })) cluster.refresh()
+  }, { class: 'small', disabled: state !== 'up' || duty === 'leaving' })
+}
+
+function renderReplica (shard, node, silent) {
+  const replica = shard.copies.find((each) => each.node === node)
+  if (!replica) return muted('–')
+  if (silent.has(node)) return badge('bad', 'unavailable')
+  if (shard.leader === node) return badge('accent', 'leader')
+  if (replica.copying) return badge('warn', 'snapshot')
+  return [muted(replica.votes ? 'follower' : 'learner'), replica.behind > 0 && muted(`, ${formatCount(replica.behind)} behind`)]
+}
+
+function renderShards (shards, overview) {
+  const nodes = [...new Set(shards.flatMap((shard) => shard.copies.map((replica) => replica.node)))].sort()
+  const silent = new Set(overview?.nodes.filter(({ state }) => ['down', 'unreachable'].includes(state)).map(({ node }) => node))
+  const count = (title, field) =>
+    ({ title, numeric: true, cell: (shard) => formatCount(shard.leader ? shard[field] : undefined) })
+  return h('div', { class: 'shards' }, table([
+    { title: 'Shard', cell: (shard) => [shard.shard, !shard.leader && [' ', badge('bad', 'no leader')]] },
+    ...nodes.map((node) => ({ title: node, cell: (shard) => renderReplica(shard, node, silent) })),
+    count('Sessions', 'sessions'),
+    count('Queued', 'queued'),
+    count('Retained', 'retained')
+  ], shards, { empty: 'No shards.' }))
+}
+
+export function showNodes (context) {
+  const { cluster, signal } = context
+  let latest
+  const nodes = clusterPanel(context, (overview, stale) => {
+    latest = overview
+    return nodeTable(overview, stale, overview.nodes.length > 1 ? [{ cell: (node) => modeButton(node, cluster) }] : [])
+  })
+  const shards = livePanel({
+    signal,
+    intervalMs: 3000,
+    load: (attempt) => get('/cluster/shards', {}, attempt),
+    render: (page) => renderShards(page.shards, latest)
+  })
+  return [pageHeader('Nodes'), card('', nodes), card('Shard placement', shards.element)]
+}

@@ -1,0 +1,299 @@
+"""The web console in headless Chromium, on three nodes, used as an operator would.
+
+With CONSOLE_SCREENSHOTS=FOLDER it also saves a screenshot of every view there, at desktop and phone width.
+"""
+
+import json
+import os
+import re
+import tempfile
+import unittest
+
+from browser_driver import Browser
+from harness import free_port, main, wait_for
+from raw_client import DISCONNECT, RawClient
+from support.admin_port import ask, part
+from support.cluster import Cluster
+
+WRITER = "writer-writer-writer"
+READER = "reader-reader-reader"
+MARKUP = "<img src=x onerror=alert(1)>"
+HOSTILE = f"{MARKUP}\u202egnp.exe?a=%2F&b"
+HOSTILE_SHOWN = f"{MARKUP}‹U+202E›gnp.exe?a=%2F&b"
+LONG = "w" * 20_000 + "-end"
+DURABLE = {"session_expiry_interval": 3600}
+DESKTOP = (1280, 800, "light")
+PHONE = (390, 800, "dark")
+
+# Each view, and a text that it shows when it has loaded.
+VIEWS = {
+    "overview": "tern-2", "nodes": "follower", "clients": "backlog", f"clients/{part(HOSTILE)}": "Topic filter",
+    f"clients/{LONG}": "-end", f"topics?filter=hostile%2F%23&topic={part('hostile/' + HOSTILE)}": "Retained message",
+    "publish": "Payload", "trace": "Topic filter", "bridges": "central", "bridges/central": "uplink/#", "hooks": "audit",
+    "users": MARKUP, "roles": "visitors", "files?list=rules": "no rules", "bans": MARKUP,
+}
+
+
+class Console(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.browser = cls.enterClassContext(Browser())
+        tokens = os.path.join(cls.enterClassContext(tempfile.TemporaryDirectory()), "tokens")
+        with open(tokens, "w", encoding="ascii") as file:
+            file.write(f"{WRITER} write alice\n{READER} read bob\n")
+        nobody = f"127.0.0.1:{free_port()}"
+        cls.nodes = cls.enterClassContext(Cluster(3, {
+            "admin.token_file": tokens,
+            "bridges": [{"name": "central", "addresses": [f"mqtt://{nobody}"],
+                         "topics": [{"filter": "uplink/#", "direction": "out", "qos": 1}]}],
+            "hooks": [{"name": "audit", "grpc": nobody, "intercept": {"topics": ["audited/#"]}}]}))
+        cls.publisher = cls.connect(1, "publisher")
+        cls.connect(1, HOSTILE, props=DURABLE).subscribe(f"quiet/{HOSTILE}", f"quiet/{LONG}")
+        cls.connect(2, LONG)
+        backlog = cls.connect(2, "backlog", props=DURABLE)
+        backlog.subscribe("work/#", qos=1)
+        backlog.disconnect()
+        for _ in range(7):
+            cls.publisher.publish_acked("work/item", b"x")
+        cls.publisher.publish_acked(f"hostile/{HOSTILE}", json.dumps({HOSTILE: LONG}, ensure_ascii=False).encode(), retain=True)
+        cls.publisher.publish_acked(f"hostile/{LONG}", HOSTILE.encode(), retain=True)
+        for path, body in (("/roles", {"name": "visitors"}), ("/users", {"name": HOSTILE}),
+                           ("/bans", {"kind": "client", "value": HOSTILE + "!", "reason": HOSTILE})):
+            status, answer, _ = ask(cls.nodes[0], "POST", path, body, token=WRITER)
+            assert status == 200, answer
+        cls.url = f"http://127.0.0.1:{cls.nodes[0].admin_port}/"
+        cls.browser.call("open", cls.url)
+        cls.token = None
+
+    @classmethod
+    def connect(cls, node, client_id, **options):
+        client = RawClient(cls.nodes[node].port, client_id=client_id, keepalive=0, **options)
+        cls.addClassCleanup(client.close)
+        return client
+
+    def setUp(self):
+        self.browser.call("emulate", *DESKTOP)
+        self.log_in(WRITER)
+
+    def tearDown(self):
+        self.assertEqual(self.browser.call("takeProblems"), [])
+
+    def enter_token(self, token):
+        self.browser.call("fill", "#token", token)
+        self.browser.press("Enter")
+
+    def log_in(self, token):
+        if Console.token == token:
+            return
+        if Console.token:
+            self.browser.click("#logout")
+        self.enter_token(token)
+        self.browser.wait_for_text("#served-by", "tern-0")
+        Console.token = token
+
+    def go(self, route):
+        """Follows a link, and returns when the view has been replaced."""
+        self.browser.evaluate("""new Promise((resolve) => {
+            addEventListener('hashchange', () => resolve(), { once: true })
+            history.replaceState(null, '', '#/elsewhere')
+            location.hash = %s })""" % json.dumps(f"#/{route}"))
+
+    def get(self, path):
+        return ask(self.nodes[0], "GET", path, token=WRITER)[:2]
+
+    def confirm(self, action):
+        self.browser.click("dialog button", action)
+        self.browser.wait_for_texts("dialog", [])
+
+    def read_tiles(self):
+        return dict(zip(self.browser.texts(".tile dt"), self.browser.texts(".tile dd")))
+
+    def wait_for_tiles(self, expected):
+        self.browser.wait_until(".tile", lambda _: expected.items() <= self.read_tiles().items(), f"has {expected}")
+
+    def screenshot(self, name):
+        if folder := os.environ.get("CONSOLE_SCREENSHOTS"):
+            self.browser.call("screenshot", os.path.join(folder, re.sub(r"\W+", "-", name)[:40] + ".png"), True)
+
+    def test_a_deep_link_survives_the_login_and_a_wrong_token_is_refused(self):
+        self.browser.click("#logout")
+        Console.token = None
+        self.browser.call("open", "about:blank")
+        self.browser.call("open", f"{self.url}#/clients?prefix=back")
+        self.enter_token("a-wrong-token-that-is-long-enough")
+        self.browser.wait_for_text("#login-error", "not valid")
+        self.log_in(WRITER)
+        self.browser.wait_for_texts("tbody td:first-child", ["backlog"])
+        self.go("clients/%ff")
+        self.browser.wait_for_text("h1", "Page not found")
+
+    def test_every_view_fits_the_screen_keeps_client_text_as_text_and_locks_actions_for_a_read_token(self):
+        self.log_in(READER)
+        actions = set()
+        for route, text in VIEWS.items():
+            with self.subTest(route[:40]):
+                self.go(route)
+                self.browser.wait_for_text("main", text)
+                for width, height, scheme in (PHONE, DESKTOP):
+                    self.browser.call("emulate", width, height, scheme)
+                    self.assertLessEqual(self.browser.evaluate("document.documentElement.scrollWidth"), width)
+                    self.screenshot(f"{width}-{route}")
+                self.assertEqual(self.browser.evaluate("document.images.length"), 0)
+                self.assertNotIn("\u202e", self.browser.evaluate("document.body.textContent"))
+                self.assertEqual(self.browser.texts("[data-action]:enabled"), [])
+                actions.update(self.browser.texts("[data-action]:disabled"))
+        self.assertLessEqual({"Drain", "Disconnect", "Ban", "Delete session", "Delete retained", "Publish", "Start trace",
+                              "Add user", "Edit", "Delete", "Lift"}, actions)
+
+    def test_clients_are_searched_and_sorted(self):
+        self.go("clients")
+        self.browser.wait_for_text("tbody", HOSTILE_SHOWN)
+        self.browser.click("th button", "Queued")
+        self.browser.wait_until("tbody tr", lambda rows: rows and re.match(r"backlog offline .* 7 0$", rows[0]), "backlog first")
+        self.browser.fill("form", node="tern-2", prefix="ww")
+        self.browser.wait_for_texts("tbody td:first-child", ["w" * 60 + "…" + "w" * 16 + "-end"])
+        wait_for(lambda: self.browser.evaluate("location.hash") == "#/clients?prefix=ww&node=tern-2&sort=queued",
+                 "the URL has the search", 30, 0.1)
+        self.browser.fill("form", address="nonsense")
+        self.browser.wait_for_text(".notice.bad", "address")
+        self.assertEqual(self.browser.texts("tbody tr"), [])
+
+    def test_destructive_actions_ask_first(self):
+        name = "victim/" + HOSTILE
+        victim = self.connect(2, name, props=DURABLE)
+        self.go("clients?prefix=victim")
+        self.browser.click("tbody a")
+        self.browser.click("main button", "Disconnect")
+        self.browser.wait_for_text("dialog", HOSTILE_SHOWN)
+        self.browser.press("Enter")  # the focus is on Cancel
+        self.browser.wait_for_texts("dialog", [])
+        self.assertEqual(victim.ping(), [])
+        self.browser.click("main button", "Disconnect")
+        self.confirm("Disconnect")
+        victim.expect(DISCONNECT, reason=0x98)
+        self.browser.wait_for_text(".subject", "offline")
+
+        self.browser.click("main button", "Ban")
+        self.confirm("Ban")
+        self.assertEqual([ban["value"] for ban in self.get("/bans?prefix=victim")[1]["bans"]], [name])
+        self.browser.click("main button", "Delete session")
+        self.confirm("Delete session")
+        self.browser.wait_for_text(".subject", "not found")
+        self.go("bans?prefix=victim")
+        self.browser.click("tbody button", "Lift")
+        self.confirm("Lift ban")
+        self.browser.wait_for_text("main", "Nothing matches")
+
+    def test_the_topic_tree_shows_retained_and_live_messages_and_plots_numbers(self):
+        self.publisher.publish_acked("plant/config", b'{"serial":12345678901234567890}', retain=True)
+        self.go("topics?filter=plant%2F%23")
+        self.browser.wait_for_text(".row", '{"serial":1234')
+        self.browser.click(".row .name", "config")
+        self.browser.wait_for_texts(".payload", ['{ "serial": 12345678901234567890 }'])
+        self.browser.click(".segmented button", "Hex")
+        self.browser.wait_for_text(".payload", "0000 7b 22 73 65")
+        self.browser.click(".segmented button", "Auto")
+        self.browser.click("main button", "Delete retained")
+        self.confirm("Delete")
+        self.assertEqual(self.get("/retained/plant%2Fconfig")[0], 404)
+        self.browser.wait_for_texts(".row abbr", [])
+
+        def publish_until_shown(rows):
+            self.publisher.publish_acked("plant/heat", b'{"celsius":21.5}')
+            return any("celsius" in row for row in rows)
+
+        self.browser.wait_until(".row", publish_until_shown, "the live message")
+        self.browser.click(".row .name", "config")
+        self.browser.press("ArrowDown")
+        self.browser.wait_for_text(".details .u-legend", "celsius21.5")
+        self.assertIn("topic=plant%2Fheat", self.browser.evaluate("location.hash"))
+        self.screenshot("live-topic")
+
+    def test_publish_and_trace(self):
+        subscriber = self.connect(2, "listener")
+        subscriber.subscribe("command/#")
+        self.go("publish?topic=command%2Fvalve")
+        self.browser.fill("main", payload="0", format="hex")
+        self.browser.click("main button", "Publish")
+        self.browser.wait_for_text("main [role=alert]", "not hex")
+        self.browser.fill("main", payload="00 ff")
+        self.browser.click("main button", "Publish")
+        subscriber.expect_publish(b"\x00\xff", topic="command/valve")
+
+        self.go("trace?filter=command%2F%23")
+        self.browser.click("main button", "Start trace")
+        self.browser.wait_for_text("main", "Running")
+        self.publisher.publish_acked(f"command/{HOSTILE}", b"x")
+        self.browser.wait_for_text("tbody tr", f"sent listener command/{HOSTILE_SHOWN} tern-2")
+        self.screenshot("running-trace")
+        self.browser.click("main button", "Stop")
+        self.browser.wait_for_text("main", "Ended")
+
+    def test_users_and_rules_are_edited(self):
+        self.go("users?prefix=meter")
+        self.browser.click("main button", "Add user")
+        self.browser.fill("dialog", name="meter", password="correct horse", rules="publish a/#")
+        self.browser.click("dialog button", "Add user")
+        self.browser.wait_for_text("dialog [role=alert]", "is not a rule")
+        self.browser.fill("dialog", rules="write meters/%c/#\nread config/#")
+        self.browser.click("dialog [name=role]")
+        self.screenshot("user-dialog")
+        self.confirm("Add user")
+        self.browser.click("tbody button", "Edit")
+        self.browser.fill("dialog", rules="deny config/secret\nread config/#")
+        self.confirm("Save")
+        user = self.get("/users/meter")[1]
+        self.assertEqual((user["has_password"], user["restricted"], user["roles"]), (True, True, ["visitors"]))
+        self.assertCountEqual([f"{rule['access']} {rule['filter']}" for rule in user["rules"]],
+                              ["deny config/secret", "read config/#"])
+        self.browser.click("tbody button", "Delete")
+        self.confirm("Delete user")
+        self.assertEqual(self.get("/users/meter")[0], 404)
+
+    # Last, because it ends the cluster.
+    def test_when_nodes_die_figures_become_unknown_or_stale_and_never_zero(self):
+        self.go("overview")
+        self.browser.wait_for_text("#health", "3 of 3 ready")
+        stored = {"Retained": "3", "Queued": "7"}  # one retained message is the bridge's state
+        self.wait_for_tiles(stored)
+        self.browser.wait_for_text(".u-legend", "Queued messages7")
+        self.browser.evaluate("""window.shown = new Set()
+            new MutationObserver(() => {
+              for (const tile of document.querySelectorAll('.tile')) shown.add(tile.textContent)
+            }).observe(document.body, { subtree: true, childList: true, characterData: true })""")
+
+        self.nodes[2].kill()
+        self.browser.wait_for_text("#health", "2 of 3 ready")
+        self.browser.wait_for_text("tbody tr", "tern-2 down")
+        self.assertEqual(self.browser.texts("tbody tr:last-child [data-title=Clients]"), ["unknown"])
+        self.wait_for_tiles(stored)
+        self.screenshot("one-node-down")
+
+        self.nodes[1].kill()
+        self.browser.wait_for_text("#alerts", "quorum is lost")
+        self.wait_for_tiles({"Retained": "unknown", "Queued": "unknown"})
+        self.screenshot("quorum-lost")
+
+        self.nodes[0].kill()
+        self.browser.wait_for_text("#alerts", "No data from tern-0")
+        self.browser.wait_for_texts("tbody .badge", ["unknown"] * 3)
+        self.browser.wait_for_text(".stale .tile", "Retained")
+        self.browser.wait_for_text(".stale .chart", "Queued messages")
+        self.screenshot("own-node-down")
+        self.assertEqual({"Retained0", "Queued0", "Durable sessions0"} & set(self.browser.evaluate("[...shown]")), set())
+
+        for node in self.nodes:
+            node.start_again()
+        self.browser.wait_for_text("#health", "3 of 3 ready")
+        self.wait_for_tiles(stored)
+        wait_for(lambda: not self.browser.texts(".stale"), "nothing is stale", 30, 0.1)
+
+    def test_the_files_need_no_token_and_nothing_else_is_served(self):
+        served = ("/", "/page.js", "/page.css", "/vendor/uplot/uPlot.esm.js")
+        absent = ("/index.html", "/../page.js", "/lib/../page.js", "/page.cc", "/lib/")
+        self.assertEqual({path: self.nodes[0].get(path)[0] for path in served + absent},
+                         {**dict.fromkeys(served, 200), **dict.fromkeys(absent, 404)})
+
+
+if __name__ == "__main__":
+    main()
