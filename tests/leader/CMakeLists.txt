@@ -16,6 +16,7 @@ tern_test(leader
     bridge_queue_editor_test.cc
     comparing_test.cc
     leader_under_test.cc
+    outbox_seal_test.cc
     paging_test.cc
     presence_test.cc
     queued_qos0_test.cc

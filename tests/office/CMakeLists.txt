@@ -10,6 +10,7 @@ tern_test(office
     bodies_test.cc
     failover_test.cc
     large_office_test.cc
+    layout_change_test.cc
     neighbours_test.cc
     office_under_test.cc
     route_table_test.cc

@@ -98,6 +98,31 @@ TEST_F(RouteTableTest, TakesOnlyAdditionsFromADeposedLeader_G3) {
   EXPECT_EQ(Count("t", "g"), 2U);
 }
 
+TEST_F(RouteTableTest, IgnoresLeadersOfThePreviousLayout_G3) {
+  table_.ResetShardSets(1, /*min_term=*/100);
+  EXPECT_FALSE(table_.ReceiveBegin(kSecond, kSet, 6));
+  End(kSecond);
+  EXPECT_TRUE(table_.has_catch_all());
+  Begin(kSecond, 101);
+  End(kSecond);
+  EXPECT_FALSE(table_.has_catch_all());
+}
+
+TEST_F(RouteTableTest, ReportsRoutesOfThePreviousLayoutUntilTheyAreSwept_G1) {
+  table_.ReceiveRoute(kFirst, kSet, {"g", "t", 1, 2});
+  table_.ResetShardSets(2, /*min_term=*/100);
+  table_.Sweep();
+  EXPECT_TRUE(table_.has_previous_layout());
+  Begin(kSecond, 101);
+  table_.ReceiveEnd(kSecond, kSet);
+  table_.Sweep();
+  ASSERT_TRUE(table_.busy());
+  EXPECT_TRUE(table_.has_previous_layout());
+  Settle();
+  EXPECT_FALSE(table_.has_previous_layout());
+  EXPECT_EQ(Count("t", "g"), 0U);
+}
+
 TEST_F(RouteTableTest, TheNextLeaderStopsTheSweep_G3) {
   Begin(kSecond, 6);
   for (int i = 0; i < kFilters; ++i) Add(kSecond, std::to_string(i));

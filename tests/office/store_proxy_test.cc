@@ -132,6 +132,39 @@ class StoreProxyTest : public testing::Test {
   StoreProxy proxy_{NodeNumber(0), clients_, counters_};
 };
 
+TEST_F(StoreProxyTest, IsNotDrainedWhileAPublishIsUnanswered_G2) {
+  Claim();
+  proxy_.Unsubscribe(kClient, {"t"});
+  EXPECT_TRUE(proxy_.IsDrained());
+  Publish(mqtt::QoS::k1, 1);
+  EXPECT_FALSE(proxy_.IsDrained());
+  proxy_.OnPublished({kClient, 1}, true);
+  EXPECT_TRUE(proxy_.IsDrained());
+}
+
+TEST_F(StoreProxyTest, ASuccessorResumesAConnectionLikeAfterALeaderChange) {
+  Claim();
+  End();
+  Leader next;
+  proxy_.SetWay(&next);
+  proxy_.SetWay(nullptr);
+
+  StoreProxy successor(NodeNumber(0), clients_, counters_);
+  successor.ContinueNumbersOf(proxy_);
+  proxy_.MoveClients([&](net::ConnectionHandle, std::string_view client_id) -> StoreProxy& {
+    EXPECT_EQ(client_id, "c");
+    return successor;
+  });
+  EXPECT_FALSE(proxy_.Knows(kClient));
+  EXPECT_EQ(proxy_.unanswered().Value(), 0);
+  EXPECT_EQ(successor.unanswered().Value(), 1);
+  Leader of_shard;
+  successor.SetWay(&of_shard);
+  EXPECT_EQ(of_shard.bytes, next.bytes);
+  successor.OnEnded(kClient);
+  EXPECT_THAT(clients_.told, ElementsAre("claimed", "ended"));
+}
+
 // Resumed, it would take the session from the node that runs the bridge.
 TEST_F(StoreProxyTest, PresenceAndReasonsAreSentOnlyIfEveryNodeReadsThem) {
   const auto connect_and_end = [this](bool with_presence) {

@@ -332,6 +332,29 @@ TEST(ShardOfSections, AMemberOfAGroupIsPickedForNoMessageThatIsOver_G2) {
   EXPECT_EQ(shard.totals().queued, 3U);
 }
 
+TEST(ShardOfSections, ASealMakesAShardOfTheOnlySetRefuseLatePicks_G2) {
+  for (const bool sealed : {false, true}) {
+    Shard shard(ShardLimits{});
+    Applied applied;
+    const auto apply = [&](const EntryFields& fields) {
+      EXPECT_TRUE(shard.Apply(EncodeEntry({1, fields}), applied).ok());
+    };
+    if (sealed) apply(SealEntry{2});
+    if (sealed) apply(SealEntry{1});
+    EXPECT_EQ(shard.sealed_attempt(), sealed ? 2U : 0U);
+    apply(OpenEntry{"c", ConnectionId(1), false, 100, 9, {}, {}, {}});
+    const SessionId session = applied.session;
+    mqtt::MessageView view;
+    view.topic = "t";
+    for (const std::uint64_t message : {5U, 6U, 5U}) {
+      apply(EnqueueEntry{view,
+                         {{session, QoS::k2, false, "$share/g/t", {}}},
+                         {SourceId(3), message * kEntriesOfMessageMax, message}});
+    }
+    EXPECT_EQ(shard.totals().queued, sealed ? 2U : 3U);
+  }
+}
+
 TEST_F(ShardTest, PicksInOtherSectionsAreRememberedWithTheirItem_G2) {
   const SessionId session = Open("c", 1);
   Apply(TakeQos2Entry{session, 5, Message("q")});

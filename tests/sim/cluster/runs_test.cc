@@ -51,6 +51,18 @@ TEST(ClusterSimulation, BriefRunsKeepAllPromises) {
   RunSeeds(1, kSanitized ? 3 : 20, &Plan::DrawBrief);
 }
 
+TEST(ClusterSimulation, RunsThatChangeToOneLeaderPerShardKeepAllPromises) {
+  log::SetLevel(log::Level::kError);
+  for (std::uint64_t seed = 1; seed <= (kSanitized ? 2U : 16U); ++seed) {
+    const Plan plan = AddLayoutChange(Plan::DrawBrief(seed));
+    const auto verdicts = RunPlan(plan);
+    ASSERT_TRUE(verdicts.empty())
+        << Describe(plan) << "\n"
+        << verdicts.front().text
+        << "\nsee it with: cluster_sim --brief --switching --trace --log --seed " << seed;
+  }
+}
+
 TEST(ClusterSimulation, RunsWithChunkedBodiesKeepAllPromises) {
   log::SetLevel(log::Level::kError);
   RunSeeds(1, kSanitized ? 2 : 8, &Plan::DrawChunked);

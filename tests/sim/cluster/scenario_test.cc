@@ -25,6 +25,28 @@ TEST_P(ClusterSchedule, IsHarmless) {
                                 << scenario->name;
 }
 
+TEST(ClusterLayout, AnyNodeMayDieAtEachStepOfTheChange) {
+  log::SetLevel(log::Level::kError);
+  for (std::uint64_t seed = 2; seed <= kLayoutCutPoints; ++seed) {
+    const char* const name =
+        seed % 2 == 0 ? "layout-cut-points" : "layout-cut-points-from-two-sets";
+    const auto verdicts = Play(*FindScenario(name), seed);
+    ASSERT_TRUE(verdicts.empty()) << name << " " << seed << ": " << verdicts.front().text;
+  }
+}
+
+// The other schedules rely on one node leading every shard.
+TEST(ClusterLayout, SchedulesAreHarmlessWithOneLeaderPerShard) {
+  log::SetLevel(log::Level::kError);
+  for (const char* name : {"two-first-subscribers", "qos-2-cut-points", "will-halfway",
+                           "pause-longer-than-lease-then-resume", "pause-between-clock-and-read",
+                           "cut-one-link-of-three", "publisher-hops-while-node-paused",
+                           "bridge-runner-killed", "presence-node-and-cluster-killed"}) {
+    const auto verdicts = Play(*FindScenario(name), 1, Fault::kNone, false, /*per_shard=*/true);
+    ASSERT_TRUE(verdicts.empty()) << name << ": " << verdicts.front().text;
+  }
+}
+
 std::vector<std::string_view> Names() {
   std::vector<std::string_view> names;
   for (const Scenario& scenario : Scenarios()) names.push_back(scenario.name);
