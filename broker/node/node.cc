@@ -210,6 +210,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
                                                       life::kPublishesPresence);
     store_.leaders().sections().front()->WriteBodies(FormatsOf(settings_.cluster) >=
                                                      life::kSharesBodies);
+    store_.leaders().sections().front()->OrderRetained(FormatsOf(settings_.cluster) >=
+                                                       life::kOrdersRetained);
   }
   store_.Open();
   store_open_ = true;

@@ -33,6 +33,13 @@ void AddSessionCounters(Metrics& metrics, const session::Counters& counters) {
         "Messages, or individual deliveries to a subscriber, that were dropped, by reason.",
         {{"reason", std::string(session::ToString(reason))}}, counters.dropped[i]);
   }
+  for (std::size_t i = 0; i < session::kUnorderedCauses.size(); ++i) {
+    metrics.AddCounter(
+        "ternmq_retained_unordered_total",
+        "Retained writes and subscriptions for which a new subscriber is not protected from a "
+        "delayed older value, by reason.",
+        {{"reason", std::string(session::kUnorderedCauses[i])}}, counters.unordered[i]);
+  }
   constexpr std::string_view kAckSeconds = "ternmq_publish_ack_seconds";
   constexpr std::string_view kAckHelp =
       "Latency from PUBLISH to PUBACK or PUBREC, at event-loop resolution. Path `durable` waits "

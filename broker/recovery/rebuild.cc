@@ -104,6 +104,7 @@ class Rebuilder {
       const std::vector<std::uint8_t> entry = replica::EncodeEntry({shard.now_ms(), lose});
       if (Status status = shard.Apply(std::span(entry), applied); !status.ok()) return status;
     }
+    shard.ForgetRetainedOrder();
     table::Batch batch = target_.tables().NewBatch(table::ShardId(number + 1));
     shard.Checkpoint(batch);
     return CommitGroup(number + 1, end, std::move(batch));

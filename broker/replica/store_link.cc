@@ -117,7 +117,8 @@ void StoreLink::Received(net::ConnectionHandle connection, std::uint64_t sequenc
 
 void StoreLink::SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                             session::Ticket ticket) {
-  if (ticket.number == 0 && pressure_ != nullptr) {
+  if (ticket.number != 0) store_.AnnounceRetainedWrite();
+  if (message.qos == mqtt::QoS::k0 && pressure_ != nullptr) {
     retained_bytes_ +=
         static_cast<std::int64_t>(sizeof(Request) + message.topic.size() + message.payload.size());
   }
@@ -133,6 +134,11 @@ void StoreLink::ScanRetained(net::ConnectionHandle connection, std::uint32_t sca
       [=, filter = std::string(filter), cursor = std::string(cursor)](session::Store& store) {
         store.ScanRetained(connection, scan, filter, cursor, count);
       });
+}
+
+void StoreLink::ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) {
+  requests_.emplace_back([ticket, copy = std::vector(filters.begin(), filters.end())](
+                             session::Store& store) { store.ReadRetainedFloor(ticket, copy); });
 }
 
 void EventLink::AddReactor(net::Loop& loop, session::StoreEvents& events) {
@@ -182,6 +188,16 @@ void EventLink::OnPublished(session::Ticket ticket, bool matched) {
 void EventLink::OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) {
   Add(ticket.connection,
       [=](session::StoreEvents& events) { events.OnRetainedSet(ticket, reason); });
+}
+
+void EventLink::OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) {
+  Add(ticket.connection,
+      [=](session::StoreEvents& events) { events.OnRetainedStored(ticket, version); });
+}
+
+void EventLink::OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) {
+  Add(ticket.connection,
+      [=](session::StoreEvents& events) { events.OnRetainedFloor(ticket, floor); });
 }
 
 void EventLink::OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,

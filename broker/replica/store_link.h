@@ -50,6 +50,9 @@ class StoreLink : public session::Store, private net::TurnHook {
                    session::Ticket ticket) override;
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
                     std::string_view cursor, std::uint32_t count) override;
+  [[nodiscard]] bool OrdersRetained() const override { return store_.OrdersRetained(); }
+  [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
+  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override;
 
  private:
   void BeforeInbox() override { Post(); }
@@ -81,6 +84,8 @@ class EventLink final : public session::StoreEvents {
                       std::span<const mqtt::Reason> codes) override;
   void OnPublished(session::Ticket ticket, bool matched) override;
   void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override;
+  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override;
+  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) override;
   void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                       mqtt::Reason reason) override;
   void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override;

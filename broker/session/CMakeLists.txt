@@ -13,6 +13,7 @@ tern_library(tern_session
     counters.cc
     ephemeral_subscriptions.cc
     fanout.cc
+    floor_table.cc
     handoff.cc
     inbound.cc
     inbound_hooks.cc

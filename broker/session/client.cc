@@ -142,7 +142,7 @@ void Client::OnPublish(const mqtt::Frame& frame) {
   if (subject_ == nullptr && mqtt::IsReservedTopic(publish->topic)) [[unlikely]]
     EnterAnonymous();
   Check(inbound_.OnPublish(*publish, Who()));
-  if (!inbound_.idle()) WakeBy(sessions_.now_ms() + kUnansweredMsMax);
+  if (!inbound_.idle()) WatchUnanswered();
   if (sessions_.rates().limited()) [[unlikely]]
     inbound_.PayFor(frame.size);
   if (publish->retain) {
@@ -156,7 +156,20 @@ void Client::OnPublishesDecided() {
   if (const auto refusal = inbound_.ReleaseDecided(Who())) {
     Close(refusal->reason, refusal->why, net::CloseCause::kProtocol, refusal->rule);
   }
-  if (!inbound_.idle()) WakeBy(sessions_.now_ms() + kUnansweredMsMax);
+  if (!inbound_.idle()) WatchUnanswered();
+  ContinueEnding();
+}
+
+void Client::WatchUnanswered() {
+  WakeBy(sessions_.now_ms() + (inbound_.awaits_version() ? kVersionWaitMs : kUnansweredMsMax));
+}
+
+// Live traffic goes on while the store does not answer.
+void Client::CheckVersionDeadline(std::uint64_t now_ms) {
+  const std::optional<std::uint64_t> due_ms = inbound_.FindVersionDeadlineMs();
+  if (!due_ms) return;
+  if (now_ms < *due_ms) return WakeBy(std::max(*due_ms, sessions_.now_ms() + 1));
+  inbound_.StopAwaitingVersions();
   ContinueEnding();
 }
 
@@ -381,8 +394,8 @@ void Client::AnswerCame() {
 
 void Client::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   (void)timer;
-  if (OutOfTime(now_ms)) return;
-  ArmTimer(now_ms);
+  if (!OutOfTime(now_ms)) ArmTimer(now_ms);
+  CheckVersionDeadline(now_ms);
 }
 
 bool Client::OutOfTime(std::uint64_t now_ms) {

@@ -100,12 +100,14 @@ class Client final : public net::Handler, private net::TimerOwner {
   void OnSubscribed(std::span<const mqtt::Reason> codes);
   void OnUnsubscribed(std::span<const mqtt::Reason> codes);
   void OnRoutesKnown();
+  void OnRetainedFloor(const RetainedFloor& floor);
   void OnPublished(std::uint64_t number, bool matched) {
     inbound_.OnPublished(number, matched);
     ContinueEnding();
   }
-  void OnRetainedSet(std::uint64_t number, mqtt::Reason reason) {
-    inbound_.OnRetainedSet(number, reason);
+  void OnRetainedSet(std::uint64_t number, mqtt::Reason reason,
+                     const RetainedVersion& version = {}) {
+    inbound_.OnRetainedSet(number, reason, version);
     ContinueEnding();
   }
   void OnDelivery(const Delivery& delivery);
@@ -211,6 +213,7 @@ class Client final : public net::Handler, private net::TimerOwner {
   void ContinueReplay();
   void DeliverDuringReplay(Publication& publication, const Grant& grant);
   void StopHoldingLive();
+  void FinishEphemeralSubscribe();
 
   // Only if hooks are configured (client_hooks.cc)
   static void AddHookCredentials(const mqtt::Connect& connect, auth::Credentials& credentials);
@@ -231,6 +234,8 @@ class Client final : public net::Handler, private net::TimerOwner {
   void BreakOff(const mqtt::Malformed& error);
   void SayWhy(mqtt::Reason reason, std::string_view why);
   void WakeBy(std::uint64_t due_ms);
+  void WatchUnanswered();
+  void CheckVersionDeadline(std::uint64_t now_ms);
   void WaitForAnswer();
   void AnswerCame();
   void SendToStoreThatItEnded();
@@ -259,6 +264,9 @@ class Client final : public net::Handler, private net::TimerOwner {
     std::vector<std::size_t> asked;     // places in `codes` that the store answers
     std::vector<mqtt::Reason> granted;  // the answers, while other nodes hear of the subscriptions
     std::vector<std::string> filters;   // for hook events; one per code, or none
+    // New subscriptions that wait for their floor.
+    std::vector<std::string> floor_filters;
+    std::vector<routing::Slot> floor_slots;
     std::shared_ptr<hook::SubscribeCheck> check;  // while hooks are asked
   };
   // What a CONNECT asks for, until it is answered.

@@ -1,5 +1,6 @@
 // SUBSCRIBE and UNSUBSCRIBE: check each filter, store the subscriptions, answer, replay retained.
 
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -74,10 +75,12 @@ void Client::Subscribe(const mqtt::Subscribe& subscribe, std::span<const Reason>
   for (const Subscription& subscription : accepted) {
     codes.push_back(SubscribeEphemeral(subscription));
   }
-  if (sessions_.routes() != nullptr && !accepted.empty()) {
+  const bool awaits_routes = sessions_.routes() != nullptr && !accepted.empty();
+  if (awaits_routes || !pending_ack_->floor_slots.empty()) {
     // SUBACK promises that whatever is published from then on comes, wherever it is published (G3).
     pending_ack_->granted = std::move(codes);
     WaitForAnswer();
+    if (!awaits_routes) return OnRoutesKnown();
     sessions_.routes()->Await(handle());
     return;
   }
@@ -87,6 +90,22 @@ void Client::Subscribe(const mqtt::Subscribe& subscribe, std::span<const Reason>
 
 void Client::OnRoutesKnown() {
   if (state_ != State::kConnected || pending_ack_ == nullptr) return;
+  if (pending_ack_->floor_slots.empty()) return FinishEphemeralSubscribe();
+  // After the routes, so that the floor covers every write that was matched without them (G7).
+  sessions_.store().ReadRetainedFloor({handle(), 1}, pending_ack_->floor_filters);
+}
+
+void Client::OnRetainedFloor(const RetainedFloor& floor) {
+  if (state_ != State::kConnected || pending_ack_ == nullptr) return;
+  const auto shared = floor.empty() ? nullptr : std::make_shared<const RetainedFloor>(floor);
+  FloorTable& floors = sessions_.fanout().floors();
+  for (const routing::Slot slot : pending_ack_->floor_slots) {
+    if (floors.EndPending({this, slot})) floors.Set({this, slot}, shared);
+  }
+  FinishEphemeralSubscribe();
+}
+
+void Client::FinishEphemeralSubscribe() {
   const std::vector<Reason> codes = std::move(pending_ack_->granted);
   FinishSubscribe(codes);
   AnswerCame();
@@ -121,6 +140,12 @@ Reason Client::SubscribeEphemeral(const Subscription& subscription) {
   if (wants_retained && !subscription.shared() && sessions_.settings().retain_available) {
     if (replay_ == nullptr) replay_ = std::make_unique<Replay>();
     replay_->Add(subscription.filter, subscription.options);
+    // An existing subscription is owed every live message (G3), so it gets no new floor.
+    if (!added.existed && sessions_.store().NeedsRetainedFloor()) {
+      sessions_.fanout().floors().BeginPending({this, added.slot});
+      pending_ack_->floor_filters.push_back(subscription.filter);
+      pending_ack_->floor_slots.push_back(added.slot);
+    }
   }
   return added.reason;
 }

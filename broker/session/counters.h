@@ -33,6 +33,15 @@ enum class DropReason : std::uint8_t {
 inline constexpr std::size_t kDropReasons = 16;
 [[nodiscard]] std::string_view ToString(DropReason reason) noexcept;
 
+// Why a new subscription may get a live copy that is older than its retained replay (G7).
+enum class UnorderedCause : std::uint8_t {
+  kWrite,      // a retained message was routed before the store had answered
+  kSubscribe,  // a subscription was made before all shards had told their floors
+  kEvicted,    // a shard had no room to keep a floor for its next leader
+};
+inline constexpr std::array<std::string_view, 3> kUnorderedCauses = {"write", "subscribe",
+                                                                     "evicted"};
+
 // 5 us to 10 s.
 inline constexpr double kPublishAckBounds[] = {5e-6, 1e-5,   2.5e-5, 5e-5, 1e-4,  2.5e-4, 5e-4,
                                                1e-3, 2.5e-3, 5e-3,   0.01, 0.025, 0.05,   0.1,
@@ -42,6 +51,7 @@ struct Counters {
   std::array<Counter, 3> received;  // PUBLISH from clients, by QoS
   std::array<Counter, 3> sent;      // PUBLISH to clients, by QoS
   std::array<Counter, kDropReasons> dropped;
+  std::array<Counter, kUnorderedCauses.size()> unordered;
 
   // From the turn that read a PUBLISH of QoS > 0 to its PUBACK or PUBREC: with the answer of a
   // shard or the retained store (durable), or without (direct).
@@ -65,6 +75,9 @@ struct Counters {
 
   void Drop(DropReason reason, std::uint64_t n = 1) {
     dropped[static_cast<std::size_t>(reason)].Add(n);
+  }
+  void CountUnordered(UnorderedCause cause, std::uint64_t n = 1) {
+    unordered[static_cast<std::size_t>(cause)].Add(n);
   }
 };
 

@@ -78,7 +78,7 @@ EphemeralSubscriptions::Added EphemeralSubscriptions::Add(const Subscription& su
     Release(place);
     return {reason};
   }
-  return {granted};
+  return {granted, false, held_.data()[place].slot};
 }
 
 // Where its slot's subscribers stand.
@@ -198,6 +198,7 @@ mqtt::Reason EphemeralSubscriptions::AddToGroup(const Subscription& subscription
 void EphemeralSubscriptions::TakeOut(const Held& held) {
   Sessions& sessions = client_.sessions();
   if (!held.shared()) {
+    sessions.fanout().floors().Erase({&client_, held.slot});
     const bool last =
         sessions.fanout().subscribers().Remove(held.slot, held.position(), kTellMoved);
     if (!last) return;

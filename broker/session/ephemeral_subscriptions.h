@@ -33,6 +33,7 @@ class EphemeralSubscriptions {
   struct Added {
     mqtt::Reason reason;  // granted QoS or refusal
     bool existed = false;
+    routing::Slot slot = {};  // of a new one
   };
   // From the return on, every message that any loop matches reaches the client.
   Added Add(const Subscription& subscription);

@@ -11,12 +11,13 @@ void Fanout::Deliver(Publication& publication, std::span<const SlotPick> slots,
                      routing::Stamp stamp) {
   const auto plain = std::count_if(slots.begin(), slots.end(),
                                    [](const SlotPick& pick) { return !pick.shared(); });
-  const bool overlapping = plain > 1;
-  if (overlapping) DeliverMerged(publication, slots, stamp);
+  // Only the merging path looks at floors.
+  const bool merges = plain > 1 || ConcernsFloors(publication);
+  if (merges) DeliverMerged(publication, slots, stamp);
   for (const SlotPick& pick : slots) {
     if (pick.shared()) {
       DeliverToMember(publication, pick, stamp);
-    } else if (!overlapping) {
+    } else if (!merges) {
       for (const Subscriber& subscriber : subscribers_.Find(pick.slot, stamp)) {
         DeliverOne(publication, subscriber, std::nullopt);
       }
@@ -84,11 +85,14 @@ void Fanout::DeliverMerged(Publication& publication, std::span<const SlotPick> s
                            routing::Stamp stamp) {
   merged_.clear();
   identifiers_.clear();
+  const bool has_floors = ConcernsFloors(publication);
+  const RetainedVersion& version = publication.origin().version;
   for (const SlotPick& pick : slots) {
     if (pick.shared()) continue;
     for (const Subscriber& subscriber : subscribers_.Find(pick.slot, stamp)) {
       Client& client = *subscriber.client;
       if (subscriber.no_local() && publication.origin().connection == client.handle()) continue;
+      if (has_floors && !floors_.Admit({&client, pick.slot}, version)) continue;
       std::uint32_t place = client.merge_place();
       if (place >= merged_.size() || merged_[place].client != &client) {
         place = static_cast<std::uint32_t>(merged_.size());

@@ -13,6 +13,7 @@
 
 #include "broker/routing/local_members.h"
 #include "broker/routing/local_subscribers.h"
+#include "broker/session/floor_table.h"
 #include "broker/session/handoff.h"
 #include "broker/session/outbox.h"
 #include "broker/session/publisher.h"
@@ -60,6 +61,8 @@ class Fanout final : public Subscribers, public HandoffReceiver {
 
   [[nodiscard]] routing::LocalSubscribers<Subscriber>& subscribers() { return subscribers_; }
   [[nodiscard]] routing::LocalMembers<Subscriber>& members() { return members_; }
+  // By client and slot.
+  [[nodiscard]] FloorTable& floors() { return floors_; }
 
  private:
   // One client's copy of a message that several slots matched.
@@ -76,10 +79,14 @@ class Fanout final : public Subscribers, public HandoffReceiver {
   void DeliverMerged(Publication& publication, std::span<const SlotPick> slots,
                      routing::Stamp stamp);
   void DeliverToMember(Publication& publication, SlotPick pick, routing::Stamp stamp);
+  [[nodiscard]] bool ConcernsFloors(const Publication& publication) const {
+    return publication.message().retain && floors_.Concerns(publication.origin().version);
+  }
 
   Sessions& sessions_;
   routing::LocalSubscribers<Subscriber> subscribers_;
   routing::LocalMembers<Subscriber> members_;
+  FloorTable floors_;
   std::vector<Merged> merged_;
   std::vector<std::pair<std::uint32_t, std::uint32_t>> identifiers_;  // index into merged_, id
   std::vector<std::uint32_t> sorted_identifiers_;

@@ -30,6 +30,7 @@ static_assert(sizeof(Header) == 33);
 constexpr std::uint8_t kQosMask = 0x03;
 constexpr std::uint8_t kRetain = 0x04;
 constexpr std::uint8_t kSharedPayload = 0x08;
+constexpr std::uint8_t kHasVersion = 0x10;
 
 constexpr std::size_t kLargeBatch = 16384;
 constexpr std::size_t kSmallGrowth = 16;
@@ -47,8 +48,10 @@ void HandoffBatch::Append(const mqtt::MessageView& message, const SharedBytes& s
   TERN_CHECK(!shared || shared_payload, "a large payload is handed over by reference");
   TERN_CHECK(slots.size() <= kHandoffSlotsMax, "the slots fit into the record's count");
 
+  const bool versioned = message.retain && origin.version.known();
   const std::size_t size = sizeof(Header) + message.topic.size() + message.properties.size() +
-                           (shared ? 0 : message.payload.size()) + slots.size_bytes();
+                           (shared ? 0 : message.payload.size()) + slots.size_bytes() +
+                           (versioned ? sizeof(RetainedVersion) : 0);
   Header header{};
   header.size = static_cast<std::uint32_t>(size);
   header.expiry_s = message.expiry_s;
@@ -58,9 +61,9 @@ void HandoffBatch::Append(const mqtt::MessageView& message, const SharedBytes& s
   header.topic_size = static_cast<std::uint16_t>(message.topic.size());
   header.slot_count = static_cast<std::uint16_t>(slots.size());
   header.properties_size = static_cast<std::uint32_t>(message.properties.size());
-  header.flags =
-      static_cast<std::uint8_t>(static_cast<unsigned>(message.qos) |
-                                (message.retain ? kRetain : 0U) | (shared ? kSharedPayload : 0U));
+  header.flags = static_cast<std::uint8_t>(
+      static_cast<unsigned>(message.qos) | (message.retain ? kRetain : 0U) |
+      (shared ? kSharedPayload : 0U) | (versioned ? kHasVersion : 0U));
 
   const std::size_t before = bytes_.size();
   if (bytes_.capacity() - before < size) {
@@ -73,7 +76,8 @@ void HandoffBatch::Append(const mqtt::MessageView& message, const SharedBytes& s
   to = Put(to, message.topic.data(), message.topic.size());
   to = Put(to, message.properties.data(), message.properties.size());
   if (!shared) to = Put(to, message.payload.data(), message.payload.size());
-  Put(to, slots.data(), slots.size_bytes());
+  to = Put(to, slots.data(), slots.size_bytes());
+  if (versioned) Put(to, &origin.version, sizeof(RetainedVersion));
   if (shared) {
     payloads_.push_back(shared_payload);
     shared_bytes_ += shared_payload.size();
@@ -111,6 +115,9 @@ bool HandoffReader::Next(HandoffRecord& record) {
   slots_.resize(header.slot_count);
   if (header.slot_count > 0) std::memcpy(slots_.data(), from, header.slot_count * sizeof(SlotPick));
   record.slots = slots_;
+  if ((header.flags & kHasVersion) != 0) {
+    std::memcpy(&record.origin.version, from + record.slots.size_bytes(), sizeof(RetainedVersion));
+  }
   return true;
 }
 

@@ -7,8 +7,9 @@
 // Record, all numbers little-endian, nothing aligned:
 //   u32 size of the record     u32 expiry in seconds      u64 connection of the publisher
 //   u32 hash of its client id  u32 payload size           u16 topic size    u16 number of slots
-//   u32 properties size        u8 QoS | retain << 2 | shared payload << 3
-//   topic, properties, payload (unless shared), slots (u32 slot, u32 member each)
+//   u32 properties size        u8 QoS | retain << 2 | shared payload << 3 | version << 4
+//   topic, properties, payload (unless shared), slots (u32 slot, u32 member each),
+//   RetainedVersion (if flagged)
 #pragma once
 
 #include <cstdint>

@@ -24,6 +24,10 @@ constexpr std::uint64_t kDeferredBytesMax = std::uint64_t{4} << 20;
 // client's PINGREQs are answered meanwhile.
 constexpr std::uint64_t kUnansweredBytesMax = std::uint64_t{64} << 20;
 
+bool AwaitsVersion(const UnansweredPublish& entry) {
+  return entry.state == State::kStoring && entry.message->view().qos == QoS::k0;
+}
+
 }  // namespace
 
 Inbound::Inbound(Sessions& sessions, net::Connection& connection)
@@ -203,7 +207,7 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
     if (durable_) return ReceiveDurableQos2(publish.packet_id, retained, shared_payload);
     kept().received.Insert(publish.packet_id);
   }
-  if (publish.retain && publish.qos != QoS::k0) {
+  if (publish.retain && (publish.qos != QoS::k0 || BeginAwaitingVersion())) {
     // Matched when the value is stored: a subscriber that comes now finds one or the other (G7).
     entry.state = State::kStoring;
     entry.durable = true;
@@ -235,7 +239,42 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
   Remember(std::move(entry));
 }
 
+bool Inbound::BeginAwaitingVersion() {
+  if (!sessions_.store().OrdersRetained()) return false;
+  if (kept().overdue_versions != 0) {
+    sessions_.counters().CountUnordered(UnorderedCause::kWrite);
+    return false;
+  }
+  ++kept_->awaited_versions;
+  return true;
+}
+
+std::optional<std::uint64_t> Inbound::FindVersionDeadlineMs() const {
+  if (!awaits_version()) return std::nullopt;
+  Unanswered& waiting = *unanswered();
+  std::uint64_t number = waiting.next_number() - waiting.size();
+  while (const UnansweredPublish* entry = waiting.Find(number++)) {
+    if (AwaitsVersion(*entry)) {
+      return entry->since_ns / 1'000'000 + entry->transfer_ms + kVersionWaitMs;
+    }
+  }
+  return std::nullopt;
+}
+
+void Inbound::StopAwaitingVersions() {
+  if (!awaits_version()) return;
+  Unanswered& waiting = *unanswered();
+  std::uint64_t number = waiting.next_number() - waiting.size();
+  while (UnansweredPublish* entry = waiting.Find(number++)) {
+    if (AwaitsVersion(*entry)) entry->state = State::kDeferred;
+  }
+  sessions_.counters().CountUnordered(UnorderedCause::kWrite, kept_->awaited_versions);
+  kept_->overdue_versions += std::exchange(kept_->awaited_versions, 0);
+  MatchDeferred();
+}
+
 void Inbound::PublishRetained(const mqtt::MessageView& message) {
+  if (message.qos == QoS::k0) ++kept().awaited_versions;
   UnansweredPublish entry;
   entry.qos = QoS::k0;
   entry.state = State::kStoring;
@@ -245,8 +284,10 @@ void Inbound::PublishRetained(const mqtt::MessageView& message) {
 }
 
 Publisher::Outcome Inbound::Match(const mqtt::MessageView& message,
-                                  const SharedBytes& shared_payload, std::uint64_t number) {
-  Publication publication(message, shared_payload, origin(), sessions_.frames());
+                                  const SharedBytes& shared_payload, std::uint64_t number,
+                                  const RetainedVersion& version) {
+  Publication publication(message, shared_payload, {connection_.handle(), client_hash_, version},
+                          sessions_.frames());
   return sessions_.publisher().Publish(publication,
                                        {connection_.handle(), message.qos == QoS::k0 ? 0 : number});
 }
@@ -255,7 +296,8 @@ void Inbound::MatchDeferred() {
   std::uint64_t number = 0;
   while (UnansweredPublish* entry = unanswered()->NextToMatch(number)) {
     const MessageRef message = unanswered()->TakeMessage(*entry);
-    const Publisher::Outcome outcome = Match(message->view(), message->shared_payload(), number);
+    const Publisher::Outcome outcome =
+        Match(message->view(), message->shared_payload(), number, entry->version);
     entry->matched = outcome.matched;
     entry->awaited = entry->qos == QoS::k0 ? 0 : outcome.awaited;
     entry->durable |= entry->awaited > 0;
@@ -290,12 +332,23 @@ void Inbound::OnPublished(std::uint64_t number, bool matched) {
   AnswerDone();
 }
 
-void Inbound::OnRetainedSet(std::uint64_t number, Reason reason) {
+void Inbound::OnRetainedSet(std::uint64_t number, Reason reason, const RetainedVersion& version) {
   UnansweredPublish* entry = unanswered() != nullptr ? unanswered()->Find(number) : nullptr;
-  if (entry == nullptr || entry->state != State::kStoring) return;
-  if (mqtt::IsError(reason)) {
-    unanswered()->TakeMessage(*entry);
+  if (entry == nullptr || entry->state != State::kStoring) {
+    if (kept_ != nullptr && kept_->overdue_versions != 0) --kept_->overdue_versions;
+    return;
+  }
+  const bool is_qos0 = AwaitsVersion(*entry);
+  if (is_qos0) --kept_->awaited_versions;
+  entry->version = version;
+  if (reason == Reason::kServerUnavailable) {
+    sessions_.counters().CountUnordered(UnorderedCause::kWrite);
+  } else if (mqtt::IsError(reason)) {
     sessions_.counters().Drop(DropReason::kQuota);
+  }
+  // QoS 0 cannot be refused, so it is delivered even if it is not retained.
+  if (mqtt::IsError(reason) && !is_qos0) {
+    unanswered()->TakeMessage(*entry);
     entry->reason = reason;
     entry->state = State::kDone;
   } else {
@@ -319,7 +372,10 @@ void Inbound::GiveUpAnswers(Unrouted unrouted) {
     if (entry.message) {
       const MessageRef message = waiting.TakeMessage(entry);
       if (unrouted == Unrouted::kRoute) {
-        Match(message->view(), message->shared_payload(), number);
+        if (entry.state == State::kStoring) {
+          sessions_.counters().CountUnordered(UnorderedCause::kWrite);
+        }
+        Match(message->view(), message->shared_payload(), number, entry.version);
       } else {
         sessions_.counters().Drop(DropReason::kUnprocessed);
       }
@@ -327,6 +383,7 @@ void Inbound::GiveUpAnswers(Unrouted unrouted) {
     waiting.PopFront();
   }
   kept_->open_qos1 = 0;
+  kept_->awaited_versions = 0;
 }
 
 void Inbound::AnswerDone() {

@@ -51,7 +51,7 @@ class Inbound {
 
   // Answers of the store.
   void OnPublished(std::uint64_t number, bool matched);
-  void OnRetainedSet(std::uint64_t number, mqtt::Reason reason);
+  void OnRetainedSet(std::uint64_t number, mqtt::Reason reason, const RetainedVersion& version);
   void OnReleased(mqtt::PacketId packet_id, mqtt::Reason reason);
 
   // Holds the client to its rate, for a PUBLISH packet of so many bytes that was taken.
@@ -68,6 +68,14 @@ class Inbound {
   [[nodiscard]] bool idle() const noexcept {
     return unanswered() == nullptr || unanswered()->empty();
   }
+  // A retained message of QoS 0 waits for its version.
+  [[nodiscard]] bool awaits_version() const noexcept {
+    return kept_ != nullptr && kept_->awaited_versions != 0;
+  }
+  // When the oldest of them has waited long enough.
+  [[nodiscard]] std::optional<std::uint64_t> FindVersionDeadlineMs() const;
+  // Routes them without. Later ones do not wait until the store has answered these.
+  void StopAwaitingVersions();
   // Stops waiting for the store and acknowledges nothing that waits. Messages that were to be
   // routed after a retained value's commit are routed now, or counted as dropped.
   enum class Unrouted : std::uint8_t { kRoute, kDrop };
@@ -91,8 +99,10 @@ class Inbound {
     PacketIdSet unstored;        // of a durable session: received, and dropped by a hook
     std::shared_ptr<Held> held;  // not shared; a unique_ptr would need the complete type
     InboundAliases aliases;
-    std::uint32_t open_qos1 = 0;      // unanswered publishes of QoS 1
-    std::uint16_t bridge_window = 0;  // 0: not a bridge
+    std::uint32_t open_qos1 = 0;  // unanswered publishes of QoS 1
+    std::uint32_t awaited_versions = 0;
+    std::uint32_t overdue_versions = 0;  // no longer awaited, and not answered yet
+    std::uint16_t bridge_window = 0;     // 0: not a bridge
     bool paused = false;
   };
   [[nodiscard]] Kept& kept() {
@@ -132,7 +142,9 @@ class Inbound {
   void Accept(const mqtt::Publish& publish, const mqtt::MessageView& message,
               const auth::Subject& subject);
   Publisher::Outcome Match(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                           std::uint64_t number);
+                           std::uint64_t number, const RetainedVersion& version = {});
+  // For a retained message of QoS 0. False if it is to be routed at once.
+  [[nodiscard]] bool BeginAwaitingVersion();
   void MatchDeferred();
   void AnswerDone();
   void Answer(const UnansweredPublish& entry);

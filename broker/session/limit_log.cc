@@ -50,6 +50,16 @@ constexpr std::array<LoopDropText, 4> kLoopDropTexts = {{
      "check the cluster's quorum and disks"},
 }};
 
+// By UnorderedCause.
+constexpr std::array<std::string_view, kUnorderedCauses.size()> kUnorderedTexts = {
+    "retained messages delivered before the store confirmed them, so a new subscriber may end with "
+    "an older value; expected during a failover, otherwise check CPU load and the cluster network",
+    "subscriptions acknowledged while a shard did not answer, so they may end with an older "
+    "retained value; check that every shard has a leader with 'ternctl cluster shards'",
+    "too many new durable subscriptions to track: if the leader changes now, some may end with an "
+    "older retained value; subscribe at a lower rate, or without retained messages",
+};
+
 // Returns the drops since the last line, and starts the next interval.
 std::uint64_t TakeUnloggedDrops(SubscriberDrops::Count& count, std::uint64_t now_ms) {
   const std::uint64_t unlogged = count.total - count.logged;
@@ -111,6 +121,13 @@ void LimitLog::ReportLoopDrops(const Counters& counters, std::uint64_t now_ms) {
     if (count.total == count.logged || now_ms < count.next_line_ms) continue;
     log::Warn(drop.text,
               {{"reason", ToString(drop.reason)}, {"dropped", TakeUnloggedDrops(count, now_ms)}});
+  }
+  for (std::size_t cause = 0; cause < unordered_.size(); ++cause) {
+    SubscriberDrops::Count& count = unordered_[cause];
+    count.total = counters.unordered[cause].Value();
+    if (count.total == count.logged || now_ms < count.next_line_ms) continue;
+    log::Warn(kUnorderedTexts[cause],
+              {{"reason", kUnorderedCauses[cause]}, {"count", TakeUnloggedDrops(count, now_ms)}});
   }
 }
 

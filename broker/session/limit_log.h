@@ -45,6 +45,7 @@ class LimitLog {
   log::LineLimit queue_lines_{kLinesPerSecond};
   log::LineLimit other_lines_{kLinesPerSecond};
   std::array<SubscriberDrops::Count, kDropReasons> loop_drops_;
+  std::array<SubscriberDrops::Count, kUnorderedCauses.size()> unordered_;
 };
 
 }  // namespace tern::session

@@ -26,7 +26,12 @@ bool IsHandedOff(routing::Destination to, mqtt::QoS qos, const Ticket& ticket) {
 Publisher::Publisher(routing::Destination self, const routing::Index& index,
                      routing::SharedStrategy strategy, std::uint64_t seed, Outbox& outbox,
                      Counters& counters)
-    : self_(self), index_(index), outbox_(outbox), counters_(counters), picker_(strategy, seed) {}
+    : self_(self),
+      index_(index),
+      outbox_(outbox),
+      counters_(counters),
+      picker_(strategy, seed),
+      ahead_picker_(strategy, ~seed) {}
 
 // The store tells by the stamp which layout of shard sets the destinations name, so a match must
 // not span two stamps.
@@ -79,8 +84,14 @@ void Publisher::CollectShare(const routing::MatchedSlot& matched, const Publicat
   const bool asked = std::ranges::count(share.groups, matched.slot()) != 0;
   if (!asked && !(share.every_group && ComesFirst(matched))) return;
   if (std::ranges::count(share.had, matched.slot()) != 0) return;
-  CollectMember(matched, publication,
-                [&](routing::Destination destination) { return IsIn(share, destination); });
+  const auto member =
+      PickMember(picker_, matched, publication,
+                 [&](routing::Destination destination) { return IsIn(share, destination); });
+  if (member) {
+    Add(member->destination, Picked(matched.slot(), *member));
+  } else if (share.fallback) {
+    Add(*share.fallback, {matched.slot(), 0});
+  }
 }
 
 bool Publisher::ComesFirst(const routing::MatchedSlot& matched) const {
@@ -105,6 +116,11 @@ bool Publisher::IsElsewhere(routing::Destination destination) const {
   using Kind = routing::Destination::Kind;
   return self_.kind() == Kind::kShard && destination.kind() == Kind::kShard &&
          SectionOf(destination) != SectionOf(self_);
+}
+
+bool Publisher::IsPickedAhead(routing::Destination destination, bool ephemeral) const {
+  return IsElsewhere(destination) ||
+         (ephemeral && destination.kind() != routing::Destination::Kind::kShard);
 }
 
 void Publisher::TellMatched(const Publication& publication) {
@@ -137,24 +153,24 @@ Publisher::Outcome Publisher::PublishToGroup(Publication& publication, routing::
 }
 
 void Publisher::PickElsewhere(const Publication& publication, std::span<const routing::Slot> had,
-                              std::optional<routing::Slot> only, bool if_nobody,
+                              std::optional<routing::Slot> only, bool if_nobody, bool ephemeral,
                               std::vector<Elsewhere>& picks) {
   Match(publication.message().topic);
   for (const routing::MatchedSlot& matched : found_.slots()) {
     if (!matched.shared() || std::ranges::count(had, matched.slot()) != 0) continue;
     if (only && *only != matched.slot()) continue;
-    const auto is_here = [this](routing::Destination destination) {
-      return Reaches(destination) && !IsElsewhere(destination);
+    const auto is_here = [this, ephemeral](routing::Destination destination) {
+      return Reaches(destination) && !IsPickedAhead(destination, ephemeral);
     };
     if (if_nobody &&
         std::ranges::any_of(matched.group(), is_here, &routing::SharedDestination::destination)) {
       continue;
     }
-    const auto member = PickMember(matched, publication, [this](routing::Destination destination) {
-      return Reaches(destination);
-    });
-    if (member && IsElsewhere(member->destination)) {
-      picks.push_back({matched.slot(), SectionOf(member->destination)});
+    const auto member =
+        PickMember(ahead_picker_, matched, publication,
+                   [this](routing::Destination destination) { return Reaches(destination); });
+    if (member && IsPickedAhead(member->destination, ephemeral)) {
+      picks.push_back({matched.slot(), member->destination});
     }
   }
 }
@@ -171,13 +187,15 @@ void Publisher::Collect(const routing::MatchedSlot& matched, const Publication& 
   }
   if (reached != nullptr && std::ranges::count(reached->groups, matched.slot()) != 0) return;
   CollectMember(matched, publication, [this, reached](routing::Destination destination) {
-    const bool told = reached != nullptr && reached->sections && IsElsewhere(destination);
+    const bool told =
+        reached != nullptr && reached->sections && IsPickedAhead(destination, reached->ephemeral);
     return Reaches(destination) && !told;
   });
 }
 
 template <typename Counts>
-std::optional<routing::PickedMember> Publisher::PickMember(const routing::MatchedSlot& matched,
+std::optional<routing::PickedMember> Publisher::PickMember(routing::SharedPicker& picker,
+                                                           const routing::MatchedSlot& matched,
                                                            const Publication& publication,
                                                            const Counts& counts) {
   members_.clear();
@@ -187,13 +205,13 @@ std::optional<routing::PickedMember> Publisher::PickMember(const routing::Matche
   if (members_.empty()) return std::nullopt;
   const std::uint32_t hash = publication.origin().client_hash;
   const std::string_view client(reinterpret_cast<const char*>(&hash), sizeof(hash));
-  return picker_.Pick(matched.slot(), members_, publication.message().topic, client, self_);
+  return picker.Pick(matched.slot(), members_, publication.message().topic, client, self_);
 }
 
 template <typename Counts>
 void Publisher::CollectMember(const routing::MatchedSlot& matched, const Publication& publication,
                               const Counts& counts) {
-  const auto member = PickMember(matched, publication, counts);
+  const auto member = PickMember(picker_, matched, publication, counts);
   if (member) Add(member->destination, Picked(matched.slot(), *member));
 }
 

@@ -58,6 +58,7 @@ class Publisher {
     bool reactors = false;                       // the subscribers here that share nothing
     std::span<const routing::Slot> groups = {};  // a member of each of these
     bool sections = false;                       // whoever PickElsewhere() has named
+    bool ephemeral = false;                      // that includes ephemeral members
   };
   // `ticket.number` 0: no answer is wanted, and none is awaited. `reached` null: nobody has it.
   Outcome Publish(Publication& publication, Ticket ticket, const Reached* reached = nullptr);
@@ -69,19 +70,23 @@ class Publisher {
     std::span<const routing::Slot> groups = {};  // shared groups that it is for
     bool every_group = false;                    // for all that have members here
     std::span<const routing::Slot> had = {};     // but these
+    // The reactor that picks again for one of `groups` that has no member here.
+    std::optional<routing::Destination> fallback = {};
   };
   Outcome PublishShare(Publication& publication, const Share& share, Ticket ticket);
 
-  // A shared group whose member in another section of the store is to get a message.
+  // A shared group whose member in another section of the store, or an ephemeral one, is to get a
+  // message.
   struct Elsewhere {
     routing::Slot group;
-    std::uint32_t section;
+    routing::Destination destination;
   };
   // What Publish() would choose of other sections, so that it can be written down first: whoever
   // publishes the message again then chooses nobody else. Not for the groups in `had`; of `only`,
-  // if it is there; `if_nobody`: where no member of another kind is left.
+  // if it is there; `if_nobody`: where no member of another kind is left. `ephemeral`: ephemeral
+  // members count as elsewhere, too.
   void PickElsewhere(const Publication& publication, std::span<const routing::Slot> had,
-                     std::optional<routing::Slot> only, bool if_nobody,
+                     std::optional<routing::Slot> only, bool if_nobody, bool ephemeral,
                      std::vector<Elsewhere>& picks);
 
   // Gives a message to one member of a shared group again, after the member that had it ended.
@@ -102,7 +107,8 @@ class Publisher {
                     const Share& share);
   // Among the members of a group at destinations that `counts` says; nothing: there are none.
   template <typename Counts>
-  [[nodiscard]] std::optional<routing::PickedMember> PickMember(const routing::MatchedSlot& matched,
+  [[nodiscard]] std::optional<routing::PickedMember> PickMember(routing::SharedPicker& picker,
+                                                                const routing::MatchedSlot& matched,
                                                                 const Publication& publication,
                                                                 const Counts& counts);
   template <typename Counts>
@@ -114,6 +120,7 @@ class Publisher {
   [[nodiscard]] bool Reaches(routing::Destination destination) const;
   // Another section of the store, seen from one.
   [[nodiscard]] bool IsElsewhere(routing::Destination destination) const;
+  [[nodiscard]] bool IsPickedAhead(routing::Destination destination, bool ephemeral) const;
   // Of several sections that are asked for groups which nobody knew, the first one chooses.
   [[nodiscard]] bool ComesFirst(const routing::MatchedSlot& matched) const;
   // Its position in targets_; `used_` if it is new, and then the caller appends it.
@@ -128,6 +135,8 @@ class Publisher {
   Outbox& outbox_;
   Counters& counters_;
   routing::SharedPicker picker_;
+  // For PickElsewhere(). With one picker, two picks per message would starve some members.
+  routing::SharedPicker ahead_picker_;
   Subscribers* subscribers_ = nullptr;
   Store* store_ = nullptr;
   Tracer* tracer_ = nullptr;

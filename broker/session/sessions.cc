@@ -187,6 +187,16 @@ void Sessions::OnRetainedSet(Ticket ticket, mqtt::Reason reason) {
   if (Client* client = Find(ticket.connection)) client->OnRetainedSet(ticket.number, reason);
 }
 
+void Sessions::OnRetainedStored(Ticket ticket, const RetainedVersion& version) {
+  if (Client* client = Find(ticket.connection)) {
+    client->OnRetainedSet(ticket.number, mqtt::Reason::kSuccess, version);
+  }
+}
+
+void Sessions::OnRetainedFloor(Ticket ticket, const RetainedFloor& floor) {
+  if (Client* client = Find(ticket.connection)) client->OnRetainedFloor(floor);
+}
+
 void Sessions::OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                               mqtt::Reason reason) {
   if (Client* client = Find(connection)) client->inbound().OnReleased(packet_id, reason);
@@ -310,6 +320,7 @@ void Sessions::PauseForOverload(net::Connection& connection) {
 
 bool Sessions::OnTurn(std::uint64_t now) {
   if (!pick_again_.empty()) PickAgainNow();
+  fanout_.floors().Expire(now);
   limit_log_.ReportLoopDrops(counters_, now);
   outbox_.Flush();
   const bool more_to_check = still_known_ != SIZE_MAX && CheckSomeStillKnown();

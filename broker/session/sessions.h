@@ -128,6 +128,8 @@ class Sessions final : public net::HandlerFactory,
                       std::span<const mqtt::Reason> codes) override;
   void OnPublished(Ticket ticket, bool matched) override;
   void OnRetainedSet(Ticket ticket, mqtt::Reason reason) override;
+  void OnRetainedStored(Ticket ticket, const RetainedVersion& version) override;
+  void OnRetainedFloor(Ticket ticket, const RetainedFloor& floor) override;
   void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                       mqtt::Reason reason) override;
   void OnDelivery(net::ConnectionHandle connection, const Delivery& delivery) override;

@@ -30,7 +30,7 @@ bool Sessions::IsStoreBacklogged() const noexcept {
 
 void Sessions::ThrottleRetained(net::Connection& connection, mqtt::QoS qos, bool deletes) {
   if (overloaded_ || (pressed_ && !deletes)) return PauseForOverload(connection);
-  // QoS 0 is stored without an acknowledgement, so no window bounds it.
+  // QoS 0 does not wait for the log, nor long for the store, so no window bounds it.
   if (qos != mqtt::QoS::k0 || !IsStoreBacklogged()) return;
   connection.PauseReading(net::PauseCause::kOverload);
   if (retained_paused_.empty()) {

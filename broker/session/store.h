@@ -28,6 +28,7 @@
 #include "broker/session/bridge_claim.h"
 #include "broker/session/message.h"
 #include "broker/session/presence.h"
+#include "broker/session/retained_version.h"
 #include "broker/session/subscription.h"
 #include "storage/base/shared_bytes.h"
 #include "storage/base/shared_text.h"
@@ -71,6 +72,7 @@ struct SlotPick {
 struct Origin {
   net::ConnectionHandle connection;
   std::uint32_t client_hash = 0;
+  RetainedVersion version = {};  // of the stored value, if the message is its live copy
 };
 
 // Names a request of a connection to which an answer is owed.
@@ -158,6 +160,11 @@ class StoreEvents {
   // (ReceiveQos2).
   virtual void OnPublished(Ticket ticket, bool matched) = 0;
   virtual void OnRetainedSet(Ticket ticket, mqtt::Reason reason) = 0;
+  // Replaces a successful OnRetainedSet() if the store knows the write's version.
+  virtual void OnRetainedStored(Ticket ticket, const RetainedVersion& /*version*/) {
+    OnRetainedSet(ticket, mqtt::Reason::kSuccess);
+  }
+  virtual void OnRetainedFloor(Ticket /*ticket*/, const RetainedFloor& /*floor*/) {}
   virtual void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                               mqtt::Reason reason) = 0;
 
@@ -203,7 +210,8 @@ class Store {
   virtual void Received(net::ConnectionHandle connection, std::uint64_t sequence) = 0;
 
   // Sets, or with an empty payload deletes, the retained message of its topic. Answered when
-  // `ticket.number` is not 0.
+  // `ticket.number` is not 0. A client's write of QoS 0 is not repeated to a new leader; its answer
+  // is then kServerUnavailable.
   virtual void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                            Ticket ticket) = 0;
   // Asks for the next page (at most `count` messages) of the retained messages that match `filter`;
@@ -211,6 +219,16 @@ class Store {
   virtual void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan,
                             std::string_view filter, std::string_view cursor,
                             std::uint32_t count) = 0;
+
+  // Whether retained writes have versions. Any thread; never goes back to false.
+  [[nodiscard]] virtual bool OrdersRetained() const { return false; }
+  // False if no write with a version has been requested, so every floor is empty. Any thread.
+  [[nodiscard]] virtual bool NeedsRetainedFloor() const { return OrdersRetained(); }
+  // Tells NeedsRetainedFloor() of a write that is still on its way to the store. Any thread.
+  virtual void AnnounceRetainedWrite() {}
+  // Answered with a floor that covers every write which these filters match (none: any write) and
+  // which was stored before the request. Shards that do not answer in time are left out.
+  virtual void ReadRetainedFloor(Ticket /*ticket*/, std::span<const std::string> /*filters*/) {}
 };
 
 }  // namespace tern::session

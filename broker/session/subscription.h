@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "broker/mqtt/protocol.h"
+#include "broker/session/retained_version.h"
 
 namespace tern::session {
 
@@ -25,8 +27,14 @@ struct Subscription {
   std::string share_name;
   std::string filter;
   SubscriptionOptions options;
+  // Set by the store, the same for all subscriptions of a request; null: empty.
+  std::shared_ptr<const RetainedFloor> floor = {};
 
   [[nodiscard]] bool shared() const { return !share_name.empty(); }
+  // If it is new.
+  [[nodiscard]] bool wants_replay() const {
+    return !shared() && options.retain_handling != RetainHandling::kDoNotSend;
+  }
 };
 
 }  // namespace tern::session

@@ -2,7 +2,7 @@
 //
 // PUBACKs go out in the order of the PUBLISH packets, and so do PUBRECs [MQTT-4.6.0-2]
 // [MQTT-4.6.0-3]. An entry waits for its own answers, and for the entries before it. A retained
-// publish of QoS > 0 is matched only when its value is stored; until then every later publish of
+// publish is matched only when its value is stored; until then every later publish of
 // the connection is deferred behind it, so that none overtakes it. Bounded by the client's receive
 // maximum and by bytes (see Inbound). Home: the connection's reactor.
 #pragma once
@@ -13,6 +13,7 @@
 
 #include "broker/mqtt/protocol.h"
 #include "broker/session/message.h"
+#include "broker/session/retained_version.h"
 
 namespace tern::session {
 
@@ -35,6 +36,7 @@ struct UnansweredPublish {
   std::uint32_t transfer_ms = 0;  // allowed for its payload and those before it
   std::uint64_t since_ns = 0;     // 0: of this turn
   MessageRef message;             // while storing or deferred
+  RetainedVersion version;        // once it is stored
 };
 
 class Unanswered {

@@ -51,6 +51,10 @@ inline constexpr directory::FormatVersion kSpreadsRetained(10);
 inline constexpr directory::FormatVersion kKeepsRoutes(10);
 // From which version on a cluster may change to one leader per shard.
 inline constexpr directory::FormatVersion kLeadsByShard(10);
+// From which version on retained writes have versions, and new subscriptions floors.
+inline constexpr directory::FormatVersion kOrdersRetained(10);
+// From which version on a shard logs the pick of a shared group's ephemeral member.
+inline constexpr directory::FormatVersion kLogsEphemeralPicks(10);
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.

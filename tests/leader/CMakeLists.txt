@@ -22,6 +22,7 @@ tern_test(leader
     queued_qos0_test.cc
     restart_test.cc
     sections_test.cc
+    retained_order_test.cc
     retained_room_test.cc
     retained_store_test.cc
     retained_wills_test.cc

@@ -9,6 +9,7 @@ tern_test(office
     ../replica/will_matrix_test.cc
     bodies_test.cc
     failover_test.cc
+    floor_reader_test.cc
     large_office_test.cc
     layout_change_test.cc
     neighbours_test.cc

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -163,6 +164,31 @@ TEST_F(StoreProxyTest, ASuccessorResumesAConnectionLikeAfterALeaderChange) {
   EXPECT_EQ(of_shard.bytes, next.bytes);
   successor.OnEnded(kClient);
   EXPECT_THAT(clients_.told, ElementsAre("claimed", "ended"));
+}
+
+// The repeat would overwrite a later write of the same client, which the log knows as taken.
+TEST_F(StoreProxyTest, RetainedQos0IsAnsweredAndNotRepeatedWhenTheLeaderChanges_G7) {
+  Claim();
+  mqtt::MessageView message;
+  message.topic = "unlogged";
+  message.retain = true;
+  const auto has_write = [&message](const Leader& leader) {
+    return AsText(leader.bytes).find(message.topic) != std::string_view::npos;
+  };
+  proxy_.SetRetainedOnce(message, {kClient, 1}, {});
+  proxy_.SetRetainedOnce(message, {kClient, 2}, {});
+  proxy_.OnRetainedStored({kClient, 1}, {1});
+  EXPECT_TRUE(has_write(leader_));
+  EXPECT_EQ(proxy_.unanswered().Value(), 1);
+  proxy_.SetWay(nullptr);
+  EXPECT_THAT(clients_.told, ElementsAre("claimed", "retained", "retained"));
+  proxy_.SetRetainedOnce(message, {kClient, 3}, {});
+  Leader next;
+  proxy_.SetWay(&next);
+  proxy_.OnRetainedStored({kClient, 2}, {2});
+  EXPECT_THAT(clients_.told, ElementsAre("claimed", "retained", "retained", "retained"));
+  EXPECT_FALSE(has_write(next));
+  EXPECT_EQ(proxy_.unanswered().Value(), 0);
 }
 
 // Resumed, it would take the session from the node that runs the bridge.

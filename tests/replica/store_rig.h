@@ -121,6 +121,10 @@ class StoreRig final : public session::StoreEvents {
   void OnUnsubscribed(ConnectionHandle connection, std::span<const mqtt::Reason> codes) override;
   void OnPublished(session::Ticket ticket, bool matched) override;
   void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override;
+  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override {
+    retained_versions[ticket.number] = version;
+    OnRetainedSet(ticket, mqtt::Reason::kSuccess);
+  }
   void OnQos2Released(ConnectionHandle connection, std::uint16_t packet_id,
                       mqtt::Reason reason) override;
   void OnDelivery(ConnectionHandle connection, const session::Delivery& delivery) override;
@@ -131,6 +135,7 @@ class StoreRig final : public session::StoreEvents {
 
   // Tickets whose messages are safe, in the order of the answers.
   std::vector<std::uint64_t> published;
+  std::map<std::uint64_t, session::RetainedVersion> retained_versions;  // by ticket
   // The last answer of these kinds.
   mqtt::Reason retained_reason = mqtt::Reason::kSuccess;
   mqtt::Reason released_reason = mqtt::Reason::kSuccess;

@@ -21,6 +21,7 @@ tern_test(session
     qos2_repeat_test.cc
     rate_test.cc
     replay_order_test.cc
+    retained_floor_test.cc
     shared_group_test.cc
     trace_test.cc
     will_test.cc

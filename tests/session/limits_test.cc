@@ -190,6 +190,7 @@ TEST(Limits, RetainedQos0PausesItsPublisherWhileTheStoreLags_G9) {
   subscriber.Subscribe("#", QoS::k0);
   rig.HoldStore();
   for (int i = 0; i < 20; ++i) publisher.Publish("t", std::string(1000, 'x'), QoS::k0, true);
+  rig.Pass(milliseconds(kVersionWaitMs + 100));
   const std::size_t read = subscriber.TakePublishes().size();
   EXPECT_GE(read, 4U);
   EXPECT_LE(read, 6U);

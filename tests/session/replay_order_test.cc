@@ -131,6 +131,21 @@ TEST_P(ReplayOrder, HeldMessagesOfAConnectionThatEndsAreCounted) {
 
 INSTANTIATE_TEST_SUITE_P(EphemeralAndDurable, ReplayOrder, testing::Bool());
 
+// The store answers what the SUBACK waits for, and is held before it reads the first page.
+void SubscribeAndHoldReplay(Rig& rig, Peer& peer, std::string_view filter) {
+  const mqtt::Subscription wanted{filter, QoS::k1, false, false, 0};
+  mqtt::Subscribe subscribe;
+  subscribe.packet_id = 1;
+  subscribe.subscriptions = mqtt::Subscriptions(std::span(&wanted, 1));
+  rig.HoldStore();
+  peer.Send(subscribe);
+  rig.Hold(0);
+  rig.ReleaseStore();
+  rig.HoldStore();
+  rig.ReleaseReactor();
+  ASSERT_EQ(peer.TakeSuback().size(), 1U);
+}
+
 TEST(ReplayOrderOfQos1, HoldsForAnEphemeralSessionUntilTheReplayEndsOrIsCancelled) {
   Rig rig;
   Peer& device = rig.Connect("device");
@@ -138,8 +153,7 @@ TEST(ReplayOrderOfQos1, HoldsForAnEphemeralSessionUntilTheReplayEndsOrIsCancelle
   Peer& home = rig.Connect("home");
   home.Subscribe("live", QoS::k1);
 
-  rig.HoldStore();
-  home.Subscribe("r", QoS::k1);
+  SubscribeAndHoldReplay(rig, home, "r");
   device.Publish("live", "after", QoS::k1);
   EXPECT_TRUE(home.TakePublishes().empty());
   rig.GoOn();
@@ -162,6 +176,9 @@ TEST(ReplayOrderOfQos1, HoldsForAnEphemeralSessionUntilTheReplayEndsOrIsCancelle
 
 TEST(ReplayOfAnEphemeralSession, DoesNotTakeThePageOfACancelledSubscription_G7) {
   Rig rig;
+  // As below cluster format 10. Reading a floor from the same set would let the old page pass
+  // first.
+  rig.store().leaders().sections().front()->OrderRetained(false);
   Peer& device = rig.Connect("device");
   device.Publish("first", "cancelled", QoS::k1, true);
   device.Publish("second", "wanted", QoS::k1, true);
@@ -190,8 +207,7 @@ TEST(ReplayOrderOfQos0, WaitsForRetainedMessagesButNotForAFullWindow) {
   connect.client_id = "home";
   connect.properties.receive_maximum = 1;
   Peer& home = rig.Connect(connect);
-  rig.HoldStore();
-  home.Subscribe("#", QoS::k1);
+  SubscribeAndHoldReplay(rig, home, "#");
   device.Publish("live", "needs the window", QoS::k1);
   device.Publish("live", "does not", QoS::k0);
   rig.GoOn();

@@ -129,6 +129,16 @@ class Rig {
   void Hold(std::uint32_t reactor) { held_ = reactor; }
   // The same for the store.
   void HoldStore() { store_held_ = true; }
+  // A held reactor stays so.
+  void ReleaseStore() {
+    store_held_ = false;
+    Settle();
+  }
+  // A held store stays so.
+  void ReleaseReactor() {
+    held_.reset();
+    Settle();
+  }
   void GoOn() {
     held_.reset();
     store_held_ = false;

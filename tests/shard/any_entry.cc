@@ -86,6 +86,11 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
         options.identifier = static_cast<std::uint32_t>(random_());
         subscribe.items.push_back({Text(1), options, Below(2) == 0});
       }
+      for (std::uint64_t i = Below(3); i > 0; --i) {
+        subscribe.floor.push_back({random_() | 1, static_cast<std::uint32_t>(random_()),
+                                   static_cast<std::uint16_t>(random_()),
+                                   static_cast<std::uint16_t>(subscribe.floor.size())});
+      }
       entry.fields = subscribe;
       break;
     }
@@ -130,7 +135,7 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       entry.fields = ReleaseQos2Entry{Session(), static_cast<std::uint16_t>(random_())};
       break;
     case 9:
-      entry.fields = RetainEntry{Message(), AnySource()};
+      entry.fields = RetainEntry{Message(), AnySource(), 0, Below(2) == 0};
       break;
     case 10:
       entry.fields = PassTimeEntry{static_cast<std::uint32_t>(random_())};
@@ -189,7 +194,8 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       PickEntry pick;
       pick.number = random_();
       for (std::uint64_t i = Below(4); i > 0; --i) {
-        pick.items.push_back({Text(1), static_cast<std::uint32_t>(random_())});
+        pick.items.push_back(
+            {Text(1), static_cast<std::uint32_t>(random_()), Incarnation(Below(2) * Below(100))});
       }
       entry.fields = pick;
       break;

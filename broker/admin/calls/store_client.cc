@@ -225,7 +225,7 @@ bool StoreClient::Publish(session::MessageRef message, std::function<void(Publis
   request->message = std::move(message);
   const mqtt::MessageView& view = request->message->view();
   if (tracer_.on()) tracer_.Tell(session::TraceStep::kReceived, {}, view, {});
-  if (view.retain && view.qos != mqtt::QoS::k0) {
+  if (view.retain && (view.qos != mqtt::QoS::k0 || store_.OrdersRetained())) {
     // Matched when the value is stored: a subscriber that comes now finds one or the other (G7).
     store_.SetRetained(view, request->message->shared_payload(), ticket);
     return true;
@@ -243,14 +243,23 @@ void StoreClient::OnRetainedSet(session::Ticket ticket, Reason reason) {
     request->retained(reason);
     return Finish(ticket.connection);
   }
-  if (!mqtt::IsError(reason)) return Match(ticket.connection, *request);
+  // QoS 0 is delivered even if it is not retained.
+  const bool refused = mqtt::IsError(reason) && request->message->view().qos != mqtt::QoS::k0;
+  if (!refused) return Match(ticket.connection, *request);
   request->outcome.reason = reason;
   FinishIfPublished(ticket.connection, *request);
 }
 
+void StoreClient::OnRetainedStored(session::Ticket ticket,
+                                   const session::RetainedVersion& version) {
+  if (Request* request = Find(ticket.connection)) request->origin.version = version;
+  OnRetainedSet(ticket, Reason::kSuccess);
+}
+
 void StoreClient::Match(net::ConnectionHandle handle, Request& request) {
   const mqtt::MessageView& view = request.message->view();
-  session::Publication publication(view, request.message->shared_payload(), {}, frames_);
+  session::Publication publication(view, request.message->shared_payload(), request.origin,
+                                   frames_);
   const bool answered = view.qos != mqtt::QoS::k0;
   const session::Publisher::Outcome outcome =
       publisher_.Publish(publication, {handle, answered ? kPublishing : 0});

@@ -117,6 +117,7 @@ class StoreClient final : public session::StoreEvents,
 
     std::function<void(Published)> published;
     session::MessageRef message;
+    session::Origin origin;
     Published outcome;
     std::uint32_t awaited = 0;
   };
@@ -141,6 +142,7 @@ class StoreClient final : public session::StoreEvents,
   void OnSubscribed(net::ConnectionHandle connection, std::span<const mqtt::Reason> codes) override;
   void OnPublished(session::Ticket ticket, bool matched) override;
   void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override;
+  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override;
   void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
                       std::span<const session::MessageRef> messages,
                       const std::optional<std::string>& next) override;

@@ -24,6 +24,7 @@ tern_library(tern_leader
     shard_machine.cc
     store_leader.cc
     store_leader_bodies.cc
+    store_leader_floors.cc
     subscriber_lists.cc
     subscribing.cc
   DEPS tern_base tern_auth tern_config tern_mqtt tern_net tern_routing tern_session tern_shard

@@ -340,6 +340,8 @@ void Feeder::AskForPage(LedSession& session, const SessionRecord& record) {
     return;
   }
   if (session.feed.page_asked || !AllSent(session, record)) return;
+  // A pending subscription skips retained writes that only a later page has (FloorTable).
+  if (session.subscribes_in_log > 0) return;
   session.feed.page_asked = true;
   ReadReplays(session, record.replays, 0);
 }
@@ -362,7 +364,8 @@ bool Feeder::AddToBatch(LedSession& session, std::span<const KeptReplay> replays
   const KeptReplay& kept = replays.front();
   spent += kept.filter.find('+') == std::string::npos ? 1 : kWildcardScanCost;
   const bool ends_batch = !page.messages.empty() || page.next || spent >= kReplayBatchBudget ||
-                          replays.size() == 1 || proposals_.is_backlogged();
+                          replays.size() == 1 || proposals_.is_backlogged() ||
+                          session.subscribes_in_log > 0;
   ProposePage(session, kept, page, ends_batch);
   return !ends_batch;
 }

@@ -15,6 +15,8 @@ namespace {
 
 // Items whose values are on their way to the logs together.
 constexpr std::size_t kRetainedAtOnce = 256;
+// Likewise for picks.
+constexpr std::size_t kPickedAtOnce = 256;
 
 bool Retains(const ShardOutbox::Item& item) {
   return item.group.empty() && item.message->view().retain;
@@ -102,6 +104,7 @@ void OutboxSender::Trim() {
 bool OutboxSender::Advance(Sending& sending) {
   if (sending.step == Step::kNew) {
     if (!worker_.knows_routes || !seal_.MayBegin(sending.number)) return false;
+    if (sending.picks_in_log) return false;
     const ShardOutbox::Item& item = ItemOf(sending.number);
     if (item.body != 0 && sending.body == nullptr) {
       sending.body = paging_.FetchBody(item.body);
@@ -113,6 +116,7 @@ bool OutboxSender::Advance(Sending& sending) {
     }
     Begin(sending, item);
     if (sending.step == Step::kRetaining) RetainAhead();
+    if (sending.step == Step::kPicking) PickAhead();
   } else if (sending.step == Step::kRetained) {
     Publish(sending, ItemOf(sending.number));
   }
@@ -172,12 +176,39 @@ void OutboxSender::RetainAhead() {
   }
 }
 
-void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
+// The picks of the following items share the commit that the next one waits for.
+void OutboxSender::PickAhead() {
+  if (!worker_.logs_ephemeral_picks) return;
+  const std::size_t end = std::min(sending_.size(), next_ + kPickedAtOnce);
+  for (std::size_t place = next_ + 1; place < end; ++place) {
+    Sending& sending = sending_[place];
+    // A pick names a shard set, so none may outlive a change of the layout.
+    if (!seal_.MayBegin(sending.number)) return;
+    const ShardOutbox::Item& item = ItemOf(sending.number);
+    if (sending.step != Step::kNew || sending.picked || sending.picks_in_log) continue;
+    if (item.away() || !item.group.empty() || Retains(item)) continue;
+    const session::Publication publication(item.message->view(), {}, GetOrigin(sending, item),
+                                           worker_.frames);
+    const auto picks =
+        target_.PickFor(SourceOf(sending.number), publication, nullptr, item.picks, false);
+    sending.picked = picks.empty();
+    if (!picks.empty()) LogPicks(sending, picks);
+  }
+}
+
+session::Origin OutboxSender::GetOrigin(const Sending& sending,
+                                        const ShardOutbox::Item& item) const {
   session::Origin origin = sending.origin;
+  origin.version = sending.version;
   const auto connection = net::ConnectionHandle::FromRaw(item.connection.raw());
   if (!origin.connection && item.incarnation == worker_.lives.Of(connection)) {
     origin.connection = connection;
   }
+  return origin;
+}
+
+void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
+  const session::Origin origin = GetOrigin(sending, item);
   const session::MessageRef message = GetMessage(sending, item);
   mqtt::MessageView live = message->view();
   live.publisher = {};                                      // for the retained value only
@@ -188,7 +219,10 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
   const session::Subscription* const group = item.group.empty() ? nullptr : &parsed;
   const Source source = SourceOf(sending.number);
   const auto picks = target_.PickFor(source, publication, group, item.picks, sending.picked);
-  if (!picks.empty()) return LogPicks(sending, picks);
+  if (!picks.empty()) {
+    sending.step = Step::kPicking;
+    return LogPicks(sending, picks);
+  }
   sending.step = Step::kPublishing;
   sending.body.reset();
   target_.PublishFor(worker_.waiters.Begin({{}, this, sending.number}), source, publication,
@@ -196,25 +230,27 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
 }
 
 void OutboxSender::LogPicks(Sending& sending, std::span<const ShardOutbox::Item::Pick> picks) {
-  sending.step = Step::kPicking;
+  sending.picks_in_log = true;
   PickEntry entry;
   entry.number = sending.number;
   for (const ShardOutbox::Item::Pick& pick : picks) {
-    entry.items.push_back({pick.group, pick.section});
+    entry.items.push_back({pick.group, pick.section, pick.node});
   }
   proposals_.Add(entry, PickProposal{sending.number});
 }
 
 void OutboxSender::OnPicked(std::uint64_t number) {
   Sending* sending = Find(number);
-  TERN_CHECK(sending != nullptr && sending->step == Step::kPicking, "an item waits for its picks");
+  TERN_CHECK(sending != nullptr && sending->picks_in_log, "an item waits for its picks");
+  sending->picks_in_log = false;
   sending->picked = true;
-  Publish(*sending, ItemOf(number));
+  if (sending->step == Step::kPicking) Publish(*sending, ItemOf(number));
 }
 
-void OutboxSender::OnArrived(std::uint64_t number) {
+void OutboxSender::OnArrived(std::uint64_t number, const session::RetainedVersion& version) {
   Sending* sending = Find(number);
   TERN_CHECK(sending != nullptr, "an item is under way until it has arrived");
+  sending->version = version;
   if (sending->step != Step::kRetaining) {
     Finish(*sending);
   } else if (sending == &sending_[next_]) {

@@ -70,7 +70,7 @@ class OutboxSender {
   // Sends what came, and has trimmed what is everywhere. At the end of a turn.
   void Flush();
   // An item's retained value is applied, or all shards have its message.
-  void OnArrived(std::uint64_t number);
+  void OnArrived(std::uint64_t number, const session::RetainedVersion& version);
   // An item's picks are in the log.
   void OnPicked(std::uint64_t number);
   // Messages that this session has left are in memory.
@@ -87,10 +87,12 @@ class OutboxSender {
     std::uint64_t number;
     Step step = Step::kNew;
     bool picked = false;
+    bool picks_in_log = false;
     bool retains = false;
     session::Ticket ticket = {};
     session::Origin origin = {};
-    CachedBody body = {};  // the item's, until it is published
+    session::RetainedVersion version = {};  // of its retained value
+    CachedBody body = {};                   // the item's, until it is published
   };
 
   // False: what is behind it has to wait.
@@ -103,6 +105,9 @@ class OutboxSender {
   void Begin(Sending& sending, const ShardOutbox::Item& item);
   void RetainAhead();
   void Publish(Sending& sending, const ShardOutbox::Item& item);
+  [[nodiscard]] session::Origin GetOrigin(const Sending& sending,
+                                          const ShardOutbox::Item& item) const;
+  void PickAhead();
   void LogPicks(Sending& sending, std::span<const ShardOutbox::Item::Pick> picks);
   void Finish(Sending& sending);
   // May the owner of a will still publish it?

@@ -45,8 +45,9 @@ struct SubscribeProposal {
   LedClient* client;
   SessionId session;
   net::ConnectionHandle connection;
-  std::vector<mqtt::Reason> codes;   // of all filters; kSuccess: the entry says
-  std::vector<std::string> filters;  // of the entry
+  std::vector<mqtt::Reason> codes;          // of all filters; kSuccess: the entry says
+  std::vector<std::string> filters;         // of the entry
+  std::vector<routing::Slot> pending = {};  // in the FloorTable
 };
 struct UnsubscribeProposal {
   LedClient* client;

@@ -26,9 +26,13 @@ void Publishing::Deliver(session::Publication& publication,
   ++depth_;
   copies_.clear();
   ++mark_;
+  const session::RetainedVersion& version = publication.origin().version;
+  session::FloorTable& floors = worker_.lists.floors();
+  const bool has_floors = publication.message().retain && floors.Concerns(version);
   for (const session::SlotPick& pick : slots) {
     if (pick.shared()) continue;
     for (const auto& subscriber : worker_.lists.Find(pick.slot, stamp)) {
+      if (has_floors && !floors.Admit({subscriber.session, pick.slot}, version)) continue;
       Collect(publication, subscriber);
     }
   }

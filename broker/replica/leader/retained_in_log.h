@@ -18,7 +18,8 @@ class RetainedInLog {
  public:
   struct Topic {
     std::uint32_t entries = 0;
-    std::uint64_t seen = 0;  // entries with older numbers change nothing
+    std::uint64_t seen = 0;     // entries with older numbers change nothing
+    std::uint64_t awaited = 0;  // the last entry that readers see only when it is applied
     // What its value costs (0: there is none) for readers now, and when all is applied.
     std::uint64_t cost = 0;
     std::uint64_t cost_to_come = 0;

@@ -105,6 +105,7 @@ bool RetainedView::Applied(std::string_view topic, std::uint64_t number) {
   TERN_CHECK(in_log != nullptr, "what is applied was proposed");
   const bool newest = number > in_log->seen;
   if (newest) in_log->seen = number;
+  if (in_log->awaited == number) in_log->awaited = 0;
   in_log_.Applied(topic);
   return newest;
 }

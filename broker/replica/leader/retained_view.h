@@ -76,6 +76,15 @@ class RetainedView {
   [[nodiscard]] bool MakeRoom(const mqtt::MessageView& message, std::int64_t now_ms);
   // A value (or, without payload, its end) is proposed; the answer is its number.
   [[nodiscard]] std::uint64_t Proposed(const mqtt::MessageView& message);
+  // Readers see the proposed entry with this number only when it is applied.
+  void MarkAwaited(std::string_view topic, std::uint64_t number) {
+    in_log_.Find(topic)->awaited = number;
+  }
+  // The last such entry of the topic that is not applied yet; 0: none.
+  [[nodiscard]] std::uint64_t FindAwaited(std::string_view topic) {
+    const RetainedInLog::Topic* found = in_log_.Find(topic);
+    return found == nullptr ? 0 : found->awaited;
+  }
   // The entry with that number is applied; true if readers have not seen anything later.
   [[nodiscard]] bool Applied(std::string_view topic, std::uint64_t number);
   // What a shard has under a topic is seen from now on; an empty `message`: nothing.

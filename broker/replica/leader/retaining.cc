@@ -34,6 +34,7 @@ ShardLeader& Retaining::ShardOfTopic(std::string_view topic) const {
 
 void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                     session::Ticket ticket, const Source& source) {
+  if (ticket.number != 0) MarkWritten();
   Reason reason = Reason::kSuccess;
   // What an outbox sends may come again, when readers have seen something newer.
   const bool of_outbox = source.number != 0 && LifeOf(source.id) == Incarnation(0);
@@ -42,6 +43,9 @@ void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_
     reason = worker_.retained.Show(message, shared_payload, worker_.now_ms);
     unlogged_bytes_ += message.payload.size();
     Count();
+    if (ticket.number != 0 && worker_.orders_retained && !mqtt::IsError(reason)) {
+      return AnswerUnlogged(message.topic, ticket);
+    }
   } else if (const auto fitting = FitIntoLimits(message)) {
     RetainProposal proposal;
     proposal.ticket = ticket;
@@ -61,8 +65,38 @@ void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_
   }
 }
 
+void Retaining::AnswerUnlogged(std::string_view topic, const session::Ticket& ticket) {
+  if (const std::uint64_t order = worker_.retained.FindAwaited(topic); order != 0) {
+    behind_entries_.emplace(order, ticket);
+    return;
+  }
+  ShardLeader& shard = ShardOfTopic(topic);
+  RetainedClock& clock = shard.retained_clock();
+  clock.NoteWrite(worker_.now_ms);
+  answers_.push_back({ticket, clock.StampUnlogged(shard.shard().retained_sequence().last())});
+}
+
+void Retaining::AnswerApplied(const RetainProposal& proposal, const Applied& applied) {
+  ShardLeader& shard = ShardOfTopic(proposal.topic);
+  RetainedClock& clock = shard.retained_clock();
+  const session::RetainedVersion version = clock.GetLoggedVersion(applied.retained_sequence);
+  if (version.known() && !proposal.shown) clock.NoteWrite(worker_.now_ms);
+  worker_.waiters.SetVersion(proposal.waiter, version);
+  const auto [first, last] = behind_entries_.equal_range(proposal.order);
+  for (auto each = first; each != last; ++each) {
+    clock.NoteWrite(worker_.now_ms);
+    answers_.push_back(
+        {each->second, clock.StampUnlogged(shard.shard().retained_sequence().last())});
+  }
+  behind_entries_.erase(first, last);
+  if (proposal.ticket.number == 0) return;
+  if (version.known()) return worker_.events.OnRetainedStored(proposal.ticket, version);
+  worker_.events.OnRetainedSet(proposal.ticket, Reason::kSuccess);
+}
+
 void Retaining::SetFor(std::uint32_t waiter, const Source& source, const mqtt::MessageView& message,
                        const SharedBytes& shared_payload) {
+  MarkWritten();
   const auto fitting = FitIntoLimits(message);
   if (!fitting) {
     if (!message.topic.starts_with(session::kPresenceTopicPrefix))
@@ -108,6 +142,7 @@ void Retaining::Propose(const mqtt::MessageView& message, const SharedBytes& sha
   if (worker_.retained.TakeUnlogged(message.topic)) LogShown(message.topic);
   proposal.topic = message.topic;
   proposal.order = worker_.retained.Proposed(message);
+  worker_.retained.MarkAwaited(message.topic, proposal.order);
   ProposeEntry({message, source}, shared_payload, std::move(proposal), Proposals::Urgency::kNow);
 }
 
@@ -118,6 +153,9 @@ void Retaining::ProposeEntry(RetainEntry entry, const SharedBytes& shared_payloa
     entry.body = body_writer.Add(SharePayload(entry.message, shared_payload), true);
     entry.message.payload = {};
   }
+  // A number proves support, even if this node's directory has not caught up yet.
+  entry.versioned = worker_.orders_retained ||
+                    ShardOfTopic(entry.message.topic).shard().retained_sequence().last() != 0;
   const OrderKey key = MakeOrderKey(OrderBy::kRetainedTopic, entry.message.topic);
   body_writer.Propose(entry, entry.body, {&key, 1}, std::move(proposal), urgency);
 }
@@ -154,9 +192,7 @@ void Retaining::OnApplied(const RetainProposal& proposal, const Applied& applied
     }
     Count();
   }
-  if (proposal.ticket.number != 0) {
-    worker_.events.OnRetainedSet(proposal.ticket, Reason::kSuccess);
-  }
+  AnswerApplied(proposal, applied);
 }
 
 void Retaining::Flush() {

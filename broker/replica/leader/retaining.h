@@ -8,14 +8,17 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/replica/leader/shard_leader.h"
 #include "broker/replica/leader/worker_parts.h"
 #include "broker/session/store.h"
+#include "storage/base/counter.h"
 #include "storage/base/line_limit.h"
 
 namespace tern::replica {
@@ -34,6 +37,21 @@ class Retaining {
 
   // The end of a turn: proposes what has waited long enough.
   void Flush();
+  // To writes of QoS 0. They must not be sent before this node's leadership is confirmed.
+  struct Answer {
+    session::Ticket ticket;
+    session::RetainedVersion version;
+  };
+  [[nodiscard]] std::vector<Answer> TakeUnloggedAnswers() { return std::exchange(answers_, {}); }
+  void StepDown() {
+    answers_.clear();
+    behind_entries_.clear();
+  }
+  // Whether any write whose live copies have a version was requested since the start. Any thread.
+  [[nodiscard]] bool has_written() const { return written_.Value() != 0; }
+  void MarkWritten() {
+    if (!has_written()) written_.Set(1);
+  }
   void LogAll() { log_all_ = true; }
   [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
   void Count();
@@ -52,6 +70,8 @@ class Retaining {
   // it and the limits of retained messages bound it.
   [[nodiscard]] bool MustDefer(std::string_view topic) const;
   void ReportDeferred();
+  void AnswerUnlogged(std::string_view topic, const session::Ticket& ticket);
+  void AnswerApplied(const RetainProposal& proposal, const Applied& applied);
 
   WorkerParts& worker_;
   const std::vector<std::unique_ptr<ShardLeader>>& shards_;
@@ -60,6 +80,10 @@ class Retaining {
   bool has_deferred_ = false;
   log::LineLimit deferred_lines_{1};
   bool log_all_ = false;
+  Gauge written_;  // only ever set to 1, so any thread may
+  std::vector<Answer> answers_;
+  // Writes of QoS 0 whose versions must follow that of an entry in the log, by its order.
+  std::multimap<std::uint64_t, session::Ticket> behind_entries_;
   log::LineLimit presence_lines_{1};
 };
 

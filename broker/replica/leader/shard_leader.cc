@@ -54,6 +54,7 @@ void ShardLeader::Read(Shard& shard) {
 void ShardLeader::Succeed(const ShardLeader& previous) {
   elected_ = previous.elected_;
   returning_ = previous.returning_;
+  retained_clock_ = previous.retained_clock_;  // The term goes on, so its steps must not repeat.
   proposals_.ContinueTagsOf(previous.proposals_);
 }
 
@@ -62,6 +63,7 @@ void ShardLeader::LeadershipGained(raft::Term term) {
   if (number_ == worker_.section) {
     worker_.last_body_id = std::max(worker_.last_body_id, BodyId{term.raw()} << 32U);
   }
+  retained_clock_.SetTerm(term.raw());
   elected_ = true;
   target_.ElectionChanged();
 }
@@ -77,7 +79,7 @@ bool ShardLeader::Restore(Slice& slice) {
     const auto stood_at_ms = static_cast<std::int64_t>(shard_->now_ms());
     offset_ms_ = stood_at_ms == 0 ? 0 : stood_at_ms - worker_.now_ms;
   }
-  if (!claims_.Restore(slice)) return false;
+  if (!claims_.Restore(slice) || !subscribing_.RestoreFloors(claims_, slice)) return false;
   const auto& values = shard_->retained().values();
   auto next = values.upper_bound(restored_);
   for (; next != values.end() && !slice.spent(); ++next) {
@@ -98,6 +100,8 @@ void ShardLeader::TakeOffice() {
   body_writer_.BecomeLeader();
   worker_.earlier_picks.Add(*shard_);
   outbox_.Restore();
+  // The previous leader's last write may be recent.
+  if (shard_->retained_sequence().last() != 0) retained_clock_.NoteWrite(worker_.now_ms);
   // Nobody is connected by a connection of a life of a node that is over.
   for (const Incarnation incarnation : shard_->Lives()) {
     if (!worker_.lives.IsAlive(incarnation)) Lose(incarnation);
@@ -118,6 +122,7 @@ void ShardLeader::LeaveOffice() {
   restored_.clear();
   returning_ += proposals_.Clear();
   body_writer_.StepDown();
+  subscribing_.StepDown();
   feeder_.Abandon();
   outbox_.Abandon();
   paging_.Abandon();

@@ -21,6 +21,7 @@
 #include "broker/replica/leader/outbox_sender.h"
 #include "broker/replica/leader/paging.h"
 #include "broker/replica/leader/proposals.h"
+#include "broker/replica/leader/retained_clock.h"
 #include "broker/replica/leader/subscribing.h"
 #include "broker/replica/leader/worker_parts.h"
 #include "broker/replica/shard/shard.h"
@@ -107,6 +108,7 @@ class ShardLeader {
   [[nodiscard]] Feeder& feeder() { return feeder_; }
   [[nodiscard]] Proposals& proposals() { return proposals_; }
   [[nodiscard]] BodyWriter& body_writer() { return body_writer_; }
+  [[nodiscard]] RetainedClock& retained_clock() { return retained_clock_; }
 
   void TakeQos2(const LedSession& session, const session::Origin& origin, std::uint16_t packet_id,
                 const mqtt::MessageView& message, const SharedBytes& shared_payload,
@@ -155,6 +157,7 @@ class ShardLeader {
   Subscribing subscribing_;
   OutboxSender outbox_;
   Comparing comparing_;
+  RetainedClock retained_clock_{number_};
   bool elected_ = false;
   std::size_t returning_ = 0;  // entries of an earlier office that are not applied yet
   bool leads_ = false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/replica/leader/floor_selection.h"
 #include "broker/replica/leader/placement.h"
 #include "storage/base/check.h"
 
@@ -79,6 +80,7 @@ void StoreLeader::BecomeCluster() {
   parts_.replicates_limits = false;
   parts_.writes_format8 = false;
   parts_.writes_bodies = false;
+  parts_.orders_retained = false;
   may_lead_ = false;
 }
 
@@ -99,6 +101,7 @@ void StoreLeader::Observe(Observer observer) {
   parts_.lists.Observe(observer_.route_changed);
   parts_.lists.ObserveSubscribes(observer_.route_subscribed);
   parts_.lists.ObserveRemovals(observer_.route_leaving);
+  parts_.await_routes = observer_.await_routes;
 }
 
 void StoreLeader::SetMayLead(bool may_lead) {
@@ -153,6 +156,7 @@ void StoreLeader::LeaveOffice() {
   parts_.retained.Forget();
   parts_.store_counters.retained_deferred.Set(0);
   reads_.Clear();
+  retaining_.StepDown();
   parts_.claims_in_log = 0;
   queued_claims_.DropIf([](net::ConnectionHandle) { return true; });
   last_early_claim_.reset();
@@ -204,6 +208,7 @@ void StoreLeader::Resumed(NodeNumber node) {
 void StoreLeader::Advance(std::int64_t now_ms) {
   parts_.now_ms = std::max(parts_.now_ms, now_ms);
   for (const auto& shard : shards_) shard->Advance();
+  parts_.lists.floors().Expire(static_cast<std::uint64_t>(parts_.now_ms));
   if (parts_.now_ms - swept_ms_ < (parts_.retained.shares_budget() ? kSharedSweepMs : kSweepMs))
     return;
   swept_ms_ = parts_.now_ms;
@@ -226,11 +231,13 @@ std::optional<std::int64_t> StoreLeader::NextDeadline() const {
 }
 
 void StoreLeader::Flush() {
+  parts_.needs_flush = false;
   if (stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning) ChangeOffice();
   if (!leads()) return;
   if (HasStaleConnections()) EndStaleConnections();
   if (doors_open_) TakeEarlyRequests();
   claims_in_turn_ = 0;
+  AnswerUnloggedWrites();
   reads_.Request(parts_.host, parts_.section);
   retaining_.Flush();
   // First all outboxes: what they send becomes entries of any shard.
@@ -349,6 +356,11 @@ void StoreLeader::Subscribe(net::ConnectionHandle connection,
   }
   LedSession* session = SessionOf(connection);
   if (session == nullptr) return;
+  // In a cluster the client's node has read the floor (FloorReader).
+  if (!parts_.lives.clustered() && NeedsRetainedFloor()) {
+    const std::vector<std::string> filters = ListReplayedFilters(subscriptions);
+    if (!filters.empty()) AttachFloor(CollectFloor(filters), subscriptions);
+  }
   session->client.shard.subscribing().Subscribe(*session, std::move(subscriptions));
 }
 
@@ -404,7 +416,7 @@ void StoreLeader::PublishUnmatched(const mqtt::MessageView& message,
     const routing::Slot group = parts_.lists.SlotOf(ParseSubscription(text));
     if (parts_.lists.HasMembers(group)) {
       slots.push_back(group);
-    } else {
+    } else if (std::ranges::count(parts_.earlier_picks.NamesOf(source), name) == 0) {
       publishing_.LeaveOver(publication, std::move(text));
     }
   }
@@ -467,15 +479,26 @@ std::vector<ShardOutbox::Item::Pick> StoreLeader::PickFor(
     const Source& source, const session::Publication& publication,
     const session::Subscription* group, std::span<const ShardOutbox::Item::Pick> before,
     bool again) {
-  if (parts_.others == nullptr) return {};
+  if (parts_.others == nullptr && !parts_.logs_ephemeral_picks) return {};
   std::optional<routing::Slot> only;
   if (group != nullptr) only = parts_.lists.SlotOf(*group);
   std::vector<session::Publisher::Elsewhere> chosen;
-  parts_.publisher.PickElsewhere(publication, Had(source, before), only, again, chosen);
+  parts_.publisher.PickElsewhere(publication, Had(source, before), only, again,
+                                 parts_.logs_ephemeral_picks, chosen);
   std::vector<ShardOutbox::Item::Pick> picks;
   for (const session::Publisher::Elsewhere& pick : chosen) {
-    std::string name = parts_.others->GroupName(pick.group);
-    if (!name.empty()) picks.push_back({std::move(name), pick.section});
+    using Kind = routing::Destination::Kind;
+    const routing::Destination to = pick.destination;
+    std::string name = to.kind() == Kind::kShard ? parts_.others->GroupName(pick.group)
+                                                 : observer_.get_group_name(pick.group);
+    if (name.empty()) continue;
+    if (to.kind() == Kind::kShard) {
+      picks.push_back({std::move(name), session::SectionOf(to)});
+      continue;
+    }
+    const NodeNumber node(to.kind() == Kind::kNode ? to.number() : to.number() / kReactorsPerNode);
+    const Incarnation incarnation = parts_.lives.Of(StoreOf(node));
+    if (incarnation.raw() != 0) picks.push_back({std::move(name), node.raw(), incarnation});
   }
   return picks;
 }
@@ -490,14 +513,18 @@ void StoreLeader::PublishFor(std::uint32_t waiter, const Source& source,
   session::Publisher::Outcome outcome;
   if (group == nullptr) {
     const bool known = observer_.is_new && !observer_.is_new(source);
-    const session::Publisher::Reached reached{known, had, true};
+    const session::Publisher::Reached reached{known, had, true, parts_.logs_ephemeral_picks};
     outcome = parts_.publisher.Publish(publication, ticket, &reached);
   } else if (had.empty()) {
-    const session::Publisher::Reached reached{false, {}, true};
+    const session::Publisher::Reached reached{false, {}, true, parts_.logs_ephemeral_picks};
     outcome =
         parts_.publisher.PublishToGroup(publication, parts_.lists.SlotOf(*group), ticket, &reached);
   }
   for (const ShardOutbox::Item::Pick& pick : picks) {
+    if (pick.node.raw() != 0) {
+      if (PublishToEphemeralMember(pick, publication, source, ticket)) ++outcome.awaited;
+      continue;
+    }
     const std::string_view name = pick.group;
     parts_.others->PublishToGroups(pick.section, publication.message(),
                                    publication.shared_payload(), publication.origin(), {&name, 1},
@@ -507,6 +534,22 @@ void StoreLeader::PublishFor(std::uint32_t waiter, const Source& source,
   for (; outcome.awaited > 0; --outcome.awaited) parts_.waiters.Await(waiter);
   publishing_.End();
   Close(waiter);
+}
+
+// Nobody knows whether a member of an ended node had the message, so no other member is picked.
+bool StoreLeader::PublishToEphemeralMember(const ShardOutbox::Item::Pick& pick,
+                                           session::Publication& publication, const Source& source,
+                                           const session::Ticket& ticket) const {
+  const NodeNumber node(pick.section);
+  if (!observer_.publish_to_member || pick.section >= kNodesMax ||
+      parts_.lives.Of(StoreOf(node)) != pick.node) {
+    parts_.counters.Drop(session::DropReason::kSessionEnded);
+    return false;
+  }
+  // The pick proves that all nodes support Source::oldest, even if this one's directory lags.
+  const Source item{source.id, source.number, std::max<std::uint64_t>(source.oldest, 1)};
+  observer_.publish_to_member(node, pick.group, publication, item, ticket);
+  return true;
 }
 
 Source StoreLeader::ItemOf(const session::Ticket& ticket) const {
@@ -539,7 +582,7 @@ void StoreLeader::Close(std::uint32_t waiter) {
 
 void StoreLeader::Arrived(const Waiter& waiter) {
   if (waiter.outbox != nullptr) {
-    waiter.outbox->OnArrived(waiter.item);
+    waiter.outbox->OnArrived(waiter.item, waiter.version);
   } else {
     parts_.events.OnPublished(waiter.ticket, true);
   }

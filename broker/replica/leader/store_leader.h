@@ -81,7 +81,8 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   // Flush() has left something for the next turn, which should come at once.
   [[nodiscard]] bool busy() const {
     return stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning || HasStaleConnections() ||
-           reads_.has_confirmed() || (!queued_claims_.empty() && TakesClaim());
+           parts_.needs_flush || reads_.has_confirmed() ||
+           (!queued_claims_.empty() && TakesClaim());
   }
 
   // A cluster of several nodes. Before the first turn.
@@ -103,6 +104,15 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
     // Whether the clients of this node are to get this item of an outbox; false: they had it from
     // an earlier leader. Empty: they are.
     std::function<bool(const Source& item)> is_new;
+    // See WorkerParts::await_routes.
+    std::function<void(std::function<void()>)> await_routes;
+    // "share/filter" of a shared group; empty: it has no members any more.
+    std::function<std::string(routing::Slot group)> get_group_name;
+    // Gives an item of an outbox to one ephemeral member of the group on that node, unless one
+    // there has had it. `ticket` comes back through Reached().
+    std::function<void(NodeNumber node, std::string_view group, session::Publication& publication,
+                       const Source& item, const session::Ticket& ticket)>
+        publish_to_member;
   };
   void Observe(Observer observer);
   // Has ServeConfirmedReads() call `read` if this node still leads the set as of now; else never.
@@ -125,6 +135,10 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void SetPayloadFinder(std::function<SharedBytes(std::size_t)> find) {
     parts_.find_own_payload = std::move(find);
   }
+  // Whether all nodes support versions of retained writes; in a cluster of several false at first.
+  void OrderRetained(bool supported) { parts_.orders_retained = supported; }
+  // Whether all nodes support logged picks of ephemeral members.
+  void LogEphemeralPicks(bool supported) { parts_.logs_ephemeral_picks = supported; }
   // For tests, while no body is being written.
   void SetBodyOptions(const BodyOptions& options) { parts_.body_options = options; }
   // What the publisher's loop hands to Store::Publish() with this ticket (of
@@ -134,6 +148,8 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   [[nodiscard]] std::vector<std::string> GroupsWithItem(const session::Ticket& ticket) const;
   // The answer to such a ticket: another node, or section, has it.
   void Reached(const session::Ticket& ticket);
+  // Before Reached(), if the ticket is that of a retained write.
+  void SetRetainedVersion(const session::Ticket& ticket, const session::RetainedVersion& version);
   // See OtherSections.
   void TakePage(std::uint32_t scan, std::span<const session::MessageRef> messages,
                 const std::optional<std::string>& next);
@@ -215,6 +231,13 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
                    session::Ticket ticket) override;
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
                     std::string_view cursor, std::uint32_t count) override;
+  // Reactors call these only on a single node, whose format is set before they start.
+  [[nodiscard]] bool OrdersRetained() const override { return parts_.orders_retained; }
+  [[nodiscard]] bool NeedsRetainedFloor() const override {
+    return parts_.orders_retained && retaining_.has_written();
+  }
+  void AnnounceRetainedWrite() override { retaining_.MarkWritten(); }
+  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override;
 
   // Office
   void Resume(const ResumeRequest& request) override;
@@ -276,6 +299,14 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void TakeClaim(session::ClaimRequest request);
   void TakeEarlyRequests();
   void CompareNextSlice();
+  [[nodiscard]] session::RetainedFloor CollectFloor(std::span<const std::string> filters);
+  // Runs the action if this leadership lasts until a quorum has confirmed it (rule 8).
+  void RunConfirmed(std::function<void()> action);
+  void AnswerUnloggedWrites();
+  // False if the picked node has ended, and its members with it.
+  bool PublishToEphemeralMember(const ShardOutbox::Item::Pick& pick,
+                                session::Publication& publication, const Source& source,
+                                const session::Ticket& ticket) const;
   void Close(std::uint32_t waiter);
   // Proposes as many chunks of large payloads as may be in flight. False if none.
   bool ProposeChunks();

@@ -68,16 +68,18 @@ void SubscriberLists::SetOptions(std::string_view text, const LedSubscription& s
 }
 
 void SubscriberLists::Remove(LedSession& session, std::string_view text) {
-  Unlink(text, GetSubscription(session, text));
+  Unlink(session, text, GetSubscription(session, text));
   session.subscriptions.Erase(text);
 }
 
 void SubscriberLists::RemoveAll(LedSession& session) {
-  for (const auto& [text, subscription] : session.subscriptions) Unlink(text, subscription);
+  for (const auto& [text, subscription] : session.subscriptions)
+    Unlink(session, text, subscription);
   session.subscriptions.clear();
 }
 
-void SubscriberLists::Unlink(std::string_view text, const LedSubscription& subscription) {
+void SubscriberLists::Unlink(const LedSession& session, std::string_view text,
+                             const LedSubscription& subscription) {
   const auto [share_name, filter] = SplitSubscription(text);
   if (!share_name.empty()) {
     if (leaving_) leaving_(share_name, filter);
@@ -88,6 +90,7 @@ void SubscriberLists::Unlink(std::string_view text, const LedSubscription& subsc
     Tell(share_name, filter);
     return;
   }
+  floors_.Erase({&session, subscription.slot});
   const auto update_position = [text](Subscriber& moved, std::uint32_t position) {
     GetSubscription(*moved.session, text).position = position;
   };

@@ -19,6 +19,7 @@
 #include "broker/routing/index.h"
 #include "broker/routing/local_members.h"
 #include "broker/routing/local_subscribers.h"
+#include "broker/session/floor_table.h"
 
 namespace tern::replica {
 
@@ -68,13 +69,17 @@ class SubscriberLists {
     if (subscribed_) subscribed_(subscription.share_name, subscription.filter);
   }
 
+  // By session and slot.
+  [[nodiscard]] session::FloorTable& floors() { return floors_; }
+
   // Whether a shared group has any here.
   [[nodiscard]] bool HasMembers(routing::Slot group) { return members_.Counts(group).total != 0; }
   // The slot of a shared group, if anybody at all is a member.
   [[nodiscard]] routing::Slot SlotOf(const session::Subscription& group);
 
  private:
-  void Unlink(std::string_view text, const LedSubscription& subscription);
+  void Unlink(const LedSession& session, std::string_view text,
+              const LedSubscription& subscription);
   void Announce(std::string_view share_name, std::string_view filter, routing::MemberCounts counts);
   void Tell(std::string_view share_name, std::string_view filter) {
     if (changed_) changed_(share_name, filter);
@@ -85,6 +90,7 @@ class SubscriberLists {
   Changed changed_;
   Changed subscribed_;
   Changed leaving_;
+  session::FloorTable floors_;
   routing::LocalSubscribers<Subscriber> subscribers_;
   routing::LocalMembers<Member> members_;
   std::unordered_map<std::uint32_t, std::string> groups_;  // by slot; see Member::group

@@ -1,6 +1,9 @@
 #include "broker/replica/leader/subscribing.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "broker/replica/leader/shard_leader.h"
 
 namespace tern::replica {
 
@@ -17,6 +20,10 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
     if (replay && !worker_.holds_all_retained() && session.feed.live == nullptr) {
       session.feed.live = std::make_unique<LiveTopics>();
     }
+    // An existing subscription is owed every live message (G3), so it gets no new floor.
+    const bool takes_floor = replay && subscription.wants_replay() &&
+                             (worker_.orders_retained || subscription.floor != nullptr) &&
+                             session.subscriptions.Find(subscription.text) == nullptr;
     if (!Place(session, subscription)) {
       proposal.codes.push_back(Reason::kQuotaExceeded);
       continue;
@@ -24,6 +31,13 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
     worker_.lists.ReportSubscribe(subscription);
     if (replay && options.retain_handling != session::RetainHandling::kDoNotSend) {
       LiveHold::Begin(session);
+    }
+    if (takes_floor) {
+      const routing::Slot slot = session.subscriptions.Find(subscription.text)->slot;
+      worker_.lists.floors().BeginPending({&session, slot});
+      worker_.lists.floors().Set({&session, slot}, subscription.floor);
+      proposal.pending.push_back(slot);
+      if (subscription.floor != nullptr && entry.floor.empty()) entry.floor = *subscription.floor;
     }
     proposal.codes.push_back(Reason::kSuccess);
     proposal.filters.push_back(std::move(subscription.text));
@@ -79,16 +93,49 @@ void Subscribing::Unsubscribe(LedSession& session, std::vector<std::string> filt
 void Subscribing::OnApplied(const SubscribeProposal& proposal, const Applied& applied) {
   Settle(*proposal.client, proposal.session, proposal.filters);
   if (applied.outcome == Applied::Outcome::kStale) return;
+  worker_.counters.CountUnordered(session::UnorderedCause::kEvicted, applied.floors_evicted);
   std::vector<Reason> codes = proposal.codes;
   auto of_entry = applied.codes.begin();
   for (Reason& code : codes) {
     if (code == Reason::kSuccess) code = *of_entry++;
   }
+  const auto finish = [this, alive = std::weak_ptr(alive_), office = worker_.office,
+                       shard = &proposal.client->shard, id = proposal.session,
+                       pending = proposal.pending] {
+    if (alive.expired() || office != worker_.office) return;
+    if (LedSession* session = shard->claims().Find(id)) FinishSubscribe(*session, pending);
+  };
+  // A write that another node matches without the new route must be in the replay (G7). This wait
+  // ends just before that of the SUBACK, which is then sent before the first page is committed.
+  if (worker_.await_routes) {
+    worker_.await_routes(finish);
+  } else {
+    finish();
+  }
   worker_.events.OnSubscribed(proposal.connection, codes);
-  LedSession* session = proposal.client->session.get();
-  if (session == nullptr) return;
-  if (session->id == proposal.session) --session->subscribes_in_log;
-  feeder_.Touch(*session);
+}
+
+void Subscribing::FinishSubscribe(LedSession& session, const std::vector<routing::Slot>& pending) {
+  for (const routing::Slot slot : pending) worker_.lists.floors().EndPending({&session, slot});
+  --session.subscribes_in_log;
+  feeder_.Touch(session);
+  worker_.needs_flush = true;
+}
+
+bool Subscribing::RestoreFloors(Claims& claims, Slice& slice) {
+  const auto& records = shard_->floors().records();
+  auto next = std::ranges::upper_bound(records, restored_floor_, {}, &LoggedFloors::Record::number);
+  for (; next != records.end() && !slice.spent(); ++next) {
+    restored_floor_ = next->number;
+    slice.Spend(next->filters.size());
+    LedSession* session = claims.Find(next->session);
+    if (session == nullptr) continue;
+    for (const std::string& filter : next->filters) {
+      const LedSubscription* found = session->subscriptions.Find(filter);
+      if (found != nullptr) worker_.lists.floors().Set({session, found->slot}, next->floor);
+    }
+  }
+  return next == records.end();
 }
 
 void Subscribing::OnApplied(const UnsubscribeProposal& proposal, const Applied& applied) {

@@ -18,9 +18,10 @@ namespace tern::replica {
 class OutboxSender;
 
 struct Waiter {
-  session::Ticket ticket;          // of a publisher; number 0: none
-  OutboxSender* outbox = nullptr;  // of a shard
-  std::uint64_t item = 0;          // of that outbox
+  session::Ticket ticket;                 // of a publisher; number 0: none
+  OutboxSender* outbox = nullptr;         // of a shard
+  std::uint64_t item = 0;                 // of that outbox
+  session::RetainedVersion version = {};  // of the item's retained value
 };
 
 class Waiters {
@@ -41,6 +42,9 @@ class Waiters {
   }
   void Await(std::uint32_t number) {
     if (number != kNobody) ++slots_[number].awaited;
+  }
+  void SetVersion(std::uint32_t number, const session::RetainedVersion& version) {
+    if (number != kNobody) slots_[number].waiter.version = version;
   }
   // Good for a number that has not arrived.
   [[nodiscard]] const Waiter& Get(std::uint32_t number) const { return slots_[number].waiter; }

@@ -114,6 +114,14 @@ struct WorkerParts {
   bool writes_bodies = true;
   // Empty outside a cluster. See ShardLeader::FindOwnPayload().
   std::function<SharedBytes(std::size_t)> find_own_payload = {};
+  // Every node supports versions of retained writes (cluster format 10).
+  bool orders_retained = true;
+  // There are other nodes, and all support logged picks of ephemeral members (cluster format 10).
+  bool logs_ephemeral_picks = false;
+  // Calls its argument once all nodes have the routes that were advertised so far. Empty: there
+  // are no other nodes.
+  std::function<void(std::function<void()>)> await_routes;
+  bool needs_flush = false;  // work may have come after this turn's Flush()
   BodyOptions body_options;
   LeaderBodies bodies;
   ChunkPacer chunk_pacer{host.chunk_load()};

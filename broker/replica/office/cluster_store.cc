@@ -189,6 +189,7 @@ void ClusterStore::Flush() {
   const std::uint64_t now_ms = environment_.licence.NowMs();
   bodies_.pool.EvictExpired(now_ms, bodies_.limits);
   neighbours_->Flush(now_ms);
+  FlushFloorReads(now_ms);
   for (const session::Ticket& ticket : std::exchange(reached_, {})) {
     sections_[SectionOf(ticket)]->store().Reached(ticket);
   }
@@ -273,6 +274,7 @@ void ClusterStore::OnEnded(directory::NodeId id, directory::Incarnation incarnat
   client_sections_.clear();
   migration_.DropRequests();
   scanner_.Clear();
+  floors_.Clear();
   neighbours_->Begin(0);
 }
 

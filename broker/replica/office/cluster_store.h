@@ -31,6 +31,7 @@
 #include "broker/net/loop.h"
 #include "broker/replica/leader/other_sections.h"
 #include "broker/replica/leader/store_leaders.h"
+#include "broker/replica/office/floor_reader.h"
 #include "broker/replica/office/layout_migration.h"
 #include "broker/replica/office/neighbours.h"
 #include "broker/replica/office/retained_scanner.h"
@@ -164,10 +165,9 @@ class ClusterStore final : public session::Store,
   void Claim(session::ClaimRequest request) override;
   void End(const session::EndRequest& request) override;
   void Subscribe(net::ConnectionHandle connection,
-                 std::vector<session::Subscription> subscriptions) override {
-    ProxyOf(connection).Subscribe(connection, std::move(subscriptions));
-  }
+                 std::vector<session::Subscription> subscriptions) override;
   void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override {
+    floors_.FinishNow(connection);
     ProxyOf(connection).Unsubscribe(connection, std::move(filters));
   }
   void Publish(routing::Destination to, const mqtt::MessageView& message,
@@ -179,6 +179,8 @@ class ClusterStore final : public session::Store,
                    session::Ticket ticket) override {
     ProxyOf(origin.connection).ReceiveQos2(origin, packet_id, message, ticket, shared_payload);
   }
+  [[nodiscard]] bool OrdersRetained() const override { return orders_retained_.Value() != 0; }
+  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override;
   void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override {
     ProxyOf(connection).ReleaseQos2(connection, packet_id);
   }
@@ -231,7 +233,8 @@ class ClusterStore final : public session::Store,
   [[nodiscard]] StoreProxy& ProxyOf(net::ConnectionHandle connection) const;
   // What a store asks another section with this ticket is asked in the name of this node.
   [[nodiscard]] session::Ticket AskFor(const session::Ticket& ticket);
-  void TakeAnswer(std::uint64_t number);
+  void TakeAnswer(std::uint64_t number, const session::RetainedVersion& version = {});
+  void FlushFloorReads(std::uint64_t now_ms);
   // Groups as "share/filter".
   struct Names {
     void Add(std::vector<std::string> names) {
@@ -288,6 +291,9 @@ class ClusterStore final : public session::Store,
   std::unordered_map<net::ConnectionHandle, std::uint32_t> client_sections_;
   std::map<std::uint64_t, session::Ticket> asked_;  // of stores that lead here, by AskFor()
   std::uint64_t last_asked_ = 0;
+  FloorReader floors_{parts_.counters};
+  Gauge orders_retained_;  // 1: all nodes support it
+  bool logs_ephemeral_picks_ = false;
   // Connections that end in other sections first, and in how many they have not.
   std::unordered_map<net::ConnectionHandle, std::shared_ptr<std::size_t>> ending_;
   std::vector<std::unique_ptr<Messages>> messages_;  // by number, whether there is a node or not

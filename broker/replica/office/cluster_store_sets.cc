@@ -1,5 +1,6 @@
 // The shard sets of a node: how they are wired, replaced by one per shard, and come to be led here.
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "broker/replica/office/cluster_store.h"
@@ -75,6 +76,11 @@ void ClusterStore::AttachSections(std::size_t first) {
       transfers_->Compare(raft::GroupId(shard + 1ULL), index, *applied.hash, applied.slice);
     };
     observer.is_new = [this](const Source& item) { return neighbours_->TakeItem(item); };
+    observer.await_routes = [this](std::function<void()> known) {
+      neighbours_->Await(std::move(known));
+    };
+    observer.get_group_name = [this](routing::Slot group) { return GroupName(group); };
+    observer.publish_to_member = std::bind_front(&Neighbours::PublishToMember, neighbours_.get());
     store.Observe(std::move(observer));
   }
 }
@@ -110,6 +116,7 @@ void ClusterStore::SwitchSections() {
   // What the founding leaders have asked of other sets.
   asked_.clear();
   scanner_.Clear();
+  floors_.Restart();
 }
 
 void ClusterStore::ApplyFormats() {
@@ -123,11 +130,15 @@ void ClusterStore::ApplyFormats() {
   neighbours_->SetKeepsRoutes(common >= life::kKeepsRoutes);
   const bool numbers = common >= life::kNumbersRequests;
   const bool compares = common >= life::kComparesStates && directory.nodes().Up().size() > 1;
+  if (common >= life::kOrdersRetained) orders_retained_.Set(1);
+  logs_ephemeral_picks_ = common >= life::kLogsEphemeralPicks;
   for (const auto& section : sections_) {
     section->ListUnreleased(common >= life::kListsUnreleased);
     section->proxy().Number(numbers);
     section->proxy().AllowPresence(common >= life::kPublishesPresence);
     section->store().TellOldest(numbers);
+    section->store().OrderRetained(OrdersRetained());
+    section->store().LogEphemeralPicks(logs_ephemeral_picks_);
     section->store().CompareStates(compares);
     section->store().ReplicateLimits(common >= life::kLogsLimits);
     section->store().WriteFormat8(common >= life::kPublishesPresence);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/replica/leader/floor_selection.h"
 #include "broker/replica/leader/placement.h"
 #include "broker/replica/office/cluster_store.h"
 
@@ -42,6 +43,13 @@ class ClusterStore::Clients final : public session::StoreEvents {
   void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override {
     if (IsOurs(ticket.connection)) return store_.TakeAnswer(ticket.number);
     clients_.OnRetainedSet(ticket, reason);
+  }
+  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override {
+    if (IsOurs(ticket.connection)) return store_.TakeAnswer(ticket.number, version);
+    clients_.OnRetainedStored(ticket, version);
+  }
+  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) override {
+    store_.floors_.TakeResponse(ticket.number, floor);
   }
   void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                       mqtt::Reason reason) override {
@@ -110,9 +118,42 @@ void ClusterStore::PassClaim(session::ClaimRequest request) {
   sections_[section]->proxy().Claim(std::move(request));
 }
 
+void ClusterStore::Subscribe(net::ConnectionHandle connection,
+                             std::vector<session::Subscription> subscriptions) {
+  floors_.FinishNow(connection);  // Keeps the connection's requests in order.
+  std::vector<std::string> filters = ListReplayedFilters(subscriptions);
+  if (filters.empty() || !OrdersRetained()) {
+    return ProxyOf(connection).Subscribe(connection, std::move(subscriptions));
+  }
+  floors_.Read(
+      connection, std::move(filters),
+      [this, connection, waiting = std::move(subscriptions)](session::RetainedFloor floor) mutable {
+        AttachFloor(std::move(floor), waiting);
+        ProxyOf(connection).Subscribe(connection, std::move(waiting));
+      });
+}
+
+void ClusterStore::ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) {
+  std::vector<std::string> copy(filters.begin(), filters.end());
+  if (copy.empty()) copy.emplace_back("#");
+  floors_.Read(ticket.connection, std::move(copy),
+               [this, ticket](const session::RetainedFloor& floor) {
+                 parts_.clients.OnRetainedFloor(ticket, floor);
+               });
+}
+
+void ClusterStore::FlushFloorReads(std::uint64_t now_ms) {
+  floors_.Expire(now_ms);
+  if (!floors_.has_unsent()) return;
+  floors_.Flush(layout(), now_ms, [this](std::uint32_t set, std::uint64_t number) {
+    sections_[set]->proxy().ReadRetainedFloor({StoreOf(self_), number});
+  });
+}
+
 // Whoever comes next with this identifier, on any node, publishes after this connection.
 void ClusterStore::End(const session::EndRequest& request) {
   scanner_.Cancel(request.connection);
+  floors_.FinishNow(request.connection);
   neighbours_->AwaitMessagesOf(
       request.connection, [this, request] { ProxyOf(request.connection).End(request); },
       EndElsewhere(request.connection));
@@ -148,7 +189,8 @@ void ClusterStore::Publish(routing::Destination to, const mqtt::MessageView& mes
   Unmatched unmatched{groups.views};
   // Matched before its filters were known here.
   unmatched.every_group = session::IsCatchAll(to);
-  if (sections() == 1)
+  // Without `had`, a catch-all gives a group that has an ephemeral member picked a second copy.
+  if (sections() == 1 && !(unmatched.every_group && logs_ephemeral_picks_))
     return proxy.PublishUnmatched(message, origin, unmatched, ticket, {}, shared_payload);
   Names had = NamesOf(slots, stamp, [](const session::SlotPick& pick) {
     return pick.member == session::SlotPick::kSomebodyElse;
@@ -172,11 +214,14 @@ void ClusterStore::Publish(routing::Destination to, const mqtt::MessageView& mes
 void ClusterStore::SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                                session::Ticket ticket) {
   StoreProxy& proxy = sections_[layout().SetOfRetained(message.topic)]->proxy();
-  // The connection's end must follow a write that is not answered, too: the client's will and its
-  // next connection may write the same topic (G4, G7).
-  if (ticket.number == 0 && sections() > 1) {
+  if (message.qos == mqtt::QoS::k0) {
     const StoreProxy& home = ProxyOf(ticket.connection);
-    if (&home != &proxy && home.Owns(ticket.connection)) proxy.Remember(ticket.connection);
+    if (home.Owns(ticket.connection)) {
+      // The connection's end must follow a write that is not answered, too: the client's will and
+      // its next connection may write the same topic (G4, G7).
+      if (&home != &proxy) proxy.Remember(ticket.connection);
+      return proxy.SetRetainedOnce(message, ticket, shared_payload);
+    }
   }
   proxy.SetRetained(message, ticket, {}, shared_payload);
 }
@@ -211,9 +256,12 @@ session::Ticket ClusterStore::AskFor(const session::Ticket& ticket) {
   return {StoreOf(self_), last_asked_};
 }
 
-void ClusterStore::TakeAnswer(std::uint64_t number) {
+void ClusterStore::TakeAnswer(std::uint64_t number, const session::RetainedVersion& version) {
   const auto asked = asked_.extract(number);
-  if (asked) reached_.push_back(asked.mapped());
+  if (!asked) return;
+  const session::Ticket& ticket = asked.mapped();
+  if (version.known()) sections_[SectionOf(ticket)]->store().SetRetainedVersion(ticket, version);
+  reached_.push_back(ticket);
 }
 
 void ClusterStore::PublishToGroups(std::uint32_t section, const mqtt::MessageView& message,

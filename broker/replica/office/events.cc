@@ -4,6 +4,7 @@
 #include <string>
 
 #include "broker/replica/office/wire_fields.h"
+#include "broker/replica/shard/floor_fields.h"
 #include "broker/replica/shard/message_fields.h"
 
 namespace tern::replica {
@@ -21,6 +22,8 @@ enum class EventKind : std::uint8_t {
   kDelivery = 9,
   kRelease = 10,
   kRetainedPage = 11,
+  kRetainedStored = 12,
+  kRetainedFloor = 13,
 };
 
 constexpr std::uint8_t kPresent = 1;
@@ -132,6 +135,18 @@ class EventReader {
         if (in_.ok()) events_.OnRetainedSet({connection, number}, reason);
         return;
       }
+      case EventKind::kRetainedStored: {
+        const auto number = in_.Get<std::uint64_t>();
+        const session::RetainedVersion version = ReadVersion(in_);
+        if (in_.ok()) events_.OnRetainedStored({connection, number}, version);
+        return;
+      }
+      case EventKind::kRetainedFloor: {
+        const auto number = in_.Get<std::uint64_t>();
+        const session::RetainedFloor floor = ReadFloor(in_);
+        if (in_.ok()) events_.OnRetainedFloor({connection, number}, floor);
+        return;
+      }
       case EventKind::kQos2Released: {
         const auto packet_id = in_.Get<std::uint16_t>();
         const auto reason = static_cast<mqtt::Reason>(in_.Get<std::uint8_t>());
@@ -241,6 +256,19 @@ void EventWriter::OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) {
   Begin(out_, EventKind::kRetainedSet, ticket.connection);
   out_.Put(ticket.number);
   out_.Put(static_cast<std::uint8_t>(reason));
+}
+
+void EventWriter::OnRetainedStored(session::Ticket ticket,
+                                   const session::RetainedVersion& version) {
+  Begin(out_, EventKind::kRetainedStored, ticket.connection);
+  out_.Put(ticket.number);
+  WriteVersion(out_, version);
+}
+
+void EventWriter::OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) {
+  Begin(out_, EventKind::kRetainedFloor, ticket.connection);
+  out_.Put(ticket.number);
+  WriteFloor(out_, floor);
 }
 
 void EventWriter::OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,

@@ -33,6 +33,8 @@ class EventWriter final : public session::StoreEvents {
                       std::span<const mqtt::Reason> codes) override;
   void OnPublished(session::Ticket ticket, bool matched) override;
   void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override;
+  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override;
+  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) override;
   void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                       mqtt::Reason reason) override;
   void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override;

@@ -42,6 +42,32 @@ void MessageForwarder::Forward(NodeNumber node, const mqtt::MessageView& message
                                std::span<const session::SlotPick> slots, routing::Stamp stamp,
                                session::Ticket ticket, const Source& item,
                                const SharedBytes& shared_payload) {
+  Envelope envelope{item, origin, false, {}};
+  for (const session::SlotPick& pick : slots) {
+    if (!pick.shared()) {
+      envelope.plain = true;
+    } else if (std::string group = environment_.index.GroupAt(pick.slot, stamp); !group.empty()) {
+      envelope.groups.push_back(std::move(group));
+    }
+  }
+  Send(node, envelope, message, shared_payload, ticket);
+}
+
+void MessageForwarder::ForwardToMember(NodeNumber node, std::string_view group,
+                                       session::Publication& publication, const Source& item,
+                                       const session::Ticket& ticket) {
+  const Envelope envelope{item, publication.origin(), false, {std::string(group)}, true};
+  const mqtt::MessageView& message = publication.message();
+  const bool large = message.payload.size() > mqtt::kInlinePayloadMax;
+  const SharedBytes shared_payload = large ? publication.shared_payload() : SharedBytes();
+  if (node != environment_.self) return Send(node, envelope, message, shared_payload, ticket);
+  Deliver(envelope, message, shared_payload);
+  environment_.published(ticket);
+}
+
+void MessageForwarder::Send(NodeNumber node, const Envelope& envelope,
+                            const mqtt::MessageView& message, const SharedBytes& shared_payload,
+                            const session::Ticket& ticket) {
   const auto found = peers_.find(node);
   if (found == peers_.end()) {
     // It was declared down after the match.
@@ -54,14 +80,8 @@ void MessageForwarder::Forward(NodeNumber node, const mqtt::MessageView& message
     if (ticket.number != 0) environment_.published(ticket);  // An outbox would wait for ever.
     return;
   }
-  Envelope envelope{item, origin, false, {}};
-  for (const session::SlotPick& pick : slots) {
-    if (!pick.shared()) {
-      envelope.plain = true;
-    } else if (std::string group = environment_.index.GroupAt(pick.slot, stamp); !group.empty()) {
-      envelope.groups.push_back(std::move(group));
-    }
-  }
+  const Source& item = envelope.item;
+  const session::Origin& origin = envelope.origin;
   const BodyEnvironment& bodies = environment_.bodies;
   const std::size_t inline_max = bodies.enabled ? bodies.limits.chunk_bytes : SIZE_MAX;
   const BodySender::Key key =
@@ -102,16 +122,21 @@ void MessageForwarder::Deliver(const Envelope& envelope, const mqtt::MessageView
                                const SharedBytes& shared_payload) {
   std::vector<routing::Slot> groups;
   for (const std::string_view group : envelope.groups) {
+    if (envelope.is_logged_pick && !delivered_picks_.Insert(envelope.item, group)) continue;
     const std::size_t slash = group.find('/');
     environment_.index.Look(
         group.substr(0, slash), group.substr(slash + 1),
         [&groups](const routing::EnumeratedFilter& found) { groups.push_back(found.slot); });
   }
-  // Members of groups were picked by this leader, whoever an earlier one picked.
-  const bool plain = TakeItem(envelope.item) && envelope.plain;
+  session::Publisher::Share share{routing::Destination::Kind::kReactor, false, groups};
+  if (envelope.is_logged_pick) {
+    // No leader picks again, so this node does if its last member has left.
+    share.fallback = routing::Destination::Reactor(FirstReactorOf(environment_.self));
+  } else {
+    share.plain = TakeItem(envelope.item) && envelope.plain;
+  }
   session::Publication publication(message, shared_payload, envelope.origin, environment_.frames);
-  environment_.publisher.PublishShare(publication,
-                                      {routing::Destination::Kind::kReactor, plain, groups}, {});
+  environment_.publisher.PublishShare(publication, share, {});
 }
 
 bool MessageForwarder::TakeItem(const Source& item) {

@@ -16,10 +16,12 @@
 #include <map>
 #include <memory>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "broker/replica/office/body_sender.h"
+#include "broker/replica/office/delivered_picks.h"
 #include "broker/replica/office/peer_stream.h"
 #include "broker/routing/index.h"
 #include "broker/session/publisher.h"
@@ -37,6 +39,7 @@ class MessageForwarder {
     BodyEnvironment& bodies;
     // Answers a ticket of Forward(), perhaps from within it.
     std::function<void(const session::Ticket& ticket)> published;
+    NodeNumber self = {};
   };
   // Reaches 0 when something else that a connection's end waits for is done.
   using Countdown = std::shared_ptr<const std::size_t>;
@@ -52,6 +55,9 @@ class MessageForwarder {
   void Forward(NodeNumber node, const mqtt::MessageView& message, const session::Origin& origin,
                std::span<const session::SlotPick> slots, routing::Stamp stamp,
                session::Ticket ticket, const Source& item, const SharedBytes& shared_payload);
+  // An outbox item for one ephemeral member of a group on that node, which may be this one.
+  void ForwardToMember(NodeNumber node, std::string_view group, session::Publication& publication,
+                       const Source& item, const session::Ticket& ticket);
   // A message from a peer.
   void Deliver(const Envelope& envelope, const mqtt::MessageView& message,
                const SharedBytes& shared_payload);
@@ -91,6 +97,8 @@ class MessageForwarder {
     std::function<void()> done;
   };
 
+  void Send(NodeNumber node, const Envelope& envelope, const mqtt::MessageView& message,
+            const SharedBytes& shared_payload, const session::Ticket& ticket);
   // Notes that the stream's open record has a message.
   static void TrackMessage(Peer& peer, const session::Ticket& ticket,
                            net::ConnectionHandle publisher, mqtt::QoS qos);
@@ -102,6 +110,7 @@ class MessageForwarder {
   std::map<NodeNumber, Peer> peers_;
   std::vector<PendingEnd> ends_;
   std::map<SourceId, std::uint64_t> newest_items_;
+  DeliveredPicks delivered_picks_;
 };
 
 }  // namespace tern::replica

@@ -88,7 +88,8 @@ Neighbours::Neighbours(const Environment& environment)
       table_(environment.index, environment.sections, environment.slice_items),
       advertiser_(environment.index, environment.slice_items),
       forwarder_({environment.index, environment.publisher, environment.frames,
-                  environment.counters, environment.bodies, environment.published}) {}
+                  environment.counters, environment.bodies, environment.published,
+                  environment.self}) {}
 
 Neighbours::~Neighbours() = default;
 

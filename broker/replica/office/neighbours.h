@@ -100,6 +100,10 @@ class Neighbours final : private wire::Taker {
                const SharedBytes& shared_payload = {}) {
     forwarder_.Forward(node, message, origin, slots, stamp, ticket, item, shared_payload);
   }
+  void PublishToMember(NodeNumber node, std::string_view group, session::Publication& publication,
+                       const Source& item, const session::Ticket& ticket) {
+    forwarder_.ForwardToMember(node, group, publication, item, ticket);
+  }
   [[nodiscard]] bool TakeItem(const Source& item) { return forwarder_.TakeItem(item); }
   void AwaitMessagesOf(net::ConnectionHandle connection, std::function<void()> done,
                        const MessageForwarder::Countdown& other = nullptr) {

@@ -2,6 +2,7 @@
 
 #include "broker/mqtt/topic.h"
 #include "broker/replica/office/operation_writer.h"
+#include "broker/replica/shard/floor_fields.h"
 
 namespace tern::replica {
 namespace {
@@ -20,6 +21,8 @@ constexpr std::uint8_t kWideSetOwner = 255;  // two bytes with the set's number 
 constexpr std::uint32_t kFirstWideSet = kWideSetOwner - kFirstSetOwner;
 
 constexpr std::uint8_t kEnvelopePlain = 1;
+constexpr std::uint8_t kEnvelopeVersion = 4;
+constexpr std::uint8_t kEnvelopeLoggedPick = 8;
 
 void EncodeHeader(FieldWriter& out, PeerOperation kind, RouteOwner owner) {
   out.Put(static_cast<std::uint8_t>(kind));
@@ -78,7 +81,15 @@ Envelope DecodeEnvelope(PeerOperation kind, FieldReader& in) {
   }
   envelope.origin.connection = net::ConnectionHandle::FromRaw(in.Get<std::uint64_t>());
   envelope.origin.client_hash = in.Get<std::uint32_t>();
-  envelope.plain = (in.Get<std::uint8_t>() & kEnvelopePlain) != 0;
+  const auto flags = in.Get<std::uint8_t>();
+  envelope.plain = (flags & kEnvelopePlain) != 0;
+  if ((flags & kEnvelopeVersion) != 0) envelope.origin.version = ReadVersion(in);
+  envelope.is_logged_pick = (flags & kEnvelopeLoggedPick) != 0;
+  if (envelope.is_logged_pick) {
+    envelope.item.oldest = in.Get<std::uint64_t>();
+    in.Demand(!envelope.plain && envelope.item.oldest != 0 &&
+              envelope.item.oldest <= envelope.item.number);
+  }
   for (std::uint32_t left = in.GetCount(2); left > 0 && in.ok(); --left) {
     in.Demand(envelope.groups.emplace_back(in.GetText()).find('/') != std::string::npos);
   }
@@ -114,7 +125,12 @@ void EncodeEnvelope(FieldWriter& out, const Envelope& envelope) {
   }
   out.Put(envelope.origin.connection.raw());
   out.Put(envelope.origin.client_hash);
-  out.Put(static_cast<std::uint8_t>(envelope.plain ? kEnvelopePlain : 0U));
+  const bool has_version = envelope.origin.version.known();
+  out.Put(static_cast<std::uint8_t>((envelope.plain ? kEnvelopePlain : 0U) |
+                                    (has_version ? kEnvelopeVersion : 0U) |
+                                    (envelope.is_logged_pick ? kEnvelopeLoggedPick : 0U)));
+  if (has_version) WriteVersion(out, envelope.origin.version);
+  if (envelope.is_logged_pick) out.Put(envelope.item.oldest);
   out.Put(static_cast<std::uint32_t>(envelope.groups.size()));
   for (const std::string& group : envelope.groups) out.PutText(group);
 }

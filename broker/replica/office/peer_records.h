@@ -45,6 +45,7 @@ struct Envelope {
   session::Origin origin;
   bool plain = false;               // also for subscriptions that are not shared
   std::vector<std::string> groups;  // "share/filter": for one member of each
+  bool is_logged_pick = false;      // of an item: `groups` get it once, whichever leader sends it
 };
 
 // A full set of routes stands between a begin and an end. `term`: of a shard set's leader, else 0.

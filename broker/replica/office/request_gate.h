@@ -2,7 +2,8 @@
 // order while the layout changes (layout_migration.h).
 //
 // Acknowledgements of deliveries and messages for other nodes' ephemeral subscribers are never
-// held: neither depends on which set a shard belongs to.
+// held: neither depends on which set a shard belongs to. Nor are reads of floors, whose wait is
+// bounded and which are repeated after the change.
 //
 // Bounded by the clients' windows, and by kBacklogMax for what nobody waits for. Home: the worker.
 #pragma once
@@ -62,6 +63,10 @@ class RequestGate final : public session::Store {
                    session::Ticket ticket) override;
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
                     std::string_view cursor, std::uint32_t count) override;
+  [[nodiscard]] bool OrdersRetained() const override { return store_.OrdersRetained(); }
+  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override {
+    store_.ReadRetainedFloor(ticket, filters);
+  }
 
  private:
   struct Held {

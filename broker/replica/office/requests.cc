@@ -3,10 +3,12 @@
 #include <utility>
 
 #include "broker/mqtt/frame_builder.h"
+#include "broker/replica/leader/floor_selection.h"
 #include "broker/replica/leader/subscriber_lists.h"
 #include "broker/replica/office/request_count.h"
 #include "broker/replica/office/wire_fields.h"
 #include "broker/replica/shard/bridge_record.h"
+#include "broker/replica/shard/floor_fields.h"
 #include "broker/replica/shard/message_fields.h"
 #include "broker/replica/shard/presence_event.h"
 #include "broker/replica/shard/will_owner.h"
@@ -34,6 +36,8 @@ enum class RequestKind : std::uint8_t {
   // In the name of a store.
   kStorePublish = 16,
   kStoreRetain = 17,
+  kReadFloor = 18,
+  kSubscribeWithFloor = 19,
 };
 
 // The number and the ticket that a message comes with.
@@ -98,7 +102,7 @@ void ReadEnd(FieldReader& in, Office& office) {
   if (in.ok()) office.End(request);
 }
 
-void ReadSubscribe(FieldReader& in, Office& office) {
+void ReadSubscribe(FieldReader& in, Office& office, bool has_floor) {
   const net::ConnectionHandle connection = ReadConnection(in);
   std::vector<session::Subscription> subscriptions(in.GetCount(7));
   for (session::Subscription& subscription : subscriptions) {
@@ -108,6 +112,7 @@ void ReadSubscribe(FieldReader& in, Office& office) {
     UnpackOptions(in, in.Get<std::uint8_t>(), subscription.options);
     subscription.options.identifier = in.Get<std::uint32_t>();
   }
+  if (has_floor) AttachFloor(ReadFloor(in), subscriptions);
   if (in.ok()) office.Subscribe(connection, std::move(subscriptions));
 }
 
@@ -165,10 +170,11 @@ void ReadPublish(FieldReader& in, Office& office, BodyReceiver* bodies, Form for
     origin.connection = net::ConnectionHandle::FromRaw(in.Get<std::uint64_t>());
   }
   origin.client_hash = in.Get<std::uint32_t>();
-  const std::uint8_t flags = ReadFlags(in, kFirstFlag | kSecondFlag | kThirdFlag);
+  const std::uint8_t flags = ReadFlags(in, kFirstFlag | kSecondFlag | kThirdFlag | kFourthFlag);
   const std::vector<std::string_view> groups = ReadGroups(in);
   std::vector<std::string_view> had;
   if ((flags & kThirdFlag) != 0) had = ReadGroups(in);
+  if ((flags & kFourthFlag) != 0) origin.version = ReadVersion(in);
   mqtt::MessageView message;
   const SharedBytes payload = DecodeMessage(in, bodies, message);
   if (!in.ok()) return;
@@ -237,7 +243,15 @@ void ReadOne(FieldReader& in, Office& office, BodyReceiver* bodies) {
     case RequestKind::kEnd:
       return ReadEnd(in, office);
     case RequestKind::kSubscribe:
-      return ReadSubscribe(in, office);
+      return ReadSubscribe(in, office, /*has_floor=*/false);
+    case RequestKind::kSubscribeWithFloor:
+      return ReadSubscribe(in, office, /*has_floor=*/true);
+    case RequestKind::kReadFloor: {
+      const session::Ticket ticket = ReadTicket(in);
+      in.Demand(ticket.number != 0);
+      if (in.ok()) office.ReadRetainedFloor(ticket, {});
+      return;
+    }
     case RequestKind::kUnsubscribe:
       return ReadUnsubscribe(in, office);
     case RequestKind::kPublish:
@@ -318,7 +332,8 @@ void RequestWriter::End(const session::EndRequest& request) {
 
 void RequestWriter::Subscribe(net::ConnectionHandle connection,
                               std::vector<session::Subscription> subscriptions) {
-  Begin(out_, RequestKind::kSubscribe);
+  const bool has_floor = !subscriptions.empty() && subscriptions.front().floor != nullptr;
+  Begin(out_, has_floor ? RequestKind::kSubscribeWithFloor : RequestKind::kSubscribe);
   out_.Put(connection.raw());
   out_.Put(static_cast<std::uint32_t>(subscriptions.size()));
   for (const session::Subscription& subscription : subscriptions) {
@@ -326,6 +341,7 @@ void RequestWriter::Subscribe(net::ConnectionHandle connection,
     out_.Put(PackOptions(subscription.options));
     out_.Put(subscription.options.identifier);
   }
+  if (has_floor) WriteFloor(out_, *subscriptions.front().floor);
 }
 
 void RequestWriter::Unsubscribe(net::ConnectionHandle connection,
@@ -359,9 +375,11 @@ void RequestWriter::PublishUnmatched(const mqtt::MessageView& message,
     WriteTicket(out_, ticket.number != 0 ? ticket : session::Ticket{origin.connection, 0});
   }
   out_.Put(origin.client_hash);
-  out_.Put(Flags(unmatched.every_group, !unmatched.plain, !unmatched.had.empty()));
+  out_.Put(Flags(unmatched.every_group, !unmatched.plain, !unmatched.had.empty(),
+                 origin.version.known()));
   WriteGroups(out_, unmatched.groups);
   if (!unmatched.had.empty()) WriteGroups(out_, unmatched.had);
+  if (origin.version.known()) WriteVersion(out_, origin.version);
   out_.PutMessage(message, shared_payload);
 }
 
@@ -420,6 +438,12 @@ void RequestWriter::ScanRetained(net::ConnectionHandle connection, std::uint32_t
   out_.PutBytes(AsBytes(cursor));
 }
 
+void RequestWriter::ReadRetainedFloor(session::Ticket ticket,
+                                      std::span<const std::string> /*filters*/) {
+  Begin(out_, RequestKind::kReadFloor);
+  WriteTicket(out_, ticket);
+}
+
 void RequestWriter::Resume(const ResumeRequest& request) {
   Begin(out_, RequestKind::kResume);
   out_.Put(request.connection.raw());
@@ -448,8 +472,9 @@ bool ReadRequests(std::span<const std::uint8_t> bytes, Office& office, BodyRecei
 bool IsSessionRequest(std::span<const std::uint8_t> request) {
   const auto kind = static_cast<RequestKind>(request.front());
   return kind == RequestKind::kClaim || kind == RequestKind::kEnd ||
-         kind == RequestKind::kSubscribe || kind == RequestKind::kUnsubscribe ||
-         kind == RequestKind::kReceiveQos2 || kind == RequestKind::kReleaseQos2;
+         kind == RequestKind::kSubscribe || kind == RequestKind::kSubscribeWithFloor ||
+         kind == RequestKind::kUnsubscribe || kind == RequestKind::kReceiveQos2 ||
+         kind == RequestKind::kReleaseQos2;
 }
 
 void RenumberRequest(std::span<std::uint8_t> request, RequestNumber number) {

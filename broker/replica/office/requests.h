@@ -42,6 +42,8 @@ class RequestWriter final : public Office {
                    session::Ticket ticket) override;
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
                     std::string_view cursor, std::uint32_t count) override;
+  // Asks for all shards of the set, whatever the filters.
+  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override;
   void Resume(const ResumeRequest& request) override;
   void Resumed(NodeNumber node) override;
   void PublishUnmatched(const mqtt::MessageView& message, const SharedBytes& shared_payload,

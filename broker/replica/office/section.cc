@@ -72,6 +72,18 @@ class Section::Answers final : public session::StoreEvents {
         [&](session::StoreEvents& events) { events.OnRetainedSet(ticket, reason); },
         /*ordered=*/false);
   }
+  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override {
+    Tell(
+        ticket.connection,
+        [&](session::StoreEvents& events) { events.OnRetainedStored(ticket, version); },
+        /*ordered=*/false);
+  }
+  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) override {
+    Tell(
+        ticket.connection,
+        [&](session::StoreEvents& events) { events.OnRetainedFloor(ticket, floor); },
+        /*ordered=*/false);
+  }
   void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                       mqtt::Reason reason) override {
     Tell(connection, [&](session::StoreEvents& events) {

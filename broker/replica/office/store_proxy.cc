@@ -18,6 +18,7 @@ void StoreProxy::SetWay(Way* way) {
     GiveUpMessagesOfEnded();
     // The old leader has seen none of the staged requests. They join those that wait.
     if (BodySender* const sender = old->body_sender()) sender->Close();
+    GiveUpUnrepeated();
   }
   way_ = way;
   ends_.Reset();
@@ -40,6 +41,14 @@ void StoreProxy::GiveUpMessagesOfEnded() {
   }
   for (const net::ConnectionHandle handle : ended) {
     if (Connection* const connection = Find(handle)) std::erase_if(connection->owed, give_up);
+  }
+}
+
+void StoreProxy::GiveUpUnrepeated() {
+  for (const auto& [connection, number] : std::exchange(unrepeated_, {})) {
+    unanswered_.Add(-1);
+    clients_.OnRetainedSet({net::ConnectionHandle::FromRaw(connection), number},
+                           mqtt::Reason::kServerUnavailable);
   }
 }
 
@@ -86,6 +95,7 @@ void StoreProxy::SendResumeSlice() {
 void StoreProxy::Forget() {
   connections_.clear();
   waiting_.clear();
+  unrepeated_.clear();
   ends_.Reset();
   unanswered_.Set(0);
 }
@@ -258,14 +268,26 @@ void StoreProxy::Received(net::ConnectionHandle connection, std::uint64_t sequen
 
 void StoreProxy::SetRetained(const mqtt::MessageView& message, session::Ticket ticket,
                              RequestNumber number, const SharedBytes& shared_payload) {
-  // Nobody waits for a value of QoS 0, so nothing else bounds it. A deletion has no payload.
-  if (ticket.number == 0 && !message.payload.empty() && way_ != nullptr &&
-      ends_.bytes() + way_->GetBacklog(shared_payload) > backlog_max_) {
-    return counters_.Drop(session::DropReason::kHandoffFull);
-  }
+  if (ticket.number == 0) return SetRetainedOnce(message, ticket, shared_payload);
   writer_.Retain(message, shared_payload, ticket, number.number == 0 ? NextNumber(ticket) : number);
-  if (ticket.number == 0) return Send(ticket.connection);
   SendOwed(ticket.connection, Answer::kRetainedSet, ticket.number, number.number == 0 && numbers_);
+}
+
+void StoreProxy::SetRetainedOnce(const mqtt::MessageView& message, session::Ticket ticket,
+                                 const SharedBytes& shared_payload) {
+  // Its publisher does not wait for long, so nothing else bounds it. A deletion has no payload.
+  const bool is_full = !message.payload.empty() && way_ != nullptr &&
+                       ends_.bytes() + way_->GetBacklog(shared_payload) > backlog_max_;
+  if (is_full) counters_.Drop(session::DropReason::kHandoffFull);
+  if (is_full || way_ == nullptr) {
+    if (ticket.number != 0) clients_.OnRetainedSet(ticket, mqtt::Reason::kServerUnavailable);
+    return;
+  }
+  if (ticket.number != 0 && unrepeated_.emplace(ticket.connection.raw(), ticket.number).second) {
+    unanswered_.Add(1);
+  }
+  writer_.Retain(message, shared_payload, ticket, {});
+  Send(ticket.connection);
 }
 
 void StoreProxy::ScanRetained(net::ConnectionHandle connection, std::uint32_t scan,
@@ -273,6 +295,11 @@ void StoreProxy::ScanRetained(net::ConnectionHandle connection, std::uint32_t sc
                               std::uint32_t count) {
   writer_.ScanRetained(connection, scan, filter, cursor, count);
   SendOwed(connection, Answer::kPage, scan);
+}
+
+void StoreProxy::ReadRetainedFloor(session::Ticket ticket) {
+  writer_.ReadRetainedFloor(ticket, {});
+  SendOwed(ticket.connection, Answer::kFloor, ticket.number);
 }
 
 // ---- Answers ----------------------------------------------------------------------------------
@@ -321,9 +348,25 @@ void StoreProxy::OnPublished(session::Ticket ticket, bool matched) {
   }
 }
 
+bool StoreProxy::TakeRetainedAnswer(const session::Ticket& ticket) {
+  if (unrepeated_.erase({ticket.connection.raw(), ticket.number}) == 0) {
+    return Answered(ticket.connection, Answer::kRetainedSet, ticket.number);
+  }
+  unanswered_.Add(-1);
+  return true;
+}
+
 void StoreProxy::OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) {
-  if (Answered(ticket.connection, Answer::kRetainedSet, ticket.number)) {
-    clients_.OnRetainedSet(ticket, reason);
+  if (TakeRetainedAnswer(ticket)) clients_.OnRetainedSet(ticket, reason);
+}
+
+void StoreProxy::OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) {
+  if (TakeRetainedAnswer(ticket)) clients_.OnRetainedStored(ticket, version);
+}
+
+void StoreProxy::OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) {
+  if (Answered(ticket.connection, Answer::kFloor, ticket.number)) {
+    clients_.OnRetainedFloor(ticket, floor);
   }
 }
 

@@ -19,10 +19,12 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "broker/replica/leader/slice.h"
@@ -99,8 +101,13 @@ class StoreProxy final : public session::StoreEvents {
   void Received(net::ConnectionHandle connection, std::uint64_t sequence);
   void SetRetained(const mqtt::MessageView& message, session::Ticket ticket,
                    RequestNumber number = {}, const SharedBytes& shared_payload = {});
+  // A client's write of QoS 0. No log knows its number, so a repeat would overwrite later values.
+  // If it cannot be sent, or the leader changes first, the answer is kServerUnavailable.
+  void SetRetainedOnce(const mqtt::MessageView& message, session::Ticket ticket,
+                       const SharedBytes& shared_payload);
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
                     std::string_view cursor, std::uint32_t count);
+  void ReadRetainedFloor(session::Ticket ticket);
   // As Office. `number`: an outbox's; others are numbered here.
   void PublishUnmatched(const mqtt::MessageView& message, const session::Origin& origin,
                         const Unmatched& unmatched, session::Ticket ticket,
@@ -128,6 +135,8 @@ class StoreProxy final : public session::StoreEvents {
                       std::span<const mqtt::Reason> codes) override;
   void OnPublished(session::Ticket ticket, bool matched) override;
   void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override;
+  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override;
+  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) override;
   void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                       mqtt::Reason reason) override;
   void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override;
@@ -154,6 +163,7 @@ class StoreProxy final : public session::StoreEvents {
     kRetainedSet,
     kReleased,
     kPage,
+    kFloor,
   };
   struct Owed {
     Answer answer;
@@ -199,6 +209,9 @@ class StoreProxy final : public session::StoreEvents {
     return connection.granted && connection.leader_epoch != leader_epoch_;
   }
   void GiveUpMessagesOfEnded();
+  void GiveUpUnrepeated();
+  // Whether somebody waits for the answer to this retained write.
+  bool TakeRetainedAnswer(const session::Ticket& ticket);
 
   const NodeNumber self_;
   session::StoreEvents& clients_;
@@ -213,6 +226,8 @@ class StoreProxy final : public session::StoreEvents {
   RequestWriter writer_;
   std::unordered_map<net::ConnectionHandle, Connection> connections_;
   std::map<std::uint64_t, Waiting> waiting_;  // in the order of the requests
+  // Connection and number of the unanswered tickets of SetRetainedOnce().
+  std::set<std::pair<std::uint64_t, std::uint64_t>> unrepeated_;
   std::uint64_t last_order_ = 0;
   std::size_t staged_ = 0;  // requests that will be owed an answer
   bool numbers_ = false;

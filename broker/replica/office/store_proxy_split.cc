@@ -9,7 +9,8 @@ namespace tern::replica {
 bool StoreProxy::IsDrained() const {
   // What a leader on this node asks is given up with its leadership, and asked again by the next.
   const net::ConnectionHandle store = StoreOf(self_);
-  return staged_ == 0 && std::ranges::all_of(waiting_, [&](const auto& entry) {
+  return staged_ == 0 && unrepeated_.empty() &&
+         std::ranges::all_of(waiting_, [&](const auto& entry) {
            const Waiting& waiting = entry.second;
            const net::ConnectionHandle from = waiting.connection;
            const bool is_of_leader =

@@ -3,9 +3,11 @@ tern_library(tern_shard
     bodies.cc
     bridge_record.cc
     entry.cc
+    logged_floors.cc
     message_fields.cc
     message_page.cc
     presence_event.cc
+    retained_sequence.cc
     retained_values.cc
     rows.cc
     session_queue.cc

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/replica/shard/bridge_record.h"
+#include "broker/replica/shard/floor_fields.h"
 #include "broker/replica/shard/message_fields.h"
 #include "broker/replica/shard/presence_event.h"
 #include "storage/base/fields.h"
@@ -34,6 +35,8 @@ constexpr std::uint8_t kBridgeEntryVersion = 3;
 constexpr std::uint8_t kFormat8EntryVersion = 4;
 // Of an entry that refers to a body.
 constexpr std::uint8_t kBodyEntryVersion = 5;
+// Of a retain with a version, a subscribe with a floor, and a pick of an ephemeral member.
+constexpr std::uint8_t kOrderEntryVersion = 6;
 
 // An entry begins with its source, its bridge or its wall time. Only that differs between versions.
 template <typename Fields>
@@ -53,7 +56,21 @@ concept HasBody = requires(const Fields& fields) {
 };
 
 template <typename Fields>
+bool HasOrderFields(const Fields& fields) {
+  if constexpr (std::is_same_v<Fields, RetainEntry>) {
+    return fields.versioned;
+  } else if constexpr (std::is_same_v<Fields, SubscribeEntry>) {
+    return !fields.floor.empty();
+  } else if constexpr (std::is_same_v<Fields, PickEntry>) {
+    return std::ranges::any_of(fields.items, [](const auto& item) { return item.node.raw() != 0; });
+  } else {
+    return false;
+  }
+}
+
+template <typename Fields>
 std::uint8_t VersionOf(const Fields& fields) {
+  if (HasOrderFields(fields)) return kOrderEntryVersion;
   if constexpr (HasBody<Fields>) {
     if (fields.body != 0) return kBodyEntryVersion;
   }
@@ -154,6 +171,34 @@ void ReadBodyIds(FieldReader& in, std::uint8_t version, Fields& fields) {
     for (std::size_t i = 0; i < fields.bodies.size(); ++i) {
       fields.bodies[i] = in.Get<BodyId>();
       in.Demand(fields.bodies[i] == 0 || fields.messages[i].payload.empty());
+    }
+  }
+}
+
+// In version 6 these take the place of the body IDs.
+template <typename Fields>
+void WriteOrderFields(FieldWriter& out, const Fields& fields) {
+  if constexpr (std::is_same_v<Fields, RetainEntry>) {
+    out.Put(fields.body);
+  } else if constexpr (std::is_same_v<Fields, SubscribeEntry>) {
+    WriteFloor(out, fields.floor);
+  } else if constexpr (std::is_same_v<Fields, PickEntry>) {
+    for (const PickEntry::Item& item : fields.items) out.Put(item.node.raw());
+  }
+}
+
+template <typename Fields>
+void ReadOrderFields(FieldReader& in, std::uint8_t version, Fields& fields) {
+  [[maybe_unused]] const bool present = version == kOrderEntryVersion;
+  if constexpr (std::is_same_v<Fields, RetainEntry>) {
+    fields.versioned = present;
+    if (present) fields.body = in.Get<BodyId>();
+    in.Demand(fields.body == 0 || fields.message.payload.empty());
+  } else if constexpr (std::is_same_v<Fields, SubscribeEntry>) {
+    fields.floor = present ? ReadFloor(in) : session::RetainedFloor();
+  } else if constexpr (std::is_same_v<Fields, PickEntry>) {
+    for (PickEntry::Item& item : fields.items) {
+      item.node = Incarnation(present ? in.Get<std::uint64_t>() : 0);
     }
   }
 }
@@ -512,6 +557,7 @@ void EncodeFields(std::uint64_t time_ms, const Fields& fields, FieldWriter& out)
   WriteSource(out, version, fields);
   if constexpr (HasWallTime<Fields>) WritePresenceFields(out, version, fields);
   Write(out, fields);
+  if (version == kOrderEntryVersion) return WriteOrderFields(out, fields);
   WriteBodyIds(out, fields);
 }
 
@@ -550,6 +596,7 @@ Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& 
     if constexpr (HasWallTime<OfKind>) ReadPresenceFields(in, version, of_kind);
     Read(in, of_kind);
     ReadBodyIds(in, version, of_kind);
+    ReadOrderFields(in, version, of_kind);
     in.Demand(version == VersionOf(of_kind));
     fields = &of_kind;
   };

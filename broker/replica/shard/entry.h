@@ -17,6 +17,7 @@
 #include "broker/replica/shard/limits.h"
 #include "broker/session/bridge_claim.h"
 #include "broker/session/presence.h"
+#include "broker/session/retained_version.h"
 #include "broker/session/subscription.h"
 #include "storage/base/fields.h"
 #include "storage/base/named_type.h"
@@ -102,6 +103,7 @@ struct SubscribeEntry {
   };
   SessionId session;
   std::vector<Item> items;
+  session::RetainedFloor floor = {};  // for the items that are new and begin a replay
 };
 
 struct UnsubscribeEntry {
@@ -149,7 +151,8 @@ struct ReleaseQos2Entry {
 struct RetainEntry {
   mqtt::MessageView message;
   Source source;
-  BodyId body = 0;  // see EnqueueEntry; a resident one
+  BodyId body = 0;         // see EnqueueEntry; a resident one
+  bool versioned = false;  // it gets a number from RetainedSequence
 };
 
 struct PassTimeEntry {
@@ -196,12 +199,13 @@ struct CompareEntry {
   StatePlace last;   // belongs to it; kRest: all that there is
 };
 
-// For which shared groups of an outbox's message a member in another section of the store was
-// chosen. Whoever sends the message again asks the same ones.
+// For which shared groups of an outbox's message a member in another section of the store, or
+// an ephemeral one, was chosen. Whoever sends the message again asks the same ones.
 struct PickEntry {
   struct Item {
     std::string_view group;  // share name, "/", filter
     std::uint32_t section = 0;
+    Incarnation node = {};  // not 0: an ephemeral member there; `section` is the node's number
   };
   std::uint64_t number = 0;  // in the outbox
   std::vector<Item> items;
@@ -252,7 +256,7 @@ struct ShardEntry {
 };
 
 // The newest that this program reads. Each entry is written in the oldest version that has it.
-inline constexpr std::uint8_t kEntryVersion = 5;
+inline constexpr std::uint8_t kEntryVersion = 6;
 
 [[nodiscard]] std::vector<std::uint8_t> EncodeEntry(const ShardEntry& entry);
 // The same bytes of an entry with these fields, behind what `out` has. For each kind of

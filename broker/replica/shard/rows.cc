@@ -30,6 +30,8 @@ constexpr std::uint8_t kSealedVersion = 5;
 // Of an index block, a retained value and an item of the outbox that refer to a body.
 constexpr std::uint8_t kBodyRowVersion = 2;
 constexpr std::uint8_t kOutboxBodyVersion = 3;
+// Of an item of the outbox with a pick of an ephemeral member.
+constexpr std::uint8_t kNodePicksVersion = 4;
 constexpr std::uint8_t kPinned = 1;
 constexpr std::uint8_t kResident = 2;
 constexpr std::uint8_t kDurable = 1;
@@ -191,6 +193,14 @@ Status DecodeRow(std::string_view value, ShardCounts& counts) {
     in.Demand(sealed ? counts.sealed_attempt != 0 : deferred == HasDeferred(counts));
   };
   return DecodeVersions("a shard's counters", value, kSealedVersion, read);
+}
+
+Status DecodeOrderRow(const char* what, std::string_view value,
+                      const std::function<void(FieldReader&)>& read) {
+  return DecodeVersions(what, value, kOrderRowVersion, [&](std::uint8_t version, FieldReader& in) {
+    in.Demand(version == kOrderRowVersion);
+    read(in);
+  });
 }
 
 // ---- Sessions -----------------------------------------------------------------------------------
@@ -408,8 +418,10 @@ Status DecodeRow(std::string_view value, QueuedMessage& message) {
 
 std::string_view EncodeRow(FieldWriter& out, const ShardOutbox::Item& item) {
   out.Clear();
-  if (item.body != 0) {
-    out.Put(kOutboxBodyVersion);
+  const bool has_nodes =
+      std::ranges::any_of(item.picks, [](const auto& pick) { return pick.node.raw() != 0; });
+  if (has_nodes || item.body != 0) {
+    out.Put(has_nodes ? kNodePicksVersion : kOutboxBodyVersion);
     out.Put(item.body);
   } else {
     out.Put(item.picks.empty() ? kRowVersion : kPicksVersion);
@@ -425,6 +437,7 @@ std::string_view EncodeRow(FieldWriter& out, const ShardOutbox::Item& item) {
     for (const ShardOutbox::Item::Pick& pick : item.picks) {
       out.PutText(pick.group);
       out.Put(pick.section);
+      if (has_nodes) out.Put(pick.node.raw());
     }
   }
   if (item.from.sequence != 0) {
@@ -438,8 +451,9 @@ std::string_view EncodeRow(FieldWriter& out, const ShardOutbox::Item& item) {
 
 Status DecodeRow(std::string_view value, ShardOutbox::Item& item) {
   return DecodeVersions(
-      "the outbox", value, kOutboxBodyVersion, [&](std::uint8_t version, FieldReader& in) {
+      "the outbox", value, kNodePicksVersion, [&](std::uint8_t version, FieldReader& in) {
         if (version == kOutboxBodyVersion) item.body = ReadBodyId(in);
+        if (version == kNodePicksVersion) item.body = in.Get<BodyId>();
         const auto flags = in.Get<std::uint8_t>();
         in.Demand(flags <= kInQueue);
         item.group = in.GetText();
@@ -450,6 +464,8 @@ Status DecodeRow(std::string_view value, ShardOutbox::Item& item) {
         for (std::uint32_t picks = version == 1 ? 0 : in.GetCount(2 + 4); picks > 0; --picks) {
           std::string group(in.GetText());
           item.picks.push_back({std::move(group), in.Get<std::uint32_t>()});
+          if (version == kNodePicksVersion)
+            item.picks.back().node = Incarnation(in.Get<std::uint64_t>());
         }
         if ((flags & kInQueue) == 0) {
           item.message = ReadMessage(in);

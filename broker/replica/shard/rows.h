@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -89,5 +90,12 @@ Status DecodeRow(std::string_view value, ShardOutbox::Item& item);
 Status DecodeRow(std::string_view value, RetainedValues::Value& value_of_topic);
 Status DecodeRow(std::string_view value, BodyHead& head);
 Status DecodeRow(std::string_view value, ChunkRow& chunk);
+
+// Of the rows of RetainedSequence and LoggedFloors. Programs before cluster format 10 read them as
+// ShardCounts, whose table they share, and refuse this version as too new.
+inline constexpr std::uint8_t kOrderRowVersion = 5;
+// `read` takes the fields after the version.
+Status DecodeOrderRow(const char* what, std::string_view value,
+                      const std::function<void(FieldReader&)>& read);
 
 }  // namespace tern::replica

@@ -27,6 +27,8 @@ void Applied::Clear() {
   outbox_number = queued = queue_full = session_ended = expired = 0;
   dealt_with = 0;
   begun_resident = 0;
+  retained_sequence = 0;
+  floors_evicted = 0;
   hash.reset();
 }
 
@@ -48,6 +50,7 @@ Status Shard::Apply(std::span<const std::uint8_t> entry, Applied& applied) {
   EntryDecoder::Fields fields;
   if (Status status = decoder_.Decode(entry, time_ms, fields); !status.ok()) return status;
   now_ms_ = std::max(now_ms_, time_ms);
+  floors_.Expire(now_ms_);
   applied_ = &applied;
   std::visit([this](const auto* of_kind) { Do(*of_kind); }, fields);
   young_.bodies.TakeFreed(applied.freed);
@@ -84,6 +87,7 @@ void Shard::Do(const PassTimeEntry& pass) {
 void Shard::Do(const LoseConnectionsEntry& lose) {
   applied_->lost = sessions_.Lose(lose, now_ms_);
   taken_.erase(SourceOf(lose.incarnation));
+  retained_sequence_.ForgetSource(SourceOf(lose.incarnation));
   applied_->dealt_with = static_cast<std::uint32_t>(applied_->lost.size());
 }
 
@@ -118,6 +122,7 @@ void Shard::Do(const SubscribeEntry& subscribe) {
   if (record == nullptr) return;
   const std::uint32_t limit =
       logged_limits_ ? logged_limits_->subscriptions : limits_.subscriptions;
+  std::vector<std::string> with_floor;
   for (const SubscribeEntry::Item& item : subscribe.items) {
     KeptSubscription* const found = record->subscriptions.Find(item.filter);
     const bool existed = found != nullptr;
@@ -137,7 +142,14 @@ void Shard::Do(const SubscribeEntry& subscribe) {
     young_.Add(item.filter.size());
     BeginReplay(*record, item, existed);
     applied_->codes.push_back(static_cast<Reason>(item.options.qos));
+    if (!subscribe.floor.empty() && !existed && item.replay &&
+        item.options.retain_handling != session::RetainHandling::kDoNotSend) {
+      with_floor.emplace_back(item.filter);
+    }
   }
+  if (with_floor.empty()) return;
+  applied_->floors_evicted =
+      floors_.Add(record->id, subscribe.floor, std::move(with_floor), now_ms_);
 }
 
 // Retained messages for a subscription, if it asks for them.
@@ -376,8 +388,12 @@ void Shard::Do(const RetainEntry& retain) {
   }
   if (const Source& source = retain.source; source.number != 0) {
     Taken& taken = taken_[source.id];
-    if (!Take(taken.retained, taken.deferred_retains, source.number)) return;
+    if (!Take(taken.retained, taken.deferred_retains, source.number)) {
+      applied_->retained_sequence = retained_sequence_.Find(source);
+      return;
+    }
   }
+  if (retain.versioned) applied_->retained_sequence = retained_sequence_.Assign(retain.source);
   retained_.Set(
       body != nullptr ? AttachPayload(retain.message, body->payload) : Keep(retain.message),
       now_ms_, retain.body);

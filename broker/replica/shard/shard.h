@@ -22,7 +22,9 @@
 #include "broker/mqtt/protocol.h"
 #include "broker/replica/shard/entry.h"
 #include "broker/replica/shard/limits.h"
+#include "broker/replica/shard/logged_floors.h"
 #include "broker/replica/shard/message_page.h"
+#include "broker/replica/shard/retained_sequence.h"
 #include "broker/replica/shard/retained_values.h"
 #include "broker/replica/shard/rows.h"
 #include "broker/replica/shard/session_records.h"
@@ -65,13 +67,15 @@ struct Applied {
   static constexpr std::uint64_t kHadBefore = UINT64_MAX;
 
   Outcome outcome = Outcome::kDone;
-  SessionId session;                // open
-  bool session_present = false;     // open
-  bool durable = false;             // open
-  ConnectionId previous;            // open: the connection that it replaced
-  bool fresh = false;               // take QoS 2: not a repeat
-  std::uint64_t outbox_number = 0;  // take QoS 2: what everybody has who has it, fresh or not
-  std::vector<mqtt::Reason> codes;  // subscribe, unsubscribe: one an item; release: one
+  SessionId session;                    // open
+  bool session_present = false;         // open
+  bool durable = false;                 // open
+  ConnectionId previous;                // open: the connection that it replaced
+  bool fresh = false;                   // take QoS 2: not a repeat
+  std::uint64_t outbox_number = 0;      // take QoS 2: what everybody has who has it, fresh or not
+  std::uint64_t retained_sequence = 0;  // versioned retain: its number, or the original's
+  std::size_t floors_evicted = 0;       // subscribe
+  std::vector<mqtt::Reason> codes;      // subscribe, unsubscribe: one an item; release: one
   // Enqueue, replay: one a target or message; 0: not queued; kHadBefore: by an earlier entry.
   std::vector<std::uint64_t> sequences;
   std::vector<EndedSession> ended;  // open, close, pass time, lose connections
@@ -145,7 +149,15 @@ class Shard {
   // Lives of nodes of which something is here: connections, or numbers.
   [[nodiscard]] std::vector<Incarnation> Lives() const;
 
+  // For a forced recovery, after which sources and other shards may reuse their numbers.
+  void ForgetRetainedOrder() {
+    retained_sequence_.ForgetSources();
+    floors_.Expire(UINT64_MAX);
+  }
+
   // For the leader, and for tests.
+  [[nodiscard]] const RetainedSequence& retained_sequence() const { return retained_sequence_; }
+  [[nodiscard]] const LoggedFloors& floors() const { return floors_; }
   [[nodiscard]] const SessionRecords& sessions() const { return sessions_; }
   [[nodiscard]] const RetainedValues& retained() const { return retained_; }
   [[nodiscard]] const ShardOutbox& outbox() const { return outbox_; }
@@ -212,6 +224,8 @@ class Shard {
   SessionRecords sessions_;
   RetainedValues retained_;
   ShardOutbox outbox_;
+  RetainedSequence retained_sequence_;
+  LoggedFloors floors_{young_};
   std::map<SourceId, Taken> taken_;
   std::uint64_t now_ms_ = 0;
   EntryDecoder decoder_;

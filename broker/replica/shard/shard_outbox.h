@@ -55,6 +55,7 @@ class ShardOutbox {
     struct Pick {
       std::string group;  // share name, "/", filter
       std::uint32_t section = 0;
+      Incarnation node = {};  // see PickEntry
     };
     std::vector<Pick> picks = {};
     BodyId body = 0;  // the payload, which `message` then lacks
@@ -92,7 +93,7 @@ class ShardOutbox {
     Item& item = items_[number - items_.front().number];
     if (item.row.Change()) young_.Add(YoungBytes(item));
     for (const PickEntry::Item& pick : picks) {
-      item.picks.push_back({std::string(pick.group), pick.section});
+      item.picks.push_back({std::string(pick.group), pick.section, pick.node});
     }
     return true;
   }
@@ -137,6 +138,7 @@ class ShardOutbox {
       for (const Item::Pick& pick : item.picks) {
         hash.Add(pick.group);
         hash.Add(pick.section);
+        if (pick.node.raw() != 0) hash.Add(pick.node.raw());
       }
       if (item.body != 0) hash.Add(item.body);
       // What a member of a group has left may have been in the tables alone, and be so still.

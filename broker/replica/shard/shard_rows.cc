@@ -16,6 +16,8 @@ void Shard::Checkpoint(table::Batch& batch) {
   sessions_.Give(batch, out);
   retained_.Give(batch, out);
   outbox_.Give(batch, out);
+  retained_sequence_.WriteCheckpoint(batch);
+  floors_.WriteCheckpoint(batch);
   young_.bodies.WriteCheckpoint(batch, out);
   batch.Put(Table::kShard, {},
             EncodeRow(out, ShardCounts{now_ms_, sessions_.last_id(), outbox_.last_number(), taken_,
@@ -27,14 +29,18 @@ void Shard::CheckpointDone(bool durable) {
   sessions_.Done(durable);
   retained_.Done(durable);
   outbox_.Done(durable);
+  floors_.FinishCheckpoint(durable);
   young_.bodies.FinishCheckpoint(durable);
 }
 
 Status Shard::Load(const table::Engine& engine, table::ShardId shard, bool with_messages) {
   ShardCounts counts;
-  Status status = engine.Scan(shard, Table::kShard, [&](std::string_view, std::string_view value) {
-    return DecodeRow(value, counts);
-  });
+  Status status =
+      engine.Scan(shard, Table::kShard, [&](std::string_view key, std::string_view value) {
+        if (key == RetainedSequence::kRowKey) return retained_sequence_.LoadRow(value);
+        if (key.starts_with(LoggedFloors::kKeyPrefix)) return floors_.LoadRow(key, value);
+        return DecodeRow(value, counts);
+      });
   if (status.ok()) status = young_.bodies.Load(engine, shard);
   if (status.ok()) status = sessions_.Load(engine, shard, counts.last_session);
   if (status.ok()) status = retained_.Load(engine, shard);

@@ -18,9 +18,14 @@ void Actor::Says(const std::string& topic, int qos, bool retain) {
   if (up()) SayAll();
 }
 
+void Actor::Deletes(const std::string& topic) {
+  to_say_.push_back({topic, 1, true, true});
+  if (up()) SayAll();
+}
+
 void Actor::SayAll() {
   for (const Saying& saying : std::exchange(to_say_, {})) {
-    Publish(saying.topic, saying.qos, saying.retain);
+    Publish(saying.topic, saying.qos, saying.retain, saying.empty);
   }
   wire_->Pump();
 }

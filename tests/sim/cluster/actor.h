@@ -22,6 +22,8 @@ class Actor final : public mqtt::Client {
   void Wants(const std::string& filter, int qos = 2);
   // As soon as it is connected. What was said is in the socket when this returns.
   void Says(const std::string& topic, int qos, bool retain = false);
+  // The retained message of the topic, with QoS 1.
+  void Deletes(const std::string& topic);
   // Connects once more, wherever the scenario has it go, and keeps the older connection open.
   void Moves();
   // Its connection breaks, and it does not come back.
@@ -46,6 +48,7 @@ class Actor final : public mqtt::Client {
     std::string topic;
     int qos;
     bool retain;
+    bool empty = false;
   };
 
   void Act() override;

@@ -59,12 +59,15 @@ enum class Fault : std::uint8_t {
   kOutboxWithoutLease,  // outboxes are published whatever has become of their node's lease
   // Merged scans of retained messages.
   kScanNotRepeated,  // a set's new leader is not asked for the page that the old one owed
+  // Two writers of a retained topic, and shared groups.
+  kRetainedUnordered,  // live copies have no versions and subscriptions no floors
+  kPicksUnlogged,      // each leader picks an ephemeral member of a shared group anew
 };
 // Only scenarios show the faults from here on: in a random run, every node comes back.
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 39> kFaultNames = {
+inline constexpr std::array<std::string_view, 41> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -104,6 +107,8 @@ inline constexpr std::array<std::string_view, 39> kFaultNames = {
     "only-new-routes-sent",
     "outbox-without-lease",
     "scan-not-repeated",
+    "retained-unordered",
+    "picks-unlogged",
 };
 
 [[nodiscard]] constexpr std::string_view Name(Fault fault) {

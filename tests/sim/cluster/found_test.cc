@@ -378,6 +378,30 @@ TEST(OnceFound, AReadThatOutlastsItsOfficeIsAskedAgain_G7) {
       [](Nodes::Options& options) { options.step_max = 15 * kMillisecond; });
 }
 
+// A slow link delays the route, and with it the SUBACK, but no commit.
+void SubscribeTwiceBehindASlowRoute(Scene& s) {
+  Actor& writer = s.Enter("writer", s.leader());
+  Actor& durable = s.Enter("durable", s.other(0), Session::kDurable);
+  writer.Says("r", 1, true);
+  s.Until("all are there", [&] { return writer.heard() && durable.up(); });
+  for (int round = 1; round <= 2; ++round) {
+    s.Hold(s.leader(), s.other(1), LaneClass::kMessages);
+    durable.Wants("r");
+    s.Run(200 * kMillisecond);
+    s.Expect(round == 2 || !durable.subscribed(), "the SUBACK waits for the route");
+    s.Expect(durable.subscribed() || durable.got() < round, "the replay waits for the SUBACK");
+    s.Release();
+    s.Promise("G7", "the replay comes", [&] { return durable.got() == round; });
+  }
+}
+
+TEST(OnceFound, ADurableSessionsReplayFollowsItsSuback) {
+  ExpectHarmless(SubscribeTwiceBehindASlowRoute);
+  // Cluster format 9.
+  ExpectHarmless(SubscribeTwiceBehindASlowRoute,
+                 [](Nodes::Options& options) { options.each.keeps_routes = false; });
+}
+
 // More than the core takes at once.
 TEST(OnceFound, AFleetThatSubscribesAtOnceGetsItsValues_G7_G9) {
   ExpectHarmless(

@@ -148,6 +148,12 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   if (Lacks(Fault::kStatesUncompared)) {
     cluster.formats = directory::FormatVersion(life::kComparesStates.raw() - 1);
   }
+  if (Lacks(Fault::kRetainedUnordered)) {
+    cluster.formats = directory::FormatVersion(life::kOrdersRetained.raw() - 1);
+  }
+  if (Lacks(Fault::kPicksUnlogged)) {
+    cluster.formats = directory::FormatVersion(life::kLogsEphemeralPicks.raw() - 1);
+  }
   if (Lacks(Fault::kLocalLimits)) {
     cluster.formats = directory::FormatVersion(life::kLogsLimits.raw() - 1);
   }

@@ -16,7 +16,7 @@ const std::vector<Scenario>& Scenarios() {
     for (const auto& part :
          {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios(), LimitScenarios(),
           BridgeScenarios(), PresenceScenarios(), LayoutScenarios(), SlowDiskScenarios(),
-          PlacementScenarios(), RouteScenarios(), RetainedScenarios()}) {
+          PlacementScenarios(), RouteScenarios(), RetainedScenarios(), OrderingScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());
     }
     return scenarios;

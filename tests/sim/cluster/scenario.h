@@ -35,6 +35,7 @@ struct Scenario {
 [[nodiscard]] std::vector<Scenario> LifeScenarios();
 [[nodiscard]] std::vector<Scenario> OwnerScenarios();
 [[nodiscard]] std::vector<Scenario> MessageScenarios();
+[[nodiscard]] std::vector<Scenario> OrderingScenarios();
 [[nodiscard]] std::vector<Scenario> RouteScenarios();
 [[nodiscard]] std::vector<Scenario> RetainedScenarios();
 [[nodiscard]] std::vector<Scenario> StateScenarios();

@@ -77,6 +77,13 @@ std::vector<std::string> Scene::ListTopicsGot(const Actor& actor) const {
   return topics;
 }
 
+bool Scene::HasGot(const Actor& actor, const mqtt::Message& message) const {
+  return std::ranges::any_of(story.events(), [&](const mqtt::Event& event) {
+    return event.kind == mqtt::Kind::kGot && event.client == actor.name() &&
+           event.message == message;
+  });
+}
+
 mqtt::Message Scene::LastGot(const Actor& actor) const {
   std::optional<mqtt::Message> last;
   for (const mqtt::Event& event : story.events()) {

@@ -51,6 +51,7 @@ class Scene final : private Nodes {
 
   // The last message that it was given, as its publisher sent it.
   [[nodiscard]] mqtt::Message LastGot(const Actor& actor) const;
+  [[nodiscard]] bool HasGot(const Actor& actor, const mqtt::Message& message) const;
   [[nodiscard]] std::ptrdiff_t CountGot(const Actor& actor) const;
   [[nodiscard]] std::vector<std::string> ListTopicsGot(const Actor& actor) const;
 

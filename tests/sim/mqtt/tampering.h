@@ -25,6 +25,12 @@ class Tampering final : public session::StoreEvents {
                       std::span<const tern::mqtt::Reason> codes) override;
   void OnPublished(session::Ticket ticket, bool matched) override;
   void OnRetainedSet(session::Ticket ticket, tern::mqtt::Reason reason) override;
+  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override {
+    events_.OnRetainedStored(ticket, version);
+  }
+  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) override {
+    events_.OnRetainedFloor(ticket, floor);
+  }
   void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
                       tern::mqtt::Reason reason) override;
   void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override;
