@@ -65,7 +65,11 @@ def get_bridge_path(stage):
 
 
 def await_leaders(nodes, count):
-    wait_for(lambda: sum(node.metric("ternmq_store_leader") > 0 for node in nodes) == count, f"{count} store leaders", DEADLINE_S)
+    def is_spread():
+        led = [node.metric("ternmq_store_leader") for node in nodes]
+        return sum(led) == count and sum(sets > 0 for sets in led) == min(count, len(nodes))
+
+    wait_for(is_spread, f"{count} store leaders", DEADLINE_S)
 
 
 class Contents:

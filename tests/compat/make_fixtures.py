@@ -27,7 +27,8 @@ from support.admin_port import ask  # noqa: E402
 from support.broker_process import BrokerProcess, free_port, wait_for  # noqa: E402
 
 # name: (nodes, store leaders)
-LAYOUTS = {"one-node": (1, 1), "three-nodes-one-leader": (3, 1), "three-nodes-three-leaders": (3, 3)}
+LAYOUTS = {"one-node": (1, 1), "three-nodes-one-leader": (3, 1), "three-nodes-three-leaders": (3, 3),
+           "three-nodes-leader-per-shard": (3, 16)}
 # The data directories record these. No other test uses them, and they are outside the range of free_port().
 PEER_ADDRESSES = [f"127.1.0.{number}:17883" for number in (1, 2, 3)]
 

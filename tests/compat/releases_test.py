@@ -81,6 +81,11 @@ class ReleaseCases:
         Checker(self, [node]).check_all(self.manifest, restored=True)
 
 
+class LeaderPerShardCases(ReleaseCases):
+    def test_three_nodes_with_one_leader_per_shard_open_whole(self):
+        self.check_cluster("three-nodes-leader-per-shard", 16)
+
+
 class Interface(OwnBrokerTest):
     def test_keys_flags_routes_fields_metrics_and_chart_values_still_exist(self):
         current = set(list_interface(broker_program(), TERNCTL, TOP))
@@ -95,7 +100,8 @@ class Interface(OwnBrokerTest):
 
 for folder in sorted((HERE / "releases").iterdir()):
     class_name = "Release_" + "".join(letter if letter.isalnum() else "_" for letter in folder.name)
-    globals()[class_name] = type(class_name, (ReleaseCases, OwnBrokerTest), {"release": folder})
+    cases = LeaderPerShardCases if (folder / "three-nodes-leader-per-shard.tar.xz").exists() else ReleaseCases
+    globals()[class_name] = type(class_name, (cases, OwnBrokerTest), {"release": folder})
 
 if __name__ == "__main__":
     main()
