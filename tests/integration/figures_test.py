@@ -11,7 +11,7 @@ from raw_client import PUBLISH, SUBSCRIBE, Closed, RawClient, packet, text, uniq
 from support.admin_port import ask
 from support.cluster import Cluster
 
-SETTINGS = {"cluster.shards": 6, "node.threads": 1, "mqtt.sys_interval": "1s"}
+SETTINGS = {"node.threads": 1, "mqtt.sys_interval": "1s"}
 DEADLINE_S = 60
 DURABLE = {"clean": False, "props": {"session_expiry_interval": 3600}}
 OFFLINE_SESSIONS = 12
@@ -252,8 +252,8 @@ class FiguresCase(unittest.TestCase):
         self.kill(survivor)
         self.start_again(*nodes)
 
-    def check_figures(self, store_leaders, with_rolling_restart=False):
-        with Cluster(3, {**SETTINGS, "cluster.store_leaders": store_leaders}) as nodes:
+    def check_figures(self, store_leaders, shards=6, with_rolling_restart=False):
+        with Cluster(3, {**SETTINGS, "cluster.shards": shards, "cluster.store_leaders": store_leaders}) as nodes:
             self.check_failover_and_placement(nodes)
             self.check_history(with_rolling_restart)
             self.check_lost_quorum_and_cold_start()
