@@ -135,8 +135,11 @@ void OutboxOnNodeDeclaredDown(Scene& s) {
   s.Kill((live + 2) % 3, 100 * kMillisecond);  // Its next incarnation is an entry.
   s.Run(6 * kSecond);
   watcher.Wants("w/1", 1);
-  s.Expect(s.Comes([&] { return watcher.subscribed(); }, 2 * kSecond), "SUBACK skips that node");
-  s.Run(5 * kSecond);
+  const Micros after_will = s.elapsed() + 5 * kSecond;
+  // It waits 3 s for the topic's floor, if that node leads its shard. The will is due after 3.8 s.
+  s.Expect(s.Comes([&] { return watcher.subscribed(); }, 3500 * kMillisecond),
+           "SUBACK skips that node");
+  s.Run(after_will - s.elapsed());
   s.Expect(s.LeadsSessionOf(stale, mortal_name), "it still leads when the will is due");
   s.Release();
   s.Promise("G6", "the will reaches who subscribed before it was due",
