@@ -98,8 +98,15 @@ void SubackBeforeFullRouteSet(Scene& s) {
   const std::vector<Actor*> subscribers = EnterSubscribers(s, s.other(0));
   const std::vector<Actor*> publishers = {&s.Enter("one", s.other(0)), &s.Enter("two", s.other(1))};
   s.Until("all are there", [&] { return publishers[0]->up() && publishers[1]->up(); });
-  for (const std::size_t other : {0U, 1U}) s.Hold(s.leader(), s.other(other), LaneClass::kMessages);
+  // The floors arrive, and the subscriptions reach the leader only when its routes cannot leave.
+  s.Hold(s.leader(), s.other(0), LaneClass::kMessages);
   SubscribeAll(s, subscribers);
+  s.Hold(s.other(0), s.leader(), LaneClass::kMessages);
+  s.Release(s.leader(), s.other(0), LaneClass::kMessages);
+  s.Run(100 * kMillisecond);
+  for (const std::size_t other : {0U, 1U}) s.Hold(s.leader(), s.other(other), LaneClass::kMessages);
+  s.Release(s.other(0), s.leader(), LaneClass::kMessages);
+  s.Run(100 * kMillisecond);
   s.Stop(s.leader(), 5 * kSecond);  // It deregisters, so the next leader does not wait for it.
   PublishAfterSubacks(s, subscribers, publishers);
 }
