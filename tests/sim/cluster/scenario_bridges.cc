@@ -256,7 +256,7 @@ std::vector<Scenario> BridgeScenarios() {
       {"bridge-leader-killed",
        "the runner lives, and no other node gets the session from the new leader",
        3,
-       {{Fault::kDoorsOpen, "one runner"}, {Fault::kBridgePlainClaim, "one runner"}},
+       {{Fault::kDoorsOpen, "one runner"}, {Fault::kBridgePlainClaim, "G9 bridge stuck"}},
        KillLeaderUnderBridge,
        kUse5},
       {"bridge-new-remote-session",

@@ -118,7 +118,7 @@ void PlayAllDisksSlow(Scene& s) {
 
   // The leader's comes first: nodes that are demoted all at once would have no successor anyway.
   s.SetSyncTime(s.leader(), kSecond);
-  load.Run(2 * kSecond);
+  load.Run(2250 * kMillisecond);
   for (const Scene::Place node : {s.other(0), s.other(1)}) s.SetSyncTime(node, kSecond);
   load.Run(20 * kSecond);
   PromiseNoLeaderChange(s, start, "while all disks are slow");
