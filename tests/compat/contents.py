@@ -30,7 +30,7 @@ OWN_TOPICS = ("$SYS/broker/connection/", "$events/clients/present-", "bodies/")
 # The period is a prime, so that swapped chunks show.
 SHARED_BODY = bytes(range(251)) * 100
 CHUNKED_BODY = bytes(range(251)) * 9000
-# How much of it is written. Two copies must stay below the 3 MiB of chunks that start a checkpoint.
+# How much of it is written. 2 MiB of chunks start a checkpoint, so the journal stage has room for only one copy.
 CHUNKED_BYTES = 1_200_000
 
 
@@ -137,13 +137,13 @@ class Writer(Contents):
         # It stays connected until its node is killed, if the caller keeps this object.
         self.present = self.connect(f"present-{stage}")
         return {"in_flight_packet_ids": packet_ids, "bridge": True, "format_8": True, "format_9": True,
-                "chunked_bytes": CHUNKED_BYTES}
+                "chunked_bytes": CHUNKED_BYTES, "chunked_is_queued": stage == "tables"}
 
     def _write_bodies(self, stage, publisher):
-        """One body for all sessions, and one of several chunks that is retained and queued for the first session."""
+        """One body for all sessions, and one of several chunks that is retained and, in the tables, queued."""
         for number in range(COPIES):
             with self.connect(f"{stage}-bodies-{number}", props=DURABLE) as client:
-                client.subscribe(f"bodies/{stage}/shared" if number else f"bodies/{stage}/#", qos=1)
+                client.subscribe("bodies/tables/#" if (stage, number) == ("tables", 0) else f"bodies/{stage}/shared", qos=1)
                 client.disconnect()
         publisher.publish_acked(f"bodies/{stage}/shared", SHARED_BODY, 1)
         publisher.publish_acked(f"bodies/{stage}/chunked", CHUNKED_BODY[:CHUNKED_BYTES], 1, retain=True)
@@ -206,7 +206,8 @@ class Checker(Contents):
         format_9 = all(manifest[stage].get("format_9") for stage in STAGES)
         self._check_lists(bridges, format_8, format_9)
         for stage in STAGES if format_9 else ():
-            self._check_bodies(stage, CHUNKED_BODY[:manifest[stage].get("chunked_bytes")])
+            self._check_bodies(stage, CHUNKED_BODY[:manifest[stage].get("chunked_bytes")],
+                               manifest[stage].get("chunked_is_queued", True))
         for stage in STAGES if format_8 else ():
             self._check_accounts(stage)
             with self._resume(f"{stage}-qos0") as client:
@@ -255,11 +256,11 @@ class Checker(Contents):
                 client.send(packet)
                 client.expect(CONNACK, reason=reason)
 
-    def _check_bodies(self, stage, chunked):
+    def _check_bodies(self, stage, chunked, is_queued):
         for number in range(COPIES):
             with self._resume(f"{stage}-bodies-{number}") as client:
                 client.expect_publish(SHARED_BODY, topic=f"bodies/{stage}/shared", qos=1)
-                if number == 0:
+                if number == 0 and is_queued:
                     client.expect_publish(chunked, topic=f"bodies/{stage}/chunked", qos=1)
         with self.connect("reader") as client:
             client.subscribe(f"bodies/{stage}/#", qos=1)
