@@ -52,8 +52,10 @@ bool PlayUnrepaired(std::uint64_t seed) {
   bool all = true;
   for (const Scenario& scenario : Scenarios()) {
     for (const Scenario::Repair& repair : scenario.repairs) {
-      const std::optional<std::string> said =
-          mqtt::JudgeApart([&] { return Play(scenario, seed, repair.off); });
+      std::optional<std::string> said;
+      for (std::uint64_t tried = 0; tried < repair.seeds && !said; ++tried) {
+        said = mqtt::JudgeApart([&] { return Play(scenario, seed + tried, repair.off); });
+      }
       const bool noticed = said && said->find("not reached") == std::string::npos &&
                            said->find(repair.noticed) != std::string::npos;
       std::printf("%s without its repair (%s): %s%s\n", scenario.name.data(),

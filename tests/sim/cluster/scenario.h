@@ -22,6 +22,7 @@ struct Scenario {
   struct Repair {
     Fault off;
     std::string_view noticed;  // is part of what the judge then says
+    std::uint64_t seeds = 1;   // if the seed chooses a cut point: one of so many must show it
   };
 
   std::string_view name;
