@@ -12,7 +12,7 @@ namespace {
 
 // CLI11 names a value by its C++ type and its validators, as in "TEXT:{keep,drop}".
 std::string GetPlaceholder(const CLI::Option& option) {
-  const std::string type = option.get_type_name();
+  std::string type = option.get_type_name();
   if (const std::size_t open = type.find('{'); open != std::string::npos) {
     std::string choices = type.substr(open + 1, type.find('}') - open - 1);
     std::ranges::replace(choices, ',', '|');
