@@ -4,21 +4,18 @@ tern_library(tern_node
     admission_of.cc
     bridge_calls.cc
     bridge_metrics.cc
-    card_file.cc
     certificate_files.cc
     client_drain.cc
     cluster_metrics.cc
     cluster_node.cc
-    coming_back.cc
+    cluster_settings.cc
     config_calls.cc
     configuration.cc
     file_budget.cc
     force_new_cluster.cc
-    founding_of.cc
     hook_calls.cc
     hook_metrics.cc
     hook_setup.cc
-    joining_of.cc
     listeners.cc
     node.cc
     node_metrics.cc
@@ -37,7 +34,7 @@ tern_library(tern_node
     sys_publisher.cc
     tls_of.cc
   DEPS tern_base tern_admission tern_disk tern_home tern_group tern_config tern_net tern_tls tern_net_websocket
-       tern_routing tern_auth tern_session tern_replica tern_office tern_peer tern_life tern_journal
+       tern_routing tern_auth tern_session tern_replica tern_office tern_peer tern_life tern_bootstrap tern_journal
        tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_question
        tern_admin_overview tern_admin_search
        tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq tern_recovery)

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/config/field.h"
+#include "cluster/bootstrap/membership_watch.h"
 #include "cluster/life/succession.h"
 #include "cluster/peer/nobody_listens.h"
 #include "storage/base/log.h"
@@ -24,7 +25,7 @@ std::unique_ptr<peer::Channel> OpenClusterPort(const config::Settings& settings,
                                                const Membership& membership,
                                                const journal::Boot& boot, life::FrontDesk& desk) {
   peer::ChannelOptions options;
-  options.self = IdentityOf(membership, {boot.number, boot.nonce});
+  options.self = bootstrap::MakeIdentity(membership, {boot.number, boot.nonce});
   options.listen = FormatHostPort(settings.cluster.listen);
   options.advertise = membership.self.address;
   options.tls = TlsFilesOf(settings.cluster);

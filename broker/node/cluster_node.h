@@ -16,7 +16,7 @@
 #include "broker/net/licence.h"
 #include "broker/net/reactor.h"
 #include "broker/node/client_drain.h"
-#include "broker/node/founding_of.h"
+#include "broker/node/cluster_settings.h"
 #include "broker/replica/office/cluster_store.h"
 #include "broker/session/sessions.h"
 #include "cluster/peer/channel.h"

@@ -9,10 +9,10 @@
 #include <optional>
 #include <string>
 
-#include "broker/node/card_file.h"
 #include "broker/node/file_budget.h"
 #include "broker/recovery/rebuild.h"
 #include "broker/replica/shard/limits.h"
+#include "cluster/bootstrap/cluster_file.h"
 #include "cluster/life/succession.h"
 #include "storage/base/log.h"
 #include "storage/disk/data_dir_lock.h"
@@ -35,7 +35,7 @@ struct Survivor {
 };
 
 [[noreturn]] void RefuseRecovery(const std::string& why) {
-  RefuseDirectory("cannot force a new cluster: " + why);
+  bootstrap::RejectDataDirectory("cannot force a new cluster: " + why);
 }
 
 void RequireForRecovery(const Status& status) {
@@ -60,9 +60,9 @@ void RequireOwnDirectory(const std::filesystem::path& folder) {
 void ReadSurvivor(const config::Settings& settings, disk::Files& files, Survivor& survivor) {
   RequireForRecovery(home::ReadIdentity(files, survivor.identity));
   const home::Identity& identity = survivor.identity;
-  const std::optional<life::Card> card = RecallCard(files);
+  const std::optional<life::Card> card = bootstrap::ReadClusterFile(files);
   if (!card || !card->record) {
-    RefuseRecovery(files.Describe(kCardFile) +
+    RefuseRecovery(files.Describe(bootstrap::kClusterFile) +
                    " names no cluster: this is a standalone node, or the file was lost");
   }
   if (card->left) {
@@ -70,7 +70,7 @@ void ReadSurvivor(const config::Settings& settings, disk::Files& files, Survivor
                    " has left its cluster, so its data is outdated; use another node");
   }
   if (card->record->cluster != identity.cluster || card->self.disk != identity.directory) {
-    RefuseRecovery(files.Describe(kCardFile) + " belongs to another data directory");
+    RefuseRecovery(files.Describe(bootstrap::kClusterFile) + " belongs to another data directory");
   }
   survivor.card = *card;
   const replica::SessionLimits configured = replica::GetUnloggedLimits(settings.mqtt);
@@ -105,7 +105,7 @@ void StageNewCluster(const config::Settings& settings, const Survivor& survivor)
   card.complete = true;
   card.record->cluster = identity.cluster;
   card.record->founders = {{identity.node, identity.directory, card.self.address, {}}};
-  KeepCard(files, card);
+  bootstrap::WriteClusterFile(files, card);
 
   std::unique_ptr<home::DataDirectory> target;
   RequireForRecovery(home::DataDirectory::Open(files, options, target));
@@ -125,7 +125,7 @@ void PrepareRecovery(const config::Settings& settings, disk::Files& files,
   } catch (const disk::DataDirError& error) {
     // The next attempt or start removes what this cannot.
     static_cast<void>(home::AbortReplacement(settings.node.data_dir));
-    RefuseDirectory(error.what() + std::string(". The original data is unchanged"));
+    bootstrap::RejectDataDirectory(error.what() + std::string(". The original data is unchanged"));
   }
 }
 
@@ -134,8 +134,8 @@ std::string FinishRecovery(disk::Files& files) {
   std::string original;
   const Status status = home::FinishReplacement(files, original);
   if (!status.ok()) {
-    RefuseDirectory("cannot finish --force-new-cluster: " + status.sentence() +
-                    "; remove the cause and repeat the command");
+    bootstrap::RejectDataDirectory("cannot finish --force-new-cluster: " + status.sentence() +
+                                   "; remove the cause and repeat the command");
   }
   return files.Describe(original);
 }

@@ -79,7 +79,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
   if (cluster_ != nullptr) {
     quorum_.emplace(*cluster_, store_, *groups_);
     const journal::Boot& boot = storage.data().journal().boot();
-    place_.emplace(settings.cluster, *storage.membership(), peer::Boot{boot.number, boot.nonce});
+    place_.emplace(MakeBootstrapOptions(settings), *storage.membership(),
+                   peer::Boot{boot.number, boot.nonce});
   }
   authority_.UseAccounts(accounts_.source());
   store_.WatchResources(pressure_, disk_);
@@ -287,7 +288,7 @@ void Node::LookForPlace() {
   // Two old members have a quorum of their own after a recovery, so a lease proves nothing.
   if (quorum_->TakeForeignRejection()) place_->RequireNotFenced(quorum_->GetPeerAddresses());
   if (has_lease) return;
-  for (const life::Record& record : place_->Look()) {
+  for (const life::Record& record : place_->Poll()) {
     store_.loop().PostCall([this, record] { store_.cluster()->HearOf(record); });
   }
 }

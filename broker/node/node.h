@@ -44,7 +44,6 @@
 #include "broker/node/cluster_node.h"
 #include "broker/node/configuration.h"
 #include "broker/node/file_budget.h"
-#include "broker/node/joining_of.h"
 #include "broker/node/listeners.h"
 #include "broker/node/quorum_watch.h"
 #include "broker/node/status_calls.h"
@@ -57,6 +56,7 @@
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
 #include "broker/session/sessions.h"
+#include "cluster/bootstrap/membership_watch.h"
 
 namespace tern::node {
 
@@ -168,9 +168,9 @@ class Node {
   routing::EpochDomain epochs_;
   routing::Index index_;
   auth::Authority authority_;
-  const std::unique_ptr<ClusterNode> cluster_;  // null: a cluster of one
-  std::optional<PlaceWatch> place_;             // likewise
-  replica::ShardGroups* groups_ = nullptr;      // the store's
+  const std::unique_ptr<ClusterNode> cluster_;       // null: a cluster of one
+  std::optional<bootstrap::MembershipWatch> place_;  // likewise
+  replica::ShardGroups* groups_ = nullptr;           // the store's
   replica::StoreWorker store_;
   std::optional<QuorumWatch> quorum_;  // none in a cluster of one
   std::vector<std::unique_ptr<net::Reactor>> reactors_;

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "broker/node/admission_of.h"
-#include "broker/node/card_file.h"
-#include "broker/node/coming_back.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/force_new_cluster.h"
+#include "cluster/bootstrap/cluster_file.h"
+#include "cluster/bootstrap/rejoin.h"
 #include "cluster/directory/placement.h"
 #include "storage/base/log.h"
 #include "storage/disk/whole_file.h"
@@ -62,8 +62,8 @@ home::Options OptionsOf(const config::Settings& settings, const Chosen& chosen,
 void RequireStandaloneData(disk::Files& files, const home::DataDirectory& data) {
   const journal::GroupId group(static_cast<std::uint32_t>(directory::kGroup.raw()));
   if (!data.recovery().groups.contains(group) || !IsFileMissing(files, kAccountsFile)) return;
-  RefuseDirectory(
-      files.Describe(kCardFile) +
+  bootstrap::RejectDataDirectory(
+      files.Describe(bootstrap::kClusterFile) +
       ": is missing, but the journal belongs to a member of a cluster. Restore the file, "
       "or move this data directory away and let the node join again. If this is a standalone node "
       "with run-time users, recreate its empty file ACCOUNTS instead");
@@ -82,7 +82,7 @@ void VerifyDataBeforeJoin(const config::Settings& settings, disk::Files& files) 
         home::DataDirectory::Open(files, OptionsOf(settings, {false, false}, std::nullopt), data);
     if (status.ok()) RequireStandaloneData(files, *data);
   }
-  if (!status.ok()) RefuseDirectory(status.sentence());
+  if (!status.ok()) bootstrap::RejectDataDirectory(status.sentence());
 }
 
 std::optional<Membership> VerifyAndJoin(const config::Settings& settings, disk::Files& files,
@@ -90,14 +90,14 @@ std::optional<Membership> VerifyAndJoin(const config::Settings& settings, disk::
   ResolveInterruptedRecovery(settings, files);
   if (!join) return std::nullopt;
   if (settings.cluster.seeds.empty()) return join(files);
-  const std::optional<life::Card> card = RecallCard(files);
+  const std::optional<life::Card> card = bootstrap::ReadClusterFile(files);
   if (!card) VerifyDataBeforeJoin(settings, files);
   if (!card || !card->complete || card->left) {
     const Status status = disk::ReplaceWhole(files, kJoiningFile, "");
-    if (!status.ok()) RefuseDirectory(status.sentence());
+    if (!status.ok()) bootstrap::RejectDataDirectory(status.sentence());
   } else if (IsFileMissing(files, home::kIdentityName) && IsFileMissing(files, kJoiningFile)) {
     // Under its old identity the node would have forgotten its votes and acknowledged entries.
-    RefuseDirectory(
+    bootstrap::RejectDataDirectory(
         files.Describe(home::kIdentityName) +
         ": is missing, but CLUSTER says that this node is a member of a cluster. Restore a backup "
         "of the data directory, or move it away and let the node join again");
@@ -108,7 +108,8 @@ std::optional<Membership> VerifyAndJoin(const config::Settings& settings, disk::
 void RemoveMarkerFile(disk::Files& files, const char* name) {
   Status status = files.Remove(name);
   if (status.ok()) status = files.SyncFolder("");
-  if (!status.ok() && status.kind() != Status::Kind::kNotFound) RefuseDirectory(status.sentence());
+  if (!status.ok() && status.kind() != Status::Kind::kNotFound)
+    bootstrap::RejectDataDirectory(status.sentence());
 }
 
 }  // namespace
@@ -162,7 +163,7 @@ replica::Backing Storage::backing() {
 
 void Storage::KeepLeft() {
   try {
-    KeepThatItLeft(files_, settings_.node.instance);
+    bootstrap::RecordDeparture(files_, settings_.node.instance);
   } catch (const disk::DataDirError& error) {
     log::Warn(
         "cannot record on disk that this node is leaving; empty the data directory before reusing "

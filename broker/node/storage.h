@@ -11,7 +11,7 @@
 #include <string>
 
 #include "broker/config/settings.h"
-#include "broker/node/founding_of.h"
+#include "broker/node/cluster_settings.h"
 #include "broker/replica/shard_groups.h"
 #include "storage/disk/data_dir_lock.h"
 #include "storage/disk/io_pool.h"
@@ -45,7 +45,7 @@ class Storage {
   [[nodiscard]] home::DataDirectory& data() { return *data_; }
   [[nodiscard]] disk::IoPool& io() { return io_; }
 
-  // The next start may begin anew, see KeepThatItLeft(). A thread of the I/O pool.
+  // The next start may begin anew, see bootstrap::RecordDeparture(). A thread of the I/O pool.
   void KeepLeft();
 
   // Whether this standalone node had the Raft group of run-time users, roles and bans at its start.

@@ -1,8 +1,8 @@
 // Bootstrap with more empty nodes than cluster.expect, in virtual time from one seed: staggered
 // starts, lost and late messages, pauses, partitions and crashes. The nodes must form one cluster.
 //
-// Each simulated node drives a real Founding through the loop of broker/node/founding_of.cc, but
-// keeps voting after it has seen a cluster member: safety must not depend on noticing one.
+// Each simulated node drives a real Founding through the loop of cluster/bootstrap/bootstrap.cc,
+// but keeps voting after it has seen a cluster member: safety must not depend on noticing one.
 #include <gtest/gtest.h>
 
 #include <algorithm>

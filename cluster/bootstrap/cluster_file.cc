@@ -1,4 +1,4 @@
-#include "broker/node/card_file.h"
+#include "cluster/bootstrap/cluster_file.h"
 
 #include <string>
 #include <vector>
@@ -8,22 +8,22 @@
 #include "storage/disk/data_dir_lock.h"
 #include "storage/disk/whole_file.h"
 
-namespace tern::node {
+namespace tern::bootstrap {
 namespace {
 
 constexpr std::uint64_t kFileBytesMax = 64 * 1024;
 
 }  // namespace
 
-void RefuseDirectory(const std::string& sentence) {
-  throw disk::DataDirError(disk::DataDirError::Kind::kOther, sentence);
+void RejectDataDirectory(const std::string& error) {
+  throw disk::DataDirError(disk::DataDirError::Kind::kOther, error);
 }
 
-std::optional<life::Card> RecallCard(disk::Files& files) {
+std::optional<life::Card> ReadClusterFile(disk::Files& files) {
   std::string text;
-  const Status status = disk::ReadWhole(files, kCardFile, kFileBytesMax, text);
+  const Status status = disk::ReadWhole(files, kClusterFile, kFileBytesMax, text);
   if (status.kind() == Status::Kind::kNotFound) return std::nullopt;
-  if (!status.ok()) RefuseDirectory(status.sentence());
+  if (!status.ok()) RejectDataDirectory(status.sentence());
   const auto bytes = AsBytes(text);
   if (bytes.size() > sizeof(std::uint32_t)) {
     const auto card = bytes.subspan(sizeof(std::uint32_t));
@@ -31,12 +31,13 @@ std::optional<life::Card> RecallCard(disk::Files& files) {
       if (auto decoded = life::DecodeCard(card)) return decoded;
     }
   }
-  RefuseDirectory(files.Describe(kCardFile) +
-                  ": is corrupted or was written by a newer version. Restore it from a backup of "
-                  "the data directory, or move the directory away to start as a new node");
+  RejectDataDirectory(
+      files.Describe(kClusterFile) +
+      ": is corrupted or was written by a newer version. Restore it from a backup of "
+      "the data directory, or move the directory away to start as a new node");
 }
 
-void KeepCard(disk::Files& files, const life::Card& card) {
+void WriteClusterFile(disk::Files& files, const life::Card& card) {
   // A record supersedes the vote, and older releases can read the file without it.
   life::Card stored = card;
   if (stored.record) {
@@ -47,8 +48,8 @@ void KeepCard(disk::Files& files, const life::Card& card) {
   FieldWriter out;  // a checksum and the card
   out.Put(Crc32c(bytes));
   out.Append(bytes);
-  const Status status = disk::ReplaceWhole(files, kCardFile, out.text());
-  if (!status.ok()) RefuseDirectory(status.sentence());
+  const Status status = disk::ReplaceWhole(files, kClusterFile, out.text());
+  if (!status.ok()) RejectDataDirectory(status.sentence());
 }
 
-}  // namespace tern::node
+}  // namespace tern::bootstrap

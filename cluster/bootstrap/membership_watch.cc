@@ -1,0 +1,74 @@
+#include "cluster/bootstrap/membership_watch.h"
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "cluster/peer/hello.h"
+#include "storage/disk/data_dir_lock.h"
+#include "storage/home/identity.h"
+
+namespace tern::bootstrap {
+
+using peer::Meeting;
+
+peer::Identity MakeIdentity(const Membership& membership, peer::Boot boot) {
+  const life::Record& record = membership.record;
+  const directory::NodeId id = record.IdAt(*record.PlaceOf(membership.self.name));
+  return {home::ToText(record.cluster), membership.self.name,
+          peer::Incarnation(record.OfFounders() ? 1 : id.raw()), boot};
+}
+
+MembershipWatch::MembershipWatch(Options options, const Membership& membership, peer::Boot boot)
+    : options_(std::move(options)), membership_(membership) {
+  peer::Hello notice;
+  notice.from = MakeIdentity(membership, boot);
+  notice.address = membership.self.address;
+  const SharedBytes bytes = peer::EncodeHello(notice);
+  notice_.assign(bytes.bytes().begin(), bytes.bytes().end());
+}
+
+void MembershipWatch::RequireNotFenced(const std::vector<std::string>& addresses) const {
+  std::unique_ptr<Meeting> meeting;
+  if (!Meeting::OpenToAsk(options_.tls, meeting).ok()) return;
+  const life::Record& record = membership_.record;
+  const life::Newcomer self{membership_.self, record.shards, options_.formats, record.cluster};
+  std::vector<Meeting::Place> places = ResolveSeeds(options_.seeds);
+  for (const std::string& address : addresses) places.push_back(MakePlace(address));
+  for (const Meeting::Place& place : places) {
+    const std::optional<life::Admission> admission = RequestAdmission(*meeting, place, self);
+    if (admission && admission->loss == life::Loss::kReplaced) {
+      throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);
+    }
+  }
+}
+
+std::vector<life::Record> MembershipWatch::Poll() {
+  if (std::chrono::steady_clock::now() < next_) return {};
+  std::unique_ptr<Meeting> meeting;
+  if (!Meeting::OpenToAsk(options_.tls, meeting).ok()) return {};
+  const life::Record& record = membership_.record;
+  const life::Newcomer self{membership_.self, record.shards, options_.formats, record.cluster};
+  std::vector<Meeting::Place> places = ResolveSeeds(options_.seeds);
+  for (const life::Founder& other : record.founders) places.push_back(MakePlace(other.address));
+  std::vector<life::Record> records;
+  rejection_.clear();
+  for (const Meeting::Place& place : places) {
+    const std::optional<life::Admission> admission = RequestAdmission(*meeting, place, self);
+    if (!admission) continue;
+    if (admission->loss != life::Loss::kNone) {
+      throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);
+    }
+    errors_.Log(place, admission->refusal);
+    if (!admission->refusal.empty()) rejection_ = admission->refusal;
+    // Answers are cached by disk, and a disk keeps its ID when it forces a new cluster.
+    if (admission->record && admission->record->cluster == record.cluster) {
+      records.push_back(*admission->record);
+    }
+    meeting->Ask(place, Meeting::Subject::kNotice, notice_, kRequestTimeout);
+  }
+  next_ = std::chrono::steady_clock::now() + kPause;
+  return records;
+}
+
+}  // namespace tern::bootstrap
