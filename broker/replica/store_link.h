@@ -8,9 +8,6 @@
 // carry is copied once.
 #pragma once
 
-#include <absl/functional/any_invocable.h>
-
-#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -19,40 +16,21 @@
 
 #include "broker/admission/pressure.h"
 #include "broker/net/loop.h"
+#include "broker/replica/office/store_request.h"
+#include "broker/replica/store_event.h"
 #include "broker/session/store.h"
 
 namespace tern::replica {
 
-class StoreLink : public session::Store, private net::TurnHook {
+class StoreLink : public RequestSink, private net::TurnHook {
  public:
-  using Request = absl::AnyInvocable<void(session::Store&)>;
-
   // Requests of `reactor` go to `store`, which lives on `worker`.
   StoreLink(net::Loop& reactor, net::Loop& worker, session::Store& store,
             admission::PressureGauge* pressure = nullptr);
 
-  void Claim(session::ClaimRequest request) override;
-  void End(const session::EndRequest& request) override;
-  void Subscribe(net::ConnectionHandle connection,
-                 std::vector<session::Subscription> subscriptions) override;
-  void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override;
-  void Publish(routing::Destination shard, const mqtt::MessageView& message,
-               const SharedBytes& shared_payload, const session::Origin& origin,
-               std::span<const session::SlotPick> slots, routing::Stamp stamp,
-               session::Ticket ticket) override;
-  void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
-                   const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                   session::Ticket ticket) override;
-  void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override;
-  void Finished(net::ConnectionHandle connection, std::uint64_t sequence) override;
-  void Received(net::ConnectionHandle connection, std::uint64_t sequence) override;
-  void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                   session::Ticket ticket) override;
-  void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
-                    std::string_view cursor, std::uint32_t count) override;
+  void Submit(StoreRequest&& request) override;
   [[nodiscard]] bool OrdersRetained() const override { return store_.OrdersRetained(); }
   [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
-  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override;
 
  private:
   void BeforeInbox() override { Post(); }
@@ -61,15 +39,14 @@ class StoreLink : public session::Store, private net::TurnHook {
 
   net::Loop& worker_;
   session::Store& store_;
+  RequestSink* const sink_;  // `store_` if it takes values, which saves a copy; else null
   admission::PressureGauge* const pressure_;  // null: nothing is counted
-  std::vector<Request> requests_;
+  std::vector<StoreRequest> requests_;
   std::int64_t retained_bytes_ = 0;  // of the requests, where nobody waits for an answer
 };
 
 class EventLink final : public session::StoreEvents {
  public:
-  using Event = absl::AnyInvocable<void(session::StoreEvents&)>;
-
   // Reactors in the order of their numbers, which follow each other; wired once, before the first
   // answer.
   void AddReactor(net::Loop& loop, session::StoreEvents& events);
@@ -98,14 +75,15 @@ class EventLink final : public session::StoreEvents {
   struct Peer {
     net::Loop* loop;
     session::StoreEvents* events;
-    std::vector<Event> open;
+    std::vector<StoreEvent> open;
     // The last message of the open batch, to be copied once for all that carry it.
     session::MessageRef last_original;
     session::MessageRef last_copy;
   };
 
-  void Add(net::ConnectionHandle connection, Event event) {
-    PeerOf(connection).open.push_back(std::move(event));
+  void Add(StoreEvent&& event) {
+    Peer& peer = PeerOf(event.connection);
+    peer.open.push_back(std::move(event));
   }
   [[nodiscard]] Peer& PeerOf(net::ConnectionHandle connection) {
     return peers_[connection.reactor() - first_];

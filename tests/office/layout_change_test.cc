@@ -112,6 +112,13 @@ class LayoutChangeTest : public testing::Test {
   RequestGate gate_{store_, splitter_, counters_};
 };
 
+TEST_F(LayoutChangeTest, AHeldPublishKeepsMorePicksThanItStoresInline) {
+  gate_.SetClosed(true);
+  Publish(0, {AddFilter(0, "a"), AddFilter(0, "b"), AddFilter(0, "c")}, founding_stamp_);
+  Open();
+  EXPECT_EQ(store_.calls, std::vector<std::string>{"0: plain plain plain"});
+}
+
 TEST_F(LayoutChangeTest, HeldRequestsKeepTheirOrder_G4) {
   gate_.SetClosed(true);
   gate_.Claim({});

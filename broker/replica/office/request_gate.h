@@ -9,22 +9,19 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <deque>
-#include <functional>
-#include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "broker/replica/office/publish_splitter.h"
+#include "broker/replica/office/store_request.h"
 #include "broker/session/counters.h"
 #include "broker/session/store.h"
 #include "storage/base/counter.h"
 
 namespace tern::replica {
 
-class RequestGate final : public session::Store {
+class RequestGate final : public RequestSink {
  public:
   // Messages for shard sets go through `splitter`, all else straight to `store`.
   RequestGate(session::Store& store, PublishSplitter& splitter, session::Counters& counters)
@@ -39,46 +36,18 @@ class RequestGate final : public session::Store {
   // Any thread.
   [[nodiscard]] const Gauge& held() const { return held_count_; }
 
-  // session::Store
-  void Claim(session::ClaimRequest request) override;
-  void End(const session::EndRequest& request) override;
-  void Subscribe(net::ConnectionHandle connection,
-                 std::vector<session::Subscription> subscriptions) override;
-  void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override;
-  void Publish(routing::Destination to, const mqtt::MessageView& message,
-               const SharedBytes& shared_payload, const session::Origin& origin,
-               std::span<const session::SlotPick> slots, routing::Stamp stamp,
-               session::Ticket ticket) override;
-  void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
-                   const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                   session::Ticket ticket) override;
-  void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override;
-  void Finished(net::ConnectionHandle connection, std::uint64_t sequence) override {
-    store_.Finished(connection, sequence);
-  }
-  void Received(net::ConnectionHandle connection, std::uint64_t sequence) override {
-    store_.Received(connection, sequence);
-  }
-  void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                   session::Ticket ticket) override;
-  void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
-                    std::string_view cursor, std::uint32_t count) override;
+  void Submit(StoreRequest&& request) override;
   [[nodiscard]] bool OrdersRetained() const override { return store_.OrdersRetained(); }
-  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override {
-    store_.ReadRetainedFloor(ticket, filters);
-  }
 
  private:
   struct Held {
-    std::function<void()> pass;
+    StoreRequest request;
+    std::vector<std::string> groups;  // of a publish; see PublishSplitter::NameGroups()
     std::size_t bytes = 0;
   };
 
-  [[nodiscard]] bool Passes() const { return !is_closed_ && held_.empty(); }
-  void Hold(std::function<void()> pass, std::size_t bytes = 0);
-  // Drops the request if it has no ticket and too much is held.
-  void HoldMessage(const mqtt::MessageView& message, const session::Ticket& ticket,
-                   std::function<void()> pass);
+  // Drops a message without a ticket if too much is held.
+  void Hold(StoreRequest&& request);
 
   session::Store& store_;
   PublishSplitter& splitter_;

@@ -1,0 +1,46 @@
+#include "broker/replica/store_event.h"
+
+namespace tern::replica {
+namespace {
+
+struct EventDispatcher {
+  void operator()(event::Claimed& e) const { events.OnClaimed(connection, e.answer); }
+  void operator()(event::TakenOver&) const { events.OnTakenOver(connection); }
+  void operator()(event::Ended&) const { events.OnEnded(connection); }
+  void operator()(event::Subscribed& e) const { events.OnSubscribed(connection, e.codes); }
+  void operator()(event::Unsubscribed& e) const { events.OnUnsubscribed(connection, e.codes); }
+  void operator()(event::Published& e) const {
+    events.OnPublished({connection, e.ticket}, e.matched);
+  }
+  void operator()(event::RetainedSet& e) const {
+    events.OnRetainedSet({connection, e.ticket}, e.reason);
+  }
+  void operator()(event::RetainedStored& e) const {
+    events.OnRetainedStored({connection, e.ticket}, e.version);
+  }
+  void operator()(event::RetainedFloor& e) const {
+    events.OnRetainedFloor({connection, e.ticket}, e.floor);
+  }
+  void operator()(event::Qos2Released& e) const {
+    events.OnQos2Released(connection, e.packet_id, e.reason);
+  }
+  void operator()(event::Delivery& e) const {
+    e.delivery.subscription_identifiers = e.subscription_identifiers;
+    events.OnDelivery(connection, e.delivery);
+  }
+  void operator()(event::Release& e) const { events.OnRelease(connection, e.sequence); }
+  void operator()(event::RetainedPage& e) const {
+    events.OnRetainedPage(connection, e.scan, e.messages, e.next);
+  }
+
+  net::ConnectionHandle connection;
+  session::StoreEvents& events;
+};
+
+}  // namespace
+
+void DispatchEvent(StoreEvent& event, session::StoreEvents& events) {
+  std::visit(EventDispatcher{event.connection, events}, event.body);
+}
+
+}  // namespace tern::replica
