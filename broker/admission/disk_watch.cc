@@ -1,5 +1,6 @@
 #include "broker/admission/disk_watch.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/base/log.h"
@@ -21,7 +22,15 @@ void DiskWatch::Begin() {
 void DiskWatch::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   (void)now_ms;
   Look();
-  home_.ArmAfter(timer, kPeriodMs);
+  home_.ArmAfter(timer, ChoosePeriodMs());
+}
+
+std::uint64_t DiskWatch::ChoosePeriodMs() const {
+  constexpr std::uint64_t kWrittenBytesPerMsMax = std::uint64_t{8} << 20U;
+  const auto free = static_cast<std::uint64_t>(free_bytes_.Value());
+  if (gauge_.full() || free <= free_bytes_min_) return kPeriodMs;
+  return std::clamp<std::uint64_t>((free - free_bytes_min_) / kWrittenBytesPerMsMax, kPeriodMs,
+                                   kPeriodMsMax);
 }
 
 void DiskWatch::Look() {

@@ -20,7 +20,9 @@ namespace tern::admission {
 
 class DiskWatch final : private net::TimerOwner {
  public:
+  // The period grows with the free space, as far as a fast device could not use that up meanwhile.
   static constexpr std::uint32_t kPeriodMs = 200;
+  static constexpr std::uint32_t kPeriodMsMax = 1000;
 
   // Both are called on `home`.
   struct Device {
@@ -41,6 +43,7 @@ class DiskWatch final : private net::TimerOwner {
 
  private:
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
+  [[nodiscard]] std::uint64_t ChoosePeriodMs() const;
 
   net::Loop& home_;
   const std::uint64_t free_bytes_min_;

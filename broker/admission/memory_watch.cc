@@ -28,6 +28,12 @@ constexpr std::uint64_t kReleaseWhileReclaimingMs = 200;
 constexpr std::uint64_t kReleaseWhenUnusedMs = 5000;
 constexpr std::uint64_t kReclaimLineMs = 60'000;
 
+// Memory use is steady when it has changed by no more than this for that long.
+constexpr std::uint64_t kSteadyBytes = std::uint64_t{1} << 20U;
+constexpr std::uint64_t kSteadyMs = 1000;
+// An assumed bound, 4 GiB a second: above what most networks deliver.
+constexpr std::uint64_t kGrowthBytesPerMsMax = std::uint64_t{4} << 20U;
+
 // The second number of /proc/self/statm, in pages.
 std::uint64_t ResidentBytes() {
   std::ifstream in("/proc/self/statm");
@@ -77,7 +83,18 @@ void MemoryWatch::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
     store_peak_bytes_ = 0;
     memory_.give_back();
   }
-  home_.ArmAfter(timer, kPeriodMs);
+  home_.ArmAfter(timer, ChoosePeriodMs(used, now_ms));
+}
+
+std::uint64_t MemoryWatch::ChoosePeriodMs(std::uint64_t used, std::uint64_t now_ms) {
+  if (std::max(used, steady_bytes_) - std::min(used, steady_bytes_) > kSteadyBytes) {
+    steady_bytes_ = used;
+    steady_since_ms_ = now_ms;
+  }
+  const std::uint64_t threshold = budget_bytes() / 100 * kLeaveReclaim;
+  if (now_ms < steady_since_ms_ + kSteadyMs || used >= threshold) return kPeriodMs;
+  return std::clamp<std::uint64_t>((threshold - used) / kGrowthBytesPerMsMax, kPeriodMs,
+                                   kPeriodMsMax);
 }
 
 bool MemoryWatch::UpdateReclaim(std::uint64_t used, std::uint64_t now_ms) {

@@ -24,7 +24,9 @@ namespace tern::admission {
 
 class MemoryWatch final : private net::TimerOwner {
  public:
+  // While memory use is steady, the period grows with the distance to the first threshold.
   static constexpr std::uint32_t kPeriodMs = 20;
+  static constexpr std::uint32_t kPeriodMsMax = 500;
   static constexpr std::uint64_t kReliefMs = 2000;
 
   // Where a test puts its own memory; all are called on `home`.
@@ -64,6 +66,7 @@ class MemoryWatch final : private net::TimerOwner {
   // Returns whether reclaiming has just begun.
   bool UpdateReclaim(std::uint64_t used, std::uint64_t now_ms);
   [[nodiscard]] bool IsReleaseDue(std::uint64_t used, std::uint64_t now_ms);
+  [[nodiscard]] std::uint64_t ChoosePeriodMs(std::uint64_t used, std::uint64_t now_ms);
 
   net::Loop& home_;
   std::atomic<std::uint64_t> budget_bytes_;
@@ -73,6 +76,8 @@ class MemoryWatch final : private net::TimerOwner {
   std::uint64_t store_peak_bytes_ = 0;  // since memory was last released
   std::uint64_t near_peak_ms_ = 0;      // when the store last held about that much
   std::uint64_t next_reclaim_line_ms_ = 0;
+  std::uint64_t steady_bytes_ = 0;  // about what has been used since steady_since_ms_
+  std::uint64_t steady_since_ms_ = 0;
   net::Timer timer_;
   Gauge used_bytes_;
   Counter times_high_;

@@ -88,7 +88,17 @@ bool TimerWheel::Advance(std::uint64_t now_ms, std::size_t max_timers) {
 std::optional<std::uint64_t> TimerWheel::NextWork() noexcept {
   const std::optional<Place> place = FirstOccupied();
   if (!place) return std::nullopt;
-  return std::max(place->start_ms, time_ms_);
+  if (place->level == 0) return std::max(place->start_ms, time_ms_);
+  // A short list is searched for its first due time, which saves a wake-up just to move it down.
+  constexpr int kSearchedMax = 4;
+  const TimerLink& head = levels_[place->level].slots[place->slot];
+  const TimerLink* link = head.next_;
+  std::uint64_t due_ms = UINT64_MAX;
+  for (int searched = 0; searched < kSearchedMax && link != &head; ++searched) {
+    due_ms = std::min(due_ms, static_cast<const Timer*>(link)->due_ms_);
+    link = link->next_;
+  }
+  return std::max(link == &head ? due_ms : place->start_ms, time_ms_);
 }
 
 }  // namespace tern::net

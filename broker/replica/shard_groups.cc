@@ -14,6 +14,10 @@ namespace {
 
 // Where the I/O pool has no place for a page, it is asked again after this.
 constexpr std::uint64_t kPageAgainMs = 20;
+// The groups of a standalone node have no followers, so they stop ticking when they are idle.
+constexpr std::uint32_t kStandaloneQuietTicks = 10;
+// The loop still turns this often, for what its other users poll.
+constexpr std::uint64_t kIdleTurnMs = 1000;
 
 }  // namespace
 
@@ -50,6 +54,7 @@ void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> 
   setup.config.boot = {raft::BootNumber(boot.number), boot.nonce};
   setup.config.jitter_seed = group.raw() * directory::kNodesMax + setup.config.self.raw();
   setup.config.limits = backing_.limits;
+  if (!seats_) setup.config.quiet_ticks = kStandaloneQuietTicks;
   if (!seats_ || seats_->record.OfFounders()) {
     std::vector<raft::ReplicaId> founders;
     const std::size_t count = seats_ ? seats_->record.founders.size() : 1;
@@ -69,11 +74,9 @@ void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> 
 
 void ShardGroups::Submit() {
   host_.Submit();
-  std::optional<std::uint64_t> next = host_.NextTurn();
-  if (!pages_.Begin()) {
-    next = std::min(next.value_or(UINT64_MAX), loop_.now_ms() + kPageAgainMs);
-  }
-  if (next) loop_.timers().Arm(timer_, *next);
+  const std::uint64_t wait_ms = pages_.Begin() ? kIdleTurnMs : kPageAgainMs;
+  loop_.timers().Arm(timer_,
+                     std::min(host_.NextTurn().value_or(UINT64_MAX), loop_.now_ms() + wait_ms));
 }
 
 void ShardGroups::ReadPage(std::uint32_t shard, const PageWanted& wanted, PageTaker& taker) {

@@ -45,5 +45,33 @@ TEST_F(DiskWatchTest, ADeviceThatCannotBeAskedIsNotFull) {
   EXPECT_FALSE(FullWith(std::nullopt));
 }
 
+std::uint64_t disk_clock_ns = 10'000'000'000;
+
+int CountChecksInTenSeconds(std::optional<std::uint64_t> free_bytes, bool stuck = false) {
+  net::WorkerLoop loop(0, "watch", {.clock_ns = +[]() noexcept { return disk_clock_ns; }});
+  DiskGauge gauge;
+  int checks = 0;
+  const auto read_free_bytes = [&] {
+    ++checks;
+    return free_bytes;
+  };
+  DiskWatch watch(loop, 1000, gauge, {read_free_bytes, [stuck] { return stuck; }});
+  watch.Begin();
+  checks = 0;
+  for (int step = 0; step < 100; ++step) {
+    disk_clock_ns += 100'000'000;
+    loop.RunTurn(0);
+  }
+  return checks;
+}
+
+TEST(DiskWatchPeriod, IsLongOnlyWithPlentyOfSpace) {
+  constexpr std::uint64_t kGiB = std::uint64_t{1} << 30U;
+  EXPECT_EQ(CountChecksInTenSeconds(100 * kGiB), 10);
+  EXPECT_EQ(CountChecksInTenSeconds(kGiB), 50);
+  EXPECT_EQ(CountChecksInTenSeconds(100 * kGiB, /*stuck=*/true), 50);
+  EXPECT_EQ(CountChecksInTenSeconds(std::nullopt), 50);
+}
+
 }  // namespace
 }  // namespace tern::admission

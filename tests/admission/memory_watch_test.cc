@@ -75,6 +75,56 @@ TEST(MemoryWatch, TakesAnotherBudgetOver) {
   EXPECT_EQ(look(), Pressure::kNone);
 }
 
+// Counts how often memory is sampled, on virtual time.
+class MemorySampling : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
+  static constexpr std::uint64_t kLargeBudget = 8192 * kMiB;
+
+  MemorySampling() { watch_.Begin(); }
+
+  int CountSamples(std::uint64_t ms, std::uint64_t growth_per_ms = 0) {
+    samples_ = 0;
+    for (; ms > 0; --ms) {
+      used_ += growth_per_ms;
+      virtual_ns += 1'000'000;
+      loop_.RunTurn(0);
+    }
+    return samples_;
+  }
+  std::uint64_t Sample() {
+    ++samples_;
+    return used_;
+  }
+
+  net::WorkerLoop loop_{0, "watch", {.clock_ns = +[]() noexcept { return virtual_ns; }}};
+  PressureGauge gauge_;
+  std::uint64_t used_ = 50 * kMiB;
+  int samples_ = 0;
+  MemoryWatch watch_{loop_, kLargeBudget, gauge_, {[this] { return Sample(); }, [] {}}};
+};
+
+TEST_F(MemorySampling, SlowsDownWhileSteadyAndSpeedsUpWithGrowth) {
+  CountSamples(2000);
+  EXPECT_EQ(CountSamples(2000), 4);
+  CountSamples(MemoryWatch::kPeriodMsMax + 20, kMiB);
+  EXPECT_EQ(CountSamples(1000, kMiB), 50);
+}
+
+TEST_F(MemorySampling, StaysFastNearTheBudget) {
+  used_ = kLargeBudget / 100 * 60;
+  CountSamples(2000);
+  EXPECT_EQ(CountSamples(1000), 50);
+}
+
+TEST_F(MemorySampling, SeesABurstAfterIdlingBeforeAnyThreshold) {
+  watch_.SetBudget(1024 * kMiB);
+  CountSamples(3000);
+  for (int ms = 0; CountSamples(1, 4 * kMiB) == 0; ++ms) ASSERT_LT(ms, 1000);
+  EXPECT_EQ(gauge_.reclaim_bytes(), 0u);
+  EXPECT_EQ(gauge_.level(), Pressure::kNone);
+}
+
 class MemoryReclaim : public testing::Test {
  protected:
   MemoryReclaim() { watch_.Begin(); }

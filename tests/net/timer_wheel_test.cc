@@ -155,6 +155,28 @@ TEST(TimerWheel, NextWorkNeverLiesBehindTheFirstTimer) {
   EXPECT_LE(steps, 8);
 }
 
+TEST(TimerWheel, AFewTimersCostOneWakeUpEach) {
+  TimerWheel wheel(100);
+  Alarm first;
+  Alarm second;
+  wheel.Arm(second.timer, 5'000'020);
+  wheel.Arm(first.timer, 5'000'010);
+  EXPECT_EQ(wheel.NextWork(), std::optional<std::uint64_t>(5'000'010));
+  wheel.Advance(5'000'010);
+  EXPECT_EQ(first.times.size(), 1u);
+  EXPECT_EQ(wheel.NextWork(), std::optional<std::uint64_t>(5'000'020));
+}
+
+TEST(TimerWheel, TheEarliestOfManyTimersInOneListIsNotMissed) {
+  TimerWheel wheel(100);
+  std::vector<Alarm> alarms(20);
+  std::uint64_t due_ms = 5'000'030;
+  for (Alarm& alarm : alarms) {
+    wheel.Arm(alarm.timer, --due_ms);
+    EXPECT_LE(wheel.NextWork().value_or(UINT64_MAX), due_ms);
+  }
+}
+
 TEST(TimerWheel, HoldsTimersBeyondItsReach) {
   TimerWheel wheel(5);
   Alarm alarm;

@@ -95,11 +95,17 @@ class Life final : private net::TurnHook {
   }
 
   Tally tally;
+  Gauge quiet_groups;
 
  private:
   bool OnTurn(std::uint64_t now_ms) override {
     groups_.Receive(now_ms);
     groups_.Submit();
+    std::int64_t quiet = 0;
+    for (std::uint32_t shard = 0; shard < shards(); ++shard) {
+      quiet += groups_.host()->Find(raft::GroupId(shard + 1))->Quiet() ? 1 : 0;
+    }
+    quiet_groups.Set(quiet);
     if (groups_.Stopped() && !loop_.stopping()) loop_.RequestStop();
     return false;
   }
@@ -143,6 +149,20 @@ TEST(ShardGroups, LeadAnswerAndStartWithNothingToReplay) {
     ASSERT_TRUE(Eventually([&] { return life.tally.leads == shards; }));
     EXPECT_EQ(life.Loaded(), kEach * shards);
     EXPECT_EQ(life.tally.applied, 0u);
+  }
+}
+
+TEST(ShardGroups, IdleStandaloneGroupsStopTickingAndStillCommit) {
+  const Folder folder;
+  config::Settings settings;
+  settings.node.name = "tern-0";
+  settings.node.data_dir = folder.path().string();
+  settings.storage.free_bytes_min = 0;
+  Life life(settings);
+  for (std::uint32_t round = 1; round <= 2; ++round) {
+    ASSERT_TRUE(Eventually([&] { return life.quiet_groups.Value() == life.shards(); }));
+    life.Propose(3, round);
+    ASSERT_TRUE(Eventually([&] { return life.tally.answered == round; }));
   }
 }
 
