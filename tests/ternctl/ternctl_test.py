@@ -538,6 +538,12 @@ class AdminAccess(OwnBrokerTest):
         self.assertEqual(ternctl("--endpoint", endpoint, "clients", "list"),
                          (1, "", f"ternctl: {endpoint}: Couldn't connect to server\n"))
 
+    def test_a_failed_list_prints_no_partial_json(self):
+        endpoint = f"127.0.0.1:{free_port()}"
+        for command in (("clients", "list"), ("cluster", "members")):
+            self.assertEqual(ternctl("--endpoint", endpoint, "-o", "json", *command),
+                             (1, "", f"ternctl: {endpoint}: Couldn't connect to server\n"))
+
 
 if __name__ == "__main__":
     main()

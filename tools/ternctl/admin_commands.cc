@@ -328,10 +328,10 @@ constexpr std::uint64_t kPageRows = 1000;
 class RowWriter {
  public:
   RowWriter(const AdminCommand& command, Output output)
-      : command_(command), json_(output == Output::kJson), table_(Titles(command)) {
-    if (json_) std::cout << "{\"" << command_.rows << "\":[";
-  }
+      : command_(command), json_(output == Output::kJson), table_(Titles(command)) {}
   void Write(const Json& rows) {
+    // Not before the first page is there, so that a failed request prints nothing.
+    if (json_ && !std::exchange(has_begun_, true)) std::cout << "{\"" << command_.rows << "\":[";
     for (const Json& row : rows) {
       if (json_) {
         std::cout << std::exchange(separator_, ",") << row.dump();
@@ -368,6 +368,7 @@ class RowWriter {
   const bool json_;
   TextTable table_;
   const char* separator_ = "";
+  bool has_begun_ = false;
 };
 
 Answer RunList(const AdminCommand& command, const AdminPort& port, const AdminPort::Fields& fields,
