@@ -29,6 +29,16 @@ def sample_threads(pids: Iterable[int]) -> CpuSample:
     return sample
 
 
+def count_wakeups(pid: int) -> int:
+    """How often the threads of the process have gone to sleep, and so been woken."""
+    count = 0
+    for task in Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            fields = dict(line.split(":", 1) for line in (task / "status").read_text().splitlines())
+            count += int(fields["voluntary_ctxt_switches"])
+    return count
+
+
 def count_store_threads(pid: int) -> int:
     return sum(name.startswith(STORE_PREFIX) for _, name in sample_threads([pid]))
 
