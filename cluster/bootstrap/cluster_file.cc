@@ -11,7 +11,7 @@
 namespace tern::bootstrap {
 namespace {
 
-constexpr std::uint64_t kFileBytesMax = 64 * 1024;
+constexpr std::uint64_t kFileBytesMax = std::uint64_t{64} << 10U;
 
 }  // namespace
 
