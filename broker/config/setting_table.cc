@@ -174,7 +174,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"cluster.shards", [](S& s) -> Field { return &s.cluster.shards; }, kPlain, {1, 1024}, kRestart, kNow,
    "Number of shards (Raft groups) for sessions and retained messages. Fixed when the data directory is created."},
   {"cluster.store_leaders", [](S& s) -> Field { return &s.cluster.store_leaders; }, kPlain, {1, 1024}, kRestart, kNow,
-   "Number of shard sets, each with its own leader. 1: one node leads all shards, which is the most efficient choice for a small cluster. Up to 8: fixed at bootstrap. Equal to cluster.shards on all nodes: the cluster changes to one leader per shard, permanently."},
+   "Not needed: every shard has its own leader. While cluster.formats is below 10, the number of leaders instead, which is at most 8 and fixed at bootstrap."},
   {"cluster.replication_factor", [](S& s) -> Field { return &s.cluster.replication_factor; }, kPlain, {1, 7}, kRestart, kNow,
    "Replicas per shard. A new value takes effect when all nodes have been restarted with it. If cluster.store_leaders is 1, a new cluster starts with a replica on every bootstrap node, even if that is more."},
   {"cluster.replace_after", [](S& s) -> Field { return &s.cluster.replace_after; }, kPlain, {0, 2'592'000}, kRestart, kNow,

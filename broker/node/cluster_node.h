@@ -41,7 +41,6 @@ class ClusterNode {
     // nodes, and no disk says that its node has left.
     disk::IoPool* io = nullptr;
     std::function<void()> keep_left;  // there, before this node goes for good
-    bool wants_per_shard = false;     // see WantsLeaderPerShard()
   };
 
   ClusterNode(const OpenPort& open_port, Options options, const Membership& membership,
@@ -57,6 +56,10 @@ class ClusterNode {
   // It was told to serve no clients for a while, or to leave. Any thread.
   [[nodiscard]] bool draining() const { return draining_.Value() != 0; }
   [[nodiscard]] bool is_arbiter() const { return options_.placement.arbiter; }
+  // The cluster changes to one leader per shard when this is true of all its nodes.
+  [[nodiscard]] bool WantsLeaderPerShard() const {
+    return environment_.record.shards > 1 && options_.formats >= life::kLeadsByShard;
+  }
   [[nodiscard]] question::Questions& questions() { return questions_; }
 
   // In the order of their numbers, before Start().

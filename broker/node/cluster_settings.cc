@@ -30,10 +30,10 @@ bootstrap::Options MakeBootstrapOptions(const config::Settings& settings) {
 std::optional<Membership> JoinCluster(const config::Settings& settings, disk::Files& files,
                                       const std::function<bool()>& stopped,
                                       const bootstrap::ReportPhase& report) {
-  std::optional<Membership> membership =
-      bootstrap::FindCluster(MakeBootstrapOptions(settings), files, stopped, report);
+  const bootstrap::Options options = MakeBootstrapOptions(settings);
+  std::optional<Membership> membership = bootstrap::FindCluster(options, files, stopped, report);
   if (membership && membership->record.sections != settings.cluster.store_leaders &&
-      !WantsLeaderPerShard(settings.cluster)) {
+      options.formats < life::kLeadsByShard) {
     log::Warn("ignoring cluster.store_leaders: it differs from the value fixed at bootstrap",
               {{"here", settings.cluster.store_leaders}, {"founded", membership->record.sections}});
   }
@@ -46,10 +46,6 @@ directory::FormatVersion FormatsOf(const config::Cluster& cluster) {
 
 peer::TlsFiles TlsFilesOf(const config::Cluster& cluster) {
   return {cluster.tls.ca, cluster.tls.cert, cluster.tls.key};
-}
-
-bool WantsLeaderPerShard(const config::Cluster& cluster) {
-  return cluster.store_leaders == cluster.shards && cluster.shards > 1;
 }
 
 }  // namespace tern::node

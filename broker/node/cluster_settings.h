@@ -25,8 +25,4 @@ using bootstrap::Stopped;
 
 [[nodiscard]] peer::TlsFiles TlsFilesOf(const config::Cluster& cluster);
 
-// Whether this node agrees to change its cluster to one leader per shard. The change begins when
-// all live nodes do, and all nodes accept life::kLeadsByShard.
-[[nodiscard]] bool WantsLeaderPerShard(const config::Cluster& cluster);
-
 }  // namespace tern::node

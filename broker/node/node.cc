@@ -181,7 +181,7 @@ std::unique_ptr<ClusterNode> Node::MakeCluster() const {
   options.placement.replace_after_ms =
       static_cast<std::uint64_t>(settings_.cluster.replace_after.count()) * 1000;
   options.formats = FormatsOf(settings_.cluster);
-  options.wants_per_shard = WantsLeaderPerShard(settings_.cluster);
+  options.placement.is_factor_exact = settings_.cluster.store_leaders > 1;
   options.question_bytes = FrameBytes(settings_) - 64;  // with what is around it
   options.io = &storage_.io();
   options.keep_left = [&storage = storage_] { storage.KeepLeft(); };
@@ -278,6 +278,20 @@ bool Node::JoinOthers(const std::function<bool()>& stopped) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   LookForPlace();
+  return AwaitFirstLayout(stopped);
+}
+
+// A new cluster changes to one leader per shard at once, which could cost its first clients QoS 0
+// messages. The wait is bounded, because a founder may be down or run an older version.
+bool Node::AwaitFirstLayout(const std::function<bool()>& stopped) {
+  constexpr std::chrono::seconds kWaitMax(3);
+  const bool is_new = storage_.data().fresh() && storage_.membership()->record.OfFounders();
+  if (!is_new || !cluster_->WantsLeaderPerShard()) return true;
+  const auto deadline = std::chrono::steady_clock::now() + kWaitMax;
+  while (!store_.cluster()->ServesPerShard() && std::chrono::steady_clock::now() < deadline) {
+    if (stopped()) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
   return true;
 }
 

@@ -130,6 +130,7 @@ class Node {
   [[nodiscard]] std::unique_ptr<ClusterNode> MakeCluster() const;
   // As one of several nodes: starts the groups and waits for a lease.
   [[nodiscard]] bool JoinOthers(const std::function<bool()>& stopped);
+  [[nodiscard]] bool AwaitFirstLayout(const std::function<bool()>& stopped);
   // Lets another node lead, and says goodbye.
   void LeaveOthers();
   void LogResourceLimits() const;

@@ -16,6 +16,15 @@ namespace {
 constexpr std::uint64_t kRegisterMs = 200;
 constexpr std::uint64_t kLeadMs = 50;
 
+// Whether the cluster is so small that the node has to host every shard, and it lacks one.
+bool AwaitsReplicas(const directory::Directory& directory, NodeId node) {
+  const auto& nodes = directory.nodes().all();
+  const auto staying =
+      std::ranges::count_if(nodes, [](const auto& entry) { return entry.second.Stays(); });
+  return std::cmp_less_equal(staying, directory.replicas()) && nodes.contains(node) &&
+         nodes.at(node).Stays() && !directory.placement().Keeps(node, {0, 1});
+}
+
 }  // namespace
 
 Member::Member(Options options, Send send, Listener& listener)
@@ -66,6 +75,8 @@ bool Member::Keeps(NodeId node) const {
     const directory::Seat* const seat = place.On(node);
     if (seat != nullptr && seat->voter && seat->leaving) return true;
   }
+  // Operators wait for this before they stop the next node, and shards arrive one at a time.
+  if (AwaitsReplicas(directory_, node)) return false;
   if (placement.Keeps(node, OfVoters())) {
     const auto meta = host_->Find(directory::kGroup)->AppliedMeta();
     return meta && meta->membership.IsVoter(raft::ReplicaId(node.raw()));
@@ -167,7 +178,7 @@ void Member::Found() {
   found.shards = options_.record.shards;
   const auto founders = static_cast<std::uint8_t>(options_.record.founders.size());
   const bool spreads = options_.record.sections > 1 ||
-                       (options_.wants_per_shard && options_.formats >= kLeadsByShard);
+                       (options_.placement.is_factor_exact && options_.formats >= kLeadsByShard);
   found.replicas = spreads ? options_.keepers : std::max(options_.keepers, founders);
   for (const Founder& founder : options_.record.founders) {
     // What each understands it says itself when it registers.

@@ -80,8 +80,6 @@ class Member final : private directory::Leader::Duties, private DirectoryMachine
     // Where newcomers ask; null: nobody can come later. Outlives the member.
     FrontDesk* desk = nullptr;
     PlacementOptions placement = {};
-    // A cluster that this node bootstraps will change to one shard set per shard.
-    bool wants_per_shard = false;
   };
   // May be lost.
   using Send = std::function<void(const std::string& node, SharedBytes bytes)>;

@@ -14,6 +14,7 @@ import contextlib
 import json
 import pathlib
 import shutil
+import re
 import sys
 import tarfile
 import tempfile
@@ -54,7 +55,8 @@ def run_nodes(ternmq, folder, settings, stage, checkpoint_interval):
         for node in nodes:
             node.await_ready(DEADLINE_S)
         if len(nodes) > 1:
-            await_leaders(nodes, settings[0]["cluster.store_leaders"])
+            version = tuple(map(int, re.search(r"(\d+)\.(\d+)", read_output(ternmq, "--version")).groups()))
+            await_leaders(nodes, 16 if version >= (0, 5) else settings[0]["cluster.store_leaders"])
         yield nodes
 
 

@@ -52,10 +52,10 @@ class ReleaseCases:
             self.addCleanup(nodes[-1].kill)
         return [node.await_ready(DEADLINE_S) for node in nodes]
 
-    def check_cluster(self, name, leaders):
+    def check_cluster(self, name):
         self.unpack(name)
         nodes = self.start_nodes()
-        await_leaders(nodes, leaders)
+        await_leaders(nodes, 16)  # Every layout changes to one leader per shard.
         Checker(self, nodes).check_all(self.manifest)
         self.assertEqual([node.metric("ternmq_replicas_differ_total") for node in nodes], [0, 0, 0])
 
@@ -69,10 +69,10 @@ class ReleaseCases:
         Checker(self, self.start_nodes()).check_all(self.manifest)
 
     def test_three_nodes_with_one_store_leader_open_whole(self):
-        self.check_cluster("three-nodes-one-leader", 1)
+        self.check_cluster("three-nodes-one-leader")
 
     def test_three_nodes_with_three_store_leaders_open_whole(self):
-        self.check_cluster("three-nodes-three-leaders", 3)
+        self.check_cluster("three-nodes-three-leaders")
 
     def test_the_backup_restores_whole(self):
         self.unpack("backup")
@@ -83,7 +83,7 @@ class ReleaseCases:
 
 class LeaderPerShardCases(ReleaseCases):
     def test_three_nodes_with_one_leader_per_shard_open_whole(self):
-        self.check_cluster("three-nodes-leader-per-shard", 16)
+        self.check_cluster("three-nodes-leader-per-shard")
 
 
 class Interface(OwnBrokerTest):

@@ -1,5 +1,6 @@
 """The admin API of three nodes: whichever is asked, it answers for all of them."""
 
+import datetime
 import signal
 import unittest
 import urllib.parse
@@ -146,7 +147,7 @@ class ClusterAdmin(unittest.TestCase):
                 return any(event["step"] == "ACKNOWLEDGED" for event in events)
 
             wait_for(acknowledged, "the whole way of the message", 30)
-            times = [event["time"] for event in events]
+            times = [datetime.datetime.fromisoformat(event["time"]) for event in events]
             self.assertEqual(times, sorted(times))
             steps = [(event["step"], event["node"], event["client_id"]) for event in events]
             self.assertEqual(steps[0], ("RECEIVED", "tern-0", publisher))

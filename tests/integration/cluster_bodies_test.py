@@ -30,7 +30,7 @@ class ClusterBodies(unittest.TestCase):
         self.assertTrue(got.payload == payload, f"{len(got.payload)} bytes arrived that differ from the {len(payload)} sent")
         client.ack(PUBACK, got.packet_id)
 
-    def test_a_broadcast_crosses_the_link_once_for_live_and_returning_sessions(self):
+    def test_a_broadcast_crosses_the_link_once_per_shard_for_live_and_returning_sessions(self):
         payload = random.Random(1).randbytes(300_000)
         clients = [self.connect(self.second, client_id=f"device-{number}", **DURABLE) for number in range(24)]
         for client in clients:
@@ -38,13 +38,14 @@ class ClusterBodies(unittest.TestCase):
         for client in clients[12:]:
             client.disconnect()
         before = self.leader.metric("ternmq_cluster_bodies_total", result="sent")
-        self.connect(self.leader).publish_acked("firmware", payload)
+        self.connect(self.first).publish_acked("firmware", payload)
         for client in clients[:12]:
             self.expect_payload(client, payload)
         for number in range(12, 24):
             self.expect_payload(self.connect(self.second, client_id=f"device-{number}", **DURABLE), payload)
         # Twice if the machine stalls for longer than a body is cached.
-        self.assertIn(self.leader.metric("ternmq_cluster_bodies_total", result="sent") - before, (1, 2))
+        sent = self.leader.metric("ternmq_cluster_bodies_total", result="sent") - before
+        self.assertTrue(1 <= sent / self.leader.metric("ternmq_store_leader") <= 2, sent)
 
     def test_a_large_message_arrives_in_order_live_durable_and_retained(self):
         payload = random.Random(2).randbytes(5 * MIB)

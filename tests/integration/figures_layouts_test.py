@@ -6,11 +6,10 @@ from harness import main, ternmq_only
 
 @ternmq_only
 class FiguresLayoutsTest(FiguresCase):
-    def test_with_one_store_leader(self):
+    def test_with_the_default_settings(self):
         self.check_figures(1, with_rolling_restart=True)
 
-    def test_with_one_leader_per_shard(self):
-        # Too many sets for a bootstrap, so the cluster changes its layout while it runs.
+    def test_with_as_many_store_leaders_as_shards(self):
         self.check_figures(9, shards=9)
 
 

@@ -10,7 +10,7 @@ from lost_quorum_test import CONFIRM, force_new_cluster, is_replicated, run_tern
 from members_test import Meter
 from raw_client import PUBCOMP, PUBLISH, PUBREC, RawClient, unique
 from support.admin_port import ask, part
-from support.cluster import Cluster
+from support.cluster import Cluster, are_leaders_spread
 
 AWAY = {"session_expiry_interval": 1000}
 DEADLINE_S = 60
@@ -54,11 +54,7 @@ class Publisher(threading.Thread):
 @ternmq_only
 class Layout(unittest.TestCase):
     def assert_one_leader_per_shard(self, nodes):
-        def is_balanced():
-            led = [node.metric("ternmq_store_leader") for node in nodes]
-            return sum(led) == SHARDS and max(led) - min(led) <= 2
-
-        wait_for(is_balanced, "each node to lead its share of the shards", DEADLINE_S)
+        wait_for(lambda: are_leaders_spread(nodes), "each node to lead its share of the shards", DEADLINE_S)
         self.assertEqual([node.metric("ternmq_shard_sets") for node in nodes], [SHARDS] * 3)
         shards = ask(nodes[0], "GET", "/cluster/shards")[1]["shards"]
         self.assertEqual(len({shard["leader"] for shard in shards}), 3)
@@ -77,7 +73,7 @@ class Layout(unittest.TestCase):
             self.assert_one_leader_per_shard(nodes)
 
     def test_restore_and_offline_recovery_keep_the_data_and_the_layout(self):
-        with Cluster(3, {"cluster.store_leaders": SHARDS}) as nodes, tempfile.TemporaryDirectory() as folder:
+        with Cluster(3) as nodes, tempfile.TemporaryDirectory() as folder:
             self.assert_one_leader_per_shard(nodes)
             meters = [Meter(nodes[0]) for _ in range(8)]
             topics = [f"kept/{number}" for number in range(10, 40)]
@@ -99,8 +95,6 @@ class Layout(unittest.TestCase):
                 node.kill()
             survivor = nodes[2]
             self.assert_succeeds(force_new_cluster(survivor.data_dir, CONFIRM), "queued messages: 24")
-            # The layout is the cluster's, whatever a node is configured with.
-            del survivor.settings["cluster.store_leaders"]
             survivor.start().await_ready(DEADLINE_S)
             wait_for(lambda: survivor.metric("ternmq_store_leader") == SHARDS, "the survivor to lead each shard", DEADLINE_S)
             for meter in meters:
@@ -111,7 +105,7 @@ class Layout(unittest.TestCase):
             self.assertEqual({packet.topic: packet.payload for packet in received}, dict.fromkeys(topics, b"saved"))
 
     def test_a_running_cluster_changes_under_load(self):
-        with Cluster(3) as nodes:
+        with Cluster(3, {"cluster.formats": 9}) as nodes:
             topic = unique("layout")
             alone, group = [unique("alone") for _ in range(4)], [unique("member") for _ in range(4)]
             for name in alone + group:
@@ -125,13 +119,12 @@ class Layout(unittest.TestCase):
 
             def reconfigure(node):
                 node.stop()
-                node.settings["cluster.store_leaders"] = SHARDS
+                del node.settings["cluster.formats"]
                 node.start().await_ready()
 
             reconfigure(nodes[0])
             reconfigure(nodes[1])
             self.assertEqual(nodes[0].metric("ternmq_shard_sets"), 1)
-            # With the last node down the others would agree at once, so the load begins first.
             publishers = [Publisher(nodes[0].port, "durable", topic, AWAY), Publisher(nodes[1].port, "ephemeral", topic, None)]
             for publisher in publishers:
                 self.addCleanup(publisher.client.close)

@@ -95,7 +95,7 @@ class ReplicatedLimits(unittest.TestCase):
             self.assertRegex(shown, r"(?im)^dropped:? +6$")
 
     def test_followers_with_a_lower_limit_store_what_the_leader_does_G1(self):
-        cluster = Cluster(3, settings={LIMIT: 5})
+        cluster = Cluster(3, settings={LIMIT: 5, "cluster.shards": 1})
         cluster[0].settings[LIMIT] = 20
         with cluster as nodes:
             def move_leadership():

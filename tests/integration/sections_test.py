@@ -52,14 +52,13 @@ def list_clients(node, path, rows):
 @ternmq_only
 class Sections(unittest.TestCase):
     def await_spread(self, node, names):
-        """Each has three of the five parts, of which each has three or four of the 16 shards."""
         def even():
             held = spread(node)
-            return sorted(held) == names and max(held.values()) - min(held.values()) <= 4
+            return sorted(held) == names and max(held.values()) - min(held.values()) <= 1
         wait_for(even, f"the shards to be spread over {names}", 2 * DEADLINE_S)
 
     def test_sections_follow_the_nodes(self):
-        with Cluster(3, {"cluster.store_leaders": 5}) as nodes:
+        with Cluster(3) as nodes:
             self.await_spread(nodes[0], ["tern-0", "tern-1", "tern-2"])
             topic, names = unique("parts"), [unique("away") for _ in range(SESSIONS)]
             for number, name in enumerate(names):

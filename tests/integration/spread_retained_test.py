@@ -5,7 +5,7 @@ import unittest
 from harness import main, ternmq_only, wait_for
 from raw_client import PUBACK, PUBLISH, RawClient, unique
 from support.admin_port import ask, part
-from support.cluster import Cluster
+from support.cluster import Cluster, are_leaders_spread
 
 DURABLE = {"session_expiry_interval": 1000}
 DEADLINE_S = 60
@@ -36,14 +36,14 @@ def await_total(nodes, total):
     wait_for(lambda: sum(count_retained(nodes)) == total, f"{total} messages, each counted once", DEADLINE_S)
 
 
-def await_three_leaders(nodes):
-    wait_for(lambda: all(node.metric("ternmq_store_leader") == 1 for node in nodes), "each node to lead a set", DEADLINE_S)
+def await_three_leaders(nodes, sets=16):
+    wait_for(lambda: are_leaders_spread(nodes, sets), "each node to lead a set", DEADLINE_S)
 
 
 @ternmq_only
 class SpreadRetained(unittest.TestCase):
     def test_spread_merged_and_limited_through_a_failover(self):
-        with Cluster(3, {"cluster.store_leaders": 3, "mqtt.retain_max_messages": LIMIT}) as nodes:
+        with Cluster(3, {"mqtt.retain_max_messages": LIMIT}) as nodes:
             await_three_leaders(nodes)
             topics = [f"r/{number:03}" for number in range(LIMIT)]
             with RawClient(nodes[0].port, deadline_s=DEADLINE_S) as writer:
@@ -79,7 +79,7 @@ class SpreadRetained(unittest.TestCase):
 
     def test_an_older_format_at_bootstrap_keeps_them_in_the_first_set(self):
         with Cluster(3, {"cluster.store_leaders": 3, "cluster.formats": 9}) as nodes:
-            await_three_leaders(nodes)
+            await_three_leaders(nodes, sets=3)
             topics = [f"r/{number:02}" for number in range(20)]
             with RawClient(nodes[0].port, deadline_s=DEADLINE_S) as writer:
                 self.assertTrue(all(write(writer, topic, "v") for topic in topics))

@@ -5,7 +5,7 @@ import unittest
 from harness import main, ternmq_only, wait_for
 from raw_client import PUBCOMP, PUBLISH, PUBREC, RawClient, unique
 from support.admin_port import ask, part
-from support.cluster import Cluster
+from support.cluster import Cluster, are_leaders_spread
 
 AWAY = {"session_expiry_interval": 1000}
 DEADLINE_S = 60
@@ -30,7 +30,7 @@ class StoreLeaders(unittest.TestCase):
     def test_each_node_leads_a_part_and_may_die(self):
         with Cluster(3, {"cluster.store_leaders": 3}) as nodes:
             def shared():
-                return all(node.metric("ternmq_store_leader") == 1 for node in nodes)
+                return are_leaders_spread(nodes)
 
             wait_for(shared, "each node to lead a part", DEADLINE_S)
             topic = unique("parts")

@@ -48,12 +48,11 @@ class Cluster:
             node.wait_settled()
 
     def leading(self):
-        """The node whose store leads; None while none says so."""
+        """The directory's leader; None while none says so."""
         for node in self.nodes:
             try:
                 if node.up and not node.paused and any(
-                        name == "ternmq_raft_leader" and labels.get("group") == "1" and value
-                        for name, labels, value in node.metrics()):
+                        one.get("answers") and one.get("leads") for one in node.ask("/api/v1/cluster/members")["members"]):
                     return node
             except (OSError, AssertionError):
                 pass

@@ -45,7 +45,8 @@ class SlowDiskTest(unittest.TestCase):
             healthy = [node for node in nodes if node is not slow]
             client = self.enterContext(connect_durable_client(healthy[0]))
             disks[slow].slow(1.0)
-            write_until(client, lambda: slow.metric("ternmq_slow_disk_demoted") and leading(healthy), "a handover")
+            write_until(client, lambda: slow.metric("ternmq_slow_disk_demoted") and leading(healthy)
+                        and not slow.metric("ternmq_store_leader"), "a handover")
 
             self.assertEqual(slow.metric("ternmq_slow_disk_demotions_total"), 1)
             self.assertEqual(slow.metric("ternmq_journal_slow"), 1)

@@ -1,7 +1,7 @@
 """A rolling upgrade under the nemesis's load, from an older program to the current one.
 
 Besides what checker.py finds, it fails if a node closes the connection of a client while another node restarts or the
-format changes, or if the cluster does not end in a newer format and with the configured number of store leaders.
+format changes, or if the cluster does not end in the newest format and with one leader per shard.
 """
 
 from actors import Publisher, Subscriber
@@ -9,6 +9,7 @@ from faults import POLL_S, Faults
 from impatient import FireAndLeave, OftenRefused
 from world import Link
 
+FORMAT = 10
 STAGE_S = 3.0  # of undisturbed load, with each mix of versions and afterwards
 
 
@@ -66,8 +67,8 @@ class Upgrade(Faults):
 
     def _upgrade(self):
         nodes = self.cluster.nodes
-        yield from self._await_leaders()
-        old_format = max(self._read_metric("ternmq_formats"))
+        settings = nodes[0].process.settings
+        yield from self._await_leaders(int(settings.get("cluster.store_leaders", 1)))
         for node in self.random.sample(nodes, len(nodes)):
             yield from self._run_load()
             self.restarting, self.stage = node, f"the restart of {node.name}"
@@ -79,8 +80,8 @@ class Upgrade(Faults):
             yield from self._until_ready()
             self.restarting, self.stage = None, f"the time after the restart of {node.name}"
         self.stage = "the change of format"
-        yield from self._until(lambda: min(self._read_metric("ternmq_formats")) > old_format, "a newer format", 5 * POLL_S)
-        yield from self._await_leaders()
+        yield from self._until(lambda: min(self._read_metric("ternmq_formats")) >= FORMAT, "the newest format", 5 * POLL_S)
+        yield from self._await_leaders(int(settings.get("cluster.shards", 16)))
         self.world.actors += self._deferred
         yield from self._run_load()
 
@@ -91,9 +92,7 @@ class Upgrade(Faults):
     def _read_metric(self, name):
         return [int(node.process.metric(name)) for node in self.cluster.nodes]
 
-    def _await_leaders(self):
-        sets = int(self.cluster.nodes[0].process.settings.get("cluster.store_leaders", 1))
-
+    def _await_leaders(self, sets):
         def are_spread():
             led = self._read_metric("ternmq_store_leader")
             return sum(led) == sets and sum(count > 0 for count in led) == min(sets, len(led))

@@ -7,6 +7,7 @@ that want nothing but to have one.
         nodes.join()  # one more
 """
 
+import json
 import sys
 
 from support.broker_process import BrokerProcess, free_port
@@ -72,12 +73,23 @@ class Cluster:
             node.cleanup()
 
 
+def are_leaders_spread(nodes, count=16):
+    """Whether `count` shards or shard sets have a leader, and no node leads much more than another."""
+    led = [node.metric("ternmq_store_leader") or 0 for node in nodes]
+    return sum(led) == count and max(led) - min(led) <= (2 if count > len(led) else 1)
+
+
+def leads_directory(node):
+    status, text = node.get("/api/v1/cluster/members")
+    return status == 200 and any(one.get("answers") and one.get("leads") for one in json.loads(text)["members"])
+
+
 def leading(nodes):
-    """The one of these BrokerProcesses whose store leads; None while none says so."""
-    for node in nodes:
-        try:
-            if node.alive() and node.metric("ternmq_raft_leader", group="1"):
-                return node
-        except OSError:
-            pass
+    """The one of these BrokerProcesses that leads the directory; None while none says so, or none leads a shard."""
+    try:
+        alive = [node for node in nodes if node.alive()]
+        if any(node.metric("ternmq_store_leader") for node in alive):
+            return next(filter(leads_directory, alive), None)
+    except OSError:
+        pass
     return None

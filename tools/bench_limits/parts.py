@@ -215,7 +215,7 @@ def measure_slow_disk(options: Options, report: Report) -> None:
         time.sleep(2)
         disks[slow].slow(1.0)
         start = time.monotonic()
-        if not poll(lambda: find_leader(healthy), 20):
+        if not poll(lambda: find_leader(healthy) and not find_leader([slow]), 20):
             report(Row("syncs of 1 s: another node leads after", "more than 20 s", "at most 10 s", False))
             return
         report(at_most("syncs of 1 s: another node leads after", time.monotonic() - start, 10, "s", 1))

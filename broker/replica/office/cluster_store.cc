@@ -74,8 +74,7 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
            environment.keepers,
            environment.formats,
            environment.desk,
-           environment.placement,
-           environment.wants_per_shard && environment.wants_per_shard()},
+           environment.placement},
           [this](const std::string& node, SharedBytes bytes) {
             transport_->SendLife(node, std::move(bytes));
           },

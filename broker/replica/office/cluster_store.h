@@ -144,6 +144,7 @@ class ClusterStore final : public session::Store,
   // that wait for an answer.
   [[nodiscard]] const Gauge& leads() const { return leads_; }
   [[nodiscard]] const Gauge& shard_sets() const { return shard_sets_; }
+  [[nodiscard]] bool ServesPerShard() const { return migration_.is_complete(); }
   [[nodiscard]] std::int64_t unanswered() const;
   [[nodiscard]] const Neighbours& neighbours() const { return *neighbours_; }
   [[nodiscard]] const BodyCounters& body_counters() const { return bodies_.counters; }

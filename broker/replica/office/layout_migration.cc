@@ -64,6 +64,7 @@ void LayoutMigration::Turn(std::uint64_t now_ms) {
     awaits_routes_ = false;
     gate_.SetClosed(false);
   }
+  if (is_per_shard() && !awaits_routes_) complete_.Set(1);
   gate_.Release(environment_.slice_items);
 }
 
@@ -101,9 +102,8 @@ void LayoutMigration::MaybeWarnOfDelay(std::uint64_t now_ms) {
   if (now_ms < next_warning_ms_) return;
   next_warning_ms_ = UINT64_MAX;
   log::Warn(
-      "the cluster has not changed to one leader per shard yet; every running node needs "
-      "cluster.store_leaders equal to cluster.shards, and every member must accept cluster format "
-      "10",
+      "the cluster has not changed to one leader per shard yet; upgrade every member to "
+      "version 0.5.0 or later, and unset cluster.formats",
       {{"formats", std::uint64_t{environment_.member.directory().nodes().CommonVersion().raw()}},
        {"attempts", std::uint64_t{layout_.attempt}}});
 }

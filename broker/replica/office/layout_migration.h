@@ -35,7 +35,7 @@ class LayoutMigration {
     session::Counters& counters;
     std::uint32_t founding_sets = 1;
     std::size_t slice_items = 0;
-    // Whether this node's configuration asks for the change; empty: it does not.
+    // Whether this node agrees to the change; empty: it does not.
     std::function<bool()> is_wanted;
     // Whether all unanswered requests of this node's clients could move to another set.
     std::function<bool()> is_drained;
@@ -56,6 +56,8 @@ class LayoutMigration {
   void DropRequests();
 
   [[nodiscard]] bool is_per_shard() const { return layout_.is_per_shard(); }
+  // Any thread: the layout is per shard, and no request is held for its routes.
+  [[nodiscard]] bool is_complete() const { return complete_.Value() != 0; }
   // False while the founding leaders still hold the shards of a layout that has changed.
   [[nodiscard]] bool AreLeadersCurrent() const {
     return leaders_->is_per_shard() == is_per_shard();
@@ -77,6 +79,7 @@ class LayoutMigration {
   RequestGate gate_;
   directory::Layout layout_;
   bool awaits_routes_ = false;
+  Gauge complete_;
   life::LayoutReport reported_;
   std::uint64_t next_report_ms_ = 0;
   std::uint64_t next_warning_ms_ = 0;

@@ -158,6 +158,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
     cluster.formats = directory::FormatVersion(life::kLogsLimits.raw() - 1);
   }
   cluster.placement = options_.placement;
+  cluster.placement.is_factor_exact = options_.wants_per_shard && options_.wants_per_shard();
   if (Lacks(Fault::kNoRepair)) cluster.placement.replace_after_ms = 0;
   if (Lacks(Fault::kZonesIgnored)) cluster.placement.zone.clear();
   if (Lacks(Fault::kArbiterLeads)) cluster.placement.arbiter = false;
