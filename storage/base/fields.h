@@ -55,9 +55,12 @@ class FieldWriter {
   void Clear() { size_ = 0; }
 
  private:
+  [[gnu::noinline]] void Grow(std::size_t bytes) {
+    room_.resize(std::max(size_ + bytes, 2 * room_.size() + 64));
+  }
   std::uint8_t* Next(std::size_t bytes) {
     if (room_.size() - size_ < bytes) [[unlikely]]
-      room_.resize(std::max(size_ + bytes, 2 * room_.size() + 64));
+      Grow(bytes);
     return room_.data() + std::exchange(size_, size_ + bytes);
   }
 

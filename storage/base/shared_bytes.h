@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <cstring>
 #include <memory>
+#include <new>
 #include <span>
 #include <utility>
 
@@ -20,15 +21,23 @@ class SharedBytes {
 
   // A new buffer that holds a copy of `bytes`.
   static SharedBytes Copy(std::span<const std::uint8_t> bytes) {
-    auto owned = std::make_unique<std::uint8_t[]>(bytes.size());
-    if (!bytes.empty()) std::memcpy(owned.get(), bytes.data(), bytes.size());
-    return Adopt(std::move(owned), bytes.size());
+    if (bytes.size() > kEmbeddedBytesMax) {
+      auto owned = std::make_unique_for_overwrite<std::uint8_t[]>(bytes.size());
+      std::memcpy(owned.get(), bytes.data(), bytes.size());
+      return Adopt(std::move(owned), bytes.size());
+    }
+    auto* const memory = static_cast<std::uint8_t*>(::operator new(sizeof(Block) + bytes.size()));
+    if (!bytes.empty()) std::memcpy(memory + sizeof(Block), bytes.data(), bytes.size());
+    SharedBytes shared;
+    shared.block_ = new (memory) Block(nullptr);
+    shared.view_ = {memory + sizeof(Block), bytes.size()};
+    return shared;
   }
 
   // Takes `buffer` over without a copy; `size` is the number of bytes in it.
   static SharedBytes Adopt(std::unique_ptr<std::uint8_t[]> buffer, std::size_t size) {
     SharedBytes shared;
-    shared.block_ = new Block(std::move(buffer));
+    shared.block_ = new (::operator new(sizeof(Block))) Block(std::move(buffer));
     shared.view_ = {shared.block_->buffer.get(), size};
     return shared;
   }
@@ -45,7 +54,7 @@ class SharedBytes {
   }
   ~SharedBytes() {
     if (block_ != nullptr && block_->holders.fetch_sub(1, std::memory_order_acq_rel) == 1) {
-      delete block_;
+      Free(block_);
     }
   }
 
@@ -67,6 +76,15 @@ class SharedBytes {
     std::unique_ptr<std::uint8_t[]> buffer;
     std::atomic<std::uint32_t> holders{1};
   };
+
+  // Smaller copies share the allocation of their Block. Larger ones are often a power of two, and
+  // would fall into the allocator's next size class.
+  static constexpr std::size_t kEmbeddedBytesMax = 2048;
+
+  [[gnu::noinline]] static void Free(Block* block) noexcept {
+    block->~Block();
+    ::operator delete(block);
+  }
 
   Block* block_ = nullptr;
   std::span<const std::uint8_t> view_;

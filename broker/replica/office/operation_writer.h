@@ -31,9 +31,18 @@ class OperationWriter : public FieldWriter {
     Write(*this, rest);
   }
 
-  [[nodiscard]] Operation TakeOperation() { return {Take(), std::exchange(bodies_, {})}; }
+  [[nodiscard]] Operation TakeOperation() {
+    if (text().size() > kKeptBufferBytes) return {Take(), std::exchange(bodies_, {})};
+    const std::span<const std::uint8_t> bytes = AsBytes(text());
+    Operation operation{{bytes.begin(), bytes.end()}, std::exchange(bodies_, {})};
+    Clear();
+    return operation;
+  }
 
  private:
+  // A copy of this much costs less than growing a new buffer field by field.
+  static constexpr std::size_t kKeptBufferBytes = 1024;
+
   std::size_t inline_bytes_max_ = SIZE_MAX;
   std::vector<SharedBytes> bodies_;
 };
