@@ -54,6 +54,8 @@ void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> 
   setup.config.boot = {raft::BootNumber(boot.number), boot.nonce};
   setup.config.jitter_seed = group.raw() * directory::kNodesMax + setup.config.self.raw();
   setup.config.limits = backing_.limits;
+  // Records between nodes wait for the directory's entries, so those must not be delayed.
+  setup.config.piggybacks_commit = seats_ && group != directory::kGroup;
   if (!seats_) setup.config.quiet_ticks = kStandaloneQuietTicks;
   if (!seats_ || seats_->record.OfFounders()) {
     std::vector<raft::ReplicaId> founders;

@@ -21,6 +21,14 @@ bool CheckpointPolicy::MustReclaim(std::uint64_t log_bytes, std::uint64_t dirty_
   return reclaim_bytes_ != 0 && (dirty_bytes >= reclaim_bytes_ || log_bytes >= 3 * reclaim_bytes_);
 }
 
+bool CheckpointPolicy::IsCheap(std::uint64_t log_bytes, std::uint64_t dirty_bytes,
+                               std::uint64_t table_bytes) const {
+  constexpr std::uint64_t kLogBytesPerDirtyByte = 16;
+  // Every few checkpoints cause a compaction, which may rewrite all table files.
+  return log_bytes >= log_baseline_ + std::max({options_.early_log_bytes,
+                                                kLogBytesPerDirtyByte * dirty_bytes, table_bytes});
+}
+
 std::uint64_t CheckpointPolicy::GetKeepBytes(std::uint64_t segments,
                                              std::uint64_t segment_bytes) const {
   // An entry that is kept for an absent member pins all later segments, whichever group wrote them.

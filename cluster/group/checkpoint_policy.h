@@ -19,6 +19,11 @@ class CheckpointPolicy {
   [[nodiscard]] bool SetReclaimBytes(std::uint64_t bytes);
   // Whether memory pressure calls for a checkpoint before the configured limits are reached.
   [[nodiscard]] bool MustReclaim(std::uint64_t log_bytes, std::uint64_t dirty_bytes) const;
+  // Whether a checkpoint would free much log for little I/O, as when subscribers keep up.
+  [[nodiscard]] bool IsCheap(std::uint64_t log_bytes, std::uint64_t dirty_bytes,
+                             std::uint64_t table_bytes) const;
+  // The log that a checkpoint has left, which the next one may not free either.
+  void SetLogBaseline(std::uint64_t log_bytes) { log_baseline_ = log_bytes; }
   // The checkpointed log that all groups together may keep, given the journal's present size.
   [[nodiscard]] std::uint64_t GetKeepBytes(std::uint64_t segments,
                                            std::uint64_t segment_bytes) const;
@@ -33,6 +38,7 @@ class CheckpointPolicy {
  private:
   const CheckpointOptions options_;
   std::uint64_t reclaim_bytes_ = 0;
+  std::uint64_t log_baseline_ = 0;
   bool stalled_ = false;
   std::uint64_t next_log_line_ms_ = 0;
   Counter stalls_;

@@ -69,7 +69,11 @@ void Checkpoints::StartNext() {
     return task_.Begin([this, batch] { return engine_.Commit(std::move(*batch)); });
   }
   stage_ = Stage::kFlushing;
-  task_.Begin([this] { return engine_.Flush(); });
+  task_.Begin([this] {
+    Status status = engine_.Flush();
+    counters_.table_bytes.Set(static_cast<std::int64_t>(engine_.GetFileBytes()));
+    return status;
+  });
 }
 
 std::optional<Checkpoints::Done> Checkpoints::EndPart() {

@@ -31,6 +31,8 @@ struct CheckpointOptions {
   // Of all groups together: entries in memory and journal, rows that the tables do not have.
   std::uint64_t log_bytes_max = 256ULL << 20U;
   std::uint64_t young_bytes_max = 128ULL << 20U;
+  // Log growth from which a checkpoint starts early if it is cheap (CheckpointPolicy::IsCheap).
+  std::uint64_t early_log_bytes = 16ULL << 20U;
   // Entries that the tables have already and that stay because a member lacks them; of all groups
   // together, and never more than a quarter of log_bytes_max. A member that needs older ones gets
   // the whole state instead. Too small: a short absence costs that; too large: memory and journal.
@@ -45,6 +47,7 @@ struct CheckpointOptions {
 };
 
 struct CheckpointCounters {
+  Gauge table_bytes;     // on disk after the last round
   Counter rounds;        // that ended well
   Counter groups;        // put into the tables by them
   Counter bytes;         // of rows

@@ -15,6 +15,7 @@ namespace {
 constexpr std::size_t kSubmissionBytes = 1U << 20U;
 // Proposals up to this size (connects, acknowledgements) are the last to be stalled.
 constexpr std::size_t kSmallProposalBytes = 4096;
+constexpr std::uint64_t kLazyRetryMs = 10;
 
 void EndProcess(const Status& status) {
   log::Fatal(ExitCode::kFailure, "fatal error in a Raft group; exiting",
@@ -33,6 +34,16 @@ std::uint64_t SeedOf(const raft::Config& config) {
     seed ^= seed >> 32;
   }
   return seed;
+}
+
+// Whether a member lacks more than a quarter of what the leader has applied since its checkpoint.
+bool HasLaggingMember(HostedGroup& group) {
+  if (!group.Leads()) return false;
+  const raft::LogIndex applied = group.core().GetStatus().applied;
+  const std::uint64_t lag_max = applied.Since(std::min(applied, group.Checkpointed())) / 4;
+  return std::ranges::any_of(group.core().tracker().members(), [&](const raft::Progress& member) {
+    return member.match().Next(lag_max) < applied;
+  });
 }
 
 // The log begins anew behind what the tables have.
@@ -185,6 +196,7 @@ void Host::Submit() {
   if (failed_) return;
   if (!lazy_.empty() && (stopping_ || now_ms_ >= lazy_due_ms_)) FlushLazy();
   if (stopping_) LeaveOffices();
+  AnnounceCommits();
   PumpGroups();
   HandOver();
   RunInstalls();
@@ -202,6 +214,7 @@ std::optional<std::uint64_t> Host::NextTurn() const {
   if (MayInstall()) at(now_ms_);
   if (!ticking_.empty()) at(next_tick_ms_);
   if (!lazy_.empty()) at(lazy_due_ms_);
+  for (const Slot* const slot : unannounced_) at(slot->announce_due_ms);
   if (!dirty_.empty() && !refused_) at(now_ms_);
   return next;
 }
@@ -245,12 +258,31 @@ void Host::TickGroups() {
 }
 
 void Host::FlushLazy() {
-  // What is refused now is tried again in the next turn that is due.
-  lazy_due_ms_ = now_ms_ + options_.lazy_ms;
+  // What is refused now is tried again soon, because a client may be waiting (HastenLazy).
+  lazy_due_ms_ = now_ms_ + std::min(options_.lazy_ms, kLazyRetryMs);
   std::erase_if(lazy_, [&](Slot* slot) {
     if (slot->group->FlushLazy() == raft::Refusal::kNone) Touch(*slot);
     slot->lazy = slot->group->HoldsLazy();
     return !slot->lazy;
+  });
+}
+
+void Host::ScheduleAnnouncement(Slot& slot) {
+  const raft::Core& core = slot.group->core();
+  if (!core.config().piggybacks_commit || !slot.group->Leads()) return;
+  const raft::LogIndex committed = core.GetStatus().committed;
+  if (std::exchange(slot.committed, committed) == committed) return;
+  if (slot.announce_due_ms == 0) unannounced_.push_back(&slot);
+  slot.announce_due_ms = now_ms_ + options_.announce_ms;
+}
+
+void Host::AnnounceCommits() {
+  std::erase_if(unannounced_, [this](Slot* slot) {
+    if (now_ms_ < slot->announce_due_ms && !stopping_) return false;
+    slot->announce_due_ms = 0;
+    slot->group->core().AnnounceCommit();
+    Touch(*slot);
+    return true;
   });
 }
 
@@ -280,6 +312,7 @@ void Host::PumpOne(Slot& slot) {
     return Fail({Status::Kind::kCorrupt, NameOf(group.id()) + ": " + group.halted()});
   }
   Measure(slot);
+  ScheduleAnnouncement(slot);
   if (!slot.ticking && !group.Quiet() && (!stopping_ || group.Leads())) {
     if (ticking_.empty()) next_tick_ms_ = std::max(next_tick_ms_, now_ms_ + options_.tick_ms);
     slot.ticking = true;
@@ -362,14 +395,21 @@ void Host::RunCheckpoints() {
   const Status status = checkpoints_.Continue(now_ms_, done);
   if (done) CompactLogs(*done);
   if (!status.ok() && status.kind() != Status::Kind::kFull) Fail(status);
-  if (!checkpoints_.Running() && policy_.EndStall()) Wake();
+  if (checkpoints_.Running()) return;
+  policy_.SetLogBaseline(static_cast<std::uint64_t>(log_bytes_.Value()));
+  if (policy_.EndStall()) Wake();
 }
 
 bool Host::IsCheckpointDue() const {
   const auto log_bytes = static_cast<std::uint64_t>(log_bytes_.Value());
   const auto young_bytes = static_cast<std::uint64_t>(young_bytes_.Value());
-  const bool reclaims = policy_.MustReclaim(log_bytes, young_bytes);
-  return checkpoints_.Due(now_ms_, reclaims ? UINT64_MAX : log_bytes, young_bytes);
+  const auto table_bytes = static_cast<std::uint64_t>(checkpoint_counters().table_bytes.Value());
+  // A member that is catching up needs the log, or it would get one snapshot after the other.
+  const auto needs_log = [](const auto& slot) { return HasLaggingMember(*slot.second.group); };
+  const bool is_early = policy_.MustReclaim(log_bytes, young_bytes) ||
+                        (policy_.IsCheap(log_bytes, young_bytes, table_bytes) &&
+                         std::ranges::none_of(slots_, needs_log));
+  return checkpoints_.Due(now_ms_, is_early ? UINT64_MAX : log_bytes, young_bytes);
 }
 
 void Host::SetReclaimBytes(std::uint64_t bytes) {

@@ -48,6 +48,8 @@ struct HostOptions {
   std::uint64_t tick_ms = 100;
   // What was proposed as lazy is submitted after this time at the latest.
   std::uint64_t lazy_ms = 1000;
+  // See raft::Config::piggybacks_commit: announced when it has not advanced for this long.
+  std::uint64_t announce_ms = 5;
   // How long a stop waits at most for others to take over what this node leads.
   std::uint64_t hand_over_ms = 1000;
   CheckpointOptions checkpoints;
@@ -98,6 +100,8 @@ class Host : private journal::Owner {
   // Whatever the answer, order is kept: what is proposed later is applied later.
   raft::Refusal Propose(raft::GroupId group, std::span<const SharedBytes> commands, Tag first_tag,
                         Urgency urgency = Urgency::kNow);
+  // The next Submit() takes the lazy proposals made so far.
+  void HastenLazy() { lazy_due_ms_ = 0; }
   // Asks a majority whether this node still leads: Machine::Confirmed(), or never an answer.
   raft::Refusal Read(raft::GroupId group, raft::ReadId read);
   void Step(raft::Message message);
@@ -183,6 +187,8 @@ class Host : private journal::Owner {
     bool ticking = false;        // in ticking_
     bool lazy = false;           // in lazy_
     bool may_stall = false;
+    raft::LogIndex committed;           // as last seen while leading
+    std::uint64_t announce_due_ms = 0;  // not 0: in unannounced_
     // The journal knows the group when this is durable; 0: it did before.
     journal::Ticket known_by;
     std::uint64_t log_bytes = 0;  // as added to the sums
@@ -199,6 +205,8 @@ class Host : private journal::Owner {
   void CheckWriteLatency();
   void TickGroups();
   void FlushLazy();
+  void ScheduleAnnouncement(Slot& slot);
+  void AnnounceCommits();
   void PumpGroups();
   void PumpOne(Slot& slot);
   void HandOver();
@@ -238,6 +246,7 @@ class Host : private journal::Owner {
   std::vector<Slot*> awaiting_;
   std::vector<Slot*> ticking_;
   std::vector<Slot*> lazy_;
+  std::vector<Slot*> unannounced_;
   journal::Submission submission_;
   journal::Ticket submitted_;
   journal::Ticket awaited_;  // the last one that is not lazy

@@ -57,6 +57,9 @@ struct Config {
   std::uint32_t quiet_ticks = 0;
   // Ticks without a report on a snapshot under way before it counts as failed.
   std::uint32_t snapshot_ticks = 100;
+  // A new commit index reaches followers with the next append or heartbeat. It gets a message of
+  // its own only after Core::AnnounceCommit().
+  bool piggybacks_commit = false;
   Limits limits;
 };
 

@@ -99,6 +99,8 @@ class Core {
   Refusal Read(ReadId id);
   // Leader: lets `to` take over once it has everything. Given up after an election timeout.
   Refusal Transfer(ReplicaId to);
+  // Leader: sends the commit index to the followers that lack it (Config::piggybacks_commit).
+  void AnnounceCommit();
 
   // The bundle with this store number and all before it survive a crash. In rising order.
   void Durable(StoreNumber number);
@@ -244,6 +246,7 @@ class Core {
   std::uint32_t heartbeat_elapsed_ = 0;
   std::uint32_t quorum_elapsed_ = 0;
   std::uint32_t idle_ticks_ = 0;
+  LogIndex announced_commit_;
   bool log_damaged_ = false;  // found while sending
   bool replicate_ = false;    // some member may be owed an append
 

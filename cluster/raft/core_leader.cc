@@ -108,10 +108,16 @@ void Core::Replicate() {
   if (log_damaged_) Stop(Halt::kLogDamaged);
 }
 
+void Core::AnnounceCommit() {
+  announced_commit_ = log_.Committed();
+  replicate_ = true;
+}
+
 void Core::ReplicateTo(Progress& member) {
+  const LogIndex announced = config_.piggybacks_commit ? announced_commit_ : log_.Committed();
   while (!member.Paused()) {
     const bool entries = member.next() <= log_.Last();
-    const bool commit = member.commit_sent < std::min(log_.Committed(), Before(member.next()));
+    const bool commit = member.commit_sent < std::min(announced, Before(member.next()));
     if (!entries && !commit && !member.probe_now) return;
     if (!SendAppend(member)) return;
   }
@@ -172,6 +178,7 @@ void Core::AdvanceCommit() {
   replicate_ = true;
   if (history_.At(log_.Committed()).IsVoter(config_.self)) return;
   // Our own removal is committed: tell the others and go (thesis 4.2.2).
+  AnnounceCommit();
   Replicate();
   BecomeFollower(term_, kNoReplica);
 }

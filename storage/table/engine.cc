@@ -386,6 +386,12 @@ MemoryUse Engine::Memory() const {
   return use;
 }
 
+std::uint64_t Engine::GetFileBytes() const {
+  std::uint64_t bytes = 0;
+  parts_->db->GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &bytes);
+  return bytes;
+}
+
 void Engine::ReleaseCache() {
   parts_->cache->EraseUnRefEntries();
 }

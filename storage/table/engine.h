@@ -155,6 +155,8 @@ class Engine {
   Status Backup(const std::filesystem::path& folder);
 
   [[nodiscard]] MemoryUse Memory() const;
+  // The size of the table files.
+  [[nodiscard]] std::uint64_t GetFileBytes() const;
   // Frees the cached blocks that no reader uses. Any thread.
   void ReleaseCache();
 

@@ -39,6 +39,25 @@ TEST(SeveralVoters, ElectOneLeaderForEachGroup) {
   }
 }
 
+TEST(SeveralVoters, AnEarlyCheckpointWaitsForALaggingMember) {
+  ClusterOptions options = Options();
+  options.host.checkpoints.early_log_bytes = 1000;
+  options.host.checkpoints.keep_bytes_max = 0;
+  Cluster cluster(options);
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.Commit(1, "a=1"));
+  Node& leader = *cluster.Leader(1);
+  Node& absent = cluster.node(1 + leader.number() % 3);
+  absent.Crash(MemoryFiles::Survivors::kRandom, 1);
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(cluster.Commit(1, "a=2"));
+  const Counter& rounds = leader.host().checkpoint_counters().rounds;
+  EXPECT_EQ(rounds.Value(), 0u);
+  absent.Start(cluster.Founders());
+  ASSERT_TRUE(cluster.Agree(1));
+  EXPECT_EQ(SnapshotsWanted(cluster, 1), 0u);
+  EXPECT_TRUE(cluster.Until([&] { return rounds.Value() > 0; }));
+}
+
 TEST(SeveralVoters, WhoeverIsKilledComesBackAndHasEverything) {
   Cluster cluster(Options());
   cluster.StartAll();

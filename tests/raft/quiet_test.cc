@@ -34,6 +34,26 @@ TEST(RaftQuiet, FallsSilentAfterSoManyIdleTicksAndNoSooner) {
   EXPECT_EQ(group.core(2).counters().times_quiet, 1u);
 }
 
+TEST(RaftCommit, APiggybackedIndexGoesWithAnAppendAnAnnouncementOrAHeartbeat) {
+  Harness group(3, [](Config& config) { config.piggybacks_commit = true; });
+  group.Elect(1);
+  const auto commit = [&group] {
+    EXPECT_EQ(group.Propose(1, "x").refusal, Refusal::kNone);
+    group.Settle();
+  };
+  commit();
+  EXPECT_EQ(group.at(1).state.size(), 1u);
+  EXPECT_EQ(group.at(2).state.size(), 0u);
+  commit();
+  EXPECT_EQ(group.at(2).state.size(), 1u);
+  group.core(1).AnnounceCommit();
+  group.Settle();
+  EXPECT_EQ(group.at(2).state.size(), 2u);
+  commit();
+  group.Run(1);
+  EXPECT_EQ(group.at(2).state.size(), 3u);
+}
+
 TEST(RaftQuiet, NeverWithoutBeingToldTo) {
   Harness group(3);
   group.Elect(1);

@@ -82,6 +82,10 @@ MemoryUse Engine::Memory() const {
   return {};
 }
 
+std::uint64_t Engine::GetFileBytes() const {
+  return 0;
+}
+
 void Engine::ReleaseCache() {}
 
 Status Engine::Flush() {
