@@ -14,6 +14,9 @@ namespace {
 // Refusals that wait for a lane to their node. A sender whose refusal is dropped asks again when
 // the lane breaks or it hears of another term.
 constexpr std::size_t kRefusalsMax = 1024;
+// Delayed answers to a node are sent when one of these is reached.
+constexpr std::size_t kDelayedBytesMax = std::size_t{64} << 10U;
+constexpr std::uint64_t kAnswerDelayMs = 50;
 
 }  // namespace
 
@@ -63,16 +66,40 @@ void StreamPort::Applied(const std::string& node, stream::StreamId stream, strea
   Node& from = nodes_[node];
   const auto found = from.incoming.find(stream);
   if (found != from.incoming.end()) found->second.receiver.Applied(through, tell);
+  from.may_answer = true;
 }
 
 void StreamPort::Tell(const std::string& node, stream::StreamId stream) {
   Node& from = nodes_[node];
   const auto found = from.incoming.find(stream);
   if (found != from.incoming.end()) found->second.receiver.Tell();
+  from.may_answer = true;
+}
+
+void StreamPort::AnswerLater(const std::string& node, const stream::Record& record) {
+  Node& from = nodes_[node];
+  const auto found = from.incoming.find(record.stream);
+  if (found == from.incoming.end()) return;
+  found->second.receiver.Applied(record.number, /*tell=*/false);
+  found->second.has_delayed_answer = true;
+  from.delayed_bytes += record.bytes.size();
+}
+
+void StreamPort::ReleaseDelayedAnswers(std::uint64_t now_ms) {
+  for (auto& [name, node] : nodes_) {
+    if (node.delayed_bytes == 0) continue;
+    if (node.answer_due_ms == 0) node.answer_due_ms = now_ms + kAnswerDelayMs;
+    if (node.delayed_bytes < kDelayedBytesMax && now_ms < node.answer_due_ms) continue;
+    node.may_answer = true;
+    node.delayed_bytes = node.answer_due_ms = 0;
+    for (auto& [stream, incoming] : node.incoming) {
+      if (std::exchange(incoming.has_delayed_answer, false)) incoming.receiver.Tell();
+    }
+  }
 }
 
 void StreamPort::SetDirectoryIndex(std::uint64_t index) {
-  directory_index_ = index;
+  if (std::exchange(directory_index_, index) == index) return;
   for (auto& [name, node] : nodes_) {
     for (auto& [stream, outgoing] : node.outgoing) outgoing.sender.SetDirectoryIndex(index);
     Work(name, node);
@@ -131,7 +158,6 @@ void StreamPort::Received(const std::shared_ptr<peer::Batch>& batch) {
   Node& node = nodes_[name];
   node.inbox.push_back(std::move(*batch));
   Work(name, node);
-  Pump(node);
 }
 
 void StreamPort::Work(const std::string& name, Node& node) {
@@ -177,6 +203,7 @@ bool StreamPort::TakeRecord(const std::string& name, Node& node, const stream::R
       return true;
     case stream::Receiver::Verdict::kDuplicate:
       counters_.duplicates.Add();
+      node.may_answer = true;
       return true;
     case stream::Receiver::Verdict::kBehind:
       counters_.waits.Add();
@@ -202,6 +229,7 @@ void StreamPort::TakeOpen(Node& node, const stream::Open& open) {
         stream::Refused{open.stream, open.attempt, stream::Reason::kOtherTerm, stream::Term(0)});
     return;
   }
+  node.may_answer = true;
   Incoming& incoming = found->second;
   incoming.owed.clear();
   const auto answer = incoming.receiver.Receive(open);
@@ -226,17 +254,22 @@ void StreamPort::TakeAnswer(Node& node, const Answer& answer) {
   }
 }
 
+void StreamPort::SendAnswers(Node& node) {
+  for (auto& [stream, incoming] : node.incoming) {
+    while (!incoming.owed.empty() && Send(node, incoming.owed.front())) incoming.owed.pop_front();
+    if (incoming.owed.empty()) {
+      const auto answer = incoming.receiver.TakeAnswer();
+      if (answer && !Send(node, *answer)) incoming.owed.emplace_back(*answer);
+    }
+    if (!incoming.owed.empty()) node.may_answer = true;
+  }
+}
+
 // Answers first: they free what others hold for us.
 void StreamPort::Pump(Node& node) {
   if (!node.up_to || !node.link) return;
   while (!node.resigned.empty() && Send(node, node.resigned.front())) node.resigned.pop_front();
-  for (auto& [stream, incoming] : node.incoming) {
-    while (!incoming.owed.empty() && Send(node, incoming.owed.front())) incoming.owed.pop_front();
-    if (!incoming.owed.empty()) continue;
-    if (const auto answer = incoming.receiver.TakeAnswer()) {
-      if (!Send(node, *answer)) incoming.owed.emplace_back(*answer);
-    }
-  }
+  if (std::exchange(node.may_answer, false)) SendAnswers(node);
   for (auto& [stream, outgoing] : node.outgoing) {
     while (const auto frame = outgoing.sender.Next()) {
       if (!Send(node, *frame)) break;

@@ -72,9 +72,14 @@ class StreamPort : public peer::Owner {
   void Applied(const std::string& node, stream::StreamId stream, stream::Number through,
                bool tell = true);
   void Tell(const std::string& node, stream::StreamId stream);
+  // Applied(), for a record whose answer only frees the sender's memory. An answer costs both nodes
+  // as much as a small record, so ReleaseDelayedAnswers() sends one for many.
+  void AnswerLater(const std::string& node, const stream::Record& record);
+  // Once per turn, before Flush().
+  void ReleaseDelayedAnswers(std::uint64_t now_ms);
 
   void SetDirectoryIndex(std::uint64_t index);
-  // At the end of a turn in which anything was pushed or applied.
+  // At the end of a turn in which anything was pushed, received or applied.
   void Flush();
 
   [[nodiscard]] const StreamCounters& counters() const { return counters_; }
@@ -93,16 +98,20 @@ class StreamPort : public peer::Owner {
     stream::Receiver receiver;
     Taker* taker = nullptr;
     std::deque<stream::Frame> owed;  // an answer to Open; at most one
+    bool has_delayed_answer = false;
   };
   struct Node {
     std::shared_ptr<peer::Link> link;
     bool up_to = false;
     bool up_from = false;
+    bool may_answer = false;  // false: no incoming stream has anything to send
     std::map<stream::StreamId, Outgoing> outgoing;
     std::map<stream::StreamId, Incoming> incoming;
     std::deque<stream::Frame> resigned;  // refusals by nobody in particular; bounded
     std::deque<peer::Batch> inbox;       // bounded by the sender's credit
     std::size_t inbox_at = 0;            // frame of the first batch
+    std::size_t delayed_bytes = 0;       // of records that await ReleaseDelayedAnswers()
+    std::uint64_t answer_due_ms = 0;
   };
 
   void Changed(const std::string& name, peer::Direction direction, bool up);
@@ -116,6 +125,7 @@ class StreamPort : public peer::Owner {
   void TakeAnswer(Node& node, const Answer& answer);
   void Connect(Node& node, Outgoing& outgoing);
   void Pump(Node& node);
+  void SendAnswers(Node& node);
   [[nodiscard]] bool Send(Node& node, const stream::Frame& frame);
 
   peer::Channel& channel_;

@@ -103,6 +103,38 @@ TEST_F(StreamPortTest, RecordsArriveAndAreAnswered) {
   EXPECT_EQ(a_.port->counters().opened.Value(), 1u);
 }
 
+TEST_F(StreamPortTest, DelayedAnswersGoTogetherAfterAWhile) {
+  b_.port->Listen("tern-1", kStream, NewReceiver(kStream), b_);
+  stream::Sender& sender = OpenSender(kStream);
+  a_.port->SetTerm("tern-2", kStream, kTerm);
+  b_.apply_at_once = false;
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(sender.Push(Text("record")));
+  Steps(200);
+  for (const auto& [from, record] : b_.pending) b_.port->AnswerLater(from, record);
+  b_.port->ReleaseDelayedAnswers(1000);
+  Steps(200);
+  EXPECT_EQ(sender.Answered(), stream::Number(0));
+  b_.port->ReleaseDelayedAnswers(1050);
+  Steps(200);
+  EXPECT_EQ(sender.Answered(), stream::Number(3));
+}
+
+TEST_F(StreamPortTest, DelayedAnswersDoNotLetTheSendersBacklogGrow) {
+  b_.port->Listen("tern-1", kStream, NewReceiver(kStream), b_);
+  stream::Sender& sender = a_.port->OpenSender("tern-2", kStream, {1, 0}, {});
+  a_.port->SetTerm("tern-2", kStream, kTerm);
+  b_.apply_at_once = false;
+  for (int i = 0; i < 200; ++i) {
+    ASSERT_TRUE(sender.Push(Text(std::string(1000, 'x'))));
+    Steps(100);
+    for (const auto& [from, record] : std::exchange(b_.pending, {})) {
+      b_.port->AnswerLater(from, record);
+    }
+    b_.port->ReleaseDelayedAnswers(1000);
+    ASSERT_LT(sender.KeptBytes(), 70'000u);
+  }
+}
+
 // [G9] A taker that does not apply stops its sender in the end, and nobody else's.
 TEST_F(StreamPortTest, WhatIsNotAppliedPushesBack) {
   b_.port->Listen("tern-1", kStream, NewReceiver(kStream), b_);

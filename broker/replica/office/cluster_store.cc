@@ -193,6 +193,7 @@ void ClusterStore::Flush() {
     sections_[SectionOf(ticket)]->store().Reached(ticket);
   }
   for (const auto& section : sections_) section->Flush(now_ms);
+  port_.ReleaseDelayedAnswers(now_ms);
   ReportRetainedUsage(now_ms);
 }
 

@@ -241,6 +241,10 @@ bool Section::busy() const {
 void Section::Take(const std::string& name, const stream::Record& record) {
   const bool readable = ReadRecord(name, record);
   if (!readable) log::Error("cannot decode a session store message from a peer", {{"node", name}});
+  // The sender of a body waits for the answers to its chunks.
+  if (record.bytes.size() < environment_.bodies.limits.chunk_bytes) {
+    return environment_.port.AnswerLater(name, record);
+  }
   environment_.port.Applied(name, record.stream, record.number);
 }
 
