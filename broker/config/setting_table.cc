@@ -190,6 +190,8 @@ constexpr Setting<Settings> kNodeSettings[] = {
 
   {"storage.sync", [](S& s) -> Field { return &s.storage.sync; }, kPlain, {1, 60'000}, kRestart, kNow,
    "When the journal is synced to disk. always: before each acknowledgement. interval:T: within T after it, so a power failure can lose acknowledged messages, but a process crash cannot."},
+  {"storage.group_commit", [](S& s) -> Field { return &s.storage.group_commit; }, kPlain, {0, 100}, kRestart, kNow,
+   "While many clients each publish rarely, their durable QoS 1 messages are committed together at this interval, which saves CPU and syncs. Acknowledgements still wait for the commit. 0: never delay a commit."},
   {"storage.journal_bytes", [](S& s) -> Field { return &s.storage.journal_bytes; }, kBytes, {16 * kMiB, kTiB}, kRestart, kNow,
    "Journal growth that triggers a checkpoint to RocksDB. Bounds how much is replayed after a crash. If not set, at most 1/8 of the memory budget."},
   {"storage.segment_bytes", [](S& s) -> Field { return &s.storage.segment_bytes; }, kBytes, {8 * kMiB, 4 * 1024 * kMiB}, kRestart, kNow,

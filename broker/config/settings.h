@@ -265,6 +265,7 @@ struct Sync {
 
 struct Storage {
   Sync sync;
+  std::chrono::milliseconds group_commit{2};
   std::uint64_t journal_bytes = 256U << 20U;
   std::uint64_t segment_bytes = 32U << 20U;
   bool grow_segments = false;

@@ -5,9 +5,11 @@
 namespace tern::net {
 namespace {
 
-// Stands in `pushed_` while the home thread sleeps. Never dereferenced; no task has this address.
-Task* SleepMark() noexcept {
-  return reinterpret_cast<Task*>(std::uintptr_t{1});
+// Set in `pushed_` while the home thread sleeps. Tasks are aligned, so no address has it.
+constexpr std::uintptr_t kSleepBit = 1;
+
+Task* GetNewest(std::uintptr_t pushed) noexcept {
+  return reinterpret_cast<Task*>(pushed & ~kSleepBit);
 }
 
 }  // namespace
@@ -34,20 +36,26 @@ bool Inbox::Push(TaskChain chain) noexcept {
   return PushLinked(std::exchange(chain.newest_, nullptr), chain.oldest_, chain.size_);
 }
 
-bool Inbox::PushLinked(Task* newest, Task* oldest, std::size_t count) noexcept {
+void Inbox::PushQuietly(std::unique_ptr<Task> task) noexcept {
+  Task* one = task.release();
+  PushLinked(one, one, 1, kSleepBit);
+}
+
+bool Inbox::PushLinked(Task* newest, Task* oldest, std::size_t count,
+                       std::uintptr_t kept_bits) noexcept {
   depth_.fetch_add(count, std::memory_order_relaxed);
-  Task* seen = pushed_.load(std::memory_order_relaxed);
+  const auto address = reinterpret_cast<std::uintptr_t>(newest);
+  std::uintptr_t seen = pushed_.load(std::memory_order_relaxed);
   do {
-    oldest->next_ = seen == SleepMark() ? nullptr : seen;
-  } while (!pushed_.compare_exchange_weak(seen, newest, std::memory_order_release,
-                                          std::memory_order_relaxed));
-  return seen == SleepMark();
+    oldest->next_ = GetNewest(seen);
+  } while (!pushed_.compare_exchange_weak(seen, address | (seen & kept_bits),
+                                          std::memory_order_acq_rel, std::memory_order_relaxed));
+  return (seen & kSleepBit) != 0;
 }
 
 void Inbox::TakePushed() noexcept {
-  if (pushed_.load(std::memory_order_relaxed) == nullptr) return;
-  Task* newest = pushed_.exchange(nullptr, std::memory_order_acquire);
-  if (newest == SleepMark()) return;
+  if (pushed_.load(std::memory_order_relaxed) == 0) return;
+  Task* newest = GetNewest(pushed_.exchange(0, std::memory_order_acquire));
   // The list is newest first: turn it round, then hang it behind what is still pending.
   Task* last = newest;
   Task* first = nullptr;
@@ -78,21 +86,17 @@ std::size_t Inbox::Run(std::size_t max_tasks) {
 
 bool Inbox::PrepareToSleep() noexcept {
   if (pending_ != nullptr) return false;
-  Task* nothing = nullptr;
-  return pushed_.compare_exchange_strong(nothing, SleepMark(), std::memory_order_relaxed);
+  std::uintptr_t nothing = 0;
+  return pushed_.compare_exchange_strong(nothing, kSleepBit, std::memory_order_relaxed);
 }
 
 void Inbox::Awake() noexcept {
-  Task* seen = pushed_.load(std::memory_order_relaxed);
-  if (seen != SleepMark()) return;
-  // When this fails a push has replaced the mark, which ends the sleep as well.
-  pushed_.compare_exchange_strong(seen, nullptr, std::memory_order_relaxed);
+  if ((pushed_.load(std::memory_order_relaxed) & kSleepBit) == 0) return;
+  pushed_.fetch_and(~kSleepBit, std::memory_order_relaxed);
 }
 
 bool Inbox::HasWork() const noexcept {
-  if (pending_ != nullptr) return true;
-  const Task* pushed = pushed_.load(std::memory_order_relaxed);
-  return pushed != nullptr && pushed != SleepMark();
+  return pending_ != nullptr || GetNewest(pushed_.load(std::memory_order_relaxed)) != nullptr;
 }
 
 }  // namespace tern::net

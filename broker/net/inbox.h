@@ -27,6 +27,9 @@ class Inbox {
   // Any thread. Returns true when the home thread sleeps and the caller must wake it.
   [[nodiscard]] bool Push(std::unique_ptr<Task> task) noexcept;
   [[nodiscard]] bool Push(TaskChain chain) noexcept;
+  // Any thread. If the home thread sleeps, waking it is left to the next Push(). Afterwards the
+  // caller sees what other threads did before their earlier pushes.
+  void PushQuietly(std::unique_ptr<Task> task) noexcept;
 
   // Home thread. Runs at most `max_tasks`, only such as were pushed before the call. Returns how
   // many ran.
@@ -48,11 +51,12 @@ class Inbox {
   }
 
  private:
-  bool PushLinked(Task* newest, Task* oldest, std::size_t count) noexcept;
+  bool PushLinked(Task* newest, Task* oldest, std::size_t count,
+                  std::uintptr_t kept_bits = 0) noexcept;
   void TakePushed() noexcept;
 
-  // Pushed tasks, newest first; null when there are none; SleepMark() when the owner sleeps.
-  alignas(64) std::atomic<Task*> pushed_{nullptr};
+  // The address of the newest pushed task, or 0; with kSleepBit while the owner sleeps.
+  alignas(64) std::atomic<std::uintptr_t> pushed_{0};
   std::atomic<std::size_t> depth_{0};
   // Taken from pushed_ and put in order, oldest first. Home thread only.
   alignas(64) Task* pending_ = nullptr;

@@ -99,6 +99,8 @@ class Loop {
   void PostBrief(std::unique_ptr<Task> task) {
     if (inbox_.Push(std::move(task)) && !TurnAsGuest()) poller_.Wake();
   }
+  // The same without a wake-up: the task runs in the next turn that something else causes.
+  void PostQuietly(std::unique_ptr<Task> task) noexcept { inbox_.PushQuietly(std::move(task)); }
   template <typename Function>
   void PostCall(Function function) {
     Post(std::make_unique<CallTask<Function>>(std::move(function)));
@@ -113,6 +115,9 @@ class Loop {
   void ArmAfter(Timer& timer, std::uint64_t delay_ms) noexcept {
     timers_.Arm(timer, now_ms() + delay_ms);
   }
+  // See Poller::SetAlarm(). Timers have a resolution of 1 ms, and may fire 1 ms late.
+  void CreateAlarm() { poller_.CreateAlarm(); }
+  void SetAlarm(std::uint64_t due_ns) noexcept { poller_.SetAlarm(due_ns); }
   // For a timer that ends a connection because its peer was too slow; see PeerDeadlines.
   void ArmDeadline(Timer& timer, std::uint64_t due_ms) noexcept { deadlines_.Arm(timer, due_ms); }
 

@@ -1,6 +1,7 @@
 #include "broker/net/poller.h"
 
 #include <sys/eventfd.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -31,6 +32,7 @@ Poller::Poller(std::size_t max_events)
 }
 
 Poller::~Poller() {
+  if (alarm_fd_ >= 0) ::close(alarm_fd_);
   ::close(wake_fd_);
   ::close(epoll_fd_);
 }
@@ -67,6 +69,22 @@ void Poller::Wake() noexcept {
   // Cannot fail: the counter would have to reach 2^64 - 1.
   const ssize_t written = ::write(wake_fd_, &one, sizeof(one));
   TERN_CHECK(written == sizeof(one), "a loop can always be woken");
+}
+
+void Poller::CreateAlarm() {
+  alarm_fd_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+  if (alarm_fd_ < 0 || !Control(EPOLL_CTL_ADD, alarm_fd_, EPOLLIN | EPOLLET, kWakeKey)) {
+    throw std::system_error(errno, std::generic_category(), "cannot create a timer");
+  }
+}
+
+void Poller::SetAlarm(std::uint64_t due_ns) noexcept {
+  if (alarm_fd_ < 0) return;
+  itimerspec due{};
+  due.it_value.tv_sec = static_cast<time_t>(due_ns / 1'000'000'000);
+  due.it_value.tv_nsec = static_cast<long>(due_ns % 1'000'000'000);
+  const int result = ::timerfd_settime(alarm_fd_, TFD_TIMER_ABSTIME, &due, nullptr);
+  TERN_CHECK(result == 0, "a valid timer can be set");
 }
 
 std::span<const epoll_event> Poller::Wait(int timeout_ms) noexcept {

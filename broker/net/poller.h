@@ -40,6 +40,11 @@ class Poller {
 
   // Any thread: ends the current or the next Wait().
   void Wake() noexcept;
+  // At start-up, once. Throws std::system_error when the process is out of descriptors.
+  void CreateAlarm();
+  // Has Wake() happen at this time of CLOCK_MONOTONIC, instead of at the time set before. Does
+  // nothing without CreateAlarm().
+  void SetAlarm(std::uint64_t due_ns) noexcept;
 
   // Waits at most `timeout_ms` (-1: without end, 0: not at all). The events are valid until the
   // next call; a wake-up is not among them.
@@ -57,6 +62,7 @@ class Poller {
 
   int epoll_fd_;
   int wake_fd_;
+  int alarm_fd_ = -1;
   std::vector<epoll_event> events_;
   bool interrupted_ = false;
   bool truncated_ = false;

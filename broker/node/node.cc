@@ -71,7 +71,10 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
               RandomSeed(),
               {},
               cluster_ == nullptr ? nullptr : &cluster_->environment(),
-              settings.storage.queue_memory},
+              settings.storage.queue_memory,
+              replica::kSliceItems,
+              replica::AlignToWallClock(
+                  std::chrono::nanoseconds(settings.storage.group_commit).count())},
              [this](net::Loop& loop, group::Transport* transport) {
                return MakeGroups(loop, transport);
              }),
@@ -104,6 +107,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     // The link is asked first at the end of a turn, then the sessions pass their quiet point.
     links_.push_back(
         std::make_unique<replica::StoreLink>(*reactor, store_.loop(), store_.store(), &pressure_));
+    links_.back()->UseGroupCommit(store_.group_commit());
     session::Sessions::Environment environment{*reactor,
                                                settings.mqtt,
                                                epochs_,

@@ -321,6 +321,9 @@ void Node::RegisterMetrics() {
                         "Duration of one event-loop iteration (turn) of the store thread, which "
                         "also renews the serving lease.",
                         {}, store_.loop().loop_counters().turn_seconds);
+  metrics_.AddCounter("ternmq_group_commit_publishes_total",
+                      "Durable publishes that this node, as a leader, delayed for a group commit.",
+                      {}, store_.group_commit().delayed());
   for (const auto& section : store_.leaders().all()) {
     AddStoreCounters(metrics_, section->store_counters());
   }

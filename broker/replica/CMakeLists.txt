@@ -1,5 +1,6 @@
 tern_library(tern_replica
   SOURCES
+    group_commit.cc
     page_reader.cc
     shard_groups.cc
     store_event.cc

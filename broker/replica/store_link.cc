@@ -31,14 +31,26 @@ std::unique_ptr<net::Task> MakeTask(Function function) {
 
 StoreLink::StoreLink(net::Loop& reactor, net::Loop& worker, session::Store& store,
                      admission::PressureGauge* pressure)
-    : worker_(worker),
+    : reactor_(reactor),
+      worker_(worker),
       store_(store),
       sink_(dynamic_cast<RequestSink*>(&store)),
       pressure_(pressure) {
   reactor.AddTurnHook(*this);
 }
 
+void StoreLink::UseGroupCommit(GroupCommit& group_commit) {
+  group_commit_ = &group_commit;
+  filter_.emplace(group_commit.options());
+}
+
+void StoreLink::CountSporadic(const request::Publish& publish) {
+  if (!filter_ || publish.to.kind() != routing::Destination::Kind::kShard) return;
+  if (filter_->IsSporadic(publish.ticket, reactor_.now_ns())) ++sporadic_;
+}
+
 void StoreLink::Submit(StoreRequest&& request) {
+  if (const auto* const publish = std::get_if<request::Publish>(&request)) CountSporadic(*publish);
   if (const auto* const write = std::get_if<request::SetRetained>(&request)) {
     if (write->ticket.number != 0) store_.AnnounceRetainedWrite();
     const mqtt::MessageView& message = write->message->view();
@@ -59,6 +71,8 @@ bool StoreLink::OnTurn(std::uint64_t now_ms) {
 void StoreLink::Post() {
   if (requests_.empty()) return;
   const bool brief = requests_.size() <= kBriefRequests;
+  const std::size_t sporadic =
+      std::exchange(sporadic_, 0) == requests_.size() ? requests_.size() : 0;
   const std::int64_t bytes = std::exchange(retained_bytes_, 0);
   if (bytes != 0) pressure_->AddRetainedInTransit(bytes);
   // The batch may outlive this link.
@@ -73,7 +87,9 @@ void StoreLink::Post() {
     }
     if (bytes != 0) pressure->AddRetainedInTransit(-bytes);
   });
-  if (brief) {
+  if (group_commit_ != nullptr) {
+    group_commit_->Post(std::move(task), sporadic, brief);
+  } else if (brief) {
     worker_.PostBrief(std::move(task));
   } else {
     worker_.Post(std::move(task));

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 
 #include "broker/admission/pressure.h"
 #include "broker/net/loop.h"
+#include "broker/replica/group_commit.h"
 #include "broker/replica/office/store_request.h"
 #include "broker/replica/store_event.h"
 #include "broker/session/store.h"
@@ -28,6 +30,9 @@ class StoreLink : public RequestSink, private net::TurnHook {
   StoreLink(net::Loop& reactor, net::Loop& worker, session::Store& store,
             admission::PressureGauge* pressure = nullptr);
 
+  // Lets sporadic publishes wait for each other. Before the first request.
+  void UseGroupCommit(GroupCommit& group_commit);
+
   void Submit(StoreRequest&& request) override;
   [[nodiscard]] bool OrdersRetained() const override { return store_.OrdersRetained(); }
   [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
@@ -36,12 +41,17 @@ class StoreLink : public RequestSink, private net::TurnHook {
   void BeforeInbox() override { Post(); }
   bool OnTurn(std::uint64_t now_ms) override;
   void Post();
+  void CountSporadic(const request::Publish& publish);
 
+  const net::Loop& reactor_;
   net::Loop& worker_;
   session::Store& store_;
   RequestSink* const sink_;  // `store_` if it takes values, which saves a copy; else null
   admission::PressureGauge* const pressure_;  // null: nothing is counted
+  GroupCommit* group_commit_ = nullptr;
+  std::optional<SporadicFilter> filter_;  // with group_commit_
   std::vector<StoreRequest> requests_;
+  std::size_t sporadic_ = 0;         // of the requests
   std::int64_t retained_bytes_ = 0;  // of the requests, where nobody waits for an answer
 };
 

@@ -47,6 +47,7 @@ std::vector<ShardSetPlan> PlanShardSets(const StoreWorker::Environment& environm
 
 StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make_hosting)
     : loop_(0, "store", environment.loop),
+      group_commit_(loop_, environment.pacing, environment.cluster != nullptr),
       publishers_(MakePublishers(environment)),
       cluster_(
           MakeCluster(environment.cluster, {loop_, environment.index, *publishers_.front(), frames_,
@@ -67,6 +68,8 @@ StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make
         leader, cluster_ != nullptr ? static_cast<session::Store&>(*cluster_) : store());
     publishers_[section]->TraceWith(leader.tracer());
   }
+  // A loop on virtual time is turned by hand.
+  if (environment.loop.clock_ns == nullptr) loop_.CreateAlarm();
   loop_.AddTurnHook(*this);
 }
 
@@ -92,7 +95,7 @@ StoreLeaders::Sections StoreWorker::MakeLeaders(const Environment& environment) 
         answers, environment.index, environment.settings, *publishers_[position], frames_,
         counters_, *hosting_, hosting_->shards(), Incarnation(hosting_->boot()),
         environment.queue_memory / set.count, set.number, set.count, set.slice_items,
-        cluster_ == nullptr ? 1 : cluster_->layout().retained_stride}));
+        cluster_ == nullptr ? 1 : cluster_->layout().retained_stride, &group_commit_.pacer()}));
   }
   return sections;
 }
@@ -168,6 +171,8 @@ void StoreWorker::Join() {
 bool StoreWorker::OnTurn(std::uint64_t now_ms) {
   Advance(now_ms);
   ApplyResourcePressure();
+  // Held publishes name shared groups by their slots in the index, which a change of layout reuses.
+  group_commit_.BeginTurn(cluster_ == nullptr || cluster_->ServesPerShard());
   hosting_->Receive(now_ms);
   if (cluster_ != nullptr) cluster_->Receive();
   const auto sections = leaders_.sections();  // The layout may just have changed.
@@ -175,6 +180,7 @@ bool StoreWorker::OnTurn(std::uint64_t now_ms) {
   if (cluster_ != nullptr) cluster_->Flush();
   if (leaders_.is_per_shard()) leaders_.ShareQueueMemory(queue_memory_);
   for (const auto& section : sections) section->LetGo();
+  if (group_commit_.EndTurn()) hosting_->host()->HastenLazy();
   hosting_->Submit();
   ReportMemoryUse();
   if (cluster_ != nullptr) cluster_->Send();

@@ -52,6 +52,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
     const ClusterEnvironment* cluster = nullptr;  // null: a cluster of one
     std::uint64_t queue_memory = config::Storage().queue_memory;
     std::size_t slice_items = kSliceItems;
+    PacingOptions pacing = {};
   };
   // Makes what hosts the groups of the shards, on this loop; with the way to other nodes, if there
   // are any.
@@ -100,6 +101,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
     return cluster_ != nullptr ? cluster_->gate()
                                : static_cast<session::Store&>(*leaders_.sections().front());
   }
+  [[nodiscard]] GroupCommit& group_commit() { return group_commit_; }
   [[nodiscard]] const StoreLeaders& leaders() const { return leaders_; }
   // Null in a cluster of one.
   [[nodiscard]] ClusterStore* cluster() { return cluster_.get(); }
@@ -116,6 +118,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
 
  private:
   bool OnTurn(std::uint64_t now_ms) override;
+  void BeforeInbox() override { group_commit_.pacer().SetTime(loop_.now_ns()); }
   void BeforeSleep() override { reader_.Offline(); }
   void AfterSleep() override;
   void Advance(std::uint64_t now_ms);
@@ -127,6 +130,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   [[nodiscard]] StoreLeaders::Sections MakeLeaders(const Environment& environment);
 
   net::WorkerLoop loop_;
+  GroupCommit group_commit_;
   session::Counters counters_;
   session::LimitLog limit_log_;
   mqtt::FrameBuilder frames_;

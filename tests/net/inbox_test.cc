@@ -68,6 +68,28 @@ TEST(Inbox, AsksForOneWakeUpPerSleep) {
   EXPECT_FALSE(inbox.Push(Call([] {})));
 }
 
+TEST(Inbox, AQuietPushLeavesTheWakeUpToTheNextPush) {
+  Inbox inbox;
+  std::vector<int> order;
+  EXPECT_TRUE(inbox.PrepareToSleep());
+  inbox.PushQuietly(Call([&order] { order.push_back(0); }));
+  inbox.PushQuietly(Call([&order] { order.push_back(1); }));
+  EXPECT_TRUE(inbox.Push(Call([&order] { order.push_back(2); })));
+  EXPECT_FALSE(inbox.Push(Call([&order] { order.push_back(3); })));
+  inbox.Run(10);
+  EXPECT_EQ(order, (std::vector<int>{0, 1, 2, 3}));
+}
+
+TEST(Inbox, AQuietPushSurvivesAnotherWakeUp) {
+  Inbox inbox;
+  EXPECT_TRUE(inbox.PrepareToSleep());
+  inbox.PushQuietly(Call([] {}));
+  inbox.Awake();
+  EXPECT_FALSE(inbox.PrepareToSleep());
+  EXPECT_FALSE(inbox.Push(Call([] {})));
+  EXPECT_EQ(inbox.Run(10), 2u);
+}
+
 TEST(Inbox, DestroysWhatNeverRan) {
   const auto alive = std::make_shared<int>(0);
   {

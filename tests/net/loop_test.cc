@@ -31,6 +31,18 @@ TEST(Loop, RunsTasksOnItsOwnThread) {
   loop.Join();
 }
 
+TEST(Loop, EachAlarmEndsOneSleep) {
+  WorkerLoop loop(0, "worker");
+  loop.CreateAlarm();
+  for (int i = 0; i < 3; ++i) {
+    const std::uint64_t due_ns = loop.now_ns() + 300'000;
+    loop.SetAlarm(due_ns);
+    loop.RunTurn(60'000);
+    EXPECT_GE(loop.now_ns(), due_ns);
+    ASSERT_LT(loop.now_ns(), due_ns + 59'000'000'000);
+  }
+}
+
 TEST(Loop, RunsWhatWasPostedBeforeTheStop) {
   WorkerLoop loop(0, "worker");
   std::atomic<int> ran{0};

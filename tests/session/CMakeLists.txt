@@ -10,6 +10,7 @@ tern_test(session
     bridge_client_test.cc
     connection_end_test.cc
     delivery_test.cc
+    group_commit_test.cc
     handoff_limit_test.cc
     inflight_test.cc
     limit_log_test.cc

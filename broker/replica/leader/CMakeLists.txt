@@ -4,6 +4,7 @@ tern_library(tern_leader
     body_writer.cc
     bridge_queue_editor.cc
     claims.cc
+    commit_pacer.cc
     comparing.cc
     fatal.cc
     feeder.cc

@@ -59,6 +59,7 @@ void Proposals::Flush() {
         host_.Propose(shard_, std::span(commands_).subspan(done, end - done), first, urgency_);
     if (refusal != raft::Refusal::kNone) {
       TERN_CHECK(refusal != raft::Refusal::kTooLarge, "the limits of a group admit every message");
+      urgency_ = Urgency::kNow;  // A publish among them may miss its group commit.
       break;
     }
     done = end;

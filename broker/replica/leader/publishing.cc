@@ -202,7 +202,7 @@ void Publishing::ProposePart(ShardLeader& shard, const EnqueueEntry& entry,
   worker_.waiters.Await(waiter_);
   BodyWriter& body_writer = shard.body_writer();
   if (entry.body == 0 && !body_writer.is_holding()) [[likely]] {
-    return shard.proposals().Add(entry, std::move(proposal));
+    return shard.proposals().Add(entry, std::move(proposal), urgency_);
   }
   // G4 needs the order of a topic only. Users expect that of a publisher too, where it is known.
   const std::uint32_t publisher = publication.origin().client_hash;

@@ -31,6 +31,13 @@ class Publishing {
     waiter_ = waiter;
     source_ = source;
     publisher_ = publisher;
+    urgency_ = group::Urgency::kNow;
+  }
+  // After Begin(), for a client's publish: it may wait for the next group commit.
+  void Pace(const session::Ticket& ticket) {
+    if (worker_.pacer != nullptr && worker_.pacer->ShouldDelay(ticket)) {
+      urgency_ = group::Urgency::kLazy;
+    }
   }
   void End() { Begin(Waiters::kNobody, {}); }
 
@@ -67,6 +74,7 @@ class Publishing {
   const std::vector<std::unique_ptr<ShardLeader>>& shards_;
   std::uint32_t waiter_ = Waiters::kNobody;
   Source source_;
+  group::Urgency urgency_ = group::Urgency::kNow;
   std::string_view publisher_;
   std::vector<Copy> copies_;
   // By shard, of the message in hand; `touched_` are the shards that have some.

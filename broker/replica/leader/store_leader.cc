@@ -395,6 +395,7 @@ void StoreLeader::Publish(routing::Destination shard, const mqtt::MessageView& m
   const std::uint32_t waiter =
       ticket.number == 0 ? Waiters::kNobody : parts_.waiters.Begin({ticket, nullptr, 0});
   publishing_.Begin(waiter, {});
+  publishing_.Pace(ticket);
   publishing_.Deliver(publication, slots, stamp);
   publishing_.End();
   Close(waiter);
@@ -410,6 +411,7 @@ void StoreLeader::PublishUnmatched(const mqtt::MessageView& message,
       ticket.number == 0 ? Waiters::kNobody : parts_.waiters.Begin({ticket, nullptr, 0});
   const Source source = SourceOf(ticket, number);
   publishing_.Begin(waiter, source);
+  publishing_.Pace(ticket);
   std::vector<routing::Slot> slots;
   for (const std::string_view name : unmatched.groups) {
     std::string text = "$share/" + std::string(name);

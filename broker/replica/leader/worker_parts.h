@@ -10,6 +10,7 @@
 #include "broker/auth/gate.h"
 #include "broker/config/settings.h"
 #include "broker/mqtt/frame_builder.h"
+#include "broker/replica/leader/commit_pacer.h"
 #include "broker/replica/leader/earlier_picks.h"
 #include "broker/replica/leader/leader_bodies.h"
 #include "broker/replica/leader/led_session.h"
@@ -56,6 +57,7 @@ struct LeaderEnvironment {
   std::uint32_t sections = 1;
   std::size_t slice_items = kSliceItems;
   std::uint32_t retained_stride = 1;  // see ShardLayout
+  CommitPacer* pacer = nullptr;       // null: no publish waits for others
 };
 
 struct WorkerParts {
@@ -70,6 +72,7 @@ struct WorkerParts {
         section(environment.section),
         sections(environment.sections),
         retained_stride(environment.retained_stride),
+        pacer(environment.pacer),
         lives(environment.incarnation),
         queue_memory(environment.queue_memory),
         lists(environment.index, self),
@@ -86,6 +89,7 @@ struct WorkerParts {
   const std::uint32_t section;
   const std::uint32_t sections;
   const std::uint32_t retained_stride;
+  CommitPacer* const pacer;
   OtherSections* others = nullptr;  // null: there are none
   NodeLives lives;
   LostNodes lost_nodes;

@@ -185,7 +185,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   store_ = std::make_unique<replica::StoreWorker>(
       replica::StoreWorker::Environment{epochs_, index_, options_.settings, rng_.Next(),
                                         OnItsClock(), &environment, options_.queue_memory,
-                                        options_.slice_items},
+                                        options_.slice_items, options_.pacing},
       [this](net::Loop& loop, group::Transport* transport) { return MakeGroups(loop, transport); });
   for (const auto& section : store_->leaders().all()) {
     section->SetBodyOptions(options_.stored_bodies);
@@ -267,6 +267,7 @@ void Node::AddReactor(std::uint32_t number) {
     links_.push_back(
         std::make_unique<replica::StoreLink>(reactor, store_->loop(), store_->store()));
   }
+  links_.back()->UseGroupCommit(store_->group_commit());
   route_links_.push_back(
       std::make_unique<replica::RouteLink>(reactor, store_->loop(), *store_->cluster()));
   session::Sessions::Environment environment{

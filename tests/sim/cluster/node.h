@@ -64,6 +64,7 @@ struct NodeOptions {
   std::uint8_t replication_factor = 0;  // 0: the number of nodes in its bootstrap record
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
+  replica::PacingOptions pacing;
   replica::BodyLimits body_limits;
   replica::BodyOptions stored_bodies;
   std::uint64_t checkpoint_ms = 10'000;

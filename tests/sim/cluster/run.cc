@@ -36,6 +36,8 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.checkpoint_ms = plan.checkpoint_ms;
   options.each.disk_turns = plan.disk_turns;
   options.each.fault = plan.fault;
+  // The few clients of a run count as a fleet.
+  if (plan.seed % 11 >= 5) options.each.pacing = {plan.step_max * 1000, plan.seed, 1};
   if (plan.nodes + plan.later > 3) {
     // So short that most kills and pauses start a repair.
     if (plan.seed % 3 != 0) options.each.placement.replace_after_ms = 100 + plan.seed % 1000;

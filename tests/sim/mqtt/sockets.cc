@@ -163,6 +163,8 @@ void Poller::Remove(int fd) noexcept {
   sockets::ends[fd].poller = -1;
 }
 
+void Poller::CreateAlarm() {}
+void Poller::SetAlarm(std::uint64_t) noexcept {}
 void Poller::Wake() noexcept {}
 
 std::span<const epoll_event> Poller::Wait(int) noexcept {
