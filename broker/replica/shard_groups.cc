@@ -77,6 +77,8 @@ void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> 
 void ShardGroups::Submit() {
   host_.Submit();
   const std::uint64_t wait_ms = pages_.Begin() ? kIdleTurnMs : kPageAgainMs;
+  // Any set may be waiting for a page, or for room in the log.
+  if (!pages_.idle() || host_.backlogged()) scheduler().RequestSweep();
   loop_.timers().Arm(timer_,
                      std::min(host_.NextTurn().value_or(UINT64_MAX), loop_.now_ms() + wait_ms));
 }

@@ -58,7 +58,7 @@ StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make
       reader_(environment.epochs.Register()),
       timer_(*this) {
   if (cluster_ != nullptr) {
-    cluster_->Attach(leaders_, *hosting_->host());
+    cluster_->Attach(leaders_, *hosting_->host(), hosting_->scheduler());
     cluster_->AddNodesTo(outbox_);
   }
   for (std::size_t section = 0; section < publishers_.size(); ++section) {
@@ -68,8 +68,7 @@ StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make
         leader, cluster_ != nullptr ? static_cast<session::Store&>(*cluster_) : store());
     publishers_[section]->TraceWith(leader.tracer());
   }
-  // A loop on virtual time is turned by hand.
-  if (environment.loop.clock_ns == nullptr) loop_.CreateAlarm();
+  if (environment.pacing.interval_ns != 0) loop_.CreateAlarm();
   loop_.AddTurnHook(*this);
 }
 
@@ -163,6 +162,7 @@ void StoreWorker::Join() {
   loop_.Join();
   // From here on this thread turns the loop, and nobody asks for anything any more.
   for (const auto& section : leaders_.all()) section->LogAll();
+  hosting_->scheduler().RequestSweep();
   loop_.RunTurn(0);
   hosting_->BeginStop();
   while (!hosting_->Stopped()) loop_.RunTurn(kPatienceMs);
@@ -170,38 +170,65 @@ void StoreWorker::Join() {
 
 bool StoreWorker::OnTurn(std::uint64_t now_ms) {
   Advance(now_ms);
-  ApplyResourcePressure();
   // Held publishes name shared groups by their slots in the index, which a change of layout reuses.
   group_commit_.BeginTurn(cluster_ == nullptr || cluster_->ServesPerShard());
   hosting_->Receive(now_ms);
   if (cluster_ != nullptr) cluster_->Receive();
-  const auto sections = leaders_.sections();  // The layout may just have changed.
-  for (const auto& section : sections) section->Flush();
-  if (cluster_ != nullptr) cluster_->Flush();
-  if (leaders_.is_per_shard()) leaders_.ShareQueueMemory(queue_memory_);
-  for (const auto& section : sections) section->LetGo();
+  RunSets(now_ms);
   if (group_commit_.EndTurn()) hosting_->host()->HastenLazy();
   hosting_->Submit();
-  ReportMemoryUse();
+  if (hosting_->scheduler().is_sweep()) ReportMemoryUse();
   if (cluster_ != nullptr) cluster_->Send();
-  const auto soonest = static_cast<std::int64_t>(now_ms) + 1;
-  std::int64_t next = INT64_MAX;
-  for (const auto& section : sections) {
-    next = std::min(next, section->NextDeadline().value_or(INT64_MAX));
-  }
-  if (next != INT64_MAX) {
-    loop_.timers().Arm(timer_, static_cast<std::uint64_t>(std::max(next, soonest)));
-  }
   // Messages before answers: what a publisher's acknowledgement promises is on its way first.
   outbox_.Flush();
   events_.Flush();
   limit_log_.ReportLoopDrops(counters_, now_ms);
   reader_.Quiet();
-  return std::ranges::any_of(sections, &StoreLeader::busy) ||
-         (cluster_ != nullptr && cluster_->busy());
+  return ScheduleNextTurn(now_ms);
+}
+
+void StoreWorker::RunSets(std::uint64_t now_ms) {
+  SetScheduler& scheduler = hosting_->scheduler();
+  if (!leaders_.is_per_shard()) scheduler.RequestSweep();
+  scheduler.Schedule(cluster_ == nullptr ? 1 : cluster_->sections(), now_ms);
+  if (scheduler.is_sweep()) ApplyResourcePressure();
+  if (cluster_ != nullptr) cluster_->RunSets();
+  const auto leaders = leaders_.sections();
+  for (const std::uint32_t set : GetScheduledLeaders()) leaders[set]->Flush();
+  if (cluster_ != nullptr) cluster_->Flush();
+  if (scheduler.is_sweep() && leaders_.is_per_shard()) leaders_.ShareQueueMemory(queue_memory_);
+  for (const std::uint32_t set : GetScheduledLeaders()) leaders[set]->LetGo();
+}
+
+// While the founding leaders retire there are fewer leaders than sets, and every turn is a sweep.
+std::span<const std::uint32_t> StoreWorker::GetScheduledLeaders() const {
+  const std::span<const std::uint32_t> sets = hosting_->scheduler().scheduled();
+  return sets.first(std::min(sets.size(), leaders_.sections().size()));
+}
+
+bool StoreWorker::ScheduleNextTurn(std::uint64_t now_ms) {
+  SetScheduler& scheduler = hosting_->scheduler();
+  bool is_busy = scheduler.has_unscheduled() || (cluster_ != nullptr && cluster_->busy());
+  std::uint64_t due_ms = scheduler.is_sweep() ? UINT64_MAX : scheduler.sweep_due_ms();
+  for (const std::uint32_t set : GetScheduledLeaders()) {
+    const StoreLeader& leader = *leaders_.sections()[set];
+    if (const std::int64_t deadline = leader.NextDeadline().value_or(INT64_MAX);
+        deadline != INT64_MAX) {
+      due_ms = std::min(due_ms, static_cast<std::uint64_t>(std::max<std::int64_t>(deadline, 0)));
+    }
+    if (!leader.busy()) continue;
+    scheduler.Mark(set);
+    is_busy = true;
+  }
+  if (due_ms != UINT64_MAX) {
+    scheduler.RequestSweep(due_ms);
+    loop_.timers().Arm(timer_, std::max(due_ms, now_ms + 1));
+  }
+  return is_busy;
 }
 
 void StoreWorker::Advance(std::uint64_t now_ms) {
+  if (std::exchange(advanced_ms_, now_ms) == now_ms && leaders_.is_per_shard()) return;
   for (const auto& section : leaders_.sections()) {
     section->Advance(static_cast<std::int64_t>(now_ms));
   }

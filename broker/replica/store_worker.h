@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -122,6 +123,10 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   void BeforeSleep() override { reader_.Offline(); }
   void AfterSleep() override;
   void Advance(std::uint64_t now_ms);
+  void RunSets(std::uint64_t now_ms);
+  [[nodiscard]] std::span<const std::uint32_t> GetScheduledLeaders() const;
+  // Returns true if it is due at once.
+  [[nodiscard]] bool ScheduleNextTurn(std::uint64_t now_ms);
   void ApplyResourcePressure();
   void ReportMemoryUse();
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
@@ -145,6 +150,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   accounts::Replica* accounts_ = nullptr;
   admission::PressureGauge* memory_ = nullptr;  // null: resources are unlimited
   const admission::DiskGauge* disk_ = nullptr;
+  std::uint64_t advanced_ms_ = 0;
   bool has_account_group_ = false;
   bool open_ = false;
   routing::EpochDomain::Reader reader_;

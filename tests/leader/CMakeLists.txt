@@ -27,6 +27,7 @@ tern_test(leader
     retained_store_test.cc
     retained_wills_test.cc
     session_import_test.cc
+    set_scheduler_test.cc
     shard_machine_test.cc
     store_comparison_test.cc
     subscriptions_test.cc

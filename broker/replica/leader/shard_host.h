@@ -7,6 +7,7 @@
 #include <span>
 
 #include "broker/replica/leader/chunk_pacer.h"
+#include "broker/replica/leader/set_scheduler.h"
 #include "broker/replica/shard/message_page.h"
 #include "cluster/group/hosted_group.h"
 #include "cluster/raft/ready.h"
@@ -51,8 +52,10 @@ class ShardHost {
 
   // Shared by the leaders of all shard sets on this host.
   [[nodiscard]] const std::shared_ptr<ChunkLoad>& chunk_load() const { return chunk_load_; }
+  [[nodiscard]] SetScheduler& scheduler() { return scheduler_; }
 
  private:
+  SetScheduler scheduler_;
   std::shared_ptr<ChunkLoad> chunk_load_ = std::make_shared<ChunkLoad>();
 };
 

@@ -229,6 +229,7 @@ void ShardLeader::OnFetched(const PageWanted& page) {
 // ---- What came of it --------------------------------------------------------------------------
 
 void ShardLeader::OnApplied(group::Tag tag, const Applied& applied) {
+  worker_.MarkActive();
   if (tag == group::Tag(0)) return;
   if (!proposals_.Knows(tag)) return Returned();
   worker_.counters.Drop(DropReason::kQueueFull, applied.queue_full);

@@ -115,6 +115,7 @@ bool StoreLeader::Elected() const {
 }
 
 void StoreLeader::ElectionChanged() {
+  MarkActive();
   const bool holds = stage_ == Stage::kRestoring || stage_ == Stage::kInOffice;
   if (Elected() == holds) return;
   if (holds) LeaveOffice();
@@ -573,6 +574,7 @@ std::vector<std::string> StoreLeader::GroupsWithItem(const session::Ticket& tick
 void StoreLeader::Reached(const session::Ticket& ticket) {
   const auto number = static_cast<std::uint32_t>(ticket.number);
   if (!leads() || ticket.number != parts_.TicketOf(number).number) return;
+  MarkActive();
   Waiter waiter;
   if (parts_.waiters.Arrive(number, waiter)) Arrived(waiter);
 }
@@ -647,6 +649,7 @@ void StoreLeader::RetainFor(std::uint32_t waiter, const Source& source,
 
 void StoreLeader::TakePage(std::uint32_t scan, std::span<const session::MessageRef> messages,
                            const std::optional<std::string>& next) {
+  MarkActive();
   shards_[Feeder::ShardOf(scan) / parts_.sections]->feeder().TakePage(scan, messages, next);
 }
 

@@ -85,6 +85,9 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
            (!queued_claims_.empty() && TakesClaim());
   }
 
+  // This set has work for the next turn; see SetScheduler.
+  void MarkActive() { parts_.MarkActive(); }
+
   // A cluster of several nodes. Before the first turn.
   void BecomeCluster();
   // Told of filters and groups that durable clients begin or cease to want, and before and after
@@ -269,7 +272,10 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
                   std::string_view client_id, const session::Subscription* group,
                   std::span<const ShardOutbox::Item::Pick> picks) override;
   void Arrived(const Waiter& waiter) override;
-  void OnReadConfirmed(raft::ReadId read) override { reads_.Confirm(read); }
+  void OnReadConfirmed(raft::ReadId read) override {
+    MarkActive();
+    reads_.Confirm(read);
+  }
   void RetainApplied(const RetainProposal& proposal, const Applied& applied,
                      const ShardLeader& shard) override;
   void Compared(std::uint32_t shard, raft::LogIndex index, const Applied& applied) override {

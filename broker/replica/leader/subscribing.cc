@@ -120,6 +120,7 @@ void Subscribing::FinishSubscribe(LedSession& session, const std::vector<routing
   --session.subscribes_in_log;
   feeder_.Touch(session);
   worker_.needs_flush = true;
+  worker_.MarkActive();
 }
 
 bool Subscribing::RestoreFloors(Claims& claims, Slice& slice) {

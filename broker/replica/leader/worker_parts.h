@@ -139,6 +139,7 @@ struct WorkerParts {
   std::size_t claims_in_log = 0;  // proposed in this office, and not applied
   std::int64_t now_ms = 0;        // of the loop
 
+  void MarkActive() { host.scheduler().Mark(section); }
   [[nodiscard]] ShardLayout layout() const { return {shards, sections, retained_stride}; }
   // No other set holds retained messages.
   [[nodiscard]] bool holds_all_retained() const {

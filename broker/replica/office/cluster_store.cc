@@ -124,7 +124,8 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
 
 ClusterStore::~ClusterStore() = default;
 
-void ClusterStore::Attach(StoreLeaders& leaders, group::Host& host) {
+void ClusterStore::Attach(StoreLeaders& leaders, group::Host& host, SetScheduler& scheduler) {
+  scheduler_ = &scheduler;
   host_ = &host;
   leaders_ = &leaders;
   balancer_.Attach(host);
@@ -169,19 +170,24 @@ void ClusterStore::Receive() {
   if (now_ms >= aligned_ms_ + kAlignMs) {
     aligned_ms_ = now_ms;
     Align();
+    scheduler_->RequestSweep();
   }
+  if (!migration_.is_complete() || migration_.busy()) scheduler_->RequestSweep();
+}
+
+void ClusterStore::RunSets() {
   // Whoever has no life in the cluster cannot speak to the others.
   const bool lives = member_.incarnation() != directory::Incarnation(0);
-  for (std::uint32_t number = 0; number < sections(); ++number) {
+  for (const std::uint32_t number : scheduler_->scheduled()) {
     const bool home = balancer_.FollowsDirectory(number)
                           ? member_.leads()
                           : balancer_.GetPreferredLeader(number) == member_.self();
     sections_[number]->store().SetMayLead(lives && home && migration_.AreLeadersCurrent());
   }
   if (balancer_.FollowsDirectory(0)) SeekOffice();
-  leads_.Set(std::ranges::count_if(sections_, [](const auto& each) { return each->leads(); }));
-  const bool has_lease = now_ms < environment_.licence.until_ms();
-  for (const auto& section : sections_) section->Run(has_lease);
+  if (scheduler_->is_sweep()) leads_.Set(std::ranges::count_if(sections_, &Section::leads));
+  const bool has_lease = environment_.licence.NowMs() < environment_.licence.until_ms();
+  for (const std::uint32_t number : scheduler_->scheduled()) sections_[number]->Run(has_lease);
 }
 
 void ClusterStore::Flush() {
@@ -192,13 +198,19 @@ void ClusterStore::Flush() {
   for (const session::Ticket& ticket : std::exchange(reached_, {})) {
     sections_[SectionOf(ticket)]->store().Reached(ticket);
   }
-  for (const auto& section : sections_) section->Flush(now_ms);
+  for (const std::uint32_t number : scheduler_->scheduled()) {
+    Section& section = *sections_[number];
+    section.Flush(now_ms);
+    if (section.busy()) scheduler_->Mark(number);
+  }
   port_.ReleaseDelayedAnswers(now_ms);
   ReportRetainedUsage(now_ms);
 }
 
 bool ClusterStore::busy() const {
-  return neighbours_->busy() || migration_.busy() || std::ranges::any_of(sections_, &Section::busy);
+  return neighbours_->busy() || migration_.busy() ||
+         std::ranges::any_of(scheduler_->scheduled(),
+                             [this](std::uint32_t set) { return sections_[set]->busy(); });
 }
 
 void ClusterStore::Send() {

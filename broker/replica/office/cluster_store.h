@@ -9,8 +9,8 @@
 // rule 9). The sections of the bootstrap may be replaced once, by one for each shard
 // (LayoutMigration).
 //
-// Turns (by StoreWorker): Receive() after the host has received, Flush() after the store's, Send()
-// last. Home: the worker.
+// Turns (by StoreWorker): Receive() after the host has received, RunSets() once the turn's sets are
+// scheduled, Flush() after the store's, Send() last. Home: the worker.
 #pragma once
 
 #include <algorithm>
@@ -117,12 +117,13 @@ class ClusterStore final : public session::Store,
   }
   // Where the reactors send their requests.
   [[nodiscard]] session::Store& gate() { return migration_.gate(); }
-  // Before the first turn. Both outlive the last turn.
-  void Attach(StoreLeaders& leaders, group::Host& host);
+  // Before the first turn. All outlive the last turn.
+  void Attach(StoreLeaders& leaders, group::Host& host, SetScheduler& scheduler);
   // The way of messages that nobody answers for; before the first turn.
   void AddNodesTo(session::Outbox& outbox);
 
   void Receive();
+  void RunSets();
   void Flush();
   void Send();
   // Something is left for the next turn, which should come at once.
@@ -272,6 +273,7 @@ class ClusterStore final : public session::Store,
   const NodeNumber self_;
   group::Host* host_ = nullptr;
   StoreLeaders* leaders_ = nullptr;
+  SetScheduler* scheduler_ = nullptr;
   std::unique_ptr<wire::GroupTransport> transport_;
   std::unique_ptr<snapshot::Transfers> transfers_;
   wire::StreamPort port_;

@@ -114,6 +114,7 @@ class Section::Answers final : public session::StoreEvents {
  private:
   template <typename Call>
   void Tell(net::ConnectionHandle connection, const Call& call, bool ordered = true) {
+    section_.store_->MarkActive();
     const NodeNumber number = NodeOf(connection);
     if (number == section_.environment_.self) {
       if (section_.there_ == nullptr) call(section_.proxy_);
@@ -135,6 +136,7 @@ class Section::WayHere final : public StoreProxy::Way {
  public:
   WayHere(StoreLeader& store, BodyCounters& counters) : store_(store), bodies_(counters) {}
   void Send(const Operation& request) override {
+    store_.MarkActive();
     asked_.Append(request.bytes);
     for (const SharedBytes& body : request.bodies) bodies_.Attach(body);
   }
@@ -161,20 +163,26 @@ class Section::WayHere final : public StoreProxy::Way {
 
 class Section::WayThere final : public StoreProxy::Way {
  public:
-  WayThere(wire::StreamPort& port, const std::string& node, stream::StreamId requests,
-           const stream::Writer& writer, std::uint64_t term, BodyEnvironment& bodies)
-      : node_(node),
+  WayThere(StoreLeader& store, wire::StreamPort& port, const std::string& node,
+           stream::StreamId requests, const stream::Writer& writer, std::uint64_t term,
+           BodyEnvironment& bodies)
+      : store_(store),
+        node_(node),
         stream_(port, node, requests, writer, stream::Term(term)),
         sender_(stream_, bodies) {}
   // The proxy has sent its large bodies ahead, unless it repeats the request for a new leader.
   void Send(const Operation& request) override {
+    store_.MarkActive();
     if (!sender_.MustHold(kAllRequests, request)) return sender_.Write(request);
     sender_.Send(kAllRequests, request);
   }
   [[nodiscard]] std::size_t GetBacklog(const SharedBytes& payload) override {
     return sender_.GetBacklog(payload);
   }
-  [[nodiscard]] BodySender* body_sender() override { return &sender_; }
+  [[nodiscard]] BodySender* body_sender() override {
+    store_.MarkActive();
+    return &sender_;
+  }
   void Flush(std::uint64_t now_ms) { sender_.Flush(now_ms); }
   [[nodiscard]] bool broken() const { return stream_.broken(); }
   [[nodiscard]] const std::string& node() const { return node_; }
@@ -182,6 +190,7 @@ class Section::WayThere final : public StoreProxy::Way {
  private:
   static constexpr BodySender::Key kAllRequests = UINT64_MAX;
 
+  StoreLeader& store_;
   const std::string node_;
   wire::OutStream stream_;
   BodySender sender_;
@@ -225,11 +234,16 @@ void Section::Run(bool has_lease) {
 }
 
 void Section::Flush(std::uint64_t now_ms) {
+  const std::size_t chunk_bytes = environment_.bodies.limits.chunk_bytes;
   for (auto& [number, node] : nodes_) {
-    if (node.events != nullptr) node.events->Flush(now_ms);
+    if (node.events == nullptr) continue;
+    node.events->Flush(now_ms);
+    // Answers to the chunks of a body make room for the next ones.
+    if (node.events->GetBacklog({}) >= chunk_bytes) store_->MarkActive();
   }
   if (there_ == nullptr) return;
   there_->Flush(now_ms);
+  if (there_->GetBacklog({}) >= chunk_bytes) store_->MarkActive();
   // The store there has left its office and begun another one in the same term.
   if (there_->broken()) Approach(there_->node());
 }
@@ -239,6 +253,7 @@ bool Section::busy() const {
 }
 
 void Section::Take(const std::string& name, const stream::Record& record) {
+  store_->MarkActive();
   const bool readable = ReadRecord(name, record);
   if (!readable) log::Error("cannot decode a session store message from a peer", {{"node", name}});
   // The sender of a body waits for the answers to its chunks.
@@ -290,7 +305,7 @@ void Section::Approach(const std::string& name) {
   const std::string node = name;  // It may be of what ends here.
   proxy_.SetWay(nullptr);
   there_.reset();
-  there_ = std::make_unique<WayThere>(environment_.port, node, requests_,
+  there_ = std::make_unique<WayThere>(*store_, environment_.port, node, requests_,
                                       stream::Writer{incarnation_, ++last_epoch_}, term_,
                                       environment_.bodies);
   proxy_.SetWay(there_.get());
