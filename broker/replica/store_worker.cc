@@ -64,8 +64,7 @@ StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make
   for (std::size_t section = 0; section < publishers_.size(); ++section) {
     StoreLeader& leader = *leaders_.all()[section];
     // A leader's own messages do not pass the gate: it drains its outbox while that is closed.
-    publishers_[section]->Wire(
-        leader, cluster_ != nullptr ? static_cast<session::Store&>(*cluster_) : store());
+    publishers_[section]->Wire(leader, cluster_ != nullptr ? cluster_->router() : store());
     publishers_[section]->TraceWith(leader.tracer());
   }
   if (environment.pacing.interval_ns != 0) loop_.CreateAlarm();

@@ -509,5 +509,15 @@ TEST(BodyRecords, InvalidOperationsMakeARecordUnreadable) {
   EXPECT_FALSE(is_readable(encode(BodyKind::kBegin, UINT32_MAX, "ab"))) << "larger than a packet";
 }
 
+TEST(BodyPool, LendsABufferOnlyOnceItIsFull) {
+  BodyPool pool;
+  const BodyPool::Handle buffer = pool.Open(1, 4, {});
+  ASSERT_TRUE(buffer->Write(0, AsBytes("ab")));
+  EXPECT_FALSE(pool.FindComplete(4));
+  ASSERT_TRUE(buffer->Write(2, AsBytes("cd")));
+  EXPECT_EQ(pool.FindComplete(4).bytes().data(), buffer->bytes().bytes().data());
+  EXPECT_FALSE(pool.FindComplete(5));
+}
+
 }  // namespace
 }  // namespace tern::replica

@@ -80,7 +80,7 @@ class ShardLeader {
   void OnApplied(group::Tag tag, const Applied& applied);
   void OnDropped(group::Tag tag);
   void OnReadConfirmed(raft::ReadId read) { target_.OnReadConfirmed(read); }
-  // Null if no client of this node waits for a payload of this size to be stored.
+  // A payload of this size that a client or a peer has just sent to this node; null if none.
   [[nodiscard]] SharedBytes FindOwnPayload(std::size_t size) const {
     return worker_.find_own_payload ? worker_.find_own_payload(size) : SharedBytes();
   }

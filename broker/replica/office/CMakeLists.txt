@@ -1,7 +1,7 @@
 tern_library(tern_office
   SOURCES body_pool.cc body_receiver.cc body_sender.cc body_table.cc
           floor_reader.cc
-          cluster_store.cc cluster_store_sets.cc cluster_store_ways.cc events.cc neighbours.cc old_routes.cc requests.cc route_link.cc
+          cluster_store.cc cluster_store_sets.cc request_router.cc events.cc neighbours.cc old_routes.cc requests.cc route_link.cc
           message_forwarder.cc peer_records.cc route_advertiser.cc route_table.cc
           section.cc store_proxy.cc store_proxy_split.cc
           layout_migration.cc publish_splitter.cc request_gate.cc store_request.cc

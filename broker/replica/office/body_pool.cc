@@ -95,6 +95,14 @@ void BodyPool::EvictUnused(const BodyLimits& limits) {
   }
 }
 
+SharedBytes BodyPool::FindComplete(std::size_t size) const {
+  for (const Entry& entry : entries_) {
+    if (entry.buffer->is_full() && entry.buffer->bytes().size() == size)
+      return entry.buffer->bytes();
+  }
+  return {};
+}
+
 std::size_t BodyPool::CountBytes() const {
   std::size_t bytes = 0;
   for (const Entry& entry : entries_) bytes += entry.buffer->bytes().size();

@@ -31,6 +31,7 @@ class BodyBuffer {
   [[nodiscard]] bool Write(std::size_t offset, std::span<const std::uint8_t> chunk);
 
   [[nodiscard]] std::uint64_t tag() const { return tag_; }
+  [[nodiscard]] bool is_full() const { return filled_ == bytes_.size(); }
   // Other threads may get it once it is full.
   [[nodiscard]] const SharedBytes& bytes() const { return bytes_; }
 
@@ -53,6 +54,8 @@ class BodyPool {
   [[nodiscard]] Handle Register(const SharedBytes& payload, const BodyLimits& limits);
   // For receiving: finds the buffer, or allocates it.
   [[nodiscard]] Handle Open(std::uint64_t tag, std::size_t size, const BodyLimits& limits);
+  // The most recently used full buffer of this size; null if there is none.
+  [[nodiscard]] SharedBytes FindComplete(std::size_t size) const;
   void EvictExpired(std::uint64_t now_ms, const BodyLimits& limits);
 
   [[nodiscard]] std::size_t CountBytes() const;

@@ -15,13 +15,6 @@ constexpr peer::Lane kLane{peer::LaneClass::kMessages};
 
 // How often this node looks whether groups are led where they should be.
 constexpr std::uint64_t kAlignMs = 50;
-// How long a node that ends waits at most for others to lead what it led.
-constexpr std::uint64_t kHandOverMs = 1000;
-
-// Numbers of nodes only rise: the directory has that one, or has had it.
-bool HasComeTo(const directory::Nodes& nodes, directory::NodeId id) {
-  return !nodes.all().empty() && id <= nodes.all().rbegin()->first;
-}
 
 }  // namespace
 
@@ -80,7 +73,7 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
           },
           *this),
       balancer_(MakeBalancer()),
-      clients_(MakeClients()),
+      router_({self_, parts.index, parts.counters, parts.clients}),
       migration_(MakeMigration()) {
   bodies_.limits = environment.body_limits;
   bodies_.pool.SetFirstTag(environment.boot.nonce ^ std::hash<std::string>()(environment.name));
@@ -135,9 +128,7 @@ void ClusterStore::Attach(StoreLeaders& leaders, group::Host& host, SetScheduler
       environment_.channel, *transport_, host,
       [this](std::function<void()> task) { parts_.loop.PostCall(std::move(task)); });
   const auto published = [this](const session::Ticket& ticket) {
-    if (ticket.connection) return parts_.clients.OnPublished(ticket, true);
-    // The store may be in the middle of publishing it.
-    reached_.push_back(ticket);
+    router_.CompleteForwarded(ticket);
   };
   const auto led = [this](std::uint32_t section, const std::string& node, std::uint64_t term) {
     if (!balancer_.FollowsDirectory(section)) sections_[section]->Follow(node, term);
@@ -145,6 +136,7 @@ void ClusterStore::Attach(StoreLeaders& leaders, group::Host& host, SetScheduler
   neighbours_ = std::make_unique<Neighbours>(Neighbours::Environment{
       self_, port_, parts_.index, parts_.publisher, parts_.frames, parts_.counters, bodies_,
       published, led, sections(), parts_.slice_items});
+  router_.Attach(*neighbours_, migration_.splitter(), sections_, layout());
   AttachSections(0);
 }
 
@@ -152,6 +144,19 @@ std::int64_t ClusterStore::unanswered() const {
   std::int64_t sum = migration_.gate().held().Value();
   for (const auto& section : all_sections_) sum += section->proxy().unanswered().Value();
   return sum;
+}
+
+std::string ClusterStore::LeaderOf(std::string_view client_id) const {
+  return GetShardLeader(ShardOf(client_id, environment_.record.shards));
+}
+
+std::string ClusterStore::GetShardLeader(std::uint32_t shard) const {
+  const Section& section = *sections_[shard % sections()];
+  return section.leads() ? environment_.name : section.leader();
+}
+
+net::ConnectionHandle ClusterStore::ConnectionOf(std::string_view client_id) const {
+  return sections_[layout().SetOfClient(client_id)]->proxy().ConnectionOf(client_id);
 }
 
 void ClusterStore::AddNodesTo(session::Outbox& outbox) {
@@ -194,10 +199,7 @@ void ClusterStore::Flush() {
   const std::uint64_t now_ms = environment_.licence.NowMs();
   bodies_.pool.EvictExpired(now_ms, bodies_.limits);
   neighbours_->Flush(now_ms);
-  FlushFloorReads(now_ms);
-  for (const session::Ticket& ticket : std::exchange(reached_, {})) {
-    sections_[SectionOf(ticket)]->store().Reached(ticket);
-  }
+  router_.Flush(now_ms);
   for (const std::uint32_t number : scheduler_->scheduled()) {
     Section& section = *sections_[number];
     section.Flush(now_ms);
@@ -205,6 +207,15 @@ void ClusterStore::Flush() {
   }
   port_.ReleaseDelayedAnswers(now_ms);
   ReportRetainedUsage(now_ms);
+}
+
+void ClusterStore::ReportRetainedUsage(std::uint64_t now_ms) {
+  const std::vector<std::uint8_t> report = retained_usage_.TakeReport(now_ms);
+  if (report.empty()) return;
+  const SharedBytes bytes = SharedBytes::Copy(report);
+  for (const auto& [number, node] : nodes_) {
+    if (number != self_) transport_->SendNotice(node.name, bytes);
+  }
 }
 
 bool ClusterStore::busy() const {
@@ -224,8 +235,8 @@ void ClusterStore::Align() {
   if (member_.leads() && transfers_->compared().mending.Value() != 0) {
     static_cast<void>(member_.HandOver());
   }
-  if (leaving_) {
-    GoOnLeaving();
+  if (departure_.has_begun()) {
+    departure_.Advance(aligned_ms_);
   } else if (duty_ == directory::Node::Duty::kLeaving && member_.MayGo()) {
     environment_.on_left();
   }
@@ -281,12 +292,8 @@ void ClusterStore::OnEnded(directory::NodeId id, directory::Incarnation incarnat
   for (const auto& section : sections_) section->store().SetMayLead(false);
   environment_.on_end();
   for (const auto& section : sections_) section->EndLife();
-  for (const auto& [connection, left] : std::exchange(ending_, {})) *left = 0;
-  asked_.clear();
-  client_sections_.clear();
+  router_.DropRequests();
   migration_.DropRequests();
-  scanner_.Clear();
-  floors_.Clear();
   neighbours_->Begin(0);
 }
 
@@ -305,7 +312,7 @@ void ClusterStore::OnNodes() {
       if (replica != raft::kNoReplica) transport_->SetReplica(group, replica, node.name);
     }
   }
-  SetPeers();
+  environment_.channel.SetPeers(roster_.ListPeers());
   const directory::Node* const self = directory.nodes().Find(member_.self());
   if (self == nullptr) return;
   if (std::exchange(duty_, self->duty) == self->duty) return;
@@ -313,44 +320,11 @@ void ClusterStore::OnNodes() {
 }
 
 void ClusterStore::HearOf(const life::Record& record) {
-  const directory::Nodes& nodes = member_.directory().nodes();
-  bool news = false;
-  for (const life::Founder& node : record.founders) {
-    if (node.id == member_.self() || HasComeTo(nodes, node.id)) continue;
-    news |= heard_of_.emplace(node.id, node).second;
+  const std::vector<life::Founder> added = roster_.AddAnnounced(record);
+  for (const life::Founder& node : added) {
     transport_->SetReplica(directory::kGroup, raft::ReplicaId(node.id.raw()), node.name);
   }
-  if (news) SetPeers();
-}
-
-void ClusterStore::SetPeers() {
-  const directory::Nodes& nodes = member_.directory().nodes();
-  std::map<std::string, peer::Peer> by_name;
-  if (nodes.Find(member_.self()) == nullptr) {
-    // A log may not have come to this node's admission yet. The peers that it was told then are
-    // newer, and whoever sends it the rest may be among those alone.
-    for (const life::Founder& node : environment_.record.founders) {
-      by_name[node.name] = {node.name, node.address, {}};
-    }
-  } else {
-    for (const auto& [id, node] : nodes.all()) {
-      if (node.Gone()) continue;
-      // The disk that had the name before may come back.
-      const bool second = std::ranges::any_of(nodes.all(), [&node = node](const auto& other) {
-        return other.second.Gone() && other.second.name == node.name;
-      });
-      by_name[node.name] = {node.name, node.address, peer::Incarnation(second ? id.raw() : 0)};
-    }
-  }
-  std::erase_if(heard_of_, [&nodes](const auto& node) { return HasComeTo(nodes, node.first); });
-  for (const auto& [id, node] : heard_of_) {
-    const bool replaces = nodes.FindName(node.name) != nullptr;
-    by_name[node.name] = {node.name, node.address, peer::Incarnation(replaces ? id.raw() : 0)};
-  }
-  by_name.erase(environment_.name);
-  std::vector<peer::Peer> peers;
-  for (auto& [name, peer] : by_name) peers.push_back(std::move(peer));
-  environment_.channel.SetPeers(std::move(peers));
+  if (!added.empty()) environment_.channel.SetPeers(roster_.ListPeers());
 }
 
 std::string ClusterStore::Ask(std::string_view name, directory::Node::Duty duty) {
@@ -369,29 +343,6 @@ bool ClusterStore::IsLinked(directory::NodeId node) const {
 
 void ClusterStore::AwaitRoutes(net::ConnectionHandle connection) {
   neighbours_->Await([this, connection] { environment_.routes_known(connection); });
-}
-
-// ---- The end ----------------------------------------------------------------------------------
-
-void ClusterStore::Leave() {
-  leaving_ = true;
-}
-
-void ClusterStore::GoOnLeaving() {
-  if (member_.over() && over_ms_ == 0) over_ms_ = aligned_ms_;
-  if (!member_.leads()) return member_.Farewell();
-  if (led_in_ == raft::Term(0)) led_in_ = member_.term();
-  // It was handed back by one that ends, too, and would be for ever.
-  if (led_in_ != member_.term()) member_.Farewell();
-  last_ = !member_.HandOver();
-}
-
-// When its life is over, it hands over what it still leads (Align), so that nobody has to
-// elect anybody.
-bool ClusterStore::Gone() const {
-  if (!leaving_ || last_) return leaving_;
-  return over_ms_ != 0 &&
-         (!balancer_.HasLeadershipToTransfer() || aligned_ms_ >= over_ms_ + kHandOverMs);
 }
 
 }  // namespace tern::replica

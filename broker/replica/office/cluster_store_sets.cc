@@ -27,8 +27,8 @@ LayoutMigration ClusterStore::MakeMigration() {
                                [](const auto& section) { return section->proxy().IsDrained(); });
   };
   return LayoutMigration(
-      {member_, parts_.index, *this, parts_.clients, parts_.counters, environment_.record.sections,
-       parts_.slice_items, environment_.wants_per_shard, is_drained,
+      {member_, parts_.index, router_, parts_.clients, parts_.counters,
+       environment_.record.sections, parts_.slice_items, environment_.wants_per_shard, is_drained,
        [this] { return neighbours_->KnowsStores(); }, [this] { SwitchSections(); }});
 }
 
@@ -37,8 +37,8 @@ void ClusterStore::MakeSections() {
   const auto add = [this](std::uint32_t count, std::size_t slice_items, bool is_per_shard) {
     for (std::uint32_t number = 0; number < count; ++number) {
       all_sections_.push_back(std::make_unique<Section>(Section::Environment{
-          number, self_, port_, *clients_, parts_.counters, slice_items, bodies_, is_per_shard,
-          is_per_shard ? DivideBacklog(count) : kBacklogMax}));
+          number, self_, port_, router_.events(), parts_.counters, slice_items, bodies_,
+          is_per_shard, is_per_shard ? DivideBacklog(count) : kBacklogMax}));
     }
   };
   add(record.sections, parts_.slice_items, false);
@@ -53,9 +53,11 @@ void ClusterStore::AttachSections(std::size_t first) {
     Section& section = *sections_[number];
     section.Attach(store, *neighbours_);
     store.BecomeCluster();
-    store.SetPayloadFinder(
-        [&section](std::size_t size) { return section.proxy().FindUnansweredPayload(size); });
-    if (sections() > 1) store.Know(*this);
+    store.SetPayloadFinder([this, &section](std::size_t size) {
+      const SharedBytes own = section.proxy().FindUnansweredPayload(size);
+      return own ? own : bodies_.pool.FindComplete(size);
+    });
+    if (sections() > 1) store.Know(router_);
     store.ShareRetainedBudget(retained_usage_.budget());
     StoreLeader::Observer observer;
     observer.route_changed = [this, number](std::string_view share, std::string_view filter) {
@@ -79,7 +81,7 @@ void ClusterStore::AttachSections(std::size_t first) {
     observer.await_routes = [this](std::function<void()> known) {
       neighbours_->Await(std::move(known));
     };
-    observer.get_group_name = [this](routing::Slot group) { return GroupName(group); };
+    observer.get_group_name = [this](routing::Slot group) { return router_.GroupName(group); };
     observer.publish_to_member = std::bind_front(&Neighbours::PublishToMember, neighbours_.get());
     store.Observe(std::move(observer));
   }
@@ -104,19 +106,7 @@ void ClusterStore::SwitchSections() {
       if (node.up) section.SetUp(number);
     }
   }
-  for (std::uint32_t set = 0; set < founding.size(); ++set) {
-    founding[set]->proxy().MoveClients(
-        [this, set](net::ConnectionHandle connection, std::string_view client_id) -> StoreProxy& {
-          if (client_id.empty()) return sections_[set]->proxy();
-          const std::uint32_t shard = layout().ShardOfClient(client_id);
-          client_sections_[connection] = shard;
-          return sections_[shard]->proxy();
-        });
-  }
-  // What the founding leaders have asked of other sets.
-  asked_.clear();
-  scanner_.Clear();
-  floors_.Restart();
+  router_.SwitchSets(sections_, layout());
 }
 
 void ClusterStore::ApplyFormats() {
@@ -130,15 +120,15 @@ void ClusterStore::ApplyFormats() {
   neighbours_->SetKeepsRoutes(common >= life::kKeepsRoutes);
   const bool numbers = common >= life::kNumbersRequests;
   const bool compares = common >= life::kComparesStates && directory.nodes().Up().size() > 1;
-  if (common >= life::kOrdersRetained) orders_retained_.Set(1);
-  logs_ephemeral_picks_ = common >= life::kLogsEphemeralPicks;
+  const bool logs_picks = common >= life::kLogsEphemeralPicks;
+  router_.SetFeatures(common >= life::kOrdersRetained, logs_picks);
   for (const auto& section : sections_) {
     section->ListUnreleased(common >= life::kListsUnreleased);
     section->proxy().Number(numbers);
     section->proxy().AllowPresence(common >= life::kPublishesPresence);
     section->store().TellOldest(numbers);
-    section->store().OrderRetained(OrdersRetained());
-    section->store().LogEphemeralPicks(logs_ephemeral_picks_);
+    section->store().OrderRetained(router_.OrdersRetained());
+    section->store().LogEphemeralPicks(logs_picks);
     section->store().CompareStates(compares);
     section->store().ReplicateLimits(common >= life::kLogsLimits);
     section->store().WriteFormat8(common >= life::kPublishesPresence);

@@ -1,0 +1,141 @@
+// Sends each store request of this node to the shard set or node that it is for, and the events
+// back to the client or the local leader that asked.
+//
+//   reactors, local leaders -> RequestRouter -> StoreProxy of a set -> its leader, on any node
+//                                            -> Neighbours -> ephemeral subscribers elsewhere
+//
+// Used on the store thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "broker/replica/leader/other_sections.h"
+#include "broker/replica/office/floor_reader.h"
+#include "broker/replica/office/neighbours.h"
+#include "broker/replica/office/publish_splitter.h"
+#include "broker/replica/office/retained_scanner.h"
+#include "broker/replica/office/section.h"
+
+namespace tern::replica {
+
+class RequestRouter final : public session::Store, public OtherSections {
+ public:
+  struct Environment {
+    NodeNumber self;
+    const routing::Index& index;
+    session::Counters& counters;
+    session::StoreEvents& clients;  // of this node
+  };
+  using Sets = std::span<const std::unique_ptr<Section>>;
+
+  explicit RequestRouter(const Environment& environment);
+
+  // Where the sets' proxies send their events.
+  [[nodiscard]] session::StoreEvents& events() { return *events_; }
+  // Before the first turn.
+  void Attach(Neighbours& neighbours, PublishSplitter& splitter, Sets sets,
+              const ShardLayout& layout);
+  // Moves the connections from the current sets to these, one per shard.
+  void SwitchSets(Sets sets, const ShardLayout& layout);
+  // What all nodes support. Retained writes stay ordered once they have been.
+  void SetFeatures(bool orders_retained, bool logs_ephemeral_picks);
+  // Another node has acknowledged a message for its ephemeral subscribers.
+  void CompleteForwarded(const session::Ticket& ticket);
+  // Once per turn, before the sets flush.
+  void Flush(std::uint64_t now_ms);
+  // This node's incarnation has ended, and with it all connections.
+  void DropRequests();
+
+  // session::Store
+  void Claim(session::ClaimRequest request) override;
+  void End(const session::EndRequest& request) override;
+  void Subscribe(net::ConnectionHandle connection,
+                 std::vector<session::Subscription> subscriptions) override;
+  void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override {
+    floors_.FinishNow(connection);
+    GetHomeProxy(connection).Unsubscribe(connection, std::move(filters));
+  }
+  void Publish(routing::Destination to, const mqtt::MessageView& message,
+               const SharedBytes& shared_payload, const session::Origin& origin,
+               std::span<const session::SlotPick> slots, routing::Stamp stamp,
+               session::Ticket ticket) override;
+  void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
+                   const mqtt::MessageView& message, const SharedBytes& shared_payload,
+                   session::Ticket ticket) override {
+    GetHomeProxy(origin.connection).ReceiveQos2(origin, packet_id, message, ticket, shared_payload);
+  }
+  [[nodiscard]] bool OrdersRetained() const override { return orders_retained_.Value() != 0; }
+  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override;
+  void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override {
+    GetHomeProxy(connection).ReleaseQos2(connection, packet_id);
+  }
+  void Finished(net::ConnectionHandle connection, std::uint64_t sequence) override {
+    GetHomeProxy(connection).Finished(connection, sequence);
+  }
+  void Received(net::ConnectionHandle connection, std::uint64_t sequence) override {
+    GetHomeProxy(connection).Received(connection, sequence);
+  }
+  void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+                   session::Ticket ticket) override;
+  void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
+                    std::string_view cursor, std::uint32_t count) override {
+    scanner_.Scan(layout_, connection, scan, filter, cursor, count);
+  }
+
+  // OtherSections
+  void PublishToGroups(std::uint32_t section, const mqtt::MessageView& message,
+                       const SharedBytes& shared_payload, const session::Origin& origin,
+                       std::span<const std::string_view> groups, const Source& source,
+                       const session::Ticket& ticket) override;
+  void Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+              const Source& source, const session::Ticket& ticket) override;
+  void ScanRetained(std::uint32_t scan, std::string_view filter, std::string_view cursor,
+                    std::uint32_t count) override;
+  [[nodiscard]] std::string GroupName(routing::Slot group) const override;
+
+ private:
+  class Events;
+  struct Names;
+
+  void PassClaim(session::ClaimRequest request);
+  // The home set is that of the connection's client ID, or the first one before its claim.
+  [[nodiscard]] StoreProxy& GetHomeProxy(net::ConnectionHandle connection) const;
+  // A local leader's request to another set carries a ticket of this node instead of its own.
+  [[nodiscard]] session::Ticket WrapTicket(const session::Ticket& ticket);
+  void CompleteWrapped(std::uint64_t number, const session::RetainedVersion& version = {});
+  void FlushFloorReads(std::uint64_t now_ms);
+  template <typename IsWanted>
+  [[nodiscard]] Names NameGroups(std::span<const session::SlotPick> slots, routing::Stamp stamp,
+                                 const IsWanted& is_wanted) const;
+  // Ends a connection in the other sets that it has used. Returns the number that have not
+  // responded yet, or null if there are none.
+  [[nodiscard]] std::shared_ptr<std::size_t> EndInOtherSets(net::ConnectionHandle connection);
+
+  const Environment environment_;
+  const std::unique_ptr<session::StoreEvents> events_;
+  Neighbours* neighbours_ = nullptr;
+  PublishSplitter* splitter_ = nullptr;
+  Sets sets_;
+  ShardLayout layout_{};
+  RetainedScanner scanner_;
+  FloorReader floors_;
+  std::unordered_map<net::ConnectionHandle, std::uint32_t> home_sets_;  // empty with one set
+  // The results of EndInOtherSets() that are not 0 yet.
+  std::unordered_map<net::ConnectionHandle, std::shared_ptr<std::size_t>> ending_;
+  std::map<std::uint64_t, session::Ticket> wrapped_;
+  std::uint64_t last_wrapped_ = 0;
+  // Tickets of local leaders. They wait for Flush(), because the leader may be publishing.
+  std::vector<session::Ticket> completed_;
+  Gauge orders_retained_;  // read by the reactors
+  bool logs_ephemeral_picks_ = false;
+};
+
+}  // namespace tern::replica
