@@ -322,6 +322,7 @@ void Nodes::Heal() {
   for (std::size_t place = 0; place < hosts_.size(); ++place) {
     hosts_[place]->start_at = 0;
     hosts_[place]->disk->slow_until = 0;
+    if (At(place) != nullptr) At(place)->StopInTurn(nullptr);  // a pause that has not begun
     Resume(place);
   }
 }
