@@ -174,7 +174,7 @@ class Files(FilesCase):
 @ternmq_only
 class FilesInACluster(FilesCase):
     def test_another_node_judges_wills_and_retained_messages_by_the_same_file(self):
-        nodes = [make_broker(self.listeners, {**own, "cluster.shards": 2}) for own in cluster_settings(3)]
+        nodes = [make_broker(self.listeners, {**own, "cluster.shards": 1}) for own in cluster_settings(3)]
         for node in nodes:
             self.addCleanup(node.cleanup)
             node.start(ready=False)
