@@ -236,7 +236,7 @@ class Run:
     def _kill(self):
         options, world = self.options, self.world
         if options.upgrade_from:
-            killer = Upgrade(world, self.cluster, os.path.abspath(broker_program()), dict(options.upgrade_set))
+            killer = Upgrade(world, self.cluster, os.path.abspath(broker_program()))
         elif self.cluster:
             killer = faults.Faults(world, self.cluster, options.fault, options.pace, options.overlap)
         else:
@@ -336,8 +336,6 @@ def arguments():
     parser.add_argument("--cluster", type=int, default=0, metavar="NODES", help="run several nodes that are one broker")
     parser.add_argument("--fault", default="kill,leader,pause", help=", ".join(faults.KINDS) + ", several with commas, or everything")
     parser.add_argument("--upgrade-from", type=os.path.abspath, metavar="PROGRAM", help="the older ternmq to upgrade")
-    parser.add_argument("--upgrade-set", action="append", default=[], type=lambda text: tuple(text.split("=", 1)),
-                        help="KEY=VALUE that each node gets with the upgrade")
     parser.add_argument("--haproxy", action="store_true", help="all clients of the cluster go through HAProxy")
     parser.add_argument("--hook", action="store_true", help="intercept the load with a service that is killed and paused too")
     parser.add_argument("--load", type=float, default=1.0, help="factor for what is published: 1 is 500 messages a second")

@@ -47,11 +47,11 @@ class PinnedSubscriber(Pinned, Subscriber):
 
 
 class Upgrade(Faults):
-    """Has a single fault: the upgrade of all nodes to `program`, with `settings` added."""
+    """Has a single fault: the upgrade of all nodes to `program`."""
 
-    def __init__(self, world, cluster, program, settings):
+    def __init__(self, world, cluster, program):
         super().__init__(world, cluster, kinds=("upgrade",), pace_s=0.1, overlap=0)
-        self.program, self.settings = program, settings
+        self.program = program
         self.restarting = None
         self.stage = "the start"
         self._pinned = [client.pin(node, self) for node in cluster.nodes for client in self._make_clients(node)]
@@ -73,7 +73,6 @@ class Upgrade(Faults):
             yield from self._run_load()
             self.restarting, self.stage = node, f"the restart of {node.name}"
             node.process.program = self.program
-            node.process.settings.update(self.settings)
             starts = node.starts
             node.send_away(self.random.choice((0, 0.3, 2)), **self._facts(node))
             yield from self._until(lambda: node.starts > starts, f"{node.name} to exit after SIGTERM")
