@@ -15,6 +15,10 @@ class Counter {
   void Add(std::uint64_t n = 1) noexcept {
     value_.store(value_.load(std::memory_order_relaxed) + n, std::memory_order_relaxed);
   }
+  // For a counter that several threads add to at the same time.
+  void AddShared(std::uint64_t n = 1) noexcept {
+    if (n != 0) value_.fetch_add(n, std::memory_order_relaxed);
+  }
   [[nodiscard]] std::uint64_t Value() const noexcept {
     return value_.load(std::memory_order_relaxed);
   }
@@ -30,6 +34,8 @@ class Gauge {
   void Add(std::int64_t n = 1) noexcept {
     value_.store(value_.load(std::memory_order_relaxed) + n, std::memory_order_relaxed);
   }
+  // For a gauge that several threads add to at the same time.
+  void AddShared(std::int64_t n) noexcept { value_.fetch_add(n, std::memory_order_relaxed); }
   void Set(std::int64_t value) noexcept { value_.store(value, std::memory_order_relaxed); }
   [[nodiscard]] std::int64_t Value() const noexcept {
     return value_.load(std::memory_order_relaxed);
