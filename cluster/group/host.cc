@@ -6,6 +6,7 @@
 #include "storage/base/check.h"
 #include "storage/base/fatal.h"
 #include "storage/base/log.h"
+#include "storage/base/worker_pool.h"
 
 namespace tern::group {
 namespace {
@@ -179,17 +180,21 @@ void Host::Receive(std::uint64_t now_ms) {
   // First: what comes from now on asks for the next turn.
   woken_.store(false);
   proposal_waits_ = false;
+  SetTime(now_ms);
+  if (failed_) return;
+  TakeReports();
+  CheckWriteLatency();
+  TickGroups();
+  PumpGroups();
+}
+
+void Host::SetTime(std::uint64_t now_ms) {
   if (now_ms_ == 0) {
     next_tick_ms_ = now_ms + options_.tick_ms;
     checkpoints_.StartClock(now_ms);
   }
   now_ms_ = now_ms;
   now_ = HostedGroup::Clock::now();
-  if (failed_) return;
-  TakeReports();
-  CheckWriteLatency();
-  TickGroups();
-  PumpGroups();
 }
 
 void Host::Submit() {
@@ -290,6 +295,7 @@ void Host::PumpGroups() {
   // A full submission that the journal refused goes first: a segment has room for one group more
   // than submission_bytes_, not for two.
   if (submission_.records().bytes().size() >= submission_bytes_) HandOver();
+  ReclaimLent();
   if (refused_) return;
   // Pumping a group may touch it or another again, by a proposal of a machine; those are bounded by
   // the groups' limits, so this ends.
@@ -496,14 +502,20 @@ raft::Refusal Host::Propose(raft::GroupId id, std::span<const SharedBytes> comma
     return raft::Refusal::kQueueFull;
   }
   const raft::Refusal refusal = slot.group->Propose(commands, first_tag, urgency, now_);
-  proposal_waits_ |= refusal == raft::Refusal::kQueueFull;
+  if (refusal == raft::Refusal::kQueueFull) {
+    WorkerPool::RunSerially([this] { proposal_waits_ = true; });
+  }
   Touch(slot);
   if (!slot.lazy && slot.group->HoldsLazy()) {
-    if (lazy_.empty()) lazy_due_ms_ = now_ms_ + options_.lazy_ms;
-    slot.lazy = true;
-    lazy_.push_back(&slot);
+    WorkerPool::RunSerially([this, &slot] { ScheduleLazy(slot); });
   }
   return refusal;
+}
+
+void Host::ScheduleLazy(Slot& slot) {
+  if (std::exchange(slot.lazy, true)) return;
+  if (lazy_.empty()) lazy_due_ms_ = now_ms_ + options_.lazy_ms;
+  lazy_.push_back(&slot);
 }
 
 raft::Refusal Host::Read(raft::GroupId group, raft::ReadId read) {
@@ -621,7 +633,7 @@ void Host::Touch(Slot& slot) {
 }
 
 void Host::MarkWritten(Slot& slot) {
-  if (std::exchange(slot.in_submission, true)) return;
+  if (slot.is_lent || std::exchange(slot.in_submission, true)) return;
   written_.push_back(&slot);
 }
 

@@ -91,6 +91,17 @@ class Host : private journal::Owner {
     Receive(now_ms);
     Submit();
   }
+  // Running groups on the workers of a WorkerPool, before Receive(): SetTime(), then Lend() for
+  // each group. During the fork its worker may call Step(), Propose() and PumpLent() for it.
+  // Receive() takes the groups back.
+  void SetTime(std::uint64_t now_ms);
+  // Reports for each group that has work roughly how many small entries its next pump handles.
+  void EstimateWork(const std::function<void(raft::GroupId, std::size_t)>& report) const;
+  // False if the group has to stay on this thread, as while writes are refused or stalled.
+  [[nodiscard]] bool Lend(raft::GroupId group);
+  // False, and pumps nothing, if the group's leadership is changing.
+  bool PumpLent(raft::GroupId group);
+
   // When the next turn is due if nobody asks for one before; nothing: never.
   [[nodiscard]] std::optional<std::uint64_t> NextTurn() const;
 
@@ -187,6 +198,8 @@ class Host : private journal::Owner {
     bool ticking = false;        // in ticking_
     bool lazy = false;           // in lazy_
     bool may_stall = false;
+    bool is_lent = false;               // in lent_
+    journal::Submission staged;         // what it has written while it is lent
     raft::LogIndex committed;           // as last seen while leading
     std::uint64_t announce_due_ms = 0;  // not 0: in unannounced_
     // The journal knows the group when this is durable; 0: it did before.
@@ -207,6 +220,9 @@ class Host : private journal::Owner {
   void FlushLazy();
   void ScheduleAnnouncement(Slot& slot);
   void AnnounceCommits();
+  void ScheduleLazy(Slot& slot);
+  // Moves staged records into the submission, as long as the journal takes them.
+  void ReclaimLent();
   void PumpGroups();
   void PumpOne(Slot& slot);
   void HandOver();
@@ -246,6 +262,7 @@ class Host : private journal::Owner {
   std::vector<Slot*> awaiting_;
   std::vector<Slot*> ticking_;
   std::vector<Slot*> lazy_;
+  std::vector<Slot*> lent_;
   std::vector<Slot*> unannounced_;
   journal::Submission submission_;
   journal::Ticket submitted_;

@@ -50,10 +50,10 @@ JournalLog JournalLog::Create(journal::GroupId group, const raft::Membership& fo
 
 void JournalLog::BeginAnew() {
   const journal::GroupId group = log_.group();
-  out_.RemoveGroup(group);
-  log_ = journal::GroupLog::Create(group, EncodeMeta({}), out_);
-  out_.must_sync = true;
-  out_.lazy = false;
+  out_->RemoveGroup(group);
+  log_ = journal::GroupLog::Create(group, EncodeMeta({}), *out_);
+  out_->must_sync = true;
+  out_->lazy = false;
   CountAnew();
 }
 
@@ -102,7 +102,7 @@ std::optional<raft::SnapshotMeta> JournalLog::Snapshot() const {
 }
 
 void JournalLog::Write(const raft::StoreBatch& batch) {
-  if (batch.snapshot) log_.Restore(ToJournal(*batch.snapshot), out_);
+  if (batch.snapshot) log_.Restore(ToJournal(*batch.snapshot), *out_);
   if (!batch.entries.empty()) {
     std::vector<journal::Entry> entries;
     entries.reserve(batch.entries.size());
@@ -110,13 +110,13 @@ void JournalLog::Write(const raft::StoreBatch& batch) {
       entries.push_back({journal::Term(entry.term.raw()), ToJournal(entry.index),
                          static_cast<std::uint8_t>(entry.kind), entry.data});
     }
-    log_.Append(entries, out_);
+    log_.Append(entries, *out_);
   }
   if (batch.hard_state) {
     const journal::HardState hard = ToJournal(*batch.hard_state);
     const journal::HardState& known = log_.state().hard;
-    if (hard.term != known.term || hard.vote != known.vote) out_.must_sync = true;
-    log_.SetHardState(hard, out_);
+    if (hard.term != known.term || hard.vote != known.vote) out_->must_sync = true;
+    log_.SetHardState(hard, *out_);
   }
   if (!batch.boots.empty()) {
     std::vector<journal::PeerBoot> boots;
@@ -124,16 +124,16 @@ void JournalLog::Write(const raft::StoreBatch& batch) {
       boots.push_back(
           {journal::ReplicaId(peer.replica.raw()), {peer.boot.number.raw(), peer.boot.nonce}});
     }
-    log_.SetPeerBoots(boots, out_);
+    log_.SetPeerBoots(boots, *out_);
   }
   if (batch.number > raft::StoreNumber(0)) {
     written_ = batch.number;
-    out_.lazy = false;
+    out_->lazy = false;
   }
 }
 
 void JournalLog::Compact(const raft::SnapshotMeta& snapshot, raft::LogIndex through) {
-  log_.Compact(ToJournal(snapshot), ToJournal(through), out_);
+  log_.Compact(ToJournal(snapshot), ToJournal(through), *out_);
 }
 
 raft::LogIndex JournalLog::LeastWithin(raft::LogIndex from, raft::LogIndex to,

@@ -18,7 +18,8 @@ namespace tern::group {
 class JournalLog : public raft::LogStore {
  public:
   // What is written goes into `out`, which outlives this.
-  JournalLog(journal::GroupLog log, journal::Submission& out) : log_(std::move(log)), out_(out) {}
+  JournalLog(journal::GroupLog log, journal::Submission& out) : log_(std::move(log)), out_(&out) {}
+  void SetOutput(journal::Submission& out) { out_ = &out; }
   // A new group with these members; for a joining replica none.
   static JournalLog Create(journal::GroupId group, const raft::Membership& founding,
                            journal::Submission& out);
@@ -65,7 +66,7 @@ class JournalLog : public raft::LogStore {
   };
 
   journal::GroupLog log_;
-  journal::Submission& out_;
+  journal::Submission* out_;
   raft::StoreNumber written_;  // into the submission in the making
   raft::StoreNumber durable_;
   std::vector<Pending> pending_;  // in order; as many as the core has outstanding stores

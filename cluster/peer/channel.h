@@ -62,6 +62,8 @@ class Link {
   virtual SendResult Send(Lane lane, FrameKind kind, SharedBytes bytes) = 0;
   // Once at the end of a turn that has sent something.
   virtual void Flush(Lane lane) = 0;
+  // The same, but the peer thread does the write. That costs a wake-up and relieves a busy sender.
+  virtual void PostFlush(Lane lane) { Flush(lane); }
   [[nodiscard]] virtual bool Up(Lane lane) const = 0;
 };
 

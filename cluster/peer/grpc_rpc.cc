@@ -79,7 +79,10 @@ grpc::ByteBuffer ToBuffer(std::vector<SharedBytes> pieces) {
 class PostedTask : public Event {
  public:
   explicit PostedTask(std::function<void()> task) : task_(std::move(task)) {}
-  void Send(grpc::CompletionQueue* queue) { alarm_.Set(queue, gpr_now(GPR_CLOCK_MONOTONIC), this); }
+  void Send(grpc::CompletionQueue* queue) {
+    // The present time would be rounded up, and wait for the timer thread.
+    alarm_.Set(queue, gpr_time_0(GPR_CLOCK_MONOTONIC), this);
+  }
   void Run(bool) override {
     const std::unique_ptr<PostedTask> self(this);
     task_();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/wire/raft_message.h"
+#include "storage/base/worker_pool.h"
 
 namespace tern::wire {
 namespace {
@@ -40,17 +41,28 @@ std::string GroupTransport::NodeOf(raft::GroupId group, raft::ReplicaId replica)
 
 void GroupTransport::Send(raft::Message message) {
   if (message.type == raft::MessageType::kSnapshot) {
-    if (options_.on_snapshot) return options_.on_snapshot(std::move(message));
-    return counters_.dropped_snapshot.Add();
+    return WorkerPool::RunSerially([this, message] { SendSnapshot(message); });
   }
-  const auto found = ways_.find({message.group, message.to});
+  WorkerPool::RunSerially([this, group = message.group, to = message.to,
+                           lane = LaneOf(message.type), bytes = EncodeMessage(message)]() mutable {
+    SendEncoded(group, to, lane, std::move(bytes));
+  });
+}
+
+void GroupTransport::SendSnapshot(const raft::Message& message) {
+  if (options_.on_snapshot) return options_.on_snapshot(message);
+  counters_.dropped_snapshot.Add();
+}
+
+void GroupTransport::SendEncoded(raft::GroupId group, raft::ReplicaId to, peer::Lane lane,
+                                 SharedBytes bytes) {
+  const auto found = ways_.find({group, to});
   if (found == ways_.end()) return counters_.dropped_down.Add();
   Way& way = found->second;
-  const peer::Lane lane = LaneOf(message.type);
   // A link that is down may be one to a peer that was removed and has come back since.
   if (!way.link || !way.link->Up(lane)) way.link = channel_.Find(way.node);
   if (!way.link) return counters_.dropped_down.Add();
-  switch (way.link->Send(lane, kRaftFrame, EncodeMessage(message))) {
+  switch (way.link->Send(lane, kRaftFrame, std::move(bytes))) {
     case peer::SendResult::kQueued:
       counters_.sent.Add();
       return Touch(way.link, lane);
@@ -77,8 +89,10 @@ void GroupTransport::Touch(const std::shared_ptr<peer::Link>& link, peer::Lane l
   if (!known) touched_.push_back({link, lane});
 }
 
-void GroupTransport::Flush() {
-  for (const Touched& touched : touched_) touched.link->Flush(touched.lane);
+void GroupTransport::Flush(bool is_busy) {
+  for (const Touched& touched : touched_) {
+    is_busy ? touched.link->PostFlush(touched.lane) : touched.link->Flush(touched.lane);
+  }
   touched_.clear();
 }
 
@@ -93,19 +107,23 @@ void GroupTransport::Receive(const peer::Batch& batch,
       options_.on_notice(batch.from().node, frame.bytes);
       continue;
     }
-    std::optional<raft::Message> message;
-    if (frame.kind == kRaftFrame) {
-      // Entries live long and a batch has much else in it: each message gets its own buffer.
-      const bool has_entries = frame.bytes.size() > kEmptyMessageBytes;
-      message = DecodeMessage(has_entries ? SharedBytes::Copy(frame.bytes.bytes()) : frame.bytes);
-    }
-    if (!message || message->type == raft::MessageType::kSnapshot) {
+    if (frame.kind != kRaftFrame) {
       counters_.unreadable.Add();
       continue;
     }
-    counters_.received.Add();
-    step(*std::move(message));
+    if (options_.divert && options_.divert(PeekGroup(frame.bytes), frame.bytes)) continue;
+    if (std::optional<raft::Message> message = Decode(frame.bytes)) step(*std::move(message));
   }
+}
+
+std::optional<raft::Message> GroupTransport::Decode(const SharedBytes& bytes) {
+  // Entries live long and a batch has much else in it: each message gets its own buffer.
+  const bool has_entries = bytes.size() > kEmptyMessageBytes;
+  std::optional<raft::Message> message =
+      DecodeMessage(has_entries ? SharedBytes::Copy(bytes.bytes()) : bytes);
+  if (message && message->type == raft::MessageType::kSnapshot) message.reset();
+  (message ? counters_.received : counters_.unreadable).AddShared();
+  return message;
 }
 
 }  // namespace tern::wire

@@ -113,6 +113,10 @@ SharedBytes EncodeMessage(const raft::Message& message) {
   SharedBytes membership;
   if (message.snapshot) membership = raft::EncodeMembership(message.snapshot->membership);
   journal::RecordBuffer records;
+  std::size_t record_bytes = 0;
+  for (const raft::Entry& entry : message.entries)
+    record_bytes += journal::kRecordHeaderBytes + Padded(entry.data.size());
+  records.Reserve(message.entries.size(), record_bytes);
   for (const raft::Entry& entry : message.entries) {
     records.AddEntry(journal::GroupId(static_cast<std::uint32_t>(message.group.raw())),
                      {journal::Term(entry.term.raw()), journal::Index(entry.index.raw()),
@@ -128,6 +132,11 @@ SharedBytes EncodeMessage(const raft::Message& message) {
   copy(out, membership.bytes());
   copy(buffer.get() + entries_at, records.bytes());
   return SharedBytes::Adopt(std::move(buffer), size);
+}
+
+raft::GroupId PeekGroup(const SharedBytes& bytes) {
+  if (bytes.size() < kFixedBytes) return {};
+  return raft::GroupId(GetLittle<std::uint32_t>(bytes.bytes().data() + 8));
 }
 
 std::optional<raft::Message> DecodeMessage(const SharedBytes& bytes) {

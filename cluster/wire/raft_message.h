@@ -27,4 +27,7 @@ inline constexpr std::size_t kEmptyMessageBytes = 96;
 // says. The data of entries is part of `bytes` and shares its buffer.
 [[nodiscard]] std::optional<raft::Message> DecodeMessage(const SharedBytes& bytes);
 
+// The group that DecodeMessage() would return, if it accepts the bytes.
+[[nodiscard]] raft::GroupId PeekGroup(const SharedBytes& bytes);
+
 }  // namespace tern::wire

@@ -106,8 +106,8 @@ void StreamPort::SetDirectoryIndex(std::uint64_t index) {
   }
 }
 
-void StreamPort::Flush() {
-  for (auto& [name, node] : nodes_) Pump(node);
+void StreamPort::Flush(bool is_busy) {
+  for (auto& [name, node] : nodes_) Pump(node, is_busy);
 }
 
 // Peer thread, these four.
@@ -266,7 +266,7 @@ void StreamPort::SendAnswers(Node& node) {
 }
 
 // Answers first: they free what others hold for us.
-void StreamPort::Pump(Node& node) {
+void StreamPort::Pump(Node& node, bool is_busy) {
   if (!node.up_to || !node.link) return;
   while (!node.resigned.empty() && Send(node, node.resigned.front())) node.resigned.pop_front();
   if (std::exchange(node.may_answer, false)) SendAnswers(node);
@@ -276,7 +276,7 @@ void StreamPort::Pump(Node& node) {
       outgoing.sender.Sent();
     }
   }
-  node.link->Flush(lane_);
+  is_busy ? node.link->PostFlush(lane_) : node.link->Flush(lane_);
 }
 
 bool StreamPort::Send(Node& node, const Frame& frame) {

@@ -80,7 +80,8 @@ class StreamPort : public peer::Owner {
 
   void SetDirectoryIndex(std::uint64_t index);
   // At the end of a turn in which anything was pushed, received or applied.
-  void Flush();
+  // `is_busy`: see peer::Link::PostFlush().
+  void Flush(bool is_busy = false);
 
   [[nodiscard]] const StreamCounters& counters() const { return counters_; }
 
@@ -124,7 +125,7 @@ class StreamPort : public peer::Owner {
   template <typename Answer>
   void TakeAnswer(Node& node, const Answer& answer);
   void Connect(Node& node, Outgoing& outgoing);
-  void Pump(Node& node);
+  void Pump(Node& node, bool is_busy = false);
   void SendAnswers(Node& node);
   [[nodiscard]] bool Send(Node& node, const stream::Frame& frame);
 

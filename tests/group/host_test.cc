@@ -5,12 +5,14 @@
 #include <gtest/gtest.h>
 #include <stdlib.h>
 
+#include <array>
 #include <atomic>
 #include <filesystem>
 #include <future>
 #include <map>
 #include <set>
 
+#include "storage/base/worker_pool.h"
 #include "tests/base/text.h"
 #include "tests/disk/memory_files.h"
 #include "tests/group/host_thread.h"
@@ -264,6 +266,33 @@ TEST_F(ClusterOfOne, LeadsAtOnceAndAnswersInOrder) {
   for (std::uint64_t i = 1; i <= 500; ++i) Propose(1, i);
   ASSERT_TRUE(WaitForAnswers(1, 500));
   EXPECT_EQ(Applied(1), Numbers(1, 500));
+}
+
+// Together the groups write more than a segment holds, and more than the journal takes at once.
+TEST_F(ClusterOfOne, WhatLentGroupsAnswerSurvivesAPowerLoss) {
+  constexpr std::uint32_t kGroups = 12;
+  Begin(kGroups);
+  for (std::uint32_t id = 1; id <= kGroups; ++id) ASSERT_TRUE(WaitForLeadership(id));
+  const std::string text(kSegmentBytes / 7, 'x');
+  const auto fork = [&text](Host& host) {
+    host.Submit();
+    for (std::uint32_t id = 1; id <= kGroups; ++id) ASSERT_TRUE(host.Lend(GroupId(id)));
+    WorkerPool(2, "test").Fork(std::array<std::size_t, 2>{0, 1}, [&](std::size_t worker) {
+      for (std::size_t id = worker + 1; id <= kGroups; id += 2) {
+        const SharedBytes command[] = {Text(text)};
+        EXPECT_EQ(host.Propose(GroupId(id), command, Tag(1)), raft::Refusal::kNone);
+        EXPECT_TRUE(host.PumpLent(GroupId(id)));
+      }
+    });
+  };
+  thread_->Post(fork);
+  for (std::uint32_t id = 1; id <= kGroups; ++id) ASSERT_TRUE(WaitForAnswers(id, 1));
+  PowerLoss(1);
+  Begin(kGroups);
+  for (std::uint32_t id = 1; id <= kGroups; ++id) {
+    ASSERT_TRUE(WaitForLeadership(id));
+    EXPECT_TRUE(Applied(id) == std::vector{text}) << "group " << id;
+  }
 }
 
 // A segment has room for the large command of one group, not for those of two.
