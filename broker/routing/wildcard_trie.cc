@@ -104,6 +104,12 @@ void WildcardTrie::Match(std::string_view topic, MatchBuffer& found) const {
   states.push_back({&root_, 0});
   // [MQTT-4.7.2-1]: a leading wildcard does not match a topic that begins with "$".
   bool wildcards = topic.empty() || topic.front() != '$';
+  if (root_.children.load(std::memory_order_relaxed) == 0 &&
+      root_.plus.load(std::memory_order_relaxed) == nullptr) {
+    // No filter but "#" has a wildcard, so no level has to be hashed.
+    if (wildcards) Emit(root_.tail, found.slots_);
+    return;
+  }
   if (!wildcards) [[unlikely]] {
     // Stored as a literal level, which no topic has.
     const Node* all = FindChild(&root_, Join(0, LevelHash(kAllDollarTopics)), kAllDollarTopics);
