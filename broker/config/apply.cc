@@ -236,14 +236,6 @@ class Source {
       Refuse(assignment, *problem);
       return;
     }
-    Struct defaults;
-    const bool is_default =
-        FormatValue(setting.form, field) == FormatValue(setting.form, setting.field(defaults));
-    if (setting.since == Since::kLater ||
-        (setting.since == Since::kLaterButForDefault && !is_default)) {
-      Refuse(assignment, "is not supported in this version of TernMQ; remove it");
-      return;
-    }
     target = std::move(changed);
     loaded_.origins[assignment.key] = assignment.where;
   }

@@ -6,7 +6,7 @@
 // Sources, each overriding the one before: defaults, the file (YAML or mosquitto.conf), variables
 // (cluster.expect is TERNMQ_CLUSTER__EXPECT, listeners[0].bind is TERNMQ_LISTENERS__0__BIND), --set
 // KEY=VALUE. Every key goes through the same table, whatever its source. Nothing is ignored: a key
-// that is unknown, of a wrong type, out of range, given twice, or not yet in this version is a
+// that is unknown, of a wrong type, out of range or given twice is a
 // problem, and all problems are found in one run. Called at start-up and on reload, from one
 // thread.
 #pragma once

@@ -13,13 +13,6 @@ namespace tern::config {
 
 enum class Reload : std::uint8_t { kRestart, kRunning };
 
-// Which values this version can honour; the others are refused, never ignored.
-enum class Since : std::uint8_t {
-  kNow,                 // all
-  kLaterButForDefault,  // the default only
-  kLater                // none: the key may not be given
-};
-
 template <typename Struct>
 struct Setting {
   std::string_view key;  // with its sections; below one listener for Setting<Listener>
@@ -27,7 +20,6 @@ struct Setting {
   Form form = Form::kPlain;
   Range range;
   Reload reload = Reload::kRestart;
-  Since since = Since::kNow;
   std::string_view help;
 };
 

@@ -69,7 +69,6 @@ std::string ListenersYaml(const Loaded& loaded) {
   for (std::size_t i = 0; i < loaded.settings.listeners.size(); ++i) {
     std::string bullet = "  - ";
     for (const Setting<Listener>& setting : ListenerSettings()) {
-      if (setting.since != Since::kNow) continue;
       const std::string key = "listeners[" + std::to_string(i) + "]." + std::string(setting.key);
       text += Line(0, bullet + std::string(setting.key),
                    Yaml(setting, loaded.settings.listeners[i]), OriginOf(loaded, key));
@@ -128,8 +127,6 @@ std::string ReferenceRow(const Setting<Struct>& setting, const std::string& pref
   const std::string value = ValueOf(setting, defaults);
   row += value.empty() ? "" : '`' + value + '`';
   row += setting.reload == Reload::kRunning ? " | yes | " : " | | ";
-  if (setting.since == Since::kLaterButForDefault) row += "*Only the default in this version.* ";
-  if (setting.since == Since::kLater) row += "*Not in this version.* ";
   return row.append(setting.help).append(" |\n");
 }
 
@@ -204,7 +201,6 @@ std::string EffectiveYaml(const Loaded& loaded) {
   std::string text;
   std::vector<std::string_view> open;  // sections of the line before
   for (const Setting<Settings>& setting : NodeSettings()) {
-    if (setting.since != Since::kNow) continue;
     std::string_view rest = setting.key;
     std::size_t depth = 0;
     for (std::size_t dot = rest.find('.'); dot != std::string_view::npos; dot = rest.find('.')) {
@@ -228,7 +224,6 @@ std::string EffectiveYaml(const Loaded& loaded) {
 std::vector<Effective> EffectiveSettings(const Loaded& loaded) {
   std::vector<Effective> all;
   const auto add = [&](const std::string& key, const auto& setting, const auto& from) {
-    if (setting.since != Since::kNow) return;
     all.push_back({key, RedactUrlAndQuery(ValueOf(setting, from)), OriginOf(loaded, key),
                    setting.reload == Reload::kRunning});
   };

@@ -154,6 +154,12 @@ class Loop {
 
   [[nodiscard]] const LoopCounters& loop_counters() const noexcept { return loop_counters_; }
 
+  // In a turn: a guest runs it, who has work of its own. What is left when the turn ends
+  // (HasWork()) is the home thread's, which is woken for it.
+  [[nodiscard]] bool has_guest() const noexcept {
+    return turner_.load(std::memory_order_relaxed) == Turner::kGuest;
+  }
+
  protected:
   // The steps of a turn that a subclass fills in, in this order.
   virtual void OnEvents(std::span<const epoll_event> events) { (void)events; }
@@ -168,12 +174,6 @@ class Loop {
   virtual void OnStop() {}
   // Asked after each turn since then; the loop ends when true.
   [[nodiscard]] virtual bool CanEnd() { return true; }
-
-  // In a turn: a guest runs it, who has work of its own. What is left when the turn ends
-  // (HasWork()) is the home thread's, which is woken for it.
-  [[nodiscard]] bool has_guest() const noexcept {
-    return turner_.load(std::memory_order_relaxed) == Turner::kGuest;
-  }
 
   [[nodiscard]] Poller& poller() noexcept { return poller_; }
   [[nodiscard]] PeerDeadlines& deadlines() noexcept { return deadlines_; }

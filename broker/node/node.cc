@@ -36,6 +36,13 @@ std::uint32_t ReactorCount(const config::Node& settings) {
       admission::ReadProcessLimits().cpus, net::ConnectionHandle::kReactorsMax - 1));
 }
 
+std::size_t CountStoreWorkers(const config::Node& settings) {
+  if (settings.workers != 0) return settings.workers;
+  // With more, the part of a turn that does not fork takes longer than the rest.
+  constexpr std::size_t kDefaultWorkersMax = 8;
+  return std::clamp<std::size_t>(ReactorCount(settings) / 4, 1, kDefaultWorkersMax);
+}
+
 net::ReactorOptions OptionsOf(const config::Mqtt& mqtt) {
   net::ReactorOptions options;
   options.limits.output_high_water = mqtt.output_high_water;
@@ -187,6 +194,7 @@ std::unique_ptr<ClusterNode> Node::MakeCluster() const {
   options.formats = FormatsOf(settings_.cluster);
   options.placement.is_factor_exact = settings_.cluster.store_leaders > 1;
   options.question_bytes = FrameBytes(settings_) - 64;  // with what is around it
+  options.workers = {CountStoreWorkers(settings_.node), settings_.node.worker_batch};
   options.io = &storage_.io();
   options.keep_left = [&storage = storage_] { storage.KeepLeft(); };
   return std::make_unique<ClusterNode>(open_port, std::move(options), *membership, boot);
@@ -207,16 +215,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
   // The reactors have their descriptors by now. Without room, the store would fail less clearly.
   RequireRoomForClients(file_budget_);
   if (cluster_ == nullptr) {
-    store_.leaders().sections().front()->TellOldest(FormatsOf(settings_.cluster) >=
-                                                    life::kNumbersRequests);
-    store_.leaders().sections().front()->ReplicateLimits(FormatsOf(settings_.cluster) >=
-                                                         life::kLogsLimits);
-    store_.leaders().sections().front()->WriteFormat8(FormatsOf(settings_.cluster) >=
-                                                      life::kPublishesPresence);
-    store_.leaders().sections().front()->WriteBodies(FormatsOf(settings_.cluster) >=
-                                                     life::kSharesBodies);
-    store_.leaders().sections().front()->OrderRetained(FormatsOf(settings_.cluster) >=
-                                                       life::kOrdersRetained);
+    store_.leaders().sections().front()->SetFeatures(
+        replica::GetLeaderFeatures(FormatsOf(settings_.cluster)));
   }
   store_.Open();
   store_open_ = true;

@@ -324,6 +324,9 @@ void Node::RegisterMetrics() {
   metrics_.AddCounter("ternmq_group_commit_publishes_total",
                       "Durable publishes that this node, as a leader, delayed for a group commit.",
                       {}, store_.group_commit().delayed());
+  metrics_.AddGauge("ternmq_group_commit_held",
+                    "Durable publishes of this node's clients that wait for the next group commit.",
+                    {}, store_.group_commit().held_publishes());
   for (const auto& section : store_.leaders().all()) {
     AddStoreCounters(metrics_, section->store_counters());
   }

@@ -53,15 +53,15 @@ void GroupCommit::Post(std::unique_ptr<net::Task> batch, std::size_t sporadic, b
 
 void GroupCommit::TakeBatch(std::unique_ptr<net::Task> batch, std::size_t sporadic) {
   held_.push_back(std::move(batch));
-  held_publishes_ += sporadic;
+  held_publishes_.Add(static_cast<std::int64_t>(sporadic));
   const bool waits = sporadic != 0 && ticker_.Admit(sporadic, loop_.now_ns());
-  if (!waits || held_publishes_ >= kHeldPublishesMax) ReleaseHeld();
+  if (!waits || std::cmp_greater_equal(held_publishes_.Value(), kHeldPublishesMax)) ReleaseHeld();
 }
 
 void GroupCommit::ReleaseHeld() {
   for (const auto& batch : held_) batch->Run();
   held_.clear();
-  held_publishes_ = 0;
+  held_publishes_.Set(0);
 }
 
 void GroupCommit::BeginTurn(bool may_hold) {

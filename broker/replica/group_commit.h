@@ -30,6 +30,7 @@ class GroupCommit {
   // Any thread.
   [[nodiscard]] const PacingOptions& options() const { return options_; }
   [[nodiscard]] const Counter& delayed() const { return pacer_.delayed(); }
+  [[nodiscard]] const Gauge& held_publishes() const { return held_publishes_; }
   // Any thread: runs a batch of requests on the loop. `sporadic` is the number of its publishes if
   // all its requests may wait, else 0. `is_brief`: see Loop::PostBrief().
   void Post(std::unique_ptr<net::Task> batch, std::size_t sporadic, bool is_brief);
@@ -50,7 +51,7 @@ class GroupCommit {
   BatchTicker ticker_;  // of requests
   CommitPacer pacer_;
   std::vector<std::unique_ptr<net::Task>> held_;
-  std::size_t held_publishes_ = 0;
+  Gauge held_publishes_;
   bool has_ticked_ = false;  // in this turn
   std::uint64_t alarm_ns_ = BatchTicker::kNever;
   std::atomic<bool> is_ticking_{false};  // the loop wakes up within an interval

@@ -7,6 +7,7 @@
 
 #include "broker/replica/office/cluster_store.h"
 #include "cluster/directory/placement.h"
+#include "storage/base/worker_pool.h"
 #include "storage/disk/data_dir_lock.h"
 
 namespace tern::replica {
@@ -85,7 +86,8 @@ void ShardGroups::Submit() {
 
 void ShardGroups::ReadPage(std::uint32_t shard, const PageWanted& wanted, PageTaker& taker) {
   const auto group = static_cast<std::uint32_t>(GroupOf(shard).raw());
-  pages_.Read(table::ShardId(group), wanted, taker);
+  WorkerPool::RunSerially(
+      [this, group, wanted, &taker] { pages_.Read(table::ShardId(group), wanted, taker); });
 }
 
 void ShardGroups::BeginStop() {

@@ -112,72 +112,21 @@ void EventLink::Flush() {
   }
 }
 
-void EventLink::OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) {
-  Add({connection, event::Claimed{answer}});
-}
-
-void EventLink::OnTakenOver(net::ConnectionHandle connection) {
-  Add({connection, event::TakenOver{}});
-}
-
-void EventLink::OnEnded(net::ConnectionHandle connection) {
-  Add({connection, event::Ended{}});
-}
-
-void EventLink::OnSubscribed(net::ConnectionHandle connection,
-                             std::span<const mqtt::Reason> codes) {
-  Add({connection, event::Subscribed{{codes.begin(), codes.end()}}});
-}
-
-void EventLink::OnUnsubscribed(net::ConnectionHandle connection,
-                               std::span<const mqtt::Reason> codes) {
-  Add({connection, event::Unsubscribed{{codes.begin(), codes.end()}}});
-}
-
-void EventLink::OnPublished(session::Ticket ticket, bool matched) {
-  Add({ticket.connection, event::Published{ticket.number, matched}});
-}
-
-void EventLink::OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) {
-  Add({ticket.connection, event::RetainedSet{ticket.number, reason}});
-}
-
-void EventLink::OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) {
-  Add({ticket.connection, event::RetainedStored{ticket.number, version}});
-}
-
-void EventLink::OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) {
-  Add({ticket.connection, event::RetainedFloor{ticket.number, floor}});
-}
-
-void EventLink::OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
-                               mqtt::Reason reason) {
-  Add({connection, event::Qos2Released{packet_id, reason}});
-}
-
-void EventLink::OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) {
-  Peer& peer = PeerOf(connection);
-  if (peer.last_original.get() != delivery.message.get()) {
-    peer.last_original = delivery.message;
-    peer.last_copy = delivery.message.Clone();
+void EventLink::Submit(StoreEvent&& event) {
+  Peer& peer = PeerOf(event.connection);
+  if (auto* const sent = std::get_if<event::Delivery>(&event.body)) {
+    session::MessageRef& message = sent->delivery.message;
+    if (!message.is_unique()) {
+      if (peer.last_original.get() != message.get()) {
+        peer.last_original = message;
+        peer.last_copy = message.Clone();
+      }
+      message = peer.last_copy;
+    }
+  } else if (auto* const page = std::get_if<event::RetainedPage>(&event.body)) {
+    page->UnshareMessages();
   }
-  const std::span<const std::uint32_t> identifiers = delivery.subscription_identifiers;
-  event::Delivery copy{delivery, {identifiers.begin(), identifiers.end()}};
-  copy.delivery.message = peer.last_copy;
-  Add({connection, std::move(copy)});
-}
-
-void EventLink::OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) {
-  Add({connection, event::Release{sequence}});
-}
-
-void EventLink::OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
-                               std::span<const session::MessageRef> messages,
-                               const std::optional<std::string>& next) {
-  event::RetainedPage page{scan, {}, next};
-  page.messages.reserve(messages.size());
-  for (const session::MessageRef& message : messages) page.messages.push_back(message.Clone());
-  Add({connection, std::move(page)});
+  peer.open.push_back(std::move(event));
 }
 
 }  // namespace tern::replica

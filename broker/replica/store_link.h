@@ -18,8 +18,8 @@
 #include "broker/admission/pressure.h"
 #include "broker/net/loop.h"
 #include "broker/replica/group_commit.h"
+#include "broker/replica/office/store_event.h"
 #include "broker/replica/office/store_request.h"
-#include "broker/replica/store_event.h"
 #include "broker/session/store.h"
 
 namespace tern::replica {
@@ -55,7 +55,7 @@ class StoreLink : public RequestSink, private net::TurnHook {
   std::int64_t retained_bytes_ = 0;  // of the requests, where nobody waits for an answer
 };
 
-class EventLink final : public session::StoreEvents {
+class EventLink final : public EventSink {
  public:
   // Reactors in the order of their numbers, which follow each other; wired once, before the first
   // answer.
@@ -63,23 +63,8 @@ class EventLink final : public session::StoreEvents {
   // Posts what has gathered; at the end of the worker's turn.
   void Flush();
 
-  void OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) override;
-  void OnTakenOver(net::ConnectionHandle connection) override;
-  void OnEnded(net::ConnectionHandle connection) override;
-  void OnSubscribed(net::ConnectionHandle connection, std::span<const mqtt::Reason> codes) override;
-  void OnUnsubscribed(net::ConnectionHandle connection,
-                      std::span<const mqtt::Reason> codes) override;
-  void OnPublished(session::Ticket ticket, bool matched) override;
-  void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override;
-  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override;
-  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) override;
-  void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
-                      mqtt::Reason reason) override;
-  void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override;
-  void OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) override;
-  void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
-                      std::span<const session::MessageRef> messages,
-                      const std::optional<std::string>& next) override;
+  // Copies messages that anything else holds, because their holders are counted by one thread.
+  void Submit(StoreEvent&& event) override;
 
  private:
   struct Peer {
@@ -91,10 +76,6 @@ class EventLink final : public session::StoreEvents {
     session::MessageRef last_copy;
   };
 
-  void Add(StoreEvent&& event) {
-    Peer& peer = PeerOf(event.connection);
-    peer.open.push_back(std::move(event));
-  }
   [[nodiscard]] Peer& PeerOf(net::ConnectionHandle connection) {
     return peers_[connection.reactor() - first_];
   }

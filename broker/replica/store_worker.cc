@@ -167,10 +167,16 @@ void StoreWorker::Join() {
   while (!hosting_->Stopped()) loop_.RunTurn(kPatienceMs);
 }
 
+void StoreWorker::BeforeInbox() {
+  group_commit_.pacer().SetTime(loop_.now_ns());
+  if (cluster_ != nullptr) cluster_->BeginTurn();
+}
+
 bool StoreWorker::OnTurn(std::uint64_t now_ms) {
   Advance(now_ms);
   // Held publishes name shared groups by their slots in the index, which a change of layout reuses.
   group_commit_.BeginTurn(cluster_ == nullptr || cluster_->ServesPerShard());
+  if (cluster_ != nullptr) cluster_->RunWorkers(now_ms);
   hosting_->Receive(now_ms);
   if (cluster_ != nullptr) cluster_->Receive();
   RunSets(now_ms);

@@ -119,7 +119,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
 
  private:
   bool OnTurn(std::uint64_t now_ms) override;
-  void BeforeInbox() override { group_commit_.pacer().SetTime(loop_.now_ns()); }
+  void BeforeInbox() override;
   void BeforeSleep() override { reader_.Offline(); }
   void AfterSleep() override;
   void Advance(std::uint64_t now_ms);

@@ -66,6 +66,7 @@ class MessageRef {
     return MessageRef(message_->view(), message_->shared_payload());
   }
 
+  [[nodiscard]] bool is_unique() const noexcept { return message_->holders_ == 1; }
   [[nodiscard]] const StoredMessage* operator->() const noexcept { return message_; }
   [[nodiscard]] const StoredMessage* get() const noexcept { return message_; }
   [[nodiscard]] explicit operator bool() const noexcept { return message_ != nullptr; }

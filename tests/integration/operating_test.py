@@ -113,8 +113,8 @@ class Configuration(OperatingTest):
         self.assertEqual(out.returncode, CONFIGURATION)
         self.assertIn("/nonexistent/ternmq.yaml", out.stderr)
 
-    def test_what_a_later_version_brings_is_refused_not_ignored(self):
-        self.refuses(CONFIGURATION, "node.workers", "not supported in this version", config_text=GOOD + "node.workers: 2\n")
+    def test_too_many_workers_are_refused(self):
+        self.refuses(CONFIGURATION, "node.workers", "256", config_text=GOOD + "node.workers: 257\n")
 
     def test_command_line_that_makes_no_sense(self):
         for arguments in (["--nonsense"], ["--set"], ["--set", "mqtt.max_inflight"], ["--set", "mqtt.max_inflght=3"],

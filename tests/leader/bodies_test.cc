@@ -106,7 +106,7 @@ TEST_F(LeaderBodiesTest, AFanOutIsStoredOncePerShardAndReadOnce_G1) {
 }
 
 TEST_F(LeaderBodiesTest, NoneIsWrittenBelowFormat9) {
-  led().leader().WriteBodies(false);
+  led().leader().SetFeatures({.writes_bodies = false});
   AddFleet(8);
   rig().Publish("t", large_, mqtt::QoS::k1, true);
   ExpectNoBodies();

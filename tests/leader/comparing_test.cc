@@ -13,14 +13,11 @@
 namespace tern::replica {
 namespace {
 
-class ComparingTest : public testing::Test {
+class ComparingTest : public testing::Test, public LeaderObserver {
  protected:
-  ComparingTest() {
-    StoreLeader::Observer observer;
-    observer.compared = [this](std::uint32_t shard, raft::LogIndex, const Applied& applied) {
-      looked_[shard].push_back(applied.slice);
-    };
-    store().leader().Observe(std::move(observer));
+  ComparingTest() { store().leader().Observe(*this); }
+  void OnCompared(std::uint32_t shard, raft::LogIndex, const Applied& applied) override {
+    looked_[shard].push_back(applied.slice);
   }
   LedStore& store() { return static_cast<LedStore&>(rig_.tested()); }
   // A minute in steps of a turn now and then; what was looked at, by shard.
@@ -47,7 +44,7 @@ TEST_F(ComparingTest, EachSliceIsLookedAtOnceAndAgainWhenSomethingHasChanged) {
   for (int i = 0; i < kClients; ++i) {
     rig_.Subscribe(rig_.Claim("c" + std::to_string(i), {.expiry_s = 100}), "t", mqtt::QoS::k1);
   }
-  store().leader().CompareStates(true);
+  store().leader().SetFeatures({.compares = true});
   const auto first = Minute();
   ASSERT_EQ(first.size(), LedStore::kShards);
   for (const auto& [shard, slices] : first) {

@@ -156,10 +156,10 @@ TEST(Presence, ALongOutboxDelaysConnack_G9) {
 
 TEST(Presence, IsOffWithAnOlderFormat) {
   PresenceRig p;
-  p.led().leader().WriteFormat8(false);
+  p.led().leader().SetFeatures({.writes_format8 = false});
   const ConnectionHandle connection = p.Connect("c");
   EXPECT_TRUE(p.rig.claimed(connection)) << "without an entry";
-  p.led().leader().WriteFormat8(true);
+  p.led().leader().SetFeatures({.writes_format8 = true});
   p.Disconnect(connection, session::DisconnectReason::kDisconnect);
   EXPECT_THAT(p.TakeEvents(), testing::IsEmpty());
 }

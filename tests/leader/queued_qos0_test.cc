@@ -112,7 +112,7 @@ TEST_F(QueuedQos0Test, IsNotQueuedWhileTheDiskIsFull) {
 }
 
 TEST_F(QueuedQos0Test, IsNotQueuedWhileANodeLacksTheFormat) {
-  led().leader().WriteFormat8(false);
+  led().leader().SetFeatures({.writes_format8 = false});
   SubscribeAndLeave(mqtt::QoS::k1);
   rig_.Publish("t", "a", mqtt::QoS::k0);
   EXPECT_EQ(rig_.queued(), 0);

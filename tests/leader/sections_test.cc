@@ -216,7 +216,7 @@ TEST_F(Sections, ALargeOutboxItemGoesToOtherSetsWithoutACopy_G9) {
   message.retain = true;
   store_.leader().ReceiveQos2({publisher}, 1, message, payload, {publisher, 1});
   store_.Settle();
-  store_.leader().Reached(store_.other.retain_ticket);
+  store_.leader().outbox().Complete(store_.other.retain_ticket);
   store_.Settle();
   ASSERT_EQ(store_.other.payloads.size(), 2U);
   for (const SharedBytes& passed : store_.other.payloads) {
@@ -313,7 +313,7 @@ TEST_F(Sections, AMemberElsewhereIsInTheLogBeforeItIsAskedAndIsAskedAgain_G2) {
   ASSERT_EQ(store_.other.published.size(), 1U);
   EXPECT_EQ(store_.other.published[0].section, 0U);
   EXPECT_EQ(store_.other.published[0].groups, std::vector<std::string>{"g/t"});
-  EXPECT_EQ(store_.leader().GroupsWithItem(store_.other.published[0].ticket),
+  EXPECT_EQ(store_.leader().outbox().ListPickedGroups(store_.other.published[0].ticket),
             std::vector<std::string>{"g/t"})
       << "who does not know that section's filters any more must not ask it for all its groups";
 
@@ -326,7 +326,7 @@ TEST_F(Sections, AMemberElsewhereIsInTheLogBeforeItIsAskedAndIsAskedAgain_G2) {
   EXPECT_EQ(store_.other.published[1].number, store_.other.published[0].number);
   EXPECT_EQ(rig_.queued(), 0) << "nobody else has it";
   EXPECT_EQ(store_.OutboxItems(), 1U);
-  store_.leader().Reached(store_.other.published[1].ticket);
+  store_.leader().outbox().Complete(store_.other.published[1].ticket);
   store_.Settle();
   EXPECT_EQ(store_.OutboxItems(), 0U);
 }
@@ -358,7 +358,7 @@ TEST_F(Sections, ARetainedWillIsKeptByTheFirstOneBeforeItIsPublished_G6_G7) {
   rig_.End(client, true);
   ASSERT_EQ(store_.other.retained, std::vector<std::string>{"w"});
   EXPECT_TRUE(Payloads(subscriber).empty());
-  store_.leader().Reached(store_.other.retain_ticket);
+  store_.leader().outbox().Complete(store_.other.retain_ticket);
   EXPECT_EQ(Payloads(subscriber), std::vector<std::string>{"will"});
 }
 

@@ -148,8 +148,7 @@ class EventBodies : public BodyStreamTest {
   void Deliver(std::uint32_t slot, const session::MessageRef& message) {
     session::Delivery delivery;
     delivery.message = message;
-    stream_->Send(MakeHandle(slot),
-                  [&](session::StoreEvents& out) { out.OnDelivery(MakeHandle(slot), delivery); });
+    stream_->OnDelivery(MakeHandle(slot), delivery);
   }
   [[nodiscard]] bool HasArrived(std::size_t index, const session::MessageRef& sent) const {
     return AsText(events_.messages.at(index)->view().payload) == AsText(sent->view().payload);
@@ -198,16 +197,14 @@ TEST_F(EventBodies, OnlyOtherConnectionsAndAcknowledgementsOvertakeALargeBody_G4
   Deliver(1, MakePatternMessage("huge", 150'000));
   Deliver(1, MakePatternMessage("after", 10));
   const net::ConnectionHandle successor(0, 1, 2);
-  stream_->Send(successor, [&](session::StoreEvents& out) { out.OnEnded(successor); });
+  stream_->OnEnded(successor);
   RunUntilReceived(1);
   EXPECT_LT(stream_->GetBacklog({}), 2 * kSmallBodyLimits.window_bytes)
       << "so QoS 0 is not dropped";
   EXPECT_GT(stream_->GetBacklog(MakePatternMessage("t", 9000)->shared_payload()), 100'000U);
   Deliver(2, MakePatternMessage("large", 9000));
   Deliver(3, MakePatternMessage("other", 10));
-  stream_->SendUnordered([](session::StoreEvents& out) {
-    out.OnPublished({MakeHandle(1), 1}, true);
-  });
+  stream_->OnPublished({MakeHandle(1), 1}, true);
   Settle();
   EXPECT_THAT(events_.order,
               testing::ElementsAre("other", "published", "large", "huge", "after", "ended"));
@@ -256,8 +253,7 @@ TEST_F(EventBodies, TheCacheIsBoundedKeepsALargeBodyAmongSmallOnesAndExpires_G9)
 TEST_F(EventBodies, ARetainedPageWaitsForAllOfItsBodies) {
   const std::vector page{MakePatternMessage("a", 150'000), MakePatternMessage("b", 10),
                          MakePatternMessage("c", 3000), MakePatternMessage("d", 150'000, 1)};
-  stream_->Send(MakeHandle(1),
-                [&](session::StoreEvents& out) { out.OnRetainedPage(MakeHandle(1), 1, page, {}); });
+  stream_->OnRetainedPage(MakeHandle(1), 1, page, {});
   Settle();
   for (std::size_t i = 0; i < page.size(); ++i) EXPECT_TRUE(HasArrived(i, page[i])) << i;
 }
@@ -306,8 +302,7 @@ class TwoSetsBodies : public EventBodies {
   void DeliverSecond(const session::MessageRef& message) {
     session::Delivery delivery;
     delivery.message = message;
-    second_->Send(MakeHandle(9),
-                  [&](session::StoreEvents& out) { out.OnDelivery(MakeHandle(9), delivery); });
+    second_->OnDelivery(MakeHandle(9), delivery);
   }
 
   SecondEnd second_end_{to_, events_};

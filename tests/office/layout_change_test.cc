@@ -15,10 +15,11 @@ namespace tern::replica {
 namespace {
 
 // Describes each request as "kind" or as "shard: plain, picked group, -group picked elsewhere".
-class RecordingStore final : public session::Store {
+class RecordingStore final : public RequestSink {
  public:
   explicit RecordingStore(const routing::Index& index) : index_(index) {}
 
+  void Submit(StoreRequest&& request) override { DispatchRequest(std::move(request), *this); }
   void Claim(session::ClaimRequest /*request*/) override { calls.emplace_back("claim"); }
   void End(const session::EndRequest& /*request*/) override { calls.emplace_back("end"); }
   void Subscribe(net::ConnectionHandle /*connection*/,

@@ -101,7 +101,9 @@ int ProxiedStore::Lead() {
       answers_, environment_.index, environment_.settings, environment_.publisher,
       environment_.frames, environment_.counters, host_, kShards, Incarnation(host_.boot())});
   leader_->BecomeCluster();
-  leader_->TellOldest(true);
+  LeaderFeatures features = LeaderFeatures::None();
+  features.tells_oldest = true;
+  leader_->SetFeatures(features);
   leader_->lives().Begin(kNode, kLife);
   leader_->Advance(now_ms_);
   for (std::uint32_t shard = 0; shard < kShards; ++shard) {

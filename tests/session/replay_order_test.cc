@@ -178,7 +178,7 @@ TEST(ReplayOfAnEphemeralSession, DoesNotTakeThePageOfACancelledSubscription_G7) 
   Rig rig;
   // As below cluster format 10. Reading a floor from the same set would let the old page pass
   // first.
-  rig.store().leaders().sections().front()->OrderRetained(false);
+  rig.store().leaders().sections().front()->SetFeatures({.orders_retained = false});
   Peer& device = rig.Connect("device");
   device.Publish("first", "cancelled", QoS::k1, true);
   device.Publish("second", "wanted", QoS::k1, true);

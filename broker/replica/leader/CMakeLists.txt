@@ -1,6 +1,7 @@
 tern_library(tern_leader
   SOURCES
     body_cache.cc
+    body_scheduler.cc
     body_writer.cc
     bridge_queue_editor.cc
     claims.cc
@@ -10,23 +11,25 @@ tern_library(tern_leader
     feeder.cc
     live_hold.cc
     lost_nodes.cc
+    outbox_publisher.cc
     outbox_sender.cc
     paging.cc
     proposals.cc
     publishing.cc
     retained_budget.cc
     retained_in_log.cc
+    retained_reader.cc
     retained_store.cc
     retained_view.cc
     retained_wills.cc
     retaining.cc
+    session_gate.cc
     session_import.cc
     shard_leader.cc
     shard_machine.cc
     store_leader.cc
-    store_leader_bodies.cc
-    store_leader_floors.cc
     subscriber_lists.cc
     subscribing.cc
+    worker_parts.cc
   DEPS tern_base tern_auth tern_config tern_mqtt tern_net tern_routing tern_session tern_shard
        tern_raft tern_group tern_table)

@@ -29,7 +29,7 @@ void BodyWriter::StepDown() {
 
 bool BodyWriter::ShouldShare(std::size_t bytes, std::size_t queues) const {
   const BodyOptions& options = worker_.body_options;
-  return IsLarge(bytes) || (worker_.writes_bodies && bytes >= options.shared_bytes_min &&
+  return IsLarge(bytes) || (worker_.features.writes_bodies && bytes >= options.shared_bytes_min &&
                             bytes * (queues - 1) >= options.saved_bytes_min);
 }
 

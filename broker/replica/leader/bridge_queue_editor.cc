@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/replica/leader/shard_leader.h"
+#include "storage/base/worker_pool.h"
 
 namespace tern::replica {
 
@@ -37,7 +38,8 @@ SessionImport BridgeQueueEditor::BeginAppend() {
 }
 
 void BridgeQueueEditor::AwaitCommit(std::function<void()> done) {
-  session_.client.shard.proposals().Add(AcknowledgeEntry{}, BarrierProposal{std::move(done)});
+  BarrierProposal barrier{[done = std::move(done)] { WorkerPool::RunSerially(done); }};
+  session_.client.shard.proposals().Add(AcknowledgeEntry{}, std::move(barrier));
 }
 
 }  // namespace tern::replica

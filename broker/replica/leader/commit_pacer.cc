@@ -1,5 +1,7 @@
 #include "broker/replica/leader/commit_pacer.h"
 
+#include "storage/base/worker_pool.h"
+
 namespace tern::replica {
 namespace {
 
@@ -52,6 +54,7 @@ void BatchTicker::MaybeScheduleTick(std::uint64_t now_ns) {
 }
 
 bool CommitPacer::ShouldDelay(const session::Ticket& ticket) {
+  if (WorkerPool::IsForked()) return false;  // That batch is large already.
   if (!filter_.IsSporadic(ticket, now_ns_) || !ticker_.Admit(1, now_ns_)) return false;
   delayed_.Add();
   return true;

@@ -20,7 +20,7 @@ namespace tern::replica {
 class OtherSections {
  public:
   // For one member of each of these groups ("share/filter"), and nobody else. `ticket` comes back
-  // through StoreLeader::Reached().
+  // through OutboxPublisher::Complete().
   virtual void PublishToGroups(std::uint32_t section, const mqtt::MessageView& message,
                                const SharedBytes& shared_payload, const session::Origin& origin,
                                std::span<const std::string_view> groups, const Source& source,

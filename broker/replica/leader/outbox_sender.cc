@@ -8,6 +8,7 @@
 #include "storage/base/check.h"
 #include "storage/base/fields.h"
 #include "storage/base/log.h"
+#include "storage/base/worker_pool.h"
 
 namespace tern::replica {
 
@@ -45,7 +46,7 @@ OutboxSender::Sending* OutboxSender::Find(std::uint64_t number) {
 Source OutboxSender::SourceOf(std::uint64_t number) const {
   // What is trimmed is so on the next leader, too.
   const auto& items = shard_->outbox().items();
-  return {id_, number, worker_.tells_oldest ? items.front().number : 0};
+  return {id_, number, worker_.features.tells_oldest ? items.front().number : 0};
 }
 
 const ShardOutbox::Item& OutboxSender::ItemOf(std::uint64_t number) const {
@@ -178,7 +179,7 @@ void OutboxSender::RetainAhead() {
 
 // The picks of the following items share the commit that the next one waits for.
 void OutboxSender::PickAhead() {
-  if (!worker_.logs_ephemeral_picks) return;
+  if (!worker_.features.logs_ephemeral_picks) return;
   const std::size_t end = std::min(sending_.size(), next_ + kPickedAtOnce);
   for (std::size_t place = next_ + 1; place < end; ++place) {
     Sending& sending = sending_[place];
@@ -208,6 +209,10 @@ session::Origin OutboxSender::GetOrigin(const Sending& sending,
 }
 
 void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
+  if (WorkerPool::IsForked()) {  // It reaches other shards, so this turn's Flush() does it.
+    sending.step = Step::kRetained;
+    return;
+  }
   const session::Origin origin = GetOrigin(sending, item);
   const session::MessageRef message = GetMessage(sending, item);
   mqtt::MessageView live = message->view();

@@ -30,6 +30,7 @@ void Proposals::Acknowledge(LedClient& client, SessionId session, net::Connectio
 
 void Proposals::AddEncoded(SharedBytes command, Proposal proposal) {
   FlushAcknowledgements();
+  SealCommands();
   command_bytes_ += command.size();
   commands_.push_back(std::move(command));
   waiting_.push_back(std::move(proposal));
@@ -45,8 +46,28 @@ void Proposals::FlushAcknowledgements() {
   }
 }
 
+SharedBytes Proposals::TakeEncoded() {
+  SharedBytes bytes = SharedBytes::Copy(AsBytes(encoded_.text()));
+  encoded_.Clear();
+  if (bytes.size() > kKeptBufferBytes) encoded_ = {};
+  return bytes;
+}
+
+void Proposals::SealCommands() {
+  if (encoded_ends_.empty()) return;
+  const SharedBytes bytes = TakeEncoded();
+  std::size_t begin = 0;
+  for (const std::size_t end : encoded_ends_) {
+    commands_.push_back(bytes.Slice(begin, end - begin));
+    begin = end;
+  }
+  command_bytes_ += bytes.size();
+  encoded_ends_.clear();
+}
+
 void Proposals::Flush() {
   FlushAcknowledgements();
+  SealCommands();
   std::size_t done = 0;
   while (done < commands_.size()) {
     std::size_t end = done;
@@ -78,6 +99,7 @@ Proposal Proposals::Take(group::Tag tag) {
 }
 
 std::size_t Proposals::Clear() {
+  SealCommands();
   const std::size_t proposed = waiting_.size() - commands_.size();
   first_tag_ += waiting_.size();
   commands_.clear();

@@ -133,11 +133,9 @@ class Proposals {
   // Add() in two steps, for an entry that is held back.
   template <typename Fields>
   [[nodiscard]] SharedBytes Encode(const Fields& fields) {
-    encoded_.Clear();
+    SealCommands();
     EncodeFields(now_ms_, fields, encoded_);
-    SharedBytes command = SharedBytes::Copy(AsBytes(encoded_.text()));
-    if (command.size() > kKeptBufferBytes) encoded_ = {};
-    return command;
+    return TakeEncoded();
   }
   void AddEncoded(SharedBytes command, Proposal proposal);
   void Acknowledge(LedClient& client, SessionId session, net::ConnectionHandle connection,
@@ -165,20 +163,27 @@ class Proposals {
  private:
   static constexpr std::size_t kBacklogBytes = std::size_t{32} << 20U;
   static constexpr std::size_t kKeptBufferBytes = std::size_t{128} << 10U;  // by each shard
+  // Small, because a queued payload may keep its command's buffer alive.
+  static constexpr std::size_t kSharedBufferBytes = 2048;
 
   template <typename Fields>
   void Put(const Fields& fields, Proposal proposal) {
-    commands_.push_back(Encode(fields));
-    command_bytes_ += commands_.back().size();
+    EncodeFields(now_ms_, fields, encoded_);
+    encoded_ends_.push_back(encoded_.text().size());
     waiting_.push_back(std::move(proposal));
+    if (encoded_ends_.back() >= kSharedBufferBytes) SealCommands();
   }
+  // Moves the encoded commands to commands_. They share one allocation.
+  void SealCommands();
+  [[nodiscard]] SharedBytes TakeEncoded();
   void FlushAcknowledgements();
 
   ShardHost& host_;
   const std::uint32_t shard_;
   std::uint64_t now_ms_ = 0;
-  FieldWriter encoded_;                // keeps its memory
-  std::vector<SharedBytes> commands_;  // the last ones of waiting_
+  FieldWriter encoded_;                    // keeps its memory
+  std::vector<std::size_t> encoded_ends_;  // of its commands, which follow commands_
+  std::vector<SharedBytes> commands_;      // the last ones of waiting_
   std::size_t command_bytes_ = 0;
   std::deque<Proposal> waiting_;
   std::uint64_t first_tag_ = 1;  // of the front of waiting_

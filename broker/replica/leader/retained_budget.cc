@@ -4,6 +4,8 @@
 #include <cmath>
 #include <utility>
 
+#include "storage/base/worker_pool.h"
+
 namespace tern::replica {
 namespace {
 
@@ -47,7 +49,8 @@ void RetainedBudget::SetLed(std::uint32_t set, bool is_led) {
 void RetainedBudget::UpdateLocal(std::uint32_t set, const RetainedUsage& usage,
                                  std::uint64_t largest_bytes) {
   SetState& state = sets_[set];
-  if (!state.is_led) return;
+  if (!state.is_led || (WorkerPool::IsForked() && state.usage == usage)) return;
+  const auto lock = WorkerPool::Lock();
   largest_bytes_ = std::max(largest_bytes_, largest_bytes);
   ReplaceUsage(led_, state.usage, usage);
   ReplaceUsage(total_, state.usage, usage);
@@ -62,12 +65,13 @@ void RetainedBudget::UpdateRemote(std::uint32_t set, const RetainedUsage& usage)
 }
 
 bool RetainedBudget::HasRoom(std::uint64_t before, std::uint64_t after) const {
+  // The total may be above the limit, which must not freeze the values that exist.
+  if (before != 0 && after <= before) return true;
+  const auto lock = WorkerPool::Lock();
   if (before == 0 &&
       (total_.messages >= limits_.messages || !FitsShare(led_.messages + 1, limits_.messages, 1))) {
     return false;
   }
-  // The total may be above the limit, which must not freeze the values that exist.
-  if (after <= before) return true;
   const std::uint64_t growth = after - before;
   return total_.bytes + growth <= limits_.bytes &&
          FitsShare(led_.bytes + growth, limits_.bytes, std::max(largest_bytes_, after));
@@ -82,6 +86,7 @@ bool RetainedBudget::FitsShare(std::uint64_t used, std::uint64_t limit, std::uin
 }
 
 bool RetainedBudget::HasRoomForPresence() const {
+  const auto lock = WorkerPool::Lock();
   return 2 * total_.presence_messages < limits_.messages &&
          2 * total_.presence_bytes < limits_.bytes;
 }

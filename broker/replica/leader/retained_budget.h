@@ -7,7 +7,7 @@
 //   - This node stays within its shards' share of the limit, plus a margin that topics spread by
 //     hash practically never use up. This bounds a burst that outruns the reports.
 //
-// Pure. Home: the worker.
+// Store workers check and update it concurrently, so each may exceed a limit by one message.
 #pragma once
 
 #include <cstdint>

@@ -43,7 +43,7 @@ void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_
     reason = worker_.retained.Show(message, shared_payload, worker_.now_ms);
     unlogged_bytes_ += message.payload.size();
     Count();
-    if (ticket.number != 0 && worker_.orders_retained && !mqtt::IsError(reason)) {
+    if (ticket.number != 0 && worker_.features.orders_retained && !mqtt::IsError(reason)) {
       return AnswerUnlogged(message.topic, ticket);
     }
   } else if (const auto fitting = FitIntoLimits(message)) {
@@ -154,7 +154,7 @@ void Retaining::ProposeEntry(RetainEntry entry, const SharedBytes& shared_payloa
     entry.message.payload = {};
   }
   // A number proves support, even if this node's directory has not caught up yet.
-  entry.versioned = worker_.orders_retained ||
+  entry.versioned = worker_.features.orders_retained ||
                     ShardOfTopic(entry.message.topic).shard().retained_sequence().last() != 0;
   const OrderKey key = MakeOrderKey(OrderBy::kRetainedTopic, entry.message.topic);
   body_writer.Propose(entry, entry.body, {&key, 1}, std::move(proposal), urgency);

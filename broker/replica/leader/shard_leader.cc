@@ -27,7 +27,8 @@ constexpr std::uint64_t kTimeLostMs = 60'000;
 
 }  // namespace
 
-ShardLeader::ShardLeader(WorkerParts& worker, WorkerTarget& target, std::uint32_t shard)
+ShardLeader::ShardLeader(WorkerParts& worker, WorkerTarget& target, OutboxTarget& outbox,
+                         std::uint32_t shard)
     : worker_(worker),
       target_(target),
       number_(shard),
@@ -37,7 +38,7 @@ ShardLeader::ShardLeader(WorkerParts& worker, WorkerTarget& target, std::uint32_
       feeder_(worker, proposals_, body_writer_, paging_, shard),
       claims_(worker, proposals_, feeder_, *this),
       subscribing_(worker, proposals_, feeder_),
-      outbox_(worker, proposals_, paging_, target, shard),
+      outbox_(worker, proposals_, paging_, outbox, shard),
       comparing_(proposals_) {}
 
 void ShardLeader::Read(Shard& shard) {
@@ -112,7 +113,7 @@ void ShardLeader::MaybeProposeLimits() {
   const SessionLimits configured = GetSessionLimits(worker_.settings);
   const std::optional<SessionLimits>& logged = shard_->logged_limits();
   // An earlier LimitsEntry proves support, even if this node's directory has not caught up yet.
-  if (logged ? *logged == configured : !worker_.replicates_limits) return;
+  if (logged ? *logged == configured : !worker_.features.replicates_limits) return;
   proposals_.SetTime(ShardTime());
   proposals_.Add(LimitsEntry{configured}, OtherProposal{});
 }
@@ -270,8 +271,7 @@ void ShardLeader::Answer(const EnqueueProposal& proposal, const Applied& applied
   };
   touch(proposal.first);
   for (const SessionId id : proposal.more) touch(id);
-  Waiter waiter;
-  if (worker_.waiters.Arrive(proposal.waiter, waiter)) target_.Arrived(waiter);
+  worker_.CountArrival(proposal.waiter);
 }
 
 // One sequence number for each session; 0: the message did not get into its queue.
@@ -331,8 +331,7 @@ void ShardLeader::Answer(const ReleaseQos2Proposal& proposal, const Applied& app
 
 void ShardLeader::Answer(const RetainProposal& proposal, const Applied& applied) {
   target_.RetainApplied(proposal, applied, *this);
-  Waiter waiter;
-  if (worker_.waiters.Arrive(proposal.waiter, waiter)) target_.Arrived(waiter);
+  worker_.CountArrival(proposal.waiter);
 }
 
 void ShardLeader::Answer(const PickProposal& proposal, const Applied& applied) {

@@ -11,8 +11,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "broker/replica/leader/body_writer.h"
 #include "broker/replica/leader/claims.h"
@@ -29,17 +31,14 @@
 namespace tern::replica {
 
 // What concerns more than one shard, or nobody's in particular.
-class WorkerTarget : public OutboxTarget {
+class WorkerTarget {
  public:
   // This node has begun or ceased to lead the group of a shard, or nothing of its last time in
   // office is on its way any more.
   virtual void ElectionChanged() = 0;
-  virtual void Arrived(const Waiter& waiter) = 0;
   virtual void OnReadConfirmed(raft::ReadId read) = 0;
   virtual void RetainApplied(const RetainProposal& proposal, const Applied& applied,
                              const ShardLeader& shard) = 0;
-  // This node's replica has looked at a slice of its state, whoever leads.
-  virtual void Compared(std::uint32_t shard, raft::LogIndex index, const Applied& applied) = 0;
 
  protected:
   ~WorkerTarget() = default;
@@ -47,7 +46,7 @@ class WorkerTarget : public OutboxTarget {
 
 class ShardLeader {
  public:
-  ShardLeader(WorkerParts& worker, WorkerTarget& target, std::uint32_t shard);
+  ShardLeader(WorkerParts& worker, WorkerTarget& target, OutboxTarget& outbox, std::uint32_t shard);
   ShardLeader(const ShardLeader&) = delete;
   ShardLeader& operator=(const ShardLeader&) = delete;
 
@@ -55,6 +54,7 @@ class ShardLeader {
   // This node leads the shard's group, and nothing that it proposed in an earlier office will come
   // back.
   [[nodiscard]] bool elected() const { return elected_ && returning_ == 0; }
+  [[nodiscard]] bool has_returning_entries() const { return returning_ != 0; }
   // Requests are taken while it leads.
   [[nodiscard]] bool leads() const { return leads_; }
   [[nodiscard]] const Shard& shard() const { return *shard_; }
@@ -82,11 +82,11 @@ class ShardLeader {
   void OnReadConfirmed(raft::ReadId read) { target_.OnReadConfirmed(read); }
   // A payload of this size that a client or a peer has just sent to this node; null if none.
   [[nodiscard]] SharedBytes FindOwnPayload(std::size_t size) const {
-    return worker_.find_own_payload ? worker_.find_own_payload(size) : SharedBytes();
+    return worker_.observer->FindPayload(size);
   }
   // An entry of whatever leader had the replicas look at a slice of their states.
   void OnCompared(raft::LogIndex index, const Applied& applied) {
-    target_.Compared(number_, index, applied);
+    worker_.observer->OnCompared(number_, index, applied);
   }
 
   // Time has gone on (WorkerParts::now_ms): what is due happens.
@@ -167,5 +167,8 @@ class ShardLeader {
   bool passing_time_ = false;   // an entry of that is in the log
   std::int64_t offset_ms_ = 0;  // shard time less loop time
 };
+
+// The shards of one set, in the order of their numbers.
+using ShardLeaders = std::vector<std::unique_ptr<ShardLeader>>;
 
 }  // namespace tern::replica

@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/replica/leader/floor_selection.h"
-#include "broker/replica/leader/placement.h"
 #include "storage/base/check.h"
+#include "storage/base/worker_pool.h"
 
 namespace tern::replica {
 
@@ -29,19 +28,23 @@ ShardLimits LimitsOf(const config::Mqtt& settings, std::uint32_t sections) {
 
 StoreLeader::StoreLeader(const LeaderEnvironment& environment)
     : parts_(environment, Self(environment.section)),
+      outbox_(parts_, publishing_, retaining_),
       shards_(MakeShards()),
       publishing_(parts_, shards_),
       retaining_(parts_, shards_),
+      reader_(parts_, shards_, retaining_),
+      sessions_(parts_, shards_, environment.slice_items),
+      bodies_(parts_, shards_),
       slice_items_(environment.slice_items) {}
 
 StoreLeader::~StoreLeader() = default;
 
-std::vector<std::unique_ptr<ShardLeader>> StoreLeader::MakeShards() {
+ShardLeaders StoreLeader::MakeShards() {
   TERN_CHECK(parts_.section < parts_.shards, "a section has a shard");
-  std::vector<std::unique_ptr<ShardLeader>> shards;
+  ShardLeaders shards;
   WorkerTarget& target = *this;
   for (std::uint32_t number = parts_.section; number < parts_.shards; number += parts_.sections) {
-    shards.push_back(std::make_unique<ShardLeader>(parts_, target, number));
+    shards.push_back(std::make_unique<ShardLeader>(parts_, target, outbox_, number));
   }
   return shards;
 }
@@ -56,7 +59,7 @@ void StoreLeader::AdoptShard(ShardMachine& machine, const StoreLeader& previous)
   parts_.office = previous.parts_.office + 1;  // Answers to the old tickets may still come.
   parts_.now_ms = previous.parts_.now_ms;
   parts_.last_body_id = previous.parts_.last_body_id;
-  reads_.ContinueNumbersOf(previous.reads_);
+  reader_.queue().ContinueNumbersOf(previous.reader_.queue());
   shards_.front()->Succeed(previous.shard_leader(parts_.section));
   machine.SetLeader(*shards_.front());
 }
@@ -68,24 +71,17 @@ void StoreLeader::Retire() {
   parts_.store_counters.body_pending_bytes.Set(0);
 }
 
-ShardLeader& StoreLeader::ShardOfClient(std::string_view client_id) const {
-  return *shards_[ShardOf(client_id, parts_.shards) / parts_.sections];
-}
-
 // ---- Office -----------------------------------------------------------------------------------
 
 void StoreLeader::BecomeCluster() {
   parts_.lives.BecomeCluster();
-  parts_.tells_oldest = false;
-  parts_.replicates_limits = false;
-  parts_.writes_format8 = false;
-  parts_.writes_bodies = false;
-  parts_.orders_retained = false;
+  parts_.features = LeaderFeatures::None();
   may_lead_ = false;
 }
 
-void StoreLeader::ReplicateLimits(bool supported) {
-  if (std::exchange(parts_.replicates_limits, supported) == supported || !leads()) return;
+void StoreLeader::SetFeatures(const LeaderFeatures& features) {
+  const LeaderFeatures before = std::exchange(parts_.features, features);
+  if (before.replicates_limits == features.replicates_limits || !leads()) return;
   for (const auto& shard : shards_) shard->MaybeProposeLimits();
 }
 
@@ -94,14 +90,6 @@ void StoreLeader::ShareRetainedBudget(RetainedBudget& budget) {
   if (layout.CountRetainedSets() == 1 || !layout.SetHoldsRetained(parts_.section)) return;
   budget.Configure(layout, {parts_.settings.retain_max_messages, parts_.settings.retain_max_bytes});
   parts_.retained.ShareBudget(budget, parts_.section);
-}
-
-void StoreLeader::Observe(Observer observer) {
-  observer_ = std::move(observer);
-  parts_.lists.Observe(observer_.route_changed);
-  parts_.lists.ObserveSubscribes(observer_.route_subscribed);
-  parts_.lists.ObserveRemovals(observer_.route_leaving);
-  parts_.await_routes = observer_.await_routes;
 }
 
 void StoreLeader::SetMayLead(bool may_lead) {
@@ -115,6 +103,7 @@ bool StoreLeader::Elected() const {
 }
 
 void StoreLeader::ElectionChanged() {
+  TERN_CHECK(!WorkerPool::IsForked(), "leadership changes on the store thread");
   MarkActive();
   const bool holds = stage_ == Stage::kRestoring || stage_ == Stage::kInOffice;
   if (Elected() == holds) return;
@@ -138,16 +127,16 @@ void StoreLeader::ChangeOffice() {
   stage_ = Stage::kInOffice;
   parts_.retained.SetLed(true);
   retaining_.Count();
-  doors_open_ = !parts_.lives.clustered();
+  sessions_.BecomeLeader();
   // What the last office knew is forgotten if this node has been declared down since (G3).
   parts_.knows_routes = !parts_.lives.clustered();
   for (const auto& shard : shards_) shard->TakeOffice();
-  if (observer_.office) observer_.office(true);
+  parts_.observer->OnLeadership(true);
 }
 
 void StoreLeader::LeaveOffice() {
   const bool led = std::exchange(stage_, Stage::kAbandoning) == Stage::kInOffice;
-  if (led && observer_.office) observer_.office(false);
+  if (led) parts_.observer->OnLeadership(false);
   for (const auto& shard : shards_) shard->LeaveOffice();
   parts_.waiters = Waiters();
   parts_.bodies = LeaderBodies();
@@ -156,52 +145,18 @@ void StoreLeader::LeaveOffice() {
   parts_.retained.SetLed(false);
   parts_.retained.Forget();
   parts_.store_counters.retained_deferred.Set(0);
-  reads_.Clear();
+  reader_.queue().Clear();
   retaining_.StepDown();
-  parts_.claims_in_log = 0;
-  queued_claims_.DropIf([](net::ConnectionHandle) { return true; });
-  last_early_claim_.reset();
-  closes_unresumed_ = false;
-  parts_.lost_nodes.Clear();
-  early_subscribes_.clear();
-  early_unsubscribes_.clear();
-}
-
-void StoreLeader::OpenDoors() {
-  if (!leads() || doors_open_) return;
-  doors_open_ = true;
-  last_early_claim_ = queued_claims_.last();
-  TakeEarlyRequests();
-}
-
-void StoreLeader::LoseNode(NodeNumber node, Incarnation incarnation) {
-  if (!leads()) return;
-  for (const auto& shard : shards_) shard->Lose(incarnation);
-  const auto is_lost = [node](net::ConnectionHandle connection) {
-    return NodeOf(connection) == node;
-  };
-  queued_claims_.DropIf(is_lost);
-  std::erase_if(early_subscribes_, [&](const auto& early) { return is_lost(early.first); });
-  std::erase_if(early_unsubscribes_, [&](const auto& early) { return is_lost(early.first); });
-  parts_.lost_nodes.Add(node);
-  EndStaleConnections();
-}
-
-void StoreLeader::EndStaleConnections() {
-  Slice slice(slice_items_);
-  parts_.lost_nodes.EndConnections(parts_.owners, slice);
-  if (!closes_unresumed_) return;
-  closes_unresumed_ = !std::ranges::all_of(
-      shards_, [&slice](const auto& shard) { return shard->claims().CloseUnresumed(slice); });
+  sessions_.StepDown();
 }
 
 void StoreLeader::Resume(const ResumeRequest& request) {
   if (!leads()) return;
-  ShardOfClient(request.client_id).claims().Resume(request);
+  sessions_.GetShard(request.client_id).claims().Resume(request);
 }
 
 void StoreLeader::Resumed(NodeNumber node) {
-  if (leads() && observer_.resumed) observer_.resumed(node);
+  if (leads()) parts_.observer->OnResumed(node);
 }
 
 // ---- Turns ------------------------------------------------------------------------------------
@@ -235,21 +190,27 @@ void StoreLeader::Flush() {
   parts_.needs_flush = false;
   if (stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning) ChangeOffice();
   if (!leads()) return;
-  if (HasStaleConnections()) EndStaleConnections();
-  if (doors_open_) TakeEarlyRequests();
-  claims_in_turn_ = 0;
-  AnswerUnloggedWrites();
-  reads_.Request(parts_.host, parts_.section);
+  sessions_.Flush();
+  reader_.Flush();
   retaining_.Flush();
   // First all outboxes: what they send becomes entries of any shard.
   for (const auto& shard : shards_) shard->FlushOutbox();
-  if (parts_.compares) CompareNextSlice();
-  ProposeChunks();
+  if (parts_.features.compares) CompareNextSlice();
+  bodies_.ProposeChunks();
   // Feeding may begin the replay of a large retained value.
   do {
-    for (const auto& shard : shards_) shard->Flush();
-    parts_.bodies.finished_reads.clear();
-  } while (ProposeChunks());
+    FlushShards();
+  } while (bodies_.ProposeChunks());
+}
+
+bool StoreLeader::CanRunOnWorker() const {
+  return (leads() || is_out()) && !parts_.tracer.on() &&
+         std::ranges::none_of(shards_, &ShardLeader::has_returning_entries);
+}
+
+void StoreLeader::FlushShards() {
+  for (const auto& shard : shards_) shard->Flush();
+  parts_.bodies.finished_reads.clear();
 }
 
 void StoreLeader::CompareNextSlice() {
@@ -264,7 +225,7 @@ void StoreLeader::CompareNextSlice() {
 }
 
 void StoreLeader::LetGo() {
-  std::uint64_t bytes = EvictBodies(parts_.queue_memory_limit() / 2);
+  std::uint64_t bytes = bodies_.EvictBodies(parts_.queue_memory_limit() / 2);
   for (const auto& shard : shards_) bytes += shard->shard().totals().queued_bytes;
   // Each shard may keep an equal part; what others do not need of theirs is for all.
   const std::uint64_t part = parts_.queue_memory_limit() / shards_.size();
@@ -284,104 +245,25 @@ std::uint64_t StoreLeader::CountBacklogBytes() const {
   return bytes;
 }
 
-// What is in the log is applied in one turn if it is committed at once, on every replica.
-bool StoreLeader::TakesClaim() const {
-  return leads() && doors_open_ && !HasStaleConnections() &&
-         std::max(claims_in_turn_, parts_.claims_in_log) < slice_items_;
-}
-
-void StoreLeader::TakeClaim(session::ClaimRequest request) {
-  ++claims_in_turn_;
-  ShardLeader& shard = ShardOfClient(request.client_id);
-  shard.claims().Claim(std::move(request));
-}
-
-void StoreLeader::TakeEarlyRequests() {
-  while (!queued_claims_.empty() && TakesClaim()) TakeClaim(queued_claims_.Pop());
-  for (auto& [connection, subscriptions] : std::exchange(early_subscribes_, {})) {
-    Subscribe(connection, std::move(subscriptions));
-  }
-  for (auto& [connection, filters] : std::exchange(early_unsubscribes_, {})) {
-    Unsubscribe(connection, std::move(filters));
-  }
-  // A claim that the leader before has logged and not granted comes again. Its connection is not
-  // resumed, and has not ended either: its will must stay (G6).
-  if (!last_early_claim_ || !queued_claims_.IsThrough(*last_early_claim_)) return;
-  last_early_claim_.reset();
-  closes_unresumed_ = true;
-  EndStaleConnections();
-}
-
 // ---- Clients ----------------------------------------------------------------------------------
 
-LedClient* StoreLeader::OwnerOf(net::ConnectionHandle connection) const {
-  LedClient* client = parts_.owners.Find(connection);
-  return client != nullptr && client->open && client->owner == connection ? client : nullptr;
-}
-
-LedSession* StoreLeader::SessionOf(net::ConnectionHandle connection) const {
-  LedClient* client = OwnerOf(connection);
-  return client != nullptr ? client->session.get() : nullptr;
-}
-
 net::ConnectionHandle StoreLeader::ConnectionOf(std::string_view client_id) const {
-  return ShardOfClient(client_id).claims().ConnectionOf(client_id);
+  return sessions_.GetShard(client_id).claims().ConnectionOf(client_id);
 }
 
 const SessionRecord* StoreLeader::FindSession(std::string_view client_id) const {
-  const SessionRecord* record = ShardOfClient(client_id).shard().sessions().FindClient(client_id);
+  const SessionRecord* record =
+      sessions_.GetShard(client_id).shard().sessions().FindClient(client_id);
   return record != nullptr && record->durable ? record : nullptr;
 }
 
-void StoreLeader::Claim(session::ClaimRequest request) {
-  if (queued_claims_.empty() && TakesClaim()) return TakeClaim(std::move(request));
-  queued_claims_.Push(std::move(request));
-}
-
-void StoreLeader::End(const session::EndRequest& request) {
-  const net::ConnectionHandle connection = request.connection;
-  LedClient* client = parts_.owners.Find(connection);
-  if (client != nullptr) {
-    client->shard.claims().End(*client, request);
-    return;
-  }
-  queued_claims_.Drop(connection);
-  parts_.events.OnEnded(connection);
-}
-
-void StoreLeader::Subscribe(net::ConnectionHandle connection,
-                            std::vector<session::Subscription> subscriptions) {
-  if (!doors_open_) {
-    early_subscribes_.emplace_back(connection, std::move(subscriptions));
-    return;
-  }
-  LedSession* session = SessionOf(connection);
-  if (session == nullptr) return;
-  // In a cluster the client's node has read the floor (FloorReader).
-  if (!parts_.lives.clustered() && NeedsRetainedFloor()) {
-    const std::vector<std::string> filters = ListReplayedFilters(subscriptions);
-    if (!filters.empty()) AttachFloor(CollectFloor(filters), subscriptions);
-  }
-  session->client.shard.subscribing().Subscribe(*session, std::move(subscriptions));
-}
-
-void StoreLeader::Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) {
-  if (!doors_open_) {
-    early_unsubscribes_.emplace_back(connection, std::move(filters));
-    return;
-  }
-  LedSession* session = SessionOf(connection);
-  if (session == nullptr) return;
-  session->client.shard.subscribing().Unsubscribe(*session, std::move(filters));
-}
-
 void StoreLeader::Finished(net::ConnectionHandle connection, std::uint64_t sequence) {
-  LedSession* session = SessionOf(connection);
+  LedSession* session = sessions_.FindSession(connection);
   if (session != nullptr) session->client.shard.feeder().Finished(*session, sequence);
 }
 
 void StoreLeader::Received(net::ConnectionHandle connection, std::uint64_t sequence) {
-  LedSession* session = SessionOf(connection);
+  LedSession* session = sessions_.FindSession(connection);
   if (session != nullptr) session->client.shard.feeder().Received(*session, sequence);
 }
 
@@ -399,7 +281,7 @@ void StoreLeader::Publish(routing::Destination shard, const mqtt::MessageView& m
   publishing_.Pace(ticket);
   publishing_.Deliver(publication, slots, stamp);
   publishing_.End();
-  Close(waiter);
+  parts_.CloseWaiter(waiter);
 }
 
 void StoreLeader::PublishUnmatched(const mqtt::MessageView& message,
@@ -437,7 +319,7 @@ void StoreLeader::PublishUnmatched(const mqtt::MessageView& message,
   parts_.publisher.PublishShare(publication, share, {});
   publishing_.Deliver(publication, {}, {});  // what is left over, if nobody was matched
   publishing_.End();
-  Close(waiter);
+  parts_.CloseWaiter(waiter);
 }
 
 Source StoreLeader::SourceOf(const session::Ticket& ticket, RequestNumber number) const {
@@ -449,7 +331,7 @@ Source StoreLeader::SourceOf(const session::Ticket& ticket, RequestNumber number
 }
 
 std::optional<SessionImport> StoreLeader::ImportFor(net::ConnectionHandle connection) {
-  const LedSession* session = SessionOf(connection);
+  const LedSession* session = sessions_.FindSession(connection);
   if (session == nullptr) return std::nullopt;
   ShardLeader& shard = session->client.shard;
   const SessionRecord* record = shard.shard().sessions().FindSession(session->id);
@@ -458,10 +340,11 @@ std::optional<SessionImport> StoreLeader::ImportFor(net::ConnectionHandle connec
 }
 
 std::optional<BridgeQueueEditor> StoreLeader::EditBridgeQueue(std::string_view client_id) {
-  if (!leads() || !doors_open_) return std::nullopt;
+  if (!sessions_.is_open()) return std::nullopt;
   const SessionRecord* record = FindSession(client_id);
   if (record == nullptr || record->bridge == nullptr) return std::nullopt;
-  return BridgeQueueEditor(parts_, *ShardOfClient(client_id).claims().Find(record->id), *record);
+  return BridgeQueueEditor(parts_, *sessions_.GetShard(client_id).claims().Find(record->id),
+                           *record);
 }
 
 void StoreLeader::Deliver(session::Publication& publication,
@@ -469,139 +352,16 @@ void StoreLeader::Deliver(session::Publication& publication,
   publishing_.Deliver(publication, slots, stamp);
 }
 
-std::vector<routing::Slot> StoreLeader::Had(const Source& source,
-                                            std::span<const ShardOutbox::Item::Pick> picks) {
-  std::vector<routing::Slot> had = parts_.earlier_picks.Of(source, parts_.lists);
-  for (const ShardOutbox::Item::Pick& pick : picks) {
-    had.push_back(parts_.lists.SlotOf(ParseSubscription("$share/" + pick.group)));
-  }
-  return had;
-}
-
-std::vector<ShardOutbox::Item::Pick> StoreLeader::PickFor(
-    const Source& source, const session::Publication& publication,
-    const session::Subscription* group, std::span<const ShardOutbox::Item::Pick> before,
-    bool again) {
-  if (parts_.others == nullptr && !parts_.logs_ephemeral_picks) return {};
-  std::optional<routing::Slot> only;
-  if (group != nullptr) only = parts_.lists.SlotOf(*group);
-  std::vector<session::Publisher::Elsewhere> chosen;
-  parts_.publisher.PickElsewhere(publication, Had(source, before), only, again,
-                                 parts_.logs_ephemeral_picks, chosen);
-  std::vector<ShardOutbox::Item::Pick> picks;
-  for (const session::Publisher::Elsewhere& pick : chosen) {
-    using Kind = routing::Destination::Kind;
-    const routing::Destination to = pick.destination;
-    std::string name = to.kind() == Kind::kShard ? parts_.others->GroupName(pick.group)
-                                                 : observer_.get_group_name(pick.group);
-    if (name.empty()) continue;
-    if (to.kind() == Kind::kShard) {
-      picks.push_back({std::move(name), session::SectionOf(to)});
-      continue;
-    }
-    const NodeNumber node(to.kind() == Kind::kNode ? to.number() : to.number() / kReactorsPerNode);
-    const Incarnation incarnation = parts_.lives.Of(StoreOf(node));
-    if (incarnation.raw() != 0) picks.push_back({std::move(name), node.raw(), incarnation});
-  }
-  return picks;
-}
-
-void StoreLeader::PublishFor(std::uint32_t waiter, const Source& source,
-                             session::Publication& publication, std::string_view client_id,
-                             const session::Subscription* group,
-                             std::span<const ShardOutbox::Item::Pick> picks) {
-  publishing_.Begin(waiter, source, client_id);
-  const std::vector<routing::Slot> had = Had(source, picks);
-  const session::Ticket ticket = parts_.TicketOf(waiter);
-  session::Publisher::Outcome outcome;
-  if (group == nullptr) {
-    const bool known = observer_.is_new && !observer_.is_new(source);
-    const session::Publisher::Reached reached{known, had, true, parts_.logs_ephemeral_picks};
-    outcome = parts_.publisher.Publish(publication, ticket, &reached);
-  } else if (had.empty()) {
-    const session::Publisher::Reached reached{false, {}, true, parts_.logs_ephemeral_picks};
-    outcome =
-        parts_.publisher.PublishToGroup(publication, parts_.lists.SlotOf(*group), ticket, &reached);
-  }
-  for (const ShardOutbox::Item::Pick& pick : picks) {
-    if (pick.node.raw() != 0) {
-      if (PublishToEphemeralMember(pick, publication, source, ticket)) ++outcome.awaited;
-      continue;
-    }
-    const std::string_view name = pick.group;
-    parts_.others->PublishToGroups(pick.section, publication.message(),
-                                   publication.shared_payload(), publication.origin(), {&name, 1},
-                                   source, ticket);
-    ++outcome.awaited;
-  }
-  for (; outcome.awaited > 0; --outcome.awaited) parts_.waiters.Await(waiter);
-  publishing_.End();
-  Close(waiter);
-}
-
-// Nobody knows whether a member of an ended node had the message, so no other member is picked.
-bool StoreLeader::PublishToEphemeralMember(const ShardOutbox::Item::Pick& pick,
-                                           session::Publication& publication, const Source& source,
-                                           const session::Ticket& ticket) const {
-  const NodeNumber node(pick.section);
-  if (!observer_.publish_to_member || pick.section >= kNodesMax ||
-      parts_.lives.Of(StoreOf(node)) != pick.node) {
-    parts_.counters.Drop(session::DropReason::kSessionEnded);
-    return false;
-  }
-  // The pick proves that all nodes support Source::oldest, even if this one's directory lags.
-  const Source item{source.id, source.number, std::max<std::uint64_t>(source.oldest, 1)};
-  observer_.publish_to_member(node, pick.group, publication, item, ticket);
-  return true;
-}
-
-Source StoreLeader::ItemOf(const session::Ticket& ticket) const {
-  const Waiter& waiter = parts_.waiters.Get(static_cast<std::uint32_t>(ticket.number));
-  return waiter.outbox == nullptr ? Source() : waiter.outbox->SourceOf(waiter.item);
-}
-
-std::vector<std::string> StoreLeader::GroupsWithItem(const session::Ticket& ticket) const {
-  const Waiter& waiter = parts_.waiters.Get(static_cast<std::uint32_t>(ticket.number));
-  if (waiter.outbox == nullptr) return {};
-  std::vector<std::string> groups =
-      parts_.earlier_picks.NamesOf(waiter.outbox->SourceOf(waiter.item));
-  for (const ShardOutbox::Item::Pick& pick : waiter.outbox->ItemOf(waiter.item).picks) {
-    groups.push_back(pick.group);
-  }
-  return groups;
-}
-
-void StoreLeader::Reached(const session::Ticket& ticket) {
-  const auto number = static_cast<std::uint32_t>(ticket.number);
-  if (!leads() || ticket.number != parts_.TicketOf(number).number) return;
-  MarkActive();
-  Waiter waiter;
-  if (parts_.waiters.Arrive(number, waiter)) Arrived(waiter);
-}
-
-void StoreLeader::Close(std::uint32_t waiter) {
-  Waiter closed;
-  if (parts_.waiters.Close(waiter, closed)) Arrived(closed);
-}
-
-void StoreLeader::Arrived(const Waiter& waiter) {
-  if (waiter.outbox != nullptr) {
-    waiter.outbox->OnArrived(waiter.item, waiter.version);
-  } else {
-    parts_.events.OnPublished(waiter.ticket, true);
-  }
-}
-
 void StoreLeader::ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
                               const mqtt::MessageView& message, const SharedBytes& shared_payload,
                               session::Ticket ticket) {
-  LedSession* session = SessionOf(origin.connection);
+  LedSession* session = sessions_.FindSession(origin.connection);
   if (session == nullptr) return;
   session->client.shard.TakeQos2(*session, origin, packet_id, message, shared_payload, ticket);
 }
 
 void StoreLeader::ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) {
-  LedSession* session = SessionOf(connection);
+  LedSession* session = sessions_.FindSession(connection);
   if (session != nullptr) session->client.shard.ReleaseQos2(*session, packet_id);
 }
 
@@ -615,36 +375,6 @@ void StoreLeader::SetRetained(const mqtt::MessageView& message, const SharedByte
 void StoreLeader::Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                          session::Ticket ticket, RequestNumber number) {
   retaining_.Set(message, shared_payload, ticket, SourceOf(ticket, number));
-}
-
-void StoreLeader::ScanRetained(net::ConnectionHandle connection, std::uint32_t scan,
-                               std::string_view filter, std::string_view cursor,
-                               std::uint32_t count) {
-  const auto answer = [this, connection, scan, filter = std::string(filter),
-                       cursor = std::string(cursor), count, office = parts_.office] {
-    // The values have left with the office, and the next one is asked again (G7).
-    if (office != parts_.office) return;
-    // The page may go to another node, in one frame.
-    const RetainedView::Page page =
-        parts_.retained.ScanBounded(filter, cursor, count, parts_.now_ms);
-    parts_.events.OnRetainedPage(connection, scan, page.messages, page.next);
-  };
-  if (observer_.confirm) {
-    observer_.confirm(answer);
-  } else {
-    answer();
-  }
-}
-
-void StoreLeader::RetainFor(std::uint32_t waiter, const Source& source,
-                            const mqtt::MessageView& message, const SharedBytes& shared_payload) {
-  if (parts_.layout().SetOfRetained(message.topic) == parts_.section) {
-    retaining_.SetFor(waiter, source, message, shared_payload);
-  } else {
-    parts_.waiters.Await(waiter);
-    parts_.others->Retain(message, shared_payload, source, parts_.TicketOf(waiter));
-  }
-  Close(waiter);
 }
 
 void StoreLeader::TakePage(std::uint32_t scan, std::span<const session::MessageRef> messages,

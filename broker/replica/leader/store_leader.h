@@ -22,7 +22,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,12 +29,14 @@
 #include <utility>
 #include <vector>
 
+#include "broker/replica/leader/body_scheduler.h"
 #include "broker/replica/leader/bridge_queue_editor.h"
-#include "broker/replica/leader/claim_queue.h"
 #include "broker/replica/leader/office.h"
+#include "broker/replica/leader/outbox_publisher.h"
 #include "broker/replica/leader/publishing.h"
-#include "broker/replica/leader/read_index_queue.h"
+#include "broker/replica/leader/retained_reader.h"
 #include "broker/replica/leader/retaining.h"
+#include "broker/replica/leader/session_gate.h"
 #include "broker/replica/leader/session_import.h"
 #include "broker/replica/leader/shard_leader.h"
 #include "broker/replica/leader/shard_machine.h"
@@ -80,92 +81,42 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   [[nodiscard]] bool leads() const { return stage_ == Stage::kInOffice; }
   // Flush() has left something for the next turn, which should come at once.
   [[nodiscard]] bool busy() const {
-    return stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning || HasStaleConnections() ||
-           parts_.needs_flush || reads_.has_confirmed() ||
-           (!queued_claims_.empty() && TakesClaim());
+    return stage_ == Stage::kRestoring || stage_ == Stage::kAbandoning || parts_.needs_flush ||
+           sessions_.busy() || reader_.queue().has_confirmed();
   }
-
   // This set has work for the next turn; see SetScheduler.
   void MarkActive() { parts_.MarkActive(); }
 
   // A cluster of several nodes. Before the first turn.
   void BecomeCluster();
-  // Told of filters and groups that durable clients begin or cease to want, and before and after
-  // the office (true: it has begun). Set before the first turn.
-  struct Observer {
-    std::function<void(std::string_view share, std::string_view filter)> route_changed;
-    // See SubscriberLists::ObserveSubscribes() and ObserveRemovals().
-    SubscriberLists::Changed route_subscribed;
-    SubscriberLists::Changed route_leaving;
-    std::function<void(bool begun)> office;
-    // All connections of a node have been resumed.
-    std::function<void(NodeNumber node)> resumed;
-    // Calls its argument if this store still leads as of now (rule 8); empty: it does.
-    std::function<void(std::function<void()>)> confirm;
-    // This node's replica of a shard has looked at a slice of its state (Applied::hash).
-    std::function<void(std::uint32_t shard, raft::LogIndex index, const Applied& applied)> compared;
-    // Whether the clients of this node are to get this item of an outbox; false: they had it from
-    // an earlier leader. Empty: they are.
-    std::function<bool(const Source& item)> is_new;
-    // See WorkerParts::await_routes.
-    std::function<void(std::function<void()>)> await_routes;
-    // "share/filter" of a shared group; empty: it has no members any more.
-    std::function<std::string(routing::Slot group)> get_group_name;
-    // Gives an item of an outbox to one ephemeral member of the group on that node, unless one
-    // there has had it. `ticket` comes back through Reached().
-    std::function<void(NodeNumber node, std::string_view group, session::Publication& publication,
-                       const Source& item, const session::Ticket& ticket)>
-        publish_to_member;
-  };
-  void Observe(Observer observer);
-  // Has ServeConfirmedReads() call `read` if this node still leads the set as of now; else never.
-  void ConfirmRead(std::function<void()> read) { reads_.Add(std::move(read)); }
+  // Before the first turn.
+  void Observe(LeaderObserver& observer) { parts_.observer = &observer; }
+  // A cluster's leader begins with none.
+  void SetFeatures(const LeaderFeatures& features);
   // Before the Flush() of any set, because a read may be the answer to another set's leader.
-  void ServeConfirmedReads() { reads_.RunConfirmed(); }
-  // Whether all nodes understand Source::oldest; in a cluster of several false at first.
-  void TellOldest(bool tells) { parts_.tells_oldest = tells; }
+  void ServeConfirmedReads() { reader_.queue().RunConfirmed(); }
   // Whether the index has what the clients of all nodes want; in a cluster of several false when
   // an office begins. What outboxes have waits for it, as nobody else would match it for them (G3).
   void KnowRoutes(bool knows) { parts_.knows_routes = knows; }
-  // Whether there are other replicas of the shards, and all understand CompareEntry.
-  void CompareStates(bool compares) { parts_.compares = compares; }
-  // Whether all nodes support LimitsEntry; in a cluster of several false at first.
-  void ReplicateLimits(bool supported);
-  // Whether all nodes support queued QoS 0 and presence; in a cluster of several false at first.
-  void WriteFormat8(bool supported) { parts_.writes_format8 = supported; }
-  // Whether all nodes support bodies; in a cluster of several false at first.
-  void WriteBodies(bool supported) { parts_.writes_bodies = supported; }
-  void SetPayloadFinder(std::function<SharedBytes(std::size_t)> find) {
-    parts_.find_own_payload = std::move(find);
-  }
-  // Whether all nodes support versions of retained writes; in a cluster of several false at first.
-  void OrderRetained(bool supported) { parts_.orders_retained = supported; }
-  // Whether all nodes support logged picks of ephemeral members.
-  void LogEphemeralPicks(bool supported) { parts_.logs_ephemeral_picks = supported; }
   // For tests, while no body is being written.
   void SetBodyOptions(const BodyOptions& options) { parts_.body_options = options; }
-  // What the publisher's loop hands to Store::Publish() with this ticket (of
-  // WorkerParts::TicketOf()) comes out of an outbox, as this item of it. Number 0: it does not.
-  [[nodiscard]] Source ItemOf(const session::Ticket& ticket) const;
-  // Shared groups ("share/filter") that have a member for that item already, or are asked for one.
-  [[nodiscard]] std::vector<std::string> GroupsWithItem(const session::Ticket& ticket) const;
-  // The answer to such a ticket: another node, or section, has it.
-  void Reached(const session::Ticket& ticket);
-  // Before Reached(), if the ticket is that of a retained write.
-  void SetRetainedVersion(const session::Ticket& ticket, const session::RetainedVersion& version);
+  [[nodiscard]] OutboxPublisher& outbox() { return outbox_; }
   // See OtherSections.
   void TakePage(std::uint32_t scan, std::span<const session::MessageRef> messages,
                 const std::optional<std::string>& next);
   // Whether this node is to serve all others.
   void SetMayLead(bool may_lead);
   // All that is awaited has been resumed; until then, in a cluster, claims wait.
-  void OpenDoors();
+  void OpenDoors() {
+    if (leads()) sessions_.Open();
+  }
   [[nodiscard]] NodeLives& lives() { return parts_.lives; }
   // A node's life is over: its connections end as if they had been cut off.
-  void LoseNode(NodeNumber node, Incarnation incarnation);
+  void LoseNode(NodeNumber node, Incarnation incarnation) {
+    if (leads()) sessions_.LoseNode(node, incarnation);
+  }
   // That takes several turns. Until then the node's next incarnation must not be served.
   [[nodiscard]] bool IsLosing(NodeNumber node) const { return parts_.lost_nodes.Contains(node); }
-  // For tests.
   [[nodiscard]] SubscriberLists& lists() { return parts_.lists; }
 
   // Time goes on: wills and expiries that are due happen. `now_ms` is the loop's, never goes back.
@@ -174,7 +125,12 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
   // The end of a turn: feeds clients and proposes what has come up.
   void Flush();
-  // After it: lets queued messages go that are too much for the memory and that the tables have.
+  // Whether a store worker may pass it requests, apply entries and call FlushShards(), the part of
+  // Flush() that concerns no other set.
+  [[nodiscard]] bool CanRunOnWorker() const;
+  void FlushShards();
+  // After Flush(): lets queued messages go that are too much for the memory and that the tables
+  // have.
   void LetGo();
   // While `reclaim_bytes` is not 0, LetGo() keeps no more than that. On a full disk, QoS 0 is not
   // queued.
@@ -187,7 +143,7 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   [[nodiscard]] std::uint64_t CountBacklogBytes() const;
   // Values of QoS 0 that wait to be logged are logged with the next Flush(). Before the end.
   void LogAll() {
-    is_stopping_ = true;
+    bodies_.BeginStop();
     retaining_.LogAll();
   }
 
@@ -215,11 +171,16 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   [[nodiscard]] std::optional<BridgeQueueEditor> EditBridgeQueue(std::string_view client_id);
 
   // session::Store
-  void Claim(session::ClaimRequest request) override;
-  void End(const session::EndRequest& request) override;
+  void Claim(session::ClaimRequest request) override { sessions_.Claim(std::move(request)); }
+  void End(const session::EndRequest& request) override { sessions_.End(request); }
   void Subscribe(net::ConnectionHandle connection,
-                 std::vector<session::Subscription> subscriptions) override;
-  void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override;
+                 std::vector<session::Subscription> subscriptions) override {
+    reader_.MaybeAttachFloor(subscriptions);
+    sessions_.Subscribe(connection, std::move(subscriptions));
+  }
+  void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override {
+    sessions_.Unsubscribe(connection, std::move(filters));
+  }
   void Publish(routing::Destination shard, const mqtt::MessageView& message,
                const SharedBytes& shared_payload, const session::Origin& origin,
                std::span<const session::SlotPick> slots, routing::Stamp stamp,
@@ -233,14 +194,16 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
   void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                    session::Ticket ticket) override;
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
-                    std::string_view cursor, std::uint32_t count) override;
-  // Reactors call these only on a single node, whose format is set before they start.
-  [[nodiscard]] bool OrdersRetained() const override { return parts_.orders_retained; }
-  [[nodiscard]] bool NeedsRetainedFloor() const override {
-    return parts_.orders_retained && retaining_.has_written();
+                    std::string_view cursor, std::uint32_t count) override {
+    reader_.Scan(connection, scan, filter, cursor, count);
   }
+  // Reactors call these only on a single node, whose format is set before they start.
+  [[nodiscard]] bool OrdersRetained() const override { return parts_.features.orders_retained; }
+  [[nodiscard]] bool NeedsRetainedFloor() const override { return reader_.NeedsFloor(); }
   void AnnounceRetainedWrite() override { retaining_.MarkWritten(); }
-  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override;
+  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override {
+    reader_.ReadFloor(ticket, filters);
+  }
 
   // Office
   void Resume(const ResumeRequest& request) override;
@@ -261,86 +224,32 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
 
   // WorkerTarget
   void ElectionChanged() override;
-  void RetainFor(std::uint32_t waiter, const Source& source, const mqtt::MessageView& message,
-                 const SharedBytes& shared_payload) override;
-  std::vector<ShardOutbox::Item::Pick> PickFor(const Source& source,
-                                               const session::Publication& publication,
-                                               const session::Subscription* group,
-                                               std::span<const ShardOutbox::Item::Pick> before,
-                                               bool again) override;
-  void PublishFor(std::uint32_t waiter, const Source& source, session::Publication& publication,
-                  std::string_view client_id, const session::Subscription* group,
-                  std::span<const ShardOutbox::Item::Pick> picks) override;
-  void Arrived(const Waiter& waiter) override;
   void OnReadConfirmed(raft::ReadId read) override {
     MarkActive();
-    reads_.Confirm(read);
+    reader_.queue().Confirm(read);
   }
   void RetainApplied(const RetainProposal& proposal, const Applied& applied,
                      const ShardLeader& shard) override;
-  void Compared(std::uint32_t shard, raft::LogIndex index, const Applied& applied) override {
-    if (observer_.compared) observer_.compared(shard, index, applied);
-  }
 
-  // Null: the connection owns nothing here (any more).
-  [[nodiscard]] LedClient* OwnerOf(net::ConnectionHandle connection) const;
-  [[nodiscard]] LedSession* SessionOf(net::ConnectionHandle connection) const;
-  [[nodiscard]] std::vector<std::unique_ptr<ShardLeader>> MakeShards();
-  [[nodiscard]] ShardLeader& ShardOfClient(std::string_view client_id) const;
+  [[nodiscard]] ShardLeaders MakeShards();
   [[nodiscard]] Source SourceOf(const session::Ticket& ticket, RequestNumber number) const;
-  // Groups that have a member for this message already.
-  [[nodiscard]] std::vector<routing::Slot> Had(const Source& source,
-                                               std::span<const ShardOutbox::Item::Pick> picks);
   [[nodiscard]] bool Elected() const;
   void LeaveOffice();
   // The next slice of kRestoring or kAbandoning, and what follows when that is over.
   void ChangeOffice();
-  // Connections of lost nodes, or that nobody has resumed, are being ended a slice per turn. Claims
-  // wait for the last slice (G5, G6).
-  [[nodiscard]] bool HasStaleConnections() const {
-    return closes_unresumed_ || !parts_.lost_nodes.empty();
-  }
-  void EndStaleConnections();
-  [[nodiscard]] bool TakesClaim() const;
-  void TakeClaim(session::ClaimRequest request);
-  void TakeEarlyRequests();
   void CompareNextSlice();
-  [[nodiscard]] session::RetainedFloor CollectFloor(std::span<const std::string> filters);
-  // Runs the action if this leadership lasts until a quorum has confirmed it (rule 8).
-  void RunConfirmed(std::function<void()> action);
-  void AnswerUnloggedWrites();
-  // False if the picked node has ended, and its members with it.
-  bool PublishToEphemeralMember(const ShardOutbox::Item::Pick& pick,
-                                session::Publication& publication, const Source& source,
-                                const session::Ticket& ticket) const;
-  void Close(std::uint32_t waiter);
-  // Proposes as many chunks of large payloads as may be in flight. False if none.
-  bool ProposeChunks();
-  // Returns the bytes that the cache of bodies keeps.
-  std::uint64_t EvictBodies(std::uint64_t bytes_max);
-  void UpdateChunkLoad();
 
   WorkerParts parts_;
-  std::vector<std::unique_ptr<ShardLeader>> shards_;
+  OutboxPublisher outbox_;
+  ShardLeaders shards_;
   Publishing publishing_;
   Retaining retaining_;
-  ReadIndexQueue reads_;
-  Observer observer_;
+  RetainedReader reader_;
+  SessionGate sessions_;
+  BodyScheduler bodies_;
   bool may_lead_ = true;
   std::size_t slice_items_;
   Stage stage_ = Stage::kOut;
-  bool doors_open_ = true;
-  bool closes_unresumed_ = false;
-  ClaimQueue queued_claims_{parts_.store_counters.claims_queued};
-  std::size_t claims_in_turn_ = 0;
-  // The last claim that came before the doors opened, until it has been taken.
-  std::optional<std::uint64_t> last_early_claim_;
-  // Changes of subscriptions, until the doors are open.
-  std::vector<std::pair<net::ConnectionHandle, std::vector<session::Subscription>>>
-      early_subscribes_;
-  std::vector<std::pair<net::ConnectionHandle, std::vector<std::string>>> early_unsubscribes_;
-  bool is_stopping_ = false;         // chunks are no longer paced
-  std::size_t uploading_shard_ = 0;  // the last one to propose a chunk
   std::int64_t swept_ms_ = 0;
   std::int64_t compared_ms_ = 0;
   std::size_t compared_ = 0;  // the shard that was last

@@ -116,13 +116,10 @@ void SubscriberLists::SetConnected(LedSession& session, bool connected) {
 }
 
 routing::Slot SubscriberLists::SlotOf(const session::Subscription& group) {
-  // A member is announced and taken back; both answers name the slot. Whoever picks it meanwhile
-  // finds nobody here and picks again.
-  const auto placed =
-      index_.Apply(routing::Change::Shared(group.share_name, group.filter, self_, 0, 1));
-  if (placed.status != routing::ChangeStatus::kDone) return {};
-  Announce(group.share_name, group.filter, members_.Counts(placed.slot));
-  return placed.slot;
+  routing::Slot slot = kNoGroup;
+  index_.Look(group.share_name, group.filter,
+              [&slot](const routing::EnumeratedFilter& found) { slot = found.slot; });
+  return slot;
 }
 
 void SubscriberLists::Announce(std::string_view share_name, std::string_view filter,

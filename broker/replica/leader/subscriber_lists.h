@@ -73,11 +73,15 @@ class SubscriberLists {
   [[nodiscard]] session::FloorTable& floors() { return floors_; }
 
   // Whether a shared group has any here.
-  [[nodiscard]] bool HasMembers(routing::Slot group) { return members_.Counts(group).total != 0; }
-  // The slot of a shared group, if anybody at all is a member.
+  [[nodiscard]] bool HasMembers(routing::Slot group) {
+    return group != kNoGroup && members_.Counts(group).total != 0;
+  }
+  // The slot of a shared group, or one that nothing matches if the group has no members.
   [[nodiscard]] routing::Slot SlotOf(const session::Subscription& group);
 
  private:
+  static constexpr routing::Slot kNoGroup{UINT32_MAX};
+
   void Unlink(const LedSession& session, std::string_view text,
               const LedSubscription& subscription);
   void Announce(std::string_view share_name, std::string_view filter, routing::MemberCounts counts);

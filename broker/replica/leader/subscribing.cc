@@ -22,7 +22,7 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
     }
     // An existing subscription is owed every live message (G3), so it gets no new floor.
     const bool takes_floor = replay && subscription.wants_replay() &&
-                             (worker_.orders_retained || subscription.floor != nullptr) &&
+                             (worker_.features.orders_retained || subscription.floor != nullptr) &&
                              session.subscriptions.Find(subscription.text) == nullptr;
     if (!Place(session, subscription)) {
       proposal.codes.push_back(Reason::kQuotaExceeded);
@@ -107,11 +107,7 @@ void Subscribing::OnApplied(const SubscribeProposal& proposal, const Applied& ap
   };
   // A write that another node matches without the new route must be in the replay (G7). This wait
   // ends just before that of the SUBACK, which is then sent before the first page is committed.
-  if (worker_.await_routes) {
-    worker_.await_routes(finish);
-  } else {
-    finish();
-  }
+  worker_.observer->AwaitRoutes(finish);
   worker_.events.OnSubscribed(proposal.connection, codes);
 }
 

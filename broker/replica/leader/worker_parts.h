@@ -13,6 +13,8 @@
 #include "broker/replica/leader/commit_pacer.h"
 #include "broker/replica/leader/earlier_picks.h"
 #include "broker/replica/leader/leader_bodies.h"
+#include "broker/replica/leader/leader_features.h"
+#include "broker/replica/leader/leader_observer.h"
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/lost_nodes.h"
 #include "broker/replica/leader/node_lives.h"
@@ -104,27 +106,11 @@ struct WorkerParts {
   std::uint32_t office = 1;  // counted: tickets of earlier ones are nobody's
   EarlierPicks earlier_picks;
   SealOrder seal_order;
-  // Every node that may apply it understands what comes out of an outbox with Source::oldest.
-  bool tells_oldest = true;
+  LeaderFeatures features;
+  LeaderObserver standalone;
+  LeaderObserver* observer = &standalone;
   // What the clients of all nodes want is in the index.
   bool knows_routes = true;
-  // There are other replicas, and all understand CompareEntry.
-  bool compares = false;
-  // Every node that may apply it supports LimitsEntry.
-  bool replicates_limits = true;
-  // Every node that may apply them supports the entries of cluster format 8.
-  bool writes_format8 = true;
-  // Every node that may apply them supports bodies (cluster format 9).
-  bool writes_bodies = true;
-  // Empty outside a cluster. See ShardLeader::FindOwnPayload().
-  std::function<SharedBytes(std::size_t)> find_own_payload = {};
-  // Every node supports versions of retained writes (cluster format 10).
-  bool orders_retained = true;
-  // There are other nodes, and all support logged picks of ephemeral members (cluster format 10).
-  bool logs_ephemeral_picks = false;
-  // Calls its argument once all nodes have the routes that were advertised so far. Empty: there
-  // are no other nodes.
-  std::function<void(std::function<void()>)> await_routes;
   bool needs_flush = false;  // work may have come after this turn's Flush()
   BodyOptions body_options;
   LeaderBodies bodies;
@@ -140,6 +126,10 @@ struct WorkerParts {
   std::int64_t now_ms = 0;        // of the loop
 
   void MarkActive() { host.scheduler().Mark(section); }
+  // Waiters::Arrive() and Close(). The last of them answers the client or the outbox that waits.
+  void CountArrival(std::uint32_t waiter);
+  void CloseWaiter(std::uint32_t waiter);
+
   [[nodiscard]] ShardLayout layout() const { return {shards, sections, retained_stride}; }
   // No other set holds retained messages.
   [[nodiscard]] bool holds_all_retained() const {

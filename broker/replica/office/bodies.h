@@ -60,7 +60,7 @@ struct BodyLimits {
   }
 };
 
-// Written by the store thread, read by any.
+// Written by the store workers, read by any thread.
 struct BodyCounters {
   Gauge outgoing_bytes;
   Gauge incoming_bytes;

@@ -6,6 +6,7 @@
 
 #include "broker/replica/office/bodies.h"
 #include "storage/base/check.h"
+#include "storage/base/worker_pool.h"
 
 namespace tern::replica {
 namespace {
@@ -96,6 +97,7 @@ void BodyPool::EvictUnused(const BodyLimits& limits) {
 }
 
 SharedBytes BodyPool::FindComplete(std::size_t size) const {
+  const auto lock = WorkerPool::Lock();
   for (const Entry& entry : entries_) {
     if (entry.buffer->is_full() && entry.buffer->bytes().size() == size)
       return entry.buffer->bytes();

@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "storage/base/worker_pool.h"
+
 namespace tern::replica {
 
 void BodyReceiver::BeginRecord(std::uint64_t number) {
@@ -18,6 +20,9 @@ bool BodyReceiver::ReadOperation(std::uint8_t raw_kind, FieldReader& in) {
   const bool is_tagged = kind == BodyKind::kBeginTagged;
   in.Demand((found == bodies_.end()) == (kind == BodyKind::kBegin || is_tagged));
   if (!in.ok()) return true;
+  // Only chunked bodies share their buffers with other streams.
+  const bool is_pooled = is_tagged || kind == BodyKind::kChunk;
+  const auto lock = is_pooled ? WorkerPool::Lock() : WorkerPool::Guard();
   switch (kind) {
     case BodyKind::kBegin:
     case BodyKind::kBeginTagged:
@@ -31,7 +36,7 @@ bool BodyReceiver::ReadOperation(std::uint8_t raw_kind, FieldReader& in) {
       if (in.ok()) Attach(found->second.buffer->bytes());
       break;
     case BodyKind::kRelease:
-      counters_.incoming_bytes.Add(-static_cast<std::int64_t>(found->second.size()));
+      counters_.incoming_bytes.AddShared(-static_cast<std::int64_t>(found->second.size()));
       bodies_.erase(found);
       break;
   }
@@ -47,7 +52,7 @@ void BodyReceiver::ReadBegin(std::uint64_t id, bool is_tagged, FieldReader& in) 
   body.buffer = is_tagged && environment_ != nullptr
                     ? environment_->pool.Open(tag, size, environment_->limits)
                     : std::make_shared<BodyBuffer>(tag, size);
-  counters_.incoming_bytes.Add(size);
+  counters_.incoming_bytes.AddShared(size);
   ReadChunk(body, in);
 }
 
@@ -74,7 +79,7 @@ SharedBytes BodyReceiver::TakeAttached() {
 
 void BodyReceiver::Clear() {
   for (const auto& [id, body] : bodies_) {
-    counters_.incoming_bytes.Add(-static_cast<std::int64_t>(body.size()));
+    counters_.incoming_bytes.AddShared(-static_cast<std::int64_t>(body.size()));
   }
   bodies_.clear();
   attached_.clear();

@@ -97,7 +97,7 @@ void BodySender::Write(const Operation& operation) {
       WriteChunk(*body);
     }
     (std::exchange(body->transfers.at(this).attached, true) ? counters_.reused : counters_.sent)
-        .Add();
+        .AddShared();
     WriteHeader(BodyKind::kAttach, body->id);
   }
   stream_.Append(operation.bytes);

@@ -94,10 +94,12 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
   };
   options.on_down = [this](const std::string& node) {
     parts_.loop.PostCall([this, node] {
+      executor_.RunQueued();  // Its last messages must not revive a leader that is gone.
       balancer_.OnLinkDown(node, environment_.licence.NowMs());
       aligned_ms_ = 0;
     });
   };
+  options.divert = std::bind_front(&ShardExecutor::QueueRaftMessage, &executor_);
   options.on_snapshot = [this](raft::Message message) { transfers_->Send(std::move(message)); };
   transport_ = std::make_unique<wire::GroupTransport>(environment.channel, std::move(options));
   for (std::uint32_t node = 0; node < kNodesMax; ++node) {
@@ -137,12 +139,14 @@ void ClusterStore::Attach(StoreLeaders& leaders, group::Host& host, SetScheduler
       self_, port_, parts_.index, parts_.publisher, parts_.frames, parts_.counters, bodies_,
       published, led, sections(), parts_.slice_items});
   router_.Attach(*neighbours_, migration_.splitter(), sections_, layout());
+  executor_.Attach(std::span(all_sections_).last(environment_.record.shards), host, *transport_);
   AttachSections(0);
 }
 
 std::int64_t ClusterStore::unanswered() const {
   std::int64_t sum = migration_.gate().held().Value();
-  for (const auto& section : all_sections_) sum += section->proxy().unanswered().Value();
+  for (const auto& section : all_sections_)
+    sum += std::as_const(*section).proxy().unanswered().Value();
   return sum;
 }
 
@@ -164,6 +168,12 @@ void ClusterStore::AddNodesTo(session::Outbox& outbox) {
 }
 
 // ---- Turns ------------------------------------------------------------------------------------
+
+void ClusterStore::BeginTurn() {
+  // A reactor that runs this turn must not wait for workers.
+  if (migration_.is_complete() && !migration_.busy() && !parts_.loop.has_guest())
+    executor_.BeginTurn();
+}
 
 void ClusterStore::Receive() {
   const std::uint64_t now_ms = environment_.licence.NowMs();
@@ -225,8 +235,8 @@ bool ClusterStore::busy() const {
 }
 
 void ClusterStore::Send() {
-  port_.Flush();
-  transport_->Flush();
+  port_.Flush(executor_.has_forked());
+  transport_->Flush(executor_.has_forked());
 }
 
 void ClusterStore::Align() {
@@ -241,6 +251,7 @@ void ClusterStore::Align() {
     environment_.on_left();
   }
   balancer_.Balance(aligned_ms_);
+  executor_.AssignShards();
 }
 
 // ---- Nodes ------------------------------------------------------------------------------------

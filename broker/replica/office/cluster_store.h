@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include <deque>
 #include <optional>
 #include "broker/net/licence.h"
 #include "broker/net/loop.h"
@@ -30,6 +31,8 @@
 #include "broker/replica/office/request_router.h"
 #include "broker/replica/office/retained_usage_exchange.h"
 #include "broker/replica/office/section.h"
+#include "broker/replica/office/shard_executor.h"
+#include "broker/replica/office/shard_observer.h"
 #include "cluster/group/host.h"
 #include "cluster/life/departure.h"
 #include "cluster/life/leader_balancer.h"
@@ -76,6 +79,7 @@ struct ClusterEnvironment {
   life::PlacementOptions placement = {};
   // Whether this node agrees to change to one leader per shard. Null: it does not.
   std::function<bool()> wants_per_shard = {};
+  WorkerOptions workers = {};
 };
 
 class ClusterStore final : private life::Member::Listener {
@@ -86,7 +90,7 @@ class ClusterStore final : private life::Member::Listener {
     session::Publisher& publisher;
     mqtt::FrameBuilder& frames;
     session::Counters& counters;
-    session::StoreEvents& clients;  // of this node
+    EventSink& clients;  // of this node
     std::size_t slice_items;
   };
 
@@ -117,6 +121,9 @@ class ClusterStore final : private life::Member::Listener {
   // The way of messages that nobody answers for; before the first turn.
   void AddNodesTo(session::Outbox& outbox);
 
+  // Before the inbox, and after it but before the host receives; see ShardExecutor.
+  void BeginTurn();
+  void RunWorkers(std::uint64_t now_ms) { executor_.RunTurn(now_ms); }
   void Receive();
   void RunSets();
   void Flush();
@@ -144,6 +151,7 @@ class ClusterStore final : private life::Member::Listener {
   [[nodiscard]] std::int64_t unanswered() const;
   [[nodiscard]] const Neighbours& neighbours() const { return *neighbours_; }
   [[nodiscard]] const BodyCounters& body_counters() const { return bodies_.counters; }
+  [[nodiscard]] const ShardExecutor& executor() const { return executor_; }
   [[nodiscard]] const life::Member& member() const { return member_; }
   [[nodiscard]] const snapshot::Transfers& transfers() const { return *transfers_; }
   // The node that leads the section of this client; empty: none that is known.
@@ -205,6 +213,8 @@ class ClusterStore final : private life::Member::Listener {
   BodyEnvironment bodies_;
   std::unique_ptr<Neighbours> neighbours_;
   RequestRouter router_;
+  ShardExecutor executor_{environment_.workers, environment_.record.shards};
+  std::deque<ShardObserver> observers_;
   RetainedUsageExchange retained_usage_;
   std::vector<std::unique_ptr<Section>> all_sections_;  // as StoreLeaders::all(); never changes
   std::span<const std::unique_ptr<Section>> sections_;  // those of the current layout

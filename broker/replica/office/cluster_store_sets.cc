@@ -38,7 +38,7 @@ void ClusterStore::MakeSections() {
     for (std::uint32_t number = 0; number < count; ++number) {
       all_sections_.push_back(std::make_unique<Section>(Section::Environment{
           number, self_, port_, router_.events(), parts_.counters, slice_items, bodies_,
-          is_per_shard, is_per_shard ? DivideBacklog(count) : kBacklogMax}));
+          executor_.load(), is_per_shard, is_per_shard ? DivideBacklog(count) : kBacklogMax}));
     }
   };
   add(record.sections, parts_.slice_items, false);
@@ -53,37 +53,11 @@ void ClusterStore::AttachSections(std::size_t first) {
     Section& section = *sections_[number];
     section.Attach(store, *neighbours_);
     store.BecomeCluster();
-    store.SetPayloadFinder([this, &section](std::size_t size) {
-      const SharedBytes own = section.proxy().FindUnansweredPayload(size);
-      return own ? own : bodies_.pool.FindComplete(size);
-    });
     if (sections() > 1) store.Know(router_);
     store.ShareRetainedBudget(retained_usage_.budget());
-    StoreLeader::Observer observer;
-    observer.route_changed = [this, number](std::string_view share, std::string_view filter) {
-      neighbours_->StoreRouteChanged(number, share, filter);
-    };
-    observer.route_subscribed = [this, number](std::string_view share, std::string_view filter) {
-      neighbours_->RepeatRoute(number, share, filter);
-    };
-    observer.route_leaving = [this, number](std::string_view share, std::string_view filter) {
-      neighbours_->KeepOwnRoute(number, share, filter);
-    };
-    observer.office = [this, number](bool begun) { OnOffice(number, begun); };
-    observer.resumed = [&section](NodeNumber node) { section.Resumed(node); };
-    observer.confirm = [&store](std::function<void()> confirmed) {
-      store.ConfirmRead(std::move(confirmed));
-    };
-    observer.compared = [this](std::uint32_t shard, raft::LogIndex index, const Applied& applied) {
-      transfers_->Compare(raft::GroupId(shard + 1ULL), index, *applied.hash, applied.slice);
-    };
-    observer.is_new = [this](const Source& item) { return neighbours_->TakeItem(item); };
-    observer.await_routes = [this](std::function<void()> known) {
-      neighbours_->Await(std::move(known));
-    };
-    observer.get_group_name = [this](routing::Slot group) { return router_.GroupName(group); };
-    observer.publish_to_member = std::bind_front(&Neighbours::PublishToMember, neighbours_.get());
-    store.Observe(std::move(observer));
+    observers_.emplace_back(ShardObserver::Environment{
+        number, section, *neighbours_, *transfers_, parts_.index, bodies_.pool,
+        [this, number](bool is_leader) { OnOffice(number, is_leader); }});
   }
 }
 
@@ -118,21 +92,16 @@ void ClusterStore::ApplyFormats() {
   bodies_.enabled = common >= life::kSendsChunks;
   bodies_.sends_tags = common >= life::kTagsBodies;
   neighbours_->SetKeepsRoutes(common >= life::kKeepsRoutes);
-  const bool numbers = common >= life::kNumbersRequests;
-  const bool compares = common >= life::kComparesStates && directory.nodes().Up().size() > 1;
-  const bool logs_picks = common >= life::kLogsEphemeralPicks;
-  router_.SetFeatures(common >= life::kOrdersRetained, logs_picks);
+  LeaderFeatures features = GetLeaderFeatures(common);
+  features.compares = common >= life::kComparesStates && directory.nodes().Up().size() > 1;
+  features.logs_ephemeral_picks = common >= life::kLogsEphemeralPicks;
+  router_.SetFeatures(features.orders_retained, features.logs_ephemeral_picks);
+  features.orders_retained = router_.OrdersRetained();
   for (const auto& section : sections_) {
     section->ListUnreleased(common >= life::kListsUnreleased);
-    section->proxy().Number(numbers);
+    section->proxy().Number(common >= life::kNumbersRequests);
     section->proxy().AllowPresence(common >= life::kPublishesPresence);
-    section->store().TellOldest(numbers);
-    section->store().OrderRetained(router_.OrdersRetained());
-    section->store().LogEphemeralPicks(logs_picks);
-    section->store().CompareStates(compares);
-    section->store().ReplicateLimits(common >= life::kLogsLimits);
-    section->store().WriteFormat8(common >= life::kPublishesPresence);
-    section->store().WriteBodies(common >= life::kSharesBodies);
+    section->store().SetFeatures(features);
   }
 }
 

@@ -13,11 +13,12 @@
 #include "broker/mqtt/frame_builder.h"
 #include "broker/replica/office/body_sender.h"
 #include "broker/replica/office/events.h"
+#include "broker/replica/office/store_event.h"
 #include "cluster/wire/out_stream.h"
 
 namespace tern::replica {
 
-class EventStream {
+class EventStream final : public EventSink {
  public:
   EventStream(wire::StreamPort& port, const std::string& node, stream::StreamId id,
               const stream::Writer& writer, stream::Term term, BodyEnvironment& bodies)
@@ -25,24 +26,25 @@ class EventStream {
         stream_(port, node, id, writer, term),
         sender_(stream_, bodies, BodyTable::OpenShared(bodies, node)) {}
 
-  // `call` makes one call on the session::StoreEvents that it is given.
-  template <typename Call>
-  void Send(net::ConnectionHandle connection, const Call& call) {
-    const BodySender::Key key = BodySender::GetKey(connection);
+  // False if Submit() and GetBacklog() do not touch the peer's BodyTable for this event.
+  [[nodiscard]] static bool MayUseBodies(const StoreEvent& event, const BodyLimits& limits) {
+    const auto* const sent = std::get_if<event::Delivery>(&event.body);
+    if (sent == nullptr) return std::holds_alternative<event::RetainedPage>(event.body);
+    return sent->delivery.message->view().payload.size() > GetInlineBytes(limits);
+  }
+
+  void Submit(StoreEvent&& event) override {
+    if (AnswersTicket(event)) {  // It would time out behind a large delivery.
+      DispatchEvent(event, writer_);
+      return sender_.Write(writer_.TakeOperation());
+    }
+    const BodySender::Key key = BodySender::GetKey(event.connection);
     if (record_ != stream_.next() || sender_.IsHeld(key)) writer_.ForgetMessage();
     record_ = stream_.next();
-    if (bodies_.enabled) {
-      writer_.DetachAbove(std::min(mqtt::kInlinePayloadMax, bodies_.limits.chunk_bytes / 2));
-    }
-    call(writer_);
+    if (bodies_.enabled) writer_.DetachAbove(GetInlineBytes(bodies_.limits));
+    DispatchEvent(event, writer_);
     sender_.Send(key, writer_.TakeOperation());
     if (sender_.IsHeld(key)) writer_.ForgetMessage();
-  }
-  // For the acknowledgement of a publish, which would time out behind a large delivery.
-  template <typename Call>
-  void SendUnordered(const Call& call) {
-    call(writer_);
-    sender_.Write(writer_.TakeOperation());
   }
 
   void Flush(std::uint64_t now_ms) {
@@ -54,6 +56,16 @@ class EventStream {
   }
 
  private:
+  static bool AnswersTicket(const StoreEvent& event) {
+    return std::holds_alternative<event::Published>(event.body) ||
+           std::holds_alternative<event::RetainedSet>(event.body) ||
+           std::holds_alternative<event::RetainedStored>(event.body) ||
+           std::holds_alternative<event::RetainedFloor>(event.body);
+  }
+  static std::size_t GetInlineBytes(const BodyLimits& limits) {
+    return std::min(mqtt::kInlinePayloadMax, limits.chunk_bytes / 2);
+  }
+
   const BodyEnvironment& bodies_;
   wire::OutStream stream_;
   BodySender sender_;

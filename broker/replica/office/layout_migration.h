@@ -30,7 +30,7 @@ class LayoutMigration {
   struct Environment {
     life::Member& member;
     routing::Index& index;
-    session::Store& store;
+    RequestSink& store;
     session::StoreEvents& clients;
     session::Counters& counters;
     std::uint32_t founding_sets = 1;

@@ -69,6 +69,7 @@ class Neighbours final : private wire::Taker {
   [[nodiscard]] bool KnowsStores() const {
     return !table_.has_catch_all() && !table_.has_previous_layout();
   }
+  [[nodiscard]] bool IsLedHere(std::uint32_t set) const { return table_.IsLedHere(set); }
   void SetKeepsRoutes(bool keeps) { table_.SetKeepsRoutes(keeps); }
   // From then on no leader with a term below `min_term` is believed.
   void ResetShardSets(std::uint32_t count, std::uint64_t min_term = 0) {

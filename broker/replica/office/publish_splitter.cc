@@ -6,17 +6,6 @@ namespace tern::replica {
 
 using session::SlotPick;
 
-void PublishSplitter::Publish(routing::Destination to, const mqtt::MessageView& message,
-                              const SharedBytes& shared_payload, const session::Origin& origin,
-                              std::span<const SlotPick> slots, routing::Stamp stamp,
-                              session::Ticket ticket) {
-  if (stamp >= first_per_shard_stamp_) [[likely]] {
-    return store_.Publish(to, message, shared_payload, origin, slots, stamp, ticket);
-  }
-  PublishByName(to, message, shared_payload, origin, slots, NameGroups(slots, stamp), stamp,
-                ticket);
-}
-
 std::vector<std::string> PublishSplitter::NameGroups(std::span<const SlotPick> slots,
                                                      routing::Stamp stamp) const {
   std::vector<std::string> groups;
@@ -51,7 +40,7 @@ void PublishSplitter::PublishByName(routing::Destination to, const mqtt::Message
                                     session::Ticket ticket) {
   const std::vector<SlotPick> current = RefreshSlots(slots, groups);
   const routing::Stamp now = index_.Now();
-  if (stamp >= first_per_shard_stamp_) {
+  if (IsCurrent(stamp)) {
     return store_.Publish(to, message, shared_payload, origin, current, now, ticket);
   }
   const Targets targets = FindTargets(to, message.topic, current);

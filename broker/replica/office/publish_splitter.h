@@ -35,15 +35,14 @@ class PublishSplitter {
   // Matches with an earlier stamp name founding sets.
   void SetFirstPerShardStamp(routing::Stamp stamp) { first_per_shard_stamp_ = stamp; }
 
-  // As session::Store::Publish(); `to` is a shard set.
-  void Publish(routing::Destination to, const mqtt::MessageView& message,
-               const SharedBytes& shared_payload, const session::Origin& origin,
-               std::span<const session::SlotPick> slots, routing::Stamp stamp,
-               session::Ticket ticket);
+  [[nodiscard]] bool IsCurrent(routing::Stamp stamp) const {
+    return stamp >= first_per_shard_stamp_;
+  }
   // "share/filter" for each of `slots`; empty for a plain filter. Soon after the match.
   [[nodiscard]] std::vector<std::string> NameGroups(std::span<const session::SlotPick> slots,
                                                     routing::Stamp stamp) const;
-  // As Publish(), any time after NameGroups(). The index must have the routes of all sets.
+  // As session::Store::Publish(), any time after NameGroups(). The index must have the routes of
+  // all sets.
   void PublishByName(routing::Destination to, const mqtt::MessageView& message,
                      const SharedBytes& shared_payload, const session::Origin& origin,
                      std::span<const session::SlotPick> slots, std::span<const std::string> groups,

@@ -39,12 +39,15 @@ struct MeasureHeld {
 }  // namespace
 
 void RequestGate::Submit(StoreRequest&& request) {
-  if (IsNeverHeld(request)) return DispatchRequest(std::move(request), store_);
+  if (IsNeverHeld(request)) return store_.Submit(std::move(request));
   if (is_closed_ || !held_.empty()) return Hold(std::move(request));
   const auto* const publish = std::get_if<request::Publish>(&request);
-  if (publish == nullptr) return DispatchRequest(std::move(request), store_);
-  splitter_.Publish(publish->to, publish->message->view(), publish->message->shared_payload(),
-                    publish->origin, publish->slots, publish->stamp, publish->ticket);
+  if (publish == nullptr || splitter_.IsCurrent(publish->stamp))
+    return store_.Submit(std::move(request));
+  splitter_.PublishByName(publish->to, publish->message->view(), publish->message->shared_payload(),
+                          publish->origin, publish->slots,
+                          splitter_.NameGroups(publish->slots, publish->stamp), publish->stamp,
+                          publish->ticket);
 }
 
 void RequestGate::Hold(StoreRequest&& request) {
@@ -74,7 +77,7 @@ void RequestGate::Release(std::size_t items) {
                               publish->message->shared_payload(), publish->origin, publish->slots,
                               first.groups, publish->stamp, publish->ticket);
     } else {
-      DispatchRequest(std::move(first.request), store_);
+      store_.Submit(std::move(first.request));
     }
   }
 }

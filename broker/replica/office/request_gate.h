@@ -24,7 +24,7 @@ namespace tern::replica {
 class RequestGate final : public RequestSink {
  public:
   // Messages for shard sets go through `splitter`, all else straight to `store`.
-  RequestGate(session::Store& store, PublishSplitter& splitter, session::Counters& counters)
+  RequestGate(RequestSink& store, PublishSplitter& splitter, session::Counters& counters)
       : store_(store), splitter_(splitter), counters_(counters) {}
 
   void SetClosed(bool closed) { is_closed_ = closed; }
@@ -49,7 +49,7 @@ class RequestGate final : public RequestSink {
   // Drops a message without a ticket if too much is held.
   void Hold(StoreRequest&& request);
 
-  session::Store& store_;
+  RequestSink& store_;
   PublishSplitter& splitter_;
   session::Counters& counters_;
   bool is_closed_ = false;

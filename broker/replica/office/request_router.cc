@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "broker/replica/leader/floor_selection.h"
+#include "storage/base/check.h"
 
 namespace tern::replica {
 
@@ -17,82 +18,11 @@ struct RequestRouter::Names {
   std::vector<std::string_view> views;
 };
 
-// Passes events on to the clients, except the responses to local leaders and to the router itself.
-class RequestRouter::Events final : public session::StoreEvents {
- public:
-  explicit Events(RequestRouter& router) : router_(router), clients_(router.environment_.clients) {}
-
-  void OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) override {
-    clients_.OnClaimed(connection, answer);
-  }
-  void OnTakenOver(net::ConnectionHandle connection) override { clients_.OnTakenOver(connection); }
-  void OnEnded(net::ConnectionHandle connection) override {
-    const auto ending = router_.ending_.find(connection);
-    if (ending != router_.ending_.end()) {
-      if (--*ending->second == 0) router_.ending_.erase(ending);
-      return;
-    }
-    router_.home_sets_.erase(connection);
-    router_.splitter_->Forget(connection);
-    clients_.OnEnded(connection);
-  }
-  void OnSubscribed(net::ConnectionHandle connection,
-                    std::span<const mqtt::Reason> codes) override {
-    clients_.OnSubscribed(connection, codes);
-  }
-  void OnUnsubscribed(net::ConnectionHandle connection,
-                      std::span<const mqtt::Reason> codes) override {
-    clients_.OnUnsubscribed(connection, codes);
-  }
-  void OnPublished(session::Ticket ticket, bool matched) override {
-    if (IsOurs(ticket.connection)) return router_.CompleteWrapped(ticket.number);
-    if (!router_.splitter_->AbsorbAnswer(ticket)) clients_.OnPublished(ticket, matched);
-  }
-  void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override {
-    if (IsOurs(ticket.connection)) return router_.CompleteWrapped(ticket.number);
-    clients_.OnRetainedSet(ticket, reason);
-  }
-  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override {
-    if (IsOurs(ticket.connection)) return router_.CompleteWrapped(ticket.number, version);
-    clients_.OnRetainedStored(ticket, version);
-  }
-  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) override {
-    router_.floors_.TakeResponse(ticket.number, floor);
-  }
-  void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
-                      mqtt::Reason reason) override {
-    clients_.OnQos2Released(connection, packet_id, reason);
-  }
-  void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override {
-    clients_.OnDelivery(connection, delivery);
-  }
-  void OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) override {
-    clients_.OnRelease(connection, sequence);
-  }
-  void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
-                      std::span<const session::MessageRef> messages,
-                      const std::optional<std::string>& next) override {
-    if (router_.scanner_.TakePage(connection, scan, messages, next)) return;
-    if (!IsOurs(connection)) return clients_.OnRetainedPage(connection, scan, messages, next);
-    const std::size_t section = Feeder::ShardOf(scan) % router_.sets_.size();
-    router_.sets_[section]->store().TakePage(scan, messages, next);
-  }
-
- private:
-  [[nodiscard]] bool IsOurs(net::ConnectionHandle connection) const {
-    return connection == StoreOf(router_.environment_.self);
-  }
-
-  RequestRouter& router_;
-  session::StoreEvents& clients_;
-};
-
 RequestRouter::RequestRouter(const Environment& environment)
     : environment_(environment),
-      events_(std::make_unique<Events>(*this)),
       scanner_(
           environment.self,
-          [this](std::uint32_t set) -> StoreProxy& { return sets_[set]->proxy(); }, *events_),
+          [this](std::uint32_t set) -> StoreProxy& { return sets_[set]->proxy(); }, events_),
       floors_(environment.counters) {}
 
 void RequestRouter::Attach(Neighbours& neighbours, PublishSplitter& splitter, Sets sets,
@@ -134,7 +64,10 @@ void RequestRouter::CompleteForwarded(const session::Ticket& ticket) {
 void RequestRouter::Flush(std::uint64_t now_ms) {
   FlushFloorReads(now_ms);
   for (const session::Ticket& ticket : std::exchange(completed_, {})) {
-    sets_[SectionOf(ticket)]->store().Reached(ticket);
+    // After a change of layout, a leader that has not adopted its shard yet could mistake a ticket
+    // of the founding set for its own.
+    StoreLeader& leader = sets_[SectionOf(ticket)]->store();
+    if (leader.leads()) leader.outbox().Complete(ticket);
   }
 }
 
@@ -146,15 +79,27 @@ void RequestRouter::DropRequests() {
   floors_.Clear();
 }
 
-StoreProxy& RequestRouter::GetHomeProxy(net::ConnectionHandle connection) const {
-  if (sets_.size() == 1) return sets_.front()->proxy();
+Section& RequestRouter::GetHomeSet(net::ConnectionHandle connection) const {
+  if (sets_.size() == 1) return *sets_.front();
   const auto found = home_sets_.find(connection);
-  return sets_[found == home_sets_.end() ? 0 : found->second]->proxy();
+  return *sets_[found == home_sets_.end() ? 0 : found->second];
 }
 
-void RequestRouter::Claim(session::ClaimRequest request) {
-  if (!neighbours_->AwaitsPlaceOf(request.connection)) return PassClaim(std::move(request));
-  const auto kept = std::make_shared<session::ClaimRequest>(std::move(request));
+StoreProxy::Sender RequestRouter::ClassifySender(net::ConnectionHandle connection,
+                                                 const Section& to) const {
+  const Section& home = GetHomeSet(connection);
+  if (!home.proxy().Owns(connection)) return StoreProxy::Sender::kNoSession;
+  return &home == &to ? StoreProxy::Sender::kThisSet : StoreProxy::Sender::kOtherSet;
+}
+
+void RequestRouter::Submit(StoreRequest&& request) {
+  std::visit([this](auto& kind) { Route(kind); }, request);
+}
+
+void RequestRouter::Route(request::Claim& request) {
+  if (!neighbours_->AwaitsPlaceOf(request.claim->connection))
+    return PassClaim(std::move(*request.claim));
+  const std::shared_ptr<session::ClaimRequest> kept = std::move(request.claim);
   neighbours_->AwaitMessagesOf(kept->connection, [this, kept] { PassClaim(std::move(*kept)); });
 }
 
@@ -164,8 +109,9 @@ void RequestRouter::PassClaim(session::ClaimRequest request) {
   sets_[section]->proxy().Claim(std::move(request));
 }
 
-void RequestRouter::Subscribe(net::ConnectionHandle connection,
-                              std::vector<session::Subscription> subscriptions) {
+void RequestRouter::Route(request::Subscribe& request) {
+  const net::ConnectionHandle connection = request.connection;
+  std::vector<session::Subscription>& subscriptions = request.subscriptions;
   floors_.FinishNow(connection);  // Keeps the connection's requests in order.
   std::vector<std::string> filters = ListReplayedFilters(subscriptions);
   if (filters.empty() || !OrdersRetained()) {
@@ -179,12 +125,20 @@ void RequestRouter::Subscribe(net::ConnectionHandle connection,
       });
 }
 
-void RequestRouter::ReadRetainedFloor(session::Ticket ticket,
-                                      std::span<const std::string> filters) {
-  std::vector<std::string> copy(filters.begin(), filters.end());
-  if (copy.empty()) copy.emplace_back("#");
-  floors_.Read(ticket.connection, std::move(copy),
-               [this, ticket](const session::RetainedFloor& floor) {
+void RequestRouter::Route(request::Unsubscribe& request) {
+  floors_.FinishNow(request.connection);
+  GetHomeProxy(request.connection).Unsubscribe(request.connection, std::move(request.filters));
+}
+
+void RequestRouter::Route(request::ScanRetained& request) {
+  scanner_.Scan(layout_, request.connection, request.scan, request.filter, request.cursor,
+                request.count);
+}
+
+void RequestRouter::Route(request::ReadRetainedFloor& request) {
+  if (request.filters.empty()) request.filters.emplace_back("#");
+  floors_.Read(request.ticket.connection, std::move(request.filters),
+               [this, ticket = request.ticket](const session::RetainedFloor& floor) {
                  environment_.clients.OnRetainedFloor(ticket, floor);
                });
 }
@@ -198,12 +152,13 @@ void RequestRouter::FlushFloorReads(std::uint64_t now_ms) {
 }
 
 // The client's next connection, on any node, must not overtake this one's messages (G4).
-void RequestRouter::End(const session::EndRequest& request) {
-  scanner_.Cancel(request.connection);
-  floors_.FinishNow(request.connection);
+void RequestRouter::Route(request::End& request) {
+  const session::EndRequest& end = request.end;
+  scanner_.Cancel(end.connection);
+  floors_.FinishNow(end.connection);
   neighbours_->AwaitMessagesOf(
-      request.connection, [this, request] { GetHomeProxy(request.connection).End(request); },
-      EndInOtherSets(request.connection));
+      end.connection, [this, end] { GetHomeProxy(end.connection).End(end); },
+      EndInOtherSets(end.connection));
 }
 
 std::shared_ptr<std::size_t> RequestRouter::EndInOtherSets(net::ConnectionHandle connection) {
@@ -224,8 +179,10 @@ void RequestRouter::Publish(routing::Destination to, const mqtt::MessageView& me
                             const SharedBytes& shared_payload, const session::Origin& origin,
                             std::span<const session::SlotPick> slots, routing::Stamp stamp,
                             session::Ticket ticket) {
+  TERN_CHECK(!WorkerPool::IsForked(), "workers publish to their own shard only");
   const bool of_store = ticket.number != 0 && !ticket.connection;
-  const Source item = of_store ? sets_[SectionOf(ticket)]->store().ItemOf(ticket) : Source();
+  const Source item =
+      of_store ? sets_[SectionOf(ticket)]->store().outbox().GetItem(ticket) : Source();
   if (to.kind() == routing::Destination::Kind::kNode) {
     return neighbours_->Publish(NodeNumber(to.number()), message, origin, slots, stamp, ticket,
                                 item, shared_payload);
@@ -244,7 +201,7 @@ void RequestRouter::Publish(routing::Destination to, const mqtt::MessageView& me
   });
   // A group that was picked when its filter was still known here.
   if (of_store && unmatched.every_group) {
-    had.Add(sets_[SectionOf(ticket)]->store().GroupsWithItem(ticket));
+    had.Add(sets_[SectionOf(ticket)]->store().outbox().ListPickedGroups(ticket));
   }
   unmatched.had = had.views;
   unmatched.plain =
@@ -253,24 +210,77 @@ void RequestRouter::Publish(routing::Destination to, const mqtt::MessageView& me
     return proxy.PublishUnmatched(message, origin, unmatched, WrapTicket(ticket),
                                   {item.number, item.oldest, item.id}, shared_payload);
   }
-  const StoreProxy& home = GetHomeProxy(origin.connection);
-  if (&home != &proxy && home.Owns(origin.connection)) proxy.Remember(origin.connection);
+  if (ClassifySender(origin.connection, *sets_[section]) == StoreProxy::Sender::kOtherSet) {
+    proxy.Remember(origin.connection);
+  }
   proxy.PublishUnmatched(message, origin, unmatched, ticket, {}, shared_payload);
 }
 
-void RequestRouter::SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                                session::Ticket ticket) {
-  StoreProxy& proxy = sets_[layout_.SetOfRetained(message.topic)]->proxy();
-  if (message.qos == mqtt::QoS::k0) {
-    const StoreProxy& home = GetHomeProxy(ticket.connection);
-    if (home.Owns(ticket.connection)) {
-      // The connection's end must follow a write that is not answered, too: the client's will and
-      // its next connection may write the same topic (G4, G7).
-      if (&home != &proxy) proxy.Remember(ticket.connection);
-      return proxy.SetRetainedOnce(message, ticket, shared_payload);
-    }
+void RequestRouter::Route(request::Publish& request) {
+  const auto is_plain = [](const session::SlotPick& pick) {
+    return pick.member == session::SlotPick::kEverybody;
+  };
+  if (request.to.kind() != routing::Destination::Kind::kShard || session::IsCatchAll(request.to) ||
+      !std::ranges::all_of(request.slots, is_plain)) {
+    return Publish(request.to, request.message->view(), request.message->shared_payload(),
+                   request.origin, request.slots, request.stamp, request.ticket);
   }
-  proxy.SetRetained(message, ticket, {}, shared_payload);
+  Section& set = *sets_[session::SectionOf(request.to)];
+  const StoreProxy::Sender sender = ClassifySender(request.origin.connection, set);
+  set.Submit(std::move(request), sender);
+}
+
+void RequestRouter::Route(request::ReceiveQos2& request) {
+  Section& set = GetHomeSet(request.origin.connection);
+  set.Submit(std::move(request), StoreProxy::Sender::kThisSet);
+}
+
+void RequestRouter::Route(request::SetRetained& request) {
+  Section& set = *sets_[layout_.SetOfRetained(request.message->view().topic)];
+  const StoreProxy::Sender sender = ClassifySender(request.ticket.connection, set);
+  set.Submit(std::move(request), sender);
+}
+
+void RequestRouter::RouteEvent(StoreEvent&& event) {
+  const auto intercept = [&](auto& body) { return this->Intercept(event.connection, body); };
+  if (!std::visit(intercept, event.body)) environment_.clients.Submit(std::move(event));
+}
+
+bool RequestRouter::Intercept(net::ConnectionHandle connection, event::Ended& /*event*/) {
+  if (const auto ending = ending_.find(connection); ending != ending_.end()) {
+    if (--*ending->second == 0) ending_.erase(ending);
+    return true;
+  }
+  home_sets_.erase(connection);
+  splitter_->Forget(connection);
+  return false;
+}
+
+bool RequestRouter::Intercept(net::ConnectionHandle connection, event::Published& event) {
+  const session::Ticket ticket{connection, event.ticket};
+  return CompleteWrapped(ticket) || splitter_->AbsorbAnswer(ticket);
+}
+
+bool RequestRouter::Intercept(net::ConnectionHandle connection, event::RetainedSet& event) {
+  return CompleteWrapped({connection, event.ticket});
+}
+
+bool RequestRouter::Intercept(net::ConnectionHandle connection, event::RetainedStored& event) {
+  return CompleteWrapped({connection, event.ticket}, event.version);
+}
+
+bool RequestRouter::Intercept(net::ConnectionHandle /*connection*/, event::RetainedFloor& event) {
+  floors_.TakeResponse(event.ticket, event.floor);
+  return true;
+}
+
+bool RequestRouter::Intercept(net::ConnectionHandle connection, event::RetainedPage& event) {
+  if (scanner_.TakePage(connection, event.scan, event.messages, event.next)) return true;
+  if (connection != StoreOf(environment_.self)) return false;
+  event.UnshareMessages();  // The two sets may run on different workers.
+  sets_[Feeder::ShardOf(event.scan) % sets_.size()]->store().TakePage(event.scan, event.messages,
+                                                                      event.next);
+  return true;
 }
 
 template <typename IsWanted>
@@ -293,12 +303,16 @@ session::Ticket RequestRouter::WrapTicket(const session::Ticket& ticket) {
   return {StoreOf(environment_.self), last_wrapped_};
 }
 
-void RequestRouter::CompleteWrapped(std::uint64_t number, const session::RetainedVersion& version) {
-  const auto asked = wrapped_.extract(number);
-  if (!asked) return;
-  const session::Ticket& ticket = asked.mapped();
-  if (version.known()) sets_[SectionOf(ticket)]->store().SetRetainedVersion(ticket, version);
-  completed_.push_back(ticket);
+bool RequestRouter::CompleteWrapped(const session::Ticket& wrapped,
+                                    const session::RetainedVersion& version) {
+  if (wrapped.connection != StoreOf(environment_.self)) return false;
+  if (const auto asked = wrapped_.extract(wrapped.number)) {
+    const session::Ticket& ticket = asked.mapped();
+    if (version.known())
+      sets_[SectionOf(ticket)]->store().outbox().SetRetainedVersion(ticket, version);
+    completed_.push_back(ticket);
+  }
+  return true;
 }
 
 void RequestRouter::PublishToGroups(std::uint32_t section, const mqtt::MessageView& message,
@@ -320,7 +334,10 @@ void RequestRouter::Retain(const mqtt::MessageView& message, const SharedBytes& 
 
 void RequestRouter::ScanRetained(std::uint32_t scan, std::string_view filter,
                                  std::string_view cursor, std::uint32_t count) {
-  scanner_.Scan(layout_, StoreOf(environment_.self), scan, filter, cursor, count);
+  WorkerPool::RunSerially(
+      [this, scan, filter = std::string(filter), cursor = std::string(cursor), count] {
+        scanner_.Scan(layout_, StoreOf(environment_.self), scan, filter, cursor, count);
+      });
 }
 
 std::string RequestRouter::GroupName(routing::Slot group) const {

@@ -26,20 +26,20 @@
 
 namespace tern::replica {
 
-class RequestRouter final : public session::Store, public OtherSections {
+class RequestRouter final : public RequestSink, public OtherSections {
  public:
   struct Environment {
     NodeNumber self;
     const routing::Index& index;
     session::Counters& counters;
-    session::StoreEvents& clients;  // of this node
+    EventSink& clients;  // of this node
   };
   using Sets = std::span<const std::unique_ptr<Section>>;
 
   explicit RequestRouter(const Environment& environment);
 
   // Where the sets' proxies send their events.
-  [[nodiscard]] session::StoreEvents& events() { return *events_; }
+  [[nodiscard]] EventSink& events() { return events_; }
   // Before the first turn.
   void Attach(Neighbours& neighbours, PublishSplitter& splitter, Sets sets,
               const ShardLayout& layout);
@@ -54,41 +54,14 @@ class RequestRouter final : public session::Store, public OtherSections {
   // This node's incarnation has ended, and with it all connections.
   void DropRequests();
 
-  // session::Store
-  void Claim(session::ClaimRequest request) override;
-  void End(const session::EndRequest& request) override;
-  void Subscribe(net::ConnectionHandle connection,
-                 std::vector<session::Subscription> subscriptions) override;
-  void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override {
-    floors_.FinishNow(connection);
-    GetHomeProxy(connection).Unsubscribe(connection, std::move(filters));
-  }
+  void Submit(StoreRequest&& request) override;
+  // For local leaders, without a copy of the message.
   void Publish(routing::Destination to, const mqtt::MessageView& message,
                const SharedBytes& shared_payload, const session::Origin& origin,
                std::span<const session::SlotPick> slots, routing::Stamp stamp,
                session::Ticket ticket) override;
-  void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
-                   const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                   session::Ticket ticket) override {
-    GetHomeProxy(origin.connection).ReceiveQos2(origin, packet_id, message, ticket, shared_payload);
-  }
   [[nodiscard]] bool OrdersRetained() const override { return orders_retained_.Value() != 0; }
-  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override;
-  void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override {
-    GetHomeProxy(connection).ReleaseQos2(connection, packet_id);
-  }
-  void Finished(net::ConnectionHandle connection, std::uint64_t sequence) override {
-    GetHomeProxy(connection).Finished(connection, sequence);
-  }
-  void Received(net::ConnectionHandle connection, std::uint64_t sequence) override {
-    GetHomeProxy(connection).Received(connection, sequence);
-  }
-  void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                   session::Ticket ticket) override;
-  void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
-                    std::string_view cursor, std::uint32_t count) override {
-    scanner_.Scan(layout_, connection, scan, filter, cursor, count);
-  }
+  using RequestSink::ScanRetained;
 
   // OtherSections
   void PublishToGroups(std::uint32_t section, const mqtt::MessageView& message,
@@ -102,15 +75,48 @@ class RequestRouter final : public session::Store, public OtherSections {
   [[nodiscard]] std::string GroupName(routing::Slot group) const override;
 
  private:
-  class Events;
   struct Names;
+
+  void Route(request::Claim& request);
+  void Route(request::End& request);
+  void Route(request::Subscribe& request);
+  void Route(request::Unsubscribe& request);
+  void Route(request::Publish& request);
+  void Route(request::ReceiveQos2& request);
+  void Route(request::SetRetained& request);
+  void Route(request::ScanRetained& request);
+  void Route(request::ReadRetainedFloor& request);
+  template <typename Acknowledgement>
+  void Route(Acknowledgement& request) {
+    GetHomeSet(request.connection).Submit(request, StoreProxy::Sender::kThisSet);
+  }
+
+  void RouteEvent(StoreEvent&& event);
+  // True if the event responds to a local leader or to the router itself, and not to a client.
+  bool Intercept(net::ConnectionHandle connection, event::Ended& event);
+  bool Intercept(net::ConnectionHandle connection, event::Published& event);
+  bool Intercept(net::ConnectionHandle connection, event::RetainedSet& event);
+  bool Intercept(net::ConnectionHandle connection, event::RetainedStored& event);
+  bool Intercept(net::ConnectionHandle connection, event::RetainedFloor& event);
+  bool Intercept(net::ConnectionHandle connection, event::RetainedPage& event);
+  template <typename Other>
+  static bool Intercept(net::ConnectionHandle /*connection*/, Other& /*event*/) {
+    return false;
+  }
 
   void PassClaim(session::ClaimRequest request);
   // The home set is that of the connection's client ID, or the first one before its claim.
-  [[nodiscard]] StoreProxy& GetHomeProxy(net::ConnectionHandle connection) const;
+  [[nodiscard]] Section& GetHomeSet(net::ConnectionHandle connection) const;
+  [[nodiscard]] StoreProxy& GetHomeProxy(net::ConnectionHandle connection) const {
+    return GetHomeSet(connection).proxy();
+  }
+  [[nodiscard]] StoreProxy::Sender ClassifySender(net::ConnectionHandle connection,
+                                                  const Section& to) const;
   // A local leader's request to another set carries a ticket of this node instead of its own.
   [[nodiscard]] session::Ticket WrapTicket(const session::Ticket& ticket);
-  void CompleteWrapped(std::uint64_t number, const session::RetainedVersion& version = {});
+  // False if the ticket is a client's.
+  bool CompleteWrapped(const session::Ticket& wrapped,
+                       const session::RetainedVersion& version = {});
   void FlushFloorReads(std::uint64_t now_ms);
   template <typename IsWanted>
   [[nodiscard]] Names NameGroups(std::span<const session::SlotPick> slots, routing::Stamp stamp,
@@ -120,7 +126,7 @@ class RequestRouter final : public session::Store, public OtherSections {
   [[nodiscard]] std::shared_ptr<std::size_t> EndInOtherSets(net::ConnectionHandle connection);
 
   const Environment environment_;
-  const std::unique_ptr<session::StoreEvents> events_;
+  EventHandler<RequestRouter, &RequestRouter::RouteEvent> events_{*this};
   Neighbours* neighbours_ = nullptr;
   PublishSplitter* splitter_ = nullptr;
   Sets sets_;

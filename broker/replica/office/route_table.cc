@@ -7,6 +7,8 @@
 
 #include "broker/routing/dollar_filter.h"
 #include "broker/session/store.h"
+#include "storage/base/check.h"
+#include "storage/base/worker_pool.h"
 
 namespace tern::replica {
 namespace {
@@ -185,6 +187,7 @@ void RouteTable::ApplyRoute(routing::Destination destination, const Route& route
 }
 
 void RouteTable::AddUnmarkedRoute(std::uint32_t set, const Route& route) {
+  TERN_CHECK(!WorkerPool::IsForked(), "a deposed leader does not run on a worker");
   const routing::Destination destination = RemoteLeaderOf(set);
   if (route.share.empty()) {
     index_.Apply(routing::Change::Add(route.filter, destination));

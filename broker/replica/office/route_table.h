@@ -42,6 +42,8 @@ class RouteTable {
   void RemovePeer(NodeNumber node);
   // The peer has advertised all routes of its own clients.
   [[nodiscard]] bool HasNodeRoutes(NodeNumber node) const;
+  // This node is the newest known leader of the set.
+  [[nodiscard]] bool IsLedHere(std::uint32_t set) const { return sets_[set].is_led_here; }
   [[nodiscard]] bool has_catch_all() const { return catch_all_count_ != 0; }
   [[nodiscard]] std::size_t shard_sets() const { return sets_.size(); }
 

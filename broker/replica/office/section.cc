@@ -19,116 +19,13 @@ constexpr std::uint32_t kRequests = 2;
 constexpr std::uint32_t kEvents = 3;
 // Added for per-shard sets, whose streams exist beside the founding sets' while nodes switch.
 constexpr std::uint32_t kPerShardStreams = 64;
+constexpr std::size_t kKeptRequestsMax = 1024;
 
 std::uint32_t GetStreamOffset(const Section::Environment& environment) {
   return 2 * environment.number + (environment.is_per_shard ? kPerShardStreams : 0);
 }
 
 }  // namespace
-
-// From the leader's store to whoever asked, on this node or another.
-class Section::Answers final : public session::StoreEvents {
- public:
-  explicit Answers(Section& section) : section_(section) {}
-
-  void OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) override {
-    const session::ClaimAnswer older{answer.session_present, answer.durable};
-    // A bridge proves that every node understands, even if this one's directory lags.
-    const bool of_bridge = answer.runner_definition || !answer.filters.empty();
-    const bool understood =
-        section_.lists_unreleased_ || of_bridge || NodeOf(connection) == section_.environment_.self;
-    Tell(connection, [&](session::StoreEvents& events) {
-      events.OnClaimed(connection, understood ? answer : older);
-    });
-  }
-  void OnTakenOver(net::ConnectionHandle connection) override {
-    Tell(connection, [&](session::StoreEvents& events) { events.OnTakenOver(connection); });
-  }
-  void OnEnded(net::ConnectionHandle connection) override {
-    Tell(connection, [&](session::StoreEvents& events) { events.OnEnded(connection); });
-  }
-  // What is published on any node from now on comes to the subscriber (G3).
-  void OnSubscribed(net::ConnectionHandle connection,
-                    std::span<const mqtt::Reason> codes) override {
-    section_.neighbours_->Await([this, connection, copy = std::vector(codes.begin(), codes.end())] {
-      Tell(connection,
-           [&](session::StoreEvents& events) { events.OnSubscribed(connection, copy); });
-    });
-  }
-  void OnUnsubscribed(net::ConnectionHandle connection,
-                      std::span<const mqtt::Reason> codes) override {
-    Tell(connection,
-         [&](session::StoreEvents& events) { events.OnUnsubscribed(connection, codes); });
-  }
-  void OnPublished(session::Ticket ticket, bool matched) override {
-    Tell(
-        ticket.connection,
-        [&](session::StoreEvents& events) { events.OnPublished(ticket, matched); },
-        /*ordered=*/false);
-  }
-  void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override {
-    Tell(
-        ticket.connection,
-        [&](session::StoreEvents& events) { events.OnRetainedSet(ticket, reason); },
-        /*ordered=*/false);
-  }
-  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override {
-    Tell(
-        ticket.connection,
-        [&](session::StoreEvents& events) { events.OnRetainedStored(ticket, version); },
-        /*ordered=*/false);
-  }
-  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) override {
-    Tell(
-        ticket.connection,
-        [&](session::StoreEvents& events) { events.OnRetainedFloor(ticket, floor); },
-        /*ordered=*/false);
-  }
-  void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
-                      mqtt::Reason reason) override {
-    Tell(connection, [&](session::StoreEvents& events) {
-      events.OnQos2Released(connection, packet_id, reason);
-    });
-  }
-  void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override {
-    const auto node = section_.nodes_.find(NodeOf(connection));
-    if (delivery.sequence == 0 && node != section_.nodes_.end() && node->second.events != nullptr &&
-        node->second.events->GetBacklog(delivery.message->shared_payload()) >
-            section_.environment_.backlog_max) {
-      return section_.environment_.counters.Drop(session::DropReason::kHandoffFull);
-    }
-    Tell(connection,
-         [&](session::StoreEvents& events) { events.OnDelivery(connection, delivery); });
-  }
-  void OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) override {
-    Tell(connection, [&](session::StoreEvents& events) { events.OnRelease(connection, sequence); });
-  }
-  void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
-                      std::span<const session::MessageRef> messages,
-                      const std::optional<std::string>& next) override {
-    Tell(connection, [&](session::StoreEvents& events) {
-      events.OnRetainedPage(connection, scan, messages, next);
-    });
-  }
-
- private:
-  template <typename Call>
-  void Tell(net::ConnectionHandle connection, const Call& call, bool ordered = true) {
-    section_.store_->MarkActive();
-    const NodeNumber number = NodeOf(connection);
-    if (number == section_.environment_.self) {
-      if (section_.there_ == nullptr) call(section_.proxy_);
-      return;
-    }
-    const auto node = section_.nodes_.find(number);
-    // A node that is gone has no clients; one that speaks to another leader asks that one.
-    if (node == section_.nodes_.end() || node->second.events == nullptr) return;
-    if (!ordered) return node->second.events->SendUnordered(call);
-    node->second.events->Send(connection, call);
-  }
-
-  Section& section_;
-};
 
 // To the store of this node. What is asked is done at one point of the turn: answers come at once,
 // and the proxy must not be in the middle of something.
@@ -200,16 +97,11 @@ Section::Section(const Environment& environment)
     : environment_(environment),
       requests_(kRequests + GetStreamOffset(environment)),
       events_(kEvents + GetStreamOffset(environment)),
-      proxy_(environment.self, environment.clients, environment.counters, environment.slice_items,
+      proxy_(environment.self, clients_, environment.counters, environment.slice_items,
              environment.backlog_max),
-      answers_(std::make_unique<Answers>(*this)),
       event_bodies_(environment.bodies) {}
 
 Section::~Section() = default;
-
-session::StoreEvents& Section::answers() {
-  return *answers_;
-}
 
 void Section::Attach(StoreLeader& store, Neighbours& neighbours) {
   store_ = &store;
@@ -218,6 +110,36 @@ void Section::Attach(StoreLeader& store, Neighbours& neighbours) {
 }
 
 // ---- Turns ------------------------------------------------------------------------------------
+
+void Section::Submit(StoreRequest&& request, StoreProxy::Sender sender) {
+  if (!environment_.load.is_collecting()) return proxy().Submit(request, sender);
+  environment_.load.AddItems(environment_.number, 1);
+  queued_requests_.emplace_back(std::move(request), sender);
+}
+
+void Section::SubmitQueuedRequests() {
+  for (const auto& [request, sender] : queued_requests_) proxy_.Submit(request, sender);
+  queued_requests_.clear();
+  if (queued_requests_.capacity() > kKeptRequestsMax) queued_requests_.shrink_to_fit();
+}
+
+void Section::RunQueued() {
+  SubmitQueuedRequests();
+  for (const auto& [name, record] : queued_records_) HandleRecord(name, record);
+  queued_records_.clear();
+}
+
+// A leader that has been deposed writes to the route table when a subscription ends.
+bool Section::CanRunOnWorker() const {
+  return store_->CanRunOnWorker() &&
+         (!store_->leads() || neighbours_->IsLedHere(environment_.number));
+}
+
+void Section::RunLeader() {
+  here_->Run();
+  store_->ServeConfirmedReads();
+  store_->FlushShards();
+}
 
 void Section::Run(bool has_lease) {
   if (environment_.bodies.enabled) proxy_.DetachAbove(environment_.bodies.limits.chunk_bytes);
@@ -254,13 +176,22 @@ bool Section::busy() const {
 
 void Section::Take(const std::string& name, const stream::Record& record) {
   store_->MarkActive();
-  const bool readable = ReadRecord(name, record);
-  if (!readable) log::Error("cannot decode a session store message from a peer", {{"node", name}});
+  if (environment_.load.is_collecting()) {
+    environment_.load.AddBytes(environment_.number, record.bytes.size());
+    queued_records_.emplace_back(name, record);
+  } else {
+    HandleRecord(name, record);
+  }
   // The sender of a body waits for the answers to its chunks.
   if (record.bytes.size() < environment_.bodies.limits.chunk_bytes) {
     return environment_.port.AnswerLater(name, record);
   }
   environment_.port.Applied(name, record.stream, record.number);
+}
+
+void Section::HandleRecord(const std::string& name, const stream::Record& record) {
+  if (ReadRecord(name, record)) return;
+  log::Error("cannot decode a session store message from a peer", {{"node", name}});
 }
 
 bool Section::ReadRecord(const std::string& name, const stream::Record& record) {
@@ -291,6 +222,7 @@ std::string Section::leader() const {
 
 void Section::Follow(const std::string& node, std::uint64_t term) {
   if (term <= term_) return;
+  RunQueued();  // It is from and for the previous leader.
   Leave();
   term_ = term;
   environment_.port.Listen(

@@ -2,7 +2,7 @@
 //
 //   reactors -> StoreProxy -> WayHere  -> StoreLeader of this node
 //                          -> WayThere -> stream -> the leader's node
-//   StoreLeader -> Answers -> StoreProxy, or a stream to the client's node
+//   StoreLeader -> RouteEvent() -> StoreProxy, or a stream to the client's node
 //
 // What a node does between coming to lead a section and leading it no more is an office; its term
 // rises from one office to the next, whichever nodes have them. Home: the worker.
@@ -12,13 +12,17 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "broker/replica/leader/store_leader.h"
 #include "broker/replica/office/backlog.h"
 #include "broker/replica/office/body_receiver.h"
 #include "broker/replica/office/event_stream.h"
 #include "broker/replica/office/neighbours.h"
+#include "broker/replica/office/serial_events.h"
 #include "broker/replica/office/store_proxy.h"
+#include "broker/replica/office/turn_load.h"
 #include "cluster/wire/out_stream.h"
 #include "cluster/wire/stream_port.h"
 
@@ -30,10 +34,11 @@ class Section final : private wire::Taker {
     std::uint32_t number;
     NodeNumber self;
     wire::StreamPort& port;
-    session::StoreEvents& clients;  // of this node
+    EventSink& clients;  // of this node
     session::Counters& counters;
     std::size_t slice_items;
     BodyEnvironment& bodies;
+    TurnLoad& load;
     bool is_per_shard = false;
     std::size_t backlog_max = kBacklogMax;
   };
@@ -42,7 +47,7 @@ class Section final : private wire::Taker {
   ~Section() override;
 
   // What its leader here answers, whosever client it is.
-  [[nodiscard]] session::StoreEvents& answers();
+  [[nodiscard]] session::StoreEvents& answers() { return answers_; }
   // Before the first turn.
   void Attach(StoreLeader& store, Neighbours& neighbours);
 
@@ -76,6 +81,15 @@ class Section final : private wire::Taker {
   // Whether every node understands claim answers that list unreleased packet identifiers.
   void ListUnreleased(bool lists) { lists_unreleased_ = lists; }
 
+  // Passes a client's request to the proxy; see StoreProxy::Submit(). While TurnLoad is collecting,
+  // such requests and the records of other nodes wait for RunQueued().
+  void Submit(StoreRequest&& request, StoreProxy::Sender sender);
+  void RunQueued();
+  // Whether a store worker may call RunQueued() and RunLeader().
+  [[nodiscard]] bool CanRunOnWorker() const;
+  // Gives the local leader this node's requests, and has it propose and deliver.
+  void RunLeader();
+
   // What was asked of the store here since the last turn.
   void Run(bool has_lease);
   // The end of a turn.
@@ -84,11 +98,14 @@ class Section final : private wire::Taker {
   [[nodiscard]] bool busy() const;
 
   [[nodiscard]] StoreLeader& store() { return *store_; }
-  [[nodiscard]] StoreProxy& proxy() { return proxy_; }
+  // After the queued requests.
+  [[nodiscard]] StoreProxy& proxy() {
+    SubmitQueuedRequests();
+    return proxy_;
+  }
   [[nodiscard]] const StoreProxy& proxy() const { return proxy_; }
 
  private:
-  class Answers;
   class WayHere;
   class WayThere;
   struct Node {
@@ -101,6 +118,12 @@ class Section final : private wire::Taker {
   };
 
   void Take(const std::string& name, const stream::Record& record) override;
+  void SubmitQueuedRequests();
+  // From the local leader to the client's node.
+  void RouteEvent(StoreEvent&& event);
+  void DeliverEvent(StoreEvent& event);
+  void SendEvent(StoreEvent&& event);
+  void HandleRecord(const std::string& name, const stream::Record& record);
   [[nodiscard]] bool ReadRecord(const std::string& name, const stream::Record& record);
   // Begins a new row of requests with all that the leader has to know.
   void Approach(const std::string& name);
@@ -118,8 +141,13 @@ class Section final : private wire::Taker {
   const stream::StreamId events_;
   StoreLeader* store_ = nullptr;
   Neighbours* neighbours_ = nullptr;
+  SerialEvents clients_{environment_.clients};
   StoreProxy proxy_;
-  std::unique_ptr<Answers> answers_;
+  EventHandler<Section, &Section::RouteEvent> answers_{*this};
+  EventHandler<Section, &Section::SendEvent> remote_events_{*this};
+  SerialEvents serial_remote_events_{remote_events_};
+  std::vector<std::pair<StoreRequest, StoreProxy::Sender>> queued_requests_;
+  std::vector<std::pair<std::string, stream::Record>> queued_records_;  // with their node
   BodyReceiver event_bodies_;
   std::map<NodeNumber, Node> nodes_;
   std::unique_ptr<WayHere> here_;

@@ -182,6 +182,32 @@ bool StoreProxy::Answered(net::ConnectionHandle connection, Answer answer, std::
 
 // ---- Requests ---------------------------------------------------------------------------------
 
+void StoreProxy::Submit(const StoreRequest& request, Sender sender) {
+  if (const auto* const publish = std::get_if<request::Publish>(&request)) {
+    if (sender == Sender::kOtherSet) Remember(publish->origin.connection);
+    PublishUnmatched(publish->message->view(), publish->origin, {}, publish->ticket, {},
+                     publish->message->shared_payload());
+  } else if (const auto* const finished = std::get_if<request::Finished>(&request)) {
+    Finished(finished->connection, finished->sequence);
+  } else if (const auto* const received = std::get_if<request::Received>(&request)) {
+    Received(received->connection, received->sequence);
+  } else if (const auto* const qos2 = std::get_if<request::ReceiveQos2>(&request)) {
+    ReceiveQos2(qos2->origin, qos2->packet_id, qos2->message->view(), qos2->ticket,
+                qos2->message->shared_payload());
+  } else if (const auto* const release = std::get_if<request::ReleaseQos2>(&request)) {
+    ReleaseQos2(release->connection, release->packet_id);
+  } else {
+    const auto& [message, ticket] = std::get<request::SetRetained>(request);
+    if (message->view().qos != mqtt::QoS::k0 || sender == Sender::kNoSession) {
+      return SetRetained(message->view(), ticket, {}, message->shared_payload());
+    }
+    // The connection's end must follow a write that is not answered, too: the client's will and
+    // its next connection may write the same topic (G4, G7).
+    if (sender == Sender::kOtherSet) Remember(ticket.connection);
+    SetRetainedOnce(message->view(), ticket, message->shared_payload());
+  }
+}
+
 void StoreProxy::Claim(session::ClaimRequest request) {
   Connection& connection = connections_[request.connection];
   connection = {};

@@ -32,6 +32,7 @@
 #include "broker/replica/office/body_sender.h"
 #include "broker/replica/office/end_window.h"
 #include "broker/replica/office/requests.h"
+#include "broker/replica/office/store_request.h"
 #include "broker/session/counters.h"
 #include "broker/session/store.h"
 #include "storage/base/counter.h"
@@ -86,6 +87,11 @@ class StoreProxy final : public session::StoreEvents {
   using GetSuccessor =
       std::function<StoreProxy&(net::ConnectionHandle connection, std::string_view client_id)>;
   void MoveClients(const GetSuccessor& get_successor);
+
+  // Which set has the session of a request's connection.
+  enum class Sender : std::uint8_t { kThisSet, kOtherSet, kNoSession };
+  // A client's message or acknowledgement. A publish must be for plain subscriptions only.
+  void Submit(const StoreRequest& request, Sender sender);
 
   // As session::Store.
   void Claim(session::ClaimRequest request);

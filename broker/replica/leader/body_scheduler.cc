@@ -1,17 +1,16 @@
-// The store leader's part in bodies: the pace of chunks, and the memory that bodies take.
-#include <algorithm>
+#include "broker/replica/leader/body_scheduler.h"
 
-#include "broker/replica/leader/store_leader.h"
+#include <algorithm>
 
 namespace tern::replica {
 
-void StoreLeader::UpdateChunkLoad() {
+void BodyScheduler::UpdateChunkLoad() {
   std::uint64_t bytes = 0;
   for (const auto& shard : shards_) bytes += shard->shard().bodies().dirty_large_bytes();
   parts_.chunk_pacer.Update(bytes, parts_.bodies.chunks_in_flight, parts_.now_ms);
 }
 
-bool StoreLeader::ProposeChunks() {
+bool BodyScheduler::ProposeChunks() {
   const LeaderBodies& bodies = parts_.bodies;
   const BodyOptions& options = parts_.body_options;
   if (bodies.pending_bytes == 0) return false;
@@ -28,7 +27,7 @@ bool StoreLeader::ProposeChunks() {
   return proposed;
 }
 
-std::uint64_t StoreLeader::EvictBodies(std::uint64_t bytes_max) {
+std::uint64_t BodyScheduler::EvictBodies(std::uint64_t bytes_max) {
   LeaderBodies& bodies = parts_.bodies;
   for (const BodyId id : bodies.freed) {
     const auto has_body = [id](const auto& shard) {
