@@ -11,6 +11,8 @@ add_executable(cluster_sim cluster_sim.cc memory_tables.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_sim_lib)
 
 tern_test(cluster_sim LIBS cluster_sim_lib SOURCES found_test.cc runs_test.cc scenario_test.cc)
+# Its runs do not repeat exactly, so they are left to the full sanitizer suites.
+tern_test(store_workers LIBS cluster_sim_lib SOURCES workers_test.cc LABELS tsan long)
 
 # Each schedule is noticed without its repairs. A sanitizer would see nothing here that it does not see above.
 if(NOT TERN_SANITIZE)
@@ -20,6 +22,11 @@ if(NOT TERN_SANITIZE)
   set_tests_properties(cluster_sim.brief PROPERTIES LABELS "unit" TIMEOUT 600)
   add_test(NAME cluster_sim.per_shard COMMAND cluster_sim --per-shard --brief --seeds 101 100)
   set_tests_properties(cluster_sim.per_shard PROPERTIES LABELS "unit" TIMEOUT 600)
+  add_test(NAME cluster_sim.per_shard_scenarios COMMAND cluster_sim --per-shard --scenario all)
+  add_test(NAME cluster_sim.workers_scenarios COMMAND cluster_sim --workers --scenario all)
+  add_test(NAME cluster_sim.workers COMMAND cluster_sim --workers --brief --seeds 201 60)
+  set_tests_properties(cluster_sim.per_shard_scenarios cluster_sim.workers_scenarios cluster_sim.workers
+    PROPERTIES LABELS "unit" TIMEOUT 600)
   add_test(NAME cluster_sim.wide COMMAND cluster_sim --wide --brief --seeds 1 40)
   set_tests_properties(cluster_sim.wide PROPERTIES LABELS "unit;long" TIMEOUT 600)
 endif()

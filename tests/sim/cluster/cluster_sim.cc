@@ -4,7 +4,7 @@
 //   cluster_sim --seed N [--trace] [--log]  one seed; every event in words; what the nodes log
 //   cluster_sim --planted [FIRST [RUNS]]  how many runs it takes to catch each planted fault
 //   cluster_sim --scenarios               the named schedules
-//   cluster_sim --scenario NAME [SEED]    plays one
+//   cluster_sim --scenario NAME [SEED]    plays one, or "all"
 //   cluster_sim --unrepaired [SEED]       plays all without each of their repairs
 //   cluster_sim --work [NODES...]         counts the work of the store threads (3, 9, 27 nodes)
 //   before any of these: --fault NAME plants a fault, --trace and --log as above; --sections N
@@ -14,6 +14,7 @@
 //   --chunked: brief runs with chunked bodies and a wide fan-out
 //   --wide: any of these with 3 to 9 nodes and up to 16 shards
 //   --per-shard: one leader per shard from the start, also in scenarios; --switching: from mid-run
+//   --workers: --per-shard with several store workers; --threads: in runs, on real threads
 //   --slow-disks: longer brief runs with disks that are slow or hang for a while
 //
 // Exit codes: 0 all promises held (or all faults caught), 1 not so, 2 usage.
@@ -37,6 +38,8 @@ namespace {
 std::uint16_t sections = 0;  // 0: as drawn
 bool per_shard = false;
 bool switching = false;
+bool workers = false;
+bool threads = false;
 Plan (*draw)(std::uint64_t) = &Plan::Draw;
 bool wide = false;
 
@@ -46,6 +49,7 @@ Plan PlanOf(std::uint64_t seed, Fault fault) {
   plan.fault = fault;
   if (sections != 0) plan.sections = std::min(sections, plan.shards);
   if (per_shard) plan.per_shard_at = 0;
+  if (workers) plan = AddWorkers(plan, threads);
   const bool needs_change =
       fault >= Fault::kLayoutNumbersRestart && fault <= Fault::kLayoutMatchNotSplit;
   return switching || needs_change ? AddLayoutChange(plan) : plan;
@@ -87,6 +91,15 @@ int List() {
   return 0;
 }
 
+int PlayAll(std::uint64_t seed) {
+  int result = 0;
+  for (const Scenario& scenario : Scenarios()) {
+    std::printf("%s: ", scenario.name.data());
+    result |= Tell(Play(scenario, seed, Fault::kNone, false, per_shard, workers ? 2 : 1));
+  }
+  return result;
+}
+
 int Usage() {
   std::fprintf(stderr,
                "usage: cluster_sim [--fault NAME] --seeds FIRST COUNT |\n"
@@ -114,6 +127,9 @@ int Main(int argc, char** argv) {
       wide = true;
     } else if (word == "--per-shard") {
       per_shard = true;
+    } else if (word == "--workers" || word == "--threads") {
+      per_shard = workers = true;
+      threads = word == "--threads";
     } else if (word == "--switching") {
       switching = true;
     } else if (word == "--brief") {
@@ -149,9 +165,10 @@ int Main(int argc, char** argv) {
     } else if (word == "--scenarios") {
       return List();
     } else if (word == "--scenario" && i + 1 < argc) {
+      if (std::string_view(argv[i + 1]) == "all") return PlayAll(number(i + 2, 1));
       const Scenario* const scenario = FindScenario(argv[i + 1]);
       if (scenario == nullptr) return Usage();
-      return Tell(Play(*scenario, number(i + 2, 1), fault, trace, per_shard));
+      return Tell(Play(*scenario, number(i + 2, 1), fault, trace, per_shard, workers ? 2 : 1));
     } else if (word == "--unrepaired") {
       return PlayUnrepaired(number(i + 1, 1)) ? 0 : 1;
     } else if (word == "--planted") {

@@ -174,6 +174,9 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
       Lacks(Fault::kOutboxWithoutLease) ? ReplaceLease(cluster_->environment(), endless_lease_)
                                         : cluster_->environment();
   environment.body_limits = options_.body_limits;
+  environment.workers = options_.workers;
+  if (environment.workers.count > 1)
+    environment.workers.count += boot.number % 2;  // varies by restart
   environment.wants_per_shard = options_.wants_per_shard;
   if (Lacks(Fault::kClientsKept)) environment.on_end = [] {};
   environment.on_duty = [this, on_duty = environment.on_duty](directory::Node::Duty duty) {

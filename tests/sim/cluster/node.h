@@ -65,6 +65,7 @@ struct NodeOptions {
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
   replica::PacingOptions pacing;
+  replica::WorkerOptions workers;
   replica::BodyLimits body_limits;
   replica::BodyOptions stored_bodies;
   std::uint64_t checkpoint_ms = 10'000;

@@ -28,6 +28,7 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.step_max = plan.step_max;
   options.bridge = plan.bridge;
   options.each.presence = plan.presence;
+  options.each.workers = plan.workers;
   options.each.reactors = plan.reactors;
   options.each.queue_memory = plan.queue_memory;
   options.each.slice_items = plan.slice_items;
@@ -291,6 +292,13 @@ Plan AddLayoutChange(Plan plan) {
   return plan;
 }
 
+Plan AddWorkers(Plan plan, bool has_threads) {
+  plan.workers = {2 + plan.seed % 3, plan.seed % 4 == 3 ? 3U : 0U, has_threads};
+  plan.shards = std::max<std::uint16_t>(plan.shards, 3);
+  plan.per_shard_at = 0;
+  return plan;
+}
+
 std::string Describe(const Plan& plan) {
   std::string out =
       "seed " + std::to_string(plan.seed) + ": " + std::to_string(plan.length / kSecond) + " s, " +
@@ -301,6 +309,7 @@ std::string Describe(const Plan& plan) {
   for (int kind = 0; kind < kTroubles; ++kind) {
     if ((plan.trouble >> kind & 1U) != 0) out.append(" ").append(kNames[kind]);
   }
+  if (plan.workers.count > 1) out += " (" + std::to_string(plan.workers.count) + " workers)";
   if (plan.slow_disks) out += " slow-disks";
   if (plan.replication_factor != 0) out += ", replicas: " + std::to_string(plan.replication_factor);
   if (plan.sections > 1 && !plan.spreads_retained) out += ", retained messages in the first set";

@@ -14,6 +14,7 @@
 #include "broker/replica/leader/leader_bodies.h"
 #include "broker/replica/leader/slice.h"
 #include "broker/replica/office/bodies.h"
+#include "broker/replica/office/shard_executor.h"
 #include "tests/sim/cluster/fault.h"
 #include "tests/sim/mqtt/cast.h"
 #include "tests/sim/mqtt/judge.h"
@@ -58,6 +59,7 @@ struct Plan {
   std::size_t slice_items = replica::kSliceItems;
   replica::BodyLimits body_limits;
   replica::BodyOptions stored_bodies;
+  replica::WorkerOptions workers;
   int fan_out = 0;  // further durable subscribers
   std::uint64_t checkpoint_ms = 10'000;
   mqtt::Pace pace;
@@ -84,6 +86,10 @@ struct Plan {
 
 // The same run, whose nodes want one leader per shard from a moment in its first half on.
 [[nodiscard]] Plan AddLayoutChange(Plan plan);
+
+// The same run with store workers, which fork for the least work. With `has_threads` it does not
+// repeat exactly, but a thread sanitizer sees them.
+[[nodiscard]] Plan AddWorkers(Plan plan, bool has_threads = false);
 
 [[nodiscard]] std::string Describe(const Plan& plan);
 

@@ -31,14 +31,17 @@ const Scenario* FindScenario(std::string_view name) {
 }
 
 std::vector<mqtt::Verdict> Play(const Scenario& scenario, std::uint64_t seed, Fault fault,
-                                bool trace, bool per_shard) {
+                                bool trace, bool per_shard, std::size_t workers) {
   Nodes::Options options;
-  if (per_shard) options.per_shard_at = 0;
+  options.each.workers = {workers, 0, false};
   options.count = scenario.nodes;
   options.step_max = 2 * kMillisecond;
   options.each.disk_turns = 0.8;
   options.each.fault = fault;
   if (scenario.prepare != nullptr) scenario.prepare(options);
+  const bool needs_founding_layout =
+      scenario.name.starts_with("layout-") || !options.each.keeps_routes;
+  if (per_shard && !needs_founding_layout) options.per_shard_at = 0;
   try {
     Scene scene(options, seed, trace);
     scenario.play(scene);

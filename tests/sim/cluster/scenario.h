@@ -57,7 +57,7 @@ inline constexpr std::uint64_t kLayoutCutPoints = 15;
 // What did not hold; a schedule that does not come to where it should is "not reached".
 [[nodiscard]] std::vector<mqtt::Verdict> Play(const Scenario& scenario, std::uint64_t seed,
                                               Fault fault = Fault::kNone, bool trace = false,
-                                              bool per_shard = false);
+                                              bool per_shard = false, std::size_t workers = 1);
 // Plays all without each of their repairs, and says what was noticed. False if one was not.
 [[nodiscard]] bool PlayUnrepaired(std::uint64_t seed);
 

@@ -12,7 +12,7 @@ namespace {
 // The first write of a topic, whose live copy a slow link delays until a second write is
 // acknowledged and new subscribers have come.
 struct DelayedWrite {
-  std::string topic = "r/0";
+  std::string topic;
   Scene::Place from = 0;   // the first writer's node
   Scene::Place to = 0;     // the new subscribers' node
   Scene::Place third = 0;  // the second writer's node
@@ -25,11 +25,13 @@ struct DelayedWrite {
 // False if the slow link also delayed the write itself, so that there was nothing to see.
 bool PlayDelayedWrite(Scene& s, const DelayedWrite& write) {
   const std::string& topic = write.topic;
-  const auto enter = [&](const char* role, Scene::Place node,
-                         Scene::Session session = Scene::Session::kEphemeral) -> Actor& {
-    return s.Enter(role + ("-" + topic.substr(2)), node, session);
+  const auto enter = [&](const char* role, Scene::Place node) -> Actor& {
+    return s.Enter(role + ("-" + topic.substr(2)), node);
   };
-  Actor& first = enter("first", write.from, write.writer);
+  const bool is_outbox_item = write.is_will || write.writer == Scene::Session::kDurable;
+  Actor& first = is_outbox_item
+                     ? s.Enter(s.FindNameLedBy(write.from, "first-"), write.from, write.writer)
+                     : enter("first", write.from);
   Actor& second = enter("second", write.third);
   Actor& witness = enter("witness", write.from);
   Actor& established = enter("established", write.to);
@@ -76,14 +78,20 @@ bool PlayDelayedWrite(Scene& s, const DelayedWrite& write) {
   return true;
 }
 
-// Between the two nodes that do not lead.
+// Between the two nodes that do not lead the topic's shard.
 DelayedWrite MakeDelayedWrite(const Scene& s) {
-  return {.from = s.other(0), .to = s.other(1), .third = s.leader()};
+  return {.topic = s.FindNameLedBy(s.leader(), "r/"),
+          .from = s.other(0),
+          .to = s.other(1),
+          .third = s.leader()};
 }
 
 // An outbox item, on its way from the leader to the subscribers' node.
 DelayedWrite MakeDelayedItem(const Scene& s) {
-  return {.from = s.leader(), .to = s.other(1), .third = s.other(0)};
+  return {.topic = s.FindNameLedBy(s.leader(), "r/"),
+          .from = s.leader(),
+          .to = s.other(1),
+          .third = s.other(0)};
 }
 
 void ExpectDelayedWrite(Scene& s, const DelayedWrite& write) {
@@ -115,7 +123,7 @@ void TwoWritersThroughOutbox(Scene& s) {
 
 void WillAndAnotherWriter(Scene& s) {
   DelayedWrite write = MakeDelayedItem(s);
-  write.topic = "w/0";
+  write.topic = s.FindNameLedBy(s.leader(), "w/");
   write.is_will = true;
   ExpectDelayedWrite(s, write);
 }
@@ -145,28 +153,30 @@ void UseSetsAndReactors(Nodes::Options& options) {
 
 // The first write is stored, but its answer is delayed, and with it the match.
 void PlayDelayedAnswer(Scene& s, bool leader_dies) {
+  const std::string topic = s.FindNameLedBy(s.leader(), "r/");
   Actor& first = s.Enter("first", s.other(0));
   Actor& second = s.Enter("second", s.other(1));
   Actor& witness = s.Enter("witness", s.other(1));
-  Actor& durable = s.Enter("durable", s.other(1), Scene::Session::kDurable);
+  Actor& durable =
+      s.Enter(s.FindNameLedBy(s.leader(), "durable-"), s.other(1), Scene::Session::kDurable);
   Actor& ephemeral = s.Enter("ephemeral", s.other(1));
   Actor& established = s.Enter("established", s.other(1));
-  established.Wants("r");
+  established.Wants(topic);
   s.Until("all are there", [&] {
     return first.up() && second.up() && witness.up() && durable.up() && ephemeral.up() &&
            established.subscribed();
   });
   s.Hold(s.leader(), s.other(0), peer::LaneClass::kMessages);
-  first.Says("r", 1, /*retain=*/true);
+  first.Says(topic, 1, /*retain=*/true);
   s.Run(100 * kMillisecond);
-  witness.Wants("r");
+  witness.Wants(topic);
   s.Until("the first value is read", [&] { return witness.got() == 1; });
   const mqtt::Message old_value = s.LastGot(witness);
-  witness.Remembers("r");
-  second.Says("r", 1, /*retain=*/true);
+  witness.Remembers(topic);
+  second.Says(topic, 1, /*retain=*/true);
   s.Until("the second value is acknowledged", [&] { return second.heard(); });
-  durable.Wants("r");
-  ephemeral.Wants("r");
+  durable.Wants(topic);
+  ephemeral.Wants(topic);
   s.Until("the second value is read", [&] { return ephemeral.got() == 1; });
   s.Run(100 * kMillisecond);
   s.Expect(!first.heard(), "the first write is not answered");
@@ -175,8 +185,8 @@ void PlayDelayedAnswer(Scene& s, bool leader_dies) {
   s.Until("all is answered", [&] { return first.heard() && durable.subscribed(); });
   s.Promise("G3", "established gets both writes", [&] { return established.got() >= 2; });
   s.Run(300 * kMillisecond);
-  durable.Remembers("r");
-  ephemeral.Remembers("r");
+  durable.Remembers(topic);
+  ephemeral.Remembers(topic);
   s.Promise(
       "G7", "durable never gets the older value",
       [&] { return durable.got() > 0 && !s.HasGot(durable, old_value); }, kSecond);

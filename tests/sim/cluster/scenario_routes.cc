@@ -19,6 +19,13 @@ void UseTinySlices(Nodes::Options& options) {
   options.each.slice_items = 1;
 }
 
+// A client ID in the ballast's shard, so that they share a leader in any layout.
+std::string NameNearBallast(std::string name) {
+  const std::uint32_t shards = Nodes::Options().shards;
+  while (replica::ShardOf(name, shards) != replica::ShardOf("ballast", shards)) name += "x";
+  return name;
+}
+
 void SubscribeBallast(Scene& s, Place node) {
   Actor& ballast = s.Enter("ballast", node, Session::kDurable);
   for (int i = 0; i < kBallastFilters; ++i) {
@@ -33,7 +40,7 @@ void SubscribeBallast(Scene& s, Place node) {
 std::vector<Actor*> EnterSubscribers(Scene& s, Place node, const std::string& suffix = {}) {
   std::vector<Actor*> subscribers;
   for (const char* name : {"sub-1", "sub-2", "sub-3", "sub-4"}) {
-    Actor& subscriber = s.Enter(name + suffix, node, Session::kDurable);
+    Actor& subscriber = s.Enter(NameNearBallast(name + suffix), node, Session::kDurable);
     s.Until("a subscriber is connected", [&] { return subscriber.up(); });
     subscribers.push_back(&subscriber);
   }
@@ -57,12 +64,14 @@ void PublishAfterSubacks(Scene& s, const std::vector<Actor*>& subscribers,
 
 // The successor acknowledges the routes before the election, and the third node after it. False if
 // the third node wins instead.
-bool TrySubackFromDeposedLeader(Scene& s, const std::string& suffix) {
-  s.Until("all nodes serve", [&] { return s.AllServe(); });
+bool TrySubackFromDeposedLeader(Scene& s, std::size_t attempt) {
+  const std::string suffix = "-" + std::to_string(attempt);
+  const auto leads = [&s](Place node) { return s.LeadsSessionOf(node, "ballast"); };
+  s.Until("all nodes serve", [&] { return s.AllServe() && (leads(0) || leads(1) || leads(2)); });
   Place leader = 0;
-  while (!s.Leads(leader)) ++leader;
-  const Place successor = (leader + 1) % 3;
-  const Place third = (leader + 2) % 3;
+  while (!leads(leader)) ++leader;
+  const Place successor = (leader + 1 + attempt % 2) % 3;
+  const Place third = (leader + 2 - attempt % 2) % 3;
   const std::vector<Actor*> subscribers = EnterSubscribers(s, leader, suffix);
   Actor& publisher = s.Enter("publisher" + suffix, third);
   s.Until("the publisher is connected", [&] { return publisher.up(); });
@@ -75,8 +84,10 @@ bool TrySubackFromDeposedLeader(Scene& s, const std::string& suffix) {
       s.Hold(other, leader, lane);
     }
   }
-  s.Until("another node leads", [&] { return s.Leads(successor) || s.Leads(third); });
-  if (s.Leads(third)) return false;
+  // With one leader per shard, no node takes over from a preferred leader that it is linked to.
+  if (s.GetLayoutStep(leader) == LayoutStep::kSwitched) s.CutFor(leader, successor, 2 * kSecond);
+  s.Until("another node leads", [&] { return leads(successor) || leads(third); });
+  if (leads(third) || !leads(leader)) return false;
   s.Run(20 * kMillisecond);
   s.Expect(!subscribers[0]->subscribed(), "the SUBACKs still wait");
   s.Release(leader, third, LaneClass::kMessages);
@@ -86,7 +97,7 @@ bool TrySubackFromDeposedLeader(Scene& s, const std::string& suffix) {
 
 void SubackFromDeposedLeader(Scene& s) {
   SubscribeBallast(s, s.other(0));
-  for (int attempt = 0; !TrySubackFromDeposedLeader(s, "-" + std::to_string(attempt)); ++attempt) {
+  for (std::size_t attempt = 0; !TrySubackFromDeposedLeader(s, attempt); ++attempt) {
     s.Expect(attempt < 8, "the intended successor wins");
     s.Release();
     s.Run(3 * kSecond);
@@ -111,24 +122,14 @@ void SubackBeforeFullRouteSet(Scene& s) {
   PublishAfterSubacks(s, subscribers, publishers);
 }
 
-// A client identifier whose session this node leads.
-std::string FindClientLedBy(Scene& s, Place node, const std::string& prefix) {
-  for (int i = 0; i < 100; ++i) {
-    std::string name = prefix + std::to_string(i);
-    if (s.LeadsSessionOf(node, name)) return name;
-  }
-  return {};
-}
-
 void OutboxOnNodeDeclaredDown(Scene& s) {
   constexpr std::uint32_t kWillDelayS = 10;
   s.Run(4 * kSecond);  // The leaders settle.
   Place live = 0;
   while (live < 2 && !s.LeadsDirectory(live)) ++live;
   const Place stale = (live + 1) % 3;
-  const std::string mortal_name = FindClientLedBy(s, stale, "mortal-");
-  const std::string watcher_name = FindClientLedBy(s, live, "watcher-");
-  s.Expect(!mortal_name.empty() && !watcher_name.empty(), "both nodes lead a shard");
+  const std::string mortal_name = s.FindNameLedBy(stale, "mortal-");
+  const std::string watcher_name = s.FindNameLedBy(live, "watcher-");
   Actor& mortal = s.Enter(mortal_name, live, Session::kDurable);
   mortal.Speaks(tern::mqtt::Version::k5);
   mortal.LeavesWill("w/1", 1, false, kWillDelayS);

@@ -51,7 +51,9 @@ void ChangeLimitsNodeByNode(Scene& s) {
     s.Run(2 * kSecond);
   }
   s.Expect(s.Leads(s.leader()), "the leader is the same");
-  Actor& subscriber = s.Enter("subscriber", s.other(1), Session::kDurable);
+
+  Actor& subscriber =
+      s.Enter(s.FindNameLedBy(s.leader(), "subscriber-"), s.other(1), Session::kDurable);
   subscriber.Wants("t", 1);
   Actor& publisher = s.Enter("publisher", s.other(1));
   s.Until("both are there", [&] { return subscriber.subscribed() && publisher.up(); });

@@ -35,20 +35,6 @@ TEST(ClusterLayout, AnyNodeMayDieAtEachStepOfTheChange) {
   }
 }
 
-// Several of the other schedules rely on one node leading every shard.
-TEST(ClusterLayout, SchedulesAreHarmlessWithOneLeaderPerShard) {
-  log::SetLevel(log::Level::kError);
-  for (const char* name :
-       {"two-first-subscribers", "qos-2-cut-points", "will-halfway",
-        "pause-longer-than-lease-then-resume", "pause-between-clock-and-read",
-        "cut-one-link-of-three", "publisher-hops-while-node-paused", "bridge-runner-killed",
-        "presence-node-and-cluster-killed", "two-writers-across-sets", "pick-then-leader-dies",
-        "zone-lost", "second-failure-during-repair", "arbiter-has-longest-log"}) {
-    const auto verdicts = Play(*FindScenario(name), 1, Fault::kNone, false, /*per_shard=*/true);
-    ASSERT_TRUE(verdicts.empty()) << name << ": " << verdicts.front().text;
-  }
-}
-
 std::vector<std::string_view> Names() {
   std::vector<std::string_view> names;
   for (const Scenario& scenario : Scenarios()) names.push_back(scenario.name);

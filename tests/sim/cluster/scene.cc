@@ -54,6 +54,14 @@ const directory::Directory& Scene::GetDirectory() const {
   return best->member().directory();
 }
 
+std::string Scene::FindNameLedBy(Place node, const std::string& prefix) const {
+  for (int number = 0; number < 100; ++number) {
+    std::string name = prefix + std::to_string(number);
+    if (LeadsSessionOf(node, name)) return name;
+  }
+  throw Unreached(NameOf(node) + " leads a shard");
+}
+
 Scene::Place Scene::FindPlace(const std::string& name) const {
   Place node = 0;
   while (node < count() && NameOf(node) != name) ++node;

@@ -32,6 +32,8 @@ class Scene final : private Nodes {
   [[nodiscard]] bool LeadsSessionOf(Place node, const std::string& client_id) const {
     return At(node) != nullptr && At(node)->LeadsSessionOf(client_id);
   }
+  // `prefix` and a number: a client ID or retained topic whose shard the node leads.
+  [[nodiscard]] std::string FindNameLedBy(Place node, const std::string& prefix) const;
   [[nodiscard]] bool LeadsDirectory(Place node) const {
     return At(node) != nullptr && At(node)->leads_directory();
   }
@@ -102,6 +104,7 @@ class Scene final : private Nodes {
 
   // The net. Cuts last until the end.
   void Cut(Place one, Place other) { Nodes::Cut(one, other, true, kUntilResumed - now_); }
+  void CutFor(Place one, Place other, Micros length) { Nodes::Cut(one, other, true, length); }
   void Hold(Place from, Place to, peer::LaneClass kind);
   void Release();
   void Release(Place from, Place to, peer::LaneClass kind) {
