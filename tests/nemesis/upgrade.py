@@ -68,7 +68,9 @@ class Upgrade(Faults):
     def _upgrade(self):
         nodes = self.cluster.nodes
         settings = nodes[0].process.settings
-        yield from self._await_leaders(int(settings.get("cluster.store_leaders", 1)))
+        # From 0.5.0 on, a cluster starts with one set per shard. The oldest versions lack the metric.
+        sets = nodes[0].process.metric("ternmq_shard_sets") or settings.get("cluster.store_leaders", 1)
+        yield from self._await_leaders(int(sets))
         for node in self.random.sample(nodes, len(nodes)):
             yield from self._run_load()
             self.restarting, self.stage = node, f"the restart of {node.name}"
