@@ -1,3 +1,4 @@
 add_subdirectory(raftread)
 add_subdirectory(ternbench)
 add_subdirectory(ternctl)
+add_subdirectory(ternfloor)

@@ -3,7 +3,7 @@ tern_test(ternbench LIBS ternbench_lib
           sequence_check_test.cc websocket_test.cc wire_test.cc)
 
 # Real runs: against mosquitto where it is installed, and against brokers with planted faults.
-foreach(subject scenarios faults compare reconnect)
+foreach(subject scenarios faults compare reconnect workers)
   tern_python_test(ternbench.${subject} ${subject}_test.py
     TIMEOUT 240 LABELS integration ENVIRONMENT TERNBENCH=$<TARGET_FILE:ternbench> PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()

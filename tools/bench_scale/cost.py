@@ -7,11 +7,13 @@ from pathlib import Path
 
 from tools.bench_limits.report import Report, Row, at_most
 
+from .floor import run_floor
 from .harness import Options, Program, list_pids, run_balanced, run_ternbench
 from .threads import count_wakeups
 
 IDLE_WAKEUPS_MAX = 10
 IDLE_SETTLE_S = 3
+GROUP_COMMIT_US = 2000  # the default of storage.group_commit
 
 
 @dataclasses.dataclass(frozen=True)
@@ -58,12 +60,23 @@ def sample_load(options: Options, program: Program, load: Load) -> Sample:
         return Sample(result["broker"]["cpu_us_per_work"], result["latency_us"], max(map(read_peak_mib, list_pids(nodes))))
 
 
+def sample_floor(options: Options, load: Load) -> float | None:
+    """Returns ternfloor's CPU time per delivery, if the load is durable."""
+    if "--durable" not in load.workload:
+        return None
+    with run_floor(options.ternbench.with_name("ternfloor"), load.nodes, GROUP_COMMIT_US if load.part == "fleet" else 0) as nodes:
+        return float(run_ternbench(options, nodes, load.workload)["broker"]["cpu_us_per_work"])
+
+
 def measure_load(options: Options, report: Report, load: Load) -> None:
     """The programs take turns. Reports the medians."""
-    rounds = [[sample_load(options, program, load) for program in (options.old, options.new)] for _ in range(options.rounds)]
-    olds, news = zip(*rounds)
+    olds, news, floors = zip(*[(sample_load(options, options.old, load), sample_load(options, options.new, load),
+                                sample_floor(options, load)) for _ in range(options.rounds)])
     old, new = (statistics.median(sample.cpu_us for sample in samples) for samples in (olds, news))
     report(at_most(f"{load.name}: CPU per delivery {new:.2f} us, older {old:.2f} us", new / old, load.ratio_max, "times", 2))
+    if None not in floors:
+        floor = statistics.median(floors)
+        report(Row(f"{load.name}: floor {floor:.2f} us", f"{floor / old:.2f} times"))
     for quantile, limit in load.latency_ms_max.items():
         latency_ms = statistics.median(sample.latency_us[quantile] for sample in news) / 1000
         report(at_most(f"{load.name}: latency {quantile}", latency_ms, limit, "ms", 1))

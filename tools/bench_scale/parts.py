@@ -32,7 +32,8 @@ FAILOVER_S_MAX = 1
 def measure_shares(options: Options, report: Report, program: Program, count: int, has_targets: bool) -> None:
     with run_balanced(program, count) as nodes:
         pids = list_pids(nodes)
-        limit = 100 * IMBALANCE_MAX / min(count * count_store_threads(pids[0]), len(list_shards(nodes[0])))
+        workers = int(program.settings.get(WORKERS_KEY, 0)) or count_store_threads(pids[0])
+        limit = 100 * IMBALANCE_MAX / min(count * workers, len(list_shards(nodes[0])))
         for name, workload in SHARE_WORKLOADS.items():
             before = sample_threads(pids)
             run_ternbench(options, nodes, workload)
