@@ -134,6 +134,7 @@ class Prober(Client):
         self.voice.act(now)
         if self.state == AWAY:
             self._sent = None
+            self._asked.clear()  # Its session has ended, so no answer is owed.
             if not self.world.draining:
                 self.filters = {self._next_topic(): 1}
                 self.connect(now)
