@@ -16,6 +16,8 @@ constexpr std::uint64_t kHeadStartMs = 50;
 constexpr std::uint64_t kDirectoryReturnMs = 3000;
 // After a broken link: by then a dying process is dead, and its last frames are read.
 constexpr std::uint64_t kLinkRecheckMs = 100;
+// Committed entries that a replica may lack when it is made the leader.
+constexpr std::uint64_t kTransferLagMax = 256;
 
 }  // namespace
 
@@ -23,7 +25,8 @@ LeaderBalancer::LeaderBalancer(Environment environment)
     : environment_(std::move(environment)),
       member_(environment_.member),
       sets_(environment_.founding_sets),
-      leaderless_since_ms_(sets_) {}
+      leaderless_since_ms_(sets_),
+      leads_(environment_.shards) {}
 
 void LeaderBalancer::UpdatePlacement() {
   const directory::Directory& directory = member_.directory();
@@ -57,6 +60,29 @@ LeaderBalancer::Rank LeaderBalancer::RankNode(const directory::Node& node) const
 
 NodeId LeaderBalancer::GetPreferredLeader(std::uint32_t set) const {
   return FollowsDirectory(set) ? member_.leader() : ChooseByRank(set);
+}
+
+bool LeaderBalancer::DecideToLead(std::uint32_t set) {
+  if (FollowsDirectory(set)) return member_.leads();
+  const NodeId preferred = ChooseByRank(set);
+  leads_[set] = preferred == member_.self() || AwaitsCatchUp(set, preferred);
+  return leads_[set];
+}
+
+bool LeaderBalancer::AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const {
+  if (!is_per_shard_ || ranks_.at(directory::PlaceOf(member_.self())) == Rank::kIneligible)
+    return false;
+  const raft::GroupId group(shard + 1ULL);
+  const raft::Core& core = host_->Find(group)->core();
+  const raft::Status status = core.GetStatus();
+  if (status.role != raft::Role::kLeader || status.transfer_to) return false;
+  const raft::Progress* const progress = core.tracker().Find(FindReplica(preferred, group));
+  if (progress == nullptr) return false;
+  if (progress->state() == raft::ProgressState::kReplicate) {
+    return progress->match().Next(kTransferLagMax) < status.committed;
+  }
+  // While the replica is being probed its lag is unknown, so the last decision stands.
+  return progress->state() == raft::ProgressState::kSnapshot || leads_[shard];
 }
 
 NodeId LeaderBalancer::ChooseByRank(std::uint32_t set) const {
@@ -101,7 +127,7 @@ void LeaderBalancer::BalanceSet(std::uint32_t set, std::uint64_t now_ms) {
         may_campaign) {
       core.Campaign();
     } else if (status.role == raft::Role::kLeader && preferred.raw() != 0 && !is_preferred &&
-               !status.transfer_to) {
+               !status.transfer_to && !AwaitsCatchUp(set, preferred)) {
       static_cast<void>(core.Transfer(FindReplica(preferred, group)));
     } else {
       continue;

@@ -53,6 +53,8 @@ class LeaderBalancer {
   }
   // 0 if none is known.
   [[nodiscard]] NodeId GetPreferredLeader(std::uint32_t set) const;
+  // Whether this node is to serve the set: as its preferred leader, or while that one catches up.
+  [[nodiscard]] bool DecideToLead(std::uint32_t set);
   // kNoReplica if the node has none in that group.
   [[nodiscard]] raft::ReplicaId FindReplica(NodeId node, raft::GroupId group) const;
   // Whether this node leads a shard that another node could lead.
@@ -67,6 +69,8 @@ class LeaderBalancer {
 
   [[nodiscard]] Rank RankNode(const directory::Node& node) const;
   [[nodiscard]] NodeId ChooseByRank(std::uint32_t set) const;
+  // This node leads the shard, and `preferred` lacks too much of its log to take over at once.
+  [[nodiscard]] bool AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const;
   void BalanceSet(std::uint32_t set, std::uint64_t now_ms);
   void BalanceDirectory(std::uint64_t now_ms);
   void RecheckLinks(std::uint64_t now_ms);
@@ -84,6 +88,7 @@ class LeaderBalancer {
   std::array<Rank, directory::kNodesMax> ranks_{};  // by directory::PlaceOf()
   // By set: since when one of its shards has had no leader; 0 if all have one.
   std::vector<std::uint64_t> leaderless_since_ms_;
+  std::vector<bool> leads_;  // by set: the last result of DecideToLead()
   std::map<raft::GroupId, Campaigns> campaigns_;
   std::map<NodeId, Recheck> rechecks_;
   NodeId directory_leader_;               // the last one

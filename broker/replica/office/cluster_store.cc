@@ -194,9 +194,7 @@ void ClusterStore::RunSets() {
   // Whoever has no life in the cluster cannot speak to the others.
   const bool lives = member_.incarnation() != directory::Incarnation(0);
   for (const std::uint32_t number : scheduler_->scheduled()) {
-    const bool home = balancer_.FollowsDirectory(number)
-                          ? member_.leads()
-                          : balancer_.GetPreferredLeader(number) == member_.self();
+    const bool home = balancer_.DecideToLead(number);
     sections_[number]->store().SetMayLead(lives && home && migration_.AreLeadersCurrent());
   }
   if (balancer_.FollowsDirectory(0)) SeekOffice();

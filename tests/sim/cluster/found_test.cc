@@ -432,5 +432,43 @@ TEST(OnceFound, AFleetThatSubscribesAtOnceGetsItsValues_G7_G9) {
       [](Nodes::Options& options) { options.step_max = 15 * kMillisecond; });
 }
 
+// Its interim leader used to step down as soon as the preferred one was up.
+TEST(ClusterLeaders, AShardIsServedWhileItsPreferredLeaderCatchesUp_G8) {
+  log::SetLevel(log::Level::kError);
+  Nodes::Options options;
+  options.count = 3;
+  options.shards = 12;
+  options.per_shard_at = 0;
+  Scene s(options, 1, false);
+  const Scene::Place preferred = s.other(0);
+  const Scene::Place interim = s.other(1);
+  std::vector<std::string> names;
+  for (char letter = 'a'; letter <= 'z'; ++letter)
+    names.push_back(s.FindNameLedBy(preferred, {letter}));
+  s.Kill(preferred, 8 * kSecond);
+  s.Run(4 * kSecond);
+  const auto name = std::ranges::find_if(
+      names, [&](const std::string& id) { return s.LeadsSessionOf(interim, id); });
+  ASSERT_NE(name, names.end());
+  Actor& subscriber = s.Enter(*name, interim, Scene::Session::kDurable);
+  Actor& publisher = s.Enter("publisher", interim);
+  subscriber.Wants("t", 1);
+  s.Until("both are there", [&] { return subscriber.subscribed() && publisher.up(); });
+  s.Hold(interim, preferred, peer::LaneClass::kAppend);
+  for (int sent = 0; sent < 300; sent += 4) {
+    for (int i = 0; i < 4; ++i) publisher.Says("t", 1);
+    s.Until("the messages are stored", [&] { return publisher.heard(); });
+  }
+  s.Until("the preferred leader is back", [&] { return s.AllServe(); });
+  s.Run(kSecond);
+
+  publisher.Says("t", 1);
+  EXPECT_TRUE(s.Comes([&] { return publisher.heard(); }, 200 * kMillisecond));
+  EXPECT_TRUE(s.LeadsSessionOf(interim, *name));
+  s.Release();
+  EXPECT_TRUE(s.Comes([&] { return s.LeadsSessionOf(preferred, *name); }));
+  EXPECT_TRUE(s.Finish().empty());
+}
+
 }  // namespace
 }  // namespace tern::sim::cluster
