@@ -32,7 +32,8 @@ bool Sender::Receive(const Opened& opened) {
     return true;
   }
   if (!open_sent_ || opened.last < answered_ || opened.last > Last()) return false;
-  state_ = State::kOpen;
+  const bool repeats_all = opened.last == Number(0) && sent_ > Number(0);
+  state_ = repeats_all && !may_repeat_all_ ? State::kGap : State::kOpen;
   AnsweredThrough(opened.last);
   sent_ = answered_;
   return true;

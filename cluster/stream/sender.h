@@ -41,6 +41,9 @@ class Sender {
   // The record's number; nothing, and it is not kept, if too much waits for answers, or the stream
   // is dead.
   std::optional<Number> Push(SharedBytes bytes);
+  // For records that go stale once a receiver has acted on them. A receiver that has none of those
+  // sent may be a new one, so that is a gap even if none was answered.
+  void ForbidFullRepeat() { may_repeat_all_ = false; }
   // How far this node has applied the directory; never goes back.
   void SetDirectoryIndex(std::uint64_t index) { directory_index_ = index; }
 
@@ -88,6 +91,7 @@ class Sender {
   Term refused_term_;
   std::uint64_t attempt_ = 0;
   bool open_sent_ = false;
+  bool may_repeat_all_ = true;
   Number answered_;
   Number sent_;                   // in this attempt; at least answered_
   std::deque<SharedBytes> kept_;  // answered_ + 1, and so on

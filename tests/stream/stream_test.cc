@@ -329,5 +329,22 @@ TEST(StreamFrame, EachKindComesBack) {
   EXPECT_FALSE(Decode(SharedBytes::Copy(bytes)));  // reserved
 }
 
+TEST(StreamSender, MayRefuseToRepeatEverythingToAReceiverThatHasNothing) {
+  for (const std::uint64_t received : {0U, 1U}) {
+    Sender sender(StreamId(1), {1, 1}, {});
+    sender.ForbidFullRepeat();
+    for (int i = 0; i < 2; ++i) ASSERT_TRUE(sender.Push(SharedBytes::Copy({})));
+    sender.Connected(Term(1));
+    sender.Sent();
+    ASSERT_TRUE(sender.Receive(Opened{StreamId(1), 1, Number(0)}));
+    ASSERT_EQ(sender.state(), Sender::State::kOpen);
+    sender.Sent();
+    sender.Connected(Term(1));
+    sender.Sent();
+    ASSERT_TRUE(sender.Receive(Opened{StreamId(1), 2, Number(received)}));
+    EXPECT_EQ(sender.state(), received == 0 ? Sender::State::kGap : Sender::State::kOpen);
+  }
+}
+
 }  // namespace
 }  // namespace tern::stream

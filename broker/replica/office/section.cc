@@ -66,7 +66,11 @@ class Section::WayThere final : public StoreProxy::Way {
       : store_(store),
         node_(node),
         stream_(port, node, requests, writer, stream::Term(term)),
-        sender_(stream_, bodies) {}
+        sender_(stream_, bodies) {
+    // The leader may step down and lead again in the same term. The connections as they were first
+    // resumed would then get their deliveries twice (G2).
+    stream_.ForbidFullRepeat();
+  }
   // The proxy has sent its large bodies ahead, unless it repeats the request for a new leader.
   void Send(const Operation& request) override {
     store_.MarkActive();

@@ -35,6 +35,15 @@ TEST(ClusterLayout, AnyNodeMayDieAtEachStepOfTheChange) {
   }
 }
 
+// In about every fourth run the successor steps down and leads again within one term.
+TEST(ClusterLeaders, ASecondLeadershipInOneTermRepeatsNoDelivery_G2) {
+  log::SetLevel(log::Level::kError);
+  for (std::uint64_t seed = 2; seed <= 12; ++seed) {
+    const auto verdicts = Play(*FindScenario("suback-from-deposed-leader"), seed);
+    ASSERT_TRUE(verdicts.empty()) << seed << ": " << verdicts.front().text;
+  }
+}
+
 std::vector<std::string_view> Names() {
   std::vector<std::string_view> names;
   for (const Scenario& scenario : Scenarios()) names.push_back(scenario.name);
