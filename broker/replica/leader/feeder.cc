@@ -82,6 +82,7 @@ void Feeder::Forget(LedSession& session) {
   Count(session, 0);
   live_hold_.Discard(session, session::DropReason::kSessionEnded);
   StopAwaitingBody(session);
+  held_replays_.erase(session.id);
   if (session.feed.dirty) std::erase(touched_, &session);
   std::erase_if(asked_, [&](const auto& asked) { return asked.second.session == &session; });
 }
@@ -90,6 +91,11 @@ void Feeder::Abandon() {
   touched_.clear();
   asked_.clear();
   body_readers_.clear();
+}
+
+void Feeder::ReleaseNewReplays() {
+  holds_new_replays_ = false;
+  for (const auto& [id, session] : std::exchange(held_replays_, {})) Touch(*session);
 }
 
 void Feeder::Touch(LedSession& session) {
@@ -342,6 +348,10 @@ void Feeder::AskForPage(LedSession& session, const SessionRecord& record) {
   if (session.feed.page_asked || !AllSent(session, record)) return;
   // A pending subscription skips retained writes that only a later page has (FloorTable).
   if (session.subscribes_in_log > 0) return;
+  if (holds_new_replays_ && record.replays.back().pages == 0) {
+    held_replays_.emplace(session.id, &session);
+    return;
+  }
   session.feed.page_asked = true;
   ReadReplays(session, record.replays, 0);
 }

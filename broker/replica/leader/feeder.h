@@ -57,6 +57,10 @@ class Feeder {
   void Forget(LedSession& session);
   // The office is over: nobody is fed any more, and pages that were asked for are passed over.
   void Abandon();
+  // A new leader begins no replay until it takes SUBSCRIBEs. One whose SUBACK was lost with the old
+  // leader comes again, and would repeat the retained messages.
+  void HoldNewReplays() { holds_new_replays_ = true; }
+  void ReleaseNewReplays();
   // So many of its messages count as queued from now on.
   void Count(LedSession& session, std::uint64_t owed);
 
@@ -149,6 +153,8 @@ class Feeder {
   std::uint64_t now_ms_ = 0;
   std::vector<LedSession*> touched_;
   std::vector<LedSession*> feeding_;
+  bool holds_new_replays_ = false;
+  std::map<SessionId, LedSession*> held_replays_;
 };
 
 }  // namespace tern::replica

@@ -16,6 +16,12 @@ LedSession* SessionGate::FindSession(net::ConnectionHandle connection) const {
   return is_owner ? client->session.get() : nullptr;
 }
 
+void SessionGate::BecomeLeader() {
+  is_open_ = !parts_.lives.clustered();
+  if (is_open_) return;
+  for (const auto& shard : shards_) shard->feeder().HoldNewReplays();
+}
+
 void SessionGate::StepDown() {
   is_open_ = false;
   parts_.claims_in_log = 0;
@@ -36,6 +42,7 @@ void SessionGate::Flush() {
 void SessionGate::Open() {
   if (is_open_) return;
   is_open_ = true;
+  for (const auto& shard : shards_) shard->feeder().ReleaseNewReplays();
   last_early_claim_ = queued_claims_.last();
   TakeEarlyRequests();
 }

@@ -24,7 +24,7 @@ class SessionGate {
       : parts_(parts), shards_(shards), slice_items_(slice_items) {}
 
   // In a cluster the gate is then closed.
-  void BecomeLeader() { is_open_ = !parts_.lives.clustered(); }
+  void BecomeLeader();
   void StepDown();
   // While this node leads: all nodes have reported.
   void Open();

@@ -246,6 +246,7 @@ TEST(OnceFound, TwoNodesThatEndDoNotHandTheLeadToAndFro) {
     s.Stop(1, 60 * kSecond);
     s.Promise(
         "G9", "one of them ends", [&] { return !s.Lives(0) || !s.Lives(1); }, 1500 * kMillisecond);
+    s.net().SetTamper(nullptr);
   });
 }
 
@@ -409,6 +410,24 @@ TEST(OnceFound, ADurableSessionsReplayFollowsItsSuback) {
                  [](Nodes::Options& options) { options.each.keeps_routes = false; });
 }
 
+TEST(OnceFound, ASubscribeThatIsRepeatedToANewLeaderIsReplayedOnce) {
+  ExpectHarmless([](Scene& s) {
+    Actor& writer = s.Enter("writer", s.other(0));
+    Actor& durable = s.Enter("durable", s.other(0), Session::kDurable);
+    writer.Says("r", 1, true);
+    s.Until("all are there", [&] { return writer.heard() && durable.up(); });
+    s.Hold(s.leader(), s.other(1), LaneClass::kMessages);
+    durable.Wants("r");
+    s.Run(200 * kMillisecond);
+    s.Kill(s.leader(), 10 * kSecond);
+    s.Release();
+    s.Until("something comes", [&] { return durable.subscribed() || durable.got() > 0; });
+    s.Expect(durable.subscribed(), "SUBACK comes first");
+    s.Run(kSecond);
+    s.Expect(durable.got() == 1, "the value comes once");
+  });
+}
+
 // More than the core takes at once.
 TEST(OnceFound, AFleetThatSubscribesAtOnceGetsItsValues_G7_G9) {
   ExpectHarmless(
@@ -455,8 +474,8 @@ TEST(ClusterLeaders, AShardIsServedWhileItsPreferredLeaderCatchesUp_G8) {
   subscriber.Wants("t", 1);
   s.Until("both are there", [&] { return subscriber.subscribed() && publisher.up(); });
   s.Hold(interim, preferred, peer::LaneClass::kAppend);
-  for (int sent = 0; sent < 300; sent += 4) {
-    for (int i = 0; i < 4; ++i) publisher.Says("t", 1);
+  for (int sent = 0; sent < 300; ++sent) {
+    publisher.Says("t", 1);
     s.Until("the messages are stored", [&] { return publisher.heard(); });
   }
   s.Until("the preferred leader is back", [&] { return s.AllServe(); });
