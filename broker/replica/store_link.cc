@@ -22,6 +22,22 @@ std::vector<Item> TakeBatch(std::vector<Item>& open) {
   return batch;
 }
 
+// A message's holders are counted by one thread. Deliveries in a row share one copy.
+void UnshareMessages(std::vector<StoreEvent>& events) {
+  session::MessageRef original;
+  session::MessageRef copy;
+  for (StoreEvent& each : events) {
+    if (auto* const page = std::get_if<event::RetainedPage>(&each.body)) page->UnshareMessages();
+    auto* const sent = std::get_if<event::Delivery>(&each.body);
+    if (sent == nullptr || sent->delivery.message.is_unique()) continue;
+    if (original.get() != sent->delivery.message.get()) {
+      original = sent->delivery.message;
+      copy = original.Clone();
+    }
+    sent->delivery.message = copy;
+  }
+}
+
 template <typename Function>
 std::unique_ptr<net::Task> MakeTask(Function function) {
   return std::make_unique<net::CallTask<Function>>(std::move(function));
@@ -98,14 +114,13 @@ void StoreLink::Post() {
 
 void EventLink::AddReactor(net::Loop& loop, session::StoreEvents& events) {
   if (peers_.empty()) first_ = loop.id();
-  peers_.push_back({&loop, &events, {}, {}, {}});
+  peers_.push_back({&loop, &events, {}});
 }
 
 void EventLink::Flush() {
   for (Peer& peer : peers_) {
-    peer.last_original = {};
-    peer.last_copy = {};  // From here on only the receiver counts its holders.
     if (peer.open.empty()) continue;
+    UnshareMessages(peer.open);
     peer.loop->PostCall([events = peer.events, batch = TakeBatch(peer.open)]() mutable {
       for (StoreEvent& event : batch) DispatchEvent(event, *events);
     });
@@ -113,20 +128,7 @@ void EventLink::Flush() {
 }
 
 void EventLink::Submit(StoreEvent&& event) {
-  Peer& peer = PeerOf(event.connection);
-  if (auto* const sent = std::get_if<event::Delivery>(&event.body)) {
-    session::MessageRef& message = sent->delivery.message;
-    if (!message.is_unique()) {
-      if (peer.last_original.get() != message.get()) {
-        peer.last_original = message;
-        peer.last_copy = message.Clone();
-      }
-      message = peer.last_copy;
-    }
-  } else if (auto* const page = std::get_if<event::RetainedPage>(&event.body)) {
-    page->UnshareMessages();
-  }
-  peer.open.push_back(std::move(event));
+  PeerOf(event.connection).open.push_back(std::move(event));
 }
 
 }  // namespace tern::replica

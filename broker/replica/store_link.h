@@ -63,7 +63,6 @@ class EventLink final : public EventSink {
   // Posts what has gathered; at the end of the worker's turn.
   void Flush();
 
-  // Copies messages that anything else holds, because their holders are counted by one thread.
   void Submit(StoreEvent&& event) override;
 
  private:
@@ -71,9 +70,6 @@ class EventLink final : public EventSink {
     net::Loop* loop;
     session::StoreEvents* events;
     std::vector<StoreEvent> open;
-    // The last message of the open batch, to be copied once for all that carry it.
-    session::MessageRef last_original;
-    session::MessageRef last_copy;
   };
 
   [[nodiscard]] Peer& PeerOf(net::ConnectionHandle connection) {

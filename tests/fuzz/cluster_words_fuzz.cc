@@ -19,6 +19,7 @@
 #include "cluster/life/record.h"
 #include "cluster/life/words.h"
 #include "tests/fuzz/expect.h"
+#include "tests/office/event_sinks.h"
 
 using namespace tern;  // NOLINT: a program of its own
 using tern::fuzz::Expect;

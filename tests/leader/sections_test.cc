@@ -24,7 +24,7 @@ constexpr std::uint32_t kSection = 1;
 constexpr std::uint32_t kSections = 2;
 
 // Keeps what it is asked, for the test to answer.
-class OtherSection final : public OtherSections {
+class OtherSection final : public OtherSections, public LeaderObserver {
  public:
   struct Published {
     std::uint32_t section;
@@ -51,7 +51,7 @@ class OtherSection final : public OtherSections {
     last_scan = scan;
     scans.push_back(std::string(filter) + " " + std::string(cursor));
   }
-  [[nodiscard]] std::string GroupName(routing::Slot) const override { return "g/t"; }
+  [[nodiscard]] std::string GetGroupName(routing::Slot) const override { return "g/t"; }
 
   std::vector<Published> published;
   std::vector<std::string> retained;
@@ -118,6 +118,7 @@ class SectionStore final : public TestedStore {
     environment.retained_stride = retained_stride_;
     leader_.emplace(environment);
     leader_->Know(other);
+    leader_->Observe(other);
     publisher_.Wire(*leader_, *leader_);
     leader_->Advance(0);
     for (std::uint32_t shard = kSection; shard < kShards; shard += kSections) {

@@ -12,6 +12,7 @@
 #include "broker/replica/office/backlog.h"
 #include "broker/replica/office/event_stream.h"
 #include "broker/replica/office/store_proxy.h"
+#include "tests/office/event_sinks.h"
 #include "tests/peer/simulated_net.h"
 
 namespace tern::replica {
@@ -420,7 +421,8 @@ class RequestBodies : public BodyStreamTest, private StoreProxy::Way {
   BodySender* body_sender() override { return sender_.get(); }
 
   session::Counters counters_;
-  StoreProxy proxy_{NodeNumber(0), events_, counters_};
+  EventCaller caller_{events_};
+  StoreProxy proxy_{NodeNumber(0), caller_, counters_};
   std::unique_ptr<wire::OutStream> stream_;
   std::unique_ptr<BodySender> sender_;
   std::uint64_t epoch_ = 0;

@@ -10,6 +10,7 @@
 #include "broker/replica/office/publish_splitter.h"
 #include "broker/replica/office/request_gate.h"
 #include "broker/routing/slot_numbers.h"
+#include "tests/office/event_sinks.h"
 
 namespace tern::replica {
 namespace {

@@ -83,7 +83,8 @@ class ProxiedStore::Way final : public StoreProxy::Way {
 
 ProxiedStore::ProxiedStore(const Environment& environment)
     : environment_(environment),
-      proxy_(kNode, environment.events, environment.counters),
+      clients_(environment.events),
+      proxy_(kNode, clients_, environment.counters),
       door_(std::make_unique<Door>(*this)),
       way_(std::make_unique<Way>(*this)) {
   proxy_.Number(true);

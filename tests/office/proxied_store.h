@@ -9,6 +9,7 @@
 #include "broker/replica/office/events.h"
 #include "broker/replica/office/store_proxy.h"
 #include "tests/leader/instant_hosting.h"
+#include "tests/office/event_sinks.h"
 #include "tests/replica/tested_store.h"
 
 namespace tern::replica {
@@ -52,6 +53,7 @@ class ProxiedStore final : public TestedStore {
   InstantHosting host_{kShards};
   EventWriter answers_;
   std::optional<StoreLeader> leader_;  // at one place, whichever life it is
+  EventCaller clients_;
   StoreProxy proxy_;
   std::unique_ptr<Door> door_;
   std::unique_ptr<Way> way_;

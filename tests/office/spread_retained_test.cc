@@ -103,23 +103,12 @@ class ScannedSets {
 
  private:
   // Hands pages to the scanner, and keeps those that it returns.
-  struct Results final : session::StoreEvents {
+  struct Results final : EventSink {
     explicit Results(ScannedSets& sets) : owner(sets) {}
-    void OnClaimed(net::ConnectionHandle, const session::ClaimAnswer&) override {}
-    void OnTakenOver(net::ConnectionHandle) override {}
-    void OnEnded(net::ConnectionHandle) override {}
-    void OnSubscribed(net::ConnectionHandle, std::span<const mqtt::Reason>) override {}
-    void OnUnsubscribed(net::ConnectionHandle, std::span<const mqtt::Reason>) override {}
-    void OnPublished(session::Ticket, bool) override {}
-    void OnRetainedSet(session::Ticket, mqtt::Reason) override {}
-    void OnQos2Released(net::ConnectionHandle, std::uint16_t, mqtt::Reason) override {}
-    void OnDelivery(net::ConnectionHandle, const session::Delivery&) override {}
-    void OnRelease(net::ConnectionHandle, std::uint64_t) override {}
-    void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t number,
-                        std::span<const session::MessageRef> messages,
-                        const std::optional<std::string>& next) override {
-      if (owner.scanner_.TakePage(connection, number, messages, next)) return;
-      owner.pages.push_back({{messages.begin(), messages.end()}, next});
+    void Submit(StoreEvent&& event) override {
+      const auto& page = std::get<event::RetainedPage>(event.body);
+      if (owner.scanner_.TakePage(event.connection, page.scan, page.messages, page.next)) return;
+      owner.pages.push_back({page.messages, page.next});
     }
     ScannedSets& owner;
   };

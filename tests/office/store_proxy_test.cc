@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/replica/office/events.h"
+#include "tests/office/event_sinks.h"
 
 namespace tern::replica {
 namespace {
@@ -130,7 +131,8 @@ class StoreProxyTest : public testing::Test {
   Clients clients_;
   session::Counters counters_;
   Leader leader_;
-  StoreProxy proxy_{NodeNumber(0), clients_, counters_};
+  EventCaller caller_{clients_};
+  StoreProxy proxy_{NodeNumber(0), caller_, counters_};
 };
 
 TEST_F(StoreProxyTest, IsNotDrainedWhileAPublishIsUnanswered_G2) {
@@ -150,7 +152,7 @@ TEST_F(StoreProxyTest, ASuccessorResumesAConnectionLikeAfterALeaderChange) {
   proxy_.SetWay(&next);
   proxy_.SetWay(nullptr);
 
-  StoreProxy successor(NodeNumber(0), clients_, counters_);
+  StoreProxy successor(NodeNumber(0), caller_, counters_);
   successor.ContinueNumbersOf(proxy_);
   proxy_.MoveClients([&](net::ConnectionHandle, std::string_view client_id) -> StoreProxy& {
     EXPECT_EQ(client_id, "c");

@@ -31,8 +31,6 @@ class OtherSections {
   // As session::Store::ScanRetained(); the page comes through StoreLeader::TakePage().
   virtual void ScanRetained(std::uint32_t scan, std::string_view filter, std::string_view cursor,
                             std::uint32_t count) = 0;
-  // "share/filter" of a group that has members elsewhere; empty: it has none any more.
-  [[nodiscard]] virtual std::string GroupName(routing::Slot group) const = 0;
 
  protected:
   ~OtherSections() = default;

@@ -41,8 +41,7 @@ std::vector<ShardOutbox::Item::Pick> OutboxPublisher::PickFor(
   for (const session::Publisher::Elsewhere& pick : chosen) {
     using Kind = routing::Destination::Kind;
     const routing::Destination to = pick.destination;
-    std::string name = to.kind() == Kind::kShard ? parts_.others->GroupName(pick.group)
-                                                 : parts_.observer->GetGroupName(pick.group);
+    std::string name = parts_.observer->GetGroupName(pick.group);
     if (name.empty()) continue;
     if (to.kind() == Kind::kShard) {
       picks.push_back({std::move(name), session::SectionOf(to)});

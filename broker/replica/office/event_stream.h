@@ -35,20 +35,21 @@ class EventStream final : public EventSink {
 
   void Submit(StoreEvent&& event) override {
     if (AnswersTicket(event)) {  // It would time out behind a large delivery.
-      DispatchEvent(event, writer_);
-      return sender_.Write(writer_.TakeOperation());
+      EncodeEvent(event, last_message_, writer_);
+      return WriteDirectly();
     }
     const BodySender::Key key = BodySender::GetKey(event.connection);
-    if (record_ != stream_.next() || sender_.IsHeld(key)) writer_.ForgetMessage();
+    if (record_ != stream_.next() || sender_.IsHeld(key)) last_message_ = {};
     record_ = stream_.next();
     if (bodies_.enabled) writer_.DetachAbove(GetInlineBytes(bodies_.limits));
-    DispatchEvent(event, writer_);
+    EncodeEvent(event, last_message_, writer_);
+    if (!writer_.has_bodies() && !sender_.IsHeld(key)) return WriteDirectly();
     sender_.Send(key, writer_.TakeOperation());
-    if (sender_.IsHeld(key)) writer_.ForgetMessage();
+    if (sender_.IsHeld(key)) last_message_ = {};
   }
 
   void Flush(std::uint64_t now_ms) {
-    writer_.ForgetMessage();
+    last_message_ = {};
     sender_.Flush(now_ms);
   }
   [[nodiscard]] std::size_t GetBacklog(const SharedBytes& payload) {
@@ -56,6 +57,12 @@ class EventStream final : public EventSink {
   }
 
  private:
+  // For an event without bodies that nothing holds back.
+  void WriteDirectly() {
+    writer_.MoveTo(stream_.out());
+    stream_.Operation();
+  }
+
   static bool AnswersTicket(const StoreEvent& event) {
     return std::holds_alternative<event::Published>(event.body) ||
            std::holds_alternative<event::RetainedSet>(event.body) ||
@@ -69,8 +76,9 @@ class EventStream final : public EventSink {
   const BodyEnvironment& bodies_;
   wire::OutStream stream_;
   BodySender sender_;
-  EventWriter writer_;
-  std::uint64_t record_ = 0;  // that has the writer's last message
+  OperationWriter writer_;
+  session::MessageRef last_message_;
+  std::uint64_t record_ = 0;  // that has last_message_
 };
 
 }  // namespace tern::replica

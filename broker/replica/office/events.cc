@@ -38,11 +38,6 @@ constexpr std::uint8_t kRepeated = 4;
 constexpr std::uint8_t kRetainFlag = 8;
 constexpr std::uint8_t kSameMessage = 16;
 
-void Begin(FieldWriter& out, EventKind kind, net::ConnectionHandle connection) {
-  out.Put(static_cast<std::uint8_t>(kind));
-  out.Put(connection.raw());
-}
-
 void WriteCodes(FieldWriter& out, std::span<const mqtt::Reason> codes) {
   out.Put(static_cast<std::uint32_t>(codes.size()));
   for (const mqtt::Reason code : codes) out.Put(static_cast<std::uint8_t>(code));
@@ -204,111 +199,118 @@ class EventReader {
   session::MessageRef last_;
 };
 
-}  // namespace
-
-void EventWriter::OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) {
-  Begin(out_, EventKind::kClaimed, connection);
-  out_.Put(static_cast<std::uint8_t>(
-      (answer.session_present ? kPresent : 0U) | (answer.durable ? kDurable : 0U) |
-      (answer.unreleased.empty() ? 0U : kUnreleased) | (answer.filters.empty() ? 0U : kFilters) |
-      (answer.runner_definition ? kRunsElsewhere : 0U)));
-  if (!answer.unreleased.empty()) {
-    out_.Put(static_cast<std::uint32_t>(answer.unreleased.size()));
-    for (const std::uint16_t packet_id : answer.unreleased) out_.Put(packet_id);
+struct EventEncoder {
+  void operator()(const event::Claimed& e) const {
+    const session::ClaimAnswer& answer = e.answer;
+    WriteHeader(EventKind::kClaimed);
+    out.Put(static_cast<std::uint8_t>(
+        (answer.session_present ? kPresent : 0U) | (answer.durable ? kDurable : 0U) |
+        (answer.unreleased.empty() ? 0U : kUnreleased) | (answer.filters.empty() ? 0U : kFilters) |
+        (answer.runner_definition ? kRunsElsewhere : 0U)));
+    if (!answer.unreleased.empty()) {
+      out.Put(static_cast<std::uint32_t>(answer.unreleased.size()));
+      for (const std::uint16_t packet_id : answer.unreleased) out.Put(packet_id);
+    }
+    if (!answer.filters.empty()) {
+      out.Put(static_cast<std::uint32_t>(answer.filters.size()));
+      for (const session::ClaimAnswer::Filter& filter : answer.filters) {
+        out.PutText(filter.text);
+        out.Put(static_cast<std::uint8_t>(filter.qos));
+      }
+    }
+    if (answer.runner_definition) out.Put(*answer.runner_definition);
   }
-  if (!answer.filters.empty()) {
-    out_.Put(static_cast<std::uint32_t>(answer.filters.size()));
-    for (const session::ClaimAnswer::Filter& filter : answer.filters) {
-      out_.PutText(filter.text);
-      out_.Put(static_cast<std::uint8_t>(filter.qos));
+
+  void operator()(const event::TakenOver& /*e*/) const { WriteHeader(EventKind::kTakenOver); }
+
+  void operator()(const event::Ended& /*e*/) const { WriteHeader(EventKind::kEnded); }
+
+  void operator()(const event::Subscribed& e) const {
+    WriteHeader(EventKind::kSubscribed);
+    WriteCodes(out, e.codes);
+  }
+
+  void operator()(const event::Unsubscribed& e) const {
+    WriteHeader(EventKind::kUnsubscribed);
+    WriteCodes(out, e.codes);
+  }
+
+  void operator()(const event::Published& e) const {
+    WriteHeader(EventKind::kPublished);
+    out.Put(e.ticket);
+    out.Put(static_cast<std::uint8_t>(e.matched ? kMatched : 0U));
+  }
+
+  void operator()(const event::RetainedSet& e) const {
+    WriteHeader(EventKind::kRetainedSet);
+    out.Put(e.ticket);
+    out.Put(static_cast<std::uint8_t>(e.reason));
+  }
+
+  void operator()(const event::RetainedStored& e) const {
+    WriteHeader(EventKind::kRetainedStored);
+    out.Put(e.ticket);
+    WriteVersion(out, e.version);
+  }
+
+  void operator()(const event::RetainedFloor& e) const {
+    WriteHeader(EventKind::kRetainedFloor);
+    out.Put(e.ticket);
+    WriteFloor(out, e.floor);
+  }
+
+  void operator()(const event::Qos2Released& e) const {
+    WriteHeader(EventKind::kQos2Released);
+    out.Put(e.packet_id);
+    out.Put(static_cast<std::uint8_t>(e.reason));
+  }
+
+  void operator()(const event::Delivery& e) const {
+    const session::Delivery& delivery = e.delivery;
+    const bool same = last_message && last_message.get() == delivery.message.get();
+    WriteHeader(EventKind::kDelivery);
+    out.Put(delivery.sequence);
+    out.Put(static_cast<std::uint8_t>(
+        static_cast<unsigned>(delivery.qos) | (delivery.duplicate ? kRepeated : 0U) |
+        (delivery.retain ? kRetainFlag : 0U) | (same ? kSameMessage : 0U)));
+    out.Put(delivery.expiry_s);
+    out.Put(static_cast<std::uint32_t>(e.subscription_identifiers.size()));
+    for (const std::uint32_t identifier : e.subscription_identifiers) out.Put(identifier);
+    if (same) return;
+    out.PutMessage(delivery.message->view(), delivery.message->shared_payload());
+    last_message = delivery.message;
+  }
+
+  void operator()(const event::Release& e) const {
+    WriteHeader(EventKind::kRelease);
+    out.Put(e.sequence);
+  }
+
+  void operator()(const event::RetainedPage& e) const {
+    WriteHeader(EventKind::kRetainedPage);
+    out.Put(e.scan);
+    out.Put(static_cast<std::uint8_t>(e.next ? kMore : 0U));
+    out.PutBytes(AsBytes(e.next.value_or("")));
+    out.Put(static_cast<std::uint32_t>(e.messages.size()));
+    for (const session::MessageRef& message : e.messages) {
+      out.PutMessage(message->view(), message->shared_payload());
     }
   }
-  if (answer.runner_definition) out_.Put(*answer.runner_definition);
-}
 
-void EventWriter::OnTakenOver(net::ConnectionHandle connection) {
-  Begin(out_, EventKind::kTakenOver, connection);
-}
-
-void EventWriter::OnEnded(net::ConnectionHandle connection) {
-  Begin(out_, EventKind::kEnded, connection);
-}
-
-void EventWriter::OnSubscribed(net::ConnectionHandle connection,
-                               std::span<const mqtt::Reason> codes) {
-  Begin(out_, EventKind::kSubscribed, connection);
-  WriteCodes(out_, codes);
-}
-
-void EventWriter::OnUnsubscribed(net::ConnectionHandle connection,
-                                 std::span<const mqtt::Reason> codes) {
-  Begin(out_, EventKind::kUnsubscribed, connection);
-  WriteCodes(out_, codes);
-}
-
-void EventWriter::OnPublished(session::Ticket ticket, bool matched) {
-  Begin(out_, EventKind::kPublished, ticket.connection);
-  out_.Put(ticket.number);
-  out_.Put(static_cast<std::uint8_t>(matched ? kMatched : 0U));
-}
-
-void EventWriter::OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) {
-  Begin(out_, EventKind::kRetainedSet, ticket.connection);
-  out_.Put(ticket.number);
-  out_.Put(static_cast<std::uint8_t>(reason));
-}
-
-void EventWriter::OnRetainedStored(session::Ticket ticket,
-                                   const session::RetainedVersion& version) {
-  Begin(out_, EventKind::kRetainedStored, ticket.connection);
-  out_.Put(ticket.number);
-  WriteVersion(out_, version);
-}
-
-void EventWriter::OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) {
-  Begin(out_, EventKind::kRetainedFloor, ticket.connection);
-  out_.Put(ticket.number);
-  WriteFloor(out_, floor);
-}
-
-void EventWriter::OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
-                                 mqtt::Reason reason) {
-  Begin(out_, EventKind::kQos2Released, connection);
-  out_.Put(packet_id);
-  out_.Put(static_cast<std::uint8_t>(reason));
-}
-
-void EventWriter::OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) {
-  const bool same = last_ && last_.get() == delivery.message.get();
-  Begin(out_, EventKind::kDelivery, connection);
-  out_.Put(delivery.sequence);
-  out_.Put(static_cast<std::uint8_t>(
-      static_cast<unsigned>(delivery.qos) | (delivery.duplicate ? kRepeated : 0U) |
-      (delivery.retain ? kRetainFlag : 0U) | (same ? kSameMessage : 0U)));
-  out_.Put(delivery.expiry_s);
-  out_.Put(static_cast<std::uint32_t>(delivery.subscription_identifiers.size()));
-  for (const std::uint32_t identifier : delivery.subscription_identifiers) out_.Put(identifier);
-  if (same) return;
-  out_.PutMessage(delivery.message->view(), delivery.message->shared_payload());
-  last_ = delivery.message;
-}
-
-void EventWriter::OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) {
-  Begin(out_, EventKind::kRelease, connection);
-  out_.Put(sequence);
-}
-
-void EventWriter::OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
-                                 std::span<const session::MessageRef> messages,
-                                 const std::optional<std::string>& next) {
-  Begin(out_, EventKind::kRetainedPage, connection);
-  out_.Put(scan);
-  out_.Put(static_cast<std::uint8_t>(next ? kMore : 0U));
-  out_.PutBytes(AsBytes(next.value_or("")));
-  out_.Put(static_cast<std::uint32_t>(messages.size()));
-  for (const session::MessageRef& message : messages) {
-    out_.PutMessage(message->view(), message->shared_payload());
+  void WriteHeader(EventKind kind) const {
+    out.Put(static_cast<std::uint8_t>(kind));
+    out.Put(connection.raw());
   }
+
+  net::ConnectionHandle connection;
+  session::MessageRef& last_message;
+  OperationWriter& out;
+};
+
+}  // namespace
+
+void EncodeEvent(const StoreEvent& event, session::MessageRef& last_message, OperationWriter& out) {
+  std::visit(EventEncoder{event.connection, last_message, out}, event.body);
 }
 
 bool ReadEvents(std::span<const std::uint8_t> bytes, session::StoreEvents& events,

@@ -31,6 +31,13 @@ class OperationWriter : public FieldWriter {
     Write(*this, rest);
   }
 
+  [[nodiscard]] bool has_bodies() const { return !bodies_.empty(); }
+  // TakeOperation() without an allocation, if there are no bodies.
+  void MoveTo(FieldWriter& out) {
+    if (text().size() > kKeptBufferBytes) return out.Append(Take());
+    out.Append(AsBytes(text()));
+    Clear();
+  }
   [[nodiscard]] Operation TakeOperation() {
     if (text().size() > kKeptBufferBytes) return {Take(), std::exchange(bodies_, {})};
     const std::span<const std::uint8_t> bytes = AsBytes(text());

@@ -340,8 +340,4 @@ void RequestRouter::ScanRetained(std::uint32_t scan, std::string_view filter,
       });
 }
 
-std::string RequestRouter::GroupName(routing::Slot group) const {
-  return environment_.index.GroupAt(group, environment_.index.Now());
-}
-
 }  // namespace tern::replica

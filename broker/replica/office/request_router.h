@@ -72,7 +72,6 @@ class RequestRouter final : public RequestSink, public OtherSections {
               const Source& source, const session::Ticket& ticket) override;
   void ScanRetained(std::uint32_t scan, std::string_view filter, std::string_view cursor,
                     std::uint32_t count) override;
-  [[nodiscard]] std::string GroupName(routing::Slot group) const override;
 
  private:
   struct Names;

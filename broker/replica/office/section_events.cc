@@ -17,7 +17,7 @@ void Section::RouteEvent(StoreEvent&& event) {
 void Section::DeliverEvent(StoreEvent& event) {
   store_->MarkActive();
   if (NodeOf(event.connection) == environment_.self) {
-    if (there_ == nullptr) DispatchEvent(event, proxy_);
+    if (there_ == nullptr) proxy_.Submit(std::move(event));
   } else if (serial_remote_events_.empty() &&
              !EventStream::MayUseBodies(event, environment_.bodies.limits)) {
     SendEvent(std::move(event));

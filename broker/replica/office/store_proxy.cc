@@ -155,8 +155,8 @@ void StoreProxy::SendOwed(net::ConnectionHandle connection, Answer answer, std::
 
 void StoreProxy::KeepAndPass(Operation request, net::ConnectionHandle connection, Answer answer,
                              std::uint64_t number) {
-  // The same again (a PUBREL that is repeated) takes the place of the first.
-  Answered(connection, answer, number);
+  // The same again (a PUBREL that is repeated) takes the place of the first. Tickets are unique.
+  if (answer != Answer::kPublished) Answered(connection, answer, number);
   // The admin API asks without having claimed anything.
   connections_[connection].owed.push_back({answer, number, ++last_order_});
   const auto kept = waiting_.emplace_hint(waiting_.end(), last_order_,
@@ -171,7 +171,9 @@ bool StoreProxy::Answered(net::ConnectionHandle connection, Answer answer, std::
   const auto owed = std::ranges::find_if(
       from->owed, [&](const Owed& each) { return each.answer == answer && each.number == number; });
   if (owed == from->owed.end()) return false;
-  waiting_.erase(owed->order);
+  // Responses mostly come in order.
+  waiting_.erase(waiting_.begin()->first == owed->order ? waiting_.begin()
+                                                        : waiting_.find(owed->order));
   from->owed.erase(owed);
   unanswered_.Add(-1);
   if (from->owed.empty() && from->client_id.empty() && !from->published) {
@@ -276,8 +278,9 @@ void StoreProxy::ReleaseQos2(net::ConnectionHandle connection, std::uint16_t pac
 void StoreProxy::Finished(net::ConnectionHandle connection, std::uint64_t sequence) {
   Connection* const from = Find(connection);
   if (from == nullptr) return;
-  std::erase_if(from->unfinished,
-                [sequence](const auto& each) { return each.sequence == sequence; });
+  const auto done =
+      std::ranges::find(from->unfinished, sequence, &ResumeRequest::Unfinished::sequence);
+  if (done != from->unfinished.end()) from->unfinished.erase(done);
   if (AwaitsResume(*from)) return;
   writer_.Finished(connection, sequence);
   Send(connection);
@@ -326,114 +329,6 @@ void StoreProxy::ScanRetained(net::ConnectionHandle connection, std::uint32_t sc
 void StoreProxy::ReadRetainedFloor(session::Ticket ticket) {
   writer_.ReadRetainedFloor(ticket, {});
   SendOwed(ticket.connection, Answer::kFloor, ticket.number);
-}
-
-// ---- Answers ----------------------------------------------------------------------------------
-
-void StoreProxy::OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) {
-  if (!Answered(connection, Answer::kClaimed, 0)) return;
-  Connection& from = *Find(connection);
-  from.granted = !answer.runner_definition;
-  from.leader_epoch = leader_epoch_;
-  from.durable = answer.durable;
-  clients_.OnClaimed(connection, answer);
-}
-
-void StoreProxy::OnTakenOver(net::ConnectionHandle connection) {
-  if (Find(connection) == nullptr) return;
-  // One that waited is not claimed again, whoever comes to lead. One that was let in is resumed
-  // until it has ended, or its identifier would be given away while it is connected (G5).
-  Answered(connection, Answer::kClaimed, 0);
-  clients_.OnTakenOver(connection);
-}
-
-void StoreProxy::OnEnded(net::ConnectionHandle connection) {
-  ends_.Answered([this](const Operation& request) { way_->Send(request); });
-  if (!Answered(connection, Answer::kEnded, 0)) return;
-  // One that was forgotten, because the node was declared down, has nothing else.
-  if (const auto ended = connections_.extract(connection)) {
-    for (const Owed& owed : ended.mapped().owed) waiting_.erase(owed.order);
-    unanswered_.Add(-static_cast<std::int64_t>(ended.mapped().owed.size()));
-  }
-  clients_.OnEnded(connection);
-}
-
-void StoreProxy::OnSubscribed(net::ConnectionHandle connection,
-                              std::span<const mqtt::Reason> codes) {
-  if (Answered(connection, Answer::kSubscribed, 0)) clients_.OnSubscribed(connection, codes);
-}
-
-void StoreProxy::OnUnsubscribed(net::ConnectionHandle connection,
-                                std::span<const mqtt::Reason> codes) {
-  if (Answered(connection, Answer::kUnsubscribed, 0)) clients_.OnUnsubscribed(connection, codes);
-}
-
-void StoreProxy::OnPublished(session::Ticket ticket, bool matched) {
-  if (Answered(ticket.connection, Answer::kPublished, ticket.number)) {
-    clients_.OnPublished(ticket, matched);
-  }
-}
-
-bool StoreProxy::TakeRetainedAnswer(const session::Ticket& ticket) {
-  if (unrepeated_.erase({ticket.connection.raw(), ticket.number}) == 0) {
-    return Answered(ticket.connection, Answer::kRetainedSet, ticket.number);
-  }
-  unanswered_.Add(-1);
-  return true;
-}
-
-void StoreProxy::OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) {
-  if (TakeRetainedAnswer(ticket)) clients_.OnRetainedSet(ticket, reason);
-}
-
-void StoreProxy::OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) {
-  if (TakeRetainedAnswer(ticket)) clients_.OnRetainedStored(ticket, version);
-}
-
-void StoreProxy::OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) {
-  if (Answered(ticket.connection, Answer::kFloor, ticket.number)) {
-    clients_.OnRetainedFloor(ticket, floor);
-  }
-}
-
-void StoreProxy::OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
-                                mqtt::Reason reason) {
-  if (Answered(connection, Answer::kReleased, packet_id)) {
-    clients_.OnQos2Released(connection, packet_id, reason);
-  }
-}
-
-void StoreProxy::OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) {
-  Connection* const to = Find(connection);
-  if (to == nullptr) return;
-  if (delivery.sequence != 0) {
-    to->unfinished.push_back({delivery.sequence, false});
-    to->sent_up_to = delivery.sequence;
-  }
-  clients_.OnDelivery(connection, delivery);
-}
-
-void StoreProxy::OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) {
-  Connection* const to = Find(connection);
-  if (to == nullptr) return;
-  const auto at =
-      std::ranges::lower_bound(to->unfinished, sequence, {}, &ResumeRequest::Unfinished::sequence);
-  if (at == to->unfinished.end() || at->sequence != sequence) {
-    // The client has finished it meanwhile, and said so to the leader before this one.
-    if (sequence <= to->sent_up_to) return;
-    // Owed from an earlier connection: the client has not had the message on this one.
-    to->unfinished.insert(at, {sequence, true});
-    to->sent_up_to = sequence;
-  }
-  clients_.OnRelease(connection, sequence);
-}
-
-void StoreProxy::OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
-                                std::span<const session::MessageRef> messages,
-                                const std::optional<std::string>& next) {
-  if (Answered(connection, Answer::kPage, scan)) {
-    clients_.OnRetainedPage(connection, scan, messages, next);
-  }
 }
 
 }  // namespace tern::replica

@@ -32,6 +32,7 @@
 #include "broker/replica/office/body_sender.h"
 #include "broker/replica/office/end_window.h"
 #include "broker/replica/office/requests.h"
+#include "broker/replica/office/store_event.h"
 #include "broker/replica/office/store_request.h"
 #include "broker/session/counters.h"
 #include "broker/session/store.h"
@@ -39,7 +40,7 @@
 
 namespace tern::replica {
 
-class StoreProxy final : public session::StoreEvents {
+class StoreProxy final : public EventSink {
  public:
   // To whoever leads now.
   class Way {
@@ -54,7 +55,7 @@ class StoreProxy final : public session::StoreEvents {
   };
 
   // Half a slice of ends, as those of all nodes come together.
-  StoreProxy(NodeNumber self, session::StoreEvents& clients, session::Counters& counters,
+  StoreProxy(NodeNumber self, EventSink& clients, session::Counters& counters,
              std::size_t slice_items = kSliceItems, std::size_t backlog_max = kBacklogMax)
       : self_(self),
         clients_(clients),
@@ -132,24 +133,8 @@ class StoreProxy final : public session::StoreEvents {
     return found != connections_.end() && !found->second.client_id.empty();
   }
 
-  // session::StoreEvents, from the leader.
-  void OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) override;
-  void OnTakenOver(net::ConnectionHandle connection) override;
-  void OnEnded(net::ConnectionHandle connection) override;
-  void OnSubscribed(net::ConnectionHandle connection, std::span<const mqtt::Reason> codes) override;
-  void OnUnsubscribed(net::ConnectionHandle connection,
-                      std::span<const mqtt::Reason> codes) override;
-  void OnPublished(session::Ticket ticket, bool matched) override;
-  void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) override;
-  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) override;
-  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) override;
-  void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
-                      mqtt::Reason reason) override;
-  void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override;
-  void OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) override;
-  void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
-                      std::span<const session::MessageRef> messages,
-                      const std::optional<std::string>& next) override;
+  // From the leader.
+  void Submit(StoreEvent&& event) override;
 
   // The first one of this size among the requests that wait for an answer; null if there is none.
   [[nodiscard]] SharedBytes FindUnansweredPayload(std::size_t size) const;
@@ -194,6 +179,8 @@ class StoreProxy final : public session::StoreEvents {
     std::vector<Owed> owed;                             // in the order of the requests
   };
 
+  struct EventFilter;
+
   // Of the request that SendOwed() gets next.
   [[nodiscard]] RequestNumber NextNumber(const session::Ticket& ticket) const;
   // Sends what the writer has; keeps it when an answer is owed. `numbered`: by NextNumber().
@@ -216,11 +203,9 @@ class StoreProxy final : public session::StoreEvents {
   }
   void GiveUpMessagesOfEnded();
   void GiveUpUnrepeated();
-  // Whether somebody waits for the answer to this retained write.
-  bool TakeRetainedAnswer(const session::Ticket& ticket);
 
   const NodeNumber self_;
-  session::StoreEvents& clients_;
+  EventSink& clients_;
   session::Counters& counters_;
   const std::size_t slice_items_;
   const std::size_t backlog_max_;
