@@ -16,6 +16,24 @@ namespace {
 // this backpressure, clients that reconnect in a loop would outrun the outbox (G9).
 constexpr std::uint64_t kPresenceBacklogMax = 256;
 
+// The records of a large shard are all cache misses. Those of a few records overlap if they are
+// requested together. Returns the end of the prefetched ones. Flattened, because g++ drops a
+// call that only prefetches.
+template <typename Iterator>
+[[gnu::flatten]] Iterator PrefetchRecords(Iterator first, Iterator end) {
+  constexpr int kRecordsAhead = 32;
+  constexpr std::size_t kCacheLineBytes = 64;
+  Iterator last = first;
+  for (int count = 0; count < kRecordsAhead && last != end; ++count, ++last) {
+    __builtin_prefetch(last->first.data());
+    for (std::size_t offset = 0; offset < sizeof(SessionRecord); offset += kCacheLineBytes) {
+      __builtin_prefetch(reinterpret_cast<const char*>(last->second.get()) + offset);
+    }
+  }
+  for (; first != last; ++first) first->second->subscriptions.PrefetchFirst();
+  return last;
+}
+
 }  // namespace
 
 std::uint64_t Claims::GetWallTimeMs() const {
@@ -333,7 +351,8 @@ bool Claims::Restore(Slice& slice) {
   }
   const auto first = restored_ ? all.upper_bound(*restored_) : all.begin();
   auto next = first;
-  for (; next != all.end() && !slice.spent(); ++next) {
+  for (auto prefetched = first; next != all.end() && !slice.spent(); ++next) {
+    if (next == prefetched) prefetched = PrefetchRecords(next, all.end());
     const auto& [client_id, record] = *next;
     slice.Spend(1 + record->subscriptions.size());
     has_presence_ = has_presence_ || record->presence != nullptr;

@@ -89,9 +89,8 @@ class Claims {
     using is_transparent = void;
     HashOfId() : key(routing::HashKey::Random()) {}
     std::size_t operator()(std::string_view id) const noexcept { return routing::SipHash(key, id); }
-    std::size_t operator()(const LedClient& client) const noexcept {
-      return (*this)(client.id.view());
-    }
+    // Not noexcept: libstdc++ then stores the hash, instead of hashing each neighbour in a lookup.
+    std::size_t operator()(const LedClient& client) const { return (*this)(client.id.view()); }
     routing::HashKey key;
   };
   struct SameId {

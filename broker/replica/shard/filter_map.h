@@ -70,6 +70,12 @@ class FilterMap {
   [[nodiscard]] ConstIterator begin() const { return {blocks_.data(), 0}; }
   [[nodiscard]] ConstIterator end() const { return {blocks_.data() + blocks_.size(), 0}; }
 
+  void PrefetchFirst() const {
+    if (empty()) return;
+    __builtin_prefetch(&blocks_.front().value(0));
+    __builtin_prefetch(blocks_.front().filter(0).data());
+  }
+
   // The first entry with a greater filter.
   [[nodiscard]] ConstIterator UpperBound(std::string_view filter) const {
     if (empty()) return end();
