@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/accounts/encoding.h"
+#include "broker/replica/shard/batch.h"
 #include "cluster/life/directory_machine.h"
 #include "cluster/raft/entry.h"
 #include "storage/base/fields.h"
@@ -86,10 +87,16 @@ Status ReplayMetadata(const StoredGroups& stored, Metadata& metadata, LogEnd& en
 Status ReplayShard(const StoredGroups& stored, std::uint32_t number, replica::Shard& shard,
                    LogEnd& end) {
   replica::Applied applied;
+  const auto apply = [&](const SharedBytes& bytes) {
+    const replica::BatchReader batch(bytes.bytes());
+    for (std::size_t i = 0; i < batch.size(); ++i) {
+      if (Status status = shard.Apply(bytes, batch[i], applied); !status.ok()) return status;
+    }
+    return batch.status();
+  };
   return ReplayGroup(
       stored, number + 1,
-      [&] { return shard.Load(stored.tables, table::ShardId(number + 1), false); },
-      [&](const SharedBytes& entry) { return shard.Apply(entry, applied); }, end);
+      [&] { return shard.Load(stored.tables, table::ShardId(number + 1), false); }, apply, end);
 }
 
 Status VerifyTables(const table::Engine& tables) {

@@ -7,7 +7,7 @@
 namespace tern::group {
 namespace {
 
-constexpr std::size_t kSmallEntryBytes = 256;
+constexpr std::size_t kSmallEntryBytes = 128;
 // Buffers that all groups together keep for their next staged records.
 constexpr std::size_t kKeptStagingBytes = std::size_t{4} << 20U;
 

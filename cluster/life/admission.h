@@ -20,7 +20,7 @@
 namespace tern::life {
 
 // What nodes of this program understand. 2: others that came later, and members that change.
-inline constexpr directory::FormatVersion kUnderstood(10);
+inline constexpr directory::FormatVersion kUnderstood(11);
 // From which version on nodes number what they ask of each other, and shards remember it.
 inline constexpr directory::FormatVersion kNumbersRequests(3);
 // From which version on a claim's answer lists the session's unreleased QoS 2 identifiers.
@@ -55,6 +55,8 @@ inline constexpr directory::FormatVersion kLeadsByShard(10);
 inline constexpr directory::FormatVersion kOrdersRetained(10);
 // From which version on a shard logs the pick of a shared group's ephemeral member.
 inline constexpr directory::FormatVersion kLogsEphemeralPicks(10);
+// A Raft entry may hold several entries of a shard.
+inline constexpr directory::FormatVersion kBatchesEntries(11);
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.

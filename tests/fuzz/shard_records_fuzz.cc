@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/replica/shard/batch.h"
 #include "broker/replica/shard/entry.h"
 #include "broker/replica/shard/rows.h"
 #include "broker/replica/shard/shard.h"
@@ -69,6 +70,20 @@ void Block(std::string_view in) {
   if (!DecodeRow(in, 3, messages).ok()) return;
   FieldWriter out;
   Expect(EncodeRow(out, std::span<const QueuedMessage>(messages)) == in, kSame);
+}
+
+void Batch(std::string_view in) {
+  const BatchReader batch(Bytes(in));
+  if (!batch.status().ok() || batch[0].size() == in.size()) return;
+  FieldWriter out;
+  std::vector<std::size_t> ends;
+  WriteBatchHeader(out);
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    out.Append(batch[i]);
+    ends.push_back(out.text().size());
+  }
+  WriteBatchTrailer(out, ends);
+  Expect(out.text() == in, kSame);
 }
 
 void Session(std::string_view in) {
@@ -133,6 +148,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 13:
       Row<ChunkRow>(in);
+      break;
+    case 14:
+      Batch(in);
       break;
     default:
       break;

@@ -9,7 +9,7 @@ from harness import main, ternmq_only, wait_for
 from raw_client import PUBREC, RawClient
 from support.cluster import Cluster, leading
 
-OLDER, NEWER = 2, 10
+OLDER, NEWER = 2, 11
 
 
 def formats(nodes):
@@ -26,7 +26,7 @@ class Load:
         self._subscriber.await_subscribed()
         self._publisher = Connected(nodes[1].port)
         self._publisher.client.on_publish = lambda _client, _data, mid: self._finished.add(mid)
-        self._thread = threading.Thread(target=self._publish)
+        self._thread = threading.Thread(target=self._publish, daemon=True)
         self._thread.start()
 
     def _on_message(self, _client, _data, message):

@@ -11,6 +11,7 @@ tern_test(leader
     ../replica/shared_group_test.cc
     ../replica/will_matrix_test.cc
     ../shard/likely_entry.cc
+    batch_test.cc
     bodies_test.cc
     bridge_claim_test.cc
     bridge_queue_editor_test.cc

@@ -12,6 +12,8 @@ void LedStore::Start() {
                                     environment_.publisher, environment_.frames,
                                     environment_.counters, host_, kShards,
                                     Incarnation(host_.boot()), storage_.queue_memory});
+  // Tests count entries and crash between them.
+  leader_->SetFeatures({.batches_entries = false});
   leader_->SetBodyOptions(storage_.bodies);
   leader_->Advance(now_ms_);
   for (std::uint32_t shard = 0; shard < kShards; ++shard) {

@@ -10,12 +10,13 @@ struct LeaderFeatures {
   bool writes_format8 = true;     // queued QoS 0 and presence
   bool writes_bodies = true;
   bool orders_retained = true;  // versions of retained writes
+  bool batches_entries = true;
   // These two also require other nodes.
   bool compares = false;  // CompareEntry
   bool logs_ephemeral_picks = false;
 
   [[nodiscard]] static constexpr LeaderFeatures None() {
-    return {false, false, false, false, false};
+    return {false, false, false, false, false, false};
   }
 };
 

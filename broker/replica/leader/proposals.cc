@@ -31,8 +31,7 @@ void Proposals::Acknowledge(LedClient& client, SessionId session, net::Connectio
 void Proposals::AddEncoded(SharedBytes command, Proposal proposal) {
   FlushAcknowledgements();
   SealCommands();
-  command_bytes_ += command.size();
-  commands_.push_back(std::move(command));
+  AddCommand(std::move(command), 1);
   waiting_.push_back(std::move(proposal));
   urgency_ = Urgency::kNow;
 }
@@ -55,14 +54,25 @@ SharedBytes Proposals::TakeEncoded() {
 
 void Proposals::SealCommands() {
   if (encoded_ends_.empty()) return;
-  const SharedBytes bytes = TakeEncoded();
-  std::size_t begin = 0;
-  for (const std::size_t end : encoded_ends_) {
-    commands_.push_back(bytes.Slice(begin, end - begin));
-    begin = end;
+  if (features_.batches_entries && encoded_ends_.size() > 1 &&
+      encoded_ends_.back() < 2 * kSharedBufferBytes) {
+    WriteBatchTrailer(encoded_, encoded_ends_);
+    AddCommand(TakeEncoded(), encoded_ends_.size());
+  } else {
+    const SharedBytes bytes = TakeEncoded();
+    std::size_t begin = kBatchHeaderBytes;
+    for (const std::size_t end : encoded_ends_) {
+      AddCommand(bytes.Slice(begin, end - begin), 1);
+      begin = end;
+    }
   }
-  command_bytes_ += bytes.size();
   encoded_ends_.clear();
+}
+
+void Proposals::AddCommand(SharedBytes command, std::size_t batch_size) {
+  command_bytes_ += command.size();
+  commands_.push_back(std::move(command));
+  batch_sizes_.push_back(batch_size);
 }
 
 void Proposals::Flush() {
@@ -75,7 +85,7 @@ void Proposals::Flush() {
     while (end < commands_.size() && end - done < kProposalCommands && bytes < kProposalBytes) {
       bytes += commands_[end++].size();
     }
-    const group::Tag first(first_tag_ + waiting_.size() - (commands_.size() - done));
+    const group::Tag first(first_tag_ + batch_sizes_.size() - (commands_.size() - done));
     const auto refusal =
         host_.Propose(shard_, std::span(commands_).subspan(done, end - done), first, urgency_);
     if (refusal != raft::Refusal::kNone) {
@@ -94,14 +104,18 @@ Proposal Proposals::Take(group::Tag tag) {
   TERN_CHECK(!waiting_.empty() && tag.raw() == first_tag_, "entries come back in their order");
   Proposal proposal = std::move(waiting_.front());
   waiting_.pop_front();
-  ++first_tag_;
+  if (--batch_sizes_.front() == 0) {
+    batch_sizes_.pop_front();
+    ++first_tag_;
+  }
   return proposal;
 }
 
 std::size_t Proposals::Clear() {
   SealCommands();
-  const std::size_t proposed = waiting_.size() - commands_.size();
-  first_tag_ += waiting_.size();
+  const std::size_t proposed = batch_sizes_.size() - commands_.size();
+  first_tag_ += batch_sizes_.size();
+  batch_sizes_.clear();
   commands_.clear();
   command_bytes_ = 0;
   waiting_.clear();

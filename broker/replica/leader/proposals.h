@@ -6,7 +6,8 @@
 // which goes before the turn's other commands: what is decided later sees them applied. A turn that
 // has nothing but what may wait is proposed lazily.
 //
-// Entries come back in their order, so what waits for them is a queue: a tag is a place in it.
+// Entries come back in their order, so what waits for them is a queue. Small ones are batched
+// into one Raft entry, and share its tag.
 // Refused commands stay and are proposed again at the next Flush(); they are as bounded as the
 // requests of the connections that wait for them. Home: the worker.
 #pragma once
@@ -21,9 +22,11 @@
 #include <vector>
 
 #include "broker/mqtt/protocol.h"
+#include "broker/replica/leader/leader_features.h"
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/shard_host.h"
 #include "broker/replica/leader/waiters.h"
+#include "broker/replica/shard/batch.h"
 #include "broker/replica/shard/entry.h"
 #include "storage/base/fields.h"
 #include "storage/base/shared_bytes.h"
@@ -118,13 +121,14 @@ class Proposals {
  public:
   using Urgency = group::Urgency;
 
-  Proposals(ShardHost& host, std::uint32_t shard) : host_(host), shard_(shard) {}
+  Proposals(ShardHost& host, const LeaderFeatures& features, std::uint32_t shard)
+      : host_(host), features_(features), shard_(shard) {}
 
   // Shard time of what is added from now on.
   void SetTime(std::uint64_t now_ms) { now_ms_ = now_ms; }
 
   template <typename Fields>
-  void Add(const Fields& fields, Proposal proposal, Urgency urgency = Urgency::kNow) {
+  void Add(const Fields& fields, Proposal&& proposal, Urgency urgency = Urgency::kNow) {
     // What clients have acknowledged before is out of their queues before.
     FlushAcknowledgements();
     Put(fields, std::move(proposal));
@@ -149,8 +153,8 @@ class Proposals {
   [[nodiscard]] Proposal Take(group::Tag tag);
   // False: it was proposed before Clear().
   [[nodiscard]] bool Knows(group::Tag tag) const { return tag.raw() >= first_tag_; }
-  // Nobody waits any more. How many entries are on their way to the log, or in it, and will still
-  // come back.
+  // Nobody waits any more. How many Raft entries are on their way to the log, or in it, and will
+  // still come back.
   std::size_t Clear();
   // Entries that `previous` proposed before its Clear() are not known here.
   void ContinueTagsOf(const Proposals& previous) { first_tag_ = previous.first_tag_; }
@@ -167,7 +171,8 @@ class Proposals {
   static constexpr std::size_t kSharedBufferBytes = 2048;
 
   template <typename Fields>
-  void Put(const Fields& fields, Proposal proposal) {
+  void Put(const Fields& fields, Proposal&& proposal) {
+    if (encoded_ends_.empty()) WriteBatchHeader(encoded_);
     EncodeFields(now_ms_, fields, encoded_);
     encoded_ends_.push_back(encoded_.text().size());
     waiting_.push_back(std::move(proposal));
@@ -175,18 +180,21 @@ class Proposals {
   }
   // Moves the encoded commands to commands_. They share one allocation.
   void SealCommands();
+  void AddCommand(SharedBytes command, std::size_t batch_size);
   [[nodiscard]] SharedBytes TakeEncoded();
   void FlushAcknowledgements();
 
   ShardHost& host_;
+  const LeaderFeatures& features_;
   const std::uint32_t shard_;
   std::uint64_t now_ms_ = 0;
   FieldWriter encoded_;                    // keeps its memory
   std::vector<std::size_t> encoded_ends_;  // of its commands, which follow commands_
-  std::vector<SharedBytes> commands_;      // the last ones of waiting_
+  std::vector<SharedBytes> commands_;      // the last ones of batch_sizes_
   std::size_t command_bytes_ = 0;
   std::deque<Proposal> waiting_;
-  std::uint64_t first_tag_ = 1;  // of the front of waiting_
+  std::deque<std::size_t> batch_sizes_;  // by Raft entry: how many of waiting_ it has
+  std::uint64_t first_tag_ = 1;          // of the first of those
   Urgency urgency_ = Urgency::kLazy;
   AcknowledgeEntry acknowledged_;
   AcknowledgeProposal acknowledgers_;

@@ -32,7 +32,7 @@ ShardLeader::ShardLeader(WorkerParts& worker, WorkerTarget& target, OutboxTarget
     : worker_(worker),
       target_(target),
       number_(shard),
-      proposals_(worker.host, shard),
+      proposals_(worker.host, worker.features, shard),
       body_writer_(worker, proposals_),
       paging_(worker, shard, [this](const PageWanted& page) { OnFetched(page); }),
       feeder_(worker, proposals_, body_writer_, paging_, shard),
@@ -229,10 +229,13 @@ void ShardLeader::OnFetched(const PageWanted& page) {
 
 // ---- What came of it --------------------------------------------------------------------------
 
-void ShardLeader::OnApplied(group::Tag tag, const Applied& applied) {
-  worker_.MarkActive();
+void ShardLeader::OnApplied(group::Tag tag, const Applied& applied, bool ends_batch) {
+  if (ends_batch) worker_.MarkActive();
   if (tag == group::Tag(0)) return;
-  if (!proposals_.Knows(tag)) return Returned();
+  if (!proposals_.Knows(tag)) {
+    if (ends_batch) Returned();
+    return;
+  }
   worker_.counters.Drop(DropReason::kQueueFull, applied.queue_full);
   worker_.counters.Drop(DropReason::kSessionEnded, applied.session_ended);
   for (const Applied::Overflow& overflow : applied.overflows) {
@@ -253,7 +256,7 @@ void ShardLeader::OnApplied(group::Tag tag, const Applied& applied) {
 void ShardLeader::OnDropped(group::Tag tag) {
   if (!proposals_.Knows(tag)) return Returned();
   // Leadership is lost, and the office is about to end.
-  static_cast<void>(proposals_.Take(tag));
+  while (proposals_.Knows(tag)) static_cast<void>(proposals_.Take(tag));
 }
 
 void ShardLeader::Returned() {

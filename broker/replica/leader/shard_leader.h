@@ -77,7 +77,7 @@ class ShardLeader {
   void MaybeProposeLimits();
   // The connections of an incarnation of a node are over.
   void Lose(Incarnation incarnation);
-  void OnApplied(group::Tag tag, const Applied& applied);
+  void OnApplied(group::Tag tag, const Applied& applied, bool ends_batch);
   void OnDropped(group::Tag tag);
   void OnReadConfirmed(raft::ReadId read) { target_.OnReadConfirmed(read); }
   // A payload of this size that a client or a peer has just sent to this node; null if none.

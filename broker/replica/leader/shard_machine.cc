@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/replica/leader/fatal.h"
+#include "broker/replica/shard/batch.h"
 #include "storage/base/fatal.h"
 
 namespace tern::replica {
@@ -42,7 +43,16 @@ std::function<void()> ShardMachine::LoadAside(const table::Engine& engine, table
 }
 
 void ShardMachine::Apply(const raft::Entry& command, group::Tag tag) {
-  if (const Status status = shard_->Apply(command.data, applied_); !status.ok()) {
+  const BatchReader batch(command.data.bytes());
+  if (batch.size() == 0) EndProcess("cannot apply a shard log entry; exiting", batch.status());
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    ApplyEntry(command, batch[i]);
+    leader_->OnApplied(tag, applied_, /*ends_batch=*/i + 1 == batch.size());
+  }
+}
+
+void ShardMachine::ApplyEntry(const raft::Entry& command, std::span<const std::uint8_t> entry) {
+  if (const Status status = shard_->Apply(command.data, entry, applied_); !status.ok()) {
     // Going on would make this replica another one than the others are.
     EndProcess("cannot apply a shard log entry; exiting", status);
   }
@@ -50,7 +60,6 @@ void ShardMachine::Apply(const raft::Entry& command, group::Tag tag) {
   if (const BodyId body = applied_.begun_resident; body != 0) {
     shard_->BorrowPayload(body, leader_->FindOwnPayload(shard_->bodies().GetSize(body)));
   }
-  leader_->OnApplied(tag, applied_);
 }
 
 void ShardMachine::LeadershipGained(raft::Term term) {

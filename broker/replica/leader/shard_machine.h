@@ -43,6 +43,8 @@ class ShardMachine final : public group::Machine {
   [[nodiscard]] const Shard& shard() const { return *shard_; }
 
  private:
+  void ApplyEntry(const raft::Entry& command, std::span<const std::uint8_t> entry);
+
   const ShardLimits limits_;
   std::unique_ptr<Shard> shard_;
   ShardLeader* leader_;

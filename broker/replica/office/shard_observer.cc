@@ -12,7 +12,8 @@ LeaderFeatures GetLeaderFeatures(directory::FormatVersion format) {
           .replicates_limits = format >= life::kLogsLimits,
           .writes_format8 = format >= life::kPublishesPresence,
           .writes_bodies = format >= life::kSharesBodies,
-          .orders_retained = format >= life::kOrdersRetained};
+          .orders_retained = format >= life::kOrdersRetained,
+          .batches_entries = format >= life::kBatchesEntries};
 }
 
 ShardObserver::ShardObserver(Environment environment) : environment_(std::move(environment)) {

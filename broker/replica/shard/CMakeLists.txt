@@ -1,5 +1,6 @@
 tern_library(tern_shard
   SOURCES
+    batch.cc
     bodies.cc
     bridge_record.cc
     entry.cc

@@ -58,9 +58,10 @@ Status Shard::Apply(std::span<const std::uint8_t> entry, Applied& applied) {
   return {};
 }
 
-Status Shard::Apply(const SharedBytes& entry, Applied& applied) {
-  entry_ = &entry;
-  Status status = Apply(entry.bytes(), applied);
+Status Shard::Apply(const SharedBytes& batch, std::span<const std::uint8_t> entry,
+                    Applied& applied) {
+  entry_ = &batch;
+  Status status = Apply(entry, applied);
   entry_ = nullptr;
   return status;
 }

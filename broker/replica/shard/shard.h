@@ -105,7 +105,11 @@ class Shard {
   // changed, and the node must stop.
   Status Apply(std::span<const std::uint8_t> entry, Applied& applied);
   // The same; large payloads are kept as parts of `entry`, not as copies.
-  Status Apply(const SharedBytes& entry, Applied& applied);
+  Status Apply(const SharedBytes& entry, Applied& applied) {
+    return Apply(entry, entry.bytes(), applied);
+  }
+  // The same for an entry that is a part of `batch`.
+  Status Apply(const SharedBytes& batch, std::span<const std::uint8_t> entry, Applied& applied);
 
   // The rows that the tables do not have yet into `batch`, with the deletions of what is gone. They
   // are given again by the next call if CheckpointDone() says that they did not become durable;

@@ -27,6 +27,8 @@ Node::Worker::Worker(routing::EpochDomain& epochs, routing::Index& index,
               options.shards, replica::Incarnation(incarnation), options.queue_memory}),
       reader_(epochs.Register()) {
   publisher_.Wire(store_, store_);
+  // Planted faults change single entries.
+  store_.SetFeatures({.batches_entries = options.log.fault == Fault::kNone});
   store_.SetBodyOptions(options.bodies);
   loop_.AddTurnHook(*this);
 }

@@ -1,0 +1,118 @@
+// Several shard entries in one Raft entry.
+#include "broker/replica/shard/batch.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "tests/leader/led_store.h"
+#include "tests/replica/store_rig.h"
+
+namespace tern::replica {
+namespace {
+
+using BatchBytes = std::vector<std::uint8_t>;
+
+TEST(EntryBatch, HasTheSpecifiedBytes) {
+  FieldWriter out;
+  WriteBatchHeader(out);
+  out.Append(AsBytes("abc"));
+  WriteBatchTrailer(out, std::vector<std::size_t>{4, 5});
+  const BatchBytes bytes = out.Take();
+  EXPECT_EQ(bytes, (BatchBytes{7, 255, 'a', 'b', 'c', 4, 0, 5, 0, 2, 0}));
+  const BatchReader batch(bytes);
+  ASSERT_EQ(batch.size(), 2U);
+  EXPECT_EQ(AsText(batch[0]), "ab");
+  EXPECT_EQ(AsText(batch[1]), "c");
+  ShardEntry entry;
+  EXPECT_EQ(DecodeEntry(bytes, entry).kind(), Status::Kind::kNotSupported)
+      << "as in older versions";
+}
+
+TEST(EntryBatch, IsCorruptUnlessItsOffsetsCoverIt) {
+  for (const BatchBytes& bytes : std::vector<BatchBytes>{{7, 255},
+                                                         {7, 255, 0},
+                                                         {7, 255, 0, 0},
+                                                         {7, 255, 'a', 3, 0, 2, 0},
+                                                         {7, 255, 'a', 4, 0, 1, 0},
+                                                         {7, 255, 'a', 'b', 3, 0, 1, 0},
+                                                         {7, 255, 'a', 3, 0, 3, 0, 2, 0}}) {
+    EXPECT_EQ(BatchReader(bytes).status().kind(), Status::Kind::kCorrupt);
+    EXPECT_EQ(BatchReader(bytes).size(), 0U);
+  }
+}
+
+class BatchedEntries : public testing::Test {
+ protected:
+  BatchedEntries() {
+    store_.leader().SetFeatures({});
+    rig_.Subscribe(rig_.Claim("c", {.expiry_s = 100, .window = 200}), "t", mqtt::QoS::k1);
+  }
+  void Publish(int count, std::size_t padding = 0) {
+    for (; count > 0; --count) {
+      sent_.push_back(std::to_string(sent_.size()) + std::string(padding, ' '));
+      rig_.PublishAsked("t", sent_.back(), mqtt::QoS::k1, sent_.size());
+    }
+  }
+  std::vector<std::string> ResumeSession() {
+    std::vector<std::string> payloads;
+    for (const Delivered& each :
+         rig_.TakeDeliveries(rig_.Claim("c", {.expiry_s = 100, .window = 200}))) {
+      payloads.push_back(each.payload);
+    }
+    return payloads;
+  }
+
+  StoreRig rig_{{}, MakeLedStore};
+  LedStore& store_ = static_cast<LedStore&>(rig_.tested());
+  std::vector<std::string> sent_;
+};
+
+TEST_F(BatchedEntries, AreAnsweredTogetherOnceApplied_G1) {
+  Publish(10);
+  store_.ApplyOnly(0);
+  EXPECT_TRUE(rig_.published.empty());
+  store_.ApplyOnly(1);
+  EXPECT_EQ(rig_.published.size(), 10U);
+}
+
+TEST_F(BatchedEntries, AreNotWrittenInAnOlderFormat) {
+  store_.leader().SetFeatures({.batches_entries = false});
+  Publish(10);
+  store_.ApplyOnly(1);
+  EXPECT_EQ(rig_.published.size(), 1U);
+}
+
+TEST_F(BatchedEntries, KeepTheirOrderAmongLargeOnesThroughRefusalsAndARestart_G4) {
+  store_.host().Refuse(true);
+  Publish(2);
+  Publish(1, 70'000);
+  for (const std::size_t padding : {0U, 2100U, 5000U}) {
+    Publish(40);
+    Publish(1, padding);
+    store_.Settle();
+  }
+  store_.host().Refuse(false);
+  store_.Settle();
+  EXPECT_EQ(rig_.published.size(), sent_.size());
+  store_.Restart();
+  EXPECT_EQ(ResumeSession(), sent_);
+}
+
+TEST_F(BatchedEntries, OfAnEarlierLeadershipAreAppliedBeforeTheNextBegins) {
+  for (int batch = 0; batch < 2; ++batch) {
+    Publish(10);
+    store_.ApplyOnly(0);
+  }
+  store_.leader().SetMayLead(false);
+  store_.leader().SetMayLead(true);
+  store_.ApplyOnly(1);
+  EXPECT_FALSE(store_.leader().leads());
+  store_.Settle();
+  EXPECT_TRUE(rig_.published.empty());
+  EXPECT_EQ(ResumeSession(), sent_);
+}
+
+}  // namespace
+}  // namespace tern::replica
