@@ -310,7 +310,11 @@ class Checker {
       }
       return;
     }
-    if (cluster.expect < 2) {
+    // With other seeds, a forgotten cluster.expect could bootstrap one cluster per node.
+    const auto& self = cluster.advertise.empty() ? cluster.listen : cluster.advertise;
+    const bool is_own_seed =
+        cluster.seeds.size() == 1 && FormatHostPort(cluster.seeds.front()) == FormatHostPort(self);
+    if (cluster.expect < 2 && !is_own_seed) {
       Add("cluster.seeds",
           "requires cluster.expect, the number of nodes that bootstrap the cluster");
     }
