@@ -76,6 +76,18 @@ void AddTransfers(Metrics& metrics, const snapshot::Transfers& transfers) {
                      {}, transfers.sent().failed);
 }
 
+void AddControlLoop(Metrics& metrics, const replica::ControlLoop& control) {
+  AddTransfers(metrics, control.transfers());
+  metrics.AddHistogram("ternmq_control_turn_seconds",
+                       "Duration of one event-loop iteration (turn) of the control thread, which "
+                       "renews the serving lease.",
+                       {}, control.loop().loop_counters().turn_seconds);
+  metrics.AddCounter(
+      "ternmq_store_stalls_total",
+      "Times the store thread made no progress for a second while the process was running.", {},
+      control.controller().metrics().store_stalls);
+}
+
 void AddBodies(Metrics& metrics, const replica::BodyCounters& bodies) {
   constexpr std::string_view kBytes = "ternmq_cluster_body_bytes";
   constexpr std::string_view kBytesHelp =
@@ -104,7 +116,8 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
     return static_cast<double>(member.down.Value() + quorum.GetStatus().wrongly_alive);
   });
   metrics.AddCollector([&quorum](Metrics& collected) { quorum.AddMetrics(collected); });
-  const life::PlacementMonitor& placement = store.member().placement();
+  const life::Controller& controller = store.control().controller();
+  const life::PlacementMonitor& placement = controller.placement();
   metrics.AddGauge("ternmq_under_replicated_shards",
                    "Shards with a voting replica on a down node, or with fewer voting replicas "
                    "than the replication factor although the cluster has more nodes.",
@@ -120,7 +133,7 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
                    [&licence = node.licence()] { return LeaseSeconds(licence); });
   metrics.AddCounter("ternmq_leases_lost_total",
                      "Times this node's serving lease expired, which pauses its clients.", {},
-                     member.leases_lost);
+                     controller.metrics().leases_lost);
   metrics.AddCounter(
       "ternmq_declared_down_total",
       "Times this node was declared down while running, which disconnects its clients.", {},
@@ -128,7 +141,7 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
   metrics.AddGauge(
       "ternmq_cluster_reads_waiting",
       "Lease renewals and retained reads waiting for a quorum to confirm leadership (read index).",
-      {}, member.reads);
+      {}, controller.metrics().pending_reads);
   metrics.AddGauge("ternmq_shard_sets", "Shard sets of the cluster, each with its own leader.", {},
                    store.shard_sets());
   metrics.AddGauge("ternmq_store_workers", "Threads that run this node's shards.", {},
@@ -160,6 +173,7 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
                    compared.mending);
   AddChannel(metrics, node.environment().channel);
   AddTransfers(metrics, store.transfers());
+  AddControlLoop(metrics, store.control());
   AddBodies(metrics, store.body_counters());
   metrics.AddHistogram("ternmq_barrier_seconds",
                        "Time a SUBACK waited for the subscription to propagate to all nodes.", {},

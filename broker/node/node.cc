@@ -87,7 +87,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
              }),
       admin_(admin_port ? std::move(admin_port) : std::make_unique<AdminPort>(settings)) {
   if (cluster_ != nullptr) {
-    quorum_.emplace(*cluster_, store_, *groups_);
+    quorum_.emplace(*cluster_, store_);
     const journal::Boot& boot = storage.data().journal().boot();
     place_.emplace(MakeBootstrapOptions(settings), *storage.membership(),
                    peer::Boot{boot.number, boot.nonce});

@@ -318,9 +318,8 @@ void Node::RegisterMetrics() {
   AddSessionCounters(metrics_, calls_->client().counters());
   for (const auto& reactor : reactors_) AddReactorCounters(metrics_, *reactor);
   metrics_.AddHistogram("ternmq_store_turn_seconds",
-                        "Duration of one event-loop iteration (turn) of the store thread, which "
-                        "also renews the serving lease.",
-                        {}, store_.loop().loop_counters().turn_seconds);
+                        "Duration of one event-loop iteration (turn) of the store thread.", {},
+                        store_.loop().loop_counters().turn_seconds);
   metrics_.AddCounter("ternmq_group_commit_publishes_total",
                       "Durable publishes that this node, as a leader, delayed for a group commit.",
                       {}, store_.group_commit().delayed());

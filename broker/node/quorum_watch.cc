@@ -63,8 +63,7 @@ QuorumWatch::Members QuorumWatch::ReadMembers() const {
     members.voters.back().push_back(node != nullptr && node->Gone() ? "" : member.NameOf(id));
   };
   members.voters.emplace_back();
-  const raft::Core& core = groups_.host()->Find(directory::kGroup)->core();
-  for (const raft::ReplicaId voter : core.LatestMembership().voters) {
+  for (const raft::ReplicaId voter : member.view().voters) {
     add_voter(directory::NodeId(voter.raw()));
   }
   if (!directory.founded() || !member.KeptApart()) return members;

@@ -14,7 +14,6 @@
 
 #include "broker/admin/metrics.h"
 #include "broker/node/cluster_node.h"
-#include "broker/replica/shard_groups.h"
 #include "broker/replica/store_worker.h"
 
 namespace tern::node {
@@ -32,8 +31,8 @@ struct QuorumStatus {
 
 class QuorumWatch {
  public:
-  QuorumWatch(ClusterNode& cluster, replica::StoreWorker& store, replica::ShardGroups& groups)
-      : cluster_(cluster), store_(store), groups_(groups) {}
+  QuorumWatch(ClusterNode& cluster, replica::StoreWorker& store)
+      : cluster_(cluster), store_(store) {}
 
   // Call at least once a second while the store runs: refreshes the membership and logs changes.
   // `rejection` is why another node rejects this one, if any does.
@@ -71,7 +70,6 @@ class QuorumWatch {
 
   ClusterNode& cluster_;
   replica::StoreWorker& store_;
-  replica::ShardGroups& groups_;
 
   mutable std::mutex mutex_;
   Members members_;

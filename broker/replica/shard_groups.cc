@@ -34,6 +34,7 @@ ShardGroups::ShardGroups(net::Loop& loop, const Backing& backing, const std::opt
 group::HostOptions ShardGroups::OptionsFor() {
   group::HostOptions options;
   options.checkpoints = backing_.checkpoints;
+  options.logs_slow_writes = backing_.logs_slow_writes;
   options.wake = [this] { loop_.PostCall([] {}); };
   options.run_io = [this](disk::IoPool::Task task) { return backing_.io.TryRun(task); };
   return options;
@@ -45,6 +46,17 @@ void ShardGroups::Add(std::uint32_t shard, std::unique_ptr<group::Machine> machi
 
 void ShardGroups::AddDirectory(std::unique_ptr<group::Machine> machine) {
   AddGroup(directory::kGroup, std::move(machine));
+}
+
+std::unique_ptr<ShardHosting> ShardGroups::MakeDirectoryHosting(net::Loop& loop,
+                                                                group::Transport& transport) const {
+  Backing backing = backing_;
+  backing.logs_slow_writes = false;
+  // As much as one shard keeps for members that lag.
+  group::CheckpointOptions& limits = backing.checkpoints;
+  limits.keep_bytes_max = std::min(limits.keep_bytes_max, limits.log_bytes_max / 4) / shards();
+  return std::make_unique<ShardGroups>(loop, backing,
+                                       Seats{transport, seats_->record, seats_->self});
 }
 
 void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> machine) {

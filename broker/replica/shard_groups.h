@@ -39,6 +39,7 @@ struct Backing {
   disk::IoPool& io;
   group::CheckpointOptions checkpoints;
   raft::Limits limits;  // of each group
+  bool logs_slow_writes = true;
 };
 
 class ShardGroups : public ShardHosting, private net::TimerOwner {
@@ -53,6 +54,8 @@ class ShardGroups : public ShardHosting, private net::TimerOwner {
   void Add(std::uint32_t shard, std::unique_ptr<group::Machine> machine) override;
   void AddDirectory(std::unique_ptr<group::Machine> machine) override;
   [[nodiscard]] group::Host* host() override { return &host_; }
+  [[nodiscard]] std::unique_ptr<ShardHosting> MakeDirectoryHosting(
+      net::Loop& loop, group::Transport& transport) const override;
 
   // The first half of a turn: what became durable is applied. The second: what was proposed is
   // handed to the journal, and the timer is set for the next turn.

@@ -49,16 +49,16 @@ StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make
     : loop_(0, "store", environment.loop),
       group_commit_(loop_, environment.pacing, environment.cluster != nullptr),
       publishers_(MakePublishers(environment)),
-      cluster_(
-          MakeCluster(environment.cluster, {loop_, environment.index, *publishers_.front(), frames_,
-                                            counters_, events_, environment.slice_items})),
+      cluster_(MakeCluster(environment.cluster,
+                           {loop_, environment.index, *publishers_.front(), frames_, counters_,
+                            events_, environment.slice_items, environment.loop})),
       hosting_(make_hosting(loop_, cluster_ == nullptr ? nullptr : &cluster_->transport())),
       leaders_(MakeLeaders(environment), CountFoundingSets(environment), hosting_->shards()),
       queue_memory_(environment.queue_memory),
       reader_(environment.epochs.Register()),
       timer_(*this) {
   if (cluster_ != nullptr) {
-    cluster_->Attach(leaders_, *hosting_->host(), hosting_->scheduler());
+    cluster_->Attach(leaders_, *hosting_);
     cluster_->AddNodesTo(outbox_);
   }
   for (std::size_t section = 0; section < publishers_.size(); ++section) {
@@ -117,10 +117,13 @@ void StoreWorker::HostAccounts(accounts::Replica& accounts, bool has_group) {
 }
 
 void StoreWorker::AddAccountGroup() {
-  std::unique_ptr<group::Machine> machine;
-  if (cluster_ != nullptr) machine = cluster_->MakeDirectory();
-  if (accounts_ != nullptr) machine = accounts_->MakeMachine(*hosting_->host(), std::move(machine));
-  hosting_->AddDirectory(std::move(machine));
+  if (cluster_ == nullptr)
+    return hosting_->AddDirectory(accounts_->MakeMachine(*hosting_->host(), nullptr));
+  ControlLoop& control = cluster_->control();
+  std::unique_ptr<group::Machine> machine = control.controller().MakeMachine();
+  if (accounts_ != nullptr)
+    machine = accounts_->MakeMachine(*control.hosting().host(), std::move(machine));
+  control.AddGroup(std::move(machine));
 }
 
 void StoreWorker::AddReactor(session::Sessions& sessions) {
@@ -156,6 +159,11 @@ void StoreWorker::Open() {
   while (!leaders_.sections().front()->leads()) loop_.RunTurn(kPatienceMs);
 }
 
+void StoreWorker::Start() {
+  if (cluster_ != nullptr) cluster_->control().loop().Start();
+  loop_.Start();
+}
+
 void StoreWorker::Join() {
   open_ = false;
   loop_.Join();
@@ -164,7 +172,19 @@ void StoreWorker::Join() {
   hosting_->scheduler().RequestSweep();
   loop_.RunTurn(0);
   hosting_->BeginStop();
+  if (cluster_ != nullptr) StopControlLoop();
   while (!hosting_->Stopped()) loop_.RunTurn(kPatienceMs);
+}
+
+void StoreWorker::StopControlLoop() {
+  ControlLoop& control = cluster_->control();
+  control.loop().RequestStop();
+  control.loop().Join();
+  control.hosting().BeginStop();
+  while (!control.hosting().Stopped()) {
+    control.loop().RunTurn(0);
+    loop_.RunTurn(1);
+  }
 }
 
 void StoreWorker::BeforeInbox() {

@@ -92,12 +92,16 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   // all of them, too: after it every answer is true. May take a while. Throws what
   // ShardHosting::Add() throws.
   void Open();
-  void Start() { loop_.Start(); }
+  void Start();
   void RequestStop() { loop_.RequestStop(); }
   // Waits for the thread; then puts everything into the tables, so that the next start is quick.
   void Join();
 
   [[nodiscard]] net::Loop& loop() { return loop_; }
+  // The loop of group 0.
+  [[nodiscard]] net::Loop& accounts_loop() {
+    return cluster_ != nullptr ? cluster_->control().loop() : loop_;
+  }
   [[nodiscard]] session::Store& store() {
     return cluster_ != nullptr ? cluster_->gate()
                                : static_cast<session::Store&>(*leaders_.sections().front());
@@ -129,6 +133,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   [[nodiscard]] bool ScheduleNextTurn(std::uint64_t now_ms);
   void ApplyResourcePressure();
   void ReportMemoryUse();
+  void StopControlLoop();
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
   [[nodiscard]] std::vector<std::unique_ptr<session::Publisher>> MakePublishers(
       const Environment& environment);

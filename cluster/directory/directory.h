@@ -42,11 +42,6 @@ class Directory {
  public:
   static constexpr std::size_t kSettingsMax = 256;
 
-  Directory() = default;
-  Directory(const Directory&) = delete;
-  Directory& operator=(const Directory&) = delete;
-  Directory& operator=(Directory&&) = default;
-
   // Anything but ok: the entry is damaged or of a newer program, nothing changed, and the node must
   // stop.
   Status Apply(std::span<const std::uint8_t> bytes, Applied& applied);

@@ -53,6 +53,8 @@ struct HostOptions {
   // How long a stop waits at most for others to take over what this node leads.
   std::uint64_t hand_over_ms = 1000;
   CheckpointOptions checkpoints;
+  // One of the hosts that share a journal does.
+  bool logs_slow_writes = true;
   // Another turn is wanted. Called from any thread, once for each turn at most; only posts.
   std::function<void()> wake;
   // Runs a task that may wait for the disk, on another thread, each to its end. False if it cannot
@@ -155,6 +157,8 @@ class Host : private journal::Owner {
 
   // Somebody waits for the next round of checkpoints.
   void HastenCheckpoint() { checkpoints_.Hasten(); }
+  // Another host has checkpointed, and the journal's old segments must not wait for this one.
+  void ReleaseJournal();
   // Memory is short: checkpoints at `bytes` of dirty rows and keeps little of the logs. 0 ends it.
   void SetReclaimBytes(std::uint64_t bytes);
   // A proposal of this turn, or a submission, waits for room.
@@ -235,6 +239,8 @@ class Host : private journal::Owner {
   // Whether a write must wait for the running round; if so, the stall is recorded.
   [[nodiscard]] bool StallWrite(const Slot& slot, bool is_large);
   void BeginRound();
+  // Drops checkpointed entries that are no longer kept for lagging members.
+  void CompactAgain();
   void CompactLogs(const Checkpoints::Done& done);
   void LeaveOffices();
   void Touch(Slot& slot);

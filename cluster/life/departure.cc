@@ -5,11 +5,12 @@ namespace tern::life {
 void Departure::Advance(std::uint64_t now_ms) {
   now_ms_ = now_ms;
   if (member_.over() && deregistered_ms_ == 0) deregistered_ms_ = now_ms;
-  if (!member_.leads()) return member_.Farewell();
+  if (!member_.leads()) return member_.Deregister();
   if (first_led_term_ == raft::Term(0)) first_led_term_ = member_.term();
   // Two stopping nodes would otherwise pass the leadership back and forth.
-  if (first_led_term_ != member_.term()) member_.Farewell();
-  has_no_successor_ = !member_.HandOver();
+  if (first_led_term_ != member_.term()) member_.Deregister();
+  member_.TransferLeadership();
+  has_no_successor_ = !member_.view().has_successor;
 }
 
 bool Departure::IsComplete() const {

@@ -21,11 +21,16 @@ DiskMonitor::DiskMonitor(const directory::Directory& directory, directory::NodeI
                          std::uint16_t shard_sets, Send send)
     : directory_(directory), self_(self), shard_sets_(shard_sets), send_(std::move(send)) {}
 
-void DiskMonitor::Turn(const group::WriteTimer& timer, std::uint64_t now_ms) {
+void DiskMonitor::Turn(const group::WriteTimer& timer, std::uint64_t directory_write_ms,
+                       std::uint64_t now_ms) {
   now_ms_ = now_ms;
-  latency_ms_ = timer.GetRecentLatencyMs();
+  latency_ms_ = std::max(timer.GetRecentLatencyMs(), directory_write_ms);
+  group::WriteSample sample = timer.sample();
+  // While the shards are idle, only the directory's write shows that the disk hangs.
+  if (sample.done && directory_write_ms != 0)
+    sample = {UINT64_MAX, false, directory_write_ms, directory_write_ms};
   const bool was_demoted = policy_.is_demoted();
-  policy_.Update(timer.sample(), quorum_ms_, now_ms);
+  policy_.Update(sample, quorum_ms_, now_ms);
   const bool changed = policy_.is_demoted() != was_demoted;
   if (changed) LogDecision();
   if (now_ms < next_report_ms_ && !changed) return;

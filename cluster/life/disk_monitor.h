@@ -24,8 +24,8 @@ class DiskMonitor {
   DiskMonitor(const directory::Directory& directory, directory::NodeId self,
               std::uint16_t shard_sets, Send send);
 
-  // After each Host::Receive().
-  void Turn(const group::WriteTimer& timer, std::uint64_t now_ms);
+  // After each Host::Receive(). `directory_write_ms`: see DirectoryView::slow_write_ms.
+  void Turn(const group::WriteTimer& timer, std::uint64_t directory_write_ms, std::uint64_t now_ms);
   void Receive(const DiskReport& report, std::uint64_t now_ms);
 
   // This node or another one.

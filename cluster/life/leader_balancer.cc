@@ -144,7 +144,7 @@ void LeaderBalancer::BalanceDirectory(std::uint64_t now_ms) {
   if (!is_misplaced || misplaced_since_ms_ == 0) misplaced_since_ms_ = is_misplaced ? now_ms : 0;
   if (!is_misplaced || now_ms < misplaced_since_ms_ + kDirectoryReturnMs) return;
   misplaced_since_ms_ = now_ms;
-  static_cast<void>(member_.HandOver());
+  member_.TransferLeadership();
 }
 
 void LeaderBalancer::OnDirectoryLeader(NodeId leader) {
@@ -179,8 +179,7 @@ void LeaderBalancer::RecheckLinks(std::uint64_t now_ms) {
 
 void LeaderBalancer::Suspect(const directory::Node& node, bool led_directory) {
   environment_.on_suspect(node);
-  HastenElections(node.id, 0, 1);
-  if (!led_directory) return;
+  HastenElections(node.id, 1, 1);
   // One voter campaigns at once, so that no random timeout has to choose among them.
   const directory::Directory& directory = member_.directory();
   const std::vector<NodeId> up = directory.nodes().Up();
@@ -189,9 +188,8 @@ void LeaderBalancer::Suspect(const directory::Node& node, bool led_directory) {
            !directory.nodes().Find(other)->profile.arbiter &&
            directory.placement().Keeps(other, member_.OfVoters());
   });
-  if (successor == up.end() || *successor != member_.self()) return;
-  host_->Find(directory::kGroup)->core().Campaign();
-  host_->Touch(directory::kGroup);
+  member_.SuspectNode(node.id,
+                      led_directory && successor != up.end() && *successor == member_.self());
 }
 
 void LeaderBalancer::HastenElections(NodeId node, std::uint64_t first_group, std::uint64_t step) {

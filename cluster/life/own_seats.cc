@@ -19,6 +19,7 @@ bool IsEmpty(const raft::Core& core) {
 }  // namespace
 
 void OwnSeats::Turn(bool registered) {
+  wants_checkpoint_ = false;
   if (!directory_.founded() || !directory_.PlacesBySet(sections_)) return;
   const auto& shards = directory_.placement().shards();
   for (std::size_t shard = 0; shard < shards.size(); ++shard) {
@@ -37,10 +38,11 @@ void OwnSeats::Turn(bool registered) {
 }
 
 void OwnSeats::Forget(raft::GroupId group) {
-  const group::HostedGroup& directory = *host_->Find(directory::kGroup);
-  const raft::LogIndex applied = directory.core().GetStatus().applied;
-  const raft::LogIndex since = without_seat_.try_emplace(group, applied).first->second;
-  if (directory.Checkpointed() < since) return host_->HastenCheckpoint();
+  const raft::LogIndex since = without_seat_.try_emplace(group, view_.applied).first->second;
+  if (view_.checkpointed < since) {
+    wants_checkpoint_ = true;
+    return;
+  }
   if (!host_->Clear(group, kNobody)) return;
   log::Info("removing the local replica of a shard that moved to other nodes",
             {{"shard", group.raw() - 1}});

@@ -18,27 +18,33 @@
 
 #include "cluster/directory/directory.h"
 #include "cluster/group/host.h"
+#include "cluster/life/control_state.h"
 
 namespace tern::life {
 
 class OwnSeats {
  public:
-  OwnSeats(const directory::Directory& directory, directory::NodeId self, std::uint16_t sections)
-      : directory_(directory), self_(self), sections_(sections) {}
+  OwnSeats(const directory::Directory& directory, const DirectoryView& view, directory::NodeId self,
+           std::uint16_t sections)
+      : directory_(directory), view_(view), self_(self), sections_(sections) {}
   void Attach(group::Host& host) { host_ = &host; }
 
   // First before the host's first turn, with the directory as the tables have it.
   void Turn(bool registered);
+  // The last Turn() kept a replica only because the directory has not been checkpointed.
+  [[nodiscard]] bool wants_checkpoint() const { return wants_checkpoint_; }
 
  private:
   void Forget(raft::GroupId group);
 
   const directory::Directory& directory_;
+  const DirectoryView& view_;
   const directory::NodeId self_;
   const std::uint16_t sections_;
   group::Host* host_ = nullptr;
   // Where the directory's log stood when it was seen that there is no seat.
   std::map<raft::GroupId, raft::LogIndex> without_seat_;
+  bool wants_checkpoint_ = false;
 };
 
 }  // namespace tern::life

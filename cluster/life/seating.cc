@@ -50,34 +50,43 @@ std::optional<raft::MembershipChange> NextChange(const raft::Membership& now,
 
 void Seating::Turn() {
   if (!directory_.founded()) return;
-  Change(directory::kGroup, OfDirectory(), true);
+  const directory::Section voter_shards = GetVoterShards(directory_, sections_);
   const bool must_wait = MustWait();
   const auto& shards = directory_.placement().shards();
   for (std::size_t shard = 0; shard < shards.size(); ++shard) {
-    const bool may_remove = !must_wait || !OfVoters().Has(shard);
-    Change(GroupOf(shard), OfShard(shard), may_remove, shards[shard].highest);
-    if (KeptApart()) TellNews(shard);
+    const bool may_remove = !must_wait || !voter_shards.Has(shard);
+    ChangeMembers(*host_, GroupOf(shard), OfShard(shard), may_remove, shards[shard].highest);
+    if (directory_.PlacesBySet(sections_)) TellNews(shard);
   }
-  unseated_.reset();
 }
 
-bool Seating::Unseat(const directory::PlaceChange& withdrawal) {
-  unseated_ = withdrawal;
+bool Seating::IsWithdrawalComplete() const {
+  if (!view_.withdrawal) return false;
+  const Withdrawal& withdrawal = *view_.withdrawal;
   const raft::GroupId id = GroupOf(withdrawal.shard.raw());
   const group::HostedGroup& group = *host_->Find(id);
   return group.Leads() && !group.core().LatestMembership().IsMember(withdrawal.replica) &&
          !Committed(*host_, id).IsMember(withdrawal.replica);
 }
 
-bool Seating::Keeps(directory::NodeId node) const {
-  return directory_.placement().Keeps(node, OfVoters()) && !(unseated_ && unseated_->node == node);
+directory::Section GetVoterShards(const directory::Directory& directory,
+                                  std::uint16_t founding_sets) {
+  if (!directory.PlacesBySet(founding_sets)) return {0, 1};
+  return {0, directory::CountShardSets(directory, founding_sets)};
+}
+
+bool HostsVoterShards(const directory::Directory& directory, std::uint16_t founding_sets,
+                      directory::NodeId node, const std::optional<Withdrawal>& withdrawal) {
+  return directory.placement().Keeps(node, GetVoterShards(directory, founding_sets)) &&
+         !(withdrawal && withdrawal->node == node);
 }
 
 Seated Seating::OfShard(std::size_t shard) const {
   const raft::GroupId group = GroupOf(shard);
   Seated wanted;
   for (const directory::Seat& seat : directory_.placement().shards()[shard].seats) {
-    if (unseated_ && unseated_->shard.raw() == shard && unseated_->node == seat.node) continue;
+    const std::optional<Withdrawal>& withdrawal = view_.withdrawal;
+    if (withdrawal && withdrawal->shard.raw() == shard && withdrawal->node == seat.node) continue;
     if (seat.leaving) {
       // Whoever was no member yet becomes one first. Else somebody who knows an older directory
       // could still make it one, when everybody thinks that it has left.
@@ -105,9 +114,9 @@ void Seating::TellNews(std::size_t shard) const {
   }
 }
 
-void Seating::Change(raft::GroupId group, const Seated& wanted, bool may_remove,
-                     raft::ReplicaId highest) {
-  const raft::Core& core = host_->Find(group)->core();
+void ChangeMembers(group::Host& host, raft::GroupId group, const Seated& wanted, bool may_remove,
+                   raft::ReplicaId highest) {
+  const raft::Core& core = host.Find(group)->core();
   if (core.GetStatus().role != raft::Role::kLeader) return;
   const auto change = NextChange(core.LatestMembership(), wanted);
   if (!change) return;
@@ -115,39 +124,22 @@ void Seating::Change(raft::GroupId group, const Seated& wanted, bool may_remove,
   const bool own = change->replica == core.config().self;
   if (change->kind == Kind::kRemove && (!may_remove || own || change->replica > highest)) return;
   // Refused while another change is under way, or by one who lacks too much: it is asked again.
-  static_cast<void>(host_->Core(group)->Change(*change));
-}
-
-Seated Seating::OfDirectory() const {
-  const raft::Membership& now = host_->Find(directory::kGroup)->core().LatestMembership();
-  Seated wanted;
-  for (const auto& [id, node] : directory_.nodes().all()) {
-    if (node.Gone()) continue;
-    const raft::ReplicaId replica(id.raw());
-    const bool votes = Keeps(id) && (now.IsVoter(replica) || VotesInAll(id));
-    (votes ? wanted.voters : wanted.learners).push_back(replica);
-  }
-  return wanted;
-}
-
-bool Seating::VotesInAll(directory::NodeId node) const {
-  const auto& shards = directory_.placement().shards();
-  for (std::size_t shard = 0; shard < shards.size(); ++shard) {
-    if (!OfVoters().Has(shard)) continue;
-    const directory::Seat* const seat = shards[shard].On(node);
-    if (!Committed(*host_, GroupOf(shard)).IsVoter(seat->replica)) return false;
-  }
-  return true;
+  static_cast<void>(host.Core(group)->Change(*change));
 }
 
 bool Seating::MustWait() const {
-  return std::ranges::any_of(
-      Committed(*host_, directory::kGroup).voters,
-      [this](raft::ReplicaId voter) { return !Keeps(directory::NodeId(voter.raw())); });
+  return std::ranges::any_of(view_.committed_voters, [this](raft::ReplicaId voter) {
+    return !HostsVoterShards(directory_, sections_, directory::NodeId(voter.raw()),
+                             view_.withdrawal);
+  });
 }
 
-bool Seating::HasCaughtUp(directory::ShardNumber shard, raft::ReplicaId replica) const {
-  return Committed(*host_, GroupOf(shard.raw())).IsVoter(replica);
+std::vector<std::vector<raft::ReplicaId>> Seating::ListCommittedVoters() const {
+  std::vector<std::vector<raft::ReplicaId>> voters(directory_.placement().shards().size());
+  for (std::size_t shard = 0; shard < voters.size(); ++shard) {
+    voters[shard] = Committed(*host_, GroupOf(shard)).voters;
+  }
+  return voters;
 }
 
 bool Seating::MayVote(raft::GroupId group, const directory::Seat& seat) const {

@@ -25,6 +25,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/directory/layout.h"
 #include "cluster/group/host.h"
+#include "cluster/life/control_state.h"
 #include "cluster/raft/membership.h"
 
 namespace tern::life {
@@ -40,53 +41,50 @@ struct Seated {
 [[nodiscard]] std::optional<raft::MembershipChange> NextChange(const raft::Membership& now,
                                                                const Seated& wanted);
 
+// Proposes that change, if this node leads the group. `highest`: a greater replica was added by a
+// leader with a newer directory, and stays.
+void ChangeMembers(group::Host& host, raft::GroupId group, const Seated& wanted, bool may_remove,
+                   raft::ReplicaId highest = raft::ReplicaId(UINT64_MAX));
+
+// The shards that the directory's voters host: the first set, or all.
+[[nodiscard]] directory::Section GetVoterShards(const directory::Directory& directory,
+                                                std::uint16_t founding_sets);
+// The node hosts those, and is not about to give one up.
+[[nodiscard]] bool HostsVoterShards(const directory::Directory& directory,
+                                    std::uint16_t founding_sets, directory::NodeId node,
+                                    const std::optional<Withdrawal>& withdrawal);
+
+// The shards' part. DirectoryLeadership changes group 0.
 class Seating {
  public:
   // To the directory's leader. May be lost: it is said until it shows in the directory.
   using Tell = std::function<void(const directory::PlaceChange&)>;
 
   // `sections`: of the store.
-  Seating(const directory::Directory& directory, std::uint16_t sections, Tell tell)
-      : directory_(directory), sections_(sections), tell_(std::move(tell)) {}
+  Seating(const directory::Directory& directory, const DirectoryView& view, std::uint16_t sections,
+          Tell tell)
+      : directory_(directory), view_(view), sections_(sections), tell_(std::move(tell)) {}
   void Attach(group::Host& host) { host_ = &host; }
 
   // Asks for what can be changed now.
   void Turn();
-  // A learner of the directory has become a voter of the shard, for good. So whoever the directory
-  // says keeps the shards does.
-  [[nodiscard]] bool HasCaughtUp(directory::ShardNumber shard, raft::ReplicaId replica) const;
-  // The next Turn() does as if this seat were withdrawn. True: its group has done so, for good.
-  [[nodiscard]] bool Unseat(const directory::PlaceChange& withdrawal);
-  // What those keep who vote in the directory: the first section, or all shards.
-  [[nodiscard]] directory::Section OfVoters() const {
-    return {0, KeptApart() ? CountSets() : std::uint16_t{1}};
-  }
-  // Sections have keepers of their own.
-  [[nodiscard]] bool KeptApart() const { return directory_.PlacesBySet(sections_); }
+  // By shard.
+  [[nodiscard]] std::vector<std::vector<raft::ReplicaId>> ListCommittedVoters() const;
+  // The replica of the view's withdrawal has left its group for good.
+  [[nodiscard]] bool IsWithdrawalComplete() const;
 
  private:
-  [[nodiscard]] std::uint16_t CountSets() const {
-    return directory::CountShardSets(directory_, sections_);
-  }
-  // `highest`: a greater replica was seated by somebody who knows a newer directory.
-  void Change(raft::GroupId group, const Seated& wanted, bool may_remove,
-              raft::ReplicaId highest = raft::ReplicaId(UINT64_MAX));
   [[nodiscard]] Seated OfShard(std::size_t shard) const;
   void TellNews(std::size_t shard) const;
   [[nodiscard]] bool MayVote(raft::GroupId group, const directory::Seat& seat) const;
-  [[nodiscard]] Seated OfDirectory() const;
-  // What voters of the directory have to, and it is not about to give any of it up.
-  [[nodiscard]] bool Keeps(directory::NodeId node) const;
-  // Its vote in each of these shards, which it keeps, is committed.
-  [[nodiscard]] bool VotesInAll(directory::NodeId node) const;
   // Somebody may still lead the directory who is to leave the shards.
   [[nodiscard]] bool MustWait() const;
 
   const directory::Directory& directory_;
+  const DirectoryView& view_;
   const std::uint16_t sections_;
   const Tell tell_;
   group::Host* host_ = nullptr;
-  std::optional<directory::PlaceChange> unseated_;
 };
 
 }  // namespace tern::life

@@ -219,4 +219,10 @@ std::optional<Word> DecodeWord(const SharedBytes& bytes) {
   return word;
 }
 
+std::optional<DiskReport> DecodeDiskReport(const SharedBytes& bytes) {
+  const std::optional<Word> message = DecodeWord(bytes);
+  if (!message || !std::holds_alternative<DiskReport>(*message)) return std::nullopt;
+  return std::get<DiskReport>(*message);
+}
+
 }  // namespace tern::life

@@ -45,5 +45,7 @@ using Word =
 [[nodiscard]] SharedBytes EncodeWord(const Word& word);
 // Nothing if the bytes are no such word.
 [[nodiscard]] std::optional<Word> DecodeWord(const SharedBytes& bytes);
+// Nothing for any other message.
+[[nodiscard]] std::optional<DiskReport> DecodeDiskReport(const SharedBytes& bytes);
 
 }  // namespace tern::life

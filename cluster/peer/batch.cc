@@ -24,6 +24,17 @@ std::size_t Batch::Bytes() const {
   return bytes;
 }
 
+Batch Batch::Extract(const std::function<bool(const Frame&)>& matches) {
+  std::vector<Frame> extracted;
+  std::erase_if(frames_, [&](const Frame& frame) {
+    if (!matches(frame)) return false;
+    extracted.push_back(frame);
+    return true;
+  });
+  if (extracted.empty()) return {};
+  return {from_, lane_, std::move(extracted), frames_.empty() ? std::move(home_) : home_};
+}
+
 void Batch::Release() {
   const std::shared_ptr<CreditHome> home = std::move(home_);
   if (!home) return;

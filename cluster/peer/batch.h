@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -44,6 +45,8 @@ class Batch {
   [[nodiscard]] const std::vector<Frame>& frames() const { return frames_; }
   [[nodiscard]] std::size_t Bytes() const;
 
+  // Moves the matching frames, with their credit, to a new batch. Both keep their order.
+  [[nodiscard]] Batch Extract(const std::function<bool(const Frame&)>& matches);
   // Gives the credit back now; the frames are gone.
   void Release();
 

@@ -22,6 +22,7 @@ peer::Lane LaneOf(raft::MessageType type) {
 
 GroupTransport::GroupTransport(peer::Channel& channel, Options options)
     : channel_(channel), options_(std::move(options)) {
+  if (!options_.owns_lanes) return;
   channel_.SetOwner(peer::LaneClass::kConfirm, this);
   channel_.SetOwner(peer::LaneClass::kAppend, this);
 }

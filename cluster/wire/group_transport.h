@@ -55,6 +55,8 @@ class GroupTransport : public group::Transport, public peer::Owner {
     std::function<void(const std::string& node, const SharedBytes& bytes)> on_notice;
     // From within Receive(). Returns true if it takes the message, to Decode() it later.
     std::function<bool(raft::GroupId group, const SharedBytes& bytes)> divert;
+    // False: another transport owns the lanes, and has frames passed on to Receive().
+    bool owns_lanes = true;
   };
 
   // Becomes the owner of the lanes for confirmations and appends, so before Channel::Start().

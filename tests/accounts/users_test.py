@@ -271,7 +271,8 @@ class SeveralNodes(UsersCase):
             self.assertEqual([self.log_in(node, "ann") for node in nodes], [NOT_AUTHORIZED] * 2)
 
     def test_a_standalone_node_grows_into_a_cluster_with_its_users(self):
-        first = self.start({**CLOSED, "node.name": "tern-0", "cluster.replication_factor": 1})
+        # From format 10 on the second node would soon get shards.
+        first = self.start({**CLOSED, "node.name": "tern-0", "cluster.replication_factor": 1, "cluster.formats": 9})
         self.add_user(first, "ann")
         first.stop()
         first.start()

@@ -74,7 +74,7 @@ Outcome AccountService::Commit(const accounts::Change& change, std::uint64_t& re
   if (Outcome outcome = MaybeAddGroup(); !outcome.done()) return outcome;
   using Promise = std::promise<accounts::Result>;
   const auto result = Await<accounts::Result>(
-      environment_.node->store().loop(),
+      environment_.node->store().accounts_loop(),
       [this, entry = SharedBytes::Copy(accounts::EncodeChange(change))](Promise promise) {
         replica_.Propose(entry, [shared = std::make_shared<Promise>(std::move(promise))](
                                     const accounts::Result& done) { shared->set_value(done); });
@@ -120,9 +120,14 @@ std::uint64_t AccountService::AwaitEnforced(std::uint64_t revision) const {
 }
 
 void AccountService::OnChange() {
-  // At once: the next entry or event may publish a will, whose owner is checked.
-  environment_.node->store().RefreshAccounts();
-  MaybeStartRound();
+  replica::StoreWorker& store = environment_.node->store();
+  // The store comes first: a client that a reactor disconnects has its will checked there.
+  const auto enforce = [this, &store] {
+    store.RefreshAccounts();
+    MaybeStartRound();
+  };
+  if (&store.accounts_loop() == &store.loop()) return enforce();
+  store.loop().PostCall(enforce);
 }
 
 void AccountService::MaybeStartRound() {

@@ -51,8 +51,9 @@ class AccountService {
 
  private:
   Outcome MaybeAddGroup();
-  // On the store's loop.
+  // On the loop of group 0.
   void OnChange();
+  // On the store's loop.
   void MaybeStartRound();
   void FinishRoundOnReactor(std::uint64_t revision);
 

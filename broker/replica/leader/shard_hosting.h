@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "broker/net/loop.h"
 #include "broker/replica/leader/shard_host.h"
 #include "cluster/group/host.h"
 #include "cluster/group/machine.h"
@@ -27,6 +28,11 @@ class ShardHosting : public ShardHost {
   // Of a node of several: group 0, likewise, and the host of all groups. Others have none.
   virtual void AddDirectory(std::unique_ptr<group::Machine> machine) { static_cast<void>(machine); }
   [[nodiscard]] virtual group::Host* host() { return nullptr; }
+  // In a cluster: a host for group 0 alone, on the same storage and another loop.
+  [[nodiscard]] virtual std::unique_ptr<ShardHosting> MakeDirectoryHosting(
+      net::Loop& /*loop*/, group::Transport& /*transport*/) const {
+    return nullptr;
+  }
 
   // The first half of a turn: what became durable is applied. The second: what was proposed is
   // handed on. It sees to it that the loop turns again when there is something to do.

@@ -1,7 +1,7 @@
 // How much one turn of the worker does of work that grows with the state: taking office, leaving
 // it, telling all routes, sweeping old ones.
 //
-// The same thread sends heartbeats and renews the lease. A turn that outlasts them costs the
+// The same thread sends the shards' heartbeats. A turn that outlasts them costs the
 // office, whose next holder has the same turn to make: a cluster of that size would never settle.
 #pragma once
 

@@ -59,15 +59,19 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
           environment.record.IdAt(*environment.record.PlaceOf(environment.name)))),
       port_(environment.channel, kLane,
             [this](std::function<void()> task) { parts_.loop.PostCall(std::move(task)); }),
+      control_({environment.record,
+                environment.name,
+                environment.boot,
+                {},
+                environment.keepers,
+                environment.formats,
+                environment.desk,
+                environment.placement},
+               {environment.channel, environment.licence, environment.on_lease, parts.loop,
+                parts.control_loop}),
       member_(
-          {environment.record,
-           environment.name,
-           environment.boot,
-           {},
-           environment.keepers,
-           environment.formats,
-           environment.desk,
-           environment.placement},
+          control_.controller(),
+          [this](std::function<void()> task) { control_.loop().PostCall(std::move(task)); },
           [this](const std::string& node, SharedBytes bytes) {
             transport_->SendLife(node, std::move(bytes));
           },
@@ -80,13 +84,15 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
   MakeSections();
   wire::GroupTransport::Options options;
   options.post = [this](peer::Batch batch) {
+    control_.TakeFrames(batch);
+    if (batch.frames().empty()) return;
     parts_.loop.PostCall([this, shared = std::make_shared<peer::Batch>(std::move(batch))] {
       transport_->Receive(*shared,
                           [this](raft::Message message) { host_->Step(std::move(message)); });
     });
   };
-  options.on_life = [this](const std::string& node, const SharedBytes& bytes) {
-    member_.Receive(node, bytes, environment_.licence.NowMs());
+  options.on_life = [this](const std::string& /*node*/, const SharedBytes& bytes) {
+    member_.ReceiveDiskReport(*life::DecodeDiskReport(bytes), environment_.licence.NowMs());
   };
   options.on_notice = [this](const std::string& node, const SharedBytes& bytes) {
     if (retained_usage_.ReadReport(bytes.bytes())) return;
@@ -111,16 +117,16 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
   for (std::size_t place = 0; place < record.founders.size(); ++place) {
     for (std::uint64_t group = 0; group <= last; ++group) {
       const raft::GroupId id(group);
-      transport_->SetReplica(id, ReplicaOf(record.IdAt(place), id, record),
-                             record.founders[place].name);
+      SetReplica(id, ReplicaOf(record.IdAt(place), id, record), record.founders[place].name);
     }
   }
 }
 
 ClusterStore::~ClusterStore() = default;
 
-void ClusterStore::Attach(StoreLeaders& leaders, group::Host& host, SetScheduler& scheduler) {
-  scheduler_ = &scheduler;
+void ClusterStore::Attach(StoreLeaders& leaders, ShardHosting& hosting) {
+  group::Host& host = *hosting.host();
+  scheduler_ = &hosting.scheduler();
   host_ = &host;
   leaders_ = &leaders;
   balancer_.Attach(host);
@@ -129,6 +135,7 @@ void ClusterStore::Attach(StoreLeaders& leaders, group::Host& host, SetScheduler
   transfers_ = std::make_unique<snapshot::Transfers>(
       environment_.channel, *transport_, host,
       [this](std::function<void()> task) { parts_.loop.PostCall(std::move(task)); });
+  control_.Attach(hosting, *transfers_);
   const auto published = [this](const session::Ticket& ticket) {
     router_.CompleteForwarded(ticket);
   };
@@ -179,7 +186,7 @@ void ClusterStore::Receive() {
   const std::uint64_t now_ms = environment_.licence.NowMs();
   member_.Turn(now_ms);
   transfers_->Turn(now_ms);
-  port_.SetDirectoryIndex(host_->Find(directory::kGroup)->core().GetStatus().applied.raw());
+  port_.SetDirectoryIndex(member_.view().applied.raw());
   migration_.Turn(now_ms);
   balancer_.RankNodes();
   if (now_ms >= aligned_ms_ + kAlignMs) {
@@ -241,7 +248,7 @@ void ClusterStore::Align() {
   ApplyFormats();
   // Whoever has a wrong state decides nothing by it.
   if (member_.leads() && transfers_->compared().mending.Value() != 0) {
-    static_cast<void>(member_.HandOver());
+    member_.TransferLeadership();
   }
   if (departure_.has_begun()) {
     departure_.Advance(aligned_ms_);
@@ -318,7 +325,7 @@ void ClusterStore::OnNodes() {
     for (std::uint64_t number = 0; number <= environment_.record.shards; ++number) {
       const raft::GroupId group(number);
       const raft::ReplicaId replica = balancer_.FindReplica(id, group);
-      if (replica != raft::kNoReplica) transport_->SetReplica(group, replica, node.name);
+      if (replica != raft::kNoReplica) SetReplica(group, replica, node.name);
     }
   }
   environment_.channel.SetPeers(roster_.ListPeers());
@@ -328,10 +335,16 @@ void ClusterStore::OnNodes() {
   if (environment_.on_duty) environment_.on_duty(self->duty);
 }
 
+void ClusterStore::SetReplica(raft::GroupId group, raft::ReplicaId replica,
+                              const std::string& node) {
+  if (group == directory::kGroup) return control_.SetReplica(replica, node);
+  transport_->SetReplica(group, replica, node);
+}
+
 void ClusterStore::HearOf(const life::Record& record) {
   const std::vector<life::Founder> added = roster_.AddAnnounced(record);
   for (const life::Founder& node : added) {
-    transport_->SetReplica(directory::kGroup, raft::ReplicaId(node.id.raw()), node.name);
+    SetReplica(directory::kGroup, raft::ReplicaId(node.id.raw()), node.name);
   }
   if (!added.empty()) environment_.channel.SetPeers(roster_.ListPeers());
 }
@@ -340,7 +353,7 @@ std::string ClusterStore::Ask(std::string_view name, directory::Node::Duty duty)
   const directory::Node* const node = member_.directory().nodes().FindName(name);
   const directory::NodeId id = node == nullptr ? directory::NodeId(0) : node->id;
   std::string why_not = life::WhyNot(member_.directory(), id, duty, environment_.record.sections);
-  if (why_not.empty()) member_.Ask(id, duty);
+  if (why_not.empty()) member_.SendToLeader(life::Order{id, duty});
   return why_not;
 }
 

@@ -26,6 +26,7 @@
 #include "broker/net/licence.h"
 #include "broker/net/loop.h"
 #include "broker/replica/leader/store_leaders.h"
+#include "broker/replica/office/control_loop.h"
 #include "broker/replica/office/layout_migration.h"
 #include "broker/replica/office/neighbours.h"
 #include "broker/replica/office/request_router.h"
@@ -61,11 +62,11 @@ struct ClusterEnvironment {
   std::string name;
   directory::BootId boot;
   const net::Licence& licence;                           // its clock is this node's
-  std::function<void(std::uint64_t until_ms)> on_lease;  // see life::Member
+  std::function<void(std::uint64_t until_ms)> on_lease;  // on the control thread
   // This node was declared down: every connection has to go, at once.
   std::function<void()> on_end;
   std::function<void(net::ConnectionHandle)> routes_known;  // see session::RouteFeed
-  life::FrontDesk* desk = nullptr;                          // see life::Member, as the next one
+  life::FrontDesk* desk = nullptr;                          // see life::MemberOptions
   std::uint8_t keepers = 3;
   directory::FormatVersion formats = life::kUnderstood;  // that this node takes part in
   // What this node was asked to do, when that changes; and, over and over, that it was told to
@@ -92,6 +93,7 @@ class ClusterStore final : private life::Member::Listener {
     session::Counters& counters;
     EventSink& clients;  // of this node
     std::size_t slice_items;
+    net::LoopOptions control_loop;
   };
 
   ClusterStore(const ClusterEnvironment& environment, const Parts& parts);
@@ -99,7 +101,8 @@ class ClusterStore final : private life::Member::Listener {
 
   // For the host of the groups.
   [[nodiscard]] group::Transport& transport() { return *transport_; }
-  [[nodiscard]] std::unique_ptr<group::Machine> MakeDirectory() { return member_.MakeMachine(); }
+  [[nodiscard]] ControlLoop& control() { return control_; }
+  [[nodiscard]] const ControlLoop& control() const { return control_; }
   // All groups are there, and have had no turn.
   void TakeSeats() { member_.TakeSeats(); }
   [[nodiscard]] std::uint32_t sections() const {
@@ -117,7 +120,7 @@ class ClusterStore final : private life::Member::Listener {
   // The same without the gate.
   [[nodiscard]] session::Store& router() { return router_; }
   // Before the first turn. All outlive the last turn.
-  void Attach(StoreLeaders& leaders, group::Host& host, SetScheduler& scheduler);
+  void Attach(StoreLeaders& leaders, ShardHosting& hosting);
   // The way of messages that nobody answers for; before the first turn.
   void AddNodesTo(session::Outbox& outbox);
 
@@ -182,12 +185,12 @@ class ClusterStore final : private life::Member::Listener {
   void OnEnded(directory::NodeId node, directory::Incarnation incarnation) override;
   void OnNodes() override;
   [[nodiscard]] bool IsLinked(directory::NodeId node) const override;
-  void OnLease(std::uint64_t until_ms) override { environment_.on_lease(until_ms); }
 
   void ReportRetainedUsage(std::uint64_t now_ms);
 
   [[nodiscard]] life::LeaderBalancer MakeBalancer();
   [[nodiscard]] LayoutMigration MakeMigration();
+  void SetReplica(raft::GroupId group, raft::ReplicaId replica, const std::string& node);
   void MakeSections();
   // Connects the current sections with their leaders, from `first` on in StoreLeaders::all().
   void AttachSections(std::size_t first);
@@ -206,6 +209,7 @@ class ClusterStore final : private life::Member::Listener {
   std::unique_ptr<wire::GroupTransport> transport_;
   std::unique_ptr<snapshot::Transfers> transfers_;
   wire::StreamPort port_;
+  ControlLoop control_;
   life::Member member_;
   life::LeaderBalancer balancer_;
   life::Departure departure_{member_, balancer_};

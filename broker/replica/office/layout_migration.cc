@@ -94,7 +94,7 @@ void LayoutMigration::Report(std::uint64_t now_ms) {
       is_wanted && member.directory().nodes().CommonVersion() >= life::kLeadsByShard;
   if (!layout_.is_preparing() && !agrees) return;
   reported_ = report;
-  member.ReportLayout(report);
+  member.SendToLeader(report);
 }
 
 void LayoutMigration::MaybeWarnOfDelay(std::uint64_t now_ms) {

@@ -2,7 +2,7 @@
 add_library(cluster_sim_lib STATIC scenario_placement.cc actor.cc bridge_checker.cc bridge_rig.cc bridge_traffic.cc
   node.cc nodes.cc presence_watcher.cc remote_broker.cc run.cc scenario.cc scenario_bridges.cc scenario_presence.cc
   scenario_ordering.cc
-  scenario_layout.cc scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_states.cc scene.cc unrepaired.cc
+  scenario_layout.cc scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_stalls.cc scenario_states.cc scene.cc unrepaired.cc
   scenario_retained.cc scenario_routes.cc scenario_slow_disks.cc)
 target_sources(cluster_sim_lib PRIVATE wide_plan.cc work_count.cc)
 target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node disk_testing peer_testing)

@@ -62,12 +62,15 @@ enum class Fault : std::uint8_t {
   // Two writers of a retained topic, and shared groups.
   kRetainedUnordered,  // live copies have no versions and subscriptions no floors
   kPicksUnlogged,      // each leader picks an ephemeral member of a shared group anew
+  // The control thread.
+  kLeaseOnStoreThread,  // it stalls together with the store thread
+  kStallUnannounced,    // peers do not learn that a store thread is stalled
 };
 // Only scenarios show the faults from here on: in a random run, every node comes back.
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 41> kFaultNames = {
+inline constexpr std::array<std::string_view, 43> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -109,6 +112,8 @@ inline constexpr std::array<std::string_view, 41> kFaultNames = {
     "scan-not-repeated",
     "retained-unordered",
     "picks-unlogged",
+    "lease-on-store-thread",
+    "stall-unannounced",
 };
 
 [[nodiscard]] constexpr std::string_view Name(Fault fault) {

@@ -83,9 +83,9 @@ replica::ClusterEnvironment ReplaceLease(const replica::ClusterEnvironment& real
 }
 
 // What whoever asks why a cluster hangs wants to know first.
-void LogLastState(const life::Member& member, group::Host& host) {
+void LogLastState(const life::Member& member, group::Host& host, std::uint64_t first_group) {
   const std::string name = member.NameOf(member.self());
-  for (std::uint64_t number = 0; host.Find(raft::GroupId(number)) != nullptr; ++number) {
+  for (std::uint64_t number = first_group; host.Find(raft::GroupId(number)) != nullptr; ++number) {
     const raft::Core& core = host.Find(raft::GroupId(number))->core();
     log::Info("last state", {{"node", name},
                              {"group", number},
@@ -290,7 +290,8 @@ void Node::AddReactor(std::uint32_t number) {
 }
 
 Node::~Node() {
-  LogLastState(store_->cluster()->member(), *groups_->host());
+  LogLastState(member(), directory_host(), 0);
+  LogLastState(member(), *groups_->host(), 1);
   const Micros now = VirtualTime();
   disk_.files.SetHook([](disk::MemoryFiles::Step, const std::string&) -> Status {
     return {Status::Kind::kIo, "the process is gone"};
@@ -319,7 +320,10 @@ int Node::Open() {
 
 void Node::Turn() {
   const std::uint64_t of_another = std::exchange(turn_began_ms, mqtt::VirtualClockMs());
-  if (rng_.Chance(0.8)) TurnStore();
+  const bool is_stalled = VirtualTime() < store_stalled_until_;
+  if (!(is_stalled && Lacks(Fault::kLeaseOnStoreThread)) && rng_.Chance(0.9))
+    store_->cluster()->control().loop().RunTurn(0);
+  if (!is_stalled && rng_.Chance(0.8)) TurnStore();
   for (const auto& reactor : reactors_) {
     at_next_look = std::exchange(meanwhile_, nullptr);
     if (at_next_look || rng_.Chance(0.8)) reactor->RunTurn(0);
@@ -340,7 +344,9 @@ void Node::Turn() {
 void Node::TurnJournal() {
   const Micros now = VirtualTime();
   if (now < disk_.slow_until) {
-    if (!sync_started_ && groups_->host()->write_timer().has_pending_write()) sync_started_ = now;
+    const bool is_writing = groups_->host()->write_timer().has_pending_write() ||
+                            directory_host().write_timer().has_pending_write();
+    if (!sync_started_ && is_writing) sync_started_ = now;
     if (!sync_started_ || now < *sync_started_ + disk_.sync_time) return;
   }
   sync_started_.reset();
@@ -437,8 +443,8 @@ void Node::LoseQueueOf(const std::string& client_id) {
 }
 
 std::uint64_t Node::CountEntries() const {
-  std::uint64_t entries = 0;
-  for (std::uint64_t number = 0; number <= groups_->shards(); ++number) {
+  std::uint64_t entries = directory_host().Find(directory::kGroup)->core().GetStatus().last.raw();
+  for (std::uint64_t number = 1; number <= groups_->shards(); ++number) {
     const group::HostedGroup* const hosted = groups_->host()->Find(raft::GroupId(number));
     if (hosted != nullptr) entries += hosted->core().GetStatus().last.raw();
   }

@@ -93,6 +93,8 @@ class Node {
   // In its next turn the process stands still while `meanwhile` runs: it has just looked whether it
   // may read, and reads when it goes on.
   void StopInTurn(std::function<void()> meanwhile) { meanwhile_ = std::move(meanwhile); }
+  // The store thread has no turn until then; all other threads go on.
+  void StallStore(Micros until) { store_stalled_until_ = until; }
   // As on SIGTERM: it lets its clients go, then leaves the others. Turns go on until it has.
   void BeginStop();
   [[nodiscard]] bool stopped() const { return leaves_ && store_->cluster()->Gone(); }
@@ -147,6 +149,9 @@ class Node {
   void AddReactor(std::uint32_t number);
   void MakeBridges(std::span<session::Sessions* const> reactors);
   [[nodiscard]] std::string_view WhyBridgesAreBlocked() const;
+  [[nodiscard]] group::Host& directory_host() const {
+    return *store_->cluster()->control().hosting().host();
+  }
   void TurnStore();
   void TurnJournal();
   // Fault::kQueuePushesBack and Fault::kUnreleasedPushBack, for a client of this leading node.
@@ -177,6 +182,7 @@ class Node {
   std::function<void()> meanwhile_;
   life::FrontDesk* desk_ = nullptr;  // the cluster node's
   std::optional<Micros> sync_started_;
+  Micros store_stalled_until_ = 0;
   std::uint64_t requests_executed_ = 0;
   bool listens_ = false;
   bool stops_ = false;

@@ -279,6 +279,13 @@ void Nodes::Resume(std::size_t place) {
   net_.Resume(NameOf(place));
 }
 
+void Nodes::StallStore(std::size_t place, Micros length) {
+  if (At(place) == nullptr) return;
+  Tell(Kind::kTrouble, NameOf(place),
+       "store thread stalls for " + std::to_string(length / kMillisecond) + " ms");
+  At(place)->StallStore(now_ + length);
+}
+
 void Nodes::SetSyncTime(std::size_t place, Micros sync_time, Micros length) {
   Tell(Kind::kTrouble, NameOf(place),
        "syncs in " + std::to_string(sync_time / kMillisecond) + " ms");
@@ -323,6 +330,7 @@ void Nodes::Heal() {
     hosts_[place]->start_at = 0;
     hosts_[place]->disk->slow_until = 0;
     if (At(place) != nullptr) At(place)->StopInTurn(nullptr);  // a pause that has not begun
+    if (At(place) != nullptr) At(place)->StallStore(0);
     Resume(place);
   }
 }

@@ -81,6 +81,8 @@ class Nodes : public mqtt::Play {
   }
   void Pause(std::size_t place, Micros length);
   void Resume(std::size_t place);
+  // Pauses only its store thread.
+  void StallStore(std::size_t place, Micros length);
   // Each journal write of that node takes `sync_time`, also after a restart; 0 ends that.
   void SetSyncTime(std::size_t place, Micros sync_time, Micros length = 3600 * kSecond);
   // As if every node were configured for one leader per shard from now on.

@@ -123,7 +123,7 @@ class World final : public Nodes {
       case Trouble::kEnd:
         return Stop(place, chance_.Below(2 * kSecond));
       case Trouble::kPause:
-        return Pause(place, PauseLength());
+        return chance_.Chance(0.4) ? StallStore(place, PauseLength()) : Pause(place, PauseLength());
       case Trouble::kCut:
         return Cut(place, (place + 1 + chance_.Below(count() - 1)) % count(), chance_.Chance(0.5),
                    PauseLength());

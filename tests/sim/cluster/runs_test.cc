@@ -121,8 +121,8 @@ TEST(ClusterSimulation, TheSameSeedIsTheSameRun) {
   log::SetLevel(log::Level::kError);
   mqtt::Tallies first;
   mqtt::Tallies second;
-  static_cast<void>(RunPlan(Plan::Draw(3), &first));
-  static_cast<void>(RunPlan(Plan::Draw(3), &second));
+  static_cast<void>(RunPlan(Plan::Draw(4), &first));
+  static_cast<void>(RunPlan(Plan::Draw(4), &second));
   EXPECT_EQ(first.events, second.events);
   EXPECT_EQ(first.got, second.got);
   EXPECT_GT(first.got, 0u);

@@ -15,8 +15,9 @@ const std::vector<Scenario>& Scenarios() {
     std::vector<Scenario> scenarios;
     for (const auto& part :
          {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios(), LimitScenarios(),
-          BridgeScenarios(), PresenceScenarios(), LayoutScenarios(), SlowDiskScenarios(),
-          PlacementScenarios(), RouteScenarios(), RetainedScenarios(), OrderingScenarios()}) {
+          BridgeScenarios(), PresenceScenarios(), StallScenarios(), LayoutScenarios(),
+          SlowDiskScenarios(), PlacementScenarios(), RouteScenarios(), RetainedScenarios(),
+          OrderingScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());
     }
     return scenarios;

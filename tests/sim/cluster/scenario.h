@@ -46,6 +46,7 @@ struct Scenario {
 [[nodiscard]] std::vector<Scenario> BridgeScenarios();
 [[nodiscard]] std::vector<Scenario> PresenceScenarios();
 [[nodiscard]] std::vector<Scenario> LayoutScenarios();
+[[nodiscard]] std::vector<Scenario> StallScenarios();
 // Of the scenarios layout-cut-points*: one for each seed from 1 on.
 inline constexpr std::uint64_t kLayoutCutPoints = 15;
 

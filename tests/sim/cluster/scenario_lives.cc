@@ -65,6 +65,7 @@ void OneLinkOfThree(Scene& s) {
   Actor& second = s.Enter("second", two);
   s.Until("both are there", [&] { return first.up() && second.up(); });
   s.Cut(one, two);
+  for (const Actor* client : {&first, &second}) s.Lead(*client, s.leader());
   first.Wants("t/first");
   second.Wants("t/second");
   s.Promise("G3", "SUBACK comes, or the connection ends and it comes elsewhere",

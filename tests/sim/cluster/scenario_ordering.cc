@@ -252,7 +252,7 @@ void PickThenMemberLeaves(Scene& s) {
 std::vector<Scenario> OrderingScenarios() {
   const std::vector<Scenario::Repair> stale = {{Fault::kRetainedUnordered, "G7 stale retained"}};
   const std::vector<Scenario::Repair> older = {{Fault::kRetainedUnordered, "G7 waits in vain"}};
-  const std::vector<Scenario::Repair> twice = {{Fault::kPicksUnlogged, "G2 duplicated"}};
+  const std::vector<Scenario::Repair> twice = {{Fault::kPicksUnlogged, "G2 duplicated", 10}};
   return {
       {"two-writers-copy-delayed",
        "a slow link delivers the older value after a new subscriber's replay (as in seeds 22607 "

@@ -46,7 +46,7 @@ std::vector<Scenario> PresenceScenarios() {
       {"presence-takeover-leader-killed",
        "the leader dies at each step of publishing the events of a takeover",
        3,
-       {{Fault::kOutboxUnnumbered, "presence"}},
+       {{Fault::kOutboxUnnumbered, "presence", 5}},
        KillLeaderDuringTakeovers,
        EnablePresence},
       {"presence-node-and-cluster-killed",

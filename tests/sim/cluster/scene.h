@@ -76,10 +76,12 @@ class Scene final : private Nodes {
   using Nodes::Join;
   using Nodes::Restart;
   using Nodes::SetSyncTime;
+  using Nodes::StallStore;
   using Nodes::Stop;
   using Nodes::WantPerShard;
   [[nodiscard]] LayoutStep GetLayoutStep(Place node) const { return At(node)->GetLayoutStep(); }
   [[nodiscard]] bool Lives(Place node) const { return At(node) != nullptr; }
+  [[nodiscard]] bool Serves(Place node) const { return At(node)->serves(); }
   void Pause(Place node) { Nodes::Pause(node, kUntilResumed); }
   void Resume(Place node) { Nodes::Resume(node); }
   // See Node::LoseQueueOf().

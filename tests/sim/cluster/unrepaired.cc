@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/replica/office/peer_stream.h"
+#include "broker/replica/shard/batch.h"
 #include "broker/replica/shard/entry.h"
 #include "broker/replica/shard/message_fields.h"
 #include "cluster/life/words.h"
@@ -90,6 +91,10 @@ void LeaveOutRepeatedScans(peer::Frame& frame) {
 }  // namespace
 
 void LeaveOut(Fault fault, peer::Frame& frame) {
+  if (frame.kind == wire::kLifeFrame && fault == Fault::kStallUnannounced &&
+      life::DecodeDiskReport(frame.bytes)) {
+    frame.bytes = life::EncodeWord(life::DiskReport{life::DecodeDiskReport(frame.bytes)->node});
+  }
   if (frame.kind == wire::kLifeFrame) LeaveOutOfQuestion(fault, frame);
   if (frame.kind == wire::kLifeFrame && fault == Fault::kPeerDisksLookSlow)
     ReplaceDiskLatency(UINT32_MAX, frame);
@@ -133,10 +138,9 @@ void HastyStoreLink::SetRetained(const tern::mqtt::MessageView& message,
 
 raft::Refusal CarelessGroups::Propose(std::uint32_t shard, std::span<const SharedBytes> commands,
                                       group::Tag first_tag, group::Urgency urgency) {
-  std::vector<SharedBytes> changed(commands.begin(), commands.end());
-  for (SharedBytes& command : changed) {
+  const auto change = [&](std::span<const std::uint8_t> bytes) {
     replica::ShardEntry entry;
-    if (!replica::DecodeEntry(command.bytes(), entry).ok()) continue;
+    TERN_CHECK(replica::DecodeEntry(bytes, entry).ok(), "a leader proposes valid entries");
     auto* const enqueue = std::get_if<replica::EnqueueEntry>(&entry.fields);
     if (fault_ == Fault::kOutboxUnnumbered && enqueue != nullptr) enqueue->source = {};
     if (restarts_numbers_ && enqueue != nullptr && replica::LifeOf(enqueue->source.id).raw() != 0) {
@@ -147,7 +151,20 @@ raft::Refusal CarelessGroups::Propose(std::uint32_t shard, std::span<const Share
       source.oldest -= skipped;
     }
     if (fault_ == Fault::kLeadersTime) entry.time_ms = clock_.now_ms();
-    command = SharedBytes::Copy(replica::EncodeEntry(entry));
+    return replica::EncodeEntry(entry);
+  };
+  std::vector<SharedBytes> changed;
+  for (const SharedBytes& command : commands) {
+    const replica::BatchReader batch(command.bytes());
+    FieldWriter out;
+    std::vector<std::size_t> ends;
+    replica::WriteBatchHeader(out);
+    for (std::size_t i = 0; i < batch.size(); ++i) {
+      out.Append(change(batch[i]));
+      ends.push_back(out.text().size());
+    }
+    replica::WriteBatchTrailer(out, ends);
+    changed.push_back(SharedBytes::Copy(out.Take()));
   }
   return ShardGroups::Propose(shard, changed, first_tag, urgency);
 }

@@ -1,0 +1,54 @@
+// What the control thread (Controller) and the store thread (Member) tell each other. Each value
+// describes one moment, so a late one is as safe to act on as a late message from another node.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "cluster/directory/directory.h"
+#include "cluster/raft/types.h"
+
+namespace tern::life {
+
+// A replica that has to leave its group before the directory withdraws it (below format 10).
+struct Withdrawal {
+  directory::ShardNumber shard;
+  directory::NodeId node;
+  raft::ReplicaId replica;
+
+  friend bool operator==(const Withdrawal&, const Withdrawal&) = default;
+};
+
+struct DirectoryView {
+  std::shared_ptr<const directory::Directory> directory;  // as of `applied`
+  raft::LogIndex applied;
+  raft::LogIndex checkpointed;
+  std::vector<raft::ReplicaId> voters;
+  std::vector<raft::ReplicaId> committed_voters;
+  directory::NodeId leader;
+  raft::Term term;
+  bool leads = false;
+  bool has_successor = false;  // if it leads
+  std::optional<Withdrawal> withdrawal;
+  std::uint64_t slow_write_ms = 0;  // how long a slow journal write has been pending
+
+  friend bool operator==(const DirectoryView&, const DirectoryView&) = default;
+};
+
+struct StoreReport {
+  // The view that the store has acted on, and this node's state in it.
+  raft::LogIndex applied;
+  directory::Incarnation incarnation;
+  bool is_up = false;
+  std::vector<directory::NodeId> unreachable;  // of the nodes that are up in that view
+  std::vector<directory::NodeId> demoted;
+  // Committed, by shard. Empty unless this node leads the directory.
+  std::vector<std::vector<raft::ReplicaId>> shard_voters;
+  std::optional<Withdrawal> completed_withdrawal;
+  std::uint64_t checkpoints = 0;  // rounds of the shards
+  bool wants_checkpoint = false;  // of the directory
+};
+
+}  // namespace tern::life

@@ -1,0 +1,111 @@
+// This node's part in the directory: it registers, renews its serving lease, and leads the
+// directory when elected (cluster rules 1, 2 and 4).
+//
+//   Controller, control thread  -- DirectoryView -->  Member, store thread
+//                               <-- StoreReport ---
+//
+// Lease requests vouch only for what the store has reported. Time is CLOCK_BOOTTIME.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cluster/life/directory_leadership.h"
+#include "cluster/life/directory_machine.h"
+#include "cluster/life/mailbox.h"
+#include "cluster/life/stall_detector.h"
+#include "storage/base/counter.h"
+
+namespace tern::life {
+
+struct ControllerMetrics {
+  Gauge pending_reads;
+  Counter leases_lost;
+  Counter store_stalls;
+};
+
+class Controller final : private DirectoryMachine::Owner {
+ public:
+  struct Environment {
+    SendToNode send;
+    std::function<void(std::uint64_t until_ms)> on_lease;  // 0: this node may not serve
+    std::function<void()> wake_store;
+  };
+
+  Controller(MemberOptions options, Environment environment);
+
+  // For group 0. Attach() follows when the host has loaded it, and publishes the first view.
+  [[nodiscard]] std::unique_ptr<group::Machine> MakeMachine();
+  void Attach(group::Host& host);
+
+  // Some twenty times a second, after the host has received.
+  void Turn(std::uint64_t now_ms);
+  void Receive(const std::string& node, const SharedBytes& bytes, std::uint64_t now_ms);
+
+  // May be lost.
+  void SendToLeader(const Word& message);
+  void TransferLeadership();
+  // Ends this node's incarnation without waiting for its lease to expire.
+  void Deregister();
+  // The link to `node` broke. If it led the directory, an election need not wait for a timeout.
+  void SuspectNode(NodeId node, bool campaigns);
+
+  // Any thread.
+  [[nodiscard]] const MemberOptions& options() const { return options_; }
+  [[nodiscard]] Mailbox<DirectoryView>& views() { return views_; }
+  [[nodiscard]] Mailbox<StoreReport>& reports() { return reports_; }
+  [[nodiscard]] const ControllerMetrics& metrics() const { return metrics_; }
+  [[nodiscard]] const PlacementMonitor& placement() const { return placement_; }
+
+ private:
+  // DirectoryMachine::Owner
+  void OnApplied(const directory::Applied& applied, raft::LogIndex index) override;
+  void OnOffice(bool leads, raft::Term term) override;
+  void OnConfirmed(raft::ReadId read, raft::LogIndex index) override;
+
+  [[nodiscard]] bool is_registered() const { return incarnation_ != Incarnation(0); }
+  void TakeReport();
+  void AnnounceDemotion() const;
+  void UpdateIncarnation();
+  void AnswerJoinRequests();
+  void MaybeRegister();
+  void MaybeRequestLease();
+  void UpdateLease();
+  void PublishView();
+  void Send(const std::string& node, const Word& message);
+  void HandleMessage(const Word& message);
+
+  const MemberOptions options_;
+  const Environment environment_;
+  const NodeId self_;
+  group::Host* host_ = nullptr;
+  std::uint64_t now_ms_ = 0;
+
+  directory::Directory directory_;
+  bool has_changed_ = true;  // since the last view
+  raft::Status status_;      // of group 0
+  PlacementMonitor placement_{directory_};
+  bool is_elected_ = false;
+  std::optional<DirectoryLeadership> leadership_;
+
+  Mailbox<DirectoryView> views_;
+  Mailbox<StoreReport> reports_;
+  DirectoryView view_;
+  StoreReport store_;
+  StallDetector stalls_;
+
+  Incarnation incarnation_;
+  // Before this node registers, the store has to be running and have ended the last incarnation.
+  raft::LogIndex store_applied_min_{1};
+  bool is_deregistering_ = false;
+  std::uint64_t next_registration_ms_ = 0;
+  directory::LeaseHolder lease_;
+  directory::LeaseRefusal last_refusal_ = directory::LeaseRefusal::kNone;
+  std::uint64_t lease_until_ms_ = 0;
+  ControllerMetrics metrics_;
+};
+
+}  // namespace tern::life

@@ -1,0 +1,93 @@
+// One term as the directory's leader: bootstraps the directory, registers nodes, and runs
+// directory::Leader, LayoutCoordinator and the membership changes of Raft group 0.
+//
+// Used on the control thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "cluster/directory/leader.h"
+#include "cluster/group/host.h"
+#include "cluster/life/control_state.h"
+#include "cluster/life/member_options.h"
+#include "cluster/life/words.h"
+
+namespace tern::life {
+
+class DirectoryLeadership final : private directory::Leader::Duties {
+ public:
+  struct Environment {
+    const MemberOptions& options;
+    const directory::Directory& directory;
+    group::Host& host;
+    const PlacementMonitor& placement;
+    const StoreReport& store;  // always the latest
+    // To any node, this one included.
+    std::function<void(const std::string& node, const Word& message)> send;
+  };
+
+  // The directory has applied all entries of earlier terms.
+  DirectoryLeadership(Environment environment, std::uint64_t now_ms);
+
+  void Turn(std::uint64_t now_ms);
+  void HandleRequest(const Word& request, std::uint64_t now_ms);
+  void ConfirmReads(raft::ReadId read, raft::LogIndex index);
+
+  // Prefers a node that is not demoted.
+  void Transfer() { TransferTo(FindAnySuccessor()); }
+  [[nodiscard]] bool HasSuccessor() const { return FindAnySuccessor().has_value(); }
+
+  [[nodiscard]] const std::optional<Withdrawal>& withdrawal() const { return withdrawal_; }
+  [[nodiscard]] std::size_t pending_reads() const { return reads_.size(); }
+
+ private:
+  struct Read {
+    raft::ReadId id;
+    std::uint64_t round;
+    std::optional<raft::LogIndex> index;  // once confirmed
+  };
+
+  // directory::Leader::Duties
+  std::optional<raft::LogIndex> Propose(const directory::Entry& entry) override;
+  void Confirm(std::uint64_t round) override;
+  void Answer(NodeId node, const directory::LeaseAnswer& answer) override;
+  [[nodiscard]] bool HasCaughtUp(directory::ShardNumber shard,
+                                 raft::ReplicaId replica) const override;
+  [[nodiscard]] bool Unseat(const directory::PlaceChange& change) override;
+  void StepAside() override { Transfer(); }
+  [[nodiscard]] std::uint64_t GetDowntimeMs(NodeId node) const override {
+    return environment_.placement.GetDowntimeMs(node, now_ms_);
+  }
+
+  [[nodiscard]] const raft::Core& core() const {
+    return environment_.host.Find(directory::kGroup)->core();
+  }
+  void ProposeBootstrap();
+  void RegisterNode(const directory::Registration& registration, std::uint64_t now_ms);
+  void ReconcileVoters();
+  [[nodiscard]] bool VotesInVoterShards(NodeId node) const;
+  [[nodiscard]] bool MayLead(NodeId id) const;
+  [[nodiscard]] bool IsDemoted(NodeId node) const;
+  [[nodiscard]] std::optional<NodeId> FindSuccessor(bool is_demoted) const;
+  [[nodiscard]] std::optional<NodeId> FindAnySuccessor() const;
+  void TransferTo(std::optional<NodeId> successor) const;
+
+  const Environment environment_;
+  const directory::Directory& directory_;
+  const NodeId self_;
+  const std::uint16_t founding_sets_;
+  directory::Leader leader_;
+  LayoutCoordinator layout_;
+  std::uint64_t now_ms_ = 0;
+  std::uint64_t next_tick_ms_ = 0;
+  std::map<directory::DiskId, std::uint64_t> registering_since_ms_;
+  std::deque<Read> reads_;
+  std::optional<Withdrawal> withdrawal_;
+};
+
+}  // namespace tern::life

@@ -1,0 +1,44 @@
+// The identity and configuration of a node, as membership needs them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "cluster/directory/lease.h"
+#include "cluster/life/admission.h"
+#include "cluster/life/placement_monitor.h"
+#include "cluster/life/record.h"
+#include "storage/base/shared_bytes.h"
+
+namespace tern::life {
+
+using directory::Incarnation;
+using directory::NodeId;
+
+// The message may be lost.
+using SendToNode = std::function<void(const std::string& node, SharedBytes bytes)>;
+
+struct MemberOptions {
+  Record record;
+  std::string name;
+  directory::BootId boot;
+  directory::LeaseTimes lease;
+  // A new cluster with one shard set uses all its founders instead.
+  std::uint8_t replication_factor = 3;
+  directory::FormatVersion formats = kUnderstood;
+  FrontDesk* desk = nullptr;  // null: no node can join
+  PlacementOptions placement = {};
+
+  [[nodiscard]] NodeId GetSelf() const { return record.IdAt(*record.PlaceOf(name)); }
+  // Empty if neither the directory nor the bootstrap record has the node.
+  [[nodiscard]] std::string FindName(const directory::Directory& directory, NodeId node) const {
+    if (const directory::Node* const known = directory.nodes().Find(node)) return known->name;
+    for (std::size_t place = 0; place < record.founders.size(); ++place) {
+      if (record.IdAt(place) == node) return record.founders[place].name;
+    }
+    return {};
+  }
+};
+
+}  // namespace tern::life
