@@ -61,6 +61,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   target_compile_options(tern_options INTERFACE -Wno-null-dereference -Wduplicated-cond -Wlogical-op)
   # In a unity build it takes every source for a header.
   target_compile_options(tern_options INTERFACE $<$<BOOL:${CMAKE_UNITY_BUILD}>:-Wno-subobject-linkage>)
+  # With -fPIC it would otherwise inline no function that has external linkage.
+  target_compile_options(tern_options INTERFACE -fno-semantic-interposition)
+  # "rep stos" takes longer to start than memset takes to clear a small struct.
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+    target_compile_options(tern_options INTERFACE -mstringop-strategy=libcall)
+  endif()
 endif()
 
 find_package(Threads REQUIRED)
