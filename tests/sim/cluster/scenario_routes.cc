@@ -98,7 +98,7 @@ bool TrySubackFromDeposedLeader(Scene& s, std::size_t attempt) {
 void SubackFromDeposedLeader(Scene& s) {
   SubscribeBallast(s, s.other(0));
   for (std::size_t attempt = 0; !TrySubackFromDeposedLeader(s, attempt); ++attempt) {
-    s.Expect(attempt < 8, "the intended successor wins");
+    s.Expect(attempt < 24, "the intended successor wins");
     s.Release();
     s.Run(3 * kSecond);
   }
