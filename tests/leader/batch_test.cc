@@ -56,12 +56,7 @@ class BatchedEntries : public testing::Test {
     }
   }
   std::vector<std::string> ResumeSession() {
-    std::vector<std::string> payloads;
-    for (const Delivered& each :
-         rig_.TakeDeliveries(rig_.Claim("c", {.expiry_s = 100, .window = 200}))) {
-      payloads.push_back(each.payload);
-    }
-    return payloads;
+    return rig_.Drain(rig_.Claim("c", {.expiry_s = 100, .window = 200}));
   }
 
   StoreRig rig_{{}, MakeLedStore};
@@ -97,7 +92,9 @@ TEST_F(BatchedEntries, KeepTheirOrderAmongLargeOnesThroughRefusalsAndARestart_G4
   store_.Settle();
   EXPECT_EQ(rig_.published.size(), sent_.size());
   store_.Restart();
-  EXPECT_EQ(ResumeSession(), sent_);
+  const std::vector<std::string> received = ResumeSession();
+  ASSERT_EQ(received.size(), sent_.size());
+  EXPECT_EQ(received, sent_);
 }
 
 TEST_F(BatchedEntries, OfAnEarlierLeadershipAreAppliedBeforeTheNextBegins) {
