@@ -21,7 +21,7 @@ namespace tern::routing {
 namespace {
 
 bool HasWildcard(std::string_view filter) noexcept {
-  return filter.find_first_of("+#") != std::string_view::npos;
+  return std::ranges::any_of(filter, [](char c) { return c == '+' || c == '#'; });
 }
 
 Group* GroupsOf(const Place& place) {

@@ -1,3 +1,5 @@
+find_package(absl CONFIG REQUIRED)
+
 tern_library(tern_leader
   SOURCES
     body_cache.cc
@@ -5,6 +7,7 @@ tern_library(tern_leader
     body_writer.cc
     bridge_queue_editor.cc
     claims.cc
+    client_table.cc
     commit_pacer.cc
     comparing.cc
     fatal.cc
@@ -32,4 +35,5 @@ tern_library(tern_leader
     subscribing.cc
     worker_parts.cc
   DEPS tern_base tern_auth tern_config tern_mqtt tern_net tern_routing tern_session tern_shard
-       tern_raft tern_group tern_table)
+       tern_raft tern_group tern_table
+  LIBS absl::flat_hash_map absl::flat_hash_set)

@@ -44,15 +44,8 @@ std::uint64_t Claims::GetWallTimeMs() const {
       std::clamp<std::int64_t>(now.count(), 1, static_cast<std::int64_t>(kWallTimeMsMax)));
 }
 
-LedClient& Claims::FindOrMake(const SharedText& id) {
-  auto found = clients_.find(id.view());
-  if (found == clients_.end()) found = clients_.emplace(id, leader_).first;
-  // The set looks at the identifier, which is const; all else may change.
-  return const_cast<LedClient&>(*found);
-}
-
 void Claims::Claim(session::ClaimRequest request) {
-  LedClient& client = FindOrMake(request.client_id);
+  LedClient& client = clients_.FindOrAdd(request.client_id);
   if (!client.owner) {
     Begin(client, std::move(request));
     return;
@@ -244,7 +237,7 @@ void Claims::Resume(const ResumeRequest& request) {
   const bool recorded = record != nullptr &&
                         record->connection == ConnectionId(request.connection.raw()) &&
                         record->incarnation == worker_.lives.Of(request.connection);
-  LedClient& client = FindOrMake(request.client_id);
+  LedClient& client = clients_.FindOrAdd(request.client_id);
   // Its claim was granted without the log, and somebody's whom the log knows since; or its session
   // has ended.
   const bool replaced = client.owner || (record != nullptr && record->connected() && !recorded) ||
@@ -283,8 +276,8 @@ bool Claims::CloseUnresumed(Slice& slice) {
     slice.Spend(1);
     if (!record->connected()) continue;
     const auto connection = net::ConnectionHandle::FromRaw(record->connection.raw());
-    const auto known = clients_.find(client_id);
-    if (known != clients_.end() && (known->owner == connection || known->in_log > 0)) continue;
+    const LedClient* const known = clients_.Find(client_id);
+    if (known != nullptr && (known->owner == connection || known->in_log > 0)) continue;
     if (record->incarnation != worker_.lives.Of(connection)) continue;  // Lost as a whole.
     CloseEntry close;
     close.client_id = client_id;
@@ -316,7 +309,7 @@ void Claims::OnEnded(const Applied& applied) {
 
 LedSession& Claims::BeginSession(LedClient& client, SessionId id) {
   client.session = std::make_unique<LedSession>(client, id);
-  sessions_.emplace(id, client.session.get());
+  clients_.AddSession(*client.session);
   worker_.store_counters.sessions.Add(1);
   return *client.session;
 }
@@ -328,7 +321,7 @@ void Claims::EndSession(LedClient& client) {
   worker_.lists.RemoveAll(session);
   worker_.store_counters.sessions.Add(-1);
   feeder_.Forget(session);
-  sessions_.erase(session.id);
+  clients_.EraseSession(session.id);
   client.session.reset();
 }
 
@@ -339,16 +332,12 @@ void Claims::LeaveLog(LedClient& client) {
 }
 
 void Claims::EraseIfIdle(LedClient& client) {
-  if (client.idle()) clients_.erase(clients_.find(client.id.view()));
+  if (client.idle()) clients_.Erase(client);
 }
 
 bool Claims::Restore(Slice& slice) {
   const auto& all = shard_->sessions().all();
-  if (!restored_) {
-    // Growing would hash every identifier again, and miss the cache for each.
-    clients_.reserve(all.size());
-    sessions_.reserve(all.size());
-  }
+  if (!restored_) clients_.Reserve(all.size());
   const auto first = restored_ ? all.upper_bound(*restored_) : all.begin();
   auto next = first;
   for (auto prefetched = first; next != all.end() && !slice.spent(); ++next) {
@@ -357,8 +346,7 @@ bool Claims::Restore(Slice& slice) {
     slice.Spend(1 + record->subscriptions.size());
     has_presence_ = has_presence_ || record->presence != nullptr;
     if (!record->durable) continue;
-    const LedClient& client = *clients_.emplace(SharedText(client_id), leader_).first;
-    LedSession& session = BeginSession(const_cast<LedClient&>(client), record->id);
+    LedSession& session = BeginSession(clients_.FindOrAdd(SharedText(client_id)), record->id);
     session.queues_qos0 = record->bridge != nullptr && record->bridge->claim().queue.keep_qos0;
     RestoreSubscriptions(session, *record);
     feeder_.Count(session, record->queue.messages().size());
@@ -380,9 +368,10 @@ bool Claims::Abandon(Slice& slice) {
     worker_.owners.Clear(connection);
     if (!worker_.lives.clustered()) worker_.events.OnTakenOver(connection);
   };
-  for (; !clients_.empty(); clients_.erase(clients_.begin())) {
+  while (!clients_.empty()) {
     if (slice.spent()) return false;
-    auto& client = const_cast<LedClient&>(*clients_.begin());
+    const std::unique_ptr<LedClient> taken = clients_.TakeAny();
+    LedClient& client = *taken;
     slice.Spend(client.session == nullptr ? 1 : 1 + client.session->subscriptions.size());
     if (client.owner) leave(client.owner);
     if (client.waiting != nullptr) leave(client.waiting->connection);

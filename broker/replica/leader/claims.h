@@ -19,10 +19,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
-#include <unordered_set>
 #include <utility>
 
+#include "broker/replica/leader/client_table.h"
 #include "broker/replica/leader/feeder.h"
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/office.h"
@@ -30,14 +29,13 @@
 #include "broker/replica/leader/retained_wills.h"
 #include "broker/replica/leader/worker_parts.h"
 #include "broker/replica/shard/shard.h"
-#include "broker/routing/keyed_hash.h"
 
 namespace tern::replica {
 
 class Claims {
  public:
   Claims(WorkerParts& worker, Proposals& proposals, Feeder& feeder, ShardLeader& leader)
-      : worker_(worker), proposals_(proposals), feeder_(feeder), leader_(leader) {}
+      : worker_(worker), proposals_(proposals), feeder_(feeder), clients_(leader) {}
 
   void Read(const Shard& shard) { shard_ = &shard; }
 
@@ -65,15 +63,12 @@ class Claims {
   // An entry that named this client is applied; the client may be gone afterwards.
   void LeaveLog(LedClient& client);
   // Null when there is no such session.
-  [[nodiscard]] LedSession* Find(SessionId id) const {
-    const auto found = sessions_.find(id);
-    return found == sessions_.end() ? nullptr : found->second;
-  }
+  [[nodiscard]] LedSession* Find(SessionId id) const { return clients_.FindSession(id); }
 
   // Who has this identifier now; nothing: nobody.
   [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const {
-    const auto found = clients_.find(client_id);
-    return found == clients_.end() ? net::ConnectionHandle() : found->owner;
+    const LedClient* const found = clients_.Find(client_id);
+    return found == nullptr ? net::ConnectionHandle() : found->owner;
   }
 
   // The next sessions as the shard has them, nobody connected; true when all are here. Nothing is
@@ -84,22 +79,6 @@ class Claims {
   [[nodiscard]] bool Abandon(Slice& slice);
 
  private:
-  // Keyed, because clients choose their identifiers.
-  struct HashOfId {
-    using is_transparent = void;
-    HashOfId() : key(routing::HashKey::Random()) {}
-    std::size_t operator()(std::string_view id) const noexcept { return routing::SipHash(key, id); }
-    // Not noexcept: libstdc++ then stores the hash, instead of hashing each neighbour in a lookup.
-    std::size_t operator()(const LedClient& client) const { return (*this)(client.id.view()); }
-    routing::HashKey key;
-  };
-  struct SameId {
-    using is_transparent = void;
-    bool operator()(const LedClient& a, const LedClient& b) const noexcept { return a.id == b.id; }
-    bool operator()(const LedClient& a, std::string_view b) const noexcept { return a.id == b; }
-    bool operator()(std::string_view a, const LedClient& b) const noexcept { return b.id == a; }
-  };
-
   // A claim whose entry is applied.
   struct Opened {
     net::ConnectionHandle connection;
@@ -107,7 +86,6 @@ class Claims {
     std::uint32_t window;
   };
 
-  [[nodiscard]] LedClient& FindOrMake(const SharedText& id);
   void RefuseBridge(const LedClient& client, net::ConnectionHandle connection);
   void Begin(LedClient& client, session::ClaimRequest request);
   [[nodiscard]] std::optional<std::uint64_t> RetainedWillOf(const LedClient& client);
@@ -125,10 +103,8 @@ class Claims {
   WorkerParts& worker_;
   Proposals& proposals_;
   Feeder& feeder_;
-  ShardLeader& leader_;
   const Shard* shard_ = nullptr;
-  std::unordered_set<LedClient, HashOfId, SameId> clients_;
-  std::unordered_map<SessionId, LedSession*> sessions_;
+  ClientTable clients_;
   std::optional<std::string> restored_;  // the last client identifier that Restore() has seen
   std::optional<std::string> checked_;   // likewise for CloseUnresumed()
   RetainedWills wills_;
