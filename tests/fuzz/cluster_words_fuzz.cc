@@ -65,14 +65,16 @@ constexpr std::size_t kBodyBytesMax = 65536;
 
 // Writes what it reads.
 void Requests(std::span<const std::uint8_t> bytes) {
-  replica::RequestWriter writer;
+  replica::OperationWriter writer;
+  const auto encode = [&writer](replica::LeaderRequest&& request) {
+    EncodeRequest(writer, request);
+  };
   replica::BodyCounters counters;
   replica::BodyReceiver bodies(counters, kBodyBytesMax);
-  const bool whole = replica::ReadRequests(bytes, writer, &bodies);
+  const bool whole = replica::DecodeRequests(bytes, encode, &bodies);
   const std::vector<std::uint8_t> written = writer.Take();
-  replica::RequestWriter again;
-  Expect(replica::ReadRequests(written, again), "requests that were read can be read again");
-  Expect(again.Take() == written, "and are the same");
+  Expect(replica::DecodeRequests(written, encode), "requests that were read can be read again");
+  Expect(writer.Take() == written, "and are the same");
   static_cast<void>(whole);
 }
 

@@ -14,6 +14,7 @@ tern_test(office
     layout_change_test.cc
     neighbours_test.cc
     office_under_test.cc
+    request_codec_test.cc
     route_table_test.cc
     spread_retained_test.cc
     store_proxy_test.cc)

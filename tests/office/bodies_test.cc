@@ -388,26 +388,33 @@ class RequestBodies : public BodyStreamTest, private StoreProxy::Way {
     proxy_.SetWay(this);
   }
   void Publish(std::uint32_t slot, std::uint64_t ticket, const session::MessageRef& message) {
-    proxy_.PublishUnmatched(message->view(), {MakeHandle(slot)}, {}, {MakeHandle(slot), ticket}, {},
-                            message->shared_payload());
+    proxy_.Forward(request::ForwardPublish{message->view(),
+                                           message->shared_payload(),
+                                           {MakeHandle(slot)},
+                                           {},
+                                           {MakeHandle(slot), ticket}});
   }
   // Returns how many messages have been dropped so far.
   std::uint64_t RetainQos0(const session::MessageRef& message) {
-    proxy_.SetRetained(message->view(), {MakeHandle(1), 0}, {}, message->shared_payload());
+    proxy_.Forward(
+        request::ForwardRetained{message->view(), message->shared_payload(), {MakeHandle(1), 0}});
     return counters_.dropped[static_cast<std::size_t>(session::DropReason::kHandoffFull)].Value();
   }
   void Flush() override { sender_->Flush(now_ms_); }
   bool Read(std::span<const std::uint8_t> record) override {
-    return ReadRequests(record, leader_, &receiver_);
+    return DecodeRequests(
+        record, [this](LeaderRequest&& request) { EncodeRequest(leader_, request); }, &receiver_);
   }
 
   // What the leader has read, and what it should have, both encoded with inline payloads.
-  RequestWriter leader_;
-  RequestWriter expected_;
+  OperationWriter leader_;
+  OperationWriter expected_;
   void Expect(std::uint32_t slot, std::uint64_t ticket, const session::MessageRef& message,
               std::uint64_t number) {
-    expected_.PublishUnmatched(message->view(), {}, {MakeHandle(slot)}, {},
-                               {MakeHandle(slot), ticket}, {number, 1});
+    EncodeRequest(
+        expected_,
+        request::ForwardPublish{
+            message->view(), {}, {MakeHandle(slot)}, {}, {MakeHandle(slot), ticket}, {number, 1}});
   }
 
   const session::MessageRef large_ = MakePatternMessage("large", 100'000);
@@ -433,7 +440,7 @@ TEST_F(RequestBodies, NumbersRiseAlthoughOthersOvertakeALargeRequest_G1_G4) {
   Publish(1, 2, small_);
   Publish(2, 1, small_);
   Settle();
-  expected_.Resumed(NodeNumber(0));
+  EncodeRequest(expected_, request::Resumed{NodeNumber(0)});
   Expect(2, 1, small_, 1);
   Expect(1, 1, large_, 2);
   Expect(1, 2, small_, 3);
@@ -462,7 +469,7 @@ TEST_F(RequestBodies, ANewLeaderGetsWhatWasInTransfer_G1_G4) {
   Expect(2, 1, small_, 1);
   Expect(1, 1, large_, 2);
   Expect(1, 2, small_, 3);
-  expected_.Resumed(NodeNumber(0));
+  EncodeRequest(expected_, request::Resumed{NodeNumber(0)});
   EXPECT_TRUE(leader_.Take() == expected_.Take());
 }
 

@@ -19,14 +19,16 @@ class ProxiedStore::Door final : public session::Store {
  public:
   explicit Door(ProxiedStore& owner) : owner_(owner), proxy_(owner.proxy_) {}
 
-  void Claim(session::ClaimRequest request) override { proxy_.Claim(std::move(request)); }
-  void End(const session::EndRequest& request) override { proxy_.End(request); }
+  void Claim(session::ClaimRequest request) override {
+    proxy_.Forward(request::Claim{std::move(request)});
+  }
+  void End(const session::EndRequest& request) override { proxy_.Forward(request::End{request}); }
   void Subscribe(net::ConnectionHandle connection,
                  std::vector<session::Subscription> subscriptions) override {
-    proxy_.Subscribe(connection, std::move(subscriptions));
+    proxy_.Forward(request::Subscribe{connection, std::move(subscriptions)});
   }
   void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override {
-    proxy_.Unsubscribe(connection, std::move(filters));
+    proxy_.Forward(request::Unsubscribe{connection, std::move(filters)});
   }
   void Publish(routing::Destination, const mqtt::MessageView& message, const SharedBytes&,
                const session::Origin& origin, std::span<const session::SlotPick> slots,
@@ -37,30 +39,31 @@ class ProxiedStore::Door final : public session::Store {
     }
     session::Origin from = origin;
     if (ticket.number != 0) from.connection = ticket.connection;
-    proxy_.PublishUnmatched(message, from,
-                            {std::vector<std::string_view>(names.begin(), names.end())}, ticket);
+    proxy_.Forward(request::ForwardPublish{
+        message, {}, from, {std::vector<std::string_view>(names.begin(), names.end())}, ticket});
   }
   void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
                    const mqtt::MessageView& message, const SharedBytes&,
                    session::Ticket ticket) override {
-    proxy_.ReceiveQos2(origin, packet_id, message, ticket);
+    proxy_.Forward(request::ForwardQos2{message, {}, origin, packet_id, ticket});
   }
   void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override {
-    proxy_.ReleaseQos2(connection, packet_id);
+    proxy_.Forward(request::ReleaseQos2{connection, packet_id});
   }
   void Finished(net::ConnectionHandle connection, std::uint64_t sequence) override {
-    proxy_.Finished(connection, sequence);
+    proxy_.Forward(request::Finished{connection, sequence});
   }
   void Received(net::ConnectionHandle connection, std::uint64_t sequence) override {
-    proxy_.Received(connection, sequence);
+    proxy_.Forward(request::Received{connection, sequence});
   }
   void SetRetained(const mqtt::MessageView& message, const SharedBytes&,
                    session::Ticket ticket) override {
-    proxy_.SetRetained(message, ticket);
+    proxy_.Forward(request::ForwardRetained{message, {}, ticket});
   }
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
                     std::string_view cursor, std::uint32_t count) override {
-    proxy_.ScanRetained(connection, scan, filter, cursor, count);
+    proxy_.Forward(
+        request::ScanRetained{connection, scan, count, std::string(filter), std::string(cursor)});
     owner_.TakeAnswers();
   }
 
@@ -73,7 +76,7 @@ class ProxiedStore::Way final : public StoreProxy::Way {
  public:
   explicit Way(ProxiedStore& owner) : owner_(owner) {}
   void Send(const Operation& request) override {
-    EXPECT_TRUE(ReadRequests(request.bytes, *owner_.leader_));
+    EXPECT_TRUE(ExecuteRequests(request.bytes, *owner_.leader_));
   }
   [[nodiscard]] std::size_t GetBacklog(const SharedBytes&) override { return 0; }
 
@@ -138,7 +141,7 @@ void ProxiedStore::Settle() {
     session::ClaimRequest request;
     request.connection = net::ConnectionHandle(0, 0, 1);
     request.client_id = SharedText("the rig");
-    proxy_.Claim(std::move(request));
+    proxy_.Forward(request::Claim{std::move(request)});
   }
   do {
     TakeAnswers();

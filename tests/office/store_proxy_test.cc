@@ -98,20 +98,20 @@ class StoreProxyTest : public testing::Test {
     session::ClaimRequest claim;
     claim.connection = kClient;
     claim.client_id = SharedText("c");
-    proxy_.Claim(std::move(claim));
+    proxy_.Forward(request::Claim{std::move(claim)});
     proxy_.OnClaimed(kClient, {});
   }
   void End() {
     session::EndRequest end;
     end.connection = kClient;
-    proxy_.End(end);
+    proxy_.Forward(request::End{end});
   }
   void Publish(mqtt::QoS qos, std::uint64_t ticket, std::span<const std::uint8_t> payload = {}) {
     mqtt::MessageView message;
     message.topic = "t";
     message.qos = qos;
     message.payload = payload;
-    proxy_.PublishUnmatched(message, {kClient}, {}, {kClient, ticket});
+    proxy_.Forward(request::ForwardPublish{message, {}, {kClient}, {}, {kClient, ticket}});
   }
   // Megabytes of QoS 0 that are taken until the first one is dropped, twice the limit at most.
   std::size_t Flood() {
@@ -137,7 +137,7 @@ class StoreProxyTest : public testing::Test {
 
 TEST_F(StoreProxyTest, IsNotDrainedWhileAPublishIsUnanswered_G2) {
   Claim();
-  proxy_.Unsubscribe(kClient, {"t"});
+  proxy_.Forward(request::Unsubscribe{kClient, {"t"}});
   EXPECT_TRUE(proxy_.IsDrained());
   Publish(mqtt::QoS::k1, 1);
   EXPECT_FALSE(proxy_.IsDrained());
@@ -200,9 +200,9 @@ TEST_F(StoreProxyTest, PresenceAndReasonsAreSentOnlyIfEveryNodeReadsThem) {
     claim.connection = kClient;
     claim.client_id = SharedText("c");
     if (with_presence) claim.presence = session::PresenceClaim{"unix", true};
-    proxy_.Claim(std::move(claim));
+    proxy_.Forward(request::Claim{std::move(claim)});
     proxy_.OnClaimed(kClient, {});
-    proxy_.End({kClient, false, {}, 0, session::DisconnectReason::kKicked});
+    proxy_.Forward(request::End{{kClient, false, {}, 0, session::DisconnectReason::kKicked}});
     proxy_.OnEnded(kClient);
     return std::exchange(leader_.bytes, {});
   };
@@ -226,7 +226,7 @@ TEST_F(StoreProxyTest, ARefusedBridgeIsNotResumedAtTheNextLeader_G5) {
   claim.connection = kClient;
   claim.client_id = SharedText("$bridge/b");
   claim.bridge.emplace();
-  proxy_.Claim(std::move(claim));
+  proxy_.Forward(request::Claim{std::move(claim)});
   proxy_.OnClaimed(kClient, {.runner_definition = 1});
   Leader next;
   proxy_.SetWay(&next);
@@ -247,7 +247,9 @@ TEST_F(StoreProxyTest, AnswersForForgottenConnectionsAreTaken_G5) {
 
 TEST_F(StoreProxyTest, EndsBeyondTheWindowWaitAndNothingOvertakesThem_G4_G9) {
   constexpr std::uint32_t kWindow = kSliceItems / 2;
-  const auto end = [this](std::uint32_t slot) { proxy_.End({{0, slot, 1}, false, {}, 0}); };
+  const auto end = [this](std::uint32_t slot) {
+    proxy_.Forward(request::End{{{0, slot, 1}, false, {}, 0}});
+  };
   for (std::uint32_t slot = 0; slot < kWindow; ++slot) {
     leader_.bytes.clear();
     end(slot);
@@ -255,7 +257,7 @@ TEST_F(StoreProxyTest, EndsBeyondTheWindowWaitAndNothingOvertakesThem_G4_G9) {
   }
   const std::size_t of_an_end = std::exchange(leader_.bytes, {}).size();
   end(kWindow);
-  proxy_.ReleaseQos2({0, 5000, 1}, 7);
+  proxy_.Forward(request::ReleaseQos2{{0, 5000, 1}, 7});
   end(kWindow + 1);
   EXPECT_TRUE(leader_.bytes.empty());
   proxy_.OnEnded({0, 0, 1});
@@ -272,7 +274,7 @@ TEST_F(StoreProxyTest, EndsBeyondTheWindowWaitAndNothingOvertakesThem_G4_G9) {
 
 // The admin API does.
 TEST_F(StoreProxyTest, WhoHasClaimedNothingMayAsk) {
-  proxy_.ScanRetained(kClient, 0, "#", {}, 10);
+  proxy_.Forward(request::ScanRetained{kClient, 0, 10, "#", {}});
   EXPECT_EQ(proxy_.unanswered().Value(), 1);
   proxy_.OnRetainedPage(kClient, 0, {}, {});
   proxy_.OnRetainedPage(kClient, 0, {}, {});
@@ -284,7 +286,7 @@ TEST_F(StoreProxyTest, TheNextLeaderIsAskedWhatTheLastOneOwed_G1) {
   Claim();
   mqtt::MessageView message;
   message.topic = "t";
-  proxy_.SetRetained(message, {kClient, 7});
+  proxy_.Forward(request::ForwardRetained{message, {}, {kClient, 7}});
   leader_.bytes.clear();
   proxy_.SetWay(nullptr);
   Leader next;
@@ -297,7 +299,7 @@ TEST_F(StoreProxyTest, TheNextLeaderIsAskedWhatTheLastOneOwed_G1) {
 TEST_F(StoreProxyTest, TheNextLeaderIsNotAskedForMessagesOfAnEndThatTheLastOneWasTold_G4) {
   Claim();
   Publish(mqtt::QoS::k1, 1);
-  proxy_.SetRetained({}, {kClient, 2});
+  proxy_.Forward(request::ForwardRetained{{}, {}, {kClient, 2}});
   End();
   Leader next;
   proxy_.SetWay(&next);
@@ -330,7 +332,7 @@ TEST_F(StoreProxyTest, OnlyQos0IsDroppedForALeaderThatIsBehind_G9) {
 
 TEST_F(StoreProxyTest, WhatWaitsBehindEndsIsBoundedLikewise_G9) {
   for (std::uint32_t slot = 0; slot <= kSliceItems / 2; ++slot) {
-    proxy_.End({{1, slot, 1}, false, {}, 0});
+    proxy_.Forward(request::End{{{1, slot, 1}, false, {}, 0}});
   }
   EXPECT_EQ(Flood(), kBacklogMax >> 20U);
   proxy_.OnEnded({1, 0, 1});

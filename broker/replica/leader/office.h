@@ -1,5 +1,5 @@
-// What the nodes of a cluster ask of the one whose store leads the shards: session::Store, and what
-// it takes so that clients stay connected when another node comes to lead.
+// What requests to a cluster's store leader carry beyond those of session::Store, so that clients
+// stay connected when another node comes to lead.
 //
 //   a new leader <- Resume() for each connection of a node, what it still waits for, Resumed()
 //
@@ -44,22 +44,6 @@ struct Unmatched {
   bool every_group = false;                       // for all others that have members there, too
   std::span<const std::string_view> had = {};     // but for these: somebody else gets it
   bool plain = true;                              // for whoever subscribed it, too
-};
-
-class Office : public session::Store {
- public:
-  // Answered by OnTakenOver() if the connection does not own its client identifier any more, else
-  // not at all.
-  virtual void Resume(const ResumeRequest& request) = 0;
-  // Every connection of this node has been resumed.
-  virtual void Resumed(NodeNumber node) = 0;
-
-  virtual void PublishUnmatched(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                                const session::Origin& origin, const Unmatched& unmatched,
-                                session::Ticket ticket, RequestNumber number) = 0;
-  // SetRetained() with a number.
-  virtual void Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                      session::Ticket ticket, RequestNumber number) = 0;
 };
 
 }  // namespace tern::replica

@@ -46,7 +46,7 @@
 
 namespace tern::replica {
 
-class StoreLeader final : public Office, public session::Subscribers, private WorkerTarget {
+class StoreLeader final : public session::Store, public session::Subscribers, private WorkerTarget {
  public:
   // What the index calls a section; see session::SectionName.
   static constexpr routing::Destination Self(std::uint32_t section = 0) {
@@ -205,14 +205,14 @@ class StoreLeader final : public Office, public session::Subscribers, private Wo
     reader_.ReadFloor(ticket, filters);
   }
 
-  // Office
-  void Resume(const ResumeRequest& request) override;
-  void Resumed(NodeNumber node) override;
+  // Only in a cluster; see LeaderRequest.
+  void Resume(const ResumeRequest& request);
+  void Resumed(NodeNumber node);
   void PublishUnmatched(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                         const session::Origin& origin, const Unmatched& unmatched,
-                        session::Ticket ticket, RequestNumber number) override;
+                        session::Ticket ticket, RequestNumber number);
   void Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-              session::Ticket ticket, RequestNumber number) override;
+              session::Ticket ticket, RequestNumber number);
 
   // session::Subscribers: a message for durable subscribers that this loop's publisher matched.
   void Deliver(session::Publication& publication, std::span<const session::SlotPick> slots,

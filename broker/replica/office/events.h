@@ -15,7 +15,7 @@ namespace tern::replica {
 // any other delivery replaces it. The caller clears it unless both go into one record, in order.
 void EncodeEvent(const StoreEvent& event, session::MessageRef& last_message, OperationWriter& out);
 
-// As ReadRequests().
+// As DecodeRequests().
 [[nodiscard]] bool ReadEvents(std::span<const std::uint8_t> bytes, session::StoreEvents& events,
                               BodyReceiver* bodies = nullptr);
 

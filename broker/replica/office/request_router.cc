@@ -97,16 +97,16 @@ void RequestRouter::Submit(StoreRequest&& request) {
 }
 
 void RequestRouter::Route(request::Claim& request) {
-  if (!neighbours_->AwaitsPlaceOf(request.claim->connection))
-    return PassClaim(std::move(*request.claim));
+  if (!neighbours_->AwaitsPlaceOf(request.claim->connection)) return PassClaim(std::move(request));
   const std::shared_ptr<session::ClaimRequest> kept = std::move(request.claim);
-  neighbours_->AwaitMessagesOf(kept->connection, [this, kept] { PassClaim(std::move(*kept)); });
+  neighbours_->AwaitMessagesOf(kept->connection,
+                               [this, kept] { PassClaim(request::Claim(std::move(*kept))); });
 }
 
-void RequestRouter::PassClaim(session::ClaimRequest request) {
-  const std::uint32_t section = layout_.SetOfClient(request.client_id);
-  if (sets_.size() > 1) home_sets_[request.connection] = section;
-  sets_[section]->proxy().Claim(std::move(request));
+void RequestRouter::PassClaim(request::Claim request) {
+  const std::uint32_t section = layout_.SetOfClient(request.claim->client_id);
+  if (sets_.size() > 1) home_sets_[request.claim->connection] = section;
+  sets_[section]->proxy().Forward(std::move(request));
 }
 
 void RequestRouter::Route(request::Subscribe& request) {
@@ -115,19 +115,20 @@ void RequestRouter::Route(request::Subscribe& request) {
   floors_.FinishNow(connection);  // Keeps the connection's requests in order.
   std::vector<std::string> filters = ListReplayedFilters(subscriptions);
   if (filters.empty() || !OrdersRetained()) {
-    return GetHomeProxy(connection).Subscribe(connection, std::move(subscriptions));
+    return GetHomeProxy(connection).Forward(std::move(request));
   }
   floors_.Read(
       connection, std::move(filters),
       [this, connection, waiting = std::move(subscriptions)](session::RetainedFloor floor) mutable {
         AttachFloor(std::move(floor), waiting);
-        GetHomeProxy(connection).Subscribe(connection, std::move(waiting));
+        GetHomeProxy(connection).Forward(request::Subscribe{connection, std::move(waiting)});
       });
 }
 
 void RequestRouter::Route(request::Unsubscribe& request) {
   floors_.FinishNow(request.connection);
-  GetHomeProxy(request.connection).Unsubscribe(request.connection, std::move(request.filters));
+  StoreProxy& proxy = GetHomeProxy(request.connection);
+  proxy.Forward(std::move(request));
 }
 
 void RequestRouter::Route(request::ScanRetained& request) {
@@ -147,7 +148,8 @@ void RequestRouter::FlushFloorReads(std::uint64_t now_ms) {
   floors_.Expire(now_ms);
   if (!floors_.has_unsent()) return;
   floors_.Flush(layout_, now_ms, [this](std::uint32_t set, std::uint64_t number) {
-    sets_[set]->proxy().ReadRetainedFloor({StoreOf(environment_.self), number});
+    sets_[set]->proxy().Forward(
+        request::ReadRetainedFloor{{StoreOf(environment_.self), number}, {}});
   });
 }
 
@@ -157,7 +159,7 @@ void RequestRouter::Route(request::End& request) {
   scanner_.Cancel(end.connection);
   floors_.FinishNow(end.connection);
   neighbours_->AwaitMessagesOf(
-      end.connection, [this, end] { GetHomeProxy(end.connection).End(end); },
+      end.connection, [this, end] { GetHomeProxy(end.connection).Forward(request::End{end}); },
       EndInOtherSets(end.connection));
 }
 
@@ -171,7 +173,7 @@ std::shared_ptr<std::size_t> RequestRouter::EndInOtherSets(net::ConnectionHandle
   if (others.empty()) return nullptr;
   auto left = std::make_shared<std::size_t>(others.size());
   ending_[connection] = left;
-  for (StoreProxy* const proxy : others) proxy->End({connection, false, {}, 0});
+  for (StoreProxy* const proxy : others) proxy->Forward(request::End{{connection, false, {}, 0}});
   return left;
 }
 
@@ -195,7 +197,8 @@ void RequestRouter::Publish(routing::Destination to, const mqtt::MessageView& me
   unmatched.every_group = session::IsCatchAll(to);
   // Without `had`, a catch-all gives a group that has an ephemeral member picked a second copy.
   if (sets_.size() == 1 && !(unmatched.every_group && logs_ephemeral_picks_))
-    return proxy.PublishUnmatched(message, origin, unmatched, ticket, {}, shared_payload);
+    return proxy.Forward(
+        request::ForwardPublish{message, shared_payload, origin, unmatched, ticket});
   Names had = NameGroups(slots, stamp, [](const session::SlotPick& pick) {
     return pick.member == session::SlotPick::kSomebodyElse;
   });
@@ -207,13 +210,17 @@ void RequestRouter::Publish(routing::Destination to, const mqtt::MessageView& me
   unmatched.plain =
       std::ranges::count(slots, session::SlotPick::kEverybody, &session::SlotPick::member) != 0;
   if (of_store) {
-    return proxy.PublishUnmatched(message, origin, unmatched, WrapTicket(ticket),
-                                  {item.number, item.oldest, item.id}, shared_payload);
+    return proxy.Forward(request::ForwardPublish{message,
+                                                 shared_payload,
+                                                 origin,
+                                                 unmatched,
+                                                 WrapTicket(ticket),
+                                                 {item.number, item.oldest, item.id}});
   }
   if (ClassifySender(origin.connection, *sets_[section]) == StoreProxy::Sender::kOtherSet) {
     proxy.Remember(origin.connection);
   }
-  proxy.PublishUnmatched(message, origin, unmatched, ticket, {}, shared_payload);
+  proxy.Forward(request::ForwardPublish{message, shared_payload, origin, unmatched, ticket});
 }
 
 void RequestRouter::Route(request::Publish& request) {
@@ -320,16 +327,20 @@ void RequestRouter::PublishToGroups(std::uint32_t section, const mqtt::MessageVi
                                     const session::Origin& origin,
                                     std::span<const std::string_view> groups, const Source& source,
                                     const session::Ticket& ticket) {
-  sets_[section]->proxy().PublishUnmatched(
-      message, origin, {groups, false, {}, false}, WrapTicket(ticket),
-      {source.number, source.oldest, source.id}, shared_payload);
+  sets_[section]->proxy().Forward(
+      request::ForwardPublish{message,
+                              shared_payload,
+                              origin,
+                              {groups, false, {}, false},
+                              WrapTicket(ticket),
+                              {source.number, source.oldest, source.id}});
 }
 
 void RequestRouter::Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                            const Source& source, const session::Ticket& ticket) {
   StoreProxy& proxy = sets_[layout_.SetOfRetained(message.topic)]->proxy();
-  proxy.SetRetained(message, WrapTicket(ticket), {source.number, source.oldest, source.id},
-                    shared_payload);
+  proxy.Forward(request::ForwardRetained{
+      message, shared_payload, WrapTicket(ticket), {source.number, source.oldest, source.id}});
 }
 
 void RequestRouter::ScanRetained(std::uint32_t scan, std::string_view filter,

@@ -103,7 +103,7 @@ class RequestRouter final : public RequestSink, public OtherSections {
     return false;
   }
 
-  void PassClaim(session::ClaimRequest request);
+  void PassClaim(request::Claim request);
   // The home set is that of the connection's client ID, or the first one before its claim.
   [[nodiscard]] Section& GetHomeSet(net::ConnectionHandle connection) const;
   [[nodiscard]] StoreProxy& GetHomeProxy(net::ConnectionHandle connection) const {

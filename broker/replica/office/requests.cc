@@ -63,7 +63,7 @@ std::uint8_t ReadFlags(FieldReader& in, unsigned known) {
   return flags;
 }
 
-void ReadClaim(FieldReader& in, Office& office) {
+void ReadClaim(FieldReader& in, RequestHandler handle) {
   session::ClaimRequest request;
   request.connection = ReadConnection(in);
   request.client_id = SharedText(in.GetText());
@@ -87,10 +87,10 @@ void ReadClaim(FieldReader& in, Office& office) {
     will.message = session::MessageRef(message, SharedPayloadOf(message));
     request.will = std::move(will);
   }
-  if (in.ok()) office.Claim(std::move(request));
+  if (in.ok()) handle(request::Claim(std::move(request)));
 }
 
-void ReadEnd(FieldReader& in, Office& office) {
+void ReadEnd(FieldReader& in, RequestHandler handle) {
   session::EndRequest request;
   request.connection = ReadConnection(in);
   const std::uint8_t flags = ReadFlags(in, kFirstFlag | kSecondFlag | kThirdFlag);
@@ -99,10 +99,10 @@ void ReadEnd(FieldReader& in, Office& office) {
   if ((flags & kSecondFlag) != 0) request.expiry_s = expiry_s;
   request.sent_up_to = in.Get<std::uint64_t>();
   if ((flags & kThirdFlag) != 0) Read(in, request.reason);
-  if (in.ok()) office.End(request);
+  if (in.ok()) handle(request::End{request});
 }
 
-void ReadSubscribe(FieldReader& in, Office& office, bool has_floor) {
+void ReadSubscribe(FieldReader& in, RequestHandler handle, bool has_floor) {
   const net::ConnectionHandle connection = ReadConnection(in);
   std::vector<session::Subscription> subscriptions(in.GetCount(7));
   for (session::Subscription& subscription : subscriptions) {
@@ -113,14 +113,14 @@ void ReadSubscribe(FieldReader& in, Office& office, bool has_floor) {
     subscription.options.identifier = in.Get<std::uint32_t>();
   }
   if (has_floor) AttachFloor(ReadFloor(in), subscriptions);
-  if (in.ok()) office.Subscribe(connection, std::move(subscriptions));
+  if (in.ok()) handle(request::Subscribe{connection, std::move(subscriptions)});
 }
 
-void ReadUnsubscribe(FieldReader& in, Office& office) {
+void ReadUnsubscribe(FieldReader& in, RequestHandler handle) {
   const net::ConnectionHandle connection = ReadConnection(in);
   std::vector<std::string> filters(in.GetCount(2));
   for (std::string& filter : filters) filter = in.GetText();
-  if (in.ok()) office.Unsubscribe(connection, std::move(filters));
+  if (in.ok()) handle(request::Unsubscribe{connection, std::move(filters)});
 }
 
 Form FormOf(const session::Ticket& ticket, RequestNumber number) {
@@ -161,7 +161,7 @@ void WriteGroups(FieldWriter& out, std::span<const std::string_view> groups) {
   for (const std::string_view group : groups) out.PutText(group);
 }
 
-void ReadPublish(FieldReader& in, Office& office, BodyReceiver* bodies, Form form) {
+void ReadPublish(FieldReader& in, RequestHandler handle, BodyReceiver* bodies, Form form) {
   const RequestNumber number = ReadNumber(in, form);
   const session::Ticket ticket = ReadTicket(in);
   in.Demand(form == Form::kPlain || ticket.number != 0);
@@ -178,13 +178,13 @@ void ReadPublish(FieldReader& in, Office& office, BodyReceiver* bodies, Form for
   mqtt::MessageView message;
   const SharedBytes payload = DecodeMessage(in, bodies, message);
   if (!in.ok()) return;
-  office.PublishUnmatched(
+  handle(request::ForwardPublish{
       message, payload, origin,
       Unmatched{groups, (flags & kFirstFlag) != 0, had, (flags & kSecondFlag) == 0}, ticket,
-      number);
+      number});
 }
 
-void ReadReceiveQos2(FieldReader& in, Office& office, BodyReceiver* bodies) {
+void ReadReceiveQos2(FieldReader& in, RequestHandler handle, BodyReceiver* bodies) {
   const session::Ticket ticket = ReadTicket(in);
   const session::Origin origin{ticket.connection, in.Get<std::uint32_t>()};
   const auto packet_id = in.Get<std::uint16_t>();
@@ -192,30 +192,32 @@ void ReadReceiveQos2(FieldReader& in, Office& office, BodyReceiver* bodies) {
   mqtt::MessageView message;
   const SharedBytes payload = DecodeMessage(in, bodies, message);
   if (in.ok()) {
-    office.ReceiveQos2(origin, packet_id, message, payload, ticket);
+    handle(request::ForwardQos2{message, payload, origin, packet_id, ticket});
   }
 }
 
-void ReadRetain(FieldReader& in, Office& office, BodyReceiver* bodies, Form form) {
+void ReadRetain(FieldReader& in, RequestHandler handle, BodyReceiver* bodies, Form form) {
   const RequestNumber number = ReadNumber(in, form);
   const session::Ticket ticket = ReadTicket(in);
   in.Demand(form == Form::kPlain || ticket.number != 0);
   mqtt::MessageView message;
   const SharedBytes payload = DecodeMessage(in, bodies, message);
-  if (in.ok()) office.Retain(message, payload, ticket, number);
+  if (in.ok()) handle(request::ForwardRetained{message, payload, ticket, number});
 }
 
-void ReadScan(FieldReader& in, Office& office) {
+void ReadScan(FieldReader& in, RequestHandler handle) {
   const net::ConnectionHandle connection = ReadConnection(in);
   const auto scan = in.Get<std::uint32_t>();
   const auto count = in.Get<std::uint32_t>();
   const std::string_view filter = in.GetText();
   const std::string_view cursor = AsText(in.GetBytes());
   in.Demand(count != 0 && !filter.empty());
-  if (in.ok()) office.ScanRetained(connection, scan, filter, cursor, count);
+  if (in.ok())
+    handle(
+        request::ScanRetained{connection, scan, count, std::string(filter), std::string(cursor)});
 }
 
-void ReadResume(FieldReader& in, Office& office) {
+void ReadResume(FieldReader& in, RequestHandler handle) {
   ResumeRequest request;
   request.connection = ReadConnection(in);
   request.client_id = SharedText(in.GetText());
@@ -231,241 +233,236 @@ void ReadResume(FieldReader& in, Office& office) {
     before = unfinished.sequence;
   }
   in.Demand(!request.client_id.empty());
-  if (in.ok()) office.Resume(request);
+  if (in.ok()) handle(std::move(request));
 }
 
-void ReadOne(FieldReader& in, Office& office, BodyReceiver* bodies) {
+void ReadOne(FieldReader& in, RequestHandler handle, BodyReceiver* bodies) {
   const auto kind = in.Get<std::uint8_t>();
   if (bodies != nullptr && bodies->ReadOperation(kind, in)) return;
   switch (static_cast<RequestKind>(kind)) {
     case RequestKind::kClaim:
-      return ReadClaim(in, office);
+      return ReadClaim(in, handle);
     case RequestKind::kEnd:
-      return ReadEnd(in, office);
+      return ReadEnd(in, handle);
     case RequestKind::kSubscribe:
-      return ReadSubscribe(in, office, /*has_floor=*/false);
+      return ReadSubscribe(in, handle, /*has_floor=*/false);
     case RequestKind::kSubscribeWithFloor:
-      return ReadSubscribe(in, office, /*has_floor=*/true);
+      return ReadSubscribe(in, handle, /*has_floor=*/true);
     case RequestKind::kReadFloor: {
       const session::Ticket ticket = ReadTicket(in);
       in.Demand(ticket.number != 0);
-      if (in.ok()) office.ReadRetainedFloor(ticket, {});
+      if (in.ok()) handle(request::ReadRetainedFloor{ticket, {}});
       return;
     }
     case RequestKind::kUnsubscribe:
-      return ReadUnsubscribe(in, office);
+      return ReadUnsubscribe(in, handle);
     case RequestKind::kPublish:
-      return ReadPublish(in, office, bodies, Form::kPlain);
+      return ReadPublish(in, handle, bodies, Form::kPlain);
     case RequestKind::kNumberedPublish:
-      return ReadPublish(in, office, bodies, Form::kNumbered);
+      return ReadPublish(in, handle, bodies, Form::kNumbered);
     case RequestKind::kStorePublish:
-      return ReadPublish(in, office, bodies, Form::kOfStore);
+      return ReadPublish(in, handle, bodies, Form::kOfStore);
     case RequestKind::kReceiveQos2:
-      return ReadReceiveQos2(in, office, bodies);
+      return ReadReceiveQos2(in, handle, bodies);
     case RequestKind::kReleaseQos2: {
       const net::ConnectionHandle connection = ReadConnection(in);
       const auto packet_id = in.Get<std::uint16_t>();
-      if (in.ok()) office.ReleaseQos2(connection, packet_id);
+      if (in.ok()) handle(request::ReleaseQos2{connection, packet_id});
       return;
     }
     case RequestKind::kFinished: {
       const net::ConnectionHandle connection = ReadConnection(in);
       const auto sequence = in.Get<std::uint64_t>();
-      if (in.ok()) office.Finished(connection, sequence);
+      if (in.ok()) handle(request::Finished{connection, sequence});
       return;
     }
     case RequestKind::kReceived: {
       const net::ConnectionHandle connection = ReadConnection(in);
       const auto sequence = in.Get<std::uint64_t>();
-      if (in.ok()) office.Received(connection, sequence);
+      if (in.ok()) handle(request::Received{connection, sequence});
       return;
     }
     case RequestKind::kRetain:
-      return ReadRetain(in, office, bodies, Form::kPlain);
+      return ReadRetain(in, handle, bodies, Form::kPlain);
     case RequestKind::kNumberedRetain:
-      return ReadRetain(in, office, bodies, Form::kNumbered);
+      return ReadRetain(in, handle, bodies, Form::kNumbered);
     case RequestKind::kStoreRetain:
-      return ReadRetain(in, office, bodies, Form::kOfStore);
+      return ReadRetain(in, handle, bodies, Form::kOfStore);
     case RequestKind::kScan:
-      return ReadScan(in, office);
+      return ReadScan(in, handle);
     case RequestKind::kResume:
-      return ReadResume(in, office);
+      return ReadResume(in, handle);
     case RequestKind::kResumed: {
       const auto node = in.Get<std::uint32_t>();
       in.Demand(node < kNodesMax);
-      if (in.ok()) office.Resumed(NodeNumber(node));
+      if (in.ok()) handle(request::Resumed{NodeNumber(node)});
       return;
     }
   }
   in.Demand(false);
 }
 
-}  // namespace
-
-void RequestWriter::Claim(session::ClaimRequest request) {
-  Begin(out_, RequestKind::kClaim);
-  out_.Put(request.connection.raw());
-  out_.PutText(request.client_id);
-  out_.Put(Flags(request.clean_start, request.will.has_value(), request.bridge.has_value(),
-                 request.presence.has_value()));
-  out_.Put(request.expiry_s);
-  out_.Put(request.window);
-  out_.PutText(request.user_name);
-  if (request.bridge) Write(out_, *request.bridge);
-  if (request.presence) Write(out_, *request.presence);
+void WriteRequest(OperationWriter& out, const request::Claim& boxed) {
+  const session::ClaimRequest& request = *boxed.claim;
+  Begin(out, RequestKind::kClaim);
+  out.Put(request.connection.raw());
+  out.PutText(request.client_id);
+  out.Put(Flags(request.clean_start, request.will.has_value(), request.bridge.has_value(),
+                request.presence.has_value()));
+  out.Put(request.expiry_s);
+  out.Put(request.window);
+  out.PutText(request.user_name);
+  if (request.bridge) Write(out, *request.bridge);
+  if (request.presence) Write(out, *request.presence);
   if (!request.will) return;
-  out_.Put(request.will->delay_s);
-  out_.PutBytes(request.will->owner != nullptr ? EncodeOwner(*request.will->owner)
-                                               : std::vector<std::uint8_t>());
-  Write(out_, request.will->message->view());
+  out.Put(request.will->delay_s);
+  out.PutBytes(request.will->owner != nullptr ? EncodeOwner(*request.will->owner)
+                                              : std::vector<std::uint8_t>());
+  Write(out, request.will->message->view());
 }
 
-void RequestWriter::End(const session::EndRequest& request) {
-  Begin(out_, RequestKind::kEnd);
-  out_.Put(request.connection.raw());
-  const bool has_reason = request.reason != session::DisconnectReason::kUnknown;
-  out_.Put(Flags(request.publish_will, request.expiry_s.has_value(), has_reason));
-  out_.Put(request.expiry_s.value_or(0));
-  out_.Put(request.sent_up_to);
-  if (has_reason) out_.Put(static_cast<std::uint8_t>(request.reason));
+void WriteRequest(OperationWriter& out, const request::End& request) {
+  Begin(out, RequestKind::kEnd);
+  out.Put(request.end.connection.raw());
+  const bool has_reason = request.end.reason != session::DisconnectReason::kUnknown;
+  out.Put(Flags(request.end.publish_will, request.end.expiry_s.has_value(), has_reason));
+  out.Put(request.end.expiry_s.value_or(0));
+  out.Put(request.end.sent_up_to);
+  if (has_reason) out.Put(static_cast<std::uint8_t>(request.end.reason));
 }
 
-void RequestWriter::Subscribe(net::ConnectionHandle connection,
-                              std::vector<session::Subscription> subscriptions) {
+void WriteRequest(OperationWriter& out, const request::Subscribe& request) {
+  const auto& [connection, subscriptions] = request;
   const bool has_floor = !subscriptions.empty() && subscriptions.front().floor != nullptr;
-  Begin(out_, has_floor ? RequestKind::kSubscribeWithFloor : RequestKind::kSubscribe);
-  out_.Put(connection.raw());
-  out_.Put(static_cast<std::uint32_t>(subscriptions.size()));
+  Begin(out, has_floor ? RequestKind::kSubscribeWithFloor : RequestKind::kSubscribe);
+  out.Put(connection.raw());
+  out.Put(static_cast<std::uint32_t>(subscriptions.size()));
   for (const session::Subscription& subscription : subscriptions) {
-    out_.PutText(subscription.text);
-    out_.Put(PackOptions(subscription.options));
-    out_.Put(subscription.options.identifier);
+    out.PutText(subscription.text);
+    out.Put(PackOptions(subscription.options));
+    out.Put(subscription.options.identifier);
   }
-  if (has_floor) WriteFloor(out_, *subscriptions.front().floor);
+  if (has_floor) WriteFloor(out, *subscriptions.front().floor);
 }
 
-void RequestWriter::Unsubscribe(net::ConnectionHandle connection,
-                                std::vector<std::string> filters) {
-  Begin(out_, RequestKind::kUnsubscribe);
-  out_.Put(connection.raw());
-  out_.Put(static_cast<std::uint32_t>(filters.size()));
-  for (const std::string& filter : filters) out_.PutText(filter);
+void WriteRequest(OperationWriter& out, const request::Unsubscribe& request) {
+  Begin(out, RequestKind::kUnsubscribe);
+  out.Put(request.connection.raw());
+  out.Put(static_cast<std::uint32_t>(request.filters.size()));
+  for (const std::string& filter : request.filters) out.PutText(filter);
 }
 
-void RequestWriter::Publish(routing::Destination, const mqtt::MessageView&, const SharedBytes&,
-                            const session::Origin&, std::span<const session::SlotPick>,
-                            routing::Stamp, session::Ticket) {
-  TERN_CHECK(false, "another node matches a message itself");
-}
-
-void RequestWriter::PublishUnmatched(const mqtt::MessageView& message,
-                                     const SharedBytes& shared_payload,
-                                     const session::Origin& origin, const Unmatched& unmatched,
-                                     session::Ticket ticket, RequestNumber number) {
+void WriteRequest(OperationWriter& out, const request::ForwardPublish& request) {
+  const auto& [message, shared_payload, origin, unmatched, ticket, number] = request;
   constexpr RequestKind kKinds[] = {RequestKind::kPublish, RequestKind::kNumberedPublish,
                                     RequestKind::kStorePublish};
   const Form form = FormOf(ticket, number);
-  Begin(out_, kKinds[static_cast<std::size_t>(form)]);
-  WriteNumber(out_, form, number);
+  Begin(out, kKinds[static_cast<std::size_t>(form)]);
+  WriteNumber(out, form, number);
   if (form == Form::kOfStore) {
-    WriteTicket(out_, ticket);
-    out_.Put(origin.connection.raw());
+    WriteTicket(out, ticket);
+    out.Put(origin.connection.raw());
   } else {
     // The admin API's messages have no publishing connection, but their tickets do.
-    WriteTicket(out_, ticket.number != 0 ? ticket : session::Ticket{origin.connection, 0});
+    WriteTicket(out, ticket.number != 0 ? ticket : session::Ticket{origin.connection, 0});
   }
-  out_.Put(origin.client_hash);
-  out_.Put(Flags(unmatched.every_group, !unmatched.plain, !unmatched.had.empty(),
-                 origin.version.known()));
-  WriteGroups(out_, unmatched.groups);
-  if (!unmatched.had.empty()) WriteGroups(out_, unmatched.had);
-  if (origin.version.known()) WriteVersion(out_, origin.version);
-  out_.PutMessage(message, shared_payload);
+  out.Put(origin.client_hash);
+  out.Put(Flags(unmatched.every_group, !unmatched.plain, !unmatched.had.empty(),
+                origin.version.known()));
+  WriteGroups(out, unmatched.groups);
+  if (!unmatched.had.empty()) WriteGroups(out, unmatched.had);
+  if (origin.version.known()) WriteVersion(out, origin.version);
+  out.PutMessage(message, shared_payload);
 }
 
-void RequestWriter::ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
-                                const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                                session::Ticket ticket) {
-  Begin(out_, RequestKind::kReceiveQos2);
-  WriteTicket(out_, {origin.connection, ticket.number});
-  out_.Put(origin.client_hash);
-  out_.Put(packet_id);
-  out_.PutMessage(message, shared_payload);
+void WriteRequest(OperationWriter& out, const request::ForwardQos2& request) {
+  Begin(out, RequestKind::kReceiveQos2);
+  WriteTicket(out, {request.origin.connection, request.ticket.number});
+  out.Put(request.origin.client_hash);
+  out.Put(request.packet_id);
+  out.PutMessage(request.message, request.shared_payload);
 }
 
-void RequestWriter::ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) {
-  Begin(out_, RequestKind::kReleaseQos2);
-  out_.Put(connection.raw());
-  out_.Put(packet_id);
+void WriteRequest(OperationWriter& out, const request::ReleaseQos2& request) {
+  Begin(out, RequestKind::kReleaseQos2);
+  out.Put(request.connection.raw());
+  out.Put(request.packet_id);
 }
 
-void RequestWriter::Finished(net::ConnectionHandle connection, std::uint64_t sequence) {
-  Begin(out_, RequestKind::kFinished);
-  out_.Put(connection.raw());
-  out_.Put(sequence);
+void WriteRequest(OperationWriter& out, const request::Finished& request) {
+  Begin(out, RequestKind::kFinished);
+  out.Put(request.connection.raw());
+  out.Put(request.sequence);
 }
 
-void RequestWriter::Received(net::ConnectionHandle connection, std::uint64_t sequence) {
-  Begin(out_, RequestKind::kReceived);
-  out_.Put(connection.raw());
-  out_.Put(sequence);
+void WriteRequest(OperationWriter& out, const request::Received& request) {
+  Begin(out, RequestKind::kReceived);
+  out.Put(request.connection.raw());
+  out.Put(request.sequence);
 }
 
-void RequestWriter::SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                                session::Ticket ticket) {
-  Retain(message, shared_payload, ticket, {});
-}
-
-void RequestWriter::Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                           session::Ticket ticket, RequestNumber number) {
+void WriteRequest(OperationWriter& out, const request::ForwardRetained& request) {
   constexpr RequestKind kKinds[] = {RequestKind::kRetain, RequestKind::kNumberedRetain,
                                     RequestKind::kStoreRetain};
-  const Form form = FormOf(ticket, number);
-  Begin(out_, kKinds[static_cast<std::size_t>(form)]);
-  WriteNumber(out_, form, number);
-  WriteTicket(out_, ticket);
-  out_.PutMessage(message, shared_payload);
+  const Form form = FormOf(request.ticket, request.number);
+  Begin(out, kKinds[static_cast<std::size_t>(form)]);
+  WriteNumber(out, form, request.number);
+  WriteTicket(out, request.ticket);
+  out.PutMessage(request.message, request.shared_payload);
 }
 
-void RequestWriter::ScanRetained(net::ConnectionHandle connection, std::uint32_t scan,
-                                 std::string_view filter, std::string_view cursor,
-                                 std::uint32_t count) {
-  Begin(out_, RequestKind::kScan);
-  out_.Put(connection.raw());
-  out_.Put(scan);
-  out_.Put(count);
-  out_.PutText(filter);
-  out_.PutBytes(AsBytes(cursor));
+void WriteRequest(OperationWriter& out, const request::ScanRetained& request) {
+  Begin(out, RequestKind::kScan);
+  out.Put(request.connection.raw());
+  out.Put(request.scan);
+  out.Put(request.count);
+  out.PutText(request.filter);
+  out.PutBytes(AsBytes(request.cursor));
 }
 
-void RequestWriter::ReadRetainedFloor(session::Ticket ticket,
-                                      std::span<const std::string> /*filters*/) {
-  Begin(out_, RequestKind::kReadFloor);
-  WriteTicket(out_, ticket);
+// Asks for all shards of the set, whatever the filters.
+void WriteRequest(OperationWriter& out, const request::ReadRetainedFloor& request) {
+  Begin(out, RequestKind::kReadFloor);
+  WriteTicket(out, request.ticket);
 }
 
-void RequestWriter::Resume(const ResumeRequest& request) {
-  Begin(out_, RequestKind::kResume);
-  out_.Put(request.connection.raw());
-  out_.PutText(request.client_id);
-  out_.Put(Flags(request.durable));
-  out_.Put(request.window);
-  out_.Put(request.sent_up_to);
-  out_.Put(static_cast<std::uint32_t>(request.unfinished.size()));
+void WriteRequest(OperationWriter& out, const request::Resume& request) {
+  Begin(out, RequestKind::kResume);
+  out.Put(request.connection.raw());
+  out.PutText(request.client_id);
+  out.Put(Flags(request.durable));
+  out.Put(request.window);
+  out.Put(request.sent_up_to);
+  out.Put(static_cast<std::uint32_t>(request.unfinished.size()));
   for (const ResumeRequest::Unfinished& unfinished : request.unfinished) {
-    out_.Put(unfinished.sequence);
-    out_.Put(Flags(unfinished.received));
+    out.Put(unfinished.sequence);
+    out.Put(Flags(unfinished.received));
   }
 }
 
-void RequestWriter::Resumed(NodeNumber node) {
-  Begin(out_, RequestKind::kResumed);
-  out_.Put(node.raw());
+void WriteRequest(OperationWriter& out, const request::Resumed& request) {
+  Begin(out, RequestKind::kResumed);
+  out.Put(request.node.raw());
 }
 
-bool ReadRequests(std::span<const std::uint8_t> bytes, Office& office, BodyReceiver* bodies) {
+}  // namespace
+
+void EncodeRequest(OperationWriter& out, const LeaderRequest& request) {
+  std::visit([&out](const auto& kind) { WriteRequest(out, kind); }, request);
+}
+
+bool ExecuteRequests(std::span<const std::uint8_t> bytes, StoreLeader& leader,
+                     BodyReceiver* bodies) {
+  const auto execute = [&leader](LeaderRequest&& request) {
+    ExecuteRequest(std::move(request), leader);
+  };
+  return DecodeRequests(bytes, execute, bodies);
+}
+
+bool DecodeRequests(std::span<const std::uint8_t> bytes, RequestHandler handle,
+                    BodyReceiver* bodies) {
   FieldReader in(bytes);
-  for (; in.ok() && in.left() > 0; ++requests_executed) ReadOne(in, office, bodies);
+  for (; in.ok() && in.left() > 0; ++requests_executed) ReadOne(in, handle, bodies);
   return in.Complete();
 }
 

@@ -30,7 +30,8 @@ void RetainedScanner::Scan(const ShardLayout& layout, net::ConnectionHandle conn
                            std::uint32_t count) {
   const std::uint32_t sets = layout.CountRetainedSets();
   if (sets == 1) {
-    get_proxy_(0).ScanRetained(connection, number, filter, cursor, count);
+    get_proxy_(0).Forward(
+        request::ScanRetained{connection, number, count, std::string(filter), std::string(cursor)});
     return;
   }
   last_number_ = last_number_ % (kScannerNumberBit - 1) + 1;
@@ -46,7 +47,8 @@ void RetainedScanner::Scan(const ShardLayout& layout, net::ConnectionHandle conn
   scan.number = last_number_ | kScannerNumberBit;
   if (ShardLayout::IsExactFilter(filter)) {
     StoreProxy& proxy = get_proxy_(layout.SetOfRetained(filter));
-    proxy.ScanRetained(sender, scan.number, filter, cursor, count);
+    proxy.Forward(request::ScanRetained{sender, scan.number, count, std::string(filter),
+                                        std::string(cursor)});
     return;
   }
   scan.merger.emplace(count, is_store ? RetainedView::kPageBytes : kClientPageBytes);
@@ -63,7 +65,8 @@ void RetainedScanner::AskNextSets(net::ConnectionHandle connection, PendingScan&
     if (!scan.layout.SetHoldsRetained(scan.next_set)) continue;
     ++scan.in_flight;
     get_proxy_(scan.next_set)
-        .ScanRetained(connection, scan.number, scan.filter, scan.cursor, scan.count_per_set);
+        .Forward(request::ScanRetained{connection, scan.number, scan.count_per_set, scan.filter,
+                                       scan.cursor});
   }
 }
 

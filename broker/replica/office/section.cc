@@ -42,7 +42,7 @@ class Section::WayHere final : public StoreProxy::Way {
     if (asked_.text().empty()) return;
     const std::vector<std::uint8_t> requests = asked_.Take();
     asked_.Clear();
-    const bool readable = ReadRequests(requests, store_, &bodies_);
+    const bool readable = ExecuteRequests(requests, store_, &bodies_);
     TERN_CHECK(readable, "what this node wrote it can read");
   }
   [[nodiscard]] bool busy() const { return !asked_.text().empty(); }
@@ -208,7 +208,7 @@ bool Section::ReadRecord(const std::string& name, const stream::Record& record) 
     if (node.name == name) bodies = node.request_bodies.get();
   }
   if (bodies != nullptr) bodies->BeginRecord(record.number.raw());
-  return ReadRequests(record.bytes.bytes(), *store_, bodies);
+  return ExecuteRequests(record.bytes.bytes(), *store_, bodies);
 }
 
 // ---- Offices ----------------------------------------------------------------------------------

@@ -94,31 +94,12 @@ class StoreProxy final : public EventSink {
   // A client's message or acknowledgement. A publish must be for plain subscriptions only.
   void Submit(const StoreRequest& request, Sender sender);
 
-  // As session::Store.
-  void Claim(session::ClaimRequest request);
-  void End(const session::EndRequest& request);
-  void Subscribe(net::ConnectionHandle connection,
-                 std::vector<session::Subscription> subscriptions);
-  void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters);
-  void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
-                   const mqtt::MessageView& message, session::Ticket ticket,
-                   const SharedBytes& shared_payload = {});
-  void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id);
-  void Finished(net::ConnectionHandle connection, std::uint64_t sequence);
-  void Received(net::ConnectionHandle connection, std::uint64_t sequence);
-  void SetRetained(const mqtt::MessageView& message, session::Ticket ticket,
-                   RequestNumber number = {}, const SharedBytes& shared_payload = {});
+  // Sends any request, and keeps it until its response if it has one.
+  void Forward(LeaderRequest&& request);
   // A client's write of QoS 0. No log knows its number, so a repeat would overwrite later values.
   // If it cannot be sent, or the leader changes first, the answer is kServerUnavailable.
   void SetRetainedOnce(const mqtt::MessageView& message, session::Ticket ticket,
                        const SharedBytes& shared_payload);
-  void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
-                    std::string_view cursor, std::uint32_t count);
-  void ReadRetainedFloor(session::Ticket ticket);
-  // As Office. `number`: an outbox's; others are numbered here.
-  void PublishUnmatched(const mqtt::MessageView& message, const session::Origin& origin,
-                        const Unmatched& unmatched, session::Ticket ticket,
-                        RequestNumber number = {}, const SharedBytes& shared_payload = {});
 
   // This connection, whose client is of another section, has published here; nobody may have been
   // promised an answer.
@@ -179,14 +160,17 @@ class StoreProxy final : public EventSink {
     std::vector<Owed> owed;                             // in the order of the requests
   };
 
+  struct RequestForwarder;
   struct EventFilter;
 
+  [[nodiscard]] Operation Encode(const LeaderRequest& request);
+  [[nodiscard]] bool IsBacklogFull(const SharedBytes& payload) const;
   // Of the request that SendOwed() gets next.
   [[nodiscard]] RequestNumber NextNumber(const session::Ticket& ticket) const;
-  // Sends what the writer has; keeps it when an answer is owed. `numbered`: by NextNumber().
-  void Send(net::ConnectionHandle connection);
-  void SendOwed(net::ConnectionHandle connection, Answer answer, std::uint64_t number,
-                bool numbered = false);
+  // The second keeps the request until it is answered. `numbered`: by NextNumber().
+  void Send(const LeaderRequest& value, net::ConnectionHandle connection);
+  void SendOwed(const LeaderRequest& value, net::ConnectionHandle connection, Answer answer,
+                std::uint64_t number, bool numbered = false);
   // The sender that the request has to wait in; null if it can go now.
   [[nodiscard]] BodySender* FindStage(net::ConnectionHandle connection, const Operation& request);
   void KeepAndPass(Operation request, net::ConnectionHandle connection, Answer answer,
@@ -214,7 +198,7 @@ class StoreProxy final : public EventSink {
   std::size_t resume_bucket_ = 0;   // of connections_: the next one to resume
   std::size_t resume_buckets_ = 0;  // how many it had then
   EndWindow ends_;
-  RequestWriter writer_;
+  OperationWriter writer_;
   std::unordered_map<net::ConnectionHandle, Connection> connections_;
   std::map<std::uint64_t, Waiting> waiting_;  // in the order of the requests
   // Connection and number of the unanswered tickets of SetRetainedOnce().

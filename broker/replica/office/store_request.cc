@@ -45,7 +45,7 @@ void DispatchRequest(StoreRequest&& request, session::Store& store) {
 }
 
 void RequestSink::Claim(session::ClaimRequest claim) {
-  request::Claim boxed{std::make_unique<session::ClaimRequest>(std::move(claim))};
+  request::Claim boxed(std::move(claim));
   Submit(std::move(boxed));
 }
 

@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -20,6 +21,9 @@ namespace tern::replica {
 namespace request {
 
 struct Claim {
+  explicit Claim(session::ClaimRequest request)
+      : claim(std::make_unique<session::ClaimRequest>(std::move(request))) {}
+
   std::unique_ptr<session::ClaimRequest> claim;  // Boxed, or it would triple every request's size.
 };
 struct End {
