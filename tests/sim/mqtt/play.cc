@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::uint64_t kDrainSteps = 400'000;  // at most
 constexpr Micros kDrainTime = 300 * kSecond;    // likewise
+constexpr Micros kShortDrainTime = 30 * kSecond;
 
 }  // namespace
 
@@ -34,7 +35,10 @@ void Play::Drain(Micros quiet) {
       Tell(Kind::kDrained, "run");
       return Show();
     }
-    now_ += 50 * kMillisecond;
+    // A client that only receives looks idle. Skipping time between its messages would use up the
+    // deadline for a long queue.
+    const bool is_long_drain = now_ > end - kDrainTime + kShortDrainTime;
+    if (!is_long_drain || now_ - last_news > kSecond) now_ += 50 * kMillisecond;
     look_at = now_ + 30 * kMillisecond;
   }
   std::string waiting = "the broker never came to rest:";
