@@ -59,6 +59,12 @@ class Soak(unittest.TestCase):
         self.assertEqual(sum(map(int, counts)), 777)
         self.soak(2, "wide", "--seeds", "0")
 
+    def test_scenarios_get_a_new_seed_in_each_layout(self):
+        self.add_program("cluster_sim", "")
+        self.assertEqual(len(set(re.findall(r"--scenario all (\d+)", self.soak(0, "scenario", "--seed", "7")))), 3)
+        self.add_program("cluster_sim", '[ "$1" != --workers ]')
+        self.assertRegex(self.soak(1, "scenario"), r"reproduce: .* --workers .*--scenario all \d+")
+
     def test_a_failed_upgrade_keeps_the_history_and_the_logs_of_the_nodes(self):
         old = self.add_program("old", "exit 1")
         with unittest.mock.patch.dict(os.environ, TERNMQ_TEST_SLOWNESS="0.01"):  # shortens the wait for ready nodes

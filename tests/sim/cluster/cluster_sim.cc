@@ -16,6 +16,7 @@
 //   --per-shard: one leader per shard from the start, also in scenarios; --switching: from mid-run
 //   --workers: --per-shard with several store workers; --threads: in runs, on real threads
 //   --slow-disks: longer brief runs with disks that are slow or hang for a while
+//   --skip-unreached: with "all", a scenario that does not reach its setup is no failure
 //
 // Exit codes: 0 all promises held (or all faults caught), 1 not so, 2 usage.
 #include <algorithm>
@@ -42,6 +43,7 @@ bool workers = false;
 bool threads = false;
 Plan (*draw)(std::uint64_t) = &Plan::Draw;
 bool wide = false;
+bool skips_unreached = false;
 
 Plan PlanOf(std::uint64_t seed, Fault fault) {
   Plan plan = fault >= kFirstBridgeFault ? Plan::DrawBridged(seed) : draw(seed);
@@ -95,7 +97,9 @@ int PlayAll(std::uint64_t seed) {
   int result = 0;
   for (const Scenario& scenario : Scenarios()) {
     std::printf("%s: ", scenario.name.data());
-    result |= Tell(Play(scenario, seed, Fault::kNone, false, per_shard, workers ? 2 : 1));
+    const auto verdicts = Play(scenario, seed, Fault::kNone, false, per_shard, workers ? 2 : 1);
+    const bool has_failed = Tell(verdicts) != 0;
+    if (has_failed && !(skips_unreached && verdicts.front().kind == "not reached")) result = 1;
   }
   return result;
 }
@@ -125,6 +129,8 @@ int Main(int argc, char** argv) {
       draw = &Plan::DrawMoving;
     } else if (word == "--wide") {
       wide = true;
+    } else if (word == "--skip-unreached") {
+      skips_unreached = true;
     } else if (word == "--per-shard") {
       per_shard = true;
     } else if (word == "--workers" || word == "--threads") {
