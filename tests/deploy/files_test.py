@@ -163,14 +163,15 @@ class RunTimePackages(unittest.TestCase):
         packages = run([str(HERE.parents[1] / "tools/install-packages"), "--list", "run"]).decode().split()
         covered = self.with_dependencies(packages)
         self.assertIn("libc6", covered)
+        installed = run(["dpkg-query", "-S", "*.so*"]).decode()  # Each pattern costs a pass over all files.
         for program in (broker_program(), TERNCTL):
             libraries = set(re.findall(r"^\s+(\S+) => /", run(["ldd", program]).decode(), re.MULTILINE))
             self.assertIn("libcrypto.so.3", libraries)
-            done = subprocess.run(["dpkg-query", "-S", *[f"*/{name}" for name in sorted(libraries)]], capture_output=True, text=True,
-                                  check=False)
             owners = {}  # A library that no package owns is not Debian's, and not here to be judged.
-            for line in done.stdout.splitlines():
+            for line in installed.splitlines():
                 package, _, path = line.rpartition(": ")
+                if os.path.basename(path) not in libraries:
+                    continue
                 owners.setdefault(os.path.basename(path), set()).update(one.partition(":")[0] for one in package.split(", "))
             self.assertGreater(len(owners), 10)
             missing = {name: sorted(have) for name, have in owners.items() if not have & covered}
