@@ -12,8 +12,8 @@ using stream::Frame;
 namespace {
 
 // Refusals that wait for a lane to their node. A sender whose refusal is dropped asks again when
-// the lane breaks or it hears of another term.
-constexpr std::size_t kRefusalsMax = 1024;
+// the lane breaks or it hears of another term, so this exceeds the streams of 1,024 shards.
+constexpr std::size_t kRefusalsMax = 8192;
 // Delayed answers to a node are sent when one of these is reached.
 constexpr std::size_t kDelayedBytesMax = std::size_t{64} << 10U;
 constexpr std::uint64_t kAnswerDelayMs = 50;
@@ -57,6 +57,10 @@ void StreamPort::Resign(const std::string& node, stream::StreamId stream) {
   Node& from = nodes_[node];
   const auto found = from.incoming.find(stream);
   if (found == from.incoming.end()) return;
+  // A sender waits for the response to its Open for as long as the lane is up.
+  for (const Frame& unsent : found->second.owed) {
+    if (std::holds_alternative<stream::Refused>(unsent)) from.resigned.push_back(unsent);
+  }
   if (const auto refused = found->second.receiver.Resign()) from.resigned.emplace_back(*refused);
   from.incoming.erase(found);
 }

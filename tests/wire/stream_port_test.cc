@@ -181,6 +181,22 @@ TEST_F(StreamPortTest, WhoHoldsNoOfficeSaysSo) {
   EXPECT_EQ(b_.taken[kStream], Numbers(1));
 }
 
+TEST_F(StreamPortTest, ARefusalIsSentAlthoughItsReceiverIsReplacedInTheSameTurn) {
+  b_.port->Listen("tern-1", kStream, NewReceiver(kStream, stream::Term(4)), b_);
+  Steps(200);
+  stream::Sender& sender = OpenSender(kStream);
+  ASSERT_TRUE(sender.Push(Text("0")));
+  a_.port->SetTerm("tern-2", kStream, kTerm);
+  a_.Turn();
+  while (b_.tasks.empty()) ASSERT_TRUE(net_.Step());
+  b_.tasks.emplace_back([this] { b_.port->Listen("tern-1", kStream, NewReceiver(kStream), b_); });
+  Steps(200);
+  ASSERT_EQ(sender.state(), stream::Sender::State::kIdle) << "only an idle sender tries again";
+  a_.port->SetTerm("tern-2", kStream, kTerm);
+  Steps(200);
+  EXPECT_EQ(b_.taken[kStream], Numbers(1));
+}
+
 TEST_F(StreamPortTest, ANewOfficeGoesOnWhereTheMarkIs) {
   b_.port->Listen("tern-1", kStream, NewReceiver(kStream), b_);
   stream::Sender& sender = OpenSender(kStream);
