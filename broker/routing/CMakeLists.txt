@@ -16,3 +16,5 @@ tern_library(tern_routing
     topic_block.cc
     wildcard_trie.cc
   DEPS tern_base)
+# A separate object, which the simulators replace.
+set_source_files_properties(keyed_hash.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -121,8 +121,15 @@ TEST(ClusterSimulation, TheSameSeedIsTheSameRun) {
   log::SetLevel(log::Level::kError);
   mqtt::Tallies first;
   mqtt::Tallies second;
-  static_cast<void>(RunPlan(Plan::Draw(4), &first));
-  static_cast<void>(RunPlan(Plan::Draw(4), &second));
+  for (mqtt::Tallies* const tallies : {&first, &second}) {
+    static_cast<void>(RunPlan(Plan::Draw(3), tallies));
+    for (std::uint64_t seed = 1; seed <= kSeedsPerCase; ++seed) {
+      Plan plan = AddWorkers(Plan::DrawBrief(seed), false);
+      plan.per_shard_at = 0;
+      plan.slice_items = 2;  // The order of hash tables then decides what a turn does.
+      static_cast<void>(RunPlan(plan, tallies));
+    }
+  }
   EXPECT_EQ(first.events, second.events);
   EXPECT_EQ(first.got, second.got);
   EXPECT_GT(first.got, 0u);
