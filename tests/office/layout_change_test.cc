@@ -202,6 +202,34 @@ TEST_F(LayoutChangeTest, OneShardChoosesTheMemberOfAGroup_G2) {
   EXPECT_THAT(store_.calls, testing::ElementsAre("0: plain -g/t", "2: plain g/t", "4: plain -g/t"));
 }
 
+TEST_F(LayoutChangeTest, AGroupThatTheMatchMissedGoesToOneShardThatGetsTheMessage_G1_G2) {
+  RouteTable routes(index_, 4, /*slice_items=*/5);
+  splitter_.SetRoutes(routes);
+  routes.BecomeLeader(0, 1);
+  Switch();
+  const std::vector picks = {AddFilter(1)};
+  const auto publish = [&, stamp = index_.Now()](std::uint64_t ticket) {
+    for (const std::uint32_t set : {1U, 2U, 3U}) {
+      gate_.Publish(session::DestinationOf(set, session::SectionName::kCatchAll), message_, {},
+                    {kSender}, picks, stamp, {kSender, ticket});
+    }
+  };
+  gate_.SetClosed(true);
+  publish(1);
+  publish(2);
+  for (const std::uint32_t set : {1U, 2U, 3U}) routes.BecomeLeader(set, 1);
+  for (const std::uint32_t set : {0U, 2U, 3U}) SetMembers(set, 1, 1);
+  gate_.SetClosed(false);
+  gate_.Release(1);
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain", "2: plain g/t", "3: plain"));
+
+  Open();
+  store_.calls.clear();
+  SetMembers(1, 1, 1);
+  publish(3);
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain g/t", "2: plain", "3: plain"));
+}
+
 TEST_F(LayoutChangeTest, AHeldMessageFindsItsGroupAfterTheSlotWasReused_G1) {
   const session::SlotPick pick = SetMembers(0, 1, 1);
   const auto change_fillers = [this](bool add) {

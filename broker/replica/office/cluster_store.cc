@@ -145,6 +145,7 @@ void ClusterStore::Attach(StoreLeaders& leaders, ShardHosting& hosting) {
   neighbours_ = std::make_unique<Neighbours>(Neighbours::Environment{
       self_, port_, parts_.index, parts_.publisher, parts_.frames, parts_.counters, bodies_,
       published, led, sections(), parts_.slice_items});
+  migration_.splitter().SetRoutes(neighbours_->routes());
   router_.Attach(*neighbours_, migration_.splitter(), sections_, layout());
   executor_.Attach(std::span(all_sections_).last(environment_.record.shards), host, *transport_);
   AttachSections(0);

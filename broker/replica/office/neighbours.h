@@ -66,9 +66,8 @@ class Neighbours final : private wire::Taker {
   }
 
   // Shard sets; see RouteTable.
-  [[nodiscard]] bool KnowsStores() const {
-    return !table_.has_catch_all() && !table_.has_previous_layout();
-  }
+  [[nodiscard]] bool KnowsStores() const { return table_.knows_all_sets(); }
+  [[nodiscard]] const RouteTable& routes() const { return table_; }
   [[nodiscard]] bool IsLedHere(std::uint32_t set) const { return table_.IsLedHere(set); }
   void SetKeepsRoutes(bool keeps) { table_.SetKeepsRoutes(keeps); }
   // From then on no leader with a term below `min_term` is believed.

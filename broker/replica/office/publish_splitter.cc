@@ -38,9 +38,13 @@ void PublishSplitter::PublishByName(routing::Destination to, const mqtt::Message
                                     const session::Origin& origin, std::span<const SlotPick> slots,
                                     std::span<const std::string> groups, routing::Stamp stamp,
                                     session::Ticket ticket) {
-  const std::vector<SlotPick> current = RefreshSlots(slots, groups);
+  std::vector<SlotPick> current = RefreshSlots(slots, groups);
   const routing::Stamp now = index_.Now();
   if (IsCurrent(stamp)) {
+    if (session::IsCatchAll(to) && routes_ != nullptr && routes_->knows_all_sets()) {
+      AddMissedGroups(session::SectionOf(to), message.topic, stamp, current);
+      to = session::DestinationOf(session::SectionOf(to), session::SectionName::kElsewhere);
+    }
     return store_.Publish(to, message, shared_payload, origin, current, now, ticket);
   }
   const Targets targets = FindTargets(to, message.topic, current);
@@ -58,6 +62,24 @@ void PublishSplitter::PublishByName(routing::Destination to, const mqtt::Message
     }
     store_.Publish(session::DestinationOf(shard, name), message, shared_payload, origin, picks, now,
                    ticket);
+  }
+}
+
+void PublishSplitter::AddMissedGroups(std::uint32_t set, std::string_view topic,
+                                      routing::Stamp stamp, std::vector<SlotPick>& picks) {
+  index_.Match(topic, matches_);
+  for (const routing::MatchedSlot& matched : matches_.slots()) {
+    const auto names_group = [&matched](const SlotPick& pick) {
+      return pick.member != SlotPick::kEverybody && pick.slot == matched.slot();
+    };
+    if (!matched.shared() || std::ranges::any_of(picks, names_group)) continue;
+    for (const routing::SharedDestination& members : matched.group()) {
+      if (members.destination.kind() != routing::Destination::Kind::kShard) continue;
+      const std::uint32_t candidate = session::SectionOf(members.destination);
+      if (!routes_->HadCatchAll(candidate, stamp)) continue;
+      if (candidate == set) picks.push_back({matched.slot(), 0});
+      break;
+    }
   }
 }
 

@@ -8,6 +8,10 @@
 // The change replaces all routes, and the index reuses their slots. So a message that has to wait
 // remembers its shared groups by name.
 //
+// A match that saw catch-alls may have missed shared groups. If all routes are known by now, each
+// of those is assigned to one set here. The leaders would each decide at another time, and disagree
+// when a member subscribes in between.
+//
 // Home: the worker.
 #pragma once
 
@@ -20,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/replica/office/route_table.h"
 #include "broker/routing/index.h"
 #include "broker/session/store.h"
 
@@ -32,6 +37,7 @@ class PublishSplitter {
                   session::StoreEvents& clients)
       : index_(index), founding_sets_(founding_sets), store_(store), clients_(clients) {}
 
+  void SetRoutes(const RouteTable& routes) { routes_ = &routes; }
   // Matches with an earlier stamp name founding sets.
   void SetFirstPerShardStamp(routing::Stamp stamp) { first_per_shard_stamp_ = stamp; }
 
@@ -60,6 +66,9 @@ class PublishSplitter {
   // The picks with the slots that their groups have now, without groups that have no members.
   [[nodiscard]] std::vector<session::SlotPick> RefreshSlots(
       std::span<const session::SlotPick> slots, std::span<const std::string> groups) const;
+  // Adds the missed groups for which `set` is the first that has a member and gets the message.
+  void AddMissedGroups(std::uint32_t set, std::string_view topic, routing::Stamp stamp,
+                       std::vector<session::SlotPick>& picks);
   [[nodiscard]] Targets FindTargets(routing::Destination to, std::string_view topic,
                                     std::span<const session::SlotPick> slots);
   // Where the group has members, preferably connected ones. Otherwise the set's first shard, whose
@@ -71,6 +80,7 @@ class PublishSplitter {
   const std::uint32_t founding_sets_;
   session::Store& store_;
   session::StoreEvents& clients_;
+  const RouteTable* routes_ = nullptr;
   routing::Stamp first_per_shard_stamp_;
   routing::MatchBuffer matches_;
   std::size_t choices_ = 0;

@@ -1,5 +1,6 @@
 #include "broker/replica/office/request_gate.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/replica/office/backlog.h"
@@ -14,6 +15,15 @@ bool IsNeverHeld(const StoreRequest& request) {
   return std::holds_alternative<request::Finished>(request) ||
          std::holds_alternative<request::Received>(request) ||
          std::holds_alternative<request::ReadRetainedFloor>(request);
+}
+
+// Also true for a repeated message without a ticket.
+bool IsSameMessage(const request::Publish& publish, const StoreRequest& request) {
+  const auto* const other = std::get_if<request::Publish>(&request);
+  return other != nullptr && other->origin.connection == publish.origin.connection &&
+         other->ticket.number == publish.ticket.number &&
+         (publish.ticket.number != 0 ||
+          std::ranges::equal(other->message->view().payload, publish.message->view().payload));
 }
 
 struct HeldCost {
@@ -42,7 +52,8 @@ void RequestGate::Submit(StoreRequest&& request) {
   if (IsNeverHeld(request)) return store_.Submit(std::move(request));
   if (is_closed_ || !held_.empty()) return Hold(std::move(request));
   const auto* const publish = std::get_if<request::Publish>(&request);
-  if (publish == nullptr || splitter_.IsCurrent(publish->stamp))
+  if (publish == nullptr ||
+      (splitter_.IsCurrent(publish->stamp) && !session::IsCatchAll(publish->to)))
     return store_.Submit(std::move(request));
   splitter_.PublishByName(publish->to, publish->message->view(), publish->message->shared_payload(),
                           publish->origin, publish->slots,
@@ -76,6 +87,8 @@ void RequestGate::Release(std::size_t items) {
       splitter_.PublishByName(publish->to, publish->message->view(),
                               publish->message->shared_payload(), publish->origin, publish->slots,
                               first.groups, publish->stamp, publish->ticket);
+      // The splitter must see the same routes for all sets of a message.
+      if (items == 1 && !held_.empty() && IsSameMessage(*publish, held_.front().request)) ++items;
     } else {
       store_.Submit(std::move(first.request));
     }

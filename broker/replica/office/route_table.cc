@@ -168,6 +168,7 @@ void RouteTable::UpdateCatchAll(std::uint32_t set) {
 void RouteTable::SetCatchAll(std::uint32_t set, bool on) {
   if (std::exchange(sets_[set].has_catch_all, on) == on) return;
   catch_all_count_ = on ? catch_all_count_ + 1 : catch_all_count_ - 1;
+  if (!on) sets_[set].known_since = index_.AdvanceStamp();
   const auto destination = session::DestinationOf(set, session::SectionName::kCatchAll);
   for (const std::string_view filter : {std::string_view("#"), routing::kAllDollarTopics}) {
     index_.Apply(on ? routing::Change::Add(filter, destination)

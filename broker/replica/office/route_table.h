@@ -45,6 +45,11 @@ class RouteTable {
   // This node is the newest known leader of the set.
   [[nodiscard]] bool IsLedHere(std::uint32_t set) const { return sets_[set].is_led_here; }
   [[nodiscard]] bool has_catch_all() const { return catch_all_count_ != 0; }
+  [[nodiscard]] bool knows_all_sets() const { return !has_catch_all() && !has_previous_layout(); }
+  // Whether a match with this stamp preceded the removal of the set's catch-all.
+  [[nodiscard]] bool HadCatchAll(std::uint32_t set, routing::Stamp stamp) const {
+    return set < sets_.size() && stamp < sets_[set].known_since;
+  }
   [[nodiscard]] std::size_t shard_sets() const { return sets_.size(); }
 
   // The set's subscriptions are in the index.
@@ -74,6 +79,7 @@ class RouteTable {
     bool is_led_here = false;  // that leader is this node
     bool is_kept = false;      // it was complete, and no SUBACK since has skipped this node
     bool has_catch_all = false;
+    routing::Stamp known_since;  // Matches from this stamp on see its routes.
   };
   struct Peer {
     bool has_node_routes = false;

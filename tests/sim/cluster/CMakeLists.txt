@@ -27,6 +27,10 @@ if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.workers COMMAND cluster_sim --workers --brief --seeds 201 60)
   set_tests_properties(cluster_sim.per_shard_scenarios cluster_sim.workers_scenarios cluster_sim.workers
     PROPERTIES LABELS "unit" TIMEOUT 600)
+  add_test(NAME cluster_sim.refusal_of_replaced_receiver COMMAND cluster_sim --wide --switching --brief --seed 1474508873)
+  add_test(NAME cluster_sim.group_joined_during_catch_all COMMAND cluster_sim --wide --workers --brief --seed 397194973)
+  set_tests_properties(cluster_sim.refusal_of_replaced_receiver cluster_sim.group_joined_during_catch_all
+    PROPERTIES LABELS "unit" TIMEOUT 60)
   add_test(NAME cluster_sim.wide COMMAND cluster_sim --wide --brief --seeds 1 40)
   set_tests_properties(cluster_sim.wide PROPERTIES LABELS "unit;long" TIMEOUT 600)
 endif()
