@@ -7,6 +7,17 @@
 #include "storage/base/check.h"
 
 namespace tern::replica {
+namespace {
+
+// Null unless the request is a publish or a retained write.
+net::ConnectionHandle GetPublisher(const StoreRequest& request) {
+  if (const auto* const publish = std::get_if<request::Publish>(&request))
+    return publish->origin.connection;
+  const auto* const write = std::get_if<request::SetRetained>(&request);
+  return write == nullptr ? net::ConnectionHandle() : write->ticket.connection;
+}
+
+}  // namespace
 
 // Shared groups, as "share/filter".
 struct RequestRouter::Names {
@@ -74,7 +85,7 @@ void RequestRouter::Flush(std::uint64_t now_ms) {
 void RequestRouter::DropRequests() {
   for (const auto& [connection, left] : std::exchange(ending_, {})) *left = 0;
   wrapped_.clear();
-  home_sets_.clear();
+  orphans_ = std::exchange(home_sets_, {});
   scanner_.Clear();
   floors_.Clear();
 }
@@ -93,6 +104,10 @@ StoreProxy::Sender RequestRouter::ClassifySender(net::ConnectionHandle connectio
 }
 
 void RequestRouter::Submit(StoreRequest&& request) {
+  // Its client may have reconnected elsewhere, and this must not follow its newer messages (G4).
+  if (!orphans_.empty() && orphans_.contains(GetPublisher(request))) [[unlikely]] {
+    return environment_.counters.Drop(session::DropReason::kLeaderChanged);
+  }
   std::visit([this](auto& kind) { Route(kind); }, request);
 }
 
@@ -259,6 +274,7 @@ bool RequestRouter::Intercept(net::ConnectionHandle connection, event::Ended& /*
     return true;
   }
   home_sets_.erase(connection);
+  orphans_.erase(connection);
   splitter_->Forget(connection);
   return false;
 }

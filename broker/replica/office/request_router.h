@@ -133,6 +133,8 @@ class RequestRouter final : public RequestSink, public OtherSections {
   RetainedScanner scanner_;
   FloorReader floors_;
   std::unordered_map<net::ConnectionHandle, std::uint32_t> home_sets_;  // empty with one set
+  // The connections of the previous incarnation, until they have ended.
+  decltype(home_sets_) orphans_;
   // The results of EndInOtherSets() that are not 0 yet.
   std::unordered_map<net::ConnectionHandle, std::shared_ptr<std::size_t>> ending_;
   std::map<std::uint64_t, session::Ticket> wrapped_;
