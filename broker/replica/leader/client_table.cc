@@ -3,6 +3,7 @@
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/flat_hash_set.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -39,7 +40,7 @@ struct ClientTable::Tables {
   const routing::HashKey secret = routing::HashKey::Random();  // Clients choose their IDs.
   absl::flat_hash_set<Entry, GetHash, IsSame> clients;
   absl::flat_hash_map<std::uint64_t, LedSession*> sessions;
-  std::vector<std::unique_ptr<LedClient>> leaving;
+  std::vector<Entry> leaving;
 };
 
 ClientTable::ClientTable(ShardLeader& leader)
@@ -74,11 +75,18 @@ bool ClientTable::empty() const {
 }
 
 std::unique_ptr<LedClient> ClientTable::TakeAny() {
-  std::vector<std::unique_ptr<LedClient>>& leaving = tables_->leaving;
+  std::vector<Tables::Entry>& leaving = tables_->leaving;
   // Erasing begin() each time would scan the emptied slots again and again.
-  for (const Tables::Entry& entry : tables_->clients) leaving.push_back(std::move(entry.client));
-  tables_->clients.clear();
-  std::unique_ptr<LedClient> client = std::move(leaving.back());
+  if (leaving.empty()) {
+    leaving.reserve(tables_->clients.size());
+    for (const Tables::Entry& entry : tables_->clients) {
+      leaving.push_back({entry.hash, std::move(entry.client)});
+    }
+    tables_->clients.clear();
+    // Abseil's order depends on the table's address, and a simulator's seed must replay.
+    std::ranges::sort(leaving, {}, &Tables::Entry::hash);
+  }
+  std::unique_ptr<LedClient> client = std::move(leaving.back().client);
   leaving.pop_back();
   if (leaving.empty()) leaving.shrink_to_fit();
   return client;
