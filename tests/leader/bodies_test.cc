@@ -125,6 +125,25 @@ TEST_F(LeaderBodiesTest, OtherTopicsOvertakeALargeMessageButItsOwnDoesNot_G4) {
   ExpectNoBodies();
 }
 
+TEST_F(LeaderBodiesTest, ARepeatThatOutlivesItsNodeIsNotQueuedAgain_G2) {
+  constexpr Incarnation kSender(77);
+  AddOffline("c", "t");
+  mqtt::MessageView message;
+  message.topic = "t";
+  message.payload = AsBytes(large_);
+  message.qos = mqtt::QoS::k1;
+  const auto publish = [&] {
+    led().leader().PublishUnmatched(message, {}, {}, {}, {}, {1, 1, SourceOf(kSender)});
+  };
+  publish();
+  Checkpoint();
+  publish();
+  led().leader().LoseNode(NodeNumber(3), kSender);
+  Checkpoint();
+  EXPECT_THAT(rig().Drain(Connect("c")), testing::ElementsAre(large_));
+  ExpectNoBodies();
+}
+
 TEST_F(LeaderBodiesTest, TheNextLeaderCollectsAnUnfinishedBody) {
   AddOffline("c", "t");
   for (const std::size_t entries : {1U, 15U, 31U}) {

@@ -116,6 +116,17 @@ void BodyWriter::Hold(Held held) {
   held_.push_back(std::move(held));
 }
 
+void BodyWriter::CancelHeld(SourceId source) {
+  for (Held& held : held_) {
+    if (held.source != source) continue;
+    held.source = SourceId(0);
+    held_bytes_ -= held.command.size();
+    held.command = proposals_.Encode(UnpinEntry{});
+    held_bytes_ += held.command.size();
+    worker_.counters.Drop(session::DropReason::kLeaderChanged);
+  }
+}
+
 void BodyWriter::Release() {
   if (!std::exchange(may_release_, false)) return;
   held_keys_.clear();  // While the loop runs, those of the entries before the current one.

@@ -75,11 +75,21 @@ class BodyWriter {
   void Propose(const Fields& entry, BodyId body, std::span<const OrderKey> keys, Proposal proposal,
                Urgency urgency = Urgency::kNow) {
     if (!MustWait({&body, 1}, keys)) return proposals_.Add(entry, std::move(proposal), urgency);
+    SourceId source;
     if constexpr (std::is_same_v<Fields, EnqueueEntry> || std::is_same_v<Fields, RetainEntry>) {
       Defer(entry.source, std::is_same_v<Fields, RetainEntry>);
+      if (entry.source.number != 0) source = entry.source.id;
     }
-    Hold({{body}, {keys.begin(), keys.end()}, proposals_.Encode(entry), std::move(proposal), {}});
+    Hold({{body},
+          {keys.begin(), keys.end()},
+          proposals_.Encode(entry),
+          std::move(proposal),
+          {},
+          source});
   }
+  // Turns the held entries of `source` into no-ops. The shard is about to forget which of its
+  // numbers it has applied, and would apply a repeated request twice.
+  void CancelHeld(SourceId source);
   [[nodiscard]] bool MustWait(std::span<const BodyId> bodies, std::span<const OrderKey> keys) const;
   // If MustWait(): calls `on_ready` from a later Release(). It holds back no entry.
   void Await(std::vector<BodyId> bodies, std::vector<OrderKey> keys,
@@ -113,6 +123,7 @@ class BodyWriter {
     SharedBytes command;  // empty: `on_ready` is called instead
     Proposal proposal;
     std::function<void()> on_ready;
+    SourceId source = SourceId(0);
   };
 
   [[nodiscard]] bool AreProposed(std::span<const BodyId> bodies) const;

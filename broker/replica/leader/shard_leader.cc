@@ -180,6 +180,7 @@ void ShardLeader::Answer(const PassTimeProposal&, const Applied& applied) {
 }
 
 void ShardLeader::Lose(Incarnation incarnation) {
+  body_writer_.CancelHeld(SourceOf(incarnation));
   proposals_.Add(LoseConnectionsEntry{incarnation, kAtOnce, claims_.GetWallTimeMs()},
                  LoseProposal{incarnation});
 }
