@@ -120,7 +120,7 @@ void RequestRouter::Route(request::Claim& request) {
 
 void RequestRouter::PassClaim(request::Claim request) {
   const std::uint32_t section = layout_.SetOfClient(request.claim->client_id);
-  if (sets_.size() > 1) home_sets_[request.claim->connection] = section;
+  home_sets_[request.claim->connection] = section;
   sets_[section]->proxy().Forward(std::move(request));
 }
 

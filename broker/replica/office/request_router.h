@@ -132,7 +132,7 @@ class RequestRouter final : public RequestSink, public OtherSections {
   ShardLayout layout_{};
   RetainedScanner scanner_;
   FloorReader floors_;
-  std::unordered_map<net::ConnectionHandle, std::uint32_t> home_sets_;  // empty with one set
+  std::unordered_map<net::ConnectionHandle, std::uint32_t> home_sets_;
   // The connections of the previous incarnation, until they have ended.
   decltype(home_sets_) orphans_;
   // The results of EndInOtherSets() that are not 0 yet.
