@@ -230,6 +230,47 @@ TEST_F(LayoutChangeTest, AGroupThatTheMatchMissedGoesToOneShardThatGetsTheMessag
   EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain g/t", "2: plain", "3: plain"));
 }
 
+class RouteWaitTest : public LayoutChangeTest {
+ protected:
+  RouteWaitTest() {
+    splitter_.SetRoutes(routes_);
+    routes_.BecomeLeader(0, 1);
+    RunTurn(0);
+    PublishToCatchAll();
+    gate_.End({});
+    RunTurn(1);
+  }
+  void RunTurn(std::uint64_t now_ms) {
+    gate_.UpdateRouteWait(now_ms);
+    gate_.Release(100);
+  }
+  void PublishToCatchAll() {
+    gate_.Publish(session::DestinationOf(1, session::SectionName::kCatchAll), message_, {},
+                  {kSender}, std::vector{AddFilter(1)}, index_.Now(), {kSender, 1});
+  }
+
+  RouteTable routes_{index_, 2, /*slice_items=*/5};
+};
+
+TEST_F(RouteWaitTest, AGroupGetsItsCopyAlthoughAMemberJoinsAnEarlierShard_G1) {
+  EXPECT_FALSE(gate_.busy());
+  SetMembers(0, 1, 1);
+  routes_.BecomeLeader(1, 1);
+  SetMembers(1, 1, 1);
+  EXPECT_TRUE(gate_.busy());
+  RunTurn(2);
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain g/t", "end"));
+}
+
+TEST_F(RouteWaitTest, AShardWithoutALeaderStallsRequestsOnlyOnce) {
+  RunTurn(RequestGate::kRouteWaitMs);
+  EXPECT_THAT(store_.calls, testing::IsEmpty());
+  RunTurn(RequestGate::kRouteWaitMs + 1);
+  RunTurn(RequestGate::kRouteWaitMs + 2);
+  PublishToCatchAll();
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain", "end", "1: plain"));
+}
+
 TEST_F(LayoutChangeTest, AHeldMessageFindsItsGroupAfterTheSlotWasReused_G1) {
   const session::SlotPick pick = SetMembers(0, 1, 1);
   const auto change_fillers = [this](bool add) {

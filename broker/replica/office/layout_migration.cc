@@ -65,6 +65,7 @@ void LayoutMigration::Turn(std::uint64_t now_ms) {
     gate_.SetClosed(false);
   }
   if (is_per_shard() && !awaits_routes_) complete_.Set(1);
+  if (is_per_shard()) gate_.UpdateRouteWait(now_ms);
   gate_.Release(environment_.slice_items);
 }
 

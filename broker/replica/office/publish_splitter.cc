@@ -41,7 +41,7 @@ void PublishSplitter::PublishByName(routing::Destination to, const mqtt::Message
   std::vector<SlotPick> current = RefreshSlots(slots, groups);
   const routing::Stamp now = index_.Now();
   if (IsCurrent(stamp)) {
-    if (session::IsCatchAll(to) && routes_ != nullptr && routes_->knows_all_sets()) {
+    if (session::IsCatchAll(to) && knows_routes()) {
       AddMissedGroups(session::SectionOf(to), message.topic, stamp, current);
       to = session::DestinationOf(session::SectionOf(to), session::SectionName::kElsewhere);
     }

@@ -44,6 +44,9 @@ class PublishSplitter {
   [[nodiscard]] bool IsCurrent(routing::Stamp stamp) const {
     return stamp >= first_per_shard_stamp_;
   }
+  [[nodiscard]] bool knows_routes() const {
+    return routes_ != nullptr && routes_->knows_all_sets();
+  }
   // "share/filter" for each of `slots`; empty for a plain filter. Soon after the match.
   [[nodiscard]] std::vector<std::string> NameGroups(std::span<const session::SlotPick> slots,
                                                     routing::Stamp stamp) const;

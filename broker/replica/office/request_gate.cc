@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/replica/office/backlog.h"
+#include "storage/base/log.h"
 
 namespace tern::replica {
 namespace {
@@ -50,7 +51,7 @@ struct MeasureHeld {
 
 void RequestGate::Submit(StoreRequest&& request) {
   if (IsNeverHeld(request)) return store_.Submit(std::move(request));
-  if (is_closed_ || !held_.empty()) return Hold(std::move(request));
+  if (is_closed_ || !held_.empty() || MustAwaitRoutes(request)) return Hold(std::move(request));
   const auto* const publish = std::get_if<request::Publish>(&request);
   if (publish == nullptr ||
       (splitter_.IsCurrent(publish->stamp) && !session::IsCatchAll(publish->to)))
@@ -59,6 +60,25 @@ void RequestGate::Submit(StoreRequest&& request) {
                           publish->origin, publish->slots,
                           splitter_.NameGroups(publish->slots, publish->stamp), publish->stamp,
                           publish->ticket);
+}
+
+bool RequestGate::MustAwaitRoutes(const StoreRequest& request) const {
+  const auto* const publish = std::get_if<request::Publish>(&request);
+  return publish != nullptr && session::IsCatchAll(publish->to) && may_await_routes_ &&
+         !splitter_.knows_routes();
+}
+
+void RequestGate::UpdateRouteWait(std::uint64_t now_ms) {
+  if (splitter_.knows_routes()) {
+    route_deadline_ms_ = UINT64_MAX;
+  } else if (!is_closed_ && !held_.empty()) {
+    route_deadline_ms_ = std::min(route_deadline_ms_, now_ms + kRouteWaitMs);
+  }
+  const bool was_waiting = std::exchange(may_await_routes_, now_ms < route_deadline_ms_);
+  if (was_waiting && !may_await_routes_) {
+    log::Warn("publishing without the routes of all shards; check that every shard has a quorum",
+              {{"waited_ms", kRouteWaitMs}});
+  }
 }
 
 void RequestGate::Hold(StoreRequest&& request) {
@@ -78,7 +98,7 @@ void RequestGate::Hold(StoreRequest&& request) {
 
 void RequestGate::Release(std::size_t items) {
   if (is_closed_) return;
-  for (items += std::exchange(queued_while_open_, 0); items > 0 && !held_.empty(); --items) {
+  for (items += std::exchange(queued_while_open_, 0); items > 0 && busy(); --items) {
     Held first = std::move(held_.front());
     held_.pop_front();
     held_bytes_ -= first.bytes;
@@ -97,6 +117,7 @@ void RequestGate::Release(std::size_t items) {
 
 void RequestGate::Clear() {
   held_.clear();
+  route_deadline_ms_ = UINT64_MAX;
   held_bytes_ = queued_while_open_ = 0;
   held_count_.Set(0);
 }
