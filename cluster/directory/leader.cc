@@ -128,9 +128,24 @@ void Leader::BringUp(std::uint64_t now_ms) {
     const bool joining = directory_.nodes().Find(id)->life == Node::Life::kJoining;
     if (!joining || (known.up_at && applied_ < *known.up_at)) continue;
     const bool ready = known.must_apply && known.applied >= *known.must_apply &&
-                       links_.MayJoin(directory_.nodes(), id, now_ms);
+                       links_.MayJoin(directory_.nodes(), id, now_ms) && AreLinksConfirmed(id);
     if (ready) known.up_at = duties_.Propose(UpEntry{id, known.incarnation});
   }
+}
+
+// A report omits the nodes that its sender has not seen register, so only a later one proves that
+// two nodes have each other's routes (G3). Nodes that are about to be up count as well.
+bool Leader::AreLinksConfirmed(NodeId joiner) const {
+  const auto has_seen = [](const Known& reporter, const Known& peer) {
+    return peer.must_apply && reporter.applied >= *peer.must_apply;
+  };
+  const Known& joining = known_.at(joiner);
+  return std::ranges::all_of(known_, [&](const auto& entry) {
+    const auto& [id, other] = entry;
+    const bool may_serve = other.up_at || directory_.nodes().Find(id)->life == Node::Life::kUp;
+    if (id == joiner || !may_serve) return true;
+    return has_seen(joining, other) && has_seen(other, joining) && !links_.Broken(joiner, id);
+  });
 }
 
 // One step after the other, each decided by the picture that the one before it has made.

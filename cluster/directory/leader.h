@@ -109,6 +109,7 @@ class Leader {
   void DeclareDown(std::uint64_t now_ms);
   void LetGo(std::uint64_t now_ms);
   void BringUp(std::uint64_t now_ms);
+  [[nodiscard]] bool AreLinksConfirmed(NodeId joiner) const;
   void MoveShards();
   [[nodiscard]] Candidate MakeCandidate(const Node& node) const;
   void MoveSections(std::span<const Candidate> candidates);

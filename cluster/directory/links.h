@@ -39,6 +39,7 @@ class LinkWatch {
   void LetGo(NodeId node, std::uint64_t now_ms);
   // Whether a joiner may become up: its pause is over and every up node and it reach each other.
   [[nodiscard]] bool MayJoin(const Nodes& nodes, NodeId joiner, std::uint64_t now_ms) const;
+  [[nodiscard]] bool Broken(NodeId a, NodeId b) const;
 
  private:
   struct Pause {
@@ -46,7 +47,6 @@ class LinkWatch {
     std::uint64_t until_ms = 0;
   };
 
-  [[nodiscard]] bool Broken(NodeId a, NodeId b) const;
   [[nodiscard]] std::size_t BrokenLinks(const Nodes& nodes, NodeId node) const;
 
   // (who cannot, whom) since when.

@@ -42,7 +42,7 @@ struct StoreReport {
   raft::LogIndex applied;
   directory::Incarnation incarnation;
   bool is_up = false;
-  std::vector<directory::NodeId> unreachable;  // of the nodes that are up in that view
+  std::vector<directory::NodeId> unreachable;  // of the nodes that are alive in that view
   std::vector<directory::NodeId> demoted;
   // Committed, by shard. Empty unless this node leads the directory.
   std::vector<std::vector<raft::ReplicaId>> shard_voters;

@@ -152,9 +152,10 @@ void Member::SendReport() {
   const bool has_links = incarnation_ != Incarnation(0) && !is_deregistering_;
   for (const auto& [id, node] : known_) {
     if (id == self_) report.is_up = node.is_up;
-    if (id == self_ || !node.is_up) continue;
+    if (id == self_) continue;
+    // Joining nodes too: only this node knows whether they have all of its routes.
     if (has_links && !listener_.IsLinked(id)) report.unreachable.push_back(id);
-    if (disks_.IsDemoted(id)) report.demoted.push_back(id);
+    if (node.is_up && disks_.IsDemoted(id)) report.demoted.push_back(id);
   }
   if (leads()) report.shard_voters = seating_.ListCommittedVoters();
   if (seating_.IsWithdrawalComplete()) report.completed_withdrawal = view_.withdrawal;

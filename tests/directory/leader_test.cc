@@ -197,6 +197,39 @@ TEST_F(DirectoryLeader, AJoinerComesUpWhenItHasAppliedWhatWasCommitted) {
   EXPECT_EQ(LifeOf(3), Life::kUp);
 }
 
+TEST_F(DirectoryLeader, OfTwoJoinersThatAreNotLinkedOnlyOneComesUp_G3) {
+  for (const std::uint64_t i : {2U, 3U}) {
+    Commit(RegisterEntry{{names[i - 1], Disk(i), "host:1", {2, i}, FormatVersion(1)}});
+  }
+  const auto renew = [&](int rounds) {
+    for (int round = 0; round < rounds; ++round) {
+      for (const std::uint64_t i : {2U, 3U}) {
+        leader->OnQuestion(Question(NodeId(i), Incarnation(2)), now_ms);
+      }
+      Run(100, {NodeId(1)});
+    }
+  };
+  unreachable[NodeId(2)] = {NodeId(3)};
+  renew(10);
+  EXPECT_EQ(LifeOf(2), Life::kUp);
+  EXPECT_EQ(LifeOf(3), Life::kJoining);
+  unreachable.clear();
+  renew(10);
+  EXPECT_EQ(LifeOf(3), Life::kUp);
+}
+
+TEST_F(DirectoryLeader, AJoinerWaitsForReportsThatKnowOfIt_G3) {
+  Run(1000, all);
+  Commit(RegisterEntry{{"tern-3", Disk(3), "host:1", {2, 3}, FormatVersion(1)}});
+  for (int round = 0; round < 6; ++round) {
+    leader->OnQuestion(Question(NodeId(3), Incarnation(2)), now_ms);
+    Run(100, {NodeId(1)});
+  }
+  EXPECT_EQ(LifeOf(3), Life::kJoining);
+  Run(600, {NodeId(1), NodeId(2)});
+  EXPECT_EQ(LifeOf(3), Life::kUp);
+}
+
 // ATTACKS 4: cut-one-link-of-three.
 TEST_F(DirectoryLeader, OfAPairThatStaysApartOneGoesAndComesBackWhenLinked) {
   Run(1000, all);
