@@ -45,17 +45,16 @@ void LeaderBalancer::RankNodes() {
 }
 
 LeaderBalancer::Rank LeaderBalancer::RankNode(const directory::Node& node) const {
-  if (node.life != directory::Node::Life::kUp || node.duty != directory::Node::Duty::kFull) {
-    return Rank::kIneligible;
-  }
+  if (node.life != directory::Node::Life::kUp) return Rank::kIneligible;
   // A node that has deregistered has no links, and still transfers what it leads.
   const bool is_usable = node.id == member_.self()
                              ? !environment_.is_resyncing()
                              : member_.over() || environment_.is_linked(node.id);
   if (!is_usable) return Rank::kIneligible;
+  if (node.duty != directory::Node::Duty::kFull) return Rank::kDraining;
   // Arbiters end the list of candidates, so a demoted server comes before them.
   const bool is_avoided = member_.disks().IsDemoted(node.id) || node.profile.arbiter;
-  return is_avoided ? Rank::kLastResort : Rank::kEligible;
+  return is_avoided ? Rank::kAvoided : Rank::kEligible;
 }
 
 NodeId LeaderBalancer::GetPreferredLeader(std::uint32_t set) const {
@@ -70,7 +69,7 @@ bool LeaderBalancer::DecideToLead(std::uint32_t set) {
 }
 
 bool LeaderBalancer::AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const {
-  if (!is_per_shard_ || ranks_.at(directory::PlaceOf(member_.self())) == Rank::kIneligible)
+  if (!is_per_shard_ || ranks_.at(directory::PlaceOf(member_.self())) <= Rank::kDraining)
     return false;
   const raft::GroupId group(shard + 1ULL);
   const raft::Core& core = host_->Find(group)->core();
@@ -87,15 +86,18 @@ bool LeaderBalancer::AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const 
 
 NodeId LeaderBalancer::ChooseByRank(std::uint32_t set) const {
   if (candidates_.empty()) return {};
-  NodeId last_resort;
+  NodeId best;
+  Rank best_rank = Rank::kIneligible;
   for (const NodeId id : candidates_[set]) {
     // A node that is gone may still have replicas, while a newer one has its place in ranks_.
     if (member_.directory().nodes().Find(id)->Gone()) continue;
     const Rank rank = ranks_.at(directory::PlaceOf(id));
     if (rank == Rank::kEligible) return id;
-    if (rank == Rank::kLastResort && last_resort.raw() == 0) last_resort = id;
+    if (rank <= best_rank) continue;
+    best = id;
+    best_rank = rank;
   }
-  return last_resort;
+  return best;
 }
 
 void LeaderBalancer::Balance(std::uint64_t now_ms) {

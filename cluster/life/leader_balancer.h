@@ -61,7 +61,8 @@ class LeaderBalancer {
   [[nodiscard]] bool HasLeadershipToTransfer() const;
 
  private:
-  enum class Rank : std::uint8_t { kIneligible, kLastResort, kEligible };
+  // From worst to best. A draining or leaving node leads only shards that no other node can.
+  enum class Rank : std::uint8_t { kIneligible, kDraining, kAvoided, kEligible };
   struct Recheck {
     std::uint64_t at_ms = 0;
     std::optional<raft::Term> directory_term;  // in which the node led the directory

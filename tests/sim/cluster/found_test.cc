@@ -51,6 +51,28 @@ TEST(OnceFound, SlowDisksAndLinksElectLeaders) {
       [](Nodes::Options& options) { options.step_max = 60 * kMillisecond; });
 }
 
+TEST(OnceFound, AShardWhoseReplicasAreAllDrainedKeepsALeader) {
+  ExpectHarmless(
+      [](Scene& s) {
+        const auto expect_leader = [&s](Scene::Place first) {
+          s.Run(2 * kSecond);
+          s.Promise("G1", "the shard has a leader", [&] {
+            for (Scene::Place node = first; node < 3; ++node) {
+              if (s.LeadsSessionOf(node, "c")) return true;
+            }
+            return false;
+          });
+        };
+        s.Run(3 * kSecond);
+        for (Scene::Place node = 0; node < 3; ++node)
+          s.SetMode(node, directory::Node::Duty::kDraining);
+        expect_leader(0);
+        s.SetMode(2, directory::Node::Duty::kFull);
+        expect_leader(2);
+      },
+      [](Nodes::Options& options) { options.per_shard_at = 0; });
+}
+
 TEST(OnceFound, AFirstPreVoteInVainCostsNoElectionTimeout) {
   ExpectHarmless([](Scene& s) {
     // Several times, because a timeout may be short by chance.

@@ -104,6 +104,10 @@ class Node {
   void HearOf(const life::Record& record) { store_->cluster()->HearOf(record); }
   // Has a node leave for good, as the admin API does, if nothing is against it.
   void Dismiss(const std::string& name);
+  // Returns why the cluster refuses it, or an empty string.
+  [[nodiscard]] std::string SetMode(const std::string& name, directory::Node::Duty mode) {
+    return store_->cluster()->Ask(name, mode);
+  }
   // It was told to serve nobody, so balancers send it no clients.
   [[nodiscard]] bool draining() const { return cluster_->draining() || options_.placement.arbiter; }
   [[nodiscard]] const life::Member& member() const { return store_->cluster()->member(); }

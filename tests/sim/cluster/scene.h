@@ -82,6 +82,9 @@ class Scene final : private Nodes {
   [[nodiscard]] LayoutStep GetLayoutStep(Place node) const { return At(node)->GetLayoutStep(); }
   [[nodiscard]] bool Lives(Place node) const { return At(node) != nullptr; }
   [[nodiscard]] bool Serves(Place node) const { return At(node)->serves(); }
+  void SetMode(Place node, directory::Node::Duty mode) {
+    Expect(At(node)->SetMode(NameOf(node), mode).empty(), "the mode is accepted");
+  }
   void Pause(Place node) { Nodes::Pause(node, kUntilResumed); }
   void Resume(Place node) { Nodes::Resume(node); }
   // See Node::LoseQueueOf().
