@@ -172,6 +172,9 @@ void StoreWorker::Join() {
   hosting_->scheduler().RequestSweep();
   loop_.RunTurn(0);
   hosting_->BeginStop();
+  // Even if a failed host has stopped at once: this turn ends the snapshot transfers, which must
+  // not outlive the tables.
+  loop_.RunTurn(0);
   if (cluster_ != nullptr) StopControlLoop();
   while (!hosting_->Stopped()) loop_.RunTurn(kPatienceMs);
 }
@@ -181,6 +184,7 @@ void StoreWorker::StopControlLoop() {
   control.loop().RequestStop();
   control.loop().Join();
   control.hosting().BeginStop();
+  control.loop().RunTurn(0);  // As in Join().
   while (!control.hosting().Stopped()) {
     control.loop().RunTurn(0);
     loop_.RunTurn(1);
