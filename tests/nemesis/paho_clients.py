@@ -103,6 +103,9 @@ class PahoClient:
             self._tell("gone", by="broker")
             return
         self._socket = self._client.socket()
+        if self._socket is None:  # Paho closes it if the CONNECT cannot be written.
+            self._tell("gone", by="broker")
+            return
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.world.selector.register(self._socket, selectors.EVENT_READ, self)
 
