@@ -16,6 +16,33 @@ bool HasLaggingMember(HostedGroup& group) {
   });
 }
 
+// Whether this leader has a member that lacks checkpointed entries, all of which are still in the
+// log.
+bool HasMemberCatchingUp(HostedGroup& group, raft::LogIndex checkpoint) {
+  if (!group.Leads()) return false;
+  const raft::LogIndex first = group.core().GetStatus().first;
+  return std::ranges::any_of(group.core().tracker().members(), [&](const raft::Progress& member) {
+    raft::LogIndex needed = member.next();
+    if (member.state() == raft::ProgressState::kReplicate) needed = member.match().Next();
+    if (member.state() == raft::ProgressState::kSnapshot) needed = member.pending_snapshot().Next();
+    return first <= needed && needed <= checkpoint;
+  });
+}
+
+// Groups with a member that is catching up divide a whole budget among themselves. With only its
+// even `share`, a busy group would outrun every snapshot, and the member would never catch up.
+// All groups together thus keep less than twice keep_bytes_max.
+template <typename Slots>
+std::uint64_t ScaleKeepBytes(std::uint64_t share, const Slots& slots, HostedGroup& group,
+                             raft::LogIndex checkpoint) {
+  if (!HasMemberCatchingUp(group, checkpoint)) return share;
+  std::uint64_t groups = 1;
+  for (const auto& [id, slot] : slots) {
+    if (id != group.id() && HasMemberCatchingUp(*slot.group, slot.group->Checkpointed())) ++groups;
+  }
+  return share * slots.size() / groups;
+}
+
 }  // namespace
 
 void Host::RunCheckpoints() {
@@ -60,7 +87,10 @@ void Host::ReleaseJournal() {
 void Host::CompactAgain() {
   if (checkpoints_.Running() || stopping_) return;
   for (auto& [id, slot] : slots_) {
-    if (slot.group->AppliedMeta() && slot.group->CompactAgain(GetKeepBytes())) MarkWritten(slot);
+    HostedGroup& group = *slot.group;
+    if (group.AppliedMeta() &&
+        group.CompactAgain(ScaleKeepBytes(GetKeepBytes(), slots_, group, group.Checkpointed())))
+      MarkWritten(slot);
     Measure(slot);
   }
 }
@@ -78,12 +108,14 @@ std::uint64_t Host::GetKeepBytes() const {
 
 void Host::CompactLogs(const Checkpoints::Done& done) {
   const std::uint64_t keep = GetKeepBytes();
-  done.group->Compact(done.meta, keep);
+  done.group->Compact(done.meta, ScaleKeepBytes(keep, slots_, *done.group, done.meta.index));
   MarkWritten(slots_.at(done.group->id()));
   for (auto& [id, slot] : slots_) {
     // The others have their turn, or come with the last one.
     if (checkpoints_.Running() && slot.group.get() != done.group) continue;
-    if (slot.group->CompactAgain(keep)) MarkWritten(slot);
+    HostedGroup& group = *slot.group;
+    if (group.CompactAgain(ScaleKeepBytes(keep, slots_, group, group.Checkpointed())))
+      MarkWritten(slot);
     Measure(slot);
   }
 }

@@ -385,6 +385,32 @@ TEST_F(SnapshotTransfers, NewCheckpointsMeanwhileDoNotDisturb) {
   EXPECT_EQ(leader.transfers().sent().sent.Value(), 1u);
 }
 
+TEST_F(SnapshotTransfers, AHotGroupKeepsMoreThanItsShareOfTheLogDuringASnapshot) {
+  ClusterOptions options = Options(8);
+  options.host.checkpoints.keep_bytes_max = 200'000;
+  options.receiver.word_ms = 50;
+  Begin(options);
+  Change(1, 0, 10);
+  Node& leader = *cluster_->Leader(1);
+  Node& absent = cluster_->node(leader.number() % 3 + 1);
+  const auto write_and_checkpoint = [&](int rows) {
+    ASSERT_TRUE(cluster_->CommitMany(1, "k", rows, 2 * rows, 1000));
+    const raft::LogIndex last = Log(leader, 1).last;
+    ASSERT_TRUE(
+        cluster_->Until([&] { return leader.host().Find(GroupId(1))->Checkpointed() >= last; }));
+  };
+  absent.Crash(MemoryFiles::Survivors::kAll, 1);
+  write_and_checkpoint(300);
+  absent.Start(cluster_->Founders());
+  ASSERT_TRUE(cluster_->Until([&] { return absent.transfers().received().bytes.Value() > 0; }));
+  absent.SetIoGate([] { return false; });
+  write_and_checkpoint(100);
+  absent.SetIoGate(nullptr);
+  EXPECT_TRUE(cluster_->Agree(1));
+  EXPECT_EQ(absent.host().installed().Value(), 1U);
+  EXPECT_EQ(leader.transfers().sent().sent.Value(), 1U);
+}
+
 TEST_F(SnapshotTransfers, AFollowerWithoutRoomTakesItWhenThereIsSome) {
   Begin(Options());
   Node& absent = LeaveBehind();
