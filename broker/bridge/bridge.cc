@@ -55,7 +55,9 @@ Bridge::Bridge(config::Bridge definition, session::Sessions& sessions,
       identity_(MakeIdentity(definition_, session_id_, topics_)),
       local_(sessions, environment, *this, *this),
       remote_(reactor_, *this, sessions.settings().max_packet_size),
-      redial_(definition_, environment.seed ^ definition_hash_) {}
+      redial_(definition_, environment.seed ^ definition_hash_) {
+  status_.failures = monitor_->status().failures;
+}
 
 void Bridge::Compete() {
   const std::string_view blocked = environment_.why_blocked();

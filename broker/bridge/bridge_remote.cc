@@ -191,7 +191,7 @@ void Bridge::FailRemote(std::string why, Redial::Cause cause) {
 }
 
 void Bridge::ReportFailure(std::string why) {
-  monitor_->failures.Add();
+  ++status_.failures;
   status_.last_error = std::move(why);
   log::Warn(
       "bridge connection failed",

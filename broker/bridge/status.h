@@ -45,6 +45,8 @@ struct Status {
   std::string protocol;            // while connected: "5.0" or "3.1.1"
   std::string last_error;          // may quote the remote broker; cleared by a complete handshake
   std::int64_t since_unix_ms = 0;  // when the phase last changed to or from kConnected
+  // Failed attempts and lost connections. Not a Counter: readers must see a failure with its error.
+  std::uint64_t failures = 0;
 };
 
 // Shared by a bridge and its readers. It outlives a reload, so the counters keep rising.
@@ -65,7 +67,6 @@ class Monitor {
   FlowCounters out;  // to the remote broker
   FlowCounters in;
   Counter connects;          // accepted by the remote broker
-  Counter failures;          // attempts that failed and connections that were lost
   Gauge definition_differs;  // 1 while the running node has another definition than this one
 
  private:

@@ -65,7 +65,7 @@ void DescribeBridge(const std::string& node, const bridge::Bridges::Entry& entry
   DescribeBridgeTraffic(monitor.out, *report.mutable_outgoing());
   DescribeBridgeTraffic(monitor.in, *report.mutable_incoming());
   report.set_connects(monitor.connects.Value());
-  report.set_failures(monitor.failures.Value());
+  report.set_failures(status.failures);
   report.add_configured_on(node);
   if (monitor.definition_differs.Value() != 0) report.add_differs_on(node);
   report.set_client_id(entry.definition.client_id);

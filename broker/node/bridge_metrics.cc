@@ -77,12 +77,12 @@ void AddBridgeFlowMetrics(admin::Metrics& metrics, const std::string& name, cons
 
 void AddBridgeMonitorMetrics(admin::Metrics& metrics, const bridge::Monitor& monitor) {
   const admin::Labels labels{{"bridge", monitor.name()}};
-  const bridge::Phase phase = monitor.status().phase;
+  const bridge::Status status = monitor.status();
   metrics.AddGauge("ternmq_bridge_running", "1 if this node runs the bridge.", labels,
-                   MakeConstantReader(phase >= bridge::Phase::kDisconnected));
+                   MakeConstantReader(status.phase >= bridge::Phase::kDisconnected));
   metrics.AddGauge("ternmq_bridge_connected",
                    "1 if this node runs the bridge and is connected to the remote broker.", labels,
-                   MakeConstantReader(phase == bridge::Phase::kConnected));
+                   MakeConstantReader(status.phase == bridge::Phase::kConnected));
   metrics.AddGauge("ternmq_bridge_definition_differs",
                    "1 if this node's definition of the bridge differs from the running node's.",
                    labels, MakeConstantReader(monitor.definition_differs.Value()));
@@ -91,7 +91,7 @@ void AddBridgeMonitorMetrics(admin::Metrics& metrics, const bridge::Monitor& mon
                      MakeConstantReader(monitor.connects.Value()));
   metrics.AddCounter("ternmq_bridge_failures_total",
                      "Failed connection attempts and lost connections of a bridge.", labels,
-                     MakeConstantReader(monitor.failures.Value()));
+                     MakeConstantReader(status.failures));
   AddBridgeFlowMetrics(metrics, monitor.name(), "out", monitor.out);
   AddBridgeFlowMetrics(metrics, monitor.name(), "in", monitor.in);
 }

@@ -169,6 +169,15 @@ class OneNode(BridgeTest):
         self.assertEqual(ask(broker, "GET", "/sessions")[1]["sessions"], [])
         wait_for(lambda: not self.bridge_metrics(broker), "the metrics to go")
 
+    def test_failures_are_still_counted_after_a_reload(self):
+        remote = self.start()
+        broker = self.start({"bridges": [define_bridge(free_port())]})
+        failures = int(self.await_queueing(broker)["failures"])
+        self.reconfigure(broker, [define_bridge(remote.port)])
+        bridge = self.await_bridge(broker, "a connection", lambda bridge: bridge["state"] == "connected")
+        self.assertGreaterEqual(int(bridge["failures"]), failures)
+        self.assertEqual(broker.metric("ternmq_bridge_failures_total"), int(bridge["failures"]))
+
     def test_skip_unblocks_the_queue(self):
         for blocker in ("close", "stall"):
             with self.subTest(blocker), ScriptedRemote() as remote:
