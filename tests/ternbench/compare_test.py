@@ -38,6 +38,15 @@ class Compare(unittest.TestCase):
         self.assertGreaterEqual(len(runs), 6)
         self.assertTrue(all(run["result"]["passed"] for run in runs))
 
+    def test_an_older_program_gets_its_own_columns(self):
+        done = compare("--brokers", "mosquitto", "--old", os.environ["TERNMQ"], "--ternmq", "/nowhere", "--only", "qos0-single-64",
+                       "--seconds", "0.5", "--warmup", "0.1", "--repetitions", "1", "--load", "0")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("\nold: ternmq ", done.stdout)
+        self.assertIn("| mosquitto: CPU us | old: CPU us |", done.stdout)
+        self.assertRegex(done.stdout, r"64 B \| [\d.]+ \| [\d.]+ \|")
+        self.assertIn("old is not at /nowhere", compare("--brokers", "mosquitto", "--old", "/nowhere").stderr)
+
     def test_wrong_arguments_are_refused(self):
         self.assertEqual(compare("--brokers", "other").returncode, 2)
         self.assertEqual(compare("--brokers", "mosquitto", "--only", "no-such-case").returncode, 2)
