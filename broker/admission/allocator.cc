@@ -4,23 +4,38 @@
 
 #include <jemalloc/jemalloc.h>
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 
 // jemalloc reads this before main(); the environment variable MALLOC_CONF overrides it.
 //   - One background thread returns pages that have been free for half a second, so reactors make
 //     no system call for that.
 //   - Blocks of 1 MiB or more are returned as soon as they are freed.
+//   - A free range is reused however much larger it is than the request. By default the range that
+//     a burst leaves behind is too large for the next burst's buffers.
 const char* malloc_conf =
     "background_thread:true,max_background_threads:1,dirty_decay_ms:500,muzzy_decay_ms:0,"
-    "oversize_threshold:1048576";
+    "oversize_threshold:1048576,lg_extent_max_active_fit:32";
 
 void tern::admission::ReleaseFreePages() {
   const std::string purge_all = "arena." + std::to_string(MALLCTL_ARENAS_ALL) + ".purge";
   ::mallctl(purge_all.c_str(), nullptr, nullptr, nullptr, 0);
 }
 
+void tern::admission::DeferPageRelease() {
+  unsigned arena = 0;
+  std::size_t size = sizeof(arena);
+  if (::mallctl("thread.arena", &arena, &size, nullptr, 0) != 0) return;
+  // Large blocks are not affected: malloc_conf gives them an arena of their own.
+  const std::string name = "arena." + std::to_string(arena) + ".oversize_threshold";
+  std::size_t threshold = SIZE_MAX;
+  ::mallctl(name.c_str(), nullptr, nullptr, &threshold, sizeof(threshold));
+}
+
 #else
 
 void tern::admission::ReleaseFreePages() {}
+void tern::admission::DeferPageRelease() {}
 
 #endif

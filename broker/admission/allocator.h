@@ -6,4 +6,8 @@ namespace tern::admission {
 // Returns all free pages to the kernel now, instead of within the decay time. Any thread.
 void ReleaseFreePages();
 
+// Leaves freed blocks below 1 MiB to the decay time, in the calling thread's arena. By default they
+// are returned at once if adjacent ones add up to 1 MiB, and the next burst faults them in again.
+void DeferPageRelease();
+
 }  // namespace tern::admission

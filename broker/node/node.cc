@@ -9,6 +9,7 @@
 #include "broker/admin/accounts/account_calls.h"
 #include "broker/admin/nodes/cluster_calls.h"
 #include "broker/admin/search/search_calls.h"
+#include "broker/admission/allocator.h"
 #include "broker/admission/process_limits.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/bridge_calls.h"
@@ -356,7 +357,10 @@ void Node::OpenListeners() {
   }
   if (cluster_ == nullptr) store_.Start();
   calls_->Start();
-  for (const auto& reactor : reactors_) reactor->Start();
+  for (const auto& reactor : reactors_) {
+    reactor->PostCall([] { admission::DeferPageRelease(); });
+    reactor->Start();
+  }
   if (nodes_ != nullptr) nodes_->BeginAnswering();
   for (const auto& handshaker : handshakers_) handshaker->Start();
   listeners_.Start();

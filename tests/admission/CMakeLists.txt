@@ -10,3 +10,7 @@ tern_test(admission
     memory_watch_test.cc
     process_limits_test.cc
     token_bucket_test.cc)
+
+if(TARGET PkgConfig::JEMALLOC)
+  tern_test(allocator LIBS tern_admission SOURCES allocator_test.cc)
+endif()
