@@ -1,7 +1,9 @@
 #include "broker/session/handoff.h"
 
+#include <algorithm>
 #include <bit>
 #include <cstring>
+#include <utility>
 
 #include "broker/mqtt/frame_builder.h"
 #include "storage/base/check.h"
@@ -32,7 +34,10 @@ constexpr std::uint8_t kRetain = 0x04;
 constexpr std::uint8_t kSharedPayload = 0x08;
 constexpr std::uint8_t kHasVersion = 0x10;
 
+// A batch grows by segments once it has kLargeBatch bytes. One buffer would be copied as it grows,
+// and from 1 MiB on the allocator would fetch its pages from the kernel for every batch.
 constexpr std::size_t kLargeBatch = 16384;
+constexpr std::size_t kSegmentBytes = std::size_t{128} << 10U;
 constexpr std::size_t kSmallGrowth = 16;
 
 std::uint8_t* Put(std::uint8_t* to, const void* bytes, std::size_t size) {
@@ -65,12 +70,17 @@ void HandoffBatch::Append(const mqtt::MessageView& message, const SharedBytes& s
       static_cast<unsigned>(message.qos) | (message.retain ? kRetain : 0U) |
       (shared ? kSharedPayload : 0U) | (versioned ? kHasVersion : 0U));
 
-  const std::size_t before = bytes_.size();
-  if (bytes_.capacity() - before < size) {
-    // A batch is short-lived and either one message or hundreds: it moves twice on its way there.
-    const std::size_t factor = before < kLargeBatch ? kSmallGrowth : 2;
-    bytes_.reserve(factor * before + size);
+  if (bytes_.capacity() - bytes_.size() < size) {
+    if (bytes_.size() < kLargeBatch) {
+      // A batch is short-lived and either one message or hundreds: it moves twice on its way there.
+      bytes_.reserve(kSmallGrowth * bytes_.size() + size);
+    } else {
+      full_bytes_ += bytes_.size();
+      full_segments_.push_back(std::exchange(bytes_, {}));
+      bytes_.reserve(std::max(kSegmentBytes, size));
+    }
   }
+  const std::size_t before = bytes_.size();
   bytes_.resize(before + size);
   std::uint8_t* to = Put(bytes_.data() + before, &header, sizeof(header));
   to = Put(to, message.topic.data(), message.topic.size());
@@ -85,8 +95,14 @@ void HandoffBatch::Append(const mqtt::MessageView& message, const SharedBytes& s
 }
 
 bool HandoffReader::Next(HandoffRecord& record) {
-  if (at_ >= batch_.bytes_.size()) return false;
-  const std::uint8_t* from = batch_.bytes_.data() + at_;
+  const auto& full = batch_.full_segments_;
+  if (segment_ < full.size() && at_ == full[segment_].size()) {
+    ++segment_;
+    at_ = 0;
+  }
+  const std::vector<std::uint8_t>& bytes = segment_ < full.size() ? full[segment_] : batch_.bytes_;
+  if (at_ >= bytes.size()) return false;
+  const std::uint8_t* from = bytes.data() + at_;
   Header header;
   std::memcpy(&header, from, sizeof(header));
   at_ += header.size;

@@ -36,7 +36,9 @@ class HandoffBatch {
 
   [[nodiscard]] bool empty() const noexcept { return bytes_.empty(); }
   // Bytes that this batch keeps in memory, payload references included.
-  [[nodiscard]] std::size_t cost() const noexcept { return bytes_.size() + shared_bytes_; }
+  [[nodiscard]] std::size_t cost() const noexcept {
+    return full_bytes_ + bytes_.size() + shared_bytes_;
+  }
 
   // When the slots were matched; see routing::Stamp.
   routing::Stamp stamp;
@@ -44,6 +46,9 @@ class HandoffBatch {
  private:
   friend class HandoffReader;
 
+  // Records are in the full segments, then in `bytes_`. No record spans two segments.
+  std::vector<std::vector<std::uint8_t>> full_segments_;
+  std::size_t full_bytes_ = 0;
   std::vector<std::uint8_t> bytes_;
   std::vector<SharedBytes> payloads_;  // in the order of the records that refer to one
   std::size_t shared_bytes_ = 0;
@@ -67,6 +72,7 @@ class HandoffReader {
  private:
   const HandoffBatch& batch_;
   std::vector<SlotPick> slots_;
+  std::size_t segment_ = 0;
   std::size_t at_ = 0;
   std::size_t next_payload_ = 0;
 };

@@ -11,6 +11,7 @@ tern_test(session
     connection_end_test.cc
     delivery_test.cc
     group_commit_test.cc
+    handoff_batch_test.cc
     handoff_limit_test.cc
     inflight_test.cc
     limit_log_test.cc
