@@ -36,6 +36,7 @@ struct CheckpointOptions {
   // Entries that the tables have already and that stay because a member lacks them; of all groups
   // together, and never more than a quarter of log_bytes_max. A member that needs older ones gets
   // the whole state instead. Too small: a short absence costs that; too large: memory and journal.
+  // While members catch up, the total can approach twice this.
   std::uint64_t keep_bytes_max = 64ULL << 20U;
   // While a round runs and the logs are this large, large proposals wait for its end; from one and
   // a half times as much, all proposals and appends do. Only for GroupSetup::may_stall.

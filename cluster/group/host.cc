@@ -256,8 +256,17 @@ void Host::TickGroups() {
 void Host::FlushLazy() {
   // What is refused now is tried again soon, because a client may be waiting (HastenLazy).
   lazy_due_ms_ = now_ms_ + std::min(options_.lazy_ms, kLazyRetryMs);
+  const bool skips_spares = now_ms_ < spare_followers_due_ms_;
+  if (!skips_spares) spare_followers_due_ms_ = now_ms_ + options_.spare_follower_ms;
   std::erase_if(lazy_, [&](Slot* slot) {
+    raft::Core& core = slot->group->core();
+    const raft::LogIndex last = core.GetStatus().last;
     if (slot->group->FlushLazy() == raft::Refusal::kNone) Touch(*slot);
+    if (skips_spares && core.config().piggybacks_commit && core.GetStatus().last > last) {
+      core.SkipSpareFollowers(last);
+      // In case the quorum does not answer.
+      if (slot->announce_due_ms == 0) PostponeAnnouncement(*slot);
+    }
     slot->lazy = slot->group->HoldsLazy();
     return !slot->lazy;
   });
@@ -267,7 +276,10 @@ void Host::ScheduleAnnouncement(Slot& slot) {
   const raft::Core& core = slot.group->core();
   if (!core.config().piggybacks_commit || !slot.group->Leads()) return;
   const raft::LogIndex committed = core.GetStatus().committed;
-  if (std::exchange(slot.committed, committed) == committed) return;
+  if (std::exchange(slot.committed, committed) != committed) PostponeAnnouncement(slot);
+}
+
+void Host::PostponeAnnouncement(Slot& slot) {
   if (slot.announce_due_ms == 0) unannounced_.push_back(&slot);
   slot.announce_due_ms = now_ms_ + options_.announce_ms;
 }

@@ -50,6 +50,8 @@ struct HostOptions {
   std::uint64_t lazy_ms = 1000;
   // See raft::Config::piggybacks_commit: announced when it has not advanced for this long.
   std::uint64_t announce_ms = 5;
+  // Lazy proposals reach the followers that their quorum does not need about this often.
+  std::uint64_t spare_follower_ms = 20;
   // How long a stop waits at most for others to take over what this node leads.
   std::uint64_t hand_over_ms = 1000;
   CheckpointOptions checkpoints;
@@ -222,6 +224,7 @@ class Host : private journal::Owner {
   void CheckWriteLatency();
   void TickGroups();
   void FlushLazy();
+  void PostponeAnnouncement(Slot& slot);
   void ScheduleAnnouncement(Slot& slot);
   void AnnounceCommits();
   void ScheduleLazy(Slot& slot);
@@ -270,6 +273,7 @@ class Host : private journal::Owner {
   std::vector<Slot*> lazy_;
   std::vector<Slot*> lent_;
   std::vector<Slot*> unannounced_;
+  std::uint64_t spare_followers_due_ms_ = 0;
   journal::Submission submission_;
   journal::Ticket submitted_;
   journal::Ticket awaited_;  // the last one that is not lazy

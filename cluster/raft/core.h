@@ -99,7 +99,12 @@ class Core {
   Refusal Read(ReadId id);
   // Leader: lets `to` take over once it has everything. Given up after an election timeout.
   Refusal Transfer(ReplicaId to);
-  // Leader: sends the commit index to the followers that lack it (Config::piggybacks_commit).
+  // Leader: sends the entries proposed since `previous_last` only to the fastest followers that
+  // make a quorum. The spare ones get them with the next proposal or heartbeat, or after
+  // AnnounceCommit(). Does nothing unless that quorum has synced all earlier entries.
+  void SkipSpareFollowers(LogIndex previous_last);
+  // Leader: sends the commit index to the followers that lack it (Config::piggybacks_commit), and
+  // the skipped entries to the spare ones.
   void AnnounceCommit();
 
   // The bundle with this store number and all before it survive a crash. In rising order.
@@ -247,6 +252,7 @@ class Core {
   std::uint32_t quorum_elapsed_ = 0;
   std::uint32_t idle_ticks_ = 0;
   LogIndex announced_commit_;
+  std::uint64_t append_answers_ = 0;
   bool log_damaged_ = false;  // found while sending
   bool replicate_ = false;    // some member may be owed an append
 

@@ -61,7 +61,10 @@ Refusal Core::OnAppendAnswer(Progress& member, const Message& message) {
   }
   if (message.index > log_.Last()) return Refusal::kMalformed;
   replicate_ = true;  // there may be room in the window again
-  if (member.Acknowledged(message.index)) AdvanceCommit();
+  if (member.Acknowledged(message.index)) {
+    member.match_order = ++append_answers_;
+    AdvanceCommit();
+  }
   if (role_ == Role::kLeader) MaybeFinishTransfer(member);
   return Refusal::kNone;
 }
@@ -108,12 +111,36 @@ void Core::Replicate() {
   if (log_damaged_) Stop(Halt::kLogDamaged);
 }
 
+void Core::SkipSpareFollowers(LogIndex previous_last) {
+  const Membership& members = history_.Latest();
+  if (log_.Stable() < previous_last || !members.IsVoter(config_.self)) return;
+  const auto is_voting_follower = [&](const Progress& member) {
+    return !IsSelf(member.id()) && members.IsVoter(member.id()) &&
+           member.state() == ProgressState::kReplicate;
+  };
+  for (Progress& member : tracker_.members()) {
+    if (!is_voting_follower(member)) continue;
+    const auto faster = std::ranges::count_if(tracker_.members(), [&](const Progress& other) {
+      return is_voting_follower(other) && other.match() == previous_last &&
+             (member.match() < previous_last || other.match_order < member.match_order);
+    });
+    // One that is catching up is not slowed down.
+    const bool is_current =
+        member.next() > previous_last || member.skipped_through == previous_last;
+    if (is_current && faster >= std::ssize(members.voters) / 2)
+      member.skipped_through = log_.Last();
+  }
+}
+
 void Core::AnnounceCommit() {
+  for (Progress& member : tracker_.members()) member.skipped_through = {};
   announced_commit_ = log_.Committed();
   replicate_ = true;
 }
 
 void Core::ReplicateTo(Progress& member) {
+  if (member.probe_now || transfer_) member.skipped_through = {};
+  if (member.skipped_through == log_.Last()) return;
   const LogIndex announced = config_.piggybacks_commit ? announced_commit_ : log_.Committed();
   while (!member.Paused()) {
     const bool entries = member.next() <= log_.Last();

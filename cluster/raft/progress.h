@@ -57,6 +57,8 @@ class Progress {
   bool probe_now = false;            // send an append even without news
   Round round;                       // the last question it answered
   std::uint32_t snapshot_ticks = 0;  // since the last report on the snapshot under way
+  std::uint64_t match_order = 0;     // among members with the same match, the first has the lowest
+  LogIndex skipped_through;          // see Core::SkipSpareFollowers()
 
  private:
   void ToProbe(LogIndex next);

@@ -140,6 +140,7 @@ void Node::AddGroup(std::uint32_t id, const std::vector<ReplicaId>& members) {
   setup.config.self = ReplicaId(number_);
   setup.config.boot = {raft::BootNumber(journal_->boot().number), journal_->boot().nonce};
   setup.config.jitter_seed = cluster_.options().seed;
+  setup.config.piggybacks_commit = cluster_.options().piggybacks_commit;
   raft::Limits& limits = setup.config.limits;
   limits.proposed_bytes = limits.unstored_bytes = limits.append_bytes =
       cluster_.options().segment_bytes / 6;

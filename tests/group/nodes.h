@@ -34,6 +34,7 @@ struct ClusterOptions {
   std::uint32_t groups = 1;
   std::size_t voters = 3;
   std::uint64_t seed = 1;
+  bool piggybacks_commit = false;
   HostOptions host;  // callbacks are the node's own
   peer::Limits lanes;
   snapshot::Sender::Options sender;

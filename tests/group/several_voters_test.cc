@@ -2,6 +2,7 @@
 // that are slow. (promise G1: nothing that was answered is lost)
 #include <gtest/gtest.h>
 
+#include "storage/base/fields.h"
 #include "tests/group/nodes.h"
 
 namespace tern::group {
@@ -37,6 +38,44 @@ TEST(SeveralVoters, ElectOneLeaderForEachGroup) {
     EXPECT_TRUE(cluster.Commit(group, "a=1"));
     EXPECT_TRUE(cluster.Agree(group));
   }
+}
+
+TEST(SeveralVoters, LazyProposalsSkipTheSpareFollowerUntilItIsNeeded) {
+  ClusterOptions options = Options();
+  options.piggybacks_commit = true;
+  options.host.tick_ms = 1000;
+  options.host.announce_ms = 20;
+  options.host.spare_follower_ms = 1000;
+  Cluster cluster(options);
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.Commit(1, "a=1"));
+  Node& leader = *cluster.Leader(1);
+  std::uint64_t tag = 1000;
+  const auto commit_lazily = [&] {
+    const SharedBytes command = SharedBytes::Copy(AsBytes("a=2"));
+    ASSERT_EQ(leader.host().Propose(GroupId(1), {&command, 1}, Tag(++tag), Urgency::kLazy),
+              raft::Refusal::kNone);
+    leader.host().HastenLazy();
+    ASSERT_TRUE(cluster.Until([&] { return leader.board(1).answered.contains(tag); }));
+  };
+  const auto get_last = [](Node* node) {
+    return node->host().Find(GroupId(1))->core().GetStatus().last;
+  };
+  commit_lazily();
+  cluster.Pass(50);
+  commit_lazily();
+  cluster.Pass(5);
+  Node* fast = &cluster.node(1 + leader.number() % 3);
+  Node* spare = &cluster.node(1 + fast->number() % 3);
+  if (get_last(fast) < get_last(spare)) std::swap(fast, spare);
+  EXPECT_LT(get_last(spare), get_last(&leader));
+  cluster.Pass(50);
+  EXPECT_EQ(get_last(spare), get_last(&leader));
+
+  fast->Crash(MemoryFiles::Survivors::kRandom, 1);
+  const std::uint64_t start_ms = cluster.now_ms();
+  commit_lazily();
+  EXPECT_LT(cluster.now_ms() - start_ms, 50U) << "it waits for no heartbeat";
 }
 
 TEST(SeveralVoters, AnEarlyCheckpointWaitsForALaggingMember) {

@@ -5,7 +5,7 @@ tern_test(raft LIBS raft_testing
   SOURCES change_crash_test.cc damage_test.cc hostile_test.cc limits_test.cc log_test.cc membership_test.cc
           memory_log_test.cc misuse_test.cc paper_election_test.cc paper_membership_test.cc
           paper_replication_test.cc paper_snapshot_read_transfer_test.cc parts_test.cc progress_test.cc quiet_test.cc
-          quorum_test.cc refusals_test.cc scenario_file_test.cc)
+          quorum_test.cc refusals_test.cc scenario_file_test.cc spare_follower_test.cc)
 
 if(TERN_SHORT_SUITES)
   return()
