@@ -169,7 +169,6 @@ void Incoming::Receive(const SharedBytes& message) {
       totals_.frames += frames->size();
       ++totals_.batches;
       for (const Frame& frame : *frames) totals_.bytes += frame.bytes.size();
-      StartRead();
     } else {
       frames.reset();
     }
@@ -177,6 +176,9 @@ void Incoming::Receive(const SharedBytes& message) {
   if (!frames) return Broken("it exceeded its flow-control credit");
   Batch batch(peer_, lane_, *std::move(frames), shared_from_this());
   if (Owner* owner = board_->OwnerOf(lane_)) owner->OnFrames(std::move(batch));
+  // Last, because gRPC sends a window update for it, which the owner need not wait for.
+  const std::scoped_lock lock(mutex_);
+  StartRead();
 }
 
 void Incoming::Broken(const char* why) {

@@ -12,36 +12,36 @@ namespace {
 // Payloads up to this size are copied into the write, larger ones go as pieces of their own.
 constexpr std::size_t kCopiedBytesMax = 4096;
 
-// Frames copied one behind the other, cut where a large payload goes by itself.
-class Pieces {
- public:
-  void Add(const Frame& frame) {
-    const std::size_t at = block_.size();
-    const bool copied = frame.bytes.size() <= kCopiedBytesMax;
-    block_.resize(at + kFrameHeaderBytes + (copied ? frame.bytes.size() : 0));
-    std::uint8_t* const out = PutFrameHeader(block_.data() + at, frame.kind, frame.bytes.size());
-    if (!copied) {
-      Cut();
-      pieces_.push_back(frame.bytes);
+bool IsCopied(const Frame& frame) {
+  return frame.bytes.size() <= kCopiedBytesMax;
+}
+
+// The first `count` frames. Their headers and small payloads share one buffer.
+std::vector<SharedBytes> MakePieces(const std::deque<Frame>& frames, std::size_t count) {
+  std::size_t size = count * kFrameHeaderBytes;
+  for (std::size_t i = 0; i < count; ++i) size += IsCopied(frames[i]) ? frames[i].bytes.size() : 0;
+  auto buffer = std::make_unique_for_overwrite<std::uint8_t[]>(size);
+  std::uint8_t* const begin = buffer.get();
+  const SharedBytes block = SharedBytes::Adopt(std::move(buffer), size);
+  std::vector<SharedBytes> pieces;
+  std::size_t cut = 0;
+  std::size_t end = 0;
+  for (std::size_t i = 0; i < count; ++i) {
+    const Frame& frame = frames[i];
+    PutFrameHeader(begin + end, frame.kind, frame.bytes.size());
+    end += kFrameHeaderBytes;
+    if (!IsCopied(frame)) {
+      pieces.push_back(block.Slice(cut, end - cut));
+      pieces.push_back(frame.bytes);
+      cut = end;
     } else if (frame.bytes.size() > 0) {
-      std::memcpy(out, frame.bytes.bytes().data(), frame.bytes.size());
+      std::memcpy(begin + end, frame.bytes.bytes().data(), frame.bytes.size());
+      end += frame.bytes.size();
     }
   }
-  std::vector<SharedBytes> Take() {
-    Cut();
-    return std::move(pieces_);
-  }
-
- private:
-  void Cut() {
-    if (block_.empty()) return;
-    pieces_.push_back(SharedBytes::Copy(block_));
-    block_.clear();
-  }
-
-  std::vector<std::uint8_t> block_;
-  std::vector<SharedBytes> pieces_;
-};
+  if (end > cut) pieces.push_back(block.Slice(cut, end - cut));
+  return pieces;
+}
 
 }  // namespace
 
@@ -74,19 +74,20 @@ SendResult LaneQueue::Add(FrameKind kind, SharedBytes bytes) {
 }
 
 std::vector<SharedBytes> LaneQueue::TakeBatch(LaneTotals& totals) {
-  Pieces pieces;
-  std::size_t taken = 0;
-  while (!queue_.empty() && taken < batch_bytes_ && credit_.Take(queue_.front().bytes.size())) {
-    const Frame& frame = queue_.front();
-    pieces.Add(frame);
-    taken += kFrameHeaderBytes + frame.bytes.size();
-    bytes_ -= frame.bytes.size();
-    totals.bytes += frame.bytes.size();
-    ++totals.frames;
-    queue_.pop_front();
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  while (count < queue_.size() && count * kFrameHeaderBytes + bytes < batch_bytes_ &&
+         credit_.Take(queue_[count].bytes.size())) {
+    bytes += queue_[count++].bytes.size();
   }
-  if (taken > 0) ++totals.batches;
-  return pieces.Take();
+  if (count == 0) return {};
+  std::vector<SharedBytes> pieces = MakePieces(queue_, count);
+  queue_.erase(queue_.begin(), queue_.begin() + static_cast<std::ptrdiff_t>(count));
+  bytes_ -= bytes;
+  totals.bytes += bytes;
+  totals.frames += count;
+  ++totals.batches;
+  return pieces;
 }
 
 bool LaneQueue::TakeRoom() {

@@ -124,7 +124,8 @@ SharedBytes EncodeMessage(const raft::Message& message) {
   }
   const std::size_t entries_at = kFixedBytes + Padded(membership.size());
   const std::size_t size = entries_at + records.bytes().size();
-  auto buffer = std::make_unique<std::uint8_t[]>(size);
+  auto buffer = std::make_unique_for_overwrite<std::uint8_t[]>(size);
+  std::memset(buffer.get(), 0, entries_at);
   std::uint8_t* out = PutFixed(buffer.get(), message, membership.size());
   const auto copy = [](std::uint8_t* to, std::span<const std::uint8_t> from) {
     if (!from.empty()) std::memcpy(to, from.data(), from.size());
