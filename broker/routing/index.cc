@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstring>
 #include <mutex>
 #include <new>
@@ -56,6 +57,9 @@ class Index::Impl {
   void Reclaim();
   [[nodiscard]] IndexStats Stats() const;
   [[nodiscard]] Stamp Now() const noexcept { return slots_.Now(); }
+  [[nodiscard]] std::uint64_t GetVersion() const noexcept {
+    return version_.load(std::memory_order_acquire);
+  }
   Stamp AdvanceStamp() {
     const std::lock_guard lock(mutex_);
     return slots_.Advance();
@@ -87,7 +91,8 @@ class Index::Impl {
   static void Show(std::string_view filter, const Place& place, std::size_t& shown,
                    const std::function<void(const EnumeratedFilter&)>& visit);
 
-  mutable std::mutex mutex_;  // guards all but Match and Now
+  mutable std::mutex mutex_;  // guards all but Match, Now and GetVersion
+  alignas(64) std::atomic<std::uint64_t> version_{1};
   EpochDomain& domain_;
   NodePool pool_;
   Limbo limbo_;
@@ -149,6 +154,8 @@ void Index::Impl::Apply(std::span<const Change> changes, ChangeResult* results) 
     }
     ++results;
   }
+  // Before the period ends: this unlinks the results that readers have kept.
+  version_.fetch_add(1, std::memory_order_release);
   FinishBatch();
 }
 
@@ -463,6 +470,10 @@ void Index::Match(std::string_view topic, MatchBuffer& found) const noexcept {
 
 Stamp Index::AdvanceStamp() {
   return impl_->AdvanceStamp();
+}
+
+std::uint64_t Index::GetVersion() const noexcept {
+  return impl_->GetVersion();
 }
 
 Stamp Index::Now() const noexcept {

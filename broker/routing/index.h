@@ -148,6 +148,9 @@ class Index {
   [[nodiscard]] Stamp Now() const noexcept;
   // Returns a new stamp. A match that begins after reading it sees all changes before this call.
   Stamp AdvanceStamp();
+  // Rises with each batch of changes. While it stays as it was read before a match, an online
+  // reader may reuse that result instead of matching again, also after a quiet point.
+  [[nodiscard]] std::uint64_t GetVersion() const noexcept;
 
   // Shows filters and groups, some at a time: at least `at_least` of them if there are so many
   // left, and not many more. One that is there throughout is shown exactly once. Takes the mutex

@@ -166,7 +166,8 @@ std::optional<Refusal> Inbound::Check(const mqtt::Publish& publish, std::string_
   if (publish.retain && !settings.retain_available) {
     return Refusal{Reason::kRetainNotSupported, "RETAIN is not available [MQTT-3.2.2-14]"};
   }
-  if (mqtt::LevelCount(topic) > settings.max_topic_levels) {
+  if (topic.size() >= settings.max_topic_levels &&
+      mqtt::LevelCount(topic) > settings.max_topic_levels) {
     return Refusal{Reason::kTopicNameInvalid, "the topic name has too many levels"};
   }
   const bool counts = version_ == mqtt::Version::k5 && publish.qos != QoS::k0;

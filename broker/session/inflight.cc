@@ -37,7 +37,7 @@ std::optional<std::uint64_t> Inflight::Find(std::uint16_t packet_id) const noexc
   }
   const std::uint64_t wanted = packet_id - range_.first;
   const std::uint64_t at_base = base_ % range_.count;
-  const std::uint64_t ahead = (wanted + range_.count - at_base) % range_.count;
+  const std::uint64_t ahead = wanted - at_base + (wanted < at_base ? range_.count : 0);
   const std::uint64_t sequence = base_ + ahead;
   if (sequence >= end_ || At(sequence) == State::kNone) return std::nullopt;
   return sequence;
@@ -52,9 +52,7 @@ void Inflight::Received(std::uint64_t sequence) noexcept {
 }
 
 void Inflight::Finish(std::uint64_t sequence) noexcept {
-  TERN_CHECK(
-      outstanding_ > 0 && sequence >= base_ && sequence < end_ && At(sequence) != State::kNone,
-      "only an unfinished delivery is finished");
+  TERN_CHECK(Contains(sequence), "only an unfinished delivery is finished");
   At(sequence) = State::kNone;
   if (--outstanding_ == 0) {
     if (capacity_ > kKeptCapacity) {

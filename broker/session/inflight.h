@@ -50,6 +50,10 @@ class Inflight {
   // The unfinished delivery that has this packet identifier, or nothing.
   [[nodiscard]] std::optional<std::uint64_t> Find(std::uint16_t packet_id) const noexcept;
 
+  [[nodiscard]] bool Contains(std::uint64_t sequence) const noexcept {
+    return outstanding_ > 0 && sequence >= base_ && sequence < end_ && At(sequence) != State::kNone;
+  }
+
   // State of a delivery that Find() returned.
   [[nodiscard]] State StateOf(std::uint64_t sequence) const noexcept;
 

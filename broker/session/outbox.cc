@@ -55,6 +55,7 @@ bool Outbox::Append(routing::Destination to, const mqtt::MessageView& message,
                     std::span<const SlotPick> slots, routing::Stamp stamp) {
   Peer& peer = PeerOf(to);
   if (message.qos == mqtt::QoS::k0 && peer.on_the_way() > bytes_max_) return false;
+  has_open_batches_ = true;
   peer.open.stamp = stamp;
   for (; slots.size() > kHandoffSlotsMax; slots = slots.subspan(kHandoffSlotsMax)) {
     peer.open.Append(message, shared_payload, origin, slots.first(kHandoffSlotsMax));
@@ -64,6 +65,7 @@ bool Outbox::Append(routing::Destination to, const mqtt::MessageView& message,
 }
 
 void Outbox::Flush() {
+  if (!std::exchange(has_open_batches_, false)) return;
   for (Peer& peer : peers_) {
     if (peer.open.empty()) continue;
     const std::size_t cost = peer.open.cost();

@@ -51,6 +51,7 @@ class Outbox {
                             const SharedBytes& shared_payload, const Origin& origin,
                             std::span<const SlotPick> slots, routing::Stamp stamp);
 
+  [[nodiscard]] bool has_open_batches() const noexcept { return has_open_batches_; }
   // Posts what has gathered. At the end of a turn, before its quiet point.
   void Flush();
 
@@ -80,6 +81,7 @@ class Outbox {
   const std::uint64_t bytes_max_;
   std::uint32_t first_ = 0;  // the number of the first reactor
   std::size_t reactors_ = 0;
+  bool has_open_batches_ = false;
   std::vector<Peer> peers_;  // reactors, then nodes
 };
 

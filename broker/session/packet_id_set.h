@@ -34,7 +34,7 @@ class PacketIdSet {
   }
 
   [[nodiscard]] bool Contains(std::uint16_t id) const {
-    return std::binary_search(ids_.begin(), ids_.end(), id);
+    return !ids_.empty() && id <= ids_.back() && std::binary_search(ids_.begin(), ids_.end(), id);
   }
   [[nodiscard]] std::size_t size() const { return ids_.size(); }
   // In rising order.

@@ -36,6 +36,11 @@ Publisher::Publisher(routing::Destination self, const routing::Index& index,
 // The store tells by the stamp which layout of shard sets the destinations name, so a match must
 // not span two stamps.
 void Publisher::Match(std::string_view topic) {
+  // A client that publishes fast mostly repeats its topic.
+  const std::uint64_t version = index_.GetVersion();
+  if (version == matched_version_ && topic == matched_topic_ && index_.Now() == stamp_) return;
+  matched_version_ = version;
+  matched_topic_ = topic;
   do {
     stamp_ = index_.Now();
     index_.Match(topic, found_);
@@ -244,7 +249,8 @@ void Publisher::Add(routing::Destination destination, SlotPick slot) {
   if (used_ == targets_.size()) targets_.emplace_back();
   Target& target = targets_[used_++];
   target.destination = destination;
-  target.slots.assign(1, slot);
+  target.slots.clear();
+  target.slots.push_back(slot);
 }
 
 void Publisher::TellGroups(Target& catch_all) const {

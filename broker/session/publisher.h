@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -141,7 +142,9 @@ class Publisher {
   Store* store_ = nullptr;
   Tracer* tracer_ = nullptr;
   routing::MatchBuffer found_;
-  routing::Stamp stamp_;  // of found_
+  routing::Stamp stamp_;               // of found_
+  std::string matched_topic_;          // likewise
+  std::uint64_t matched_version_ = 0;  // likewise
   std::vector<routing::SharedDestination> members_;
   std::vector<Target> targets_;  // the first `used_` are of the current message
   std::size_t used_ = 0;

@@ -25,6 +25,21 @@ TEST(Delivery, ReachesASubscriberOnAnotherReactor) {
   EXPECT_EQ(received[0].qos, QoS::k1);
 }
 
+TEST(Delivery, ARepeatedTopicReachesEachNewSubscription) {
+  Rig rig({.settings = {}, .reactors = 2});
+  Peer& publisher = rig.Connect("p");
+  for (const char* const filter : {"a/b", "a/+", "$share/g/a/b"}) {
+    Peer& subscriber = rig.Connect(filter, Version::k5, true, 0, 1);
+    publisher.Publish("a/b", "before", QoS::k1);
+    subscriber.Subscribe(filter, QoS::k1);
+    publisher.Publish("a/b", "after", QoS::k1);
+    publisher.Publish("b/b", "elsewhere", QoS::k1);
+    const auto received = subscriber.TakePublishes();
+    ASSERT_EQ(received.size(), 1U) << filter;
+    EXPECT_EQ(received[0].payload, "after");
+  }
+}
+
 TEST(Delivery, KeepsToTheReceiveMaximum_MQTT_3_3_4_7) {
   Rig rig;
   mqtt::Connect connect;
