@@ -356,6 +356,7 @@ void Node::OpenListeners() {
     throw ListenError(error.what());
   }
   if (cluster_ == nullptr) store_.Start();
+  store_.loop().PostCall([] { admission::DeferPageRelease(); });
   calls_->Start();
   for (const auto& reactor : reactors_) {
     reactor->PostCall([] { admission::DeferPageRelease(); });

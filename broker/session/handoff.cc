@@ -7,6 +7,7 @@
 
 #include "broker/mqtt/frame_builder.h"
 #include "storage/base/check.h"
+#include "storage/base/prefetch.h"
 
 namespace tern::session {
 
@@ -103,6 +104,9 @@ bool HandoffReader::Next(HandoffRecord& record) {
   const std::vector<std::uint8_t>& bytes = segment_ < full.size() ? full[segment_] : batch_.bytes_;
   if (at_ >= bytes.size()) return false;
   const std::uint8_t* from = bytes.data() + at_;
+  constexpr std::size_t kPrefetchDistance = 1024;
+  constexpr std::size_t kSmallRecordBytes = 192;
+  if (at_ + kPrefetchDistance < bytes.size()) Prefetch(from + kPrefetchDistance, kSmallRecordBytes);
   Header header;
   std::memcpy(&header, from, sizeof(header));
   at_ += header.size;

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "broker/mqtt/message.h"
+#include "storage/base/prefetch.h"
 #include "storage/base/shared_bytes.h"
 
 namespace tern::session {
@@ -65,6 +66,9 @@ class MessageRef {
   [[nodiscard]] MessageRef Clone() const {
     return MessageRef(message_->view(), message_->shared_payload());
   }
+
+  // Covers the content of a small message too.
+  void Prefetch() const noexcept { tern::Prefetch(message_, sizeof(StoredMessage) + 128); }
 
   [[nodiscard]] bool is_unique() const noexcept { return message_->holders_ == 1; }
   [[nodiscard]] const StoredMessage* operator->() const noexcept { return message_; }

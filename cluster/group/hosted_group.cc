@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "storage/base/check.h"
+#include "storage/base/prefetch.h"
 
 namespace tern::group {
 namespace {
+
+constexpr std::size_t kPrefetchedBytesMax = 4096;
 
 raft::Recovered RecoverWith(const JournalLog& log, raft::LogIndex applied) {
   raft::Recovered recovered = log.Recover();
@@ -196,6 +199,8 @@ void HostedGroup::Send(raft::Ready& ready) {
 void HostedGroup::Apply(std::span<const raft::Entry> entries) {
   if (entries.empty()) return;
   for (const raft::Entry& entry : entries) {
+    // It has left the cache while it was replicated.
+    Prefetch(entry.data.bytes().data(), std::min(entry.data.size(), kPrefetchedBytesMax));
     if (entry.kind == raft::EntryKind::kCommand) ApplyCommand(entry);
     const bool opens_term = entry.kind == raft::EntryKind::kNoop && entry.term == office_.term;
     if (opens_term && office_.role == raft::Role::kLeader && !in_office_) {

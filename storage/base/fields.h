@@ -58,7 +58,7 @@ class FieldWriter {
   [[gnu::noinline]] void Grow(std::size_t bytes) {
     room_.resize(std::max(size_ + bytes, 2 * room_.size() + 64));
   }
-  std::uint8_t* Next(std::size_t bytes) {
+  [[gnu::always_inline]] std::uint8_t* Next(std::size_t bytes) {
     if (room_.size() - size_ < bytes) [[unlikely]]
       Grow(bytes);
     return room_.data() + std::exchange(size_, size_ + bytes);

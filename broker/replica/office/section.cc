@@ -20,6 +20,7 @@ constexpr std::uint32_t kEvents = 3;
 // Added for per-shard sets, whose streams exist beside the founding sets' while nodes switch.
 constexpr std::uint32_t kPerShardStreams = 64;
 constexpr std::size_t kKeptRequestsMax = 1024;
+constexpr std::size_t kKeptRequestBytes = std::size_t{32} << 10U;
 
 std::uint32_t GetStreamOffset(const Section::Environment& environment) {
   return 2 * environment.number + (environment.is_per_shard ? kPerShardStreams : 0);
@@ -40,10 +41,12 @@ class Section::WayHere final : public StoreProxy::Way {
   [[nodiscard]] std::size_t GetBacklog(const SharedBytes&) override { return asked_.text().size(); }
   void Run() {
     if (asked_.text().empty()) return;
-    const std::vector<std::uint8_t> requests = asked_.Take();
-    asked_.Clear();
-    const bool readable = ExecuteRequests(requests, store_, &bodies_);
+    FieldWriter requests = std::exchange(asked_, {});
+    const bool readable = ExecuteRequests(AsBytes(requests.text()), store_, &bodies_);
     TERN_CHECK(readable, "what this node wrote it can read");
+    if (busy() || requests.text().size() > kKeptRequestBytes) return;
+    asked_ = std::move(requests);
+    asked_.Clear();
   }
   [[nodiscard]] bool busy() const { return !asked_.text().empty(); }
   // The store leads no more: the next one is asked all of it.

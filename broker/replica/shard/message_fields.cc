@@ -30,7 +30,7 @@ void ReadQosAndRetain(FieldReader& in, QoS& qos, bool& retain) {
   Unpack(in, flags, qos, retain);
 }
 
-void Write(FieldWriter& out, const mqtt::MessageView& message) {
+[[gnu::flatten]] void Write(FieldWriter& out, const mqtt::MessageView& message) {
   const bool named = !message.publisher.empty();
   out.Put(static_cast<std::uint8_t>(PackQosAndRetain(message.qos, message.retain) |
                                     (named ? kPublisherFlag : 0U)));

@@ -69,7 +69,7 @@ class MessageList {
   [[nodiscard]] std::size_t size() const { return messages_.size() - first_; }
   [[nodiscard]] bool empty() const { return size() == 0; }
 
-  void Append(QueuedMessage message) {
+  void Append(QueuedMessage&& message) {
     if (first_ > 0 && messages_.size() == messages_.capacity() && first_ >= size()) Close();
     messages_.push_back(std::move(message));
   }

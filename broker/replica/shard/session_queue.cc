@@ -5,7 +5,7 @@
 
 namespace tern::replica {
 
-SessionQueue::Pushed SessionQueue::Push(QueuedMessage message, const QueueLimits& limits,
+SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimits& limits,
                                         std::size_t in_flight_max) {
   message.cost = static_cast<std::uint32_t>(MessageCost(message.message->view()));
   if (message.body != 0) message.cost += young_.bodies.GetSize(message.body);
@@ -96,7 +96,9 @@ void SessionQueue::AddTo(StateHash& hash) const {
 
 std::size_t SessionQueue::PlaceOf(std::uint64_t sequence) const {
   const std::span<const QueuedMessage> all = messages_.view();
-  if (!all.empty() && all.front().sequence == sequence) return 0;
+  if (all.empty()) return 0;
+  const std::uint64_t without_gaps = sequence - all.front().sequence;
+  if (without_gaps < all.size() && all[without_gaps].sequence == sequence) return without_gaps;
   const auto at = std::lower_bound(
       all.begin(), all.end(), sequence,
       [](const QueuedMessage& message, std::uint64_t wanted) { return message.sequence < wanted; });
@@ -105,6 +107,9 @@ std::size_t SessionQueue::PlaceOf(std::uint64_t sequence) const {
 }
 
 void SessionQueue::Remove(std::size_t at) {
+  // Acknowledgements come in order, and long after a follower has last touched their messages.
+  constexpr std::size_t kAhead = 6;
+  if (at + kAhead < messages_.size()) messages_.view()[at + kAhead].message.Prefetch();
   QueuedMessage& message = messages_.view()[at];
   Uncount(message);
   Forget(message);

@@ -46,7 +46,7 @@ class SessionQueue {
 
   // Gives the message the next sequence number and appends it, unless the limits say otherwise. Its
   // cost and number are set here. The first `in_flight_max` messages make no room for it.
-  Pushed Push(QueuedMessage message, const QueueLimits& limits, std::size_t in_flight_max);
+  Pushed Push(QueuedMessage&& message, const QueueLimits& limits, std::size_t in_flight_max);
   void CountDropped(std::uint64_t messages) { dropped_ += messages; }
   // Each false when there is no such message (any more).
   bool Finish(std::uint64_t sequence);

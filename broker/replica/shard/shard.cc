@@ -297,7 +297,7 @@ void Shard::Do(const ReplayEntry& replay) {
   }
 }
 
-void Shard::Push(SessionRecord& record, QueuedMessage message) {
+void Shard::Push(SessionRecord& record, QueuedMessage&& message) {
   BridgeRecord* const bridge = record.bridge.get();
   const QueueLimits limits = bridge != nullptr ? bridge->limits()
                              : logged_limits_  ? logged_limits_->queue
@@ -350,7 +350,10 @@ bool Shard::Acknowledge(SessionQueue& queue, const AcknowledgeEntry::Item& item)
 void Shard::Do(const TakeQos2Entry& take) {
   SessionRecord* record = Session(take.session);
   if (record == nullptr || !CheckBody(take.body)) return;
-  const auto [received, fresh] = record->received.try_emplace(take.packet_id);
+  // Packet identifiers mostly rise.
+  const std::size_t known = record->received.size();
+  const auto received = record->received.try_emplace(record->received.end(), take.packet_id);
+  const bool fresh = record->received.size() > known;
   if (fresh) {
     received->second.outbox_number = outbox_.Push({.message = Keep(take.message),
                                                    .client_id = record->client_id,

@@ -73,7 +73,7 @@ class ShardOutbox {
   explicit ShardOutbox(YoungRows& young) : young_(young) {}
 
   // Its number is set here, and returned.
-  std::uint64_t Push(Item item) {
+  std::uint64_t Push(Item&& item) {
     item.number = ++last_number_;
     young_.Add(YoungBytes(item));
     if (item.body != 0) young_.bodies.AddReference(item.body);
@@ -153,7 +153,7 @@ class ShardOutbox {
   [[nodiscard]] static std::uint64_t YoungBytes(const Item& item) {
     return sizeof(Item) + (item.from.sequence != 0 ? 0 : MessageCost(item.message->view()));
   }
-  void Append(Item item) {
+  void Append(Item&& item) {
     if (item.away()) away_.emplace(item.from, item.number);
     items_.push_back(std::move(item));
   }
