@@ -326,6 +326,9 @@ void Node::RegisterMetrics() {
   metrics_.AddGauge("ternmq_group_commit_held",
                     "Durable publishes of this node's clients that wait for the next group commit.",
                     {}, store_.group_commit().held_publishes());
+  metrics_.AddGauge("ternmq_group_commit_held_acknowledgements",
+                    "Acknowledgements of subscribers that wait for the next group commit.", {},
+                    store_.group_commit().held_acknowledgements());
   for (const auto& section : store_.leaders().all()) {
     AddStoreCounters(metrics_, section->store_counters());
   }

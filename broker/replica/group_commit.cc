@@ -35,12 +35,12 @@ GroupCommit::GroupCommit(net::Loop& loop, const PacingOptions& options, bool is_
       ticker_(options),
       pacer_(ShiftCommitTick(options, is_clustered)) {}
 
-void GroupCommit::Post(std::unique_ptr<net::Task> batch, std::size_t sporadic, bool is_brief) {
-  auto take = [this, owned = std::move(batch), sporadic]() mutable {
-    TakeBatch(std::move(owned), sporadic);
+void GroupCommit::Post(std::unique_ptr<net::Task> batch, Delayable delayable, bool is_brief) {
+  auto take = [this, owned = std::move(batch), delayable]() mutable {
+    TakeBatch(std::move(owned), delayable);
   };
   auto task = std::make_unique<net::CallTask<decltype(take)>>(std::move(take));
-  if (sporadic != 0 && is_ticking_.load(std::memory_order_relaxed)) {
+  if (delayable.total() != 0 && is_ticking_.load(std::memory_order_relaxed)) {
     loop_.PostQuietly(std::move(task));
     // The last tick may have passed meanwhile; see EndTurn().
     if (!is_ticking_.load(std::memory_order_relaxed)) loop_.PostCall([] {});
@@ -51,17 +51,22 @@ void GroupCommit::Post(std::unique_ptr<net::Task> batch, std::size_t sporadic, b
   }
 }
 
-void GroupCommit::TakeBatch(std::unique_ptr<net::Task> batch, std::size_t sporadic) {
+void GroupCommit::TakeBatch(std::unique_ptr<net::Task> batch, Delayable delayable) {
   held_.push_back(std::move(batch));
-  held_publishes_.Add(static_cast<std::int64_t>(sporadic));
-  const bool waits = sporadic != 0 && ticker_.Admit(sporadic, loop_.now_ns());
-  if (!waits || std::cmp_greater_equal(held_publishes_.Value(), kHeldPublishesMax)) ReleaseHeld();
+  held_publishes_.Add(static_cast<std::int64_t>(delayable.publishes));
+  held_acknowledgements_.Add(static_cast<std::int64_t>(delayable.acknowledgements));
+  const bool waits = delayable.total() != 0 && ticker_.Admit(delayable.publishes, loop_.now_ns());
+  if (!waits || std::cmp_greater_equal(held_publishes_.Value(), kHeldPublishesMax) ||
+      std::cmp_greater_equal(held_acknowledgements_.Value(), kHeldAcknowledgementsMax)) {
+    ReleaseHeld();
+  }
 }
 
 void GroupCommit::ReleaseHeld() {
   for (const auto& batch : held_) batch->Run();
   held_.clear();
   held_publishes_.Set(0);
+  held_acknowledgements_.Set(0);
 }
 
 void GroupCommit::BeginTurn(bool may_hold) {

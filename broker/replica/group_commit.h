@@ -24,6 +24,15 @@ class GroupCommit {
  public:
   // With so many, waiting for more saves nothing.
   static constexpr std::size_t kHeldPublishesMax = 256;
+  static constexpr std::size_t kHeldAcknowledgementsMax = 256;
+
+  // The requests of a batch if all of them may wait, else zeros.
+  struct Delayable {
+    std::size_t publishes = 0;
+    std::size_t acknowledgements = 0;  // They wait for ticks that publishes have started.
+
+    [[nodiscard]] std::size_t total() const { return publishes + acknowledgements; }
+  };
 
   GroupCommit(net::Loop& loop, const PacingOptions& options, bool is_clustered);
 
@@ -31,9 +40,9 @@ class GroupCommit {
   [[nodiscard]] const PacingOptions& options() const { return options_; }
   [[nodiscard]] const Counter& delayed() const { return pacer_.delayed(); }
   [[nodiscard]] const Gauge& held_publishes() const { return held_publishes_; }
-  // Any thread: runs a batch of requests on the loop. `sporadic` is the number of its publishes if
-  // all its requests may wait, else 0. `is_brief`: see Loop::PostBrief().
-  void Post(std::unique_ptr<net::Task> batch, std::size_t sporadic, bool is_brief);
+  [[nodiscard]] const Gauge& held_acknowledgements() const { return held_acknowledgements_; }
+  // Any thread: runs a batch of requests on the loop. `is_brief`: see Loop::PostBrief().
+  void Post(std::unique_ptr<net::Task> batch, Delayable delayable, bool is_brief);
 
   [[nodiscard]] CommitPacer& pacer() { return pacer_; }
   // After the inbox, and before the leaders run. Unless `may_hold`, no request outlasts its turn.
@@ -42,7 +51,7 @@ class GroupCommit {
   [[nodiscard]] bool EndTurn();
 
  private:
-  void TakeBatch(std::unique_ptr<net::Task> batch, std::size_t sporadic);
+  void TakeBatch(std::unique_ptr<net::Task> batch, Delayable delayable);
   void ReleaseHeld();
 
   net::Loop& loop_;
@@ -52,6 +61,7 @@ class GroupCommit {
   CommitPacer pacer_;
   std::vector<std::unique_ptr<net::Task>> held_;
   Gauge held_publishes_;
+  Gauge held_acknowledgements_;
   bool has_ticked_ = false;  // in this turn
   std::uint64_t alarm_ns_ = BatchTicker::kNever;
   std::atomic<bool> is_ticking_{false};  // the loop wakes up within an interval

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/net/task.h"
+#include "storage/base/prefetch.h"
 
 namespace tern::replica {
 namespace {
@@ -38,6 +39,29 @@ void UnshareMessages(std::vector<StoreEvent>& events) {
   }
 }
 
+void PrefetchMessage(const StoreRequest& request) {
+  if (const auto* const publish = std::get_if<request::Publish>(&request))
+    publish->message.Prefetch();
+  if (const auto* const qos2 = std::get_if<request::ReceiveQos2>(&request))
+    qos2->message.Prefetch();
+}
+
+void PrefetchMessage(const StoreEvent& event) {
+  if (const auto* const sent = std::get_if<event::Delivery>(&event.body))
+    sent->delivery.message.Prefetch();
+}
+
+// Another thread has written the batch, so each item and each message would be a cache miss.
+template <typename Item, typename Visit>
+void VisitBatch(std::vector<Item>& batch, const Visit& visit) {
+  constexpr std::size_t kAhead = 4;
+  for (std::size_t at = 0; at < batch.size(); ++at) {
+    if (at + 3 * kAhead < batch.size()) Prefetch(&batch[at + 3 * kAhead], sizeof(Item));
+    if (at + kAhead < batch.size()) PrefetchMessage(batch[at + kAhead]);
+    visit(batch[at]);
+  }
+}
+
 template <typename Function>
 std::unique_ptr<net::Task> MakeTask(Function function) {
   return std::make_unique<net::CallTask<Function>>(std::move(function));
@@ -58,11 +82,21 @@ StoreLink::StoreLink(net::Loop& reactor, net::Loop& worker, session::Store& stor
 void StoreLink::UseGroupCommit(GroupCommit& group_commit) {
   group_commit_ = &group_commit;
   filter_.emplace(group_commit.options());
+  acknowledgement_filter_.emplace(group_commit.options());
 }
 
 void StoreLink::CountSporadic(const request::Publish& publish) {
   if (!filter_ || publish.to.kind() != routing::Destination::Kind::kShard) return;
-  if (filter_->IsSporadic(publish.ticket, reactor_.now_ns())) ++sporadic_;
+  if (filter_->IsSporadic(publish.ticket, reactor_.now_ns())) ++delayable_.publishes;
+}
+
+void StoreLink::FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
+                                  std::uint32_t slack) {
+  if (acknowledgement_filter_ &&
+      acknowledgement_filter_->MayWait(connection, slack, reactor_.now_ns())) {
+    ++delayable_.acknowledgements;
+  }
+  requests_.emplace_back(request::Finished{connection, sequence});
 }
 
 void StoreLink::Submit(StoreRequest&& request) {
@@ -87,24 +121,24 @@ bool StoreLink::OnTurn(std::uint64_t now_ms) {
 void StoreLink::Post() {
   if (requests_.empty()) return;
   const bool brief = requests_.size() <= kBriefRequests;
-  const std::size_t sporadic =
-      std::exchange(sporadic_, 0) == requests_.size() ? requests_.size() : 0;
+  GroupCommit::Delayable delayable = std::exchange(delayable_, {});
+  if (delayable.total() != requests_.size()) delayable = {};
   const std::int64_t bytes = std::exchange(retained_bytes_, 0);
   if (bytes != 0) pressure_->AddRetainedInTransit(bytes);
   // The batch may outlive this link.
   auto task = MakeTask([&store = store_, sink = sink_, pressure = pressure_, bytes,
                         batch = TakeBatch(requests_)]() mutable {
-    for (StoreRequest& request : batch) {
+    VisitBatch(batch, [&](StoreRequest& request) {
       if (sink != nullptr) {
         sink->Submit(std::move(request));
       } else {
         DispatchRequest(std::move(request), store);
       }
-    }
+    });
     if (bytes != 0) pressure->AddRetainedInTransit(-bytes);
   });
   if (group_commit_ != nullptr) {
-    group_commit_->Post(std::move(task), sporadic, brief);
+    group_commit_->Post(std::move(task), delayable, brief);
   } else if (brief) {
     worker_.PostBrief(std::move(task));
   } else {
@@ -122,7 +156,7 @@ void EventLink::Flush() {
     if (peer.open.empty()) continue;
     UnshareMessages(peer.open);
     peer.loop->PostCall([events = peer.events, batch = TakeBatch(peer.open)]() mutable {
-      for (StoreEvent& event : batch) DispatchEvent(event, *events);
+      VisitBatch(batch, [events](StoreEvent& event) { DispatchEvent(event, *events); });
     });
   }
 }

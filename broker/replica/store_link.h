@@ -34,6 +34,8 @@ class StoreLink : public RequestSink, private net::TurnHook {
   void UseGroupCommit(GroupCommit& group_commit);
 
   void Submit(StoreRequest&& request) override;
+  void FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
+                         std::uint32_t slack) override;
   [[nodiscard]] bool OrdersRetained() const override { return store_.OrdersRetained(); }
   [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
 
@@ -49,10 +51,11 @@ class StoreLink : public RequestSink, private net::TurnHook {
   RequestSink* const sink_;  // `store_` if it takes values, which saves a copy; else null
   admission::PressureGauge* const pressure_;  // null: nothing is counted
   GroupCommit* group_commit_ = nullptr;
-  std::optional<SporadicFilter> filter_;  // with group_commit_
+  std::optional<SporadicFilter> filter_;                         // with group_commit_
+  std::optional<AcknowledgementFilter> acknowledgement_filter_;  // likewise
   std::vector<StoreRequest> requests_;
-  std::size_t sporadic_ = 0;         // of the requests
-  std::int64_t retained_bytes_ = 0;  // of the requests, where nobody waits for an answer
+  GroupCommit::Delayable delayable_;  // of the requests
+  std::int64_t retained_bytes_ = 0;   // of the requests, where nobody waits for an answer
 };
 
 class EventLink final : public EventSink {

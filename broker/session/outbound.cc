@@ -425,13 +425,18 @@ void Outbound::Push(Queued queued, std::size_t ahead_of) {
   if (sessions_.tracer().on()) [[unlikely]]
     Trace(TraceStep::kQueued, queued);
   auto& queue = *state_->queue;
+  if (ahead_of == 0) return queue.push_back(std::move(queued));
   queue.insert(queue.end() - static_cast<std::ptrdiff_t>(ahead_of), std::move(queued));
 }
 
 Outbound::Queued Outbound::Pop(std::size_t position) {
   const auto at = state_->queue->begin() + static_cast<std::ptrdiff_t>(position);
   Queued queued = std::move(*at);
-  state_->queue->erase(at);
+  if (position == 0) {
+    state_->queue->pop_front();
+  } else {
+    state_->queue->erase(at);
+  }
   if (state_->queue->empty()) state_->queue.reset();
   const std::size_t cost = queued.message->cost();
   state_->queued_bytes -= cost;
@@ -470,7 +475,11 @@ void Outbound::Finish(std::uint64_t sequence, Reason reason) {
   sessions_.counters().inflight.Add(-1);
   state_->progress_ms = sessions_.now_ms();
   if (durable_) {
-    sessions_.store().Finished(connection_.handle(), sequence);
+    // With large messages the store uses no more than max_inflight of a wider window.
+    const std::uint32_t usable =
+        std::min<std::uint32_t>(window_, sessions_.settings().max_inflight) * 3 / 4;
+    sessions_.store().FinishedWithSlack(connection_.handle(), sequence,
+                                        usable - std::min(usable, state_->inflight.outstanding()));
   } else if (!state_->owed.empty()) {
     std::erase_if(state_->owed,
                   [&](const InflightOwed& owed) { return owed.sequence == sequence; });

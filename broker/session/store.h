@@ -207,6 +207,12 @@ class Store {
 
   // Delivery `sequence` of a durable session is finished, or (QoS 2) received.
   virtual void Finished(net::ConnectionHandle connection, std::uint64_t sequence) = 0;
+  // The same. `slack`: so many acknowledgements of this client may be delayed without stalling its
+  // deliveries.
+  virtual void FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
+                                 std::uint32_t /*slack*/) {
+    Finished(connection, sequence);
+  }
   virtual void Received(net::ConnectionHandle connection, std::uint64_t sequence) = 0;
 
   // Sets, or with an empty payload deletes, the retained message of its topic. Answered when

@@ -1,5 +1,6 @@
 """A fleet's messages share commits, and all that were acknowledged survive kill -9 (G1)."""
 
+import itertools
 import unittest
 
 from harness import main, ternmq_only, wait_for
@@ -57,6 +58,25 @@ class GroupCommit(unittest.TestCase):
     def test_on_three_nodes(self):
         with Cluster(3, GROUPED) as nodes:
             self.check_fleet_survives_a_crash(nodes)
+
+    def test_acknowledgements_wait_unless_the_window_is_small(self):
+        with BrokerProcess(GROUPED) as node:
+            devices = itertools.cycle([self.connect(node) for _ in range(DEVICES)])
+
+            def count_held_after_a_message(reader, topic):
+                next(devices).publish(topic, "on", qos=1)
+                reader.ack(PUBACK, reader.expect(PUBLISH).packet_id)
+                reader.ping()
+                node.get("/api/v1/sessions")  # The store takes the acknowledgement in its next turn.
+                return node.metric("ternmq_group_commit_held_acknowledgements")
+
+            wide = self.connect(node, client_id="wide", props=DURABLE)
+            narrow = self.connect(node, client_id="narrow", props={**DURABLE, "receive_maximum": 1})
+            wide.subscribe("wide", qos=1)
+            narrow.subscribe("narrow", qos=1)
+            self.run_fleet([node])
+            self.assertEqual([count_held_after_a_message(narrow, "narrow") for _ in range(5)], [0] * 5)
+            wait_for(lambda: count_held_after_a_message(wide, "wide"), "a held acknowledgement", DEADLINE_S)
 
     def test_zero_turns_it_off(self):
         with BrokerProcess({"storage.group_commit": 0}) as node:

@@ -34,6 +34,20 @@ TEST(CommitPacer, DelaysNothingAtALowRateOrWhenTurnedOff) {
   }
 }
 
+TEST(AcknowledgementFilter, StopsDelayingASubscriberThatUsesUpItsSlack) {
+  AcknowledgementFilter filter({kTickNs});
+  const net::ConnectionHandle reader(0, 1, 1);
+  for (std::uint64_t now_ns = 0; now_ns < 3 * kTickNs; now_ns += kTickNs / 4) {
+    EXPECT_TRUE(filter.MayWait(reader, 4, now_ns));
+  }
+  EXPECT_FALSE(filter.MayWait(reader, 4, 3 * kTickNs - 1));
+  EXPECT_FALSE(filter.MayWait(reader, 24, 18 * kTickNs)) << "the tail of a full window";
+  EXPECT_TRUE(filter.MayWait(net::ConnectionHandle(0, 2, 1), 4, 18 * kTickNs));
+  EXPECT_TRUE(filter.MayWait(reader, 4, 19 * kTickNs));
+  EXPECT_FALSE(filter.MayWait(reader, 0, 20 * kTickNs));
+  EXPECT_FALSE(AcknowledgementFilter(PacingOptions{}).MayWait(reader, 4, 0)) << "turned off";
+}
+
 // A store on virtual time whose requests only record that they ran.
 class PacedStore {
  public:
@@ -44,7 +58,11 @@ class PacedStore {
       EXPECT_EQ(client, executed_++) << "requests keep their order";
       static_cast<void>(commit_.pacer().ShouldDelay(MakePublishTicket(client, 1)));
     };
-    commit_.Post(std::make_unique<net::CallTask<decltype(run)>>(run), sporadic, false);
+    commit_.Post(std::make_unique<net::CallTask<decltype(run)>>(run), {sporadic}, false);
+  }
+  void Acknowledge(std::size_t count) {
+    auto run = [this, request = posted_++] { EXPECT_EQ(request, executed_++); };
+    commit_.Post(std::make_unique<net::CallTask<decltype(run)>>(run), {0, count}, false);
   }
   // Returns true if the turn commits.
   bool TurnAfter(std::uint64_t delay_ns) {
@@ -105,6 +123,22 @@ TEST(GroupCommit, AnotherRequestOrAFullBatchReleasesWhatIsHeld) {
     store.TurnAfter(1);
     EXPECT_EQ(store.held(), 0U);
   }
+}
+
+TEST(GroupCommit, AcknowledgementsWaitOnlyForTicksThatPublishesHaveStarted) {
+  PacedStore store(true);
+  for (int i = 0; i < 100; ++i) store.Acknowledge(1);
+  store.TurnAfter(1);
+  EXPECT_EQ(store.held(), 0U);
+  store.StartFleet();
+  store.Acknowledge(1);
+  store.TurnAfter(1);
+  EXPECT_EQ(store.held(), 1U);
+  store.TurnAfter(kTickNs / 2);
+  EXPECT_EQ(store.held(), 0U);
+  store.Acknowledge(GroupCommit::kHeldAcknowledgementsMax);
+  store.TurnAfter(1);
+  EXPECT_EQ(store.held(), 0U);
 }
 
 TEST(GroupCommit, ALonePublishAfterTheLoadDoesNotWait) {

@@ -19,6 +19,9 @@ struct PacingOptions {
   std::uint64_t phase_ns = 0;     // a time of the loop's clock at which there is a tick
   // Sporadic publishes per window from which they wait. With fewer, most would wait alone.
   std::uint64_t publishes_min = kWindowIntervals;
+
+  // Needs an interval.
+  [[nodiscard]] std::uint64_t GetNextTickNs(std::uint64_t now_ns) const;
 };
 
 // Recognizes publishes whose client has been silent for so long that waiting for one tick hardly
@@ -43,6 +46,27 @@ class SporadicFilter {
   const std::uint64_t silence_ns_;
   // By hash. A collision makes one publish of a fast client wait.
   std::vector<Publisher> recent_;
+};
+
+// Recognizes acknowledgements of subscribers that can wait for the next tick, because their
+// in-flight windows are far from full.
+class AcknowledgementFilter {
+ public:
+  explicit AcknowledgementFilter(const PacingOptions& options);
+
+  // Records an acknowledgement. `slack`: see session::Store::FinishedWithSlack().
+  [[nodiscard]] bool MayWait(net::ConnectionHandle connection, std::uint32_t slack,
+                             std::uint64_t now_ns);
+
+ private:
+  struct Subscriber {
+    std::uint64_t reset_ns = 0;  // when `waiting` returns to 0
+    std::uint32_t waiting = 0;   // UINT32_MAX: it has exceeded its slack
+  };
+
+  const PacingOptions options_;
+  // By hash. Subscribers that collide share a count, so fewer acknowledgements wait.
+  std::vector<Subscriber> recent_;
 };
 
 // Ticks at fixed intervals, but only while sporadic publishes are frequent.
