@@ -257,7 +257,8 @@ bool StoreWorker::ScheduleNextTurn(std::uint64_t now_ms) {
 }
 
 void StoreWorker::Advance(std::uint64_t now_ms) {
-  if (std::exchange(advanced_ms_, now_ms) == now_ms && leaders_.is_per_shard()) return;
+  const bool has_final_layout = cluster_ == nullptr || leaders_.is_per_shard();
+  if (std::exchange(advanced_ms_, now_ms) == now_ms && has_final_layout) return;
   for (const auto& section : leaders_.sections()) {
     section->Advance(static_cast<std::int64_t>(now_ms));
   }

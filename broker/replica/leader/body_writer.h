@@ -100,6 +100,7 @@ class BodyWriter {
   // At the end of a turn: first lets go what need not wait any more, last unpins bodies.
   void Release();
   void Flush();
+  [[nodiscard]] bool is_idle() const { return !may_release_ && pinned_.empty(); }
   [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
 
  private:

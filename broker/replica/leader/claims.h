@@ -56,6 +56,10 @@ class Claims {
 
   // The end of a turn: grants the claims whose wills are trimmed.
   void Flush();
+  // Flush() has nothing to do while the outbox is empty.
+  [[nodiscard]] bool is_idle() const {
+    return wills_.empty() && behind_events_.empty() && behind_wills_.empty();
+  }
 
   // For an entry that may begin or end a connection with presence; 0 if the shard has none.
   [[nodiscard]] std::uint64_t GetWallTimeMs() const;

@@ -104,8 +104,7 @@ void Feeder::Touch(LedSession& session) {
 }
 
 bool Feeder::InFlight(const LedSession& session, std::uint64_t sequence) {
-  const session::Inflight& inflight = session.feed.inflight;
-  return sequence < session.feed.cursor && inflight.Find(inflight.PacketId(sequence)) == sequence;
+  return sequence < session.feed.cursor && session.feed.inflight.Contains(sequence);
 }
 
 void Feeder::Finished(LedSession& session, std::uint64_t sequence) {

@@ -84,6 +84,9 @@ class Feeder {
   void Touch(LedSession& session);
   // Feeds everybody who was touched. At the end of a turn.
   void Flush();
+  [[nodiscard]] bool is_idle() const {
+    return touched_.empty() && body_readers_.empty() && live_hold_.empty();
+  }
 
   [[nodiscard]] LiveHold& live_hold() { return live_hold_; }
   [[nodiscard]] const LiveHold& live_hold() const { return live_hold_; }

@@ -42,6 +42,7 @@ class LiveHold {
   void Discard(LedSession& session, session::DropReason reason);
   // Releases every hold that has reached its time limit.
   void ReleaseDue();
+  [[nodiscard]] bool empty() const { return held_.empty(); }
   // In the loop's time.
   [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
 

@@ -36,6 +36,10 @@ class OutboxSeal {
     }
   }
 
+  // Update() has no seal to begin or to end.
+  [[nodiscard]] bool IsIdle(const SealOrder& order) const {
+    return order.attempt == 0 && attempt_ == 0;
+  }
   [[nodiscard]] bool MayBegin(std::uint64_t item) const { return item <= limit_; }
 
   // The attempt to log, once. The trim up to `trimmed` has been proposed.

@@ -69,6 +69,10 @@ class OutboxSender {
                       const session::Origin& origin);
   // Sends what came, and has trimmed what is everywhere. At the end of a turn.
   void Flush();
+  [[nodiscard]] bool is_idle() const {
+    return shard_->outbox().items().empty() && sending_.empty() && trimming_.empty() &&
+           seal_.IsIdle(worker_.seal_order);
+  }
   // An item's retained value is applied, or all shards have its message.
   void OnArrived(std::uint64_t number, const session::RetainedVersion& version);
   // An item's picks are in the log.

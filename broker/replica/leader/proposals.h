@@ -149,6 +149,9 @@ class Proposals {
 
   // Proposes what there is. At the end of a turn.
   void Flush();
+  [[nodiscard]] bool is_idle() const {
+    return encoded_ends_.empty() && commands_.empty() && acknowledged_.items.empty();
+  }
   // What the entry with this tag was proposed for; each entry once, in their order.
   [[nodiscard]] Proposal Take(group::Tag tag);
   // False: it was proposed before Clear().

@@ -20,6 +20,7 @@ class RetainedWills {
  public:
   // Takes note of what has come into the outbox, and has left it, since the last call.
   void Follow(const ShardOutbox& outbox);
+  [[nodiscard]] bool empty() const { return clients_.empty(); }
   // The number of the client's last one.
   [[nodiscard]] std::optional<std::uint64_t> Of(std::string_view client_id) const;
 

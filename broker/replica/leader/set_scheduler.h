@@ -23,9 +23,9 @@ class SetScheduler {
   static constexpr std::uint64_t kSweptSetsPerMs = 10;
 
   void Mark(std::uint32_t set) {
+    if (set < is_marked_.size() && is_marked_[set] != 0) return;
     if (set >= is_marked_.size()) is_marked_.resize(set + 1);
-    if (is_marked_[set]) return;
-    is_marked_[set] = true;
+    is_marked_[set] = 1;
     marked_.push_back(set);
   }
   // The first turn from `due_ms` on is a sweep.
@@ -40,7 +40,7 @@ class SetScheduler {
     }
     sweep_due_ms_ = now_ms + std::max(kSweepIntervalMs, sets / kSweptSetsPerMs);
     marked_.clear();
-    is_marked_.assign(sets, false);
+    is_marked_.assign(sets, 0);
     scheduled_.resize(sets);
     std::iota(scheduled_.begin(), scheduled_.end(), 0U);
   }
@@ -51,7 +51,7 @@ class SetScheduler {
   [[nodiscard]] bool has_unscheduled() const { return marked_.size() > scheduled_.size(); }
 
  private:
-  std::vector<bool> is_marked_;
+  std::vector<std::uint8_t> is_marked_;
   std::vector<std::uint32_t> marked_;
   std::vector<std::uint32_t> scheduled_;
   std::uint64_t sweep_due_ms_ = 0;

@@ -166,11 +166,14 @@ void ShardLeader::PassTime() {
                  due ? Proposals::Urgency::kNow : Proposals::Urgency::kLazy);
 }
 
-std::optional<std::int64_t> ShardLeader::NextDeadline() const {
-  if (!leads_ || passing_time_) return std::nullopt;
+std::int64_t ShardLeader::NextDeadline() {
+  std::int64_t next = feeder_.live_hold().NextDeadline().value_or(INT64_MAX);
+  if (!body_writer_.is_idle())
+    next = std::min(next, body_writer_.NextDeadline().value_or(INT64_MAX));
+  if (!leads_ || passing_time_) return next;
   const std::uint64_t next_ms = NextDeadlineMs();
-  if (next_ms == kNeverMs) return std::nullopt;
-  return LoopTime(std::min(next_ms, shard_->now_ms() + kTimeLostMs));
+  if (next_ms == kNeverMs) return next;
+  return std::min(next, LoopTime(std::min(next_ms, shard_->now_ms() + kTimeLostMs)));
 }
 
 void ShardLeader::Answer(const PassTimeProposal&, const Applied& applied) {
@@ -208,19 +211,6 @@ void ShardLeader::ReleaseQos2(const LedSession& session, std::uint16_t packet_id
   const OrderKey key(OrderBy::kQos2Session, session.id.raw());
   body_writer_.Propose(ReleaseQos2Entry{session.id, packet_id}, 0, {&key, 1},
                        ReleaseQos2Proposal{session.client.owner, packet_id});
-}
-
-void ShardLeader::FlushOutbox() {
-  if (leads_) outbox_.Flush();
-}
-
-void ShardLeader::Flush() {
-  if (!leads_) return;
-  claims_.Flush();
-  body_writer_.Release();
-  feeder_.Flush();
-  body_writer_.Flush();
-  proposals_.Flush();
 }
 
 void ShardLeader::OnFetched(const PageWanted& page) {

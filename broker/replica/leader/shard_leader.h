@@ -92,11 +92,22 @@ class ShardLeader {
   // Time has gone on (WorkerParts::now_ms): what is due happens.
   void Advance();
   // Loop time at which there is something to do though nobody asks.
-  [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
+  // INT64_MAX if there is none.
+  [[nodiscard]] std::int64_t NextDeadline();
   // Two steps of the end of a turn, of all shards together: what the outbox holds becomes entries
   // of any shard; then everything is sent and proposed.
-  void FlushOutbox();
-  void Flush();
+  // Inline, because a single node calls both for every shard in every turn.
+  void FlushOutbox() {
+    if (leads_ && !outbox_.is_idle()) outbox_.Flush();
+  }
+  void Flush() {
+    if (!leads_) return;
+    if (!claims_.is_idle() || !shard_->outbox().items().empty()) claims_.Flush();
+    if (!body_writer_.is_idle()) body_writer_.Release();
+    if (!feeder_.is_idle()) feeder_.Flush();
+    if (!body_writer_.is_idle()) body_writer_.Flush();
+    if (!proposals_.is_idle()) proposals_.Flush();
+  }
   // Has the replicas look at the next slice of their states with the next Flush(). False: there is
   // nothing to look at now.
   bool Compare() { return leads_ && comparing_.Propose(); }

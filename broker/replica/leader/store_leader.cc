@@ -173,17 +173,10 @@ void StoreLeader::Advance(std::int64_t now_ms) {
 }
 
 std::optional<std::int64_t> StoreLeader::NextDeadline() const {
-  std::optional<std::int64_t> next = retaining_.NextDeadline();
-  if (parts_.bodies.pending_bytes > 0) {
-    next = std::min(next.value_or(INT64_MAX), parts_.now_ms + kChunkRetryMs);
-  }
-  for (const auto& shard : shards_) {
-    for (const auto due : {shard->NextDeadline(), shard->feeder().live_hold().NextDeadline(),
-                           shard->body_writer().NextDeadline()}) {
-      if (due && (!next || *due < *next)) next = due;
-    }
-  }
-  return next;
+  std::int64_t next = retaining_.NextDeadline().value_or(INT64_MAX);
+  if (parts_.bodies.pending_bytes > 0) next = std::min(next, parts_.now_ms + kChunkRetryMs);
+  for (const auto& shard : shards_) next = std::min(next, shard->NextDeadline());
+  return next == INT64_MAX ? std::nullopt : std::optional(next);
 }
 
 void StoreLeader::Flush() {
@@ -317,7 +310,8 @@ void StoreLeader::PublishUnmatched(const mqtt::MessageView& message,
   const session::Publisher::Share share{routing::Destination::Kind::kShard, unmatched.plain, slots,
                                         unmatched.every_group, had};
   parts_.publisher.PublishShare(publication, share, {});
-  publishing_.Deliver(publication, {}, {});  // what is left over, if nobody was matched
+  // What is left over, if nobody was matched.
+  if (!unmatched.groups.empty()) publishing_.Deliver(publication, {}, {});
   publishing_.End();
   parts_.CloseWaiter(waiter);
 }
