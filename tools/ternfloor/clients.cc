@@ -13,6 +13,8 @@
 namespace tern::floor {
 namespace {
 
+constexpr std::size_t kInFlightMax = 32;  // the default of mqtt.max_inflight
+
 enum FirstByte {
   kConnect = 0x10,
   kConnack = 0x20,
@@ -86,6 +88,18 @@ void Clients::OnReadable(int fd, std::string& records) {
     rest.remove_prefix(packet.whole.size());
   }
   input.erase(0, input.size() - rest.size());
+  SendQueued(fd);
+}
+
+void Clients::SendQueued(int fd) {
+  Client& client = clients_[fd];
+  std::size_t bytes = 0;
+  for (; bytes < client.queued.size() && client.in_flight < kInFlightMax; ++client.in_flight) {
+    bytes += CutPacket(std::string_view(client.queued).substr(bytes)).whole.size();
+  }
+  if (bytes == 0) return;
+  GetOutput(fd).append(client.queued, 0, bytes);
+  client.queued.erase(0, bytes);
 }
 
 void Clients::HandlePacket(int fd, const Packet& packet, std::string& records) {
@@ -101,6 +115,10 @@ void Clients::HandlePacket(int fd, const Packet& packet, std::string& records) {
       return Respond(fd, kPingresp, {});
     case kDisconnect:
       ::shutdown(fd, SHUT_RDWR);
+      return;
+    case kPuback:
+    case kPubcomp:
+      --clients_[fd].in_flight;
       return;
     case kPublishQos1:
     case kPublishQos2:
@@ -137,9 +155,13 @@ std::string_view Clients::Deliver(const Packet& publish) {
   const std::string_view topic = ReadString(publish.body);
   const std::string_view tail = publish.body.substr(2 + topic.size());
   if (const auto found = subscribers_.find(GetGroup(topic)); found != subscribers_.end()) {
-    std::uint16_t& id = clients_[found->second].last_packet_id;
+    Client& client = clients_[found->second];
+    const bool has_room = client.in_flight < kInFlightMax;
+    if (has_room) ++client.in_flight;
+    std::uint16_t& id = client.last_packet_id;
     id = static_cast<std::uint16_t>(id % UINT16_MAX + 1);
-    std::string& output = GetOutput(found->second).append(publish.whole);
+    std::string& output =
+        (has_room ? GetOutput(found->second) : client.queued).append(publish.whole);
     output.replace(output.size() - tail.size(), 2,
                    std::string{static_cast<char>(id >> 8U), static_cast<char>(id)});
   }

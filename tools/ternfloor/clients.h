@@ -27,6 +27,8 @@ class Clients {
   struct Client {
     std::string input;
     std::string output;
+    std::string queued;  // deliveries beyond its in-flight window
+    std::size_t in_flight = 0;
     std::uint16_t last_packet_id = 0;
   };
   struct RecordHeader {
@@ -42,6 +44,7 @@ class Clients {
   void HandlePacket(int fd, const Packet& packet, std::string& records);
   // Returns the publisher's packet identifier.
   std::string_view Deliver(const Packet& publish);
+  void SendQueued(int fd);
   std::string& GetOutput(int fd);
   void Respond(int fd, int first_byte, std::string_view body);
 

@@ -38,6 +38,7 @@ int StartTicks(long interval_ns, bool is_leader) {
   const int epoll = Require(::epoll_create1(0), "epoll_create1");
   Clients clients(epoll, port, node);
   ReplicatedLog replicated(arguments[0], node, {arguments.begin() + 4, arguments.end()},
+                           tick_ns != 0,
                            [&clients](std::string_view records) { clients.Apply(records); });
   WatchInput(epoll, replicated.wake_fd());
   const int timer = WatchInput(epoll, StartTicks(tick_ns, node == 0));

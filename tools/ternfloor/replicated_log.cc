@@ -16,6 +16,7 @@ namespace {
 constexpr peer::Lane kLane{peer::LaneClass::kAppend};
 // Written once and then reused, like a journal segment, so that a sync has no metadata to write.
 constexpr std::size_t kFileBytes = std::size_t{32} << 20U;
+constexpr std::size_t kSpareEntries = 10;
 
 std::string_view ViewText(const SharedBytes& bytes) {
   return {reinterpret_cast<const char*>(bytes.bytes().data()), bytes.size()};
@@ -24,8 +25,9 @@ std::string_view ViewText(const SharedBytes& bytes) {
 }  // namespace
 
 ReplicatedLog::ReplicatedLog(const std::string& file, std::uint32_t node,
-                             const std::vector<std::string>& addresses, Apply apply)
+                             const std::vector<std::string>& addresses, bool has_spare, Apply apply)
     : node_(node),
+      has_spare_(has_spare),
       apply_(std::move(apply)),
       file_(Require(::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL, 0600),
                     "cannot create the log")),
@@ -61,7 +63,11 @@ void ReplicatedLog::Propose(std::string_view records) {
   const SharedBytes entry =
       SharedBytes::Copy({reinterpret_cast<const std::uint8_t*>(records.data()), records.size()});
   Send(node_ == 0 ? kAppend : kRecords, entry);
-  Flush();
+  if (has_spare_ && !links_.empty()) {
+    links_.front()->Flush(kLane);  // The spare gets the entry with its commit.
+  } else {
+    Flush();
+  }
   if (node_ != 0) return;
   Write(entry);
   Require(::fdatasync(file_), "cannot sync the log");
@@ -84,21 +90,22 @@ void ReplicatedLog::Receive(std::string& records) {
     const std::scoped_lock lock(mutex_);
     batches.swap(inbox_);
   }
-  std::size_t appended = 0;
   for (const peer::Batch& batch : batches) {
     for (const peer::Frame& frame : batch.frames()) {
       if (frame.kind.raw() == kRecords) {
         records.append(ViewText(frame.bytes));
       } else if (frame.kind.raw() == kAppend) {
         Write(frame.bytes);
-        ++appended;
+        ++unsynced_;
       } else if (frame.kind.raw() == kCommit || ++acknowledged_[batch.from().node] > committed_) {
         Commit();
       }
     }
   }
-  if (appended > 0) Require(::fdatasync(file_), "cannot sync the log");
-  for (; appended > 0; --appended) Send(kAcknowledge);
+  if (unsynced_ >= (has_spare_ && node_ == 2 ? kSpareEntries : 1)) {
+    Require(::fdatasync(file_), "cannot sync the log");
+    for (; unsynced_ > 0; --unsynced_) Send(kAcknowledge);
+  }
   Flush();
 }
 

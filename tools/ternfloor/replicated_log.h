@@ -23,8 +23,9 @@ class ReplicatedLog final : private peer::Owner {
   using Apply = std::function<void(std::string_view records)>;
 
   // `addresses`: of all nodes, or none for a single node. Returns when the peers are connected.
+  // `has_spare`: node 2 syncs only every tenth entry, like a spare follower during group commit.
   ReplicatedLog(const std::string& file, std::uint32_t node,
-                const std::vector<std::string>& addresses, Apply apply);
+                const std::vector<std::string>& addresses, bool has_spare, Apply apply);
 
   // Receive() is due when this is readable.
   [[nodiscard]] int wake_fd() const { return wake_fd_; }
@@ -48,10 +49,12 @@ class ReplicatedLog final : private peer::Owner {
   void OnRoom(const peer::Identity&, peer::Lane) override {}
 
   const std::uint32_t node_;
+  const bool has_spare_;
   const Apply apply_;
   const int file_;
   const int wake_fd_;
   std::size_t offset_ = 0;
+  std::size_t unsynced_ = 0;  // entries of a follower
   std::deque<SharedBytes> uncommitted_;
   std::uint64_t committed_ = 0;
   std::map<std::string, std::uint64_t> acknowledged_;  // by follower
