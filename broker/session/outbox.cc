@@ -65,7 +65,8 @@ bool Outbox::Append(routing::Destination to, const mqtt::MessageView& message,
 }
 
 void Outbox::Flush() {
-  if (!std::exchange(has_open_batches_, false)) return;
+  if (!has_open_batches()) return;
+  has_open_batches_ = false;
   for (Peer& peer : peers_) {
     if (peer.open.empty()) continue;
     const std::size_t cost = peer.open.cost();

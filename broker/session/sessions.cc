@@ -322,11 +322,10 @@ bool Sessions::OnTurn(std::uint64_t now) {
   if (!pick_again_.empty()) PickAgainNow();
   fanout_.floors().Expire(now);
   limit_log_.ReportLoopDrops(counters_, now);
-  const bool has_posted = outbox_.has_open_batches();
   outbox_.Flush();
   const bool more_to_check = still_known_ != SIZE_MAX && CheckSomeStillKnown();
   const bool more_to_enforce = on_enforced_ != nullptr && ContinueEnforcingAccounts();
-  if (overloaded_ || has_posted) overloaded_ = outbox_.over_limit();
+  overloaded_ = outbox_.over_limit();
   FeelPressure();
   if (!overloaded() && !overload_paused_.empty()) ResumeOverloaded();
   reader_.Quiet();
