@@ -25,7 +25,9 @@ void Configuration::Reload(Node& node) {
     const std::lock_guard lock(mutex_);
     running = in_force_.settings;
   }
+  const bool is_valid = reloaded.problems.empty();
   node.Reload(running, reloaded.problems);
+  if (is_valid) log::Info("configuration reloaded");
   const std::lock_guard lock(mutex_);
   done_ = begun_;
   last_ = std::move(reloaded);
@@ -56,7 +58,6 @@ Configuration::Reloaded Configuration::ReadAgain() {
                 {{"key", change.key}, {"value", change.after}});
     }
   }
-  log::Info("configuration reloaded");
   return {std::move(changes), {}};
 }
 
