@@ -303,11 +303,6 @@ class Checker {
       if (settings_.node.role == NodeRole::kArbiter) {
         Add("node.role", "is arbiter, but cluster.seeds is empty; list the cluster's nodes there");
       }
-      if (settings_.node.workers > 1) {
-        loaded_.warnings.push_back(
-            "node.workers has no effect: a node without cluster.seeds runs its shards on one "
-            "thread");
-      }
       return;
     }
     // With other seeds, a forgotten cluster.expect could bootstrap one cluster per node.

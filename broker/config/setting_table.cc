@@ -29,7 +29,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"node.threads", [](S& s) -> Field { return &s.node.threads; }, kPlain, {0, 1023}, kRestart,
    "Number of reactors, the event-loop threads that serve clients. 0: one per CPU that the affinity mask and the cgroup's CPU limit allow."},
   {"node.workers", [](S& s) -> Field { return &s.node.workers; }, kPlain, {0, 256}, kRestart,
-   "Number of threads that run the shards of a cluster node, at most one per shard. 0: one per four reactors, up to 8. A node without cluster.seeds uses one."},
+   "Number of threads that run the shards, at most one per shard. 0: one per four reactors, up to 8."},
   {"node.worker_batch", [](S& s) -> Field { return &s.node.worker_batch; }, kPlain, {0, 1'000'000}, kRestart,
    "The store thread wakes the other workers only if they can take at least this many small messages off it. Lower values spread lighter loads, and cost more CPU."},
   {"node.memory", [](S& s) -> Field { return &s.node.memory; }, kBytes, {0, 1024 * kTiB}, kRunning,

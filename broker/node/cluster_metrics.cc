@@ -144,12 +144,6 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
       {}, controller.metrics().pending_reads);
   metrics.AddGauge("ternmq_shard_sets", "Shard sets of the cluster, each with its own leader.", {},
                    store.shard_sets());
-  metrics.AddGauge("ternmq_store_workers", "Threads that run this node's shards.", {},
-                   [&store] { return static_cast<double>(store.executor().workers()); });
-  metrics.AddCounter(
-      "ternmq_store_parallel_turns_total",
-      "Turns of the store thread that had enough work to share it with the other store workers.",
-      {}, store.executor().forks());
   metrics.AddGauge("ternmq_store_leader", "Shard sets that this node leads.", {}, store.leads());
   metrics.AddGauge(
       "ternmq_slow_disk_demoted",

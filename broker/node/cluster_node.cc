@@ -74,7 +74,6 @@ ClusterNode::ClusterNode(const OpenPort& open_port, Options options, const Membe
                      FindEnd(address, std::move(ended));
                    }} {
   environment_.body_limits = options_.body_limits;
-  environment_.workers = options_.workers;
   environment_.placement = options_.placement;
   environment_.wants_per_shard = [this] { return WantsLeaderPerShard(); };
   std::vector<peer::Peer> peers;

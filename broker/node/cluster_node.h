@@ -34,7 +34,6 @@ class ClusterNode {
   struct Options {
     std::uint8_t keepers = 3;  // nodes that are to have a copy of each shard
     replica::BodyLimits body_limits = {};
-    replica::WorkerOptions workers = {};
     life::PlacementOptions placement;
     directory::FormatVersion formats = life::kUnderstood;
     std::size_t question_bytes = question::kBytesMax;  // see question::Questions

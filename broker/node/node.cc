@@ -82,7 +82,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
               settings.storage.queue_memory,
               replica::kSliceItems,
               replica::AlignToWallClock(
-                  std::chrono::nanoseconds(settings.storage.group_commit).count())},
+                  std::chrono::nanoseconds(settings.storage.group_commit).count()),
+              {CountStoreWorkers(settings.node), settings.node.worker_batch}},
              [this](net::Loop& loop, group::Transport* transport) {
                return MakeGroups(loop, transport);
              }),
@@ -195,7 +196,6 @@ std::unique_ptr<ClusterNode> Node::MakeCluster() const {
   options.formats = FormatsOf(settings_.cluster);
   options.placement.is_factor_exact = settings_.cluster.store_leaders > 1;
   options.question_bytes = FrameBytes(settings_) - 64;  // with what is around it
-  options.workers = {CountStoreWorkers(settings_.node), settings_.node.worker_batch};
   options.io = &storage_.io();
   options.keep_left = [&storage = storage_] { storage.KeepLeft(); };
   return std::make_unique<ClusterNode>(open_port, std::move(options), *membership, boot);
@@ -216,8 +216,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
   // The reactors have their descriptors by now. Without room, the store would fail less clearly.
   RequireRoomForClients(file_budget_);
   if (cluster_ == nullptr) {
-    store_.leaders().sections().front()->SetFeatures(
-        replica::GetLeaderFeatures(FormatsOf(settings_.cluster)));
+    for (const auto& leader : store_.leaders().all())
+      leader->SetFeatures(replica::GetLeaderFeatures(FormatsOf(settings_.cluster)));
   }
   store_.Open();
   store_open_ = true;
@@ -293,7 +293,7 @@ bool Node::AwaitFirstLayout(const std::function<bool()>& stopped) {
   const bool is_new = storage_.data().fresh() && storage_.membership()->record.OfFounders();
   if (!is_new || !cluster_->WantsLeaderPerShard()) return true;
   const auto deadline = std::chrono::steady_clock::now() + kWaitMax;
-  while (!store_.cluster()->ServesPerShard() && std::chrono::steady_clock::now() < deadline) {
+  while (!store_.cluster()->HasFinalLayout() && std::chrono::steady_clock::now() < deadline) {
     if (stopped()) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }

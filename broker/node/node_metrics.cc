@@ -329,6 +329,12 @@ void Node::RegisterMetrics() {
   metrics_.AddGauge("ternmq_group_commit_held_acknowledgements",
                     "Acknowledgements of subscribers that wait for the next group commit.", {},
                     store_.group_commit().held_acknowledgements());
+  metrics_.AddGauge("ternmq_store_workers", "Threads that run this node's shards.", {},
+                    [this] { return static_cast<double>(store_.executor().workers()); });
+  metrics_.AddCounter(
+      "ternmq_store_parallel_turns_total",
+      "Turns of the store thread that had enough work to share it with the other store workers.",
+      {}, store_.executor().forks());
   for (const auto& section : store_.leaders().all()) {
     AddStoreCounters(metrics_, section->store_counters());
   }

@@ -23,13 +23,9 @@ struct ShardSetPlan {
   std::size_t slice_items = 0;
 };
 
-std::uint32_t CountFoundingSets(const StoreWorker::Environment& environment) {
-  return environment.cluster == nullptr ? 1 : environment.cluster->record.sections;
-}
-
 // In the order of StoreLeaders::all().
-std::vector<ShardSetPlan> PlanShardSets(const StoreWorker::Environment& environment) {
-  const std::uint32_t founding = CountFoundingSets(environment);
+std::vector<ShardSetPlan> PlanShardSets(const StoreWorker::Environment& environment,
+                                        std::uint32_t founding) {
   const std::uint32_t shards =
       environment.cluster == nullptr ? 0 : environment.cluster->record.shards;
   std::vector<ShardSetPlan> plans;
@@ -48,52 +44,65 @@ std::vector<ShardSetPlan> PlanShardSets(const StoreWorker::Environment& environm
 StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make_hosting)
     : loop_(0, "store", environment.loop),
       group_commit_(loop_, environment.pacing, environment.cluster != nullptr),
-      publishers_(MakePublishers(environment)),
-      cluster_(MakeCluster(environment.cluster,
-                           {loop_, environment.index, *publishers_.front(), frames_, counters_,
-                            events_, environment.slice_items, environment.loop})),
+      cluster_(MakeCluster(
+          environment.cluster,
+          {loop_, environment.index, GetPublisher(environment, 0, 0), frames_, counters_, events_,
+           environment.slice_items, environment.loop, environment.workers})),
       hosting_(make_hosting(loop_, cluster_ == nullptr ? nullptr : &cluster_->transport())),
-      leaders_(MakeLeaders(environment), CountFoundingSets(environment), hosting_->shards()),
+      standalone_(MakeStandalone(environment)),
+      node_store_(cluster_ != nullptr ? static_cast<NodeStore&>(*cluster_) : *standalone_),
+      leaders_(MakeLeaders(environment), node_store_.layout().sets, hosting_->shards()),
       queue_memory_(environment.queue_memory),
       reader_(environment.epochs.Register()),
       timer_(*this) {
   if (cluster_ != nullptr) {
     cluster_->Attach(leaders_, *hosting_);
     cluster_->AddNodesTo(outbox_);
+  } else {
+    standalone_->Attach(leaders_, hosting_->host());
   }
   for (std::size_t section = 0; section < publishers_.size(); ++section) {
     StoreLeader& leader = *leaders_.all()[section];
     // A leader's own messages do not pass the gate: it drains its outbox while that is closed.
-    publishers_[section]->Wire(leader, cluster_ != nullptr ? cluster_->router() : store());
+    publishers_[section]->Wire(leader, node_store_.router());
     publishers_[section]->TraceWith(leader.tracer());
   }
   if (environment.pacing.interval_ns != 0) loop_.CreateAlarm();
   loop_.AddTurnHook(*this);
 }
 
-std::vector<std::unique_ptr<session::Publisher>> StoreWorker::MakePublishers(
-    const Environment& environment) {
-  const auto strategy =
-      static_cast<routing::SharedStrategy>(environment.settings.shared_subscriptions.strategy);
-  std::vector<std::unique_ptr<session::Publisher>> publishers;
-  for (const ShardSetPlan& set : PlanShardSets(environment)) {
-    publishers.push_back(std::make_unique<session::Publisher>(
-        StoreLeader::Self(set.number), environment.index, strategy, environment.seed + set.number,
-        outbox_, counters_));
+session::Publisher& StoreWorker::GetPublisher(const Environment& environment, std::size_t position,
+                                              std::uint32_t set) {
+  if (position == publishers_.size()) {
+    const auto strategy =
+        static_cast<routing::SharedStrategy>(environment.settings.shared_subscriptions.strategy);
+    publishers_.push_back(
+        std::make_unique<session::Publisher>(StoreLeader::Self(set), environment.index, strategy,
+                                             environment.seed + set, outbox_, counters_));
   }
-  return publishers;
+  return *publishers_[position];
+}
+
+std::unique_ptr<StandaloneStore> StoreWorker::MakeStandalone(const Environment& environment) {
+  if (cluster_ != nullptr) return nullptr;
+  // The store publishes wills as soon as it leads, and their owners are checked.
+  const auto has_accounts = [this] { return !has_account_group_ || accounts_->is_leader(); };
+  return std::make_unique<StandaloneStore>(
+      StandaloneStore::Environment{environment.index, counters_, events_, hosting_->shards(),
+                                   environment.workers, has_accounts});
 }
 
 StoreLeaders::Sections StoreWorker::MakeLeaders(const Environment& environment) {
   StoreLeaders::Sections sections;
-  for (const ShardSetPlan& set : PlanShardSets(environment)) {
+  for (const ShardSetPlan& set : PlanShardSets(environment, node_store_.layout().sets)) {
     const std::size_t position = sections.size();
-    session::StoreEvents& answers = cluster_ == nullptr ? events_ : cluster_->answers(position);
+    session::StoreEvents& answers = node_store_.answers(position);
     sections.push_back(std::make_unique<StoreLeader>(LeaderEnvironment{
-        answers, environment.index, environment.settings, *publishers_[position], frames_,
-        counters_, *hosting_, hosting_->shards(), Incarnation(hosting_->boot()),
-        environment.queue_memory / set.count, set.number, set.count, set.slice_items,
-        cluster_ == nullptr ? 1 : cluster_->layout().retained_stride, &group_commit_.pacer()}));
+        answers, environment.index, environment.settings,
+        GetPublisher(environment, position, set.number), frames_, counters_, *hosting_,
+        hosting_->shards(), Incarnation(hosting_->boot()), environment.queue_memory / set.count,
+        set.number, set.count, set.slice_items, node_store_.layout().retained_stride,
+        &group_commit_.pacer()}));
   }
   return sections;
 }
@@ -149,14 +158,7 @@ void StoreWorker::Open() {
     return;
   }
   // This thread turns the loop until the loop has its own.
-  if (has_account_group_) {
-    // The store publishes wills as soon as it leads, and their owners are checked.
-    StoreLeader& leader = *leaders_.sections().front();
-    leader.SetMayLead(false);
-    while (!accounts_->is_leader()) loop_.RunTurn(kPatienceMs);
-    loop_.PostCall([&leader] { leader.SetMayLead(true); });
-  }
-  while (!leaders_.sections().front()->leads()) loop_.RunTurn(kPatienceMs);
+  while (!standalone_->leads()) loop_.RunTurn(kPatienceMs);
 }
 
 void StoreWorker::Start() {
@@ -193,21 +195,22 @@ void StoreWorker::StopControlLoop() {
 
 void StoreWorker::BeforeInbox() {
   group_commit_.pacer().SetTime(loop_.now_ns());
-  if (cluster_ != nullptr) cluster_->BeginTurn();
+  // A reactor that runs this turn must not wait for workers.
+  if (node_store_.MayFork() && !loop_.has_guest()) node_store_.executor().BeginTurn();
 }
 
 bool StoreWorker::OnTurn(std::uint64_t now_ms) {
   Advance(now_ms);
   // Held publishes name shared groups by their slots in the index, which a change of layout reuses.
-  group_commit_.BeginTurn(cluster_ == nullptr || cluster_->ServesPerShard());
-  if (cluster_ != nullptr) cluster_->RunWorkers(now_ms);
+  group_commit_.BeginTurn(node_store_.HasFinalLayout());
+  node_store_.executor().RunTurn(now_ms);
   hosting_->Receive(now_ms);
-  if (cluster_ != nullptr) cluster_->Receive();
+  node_store_.Receive();
   RunSets(now_ms);
   if (group_commit_.EndTurn()) hosting_->host()->HastenLazy();
   hosting_->Submit();
   if (hosting_->scheduler().is_sweep()) ReportMemoryUse();
-  if (cluster_ != nullptr) cluster_->Send();
+  node_store_.Send();
   // Messages before answers: what a publisher's acknowledgement promises is on its way first.
   outbox_.Flush();
   events_.Flush();
@@ -219,13 +222,13 @@ bool StoreWorker::OnTurn(std::uint64_t now_ms) {
 void StoreWorker::RunSets(std::uint64_t now_ms) {
   SetScheduler& scheduler = hosting_->scheduler();
   if (!leaders_.is_per_shard()) scheduler.RequestSweep();
-  scheduler.Schedule(cluster_ == nullptr ? 1 : cluster_->sections(), now_ms);
+  scheduler.Schedule(node_store_.layout().sets, now_ms);
   if (scheduler.is_sweep()) ApplyResourcePressure();
-  if (cluster_ != nullptr) cluster_->RunSets();
+  node_store_.RunSets();
   const auto leaders = leaders_.sections();
   for (const std::uint32_t set : GetScheduledLeaders()) leaders[set]->Flush();
-  if (cluster_ != nullptr) cluster_->Flush();
-  if (scheduler.is_sweep() && leaders_.is_per_shard()) leaders_.ShareQueueMemory(queue_memory_);
+  node_store_.Flush();
+  if (scheduler.is_sweep() && HasFinalLeaders()) leaders_.ShareQueueMemory(queue_memory_);
   for (const std::uint32_t set : GetScheduledLeaders()) leaders[set]->LetGo();
 }
 
@@ -237,7 +240,7 @@ std::span<const std::uint32_t> StoreWorker::GetScheduledLeaders() const {
 
 bool StoreWorker::ScheduleNextTurn(std::uint64_t now_ms) {
   SetScheduler& scheduler = hosting_->scheduler();
-  bool is_busy = scheduler.has_unscheduled() || (cluster_ != nullptr && cluster_->busy());
+  bool is_busy = scheduler.has_unscheduled() || node_store_.busy();
   std::uint64_t due_ms = scheduler.is_sweep() ? UINT64_MAX : scheduler.sweep_due_ms();
   for (const std::uint32_t set : GetScheduledLeaders()) {
     const StoreLeader& leader = *leaders_.sections()[set];
@@ -257,8 +260,7 @@ bool StoreWorker::ScheduleNextTurn(std::uint64_t now_ms) {
 }
 
 void StoreWorker::Advance(std::uint64_t now_ms) {
-  const bool has_final_layout = cluster_ == nullptr || leaders_.is_per_shard();
-  if (std::exchange(advanced_ms_, now_ms) == now_ms && has_final_layout) return;
+  if (std::exchange(advanced_ms_, now_ms) == now_ms && HasFinalLeaders()) return;
   for (const auto& section : leaders_.sections()) {
     section->Advance(static_cast<std::int64_t>(now_ms));
   }

@@ -28,6 +28,7 @@
 #include "broker/replica/leader/shard_hosting.h"
 #include "broker/replica/leader/store_leaders.h"
 #include "broker/replica/office/cluster_store.h"
+#include "broker/replica/office/standalone_store.h"
 #include "broker/replica/store_link.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
@@ -54,6 +55,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
     std::uint64_t queue_memory = config::Storage().queue_memory;
     std::size_t slice_items = kSliceItems;
     PacingOptions pacing = {};
+    WorkerOptions workers = {};
   };
   // Makes what hosts the groups of the shards, on this loop; with the way to other nodes, if there
   // are any.
@@ -102,10 +104,8 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   [[nodiscard]] net::Loop& accounts_loop() {
     return cluster_ != nullptr ? cluster_->control().loop() : loop_;
   }
-  [[nodiscard]] session::Store& store() {
-    return cluster_ != nullptr ? cluster_->gate()
-                               : static_cast<session::Store&>(*leaders_.sections().front());
-  }
+  [[nodiscard]] RequestSink& store() { return node_store_.gate(); }
+  [[nodiscard]] const ShardExecutor& executor() const { return node_store_.executor(); }
   [[nodiscard]] GroupCommit& group_commit() { return group_commit_; }
   [[nodiscard]] const StoreLeaders& leaders() const { return leaders_; }
   // Null in a cluster of one.
@@ -116,8 +116,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   }
   // On the loop: who is connected to this node with this identifier; nothing: nobody.
   [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const {
-    return cluster_ != nullptr ? cluster_->ConnectionOf(client_id)
-                               : leaders_.ConnectionOf(client_id);
+    return node_store_.ConnectionOf(client_id);
   }
   [[nodiscard]] const session::Counters& counters() const { return counters_; }
 
@@ -127,6 +126,9 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   void BeforeSleep() override { reader_.Offline(); }
   void AfterSleep() override;
   void Advance(std::uint64_t now_ms);
+  [[nodiscard]] bool HasFinalLeaders() const {
+    return cluster_ == nullptr || leaders_.is_per_shard();
+  }
   void RunSets(std::uint64_t now_ms);
   [[nodiscard]] std::span<const std::uint32_t> GetScheduledLeaders() const;
   // Returns true if it is due at once.
@@ -135,8 +137,10 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   void ReportMemoryUse();
   void StopControlLoop();
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
-  [[nodiscard]] std::vector<std::unique_ptr<session::Publisher>> MakePublishers(
-      const Environment& environment);
+  // For the leader at `position` in StoreLeaders::all(); made at the first call, in order.
+  [[nodiscard]] session::Publisher& GetPublisher(const Environment& environment,
+                                                 std::size_t position, std::uint32_t set);
+  [[nodiscard]] std::unique_ptr<StandaloneStore> MakeStandalone(const Environment& environment);
   [[nodiscard]] StoreLeaders::Sections MakeLeaders(const Environment& environment);
 
   net::WorkerLoop loop_;
@@ -147,9 +151,11 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   std::unique_ptr<auth::Gate> gate_;
   EventLink events_;
   session::Outbox outbox_;
-  const std::vector<std::unique_ptr<session::Publisher>> publishers_;  // as StoreLeaders::all()
-  const std::unique_ptr<ClusterStore> cluster_;                        // null: a cluster of one
+  std::vector<std::unique_ptr<session::Publisher>> publishers_;  // as StoreLeaders::all()
+  const std::unique_ptr<ClusterStore> cluster_;                  // null: a cluster of one
   const std::unique_ptr<ShardHosting> hosting_;
+  const std::unique_ptr<StandaloneStore> standalone_;  // null in a cluster
+  NodeStore& node_store_;                              // one of the two
   StoreLeaders leaders_;
   const std::uint64_t queue_memory_;
   accounts::Replica* accounts_ = nullptr;

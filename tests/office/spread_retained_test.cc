@@ -12,6 +12,7 @@
 #include "broker/replica/leader/shard_layout.h"
 #include "broker/replica/office/retained_scanner.h"
 #include "broker/replica/office/retained_usage_exchange.h"
+#include "broker/replica/office/store_proxy.h"
 #include "broker/session/presence.h"
 #include "storage/base/fields.h"
 
@@ -48,7 +49,10 @@ class ScannedSets {
   explicit ScannedSets(const ShardLayout& layout)
       : layout_(layout),
         scanner_(
-            NodeNumber(0), [this](std::uint32_t set) -> StoreProxy& { return sets_[set]->proxy; },
+            NodeNumber(0),
+            [this](std::uint32_t set, request::ScanRetained&& scan) {
+              sets_[set]->proxy.Forward(std::move(scan));
+            },
             results_) {
     for (std::uint32_t set = 0; set < layout.sets; ++set) {
       sets_.push_back(std::make_unique<Set>(*this));

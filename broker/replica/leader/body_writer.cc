@@ -38,7 +38,7 @@ bool BodyWriter::ShouldShare(std::size_t bytes, std::size_t queues) const {
 BodyId BodyWriter::Add(const SharedBytes& payload, bool resident, std::int64_t keep_ms) {
   LeaderBodies& bodies = worker_.bodies;
   LeaderBodies::Named& named = bodies.named[MakePayloadKey(payload, resident)];
-  if (named.id == 0) named.id = ++worker_.last_body_id;
+  if (named.id == 0) named.id = worker_.last_body_id += worker_.body_id_step;
   const auto [at, added] = pinned_.try_emplace(named.id, Upload{named.id, payload, resident});
   Upload& upload = at->second;
   upload.keep_until_ms = std::max(upload.keep_until_ms, worker_.now_ms + keep_ms);

@@ -31,6 +31,7 @@ std::vector<ShardOutbox::Item::Pick> OutboxPublisher::PickFor(
     const Source& source, const session::Publication& publication,
     const session::Subscription* group, std::span<const ShardOutbox::Item::Pick> before,
     bool again) {
+  if (!parts_.logs_picks) return {};
   if (parts_.others == nullptr && !parts_.features.logs_ephemeral_picks) return {};
   std::optional<routing::Slot> only;
   if (group != nullptr) only = parts_.lists.SlotOf(*group);
@@ -64,12 +65,12 @@ void OutboxPublisher::PublishFor(std::uint32_t waiter, const Source& source,
   session::Publisher::Outcome outcome;
   if (group == nullptr) {
     const bool known = !parts_.observer->TakeItem(source);
-    const session::Publisher::Reached reached{known, had, true,
+    const session::Publisher::Reached reached{known, had, parts_.logs_picks,
                                               parts_.features.logs_ephemeral_picks};
     outcome = parts_.publisher.Publish(publication, ticket, &reached);
   } else if (had.empty()) {
     const session::Publisher::Reached reached{
-        false, {}, true, parts_.features.logs_ephemeral_picks};
+        false, {}, parts_.logs_picks, parts_.features.logs_ephemeral_picks};
     outcome =
         parts_.publisher.PublishToGroup(publication, parts_.lists.SlotOf(*group), ticket, &reached);
   }

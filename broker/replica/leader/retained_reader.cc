@@ -29,7 +29,7 @@ void RetainedReader::Scan(net::ConnectionHandle connection, std::uint32_t scan,
 }
 
 void RetainedReader::MaybeAttachFloor(std::vector<session::Subscription>& subscriptions) {
-  if (parts_.lives.clustered() || !NeedsFloor()) return;
+  if (parts_.lives.clustered() || parts_.sections > 1 || !NeedsFloor()) return;
   const std::vector<std::string> filters = ListReplayedFilters(subscriptions);
   if (!filters.empty()) AttachFloor(CollectFloor(filters), subscriptions);
 }

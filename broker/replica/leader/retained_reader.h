@@ -27,7 +27,8 @@ class RetainedReader {
   [[nodiscard]] bool NeedsFloor() const {
     return parts_.features.orders_retained && retaining_.has_written();
   }
-  // For a durable SUBSCRIBE on a single node. In a cluster the client's node does it (FloorReader).
+  // For a durable SUBSCRIBE to a single node's only set. Otherwise the router does it
+  // (FloorReader).
   void MaybeAttachFloor(std::vector<session::Subscription>& subscriptions);
 
   // Once per turn: requests a read index for all that waits.

@@ -50,7 +50,9 @@ ShardLeaders StoreLeader::MakeShards() {
 }
 
 std::unique_ptr<ShardMachine> StoreLeader::MakeMachine(std::uint32_t shard) {
-  return std::make_unique<ShardMachine>(LimitsOf(parts_.settings, parts_.sections),
+  // A single node's log must apply alike with any number of sets.
+  const std::uint32_t sets = parts_.lives.clustered() ? parts_.sections : 1;
+  return std::make_unique<ShardMachine>(LimitsOf(parts_.settings, sets),
                                         *shards_[shard / parts_.sections]);
 }
 
@@ -62,6 +64,23 @@ void StoreLeader::AdoptShard(ShardMachine& machine, const StoreLeader& previous)
   reader_.queue().ContinueNumbersOf(previous.reader_.queue());
   shards_.front()->Succeed(previous.shard_leader(parts_.section));
   machine.SetLeader(*shards_.front());
+}
+
+void StoreLeader::ShareHistory(std::span<const std::unique_ptr<StoreLeader>> leaders) {
+  BodyId highest = 0;
+  for (const auto& leader : leaders) highest = std::max(highest, leader->parts_.last_body_id);
+  for (const auto& leader : leaders) {
+    WorkerParts& parts = leader->parts_;
+    // Shards that later share a set must not have different bodies under one ID.
+    parts.last_body_id = highest + parts.section;
+    parts.body_id_step = parts.sections;
+    // A logged pick would name a set. The member's shard remembers it anyway (G2).
+    parts.logs_picks = false;
+    for (const auto& other : leaders) {
+      if (other == leader) continue;
+      for (const auto& shard : other->shards_) parts.earlier_picks.Add(shard->shard());
+    }
+  }
 }
 
 void StoreLeader::Retire() {
@@ -187,13 +206,17 @@ void StoreLeader::Flush() {
   reader_.Flush();
   retaining_.Flush();
   // First all outboxes: what they send becomes entries of any shard.
-  for (const auto& shard : shards_) shard->FlushOutbox();
+  FlushOutboxes();
   if (parts_.features.compares) CompareNextSlice();
   bodies_.ProposeChunks();
   // Feeding may begin the replay of a large retained value.
   do {
     FlushShards();
   } while (bodies_.ProposeChunks());
+}
+
+void StoreLeader::FlushOutboxes() {
+  for (const auto& shard : shards_) shard->FlushOutbox();
 }
 
 bool StoreLeader::CanRunOnWorker() const {
@@ -267,11 +290,19 @@ void StoreLeader::Publish(routing::Destination shard, const mqtt::MessageView& m
                           std::span<const session::SlotPick> slots, routing::Stamp stamp,
                           session::Ticket ticket) {
   TERN_CHECK(shard == Self(parts_.section), "a message reaches the worker that it is for");
+  PublishMatched(message, shared_payload, origin, slots, stamp, ticket, {});
+}
+
+void StoreLeader::PublishMatched(const mqtt::MessageView& message,
+                                 const SharedBytes& shared_payload, const session::Origin& origin,
+                                 std::span<const session::SlotPick> slots, routing::Stamp stamp,
+                                 session::Ticket ticket, const Source& source) {
+  if (source.number != 0) parts_.needs_flush = true;  // The other set may flush after this one.
   session::Publication publication(message, shared_payload, origin, parts_.frames);
   const std::uint32_t waiter =
       ticket.number == 0 ? Waiters::kNobody : parts_.waiters.Begin({ticket, nullptr, 0});
-  publishing_.Begin(waiter, {});
-  publishing_.Pace(ticket);
+  publishing_.Begin(waiter, source);
+  if (source.number == 0) publishing_.Pace(ticket);
   publishing_.Deliver(publication, slots, stamp);
   publishing_.End();
   parts_.CloseWaiter(waiter);
@@ -368,6 +399,7 @@ void StoreLeader::SetRetained(const mqtt::MessageView& message, const SharedByte
 
 void StoreLeader::Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                          session::Ticket ticket, RequestNumber number) {
+  parts_.needs_flush = true;  // As in PublishMatched().
   retaining_.Set(message, shared_payload, ticket, SourceOf(ticket, number));
 }
 

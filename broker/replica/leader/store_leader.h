@@ -24,6 +24,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -72,6 +73,9 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
   [[nodiscard]] std::unique_ptr<ShardMachine> MakeMachine(std::uint32_t shard);
   // The leader of a per-shard set takes its shard from the founding set's, which is_out().
   void AdoptShard(ShardMachine& machine, const StoreLeader& previous);
+  // For the leaders of a single node, when all have begun to lead. The shards may have been grouped
+  // differently before, and may be again.
+  static void ShareHistory(std::span<const std::unique_ptr<StoreLeader>> leaders);
   // It has given all its shards away.
   void Retire();
   // It does not lead, and has nothing left of its last leadership.
@@ -125,6 +129,8 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
   [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
   // The end of a turn: feeds clients and proposes what has come up.
   void Flush();
+  // The part of Flush() that sends to other sets.
+  void FlushOutboxes();
   // Whether a store worker may pass it requests, apply entries and call FlushShards(), the part of
   // Flush() that concerns no other set.
   [[nodiscard]] bool CanRunOnWorker() const;
@@ -204,6 +210,11 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
   void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override {
     reader_.ReadFloor(ticket, filters);
   }
+
+  // Publish(), also for the outbox item `source` of another set on a single node.
+  void PublishMatched(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+                      const session::Origin& origin, std::span<const session::SlotPick> slots,
+                      routing::Stamp stamp, session::Ticket ticket, const Source& source);
 
   // Only in a cluster; see LeaderRequest.
   void Resume(const ResumeRequest& request);

@@ -105,6 +105,7 @@ struct WorkerParts {
   Waiters waiters;
   std::uint32_t office = 1;  // counted: tickets of earlier ones are nobody's
   EarlierPicks earlier_picks;
+  bool logs_picks = true;  // false: `earlier_picks` has those of all sets
   SealOrder seal_order;
   LeaderFeatures features;
   LeaderObserver standalone;
@@ -116,6 +117,7 @@ struct WorkerParts {
   LeaderBodies bodies;
   ChunkPacer chunk_pacer{host.chunk_load()};
   BodyId last_body_id = 0;
+  BodyId body_id_step = 1;
   session::LimitLog limit_log;
   session::Tracer tracer;
   // Slots cost 8 bytes per connection of the whole cluster in each set; hashing costs about 48 per

@@ -1,6 +1,6 @@
 tern_library(tern_office
   SOURCES body_pool.cc body_receiver.cc body_sender.cc body_table.cc
-          control_loop.cc floor_reader.cc
+          control_loop.cc floor_reader.cc local_set.cc standalone_store.cc
           cluster_store.cc cluster_store_sets.cc request_router.cc events.cc neighbours.cc old_routes.cc requests.cc route_link.cc
           message_forwarder.cc peer_records.cc route_advertiser.cc route_table.cc
           section.cc store_proxy.cc store_proxy_events.cc store_proxy_requests.cc store_proxy_split.cc

@@ -147,7 +147,8 @@ void ClusterStore::Attach(StoreLeaders& leaders, ShardHosting& hosting) {
       published, led, sections(), parts_.slice_items});
   migration_.splitter().SetRoutes(neighbours_->routes());
   router_.Attach(*neighbours_, migration_.splitter(), sections_, layout());
-  executor_.Attach(std::span(all_sections_).last(environment_.record.shards), host, *transport_);
+  executor_.Attach(ListSets(std::span(all_sections_).last(environment_.record.shards)), &host,
+                   transport_.get());
   AttachSections(0);
 }
 
@@ -176,12 +177,6 @@ void ClusterStore::AddNodesTo(session::Outbox& outbox) {
 }
 
 // ---- Turns ------------------------------------------------------------------------------------
-
-void ClusterStore::BeginTurn() {
-  // A reactor that runs this turn must not wait for workers.
-  if (migration_.is_complete() && !migration_.busy() && !parts_.loop.has_guest())
-    executor_.BeginTurn();
-}
 
 void ClusterStore::Receive() {
   const std::uint64_t now_ms = environment_.licence.NowMs();
@@ -257,7 +252,7 @@ void ClusterStore::Align() {
     environment_.on_left();
   }
   balancer_.Balance(aligned_ms_);
-  executor_.AssignShards();
+  if (migration_.is_per_shard()) executor_.AssignShards();
 }
 
 // ---- Nodes ------------------------------------------------------------------------------------

@@ -6,8 +6,7 @@
 // rule 9). The sections of the bootstrap may be replaced once, by one for each shard
 // (LayoutMigration).
 //
-// Turns (by StoreWorker): Receive() after the host has received, RunSets() once the turn's sets are
-// scheduled, Flush() after the store's, Send() last. Home: the worker.
+// Home: the worker.
 #pragma once
 
 #include <algorithm>
@@ -29,6 +28,7 @@
 #include "broker/replica/office/control_loop.h"
 #include "broker/replica/office/layout_migration.h"
 #include "broker/replica/office/neighbours.h"
+#include "broker/replica/office/node_store.h"
 #include "broker/replica/office/request_router.h"
 #include "broker/replica/office/retained_usage_exchange.h"
 #include "broker/replica/office/section.h"
@@ -80,10 +80,9 @@ struct ClusterEnvironment {
   life::PlacementOptions placement = {};
   // Whether this node agrees to change to one leader per shard. Null: it does not.
   std::function<bool()> wants_per_shard = {};
-  WorkerOptions workers = {};
 };
 
-class ClusterStore final : private life::Member::Listener {
+class ClusterStore final : public NodeStore, private life::Member::Listener {
  public:
   struct Parts {
     net::Loop& loop;
@@ -94,10 +93,11 @@ class ClusterStore final : private life::Member::Listener {
     EventSink& clients;  // of this node
     std::size_t slice_items;
     net::LoopOptions control_loop;
+    WorkerOptions workers;
   };
 
   ClusterStore(const ClusterEnvironment& environment, const Parts& parts);
-  ~ClusterStore();
+  ~ClusterStore() override;
 
   // For the host of the groups.
   [[nodiscard]] group::Transport& transport() { return *transport_; }
@@ -108,31 +108,26 @@ class ClusterStore final : private life::Member::Listener {
   [[nodiscard]] std::uint32_t sections() const {
     return static_cast<std::uint32_t>(sections_.size());
   }
-  [[nodiscard]] ShardLayout layout() const {
+  [[nodiscard]] ShardLayout layout() const override {
     return {environment_.record.shards, sections(), environment_.record.retained_stride()};
   }
-  // What a leader answers, whosever client it is; by its position in StoreLeaders::all().
-  [[nodiscard]] session::StoreEvents& answers(std::size_t position) {
+  [[nodiscard]] session::StoreEvents& answers(std::size_t position) override {
     return all_sections_[position]->answers();
   }
-  // Where the reactors send their requests.
-  [[nodiscard]] session::Store& gate() { return migration_.gate(); }
-  // The same without the gate.
-  [[nodiscard]] session::Store& router() { return router_; }
+  [[nodiscard]] RequestSink& gate() override { return migration_.gate(); }
+  [[nodiscard]] RequestSink& router() override { return router_; }
   // Before the first turn. All outlive the last turn.
   void Attach(StoreLeaders& leaders, ShardHosting& hosting);
   // The way of messages that nobody answers for; before the first turn.
   void AddNodesTo(session::Outbox& outbox);
 
-  // Before the inbox, and after it but before the host receives; see ShardExecutor.
-  void BeginTurn();
-  void RunWorkers(std::uint64_t now_ms) { executor_.RunTurn(now_ms); }
-  void Receive();
-  void RunSets();
-  void Flush();
-  void Send();
-  // Something is left for the next turn, which should come at once.
-  [[nodiscard]] bool busy() const;
+  [[nodiscard]] ShardExecutor& executor() override { return executor_; }
+  [[nodiscard]] bool MayFork() const override { return HasFinalLayout() && !migration_.busy(); }
+  void Receive() override;
+  void RunSets() override;
+  void Flush() override;
+  void Send() override;
+  [[nodiscard]] bool busy() const override;
 
   // Who belongs to the cluster, as another node says. One that has come while this one was away may
   // lead by now, and is the only one to send the log that tells of it.
@@ -150,18 +145,17 @@ class ClusterStore final : private life::Member::Listener {
   // that wait for an answer.
   [[nodiscard]] const Gauge& leads() const { return leads_; }
   [[nodiscard]] const Gauge& shard_sets() const { return shard_sets_; }
-  [[nodiscard]] bool ServesPerShard() const { return migration_.is_complete(); }
+  [[nodiscard]] bool HasFinalLayout() const override { return migration_.is_complete(); }
   [[nodiscard]] std::int64_t unanswered() const;
   [[nodiscard]] const Neighbours& neighbours() const { return *neighbours_; }
   [[nodiscard]] const BodyCounters& body_counters() const { return bodies_.counters; }
-  [[nodiscard]] const ShardExecutor& executor() const { return executor_; }
   [[nodiscard]] const life::Member& member() const { return member_; }
   [[nodiscard]] const snapshot::Transfers& transfers() const { return *transfers_; }
   // The node that leads the section of this client; empty: none that is known.
   [[nodiscard]] std::string LeaderOf(std::string_view client_id) const;
   [[nodiscard]] std::string GetShardLeader(std::uint32_t shard) const;
   // Who is connected to this node with this identifier; nothing: nobody. Looks at every client.
-  [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const;
+  [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const override;
 
   // session::RouteFeed, as posted by the reactors.
   void RouteChanged(std::string_view share, std::string_view filter) {
@@ -217,7 +211,7 @@ class ClusterStore final : private life::Member::Listener {
   BodyEnvironment bodies_;
   std::unique_ptr<Neighbours> neighbours_;
   RequestRouter router_;
-  ShardExecutor executor_{environment_.workers, environment_.record.shards};
+  ShardExecutor executor_{parts_.workers, environment_.record.shards};
   std::deque<ShardObserver> observers_;
   RetainedUsageExchange retained_usage_;
   std::vector<std::unique_ptr<Section>> all_sections_;  // as StoreLeaders::all(); never changes

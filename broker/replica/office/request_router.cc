@@ -33,27 +33,35 @@ RequestRouter::RequestRouter(const Environment& environment)
     : environment_(environment),
       scanner_(
           environment.self,
-          [this](std::uint32_t set) -> StoreProxy& { return sets_[set]->proxy(); }, events_),
+          [this](std::uint32_t set, request::ScanRetained&& scan) {
+            sets_[set]->Forward(std::move(scan));
+          },
+          events_),
       floors_(environment.counters) {}
 
-void RequestRouter::Attach(Neighbours& neighbours, PublishSplitter& splitter, Sets sets,
-                           const ShardLayout& layout) {
-  neighbours_ = &neighbours;
-  splitter_ = &splitter;
-  sets_ = sets;
+void RequestRouter::Attach(std::vector<ShardSet*> sets, const ShardLayout& layout) {
+  sets_ = std::move(sets);
   layout_ = layout;
 }
 
-void RequestRouter::SwitchSets(Sets sets, const ShardLayout& layout) {
-  const Sets founding = std::exchange(sets_, sets);
-  layout_ = layout;
+void RequestRouter::Attach(Neighbours& neighbours, PublishSplitter& splitter, Sections sections,
+                           const ShardLayout& layout) {
+  neighbours_ = &neighbours;
+  splitter_ = &splitter;
+  sections_ = sections;
+  Attach(ListSets(sections), layout);
+}
+
+void RequestRouter::SwitchSets(Sections sections, const ShardLayout& layout) {
+  const Sections founding = std::exchange(sections_, sections);
+  Attach(ListSets(sections), layout);
   for (std::uint32_t set = 0; set < founding.size(); ++set) {
     founding[set]->proxy().MoveClients(
         [this, set](net::ConnectionHandle connection, std::string_view client_id) -> StoreProxy& {
-          if (client_id.empty()) return sets_[set]->proxy();
+          if (client_id.empty()) return sections_[set]->proxy();
           const std::uint32_t shard = layout_.ShardOfClient(client_id);
           home_sets_[connection] = shard;
-          return sets_[shard]->proxy();
+          return sections_[shard]->proxy();
         });
   }
   // What the founding leaders have asked of other sets.
@@ -67,6 +75,20 @@ void RequestRouter::SetFeatures(bool orders_retained, bool logs_ephemeral_picks)
   logs_ephemeral_picks_ = logs_ephemeral_picks;
 }
 
+bool RequestRouter::OrdersRetained() const {
+  return is_clustered() ? orders_retained_.Value() != 0 : sets_.front()->store().OrdersRetained();
+}
+
+bool RequestRouter::NeedsRetainedFloor() const {
+  if (is_clustered()) return OrdersRetained();
+  return std::ranges::any_of(sets_,
+                             [](ShardSet* set) { return set->store().NeedsRetainedFloor(); });
+}
+
+void RequestRouter::AnnounceRetainedWrite() {
+  if (!is_clustered()) sets_.front()->store().AnnounceRetainedWrite();
+}
+
 void RequestRouter::CompleteForwarded(const session::Ticket& ticket) {
   if (ticket.connection) return environment_.clients.OnPublished(ticket, true);
   completed_.push_back(ticket);
@@ -74,6 +96,10 @@ void RequestRouter::CompleteForwarded(const session::Ticket& ticket) {
 
 void RequestRouter::Flush(std::uint64_t now_ms) {
   FlushFloorReads(now_ms);
+  CompleteLeaderRequests();
+}
+
+void RequestRouter::CompleteLeaderRequests() {
   for (const session::Ticket& ticket : std::exchange(completed_, {})) {
     // After a change of layout, a leader that has not adopted its shard yet could mistake a ticket
     // of the founding set for its own.
@@ -90,20 +116,23 @@ void RequestRouter::DropRequests() {
   floors_.Clear();
 }
 
-Section& RequestRouter::GetHomeSet(net::ConnectionHandle connection) const {
-  if (sets_.size() == 1) return *sets_.front();
+std::uint32_t RequestRouter::FindHome(net::ConnectionHandle connection) const {
+  if (sets_.size() == 1) return 0;
   const auto found = home_sets_.find(connection);
-  return *sets_[found == home_sets_.end() ? 0 : found->second];
+  return found == home_sets_.end() ? 0 : found->second;
 }
 
-StoreProxy::Sender RequestRouter::ClassifySender(net::ConnectionHandle connection,
-                                                 const Section& to) const {
-  const Section& home = GetHomeSet(connection);
-  if (!home.proxy().Owns(connection)) return StoreProxy::Sender::kNoSession;
-  return &home == &to ? StoreProxy::Sender::kThisSet : StoreProxy::Sender::kOtherSet;
+RequestSender RequestRouter::ClassifySender(net::ConnectionHandle connection,
+                                            std::uint32_t to) const {
+  if (!is_clustered()) return RequestSender::kThisSet;  // Only a proxy needs to know.
+  const std::uint32_t home = FindHome(connection);
+  if (!std::as_const(*sections_[home]).proxy().Owns(connection)) return RequestSender::kNoSession;
+  return home == to ? RequestSender::kThisSet : RequestSender::kOtherSet;
 }
 
 void RequestRouter::Submit(StoreRequest&& request) {
+  if (has_only_local_leader())
+    return sets_.front()->Submit(std::move(request), RequestSender::kThisSet);
   // Its client may have reconnected elsewhere, and this must not follow its newer messages (G4).
   if (!orphans_.empty() && orphans_.contains(GetPublisher(request))) [[unlikely]] {
     return environment_.counters.Drop(session::DropReason::kLeaderChanged);
@@ -112,7 +141,8 @@ void RequestRouter::Submit(StoreRequest&& request) {
 }
 
 void RequestRouter::Route(request::Claim& request) {
-  if (!neighbours_->AwaitsPlaceOf(request.claim->connection)) return PassClaim(std::move(request));
+  if (!is_clustered() || !neighbours_->AwaitsPlaceOf(request.claim->connection))
+    return PassClaim(std::move(request));
   const std::shared_ptr<session::ClaimRequest> kept = std::move(request.claim);
   neighbours_->AwaitMessagesOf(kept->connection,
                                [this, kept] { PassClaim(request::Claim(std::move(*kept))); });
@@ -121,7 +151,7 @@ void RequestRouter::Route(request::Claim& request) {
 void RequestRouter::PassClaim(request::Claim request) {
   const std::uint32_t section = layout_.SetOfClient(request.claim->client_id);
   home_sets_[request.claim->connection] = section;
-  sets_[section]->proxy().Forward(std::move(request));
+  sets_[section]->Forward(std::move(request));
 }
 
 void RequestRouter::Route(request::Subscribe& request) {
@@ -129,21 +159,21 @@ void RequestRouter::Route(request::Subscribe& request) {
   std::vector<session::Subscription>& subscriptions = request.subscriptions;
   floors_.FinishNow(connection);  // Keeps the connection's requests in order.
   std::vector<std::string> filters = ListReplayedFilters(subscriptions);
-  if (filters.empty() || !OrdersRetained()) {
-    return GetHomeProxy(connection).Forward(std::move(request));
+  if (filters.empty() || !NeedsRetainedFloor()) {
+    return GetHomeSet(connection).Forward(std::move(request));
   }
-  floors_.Read(
+  ReadFloor(
       connection, std::move(filters),
       [this, connection, waiting = std::move(subscriptions)](session::RetainedFloor floor) mutable {
         AttachFloor(std::move(floor), waiting);
-        GetHomeProxy(connection).Forward(request::Subscribe{connection, std::move(waiting)});
+        GetHomeSet(connection).Forward(request::Subscribe{connection, std::move(waiting)});
       });
 }
 
 void RequestRouter::Route(request::Unsubscribe& request) {
   floors_.FinishNow(request.connection);
-  StoreProxy& proxy = GetHomeProxy(request.connection);
-  proxy.Forward(std::move(request));
+  ShardSet& set = GetHomeSet(request.connection);
+  set.Forward(std::move(request));
 }
 
 void RequestRouter::Route(request::ScanRetained& request) {
@@ -153,18 +183,23 @@ void RequestRouter::Route(request::ScanRetained& request) {
 
 void RequestRouter::Route(request::ReadRetainedFloor& request) {
   if (request.filters.empty()) request.filters.emplace_back("#");
-  floors_.Read(request.ticket.connection, std::move(request.filters),
-               [this, ticket = request.ticket](const session::RetainedFloor& floor) {
-                 environment_.clients.OnRetainedFloor(ticket, floor);
-               });
+  ReadFloor(request.ticket.connection, std::move(request.filters),
+            [this, ticket = request.ticket](const session::RetainedFloor& floor) {
+              environment_.clients.OnRetainedFloor(ticket, floor);
+            });
+}
+
+void RequestRouter::ReadFloor(net::ConnectionHandle connection, std::vector<std::string> filters,
+                              FloorReader::Done done) {
+  floors_.Read(connection, std::move(filters), std::move(done));
+  if (!is_clustered()) FlushFloorReads(/*now_ms=*/0);  // Local sets respond at once.
 }
 
 void RequestRouter::FlushFloorReads(std::uint64_t now_ms) {
   floors_.Expire(now_ms);
   if (!floors_.has_unsent()) return;
   floors_.Flush(layout_, now_ms, [this](std::uint32_t set, std::uint64_t number) {
-    sets_[set]->proxy().Forward(
-        request::ReadRetainedFloor{{StoreOf(environment_.self), number}, {}});
+    sets_[set]->Forward(request::ReadRetainedFloor{{StoreOf(environment_.self), number}, {}});
   });
 }
 
@@ -173,15 +208,17 @@ void RequestRouter::Route(request::End& request) {
   const session::EndRequest& end = request.end;
   scanner_.Cancel(end.connection);
   floors_.FinishNow(end.connection);
+  // Local sets take all earlier requests in this turn.
+  if (!is_clustered()) return GetHomeSet(end.connection).Forward(request);
   neighbours_->AwaitMessagesOf(
-      end.connection, [this, end] { GetHomeProxy(end.connection).Forward(request::End{end}); },
+      end.connection, [this, end] { GetHomeSet(end.connection).Forward(request::End{end}); },
       EndInOtherSets(end.connection));
 }
 
 std::shared_ptr<std::size_t> RequestRouter::EndInOtherSets(net::ConnectionHandle connection) {
-  const StoreProxy* const home = &GetHomeProxy(connection);
+  const StoreProxy* const home = &sections_[FindHome(connection)]->proxy();
   std::vector<StoreProxy*> others;
-  for (const auto& section : sets_) {
+  for (const auto& section : sections_) {
     StoreProxy* const proxy = &section->proxy();
     if (proxy != home && proxy->Knows(connection)) others.push_back(proxy);
   }
@@ -205,7 +242,11 @@ void RequestRouter::Publish(routing::Destination to, const mqtt::MessageView& me
                                 item, shared_payload);
   }
   const std::uint32_t section = session::SectionOf(to);
-  StoreProxy& proxy = sets_[section]->proxy();
+  if (!is_clustered()) {  // The slots are valid for that leader, which saves a second match.
+    return sets_[section]->store().PublishMatched(message, shared_payload, origin, slots, stamp,
+                                                  of_store ? WrapTicket(ticket) : ticket, item);
+  }
+  StoreProxy& proxy = sections_[section]->proxy();
   const Names groups = NameGroups(slots, stamp, [](const auto& pick) { return pick.shared(); });
   Unmatched unmatched{groups.views};
   // Matched before its filters were known here.
@@ -232,7 +273,7 @@ void RequestRouter::Publish(routing::Destination to, const mqtt::MessageView& me
                                                  WrapTicket(ticket),
                                                  {item.number, item.oldest, item.id}});
   }
-  if (ClassifySender(origin.connection, *sets_[section]) == StoreProxy::Sender::kOtherSet) {
+  if (ClassifySender(origin.connection, section) == RequestSender::kOtherSet) {
     proxy.Remember(origin.connection);
   }
   proxy.Forward(request::ForwardPublish{message, shared_payload, origin, unmatched, ticket});
@@ -244,23 +285,25 @@ void RequestRouter::Route(request::Publish& request) {
   };
   if (request.to.kind() != routing::Destination::Kind::kShard || session::IsCatchAll(request.to) ||
       !std::ranges::all_of(request.slots, is_plain)) {
+    // It must not overtake the client's earlier messages, in whichever set the member is (G4).
+    if (!is_clustered()) std::ranges::for_each(sets_, &ShardSet::RunQueued);
     return Publish(request.to, request.message->view(), request.message->shared_payload(),
                    request.origin, request.slots, request.stamp, request.ticket);
   }
-  Section& set = *sets_[session::SectionOf(request.to)];
-  const StoreProxy::Sender sender = ClassifySender(request.origin.connection, set);
-  set.Submit(std::move(request), sender);
+  const std::uint32_t set = session::SectionOf(request.to);
+  const RequestSender sender = ClassifySender(request.origin.connection, set);
+  sets_[set]->Submit(std::move(request), sender);
 }
 
 void RequestRouter::Route(request::ReceiveQos2& request) {
-  Section& set = GetHomeSet(request.origin.connection);
-  set.Submit(std::move(request), StoreProxy::Sender::kThisSet);
+  ShardSet& set = GetHomeSet(request.origin.connection);
+  set.Submit(std::move(request), RequestSender::kThisSet);
 }
 
 void RequestRouter::Route(request::SetRetained& request) {
-  Section& set = *sets_[layout_.SetOfRetained(request.message->view().topic)];
-  const StoreProxy::Sender sender = ClassifySender(request.ticket.connection, set);
-  set.Submit(std::move(request), sender);
+  const std::uint32_t set = layout_.SetOfRetained(request.message->view().topic);
+  const RequestSender sender = ClassifySender(request.ticket.connection, set);
+  sets_[set]->Submit(std::move(request), sender);
 }
 
 void RequestRouter::RouteEvent(StoreEvent&& event) {
@@ -275,13 +318,13 @@ bool RequestRouter::Intercept(net::ConnectionHandle connection, event::Ended& /*
   }
   home_sets_.erase(connection);
   orphans_.erase(connection);
-  splitter_->Forget(connection);
+  if (is_clustered()) splitter_->Forget(connection);
   return false;
 }
 
 bool RequestRouter::Intercept(net::ConnectionHandle connection, event::Published& event) {
   const session::Ticket ticket{connection, event.ticket};
-  return CompleteWrapped(ticket) || splitter_->AbsorbAnswer(ticket);
+  return CompleteWrapped(ticket) || (is_clustered() && splitter_->AbsorbAnswer(ticket));
 }
 
 bool RequestRouter::Intercept(net::ConnectionHandle connection, event::RetainedSet& event) {
@@ -343,19 +386,17 @@ void RequestRouter::PublishToGroups(std::uint32_t section, const mqtt::MessageVi
                                     const session::Origin& origin,
                                     std::span<const std::string_view> groups, const Source& source,
                                     const session::Ticket& ticket) {
-  sets_[section]->proxy().Forward(
-      request::ForwardPublish{message,
-                              shared_payload,
-                              origin,
-                              {groups, false, {}, false},
-                              WrapTicket(ticket),
-                              {source.number, source.oldest, source.id}});
+  sets_[section]->Forward(request::ForwardPublish{message,
+                                                  shared_payload,
+                                                  origin,
+                                                  {groups, false, {}, false},
+                                                  WrapTicket(ticket),
+                                                  {source.number, source.oldest, source.id}});
 }
 
 void RequestRouter::Retain(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                            const Source& source, const session::Ticket& ticket) {
-  StoreProxy& proxy = sets_[layout_.SetOfRetained(message.topic)]->proxy();
-  proxy.Forward(request::ForwardRetained{
+  sets_[layout_.SetOfRetained(message.topic)]->Forward(request::ForwardRetained{
       message, shared_payload, WrapTicket(ticket), {source.number, source.oldest, source.id}});
 }
 

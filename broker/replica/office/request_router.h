@@ -1,14 +1,15 @@
 // Sends each store request of this node to the shard set or node that it is for, and the events
 // back to the client or the local leader that asked.
 //
-//   reactors, local leaders -> RequestRouter -> StoreProxy of a set -> its leader, on any node
+//   reactors, local leaders -> RequestRouter -> ShardSet -> its leader, on any node
 //                                            -> Neighbours -> ephemeral subscribers elsewhere
 //
-// Used on the store thread.
+// A single node has no Neighbours. Used on the store thread.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
+
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -34,23 +35,27 @@ class RequestRouter final : public RequestSink, public OtherSections {
     session::Counters& counters;
     EventSink& clients;  // of this node
   };
-  using Sets = std::span<const std::unique_ptr<Section>>;
+  using Sections = std::span<const std::unique_ptr<Section>>;
 
   explicit RequestRouter(const Environment& environment);
 
   // Where the sets' proxies send their events.
   [[nodiscard]] EventSink& events() { return events_; }
-  // Before the first turn.
-  void Attach(Neighbours& neighbours, PublishSplitter& splitter, Sets sets,
+  // Before the first turn: on a single node, or in a cluster.
+  void Attach(std::vector<ShardSet*> sets, const ShardLayout& layout);
+  void Attach(Neighbours& neighbours, PublishSplitter& splitter, Sections sections,
               const ShardLayout& layout);
   // Moves the connections from the current sets to these, one per shard.
-  void SwitchSets(Sets sets, const ShardLayout& layout);
+  void SwitchSets(Sections sections, const ShardLayout& layout);
   // What all nodes support. Retained writes stay ordered once they have been.
   void SetFeatures(bool orders_retained, bool logs_ephemeral_picks);
   // Another node has acknowledged a message for its ephemeral subscribers.
   void CompleteForwarded(const session::Ticket& ticket);
   // Once per turn, before the sets flush.
   void Flush(std::uint64_t now_ms);
+  // The part of Flush() that answers the local leaders' requests to other sets and nodes.
+  void CompleteLeaderRequests();
+  [[nodiscard]] bool has_completed() const { return !completed_.empty(); }
   // This node's incarnation has ended, and with it all connections.
   void DropRequests();
 
@@ -60,7 +65,9 @@ class RequestRouter final : public RequestSink, public OtherSections {
                const SharedBytes& shared_payload, const session::Origin& origin,
                std::span<const session::SlotPick> slots, routing::Stamp stamp,
                session::Ticket ticket) override;
-  [[nodiscard]] bool OrdersRetained() const override { return orders_retained_.Value() != 0; }
+  [[nodiscard]] bool OrdersRetained() const override;
+  [[nodiscard]] bool NeedsRetainedFloor() const override;
+  void AnnounceRetainedWrite() override;
   using RequestSink::ScanRetained;
 
   // OtherSections
@@ -87,7 +94,7 @@ class RequestRouter final : public RequestSink, public OtherSections {
   void Route(request::ReadRetainedFloor& request);
   template <typename Acknowledgement>
   void Route(Acknowledgement& request) {
-    GetHomeSet(request.connection).Submit(request, StoreProxy::Sender::kThisSet);
+    GetHomeSet(request.connection).Submit(request, RequestSender::kThisSet);
   }
 
   void RouteEvent(StoreEvent&& event);
@@ -103,19 +110,24 @@ class RequestRouter final : public RequestSink, public OtherSections {
     return false;
   }
 
+  [[nodiscard]] bool is_clustered() const { return neighbours_ != nullptr; }
+  // Then the leader needs no help from the router.
+  [[nodiscard]] bool has_only_local_leader() const { return !is_clustered() && sets_.size() == 1; }
   void PassClaim(request::Claim request);
   // The home set is that of the connection's client ID, or the first one before its claim.
-  [[nodiscard]] Section& GetHomeSet(net::ConnectionHandle connection) const;
-  [[nodiscard]] StoreProxy& GetHomeProxy(net::ConnectionHandle connection) const {
-    return GetHomeSet(connection).proxy();
+  [[nodiscard]] std::uint32_t FindHome(net::ConnectionHandle connection) const;
+  [[nodiscard]] ShardSet& GetHomeSet(net::ConnectionHandle connection) const {
+    return *sets_[FindHome(connection)];
   }
-  [[nodiscard]] StoreProxy::Sender ClassifySender(net::ConnectionHandle connection,
-                                                  const Section& to) const;
+  [[nodiscard]] RequestSender ClassifySender(net::ConnectionHandle connection,
+                                             std::uint32_t to) const;
   // A local leader's request to another set carries a ticket of this node instead of its own.
   [[nodiscard]] session::Ticket WrapTicket(const session::Ticket& ticket);
   // False if the ticket is a client's.
   bool CompleteWrapped(const session::Ticket& wrapped,
                        const session::RetainedVersion& version = {});
+  void ReadFloor(net::ConnectionHandle connection, std::vector<std::string> filters,
+                 FloorReader::Done done);
   void FlushFloorReads(std::uint64_t now_ms);
   template <typename IsWanted>
   [[nodiscard]] Names NameGroups(std::span<const session::SlotPick> slots, routing::Stamp stamp,
@@ -128,16 +140,17 @@ class RequestRouter final : public RequestSink, public OtherSections {
   EventHandler<RequestRouter, &RequestRouter::RouteEvent> events_{*this};
   Neighbours* neighbours_ = nullptr;
   PublishSplitter* splitter_ = nullptr;
-  Sets sets_;
+  std::vector<ShardSet*> sets_;
+  Sections sections_;  // the same sets, in a cluster
   ShardLayout layout_{};
   RetainedScanner scanner_;
   FloorReader floors_;
-  std::unordered_map<net::ConnectionHandle, std::uint32_t> home_sets_;
+  absl::flat_hash_map<net::ConnectionHandle, std::uint32_t> home_sets_;
   // The connections of the previous incarnation, until they have ended.
   decltype(home_sets_) orphans_;
   // The results of EndInOtherSets() that are not 0 yet.
   std::unordered_map<net::ConnectionHandle, std::shared_ptr<std::size_t>> ending_;
-  std::map<std::uint64_t, session::Ticket> wrapped_;
+  absl::flat_hash_map<std::uint64_t, session::Ticket> wrapped_;
   std::uint64_t last_wrapped_ = 0;
   // Tickets of local leaders. They wait for Flush(), because the leader may be publishing.
   std::vector<session::Ticket> completed_;

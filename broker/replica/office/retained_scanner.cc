@@ -22,16 +22,15 @@ std::uint32_t GetCountPerSet(std::uint32_t count, std::uint32_t sets) {
 
 }  // namespace
 
-RetainedScanner::RetainedScanner(NodeNumber self, GetProxy get_proxy, session::StoreEvents& events)
-    : store_(StoreOf(self)), get_proxy_(std::move(get_proxy)), events_(events) {}
+RetainedScanner::RetainedScanner(NodeNumber self, SendScan send, session::StoreEvents& events)
+    : store_(StoreOf(self)), send_(std::move(send)), events_(events) {}
 
 void RetainedScanner::Scan(const ShardLayout& layout, net::ConnectionHandle connection,
                            std::uint32_t number, std::string_view filter, std::string_view cursor,
                            std::uint32_t count) {
   const std::uint32_t sets = layout.CountRetainedSets();
   if (sets == 1) {
-    get_proxy_(0).Forward(
-        request::ScanRetained{connection, number, count, std::string(filter), std::string(cursor)});
+    send_(0, {connection, number, count, std::string(filter), std::string(cursor)});
     return;
   }
   last_number_ = last_number_ % (kScannerNumberBit - 1) + 1;
@@ -46,9 +45,8 @@ void RetainedScanner::Scan(const ShardLayout& layout, net::ConnectionHandle conn
   scan.asker_number = number;
   scan.number = last_number_ | kScannerNumberBit;
   if (ShardLayout::IsExactFilter(filter)) {
-    StoreProxy& proxy = get_proxy_(layout.SetOfRetained(filter));
-    proxy.Forward(request::ScanRetained{sender, scan.number, count, std::string(filter),
-                                        std::string(cursor)});
+    send_(layout.SetOfRetained(filter),
+          {sender, scan.number, count, std::string(filter), std::string(cursor)});
     return;
   }
   scan.merger.emplace(count, is_store ? RetainedView::kPageBytes : kClientPageBytes);
@@ -59,14 +57,11 @@ void RetainedScanner::Scan(const ShardLayout& layout, net::ConnectionHandle conn
   AskNextSets(sender, scan);
 }
 
-// A proxy never answers from within a request.
 void RetainedScanner::AskNextSets(net::ConnectionHandle connection, PendingScan& scan) {
   for (; scan.next_set < scan.layout.sets && scan.in_flight < kSetsInFlightMax; ++scan.next_set) {
     if (!scan.layout.SetHoldsRetained(scan.next_set)) continue;
     ++scan.in_flight;
-    get_proxy_(scan.next_set)
-        .Forward(request::ScanRetained{connection, scan.number, scan.count_per_set, scan.filter,
-                                       scan.cursor});
+    send_(scan.next_set, {connection, scan.number, scan.count_per_set, scan.filter, scan.cursor});
   }
 }
 

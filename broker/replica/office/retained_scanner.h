@@ -22,7 +22,7 @@
 #include "broker/replica/leader/node_lives.h"
 #include "broker/replica/leader/shard_layout.h"
 #include "broker/replica/office/page_merger.h"
-#include "broker/replica/office/store_proxy.h"
+#include "broker/replica/office/store_request.h"
 #include "broker/session/store.h"
 
 namespace tern::replica {
@@ -30,10 +30,11 @@ namespace tern::replica {
 class RetainedScanner {
  public:
   static constexpr std::uint32_t kSetsInFlightMax = 16;
-  using GetProxy = std::function<StoreProxy&(std::uint32_t set)>;
+  // Must not answer from within the call.
+  using SendScan = std::function<void(std::uint32_t set, request::ScanRetained&& scan)>;
 
   // Pages go to `events`, under the connection and number of their Scan().
-  RetainedScanner(NodeNumber self, GetProxy get_proxy, session::StoreEvents& events);
+  RetainedScanner(NodeNumber self, SendScan send, session::StoreEvents& events);
 
   // As session::Store::ScanRetained(); `connection` is StoreOf() this node for a durable session.
   // Replaces the unanswered scan of any other connection, which its client has given up.
@@ -68,7 +69,7 @@ class RetainedScanner {
   void AskNextSets(net::ConnectionHandle connection, PendingScan& scan);
 
   const net::ConnectionHandle store_;
-  const GetProxy get_proxy_;
+  const SendScan send_;
   session::StoreEvents& events_;
   std::unordered_map<net::ConnectionHandle, PendingScan> scans_;  // by the requests' connection
   std::uint32_t last_number_ = 0;

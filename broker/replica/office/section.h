@@ -28,7 +28,7 @@
 
 namespace tern::replica {
 
-class Section final : private wire::Taker {
+class Section final : public ShardSet, private wire::Taker {
  public:
   struct Environment {
     std::uint32_t number;
@@ -81,14 +81,12 @@ class Section final : private wire::Taker {
   // Whether every node understands claim answers that list unreleased packet identifiers.
   void ListUnreleased(bool lists) { lists_unreleased_ = lists; }
 
-  // Passes a client's request to the proxy; see StoreProxy::Submit(). While TurnLoad is collecting,
-  // such requests and the records of other nodes wait for RunQueued().
-  void Submit(StoreRequest&& request, StoreProxy::Sender sender);
-  void RunQueued();
-  // Whether a store worker may call RunQueued() and RunLeader().
-  [[nodiscard]] bool CanRunOnWorker() const;
-  // Gives the local leader this node's requests, and has it propose and deliver.
-  void RunLeader();
+  // ShardSet. Requests go to the proxy. The records of other nodes wait for RunQueued() too.
+  void Submit(StoreRequest&& request, RequestSender sender) override;
+  void Forward(LeaderRequest&& request) override { proxy().Forward(std::move(request)); }
+  void RunQueued() override;
+  [[nodiscard]] bool CanRunOnWorker() const override;
+  void RunLeader() override;
 
   // What was asked of the store here since the last turn.
   void Run(bool has_lease);
@@ -97,7 +95,7 @@ class Section final : private wire::Taker {
   // Answers have let requests go that the store here has not seen yet: Run() is due.
   [[nodiscard]] bool busy() const;
 
-  [[nodiscard]] StoreLeader& store() { return *store_; }
+  [[nodiscard]] StoreLeader& store() override { return *store_; }
   // After the queued requests.
   [[nodiscard]] StoreProxy& proxy() {
     SubmitQueuedRequests();

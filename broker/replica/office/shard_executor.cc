@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "broker/replica/leader/store_leader.h"
+
 namespace tern::replica {
 namespace {
 
@@ -15,25 +17,28 @@ raft::GroupId GetShardGroup(std::size_t shard) {
 
 ShardExecutor::ShardExecutor(const WorkerOptions& options, std::size_t shards)
     : saved_items_min_(options.saved_items_min),
+      shards_(shards),
       pool_(std::min(options.count, shards), "store", options.has_threads),
       load_(shards),
       assignment_(shards),
       raft_messages_(shards),
       workers_(pool_.size()) {}
 
-void ShardExecutor::Attach(Shards shards, group::Host& host, wire::GroupTransport& transport) {
-  shards_ = shards;
-  host_ = &host;
-  transport_ = &transport;
+void ShardExecutor::Attach(std::vector<ShardSet*> sets, group::Host* host,
+                           wire::GroupTransport* transport) {
+  sets_ = std::move(sets);
+  host_ = host;
+  transport_ = transport;
+  for (std::size_t set = 0; set < sets_.size(); ++set) assignment_[set] = (set + 1) % pool_.size();
 }
 
 void ShardExecutor::AssignShards() {
   if (pool_.size() == 1) return;
   std::array<std::vector<std::size_t>, 3> by_role;
-  for (std::size_t shard = 0; shard < shards_.size(); ++shard) {
+  for (std::size_t shard = 0; shard < shards_; ++shard) {
     const raft::Core& core = host_->Find(GetShardGroup(shard))->core();
     const bool is_replica = core.LatestMembership().IsMember(core.config().self);
-    by_role[shards_[shard]->leads() ? 0 : is_replica ? 1 : 2].push_back(shard);
+    by_role[sets_[shard]->store().leads() ? 0 : is_replica ? 1 : 2].push_back(shard);
   }
   std::size_t dealt = 0;
   for (const std::vector<std::size_t>& shards : by_role) {
@@ -42,7 +47,7 @@ void ShardExecutor::AssignShards() {
 }
 
 bool ShardExecutor::QueueRaftMessage(raft::GroupId group, const SharedBytes& bytes) {
-  if (!load_.is_collecting() || group.raw() == 0 || group.raw() > shards_.size()) return false;
+  if (!load_.is_collecting() || group.raw() == 0 || group.raw() > shards_) return false;
   const auto shard = static_cast<std::uint32_t>(group.raw() - 1);
   load_.AddBytes(shard, bytes.size());
   raft_messages_[shard].push_back(bytes);
@@ -51,7 +56,7 @@ bool ShardExecutor::QueueRaftMessage(raft::GroupId group, const SharedBytes& byt
 
 void ShardExecutor::RunQueued() {
   load_.SetCollecting(false);
-  for (const std::uint32_t shard : load_.shards()) RunInput(shard);
+  for (const std::uint32_t set : load_.sets()) RunInput(set);
   load_.Clear();
 }
 
@@ -59,13 +64,13 @@ void ShardExecutor::RunTurn(std::uint64_t now_ms) {
   has_forked_ = false;
   if (!load_.is_collecting()) return;
   load_.SetCollecting(false);
-  host_->EstimateWork([this](raft::GroupId group, std::size_t items) {
-    if (group.raw() != 0) load_.AddItems(static_cast<std::uint32_t>(group.raw() - 1), items);
-  });
-  if (IsForkWorthwhile()) {
-    host_->SetTime(now_ms);
-    Fork();
+  if (host_ != nullptr) {
+    host_->EstimateWork([this](raft::GroupId group, std::size_t items) {
+      if (group.raw() == 0) return;
+      load_.AddItems(static_cast<std::uint32_t>((group.raw() - 1) % sets_.size()), items);
+    });
   }
+  if (IsForkWorthwhile()) Fork(now_ms);
   RunQueued();
 }
 
@@ -73,46 +78,54 @@ bool ShardExecutor::IsForkWorthwhile() {
   for (Worker& worker : workers_) worker.items = 0;
   std::size_t total = 0;
   std::size_t most = 0;
-  for (const std::uint32_t shard : load_.shards()) {
-    Worker& worker = workers_[assignment_[shard]];
-    worker.items += load_.GetItems(shard);
-    total += load_.GetItems(shard);
+  for (const std::uint32_t set : load_.sets()) {
+    Worker& worker = workers_[assignment_[set]];
+    worker.items += load_.GetItems(set);
+    total += load_.GetItems(set);
     most = std::max(most, worker.items);
   }
   return total != 0 && total - most >= saved_items_min_;
 }
 
-void ShardExecutor::Fork() {
+void ShardExecutor::Fork(std::uint64_t now_ms) {
+  if (host_ != nullptr) host_->SetTime(now_ms);
   std::vector<std::size_t> busy;
-  for (const std::uint32_t shard : load_.shards()) {
-    if (!shards_[shard]->CanRunOnWorker() || !host_->Lend(GetShardGroup(shard))) continue;
-    shards_[shard]->store().MarkActive();  // So the worker's own marks change nothing.
-    Worker& worker = workers_[assignment_[shard]];
-    if (worker.shards.empty()) busy.push_back(assignment_[shard]);
-    worker.shards.push_back(shard);
+  for (const std::uint32_t set : load_.sets()) {
+    if (!sets_[set]->CanRunOnWorker() || !StepGroups(set, &group::Host::Lend)) continue;
+    sets_[set]->store().MarkActive();  // So the worker's own marks change nothing.
+    Worker& worker = workers_[assignment_[set]];
+    if (worker.sets.empty()) busy.push_back(assignment_[set]);
+    worker.sets.push_back(set);
   }
   if (busy.empty()) return;
   has_forked_ = true;
   forks_.Add();
   pool_.Fork(busy, [this](std::size_t worker) {
-    for (const std::uint32_t shard : workers_[worker].shards) RunShard(shard);
-    workers_[worker].shards.clear();
+    for (const std::uint32_t set : workers_[worker].sets) RunSet(set);
+    workers_[worker].sets.clear();
   });
 }
 
-void ShardExecutor::RunInput(std::uint32_t shard) {
-  for (const SharedBytes& bytes : raft_messages_[shard]) {
-    if (auto message = transport_->Decode(bytes)) host_->Step(*std::move(message));
+bool ShardExecutor::StepGroups(std::uint32_t set, bool (group::Host::*step)(raft::GroupId)) {
+  for (std::size_t shard = set; host_ != nullptr && shard < shards_; shard += sets_.size()) {
+    if (!(host_->*step)(GetShardGroup(shard))) return false;
   }
-  raft_messages_[shard].clear();
-  shards_[shard]->RunQueued();
+  return true;
 }
 
-void ShardExecutor::RunShard(std::uint32_t shard) {
-  RunInput(shard);
-  if (!host_->PumpLent(GetShardGroup(shard))) return;
-  shards_[shard]->RunLeader();
-  host_->PumpLent(GetShardGroup(shard));
+void ShardExecutor::RunInput(std::uint32_t set) {
+  for (const SharedBytes& bytes : raft_messages_[set]) {
+    if (auto message = transport_->Decode(bytes)) host_->Step(*std::move(message));
+  }
+  raft_messages_[set].clear();
+  sets_[set]->RunQueued();
+}
+
+void ShardExecutor::RunSet(std::uint32_t set) {
+  RunInput(set);
+  if (!StepGroups(set, &group::Host::PumpLent)) return;
+  sets_[set]->RunLeader();
+  StepGroups(set, &group::Host::PumpLent);
 }
 
 }  // namespace tern::replica

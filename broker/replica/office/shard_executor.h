@@ -1,7 +1,7 @@
-// Runs the shards of a cluster node on several threads, in turns that have enough work for that.
+// Runs the shards of a node on several threads, in turns that have enough work for that.
 //
-//   inbox: requests, records and Raft messages are queued by shard
-//   fork:  each worker takes its shards from that input to their next log entries and deliveries
+//   inbox: requests, records and Raft messages are queued by shard set
+//   fork:  each worker takes its sets from that input to their next log entries and deliveries
 //   then:  the store thread does the rest of the turn, as it does without workers
 //
 // README.md says what a worker may touch. No queue outlasts its turn.
@@ -9,11 +9,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
-#include <span>
 #include <vector>
 
-#include "broker/replica/office/section.h"
+#include "broker/replica/office/shard_set.h"
 #include "broker/replica/office/turn_load.h"
 #include "cluster/group/host.h"
 #include "cluster/wire/group_transport.h"
@@ -31,14 +29,14 @@ struct WorkerOptions {
 
 class ShardExecutor {
  public:
-  using Shards = std::span<const std::unique_ptr<Section>>;
-
   ShardExecutor(const WorkerOptions& options, std::size_t shards);
-  // Before the first turn.
-  void Attach(Shards shards, group::Host& host, wire::GroupTransport& transport);
+  // Before the first turn. Without a `host` the store thread applies all entries. With a
+  // `transport`, each set has one shard.
+  void Attach(std::vector<ShardSet*> sets, group::Host* host, wire::GroupTransport* transport);
 
   [[nodiscard]] TurnLoad& load() { return load_; }
-  // Spreads the shards that are led here evenly, then the other replicas, then the rest.
+  // In a cluster: spreads the shards that are led here evenly, then the other replicas, then the
+  // rest.
   void AssignShards();
 
   // Before the inbox of a turn that may fork.
@@ -59,22 +57,25 @@ class ShardExecutor {
  private:
   struct Worker {
     std::size_t items = 0;
-    std::vector<std::uint32_t> shards;
+    std::vector<std::uint32_t> sets;
   };
 
   [[nodiscard]] bool IsForkWorthwhile();
-  void Fork();
-  void RunInput(std::uint32_t shard);
-  void RunShard(std::uint32_t shard);
+  void Fork(std::uint64_t now_ms);
+  void RunInput(std::uint32_t set);
+  void RunSet(std::uint32_t set);
+  // Stops at the first group for which `step` returns false.
+  bool StepGroups(std::uint32_t set, bool (group::Host::*step)(raft::GroupId));
 
   const std::size_t saved_items_min_;
+  const std::size_t shards_;
   WorkerPool pool_;
   TurnLoad load_;
-  Shards shards_;
+  std::vector<ShardSet*> sets_;
   group::Host* host_ = nullptr;
   wire::GroupTransport* transport_ = nullptr;
-  std::vector<std::size_t> assignment_;                  // by shard
-  std::vector<std::vector<SharedBytes>> raft_messages_;  // by shard
+  std::vector<std::size_t> assignment_;                  // by set
+  std::vector<std::vector<SharedBytes>> raft_messages_;  // by set
   std::vector<Worker> workers_;                          // of this turn
   bool has_forked_ = false;
   Counter forks_;

@@ -32,6 +32,7 @@
 #include "broker/replica/office/body_sender.h"
 #include "broker/replica/office/end_window.h"
 #include "broker/replica/office/requests.h"
+#include "broker/replica/office/shard_set.h"
 #include "broker/replica/office/store_event.h"
 #include "broker/replica/office/store_request.h"
 #include "broker/session/counters.h"
@@ -89,8 +90,7 @@ class StoreProxy final : public EventSink {
       std::function<StoreProxy&(net::ConnectionHandle connection, std::string_view client_id)>;
   void MoveClients(const GetSuccessor& get_successor);
 
-  // Which set has the session of a request's connection.
-  enum class Sender : std::uint8_t { kThisSet, kOtherSet, kNoSession };
+  using Sender = RequestSender;
   // A client's message or acknowledgement. A publish must be for plain subscriptions only.
   void Submit(const StoreRequest& request, Sender sender);
 

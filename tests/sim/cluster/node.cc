@@ -174,9 +174,8 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
       Lacks(Fault::kOutboxWithoutLease) ? ReplaceLease(cluster_->environment(), endless_lease_)
                                         : cluster_->environment();
   environment.body_limits = options_.body_limits;
-  environment.workers = options_.workers;
-  if (environment.workers.count > 1)
-    environment.workers.count += boot.number % 2;  // varies by restart
+  replica::WorkerOptions workers = options_.workers;
+  if (workers.count > 1) workers.count += boot.number % 2;  // varies by restart
   environment.wants_per_shard = options_.wants_per_shard;
   if (Lacks(Fault::kClientsKept)) environment.on_end = [] {};
   environment.on_duty = [this, on_duty = environment.on_duty](directory::Node::Duty duty) {
@@ -188,7 +187,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   store_ = std::make_unique<replica::StoreWorker>(
       replica::StoreWorker::Environment{epochs_, index_, options_.settings, rng_.Next(),
                                         OnItsClock(), &environment, options_.queue_memory,
-                                        options_.slice_items, options_.pacing},
+                                        options_.slice_items, options_.pacing, workers},
       [this](net::Loop& loop, group::Transport* transport) { return MakeGroups(loop, transport); });
   for (const auto& section : store_->leaders().all()) {
     section->SetBodyOptions(options_.stored_bodies);

@@ -19,23 +19,55 @@ Node::Worker::Worker(routing::EpochDomain& epochs, routing::Index& index,
       rng_(rng),
       loop_(0, "store", OnVirtualTime()),
       tampering_(events_, options.log.fault),
-      publisher_(
-          replica::StoreLeader::Self(), index,
-          static_cast<routing::SharedStrategy>(options.settings.shared_subscriptions.strategy),
-          seed, outbox_, counters_),
-      store_({tampering_, index, options.settings, publisher_, frames_, counters_, host,
-              options.shards, replica::Incarnation(incarnation), options.queue_memory}),
+      store_({index,
+              counters_,
+              clients_,
+              options.shards,
+              {options.workers, 0, false},
+              [] { return true; }}),
+      leaders_(MakeLeaders(index, options, incarnation, seed), store_.layout().sets,
+               options.shards),
       reader_(epochs.Register()) {
-  publisher_.Wire(store_, store_);
-  // Planted faults change single entries.
-  store_.SetFeatures({.batches_entries = options.log.fault == Fault::kNone});
-  store_.SetBodyOptions(options.bodies);
+  store_.Attach(leaders_, nullptr);
   loop_.AddTurnHook(*this);
+}
+
+replica::StoreLeaders::Sections Node::Worker::MakeLeaders(routing::Index& index,
+                                                          const NodeOptions& options,
+                                                          std::uint64_t incarnation,
+                                                          std::uint64_t seed) {
+  replica::StoreLeaders::Sections leaders;
+  const std::uint32_t sets = store_.layout().sets;
+  for (std::uint32_t set = 0; set < sets; ++set) {
+    session::Publisher& publisher = publishers_.emplace_back(
+        replica::StoreLeader::Self(set), index,
+        static_cast<routing::SharedStrategy>(options.settings.shared_subscriptions.strategy),
+        seed + set, outbox_, counters_);
+    const auto& leader =
+        leaders.emplace_back(std::make_unique<replica::StoreLeader>(replica::LeaderEnvironment{
+            store_.answers(set), index, options.settings, publisher, frames_, counters_, host_,
+            options.shards, replica::Incarnation(incarnation), options.queue_memory / sets, set,
+            sets}));
+    publisher.Wire(*leader, store_.router());
+    // Planted faults change single entries.
+    leader->SetFeatures({.batches_entries = options.log.fault == Fault::kNone});
+    leader->SetBodyOptions(options.bodies);
+  }
+  return leaders;
+}
+
+void Node::Worker::Advance(std::uint64_t now_ms) {
+  for (const auto& leader : leaders_.all()) leader->Advance(static_cast<std::int64_t>(now_ms));
+}
+
+void Node::Worker::BeforeInbox() {
+  if (store_.layout().sets > 1 && store_.MayFork() && rng_.Chance(0.7))
+    store_.executor().BeginTurn();
 }
 
 void Node::Worker::Guard(const auth::Gate::Environment& access) {
   gate_ = std::make_unique<auth::Gate>(access);
-  store_.Guard(*gate_);
+  for (const auto& leader : leaders_.all()) leader->Guard(*gate_);
 }
 
 void Node::Worker::AddReactor(session::Sessions& sessions) {
@@ -45,7 +77,8 @@ void Node::Worker::AddReactor(session::Sessions& sessions) {
 
 bool Node::Worker::OnTurn(std::uint64_t now_ms) {
   const Micros now = VirtualTime();
-  store_.Advance(static_cast<std::int64_t>(now_ms));
+  Advance(now_ms);
+  store_.executor().RunTurn(now_ms);
   // Clients may come before the shards are there.
   if (!started_ && rng_.Chance(0.3)) {
     started_ = true;
@@ -54,8 +87,10 @@ bool Node::Worker::OnTurn(std::uint64_t now_ms) {
   // A turn may come when any number of entries is applied: a crash finds every state in between.
   host_.Apply(now, rng_.Chance(0.5) ? rng_.Below(4) : kEnough);
   host_.GivePages(now);
-  store_.Flush();
-  store_.LetGo();
+  store_.Receive();
+  store_.RunSets();
+  for (const auto& leader : leaders_.all()) leader->Flush();
+  for (const auto& leader : leaders_.all()) leader->LetGo();
   host_.Submit(now);
   host_.Checkpoint(now);
   outbox_.Flush();
@@ -66,7 +101,7 @@ bool Node::Worker::OnTurn(std::uint64_t now_ms) {
 
 void Node::Worker::AfterSleep() {
   reader_.Online();
-  store_.Advance(static_cast<std::int64_t>(loop_.now_ms()));
+  Advance(loop_.now_ms());
 }
 
 Node::Node(ShardDisk& disk, const NodeOptions& options, std::uint64_t incarnation, Rng rng)
@@ -98,7 +133,7 @@ Node::Node(ShardDisk& disk, const NodeOptions& options, std::uint64_t incarnatio
     worker_->AddReactor(*sessions_[id]);
   }
   for (std::uint32_t shard = 0; shard < options_.shards; ++shard) {
-    host_.Add(worker_->leader().MakeMachine(shard));
+    host_.Add(worker_->leaders().MakeMachine(shard));
   }
 }
 

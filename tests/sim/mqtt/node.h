@@ -5,6 +5,7 @@
 // after that reaches nobody, and is thrown away with the object.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -13,7 +14,7 @@
 #include "broker/config/settings.h"
 #include "broker/net/reactor.h"
 #include "broker/net/worker_loop.h"
-#include "broker/replica/leader/store_leader.h"
+#include "broker/replica/office/standalone_store.h"
 #include "broker/replica/store_link.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
@@ -28,6 +29,7 @@ struct NodeOptions {
   config::Mqtt settings;
   std::uint32_t reactors = 1;
   std::uint32_t shards = 4;
+  std::size_t workers = 1;
   ShardLogHost::Options log;
   std::uint64_t queue_memory = 0;
   replica::BodyOptions bodies;
@@ -51,12 +53,19 @@ class Node {
            ShardLogHost& host, std::uint64_t incarnation, std::uint64_t seed, Rng rng);
 
     [[nodiscard]] net::Loop& loop() { return loop_; }
-    [[nodiscard]] session::Store& store() { return store_; }
-    [[nodiscard]] replica::StoreLeader& leader() { return store_; }
+    [[nodiscard]] replica::RequestSink& store() { return store_.gate(); }
+    [[nodiscard]] replica::StoreLeaders& leaders() { return leaders_; }
     void Guard(const auth::Gate::Environment& access);
     void AddReactor(session::Sessions& sessions);
 
    private:
+    [[nodiscard]] replica::StoreLeaders::Sections MakeLeaders(routing::Index& index,
+                                                              const NodeOptions& options,
+                                                              std::uint64_t incarnation,
+                                                              std::uint64_t seed);
+    void Tamper(replica::StoreEvent&& event) { replica::DispatchEvent(event, tampering_); }
+    void Advance(std::uint64_t now_ms);
+    void BeforeInbox() override;
     bool OnTurn(std::uint64_t now_ms) override;
     void BeforeSleep() override { reader_.Offline(); }
     void AfterSleep() override;
@@ -71,8 +80,10 @@ class Node {
     replica::EventLink events_;
     Tampering tampering_;
     session::Outbox outbox_;
-    session::Publisher publisher_;
-    replica::StoreLeader store_;
+    replica::EventHandler<Worker, &Worker::Tamper> clients_{*this};
+    replica::StandaloneStore store_;
+    std::deque<session::Publisher> publishers_;
+    replica::StoreLeaders leaders_;
     routing::EpochDomain::Reader reader_;
   };
 

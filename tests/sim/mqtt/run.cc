@@ -60,7 +60,11 @@ class World final : public Play {
     Show();
   }
 
-  void Start() { node_ = std::make_unique<Node>(disk_, options_, ++incarnation_, rng_.Fork()); }
+  void Start() {
+    // The number of shard sets changes with each restart.
+    if (options_.log.fault == Fault::kNone) options_.workers = 1 + (plan_.seed + incarnation_) % 4;
+    node_ = std::make_unique<Node>(disk_, options_, ++incarnation_, rng_.Fork());
+  }
 
   void Crash() {
     if (!node_) return;
