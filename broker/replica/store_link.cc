@@ -1,11 +1,10 @@
 #include "broker/replica/store_link.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "broker/net/task.h"
-#include "broker/replica/office/batch_visit.h"
+#include "broker/replica/office/batches.h"
 
 namespace tern::replica {
 namespace {
@@ -13,31 +12,6 @@ namespace {
 // So many the reactor carries out itself while the store sleeps. A CONNECT then costs no wake-up:
 // measured, 58 us instead of 67, and 93 instead of 151 when clients come one by one.
 constexpr std::size_t kBriefRequests = 4;
-constexpr std::size_t kReservedItemsMax = 1024;
-
-// The next batch is likely as large as this one, so it starts with that capacity.
-template <typename Item>
-std::vector<Item> TakeBatch(std::vector<Item>& open) {
-  std::vector<Item> batch = std::exchange(open, {});
-  open.reserve(std::min(batch.size(), kReservedItemsMax));
-  return batch;
-}
-
-// A message's holders are counted by one thread. Deliveries in a row share one copy.
-void UnshareMessages(std::vector<StoreEvent>& events) {
-  session::MessageRef original;
-  session::MessageRef copy;
-  for (StoreEvent& each : events) {
-    if (auto* const page = std::get_if<event::RetainedPage>(&each.body)) page->UnshareMessages();
-    auto* const sent = std::get_if<event::Delivery>(&each.body);
-    if (sent == nullptr || sent->delivery.message.is_unique()) continue;
-    if (original.get() != sent->delivery.message.get()) {
-      original = sent->delivery.message;
-      copy = original.Clone();
-    }
-    sent->delivery.message = copy;
-  }
-}
 
 template <typename Function>
 std::unique_ptr<net::Task> MakeTask(Function function) {
@@ -46,13 +20,9 @@ std::unique_ptr<net::Task> MakeTask(Function function) {
 
 }  // namespace
 
-StoreLink::StoreLink(net::Loop& reactor, net::Loop& worker, session::Store& store,
+StoreLink::StoreLink(net::Loop& reactor, net::Loop& worker, RequestSink& store,
                      admission::PressureGauge* pressure)
-    : reactor_(reactor),
-      worker_(worker),
-      store_(store),
-      sink_(dynamic_cast<RequestSink*>(&store)),
-      pressure_(pressure) {
+    : reactor_(reactor), worker_(worker), store_(store), pressure_(pressure) {
   reactor.AddTurnHook(*this);
 }
 
@@ -103,17 +73,11 @@ void StoreLink::Post() {
   const std::int64_t bytes = std::exchange(retained_bytes_, 0);
   if (bytes != 0) pressure_->AddRetainedInTransit(bytes);
   // The batch may outlive this link.
-  auto task = MakeTask([&store = store_, sink = sink_, pressure = pressure_, bytes,
-                        batch = TakeBatch(requests_)]() mutable {
-    VisitBatch(batch, [&](StoreRequest& request) {
-      if (sink != nullptr) {
-        sink->Submit(std::move(request));
-      } else {
-        DispatchRequest(std::move(request), store);
-      }
-    });
-    if (bytes != 0) pressure->AddRetainedInTransit(-bytes);
-  });
+  auto task = MakeTask(
+      [&store = store_, pressure = pressure_, bytes, batch = TakeBatch(requests_)]() mutable {
+        VisitBatch(batch, [&](StoreRequest& request) { store.Submit(std::move(request)); });
+        if (bytes != 0) pressure->AddRetainedInTransit(-bytes);
+      });
   if (group_commit_ != nullptr) {
     group_commit_->Post(std::move(task), delayable, brief);
   } else if (brief) {
@@ -125,17 +89,32 @@ void StoreLink::Post() {
 
 void EventLink::AddReactor(net::Loop& loop, session::StoreEvents& events) {
   if (peers_.empty()) first_ = loop.id();
-  peers_.push_back({&loop, &events, {}});
+  peers_.push_back({&loop, &events, {}, {}});
+}
+
+void EventLink::Peer::CloseBatch() {
+  if (open.empty()) return;
+  MessageUnsharer unsharer;
+  for (StoreEvent& event : open) unsharer.Unshare(event);
+  closed.push_back(TakeBatch(open));
 }
 
 void EventLink::Flush() {
   for (Peer& peer : peers_) {
-    if (peer.open.empty()) continue;
-    UnshareMessages(peer.open);
-    peer.loop->PostCall([events = peer.events, batch = TakeBatch(peer.open)]() mutable {
-      VisitBatch(batch, [events](StoreEvent& event) { DispatchEvent(event, *events); });
+    peer.CloseBatch();
+    if (peer.closed.empty()) continue;
+    peer.loop->PostCall([events = peer.events, batches = std::exchange(peer.closed, {})]() mutable {
+      for (std::vector<StoreEvent>& batch : batches) {
+        VisitBatch(batch, [events](StoreEvent& event) { DispatchEvent(event, *events); });
+      }
     });
   }
+}
+
+void EventLink::SubmitBatch(std::vector<StoreEvent> events) {
+  Peer& peer = PeerOf(events.front().connection);
+  peer.CloseBatch();
+  peer.closed.push_back(std::move(events));
 }
 
 void EventLink::Submit(StoreEvent&& event) {

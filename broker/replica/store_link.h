@@ -8,6 +8,8 @@
 // carry is copied once.
 #pragma once
 
+#include <absl/container/inlined_vector.h>
+
 #include <memory>
 #include <optional>
 #include <span>
@@ -27,7 +29,7 @@ namespace tern::replica {
 class StoreLink : public RequestSink, private net::TurnHook {
  public:
   // Requests of `reactor` go to `store`, which lives on `worker`.
-  StoreLink(net::Loop& reactor, net::Loop& worker, session::Store& store,
+  StoreLink(net::Loop& reactor, net::Loop& worker, RequestSink& store,
             admission::PressureGauge* pressure = nullptr);
 
   // Lets sporadic publishes wait for each other. Before the first request.
@@ -47,8 +49,7 @@ class StoreLink : public RequestSink, private net::TurnHook {
 
   const net::Loop& reactor_;
   net::Loop& worker_;
-  session::Store& store_;
-  RequestSink* const sink_;  // `store_` if it takes values, which saves a copy; else null
+  RequestSink& store_;
   admission::PressureGauge* const pressure_;  // null: nothing is counted
   GroupCommit* group_commit_ = nullptr;
   std::optional<SporadicFilter> filter_;                         // with group_commit_
@@ -67,12 +68,17 @@ class EventLink final : public EventSink {
   void Flush();
 
   void Submit(StoreEvent&& event) override;
+  void SubmitBatch(std::vector<StoreEvent> events) override;
 
  private:
+  using Batches = absl::InlinedVector<std::vector<StoreEvent>, 1>;
   struct Peer {
     net::Loop* loop;
     session::StoreEvents* events;
-    std::vector<StoreEvent> open;
+    Batches closed;
+    std::vector<StoreEvent> open;  // follows them
+
+    void CloseBatch();
   };
 
   [[nodiscard]] Peer& PeerOf(net::ConnectionHandle connection) {

@@ -216,7 +216,12 @@ std::optional<std::uint64_t> Host::NextTurn() const {
 
 void Host::TakeReports() {
   if (room_.exchange(false)) refused_ = false;
-  const journal::Ticket ticket(durable_.load());
+  journal::Ticket ticket(durable_.load());
+  // What became durable during a fork is left for the workers of the next turn.
+  if (const auto lent = std::exchange(lent_durable_, {}); lent && ticket != *lent) {
+    ticket = *lent;
+    Wake();
+  }
   if (ticket == reported_) return;
   reported_ = ticket;
   std::erase_if(awaiting_, [&](Slot* slot) {

@@ -272,6 +272,7 @@ class Host : private journal::Owner {
   std::vector<Slot*> ticking_;
   std::vector<Slot*> lazy_;
   std::vector<Slot*> lent_;
+  std::optional<journal::Ticket> lent_durable_;  // durable_ at this turn's last Lend()
   std::vector<Slot*> unannounced_;
   std::uint64_t spare_followers_due_ms_ = 0;
   journal::Submission submission_;

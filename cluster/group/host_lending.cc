@@ -37,13 +37,14 @@ bool Host::Lend(raft::GroupId group) {
   Touch(slot);
   slot.is_lent = true;
   slot.group->SetOutput(slot.staged);
+  lent_durable_ = journal::Ticket(durable_.load());
   lent_.push_back(&slot);
   return true;
 }
 
 bool Host::PumpLent(raft::GroupId group) {
   HostedGroup& hosted = *slots_.at(group).group;
-  hosted.ReportDurable(journal::Ticket(durable_.load()));
+  hosted.ReportDurable(*lent_durable_);
   if (!hosted.IsStable()) return false;
   hosted.Pump(now_);
   return true;

@@ -5,7 +5,7 @@
 #include <utility>
 #include <variant>
 
-#include "broker/replica/office/batch_visit.h"
+#include "broker/replica/office/batches.h"
 
 namespace tern::replica {
 

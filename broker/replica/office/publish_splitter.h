@@ -58,6 +58,7 @@ class PublishSplitter {
                      routing::Stamp stamp, session::Ticket ticket);
   // True if the publisher must not get this answer of a shard, because others are still to come.
   [[nodiscard]] bool AbsorbAnswer(const session::Ticket& ticket);
+  [[nodiscard]] bool may_absorb() const { return !surplus_answers_.empty(); }
   // No more answers come for this connection, or for any.
   void Forget(net::ConnectionHandle connection);
   void Clear() { surplus_answers_.clear(); }

@@ -36,7 +36,7 @@ RequestRouter::RequestRouter(const Environment& environment)
           [this](std::uint32_t set, request::ScanRetained&& scan) {
             sets_[set]->Forward(std::move(scan));
           },
-          events_),
+          events()),
       floors_(environment.counters) {}
 
 void RequestRouter::Attach(std::vector<ShardSet*> sets, const ShardLayout& layout) {
@@ -306,7 +306,16 @@ void RequestRouter::Route(request::SetRetained& request) {
   sets_[set]->Submit(std::move(request), sender);
 }
 
-void RequestRouter::RouteEvent(StoreEvent&& event) {
+EventSink::Relay RequestRouter::ChooseRelay(const StoreEvent& event) const {
+  // The router's own requests, whose generations vary (RetainedScanner).
+  if (event.connection.slot() == StoreOf(environment_.self).slot()) return Relay::kUnordered;
+  const bool may_intercept = std::holds_alternative<event::Ended>(event.body) ||
+                             std::holds_alternative<event::RetainedPage>(event.body) ||
+                             (is_clustered() && splitter_->may_absorb());
+  return may_intercept ? Relay::kInOrder : Relay::kBatched;
+}
+
+void RequestRouter::Submit(StoreEvent&& event) {
   const auto intercept = [&](auto& body) { return this->Intercept(event.connection, body); };
   if (!std::visit(intercept, event.body)) environment_.clients.Submit(std::move(event));
 }

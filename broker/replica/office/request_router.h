@@ -27,7 +27,7 @@
 
 namespace tern::replica {
 
-class RequestRouter final : public RequestSink, public OtherSections {
+class RequestRouter final : public RequestSink, public OtherSections, private EventSink {
  public:
   struct Environment {
     NodeNumber self;
@@ -39,8 +39,8 @@ class RequestRouter final : public RequestSink, public OtherSections {
 
   explicit RequestRouter(const Environment& environment);
 
-  // Where the sets' proxies send their events.
-  [[nodiscard]] EventSink& events() { return events_; }
+  // Where the sets send their events.
+  [[nodiscard]] EventSink& events() { return *this; }
   // Before the first turn: on a single node, or in a cluster.
   void Attach(std::vector<ShardSet*> sets, const ShardLayout& layout);
   void Attach(Neighbours& neighbours, PublishSplitter& splitter, Sections sections,
@@ -97,7 +97,12 @@ class RequestRouter final : public RequestSink, public OtherSections {
     GetHomeSet(request.connection).Submit(request, RequestSender::kThisSet);
   }
 
-  void RouteEvent(StoreEvent&& event);
+  // EventSink
+  void Submit(StoreEvent&& event) override;
+  [[nodiscard]] Relay ChooseRelay(const StoreEvent& event) const override;
+  void SubmitBatch(std::vector<StoreEvent> events) override {
+    environment_.clients.SubmitBatch(std::move(events));
+  }
   // True if the event responds to a local leader or to the router itself, and not to a client.
   bool Intercept(net::ConnectionHandle connection, event::Ended& event);
   bool Intercept(net::ConnectionHandle connection, event::Published& event);
@@ -137,7 +142,6 @@ class RequestRouter final : public RequestSink, public OtherSections {
   [[nodiscard]] std::shared_ptr<std::size_t> EndInOtherSets(net::ConnectionHandle connection);
 
   const Environment environment_;
-  EventHandler<RequestRouter, &RequestRouter::RouteEvent> events_{*this};
   Neighbours* neighbours_ = nullptr;
   PublishSplitter* splitter_ = nullptr;
   std::vector<ShardSet*> sets_;

@@ -1,11 +1,16 @@
 // Passes the events of one shard set on to something that all sets share: at once on the store
-// thread, and from a worker when the fork has ended. Their order is kept.
+// thread, and from a worker when the fork has ended. Each connection's events keep their order.
+//
+// Where the target allows it, the worker builds the reactors' batches itself, so that the store
+// thread does nothing per event.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <utility>
 #include <vector>
 
+#include "broker/replica/office/batches.h"
 #include "broker/replica/office/store_event.h"
 #include "storage/base/worker_pool.h"
 
@@ -16,26 +21,27 @@ class SerialEvents final : public EventSink {
   explicit SerialEvents(EventSink& target) : target_(target) {}
 
   void Submit(StoreEvent&& event) override {
-    if (waiting_.empty()) {
-      if (!WorkerPool::IsForked()) return target_.Submit(std::move(event));
-      WorkerPool::RunSerially([this] { Flush(); });
-    }
-    waiting_.push_back(std::move(event));
+    if (empty() && !WorkerPool::IsForked()) return target_.Submit(std::move(event));
+    Defer(std::move(event));
   }
-  [[nodiscard]] bool empty() const { return waiting_.empty(); }
+  [[nodiscard]] bool empty() const { return !has_deferred_; }
 
  private:
-  static constexpr std::size_t kKeptEventsMax = 1024;
+  struct Batch {
+    std::uint32_t reactor;
+    std::vector<StoreEvent> events = {};
+    std::size_t last_size = 0;
+    MessageUnsharer unsharer = {};
+  };
 
-  void Flush() {
-    std::vector<StoreEvent> events = std::exchange(waiting_, {});
-    for (StoreEvent& event : events) target_.Submit(std::move(event));
-    events.clear();
-    if (events.capacity() <= kKeptEventsMax) waiting_ = std::move(events);
-  }
+  void Defer(StoreEvent&& event);
+  void Flush();
 
   EventSink& target_;
-  std::vector<StoreEvent> waiting_;
+  std::vector<Batch> batches_;       // sorted by reactor
+  std::vector<StoreEvent> waiting_;  // They follow the batches.
+  bool has_deferred_ = false;
+  bool may_batch_ = true;
 };
 
 }  // namespace tern::replica

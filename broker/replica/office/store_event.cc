@@ -43,6 +43,10 @@ void DispatchEvent(StoreEvent& event, session::StoreEvents& events) {
   std::visit(EventDispatcher{event.connection, events}, event.body);
 }
 
+void EventSink::SubmitBatch(std::vector<StoreEvent> events) {
+  for (StoreEvent& event : events) Submit(std::move(event));
+}
+
 void EventSink::OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) {
   Submit({connection, event::Claimed{answer}});
 }

@@ -88,6 +88,18 @@ class EventSink : public session::StoreEvents {
  public:
   virtual void Submit(StoreEvent&& event) = 0;
 
+  // How an event may be passed on. Store workers ask during a fork.
+  enum class Relay : std::uint8_t {
+    kInOrder,    // by Submit(), before the events that follow it
+    kUnordered,  // by Submit(), but batches may overtake it
+    kBatched,    // also by SubmitBatch()
+  };
+  [[nodiscard]] virtual Relay ChooseRelay(const StoreEvent& /*event*/) const {
+    return Relay::kInOrder;
+  }
+  // Events for one reactor, whose messages have no holder outside the batch.
+  virtual void SubmitBatch(std::vector<StoreEvent> events);
+
   void OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) final;
   void OnTakenOver(net::ConnectionHandle connection) final;
   void OnEnded(net::ConnectionHandle connection) final;

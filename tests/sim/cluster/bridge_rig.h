@@ -56,8 +56,8 @@ class SimulatedDialer final : public net::Dialer {
 // Counts the bridge's requests, and plants the Fault::kBridge... that concern the store.
 class BridgeStoreLink final : public replica::StoreLink {
  public:
-  BridgeStoreLink(net::Reactor& reactor, net::Loop& worker, session::Store& store, BridgeRig& rig,
-                  std::string node, Fault fault)
+  BridgeStoreLink(net::Reactor& reactor, net::Loop& worker, replica::RequestSink& store,
+                  BridgeRig& rig, std::string node, Fault fault)
       : StoreLink(reactor, worker, store),
         reactor_(reactor),
         rig_(rig),

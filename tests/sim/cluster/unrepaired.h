@@ -40,7 +40,7 @@ class HastyRoutes final : public session::RouteFeed {
 // Takes a retained message for stored as soon as the store has been asked.
 class HastyStoreLink final : public replica::StoreLink {
  public:
-  HastyStoreLink(net::Reactor& reactor, net::Loop& worker, session::Store& store)
+  HastyStoreLink(net::Reactor& reactor, net::Loop& worker, replica::RequestSink& store)
       : StoreLink(reactor, worker, store), reactor_(reactor) {}
   void Serve(session::Sessions& sessions) { sessions_ = &sessions; }
 

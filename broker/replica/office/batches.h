@@ -1,7 +1,9 @@
-// Iterates over a batch of requests or events, with prefetching.
+// Helpers for batches of requests and events that move between threads.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -10,6 +12,36 @@
 #include "storage/base/prefetch.h"
 
 namespace tern::replica {
+
+inline constexpr std::size_t kReservedItemsMax = 1024;
+
+// The next batch is likely as large as this one, so it starts with that capacity.
+template <typename Item>
+std::vector<Item> TakeBatch(std::vector<Item>& open) {
+  std::vector<Item> batch = std::exchange(open, {});
+  open.reserve(std::min(batch.size(), kReservedItemsMax));
+  return batch;
+}
+
+// A message's holders are counted by one thread. Deliveries in a row share one copy.
+// It must be gone before the events move to another thread.
+class MessageUnsharer {
+ public:
+  void Unshare(StoreEvent& event) {
+    if (auto* const page = std::get_if<event::RetainedPage>(&event.body)) page->UnshareMessages();
+    auto* const sent = std::get_if<event::Delivery>(&event.body);
+    if (sent == nullptr || sent->delivery.message.is_unique()) return;
+    if (original_.get() != sent->delivery.message.get()) {
+      original_ = sent->delivery.message;
+      copy_ = original_.Clone();
+    }
+    sent->delivery.message = copy_;
+  }
+
+ private:
+  session::MessageRef original_;
+  session::MessageRef copy_;
+};
 
 inline void PrefetchMessage(const StoreRequest& request) {
   if (const auto* const publish = std::get_if<request::Publish>(&request))
