@@ -18,12 +18,13 @@ void LocalSet::Forward(LeaderRequest&& request) {
   const auto forward = [this]<typename Request>(Request& value) {
     if constexpr (std::is_same_v<Request, request::ScanRetained>) {
       Enqueue(std::move(value));
-    } else if constexpr (std::is_same_v<Request, request::ReadRetainedFloor> ||
-                         !std::is_constructible_v<StoreRequest, Request>) {
-      // No queued write has been answered, so neither a floor nor an outbox has to wait for it.
+    } else if constexpr (std::is_same_v<Request, request::ReadRetainedFloor>) {
+      RunQueued();  // The floor covers the writes that came before it.
       ExecuteRequest(std::move(value), *leader_);
-    } else {
+    } else if constexpr (std::is_constructible_v<StoreRequest, Request>) {
       Submit(std::move(value), RequestSender::kThisSet);
+    } else {
+      ExecuteRequest(std::move(value), *leader_);  // It borrows the message of an outbox.
     }
   };
   std::visit(forward, request);
