@@ -23,7 +23,7 @@ namespace tern::replica {
 struct WorkerOptions {
   std::size_t count = 1;  // with the store thread
   // A turn forks if that shortens it by so many items, which take longer than waking the workers.
-  std::size_t saved_items_min = 128;
+  std::size_t saved_items_min = 32;
   bool has_threads = true;  // see WorkerPool
 };
 
