@@ -16,5 +16,6 @@ tern_test(office
     office_under_test.cc
     request_codec_test.cc
     route_table_test.cc
+    serial_events_test.cc
     spread_retained_test.cc
     store_proxy_test.cc)

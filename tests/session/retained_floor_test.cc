@@ -21,7 +21,7 @@ using mqtt::QoS;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-class RetainedFloors : public testing::Test {
+class RetainedFloors : public testing::TestWithParam<std::size_t> {
  protected:
   static constexpr std::chrono::milliseconds kVersionWait{kVersionWaitMs};
   static constexpr std::chrono::milliseconds kMargin{100};
@@ -47,10 +47,12 @@ class RetainedFloors : public testing::Test {
   Rig& rig() { return rig_; }
 
  private:
-  Rig rig_{{.settings = {}, .reactors = 2}};
+  Rig rig_{{.settings = {}, .reactors = 2, .workers = GetParam()}};
 };
 
-TEST_F(RetainedFloors, ASlowReactorsOlderWriteReachesOnlyEarlierSubscribers_G3_G7) {
+INSTANTIATE_TEST_SUITE_P(Workers, RetainedFloors, testing::Values(1, 3));
+
+TEST_P(RetainedFloors, ASlowReactorsOlderWriteReachesOnlyEarlierSubscribers_G3_G7) {
   Peer& slow = rig().Connect("slow", mqtt::Version::k5, true, 0, /*reactor=*/1);
   Peer& fast = rig().Connect("fast");
   for (const QoS qos : {QoS::k0, QoS::k1}) {
@@ -71,7 +73,7 @@ TEST_F(RetainedFloors, ASlowReactorsOlderWriteReachesOnlyEarlierSubscribers_G3_G
   }
 }
 
-TEST_F(RetainedFloors, SubackDoesNotWaitForTheStoreBeforeTheFirstRetainedWrite) {
+TEST_P(RetainedFloors, SubackDoesNotWaitForTheStoreBeforeTheFirstRetainedWrite) {
   Peer& subscriber = rig().Connect("s");
   rig().HoldStore();
   SendSubscribe(subscriber, "#");
@@ -79,7 +81,7 @@ TEST_F(RetainedFloors, SubackDoesNotWaitForTheStoreBeforeTheFirstRetainedWrite) 
   rig().GoOn();
 }
 
-TEST_F(RetainedFloors, AWriteOnItsWayToTheStoreIsReplayedOnce_G7) {
+TEST_P(RetainedFloors, AWriteOnItsWayToTheStoreIsReplayedOnce_G7) {
   Peer& publisher = rig().Connect("p");
   Peer& subscriber = rig().Connect("s");
   rig().HoldStore();
@@ -90,7 +92,7 @@ TEST_F(RetainedFloors, AWriteOnItsWayToTheStoreIsReplayedOnce_G7) {
   EXPECT_THAT(TakePayloads(subscriber), ElementsAre("stored value"));
 }
 
-TEST_F(RetainedFloors, Qos0WaitsOnceForAStoreThatDoesNotAnswer_G4) {
+TEST_P(RetainedFloors, Qos0WaitsOnceForAStoreThatDoesNotAnswer_G4) {
   const CapturedLog log;
   Peer& publisher = rig().Connect("p");
   Peer& subscriber = rig().Connect("s");
@@ -116,7 +118,7 @@ TEST_F(RetainedFloors, Qos0WaitsOnceForAStoreThatDoesNotAnswer_G4) {
   EXPECT_EQ(CountUnorderedWrites(), 2U);
 }
 
-TEST_F(RetainedFloors, Qos0OfAPublisherThatHasLeftWaitsNoLonger) {
+TEST_P(RetainedFloors, Qos0OfAPublisherThatHasLeftWaitsNoLonger) {
   Peer& publisher = rig().Connect("p");
   Peer& subscriber = rig().Connect("s");
   subscriber.Subscribe("#", QoS::k0);

@@ -240,7 +240,12 @@ Rig::Rig(const Options& options)
       authority_(options.auth, std::make_shared<const auth::AccessSet>(options.access), &at_once_,
                  options.hooks != nullptr ? options.hooks->MakeLoginProvider() : nullptr) {
   store_ = std::make_unique<replica::StoreWorker>(
-      replica::StoreWorker::Environment{epochs_, index_, settings_, 1, VirtualTime()},
+      replica::StoreWorker::Environment{.epochs = epochs_,
+                                        .index = index_,
+                                        .settings = settings_,
+                                        .seed = 1,
+                                        .loop = VirtualTime(),
+                                        .workers = {options.workers, 0, false}},
       [](net::Loop& loop, group::Transport*) {
         return std::make_unique<replica::InstantHosting>(kShards, &loop);
       });

@@ -109,6 +109,7 @@ class Rig {
     hook::Hooks* hooks = nullptr;
     admission::PressureGauge* pressure = nullptr;
     std::uint64_t publish_bytes_max = UINT64_MAX;
+    std::size_t workers = 1;  // of the store; they fork for any work
   };
 
   Rig() : Rig(Options{}) {}

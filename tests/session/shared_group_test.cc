@@ -24,7 +24,7 @@ constexpr std::uint16_t kWindow = 3;
 class GroupAtRandom {
  public:
   GroupAtRandom(SharedStrategy strategy, std::uint64_t seed)
-      : random_(seed), rig_({.settings = With(strategy), .reactors = 2}) {
+      : random_(seed), rig_({.settings = With(strategy), .reactors = 2, .workers = 1 + seed % 4}) {
     // One member is always there; without any the message is dropped, and counted.
     Join(true);
   }

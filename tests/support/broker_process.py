@@ -41,6 +41,9 @@ STOP_DEADLINE_S = 5.0
 
 # Sanitizer builds run five to fifteen times slower; ctest sets this for them.
 SLOWNESS = float(os.environ.get("TERNMQ_TEST_SLOWNESS", "1"))
+# Runs any test with this many store workers, which fork for the least work.
+WORKERS = int(os.environ.get("TERNMQ_TEST_WORKERS", "0"))
+WORKER_SETTINGS = {"node.workers": WORKERS, "node.worker_batch": 0} if WORKERS else {}
 
 
 def broker_program():
@@ -381,6 +384,7 @@ class BrokerProcess:
             # The broker's own topics would be among the messages that tests count.
             "mqtt.sys_interval": 0,
             "log.level": "info",
+            **WORKER_SETTINGS,
             **self.settings,
         }
         # Each start writes a file of the journal, and tests start many brokers.

@@ -55,10 +55,12 @@ class Workers(LoadTest):
                 self.assertEqual(nodes[0].metric("ternmq_store_workers"), expected)
                 self.assertEqual(count_store_threads(nodes[0].process.pid), expected)
 
-    def test_a_single_node_says_that_it_has_one(self):
-        with BrokerProcess({"node.workers": 4}) as node:
-            wait_for(lambda: "node.workers has no effect" in node.log_tail(), "the warning", DEADLINE_S)
-            self.assertEqual(count_store_threads(node.process.pid), 1)
+    def test_a_single_node_delivers_everything_once_and_in_order(self):
+        with BrokerProcess({"node.threads": 12}) as node:
+            self.assertEqual(count_store_threads(node.process.pid), 3)
+            self.run_load([node], "one-to-one -c 100 -w 64 --qos 1 --durable")
+            self.run_load([node], "one-to-one -c 48 -w 16 --qos 2 --durable --payload 5000")
+            self.assertGreater(node.metric(FORKS), 0)
 
 
 class Floor(LoadTest):
