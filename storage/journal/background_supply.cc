@@ -49,7 +49,8 @@ void BackgroundSupply::Run() {
   std::unique_lock lock(mutex_);
   while (true) {
     changed_.wait(lock, [this] { return stop_ || !recycled_.empty() || WantsToMake(); });
-    if (stop_) return;
+    // Otherwise a restart loop on a slow disk would add a segment with every start.
+    if (stop_ && recycled_.empty()) return;
     if (!recycled_.empty()) {
       RecycleOne(lock);
     } else {
