@@ -70,6 +70,10 @@ class Floor(LoadTest):
             with self.subTest(workload), run_floor(TERNBENCH.with_name("ternfloor"), count, tick_us) as nodes:
                 self.run_load(nodes, f"{workload} --durable")
 
+    def test_it_forwards_without_a_log(self):
+        with run_floor(TERNBENCH.with_name("ternfloor"), 3, 0, durable=False) as nodes:
+            self.run_load(nodes, "one-to-one -c 6 -w 64 --qos 1 --cross")
+
 
 if __name__ == "__main__":
     unittest.main()

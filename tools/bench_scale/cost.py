@@ -60,11 +60,10 @@ def sample_load(options: Options, program: Program, load: Load) -> Sample:
         return Sample(result["broker"]["cpu_us_per_work"], result["latency_us"], max(map(read_peak_mib, list_pids(nodes))))
 
 
-def sample_floor(options: Options, load: Load) -> float | None:
-    """Returns ternfloor's CPU time per delivery, if the load is durable."""
-    if "--durable" not in load.workload:
-        return None
-    with run_floor(options.ternbench.with_name("ternfloor"), load.nodes, GROUP_COMMIT_US if load.part == "fleet" else 0) as nodes:
+def sample_floor(options: Options, load: Load) -> float:
+    """Returns ternfloor's CPU time per delivery."""
+    tick_us = GROUP_COMMIT_US if load.part == "fleet" else 0
+    with run_floor(options.ternbench.with_name("ternfloor"), load.nodes, tick_us, "--durable" in load.workload) as nodes:
         return float(run_ternbench(options, nodes, load.workload)["broker"]["cpu_us_per_work"])
 
 
@@ -74,9 +73,8 @@ def measure_load(options: Options, report: Report, load: Load) -> None:
                                 sample_floor(options, load)) for _ in range(options.rounds)])
     old, new = (statistics.median(sample.cpu_us for sample in samples) for samples in (olds, news))
     report(at_most(f"{load.name}: CPU per delivery {new:.2f} us, older {old:.2f} us", new / old, load.ratio_max, "times", 2))
-    if None not in floors:
-        floor = statistics.median(floors)
-        report(Row(f"{load.name}: floor {floor:.2f} us", f"{floor / old:.2f} times"))
+    floor = statistics.median(floors)
+    report(Row(f"{load.name}: floor {floor:.2f} us", f"{floor / old:.2f} times"))
     for quantile, limit in load.latency_ms_max.items():
         latency_ms = statistics.median(sample.latency_us[quantile] for sample in news) / 1000
         report(at_most(f"{load.name}: latency {quantile}", latency_ms, limit, "ms", 1))

@@ -1,4 +1,4 @@
-"""Runs ternfloor, which does only the system calls, syncs and RPCs of a durable broker."""
+"""Runs ternfloor, which does only the system calls, syncs and RPCs of a broker."""
 
 import contextlib
 import dataclasses
@@ -27,13 +27,13 @@ class FloorNode:
 
 
 @contextlib.contextmanager
-def run_floor(program: Path, count: int, tick_us: int) -> Iterator[list[FloorNode]]:
+def run_floor(program: Path, count: int, tick_us: int, durable: bool = True) -> Iterator[list[FloorNode]]:
     addresses = [f"127.0.0.1:{free_port()}" for _ in range(count)] if count > 1 else []
     with tempfile.TemporaryDirectory(prefix="ternfloor-") as folder, contextlib.ExitStack() as stack:
         nodes = []
         for number in range(count):
             port = free_port()
-            command = [str(program), f"{folder}/{number}", str(port), str(tick_us), str(number), *addresses]
+            command = [str(program), f"{folder}/{number}" if durable else "-", str(port), str(tick_us), str(number), *addresses]
             process = stack.enter_context(subprocess.Popen(command, preexec_fn=die_with_parent))
             stack.callback(process.kill)
             nodes.append(FloorNode(port, process))

@@ -1,4 +1,4 @@
-// ternfloor: the least that a durable broker does for the loads of tools/bench-scale. It reads,
+// ternfloor: the least that a broker does for the loads of tools/bench-scale. It reads,
 // replicates, syncs and writes as TernMQ does, on one thread, and does nothing else.
 #include <sys/resource.h>
 #include <sys/timerfd.h>
@@ -11,6 +11,7 @@
 
 #include "storage/base/log.h"
 #include "tools/ternfloor/clients.h"
+#include "tools/ternfloor/forwarder.h"
 #include "tools/ternfloor/replicated_log.h"
 #include "tools/ternfloor/system_call.h"
 
@@ -26,6 +27,35 @@ int StartTicks(long interval_ns, bool is_leader) {
   return timer;
 }
 
+template <typename Path>
+[[noreturn]] void RunLoop(int epoll, long tick_ns, Clients& clients, const Peers& peers,
+                          Path path) {
+  WatchInput(epoll, peers.wake_fd());
+  const int timer = WatchInput(epoll, StartTicks(tick_ns, peers.node() == 0));
+  std::string records;
+  std::array<epoll_event, 512> events{};
+  for (;;) {
+    bool is_due = tick_ns == 0;
+    const int count = ::epoll_wait(epoll, events.data(), events.size(), -1);
+    for (const epoll_event& event :
+         std::span(events).first(count < 0 ? 0 : static_cast<std::size_t>(count))) {
+      if (event.data.fd == timer) {
+        std::uint64_t ticks = 0;
+        is_due = ::read(timer, &ticks, sizeof ticks) > 0;
+      } else if (event.data.fd == peers.wake_fd()) {
+        path.Receive(records);
+      } else {
+        clients.OnReadable(event.data.fd, records);
+      }
+    }
+    if (is_due && !records.empty()) {
+      path.Propose(records);
+      records.clear();
+    }
+    clients.Flush();
+  }
+}
+
 [[noreturn]] void Serve(const std::vector<std::string>& arguments) {
   const auto port = static_cast<std::uint16_t>(std::stoul(arguments[1]));
   const long tick_ns = std::stol(arguments[2]) * 1000;
@@ -37,33 +67,10 @@ int StartTicks(long interval_ns, bool is_leader) {
 
   const int epoll = Require(::epoll_create1(0), "epoll_create1");
   Clients clients(epoll, port, node);
-  ReplicatedLog replicated(arguments[0], node, {arguments.begin() + 4, arguments.end()},
-                           tick_ns != 0,
-                           [&clients](std::string_view records) { clients.Apply(records); });
-  WatchInput(epoll, replicated.wake_fd());
-  const int timer = WatchInput(epoll, StartTicks(tick_ns, node == 0));
-  std::string records;
-  std::array<epoll_event, 512> events{};
-  for (;;) {
-    bool is_due = tick_ns == 0;
-    const int count = ::epoll_wait(epoll, events.data(), events.size(), -1);
-    for (const epoll_event& event :
-         std::span(events).first(count < 0 ? 0 : static_cast<std::size_t>(count))) {
-      if (event.data.fd == timer) {
-        std::uint64_t ticks = 0;
-        is_due = ::read(timer, &ticks, sizeof ticks) > 0;
-      } else if (event.data.fd == replicated.wake_fd()) {
-        replicated.Receive(records);
-      } else {
-        clients.OnReadable(event.data.fd, records);
-      }
-    }
-    if (is_due && !records.empty()) {
-      replicated.Propose(records);
-      records.clear();
-    }
-    clients.Flush();
-  }
+  Peers peers(node, {arguments.begin() + 4, arguments.end()});
+  if (arguments[0] == "-") RunLoop(epoll, tick_ns, clients, peers, Forwarder(peers, clients));
+  RunLoop(epoll, tick_ns, clients, peers,
+          ReplicatedLog(arguments[0], peers, clients, tick_ns != 0));
 }
 
 }  // namespace
@@ -73,7 +80,8 @@ int main(int argc, char** argv) {
   if (argc != 5 && argc != 8) {
     std::fputs(
         "usage: ternfloor NEW_FILE MQTT_PORT TICK_US NODE [ADDRESS_0 ADDRESS_1 ADDRESS_2]\n"
-        "tools/bench-scale runs it. With TICK_US 0 it commits after every read.\n",
+        "tools/bench-scale runs it. With TICK_US 0 it commits after every read.\n"
+        "With - for NEW_FILE, three nodes forward messages and store nothing.\n",
         stderr);
     return 2;
   }
