@@ -102,6 +102,16 @@ add_subdirectory(cluster)
 add_subdirectory(broker)
 add_subdirectory(tools)
 add_subdirectory(deploy/package)
+
+# A message passes hundreds of small functions in these libraries, so inlining them is worth the build time.
+# Their loops are short, and vectorising them only adds code.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT TERN_SANITIZE)
+  foreach(library journal raft group wire mqtt net session replica shard leader office)
+    target_compile_options(tern_${library} PRIVATE -O3 -fno-tree-vectorize -fPIE -fno-plt
+      --param=inline-unit-growth=300 --param=max-inline-insns-auto=100 --param=large-function-growth=400)
+  endforeach()
+endif()
+
 if(BUILD_TESTING)
   # Who only runs the broker (tools/run) has no test libraries; tools/test installs them first.
   # Every library that the tests require is looked up here, so that none can stop the configuration.
