@@ -5,6 +5,7 @@ tern_library(tern_admission
     admin_tokens.cc
     allocator.cc
     ban_list.cc
+    batch_scheduling.cc
     disk_watch.cc
     entrance.cc
     flapping.cc

@@ -32,6 +32,8 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Number of threads that run the shards, at most one per shard. 0: one per four reactors, up to 8."},
   {"node.worker_batch", [](S& s) -> Field { return &s.node.worker_batch; }, kPlain, {0, 1'000'000}, kRestart,
    "The store thread wakes the other workers only if they can take at least this many small messages off it. Lower values spread lighter loads, and cost more CPU."},
+  {"node.batch_scheduling_rate", [](S& s) -> Field { return &s.node.batch_scheduling_rate; }, kPlain, {0, 100'000'000}, kRestart,
+   "QoS 1 and 2 publishes per second, stored or forwarded to other nodes, from which the node's threads run under SCHED_BATCH to save CPU. The node switches back if that raises its latency. 0: never."},
   {"node.memory", [](S& s) -> Field { return &s.node.memory; }, kBytes, {0, 1024 * kTiB}, kRunning,
    "Memory budget of the process. The storage buffers are derived from it at startup. At 65 % they shrink; at 80 % backpressure is applied to publishers; at 95 % clients are rejected unless they resume a session. 0: 75 % of the machine's memory or the cgroup limit."},
   {"node.handshake_threads", [](S& s) -> Field { return &s.node.handshake_threads; }, kPlain, {0, 256}, kRestart,

@@ -41,6 +41,7 @@ struct Node {
   std::uint32_t threads = 0;  // reactors; 0 = one per core
   std::uint32_t workers = 0;  // store workers; 0 = one per four reactors
   std::uint32_t worker_batch = 32;
+  std::uint32_t batch_scheduling_rate = 10'000;
   std::uint64_t memory = 0;             // bytes; 0 = 75 % of what the machine or container allows
   std::uint32_t handshake_threads = 0;  // 0 = one per four reactors
   std::uint32_t max_handshakes = 2000;  // at once

@@ -102,6 +102,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
         } else if (received > 0) {
           break;
         } else {
+          node.UpdateScheduling();
           node.LookForPlace();
           node.SampleOverview();
         }

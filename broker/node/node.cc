@@ -316,6 +316,16 @@ void Node::SampleOverview() {
   overview_->Poll();
 }
 
+void Node::UpdateScheduling() {
+  admission::PublishTotals publishes;
+  for (const auto& sessions : sessions_) {
+    const HistogramSnapshot acknowledged = sessions->counters().publish_ack_durable.Snapshot();
+    for (const std::uint64_t count : acknowledged.counts) publishes.count += count;
+    publishes.latency_s += acknowledged.sum;
+  }
+  scheduling_.Update(publishes, admission::BatchScheduling::Clock::now());
+}
+
 StatusSources Node::GetStatusSources() {
   return {*calls_, *groups_, cluster_.get(), [this] { return Ready(); }};
 }

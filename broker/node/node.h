@@ -26,6 +26,7 @@
 #include "broker/admin/metrics.h"
 #include "broker/admin/nodes/nodes.h"
 #include "broker/admin/server.h"
+#include "broker/admission/batch_scheduling.h"
 #include "broker/admission/disk_gauge.h"
 #include "broker/admission/disk_watch.h"
 #include "broker/admission/entrance.h"
@@ -110,6 +111,7 @@ class Node {
   void LookForPlace();
   // The main thread, about once a second after Start().
   void SampleOverview();
+  void UpdateScheduling();
   // Stops accepting, tells the clients, waits for what they are still sent, ends all threads.
   void Stop();
   // The thread of main, between the two: takes over limits and the memory budget from `now`, and
@@ -187,6 +189,9 @@ class Node {
   std::vector<std::uint16_t> ports_;
   std::unique_ptr<admission::MemoryWatch> memory_watch_;
   std::unique_ptr<admission::DiskWatch> disk_watch_;
+  admission::BatchScheduling scheduling_{
+      admission::HasDefaultPolicy() ? settings_.node.batch_scheduling_rate : 0,
+      admission::BatchScheduling::Clock::now(), admission::SetBatchPolicy};
   admin::Metrics metrics_;
   std::unique_ptr<admin::NodeCalls> calls_;
   std::unique_ptr<admin::Nodes> nodes_;  // null: a cluster of one

@@ -329,6 +329,10 @@ void Node::RegisterMetrics() {
   metrics_.AddGauge("ternmq_group_commit_held_acknowledgements",
                     "Acknowledgements of subscribers that wait for the next group commit.", {},
                     store_.group_commit().held_acknowledgements());
+  metrics_.AddGauge(
+      "ternmq_batch_scheduling",
+      "1 while the load has switched this node's threads to SCHED_BATCH, otherwise 0.", {},
+      scheduling_.active());
   metrics_.AddGauge("ternmq_store_workers", "Threads that run this node's shards.", {},
                     [this] { return static_cast<double>(store_.executor().workers()); });
   metrics_.AddCounter(

@@ -263,7 +263,7 @@ class Systemd(FolderTest):
                 current.append(line.strip())
 
         def calls(name):
-            return {call for one in known[name] for call in (calls(one) if one.startswith("@") else {one})}
+            return {call for one in known[name] for call in calls(one)} if name.startswith("@") else {name}
 
         allowed = set()
         for line in re.findall(r"^SystemCallFilter=(.*)$", (DEPLOY / "systemd/ternmq.service").read_text(), re.MULTILINE):
@@ -276,6 +276,7 @@ class Systemd(FolderTest):
     def test_the_broker_makes_no_call_that_the_unit_forbids(self):
         allowed = self.allowed_calls()
         self.assertIn("epoll_wait", allowed)
+        self.assertIn("sched_setscheduler", allowed)  # only called under load
         self.assertNotIn("reboot", allowed)
         trace, port, seeds = str(self.folder / "trace"), free_port(), [f"127.0.0.1:{free_port()}" for _ in range(2)]
         commands = []
