@@ -263,7 +263,8 @@ TEST_F(Tables, WhatAnImportHasWrittenGoesWithIt) {
     ASSERT_TRUE(engine_->NewImport(ShardId(8), in).ok());
     for (const auto& chunk : chunks) ASSERT_TRUE(in->Add(chunk).ok());
     ASSERT_TRUE(engine_->Flush().ok());
-    std::filesystem::copy(options_.folder, left);
+    // A plain copy would race with RocksDB, which deletes obsolete files in the background.
+    ASSERT_TRUE(engine_->Backup(left).ok());
   }
   engine_.reset();
   EXPECT_EQ(RowsIn(options_.folder), 500u);
