@@ -1,11 +1,15 @@
 #include "broker/admission/batch_scheduling.h"
 
 #include <sched.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "storage/base/log.h"
@@ -16,6 +20,36 @@ namespace {
 constexpr double kLatencyRiseMax = 1.4;
 constexpr auto kBatchRetryMin = std::chrono::seconds(1);
 constexpr auto kBatchRetryMax = std::chrono::minutes(10);
+
+void WarnUnavailable(std::string_view error) {
+  log::Warn(
+      "cannot switch to batch scheduling, so high loads take more CPU; allow the system call "
+      "sched_setscheduler, or set node.batch_scheduling_rate to 0",
+      {{"error", error}});
+}
+
+// A process cannot read its seccomp filter, which may kill it, so a child process tries the calls.
+bool ProbeSystemCallFilter() {
+  const pid_t child = ::fork();
+  if (child < 0) return false;
+  if (child == 0) {
+    ::prctl(PR_SET_DUMPABLE, 0);  // No core file.
+    const sched_param parameters{};
+    ::sched_getscheduler(0);
+    ::sched_setscheduler(0, SCHED_BATCH, &parameters);
+    ::_exit(0);
+  }
+  int status = 0;
+  while (::waitpid(child, &status, 0) < 0) {
+    if (errno != EINTR) return false;
+  }
+  return WIFEXITED(status);
+}
+
+bool IsTemporary(std::error_code error) {
+  return error == std::errc::too_many_files_open ||
+         error == std::errc::too_many_files_open_in_system || error == std::errc::not_enough_memory;
+}
 
 }  // namespace
 
@@ -36,7 +70,11 @@ std::error_code SetBatchPolicy(bool is_batch) {
   return error;
 }
 
-bool HasDefaultPolicy() {
+bool MaySwitchPolicy() {
+  if (::prctl(PR_GET_SECCOMP) > 0 && !ProbeSystemCallFilter()) {
+    WarnUnavailable("a child process could not make the call under the system call filter");
+    return false;
+  }
   return ::sched_getscheduler(0) == SCHED_OTHER;
 }
 
@@ -70,11 +108,9 @@ void BatchScheduling::Start(double latency_s) {
   usual_latency_s_ = latency_s;
   const std::error_code error = set_policy_(true);
   if (!error) return active_.Set(1);
+  if (IsTemporary(error)) return;
   rate_min_ = 0;
-  log::Warn(
-      "cannot switch to batch scheduling, so high loads take more CPU; allow the system call "
-      "sched_setscheduler, or set node.batch_scheduling_rate to 0",
-      {{"error", error.message()}});
+  WarnUnavailable(error.message());
 }
 
 // After an error a later update tries again.

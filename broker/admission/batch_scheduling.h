@@ -18,8 +18,9 @@ namespace tern::admission {
 
 // Moves this process's threads from SCHED_OTHER to SCHED_BATCH, or back. Skips other policies.
 [[nodiscard]] std::error_code SetBatchPolicy(bool is_batch);
-// False if the calling thread was given another policy, for example by chrt or systemd.
-[[nodiscard]] bool HasDefaultPolicy();
+// False if the calling thread was given another policy, for example by chrt or systemd, or if
+// a system call filter might kill the process for switching. May fork, so call it at startup.
+[[nodiscard]] bool MaySwitchPolicy();
 
 // Since the start of the process.
 struct PublishTotals {

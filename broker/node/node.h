@@ -190,7 +190,9 @@ class Node {
   std::unique_ptr<admission::MemoryWatch> memory_watch_;
   std::unique_ptr<admission::DiskWatch> disk_watch_;
   admission::BatchScheduling scheduling_{
-      admission::HasDefaultPolicy() ? settings_.node.batch_scheduling_rate : 0,
+      settings_.node.batch_scheduling_rate > 0 && admission::MaySwitchPolicy()
+          ? settings_.node.batch_scheduling_rate
+          : 0,
       admission::BatchScheduling::Clock::now(), admission::SetBatchPolicy};
   admin::Metrics metrics_;
   std::unique_ptr<admin::NodeCalls> calls_;

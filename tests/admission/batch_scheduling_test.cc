@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <sched.h>
 
+#include <cerrno>
 #include <future>
 #include <vector>
 
@@ -80,6 +81,14 @@ TEST(BatchScheduling, GivesUpIfItCannotStart) {
   EXPECT_EQ(node.switches.size(), 1U);
 }
 
+TEST(BatchScheduling, StartsLaterIfNoFileDescriptorIsFree) {
+  ScheduledNode node(1000);
+  node.error = std::error_code(EMFILE, std::generic_category());
+  EXPECT_FALSE(node.Publish(1000));
+  node.error.clear();
+  EXPECT_TRUE(node.Publish(1000));
+}
+
 TEST(BatchScheduling, TriesAgainIfItCannotEnd) {
   ScheduledNode node(1000);
   EXPECT_TRUE(node.Publish(1000));
@@ -90,17 +99,17 @@ TEST(BatchScheduling, TriesAgainIfItCannotEnd) {
 }
 
 TEST(BatchScheduling, SwitchesOtherThreadsButKeepsAChosenPolicy) {
-  if (!HasDefaultPolicy()) GTEST_SKIP() << "the tests run under another scheduling policy";
+  if (!MaySwitchPolicy()) GTEST_SKIP() << "the tests run under another scheduling policy";
   std::async(std::launch::async, [] {
     const sched_param parameters{};
     ASSERT_EQ(::sched_setscheduler(0, SCHED_IDLE, &parameters), 0);
-    EXPECT_FALSE(HasDefaultPolicy());
+    EXPECT_FALSE(MaySwitchPolicy());
     EXPECT_FALSE(SetBatchPolicy(true));
     EXPECT_EQ(::sched_getscheduler(0), SCHED_IDLE);
   }).get();
   EXPECT_EQ(::sched_getscheduler(0), SCHED_BATCH);
   EXPECT_FALSE(SetBatchPolicy(false));
-  EXPECT_TRUE(HasDefaultPolicy());
+  EXPECT_TRUE(MaySwitchPolicy());
 }
 
 }  // namespace
