@@ -99,7 +99,9 @@ TEST(BatchScheduling, TriesAgainIfItCannotEnd) {
 }
 
 TEST(BatchScheduling, SwitchesOtherThreadsButKeepsAChosenPolicy) {
-  if (!MaySwitchPolicy()) GTEST_SKIP() << "the tests run under another scheduling policy";
+  if (::sched_getscheduler(0) != SCHED_OTHER) {
+    GTEST_SKIP() << "the tests run under another scheduling policy";
+  }
   std::async(std::launch::async, [] {
     const sched_param parameters{};
     ASSERT_EQ(::sched_setscheduler(0, SCHED_IDLE, &parameters), 0);
