@@ -52,6 +52,7 @@ class Handshaker::Opening final : private TimerOwner {
   std::unique_ptr<Pipe> pipe;
   const PeerAddress peer;
   ListenerTicket ticket;
+  bool is_polled = false;
   bool lingers = false;  // Counted and logged already; waits for the peer to go.
 
  private:
@@ -84,14 +85,20 @@ void Handshaker::Begin(int fd, const PeerAddress& peer, ListenerTicket ticket) {
     return;
   }
   const std::uint64_t key = next_key_++;
-  if (!poller().Add(fd, key)) {
-    listener.CountHandshake(HandshakeEnd::kRefused);
-    DropLoad();
-    return;
-  }
-  // The socket is writable, so its first event comes at once and begins the handshake.
-  openings_.emplace(
-      key, std::make_unique<Opening>(*this, key, std::move(pipe), peer, std::move(ticket)));
+  auto owned = std::make_unique<Opening>(*this, key, std::move(pipe), peer, std::move(ticket));
+  Opening& opening = *owned;
+  openings_.emplace(key, std::move(owned));
+  // A PROXY header or an upgrade request that has already arrived needs no epoll registration.
+  if (steps_in_turn_ < options_.loop.events_per_turn) Advance(opening);
+  if (openings_.contains(key)) StartPolling(opening);
+}
+
+// The socket is writable, so its first event comes at once.
+void Handshaker::StartPolling(Opening& opening) {
+  opening.is_polled = poller().Add(opening.pipe->fd(), opening.key);
+  if (opening.is_polled) return;
+  if (opening.lingers) return EndLingering(opening);
+  End(opening, HandshakeEnd::kRefused);
 }
 
 void Handshaker::OnEvents(std::span<const epoll_event> events) {
@@ -110,9 +117,11 @@ void Handshaker::OnEvents(std::span<const epoll_event> events) {
 
 void Handshaker::EndTurn() {
   placement_.Post();
+  steps_in_turn_ = 0;
 }
 
 void Handshaker::Advance(Opening& opening) {
+  ++steps_in_turn_;
   IoResult result;
   do {
     result = opening.pipe->Open();
@@ -129,7 +138,7 @@ void Handshaker::Advance(Opening& opening) {
 }
 
 void Handshaker::Opened(Opening& opening) {
-  poller().Remove(opening.pipe->fd());
+  if (opening.is_polled) poller().Remove(opening.pipe->fd());
   auto facts = std::make_unique<TransportFacts>();
   facts->peer = opening.peer;
   opening.pipe->Describe(*facts);

@@ -69,6 +69,7 @@ class Handshaker final : public Loop {
  private:
   class Opening;
 
+  void StartPolling(Opening& opening);
   void Advance(Opening& opening);
   void Opened(Opening& opening);
   [[nodiscard]] bool Admits(const Opening& opening, const PeerAddress& client);
@@ -83,6 +84,7 @@ class Handshaker final : public Loop {
   Placement placement_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Opening>> openings_;  // By the poller's key.
   std::uint64_t next_key_ = 0;
+  std::size_t steps_in_turn_ = 0;  // Calls of Advance(), at most `events_per_turn`.
   std::uint32_t lingering_ = 0;
   log::LineLimit log_limit_;
   alignas(64) std::atomic<std::uint32_t> load_{0};

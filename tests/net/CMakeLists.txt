@@ -7,6 +7,7 @@ tern_test(net
     flow_control_test.cc
     guest_turn_test.cc
     handshaker_test.cc
+    handshaker_turn_test.cc
     inbox_test.cc
     input_test.cc
     licence_test.cc
