@@ -20,7 +20,7 @@
 namespace tern::life {
 
 // What nodes of this program understand. 2: others that came later, and members that change.
-inline constexpr directory::FormatVersion kUnderstood(11);
+inline constexpr directory::FormatVersion kUnderstood(12);
 // From which version on nodes number what they ask of each other, and shards remember it.
 inline constexpr directory::FormatVersion kNumbersRequests(3);
 // From which version on a claim's answer lists the session's unreleased QoS 2 identifiers.

@@ -9,7 +9,7 @@ from harness import main, ternmq_only, wait_for
 from raw_client import PUBREC, RawClient
 from support.cluster import Cluster, leading
 
-OLDER, NEWER = 2, 11
+OLDER, NEWER = 2, 12
 
 
 def formats(nodes):

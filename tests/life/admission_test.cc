@@ -118,7 +118,7 @@ TEST_F(Admitting, WhatDoesNotFitIsNamed) {
   newcomer = Coming("d", 4);
   newcomer.version = FormatVersion(1);
   EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal,
-              HasSubstr("formats up to 1, but the cluster writes 11; upgrade the node"));
+              HasSubstr("formats up to 1, but the cluster writes 12; upgrade the node"));
   Found();  // None of them has said that it is newer.
   EXPECT_THAT(Receive(directory, kSectionsHere, Coming("d", 4)).refusal,
               HasSubstr("has not registered since the bootstrap"));

@@ -9,7 +9,7 @@ from faults import POLL_S, Faults
 from impatient import FireAndLeave, OftenRefused
 from world import Link
 
-FORMAT = 11
+FORMAT = 12
 STAGE_S = 3.0  # of undisturbed load, with each mix of versions and afterwards
 
 
