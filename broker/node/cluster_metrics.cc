@@ -51,6 +51,19 @@ void AddChannel(Metrics& metrics, const peer::Channel& channel) {
           return static_cast<double>(std::reduce(counts.begin(), counts.end()));
         });
   }
+  for (const bool out : {true, false}) {
+    metrics.AddCounter(
+        "ternmq_cluster_handshakes_total",
+        "TLS connections dialled for streams or accepted on the cluster port, by direction.",
+        {{"direction", out ? "out" : "in"}}, [&channel, out] {
+          const peer::HandshakeTotals totals = channel.Report().handshakes;
+          return static_cast<double>(out ? totals.dialled : totals.accepted);
+        });
+  }
+  metrics.AddGauge(
+      "ternmq_cluster_handshakes_waiting",
+      "TLS handshakes with other nodes that wait so that established connections go first.", {},
+      [&channel] { return static_cast<double>(channel.Report().handshakes.waiting); });
   metrics.AddCounter("ternmq_cluster_garbage_total",
                      "gRPC calls on the cluster port that carried invalid data.", {}, [&channel] {
                        const peer::ChannelReport report = channel.Report();

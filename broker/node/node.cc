@@ -306,7 +306,7 @@ void Node::LookForPlace() {
   quorum_->Poll(has_lease ? std::string() : place_->rejection());
   // Two old members have a quorum of their own after a recovery, so a lease proves nothing.
   if (quorum_->TakeForeignRejection()) place_->RequireNotFenced(quorum_->GetPeerAddresses());
-  if (has_lease) return;
+  if (has_lease) return place_->CloseIdleConnections();
   for (const life::Record& record : place_->Poll()) {
     store_.loop().PostCall([this, record] { store_.cluster()->HearOf(record); });
   }

@@ -43,10 +43,13 @@ void MembershipWatch::RequireNotFenced(const std::vector<std::string>& addresses
   }
 }
 
+void MembershipWatch::CloseIdleConnections() {
+  if (std::chrono::steady_clock::now() > next_ + Meeting::kIdleMax) meeting_.reset();
+}
+
 std::vector<life::Record> MembershipWatch::Poll() {
   if (std::chrono::steady_clock::now() < next_) return {};
-  std::unique_ptr<Meeting> meeting;
-  if (!Meeting::OpenToAsk(options_.tls, meeting).ok()) return {};
+  if (!meeting_ && !Meeting::OpenToAsk(options_.tls, meeting_).ok()) return {};
   const life::Record& record = membership_.record;
   const life::Newcomer self{membership_.self, record.shards, options_.formats, record.cluster};
   std::vector<Meeting::Place> places = ResolveSeeds(options_.seeds);
@@ -54,7 +57,7 @@ std::vector<life::Record> MembershipWatch::Poll() {
   std::vector<life::Record> records;
   rejection_.clear();
   for (const Meeting::Place& place : places) {
-    const std::optional<life::Admission> admission = RequestAdmission(*meeting, place, self);
+    const std::optional<life::Admission> admission = RequestAdmission(*meeting_, place, self);
     if (!admission) continue;
     if (admission->loss != life::Loss::kNone) {
       throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);
@@ -65,7 +68,7 @@ std::vector<life::Record> MembershipWatch::Poll() {
     if (admission->record && admission->record->cluster == record.cluster) {
       records.push_back(*admission->record);
     }
-    meeting->Ask(place, Meeting::Subject::kNotice, notice_, kRequestTimeout);
+    meeting_->Ask(place, Meeting::Subject::kNotice, notice_, kRequestTimeout);
   }
   next_ = std::chrono::steady_clock::now() + kPause;
   return records;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,8 @@ class MembershipWatch {
   // Asks the other nodes if a check is due, and blocks meanwhile. Returns the member list of each
   // that responded. Throws disk::DataDirError if this data directory is no member any more.
   [[nodiscard]] std::vector<life::Record> Poll();
+  // Call instead of Poll() while the node has a lease.
+  void CloseIdleConnections();
   // Throws disk::DataDirError if a seed or a node at one of `addresses` says that this node was
   // replaced. Asks at once, also while this node has a lease.
   void RequireNotFenced(const std::vector<std::string>& addresses) const;
@@ -33,6 +36,7 @@ class MembershipWatch {
 
   const Options options_;
   const Membership& membership_;
+  std::unique_ptr<peer::Meeting> meeting_;  // keeps its connections between polls
   peer::Meeting::Bytes notice_;
   PeerErrorLog errors_;
   std::string rejection_;

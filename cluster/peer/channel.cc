@@ -67,6 +67,7 @@ class PeerLink : public Link {
     if (std::exchange(heard_of_, boot) == boot) return;
     for (const auto& [lane, outgoing] : lanes_) outgoing->Hurry();
   }
+  void SetReverseBroken(Lane lane, bool broken) { lanes_.at(lane)->SetReverseBroken(broken); }
   void Close() {
     for (const auto& [lane, outgoing] : lanes_) outgoing->Close();
   }
@@ -227,7 +228,10 @@ void GrpcChannel::Introduced(const std::shared_ptr<Incoming>& incoming) {
     }
   }
   for (const auto& other : older) other->Close();
-  if (back != nullptr) back->HeardOf(incoming->peer().boot);
+  if (back != nullptr) {
+    back->SetReverseBroken(incoming->lane(), false);
+    back->HeardOf(incoming->peer().boot);
+  }
   const std::scoped_lock lock(mutex_);
   for (const auto& other : older) introduced_.erase(other);
   introduced_.insert(incoming);
@@ -236,7 +240,9 @@ void GrpcChannel::Introduced(const std::shared_ptr<Incoming>& incoming) {
 void GrpcChannel::Gone(const std::shared_ptr<Incoming>& incoming) {
   incoming_.erase(incoming);
   const std::scoped_lock lock(mutex_);
-  introduced_.erase(incoming);
+  if (introduced_.erase(incoming) == 0) return;
+  const auto back = peers_.find(incoming->peer().node);
+  if (back != peers_.end()) back->second->SetReverseBroken(incoming->lane(), true);
 }
 
 void GrpcChannel::CloseAll() {
@@ -294,6 +300,7 @@ ChannelReport GrpcChannel::Report() const {
     for (const auto& incoming : introduced_) report.lanes.push_back(incoming->Report());
   }
   const std::scoped_lock lock(board_->mutex);
+  report.handshakes = board_->rpc->GetHandshakeTotals();
   report.refused = board_->refused;
   report.refused_us = board_->refused_us;
   report.garbage = board_->garbage;

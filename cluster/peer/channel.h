@@ -64,6 +64,7 @@ class Link {
   virtual void Flush(Lane lane) = 0;
   // The same, but the peer thread does the write. That costs a wake-up and relieves a busy sender.
   virtual void PostFlush(Lane lane) { Flush(lane); }
+  // The lane is open, and the peer's stream of that lane has not broken since.
   [[nodiscard]] virtual bool Up(Lane lane) const = 0;
 };
 
@@ -89,12 +90,20 @@ struct LaneReport {
   LaneTotals totals;
 };
 
+// TLS connections of the cluster port; all zero without TLS.
+struct HandshakeTotals {
+  std::uint64_t dialled = 0;
+  std::uint64_t accepted = 0;
+  std::uint64_t waiting = 0;  // now; the listen backlog counts as one
+};
+
 struct ChannelReport {
   std::vector<LaneReport> lanes;
   RefusalCounts refused;      // streams that we refused, by reason
   RefusalCounts refused_us;   // streams of ours that were refused
   std::uint64_t garbage = 0;  // what came to the port and was no stream of ours
   std::uint64_t broken = 0;   // streams that were ended because of what came on them
+  HandshakeTotals handshakes = {};
 };
 
 class Channel {
@@ -136,9 +145,13 @@ struct ChannelOptions {
   // ends the pause.
   std::chrono::milliseconds redial_first{50};
   std::chrono::milliseconds redial_last{2000};
-  // From dialling, or from being dialled, to the answer.
+  // From being dialled to the answer.
   std::chrono::milliseconds handshake_max{5000};
+  // From dialling to the answer. It includes the wait in a busy peer's listen backlog, where giving
+  // up only adds work. An unreachable host fails much sooner, like a silent connection.
+  std::chrono::milliseconds dial_max{15'000};
   // A connection on which nothing comes is asked after the first, and ends after the second.
+  // With TLS it lasts longer if only the process is silent, and its host still acknowledges.
   std::chrono::milliseconds silence_ask{1000};
   std::chrono::milliseconds silence_end{2000};
   std::size_t handshakes_max = 64;  // streams that have not introduced themselves yet

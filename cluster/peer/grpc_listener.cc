@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <future>
 #include <system_error>
 #include <utility>
 
@@ -20,6 +21,7 @@ namespace tern::peer {
 namespace {
 
 constexpr auto kAcceptRetryPause = std::chrono::milliseconds(50);
+constexpr auto kCloseCheckInterval = std::chrono::milliseconds(50);
 
 bool SetSocketOption(int fd, int level, int name, int value) {
   return ::setsockopt(fd, level, name, &value, sizeof value) == 0;
@@ -28,6 +30,11 @@ bool SetSocketOption(int fd, int level, int name, int value) {
 in_port_t& GetPortField(sockaddr* address) {
   return address->sa_family == AF_INET6 ? reinterpret_cast<sockaddr_in6*>(address)->sin6_port
                                         : reinterpret_cast<sockaddr_in*>(address)->sin_port;
+}
+
+bool HasHungUp(int fd) {
+  pollfd socket{fd, POLLRDHUP, 0};
+  return ::poll(&socket, 1, 0) > 0;
 }
 
 }  // namespace
@@ -86,7 +93,8 @@ int GrpcListener::OpenSocket(const addrinfo& address, std::chrono::milliseconds 
   return 0;
 }
 
-void GrpcListener::Start() {
+void GrpcListener::Start(Pacer pacer) {
+  pacer_ = std::move(pacer);
   thread_ = std::thread([this] { AcceptConnections(); });
 }
 
@@ -106,7 +114,11 @@ void GrpcListener::AcceptConnections() {
       const int error = errno;
       if (connection.fd >= 0) {
         failing = false;
-        acceptor_->HandleNewConnection(&connection);
+        if (AwaitTurn(connection.fd)) {
+          acceptor_->HandleNewConnection(&connection);
+        } else {
+          ::close(connection.fd);
+        }
       } else if (!closing_ && error != EAGAIN && error != ECONNABORTED) {
         // Out of descriptors or memory: the connection waits in the backlog.
         if (!std::exchange(failing, true)) {
@@ -117,6 +129,18 @@ void GrpcListener::AcceptConnections() {
       }
     }
   }
+}
+
+bool GrpcListener::AwaitTurn(int fd) const {
+  if (!pacer_) return true;
+  if (HasHungUp(fd)) return false;
+  const auto turn = std::make_shared<std::promise<void>>();
+  const std::future<void> granted = turn->get_future();
+  pacer_([turn] { turn->set_value(); });
+  while (granted.wait_for(kCloseCheckInterval) != std::future_status::ready) {
+    if (closing_) return false;
+  }
+  return !HasHungUp(fd);
 }
 
 void GrpcListener::Close() {

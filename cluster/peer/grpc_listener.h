@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
@@ -30,6 +31,9 @@ namespace tern::peer {
 
 class GrpcListener {
  public:
+  // Calls `proceed`, on any thread, when the next connection may go to the server.
+  using Pacer = std::function<void(std::function<void()> proceed)>;
+
   GrpcListener();
   ~GrpcListener();
   GrpcListener(const GrpcListener&) = delete;
@@ -41,7 +45,9 @@ class GrpcListener {
   // build. A connection ends when sent data stays unacknowledged for `send_timeout`.
   Status Bind(const std::string& address, std::chrono::milliseconds send_timeout,
               std::shared_ptr<grpc::ServerCredentials> credentials, grpc::ServerBuilder& builder);
-  void Start();
+  // With a pacer, connections wait for their turn in the listen backlog, and those that their
+  // client has closed meanwhile are discarded.
+  void Start(Pacer pacer = nullptr);
   // Stops accepting and releases the port. May be called more than once.
   void Close();
 
@@ -51,10 +57,13 @@ class GrpcListener {
   // Returns 0 or an errno value.
   int OpenSocket(const addrinfo& address, std::chrono::milliseconds send_timeout);
   void AcceptConnections();
+  // False if the connection or the listener was closed first.
+  [[nodiscard]] bool AwaitTurn(int fd) const;
 
   std::vector<int> sockets_;  // one for each address of the host
   int port_ = 0;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
+  Pacer pacer_;
   std::atomic<bool> closing_{false};
   std::thread thread_;
 };

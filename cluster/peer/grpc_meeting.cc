@@ -6,6 +6,10 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
+#include <map>
+#include <mutex>
+#include <utility>
+
 #include "cluster/peer/grpc_credentials.h"
 #include "cluster/peer/grpc_listener.h"
 #include "cluster/peer/grpc_setup.h"
@@ -18,6 +22,9 @@ namespace {
 constexpr int kBytesMax = 64 * 1024;
 constexpr int kHandshakeMsMax = 5000;
 constexpr auto kMeetingSendTimeout = std::chrono::seconds(20);
+// How long the other host may leave a connection attempt or a request unacknowledged.
+constexpr int kHostTimeoutMs = 2000;
+constexpr int kOneHourMs = 3'600'000;
 
 Meeting::Bytes ToMeetingBytes(const grpc::ByteBuffer& buffer) {
   Meeting::Bytes bytes;
@@ -97,12 +104,8 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
 
   Reply Ask(const Place& place, Subject subject, const Bytes& question,
             std::chrono::milliseconds patience) override {
-    grpc::ChannelArguments arguments;
-    arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-    arguments.SetSslTargetNameOverride(place.host);
-    grpc::GenericStub stub(
-        grpc::CreateCustomChannel(place.address, credentials_.Client(), arguments));
+    Connection connection = TakeConnection(place);
+    grpc::GenericStub stub(connection.channel);
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + patience);
     grpc::CompletionQueue queue;
@@ -116,10 +119,50 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
     bool ok = false;
     queue.Next(&tag, &ok);
     queue.Shutdown();
-    return {OutcomeOf(status), ToMeetingBytes(answered), status.error_message()};
+    const Outcome outcome = OutcomeOf(status);
+    Reply reply{outcome, ToMeetingBytes(answered), status.error_message()};
+    if (subject == Subject::kFound && outcome == Outcome::kOver && connection.is_bootstrapping) {
+      // Its server is closing. Only a new connection shows whether the node has a cluster now.
+      reply.outcome = Outcome::kNobody;
+    } else if (status.error_code() != grpc::UNAVAILABLE) {
+      if (subject == Subject::kFound && status.ok()) connection.is_bootstrapping = true;
+      KeepConnection(place, std::move(connection));
+    }
+    return reply;
   }
 
  private:
+  struct Connection {
+    std::shared_ptr<grpc::Channel> channel;
+    bool is_bootstrapping = false;  // the other end is a Meeting
+    std::chrono::steady_clock::time_point last_used = {};
+  };
+
+  Connection TakeConnection(const Place& place) {
+    {
+      const std::scoped_lock lock(mutex_);
+      const auto oldest = std::chrono::steady_clock::now() - kIdleMax;
+      std::erase_if(connections_,
+                    [oldest](const auto& entry) { return entry.second.last_used < oldest; });
+      if (auto kept = connections_.extract({place.address, place.host}))
+        return std::move(kept.mapped());
+    }
+    grpc::ChannelArguments arguments;
+    arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+    // No pings are wanted, but gRPC sets TCP_USER_TIMEOUT only with keepalive.
+    arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kOneHourMs);
+    arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kHostTimeoutMs);
+    arguments.SetSslTargetNameOverride(place.host);
+    return {grpc::CreateCustomChannel(place.address, credentials_.Client(), arguments)};
+  }
+
+  void KeepConnection(const Place& place, Connection connection) {
+    connection.last_used = std::chrono::steady_clock::now();
+    const std::scoped_lock lock(mutex_);
+    connections_[{place.address, place.host}] = std::move(connection);
+  }
+
   grpc::ServerGenericBidiReactor* CreateReactor(
       grpc::GenericCallbackServerContext* context) override {
     return new Visit(answer_, context->method() == kMeetMethod);
@@ -129,6 +172,8 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
   Credentials credentials_;
   std::unique_ptr<grpc::Server> server_;
   GrpcListener listener_;
+  std::mutex mutex_;
+  std::map<std::pair<std::string, std::string>, Connection> connections_;  // by address and host
 };
 
 }  // namespace

@@ -16,6 +16,7 @@
 #include "cluster/peer/grpc_credentials.h"
 #include "cluster/peer/grpc_listener.h"
 #include "cluster/peer/grpc_setup.h"
+#include "cluster/peer/handshake_pacer.h"
 #include "cluster/peer/rpc.h"
 #include "storage/base/check.h"
 
@@ -24,7 +25,10 @@ namespace {
 
 // A connection carries the streams of one class; a few more may still be ending.
 constexpr int kStreamsPerConnectionMax = 64;
-constexpr int kNameLookMs = 500;
+// With TLS, a process gets this many times as long to answer a ping: replacing its connections
+// would starve it further. A broken network is noticed as soon as without TLS, because the
+// listener's sockets time out when the other host's kernel acknowledges nothing.
+constexpr int kTlsPingTimeoutFactor = 5;
 
 int Milliseconds(std::chrono::milliseconds value) {
   return static_cast<int>(value.count());
@@ -180,13 +184,17 @@ class GrpcCall : public Call {
 
 class OutgoingCall : public GrpcCall<grpc::GenericClientAsyncReaderWriter> {
  public:
-  OutgoingCall(EventQueue& events, const std::shared_ptr<grpc::Channel>& channel, Event& started)
-      : GrpcCall(events), channel_(channel) {
+  OutgoingCall(EventQueue& events, const std::shared_ptr<grpc::Channel>& channel, Event& started,
+               std::function<void()> on_end)
+      : GrpcCall(events), channel_(channel), on_end_(std::move(on_end)) {
     stream_ = grpc::GenericStub(channel_).PrepareCall(&context_, kOpenMethod, events.get());
     stream_->StartCall(&started);
   }
   // The stream lies in the memory of the call, which the context holds.
-  ~OutgoingCall() override { stream_.reset(); }
+  ~OutgoingCall() override {
+    stream_.reset();
+    on_end_();
+  }
   void Cancel() override { context_.TryCancel(); }
   void Finish(Event& done) override {
     if (events_.quit()) return;
@@ -205,6 +213,7 @@ class OutgoingCall : public GrpcCall<grpc::GenericClientAsyncReaderWriter> {
 
  private:
   std::shared_ptr<grpc::Channel> channel_;
+  std::function<void()> on_end_;
   grpc::ClientContext context_;
   grpc::Status status_;
 };
@@ -250,16 +259,38 @@ class GrpcTimer : public Timer {
   std::optional<grpc::Alarm> alarm_;
 };
 
-class GrpcLine : public Line {
+// A gRPC channel that has failed to connect keeps trying by itself, past the caller's backoff and
+// the pacer. So a line keeps its channel only while it is connected or a stream waits for it.
+class GrpcLine : public Line, public std::enable_shared_from_this<GrpcLine> {
  public:
-  GrpcLine(EventQueue& events, std::shared_ptr<grpc::Channel> channel)
-      : events_(events), channel_(std::move(channel)) {}
+  using MakeChannel = std::function<std::shared_ptr<grpc::Channel>()>;
+
+  // `pacer` is null without TLS.
+  GrpcLine(EventQueue& events, HandshakePacer* pacer, MakeChannel make_channel)
+      : events_(events), pacer_(pacer), make_channel_(std::move(make_channel)) {}
+
+  void AwaitTurn(LaneClass kind, std::function<void()> open) override {
+    if (pacer_ == nullptr || IsConnected()) return open();
+    pacer_->QueueDial(kind, std::move(open));
+  }
   std::unique_ptr<Call> Open(Event& started) override {
-    return std::make_unique<OutgoingCall>(events_, channel_, started);
+    // A new channel also resolves the name again: a node may come back with another address.
+    const grpc_connectivity_state state = GetState();
+    if (state != GRPC_CHANNEL_READY && state != GRPC_CHANNEL_CONNECTING) channel_ = make_channel_();
+    return std::make_unique<OutgoingCall>(events_, channel_, started, [self = shared_from_this()] {
+      if (!self->IsConnected()) self->channel_.reset();
+    });
   }
 
  private:
+  [[nodiscard]] grpc_connectivity_state GetState() const {
+    return channel_ ? channel_->GetState(/*try_to_connect=*/false) : GRPC_CHANNEL_IDLE;
+  }
+  [[nodiscard]] bool IsConnected() const { return GetState() == GRPC_CHANNEL_READY; }
+
   EventQueue& events_;
+  HandshakePacer* const pacer_;
+  const MakeChannel make_channel_;
   std::shared_ptr<grpc::Channel> channel_;
 };
 
@@ -270,7 +301,7 @@ class GrpcRpc : public Rpc {
     listener_.Close();
     if (!events_.quit()) {
       if (server_) server_->Shutdown(gpr_now(GPR_CLOCK_MONOTONIC));
-      events_.Quit();
+      Quit();
     }
     Poll();
   }
@@ -296,11 +327,15 @@ class GrpcRpc : public Rpc {
       if (!bound.ok()) return bound;
       return {Status::Kind::kIo, "cannot listen on " + options_.listen + " for other nodes"};
     }
-    listener_.Start();
+    GrpcListener::Pacer pace = [this](std::function<void()> proceed) {
+      Post([this, proceed = std::move(proceed)] { pacer_.QueueAccept(proceed); });
+    };
+    listener_.Start(HasTls() ? std::move(pace) : nullptr);
     return {};
   }
 
   int port() const override { return listener_.port(); }
+  HandshakeTotals GetHandshakeTotals() const override { return pacer_.GetTotals(); }
 
   void Poll() override { events_.Poll(); }
   void Post(std::function<void()> task) override { events_.Post(std::move(task)); }
@@ -319,17 +354,15 @@ class GrpcRpc : public Rpc {
     arguments.SetMaxReceiveMessageSize(MessageBytesMax());
     // Lines share no connection: what one of them carries never waits behind another.
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-    // Pauses are the caller's; gRPC tries when it is asked to.
-    arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 10);
-    arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, Milliseconds(options_.redial_first) + 10);
-    arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, Milliseconds(options_.handshake_max));
+    // In effect, the connect timeout.
+    arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, Milliseconds(options_.dial_max));
     arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-    // A node may come back under its name with another address.
-    arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kNameLookMs);
     arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
     AskWhenSilent([&](const char* name, int value) { arguments.SetInt(name, value); });
     return std::make_shared<GrpcLine>(
-        events_, grpc::CreateCustomChannel(address, credentials_.Client(), arguments));
+        events_, HasTls() ? &pacer_ : nullptr, [this, address, arguments] {
+          return grpc::CreateCustomChannel(address, credentials_.Client(), arguments);
+        });
   }
 
   std::unique_ptr<Timer> NewTimer() override { return std::make_unique<GrpcTimer>(events_); }
@@ -339,9 +372,13 @@ class GrpcRpc : public Rpc {
     server_->Shutdown(gpr_now(GPR_CLOCK_MONOTONIC));
   }
 
-  void Quit() override { events_.Quit(); }
+  void Quit() final {
+    pacer_.Stop();
+    events_.Quit();
+  }
 
  private:
+  [[nodiscard]] bool HasTls() const { return !options_.tls.ca_file.empty(); }
   [[nodiscard]] int MessageBytesMax() const {
     // A batch is closed by the frame that fills it.
     return static_cast<int>(options_.limits.batch_bytes + options_.limits.frame_bytes + 1024);
@@ -349,12 +386,14 @@ class GrpcRpc : public Rpc {
   template <typename Set>
   void AskWhenSilent(Set set) const {
     set(GRPC_ARG_KEEPALIVE_TIME_MS, Milliseconds(options_.silence_ask));
-    set(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, Milliseconds(options_.silence_end - options_.silence_ask));
+    set(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, Milliseconds(options_.silence_end - options_.silence_ask) *
+                                           (HasTls() ? kTlsPingTimeoutFactor : 1));
     set(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   }
 
   const ChannelOptions options_;
   EventQueue events_;
+  HandshakePacer pacer_{std::make_unique<GrpcTimer>(events_)};
   Credentials credentials_;
   grpc::AsyncGenericService service_;
   std::unique_ptr<grpc::Server> server_;

@@ -49,6 +49,9 @@ class Meeting {
     Bytes answer;       // if it is kAnswered
     std::string error;  // if not: gRPC's words, for people
   };
+  // A connection is reused until it fails, or has been idle for kIdleMax at a later request. It
+  // outlasts a timeout too, so that a slow TLS handshake is finished instead of repeated.
+  static constexpr std::chrono::seconds kIdleMax{30};
   virtual Reply Ask(const Place& place, Subject subject, const Bytes& question,
                     std::chrono::milliseconds patience) = 0;
 };

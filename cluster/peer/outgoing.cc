@@ -59,7 +59,12 @@ void Outgoing::PostFlush() {
 
 bool Outgoing::Up() const {
   const std::scoped_lock lock(mutex_);
-  return queue_.open();
+  return queue_.open() && !reverse_broken_;
+}
+
+void Outgoing::SetReverseBroken(bool broken) {
+  const std::scoped_lock lock(mutex_);
+  reverse_broken_ = broken;
 }
 
 bool Outgoing::Closed() const {
@@ -126,6 +131,17 @@ void Outgoing::WaitToDial() {
 
 // A pause that was cut short is over, too.
 void Outgoing::OnTimer(bool) {
+  bool closing = false;
+  {
+    const std::scoped_lock lock(mutex_);
+    waiting_ = true;
+    closing = closing_ || board_->stopping;
+  }
+  if (closing) return OpenStream();
+  line_->AwaitTurn(lane_.kind, [self = shared_from_this()] { self->OpenStream(); });
+}
+
+void Outgoing::OpenStream() {
   const std::scoped_lock lock(mutex_);
   waiting_ = false;
   if (closing_ || board_->stopping) {
@@ -137,7 +153,7 @@ void Outgoing::OnTimer(bool) {
   starting_ = true;
   deadline_ = true;
   call_ = line_->Open(started_event_.Arm(shared_from_this()));
-  deadline_timer_->After(board_->options.handshake_max, deadline_event_.Arm(shared_from_this()));
+  deadline_timer_->After(board_->options.dial_max, deadline_event_.Arm(shared_from_this()));
 }
 
 void Outgoing::OnDeadline(bool ok) {
@@ -230,6 +246,7 @@ void Outgoing::GoUp(const Welcome& welcome) {
     const std::scoped_lock lock(mutex_);
     if (state_ != State::kGreeting) return;
     state_ = State::kUp;
+    reverse_broken_ = false;
     ++totals_.ups;
     queue_.Open(welcome.credit,
                 std::min(welcome.frame_bytes_max, board_->options.limits.frame_bytes));

@@ -28,6 +28,9 @@ class Outgoing : public std::enable_shared_from_this<Outgoing> {
   void Dial(std::shared_ptr<Line> line);
   // The peer has been heard of: a pause ends now, and the next ones are short again. Peer thread.
   void Hurry();
+  // Whether the peer's stream of this lane has broken. With TLS that is the first sign of a broken
+  // network, so Up() is false until either stream is opened again. Peer thread.
+  void SetReverseBroken(bool broken);
   // Ends for good. Peer thread.
   void Close();
   // When the peer thread has ended: lets go of gRPC.
@@ -51,6 +54,7 @@ class Outgoing : public std::enable_shared_from_this<Outgoing> {
   void OnWritten(bool ok);
   void OnFinished(bool ok);
 
+  void OpenStream();
   void Greeted(const SharedBytes& message);
   void Refused(const Refusal& refusal);
   void Granted(const SharedBytes& message);
@@ -82,6 +86,7 @@ class Outgoing : public std::enable_shared_from_this<Outgoing> {
   bool deadline_ = false;
   bool finishing_ = false;
   bool waiting_ = false;
+  bool reverse_broken_ = false;
 
   // The peer thread's.
   std::shared_ptr<Line> line_;

@@ -90,7 +90,10 @@ class Timer {
 class Line {
  public:
   virtual ~Line() = default;
-  // `started` runs when the other end is reached or cannot be.
+  // Calls `open` when a stream may be opened: at once, unless that takes a TLS handshake, which
+  // waits for its turn (HandshakePacer). Peer thread.
+  virtual void AwaitTurn(LaneClass kind, std::function<void()> open) = 0;
+  // Nothing else makes a line connect. `started` runs when the other end is reached or cannot be.
   virtual std::unique_ptr<Call> Open(Event& started) = 0;
 };
 
@@ -98,6 +101,8 @@ class Rpc {
  public:
   virtual ~Rpc() = default;
   [[nodiscard]] virtual int port() const = 0;
+  // Any thread.
+  [[nodiscard]] virtual HandshakeTotals GetHandshakeTotals() const = 0;
 
   // The body of the peer thread; returns some time after Quit().
   virtual void Poll() = 0;

@@ -47,6 +47,34 @@ bool Throw(int port, const std::string& bytes, timeval patience = {0, 20'000}) {
   return closed;
 }
 
+// A port of the loopback whose connections stay in the backlog until they are counted.
+class SilentPort {
+ public:
+  SilentPort() : fd_(socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) {
+    sockaddr_in bound{};
+    bound.sin_family = AF_INET;
+    bound.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof bound;
+    EXPECT_EQ(bind(fd_, reinterpret_cast<const sockaddr*>(&bound), size), 0);
+    EXPECT_EQ(listen(fd_, SOMAXCONN), 0);
+    EXPECT_EQ(getsockname(fd_, reinterpret_cast<sockaddr*>(&bound), &size), 0);
+    address_ = "127.0.0.1:" + std::to_string(ntohs(bound.sin_port));
+  }
+  ~SilentPort() { close(fd_); }
+
+  [[nodiscard]] const std::string& address() const { return address_; }
+  // Returns how many there have been in all.
+  std::size_t CloseConnections() {
+    for (int fd = 0; (fd = accept(fd_, nullptr, nullptr)) >= 0; ++count_) close(fd);
+    return count_;
+  }
+
+ private:
+  int fd_;
+  std::string address_;
+  std::size_t count_ = 0;
+};
+
 // One that knows how to open a stream and then says what it likes.
 class RawCaller {
  public:
@@ -286,6 +314,25 @@ TEST(Meeting, AnAddressThatCannotBeDialledIsNobodys) {
   }
 }
 
+TEST(Meeting, TreatsARestartedNodeAsStillBootstrapping) {
+  std::string address = SilentPort().address();
+  std::unique_ptr<Meeting> asker;
+  ASSERT_TRUE(Meeting::OpenToAsk({}, asker).ok());
+  GrpcNetwork network;
+  for (int start = 0; start < 3; ++start) {
+    std::unique_ptr<Meeting> node;
+    ASSERT_TRUE(Meeting::Open(
+                    address, {}, [](const Meeting::Bytes& card) { return card; }, node)
+                    .ok());
+    EXPECT_TRUE(network.Eventually([&] {
+      const Meeting::Reply reply =
+          asker->Ask({address, "h"}, Meeting::Subject::kFound, {1}, std::chrono::seconds(10));
+      EXPECT_NE(reply.outcome, Meeting::Outcome::kOver) << reply.error;
+      return reply.outcome == Meeting::Outcome::kAnswered;
+    }));
+  }
+}
+
 TEST_F(GrpcChannelTest, APortThatIsTakenIsAnError) {
   Open(a_, "tern-1");
   ChannelOptions options;
@@ -359,6 +406,117 @@ TEST_F(WithTls, AConnectionThatNeverShakesHandsIsClosed) {
   Open(a_, "tern-1", Files("tern-1", ours_, ours_));
   a_.channel->Start();
   EXPECT_TRUE(Throw(PortOf(a_.address), "", {20, 0}));
+}
+
+TEST_F(WithTls, PacesOneHandshakePerLaneAndDirection) {
+  Open(a_, "tern-1", Files("tern-1", ours_, ours_));
+  Open(b_, "tern-2", Files("tern-2", ours_, ours_));
+  b_.channel->SetPeers({{"tern-1", a_.address, {}}});
+  a_.channel->Start();
+  b_.channel->Start();
+  // A refused stream is opened again on the same connection.
+  ASSERT_TRUE(network_.Eventually([&] {
+    const ChannelReport report = b_.channel->Report();
+    return std::reduce(report.refused_us.begin(), report.refused_us.end()) >= 10 * kLaneClasses &&
+           a_.channel->Report().handshakes.accepted >= kLaneClasses;
+  }));
+  EXPECT_EQ(b_.channel->Report().handshakes.dialled, kLaneClasses);
+  EXPECT_EQ(a_.channel->Report().handshakes.accepted, kLaneClasses);
+}
+
+TEST_F(WithTls, ConnectionsOutlastAStalledPeerThread) {
+  constexpr Lane kQuestion{LaneClass::kQuestion};
+  class Staller : public Recorder {
+    void OnFrames(Batch batch) override {
+      // Longer than a connection without TLS may be silent.
+      std::this_thread::sleep_for(std::chrono::milliseconds(1800));
+      Recorder::OnFrames(std::move(batch));
+    }
+  } staller;
+  options_.silence_ask = std::chrono::milliseconds(200);
+  options_.silence_end = std::chrono::milliseconds(1200);
+  Open(a_, "tern-1", Files("tern-1", ours_, ours_));
+  Open(b_, "tern-2", Files("tern-2", ours_, ours_));
+  // Both, because any polling thread of a process answers all of its pings.
+  for (Node* node : {&a_, &b_}) node->channel->SetOwner(kQuestion.kind, &staller);
+  Meet();
+  const auto links = {a_.channel->Find("tern-2"), b_.channel->Find("tern-1")};
+  EXPECT_TRUE(Linked());
+  for (const auto& link : links)
+    EXPECT_TRUE(network_.Eventually([&] { return link->Up(kQuestion); }));
+  for (const auto& link : links) {
+    link->Send(kQuestion, FrameKind(1), Text("stall"));
+    link->Flush(kQuestion);
+  }
+  EXPECT_TRUE(network_.Eventually(
+      [&] { return !staller.Frames("tern-1").empty() && !staller.Frames("tern-2").empty(); }));
+  EXPECT_TRUE(Talks(a_, "tern-2", b_, "still here"));
+  EXPECT_FALSE(a_.recorder.Has("down to tern-2 append 0"));
+  for (Node* node : {&a_, &b_}) node->channel->Stop();
+}
+
+TEST_F(WithTls, ALaneIsNotUpWhileThePeersStreamIsBroken) {
+  Open(a_, "tern-1", Files("tern-1", ours_, ours_));
+  Open(b_, "tern-2", Files("tern-2", ours_, ours_));
+  Meet();
+  ASSERT_TRUE(Linked());
+  ASSERT_TRUE(Talks(b_, "tern-1", a_, "hello"));
+  SilentPort elsewhere;
+  b_.channel->SetPeers({{"tern-1", elsewhere.address(), {}}});
+  EXPECT_TRUE(network_.Eventually([&] { return !Up(a_, "tern-2"); }));
+  EXPECT_FALSE(a_.recorder.Has("down to tern-2 append 0"));
+  b_.channel->SetPeers({{"tern-1", a_.address, {}}});
+  EXPECT_TRUE(Linked());
+}
+
+TEST_F(WithTls, AFailedHandshakeIsNotRepeatedBeforeTheBackoffEnds) {
+  options_.redial_first = std::chrono::milliseconds(1);
+  Open(a_, "tern-1", Files("tern-1", ours_, ours_));
+  SilentPort port;
+  a_.channel->SetPeers({{"tern-2", port.address(), {}}});
+  a_.channel->Start();
+  // Every connection has been asked for by a lane, after its pause.
+  ASSERT_TRUE(network_.Eventually([&] { return port.CloseConnections() >= 10 * kLaneClasses; }));
+  const std::size_t connections = port.CloseConnections();
+  EXPECT_LE(connections, a_.channel->Report().handshakes.dialled);
+}
+
+TEST_F(WithTls, AConnectionThatWasClosedInTheBacklogCostsNoHandshake) {
+  Open(a_, "tern-1", Files("tern-1", ours_, ours_));
+  // Before Start() no connection gets a turn. The first one is already waiting for it.
+  for (int i = 0; i < 10; ++i) Throw(PortOf(a_.address), "\x16\x03\x01");
+  a_.channel->Start();
+  EXPECT_TRUE(Throw(PortOf(a_.address), "this is no TLS record", {20, 0}));
+  EXPECT_LE(a_.channel->Report().handshakes.accepted, 2U);
+}
+
+TEST_F(WithTls, JoinRequestsShareOneConnection) {
+  options_.answer = [](std::span<const std::uint8_t>) { return std::vector<std::uint8_t>{1}; };
+  Open(a_, "tern-1", Files("tern-1", ours_, ours_));
+  a_.channel->Start();
+  std::unique_ptr<Meeting> meeting;
+  ASSERT_TRUE(Meeting::OpenToAsk(Files("tern-2", ours_, ours_), meeting).ok());
+  const auto ask = [&](Meeting::Subject subject) {
+    return meeting->Ask({a_.address, "localhost"}, subject, {1}, std::chrono::seconds(60)).outcome;
+  };
+  for (int round = 0; round < 3; ++round) {
+    EXPECT_EQ(ask(Meeting::Subject::kFound), Meeting::Outcome::kOver);
+    EXPECT_EQ(ask(Meeting::Subject::kJoin), Meeting::Outcome::kAnswered);
+  }
+  EXPECT_EQ(a_.channel->Report().handshakes.accepted, 1U);
+}
+
+TEST_F(WithTls, ARequestThatTimesOutLeavesItsHandshakeToTheNext) {
+  SilentPort port;
+  std::unique_ptr<Meeting> meeting;
+  ASSERT_TRUE(Meeting::OpenToAsk(Files("tern-2", ours_, ours_), meeting).ok());
+  for (int i = 0; i < 5; ++i) {
+    const Meeting::Reply reply = meeting->Ask(
+        {port.address(), "localhost"}, Meeting::Subject::kJoin, {1}, std::chrono::milliseconds(50));
+    EXPECT_EQ(reply.outcome, Meeting::Outcome::kNobody) << reply.error;
+  }
+  EXPECT_TRUE(network_.Eventually([&] { return port.CloseConnections() != 0; }));
+  EXPECT_EQ(port.CloseConnections(), 1U);
 }
 
 // New files hold from the next connection on, without a restart.
