@@ -50,7 +50,7 @@ def start_kubernetes():
         print(f"[  SKIPPED ] Kubernetes does not run on this machine: {error}", flush=True)
         raise unittest.SkipTest("Kubernetes does not run on this machine") from None
     Authority(str(folder), "nodes-ca").issue(
-        "nodes", "nodes", san=",".join(f"DNS:{NAME}-{number}.{NAME}-headless" for number in range(3)))
+        "nodes", "nodes", san=",".join(f"DNS:{NAME}-{number}.{NAME}-headless" for number in range(9)))
     kubernetes.kubectl("create", "secret", "generic", "admin", f"--from-literal=token={TOKEN}")
     kubernetes.kubectl("create", "secret", "generic", "nodes", f"--from-file=tls.crt={folder}/nodes.crt",
                        f"--from-file=tls.key={folder}/nodes.key", f"--from-file=ca.crt={folder}/nodes-ca.crt")
@@ -191,8 +191,7 @@ class InKubernetes(ReleaseTest):
 
 
 class Scaling(ReleaseTest):
-    # Nine nodes that share the CPUs of a busy machine do not finish their TLS handshakes in time.
-    values = {**VALUES, "cluster.tls.secretName": "", "config.node.threads": 1, "probes.readiness.periodSeconds": 3}
+    values = {**VALUES, "config.node.threads": 1, "probes.readiness.periodSeconds": 3}
 
     def render(self, *options, release=RELEASE, **more):
         return self.kubernetes.helm("template", release, CHART, *self.format_values(more), *options)
