@@ -135,10 +135,11 @@ class BrokerProcess:
     config_text  a whole configuration file instead of settings ({port}, {admin_port}, {data_dir} replaced)
     env          further environment variables
     preexec      called in the child before exec, such as to lower a limit
+    own_session  False: only a process group of its own, so that it competes for the CPU with the test's other processes
     """
 
     def __init__(self, settings=None, listener=None, args=(), config_text=None, env=None, preexec=None,
-                 data_dir=None, program=None):
+                 data_dir=None, program=None, own_session=True):
         self.program = program or broker_program()
         self.is_ternmq = os.path.basename(self.program) != "mosquitto"
         self.settings = dict(settings or {})
@@ -147,6 +148,7 @@ class BrokerProcess:
         self.config_text = config_text
         self.env = dict(env or {})
         self.preexec = preexec
+        self.own_session = own_session
         self.host = "127.0.0.1"
         self.port = None
         self.admin_port = None
@@ -335,12 +337,14 @@ class BrokerProcess:
 
         def prepare():
             die_with_parent()
+            if not self.own_session:
+                os.setpgrp()
             if self.preexec:
                 self.preexec()
 
         with open(self.log_path, log_mode) as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=env,
-                                            cwd=self.folder, start_new_session=True, preexec_fn=prepare)
+                                            cwd=self.folder, start_new_session=self.own_session, preexec_fn=prepare)
 
     def _await_listening(self, deadline_s=START_DEADLINE_S):
         def listening():
