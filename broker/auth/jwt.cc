@@ -23,8 +23,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Bounds the work for a token that names no key: auth.jwt.key_file and 64 keys of a set.
-constexpr std::size_t kKeysTriedMax = 65;
+// Bounds the work for a token that names no key: 64 keys of auth.jwt.key_file and 64 of a set.
+constexpr std::size_t kKeysTriedMax = 128;
 
 const std::uint8_t* Octets(std::string_view text) {
   return reinterpret_cast<const std::uint8_t*>(text.data());

@@ -1,17 +1,20 @@
 #include "broker/auth/jwt_key_file.h"
 
+#include <openssl/asn1.h>
 #include <openssl/bio.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <array>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "storage/base/text_file.h"
@@ -21,6 +24,8 @@ namespace {
 
 // Nested encodings that are unwrapped: a Kubernetes Secret adds one to a Base64 key.
 constexpr int kEncodingDepthMax = 3;
+// PEM keys have no ID, so a token is tried against each of them.
+constexpr std::size_t kPemKeysMax = 64;
 constexpr const char* kPrivateKeyProblem = "contains a private key; provide the public key instead";
 
 constexpr auto kKeyMarkers = std::to_array<std::string_view>({
@@ -81,33 +86,6 @@ bool IsDerPrivateKey(std::string_view der) {
   return found;
 }
 
-std::string ReadPemKey(std::string_view text, JwtKeys& keys) {
-  if (text.find("PRIVATE KEY-----") != std::string_view::npos) return kPrivateKeyProblem;
-  const std::unique_ptr<BIO, decltype(&BIO_free)> bio(
-      BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), &BIO_free);
-  EVP_PKEY* key = nullptr;
-  if (text.find("-----BEGIN CERTIFICATE-----") != std::string_view::npos) {
-    X509* const certificate = PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr);
-    if (certificate != nullptr) key = X509_get_pubkey(certificate);
-    X509_free(certificate);
-  } else {
-    key = PEM_read_bio_PUBKEY(bio.get(), nullptr, nullptr, nullptr);
-  }
-  if (key == nullptr) return "contains no PEM public key";
-  return AddPublicKey({key, &EVP_PKEY_free}, keys);
-}
-
-// Returns nothing if `bytes` is in none of the supported formats; else the problem or "".
-std::optional<std::string> ReadSupportedKey(std::string_view bytes, JwtKeys& keys,
-                                            std::vector<std::string>& skipped) {
-  const std::string text = NormalizeText(bytes);
-  if (text.starts_with('{') && nlohmann::json::accept(text)) return ReadJwks(text, keys, skipped);
-  if (text.find("-----BEGIN ") != std::string::npos) return ReadPemKey(text, keys);
-  if (auto key = ParseBinaryPublicKey(bytes)) return AddPublicKey(std::move(key), keys);
-  if (IsDerPrivateKey(bytes)) return kPrivateKeyProblem;
-  return std::nullopt;
-}
-
 bool HasKeyMarker(std::string_view bytes) {
   return std::ranges::any_of(kKeyMarkers, [bytes](std::string_view marker) {
     return bytes.find(marker) != std::string_view::npos;
@@ -135,6 +113,105 @@ bool ContainsKeyMaterial(std::string_view bytes) {
   return false;
 }
 
+// `in_chain`: an earlier certificate was issued by a CA. The CAs that follow it must not be able to
+// sign tokens.
+std::string ReadPemBlock(std::string_view block, bool& in_chain, JwtKeys& keys) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> bio(
+      BIO_new_mem_buf(block.data(), static_cast<int>(block.size())), &BIO_free);
+  EVP_PKEY* key = nullptr;
+  if (block.starts_with("-----BEGIN CERTIFICATE-----")) {
+    const std::unique_ptr<X509, decltype(&X509_free)> certificate(
+        PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr), &X509_free);
+    if (certificate != nullptr) {
+      if (in_chain && X509_check_ca(certificate.get()) != 0) {
+        return "it is a CA certificate of a chain";
+      }
+      in_chain = in_chain || X509_self_signed(certificate.get(), 1) != 1;
+      key = X509_get_pubkey(certificate.get());
+    }
+  } else {
+    key = PEM_read_bio_PUBKEY(bio.get(), nullptr, nullptr, nullptr);
+  }
+  if (key == nullptr) return "contains no PEM public key";
+  return AddPublicKey({key, &EVP_PKEY_free}, keys);
+}
+
+std::string ReadPemKeys(std::string_view text, JwtKeys& keys, std::vector<std::string>& skipped) {
+  constexpr std::string_view kBegin = "-----BEGIN ";
+  constexpr std::string_view kEnd = "-----END ";
+  if (text.find("PRIVATE KEY-----") != std::string_view::npos) return kPrivateKeyProblem;
+  const std::size_t keys_before = keys.keys.size();
+  std::string outside(text.substr(0, text.find(kBegin)));
+  text.remove_prefix(outside.size());
+  std::string problem;
+  bool in_chain = false;
+  for (std::size_t number = 1; !text.empty(); ++number) {
+    if (number > kPemKeysMax) {
+      skipped.push_back("only the first " + std::to_string(kPemKeysMax) +
+                        " PEM blocks are used; put more keys into auth.jwt.jwks_file");
+      break;
+    }
+    const std::string_view block = text.substr(0, text.find(kBegin, kBegin.size()));
+    text.remove_prefix(block.size());
+    const std::size_t end = std::min(block.find('\n', block.find(kEnd)), block.size());
+    outside += block.substr(end);
+    problem = ReadPemBlock(block.substr(0, end), in_chain, keys);
+    if (problem.empty()) continue;
+    skipped.push_back("PEM block " + std::to_string(number) + " is skipped: " + problem);
+  }
+  if (keys.keys.size() == keys_before) return problem;
+  if (ContainsKeyMaterial(outside)) {
+    skipped.emplace_back("text outside the PEM blocks looks like a key, and is skipped");
+  }
+  return {};
+}
+
+// What follows the first DER value of `bytes`; empty if they do not begin with a sequence.
+std::string_view GetBytesAfterDer(std::string_view bytes) {
+  const auto* const begin = reinterpret_cast<const unsigned char*>(bytes.data());
+  const unsigned char* content = begin;
+  long size = 0;
+  int tag = 0;
+  int tag_class = 0;
+  const int kind = ASN1_get_object(&content, &size, &tag, &tag_class, std::ssize(bytes));
+  if (kind != V_ASN1_CONSTRUCTED) return {};
+  return bytes.substr(static_cast<std::size_t>(content - begin + size));
+}
+
+// Returns nothing if `bytes` is in none of the supported formats; else the problem or "".
+std::optional<std::string> ReadSupportedKey(std::string_view bytes, JwtKeys& keys,
+                                            std::vector<std::string>& skipped) {
+  const std::string text = NormalizeText(bytes);
+  if (text.starts_with('{') && nlohmann::json::accept(text)) return ReadJwks(text, keys, skipped);
+  if (text.find("-----BEGIN ") != std::string::npos) return ReadPemKeys(text, keys, skipped);
+  if (auto key = ParseBinaryPublicKey(bytes)) {
+    if (!Trim(GetBytesAfterDer(bytes)).empty()) {
+      skipped.emplace_back("data after the first DER key is skipped; use PEM for several keys");
+    }
+    return AddPublicKey(std::move(key), keys);
+  }
+  if (IsDerPrivateKey(bytes)) return kPrivateKeyProblem;
+  return std::nullopt;
+}
+
+// Nobody can tell whether white space at the ends is part of a secret or was added by an editor,
+// and issuers differ. So each plausible reading becomes a key.
+std::string AddSecret(std::string_view file, JwtKeys& keys) {
+  const std::string_view trimmed = Trim(file);
+  const bool is_text = std::ranges::all_of(trimmed, [](char c) { return c >= ' ' && c <= '~'; });
+  if ((is_text ? trimmed : file).size() < JwtKey::kSecretBytesMin) {
+    return "secret is shorter than 32 bytes";
+  }
+  std::string_view line = file;
+  if (line.ends_with('\n')) line.remove_suffix(is_text && line.ends_with("\r\n") ? 2 : 1);
+  const std::string decoded = DecodeText(file);
+  for (const std::string_view secret : std::set{file, line, trimmed, Trim(decoded)}) {
+    if (secret.size() < JwtKey::kSecretBytesMin) continue;
+    keys.keys.emplace_back().secret.assign(secret.begin(), secret.end());
+  }
+  return {};
+}
+
 std::string ReadKeyOrSecret(std::string_view text, JwtKeys& keys,
                             std::vector<std::string>& skipped) {
   std::string layer(text);
@@ -155,11 +232,7 @@ std::string ReadKeyOrSecret(std::string_view text, JwtKeys& keys,
     return "contains a URL, not a key; download the key set and name the file in "
            "auth.jwt.jwks_file";
   }
-  if (secret.size() < JwtKey::kSecretBytesMin) return "secret is shorter than 32 bytes";
-  JwtKey key;
-  key.secret.assign(secret.begin(), secret.end());
-  keys.keys.push_back(std::move(key));
-  return {};
+  return AddSecret(text, keys);
 }
 
 }  // namespace

@@ -14,8 +14,8 @@
 
 namespace tern::auth {
 
-// Adds the file's keys to `keys`. Returns the problem, or an empty string. If the file is a key
-// set, its unusable keys are described in `skipped`.
+// Adds the file's keys to `keys`. Returns the problem, or an empty string. Parts of the file
+// that are not used are described in `skipped`.
 [[nodiscard]] std::string ReadKeyFile(std::string_view text, JwtKeys& keys,
                                       std::vector<std::string>& skipped);
 

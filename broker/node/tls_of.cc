@@ -6,6 +6,7 @@
 #include "broker/net/tls/connector.h"
 #include "broker/net/tls/context_set.h"
 #include "broker/net/tls/node_certificate.h"
+#include "broker/net/tls/pem.h"
 
 namespace tern::node {
 namespace {
@@ -75,6 +76,19 @@ void CheckClusterTlsFiles(config::Loaded& loaded) {
   AddComplaints(loaded, "cluster.tls.", complaints);
 }
 
+// For the files of a hook or a bridge.
+template <typename ClientTls>
+std::vector<tls::Complaint> WarnOfSkippedBlocks(const std::string& prefix, const ClientTls& files) {
+  std::vector<tls::Complaint> warnings;
+  for (const auto& [key, path] :
+       {std::pair("ca", &files.ca), std::pair("cert", &files.cert), std::pair("key", &files.key)}) {
+    for (std::string& warning : tls::ListSkippedBlocks(*path)) {
+      warnings.push_back({prefix + key, std::move(warning)});
+    }
+  }
+  return warnings;
+}
+
 // gRPC and libcurl read these files themselves, and would fail only at the first call.
 void CheckHookTlsFiles(config::Loaded& loaded) {
   for (std::size_t i = 0; i < loaded.settings.hooks.size(); ++i) {
@@ -85,7 +99,7 @@ void CheckHookTlsFiles(config::Loaded& loaded) {
     options.cert = settings.cert;
     options.key = settings.key;
     AddComplaints(loaded, "hooks[" + std::to_string(i) + "].tls.",
-                  {tls::Connector::CheckFiles(options), {}});
+                  {tls::Connector::CheckFiles(options), WarnOfSkippedBlocks("", settings)});
   }
 }
 
@@ -135,6 +149,9 @@ void CheckTlsFiles(config::Loaded& loaded) {
     (void)tls::ContextSet::Load(TlsOptionsOf(admin.tls), complaints);
     AddComplaints(loaded, "admin.tls.", complaints);
   }
+  for (std::string& warning : tls::ListSkippedBlocks(loaded.settings.auth.http.ca_file)) {
+    AddComplaints(loaded, "auth.http.", {{}, {{"ca_file", std::move(warning)}}});
+  }
   CheckClusterTlsFiles(loaded);
   CheckHookTlsFiles(loaded);
   CheckBridgeFiles(loaded);
@@ -143,7 +160,8 @@ void CheckTlsFiles(config::Loaded& loaded) {
 void CheckBridgeFiles(config::Loaded& loaded) {
   for (std::size_t i = 0; i < loaded.settings.bridges.size(); ++i) {
     AddComplaints(loaded, "bridges[" + std::to_string(i) + "].",
-                  {net::CheckDialFiles(loaded.settings.bridges[i]), {}});
+                  {net::CheckDialFiles(loaded.settings.bridges[i]),
+                   WarnOfSkippedBlocks("tls.", loaded.settings.bridges[i].tls)});
   }
 }
 

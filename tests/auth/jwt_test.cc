@@ -11,6 +11,7 @@
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <memory>
 #include <string>
@@ -498,6 +499,75 @@ TEST(JwtKeyFile, UsesASecretAsItIsWritten) {
                                       "{a passphrase of several words, " + std::to_string(seed)}) {
       EXPECT_EQ(Check(Signer::Hmac(secret).Token("HS256", Claims()), Keys(secret + "\n")).why, "");
     }
+  }
+}
+
+TEST(JwtKeyFile, WhiteSpaceAroundASecretMayBePartOfIt) {
+  const auto verifies = [](const std::string& file, const std::string& secret) {
+    return Check(Signer::Hmac(secret).Token("HS256", Claims()), Keys(file)).why.empty();
+  };
+  const std::string binary(30, '\x81');
+  for (const std::string& secret :
+       {"\x0c" + binary + "x", "x" + binary + "\n", " " + binary + "\r"}) {
+    EXPECT_TRUE(verifies(secret, secret));
+    EXPECT_TRUE(verifies(secret + "\n", secret));
+  }
+  const std::string text = kSecret;
+  for (const std::string& file :
+       {text + "\n", text + "\r\n", " " + text + " \n\n", "\xef\xbb\xbf" + text}) {
+    EXPECT_TRUE(verifies(file, text));
+    EXPECT_TRUE(verifies(file, file));
+    EXPECT_FALSE(verifies(file, text.substr(1)));
+  }
+  for (const std::string& file : {std::string(31, 'x') + "\n", std::string(40, ' ')}) {
+    JwtKeys keys;
+    std::vector<std::string> skipped;
+    EXPECT_THAT(ReadKeyFile(file, keys, skipped), HasSubstr("32 bytes"));
+  }
+}
+
+// Of `subject`, marked as a CA like those of `openssl req -x509`.
+std::string MakeCaCertificatePem(const Signer& subject, const Signer& issuer) {
+  const std::unique_ptr<X509, decltype(&X509_free)> certificate(X509_new(), &X509_free);
+  X509_set_version(certificate.get(), X509_VERSION_3);
+  X509_gmtime_adj(X509_getm_notBefore(certificate.get()), 0);
+  X509_gmtime_adj(X509_getm_notAfter(certificate.get()), 60);
+  X509_set_pubkey(certificate.get(), subject.key.get());
+  X509_EXTENSION* const ca =
+      X509V3_EXT_conf_nid(nullptr, nullptr, NID_basic_constraints, "CA:TRUE");
+  X509_add_ext(certificate.get(), ca, -1);
+  X509_EXTENSION_free(ca);
+  X509_sign(certificate.get(), issuer.key.get(), EVP_sha256());
+  return "-----BEGIN CERTIFICATE-----\n" + EncodePadded(EncodeDer(certificate.get(), &i2d_X509)) +
+         "\n-----END CERTIFICATE-----\n";
+}
+
+TEST(JwtKeyFile, UsesEveryKeyOrSaysWhyNot) {
+  const Signer first = Signer::Ec("P-256");
+  const Signer second = Signer::Ec("P-256");
+  const std::string pem = first.PublicPem();
+  const auto der = [](const Signer& signer) { return EncodeDer(signer.key.get(), &i2d_PUBKEY); };
+  // The warning, or "" if the second key must be used.
+  const std::vector<std::pair<std::string, std::string>> files = {
+      {pem + second.PublicPem(), ""},
+      {pem.substr(0, pem.size() - 1) + second.PublicPem(), ""},
+      {pem + "# next\n\xef\xbb\xbf" + MakeCaCertificatePem(second, second), ""},
+      {MakeCaCertificatePem(first, first) + MakeCaCertificatePem(second, second), ""},
+      {MakeCaCertificatePem(first, second) + MakeCaCertificatePem(second, second),
+       "PEM block 2 is skipped: it is a CA certificate"},
+      {pem + second.PublicPem().substr(0, 80), "PEM block 2 is skipped"},
+      {Signer::Ec("secp256k1").PublicPem() + pem, "PEM block 1 is skipped: unsupported EC curve"},
+      {pem + second.PublicPem().substr(3), "outside the PEM blocks"},
+      {der(first) + der(second), "after the first DER key"}};
+  for (const auto& [file, warning] : files) {
+    SCOPED_TRACE(testing::PrintToString(file));
+    JwtKeys keys;
+    std::vector<std::string> skipped;
+    ASSERT_EQ(ReadKeyFile(file, keys, skipped), "");
+    EXPECT_EQ(Check(first.Token("ES256", Claims()), keys).why, "");
+    EXPECT_EQ(Check(second.Token("ES256", Claims()), keys).why.empty(), warning.empty());
+    ASSERT_EQ(skipped.size(), warning.empty() ? 0U : 1U);
+    for (const std::string& said : skipped) EXPECT_THAT(said, HasSubstr(warning));
   }
 }
 

@@ -80,6 +80,11 @@ class ContextSet::Loader {
       : options_(options), set_(set), complaints_(complaints) {}
 
   bool Run() {
+    WarnOfSkippedBlocks("chain_ca", options_.chain_ca);
+    WarnOfSkippedBlocks("client_ca", options_.client_ca);
+    WarnOfSkippedBlocks("crl", options_.crl);
+    for (const std::string& path : options_.certs) WarnOfSkippedBlocks("cert", path);
+    for (const std::string& path : options_.keys) WarnOfSkippedBlocks("key", path);
     if (!LoadPskKeys() || !LoadChainCa() || !LoadClientCa() || !LoadRevocationLists()) return false;
     for (std::size_t i = 0; i < options_.certs.size(); ++i) {
       if (!LoadPair(i)) return false;
@@ -97,6 +102,9 @@ class ContextSet::Loader {
   }
   void Warn(std::string key, std::string sentence) {
     complaints_.warnings.push_back({std::move(key), std::move(sentence)});
+  }
+  void WarnOfSkippedBlocks(const char* key, const std::string& path) {
+    for (std::string& warning : ListSkippedBlocks(path)) Warn(key, std::move(warning));
   }
 
   bool LoadPskKeys() {

@@ -6,6 +6,10 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <string_view>
+#include <utility>
+
+#include "storage/base/text_file.h"
 
 namespace tern::tls {
 namespace {
@@ -127,6 +131,40 @@ KeyPtr ReadKey(const std::string& path, std::string& problem) {
   }
   OPENSSL_cleanse(bytes->data(), bytes->size());
   return key;
+}
+
+std::vector<std::string> ListSkippedBlocks(const std::string& path) {
+  constexpr std::size_t kWarningsMax = 10;
+  std::vector<std::string> warnings;
+  std::error_code error;
+  if (!std::filesystem::is_regular_file(path, error)) return warnings;
+  std::string problem;
+  std::optional<std::string> bytes = ReadFile(path, problem);
+  if (!bytes) return warnings;
+  std::string_view text = *bytes;
+  // OpenSSL accepts a byte order mark where it starts to read: first, and directly after a block.
+  bool follows_block = true;
+  bool has_key = false;
+  for (std::size_t number = 1; !text.empty() && warnings.size() < kWarningsMax; ++number) {
+    std::string_view line = TakeLine(text);
+    if (follows_block && line.starts_with("\xef\xbb\xbf")) line.remove_prefix(3);
+    follows_block = line.starts_with("-----END ");
+    const std::size_t begin = line.find("-----BEGIN ");
+    if (begin == std::string_view::npos || TrimLine(line).starts_with('#')) continue;
+    const bool is_key = line.find("PRIVATE KEY-----") != std::string_view::npos;
+    const char* why = nullptr;
+    if (begin != 0) {
+      why = "-----BEGIN is not at the start of the line";
+    } else if (line.starts_with("-----BEGIN TRUSTED ") || line.starts_with("-----BEGIN PKCS7")) {
+      why = "this format is not supported; convert it to plain certificates";
+    } else if (is_key && std::exchange(has_key, true)) {
+      why = "only the first private key of a file is used";
+    }
+    if (why == nullptr) continue;
+    warnings.push_back(path + ":" + std::to_string(number) + ": PEM block is skipped: " + why);
+  }
+  OPENSSL_cleanse(bytes->data(), bytes->size());
+  return warnings;
 }
 
 }  // namespace tern::tls

@@ -24,4 +24,8 @@ namespace tern::tls {
 [[nodiscard]] std::vector<CrlPtr> ReadRevocationLists(const std::string& path,
                                                       std::string& problem);
 
+// A warning for each PEM block that the functions above, and OpenSSL's own, skip without an error.
+// Empty if `path` is not a readable file.
+[[nodiscard]] std::vector<std::string> ListSkippedBlocks(const std::string& path);
+
 }  // namespace tern::tls

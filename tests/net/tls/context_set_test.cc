@@ -8,6 +8,7 @@
 #include <chrono>
 
 #include "broker/net/tls/certificate.h"
+#include "broker/net/tls/pem.h"
 #include "tests/net/tls/certificates.h"
 
 namespace tern::tls {
@@ -40,6 +41,36 @@ class ContextSetTest : public ::testing::Test {
   TestAuthority authority_;
   Options options_;
 };
+
+TEST_F(ContextSetTest, WarnsOfExactlyTheCertificatesThatAreSkipped) {
+  const std::string first = authority_.CertificatePem();
+  const std::string second = TestAuthority("second").CertificatePem();
+  std::string trusted = second;
+  trusted.insert(trusted.find("-----END ") + 9, "TRUSTED ").insert(11, "TRUSTED ");
+  const std::string mark = "\xef\xbb\xbf";
+  for (const auto& [rest, is_read] :
+       std::vector<std::pair<std::string, bool>>{{"# comment\n" + second, true},
+                                                 {mark + second, true},
+                                                 {"\n" + mark + second, false},
+                                                 {"  " + second, false},
+                                                 {trusted, false}}) {
+    SCOPED_TRACE(rest);
+    options_.client_ca = folder_.Write("cas.pem", first + rest);
+    std::string problem;
+    EXPECT_EQ(ReadCertificates(options_.client_ca, problem).size(), is_read ? 2U : 1U);
+    const std::string warning = Warning();
+    EXPECT_TRUE(is_read ? warning == "0" : warning.find("PEM block is skipped") != warning.npos)
+        << warning;
+  }
+}
+
+TEST_F(ContextSetTest, WarnsOfASecondPrivateKey) {
+  std::string problem;
+  const std::string first = ReadFile(options_.keys[0], problem).value();
+  options_.keys = {
+      folder_.Write("two.key", first + authority_.Issue({.common_names = {"b"}}).KeyPem())};
+  EXPECT_TRUE(Warning().ends_with("only the first private key of a file is used")) << Warning();
+}
 
 TEST_F(ContextSetTest, KnowsWhenTheFirstCertificateEnds) {
   const PairFiles second =
