@@ -309,7 +309,7 @@ class Checker(Contents):
     def _check_in_flight(self, stage, packet_ids, restored):
         with self._resume(f"{stage}-receiver") as client:
             client.expect(PUBREL, packet_id=packet_ids[0])
-            # A backup has the packet identifiers of QoS 2 only; a QoS 1 message is delivered as a new one.
+            # A backup has the packet identifiers of QoS 2 only; a QoS 1 message gets a new one.
             repeat = {} if restored else {"packet_id": packet_ids[1], "dup": True}
             unacknowledged = client.expect_publish(qos=1, **repeat)
             self._check_message(unacknowledged, f"flight/{stage}/1")

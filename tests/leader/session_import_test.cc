@@ -90,6 +90,16 @@ TEST_P(SessionImports, GiveNewIdentifiersWhereOthersMayQueue) {
   EXPECT_FALSE(got[0].duplicate);
 }
 
+TEST_P(SessionImports, Qos1ThatWasSentIsADuplicateUnderAnyIdentifier) {
+  SessionImport import = Import();
+  import.Queue(Message("sent"), QoS::k1, false, {}, UINT16_MAX);
+  import.Queue(Message("waits"), QoS::k1, false, {}, 0);
+  const std::vector<Delivered> got = Resume(import.sent_up_to());
+  ASSERT_EQ(got.size(), 2U);
+  EXPECT_TRUE(got[0].duplicate);
+  EXPECT_FALSE(got[1].duplicate);
+}
+
 INSTANTIATE_TEST_SUITE_P(Queues, SessionImports, testing::Values(3, 10'000));
 
 }  // namespace

@@ -141,6 +141,96 @@ class Backup(OwnBrokerTest):
                 client = self.connect(broker, name, clean=False, props=DAY)
                 self.assertTrue([client.expect_publish().payload for _ in payloads] == payloads, "the payloads differ")
 
+    def test_a_shared_payload_is_saved_once_and_restored_once_per_shard(self):
+        payloads = [RANDOM.randbytes(size) for size in (600_000, 3000, 20_000)]
+        names = [f"device-{number}" for number in range(8)]
+        old = self.start()
+        for name in names:
+            client = self.connect(old, name, props=DAY)
+            client.subscribe("t", qos=1)
+            client.disconnect()
+        with RawClient(old.port) as publisher:
+            for payload in payloads:
+                publisher.publish_acked("t", payload, retain=len(payload) == 20_000)
+        self.ctl(old, "backup", self.file)
+        self.assertLess(os.path.getsize(self.file), 1.4 * sum(map(len, payloads)))
+
+        new = self.start({"cluster.shards": 1})
+        for _ in range(2):
+            self.ctl(new, "restore", "--replace", self.file)
+            wait_for(lambda: new.metric("ternmq_stored_bodies") == len(payloads), "one body for each payload")
+        new.kill()
+        new.start_again().await_ready()
+        for name in names:
+            client = self.connect(new, name, clean=False, props=DAY)
+            for payload in payloads:
+                packet = client.expect_publish()
+                self.assertTrue(packet.payload == payload, "the payloads differ")
+                client.ack(PUBACK, packet.packet_id)
+        wait_for(lambda: new.metric("ternmq_stored_bodies") == 0, "the bodies to be deleted")
+        exported = [json.loads(line) for line in self.ctl(old, "export", "-").splitlines()]
+        self.assertEqual(sum("payload" in line.get("queued", {}) for line in exported), len(names) * len(payloads))
+
+    def test_a_restore_ends_connections_as_a_crash_does(self):
+        def will(name, delay_s):
+            return {"topic": f"will/{name}", "payload": b"gone", "qos": 1, "props": {"will_delay_interval": delay_s}}
+
+        def observe(broker):
+            watcher = self.connect(broker, "watcher", clean=False, props=DAY)
+            seen = {}
+            for _ in range(8):  # 3 connected, 3 disconnected, 2 wills
+                packet = watcher.expect_publish()
+                event = json.loads(packet.payload) if packet.topic.startswith("$") else {}
+                event.pop("time", None)
+                seen.setdefault(packet.topic.rsplit("/", 1)[1], []).append((event, packet.properties))
+            watcher.ping()
+            late = self.connect(broker, "late")
+            late.subscribe("$events/clients/dev-plain")
+            retained = json.loads(late.expect_publish(retain=True).payload)["reason"]
+            waiting = json.loads(self.ctl(broker, "--output", "json", "sessions", "show", "dev-patient"))
+            repeated = self.connect(broker, "slow", clean=False, props=DAY).expect_publish(b"in flight").dup
+            return seen, retained, waiting["will_topic"], waiting["will_delay_s"], "expires_in_s" in waiting, repeated
+
+        settings = {"presence.clients": ["dev-*"]}
+        old = self.start(settings)
+        watcher = self.connect(old, "watcher", props=DAY)
+        watcher.subscribe("will/+", "$events/clients/+", qos=1)
+        watcher.disconnect()
+        self.connect(old, "dev-plain")
+        self.connect(old, "dev-ephemeral", will=will("dev-ephemeral", 3600))
+        self.connect(old, "dev-patient", props=DAY, will=will("dev-patient", 3600))
+        slow = self.connect(old, "slow", props=DAY, will=will("slow", 0))
+        slow.subscribe("t", qos=1)
+        self.ctl(old, "publish", "t", "-m", "in flight", "-q", "1")
+        slow.expect_publish(b"in flight")
+        wait_for(lambda: old.metric("ternmq_queued_messages") == 4, "the connected events")
+        self.assertIn("3 wills", self.ctl(old, "backup", self.file))
+        old.kill()
+        crashed = observe(old.start_again().await_ready())
+        self.assertEqual(crashed[1:], ("node_lost", "will/dev-patient", 3600, True, True))
+
+        new = self.start(settings)
+        self.ctl(new, "restore", self.file)
+        self.assertEqual(observe(new), crashed)
+        self.assertEqual((new.metric("ternmq_presence_events_total"), new.metric("ternmq_wills_published_total")), (3, 2))
+
+    def test_a_cluster_saves_and_ends_each_connection_once(self):
+        names = [f"dev-{number}" for number in range(12)]
+        with Cluster(3, {"presence.clients": ["dev-*"]}) as nodes:
+            clients = [self.connect(nodes[number % 3], name) for number, name in enumerate(names)]
+            self.ctl(nodes[0], "backup", self.file)
+            watcher = self.connect(nodes[1], "watcher")
+            for client in clients:
+                client.disconnect()
+            wait_for(lambda: sum(node.metric("ternmq_presence_events_total") for node in nodes) == 24, "the disconnects")
+            watcher.subscribe("$events/clients/+")
+            self.ctl(nodes[2], "restore", "--replace", self.file)
+            lost = []
+            while len(lost) < len(names):
+                event = json.loads(watcher.expect_publish().payload)
+                lost += [event["client_id"]] if event.get("reason") == "node_lost" else []
+            self.assertCountEqual(lost, names)
+
     def test_only_a_write_token_makes_a_backup_and_only_its_owner_reads_it(self):
         tokens = {"read": "r" * 32, "write": "w" * 32, "wrong": "x" * 32}
         for name, text in {**tokens, "tokens": f"{tokens['read']} read r\n{tokens['write']} write w\n", "part": ""}.items():
@@ -367,10 +457,12 @@ class Backup(OwnBrokerTest):
             lines = file.readlines()
         for changed, reason in (
                 (lines[:-1], "the backup is truncated"),
-                ([lines[0].replace('"ternmq_backup":2', '"ternmq_backup":4'), *lines[1:]],
+                ([lines[0].replace('"ternmq_backup":4', '"ternmq_backup":5'), *lines[1:]],
                  f"the backup was written by a newer ternctl ({json.loads(lines[0])['program']}); use that version"),
                 ([line.replace("s/1", "s/2") for line in lines], "the backup is corrupted"),
                 (lines[:2] + lines[3:], "the backup is corrupted"),
+                *(([*lines[:3], '{"queued":{"payload_at":%s}}\n' % at, *lines[3:]], "line 4: the backup is corrupted")
+                  for at in (0, 7, len(lines[0]), 2 ** 64 - 1, -1, '"x"')),
                 (["{}\n"], "not a TernMQ backup file"),
                 (["\x00\x01\n"], "not a JSON object"),
                 ([], "is truncated")):

@@ -100,6 +100,9 @@ class Exporter {
     });
     // Last, so that whoever has subscribed to one is there again when it is published.
     ForEachPage("/export/wills", {{"cursor", ""}}, [this](const Json& page) {
+      for (const Json& connection : page.value("connections", Json::array())) {
+        writer_.Connection(connection);
+      }
       for (const Json& will : page.at("wills")) writer_.Will(will);
     });
   }
@@ -198,6 +201,9 @@ class Importer {
       EndSession();
       session_ = std::move(content);
       ++counts_.sessions;
+    } else if (kind == "connection") {
+      connections_.Add(std::move(content));
+      if (connections_.size() == kSessionsMax || connections_.full()) SendWills();
     } else if (kind == "will") {
       wills_.Add(std::move(content));
       ++counts_.wills;
@@ -258,8 +264,10 @@ class Importer {
     EndSession();
     SendSessions(sessions_.Take());
     SendRetained(retained_.Take());
-    if (wills_.size() == 0) return;
-    static_cast<void>(port_.Ask("POST", "/import/wills", {}, {{"wills", wills_.Take()}}));
+    Json body = Json::object();
+    if (connections_.size() > 0) body["connections"] = connections_.Take();
+    if (wills_.size() > 0) body["wills"] = wills_.Take();
+    if (!body.empty()) static_cast<void>(port_.Ask("POST", "/import/wills", {}, body));
   }
 
   // The session with what has been gathered for it; what comes later is added to its queue.
@@ -350,6 +358,7 @@ class Importer {
   Load queued_;         // for it
   bool begun_ = false;  // it has been added
   Load sessions_;       // with their messages
+  Load connections_;
   Load wills_;
   struct {
     std::string client_id;
@@ -433,7 +442,7 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
   }
   std::ostream& out = to_stdout ? std::cout : file;
   const bool has_accounts = HasAccounts(BindPort(port));
-  BackupWriter writer(out, arguments.sealed, has_accounts);
+  BackupWriter writer(out, arguments.sealed);
   if (has_accounts)
     ExportAccounts(BindPort(port), std::bind_front(&BackupWriter::Account, &writer));
   // Records on stdout may reach the same terminal, also through a pipe.

@@ -5,6 +5,7 @@
 #include <iomanip>
 #include <sstream>
 #include <stdexcept>
+#include <utility>
 
 #include "broker/config/version.h"
 #include "tools/ternctl/account_transfer.h"
@@ -12,8 +13,11 @@
 namespace tern::ctl {
 namespace {
 
-constexpr int kVersion = 3;
-constexpr int kVersionWithoutAccounts = 2;
+constexpr int kVersion = 4;
+// In Base64. A shorter payload is repeated.
+constexpr std::size_t kSharedPayloadBytesMin = 256;
+// Of one generation; about 8 MiB.
+constexpr std::size_t kRememberedPayloadsMax = 50'000;
 constexpr const char* kTimeFormat = "%Y-%m-%dT%H:%M:%SZ";
 
 std::string TimeText(std::chrono::system_clock::time_point time) {
@@ -62,6 +66,40 @@ void CheckEnd(const Json& end, const BackupCounts& counts, const std::string& su
   }
 }
 
+// Replaces `payload_at` by the payload of the line that it refers to.
+class PayloadResolver {
+ public:
+  explicit PayloadResolver(std::istream& in) : in_(in) {}
+
+  // False if no earlier line at that offset has a payload.
+  [[nodiscard]] bool Resolve(Json& message) {
+    if (!message.contains("payload_at")) return true;
+    if (!message["payload_at"].is_number_unsigned()) return false;
+    const auto offset = message["payload_at"].get<std::uint64_t>();
+    if (payload_.is_null() || offset != offset_) payload_ = ReadPayload(offset);
+    offset_ = offset;
+    message.erase("payload_at");
+    message["payload"] = payload_;
+    return payload_.is_string();
+  }
+
+ private:
+  Json ReadPayload(std::uint64_t offset) {
+    const std::streamoff position = in_.tellg();
+    if (std::cmp_greater_equal(offset, position)) return nullptr;
+    std::string line;
+    std::getline(in_.seekg(static_cast<std::streamoff>(offset)), line);
+    in_.seekg(position);
+    Json object = Json::parse(line, nullptr, false);
+    if (!object.is_object() || object.empty() || !object.front().is_object()) return nullptr;
+    return std::move(object.front()["payload"]);
+  }
+
+  std::istream& in_;
+  std::uint64_t offset_ = 0;
+  Json payload_;  // of the line at `offset_`
+};
+
 }  // namespace
 
 // ---- Sum --------------------------------------------------------------------------------------
@@ -88,21 +126,41 @@ std::string Sha256::Take() {
 
 // ---- Writing ----------------------------------------------------------------------------------
 
-BackupWriter::BackupWriter(std::ostream& out, bool sealed, bool has_accounts)
-    : out_(out), sealed_(sealed) {
+BackupWriter::BackupWriter(std::ostream& out, bool sealed) : out_(out), sealed_(sealed) {
   if (!sealed_) return;
-  const Json head = {{"ternmq_backup", has_accounts ? kVersion : kVersionWithoutAccounts},
-                     {"program", config::Version()},
-                     {"time", TimeText(std::chrono::system_clock::now())}};
-  const std::string line = head.dump() + "\n";
+  WriteLine({{"ternmq_backup", kVersion},
+             {"program", config::Version()},
+             {"time", TimeText(std::chrono::system_clock::now())}});
+}
+
+void BackupWriter::WriteLine(const Json& object) {
+  const std::string line = object.dump() + "\n";
   sum_.Add(line);
   out_ << line;
+  offset_ += line.size();
 }
 
 void BackupWriter::Write(const char* kind, const Json& content) {
-  const std::string line = Json{{kind, content}}.dump() + "\n";
-  sum_.Add(line);
-  out_ << line;
+  WriteLine(Json{{kind, content}});
+}
+
+void BackupWriter::WriteMessage(const char* kind, const Json& message) {
+  if (!sealed_ || !message.contains("payload")) return Write(kind, message);
+  const auto& payload = message["payload"].get_ref<const std::string&>();
+  if (payload.size() < kSharedPayloadBytesMin) return Write(kind, message);
+  if (payloads_.size() == kRememberedPayloadsMax) older_payloads_ = std::exchange(payloads_, {});
+  Sha256 sum;
+  sum.Add(payload);
+  const std::string digest = sum.Take();
+  const auto older = older_payloads_.find(digest);
+  const std::uint64_t offset =
+      payloads_.try_emplace(digest, older == older_payloads_.end() ? offset_ : older->second)
+          .first->second;
+  if (offset == offset_) return Write(kind, message);
+  Json reference = message;
+  reference.erase("payload");
+  reference["payload_at"] = offset;
+  Write(kind, reference);
 }
 
 void BackupWriter::Account(const char* kind, const Json& record) {
@@ -111,7 +169,7 @@ void BackupWriter::Account(const char* kind, const Json& record) {
 }
 
 void BackupWriter::Retained(const Json& message) {
-  Write("retained", message);
+  WriteMessage("retained", message);
   ++counts_.retained;
 }
 
@@ -121,8 +179,12 @@ void BackupWriter::Session(const Json& session) {
 }
 
 void BackupWriter::Queued(const Json& message) {
-  Write("queued", message);
+  WriteMessage("queued", message);
   ++counts_.queued;
+}
+
+void BackupWriter::Connection(const Json& connection) {
+  Write("connection", connection);
 }
 
 void BackupWriter::Will(const Json& will) {
@@ -142,6 +204,7 @@ void BackupWriter::End() {
 BackupRead ReadBackup(std::istream& in, bool sealed, const TakeLine& take) {
   BackupRead read;
   Sha256 sum;
+  PayloadResolver payloads(in);
   bool ended = false;
   std::uint64_t number = 0;
   for (std::string line; std::getline(in, line);) {
@@ -170,8 +233,12 @@ BackupRead ReadBackup(std::istream& in, bool sealed, const TakeLine& take) {
         ++read.counts.wills;
       } else if (kind == "queued" && read.counts.sessions > 0) {
         ++read.counts.queued;
-      } else {
+      } else if (kind != "connection") {
         throw std::runtime_error(place + "unexpected " + kind + " record");
+      }
+      if (sealed && !payloads.Resolve(object[kind])) {
+        throw std::runtime_error(place +
+                                 "the backup is corrupted: payload_at refers to no payload");
       }
       take(kind, object[kind]);
     }

@@ -1,4 +1,4 @@
-// The file of a backup, line by line (FORMAT.md). Nothing but one line of it is in memory.
+// The file of a backup, line by line (FORMAT.md). Memory use does not depend on its size.
 #pragma once
 
 #include <openssl/evp.h>
@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <istream>
+#include <map>
 #include <memory>
 #include <ostream>
 #include <string>
@@ -40,29 +41,37 @@ class Sha256 {
 class BackupWriter {
  public:
   // `sealed`: with the first and the last line. `out` outlives it; whoever owns it sees whether it
-  // could be written to. Without `has_accounts` the file has a version that older programs read.
-  BackupWriter(std::ostream& out, bool sealed, bool has_accounts);
+  // could be written to. Only a sealed file refers to earlier payloads.
+  BackupWriter(std::ostream& out, bool sealed);
 
   void Account(const char* kind, const Json& record);
   void Retained(const Json& message);
   void Session(const Json& session);
   void Queued(const Json& message);  // of the last session
+  void Connection(const Json& connection);
   void Will(const Json& will);
   void End();
   [[nodiscard]] const BackupCounts& counts() const { return counts_; }
 
  private:
   void Write(const char* kind, const Json& content);
+  void WriteMessage(const char* kind, const Json& message);
+  void WriteLine(const Json& object);
 
   std::ostream& out_;
   const bool sealed_;
   Sha256 sum_;
   BackupCounts counts_;
+  std::uint64_t offset_ = 0;  // of the next line
+  // The offsets of the lines with recent payloads, by SHA-256, in two generations.
+  std::map<std::string, std::uint64_t> payloads_;
+  std::map<std::string, std::uint64_t> older_payloads_;
 };
 
 // Calls `take` for each line between the first and the last: "retained", "session", "queued",
-// "will", "role", "user" or "ban", and what it has. Throws std::runtime_error, which names the
-// line, if the file is not good; what stood before it has been taken.
+// "connection", "will", "role", "user" or "ban", and what it has. Throws std::runtime_error, which
+// names the line, if the file is not good; what stood before it has been taken. A sealed file must
+// be seekable.
 struct BackupRead {
   BackupCounts counts;
   std::chrono::system_clock::time_point time;  // when the backup was begun; sealed files only

@@ -1,3 +1,5 @@
+find_package(OpenSSL REQUIRED)
+
 tern_library(tern_admin_calls
   SOURCES
     bridge_import.cc
@@ -25,4 +27,5 @@ tern_library(tern_admin_calls
     will_calls.cc
   DEPS tern_base tern_table tern_admin_api tern_admission tern_auth tern_config tern_mqtt tern_net tern_routing
        tern_session tern_shard tern_leader tern_replica tern_office
-       tern_life tern_directory)
+       tern_life tern_directory
+  LIBS OpenSSL::Crypto)

@@ -1,4 +1,6 @@
 // What a restore writes, over the ways of clients (StoreClient).
+#include <openssl/sha.h>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -63,9 +65,12 @@ Outcome ReadQueued(const v1::StoredMessage& message, std::uint32_t max_packet_si
   if (const std::string problem = ProblemOf(message); !problem.empty()) return Problem(problem);
   const mqtt::MessageView view = ViewOf(message);
   if (!FitsIntoPacket(view, max_packet_size)) return TooLarge();
+  if (view.payload.size() >= replica::BodyOptions().shared_bytes_min) {
+    queued.payload.bytes = SharedBytes::Copy(view.payload);
+    SHA256(view.payload.data(), view.payload.size(), queued.payload.digest.data());
+  }
   const bool large = view.payload.size() > mqtt::kInlinePayloadMax;
-  queued.message =
-      session::MessageRef(view, large ? SharedBytes::Copy(view.payload) : SharedBytes());
+  queued.message = session::MessageRef(view, large ? queued.payload.bytes : SharedBytes());
   queued.qos = view.qos;
   queued.retain = message.retain();
   queued.identifiers = {message.subscription_identifiers().begin(),

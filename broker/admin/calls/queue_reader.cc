@@ -96,7 +96,10 @@ std::uint32_t PacketIdOf(const replica::SessionRecord& record, const QueuedMessa
   const auto place = static_cast<std::size_t>(&queued - messages.data());
   const bool sent = queued.received || queued.sequence <= record.queue.sent_up_to() ||
                     place < record.in_flight_max();
-  if (queued.qos != mqtt::QoS::k2 || !sent) return 0;
+  if (queued.qos == mqtt::QoS::k0 || !sent) return 0;
+  // Restoring an identifier can take 1 MiB of log, which only exactly-once delivery justifies.
+  static_assert(session::kQueueNumbered.first + session::kQueueNumbered.count <= UINT16_MAX);
+  if (queued.qos == mqtt::QoS::k1) return UINT16_MAX;
   return session::Inflight(session::kQueueNumbered).PacketId(queued.sequence);
 }
 

@@ -142,7 +142,7 @@ void StoreClient::Enqueue(net::ConnectionHandle handle, Request& request) {
       for (Import::Queued& each : queued) {
         if (each.message) {
           import->Queue(each.message->view(), each.qos, each.retain, std::move(each.identifiers),
-                        each.packet_id);
+                        each.packet_id, each.payload);
         } else {
           import->QueueReceived(each.packet_id);
         }

@@ -25,6 +25,7 @@
 #include "broker/config/settings.h"
 #include "broker/mqtt/frame_builder.h"
 #include "broker/net/worker_loop.h"
+#include "broker/replica/leader/imported_payload.h"
 #include "broker/replica/store_link.h"
 #include "broker/replica/store_worker.h"
 #include "broker/routing/epoch.h"
@@ -80,6 +81,7 @@ class StoreClient final : public session::StoreEvents,
       bool retain = false;
       std::vector<std::uint32_t> identifiers;
       std::uint16_t packet_id = 0;
+      replica::ImportedPayload payload;
     };
     std::vector<Queued> queued;
     std::vector<std::uint16_t> received;  // packet identifiers

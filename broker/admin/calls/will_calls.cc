@@ -1,12 +1,15 @@
 // What a backup has of wills, and how they come to a new broker: every client counts as cut off
 // just now, so a will is published, or waits for its delay while its client may come back.
+// A connection with presence causes the event that the failure of its node would.
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/record_pages.h"
 #include "broker/admin/calls/stored_message.h"
+#include "broker/replica/shard/presence_event.h"
 #include "broker/replica/shard/will_owner.h"
 #include "storage/base/fields.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -40,6 +43,26 @@ std::optional<v1::StoredWill> Show(const replica::StoreLeaders& leader, std::uin
   return will;
 }
 
+// What the end of a client's connection would publish.
+struct PendingEnd {
+  std::optional<v1::StoredConnection> connection;
+  std::optional<v1::StoredWill> will;
+};
+
+std::optional<PendingEnd> ShowPendingEnd(const replica::StoreLeaders& leader, std::uint32_t shard,
+                                         const replica::SessionRecord& record) {
+  PendingEnd end{std::nullopt, Show(leader, shard, record)};
+  if (record.presence != nullptr) {
+    v1::StoredConnection& connection = end.connection.emplace();
+    connection.set_client_id(record.client_id);
+    connection.set_user_name(record.user_name);
+    connection.set_address(record.presence->address);
+    connection.set_retain(record.presence->retain);
+  }
+  if (!end.connection && !end.will) return std::nullopt;
+  return end;
+}
+
 Outcome Export(NodeCalls& node, const v1::ExportWillsRequest& request,
                v1::ExportWillsResponse& answer) {
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
@@ -49,14 +72,20 @@ Outcome Export(NodeCalls& node, const v1::ExportWillsRequest& request,
   std::size_t bytes = 0;
   while (place->shard < leader.shards() && bytes < kExportBytes) {
     auto slice = Ask(node.store().loop(), [&leader, from = *place] {
-      return ReadRecords<v1::StoredWill>(leader, from, kSliceWills, [&](const auto& record) {
-        return Show(leader, from.shard, record);
+      return ReadRecords<PendingEnd>(leader, from, kSliceWills, [&](const auto& record) {
+        return ShowPendingEnd(leader, from.shard, record);
       });
     });
     if (!slice) return TooSlow();
-    for (v1::StoredWill& will : slice->rows) {
-      bytes += will.ByteSizeLong();
-      answer.add_wills()->Swap(&will);
+    for (PendingEnd& end : slice->rows) {
+      if (end.connection) {
+        bytes += end.connection->ByteSizeLong();
+        *answer.add_connections() = *std::move(end.connection);
+      }
+      if (end.will) {
+        bytes += end.will->ByteSizeLong();
+        *answer.add_wills() = *std::move(end.will);
+      }
     }
     place = std::move(slice->next);
   }
@@ -64,11 +93,23 @@ Outcome Export(NodeCalls& node, const v1::ExportWillsRequest& request,
   return {};
 }
 
+// The event travels as a will, so the shard's log orders it before the client's next events.
+Outcome Read(const v1::StoredConnection& connection, session::Will& read) {
+  constexpr std::size_t kAddressBytesMax = 255;
+  if (connection.address().size() > kAddressBytesMax) {
+    return {Kind::kInvalid, "address: expected at most 255 bytes"};
+  }
+  const session::PresenceClaim claim{connection.address(), connection.retain()};
+  const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch());
+  read.message = replica::MakePresenceMessage(
+      {connection.client_id(), connection.user_name(), claim, session::DisconnectReason::kNodeLost,
+       std::min(static_cast<std::uint64_t>(now.count()), replica::kWallTimeMsMax)});
+  return {};
+}
+
 Outcome Read(const v1::StoredWill& will, session::Will& read) {
   const v1::StoredMessage& message = will.message();
-  if (will.client_id().empty() || will.client_id().size() > mqtt::kMaxStringSize) {
-    return {Kind::kInvalid, "client_id: expected 1 to 65535 bytes"};
-  }
   if (const std::string problem = ProblemOf(message); !problem.empty()) {
     return {Kind::kInvalid, problem};
   }
@@ -116,17 +157,27 @@ Outcome ImportSome(NodeCalls& node, std::vector<std::string> clients,
   return NodeProblem(ImportSessions(node, std::move(imports)));
 }
 
-Outcome Import(NodeCalls& node, const v1::ImportWillsRequest& request) {
+// `rows`: wills or connections.
+template <typename Rows>
+Outcome ImportAsWills(NodeCalls& node, const Rows& rows) {
   std::vector<std::string> clients;
   std::vector<session::Will> wills;
-  for (const v1::StoredWill& will : request.wills()) {
-    if (Outcome read = Read(will, wills.emplace_back()); !read.done()) return read;
-    clients.push_back(will.client_id());
-    if (wills.size() < kImportedAtOnce && &will != &*request.wills().rbegin()) continue;
+  for (const auto& row : rows) {
+    if (row.client_id().empty() || row.client_id().size() > mqtt::kMaxStringSize) {
+      return {Kind::kInvalid, "client_id: expected 1 to 65535 bytes"};
+    }
+    if (Outcome read = Read(row, wills.emplace_back()); !read.done()) return read;
+    clients.push_back(row.client_id());
+    if (wills.size() < kImportedAtOnce && &row != &*rows.rbegin()) continue;
     Outcome imported = ImportSome(node, std::exchange(clients, {}), std::exchange(wills, {}));
     if (!imported.done()) return imported;
   }
   return {};
+}
+
+Outcome Import(NodeCalls& node, const v1::ImportWillsRequest& request) {
+  if (Outcome ended = ImportAsWills(node, request.connections()); !ended.done()) return ended;
+  return ImportAsWills(node, request.wills());
 }
 
 }  // namespace

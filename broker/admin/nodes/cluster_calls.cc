@@ -100,11 +100,18 @@ Outcome Split(Nodes& nodes, const std::vector<std::string>& client_ids, Parts& p
 Outcome ImportWills(Nodes& nodes, const v1::ImportWillsRequest& request) {
   std::vector<std::string> clients;
   for (const v1::StoredWill& will : request.wills()) clients.push_back(will.client_id());
+  for (const auto& connection : request.connections()) clients.push_back(connection.client_id());
   Parts parts;
   if (Outcome split = Split(nodes, clients, parts); !split.done()) return split;
   for (const auto& [node, numbers] : parts) {
     v1::ImportWillsRequest part;
-    for (const int number : numbers) *part.add_wills() = request.wills(number);
+    for (const int number : numbers) {
+      if (number < request.wills_size()) {
+        *part.add_wills() = request.wills(number);
+      } else {
+        *part.add_connections() = request.connections(number - request.wills_size());
+      }
+    }
     v1::ImportWillsResponse answer;
     if (Outcome outcome = nodes.RunOn(node, "ImportWills", part, answer); !outcome.done()) {
       return outcome;

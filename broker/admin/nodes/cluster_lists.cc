@@ -182,8 +182,9 @@ Outcome ExportWills(Nodes& nodes, const v1::ExportWillsRequest& request,
   ShardRange range;
   if (Outcome found = FindShardRange(nodes, request.cursor(), range); !found.done()) return found;
   Outcome outcome = nodes.RunOn(range.leader, "ExportWills", request, answer);
-  ClipPage(range, TextOf(RecordPlace{range.end, {}}), *answer.mutable_wills(),
-           *answer.mutable_next());
+  const std::string end = TextOf(RecordPlace{range.end, {}});
+  ClipPage(range, end, *answer.mutable_wills(), *answer.mutable_next());
+  ClipPage(range, end, *answer.mutable_connections(), *answer.mutable_next());
   return outcome;
 }
 

@@ -6,6 +6,13 @@ namespace tern::replica {
 
 namespace {
 
+// A shard remembers so many imported payloads, until so long after the last one. A payload that it
+// has forgotten is stored once more.
+constexpr std::size_t kImportedPayloadsMax = 16384;
+constexpr std::int64_t kImportedPayloadsKeepMs = 60'000;
+// A payload that is repeated within this time is not logged again.
+constexpr std::int64_t kImportedBodyKeepMs = 500;
+
 PayloadKey MakePayloadKey(const SharedBytes& payload, bool resident) {
   return {reinterpret_cast<std::uintptr_t>(payload.bytes().data()), payload.size(), resident};
 }
@@ -24,6 +31,7 @@ void BodyWriter::StepDown() {
   held_keys_.clear();
   uploading_.clear();
   pinned_.clear();
+  imported_.clear();
   held_bytes_ = 0;
 }
 
@@ -52,6 +60,30 @@ BodyId BodyWriter::Add(const SharedBytes& payload, bool resident, std::int64_t k
     ProposeChunk(upload);
   }
   return upload.id;
+}
+
+BodyId BodyWriter::AddImported(const ImportedPayload& payload) {
+  if (!payload.bytes || !worker_.features.writes_bodies) return 0;
+  if (imported_.size() >= kImportedPayloadsMax && !imported_.contains(payload.digest)) {
+    imported_.clear();
+  }
+  imported_until_ms_ = worker_.now_ms + kImportedPayloadsKeepMs;
+  const auto [known, is_new] = imported_.try_emplace(payload.digest, 0);
+  // Every body takes memory on every replica, so a small payload must prove to be shared.
+  if (is_new && !ShouldShare(payload.bytes.size(), 2)) return 0;
+  BodyId& id = known->second;
+  const std::int64_t keep_ms = is_new ? 0 : kImportedBodyKeepMs;
+  if (const auto pinned = pinned_.find(id); pinned != pinned_.end()) {
+    pinned->second.keep_until_ms = worker_.now_ms + keep_ms;
+    return id;
+  }
+  // Under a known ID, the first chunk pins the stored body again, or creates it if it is gone.
+  worker_.bodies.named[MakePayloadKey(payload.bytes, false)].id = id;
+  id = Add(payload.bytes, false, keep_ms);
+  Upload& upload = pinned_.at(id);
+  std::erase(uploading_, &upload);
+  while (!upload.is_proposed()) ProposeChunk(upload);
+  return id;
 }
 
 bool BodyWriter::ProposeNextChunk() {
@@ -150,6 +182,7 @@ void BodyWriter::Release() {
 // ---- Unpinning --------------------------------------------------------------------------------
 
 void BodyWriter::Flush() {
+  if (worker_.now_ms >= imported_until_ms_) imported_.clear();
   if (pinned_.empty()) return;
   UnpinEntry unpin;
   std::vector<std::pair<BodyId, CachedBody>> cached;
@@ -176,6 +209,7 @@ void BodyWriter::Flush() {
 
 std::optional<std::int64_t> BodyWriter::NextDeadline() const {
   std::optional<std::int64_t> next;
+  if (!imported_.empty()) next = imported_until_ms_;
   for (const auto& [id, upload] : pinned_) {
     if (upload.is_idle()) next = std::min(next.value_or(INT64_MAX), upload.keep_until_ms);
   }

@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/replica/leader/imported_payload.h"
 #include "broker/replica/leader/leader_bodies.h"
 #include "broker/replica/leader/proposals.h"
 #include "broker/replica/leader/worker_parts.h"
@@ -70,6 +71,9 @@ class BodyWriter {
   // Flush(), or `keep_ms` longer, during which the same buffer is not logged again.
   [[nodiscard]] BodyId Add(const SharedBytes& payload, bool resident = false,
                            std::int64_t keep_ms = 0);
+  // The body for one queue's copy of an imported payload, or 0 if the entry should carry it. Equal
+  // payloads get the same body. All its chunks are proposed at once, so no entry has to wait.
+  [[nodiscard]] BodyId AddImported(const ImportedPayload& payload);
   // Proposes the entry when `body` (0: none) is in the log, and after the held ones with its keys.
   template <typename Fields>
   void Propose(const Fields& entry, BodyId body, std::span<const OrderKey> keys, Proposal proposal,
@@ -100,7 +104,9 @@ class BodyWriter {
   // At the end of a turn: first lets go what need not wait any more, last unpins bodies.
   void Release();
   void Flush();
-  [[nodiscard]] bool is_idle() const { return !may_release_ && pinned_.empty(); }
+  [[nodiscard]] bool is_idle() const {
+    return !may_release_ && pinned_.empty() && imported_.empty();
+  }
   [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
 
  private:
@@ -141,6 +147,8 @@ class BodyWriter {
   std::set<OrderKey> held_keys_;
   std::uint64_t held_bytes_ = 0;
   bool may_release_ = false;
+  std::map<PayloadDigest, BodyId> imported_;  // recently; 0: seen once, and carried by its entry
+  std::int64_t imported_until_ms_ = 0;
 };
 
 }  // namespace tern::replica

@@ -34,7 +34,8 @@ BridgeQueueEditor::SkipResult BridgeQueueEditor::Skip(SessionId session, std::ui
 }
 
 SessionImport BridgeQueueEditor::BeginAppend() {
-  return {session_.client.shard.proposals(), session_, record_, worker_.settings};
+  ShardLeader& shard = session_.client.shard;
+  return {shard.proposals(), shard.body_writer(), session_, record_, worker_.settings};
 }
 
 void BridgeQueueEditor::AwaitCommit(std::function<void()> done) {

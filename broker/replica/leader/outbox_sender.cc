@@ -23,6 +23,13 @@ bool Retains(const ShardOutbox::Item& item) {
   return item.group.empty() && item.message->view().retain;
 }
 
+// A restore passes an event to the outbox as a will without an owner.
+bool IsPresenceEvent(const ShardOutbox::Item& item) {
+  return item.is_presence() ||
+         (item.is_will() && item.owner.empty() &&
+          item.message->view().topic.starts_with(session::kPresenceTopicPrefix));
+}
+
 }  // namespace
 
 void OutboxSender::AnswerWhenSent(std::uint64_t number, const session::Ticket& ticket,
@@ -143,7 +150,7 @@ session::MessageRef OutboxSender::GetMessage(const Sending& sending,
 
 void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
   sending.retains = Retains(item);
-  if (item.is_will()) {
+  if (item.is_will() && !IsPresenceEvent(item)) {
     if (!MayPublish(item)) {
       worker_.counters.Drop(session::DropReason::kNotAuthorized);
       Finish(sending);
@@ -151,7 +158,7 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
     }
     worker_.store_counters.wills_published.Add();
   }
-  if (item.is_presence()) worker_.store_counters.presence_events.Add();
+  if (IsPresenceEvent(item)) worker_.store_counters.presence_events.Add();
   if (!sending.retains || !worker_.settings.retain_available) {
     Publish(sending, item);
     return;
@@ -216,8 +223,8 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
   const session::Origin origin = GetOrigin(sending, item);
   const session::MessageRef message = GetMessage(sending, item);
   mqtt::MessageView live = message->view();
-  live.publisher = {};                                      // for the retained value only
-  if (item.is_presence()) live.expiry_s = mqtt::kNoExpiry;  // likewise
+  live.publisher = {};                                         // for the retained value only
+  if (IsPresenceEvent(item)) live.expiry_s = mqtt::kNoExpiry;  // likewise
   session::Publication publication(live, message->shared_payload(), origin, worker_.frames);
   session::Subscription parsed;
   if (!item.group.empty()) parsed = ParseSubscription(item.group);

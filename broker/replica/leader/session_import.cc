@@ -22,25 +22,30 @@ mqtt::MessageView ForNobody(mqtt::QoS qos) {
 
 }  // namespace
 
-SessionImport::SessionImport(Proposals& proposals, const LedSession& session,
-                             const SessionRecord& record, const config::Mqtt& settings)
+SessionImport::SessionImport(Proposals& proposals, BodyWriter& body_writer,
+                             const LedSession& session, const SessionRecord& record,
+                             const config::Mqtt& settings)
     : proposals_(proposals),
+      body_writer_(body_writer),
       session_(session),
       limits_(record.bridge != nullptr ? record.bridge->limits()
                                        : GetSessionLimits(settings).queue),
       numbered_(record.subscriptions.empty() && record.queue.last_sequence() == 0) {}
 
 void SessionImport::Queue(const mqtt::MessageView& message, mqtt::QoS qos, bool retain,
-                          std::vector<std::uint32_t> identifiers, std::uint16_t packet_id) {
-  if (packet_id != 0 && PassOverTo(packet_id)) sent_up_to_ = next_;
-  Put(message, {session_.id, qos, retain, {}, std::move(identifiers)}, MessageCost(message));
+                          std::vector<std::uint32_t> identifiers, std::uint16_t packet_id,
+                          const ImportedPayload& payload) {
+  if (packet_id != 0 && (PassOverTo(packet_id) || (numbered_ && qos == mqtt::QoS::k1)))
+    sent_up_to_ = next_;
+  Put(message, {session_.id, qos, retain, {}, std::move(identifiers)},
+      body_writer_.AddImported(payload));
 }
 
 void SessionImport::QueueReceived(std::uint16_t packet_id) {
   if (!PassOverTo(packet_id)) return;
   sent_up_to_ = next_;
   const mqtt::MessageView message = ForNobody(mqtt::QoS::k2);
-  Put(message, {session_.id, mqtt::QoS::k2, false, {}, {}}, MessageCost(message));
+  Put(message, {session_.id, mqtt::QoS::k2, false, {}, {}});
   proposals_.Add(AcknowledgeEntry{{{session_.id, sent_up_to_, AcknowledgeEntry::What::kReceived}}},
                  OtherProposal{});
 }
@@ -50,15 +55,16 @@ void SessionImport::TakeQos2(std::uint16_t packet_id) {
 }
 
 void SessionImport::Put(const mqtt::MessageView& message, EnqueueEntry::Target target,
-                        std::size_t cost) {
+                        BodyId body) {
   // What the queue refuses, or makes room for, is the shard's affair; numbers are not known then.
   ++waiting_;
-  waiting_bytes_ += cost;
+  waiting_bytes_ += MessageCost(message);
   numbered_ = numbered_ && waiting_ <= limits_.messages &&
               (waiting_ == 1 || waiting_bytes_ <= limits_.bytes);
   ++next_;
   EnqueueEntry entry;
-  entry.message = message;
+  entry.message = body == 0 ? message : StripPayload(message);
+  entry.body = body;
   entry.targets.push_back(std::move(target));
   EnqueueProposal proposal;
   proposal.first = session_.id;

@@ -14,6 +14,7 @@
 
 #include "broker/config/settings.h"
 #include "broker/mqtt/message.h"
+#include "broker/replica/leader/body_writer.h"
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/proposals.h"
 #include "broker/replica/shard/session_records.h"
@@ -23,13 +24,15 @@ namespace tern::replica {
 class SessionImport {
  public:
   // `record`: what the shard has of `session`.
-  SessionImport(Proposals& proposals, const LedSession& session, const SessionRecord& record,
-                const config::Mqtt& settings);
+  SessionImport(Proposals& proposals, BodyWriter& body_writer, const LedSession& session,
+                const SessionRecord& record, const config::Mqtt& settings);
 
   // `qos` (1 or 2), `retain` and `identifiers` are as the session's subscriptions have granted
-  // them. `packet_id`: under which the client may have it; 0: under none.
+  // them. `packet_id`: under which the client may have it; 0: under none. QoS 1 is
+  // sent again as a duplicate even if its identifier cannot be kept.
   void Queue(const mqtt::MessageView& message, mqtt::QoS qos, bool retain,
-             std::vector<std::uint32_t> identifiers, std::uint16_t packet_id);
+             std::vector<std::uint32_t> identifiers, std::uint16_t packet_id,
+             const ImportedPayload& payload = {});
   // The client has this one, and only its release is owed.
   void QueueReceived(std::uint16_t packet_id);
   // The client has published a message of QoS 2 under this identifier and has not released it. The
@@ -42,9 +45,10 @@ class SessionImport {
  private:
   // The next message gets this packet identifier. False: it cannot be.
   bool PassOverTo(std::uint16_t packet_id);
-  void Put(const mqtt::MessageView& message, EnqueueEntry::Target target, std::size_t cost);
+  void Put(const mqtt::MessageView& message, EnqueueEntry::Target target, BodyId body = 0);
 
   Proposals& proposals_;
+  BodyWriter& body_writer_;
   const LedSession& session_;
   const QueueLimits limits_;
   bool numbered_;  // `next_` is known

@@ -361,7 +361,7 @@ std::optional<SessionImport> StoreLeader::ImportFor(net::ConnectionHandle connec
   ShardLeader& shard = session->client.shard;
   const SessionRecord* record = shard.shard().sessions().FindSession(session->id);
   if (record == nullptr) return std::nullopt;
-  return SessionImport(shard.proposals(), *session, *record, parts_.settings);
+  return SessionImport(shard.proposals(), shard.body_writer(), *session, *record, parts_.settings);
 }
 
 std::optional<BridgeQueueEditor> StoreLeader::EditBridgeQueue(std::string_view client_id) {
