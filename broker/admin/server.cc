@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "broker/admin/api/local_request.h"
 #include "broker/admin/http/http_server.h"
 #include "broker/admin/page/page.h"
 #include "broker/config/field.h"
@@ -124,7 +125,8 @@ class Server::Impl {
     request.origin = head.GetHeader("Origin");
     request.from = connection.peer().ToString();
     request.proxied_from_elsewhere =
-        connection.has_proxy_header() && !connection.peer().is_loopback();
+        (connection.has_proxy_header() && !connection.peer().is_loopback()) ||
+        IsForwardedFromElsewhere(head.headers);
     request.read_body = [&connection](std::size_t bytes_max, std::string& body) {
       return ReadBody(connection, bytes_max, body);
     };

@@ -5,9 +5,11 @@ tern_test(admin
   LIBS tern_admin tern_admin_calls tern_admin_nodes tern_admin_overview tern_admin_search fake_calls
   SOURCES
     api_test.cc
+    audit_text_test.cc
     bridge_merge_test.cc
     errand_test.cc
     escape_test.cc
+    local_request_test.cc
     metrics_test.cc
     openapi_test.cc
     overview_test.cc

@@ -77,6 +77,15 @@ TEST_F(AdminApi, ASlashInAPathIsEncoded) {
   EXPECT_EQ(Ask("GET", "/clients/b%2").status, 404);
 }
 
+TEST_F(AdminApi, TheNameOfAPathMayBeInTheQuery) {
+  EXPECT_THAT(Ask("GET", "/clients/-?id=b%2Fc").body, StartsWith("{\"client_id\":\"b/c\","));
+  EXPECT_EQ(Ask("GET", "/clients/-").status, 404);
+  Refused(Ask("GET", "/clients/a?id=b"), 400, "invalid", "must have - in place of {client_id}");
+  Refused(Ask("GET", "/clients/-?id="), 400, "invalid", "id: must not be empty");
+  Refused(Ask("GET", "/clients/-?id=a&id=b"), 400, "invalid", "unknown parameter id");
+  Refused(Ask("GET", "/clients?id=a"), 400, "invalid", "unknown parameter id");
+}
+
 TEST_F(AdminApi, TakesTheQueryOfAGet) {
   EXPECT_THAT(Ask("GET", "/clients?limit=1").body, HasSubstr("\"client_id\":\"a\""));
   EXPECT_THAT(Ask("GET", "/clients?limit=1").body, testing::Not(HasSubstr("b/c")));

@@ -12,6 +12,7 @@ import unittest
 from browser_driver import Browser
 from harness import free_port, main, wait_for
 from raw_client import DISCONNECT, RawClient
+from support import nginx
 from support.admin_port import ask, part
 from support.cluster import Cluster
 
@@ -183,6 +184,22 @@ class Console(unittest.TestCase):
         self.browser.click("tbody button", "Lift")
         self.confirm("Lift ban")
         self.browser.wait_for_text("main", "Nothing matches")
+
+    @unittest.skipUnless(nginx.PROGRAM, "not installed: nginx")
+    def test_behind_nginx_a_delete_removes_the_topic_that_is_shown(self):
+        proxy = self.enterContext(nginx.Nginx(self.nodes[0]))
+        self.addCleanup(self.browser.call, "open", self.url)
+        for topic in ("lamp", "/lamp", ".."):
+            self.publisher.publish_acked(topic, f"value of {topic}".encode(), retain=True)
+        self.browser.call("open", proxy.url)
+        self.browser.evaluate(f"sessionStorage.setItem('ternmq-token', '{WRITER}')")
+        for number, topic in enumerate(("/lamp", "..")):
+            self.browser.call("open", f"{proxy.url}?{number}#/topics?filter={part(topic)}&topic={part(topic)}")
+            self.browser.wait_for_texts(".payload", [f"value of {topic}"])
+            self.browser.click("main button", "Delete retained")
+            self.confirm("Delete")
+            self.assertEqual(self.get(f"/retained/{part(topic)}")[0], 404)
+        self.assertEqual(ask(self.nodes[0], "DELETE", "/retained/lamp", token=WRITER)[0], 200)
 
     def test_the_topic_tree_shows_retained_and_live_messages_and_plots_numbers(self):
         self.publisher.publish_acked("plant/config", b'{"serial":12345678901234567890}', retain=True)

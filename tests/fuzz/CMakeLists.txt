@@ -87,7 +87,7 @@ tern_fuzz(topic_filter LIBS tern_mqtt tern_mqtt_testing SOURCES topic_filter_fuz
 tern_fuzz(websocket_frames LIBS tern_net_websocket SOURCES websocket_frames_fuzz.cc)
 tern_fuzz(websocket_handshake LIBS tern_net_websocket SOURCES websocket_handshake_fuzz.cc)
 tern_fuzz(forwarded_for LIBS tern_net_websocket SOURCES forwarded_for_fuzz.cc)
-tern_fuzz(admin_http LIBS tern_admin_http SOURCES admin_http_fuzz.cc)
+tern_fuzz(admin_http LIBS tern_admin_api tern_admin_http SOURCES admin_http_fuzz.cc)
 tern_fuzz(proxy_header LIBS tern_net SOURCES proxy_header_fuzz.cc)
 tern_fuzz(mosquitto_db LIBS ternctl_mosquitto SOURCES mosquitto_db_fuzz.cc)
 tern_fuzz(psk_file LIBS tern_tls SOURCES psk_file_fuzz.cc)

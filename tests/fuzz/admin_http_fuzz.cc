@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include "broker/admin/api/local_request.h"
 #include "broker/admin/http/request_parser.h"
 #include "tests/fuzz/expect.h"
 
@@ -29,5 +30,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::string text = head.method + head.path + head.query;
   for (const auto& [name, value] : head.headers) text.append(name).append(value);
   Expect(text.find_first_of("\r\n") == std::string::npos, "no part holds a line break");
+  auto forwarded = head.headers;
+  forwarded.emplace_back("X-Forwarded-For", "192.0.2.7");
+  Expect(tern::admin::IsForwardedFromElsewhere(forwarded), "no header hides a remote client");
   return 0;
 }

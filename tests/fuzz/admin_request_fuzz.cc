@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/admin/api/audit_text.h"
 #include "broker/admin/api/request.h"
 #include "tests/fuzz/expect.h"
 
@@ -54,7 +55,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto request = New(found.call->method->input_type());
   const Outcome outcome = tern::admin::ReadRequest(found, target, std::string(text), *request);
   Expect(outcome.done() == outcome.sentence().empty(), "a refusal says why");
-  static_cast<void>(tern::admin::Summary(*request));
+  Expect(tern::admin::FormatArguments(*request).find_first_of("\r\n") == std::string::npos,
+         "the audit text is one line");
   if (!outcome.done()) return 0;
   std::string json;
   const Outcome written = tern::admin::WriteJson(*request, json);

@@ -3,6 +3,7 @@ what bad requests are answered with. deploy/docs/admin-api.md describes it."""
 
 import base64
 import os
+import re
 import signal
 import socket
 import tempfile
@@ -399,10 +400,21 @@ class Tokens(OwnBrokerTest):
         lines = [line for line in broker.log().splitlines() if "admin call" in line]
         self.assertEqual(len(lines), 3, lines)
         self.assertRegex(lines[0], r"who=grafana from=127\.0\.0\.1:\d+ call=Publish .*outcome=forbidden")
-        self.assertRegex(lines[1], r'who=alice .*call=Publish with="?topic=t"? outcome=done')
+        self.assertRegex(lines[1], r'who=alice .*call=Publish with="topic=t text=<8 bytes>" outcome=done')
         self.assertRegex(lines[2], r'who=alice .*call=KickClient with="?client_id=nobody"? outcome=not_found')
         for secret in ("a secret", ALICE, GRAFANA):
             self.assertNotIn(secret, broker.log())
+
+    def test_the_log_has_every_rule_of_a_long_change_and_no_hash_of_a_malformed_one(self):
+        broker = self.start()
+        rules = [{"access": "read", "filter": f"plant/{number}/#"} for number in range(100)]
+        self.assertEqual(ask(broker, "POST", "/users", {"name": "tom", "password": "a secret", "add_rules": rules})[0], 200)
+        self.assertEqual(ask(broker, "POST", "/import/accounts", b'{"users":[{"password_hash":a secret}]}')[0], 400)
+        broker.stop()
+        logged = "".join(re.findall(r'(?:call=CreateUser|part=\d/\d) with="([^"]*)"', broker.log()))
+        expected = " ".join(f"{{access=read filter={rule['filter']}}}" for rule in rules)
+        self.assertEqual(logged, f"name=tom password=<redacted> add_rules=[{expected}]")
+        self.assertNotIn("a secret", broker.log())
 
     def test_new_tokens_come_with_a_reload_and_a_bad_file_changes_nothing(self):
         broker = self.start({"admin.token_file": self.file})

@@ -14,19 +14,29 @@ namespace {
 constexpr auto kRequestTimeout = std::chrono::seconds(40);
 constexpr auto kProbeTimeout = std::chrono::seconds(3);
 
-// The path with its fields, and the others behind it.
-std::string Target(std::string_view path, const AdminPort::Fields& fields) {
+// Proxies rewrite slashes and dots in a path, even percent-encoded ones.
+bool IsPlainSegment(const std::string& value) {
+  return value.find_first_not_of(
+             "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-") == value.npos;
+}
+
+// The path with its fields, and the others behind it. With `use_id`, a field of the path that is
+// not plain becomes the parameter `id`.
+std::string Target(std::string_view path, const AdminPort::Fields& fields, bool use_id) {
   std::string target(path);
-  char separator = '?';
   std::string query;
+  const auto add_parameter = [&query](const std::string& name, const std::string& value) {
+    query.append(query.empty() ? "?" : "&").append(name).append("=").append(EscapeUrlPart(value));
+  };
   for (const auto& [name, value] : fields) {
-    const std::string escaped = EscapeUrlPart(value);
     const std::size_t at = target.find("{" + name + "}");
-    if (at != std::string::npos) {
-      target.replace(at, name.size() + 2, escaped);
-    } else if (!value.empty()) {
-      query += separator + name + "=" + escaped;
-      separator = '&';
+    if (at == std::string::npos) {
+      if (!value.empty()) add_parameter(name, value);
+    } else if (use_id && !IsPlainSegment(value)) {
+      target.replace(at, name.size() + 2, "-");
+      add_parameter("id", value);
+    } else {
+      target.replace(at, name.size() + 2, EscapeUrlPart(value));
     }
   }
   return target + query;
@@ -57,6 +67,14 @@ std::string DescribeFailure(const HttpResult& result, const char* field) {
   return text.empty() ? "HTTP status " + std::to_string(result.status) : text;
 }
 
+// Nodes before 0.8.0 refuse the parameter `id` without running the call.
+bool IsIdUnsupported(const HttpResult& result) {
+  if (result.status != 400) return false;
+  const std::string message = GetResponseText(result, "message");
+  return message.starts_with("unknown parameter id") ||
+         message.starts_with("send parameters as JSON in the body");
+}
+
 // Another node may do better.
 bool IsNodeFailure(const HttpResult& result) {
   return !result.error.empty() || (result.status >= 502 && result.status <= 504);
@@ -71,8 +89,13 @@ AdminPort::AdminPort(const ConnectionOptions& options)
 
 Json AdminPort::Ask(const std::string& verb, std::string_view path, const Fields& fields,
                     const Json& body) const {
-  const auto [endpoint, result] = Send({verb, "/api/v1" + Target(path, fields), kRequestTimeout,
-                                        token_, body.is_null() ? "" : body.dump()});
+  const auto send = [&](bool use_id) {
+    return Send({verb, "/api/v1" + Target(path, fields, use_id), kRequestTimeout, token_,
+                 body.is_null() ? "" : body.dump()});
+  };
+  auto response = send(true);
+  if (IsIdUnsupported(response.second)) response = send(false);
+  const auto& [endpoint, result] = response;
   if (result.status == 200) {
     Json json = Json::parse(result.body, nullptr, false);
     if (json.is_object()) return json;

@@ -1,6 +1,6 @@
 find_package(nlohmann_json CONFIG REQUIRED)
 
 tern_library(tern_admin_api
-  SOURCES api.cc call_table.cc escape.cc openapi.cc outcome.cc request.cc uri.cc
+  SOURCES api.cc audit_text.cc call_table.cc escape.cc local_request.cc openapi.cc outcome.cc request.cc uri.cc
   DEPS tern_base tern_admission tern_config tern_mqtt
   LIBS tern_proto nlohmann_json::nlohmann_json)

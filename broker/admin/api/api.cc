@@ -7,6 +7,8 @@
 #include <cctype>
 #include <utility>
 
+#include "broker/admin/api/audit_text.h"
+#include "broker/admin/api/local_request.h"
 #include "broker/admin/api/openapi.h"
 #include "broker/admin/api/request.h"
 #include "storage/base/check.h"
@@ -34,12 +36,9 @@ HttpAnswer Refusal(const Outcome& outcome) {
   return answer;
 }
 
-// "127.0.0.1:8080", "[::1]:8080", "localhost".
-bool IsThisMachine(std::string_view host) {
-  if (host.starts_with("[::1]")) return true;
-  const std::string_view name = host.substr(0, host.find(':'));
-  const bool address = name.find_first_not_of("0123456789.") == std::string_view::npos;
-  return name == "localhost" || (address && name.starts_with("127."));
+std::unique_ptr<google::protobuf::Message> MakeMessage(const google::protobuf::Descriptor* type) {
+  return std::unique_ptr<google::protobuf::Message>(
+      google::protobuf::MessageFactory::generated_factory()->GetPrototype(type)->New());
 }
 
 // Empty if there is none. The scheme is case-insensitive (RFC 9110, section 11.1).
@@ -145,16 +144,17 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
   }
 
   HttpAnswer answer;
-  std::string summary;
-  for (const auto& [name, value] : found.fields) summary += name + "=" + value;
+  const auto question = MakeMessage(found.call->method->input_type());
+  // For the audit log, in case the call is refused before its body is read.
+  static_cast<void>(ReadRequest(found, request.query, {}, *question));
   Outcome outcome;
   const bool forbidden = found.call->NeedsWriteRole() && caller.role != AdminRole::kWrite;
   if (forbidden) {
     outcome = {Kind::kForbidden, "the token is read-only; this call requires the write role"};
   } else {
-    outcome = Run(found, request, answer.body, summary);
+    outcome = Run(found, request, *question, answer.body);
   }
-  if (found.call->changes() || forbidden) Audit(*found.call, caller, request, summary, outcome);
+  if (found.call->changes() || forbidden) Audit(*found.call, caller, request, *question, outcome);
   // The console enables its actions by this header.
   answer.headers =
       caller.role == AdminRole::kWrite ? "TernMQ-Role: write\r\n" : "TernMQ-Role: read\r\n";
@@ -165,7 +165,12 @@ Outcome Api::Identify(const HttpRequest& request, AdminTokens::Owner& caller) co
   const std::lock_guard lock(mutex_);
   if (tokens_ == nullptr) {
     caller = {"local", AdminRole::kWrite};
-    if (IsThisMachine(request.host) && !request.proxied_from_elsewhere) return {};
+    if (request.proxied_from_elsewhere) {
+      return {Kind::kForbidden,
+              "admin.token_file is not set, so requests that a proxy forwards from other machines "
+              "are refused; set it and send a token"};
+    }
+    if (IsLocalHost(request.host)) return {};
     return {
         Kind::kForbidden,
         "admin.token_file is not set, so only requests for 127.0.0.1 or localhost are accepted"};
@@ -181,8 +186,8 @@ Outcome Api::Identify(const HttpRequest& request, AdminTokens::Owner& caller) co
   return {};
 }
 
-Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request, std::string& json,
-                 std::string& summary) {
+Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request,
+                 google::protobuf::Message& question, std::string& json) {
   const Turn turn(*this);
   if (!turn.taken())
     return {Kind::kUnavailable,
@@ -195,14 +200,9 @@ Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request, std:
   std::string body;
   if (Outcome read = request.read_body(found.call->body_bytes_max, body); !read.done()) return read;
   if (untyped && !body.empty()) return wrong_type;
-  auto* factory = google::protobuf::MessageFactory::generated_factory();
-  const std::unique_ptr<google::protobuf::Message> question(
-      factory->GetPrototype(found.call->method->input_type())->New());
-  const std::unique_ptr<google::protobuf::Message> answer(
-      factory->GetPrototype(found.call->method->output_type())->New());
-  Outcome outcome = ReadRequest(found, request.query, body, *question);
-  summary = Summary(*question);
-  if (outcome.done()) outcome = found.call->run(*question, *answer);
+  const auto answer = MakeMessage(found.call->method->output_type());
+  Outcome outcome = ReadRequest(found, request.query, body, question);
+  if (outcome.done()) outcome = found.call->run(question, *answer);
   if (outcome.done()) {
     if (Outcome written = WriteJson(*answer, json); !written.done()) outcome = std::move(written);
   }
@@ -212,19 +212,25 @@ Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request, std:
 
 // Whatever log.level says: who changed what must be found later.
 void Api::Audit(const Call& call, const AdminTokens::Owner& caller, const HttpRequest& request,
-                std::string_view summary, const Outcome& outcome) {
-  // A JSON parser's message quotes the body.
-  const bool may_quote_password = outcome.sentence().starts_with("invalid JSON body") &&
-                                  call.method->input_type()->FindFieldByName("password") != nullptr;
-  const std::string_view why =
-      may_quote_password ? "invalid JSON body" : std::string_view(outcome.sentence());
+                const google::protobuf::Message& question, const Outcome& outcome) {
+  // A JSON parser's message quotes the body, which may hold a password or a payload.
+  std::string_view why = outcome.sentence();
+  if (why.starts_with("invalid JSON body")) why = "invalid JSON body";
+  const std::vector<std::string> parts = SplitForLog(FormatArguments(question));
   log::Write(log::Level::kInfo, "admin call",
              {{"who", caller.name},
               {"from", request.from},
               {"call", call.method->name()},
-              {"with", summary},
+              {"with", parts.front()},
               {"outcome", outcome.done() && !why.empty() ? "refused" : Name(outcome.kind())},
               {"why", why}});
+  for (std::size_t i = 1; i < parts.size(); ++i) {
+    log::Write(log::Level::kInfo, "admin arguments continued",
+               {{"who", caller.name},
+                {"from", request.from},
+                {"part", std::to_string(i + 1) + "/" + std::to_string(parts.size())},
+                {"with", parts[i]}});
+  }
 }
 
 void Api::TellRefused(const HttpRequest& request, const Outcome& outcome) {

@@ -37,7 +37,7 @@ struct HttpRequest {
   std::string_view host;
   std::string_view origin;
   std::string from;                     // who asks: "10.0.0.5:4242"
-  bool proxied_from_elsewhere = false;  // a PROXY header names a client on another machine
+  bool proxied_from_elsewhere = false;  // by its PROXY header or its HTTP headers
   // Called once at most.
   std::function<Outcome(std::size_t bytes_max, std::string& body)> read_body;
 };
@@ -74,9 +74,10 @@ class Api {
   [[nodiscard]] Outcome Identify(const HttpRequest& request,
                                  admission::AdminTokens::Owner& caller) const;
   [[nodiscard]] Outcome Run(const CallTable::Found& found, const HttpRequest& request,
-                            std::string& json, std::string& summary);
+                            google::protobuf::Message& question, std::string& json);
   void Audit(const Call& call, const admission::AdminTokens::Owner& caller,
-             const HttpRequest& request, std::string_view summary, const Outcome& outcome);
+             const HttpRequest& request, const google::protobuf::Message& question,
+             const Outcome& outcome);
   void TellRefused(const HttpRequest& request, const Outcome& outcome);
 
   const std::function<std::string()> why_unavailable_;

@@ -2,9 +2,9 @@
 
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/message.h>
-#include <google/protobuf/text_format.h>
 #include <google/protobuf/util/json_util.h>
 
+#include <algorithm>
 #include <charconv>
 #include <vector>
 
@@ -19,9 +19,6 @@ namespace {
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 using Kind = Outcome::Kind;
-
-// Of one value in the log.
-constexpr std::size_t kSummaryBytesMax = 200;
 
 Outcome UnknownField(const std::string& name, const Message& request) {
   std::vector<std::string> known;
@@ -75,59 +72,55 @@ Outcome SetField(const std::string& name, const std::string& value, Message& req
   }
 }
 
-}  // namespace
-
-Outcome ReadRequest(const CallTable::Found& found, std::string_view query, const std::string& body,
-                    Message& request) {
-  if (found.call->verb == "POST") {
-    if (!query.empty())
-      return {Kind::kInvalid, "send parameters as JSON in the body, not in the query string"};
-    if (!mqtt::ValidUtf8(body)) return {Kind::kInvalid, "the body is not valid UTF-8"};
-    if (!body.empty()) {
-      const auto status = google::protobuf::util::JsonStringToMessage(body, &request);
-      if (!status.ok()) {
-        return {Kind::kInvalid, DescribeJsonError(std::string(status.message()), request)};
-      }
-    }
-  } else {
-    if (!body.empty())
-      return {Kind::kInvalid, "send parameters in the query string, not in a body"};
-    const auto fields = ParseQuery(query);
-    if (!fields) return {Kind::kInvalid, "the query string has invalid percent-encoding"};
-    for (const auto& [name, value] : *fields) {
-      if (Outcome set = SetField(name, value, request); !set.done()) return set;
-    }
+// Proxies and browsers decode and normalize a path, but leave a query as it is.
+Outcome MoveIdIntoPath(QueryFields& parameters, QueryFields& path) {
+  const auto id = std::ranges::find(parameters, "id", &QueryFields::value_type::first);
+  if (path.empty() || id == parameters.end()) return {};
+  if (path.back().second != "-") {
+    return {Kind::kInvalid, "id: the path must have - in place of {" + path.back().first + "}"};
   }
-  // Last: the path has the final say about what is meant.
-  for (const auto& [name, value] : found.fields) {
+  if (id->second.empty()) return {Kind::kInvalid, "id: must not be empty"};
+  path.back().second = std::move(id->second);
+  parameters.erase(id);
+  return {};
+}
+
+Outcome SetFields(const QueryFields& fields, Message& request) {
+  for (const auto& [name, value] : fields) {
     if (Outcome set = SetField(name, value, request); !set.done()) return set;
   }
   return {};
 }
 
-std::string Summary(const Message& request) {
-  std::vector<const FieldDescriptor*> fields;
-  request.GetReflection()->ListFields(request, &fields);
-  std::string text;
-  for (const FieldDescriptor* field : fields) {
-    const bool content = field->is_repeated() || field->type() == FieldDescriptor::TYPE_BYTES ||
-                         field->real_containing_oneof() != nullptr;
-    if (content) continue;
-    if (field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE) {
-      text +=
-          (text.empty() ? "" : " ") + Summary(request.GetReflection()->GetMessage(request, field));
-      continue;
-    }
-    std::string value;
-    if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
-      value = request.GetReflection()->GetString(request, field);
-      if (value.size() > kSummaryBytesMax) value = value.substr(0, kSummaryBytesMax) + "...";
-    } else {
-      google::protobuf::TextFormat::PrintFieldValueToString(request, field, -1, &value);
-    }
-    text += (text.empty() ? "" : " ") + field->name() + "=" + value;
+Outcome ReadParameters(const Call& call, const QueryFields& parameters, const std::string& body,
+                       Message& request) {
+  if (call.verb != "POST") {
+    if (body.empty()) return SetFields(parameters, request);
+    return {Kind::kInvalid, "send parameters in the query string, not in a body"};
   }
-  return text;
+  if (!parameters.empty()) {
+    return {Kind::kInvalid, "send parameters as JSON in the body, not in the query string"};
+  }
+  if (!mqtt::ValidUtf8(body)) return {Kind::kInvalid, "the body is not valid UTF-8"};
+  if (body.empty()) return {};
+  const auto status = google::protobuf::util::JsonStringToMessage(body, &request);
+  if (status.ok()) return {};
+  return {Kind::kInvalid, DescribeJsonError(std::string(status.message()), request)};
+}
+
+}  // namespace
+
+Outcome ReadRequest(const CallTable::Found& found, std::string_view query, const std::string& body,
+                    Message& request) {
+  auto parameters = ParseQuery(query);
+  if (!parameters) return {Kind::kInvalid, "the query string has invalid percent-encoding"};
+  QueryFields path = found.fields;
+  if (Outcome moved = MoveIdIntoPath(*parameters, path); !moved.done()) return moved;
+  if (Outcome read = ReadParameters(*found.call, *parameters, body, request); !read.done()) {
+    return read;
+  }
+  // Last: the path has the final say about what is meant.
+  return SetFields(path, request);
 }
 
 Outcome WriteJson(const Message& message, std::string& json) {

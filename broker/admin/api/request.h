@@ -11,11 +11,9 @@ namespace tern::admin {
 
 // `query` and `body` as they came; a GET or DELETE takes its fields from the query and has no body,
 // a POST has JSON. An empty body is an empty message. The sentence of a refusal names the field.
+// The path's last field may be "-", with its value in the query parameter `id`.
 Outcome ReadRequest(const CallTable::Found& found, std::string_view query, const std::string& body,
                     google::protobuf::Message& request);
-
-// Of a request, for the log: "client_id=a limit=5". Contents of messages are not in it.
-[[nodiscard]] std::string Summary(const google::protobuf::Message& request);
 
 // An answer as JSON.
 Outcome WriteJson(const google::protobuf::Message& message, std::string& json);

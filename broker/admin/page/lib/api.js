@@ -26,12 +26,12 @@ export function setToken (token) {
   else sessionStorage.removeItem(TOKEN_KEY)
 }
 
-// Template tag that percent-encodes its values: path`/clients/${id}`.
+// Template tag for a path with a name: path`/clients/${id}`. Browsers and proxies rewrite slashes and dots in a
+// path, even percent-encoded ones, so a name that is not plain goes into the query.
 export function path (literals, ...values) {
-  // Browsers resolve these segments even when they are percent-encoded.
-  const dots = values.find((value) => value === '.' || value === '..')
-  if (dots) throw new ApiError(400, `a browser cannot address the name "${dots}"; use ternctl`)
-  return String.raw(literals, ...values.map(encodeURIComponent))
+  const isPlain = (value) => /^[\w-]+$/.test(value)
+  const segments = values.map((value) => isPlain(value) ? value : '-')
+  return String.raw(literals, ...segments) + queryString({ id: values.find((value) => !isPlain(value)) })
 }
 
 // Leaves out empty parameters.
@@ -77,7 +77,8 @@ async function request (method, url, body, signal) {
   }
 }
 
-export const get = (url, parameters, signal) => request('GET', url + queryString(parameters), undefined, signal)
+export const get = (url, parameters, signal) =>
+  request('GET', url + queryString(parameters).replace('?', url.includes('?') ? '&' : '?'), undefined, signal)
 export const post = (url, body = {}) => request('POST', url, body)
 export const remove = (url) => request('DELETE', url)
 
