@@ -77,7 +77,7 @@ void PrepareRejoin(const Options& options, disk::Files& files, const life::Card&
             " and rejoins as a new node once the cluster confirms the removal; its data is "
             "untouched until then",
         stopped);
-  const Status status = home::SetAside(files, card.self.disk, kClusterFile);
+  const Status status = home::SetAside(files, home::NameLeftCopy(card.self.disk), kClusterFile);
   if (!status.ok()) RejectDataDirectory(status.sentence());
   log::Info(who + ": moved its old data aside; rejoining as a new, empty node");
 }

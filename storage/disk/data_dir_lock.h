@@ -9,14 +9,19 @@
 #include <stdexcept>
 #include <string>
 
+#include "storage/base/status.h"
+
 namespace tern::disk {
 
 class DataDirError : public std::runtime_error {
  public:
-  enum class Kind { kLocked, kNotADirectory, kNotWritable, kOther };
+  enum class Kind { kLocked, kNotADirectory, kNotWritable, kCorrupt, kOther };
 
   DataDirError(Kind kind, const std::string& sentence)
       : std::runtime_error(sentence), kind_(kind) {}
+  explicit DataDirError(const Status& status)
+      : DataDirError(status.kind() == Status::Kind::kCorrupt ? Kind::kCorrupt : Kind::kOther,
+                     status.sentence()) {}
   [[nodiscard]] Kind kind() const { return kind_; }
 
  private:

@@ -1,4 +1,5 @@
 #include "storage/disk/real_files.h"
+#include "storage/base/damage.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -33,10 +34,9 @@ Status::Kind StatusKindOf(int error) {
 }
 
 Status RefuseWrongType(const std::string& path, const std::string& why) {
-  return {
-      Status::Kind::kCorrupt,
-      path + ": has the wrong file type (" + why +
-          "); remove it if it does not belong there, or restore a backup of the data directory"};
+  return {Status::Kind::kCorrupt, path + ": has the wrong file type (" + why +
+                                      "); move it away if it does not belong there" +
+                                      kCorruptionAdvice};
 }
 
 Status Failed(const std::string& path, const char* what, int error) {

@@ -1,18 +1,19 @@
 #include "storage/home/data_directory.h"
 
 #include <algorithm>
+#include <chrono>
 #include <random>
 #include <utility>
 #include <vector>
 
+#include "storage/base/damage.h"
 #include "storage/journal/segment.h"
 
 namespace tern::home {
 namespace {
 
-constexpr char kRestore[] =
-    ". Restore a backup of the data directory or, if other nodes hold replicas, move this "
-    "directory away so that the node rejoins empty";
+// After a kill, the loss of what was synced in the last such interval may go unnoticed.
+constexpr std::chrono::milliseconds kEndMarkInterval(10);
 
 // What comes from the file system names the file; this adds what to do about it.
 Status WithWayOut(Status status) {
@@ -79,8 +80,8 @@ Status IsOurs(disk::Files& files, const Options& options, const Identity& identi
   bool segments = false;
   if (Status status = HasSegments(files, segments); !status.ok()) return status;
   if (identity.complete && !segments) {
-    return {Status::Kind::kCorrupt,
-            files.Describe(journal::kJournalFolder) + ": the journal is missing" + kRestore};
+    return {Status::Kind::kCorrupt, files.Describe(journal::kJournalFolder) +
+                                        ": the journal is missing" + kCorruptionAdvice};
   }
   return {};
 }
@@ -102,7 +103,8 @@ Status RequireNoData(disk::Files& files, const std::filesystem::path& folder) {
   if (Status status = HasSegments(files, segments); !status.ok()) return status;
   if (!segments && !HasTables(folder / kTablesFolder)) return {};
   return {Status::Kind::kCorrupt, files.Describe(kIdentityName) +
-                                      ": is missing, but the directory contains data" + kRestore};
+                                      ": is missing, but the directory contains data" +
+                                      kCorruptionAdvice};
 }
 
 Status DataDirectory::Open(disk::Files& files, Options options,
@@ -125,6 +127,10 @@ Status DataDirectory::Open(disk::Files& files, Options options,
   options.tables.identity = identity.directory;
   options.journal.must_exist = identity.complete;
   options.tables.must_exist = identity.complete;
+  // A journal that is driven by hand must not depend on the clock.
+  options.journal.end_mark = &made->end_mark_.emplace(
+      files, journal::EndMark::Owner{identity.directory, identity.cluster},
+      options.journal.by_hand ? std::chrono::milliseconds(0) : kEndMarkInterval);
   // Opening the journal adds a segment. With the tables first, a restart loop over damaged tables
   // does not fill the disk.
   status = table::Engine::Open(options.tables, made->tables_);

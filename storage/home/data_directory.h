@@ -82,6 +82,7 @@ class DataDirectory {
   Identity identity_;
   bool fresh_ = false;
   journal::Recovery recovery_;
+  std::optional<journal::EndMark> end_mark_;
   std::unique_ptr<journal::Journal> journal_;
   std::unique_ptr<table::Engine> tables_;
 };

@@ -5,6 +5,7 @@
 
 #include "storage/base/check.h"
 #include "storage/base/crc32c.h"
+#include "storage/base/damage.h"
 #include "storage/disk/whole_file.h"
 
 namespace tern::home {
@@ -13,9 +14,6 @@ namespace {
 // More is not ours.
 constexpr std::uint64_t kFileBytesMax = 4096;
 constexpr std::string_view kMagic = "ternmq-data-directory";
-constexpr char kWayOut[] =
-    ". Restore the file from a backup of the data directory or, if other nodes hold replicas, move "
-    "this directory away so that the node rejoins empty";
 
 std::span<const std::uint8_t> BytesOf(std::string_view text) {
   return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
@@ -151,7 +149,7 @@ Status ReadIdentity(disk::Files& files, Identity& identity) {
     return {status.kind(),
             where + status.sentence() + "; run the TernMQ version that wrote it, or a newer one"};
   }
-  return {status.kind(), where + status.sentence() + kWayOut};
+  return {status.kind(), where + status.sentence() + kCorruptionAdvice};
 }
 
 Status WriteIdentity(disk::Files& files, const Identity& identity) {

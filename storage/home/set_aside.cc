@@ -1,16 +1,19 @@
 #include "storage/home/set_aside.h"
 
+#include <algorithm>
 #include <string_view>
 #include <system_error>
 #include <vector>
 
 #include "storage/home/data_directory.h"
+#include "storage/home/stale_mark.h"
 #include "storage/journal/segment.h"
 
 namespace tern::home {
 namespace {
 
 constexpr std::string_view kPrefix = "left-";
+constexpr std::string_view kDamagedPrefix = "damaged-";
 
 Status Move(disk::Files& files, const std::string& name, const std::string& folder) {
   const Status status = files.Rename(name, folder + "/" + name);
@@ -27,10 +30,31 @@ Status Sync(disk::Files& files, const std::string& folder) {
 
 }  // namespace
 
-Status SetAside(disk::Files& files, const Id& directory, const std::string& last) {
-  const std::string folder = std::string(kPrefix) + ToText(directory);
+std::string NameLeftCopy(const Id& directory) {
+  return std::string(kPrefix) + ToText(directory);
+}
+
+std::string NameDamagedCopy(const Id& directory) {
+  return std::string(kDamagedPrefix) + ToText(directory);
+}
+
+Status CountDamagedCopies(disk::Files& files, const Id& own, std::size_t& count) {
+  std::vector<std::string> names;
+  Status status = files.List("", names);
+  std::erase(names, NameDamagedCopy(own));
+  count = static_cast<std::size_t>(std::ranges::count_if(
+      names, [](const std::string& name) { return name.starts_with(kDamagedPrefix); }));
+  return status;
+}
+
+Status SetAside(disk::Files& files, const std::string& folder, const std::string& last) {
   Status status = files.MakeFolder(folder);
   for (const char* const name : {journal::kJournalFolder, kTablesFolder, kIdentityName}) {
+    if (status.ok()) status = Move(files, name, folder);
+  }
+  if (status.ok()) status = Sync(files, folder);
+  // Only now: without these two, the parts above could pass for intact.
+  for (const char* const name : {journal::kEndMarkName, kStaleMarkName}) {
     if (status.ok()) status = Move(files, name, folder);
   }
   if (status.ok()) status = Sync(files, folder);

@@ -1,7 +1,7 @@
-// Room for a new node in the folder of one that has left its cluster for good.
+// Empties a data directory for a new node, by moving its contents into a folder inside it.
 //
-// What was there is set aside first, and removed when the new node has its place: nobody needs it,
-// but until then nothing is done that cannot be taken back by hand.
+// The data of a node that has left is removed when the new node has its place. Damaged data is
+// never removed.
 #pragma once
 
 #include <filesystem>
@@ -13,12 +13,18 @@
 
 namespace tern::home {
 
-// Moves identity, journal and tables into a folder of their own, and the file `last` when that is
-// durable: as long as it is in its place, a crash may have left a part, and this is called again.
-// `directory`: as it is called.
-Status SetAside(disk::Files& files, const Id& directory, const std::string& last);
+// Folders for SetAside(), by the ID of the data directory.
+[[nodiscard]] std::string NameLeftCopy(const Id& directory);
+[[nodiscard]] std::string NameDamagedCopy(const Id& directory);
 
-// Removes all that was ever set aside in the data directory `folder`, for good.
+// Counts the damaged copies of directories other than `own`.
+Status CountDamagedCopies(disk::Files& files, const Id& own, std::size_t& count);
+
+// Moves identity, journal and tables into `folder`, and the file `last` when that is
+// durable: as long as it is in its place, a crash may have left a part, and this is called again.
+Status SetAside(disk::Files& files, const std::string& folder, const std::string& last);
+
+// Removes the copies of nodes that have left from the data directory `folder`, for good.
 Status RemoveAside(const std::filesystem::path& folder);
 
 }  // namespace tern::home

@@ -42,8 +42,14 @@ Status Journal::Open(disk::Files& files, Options options, Recovery& recovery,
                      std::unique_ptr<Journal>& journal) {
   CheckOptions(options);
   if (!options.on_fatal) options.on_fatal = EndProcess;
-  if (Status status = Recover(files, options.identity, recovery, options.must_exist); !status.ok())
+  DurableEnd known_end;
+  if (options.end_mark != nullptr && options.must_exist) {
+    if (Status status = options.end_mark->Read(known_end); !status.ok()) return status;
+  }
+  if (Status status = Recover(files, options.identity, recovery, options.must_exist, known_end);
+      !status.ok()) {
     return status;
+  }
   if (recovery.torn_tail) {
     log::Info("discarded a torn write at the end of the journal", {{"place", recovery.torn_where}});
   }
@@ -51,7 +57,8 @@ Status Journal::Open(disk::Files& files, Options options, Recovery& recovery,
       SegmentMaker(files, options.identity, options.segment_bytes, recovery.spares,
                    options.random_seed, options.spare_bytes_max),
       recovery.next_segment);
-  auto writer = std::make_unique<Writer>(*supply, recovery, options.frame_bytes_max);
+  auto writer =
+      std::make_unique<Writer>(*supply, recovery, options.frame_bytes_max, options.end_mark);
   const Boot boot{std::max(recovery.boot.number + 1, options.boot_number_min),
                   DrawNonce(options.random_seed)};
   if (Status status = writer->Start(boot); !status.ok()) return status;

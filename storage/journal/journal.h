@@ -87,6 +87,8 @@ struct Options {
   bool by_hand = false;
   // A frame was synced earlier, so a journal without any is damaged.
   bool must_exist = false;
+  // Outlives the journal. With `must_exist`, a journal that ends before it is damaged.
+  EndMark* end_mark = nullptr;
 };
 
 // What one write carries.

@@ -5,30 +5,30 @@
 #include <string>
 #include <utility>
 
+#include "storage/base/damage.h"
 #include "storage/base/little_endian.h"
 
 namespace tern::journal {
 namespace {
 
 constexpr std::uint64_t kAlignment = 8;
-constexpr char kWayOut[] =
-    ". The journal is unusable from that point and was left unmodified: restore a backup or, if "
-    "other nodes hold replicas, move this data directory away so that the node rejoins empty";
 
 class Reader {
  public:
   Reader(disk::Files& files, const Identity& identity, Recovery& recovery)
       : files_(files), identity_(identity), recovery_(recovery) {}
 
-  Status Run(bool must_exist, bool read_only = false) {
+  Status Run(bool must_exist, const DurableEnd& known_end, bool read_only = false) {
     if (Status status = ListSegments(); !status.ok()) return status;
     if (Status status = ReadFrames(); !status.ok()) return status;
     if (Status status = JudgeEnd(); !status.ok()) return status;
     if (must_exist && !last_used_) {
       return Corrupt(SegmentNumber(1), kSegmentHeaderBytes, "the first frame is missing");
     }
+    if (recovery_.next_frame <= known_end.frame) return DescribeLostEnd(known_end);
     if (Status status = replay_.Finish(); !status.ok()) {
-      return {status.kind(), files_.Describe(kJournalFolder) + ": " + status.sentence() + kWayOut};
+      return {status.kind(),
+              files_.Describe(kJournalFolder) + ": " + status.sentence() + kCorruptionAdvice};
     }
     if (!read_only) {
       if (Status status = SyncTail(); !status.ok()) return status;
@@ -48,7 +48,18 @@ class Reader {
 
   Status Corrupt(SegmentNumber segment, std::uint64_t offset, const std::string& what) const {
     return {Status::Kind::kCorrupt, files_.Describe(SegmentName(segment)) + ": " + what +
-                                        " at offset " + std::to_string(offset) + kWayOut};
+                                        " at offset " + std::to_string(offset) + kCorruptionAdvice};
+  }
+
+  Status DescribeLostEnd(const DurableEnd& known_end) const {
+    const bool exists = std::ranges::count(segments_, known_end.segment) != 0;
+    return {Status::Kind::kCorrupt,
+            files_.Describe(SegmentName(known_end.segment)) +
+                (exists ? ": is an older copy, or its end is corrupted" : ": is missing") +
+                ", so acknowledged writes are lost: the journal ends at frame " +
+                std::to_string(recovery_.next_frame.raw() - 1) + ", but " + kEndMarkName +
+                " says that frame " + std::to_string(known_end.frame.raw()) + " was synced" +
+                kCorruptionAdvice};
   }
 
   Status ListSegments() {
@@ -60,8 +71,8 @@ class Reader {
     }
     for (std::size_t i = 1; i < segments_.size(); ++i) {
       if (segments_[i] == segments_[i - 1].Next()) continue;
-      return {Status::Kind::kCorrupt,
-              files_.Describe(SegmentName(segments_[i - 1].Next())) + ": is missing" + kWayOut};
+      return {Status::Kind::kCorrupt, files_.Describe(SegmentName(segments_[i - 1].Next())) +
+                                          ": is missing" + kCorruptionAdvice};
     }
     return {};
   }
@@ -79,7 +90,7 @@ class Reader {
     const std::string where = files_.Describe(name);
     if (Status status = DecodeSegmentHeader(loaded.bytes, where, loaded.header); !status.ok()) {
       if (status.kind() != Status::Kind::kCorrupt) return status;
-      return {status.kind(), status.sentence() + kWayOut};
+      return {status.kind(), status.sentence() + kCorruptionAdvice};
     }
     if (loaded.header.identity != identity_) {
       return {Status::Kind::kNotOurs,
@@ -234,14 +245,15 @@ class Reader {
 
 }  // namespace
 
-Status Recover(disk::Files& files, const Identity& identity, Recovery& recovery, bool must_exist) {
+Status Recover(disk::Files& files, const Identity& identity, Recovery& recovery, bool must_exist,
+               const DurableEnd& known_end) {
   if (Status status = files.MakeFolder(kJournalFolder); !status.ok()) return status;
   if (Status status = files.SyncFolder(""); !status.ok()) return status;
-  return Reader(files, identity, recovery).Run(must_exist);
+  return Reader(files, identity, recovery).Run(must_exist, known_end);
 }
 
 Status Inspect(disk::Files& files, const Identity& identity, Recovery& recovery) {
-  return Reader(files, identity, recovery).Run(true, true);
+  return Reader(files, identity, recovery).Run(true, {}, true);
 }
 
 }  // namespace tern::journal

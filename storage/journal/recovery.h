@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "storage/disk/files.h"
+#include "storage/journal/end_mark.h"
 #include "storage/journal/replay.h"
 #include "storage/journal/segment.h"
 #include "storage/journal/segment_uses.h"
@@ -33,9 +34,10 @@ struct Recovery {
 // segments that hold no frame become spares. After an error nothing of this may have happened.
 //
 // kCorrupt, kNotSupported, kNotOurs: with a sentence that names the file, the offset and the way
-// out; nothing is changed on the disk. With `must_exist`, a journal without a frame is kCorrupt.
+// out; nothing is changed on the disk. With `must_exist`, a journal without a frame is kCorrupt,
+// and so is always one that ends before `known_end`.
 Status Recover(disk::Files& files, const Identity& identity, Recovery& recovery,
-               bool must_exist = false);
+               bool must_exist = false, const DurableEnd& known_end = {});
 
 // Reads a journal that must exist as Recover() does, but writes nothing. Its result cannot be
 // appended to.

@@ -11,8 +11,10 @@ constexpr std::uint64_t kFirstFrameBytesMax = 4ULL << 20U;
 
 }  // namespace
 
-Writer::Writer(SegmentSupply& supply, const Recovery& recovery, std::uint64_t frame_bytes_max)
+Writer::Writer(SegmentSupply& supply, const Recovery& recovery, std::uint64_t frame_bytes_max,
+               EndMark* end_mark)
     : supply_(supply),
+      end_mark_(end_mark),
       frame_bytes_max_(frame_bytes_max),
       uses_(recovery.uses),
       next_segment_(recovery.next_segment),
@@ -103,22 +105,23 @@ Status Writer::WriteFrame(std::uint64_t bytes, std::uint32_t records,
   return {};
 }
 
-Status Writer::Sync() {
+Status Writer::SyncAndMark(bool is_final) {
   if (Status status = segment_.file->Sync(); !status.ok()) {
     return {Status::Kind::kIo, status.sentence()};
   }
   synced_ = FrameNumber(next_frame_.raw() - 1);
-  return {};
+  if (end_mark_ == nullptr) return {};
+  return end_mark_->Advance({segment_.key.number, synced_}, is_final);
 }
 
 Status Writer::Seal() {
   if (!AllSynced()) {
     if (Status status = Sync(); !status.ok()) return status;
   }
-  if (offset_ + kFrameHeaderBytes > segment_.bytes) return {};
+  if (offset_ + kFrameHeaderBytes > segment_.bytes) return SyncAndMark(true);
   parts_.assign(1, {});
   if (Status status = WriteFrame(0, 0, 0); !status.ok()) return status;
-  return Sync();
+  return SyncAndMark(true);
 }
 
 void Writer::ReleaseUnused() {

@@ -23,8 +23,10 @@ namespace tern::journal {
 class Writer {
  public:
   // Takes what it needs of `recovery`: the groups' states are copied, their entries are not.
-  // `frame_bytes_max` bounds one write where more than one submission waits.
-  Writer(SegmentSupply& supply, const Recovery& recovery, std::uint64_t frame_bytes_max);
+  // `frame_bytes_max` bounds one write where more than one submission waits. `end_mark`, if
+  // any, outlives the writer and follows its syncs.
+  Writer(SegmentSupply& supply, const Recovery& recovery, std::uint64_t frame_bytes_max,
+         EndMark* end_mark = nullptr);
 
   // Begins a segment with `boot` in it and syncs. kFull may be tried again.
   Status Start(const Boot& boot);
@@ -32,7 +34,7 @@ class Writer {
   // Writes a frame with as many of `submissions` as fit, at least one; `taken` says how many.
   // kFull: nothing was written, and the segment in use is full; try again later.
   Status Write(std::span<Submission* const> submissions, std::size_t& taken);
-  Status Sync();
+  Status Sync() { return SyncAndMark(false); }
   // An empty frame that vouches for all before it. For the orderly end.
   Status Seal();
 
@@ -49,12 +51,14 @@ class Writer {
   [[nodiscard]] const std::map<GroupId, GroupState>& groups() const { return groups_; }
 
  private:
+  Status SyncAndMark(bool is_final);
   // The new segment has room for a further frame of `frame_bytes`.
   Status BeginSegment(std::uint64_t frame_bytes);
   // Writes parts_, whose first is room for the header.
   Status WriteFrame(std::uint64_t bytes, std::uint32_t records, std::uint32_t records_checksum);
 
   SegmentSupply& supply_;
+  EndMark* end_mark_;
   std::uint64_t frame_bytes_max_;
   Boot boot_;
   std::map<GroupId, GroupState> groups_;  // as written

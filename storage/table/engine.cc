@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "storage/base/check.h"
+#include "storage/base/damage.h"
 #include "storage/base/little_endian.h"
 #include "storage/base/log.h"
 #include "storage/table/parts.h"
@@ -64,7 +65,7 @@ bool HasTables(const std::filesystem::path& folder) {
 // Refuses what RocksDB would replace with empty tables (no CURRENT) or wait on forever (a FIFO).
 Status CheckExistingFolder(const std::filesystem::path& folder) {
   const auto corrupt = [](const std::filesystem::path& path, const char* what) {
-    return Status(Status::Kind::kCorrupt, path.string() + what + kWayOut);
+    return Status(Status::Kind::kCorrupt, path.string() + what + kCorruptionAdvice);
   };
   std::error_code error;
   bool has_current = false;
@@ -129,13 +130,14 @@ Status Engine::Parts::CheckFormat(bool fresh) {
   const rocksdb::Status got = db->Get(rocksdb::ReadOptions(), FormatKey(), &value);
   if (got.IsNotFound()) {
     if (options.must_exist) {
-      return {Status::Kind::kCorrupt, Where() + ": has lost its format row" + kWayOut};
+      return {Status::Kind::kCorrupt, Where() + ": has lost its format row" + kCorruptionAdvice};
     }
     // A crash in the middle of the first start leaves tables with nothing in them.
     const std::unique_ptr<rocksdb::Iterator> any(db->NewIterator(rocksdb::ReadOptions()));
     any->SeekToFirst();
     if (!fresh && (any->Valid() || !any->status().ok())) {
-      return {Status::Kind::kCorrupt, Where() + ": contains data but no format version" + kWayOut};
+      return {Status::Kind::kCorrupt,
+              Where() + ": contains data but no format version" + kCorruptionAdvice};
     }
     rocksdb::WriteBatch batch;
     batch.Put(FormatKey(), EncodeFormat(options.identity));
@@ -152,7 +154,7 @@ Status Engine::Parts::CheckFormat(bool fresh) {
                 "; run the TernMQ version that wrote it, or a newer one"};
   }
   if (value.size() != 20 || version == 0) {
-    return {Status::Kind::kCorrupt, Where() + ": the format row is corrupted" + kWayOut};
+    return {Status::Kind::kCorrupt, Where() + ": the format row is corrupted" + kCorruptionAdvice};
   }
   if (!std::equal(in + 4, in + 20, options.identity.begin())) {
     return {Status::Kind::kNotOurs,
@@ -171,7 +173,8 @@ Status Engine::Parts::LoadShards() {
     const std::string_view key(it->key().data(), it->key().size());
     KnownShard shard;
     if (key.size() != 5 || !DecodeShard({it->value().data(), it->value().size()}, shard)) {
-      return {Status::Kind::kCorrupt, Where() + ": a shard's metadata row is corrupted" + kWayOut};
+      return {Status::Kind::kCorrupt,
+              Where() + ": a shard's metadata row is corrupted" + kCorruptionAdvice};
     }
     std::uint32_t id = 0;
     for (std::size_t i = 1; i < 5; ++i) id = (id << 8U) | static_cast<std::uint8_t>(key[i]);
@@ -203,7 +206,7 @@ Status Engine::Parts::Translate(const rocksdb::Status& status, const char* what)
   const std::string sentence = Where() + ": " + what + ": " + status.ToString();
   if (status.ok()) return {};
   if (status.IsNoSpace()) return {Status::Kind::kFull, sentence};
-  if (status.IsCorruption()) return {Status::Kind::kCorrupt, sentence + kWayOut};
+  if (status.IsCorruption()) return {Status::Kind::kCorrupt, sentence + kCorruptionAdvice};
   if (status.IsNotFound()) return {Status::Kind::kNotFound, sentence};
   if (status.IsNotSupported()) return {Status::Kind::kNotSupported, sentence};
   // RocksDB has no code for EACCES, only its text.
@@ -291,8 +294,9 @@ Status Engine::Open(const Options& options, std::unique_ptr<Engine>& engine) {
   std::error_code error;
   const bool fresh = !std::filesystem::exists(options.folder / "CURRENT", error);
   if (fresh && HasTables(options.folder)) {
-    return {Status::Kind::kCorrupt,
-            options.folder.string() + ": contains RocksDB files but no CURRENT" + kWayOut};
+    return {
+        Status::Kind::kCorrupt,
+        options.folder.string() + ": contains RocksDB files but no CURRENT" + kCorruptionAdvice};
   }
   // RocksDB would do it too, and call it an error that it had to. For its owner alone: the files in
   // it are not.
@@ -310,12 +314,12 @@ Status Engine::Open(const Options& options, std::unique_ptr<Engine>& engine) {
                         : rocksdb::DB::Open(rocks, options.folder.string(), &db);
   // What RocksDB finds missing or out of place in its own files is damage, whatever it calls it.
   if (!opened.ok() && !fresh && !opened.IsNoSpace() && !opened.IsIOError()) {
-    return {Status::Kind::kCorrupt, parts->Where() + ": " + opened.ToString() + kWayOut};
+    return {Status::Kind::kCorrupt, parts->Where() + ": " + opened.ToString() + kCorruptionAdvice};
   }
   if (!opened.ok()) {
     Status status = parts->Translate(opened, "cannot be opened");
     if (opened.IsPathNotFound() && !fresh) {
-      return {Status::Kind::kCorrupt, status.sentence() + kWayOut};
+      return {Status::Kind::kCorrupt, status.sentence() + kCorruptionAdvice};
     }
     return status;
   }

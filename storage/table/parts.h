@@ -45,10 +45,6 @@ inline constexpr std::size_t kRowPrefixBytes = 10;
 [[nodiscard]] std::string EncodeShard(const KnownShard& shard);
 [[nodiscard]] bool DecodeShard(std::string_view value, KnownShard& shard);
 
-inline constexpr char kWayOut[] =
-    ". The RocksDB tables are unusable and were left unmodified: restore a backup or, if other "
-    "nodes hold replicas, move this data directory away so that the node rejoins empty";
-
 struct Engine::Parts {
   Parts();
   ~Parts();

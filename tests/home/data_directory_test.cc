@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "storage/disk/real_files.h"
+#include "storage/home/stale_mark.h"
 
 namespace tern::home {
 namespace {
@@ -163,7 +164,51 @@ TEST_F(DataDirectoryTest, AJournalThatIsGoneIsMissed) {
   ASSERT_TRUE(Open().ok());
   Close();
   fs::remove_all(folder_ / "journal");
-  ExpectRefusal(Open(), Status::Kind::kCorrupt, "journal", "Restore a backup");
+  ExpectRefusal(Open(), Status::Kind::kCorrupt, "journal", "restore a backup");
+}
+
+TEST_F(DataDirectoryTest, AnOlderCopyOfTheJournalIsRefusedUntilTheRightOneIsBack) {
+  ASSERT_TRUE(Open().ok());
+  Close();
+  fs::copy(folder_ / "journal", root_ / "old");
+  ASSERT_TRUE(Open().ok());
+  Close();
+  fs::rename(folder_ / "journal", root_ / "new");
+  fs::rename(root_ / "old", folder_ / "journal");
+  ExpectRefusal(Open(), Status::Kind::kCorrupt, "2.seg", "acknowledged writes are lost");
+  ExpectRefusal(Open(), Status::Kind::kCorrupt, "2.seg", "restore a backup");
+  fs::remove_all(folder_ / "journal");
+  fs::rename(root_ / "new", folder_ / "journal");
+  EXPECT_TRUE(Open().ok());
+}
+
+// Releases before 0.8.0 neither write the mark nor remove it.
+TEST_F(DataDirectoryTest, AnEndMarkThatIsMissingOldOrAnothersIsNoDamage) {
+  const fs::path mark = folder_ / journal::kEndMarkName;
+  for (int i = 0; i < 9; ++i) ASSERT_TRUE(Open(OptionsFor(MakeFolder("b"))).ok());
+  ASSERT_TRUE(Open().ok());
+  Close();
+  fs::rename(mark, root_ / "old");
+  ASSERT_TRUE(Open().ok());
+  for (const fs::path& other : {root_ / "old", root_ / "b" / journal::kEndMarkName}) {
+    Close();
+    fs::rename(other, mark);
+    ASSERT_TRUE(Open().ok()) << other;
+  }
+}
+
+TEST_F(DataDirectoryTest, AStaleMarkHoldsUntilTheIdentityChanges) {
+  const auto read_mark = [this] {
+    std::string problem;
+    EXPECT_TRUE(ReadStaleMark(*files_, problem).ok());
+    return problem;
+  };
+  ASSERT_TRUE(Open().ok());
+  EXPECT_EQ(read_mark(), "");
+  ASSERT_TRUE(WriteStaleMark(*files_, "rolled back").ok());
+  EXPECT_EQ(read_mark(), "rolled back");
+  ASSERT_TRUE(Open().ok());
+  EXPECT_EQ(read_mark(), "");
 }
 
 TEST_F(DataDirectoryTest, MissingTablesAreRefusedAndNotCreated) {
@@ -192,14 +237,14 @@ TEST_F(DataDirectoryTest, DataWithoutAnIdentityIsRefused) {
   ASSERT_TRUE(Open().ok());
   Close();
   fs::remove(folder_ / "IDENTITY");
-  ExpectRefusal(Open(), Status::Kind::kCorrupt, "IDENTITY", "Restore a backup");
+  ExpectRefusal(Open(), Status::Kind::kCorrupt, "IDENTITY", "restore a backup");
 }
 
 TEST_F(DataDirectoryTest, ADamagedIdentityIsRefused) {
   ASSERT_TRUE(Open().ok());
   Close();
   Flip(folder_ / "IDENTITY", 50);
-  ExpectRefusal(Open(), Status::Kind::kCorrupt, "IDENTITY", "Restore");
+  ExpectRefusal(Open(), Status::Kind::kCorrupt, "IDENTITY", "restore a backup");
 }
 
 TEST_F(DataDirectoryTest, ADamagedJournalIsRefused) {

@@ -81,7 +81,7 @@ TEST(Identity, DamageNamesTheFileAndTheWayOut) {
   const Status status = ReadIdentity(files, read);
   EXPECT_EQ(status.kind(), Status::Kind::kCorrupt);
   EXPECT_TRUE(status.sentence().starts_with("memory:IDENTITY: is corrupted")) << status.sentence();
-  EXPECT_NE(status.sentence().find("Restore"), std::string::npos);
+  EXPECT_NE(status.sentence().find("restore a backup"), std::string::npos);
 }
 
 TEST(Identity, ACrashAtAnyStepLeavesTheOldOrTheNewOne) {

@@ -20,23 +20,24 @@ using testing::UnorderedElementsAre;
 constexpr char kLast[] = "CLUSTER";
 
 void Fill(MemoryFiles& files) {
-  for (const char* const name :
-       {kLast, "IDENTITY", "LOCK", "journal/1.seg", "journal/2.seg", "tables/CURRENT"}) {
+  for (const char* const name : {kLast, "IDENTITY", "JOURNAL_END", "STALE", "LOCK", "journal/1.seg",
+                                 "journal/2.seg", "tables/CURRENT"}) {
     files.SetContents(name, {1});
   }
 }
 
 void ExpectAside(const MemoryFiles& files) {
   const std::string aside = "left-00000000000000000000000000000000/";
-  EXPECT_THAT(files.Names(), UnorderedElementsAre("LOCK", aside + kLast, aside + "IDENTITY",
-                                                  aside + "journal/1.seg", aside + "journal/2.seg",
-                                                  aside + "tables/CURRENT"));
+  EXPECT_THAT(files.Names(),
+              UnorderedElementsAre("LOCK", aside + kLast, aside + "IDENTITY", aside + "JOURNAL_END",
+                                   aside + "STALE", aside + "journal/1.seg",
+                                   aside + "journal/2.seg", aside + "tables/CURRENT"));
 }
 
 TEST(SetAside, MovesAllButTheLock) {
   MemoryFiles files;
   Fill(files);
-  ASSERT_TRUE(SetAside(files, Id(), kLast).ok());
+  ASSERT_TRUE(SetAside(files, NameLeftCopy(Id()), kLast).ok());
   files.Crash(MemoryFiles::Survivors::kNone, 0);
   ExpectAside(files);
 }
@@ -52,14 +53,14 @@ TEST(SetAside, IsDoneAgainAfterACrashAtAnyStep) {
       files.SetHook([&left](MemoryFiles::Step, const std::string&) {
         return left-- > 0 ? Status() : Status(Status::Kind::kIo, "the power is gone");
       });
-      const bool whole = SetAside(files, Id(), kLast).ok();
+      const bool whole = SetAside(files, NameLeftCopy(Id()), kLast).ok();
       files.SetHook({});
       files.Crash(MemoryFiles::Survivors::kRandom, seed);
       if (whole) continue;
       ++crashes;
       const std::vector<std::string> names = files.Names();
       if (std::ranges::count(names, kLast) != 0) {
-        ASSERT_TRUE(SetAside(files, Id(), kLast).ok());
+        ASSERT_TRUE(SetAside(files, NameLeftCopy(Id()), kLast).ok());
       }
       ExpectAside(files);
     }
@@ -70,12 +71,13 @@ TEST(SetAside, IsDoneAgainAfterACrashAtAnyStep) {
 TEST(SetAside, IsRemovedWithoutTouchingWhatIsInUse) {
   std::string name = (std::filesystem::temp_directory_path() / "ternmq-aside-XXXXXX").string();
   const std::filesystem::path folder = mkdtemp(name.data());
-  for (const char* const each : {"left-1", "left-2/tables", "tables"}) {
+  for (const char* const each : {"left-1", "left-2/tables", "tables", "damaged-1"}) {
     std::filesystem::create_directories(folder / each);
     std::ofstream(folder / each / "file") << "x";
   }
   EXPECT_TRUE(RemoveAside(folder).ok());
   EXPECT_TRUE(std::filesystem::exists(folder / "tables" / "file"));
+  EXPECT_TRUE(std::filesystem::exists(folder / "damaged-1" / "file"));
   EXPECT_FALSE(std::filesystem::exists(folder / "left-1"));
   EXPECT_FALSE(std::filesystem::exists(folder / "left-2"));
   EXPECT_TRUE(RemoveAside(folder).ok()) << "there is nothing";

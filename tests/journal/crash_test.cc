@@ -20,6 +20,16 @@ using Step = MemoryFiles::Step;
 constexpr std::uint64_t kSmallSegmentBytes = 12 * 1024;
 constexpr Identity kIdentity = {7};
 
+EndMark MakeEndMark(MemoryFiles& files, const Identity& cluster = {9}) {
+  return {files, {kIdentity, cluster}, std::chrono::milliseconds(0)};
+}
+
+Status RecoverUpToMark(MemoryFiles& files, const EndMark& mark, Recovery& recovery) {
+  DurableEnd end;
+  Status status = mark.Read(end);
+  return status.ok() ? Recover(files, kIdentity, recovery, false, end) : status;
+}
+
 // One process: recovers, works until the hook stops it, and remembers what was durable.
 struct Life {
   Recovery recovery;
@@ -27,17 +37,19 @@ struct Life {
   std::size_t durable = 0;  // pictures up to here were reported
   Status recovered;
   Status ended;
+  bool writes_end_mark = true;  // false: a release before 0.8.0
 };
 
 // Syncs after `frames_per_sync` frames, as the journal does in intervals.
 void Live(MemoryFiles& files, std::uint64_t seed, std::size_t submissions,
           std::uint64_t frames_per_sync, Life& life) {
-  life.recovered = Recover(files, kIdentity, life.recovery);
+  EndMark mark = MakeEndMark(files);
+  life.recovered = RecoverUpToMark(files, mark, life.recovery);
   if (!life.recovered.ok()) return;
   life.work = std::make_unique<Workload>(seed, life.recovery.groups);
   InlineSupply supply(
       SegmentMaker(files, kIdentity, kSmallSegmentBytes, life.recovery.spares, seed + 1));
-  Writer writer(supply, life.recovery, 64 * 1024);
+  Writer writer(supply, life.recovery, 64 * 1024, life.writes_end_mark ? &mark : nullptr);
   life.ended = writer.Start({life.recovery.boot.number + 1, seed});
   if (!life.ended.ok()) return;
   std::mt19937_64 random(seed);
@@ -91,7 +103,7 @@ std::uint64_t CountSteps(std::uint64_t seed, std::size_t submissions, std::uint6
 // What a new process finds is one of the pictures, none before the last one reported.
 void ExpectNothingLost(MemoryFiles& files, const Life& life, const std::string& trace) {
   Recovery after;
-  const Status status = Recover(files, kIdentity, after);
+  const Status status = RecoverUpToMark(files, MakeEndMark(files), after);
   ASSERT_TRUE(status.ok()) << trace << ": " << status.sentence();
   if (!life.work) return;
   const auto found = life.work->Find(after.groups, life.durable);
@@ -136,6 +148,7 @@ TEST(CrashOfTheJournal, AgainAndAgainOnTheSameDiskLosesNothing) {
     for (int turn = 0; turn < 12; ++turn) {
       const std::string trace = "seed " + std::to_string(seed) + " life " + std::to_string(turn);
       Life life;
+      life.writes_end_mark = turn % 3 != 1;
       files.SetHook(random() % 8 == 0 ? MemoryFiles::Hook() : CutAfter(10 + random() % 200));
       Live(files, random(), 60, 1 + random() % 3, life);
       files.SetHook(nullptr);
@@ -156,8 +169,9 @@ TEST(CrashOfTheJournal, WhatIsReadAfterAFailedSyncIsMadeDurable) {
   MemoryFiles files;
   Life first;
   std::uint64_t syncs = 0;
-  files.SetHook([&syncs](Step step, const std::string&) -> Status {
-    if (step == Step::kSync && ++syncs == 12) return {Status::Kind::kIo, "cannot be synced"};
+  files.SetHook([&syncs](Step step, const std::string& name) -> Status {
+    if (step == Step::kSync && name != kEndMarkName && ++syncs == 12)
+      return {Status::Kind::kIo, "cannot be synced"};
     return {};
   });
   Live(files, 5, 60, 1, first);
@@ -248,6 +262,70 @@ TEST(DamageOfTheJournal, AMissingSegmentIsNamed) {
   const Status status = Recover(files, kIdentity, recovery);
   EXPECT_EQ(status.kind(), Status::Kind::kCorrupt);
   EXPECT_NE(status.sentence().find("0000000000000002.seg: is missing"), std::string::npos);
+}
+
+// After a power loss, so only the synced mark counts.
+TEST(DamageOfTheJournal, TheLossOfTheNewestSegmentIsNamedAfterACrashAtAnyStep) {
+  int refusals = 0;
+  for (std::uint64_t cut = 0, steps = CountSteps(1, 40, 1); cut <= steps; ++cut) {
+    MemoryFiles files;
+    files.SetHook(CutAfter(cut));
+    Life life;
+    Live(files, 1, 40, 1, life);
+    files.SetHook(nullptr);
+    files.Crash(Survivors::kNone, cut);
+    std::string newest;
+    for (const std::string& name : files.Names()) {
+      if (name.ends_with(".seg")) newest = name;
+    }
+    if (newest.empty()) continue;
+    ASSERT_TRUE(files.Remove(newest).ok());
+    Recovery after;
+    const Status status = RecoverUpToMark(files, MakeEndMark(files), after);
+    if (status.ok()) {
+      ASSERT_TRUE(life.work->Find(after.groups, life.durable).has_value()) << "cut " << cut;
+    } else {
+      ASSERT_NE(status.sentence().find(newest + ": is missing"), std::string::npos)
+          << status.sentence();
+      ++refusals;
+    }
+  }
+  EXPECT_GT(refusals, 20);
+}
+
+TEST(DamageOfTheJournal, AnOlderCopyOfTheNewestSegmentIsRefused) {
+  MemoryFiles files;
+  std::vector<std::uint8_t> older;
+  files.SetHook([&](Step step, const std::string& name) {
+    if (step == Step::kWrite && name == SegmentFile(1)) older = files.Contents(name);
+    return Status();
+  });
+  Life life;
+  Live(files, 1, 6, 1, life);
+  files.SetHook(nullptr);
+  ASSERT_FALSE(older.empty());
+  files.SetContents(SegmentFile(1), older);
+  Recovery recovery;
+  const Status status = RecoverUpToMark(files, MakeEndMark(files), recovery);
+  EXPECT_EQ(status.kind(), Status::Kind::kCorrupt);
+  EXPECT_NE(status.sentence().find("1.seg: is an older copy"), std::string::npos);
+  Recovery forced;
+  EXPECT_TRUE(RecoverUpToMark(files, MakeEndMark(files, {10}), forced).ok()) << "a new cluster";
+}
+
+TEST(EndMarkOfTheJournal, IsSyncedOncePerSegment) {
+  MemoryFiles files;
+  std::uint64_t syncs = 0;
+  files.SetHook([&syncs](Step step, const std::string& name) {
+    if (step == Step::kSync && name == kEndMarkName) ++syncs;
+    return Status();
+  });
+  Life life;
+  Live(files, 21, 200, 1, life);
+  DurableEnd end;
+  ASSERT_TRUE(MakeEndMark(files).Read(end).ok());
+  EXPECT_GT(end.frame.raw(), 4 * end.segment.raw());
+  EXPECT_EQ(syncs, end.segment.raw());
 }
 
 TEST(DamageOfTheJournal, AShortSegmentIsRefused) {
