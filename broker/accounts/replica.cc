@@ -5,7 +5,7 @@
 #include "broker/accounts/encoding.h"
 #include "cluster/directory/placement.h"
 #include "cluster/life/directory_machine.h"
-#include "storage/base/fatal.h"
+#include "storage/base/damage.h"
 
 namespace tern::accounts {
 namespace {
@@ -26,8 +26,7 @@ std::shared_ptr<const auth::Accounts> LoadAccounts(const table::Engine& engine,
   std::shared_ptr<const auth::Accounts> accounts;
   if (status.ok()) status = loader.Finish(accounts);
   if (!status.ok()) {
-    log::Fatal(ExitCode::kDataDirectory, "cannot load users, roles and bans; exiting",
-               {{"error", status.sentence()}});
+    ExitOnError(ExitCode::kDataDirectory, "cannot load users, roles and bans; exiting", status);
   }
   return accounts;
 }
@@ -136,8 +135,8 @@ void Replica::Install(std::shared_ptr<const auth::Accounts> accounts) {
 void Replica::Apply(const raft::Entry& entry, group::Tag tag) {
   Change change;
   if (const Status status = DecodeChange(entry.data.bytes(), change); !status.ok()) {
-    log::Fatal(ExitCode::kFailure, "cannot apply a change of users, roles or bans; exiting",
-               {{"error", status.sentence()}});
+    ExitOnError(ExitCode::kFailure, "cannot apply a change of users, roles or bans; exiting",
+                status);
   }
   auto next = std::make_shared<auth::Accounts>(*source_.Get());
   std::vector<std::string> changed_keys;

@@ -182,6 +182,8 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Replicas per shard. A new value takes effect when all nodes have been restarted with it. If cluster.store_leaders is 1, a new cluster starts with a replica on every bootstrap node, even if that is more."},
   {"cluster.replace_after", [](S& s) -> Field { return &s.cluster.replace_after; }, kPlain, {0, 2'592'000}, kRestart,
    "Time after which the replicas of a down node are rebuilt on other nodes. 0: never."},
+  {"cluster.auto_rejoin", [](S& s) -> Field { return &s.cluster.auto_rejoin; }, kPlain, {}, kRestart,
+   "If this node's data is stale or corrupt, move it aside and rejoin empty, once a quorum of the other nodes holds everything. Off: exit with code 3. Needs cluster format 12."},
   {"cluster.formats", [](S& s) -> Field { return &s.cluster.formats; }, kPlain, {0, 12}, kRestart,
    "Highest data format this node accepts. The cluster writes the highest that all nodes support. 0: the highest this version supports. To keep a rollback possible during an upgrade, set it to the old version's ternmq_formats value."},
   {"cluster.tls.cert", [](S& s) -> Field { return &s.cluster.tls.cert; }, kPath, {}, kRestart,

@@ -253,6 +253,7 @@ struct Cluster {
   std::uint16_t replication_factor = 3;
   std::chrono::seconds replace_after{600};  // 0: replicas of a down node are never rebuilt
   std::uint16_t formats = 0;                // 0: the newest that this program knows
+  bool auto_rejoin = false;
   ClusterTls tls;
 };
 

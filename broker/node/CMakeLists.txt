@@ -11,6 +11,7 @@ tern_library(tern_node
     cluster_settings.cc
     config_calls.cc
     configuration.cc
+    damaged_data.cc
     file_budget.cc
     force_new_cluster.cc
     hook_calls.cc

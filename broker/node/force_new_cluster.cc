@@ -18,6 +18,7 @@
 #include "storage/disk/data_dir_lock.h"
 #include "storage/disk/real_files.h"
 #include "storage/home/replacement.h"
+#include "storage/home/stale_mark.h"
 
 namespace tern::node {
 namespace {
@@ -153,6 +154,13 @@ void ForceNewCluster(const config::Settings& settings, bool confirmed, std::ostr
     Survivor survivor;
     ReadSurvivor(settings, files, survivor);
     out << recovery::FormatReport(survivor.identity, survivor.report) << std::flush;
+    std::string stale;
+    RequireForRecovery(home::ReadStaleMark(files, stale));
+    if (!stale.empty()) {
+      out << "\nWARNING: " << stale
+          << ".\nOther nodes have newer data. Recover from this one only if all of them are "
+             "lost.\n";
+    }
     if (confirmed) PrepareRecovery(settings, files, survivor);
   }
   if (!confirmed) {

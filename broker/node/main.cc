@@ -15,6 +15,7 @@
 #include "broker/config/load.h"
 #include "broker/node/admin_port.h"
 #include "broker/node/configuration.h"
+#include "broker/node/damaged_data.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/force_new_cluster.h"
 #include "broker/node/node.h"
@@ -52,7 +53,7 @@ sigset_t BlockSignals() {
 // Most errors during the start are not caught here; see StartFailureHandler.
 int Serve(const config::Sources& sources, const config::Loaded& loaded,
           const auth::LoadedAccess& access, const sigset_t& signals,
-          tern::node::StartFailureHandler& start_failure) {
+          tern::node::StartFailureHandler& start_failure, char** argv) {
   const config::Settings& settings = loaded.settings;
   tern::node::RaiseOpenFileLimit();
   tern::node::RequireRoomForClients(tern::node::PlanFileBudget(settings));
@@ -73,9 +74,11 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
       }
       return asked;
     };
+    const auto report = [&](const std::string& phase) { admin_port->SetPhase(phase); };
+    tern::node::ResolveKnownDamage(settings, stopped, report);
+    tern::node::HandleDamage(settings, argv);
     tern::node::Storage storage(settings, chosen, [&](tern::disk::Files& files) {
-      auto membership = tern::node::JoinCluster(
-          settings, files, stopped, [&](const std::string& phase) { admin_port->SetPhase(phase); });
+      auto membership = tern::node::JoinCluster(settings, files, stopped, report);
       admin_port->SetPhase("opening storage");
       return membership;
     });
@@ -115,6 +118,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
     } catch (const std::exception& error) {
       log::Fatal(tern::ExitCode::kFailure, error.what());
     }
+    tern::node::HandleDamage(settings, nullptr);
     log::Info("stopping");
     notifier.ReportStopping();
     node.Stop();
@@ -167,5 +171,5 @@ int main(int argc, char** argv) {
   log::Configure(loaded.settings.log.level, loaded.settings.log.format);
   for (const std::string& warning : loaded.warnings) log::Warn(warning);
   for (const std::string& warning : access.warnings) log::Warn(warning);
-  return Serve(sources, loaded, access, signals, start_failure);
+  return Serve(sources, loaded, access, signals, start_failure, argv);
 }

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "storage/base/damage.h"
 #include "storage/base/log.h"
 
 namespace tern::node {
@@ -81,10 +82,11 @@ void QuorumWatch::Poll(const std::string& rejection) {
   const Clock::time_point now = Clock::now();
   if (now < next_poll_) return;
   next_poll_ = now + kQuorumPollInterval;
+  const std::string boot_rejection = CheckBootRejections();
   bool refresh = false;
   {
     const std::scoped_lock lock(mutex_);
-    rejection_ = rejection;
+    rejection_ = rejection.empty() ? boot_rejection : rejection;
     refresh = !std::exchange(refreshing_, true);
   }
   if (refresh) {
@@ -96,6 +98,23 @@ void QuorumWatch::Poll(const std::string& rejection) {
     });
   }
   LogChanges(GetStatus(), now);
+}
+
+std::string QuorumWatch::CheckBootRejections() {
+  const peer::RefusalCounts counts = cluster_.environment().channel.Report().refused_us;
+  const std::uint64_t count = counts[static_cast<std::size_t>(peer::RefusalReason::kOlderBoot)] +
+                              counts[static_cast<std::size_t>(peer::RefusalReason::kTwoProcesses)];
+  if (cluster_.licence().Good()) settled_boot_rejections_ = count;
+  if (count == settled_boot_rejections_) return {};
+  // Peers remember boots by name. For a node that joined later, one that lags may mean those of a
+  // predecessor, so there only the directory is proof (MembershipWatch).
+  if (cluster_.environment().record.OfFounders()) {
+    ExitOnDamage(Damage::kStale,
+                 "this node's data is stale: its data directory was rolled back or is a copy "
+                 "(other nodes have seen a later boot of it)");
+  }
+  return "other nodes have seen a later boot of this node. If this persists, its data directory "
+         "was rolled back (recovery.md in the manual)";
 }
 
 void QuorumWatch::LogChanges(const QuorumStatus& status, Clock::time_point now) {

@@ -66,6 +66,8 @@ class QuorumWatch {
 
   // On the store's loop.
   [[nodiscard]] Members ReadMembers() const;
+  // Why peers refuse this node's boot number; empty if they do not. May end the process.
+  [[nodiscard]] std::string CheckBootRejections();
   void LogChanges(const QuorumStatus& status, Clock::time_point now);
 
   ClusterNode& cluster_;
@@ -82,6 +84,7 @@ class QuorumWatch {
   Clock::time_point next_reminder_;
   std::string logged_;
   std::uint64_t foreign_rejections_ = 0;
+  std::uint64_t settled_boot_rejections_ = 0;  // before this node last had a lease
 };
 
 }  // namespace tern::node

@@ -5,7 +5,7 @@
 #include <system_error>
 #include <thread>
 
-#include "storage/base/fatal.h"
+#include "storage/base/damage.h"
 #include "storage/disk/data_dir_lock.h"
 
 namespace tern::node {
@@ -30,6 +30,9 @@ std::string DescribeSystemError(const std::system_error& error) {
     if (const std::exception_ptr error = std::current_exception()) std::rethrow_exception(error);
     log::Fatal(ExitCode::kFailure, "cannot start: internal error; please report it with this log");
   } catch (const disk::DataDirError& error) {
+    if (error.kind() == disk::DataDirError::Kind::kCorrupt) {
+      ExitOnDamage(Damage::kCorrupt, error.what());
+    }
     log::Fatal(ExitCode::kDataDirectory, error.what());
   } catch (const std::system_error& error) {
     log::Fatal(ExitCode::kFailure, DescribeSystemError(error));

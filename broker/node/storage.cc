@@ -8,6 +8,7 @@
 #include "cluster/bootstrap/cluster_file.h"
 #include "cluster/bootstrap/rejoin.h"
 #include "cluster/directory/placement.h"
+#include "storage/base/damage.h"
 #include "storage/base/log.h"
 #include "storage/disk/whole_file.h"
 #include "storage/home/set_aside.h"
@@ -64,9 +65,9 @@ void RequireStandaloneData(disk::Files& files, const home::DataDirectory& data) 
   if (!data.recovery().groups.contains(group) || !IsFileMissing(files, kAccountsFile)) return;
   bootstrap::RejectDataDirectory(
       files.Describe(bootstrap::kClusterFile) +
-      ": is missing, but the journal belongs to a member of a cluster. Restore the file, "
-      "or move this data directory away and let the node join again. If this is a standalone node "
-      "with run-time users, recreate its empty file ACCOUNTS instead");
+      ": is missing, but the journal belongs to a member of a cluster. Put the file back, or check "
+      "that the other nodes serve and move the contents of this data directory away. If this is a "
+      "standalone node with run-time users, recreate its empty file ACCOUNTS instead");
 }
 
 // Joining writes CLUSTER and may take over a place in the cluster, so data that has no CLUSTER file
@@ -97,10 +98,11 @@ std::optional<Membership> VerifyAndJoin(const config::Settings& settings, disk::
     if (!status.ok()) bootstrap::RejectDataDirectory(status.sentence());
   } else if (IsFileMissing(files, home::kIdentityName) && IsFileMissing(files, kJoiningFile)) {
     // Under its old identity the node would have forgotten its votes and acknowledged entries.
-    bootstrap::RejectDataDirectory(
+    throw disk::DataDirError(
+        disk::DataDirError::Kind::kCorrupt,
         files.Describe(home::kIdentityName) +
-        ": is missing, but CLUSTER says that this node is a member of a cluster. Restore a backup "
-        "of the data directory, or move it away and let the node join again");
+            ": is missing, but CLUSTER says that this node is a member of a cluster" +
+            kCorruptionAdvice);
   }
   return join(files);
 }
@@ -126,9 +128,7 @@ Storage::Storage(const config::Settings& settings, const Chosen& chosen, const J
   }
   const Status status =
       home::DataDirectory::Open(files_, OptionsOf(settings, chosen, membership_), data_);
-  if (!status.ok()) {
-    throw disk::DataDirError(disk::DataDirError::Kind::kOther, status.sentence());
-  }
+  if (!status.ok()) throw disk::DataDirError(status);
   if (!membership_) RequireStandaloneData(files_, *data_);
   RemoveMarkerFile(files_, kJoiningFile);
   if (membership_) RemoveMarkerFile(files_, kAccountsFile);

@@ -82,9 +82,7 @@ void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> 
   setup.machine = std::move(machine);
   setup.may_stall = group != directory::kGroup;  // Leases depend on the directory.
   const Status status = host_.Add(std::move(setup));
-  if (!status.ok()) {
-    throw disk::DataDirError(disk::DataDirError::Kind::kOther, status.sentence());
-  }
+  if (!status.ok()) throw disk::DataDirError(status);
 }
 
 void ShardGroups::Submit() {

@@ -33,8 +33,8 @@ std::optional<life::Card> ReadClusterFile(disk::Files& files) {
   }
   RejectDataDirectory(
       files.Describe(kClusterFile) +
-      ": is corrupted or was written by a newer version. Restore it from a backup of "
-      "the data directory, or move the directory away to start as a new node");
+      ": is corrupted or was written by a newer version. Run that version, or check that the other "
+      "nodes serve and move the contents of the data directory away: the node rejoins empty");
 }
 
 void WriteClusterFile(disk::Files& files, const life::Card& card) {

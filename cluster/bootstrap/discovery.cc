@@ -58,6 +58,14 @@ std::optional<life::Admission> RequestAdmission(Meeting& meeting, const Meeting:
                          life::Loss::kNone, std::nullopt};
 }
 
+std::optional<life::SurveyReport> RequestSurvey(Meeting& meeting, const Meeting::Place& place,
+                                                const life::SurveyRequest& request) {
+  return life::DecodeSurveyReport(
+      meeting
+          .Ask(place, Meeting::Subject::kJoin, life::EncodeSurveyRequest(request), kRequestTimeout)
+          .answer);
+}
+
 void PeerErrorLog::Log(const Meeting::Place& place, const std::string& error) {
   // An undecided node sends no error between two rejections.
   if (error.empty() || std::exchange(logged_[place.address], error) == error) return;

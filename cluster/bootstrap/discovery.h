@@ -29,6 +29,11 @@ inline constexpr auto kLogInterval = std::chrono::seconds(5);
                                                               const peer::Meeting::Place& place,
                                                               const life::Newcomer& newcomer);
 
+// Nothing if the node is unreachable, or has not evaluated `request` yet.
+[[nodiscard]] std::optional<life::SurveyReport> RequestSurvey(peer::Meeting& meeting,
+                                                              const peer::Meeting::Place& place,
+                                                              const life::SurveyRequest& request);
+
 // Requests are retried, so this logs a peer's error only when it changes.
 class PeerErrorLog {
  public:

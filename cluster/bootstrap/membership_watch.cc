@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/peer/hello.h"
+#include "storage/base/damage.h"
 #include "storage/disk/data_dir_lock.h"
 #include "storage/home/identity.h"
 
@@ -20,7 +21,7 @@ peer::Identity MakeIdentity(const Membership& membership, peer::Boot boot) {
 }
 
 MembershipWatch::MembershipWatch(Options options, const Membership& membership, peer::Boot boot)
-    : options_(std::move(options)), membership_(membership) {
+    : options_(std::move(options)), membership_(membership), boot_{boot.number, boot.nonce} {
   peer::Hello notice;
   notice.from = MakeIdentity(membership, boot);
   notice.address = membership.self.address;
@@ -47,6 +48,18 @@ void MembershipWatch::CloseIdleConnections() {
   if (std::chrono::steady_clock::now() > next_ + Meeting::kIdleMax) meeting_.reset();
 }
 
+void MembershipWatch::ExitIfRolledBack(Meeting& meeting, const Meeting::Place& place) const {
+  if (options_.formats < life::kAnswersSurveys) return;
+  const std::optional<life::SurveyReport> report = RequestSurvey(
+      meeting, place, {membership_.record.cluster, membership_.self.disk, boot_.nonce});
+  if (!report || !life::ProvesRollback(*report, boot_)) return;
+  ExitOnDamage(
+      Damage::kStale,
+      "this node's data is stale: its data directory was rolled back or is a copy (this is boot " +
+          std::to_string(boot_.number) + ", but another process has registered boot " +
+          std::to_string(report->boot.number) + ")");
+}
+
 std::vector<life::Record> MembershipWatch::Poll() {
   if (std::chrono::steady_clock::now() < next_) return {};
   if (!meeting_ && !Meeting::OpenToAsk(options_.tls, meeting_).ok()) return {};
@@ -62,6 +75,7 @@ std::vector<life::Record> MembershipWatch::Poll() {
     if (admission->loss != life::Loss::kNone) {
       throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);
     }
+    ExitIfRolledBack(*meeting_, place);
     errors_.Log(place, admission->refusal);
     if (!admission->refusal.empty()) rejection_ = admission->refusal;
     // Answers are cached by disk, and a disk keeps its ID when it forces a new cluster.

@@ -21,7 +21,8 @@ class MembershipWatch {
   MembershipWatch(Options options, const Membership& membership, peer::Boot boot);
 
   // Asks the other nodes if a check is due, and blocks meanwhile. Returns the member list of each
-  // that responded. Throws disk::DataDirError if this data directory is no member any more.
+  // that responded. Throws disk::DataDirError if this data directory is no member any more, and
+  // ends the process if a node knows a later boot of it.
   [[nodiscard]] std::vector<life::Record> Poll();
   // Call instead of Poll() while the node has a lease.
   void CloseIdleConnections();
@@ -34,9 +35,12 @@ class MembershipWatch {
  private:
   static constexpr auto kPause = std::chrono::seconds(2);
 
+  void ExitIfRolledBack(peer::Meeting& meeting, const peer::Meeting::Place& place) const;
+
   const Options options_;
   const Membership& membership_;
   std::unique_ptr<peer::Meeting> meeting_;  // keeps its connections between polls
+  const directory::BootId boot_;
   peer::Meeting::Bytes notice_;
   PeerErrorLog errors_;
   std::string rejection_;

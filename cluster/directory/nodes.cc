@@ -43,10 +43,10 @@ std::string_view Sentence(NodeRefusal refusal) {
       return "a live node already has this name; give each node a unique node.name";
     case NodeRefusal::kOldBoot:
       return "this data directory is a copy or was rolled back: a later boot of it has already "
-             "registered; empty it to rejoin as a new node";
+             "registered; see recovery.md in the manual";
     case NodeRefusal::kGone:
-      return "this node was removed from the cluster or replaced; empty its data directory to "
-             "rejoin as a new node";
+      return "this node was removed from the cluster or replaced; to rejoin as a new node, keep a "
+             "copy of its data directory and then empty it";
     case NodeRefusal::kTooMany:
       return "the cluster has reached its maximum number of nodes";
     case NodeRefusal::kTooOld:

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "storage/base/check.h"
-#include "storage/base/fatal.h"
+#include "storage/base/damage.h"
 #include "storage/base/log.h"
 #include "storage/base/worker_pool.h"
 
@@ -19,8 +19,13 @@ constexpr std::size_t kSmallProposalBytes = 4096;
 constexpr std::uint64_t kLazyRetryMs = 10;
 
 void EndProcess(const Status& status) {
-  log::Fatal(ExitCode::kFailure, "fatal error in a Raft group; exiting",
-             {{"error", status.sentence()}});
+  if (status.sentence().ends_with(raft::Name(raft::Halt::kLogLost))) {
+    ExitOnDamage(Damage::kStale,
+                 "this node's data is stale: it lacks entries that it has acknowledged, because "
+                 "its data directory was rolled back or its disk lost writes (" +
+                     status.sentence() + ")");
+  }
+  ExitOnError(ExitCode::kFailure, "fatal error in a Raft group; exiting", status);
 }
 
 std::string NameOf(raft::GroupId group) {
@@ -115,7 +120,8 @@ Status Host::OpenLog(const GroupSetup& setup, const table::ShardState& state,
       return {Status::Kind::kCorrupt,
               name +
                   ": found in the tables but not in the journal; the journal was lost or belongs "
-                  "to another node: restore a backup of both"};
+                  "to another node" +
+                  kCorruptionAdvice};
     }
     log.emplace(JournalLog::Create(id, setup.founding, submission_));
     return {};
@@ -130,9 +136,15 @@ Status Host::OpenLog(const GroupSetup& setup, const table::ShardState& state,
     return {Status::Kind::kCorrupt, name + ": the tables end at entry " +
                                         std::to_string(state.applied_index) +
                                         ", but the journal starts later; the tables were lost or "
-                                        "are outdated: restore a backup of both"};
+                                        "are outdated" +
+                                        kCorruptionAdvice};
   }
-  if (log->TermAt(applied) == raft::Term(state.applied_term)) return {};
+  if (log->TermAt(applied) == raft::Term(state.applied_term)) {
+    if (log->Recover().hard_state.commit <= log->Last()) return {};
+    return {Status::Kind::kCorrupt,
+            name + ": committed entries after " + std::to_string(log->Last().raw()) +
+                " are missing; the oldest journal segments were lost" + kCorruptionAdvice};
+  }
   // The tables are ahead: the process ended after they had taken a state from another node and
   // before the journal heard of it. Or the journal syncs in intervals and the power went.
   auto members = raft::DecodeMembership(state.meta);
@@ -143,8 +155,7 @@ Status Host::OpenLog(const GroupSetup& setup, const table::ShardState& state,
   }
   if (applied <= log->Recover().hard_state.commit) {
     return {Status::Kind::kCorrupt, name + ": tables and journal do not agree on entry " +
-                                        std::to_string(state.applied_index) +
-                                        ": restore a backup of both"};
+                                        std::to_string(state.applied_index) + kCorruptionAdvice};
   }
   log::Info("the tables are ahead of the Raft log; restarting the log after the checkpoint",
             {{"group", setup.config.group.raw()}, {"entry", state.applied_index}});

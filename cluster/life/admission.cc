@@ -131,6 +131,7 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
 }
 
 std::vector<std::uint8_t> FrontDesk::Answer(std::span<const std::uint8_t> question) {
+  if (const auto survey = DecodeSurveyRequest(question)) return surveys_.Answer(*survey);
   const std::optional<Newcomer> newcomer = DecodeNewcomer(question);
   if (!newcomer) return {};
   const std::scoped_lock lock(mutex_);

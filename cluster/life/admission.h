@@ -16,6 +16,7 @@
 
 #include "cluster/directory/directory.h"
 #include "cluster/life/record.h"
+#include "cluster/life/survey.h"
 
 namespace tern::life {
 
@@ -57,6 +58,8 @@ inline constexpr directory::FormatVersion kOrdersRetained(10);
 inline constexpr directory::FormatVersion kLogsEphemeralPicks(10);
 // A Raft entry may hold several entries of a shard.
 inline constexpr directory::FormatVersion kBatchesEntries(11);
+// Nodes tell a member with doubtful data whether they can do without it (survey.h).
+inline constexpr directory::FormatVersion kAnswersSurveys(12);
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.
@@ -106,8 +109,10 @@ class FrontDesk {
   // Any thread. While it is not empty, it is the answer to new nodes: what the member says rests on
   // a directory that cannot change.
   void SetQuorumProblem(std::string problem);
+  [[nodiscard]] SurveyDesk& surveys() { return surveys_; }
 
  private:
+  SurveyDesk surveys_;
   std::mutex mutex_;
   std::string quorum_problem_;
   std::map<directory::DiskId, Newcomer> asked_;     // kNodesMax at most, as the other

@@ -30,7 +30,8 @@ struct DirectoryView {
   directory::NodeId leader;
   raft::Term term;
   bool leads = false;
-  bool has_successor = false;  // if it leads
+  bool has_successor = false;    // if it leads
+  bool has_live_quorum = false;  // see HasLiveQuorum()
   std::optional<Withdrawal> withdrawal;
   std::uint64_t slow_write_ms = 0;  // how long a slow journal write has been pending
 

@@ -168,6 +168,11 @@ void Controller::PublishView() {
   if (leadership_) {
     view.leads = true;
     view.has_successor = leadership_->HasSuccessor();
+    view.has_live_quorum = HasLiveQuorum(hosted.core(), [this](std::uint64_t replica) {
+      const directory::Node* const node = directory_.nodes().Find(NodeId(replica));
+      return node != nullptr && node->life == directory::Node::Life::kUp &&
+             std::ranges::count(store_.unreachable, node->id) == 0;
+    });
     view.withdrawal = leadership_->withdrawal();
   }
   const group::WriteSample& write = host_->write_timer().sample();

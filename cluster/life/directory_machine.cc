@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "storage/base/fatal.h"
+#include "storage/base/damage.h"
 #include "storage/base/fields.h"
 #include "storage/base/log.h"
 
@@ -10,7 +10,7 @@ namespace tern::life {
 namespace {
 
 void EndProcess(std::string_view what, const Status& status) {
-  log::Fatal(ExitCode::kFailure, what, {{"error", status.sentence()}});
+  ExitOnError(ExitCode::kFailure, what, status);
 }
 
 }  // namespace
@@ -22,8 +22,7 @@ void DirectoryMachine::Load(const table::Engine& engine, table::ShardId shard,
   Status status = engine.Get(shard, table::Table::kShard, kDirectoryRowKey, value);
   if (status.ok()) status = directory_.Decode(AsBytes(value));
   if (!status.ok()) {
-    log::Fatal(ExitCode::kDataDirectory, "cannot load the cluster directory; exiting",
-               {{"error", status.sentence()}});
+    ExitOnError(ExitCode::kDataDirectory, "cannot load the cluster directory; exiting", status);
   }
   owner_.OnApplied({}, raft::LogIndex(state.applied_index));
 }

@@ -83,6 +83,10 @@ void Member::Turn(std::uint64_t now_ms) {
   if (now_ms >= next_reconcile_ms_) {
     next_reconcile_ms_ = now_ms + kReconcileMs;
     ReconcileReplicas();
+    if (options_.desk != nullptr) {
+      options_.desk->surveys().Evaluate(
+          [this](const SurveyRequest& request) { return MakeSurveyReport(request); });
+    }
   } else if (!has_new_view) {
     return;
   }
@@ -162,6 +166,30 @@ void Member::SendReport() {
   report.checkpoints = host_->checkpoint_counters().rounds.Value();
   report.wants_checkpoint = own_seats_.wants_checkpoint();
   controller_.reports().Put(std::move(report));
+}
+
+std::optional<SurveyReport> Member::MakeSurveyReport(const SurveyRequest& request) const {
+  const directory::Nodes& nodes = directory_.nodes();
+  const directory::Node* const asker = nodes.FindDisk(request.disk);
+  if (asker == nullptr || asker->Gone() || request.cluster != directory_.cluster() ||
+      nodes.CommonVersion() < kAnswersSurveys) {
+    return std::nullopt;
+  }
+  SurveyReport report{asker->boot, !asker->Alive(), {}};
+  if (view_.has_live_quorum) report.groups.push_back(0);
+  std::uint16_t group = 0;
+  for (const directory::ShardPlace& place : directory_.placement().shards()) {
+    const auto is_live = [&](std::uint64_t replica) {
+      const directory::Seat* const seat = place.Find(raft::ReplicaId(replica));
+      const directory::Node* const node = seat == nullptr ? nullptr : nodes.Find(seat->node);
+      return node != nullptr && node->life == directory::Node::Life::kUp &&
+             (node->id == self_ || listener_.IsLinked(node->id));
+    };
+    if (HasLiveQuorum(host_->Find(raft::GroupId(++group))->core(), is_live)) {
+      report.groups.push_back(group);
+    }
+  }
+  return report;
 }
 
 void Member::SendToLeader(Word message) {

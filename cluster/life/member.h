@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "cluster/life/controller.h"
@@ -99,6 +100,7 @@ class Member {
   void NotifyEnded(NodeId id, Incarnation ended);
   void ReconcileReplicas();
   void SendReport();
+  [[nodiscard]] std::optional<SurveyReport> MakeSurveyReport(const SurveyRequest& request) const;
 
   Controller& controller_;
   const MemberOptions& options_;

@@ -38,6 +38,12 @@ void Words(std::span<const std::uint8_t> bytes) {
   if (const auto newcomer = life::DecodeNewcomer(bytes)) {
     Expect(std::ranges::equal(life::EncodeNewcomer(*newcomer), bytes), "a newcomer comes back");
   }
+  if (const auto request = life::DecodeSurveyRequest(bytes)) {
+    Expect(std::ranges::equal(life::EncodeSurveyRequest(*request), bytes), "a survey comes back");
+  }
+  if (const auto report = life::DecodeSurveyReport(bytes)) {
+    Expect(std::ranges::equal(life::EncodeSurveyReport(*report), bytes), "a report comes back");
+  }
   if (const auto admission = life::DecodeAdmission(bytes)) {
     Expect(life::DecodeAdmission(life::EncodeAdmission(*admission)) == admission,
            "an admission comes back");

@@ -8,6 +8,7 @@ import tempfile
 
 from device import Device
 from harness import OwnBrokerTest, main, ternmq_only
+from members_test import Meter
 
 REFUSED = 3
 
@@ -43,7 +44,7 @@ class DataDirectoryTest(OwnBrokerTest):
 
     def test_is_made_by_the_first_start_and_known_by_the_next(self):
         path = self.made()
-        self.assertEqual(sorted(os.listdir(path)), ["IDENTITY", "LOCK", "journal", "tables"])
+        self.assertEqual(sorted(os.listdir(path)), ["IDENTITY", "JOURNAL_END", "LOCK", "journal", "tables"])
         self.assertEqual(os.stat(path).st_mode & 0o777, 0o700)
         broker = self.start(data_dir=path)
         broker.await_lines("data directory opened")
@@ -83,7 +84,37 @@ class DataDirectoryTest(OwnBrokerTest):
     def test_journal_that_is_gone(self):
         path = self.made()
         shutil.rmtree(os.path.join(path, "journal"))
-        self.assert_refused(path, "journal is missing", "Restore a backup")
+        self.assert_refused(path, "journal is missing", "restore a backup")
+
+    def make_two_segments(self):
+        """A data directory and its segments. The first two hold acknowledged messages that no checkpoint has."""
+        path = os.path.join(self.folder, "data")
+        for _ in range(2):
+            broker = self.start(data_dir=path)
+            Meter(broker).publish(broker)
+            broker.kill()
+        return path, sorted(glob.glob(os.path.join(path, "journal", "*.seg")))
+
+    def test_newest_segment_that_is_gone(self):
+        path, segments = self.make_two_segments()
+        for segment in segments[1:]:
+            os.remove(segment)
+        # A single node has nobody to rejoin.
+        for settings in ({}, {"cluster.auto_rejoin": True}):
+            self.assert_refused(path, "2.seg: is missing", "acknowledged writes are lost", "restore a backup", settings=settings)
+        # The manual's way to accept the loss.
+        os.remove(os.path.join(path, "JOURNAL_END"))
+        self.start(data_dir=path).stop()
+
+    def test_oldest_segment_that_is_gone(self):
+        path, segments = self.make_two_segments()
+        os.remove(segments[0])
+        self.assert_refused(path, "are missing", "restore a backup")
+
+    def test_table_file_that_is_gone(self):
+        path = self.made()
+        os.remove(max(glob.glob(os.path.join(path, "tables", "*.sst"))))
+        self.assert_refused(path, "tables", "restore a backup")
 
     def test_journal_and_tables_of_another_directory(self):
         for part, words in (("journal", "restore this node's own journal"), ("tables", "restore this node's own tables")):
@@ -112,7 +143,7 @@ class DataDirectoryTest(OwnBrokerTest):
     def test_damaged_identity(self):
         path = self.made()
         flip(os.path.join(path, "IDENTITY"), 40)
-        self.assert_refused(path, "IDENTITY", "corrupted", "Restore the file")
+        self.assert_refused(path, "IDENTITY", "corrupted", "restore a backup")
 
     def test_read_only_device(self):
         device = Device(self, "80m")

@@ -306,7 +306,7 @@ TEST_F(Paging, DamageEndsTheProcessWithASentence) {
   Hold();
   Come("c");
   host().ReadPages();
-  EXPECT_EXIT(host().GivePage(), testing::ExitedWithCode(1),
+  EXPECT_EXIT(host().GivePage(), testing::ExitedWithCode(3),
               HasSubstr("cannot read queued messages"));
 }
 

@@ -1,11 +1,11 @@
 #include "broker/replica/leader/fatal.h"
 
-#include "storage/base/fatal.h"
+#include "storage/base/damage.h"
 
 namespace tern::replica {
 
 void EndProcess(std::string_view what, const Status& status) {
-  log::Fatal(ExitCode::kFailure, what, {{"error", status.sentence()}});
+  ExitOnError(ExitCode::kFailure, what, status);
 }
 
 }  // namespace tern::replica

@@ -4,7 +4,7 @@
 
 #include "broker/replica/leader/fatal.h"
 #include "broker/replica/shard/batch.h"
-#include "storage/base/fatal.h"
+#include "storage/base/damage.h"
 
 namespace tern::replica {
 
@@ -14,8 +14,7 @@ void LoadInto(Shard& shard, const table::Engine& engine, table::ShardId id,
               const table::ShardState& state) {
   if (state.applied_index == 0) return;
   if (const Status status = shard.Load(engine, id, false); !status.ok()) {
-    log::Fatal(ExitCode::kDataDirectory, "cannot load a shard; exiting",
-               {{"error", status.sentence()}});
+    ExitOnError(ExitCode::kDataDirectory, "cannot load a shard; exiting", status);
   }
 }
 
