@@ -19,6 +19,9 @@ scaleDown:
   resources: {}
 
 cluster:
+  # A pod whose volume is stale or corrupt moves its data aside on that volume and rejoins empty, once a quorum of the other
+  # pods holds everything. false: it exits with code 3 until you delete its claim. See deploy/docs/recovery.md.
+  autoRejoin: true
   # Spread each shard's replicas over zones, by the pod label topology.kubernetes.io/zone. Kubernetes 1.35 and later copy
   # that label from the machine; without it, this has no effect.
   zoneFromPodLabel: false

@@ -196,6 +196,13 @@ class Values(unittest.TestCase):
             self.assertEqual(pod["containers"][0]["securityContext"], {
                 "allowPrivilegeEscalation": False, "readOnlyRootFilesystem": False, "capabilities": {"drop": ["ALL"]}})
 
+    def test_auto_rejoin_is_on_unless_it_is_turned_off_or_the_image_lacks_it(self):
+        for values, expected in (({}, True), ({"image": {"tag": "0.10.0"}}, True), ({"cluster": {"autoRejoin": False}}, None),
+                                 ({"image": {"tag": "0.7.7"}}, None)):
+            with self.subTest(values):
+                config = yaml.safe_load(get_config_text({"replicaCount": 3, **values}))
+                self.assertEqual(config["cluster"].get("auto_rejoin"), expected)
+
     def test_listeners_and_service(self):
         config = yaml.safe_load(get_config_text(NINE))
         self.assertEqual(config["listeners"], [

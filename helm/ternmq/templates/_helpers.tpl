@@ -159,6 +159,10 @@ admin:
 cluster:
   listen: "{{ if .Values.ipv6 }}[::]{{ else }}0.0.0.0{{ end }}:{{ include "ternmq.clusterPort" . }}"
   {{- include "ternmq.bootstrap" . | nindent 2 }}
+  {{- /* An image before 0.8.0 would refuse the key. */}}
+  {{- if not (or (eq (toString .Values.cluster.autoRejoin) "false") (regexMatch "^v?0[.][0-7]([.]|$)" (toString .Values.image.tag))) }}
+  auto_rejoin: true
+  {{- end }}
   {{- if include "ternmq.hasClusterTls" . }}
   tls:
     cert: /etc/ternmq/nodes/tls.crt
