@@ -1,15 +1,19 @@
 """A cluster node whose data is stale or corrupt: exit code 3, or with cluster.auto_rejoin a new start with empty data."""
 
+import contextlib
 import glob
 import os
+import random
 import shutil
 import signal
 import subprocess
 import unittest
 
+from data_directory_test import flip
 from harness import main, ternmq_only, wait_for
 from lost_quorum_test import await_reason, force_new_cluster, get_name, hash_files, is_replicated
 from members_test import Meter, await_keepers, members
+from raw_client import RawClient
 from support.cluster import Cluster
 
 SMALL = {"cluster.shards": 2, "storage.segment_bytes": "16MiB"}
@@ -40,16 +44,20 @@ def roll_back_by_restarts(node):
     restore_copy(node)
 
 
+def move_leaders_away(admin, node):
+    name = get_name(node)
+    wait_for(lambda: admin.post(f"/api/v1/cluster/members/{name}/drain")[0] == 200, f"the drain of {name}", 60, 0.2)
+    wait_for(lambda: not node.metric("ternmq_store_leader") and not members(admin)[name].get("leads"),
+             f"{name} to lead nothing", 60, 0.1)
+
+
 def roll_back_within_one_boot(nodes, node, meter):
     """Leaves leaders that remember acknowledgements of entries which the copy lacks."""
     node.pause()
     save_copy(node)
     node.process.send_signal(signal.SIGCONT)
     await_keepers(nodes[0], list(map(get_name, nodes)))
-    # A drained node leads nothing, so its death changes no leader.
-    wait_for(lambda: nodes[0].post(f"/api/v1/cluster/members/{get_name(node)}/drain")[0] == 200, "the drain", 60, 0.2)
-    wait_for(lambda: not node.metric("ternmq_store_leader") and not members(nodes[0])[get_name(node)].get("leads"),
-             "the node to lead nothing", 60, 0.1)
+    move_leaders_away(nodes[0], node)  # Its death then changes no leader.
     meter.publish(nodes[0])
     wait_for(lambda: is_replicated(nodes[0]), "all replicas to have the messages", 60, 0.1)
     restore_copy(node)
@@ -119,6 +127,28 @@ class DamagedData(unittest.TestCase):
             self.assertEqual(hash_files(corrupt.data_dir), before)
             away.start_again()
             self.assert_rejoined(nodes, corrupt, meter)
+
+    def test_corruption_that_is_found_while_serving(self):
+        with Cluster(3, {**AUTO, "cluster.shards": 1}) as nodes:
+            meter, chance = Meter(nodes[0]), random.Random(1)
+            meter.sent = [chance.randbytes(1500) for _ in range(300)]
+            with RawClient(nodes[0].port, deadline_s=30) as client:
+                for payload in meter.sent:
+                    client.publish_acked(meter.topic, payload)
+            wait_for(lambda: is_replicated(nodes[0]), "all replicas to have the messages", 60, 0.1)
+            # After a restart they are in the tables only, and only the leader reads them.
+            corrupt = nodes[2]
+            corrupt.stop(deadline_s=30)
+            corrupt.start_again().await_ready(60)
+            for node in nodes[:2]:
+                move_leaders_away(corrupt, node)
+            wait_for(lambda: corrupt.metric("ternmq_store_leader"), "the node to lead", 60, 0.1)
+            table = max(glob.glob(os.path.join(corrupt.data_dir, "tables", "*.sst")), key=os.path.getsize)
+            flip(table, os.path.getsize(table) // 2)
+            with contextlib.suppress(AssertionError, OSError):  # The connection ends with the process.
+                meter.read(corrupt)
+            wait_for(lambda: list_damaged_copies(corrupt), "the data to be moved aside", 60, 0.1)
+            self.assertIn("cannot read queued messages", corrupt.await_ready(90).log())
 
     def test_copies_do_not_pile_up_and_an_interrupted_move_is_finished(self):
         with Cluster(3, AUTO) as nodes:
