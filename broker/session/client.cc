@@ -57,6 +57,7 @@ net::InputResult Client::OnBytes(net::Connection& connection, std::span<const st
   while (!connection.reading_paused() && ParseMore(frame, bytes.subspan(result.consumed), result)) {
     if (sessions_.hooks() != nullptr && WaitsForHooks(frame)) [[unlikely]]
       break;
+    if (WaitsForPublishes(frame)) break;
     result.consumed += frame.size;
     if (state_ == State::kNew) {
       OnConnect(frame);

@@ -201,6 +201,12 @@ class Client final : public net::Handler, private net::TimerOwner {
   void Check(const std::optional<Refusal>& refusal);
 
   // SUBSCRIBE and UNSUBSCRIBE (client_subscribe.cc)
+  // One connection's packets take effect in their order, so these wait for its publishes.
+  [[nodiscard]] bool WaitsForPublishes(const mqtt::Frame& frame) {
+    return (frame.type() == mqtt::PacketType::kSubscribe ||
+            frame.type() == mqtt::PacketType::kUnsubscribe) &&
+           inbound_.PauseUntilIdle();
+  }
   void OnSubscribe(const mqtt::Frame& frame);
   // `refusals`: empty, or for each filter what the hooks have decided.
   void Subscribe(const mqtt::Subscribe& subscribe, std::span<const mqtt::Reason> refusals);

@@ -470,6 +470,13 @@ void Inbound::PayFor(std::size_t publish_bytes) {
   limit->Published(publish_bytes);
 }
 
+bool Inbound::PauseUntilIdle() {
+  if (idle()) return false;
+  kept_->awaits_idle = true;
+  LimitReading();
+  return true;
+}
+
 void Inbound::LimitReading() {
   const Unanswered* waiting = unanswered();
   if (waiting == nullptr && (kept_ == nullptr || kept_->held == nullptr)) return;
@@ -481,7 +488,8 @@ void Inbound::LimitReading() {
   const bool too_large =
       waiting != nullptr && waiting->size() > 1 &&
       (waiting->payload_bytes() > kUnansweredBytesMax || sessions_.ExceedsPublishBytes());
-  const bool full = too_large ||
+  kept_->awaits_idle = kept_->awaits_idle && !idle();
+  const bool full = too_large || kept_->awaits_idle ||
                     (waiting != nullptr && (waiting->size() >= window ||
                                             waiting->deferred_bytes() > kDeferredBytesMax)) ||
                     (kept_->held != nullptr && HeldPausesReading(window));

@@ -68,6 +68,8 @@ class Inbound {
   [[nodiscard]] bool idle() const noexcept {
     return unanswered() == nullptr || unanswered()->empty();
   }
+  // Pauses reading until idle(). Returns false if it is idle already.
+  [[nodiscard]] bool PauseUntilIdle();
   // A retained message of QoS 0 waits for its version.
   [[nodiscard]] bool awaits_version() const noexcept {
     return kept_ != nullptr && kept_->awaited_versions != 0;
@@ -104,6 +106,7 @@ class Inbound {
     std::uint32_t overdue_versions = 0;  // no longer awaited, and not answered yet
     std::uint16_t bridge_window = 0;     // 0: not a bridge
     bool paused = false;
+    bool awaits_idle = false;  // see PauseUntilIdle()
   };
   [[nodiscard]] Kept& kept() {
     if (kept_ == nullptr) kept_ = std::make_unique<Kept>();

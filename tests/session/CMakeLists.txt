@@ -18,6 +18,7 @@ tern_test(session
     limits_test.cc
     message_tap_test.cc
     packet_id_test.cc
+    packet_order_test.cc
     pause_test.cc
     publish_refusal_test.cc
     qos2_repeat_test.cc
