@@ -405,6 +405,7 @@ admin::CallTable Node::MakeCalls() {
   if (cluster_ == nullptr) {
     overview_->AddPublicCalls(nullptr, calls);
     admin::AddSearchCalls(*calls_, nullptr, calls);
+    admin::AddUserDeletion(calls);
     return calls;
   }
   nodes_ = std::make_unique<admin::Nodes>(*calls_, admin::WithScanCall(*calls_, calls),
@@ -414,6 +415,7 @@ admin::CallTable Node::MakeCalls() {
   admin::AddClusterWideAccountCalls(accounts_, *nodes_, calls);
   admin::AddClusterWideFileCalls(*nodes_, calls);
   admin::AddSearchCalls(*calls_, nodes_.get(), calls);
+  admin::AddUserDeletion(calls);
   ReportQuorumInCalls(*quorum_, calls);
   return calls;
 }

@@ -163,8 +163,8 @@ class AccountCommandBuilder {
     AddShow("/users/{name}", "Show a user with its roles and rules");
     AddUserUpdates();
     AddRuleCommands("/users/{name}");
-    AddNamedChange("delete", "Delete a user and disconnect its clients", "DELETE", "/users/{name}",
-                   "deleted user ", nullptr);
+    AddNamedChange("delete", "Delete a user and its sessions, and disconnect its clients", "DELETE",
+                   "/users/{name}", "deleted user ", nullptr);
     AddImport();
   }
 

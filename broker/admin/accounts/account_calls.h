@@ -15,4 +15,8 @@ void AddAccountCalls(AccountService& service, bool standalone, CallTable& table)
 // Replaces the changes by calls that run on the leader and then wait for every node that is up.
 void AddClusterWideAccountCalls(AccountService& service, Nodes& nodes, CallTable& table);
 
+// Makes DeleteUser delete the user's sessions too. After the calls for users, sessions and
+// searches.
+void AddUserDeletion(CallTable& table);
+
 }  // namespace tern::admin

@@ -1,0 +1,136 @@
+// Deletes a user together with its durable sessions, so that a later user of the same name inherits
+// none. The user is locked out first and deleted last: a deletion that fails halfway has granted
+// nothing, and can be repeated.
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <random>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "broker/admin/accounts/account_calls.h"
+#include "ternmq/admin/v1/accounts.pb.h"
+#include "ternmq/admin/v1/admin.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+// Covers a failover, and keeps the whole call below ternctl's timeout.
+constexpr auto kSessionDeletionTimeout = std::chrono::seconds(15);
+constexpr auto kSessionDeletionPause = std::chrono::milliseconds(100);
+constexpr std::uint32_t kSessionsPerPage = 1000;
+// Concurrent deletions share their commits.
+constexpr int kDeletionThreads = 16;
+
+Outcome ReportTooManySessions() {
+  return {Outcome::Kind::kTimeout, "it has more sessions than one call can delete"};
+}
+
+std::string MakeUnknownPassword() {
+  std::random_device random;
+  std::string password;
+  for (int i = 0; i < 8; ++i) password += std::to_string(random());
+  return password;
+}
+
+class UserDeletion {
+ public:
+  explicit UserDeletion(const CallTable& table)
+      : get_user_(table.FindMethod("GetUser")->run),
+        update_user_(table.FindMethod("UpdateUser")->run),
+        delete_user_(table.FindMethod("DeleteUser")->run),
+        list_sessions_(table.FindMethod("ListSessions")->run),
+        delete_session_(table.FindMethod("DeleteSession")->run) {}
+
+  Outcome operator()(const v1::AccountName& request, v1::AccountRevision& response) const {
+    v1::User user;
+    if (Outcome outcome = get_user_(request, user); !outcome.done()) return outcome;
+    v1::ChangeUserRequest lock;
+    lock.set_name(request.name());
+    if (user.restricted() || user.disabled() || !user.client_id().empty()) {
+      lock.set_disabled(true);
+    } else if (user.has_password()) {
+      // Disabling it would leave a ban behind (accounts/deletion.h).
+      lock.set_password(MakeUnknownPassword());
+    } else {
+      return delete_user_(request, response);  // It neither admits nor restricts anybody.
+    }
+    if (Outcome outcome = update_user_(lock, response); !outcome.done()) {
+      if (outcome.kind() != Outcome::Kind::kTimeout) return outcome;
+      return {outcome.kind(), "the user is not deleted yet; repeat the deletion. Locking it out: " +
+                                  outcome.sentence()};
+    }
+    if (const Outcome outcome = DeleteSessions(request.name()); !outcome.done()) {
+      return {Outcome::Kind::kTimeout,
+              "the user is locked out, but not deleted, because it may still have sessions; repeat "
+              "the deletion. Cause: " +
+                  outcome.sentence()};
+    }
+    return delete_user_(request, response);
+  }
+
+ private:
+  using Run = decltype(Call::run);
+  using Deadline = std::chrono::steady_clock::time_point;
+
+  [[nodiscard]] Outcome DeleteSessions(const std::string& user) const {
+    v1::ListSessionsRequest request;
+    request.set_user(user);
+    request.set_limit(kSessionsPerPage);
+    const Deadline deadline = std::chrono::steady_clock::now() + kSessionDeletionTimeout;
+    Outcome outcome;
+    while (std::chrono::steady_clock::now() < deadline) {
+      v1::ListSessionsResponse page;
+      outcome = list_sessions_(request, page);
+      if (outcome.done() && !page.missing().empty()) {
+        outcome = {Outcome::Kind::kUnavailable, page.missing(0).reason()};
+      }
+      if (outcome.done()) outcome = DeletePage(page, deadline);
+      if (!outcome.done()) {
+        std::this_thread::sleep_for(kSessionDeletionPause);
+        continue;
+      }
+      if (page.next().empty()) return {};
+      request.set_cursor(page.next());
+    }
+    return outcome.done() ? ReportTooManySessions() : outcome;
+  }
+
+  [[nodiscard]] Outcome DeletePage(const v1::ListSessionsResponse& page, Deadline deadline) const {
+    const int threads = std::min(kDeletionThreads, page.sessions_size());
+    const auto delete_share = [&](int first) -> Outcome {
+      for (int i = first; i < page.sessions_size(); i += threads) {
+        if (std::chrono::steady_clock::now() > deadline) return ReportTooManySessions();
+        v1::DeleteSessionRequest request;
+        request.set_client_id(page.sessions(i).client_id());
+        v1::DeleteSessionResponse response;
+        Outcome outcome = delete_session_(request, response);
+        if (!outcome.done() && outcome.kind() != Outcome::Kind::kNotFound) return outcome;
+      }
+      return {};
+    };
+    std::vector<std::future<Outcome>> shares(threads);
+    for (int i = 0; i < threads; ++i) shares[i] = std::async(std::launch::async, delete_share, i);
+    for (std::future<Outcome>& share : shares) {
+      if (Outcome outcome = share.get(); !outcome.done()) return outcome;
+    }
+    return {};
+  }
+
+  Run get_user_;
+  Run update_user_;
+  Run delete_user_;
+  Run list_sessions_;
+  Run delete_session_;
+};
+
+}  // namespace
+
+void AddUserDeletion(CallTable& table) {
+  table.Add<v1::AccountName, v1::AccountRevision>("DeleteUser", UserDeletion(table));
+}
+
+}  // namespace tern::admin
