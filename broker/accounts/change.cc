@@ -234,6 +234,14 @@ class Editor {
       accounts_.restricted_users -= user.restricted ? 1U : 0U;
     }
     for (const std::string& role : user.roles) role_users_[role] += added ? 1 : -1;
+    if (!user.client_id.empty()) CountBinding(user.client_id, added);
+  }
+
+  void CountBinding(const std::string& client_id, bool added) {
+    const auth::BoundClientId* const bound = accounts_.bound_client_ids.Find(client_id);
+    const std::uint32_t users = bound != nullptr ? bound->users : 0;
+    if (!added && users == 1) return accounts_.bound_client_ids.Erase(client_id);
+    accounts_.bound_client_ids.Put({client_id, added ? users + 1 : users - 1});
   }
 
   void MaybeRemoveExpiredBans() {

@@ -82,6 +82,14 @@ std::optional<Denial> FindDenial(const Accounts& accounts, const Names& names,
   return user == nullptr ? std::nullopt : FindUserDenial(*user, names.client_id);
 }
 
+std::optional<Denial> FindBindingDenial(const Accounts& accounts, const Names& names) {
+  if (accounts.bound_client_ids.Find(names.client_id) == nullptr) return std::nullopt;
+  const User* const user = accounts.users.Find(names.user_name);
+  if (user != nullptr && user->client_id == names.client_id) return std::nullopt;
+  return Denial{mqtt::Reason::kNotAuthorized, "the client identifier is bound to another user",
+                kUsersRule};
+}
+
 std::optional<bool> CheckLogin(const Accounts& accounts, const Identity& identity) {
   // The broker's own bridges use a name only for its rules.
   if (!identity.verified || identity.provider == "bridge") return std::nullopt;

@@ -39,6 +39,12 @@ struct Role {
   std::uint32_t users = 0;  // that have this role
 };
 
+// A client identifier that users are bound to.
+struct BoundClientId {
+  std::string name;
+  std::uint32_t users = 0;
+};
+
 enum class BanKind : std::uint8_t { kClient = 1, kUser = 2, kNetwork = 3 };
 
 struct Ban {
@@ -60,6 +66,7 @@ struct Accounts {
   SortedTable<Role> roles;
   SortedTable<Ban> bans;
   // Derived from the rows:
+  SortedTable<BoundClientId> bound_client_ids;
   std::uint64_t bytes = 0;
   std::uint32_t restricted_users = 0;
   std::array<std::uint32_t, 129> network_bans{};  // by prefix length, of the IPv4-mapped form
@@ -84,6 +91,9 @@ struct Denial {
 // `names.user_name` must be verified or empty.
 [[nodiscard]] std::optional<Denial> FindDenial(const Accounts& accounts, const Names& names,
                                                const net::PeerAddress& peer);
+
+// Checks whether the client identifier is bound to other users. After authentication only.
+[[nodiscard]] std::optional<Denial> FindBindingDenial(const Accounts& accounts, const Names& names);
 
 // Returns whether the identity's login is still valid, or nothing if its provider decides that.
 [[nodiscard]] std::optional<bool> CheckLogin(const Accounts& accounts, const Identity& identity);

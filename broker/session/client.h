@@ -184,8 +184,10 @@ class Client final : public net::Handler, private net::TimerOwner {
   [[nodiscard]] bool is_parked_bridge() const noexcept { return terms_.send_window == 0; }
   void BeginServing(const ClaimAnswer& answer);
   void Refuse(mqtt::Reason reason, std::string_view why, const char* rule = "");
-  // Checks the newest run-time bans and users. `verified_user` is empty before authentication.
-  [[nodiscard]] std::optional<Refusal> FindAccountRefusal(std::string_view verified_user) const;
+  // Checks the newest run-time bans and users. `verified_user`: nothing before authentication, and
+  // empty for an anonymous client.
+  [[nodiscard]] std::optional<Refusal> FindAccountRefusal(
+      std::optional<std::string_view> verified_user) const;
   // What this client is to the gate.
   [[nodiscard]] const auth::Subject& Who();
   // Gives an anonymous client a subject of its own, which knows the client identifier.

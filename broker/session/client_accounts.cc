@@ -14,13 +14,15 @@ constexpr std::size_t kEnforcedClientsPerTurn = 512;
 
 }  // namespace
 
-std::optional<Refusal> Client::FindAccountRefusal(std::string_view verified_user) const {
+std::optional<Refusal> Client::FindAccountRefusal(
+    std::optional<std::string_view> verified_user) const {
   auth::Gate& gate = sessions_.gate();
   // A reactor that has just got its lease back may read a CONNECT before it drains its inbox.
   gate.RefreshAccounts();
   if (gate.accounts() == nullptr) return std::nullopt;
-  const auto denial =
-      auth::FindDenial(*gate.accounts(), {verified_user, client_id()}, connection_.peer());
+  const auth::Names names{verified_user.value_or(""), client_id()};
+  auto denial = auth::FindDenial(*gate.accounts(), names, connection_.peer());
+  if (!denial && verified_user) denial = auth::FindBindingDenial(*gate.accounts(), names);
   if (!denial) return std::nullopt;
   return Refusal{denial->reason, denial->why, denial->rule};
 }
@@ -31,8 +33,10 @@ void Client::EnforceAccounts() {
   AccessChanged();
   if (is_own_bridge() || ending() || connection_.closing()) return;
   const auth::Identity* const identity = subject_ != nullptr ? &subject_->identity() : nullptr;
+  const std::string_view user = identity != nullptr ? identity->names().user_name : "";
+  const bool is_unknown = state_ == State::kAuthenticating && user.empty();
   std::optional<Refusal> refusal =
-      FindAccountRefusal(identity != nullptr ? identity->names().user_name : std::string_view());
+      FindAccountRefusal(is_unknown ? std::nullopt : std::optional(user));
   if (!refusal && identity != nullptr && !sessions_.gate().StillKnows(*identity)) {
     refusal = {mqtt::Reason::kNotAuthorized, "the client's credentials were revoked", "users"};
   }

@@ -64,7 +64,7 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   if (const auto refusal = ChooseClientId(*connect)) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }
-  if (const auto refusal = FindAccountRefusal({})) {
+  if (const auto refusal = FindAccountRefusal(std::nullopt)) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }
   connecting_ = std::make_unique<PendingConnect>();
