@@ -24,6 +24,7 @@ tern_library(tern_auth
     jwt_provider.cc
     password_file.cc
     password_text.cc
+    read_rules.cc
     scram.cc
     worker_pool.cc
   DEPS tern_base tern_config tern_mqtt tern_net

@@ -88,6 +88,21 @@ bool MatchesTopic(const AccessRule& rule, std::string_view topic, const Names& n
   return t == topic.size();
 }
 
+bool HasWildcardName(const Names& names) noexcept {
+  return HasWildcards(names.user_name) || HasWildcards(names.client_id);
+}
+
+std::optional<std::string> FillPlaceholders(const AccessRule& rule, const Names& names) {
+  if (!Fills(rule, names)) return std::nullopt;
+  if (rule.pattern && ((Uses(rule.filter, "%u") && HasWildcards(names.user_name)) ||
+                       (Uses(rule.filter, "%c") && HasWildcards(names.client_id)))) {
+    return std::nullopt;
+  }
+  std::string filter = Filled(rule, names);
+  if (Internal(filter) != Internal(rule.filter)) return std::nullopt;
+  return filter;
+}
+
 bool Overlap(std::string_view a, std::string_view b) noexcept {
   return mqtt::FiltersOverlap(a, b);
 }
@@ -124,9 +139,7 @@ Opinion RuleList::Ask(Action action, std::string_view topic, const Names& names)
       matches = MatchesTopic(rule, topic, names);
     } else {
       // What is filled in is compared as a filter here, so nothing may be filled in that is one.
-      if (rule.pattern && (HasWildcards(names.user_name) || HasWildcards(names.client_id))) {
-        continue;
-      }
+      if (rule.pattern && HasWildcardName(names)) continue;
       const std::string filter = Filled(rule, names);
       if (Internal(filter) != Internal(rule.filter)) continue;
       matches = denial ? Covers(filter, topic) : Overlap(filter, topic);

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -64,6 +65,12 @@ class RuleList {
 // filter that does not itself begin with '$' matches no topic that does [MQTT-4.7.2-1].
 [[nodiscard]] bool MatchesTopic(const AccessRule& rule, std::string_view topic,
                                 const Names& names) noexcept;
+
+[[nodiscard]] bool HasWildcardName(const Names& names) noexcept;
+
+// Returns a plain filter that matches what MatchesTopic() does; nothing if that is no topic.
+[[nodiscard]] std::optional<std::string> FillPlaceholders(const AccessRule& rule,
+                                                          const Names& names);
 
 // Is there a topic that both filters match? Does the first match every topic that the second does?
 [[nodiscard]] bool Overlap(std::string_view a, std::string_view b) noexcept;

@@ -1,5 +1,6 @@
 #include "broker/auth/gate.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/auth/account_source.h"
@@ -138,6 +139,14 @@ bool Gate::Authorize(const Subject& subject, Action action, std::string_view top
 bool Gate::HasRules(const Identity& identity) const noexcept {
   return identity.rules != nullptr || access_->HasAclFile(identity) ||
          FindRestrictedUser(accounts(), identity.names().user_name) != nullptr;
+}
+
+bool Gate::DecidesByName() const noexcept {
+  return access_->listener_acls.empty() && std::ranges::all_of(chain_, [](const auto& provider) {
+           const std::string_view name = provider->name();
+           return name == "anonymous" || name == "certificate" || name == "password_file" ||
+                  name == kAccountProvider;
+         });
 }
 
 std::string_view Gate::PublisherOf(const Subject& subject) {

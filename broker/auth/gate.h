@@ -58,6 +58,9 @@ struct GateCounters {
 class Subject {
  public:
   [[nodiscard]] const Identity& identity() const noexcept { return *identity_; }
+  [[nodiscard]] const std::shared_ptr<const Identity>& shared_identity() const noexcept {
+    return identity_;
+  }
   // Of the loop's time; UINT64_MAX: never.
   [[nodiscard]] std::uint64_t expires_at_ms() const noexcept { return expires_at_ms_; }
 
@@ -109,6 +112,10 @@ class Gate {
 
   // Whether what this client may do is decided by rules, rather than allowed for lack of any.
   [[nodiscard]] bool HasRules(const Identity& identity) const noexcept;
+
+  // Whether the user name and the client identifier are all that a client's rights depend on: no
+  // provider brings rules, and no listener has its own ACL file.
+  [[nodiscard]] bool DecidesByName() const noexcept;
 
   // See Allowed(). A denial is counted.
   [[nodiscard]] bool Authorize(const Subject& subject, Action action, std::string_view topic);

@@ -49,6 +49,8 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Topic ACL in Mosquitto's acl_file format. Anything it does not allow is denied. Reloaded on SIGHUP."},
   {"auth.check_retain_source", [](S& s) -> Field { return &s.auth.check_retain_source; }, kPlain, {}, kRestart,
    "Withhold a retained message from subscribers while auth.acl_file denies its publisher write access to the topic."},
+  {"auth.protect_sessions", [](S& s) -> Field { return &s.auth.protect_sessions; }, kPlain, {}, kRestart,
+   "Refuse a client whose identifier belongs to another user's session or connection, instead of ending that session. In a cluster this needs format 12."},
   {"auth.deny_3_1_1", [](S& s) -> Field { return &s.auth.deny_3_1_1; }, kPlain, {}, kRestart,
    "Action when the ACL denies a publish from an MQTT 3.1 or 3.1.1 client: acknowledge and drop the message, or close the connection. MQTT 5.0 clients get a reason code."},
   {"auth.deny_will", [](S& s) -> Field { return &s.auth.deny_will; }, kPlain, {}, kRestart,

@@ -147,6 +147,7 @@ struct Auth {
   std::string password_file;
   std::string acl_file;
   bool check_retain_source = true;
+  bool protect_sessions = false;
   Denied deny_3_1_1 = Denied::kDrop;
   Denied deny_will = Denied::kClose;
   std::uint32_t cache_entries = 8192;  // decisions that each reactor remembers

@@ -136,6 +136,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     environment.presence = &settings.presence;
     environment.hooks = &hooks_;
     environment.rates = PublishRatesOf(settings.limits);
+    environment.protect_sessions = settings.auth.protect_sessions;
     environment.drop_denied_wills = settings.auth.deny_will == config::Denied::kDrop;
     if (cluster_ != nullptr) {
       environment.cluster_format = &store_.cluster()->member().gauges().formats;

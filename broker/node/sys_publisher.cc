@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/replica/leader/node_lives.h"
 #include "broker/session/publication.h"
 
 namespace tern::node {
@@ -31,13 +32,17 @@ void SysPublisher::Publish(std::string_view topic, std::string_view text) {
   // Usually nobody listens, which is no message lost.
   home_.index().Match(topic, found_);
   if (found_.empty()) return;
-  session::Publication publication(message, {}, {}, home_.frames());
   if (home_.routes() == nullptr) {
+    session::Publication publication(message, {}, {}, home_.frames());
     home_.publisher().Publish(publication, {});
-  } else {
-    // Of several nodes each tells only its own clients, and no store keeps one's for all.
-    home_.publisher().PublishShare(publication, {}, {});
+    return;
   }
+  // Of several nodes each tells only its own clients, and no store keeps one's for all. An older
+  // store leader would deliver to the clients of every node.
+  const replica::NodeNumber node(home_.reactor().id() / replica::kReactorsPerNode);
+  session::Publication publication(message, {}, {replica::StatisticsOf(node)}, home_.frames());
+  const session::Publisher::Reached others{.nodes = true, .shards = !home_.SharesClientRights()};
+  home_.publisher().Publish(publication, {}, &others);
 }
 
 }  // namespace tern::node

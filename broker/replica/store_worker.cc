@@ -117,7 +117,15 @@ void StoreWorker::Guard(const auth::Gate::Environment& access) {
 }
 
 void StoreWorker::UseAccess(std::shared_ptr<const auth::AccessSet> access) {
-  loop_.PostCall([this, access = std::move(access)]() mutable { gate_->Use(std::move(access)); });
+  loop_.PostCall([this, access = std::move(access)]() mutable {
+    gate_->Use(std::move(access));
+    for (const auto& section : leaders_.all()) section->RefreshAccess();
+  });
+}
+
+void StoreWorker::RefreshAccounts() {
+  gate_->RefreshAccounts();
+  for (const auto& section : leaders_.all()) section->RefreshAccess();
 }
 
 void StoreWorker::HostAccounts(accounts::Replica& accounts, bool has_group) {

@@ -82,7 +82,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   void HostAccounts(accounts::Replica& accounts, bool has_group);
   void AddAccountGroup();
   // On the loop: wills are checked against the newest accounts from now on.
-  void RefreshAccounts() { gate_->RefreshAccounts(); }
+  void RefreshAccounts();
 
   // Reactors in the order of their numbers.
   void AddReactor(session::Sessions& sessions);

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <string_view>
 
 #include "storage/base/named_type.h"
 
@@ -60,6 +61,8 @@ struct SharedDestination {
   Destination destination;
   std::uint32_t connected = 0;  // at most total
   std::uint32_t total = 0;      // never 0 in the index
+  // Of the members that may not read every topic of the group; opaque to the index.
+  std::string_view scopes = {};
 
   bool operator==(const SharedDestination&) const noexcept = default;
 };

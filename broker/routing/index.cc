@@ -124,7 +124,7 @@ Index::Impl::~Impl() {
   }
   for (const auto& [name, group] : groups_) {
     GroupMembers* members = group->members.load(std::memory_order_relaxed);
-    pool_.Free(members, GroupMembers::Bytes(members->count));
+    pool_.Free(members, GroupMembers::Bytes(members->values()));
     pool_.Free(group, group->Bytes());
   }
 }
@@ -270,7 +270,7 @@ ChangeResult Index::Impl::SetShared(const Change& change) {
   const ChangeResult result{ChangeStatus::kDone, group->slot.slot(), group->slot.birth()};
   const GroupMembers* before = group->members.load(std::memory_order_relaxed);
   const auto present = before == nullptr ? std::span<const SharedDestination>{} : before->values();
-  const SharedDestination entry{change.destination, change.connected, change.total};
+  const SharedDestination entry{change.destination, change.connected, change.total, change.scopes};
   const auto at =
       std::lower_bound(present.begin(), present.end(), entry,
                        [](const auto& a, const auto& b) { return a.destination < b.destination; });
@@ -348,12 +348,18 @@ void Index::Impl::ReplaceMembers(Group& group, std::span<const SharedDestination
   GroupMembers* old = group.members.load(std::memory_order_relaxed);
   GroupMembers* now = nullptr;
   if (!members.empty()) {
-    now = new (pool_.Allocate(GroupMembers::Bytes(members.size()))) GroupMembers;
-    now->count = static_cast<std::uint32_t>(members.size());
-    std::copy(members.begin(), members.end(), now->data());
+    now = new (pool_.Allocate(GroupMembers::Bytes(members))) GroupMembers;
+    now->count = members.size();
+    SharedDestination* copy = now->data();
+    char* scopes = reinterpret_cast<char*>(copy + members.size());
+    for (SharedDestination each : members) {
+      each.scopes = {scopes, each.scopes.copy(scopes, each.scopes.size())};
+      scopes += each.scopes.size();
+      *copy++ = each;
+    }
   }
   group.members.store(now, std::memory_order_release);
-  if (old != nullptr) limbo_.Retire(old, GroupMembers::Bytes(old->count));
+  if (old != nullptr) limbo_.Retire(old, GroupMembers::Bytes(old->values()));
 }
 
 void Index::Impl::FinishBatch() {

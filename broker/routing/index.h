@@ -64,8 +64,9 @@ struct Change {
   }
   // `filter` is the part after the share name: $share/{share}/{filter}.
   static Change Shared(std::string_view share, std::string_view filter, Destination destination,
-                       std::uint32_t connected, std::uint32_t total) noexcept {
-    return {Kind::kShared, filter, share, destination, connected, total};
+                       std::uint32_t connected, std::uint32_t total,
+                       std::string_view scopes = {}) noexcept {
+    return {Kind::kShared, filter, share, destination, connected, total, scopes};
   }
 
   Kind kind;
@@ -74,6 +75,7 @@ struct Change {
   Destination destination;
   std::uint32_t connected;
   std::uint32_t total;
+  std::string_view scopes = {};  // see SharedDestination
 };
 
 enum class ChangeStatus : std::uint8_t {

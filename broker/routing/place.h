@@ -37,15 +37,18 @@ class SlotWord {
   std::atomic<std::uint64_t> word_{0};
 };
 
-// The members of a group, by destination. Never changed once readers can see it.
+// The members of a group, by destination, followed by the bytes of their scopes. Never changed once
+// readers can see it.
 struct GroupMembers {
-  std::uint32_t count;
+  std::size_t count;
   SharedDestination* data() noexcept { return reinterpret_cast<SharedDestination*>(this + 1); }
   [[nodiscard]] std::span<const SharedDestination> values() const noexcept {
     return {reinterpret_cast<const SharedDestination*>(this + 1), count};
   }
-  [[nodiscard]] static std::size_t Bytes(std::size_t count) noexcept {
-    return sizeof(GroupMembers) + count * sizeof(SharedDestination);
+  [[nodiscard]] static std::size_t Bytes(std::span<const SharedDestination> members) noexcept {
+    std::size_t bytes = sizeof(GroupMembers) + members.size_bytes();
+    for (const SharedDestination& each : members) bytes += each.scopes.size();
+    return bytes;
   }
 };
 

@@ -19,6 +19,7 @@ tern_library(tern_session
     inbound_hooks.cc
     inflight.cc
     limit_log.cc
+    member_scopes.cc
     message.cc
     message_tap.cc
     negotiation.cc

@@ -84,7 +84,8 @@ class Client final : public net::Handler, private net::TimerOwner {
     }
     outbound_.Deliver(publication, grant);
   }
-  [[nodiscard]] bool MayReceive(std::string_view topic) { return outbound_.MayReceive(topic); }
+  // As a member of a shared group with this filter; see member_scopes.h.
+  [[nodiscard]] std::string MakeScope(std::string_view filter);
   [[nodiscard]] bool has_room() const noexcept { return outbound_.has_room() && !ending(); }
   void SubscriptionMoved(std::uint32_t place, std::uint32_t position) {
     subscriptions_->Moved(place, position);

@@ -171,6 +171,7 @@ const auth::Subject& Client::EnterAnonymous() {
 void Client::AccessChanged() {
   const bool watched = sessions_.gate().Watches(subject_.get());
   outbound_.Watch(watched ? &Who() : nullptr);
+  if (subscriptions_ != nullptr) subscriptions_->RefreshScopes();
 }
 
 void Client::CheckStillKnown() {
@@ -240,6 +241,14 @@ void Client::Claim() {
   request.will = std::move(connecting_->will);
   request.window = terms_.send_window;
   request.user_name = Who().identity().names().user_name;
+  if (sessions_.SharesClientRights()) {
+    request.protects_sessions = sessions_.protects_sessions();
+    // Without a clean start it may resume a durable session.
+    const bool may_be_durable = terms_.session_expiry_s > 0 || !terms_.clean_start;
+    if (may_be_durable && !sessions_.gate().DecidesByName()) {
+      request.identity = Who().shared_identity();
+    }
+  }
   const config::Presence* presence = sessions_.presence();
   if (presence != nullptr && MatchesAnyPattern(presence->clients, client_id_)) {
     // An assigned ID is not used again, so its retained value would only take room.
@@ -253,6 +262,10 @@ void Client::Claim() {
 void Client::OnClaimed(const ClaimAnswer& answer) {
   if (state_ != State::kClaiming) return;
   if (is_own_bridge()) return OnBridgeClaimed(answer);
+  if (answer.belongs_to_other_user) {
+    return Refuse(Reason::kNotAuthorized, "the client identifier belongs to another user's session",
+                  "auth.protect_sessions");
+  }
   if (connecting_->must_resume && !answer.session_present) {
     RejectForMemory();
     // Undoes the claim: the session that it created ends, and its will is not published.

@@ -123,6 +123,13 @@ Reason Client::CheckSubscription(const mqtt::Subscription& wanted) {
   return Reason::kSuccess;
 }
 
+std::string Client::MakeScope(std::string_view filter) {
+  const auth::Gate& gate = sessions_.gate();
+  if (!gate.Watches(subject_.get()) || !sessions_.SharesClientRights()) return {};
+  return EncodeScope(
+      auth::ListReadRules(*gate.access(), gate.accounts(), Who().identity(), filter));
+}
+
 Reason Client::SubscribeEphemeral(const Subscription& subscription) {
   if (subscriptions_ == nullptr) subscriptions_ = std::make_unique<EphemeralSubscriptions>(*this);
   if (subscriptions_->size() >= sessions_.settings().max_subscriptions &&

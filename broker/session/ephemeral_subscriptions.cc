@@ -178,21 +178,27 @@ mqtt::Reason EphemeralSubscriptions::AddToGroup(const Subscription& subscription
                                                 std::uint32_t place) {
   Sessions& sessions = client_.sessions();
   // The index tells which slot the group has. So it first learns of one member, then how many.
-  const auto announce = [&](routing::MemberCounts counts) {
-    return sessions.index().Apply(routing::Change::Shared(subscription.share_name,
-                                                          subscription.filter, sessions.self(),
-                                                          counts.connected, counts.total));
-  };
-  const auto first = announce({1, 1});
+  const auto first = sessions.index().Apply(
+      routing::Change::Shared(subscription.share_name, subscription.filter, sessions.self(), 1, 1));
   if (const auto refused = Refused(first.status); refused != mqtt::Reason::kSuccess) return refused;
   held_.data()[place].slot = first.slot;
   held_.data()[place].SetShared();
-  const auto counts = sessions.fanout().members().Add(
-      first.slot, first.birth, Subscriber::Make(client_, subscription.options, place), true,
-      kTellMoved);
-  if (counts.total > 1) announce(counts);
-  sessions.RouteChanged(subscription.share_name, subscription.filter);
+  sessions.fanout().members().Add(first.slot, first.birth,
+                                  Subscriber::Make(client_, subscription.options, place), true,
+                                  kTellMoved);
+  sessions.fanout().scopes().Set(first.slot, &client_, client_.MakeScope(subscription.filter),
+                                 true);
+  AnnounceGroup(held_.data()[place]);
   return mqtt::Reason::kSuccess;
+}
+
+void EphemeralSubscriptions::RefreshScopes() {
+  MemberScopes& scopes = client_.sessions().fanout().scopes();
+  for (const Held& held : held_.values()) {
+    if (held.empty() || !held.shared()) continue;
+    std::string scope = client_.MakeScope(mqtt::ParseShared(held.text())->filter);
+    if (scopes.Set(held.slot, &client_, std::move(scope), true)) AnnounceGroup(held);
+  }
 }
 
 void EphemeralSubscriptions::TakeOut(const Held& held) {
@@ -206,11 +212,19 @@ void EphemeralSubscriptions::TakeOut(const Held& held) {
     sessions.RouteChanged({}, held.text());
     return;
   }
-  const auto counts = sessions.fanout().members().Remove(held.slot, held.position(), kTellMoved);
+  sessions.fanout().members().Remove(held.slot, held.position(), kTellMoved);
+  sessions.fanout().scopes().Set(held.slot, &client_, {}, false);
+  AnnounceGroup(held);
+}
+
+void EphemeralSubscriptions::AnnounceGroup(const Held& held) {
+  Sessions& sessions = client_.sessions();
+  const routing::MemberCounts counts = sessions.fanout().members().Counts(held.slot);
   const auto parts = mqtt::ParseShared(held.text());
   TERN_CHECK(parts.has_value(), "a member of a group came by a shared filter");
   sessions.index().Apply(routing::Change::Shared(parts->share_name, parts->filter, sessions.self(),
-                                                 counts.connected, counts.total));
+                                                 counts.connected, counts.total,
+                                                 sessions.fanout().scopes().Encode(held.slot)));
   sessions.RouteChanged(parts->share_name, parts->filter);
 }
 

@@ -40,6 +40,9 @@ class EphemeralSubscriptions {
   // kSuccess or kNoSubscriptionExisted.
   mqtt::Reason Remove(std::string_view text);
 
+  // Tells its shared groups what the client may read now.
+  void RefreshScopes();
+
   [[nodiscard]] bool Has(std::string_view text) { return FindPlace(text) != kNone; }
   [[nodiscard]] std::size_t size();
 
@@ -100,6 +103,8 @@ class EphemeralSubscriptions {
   mqtt::Reason AddToFilter(const Subscription& subscription, std::uint32_t place);
   mqtt::Reason AddToGroup(const Subscription& subscription, std::uint32_t place);
   void TakeOut(const Held& held);
+  // Puts the members that this reactor has of the subscription's group into the index.
+  void AnnounceGroup(const Held& held);
 
   Client& client_;
   std::unique_ptr<Many> many_;  // null up to kLinearMax places

@@ -51,19 +51,20 @@ void Fanout::DeliverOne(Publication& publication, const Subscriber& subscriber,
 void Fanout::DeliverToMember(Publication& publication, SlotPick pick, routing::Stamp stamp) {
   const bool connected = (pick.member & SlotPick::kOffline) == 0;
   const std::uint32_t ordinal = pick.member & ~SlotPick::kOffline;
-  Subscriber* member = members_.Pick(pick.slot, stamp, ordinal, connected);
+  const std::string_view topic = publication.message().topic;
+  Subscriber* member = scopes_.PickReader(members_, pick.slot, stamp, ordinal, connected, topic,
+                                          [](const Subscriber& each) { return each.client; });
+  // A message that no member may read is dropped, and counted, like any other at its delivery.
+  if (member == nullptr && !sessions_.publisher().HasReader(pick.slot, topic)) {
+    member = members_.Pick(pick.slot, stamp, ordinal, connected);
+  }
   if (member == nullptr) {
-    // The last member here went while the message was on its way.
+    // The last member here went, or lost its right, while the message was on its way.
     sessions_.PickAgain(publication, pick.slot);
     return;
   }
   const auto members = members_.Find(pick.slot);
   const auto first = static_cast<std::size_t>(member - members.data());
-  const std::string_view topic = publication.message().topic;
-  // A member that may not receive the message does not swallow it when another one may.
-  for (std::size_t i = 1; i < members.size() && !member->client->MayReceive(topic); ++i) {
-    member = &members[(first + i) % members.size()];
-  }
   const auto strategy = sessions_.settings().shared_subscriptions.strategy;
   const bool any_member = strategy == config::SharedStrategy::kRoundRobin ||
                           strategy == config::SharedStrategy::kRandom ||
@@ -72,13 +73,23 @@ void Fanout::DeliverToMember(Publication& publication, SlotPick pick, routing::S
     // Somebody else of the group may have room: the first one that has, in turn.
     for (std::size_t i = 1; i < members.size(); ++i) {
       Subscriber& other = members[(first + i) % members.size()];
-      if (other.client->has_room() && other.client->MayReceive(topic)) {
+      if (other.client->has_room() && scopes_.MayRead(pick.slot, other.client, topic)) {
         member = &other;
         break;
       }
     }
   }
   DeliverOne(publication, *member, pick.slot);
+}
+
+bool Fanout::PassOn(Client& member, const MessageRef& message, routing::Slot group) {
+  const std::string_view topic = message->view().topic;
+  member.AccessChanged();  // Its scopes may be older than the gate's rules.
+  if (scopes_.MayRead(group, &member, topic) || !sessions_.publisher().HasReader(group, topic)) {
+    return false;
+  }
+  sessions_.PickAgain(message, group);
+  return true;
 }
 
 void Fanout::DeliverMerged(Publication& publication, std::span<const SlotPick> slots,

@@ -15,6 +15,7 @@
 #include "broker/routing/local_subscribers.h"
 #include "broker/session/floor_table.h"
 #include "broker/session/handoff.h"
+#include "broker/session/member_scopes.h"
 #include "broker/session/outbox.h"
 #include "broker/session/publisher.h"
 #include "broker/session/subscription.h"
@@ -61,6 +62,9 @@ class Fanout final : public Subscribers, public HandoffReceiver {
 
   [[nodiscard]] routing::LocalSubscribers<Subscriber>& subscribers() { return subscribers_; }
   [[nodiscard]] routing::LocalMembers<Subscriber>& members() { return members_; }
+  [[nodiscard]] MemberScopes& scopes() { return scopes_; }
+  // The member has lost its right to read the message. Returns true if another one will get it.
+  [[nodiscard]] bool PassOn(Client& member, const MessageRef& message, routing::Slot group);
   // By client and slot.
   [[nodiscard]] FloorTable& floors() { return floors_; }
 
@@ -86,6 +90,7 @@ class Fanout final : public Subscribers, public HandoffReceiver {
   Sessions& sessions_;
   routing::LocalSubscribers<Subscriber> subscribers_;
   routing::LocalMembers<Subscriber> members_;
+  MemberScopes scopes_;
   FloorTable floors_;
   std::vector<Merged> merged_;
   std::vector<std::pair<std::uint32_t, std::uint32_t>> identifiers_;  // index into merged_, id

@@ -113,6 +113,21 @@ void LimitLog::RecordDeniedWill(std::string_view client_id, std::string_view top
             {{"client", client_id}, {"topic", topic}, {"suppressed", admitted->suppressed}});
 }
 
+void LimitLog::RecordReplacedSession(std::string_view client_id, std::string_view old_user,
+                                     std::string_view new_user, std::uint64_t lost,
+                                     std::uint64_t now_ms) {
+  const auto admitted = session_lines_.Admit(std::chrono::milliseconds(now_ms));
+  if (!admitted) return;
+  log::Warn(
+      "session discarded: another user connected with its client identifier; to refuse that, set "
+      "auth.protect_sessions, or bind the identifier to its user",
+      {{"client", client_id},
+       {"old_user", old_user},
+       {"new_user", new_user},
+       {"messages_lost", lost},
+       {"suppressed", admitted->suppressed}});
+}
+
 void LimitLog::ReportLoopDrops(const Counters& counters, std::uint64_t now_ms) {
   for (const LoopDropText& drop : kLoopDropTexts) {
     const auto index = static_cast<std::size_t>(drop.reason);

@@ -28,7 +28,8 @@ class LimitLog {
  public:
   // Minimum time between two lines with the same client and reason.
   static constexpr std::uint64_t kIntervalMs = 10'000;
-  // Maximum per loop for full queues, and again for all other lines that name a client.
+  // Maximum per loop for full queues, for replaced sessions, and for all other lines that name a
+  // client.
   static constexpr std::uint32_t kLinesPerSecond = 5;
 
   // Counts and logs messages that `client_id` does not get. Ignores reasons that are not limits of
@@ -38,12 +39,16 @@ class LimitLog {
   void RecordRefusedSubscription(std::string_view client_id, std::uint64_t now_ms);
   void RecordDeniedStateWill(std::string_view client_id, std::uint64_t now_ms);
   void RecordDeniedWill(std::string_view client_id, std::string_view topic, std::uint64_t now_ms);
+  // A client of `new_user` has ended the durable session of `old_user`, with its `lost` messages.
+  void RecordReplacedSession(std::string_view client_id, std::string_view old_user,
+                             std::string_view new_user, std::uint64_t lost, std::uint64_t now_ms);
   // Logs new drops in the loop's `counters` that no single subscriber causes. Called every turn.
   void ReportLoopDrops(const Counters& counters, std::uint64_t now_ms);
 
  private:
   log::LineLimit queue_lines_{kLinesPerSecond};
   log::LineLimit other_lines_{kLinesPerSecond};
+  log::LineLimit session_lines_{kLinesPerSecond};
   std::array<SubscriberDrops::Count, kDropReasons> loop_drops_;
   std::array<SubscriberDrops::Count, kUnorderedCauses.size()> unordered_;
 };

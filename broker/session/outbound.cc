@@ -80,9 +80,14 @@ bool Outbound::PublisherMay(const mqtt::MessageView& message) {
          sessions_.gate().MayHavePublished(message.publisher, message.topic);
 }
 
+bool Outbound::PassOn(const MessageRef& message, routing::Slot group) {
+  return sessions_.fanout().PassOn(*sessions_.Find(connection_.handle()), message, group);
+}
+
 void Outbound::Deliver(Publication& publication, const Grant& grant) {
   const std::uint32_t publisher = publication.origin().client_hash;
   if (!MayReceive(publication.message())) [[unlikely]] {
+    if (grant.group && PassOn(publication.stored(), *grant.group)) return;
     Drop(DropReason::kNotAuthorized, publication.message(), publisher);
     return;
   }
@@ -229,6 +234,7 @@ void Outbound::Pump() {
     }
     // Rights may have changed while it waited.
     if (!MayReceive(queued.message->view())) [[unlikely]] {
+      if (queued.group && PassOn(queued.message, *queued.group)) continue;
       Drop(DropReason::kNotAuthorized, queued.message->view(), queued.publisher);
       if (queued.sequence != 0) {
         sessions_.store().Finished(connection_.handle(), queued.sequence);

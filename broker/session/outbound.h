@@ -67,10 +67,7 @@ class Outbound {
 
   // Whose right to receive is checked before a message is written; null: nothing is checked.
   void Watch(const auth::Subject* subject) noexcept { subject_ = subject; }
-  [[nodiscard]] bool MayReceive(std::string_view topic) {
-    return subject_ == nullptr || AskGate(topic);
-  }
-  // The same of a message: what is retained is for nobody once its publisher may not say it.
+  // What is retained is for nobody once its publisher may not say it.
   [[nodiscard]] bool MayReceive(const mqtt::MessageView& message) {
     return subject_ == nullptr || (AskGate(message.topic) && PublisherMay(message));
   }
@@ -118,6 +115,9 @@ class Outbound {
   void TraceLost();
 
  private:
+  // See Fanout::PassOn().
+  [[nodiscard]] bool PassOn(const MessageRef& message, routing::Slot group);
+
   struct Queued {
     MessageRef message;
     std::uint64_t sequence = 0;  // of a durable delivery of QoS > 0

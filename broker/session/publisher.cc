@@ -1,9 +1,11 @@
 #include "broker/session/publisher.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 
 #include "broker/mqtt/frame_builder.h"
+#include "broker/session/member_scopes.h"
 #include "storage/base/check.h"
 
 namespace tern::session {
@@ -19,6 +21,12 @@ bool IsHandedOff(routing::Destination to, mqtt::QoS qos, const Ticket& ticket) {
   using Kind = routing::Destination::Kind;
   if (to.kind() == Kind::kNode) return qos == mqtt::QoS::k0 && ticket.number == 0;
   return to.kind() == Kind::kReactor;
+}
+
+bool IsReached(const Publisher::Reached& reached, routing::Destination destination) {
+  using Kind = routing::Destination::Kind;
+  if (destination.kind() == Kind::kReactor) return reached.reactors;
+  return destination.kind() == Kind::kNode ? reached.nodes : reached.shards;
 }
 
 }  // namespace
@@ -50,7 +58,7 @@ void Publisher::Match(std::string_view topic) {
 Publisher::Outcome Publisher::Publish(Publication& publication, Ticket ticket,
                                       const Reached* reached) {
   if (tracer_ != nullptr && !tracer_->taps().empty()) [[unlikely]] {
-    const bool repeated = reached != nullptr && reached->reactors;
+    const bool repeated = reached != nullptr && (reached->reactors || reached->nodes);
     if (!repeated) tracer_->taps().Offer(publication.message());
   }
   Match(publication.message().topic);
@@ -157,6 +165,17 @@ Publisher::Outcome Publisher::PublishToGroup(Publication& publication, routing::
   return HandOver(publication, ticket);
 }
 
+bool Publisher::HasReader(routing::Slot group, std::string_view topic) {
+  Match(topic);
+  for (const routing::MatchedSlot& matched : found_.slots()) {
+    if (!matched.shared() || matched.slot() != group) continue;
+    return std::ranges::any_of(matched.group(), [&](const routing::SharedDestination& members) {
+      return Reaches(members.destination) && CountReaders(members, topic).total != 0;
+    });
+  }
+  return false;
+}
+
 void Publisher::PickElsewhere(const Publication& publication, std::span<const routing::Slot> had,
                               std::optional<routing::Slot> only, bool if_nobody, bool ephemeral,
                               std::vector<Elsewhere>& picks) {
@@ -182,10 +201,9 @@ void Publisher::PickElsewhere(const Publication& publication, std::span<const ro
 
 void Publisher::Collect(const routing::MatchedSlot& matched, const Publication& publication,
                         const Reached* reached) {
-  using Kind = routing::Destination::Kind;
   if (!matched.shared()) {
     for (const routing::Destination destination : matched.destinations()) {
-      if (reached != nullptr && reached->reactors && destination.kind() == Kind::kReactor) continue;
+      if (reached != nullptr && IsReached(*reached, destination)) continue;
       if (Reaches(destination)) Add(destination, {matched.slot(), SlotPick::kEverybody});
     }
     return;
@@ -205,7 +223,14 @@ std::optional<routing::PickedMember> Publisher::PickMember(routing::SharedPicker
                                                            const Counts& counts) {
   members_.clear();
   for (const routing::SharedDestination& member : matched.group()) {
-    if (counts(member.destination)) members_.push_back(member);
+    if (!counts(member.destination)) continue;
+    members_.push_back(member.scopes.empty() ? member
+                                             : CountReaders(member, publication.message().topic));
+    if (members_.back().total == 0) members_.pop_back();
+  }
+  if (members_.empty()) {
+    std::ranges::copy_if(matched.group(), std::back_inserter(members_), counts,
+                         &routing::SharedDestination::destination);
   }
   if (members_.empty()) return std::nullopt;
   const std::uint32_t hash = publication.origin().client_hash;

@@ -60,6 +60,8 @@ class Publisher {
     std::span<const routing::Slot> groups = {};  // a member of each of these
     bool sections = false;                       // whoever PickElsewhere() has named
     bool ephemeral = false;                      // that includes ephemeral members
+    bool nodes = false;                          // the other nodes' subscribers that share nothing
+    bool shards = false;                         // the durable subscribers that share nothing
   };
   // `ticket.number` 0: no answer is wanted, and none is awaited. `reached` null: nobody has it.
   Outcome Publish(Publication& publication, Ticket ticket, const Reached* reached = nullptr);
@@ -95,6 +97,9 @@ class Publisher {
   Outcome PublishToGroup(Publication& publication, routing::Slot group, Ticket ticket = {},
                          const Reached* reached = nullptr);
 
+  // Whether the group has a member, anywhere, that may read the topic.
+  [[nodiscard]] bool HasReader(routing::Slot group, std::string_view topic);
+
  private:
   struct Target {
     routing::Destination destination;
@@ -106,7 +111,8 @@ class Publisher {
                const Reached* reached);
   void CollectShare(const routing::MatchedSlot& matched, const Publication& publication,
                     const Share& share);
-  // Among the members of a group at destinations that `counts` says; nothing: there are none.
+  // Among the members of a group at destinations that `counts` says; nothing: there are none. If
+  // none of them may read the message, it is any, whose destination passes it on or drops it.
   template <typename Counts>
   [[nodiscard]] std::optional<routing::PickedMember> PickMember(routing::SharedPicker& picker,
                                                                 const routing::MatchedSlot& matched,

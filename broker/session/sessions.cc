@@ -330,7 +330,7 @@ bool Sessions::OnTurn(std::uint64_t now) {
   if (!overloaded() && !overload_paused_.empty()) ResumeOverloaded();
   reader_.Quiet();
   // While another loop is behind, nobody wakes this one when it has caught up.
-  return overloaded_ || more_to_check || more_to_enforce;
+  return overloaded_ || more_to_check || more_to_enforce || !pick_again_.empty();
 }
 
 void Sessions::AfterTurn(std::uint64_t turn_ns) {

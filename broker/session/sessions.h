@@ -94,6 +94,7 @@ class Sessions final : public net::HandlerFactory,
     net::Door* door = nullptr;  // counts and logs clients that are rejected for memory
     std::uint64_t publish_bytes_max = UINT64_MAX;  // of publishes that wait for the store
     std::size_t resumed_clients_max = 16;          // admitted while memory is full
+    bool protect_sessions = false;                 // auth.protect_sessions
   };
 
   explicit Sessions(const Environment& environment);
@@ -118,6 +119,14 @@ class Sessions final : public net::HandlerFactory,
   }
   [[nodiscard]] const PacketLimit& packet_limit() const noexcept { return packet_limit_; }
   [[nodiscard]] bool drops_denied_wills() const noexcept { return environment_.drop_denied_wills; }
+
+  [[nodiscard]] bool protects_sessions() const noexcept { return environment_.protect_sessions; }
+  // Whether every node supports life::kKnowsClientRights.
+  [[nodiscard]] bool SharesClientRights() const noexcept {
+    constexpr std::int64_t kFormat = 12;
+    const Gauge* const format = environment_.cluster_format;
+    return format == nullptr || format->Value() >= kFormat;
+  }
 
   // StoreEvents: each goes to the client of the connection, if it is still there.
   void OnClaimed(net::ConnectionHandle connection, const ClaimAnswer& answer) override;

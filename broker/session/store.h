@@ -100,6 +100,10 @@ struct ClaimRequest {
   std::optional<BridgeClaim> bridge = {};
   // Ignored until every node supports life::kPublishesPresence.
   std::optional<PresenceClaim> presence = {};
+  // These two only where every node supports life::kKnowsClientRights.
+  bool protects_sessions = false;  // refused if the client identifier is another user's
+  // Set where the user name does not tell what the client may read (Gate::DecidesByName).
+  std::shared_ptr<const auth::Identity> identity = {};
 };
 
 struct ClaimAnswer {
@@ -116,6 +120,8 @@ struct ClaimAnswer {
   std::vector<Filter> filters = {};  // the session's subscriptions
   // Set if the claim is refused because another node runs the bridge: that node's definition, or 0.
   std::optional<std::uint64_t> runner_definition = {};
+
+  bool belongs_to_other_user = false;  // refused; see ClaimRequest::protects_sessions
 };
 
 struct EndRequest {

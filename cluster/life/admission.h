@@ -38,6 +38,9 @@ inline constexpr directory::FormatVersion kRunsBridges(7);
 inline constexpr directory::FormatVersion kPublishesPresence(8);
 // From which version on users, roles and bans are replicated.
 inline constexpr directory::FormatVersion kReplicatesUsers(8);
+// Claims, sessions and routes carry what a client may read and whose session it is; shards deliver
+// a node's statistics to that node's clients only.
+inline constexpr directory::FormatVersion kKnowsClientRights(12);
 // From which version on nodes report their disk latency to each other.
 inline constexpr directory::FormatVersion kReportsDisks(9);
 // From which version on a shard stores a message body once, and logs a large one in chunks.

@@ -5,5 +5,6 @@ tern_test(accounts
     import_test.cc)
 
 if(TARGET ternmq AND TARGET ternctl)
+  tern_python_test(accounts.ownership ownership_test.py TIMEOUT 240 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
   tern_python_test(accounts.users users_test.py TIMEOUT 240 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
 endif()

@@ -8,5 +8,6 @@ tern_test(auth
     http_test.cc
     jwt_test.cc
     password_file_test.cc
+    read_rules_test.cc
     scram_test.cc
     worker_pool_test.cc)

@@ -5,6 +5,8 @@ import tempfile
 
 from harness import (BrokerTest, OwnBrokerTest, Program, free_port, main, mosquitto_pub, mosquitto_sub, needs, run,
                      wait_for)
+from raw_client import SUBSCRIBE, RawClient, packet, text
+from support.cluster import Cluster
 
 # What a broker has of Mosquitto's names; deploy/docs/monitoring.md lists them, and those that are missing.
 LOADS = ["bytes/received", "bytes/sent", "connections", "publish/dropped", "publish/received", "publish/sent", "sockets"]
@@ -133,6 +135,23 @@ class SysTopicsOtherwise(OwnBrokerTest):
                 with Program(["mosquitto_sub", "-h", "127.0.0.1", "-p", str(port), "-v", "-t", "$SYS/#"]) as watcher:
                     wait_for(lambda: sys_lines(watcher.lines()).keys() >= NAMES,
                              f"mosquitto to publish under all of {sorted(NAMES)}", 20)
+
+
+class SysTopicsInACluster(OwnBrokerTest):
+    def test_a_durable_session_gets_the_statistics_of_its_own_node_only(self):
+        with Cluster(3, {"mqtt.sys_interval": "1s", "cluster.shards": 3}) as nodes:
+            monitors = []
+            # Node N has N clients, so each value names its source.
+            for count, node in enumerate(nodes, 1):
+                for _ in range(count):
+                    client = RawClient(node.port, props={"session_expiry_interval": 600})
+                    self.addCleanup(client.close)
+                    monitors.append((client, str(count)))
+            for client, _ in monitors:
+                client.send(packet(SUBSCRIBE, 2, b"\0\1\0" + text("$SYS/broker/node/clients/connected") + b"\0"))
+            for client, count in monitors:
+                packets = [client.receive() for _ in range(4)]
+                self.assertEqual([each.payload.decode() for each in packets if hasattr(each, "topic")], [count] * 3)
 
 
 if __name__ == "__main__":

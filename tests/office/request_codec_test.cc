@@ -72,6 +72,13 @@ TEST_F(RequestCodec, Connections) {
   claim.will->message = session::MessageRef(message_);
   ExpectFields(request::Claim(claim),
                "1:1 8:70 2:1 c 1:3 4:30 4:20 2:1 u 4:5 4:0" + message_fields_);
+  claim.will.reset();
+  claim.protects_sessions = true;
+  claim.identity = std::make_shared<auth::Identity>();
+  ExpectFields(request::Claim(claim),
+               "1:1 8:70 2:1 c 1:49 4:30 4:20 2:1 u 4:14 1:1 1:0 2:0 2:0 8:0");
+  ExpectFields(request::Resume{kFrom, SharedText("c"), false, 20, 0, {}, 77},
+               "1:12 8:70 2:1 c 1:2 8:77 4:20 8:0 4:0");
   ExpectFields(request::End{{kFrom, true, 30, 9}}, "1:2 8:70 1:3 4:30 8:9");
   ExpectFields(request::Resume{kFrom, SharedText("c"), true, 20, 9, {{8, true}}},
                "1:12 8:70 2:1 c 1:1 4:20 8:9 4:1 8:8 1:1");

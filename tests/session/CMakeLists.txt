@@ -26,6 +26,7 @@ tern_test(session
     replay_order_test.cc
     retained_floor_test.cc
     shared_group_test.cc
+    shared_rights_test.cc
     trace_test.cc
     will_test.cc
     hook_access_test.cc

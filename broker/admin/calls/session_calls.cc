@@ -91,13 +91,13 @@ Outcome DeleteSession(NodeCalls& node, const std::string& client_id) {
   // So that the client is told who ended its connection, and not that another one has its name.
   if (session.connected()) static_cast<void>(KickClient(node, client_id));
   using Ended = std::optional<bool>;  // nothing: there is too much to do
-  const auto ended =
-      Await<Ended>(node.client().loop(), [&client = node.client(), client_id](auto promise) {
-        auto reply = std::make_shared<std::promise<Ended>>(std::move(promise));
-        const bool begun =
-            client.EndSession(client_id, [reply](bool done) { reply->set_value(done); });
-        if (!begun) reply->set_value(std::nullopt);
-      });
+  const auto ended = Await<Ended>(node.client().loop(), [&client = node.client(), client_id,
+                                                         user = session.user_name()](auto promise) {
+    auto reply = std::make_shared<std::promise<Ended>>(std::move(promise));
+    const bool begun =
+        client.EndSession(client_id, user, [reply](bool done) { reply->set_value(done); });
+    if (!begun) reply->set_value(std::nullopt);
+  });
   if (!ended) return TooSlow();
   if (!*ended) return {Kind::kUnavailable, "too many session deletions in progress; retry later"};
   if (**ended) return {};

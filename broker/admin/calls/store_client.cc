@@ -70,12 +70,14 @@ void StoreClient::Finish(net::ConnectionHandle handle) {
 
 // ---- Sessions ---------------------------------------------------------------------------------
 
-bool StoreClient::EndSession(std::string_view client_id, std::function<void(bool)> done) {
+bool StoreClient::EndSession(std::string_view client_id, std::string_view user_name,
+                             std::function<void(bool)> done) {
   session::ClaimRequest claim;
   Request* request = Begin(claim.connection);
   if (request == nullptr) return false;
   request->ended = std::move(done);
   claim.client_id = SharedText(client_id);
+  claim.user_name = user_name;
   claim.clean_start = true;
   claim.window = 1;
   store_.Claim(std::move(claim));

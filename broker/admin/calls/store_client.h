@@ -62,7 +62,9 @@ class StoreClient final : public session::StoreEvents,
   // too much is under way already, and nothing happens.
   //
   // `ended`: false when the client connected again before it was its turn.
-  [[nodiscard]] bool EndSession(std::string_view client_id, std::function<void(bool ended)> done);
+  // `user_name`: the session's.
+  [[nodiscard]] bool EndSession(std::string_view client_id, std::string_view user_name,
+                                std::function<void(bool ended)> done);
   struct RetainedPage {
     std::span<const session::MessageRef> messages;  // good during the call
     std::optional<std::string> next;

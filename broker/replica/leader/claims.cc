@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/replica/leader/placement.h"
 #include "broker/replica/shard/will_owner.h"
 #include "storage/base/check.h"
 
@@ -34,6 +35,13 @@ template <typename Iterator>
   return last;
 }
 
+// The session of an anonymous client is nobody's.
+bool BelongsToOtherUser(const LedClient& client, std::uint64_t user) {
+  const std::uint64_t next =
+      client.waiting != nullptr ? HashUserName(client.waiting->user_name) : 0;
+  return (client.user != 0 && client.user != user) || (next != 0 && next != user);
+}
+
 }  // namespace
 
 std::uint64_t Claims::GetWallTimeMs() const {
@@ -46,6 +54,9 @@ std::uint64_t Claims::GetWallTimeMs() const {
 
 void Claims::Claim(session::ClaimRequest request) {
   LedClient& client = clients_.FindOrAdd(request.client_id);
+  if (request.protects_sessions && BelongsToOtherUser(client, HashUserName(request.user_name))) {
+    return worker_.events.OnClaimed(request.connection, {.belongs_to_other_user = true});
+  }
   if (!client.owner) {
     Begin(client, std::move(request));
     return;
@@ -75,11 +86,25 @@ void Claims::RefuseBridge(const LedClient& client, net::ConnectionHandle connect
   worker_.events.OnClaimed(connection, answer);
 }
 
+void Claims::LogReplacedSession(const LedClient& client, std::string_view new_user) {
+  const SessionRecord* record = shard_->sessions().FindClient(client.id);
+  if (record == nullptr || !record->durable || record->user_name == new_user) return;
+  // Messages of shared groups go to other members.
+  const auto lost = std::ranges::count_if(record->queue.messages(), [](const QueuedMessage& each) {
+    return !each.received && !each.grouped;
+  });
+  worker_.limit_log.RecordReplacedSession(client.id.view(), record->user_name, new_user, lost,
+                                          worker_.now_ms);
+}
+
 void Claims::Begin(LedClient& client, session::ClaimRequest request) {
+  const std::uint64_t user = HashUserName(request.user_name);
+  if (std::exchange(client.user, user) != user) LogReplacedSession(client, request.user_name);
   client.owner = request.connection;
   worker_.owners.Set(request.connection, client);
   // In a cluster the client's node has checked the format, and its directory may be newer.
   if (!worker_.features.writes_format8 && !worker_.lives.clustered()) request.presence.reset();
+  if (!worker_.features.knows_client_rights && !worker_.lives.clustered()) request.identity.reset();
   client.recorded = request.expiry_s > 0 || request.will || request.presence ||
                     client.session != nullptr || client.in_log > 0 ||
                     shard_->sessions().FindClient(client.id) != nullptr || RetainedWillOf(client);
@@ -104,6 +129,9 @@ void Claims::ProposeOpen(LedClient& client, const session::ClaimRequest& request
   open.presence = request.presence;
   has_presence_ = has_presence_ || request.presence.has_value();
   if (!request.bridge) open.wall_time_ms = GetWallTimeMs();
+  std::vector<std::uint8_t> identity;
+  if (request.identity != nullptr) identity = EncodeOwner(*request.identity);
+  open.identity = identity;
   std::vector<std::uint8_t> owner;
   if (request.will) {
     if (request.will->owner != nullptr) owner = EncodeOwner(*request.will->owner);
@@ -249,6 +277,7 @@ void Claims::Resume(const ResumeRequest& request) {
   client.owner = request.connection;
   client.open = true;
   client.recorded = recorded;
+  client.user = recorded ? HashUserName(record->user_name) : request.user;
   worker_.owners.Set(request.connection, client);
   if (client.session == nullptr) return;
   worker_.lists.SetConnected(*client.session, true);
@@ -347,6 +376,7 @@ bool Claims::Restore(Slice& slice) {
     has_presence_ = has_presence_ || record->presence != nullptr;
     if (!record->durable) continue;
     LedSession& session = BeginSession(clients_.FindOrAdd(SharedText(client_id)), record->id);
+    session.client.user = HashUserName(record->user_name);
     session.queues_qos0 = record->bridge != nullptr && record->bridge->claim().queue.keep_qos0;
     RestoreSubscriptions(session, *record);
     feeder_.Count(session, record->queue.messages().size());

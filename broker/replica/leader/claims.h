@@ -3,6 +3,7 @@
 //
 //   claim: nobody owns the identifier -> an entry opens it, granted when that is applied
 //          somebody does -> the owner is told (OnTakenOver); the entry follows its End
+//          it is another user's and the claim protects sessions -> refused
 //          a bridge claims it and another reactor owns it -> refused, unless it is a restore
 //          its last will has RETAIN and is in the outbox -> granted when that is trimmed
 //          it has presence and the outbox is long -> granted when that has become short
@@ -91,6 +92,7 @@ class Claims {
   };
 
   void RefuseBridge(const LedClient& client, net::ConnectionHandle connection);
+  void LogReplacedSession(const LedClient& client, std::string_view new_user);
   void Begin(LedClient& client, session::ClaimRequest request);
   [[nodiscard]] std::optional<std::uint64_t> RetainedWillOf(const LedClient& client);
   void GrantAfterWill(LedClient& client, const Opened& opened);

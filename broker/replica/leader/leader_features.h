@@ -14,9 +14,10 @@ struct LeaderFeatures {
   // These two also require other nodes.
   bool compares = false;  // CompareEntry
   bool logs_ephemeral_picks = false;
+  bool knows_client_rights = true;  // identities of sessions, scopes of shared groups' members
 
   [[nodiscard]] static constexpr LeaderFeatures None() {
-    return {false, false, false, false, false, false};
+    return {false, false, false, false, false, false, false, false, false};
   }
 };
 

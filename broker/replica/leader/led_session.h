@@ -97,6 +97,7 @@ struct LedClient {
   const SharedText id;
   ShardLeader& shard;
   net::ConnectionHandle owner;
+  std::uint64_t user = 0;               // HashUserName() of the owner or the session
   bool open = false;                    // the owner's claim is granted
   bool recorded = false;                // the shard knows of the owner: its end is an entry
   std::uint32_t in_log = 0;             // entries of its that are proposed and not applied

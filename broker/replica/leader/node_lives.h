@@ -36,6 +36,11 @@ inline constexpr std::size_t kNodesMax = net::ConnectionHandle::kReactorsMax / k
   return {FirstReactorOf(node), net::ConnectionHandle::kSlotsMax - 1, UINT32_MAX};
 }
 
+// The origin of a node's statistics, which are only for the clients that are connected to it.
+[[nodiscard]] constexpr net::ConnectionHandle StatisticsOf(NodeNumber node) {
+  return {FirstReactorOf(node), net::ConnectionHandle::kSlotsMax - 2, UINT32_MAX};
+}
+
 class NodeLives {
  public:
   // A cluster of one: all connections are this node's, and of this life.

@@ -28,6 +28,7 @@ struct ResumeRequest {
   std::uint32_t window = 0;
   std::uint64_t sent_up_to = 0;        // the last delivery that the connection's node has
   std::vector<Unfinished> unfinished;  // of these, by number
+  std::uint64_t user = 0;              // HashUserName(), if its claim protected sessions
 };
 
 // What a node calls one of its requests. Whoever leads carries it out once, however many leaders it

@@ -19,6 +19,10 @@ constexpr std::size_t kEntryTargetBytes = std::size_t{256} << 10;
 // Of one target: session, flags, counts.
 constexpr std::size_t kTargetBytes = 15;
 
+bool IsConnectedTo(const LedClient& client, NodeNumber node) {
+  return client.open && NodeOf(client.owner) == node;
+}
+
 }  // namespace
 
 void Publishing::Deliver(session::Publication& publication,
@@ -29,9 +33,12 @@ void Publishing::Deliver(session::Publication& publication,
   const session::RetainedVersion& version = publication.origin().version;
   session::FloorTable& floors = worker_.lists.floors();
   const bool has_floors = publication.message().retain && floors.Concerns(version);
+  const NodeNumber node = NodeOf(publication.origin().connection);
+  const bool is_statistic = publication.origin().connection == StatisticsOf(node);
   for (const session::SlotPick& pick : slots) {
     if (pick.shared()) continue;
     for (const auto& subscriber : worker_.lists.Find(pick.slot, stamp)) {
+      if (is_statistic && !IsConnectedTo(subscriber.session->client, node)) continue;
       if (has_floors && !floors.Admit({subscriber.session, pick.slot}, version)) continue;
       Collect(publication, subscriber);
     }
@@ -87,7 +94,15 @@ void Publishing::DeliverToMember(session::Publication& publication, session::Slo
                                  routing::Stamp stamp) {
   const bool connected = (pick.member & session::SlotPick::kOffline) == 0;
   const std::uint32_t ordinal = pick.member & ~session::SlotPick::kOffline;
-  const auto* member = worker_.lists.Pick(pick.slot, stamp, ordinal, connected);
+  const std::string_view topic = publication.message().topic;
+  const auto* member = worker_.lists.PickReader(pick.slot, stamp, ordinal, connected, topic);
+  if (member == nullptr) {
+    // A message that no member may read is dropped, and counted, like any other at its delivery.
+    member = worker_.lists.Pick(pick.slot, stamp, ordinal, connected);
+    if (member != nullptr && worker_.publisher.HasReader(pick.slot, topic)) {
+      return LeaveOver(publication, *member->group);
+    }
+  }
   if (member == nullptr) {
     auto outcome =
         worker_.publisher.PublishToGroup(publication, pick.slot, worker_.TicketOf(waiter_));

@@ -100,6 +100,7 @@ void StoreLeader::BecomeCluster() {
 
 void StoreLeader::SetFeatures(const LeaderFeatures& features) {
   const LeaderFeatures before = std::exchange(parts_.features, features);
+  if (before.knows_client_rights != features.knows_client_rights) RefreshAccess();
   if (before.replicates_limits == features.replicates_limits || !leads()) return;
   for (const auto& shard : shards_) shard->MaybeProposeLimits();
 }

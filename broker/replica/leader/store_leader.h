@@ -65,6 +65,8 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
 
   // Asked before a will is published in somebody's name; set before the first request.
   void Guard(const auth::Gate& gate) { parts_.gate = &gate; }
+  // The gate has new rules.
+  void RefreshAccess() { parts_.lists.RefreshScopes(); }
   // A store of several sections. Before the first turn.
   void Know(OtherSections& others) { parts_.others = &others; }
   // The node's budget, which applies if other sets hold retained messages too. Not while it leads.

@@ -52,9 +52,9 @@ bool SubscriberLists::Add(LedSession& session, std::string_view text,
   if (placed.status != routing::ChangeStatus::kDone) return false;
   session.subscriptions.Insert(text, {placed.slot, 0, in_log});
   const Member member{subscriber, &groups_.try_emplace(placed.slot.raw(), text).first->second};
-  Announce(share_name, filter,
-           members_.Add(placed.slot, placed.birth, member, connected, UpdateMemberPosition));
-  Tell(share_name, filter);
+  members_.Add(placed.slot, placed.birth, member, connected, UpdateMemberPosition);
+  scopes_.Set(placed.slot, &session, make_scope_(session, filter), connected);
+  Announce(share_name, filter, placed.slot);
   return true;
 }
 
@@ -86,8 +86,8 @@ void SubscriberLists::Unlink(const LedSession& session, std::string_view text,
     const routing::MemberCounts counts =
         members_.Remove(subscription.slot, subscription.position, UpdateMemberPosition);
     if (counts.total == 0) groups_.erase(subscription.slot.raw());
-    Announce(share_name, filter, counts);
-    Tell(share_name, filter);
+    scopes_.Set(subscription.slot, &session, {}, false);
+    Announce(share_name, filter, subscription.slot);
     return;
   }
   floors_.Erase({&session, subscription.slot});
@@ -108,10 +108,25 @@ void SubscriberLists::SetConnected(LedSession& session, bool connected) {
     if (!text.starts_with(kSharePrefix)) break;
     const auto [share_name, filter] = SplitSubscription(text);
     if (share_name.empty()) continue;
-    Announce(share_name, filter,
-             members_.SetConnected(subscription.slot, subscription.position, connected,
-                                   UpdateMemberPosition));
-    Tell(share_name, filter);
+    members_.SetConnected(subscription.slot, subscription.position, connected,
+                          UpdateMemberPosition);
+    scopes_.Set(subscription.slot, &session, make_scope_(session, filter), connected);
+    Announce(share_name, filter, subscription.slot);
+  }
+}
+
+void SubscriberLists::RefreshScopes() {
+  for (const auto& [number, text] : groups_) {
+    const routing::Slot group(number);
+    const auto [share_name, filter] = SplitSubscription(text);
+    const std::uint32_t connected = members_.Counts(group).connected;
+    std::uint32_t position = 0;
+    bool changed = false;
+    for (const Member& member : members_.Find(group)) {
+      const LedSession* const session = member.subscriber.session;
+      changed |= scopes_.Set(group, session, make_scope_(*session, filter), position++ < connected);
+    }
+    if (changed) Announce(share_name, filter, group);
   }
 }
 
@@ -123,8 +138,11 @@ routing::Slot SubscriberLists::SlotOf(const session::Subscription& group) {
 }
 
 void SubscriberLists::Announce(std::string_view share_name, std::string_view filter,
-                               routing::MemberCounts counts) {
-  index_.Apply(routing::Change::Shared(share_name, filter, self_, counts.connected, counts.total));
+                               routing::Slot group) {
+  const routing::MemberCounts counts = members_.Counts(group);
+  index_.Apply(routing::Change::Shared(share_name, filter, self_, counts.connected, counts.total,
+                                       scopes_.Encode(group)));
+  Tell(share_name, filter);
 }
 
 session::Subscription ParseSubscription(std::string_view text) {

@@ -20,6 +20,7 @@
 #include "broker/routing/local_members.h"
 #include "broker/routing/local_subscribers.h"
 #include "broker/session/floor_table.h"
+#include "broker/session/member_scopes.h"
 
 namespace tern::replica {
 
@@ -34,7 +35,11 @@ class SubscriberLists {
     const std::string* group;  // "$share/name/filter"; valid while the group has members here
   };
 
-  SubscriberLists(routing::Index& index, routing::Destination self) : index_(index), self_(self) {}
+  // Returns what a session may read of a shared group's filter; see session::MemberScopes.
+  using MakeScope = std::function<std::string(const LedSession&, std::string_view filter)>;
+
+  SubscriberLists(routing::Index& index, routing::Destination self, MakeScope make_scope)
+      : index_(index), self_(self), make_scope_(std::move(make_scope)) {}
 
   // Adds a subscription that the session does not have, to the session too. False when the index
   // has no room for the filter; nothing changed.
@@ -48,6 +53,8 @@ class SubscriberLists {
   void RemoveAll(LedSession& session);
   // The session's memberships of shared groups count as connected, or not.
   void SetConnected(LedSession& session, bool connected);
+  // Access rules have changed.
+  void RefreshScopes();
 
   [[nodiscard]] std::span<Subscriber> Find(routing::Slot slot, routing::Stamp stamp) {
     return subscribers_.Find(slot, stamp);
@@ -56,6 +63,13 @@ class SubscriberLists {
   [[nodiscard]] const Member* Pick(routing::Slot slot, routing::Stamp stamp, std::uint32_t ordinal,
                                    bool connected) {
     return members_.Pick(slot, stamp, ordinal, connected);
+  }
+  // The same among the members that may read the topic.
+  [[nodiscard]] const Member* PickReader(routing::Slot slot, routing::Stamp stamp,
+                                         std::uint32_t ordinal, bool connected,
+                                         std::string_view topic) {
+    return scopes_.PickReader(members_, slot, stamp, ordinal, connected, topic,
+                              [](const Member& member) { return member.subscriber.session; });
   }
   // Called with share name (or nothing) and filter when that changes, or the number of members.
   using Changed = std::function<void(std::string_view, std::string_view)>;
@@ -84,19 +98,22 @@ class SubscriberLists {
 
   void Unlink(const LedSession& session, std::string_view text,
               const LedSubscription& subscription);
-  void Announce(std::string_view share_name, std::string_view filter, routing::MemberCounts counts);
+  // Puts the members that a group has here into the index, and tells the observer.
+  void Announce(std::string_view share_name, std::string_view filter, routing::Slot group);
   void Tell(std::string_view share_name, std::string_view filter) {
     if (changed_) changed_(share_name, filter);
   }
 
   routing::Index& index_;
   const routing::Destination self_;
+  const MakeScope make_scope_;
   Changed changed_;
   Changed subscribed_;
   Changed leaving_;
   session::FloorTable floors_;
   routing::LocalSubscribers<Subscriber> subscribers_;
   routing::LocalMembers<Member> members_;
+  session::MemberScopes scopes_;
   std::unordered_map<std::uint32_t, std::string> groups_;  // by slot; see Member::group
 };
 

@@ -1,6 +1,9 @@
 #include "broker/replica/leader/worker_parts.h"
 
+#include "broker/auth/read_rules.h"
 #include "broker/replica/leader/outbox_sender.h"
+#include "broker/replica/leader/shard_leader.h"
+#include "broker/replica/shard/will_owner.h"
 
 namespace tern::replica {
 namespace {
@@ -11,6 +14,26 @@ void AnswerWaiter(const Waiter& waiter, session::StoreEvents& events) {
 }
 
 }  // namespace
+
+std::string WorkerParts::MakeScope(const LedSession& session, std::string_view filter) const {
+  if (gate == nullptr || (lives.clustered() && !features.knows_client_rights)) return {};
+  const SessionRecord* record = session.client.shard.shard().sessions().FindSession(session.id);
+  if (record == nullptr || record->bridge != nullptr) return {};
+  std::shared_ptr<const auth::Identity> identity;
+  if (record->identity != nullptr) {
+    if (!DecodeOwner(AsBytes(*record->identity), record->client_id, identity).ok()) return {};
+  } else if (gate->restricted() && gate->DecidesByName()) {
+    auto by_name = std::make_shared<auth::Identity>();
+    by_name->user_name = record->user_name;
+    by_name->client_id = record->client_id;
+    by_name->verified = !record->user_name.empty();
+    identity = std::move(by_name);
+  } else {
+    return {};
+  }
+  return session::EncodeScope(
+      auth::ListReadRules(*gate->access(), gate->accounts(), *identity, filter));
+}
 
 void WorkerParts::CountArrival(std::uint32_t waiter) {
   Waiter complete;

@@ -77,7 +77,7 @@ struct WorkerParts {
         pacer(environment.pacer),
         lives(environment.incarnation),
         queue_memory(environment.queue_memory),
-        lists(environment.index, self),
+        lists(environment.index, self, std::bind_front(&WorkerParts::MakeScope, this)),
         retained(
             {environment.settings.retain_max_messages, environment.settings.retain_max_bytes}) {}
 
@@ -126,6 +126,9 @@ struct WorkerParts {
   OwnerTable<LedClient> owners{sections > kDenseOwnerSetsMax};  // waiting claims included
   std::size_t claims_in_log = 0;  // proposed in this office, and not applied
   std::int64_t now_ms = 0;        // of the loop
+
+  // See SubscriberLists::MakeScope. Empty, too, if the session's rights are not known here.
+  [[nodiscard]] std::string MakeScope(const LedSession& session, std::string_view filter) const;
 
   void MarkActive() { host.scheduler().Mark(section); }
   // Waiters::Arrive() and Close(). The last of them answers the client or the outbox that waits.

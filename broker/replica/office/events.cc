@@ -31,6 +31,7 @@ constexpr std::uint8_t kDurable = 2;
 constexpr std::uint8_t kUnreleased = 4;
 constexpr std::uint8_t kFilters = 8;
 constexpr std::uint8_t kRunsElsewhere = 16;
+constexpr std::uint8_t kOtherUser = 32;
 constexpr std::uint8_t kMatched = 1;
 constexpr std::uint8_t kMore = 1;
 constexpr std::uint8_t kQosMask = 3;
@@ -57,8 +58,9 @@ session::MessageRef ReadMessage(FieldReader& in, BodyReceiver* bodies) {
 
 session::ClaimAnswer ReadClaimAnswer(FieldReader& in) {
   const auto flags = in.Get<std::uint8_t>();
-  in.Demand((flags & ~(kPresent | kDurable | kUnreleased | kFilters | kRunsElsewhere)) == 0);
+  in.Demand(flags < 2 * kOtherUser);
   session::ClaimAnswer answer{(flags & kPresent) != 0, (flags & kDurable) != 0};
+  answer.belongs_to_other_user = (flags & kOtherUser) != 0;
   if ((flags & kUnreleased) != 0) {
     answer.unreleased.resize(in.GetCount(sizeof(std::uint16_t)));
     in.Demand(!answer.unreleased.empty());
@@ -206,7 +208,8 @@ struct EventEncoder {
     out.Put(static_cast<std::uint8_t>(
         (answer.session_present ? kPresent : 0U) | (answer.durable ? kDurable : 0U) |
         (answer.unreleased.empty() ? 0U : kUnreleased) | (answer.filters.empty() ? 0U : kFilters) |
-        (answer.runner_definition ? kRunsElsewhere : 0U)));
+        (answer.runner_definition ? kRunsElsewhere : 0U) |
+        (answer.belongs_to_other_user ? kOtherUser : 0U)));
     if (!answer.unreleased.empty()) {
       out.Put(static_cast<std::uint32_t>(answer.unreleased.size()));
       for (const std::uint16_t packet_id : answer.unreleased) out.Put(packet_id);

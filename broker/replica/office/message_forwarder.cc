@@ -129,11 +129,10 @@ void MessageForwarder::Deliver(const Envelope& envelope, const mqtt::MessageView
         [&groups](const routing::EnumeratedFilter& found) { groups.push_back(found.slot); });
   }
   session::Publisher::Share share{routing::Destination::Kind::kReactor, false, groups};
-  if (envelope.is_logged_pick) {
-    // No leader picks again, so this node does if its last member has left.
+  if (!envelope.is_logged_pick) share.plain = TakeItem(envelope.item) && envelope.plain;
+  // If its last member has left, this node picks again, unless a new leader may do that too.
+  if (envelope.is_logged_pick || envelope.item.oldest == 0) {
     share.fallback = routing::Destination::Reactor(FirstReactorOf(environment_.self));
-  } else {
-    share.plain = TakeItem(envelope.item) && envelope.plain;
   }
   session::Publication publication(message, shared_payload, envelope.origin, environment_.frames);
   environment_.publisher.PublishShare(publication, share, {});

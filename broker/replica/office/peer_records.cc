@@ -3,6 +3,7 @@
 #include "broker/mqtt/topic.h"
 #include "broker/replica/office/operation_writer.h"
 #include "broker/replica/shard/floor_fields.h"
+#include "broker/session/member_scopes.h"
 
 namespace tern::replica {
 namespace {
@@ -13,6 +14,7 @@ enum class PeerOperation : std::uint8_t {
   kEnd = 3,
   kMessage = 4,
   kItem = 5,
+  kScopedRoute = 6,
 };
 
 constexpr std::uint8_t kNodeOwner = 1;
@@ -50,7 +52,12 @@ RouteOwner DecodeRouteOwner(FieldReader& in) {
 bool IsValidRoute(const Route& route) {
   const std::string_view filter = route.filter.substr(mqtt::IsShared(route.filter) ? 1 : 0);
   return mqtt::ValidTopicFilter(filter) && route.share.find('/') == std::string_view::npos &&
-         route.connected <= route.total;
+         route.connected <= route.total &&
+         session::AreScopesValid(route.scopes, {route.connected, route.total});
+}
+
+PeerOperation GetRouteOperation(const Route& route) {
+  return route.scopes.empty() ? PeerOperation::kRoute : PeerOperation::kScopedRoute;
 }
 
 void DecodeRouteOperation(PeerOperation kind, FieldReader& in, PeerRecordHandler& handler) {
@@ -66,7 +73,8 @@ void DecodeRouteOperation(PeerOperation kind, FieldReader& in, PeerRecordHandler
     route.filter = in.GetText();
     route.connected = in.Get<std::uint32_t>();
     route.total = in.Get<std::uint32_t>();
-    in.Demand(kind == PeerOperation::kRoute && IsValidRoute(route));
+    if (kind == PeerOperation::kScopedRoute) route.scopes = AsText(in.GetBytes());
+    in.Demand(kind == GetRouteOperation(route) && IsValidRoute(route));
     if (in.ok()) handler.OnRoute(owner, route);
   }
 }
@@ -104,11 +112,12 @@ void EncodeRoutesBegin(FieldWriter& out, RouteOwner owner, std::uint64_t term) {
 }
 
 void EncodeRoute(FieldWriter& out, RouteOwner owner, const Route& route) {
-  EncodeHeader(out, PeerOperation::kRoute, owner);
+  EncodeHeader(out, GetRouteOperation(route), owner);
   out.PutText(route.share);
   out.PutText(route.filter);
   out.Put(route.connected);
   out.Put(route.total);
+  if (!route.scopes.empty()) out.PutBytes(AsBytes(route.scopes));
 }
 
 void EncodeRoutesEnd(FieldWriter& out, RouteOwner owner) {

@@ -37,6 +37,7 @@ struct Route {
   std::string_view filter;
   std::uint32_t connected = 0;  // members of the group
   std::uint32_t total = 0;      // likewise, or 1 for a filter; 0 withdraws the route
+  std::string scopes = {};      // see routing::SharedDestination; from cluster format 12 on
 };
 
 // What precedes a message for another node's ephemeral clients.

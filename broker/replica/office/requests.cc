@@ -47,6 +47,9 @@ constexpr std::uint8_t kFirstFlag = 1;
 constexpr std::uint8_t kSecondFlag = 2;
 constexpr std::uint8_t kThirdFlag = 4;
 constexpr std::uint8_t kFourthFlag = 8;
+// Of a claim.
+constexpr std::uint8_t kProtectsSessions = 16;
+constexpr std::uint8_t kHasIdentity = 32;
 
 void Begin(FieldWriter& out, RequestKind kind) {
   out.Put(static_cast<std::uint8_t>(kind));
@@ -67,15 +70,19 @@ void ReadClaim(FieldReader& in, RequestHandler handle) {
   session::ClaimRequest request;
   request.connection = ReadConnection(in);
   request.client_id = SharedText(in.GetText());
-  const std::uint8_t flags = ReadFlags(in, kFirstFlag | kSecondFlag | kThirdFlag | kFourthFlag);
+  const std::uint8_t flags = ReadFlags(in, 2U * kHasIdentity - 1);
   request.clean_start = (flags & kFirstFlag) != 0;
+  request.protects_sessions = (flags & kProtectsSessions) != 0;
   request.expiry_s = in.Get<std::uint32_t>();
   request.window = in.Get<std::uint32_t>();
   request.user_name = in.GetText();
   in.Demand(!request.client_id.empty());
   if ((flags & kThirdFlag) != 0) Read(in, request.bridge.emplace());
   if ((flags & kFourthFlag) != 0) Read(in, request.presence.emplace());
-  in.Demand(!request.bridge || !request.presence);
+  if ((flags & kHasIdentity) != 0) {
+    in.Demand(DecodeOwner(in.GetBytes(), request.client_id, request.identity).ok());
+  }
+  in.Demand(!request.bridge || (!request.presence && request.identity == nullptr));
   if ((flags & kSecondFlag) != 0) {
     session::Will will;
     will.delay_s = in.Get<std::uint32_t>();
@@ -221,7 +228,9 @@ void ReadResume(FieldReader& in, RequestHandler handle) {
   ResumeRequest request;
   request.connection = ReadConnection(in);
   request.client_id = SharedText(in.GetText());
-  request.durable = (ReadFlags(in, kFirstFlag) & kFirstFlag) != 0;
+  const std::uint8_t flags = ReadFlags(in, kFirstFlag | kSecondFlag);
+  request.durable = (flags & kFirstFlag) != 0;
+  if ((flags & kSecondFlag) != 0) request.user = in.Get<std::uint64_t>();
   request.window = in.Get<std::uint32_t>();
   request.sent_up_to = in.Get<std::uint64_t>();
   request.unfinished.resize(in.GetCount(9));
@@ -307,13 +316,17 @@ void WriteRequest(OperationWriter& out, const request::Claim& boxed) {
   Begin(out, RequestKind::kClaim);
   out.Put(request.connection.raw());
   out.PutText(request.client_id);
-  out.Put(Flags(request.clean_start, request.will.has_value(), request.bridge.has_value(),
-                request.presence.has_value()));
+  out.Put(
+      static_cast<std::uint8_t>(Flags(request.clean_start, request.will.has_value(),
+                                      request.bridge.has_value(), request.presence.has_value()) |
+                                (request.protects_sessions ? kProtectsSessions : 0U) |
+                                (request.identity != nullptr ? kHasIdentity : 0U)));
   out.Put(request.expiry_s);
   out.Put(request.window);
   out.PutText(request.user_name);
   if (request.bridge) Write(out, *request.bridge);
   if (request.presence) Write(out, *request.presence);
+  if (request.identity != nullptr) out.PutBytes(EncodeOwner(*request.identity));
   if (!request.will) return;
   out.Put(request.will->delay_s);
   out.PutBytes(request.will->owner != nullptr ? EncodeOwner(*request.will->owner)
@@ -430,7 +443,8 @@ void WriteRequest(OperationWriter& out, const request::Resume& request) {
   Begin(out, RequestKind::kResume);
   out.Put(request.connection.raw());
   out.PutText(request.client_id);
-  out.Put(Flags(request.durable));
+  out.Put(Flags(request.durable, request.user != 0));
+  if (request.user != 0) out.Put(request.user);
   out.Put(request.window);
   out.Put(request.sent_up_to);
   out.Put(static_cast<std::uint32_t>(request.unfinished.size()));

@@ -29,6 +29,7 @@ void CountSubscribers(const routing::EnumeratedFilter& filter, RouteOwner owner,
     if (GetLocalOwner(members.destination) != owner) continue;
     route.connected += members.connected;
     route.total += members.total;
+    route.scopes += members.scopes;
   }
 }
 

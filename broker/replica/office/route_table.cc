@@ -109,7 +109,9 @@ void RouteTable::KeepOwnRoute(std::uint32_t set, std::string_view share, std::st
   if (share.empty()) return AddUnmarkedRoute(set, {share, filter, 0, 1});
   const auto members =
       FindMembers(index_, share, filter, session::DestinationOf(set, session::SectionName::kSelf));
-  if (members) AddUnmarkedRoute(set, {share, filter, members->connected, members->total});
+  if (members)
+    AddUnmarkedRoute(
+        set, {share, filter, members->connected, members->total, std::string(members->scopes)});
 }
 
 bool RouteTable::ReceiveBegin(NodeNumber node, RouteOwner owner, std::uint64_t term) {
@@ -179,7 +181,7 @@ void RouteTable::SetCatchAll(std::uint32_t set, bool on) {
 void RouteTable::ApplyRoute(routing::Destination destination, const Route& route) {
   const routing::ChangeResult result = index_.Apply(
       !route.share.empty() ? routing::Change::Shared(route.share, route.filter, destination,
-                                                     route.connected, route.total)
+                                                     route.connected, route.total, route.scopes)
       : route.total != 0   ? routing::Change::Add(route.filter, destination)
                            : routing::Change::Remove(route.filter, destination));
   if (result.status == routing::ChangeStatus::kDone) {
@@ -195,7 +197,7 @@ void RouteTable::AddUnmarkedRoute(std::uint32_t set, const Route& route) {
   } else if (!FindMembers(index_, route.share, route.filter, destination)) {
     // Existing counts may be the newest leader's.
     index_.Apply(routing::Change::Shared(route.share, route.filter, destination, route.connected,
-                                         route.total));
+                                         route.total, route.scopes));
   }
 }
 

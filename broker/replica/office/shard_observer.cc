@@ -13,7 +13,8 @@ LeaderFeatures GetLeaderFeatures(directory::FormatVersion format) {
           .writes_format8 = format >= life::kPublishesPresence,
           .writes_bodies = format >= life::kSharesBodies,
           .orders_retained = format >= life::kOrdersRetained,
-          .batches_entries = format >= life::kBatchesEntries};
+          .batches_entries = format >= life::kBatchesEntries,
+          .knows_client_rights = format >= life::kKnowsClientRights};
 }
 
 ShardObserver::ShardObserver(Environment environment) : environment_(std::move(environment)) {

@@ -84,7 +84,7 @@ void StoreProxy::SendResumeSlice() {
       if (!AwaitsResume(connection)) continue;
       connection.leader_epoch = leader_epoch_;
       Forward(request::Resume{handle, connection.client_id, connection.durable, connection.window,
-                              connection.sent_up_to, connection.unfinished});
+                              connection.sent_up_to, connection.unfinished, connection.user});
     }
   }
   ends_.Release(slice, [this](const Operation& request) { way_->Send(request); });

@@ -155,6 +155,7 @@ class StoreProxy final : public EventSink {
     bool durable = false;
     bool has_presence = false;
     bool published = false;  // see Remember()
+    std::uint64_t user = 0;  // see ResumeRequest
     std::uint64_t sent_up_to = 0;
     std::vector<ResumeRequest::Unfinished> unfinished;  // by number
     std::vector<Owed> owed;                             // in the order of the requests

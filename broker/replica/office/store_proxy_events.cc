@@ -32,7 +32,7 @@ struct StoreProxy::EventFilter {
   bool operator()(const event::Claimed& e) const {
     if (!proxy.Answered(handle, Answer::kClaimed, 0)) return false;
     Connection& connection = *proxy.Find(handle);
-    connection.granted = !e.answer.runner_definition;
+    connection.granted = !e.answer.runner_definition && !e.answer.belongs_to_other_user;
     connection.leader_epoch = proxy.leader_epoch_;
     connection.durable = e.answer.durable;
     return true;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/replica/leader/placement.h"
 #include "broker/replica/office/store_proxy.h"
 
 namespace tern::replica {
@@ -37,6 +38,7 @@ struct StoreProxy::RequestForwarder {
     connection = {};
     connection.client_id = claim.client_id;
     connection.window = claim.window;
+    if (claim.protects_sessions) connection.user = HashUserName(claim.user_name);
     connection.has_presence = claim.presence.has_value();
     proxy.SendOwed(value, claim.connection, Answer::kClaimed, 0);
   }

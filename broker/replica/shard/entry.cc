@@ -37,6 +37,8 @@ constexpr std::uint8_t kFormat8EntryVersion = 4;
 constexpr std::uint8_t kBodyEntryVersion = 5;
 // Of a retain with a version, a subscribe with a floor, and a pick of an ephemeral member.
 constexpr std::uint8_t kOrderEntryVersion = 6;
+// Of an open entry with an identity. 7 is that of a batch.
+constexpr std::uint8_t kIdentityEntryVersion = 8;
 
 // An entry begins with its source, its bridge or its wall time. Only that differs between versions.
 template <typename Fields>
@@ -85,6 +87,7 @@ std::uint8_t VersionOf(const Fields& fields) {
   if constexpr (HasSource<Fields>) return fields.source.oldest != 0 ? 2 : 1;
   if constexpr (std::is_same_v<Fields, OpenEntry>) {
     if (fields.bridge) return kBridgeEntryVersion;
+    if (!fields.identity.empty()) return kIdentityEntryVersion;
   }
   if constexpr (HasWallTime<Fields>) return fields.wall_time_ms != 0 ? kFormat8EntryVersion : 1;
   return 1;
@@ -92,11 +95,12 @@ std::uint8_t VersionOf(const Fields& fields) {
 
 template <typename Fields>
 void WritePresenceFields(FieldWriter& out, std::uint8_t version, const Fields& fields) {
-  if (version != kFormat8EntryVersion) return;
+  if (version != kFormat8EntryVersion && version != kIdentityEntryVersion) return;
   out.Put(fields.wall_time_ms);
   if constexpr (std::is_same_v<Fields, OpenEntry>) {
     out.Put(static_cast<std::uint8_t>(fields.presence.has_value()));
     if (fields.presence) Write(out, *fields.presence);
+    if (version == kIdentityEntryVersion) out.PutBytes(fields.identity);
   } else if constexpr (std::is_same_v<Fields, CloseEntry>) {
     out.Put(static_cast<std::uint8_t>(fields.reason));
   }
@@ -104,7 +108,7 @@ void WritePresenceFields(FieldWriter& out, std::uint8_t version, const Fields& f
 
 template <typename Fields>
 void ReadPresenceFields(FieldReader& in, std::uint8_t version, Fields& fields) {
-  const bool present = version == kFormat8EntryVersion;
+  const bool present = version == kFormat8EntryVersion || version == kIdentityEntryVersion;
   fields.wall_time_ms = present ? in.Get<std::uint64_t>() : 0;
   in.Demand(fields.wall_time_ms <= kWallTimeMsMax);
   if constexpr (std::is_same_v<Fields, OpenEntry>) {
@@ -112,6 +116,9 @@ void ReadPresenceFields(FieldReader& in, std::uint8_t version, Fields& fields) {
     in.Demand(flags <= 1);
     fields.presence.reset();
     if (flags == 1) Read(in, fields.presence.emplace());
+    in.Demand(flags == 0 || fields.wall_time_ms != 0);
+    fields.identity = {};
+    if (version == kIdentityEntryVersion) fields.identity = in.GetBytes();
   } else if constexpr (std::is_same_v<Fields, CloseEntry>) {
     fields.reason = session::DisconnectReason::kUnknown;
     if (present) Read(in, fields.reason);

@@ -81,6 +81,8 @@ struct OpenEntry {
   // bridge's entry.
   std::uint64_t wall_time_ms = 0;
   std::optional<session::PresenceClaim> presence = {};  // only with a wall time
+  // The client's, as EncodeOwner() wrote it; means nothing to a shard. From cluster format 12 on.
+  std::span<const std::uint8_t> identity = {};
 };
 
 struct CloseEntry {
@@ -256,7 +258,7 @@ struct ShardEntry {
 };
 
 // The newest that this program reads. Each entry is written in the oldest version that has it.
-inline constexpr std::uint8_t kEntryVersion = 6;
+inline constexpr std::uint8_t kEntryVersion = 8;
 
 [[nodiscard]] std::vector<std::uint8_t> EncodeEntry(const ShardEntry& entry);
 // The same bytes of an entry with these fields, behind what `out` has. For each kind of

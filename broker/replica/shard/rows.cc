@@ -21,6 +21,8 @@ constexpr std::uint8_t kDroppedVersion = 2;
 constexpr std::uint8_t kBridgeRowVersion = 2;
 // Of a record whose connection has presence.
 constexpr std::uint8_t kPresenceRowVersion = 3;
+// Of a session with an identity, which precedes a row of an earlier version.
+constexpr std::uint8_t kIdentityRowVersion = 4;
 // Of an item of the outbox with picks.
 constexpr std::uint8_t kPicksVersion = 2;
 // Of a shard's numbers while some are deferred.
@@ -207,6 +209,10 @@ Status DecodeOrderRow(const char* what, std::string_view value,
 
 std::string_view EncodeRow(FieldWriter& out, const SessionRecord& record) {
   out.Clear();
+  if (record.identity != nullptr) {
+    out.Put(kIdentityRowVersion);
+    out.PutBytes(AsBytes(*record.identity));
+  }
   if (record.presence != nullptr) {
     out.Put(kPresenceRowVersion);
     Write(out, *record.presence);
@@ -236,6 +242,11 @@ std::string_view EncodeRow(FieldWriter& out, const SessionRecord& record) {
 
 Status DecodeRow(std::string_view value, SessionRecord& record) {
   const auto read = [&](std::uint8_t version, FieldReader& in) {
+    if (version == kIdentityRowVersion) {
+      record.identity = std::make_unique<std::string>(AsText(in.GetBytes()));
+      version = in.Get<std::uint8_t>();
+      in.Demand(!record.identity->empty() && version != 0 && version < kIdentityRowVersion);
+    }
     bool has_bridge = version == kBridgeRowVersion;
     if (version == kPresenceRowVersion) {
       record.presence = std::make_unique<session::PresenceClaim>();
@@ -269,7 +280,7 @@ Status DecodeRow(std::string_view value, SessionRecord& record) {
     record.will->owner = AsText(in.GetBytes());
     record.will->message = ReadMessage(in);
   };
-  return DecodeVersions("a session", value, kPresenceRowVersion, read);
+  return DecodeVersions("a session", value, kIdentityRowVersion, read);
 }
 
 std::string_view EncodeRow(FieldWriter& out, const session::SubscriptionOptions& options) {

@@ -73,6 +73,7 @@ void SessionRecord::AddTo(StateHash& hash) const {
     Add(hash, replay.options);
   }
   if (bridge != nullptr) bridge->AddTo(hash);
+  if (identity != nullptr) hash.Add(*identity);
   if (presence != nullptr) {
     hash.Add(presence->address);
     hash.Add(static_cast<std::uint8_t>(presence->retain));
@@ -121,6 +122,8 @@ SessionRecords::Opened SessionRecords::Open(const OpenEntry& open, std::uint64_t
   }
   record->durable = opened.durable;
   record->resumed = opened.present;
+  const bool has_identity = opened.durable && !open.identity.empty();
+  record->identity = has_identity ? std::make_unique<std::string>(AsText(open.identity)) : nullptr;
   record->connection = open.connection;
   record->incarnation = open.incarnation;
   record->expiry_s = open.expiry_s;
@@ -319,6 +322,7 @@ void SessionRecords::EndSession(SessionRecord& record) {
   record.replays.clear();
   record.last_replay = 0;
   record.bridge.reset();
+  record.identity.reset();
   Unlist(record);
 }
 

@@ -94,6 +94,7 @@ struct SessionRecord {
   std::unique_ptr<KeptWill> will;
   std::unique_ptr<BridgeRecord> bridge;              // null unless a bridge has claimed the session
   std::unique_ptr<session::PresenceClaim> presence;  // set while a disconnected event is owed
+  std::unique_ptr<std::string> identity;             // of a session's last client; see OpenEntry
   KeptSubscriptions subscriptions;
   SessionQueue queue;
   std::map<std::uint16_t, ReceivedQos2> received;  // by packet identifier
