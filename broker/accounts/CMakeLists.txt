@@ -1,6 +1,7 @@
 tern_library(tern_accounts
   SOURCES
     change.cc
+    deletion.cc
     encoding.cc
     replica.cc
     validation.cc

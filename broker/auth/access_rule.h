@@ -54,6 +54,7 @@ class RuleList {
   [[nodiscard]] Opinion Ask(Action action, std::string_view topic, const Names& names) const;
 
   [[nodiscard]] bool empty() const noexcept { return rules_.empty(); }
+  [[nodiscard]] bool has_grants() const noexcept { return rules_.size() > denials_; }
   [[nodiscard]] std::span<const AccessRule> rules() const noexcept { return rules_; }
 
  private:

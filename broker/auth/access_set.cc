@@ -18,7 +18,8 @@ namespace {
 
 class Loader {
  public:
-  explicit Loader(const config::Auth& settings) : settings_(settings) {}
+  Loader(const config::Auth& settings, const AccessSet* previous)
+      : settings_(settings), previous_(previous) {}
 
   LoadedAccess Run(std::span<const config::Listener> listeners) {
     Take("auth.password_file", settings_.password_file, ParsePasswords, set_.passwords);
@@ -30,6 +31,7 @@ class Loader {
                        set_.listener_passwords);
       LoadListenerFile(key + "acl_file", listeners[i].acl_file, ParseAcl, set_.listener_acls);
     }
+    if (previous_ != nullptr) KeepDenialsOfBlankFiles(listeners);
     if (settings_.jwt.enabled()) Jwt();
     CheckHttpCaFile();
     if (loaded_.problems.empty()) loaded_.set = std::make_shared<AccessSet>(std::move(set_));
@@ -71,6 +73,25 @@ class Loader {
       Report(path, key, parsed.warnings, loaded_.warnings);
     }
     into = std::move(parsed.file);
+  }
+
+  void KeepDenialsOfBlankFiles(std::span<const config::Listener> listeners) {
+    if (set_.acl && previous_->acl) KeepDenials(settings_.acl_file, *previous_->acl, *set_.acl);
+    for (const config::Listener& listener : listeners) {
+      const auto old = previous_->listener_acls.find(MakeFileId(listener.acl_file));
+      const auto now = set_.listener_acls.find(MakeFileId(listener.acl_file));
+      if (old == previous_->listener_acls.end() || now == set_.listener_acls.end()) continue;
+      KeepDenials(listener.acl_file, old->second, now->second);
+    }
+  }
+
+  void KeepDenials(const std::string& path, const AclFile& old, AclFile& file) {
+    if (!file.blank) return;
+    file = CopyDenials(old);
+    if (file.anonymous.empty() && file.users.empty() && file.patterns.empty()) return;
+    loaded_.warnings.push_back(path +
+                               ": the ACL file is empty, so its previous deny rules stay in force; "
+                               "to remove them, write a comment line into the file and reload");
   }
 
   // A file that several listeners name is read once.
@@ -118,9 +139,37 @@ class Loader {
   }
 
   const config::Auth& settings_;
+  const AccessSet* const previous_;
   AccessSet set_;
   LoadedAccess loaded_;
 };
+
+bool HasUserGrants(const Accounts& accounts, const User& user) {
+  return user.rules.has_grants() || std::ranges::any_of(user.roles, [&](const std::string& role) {
+           return accounts.roles.Find(role)->rules.has_grants();
+         });
+}
+
+bool HasFileGrants(const AclFile& file, std::string_view user_name) {
+  const auto section = file.users.find(user_name);
+  return file.patterns.has_grants() ||
+         (section != file.users.end() && section->second.has_grants());
+}
+
+// A deleted user's rules are gone before its connections and its wills are.
+bool IsDeletedUser(const Accounts* accounts, const Identity& identity) {
+  if (accounts == nullptr || !identity.verified) return false;
+  return identity.provider == kAccountProvider ? accounts->users.Find(identity.user_name) == nullptr
+                                               : HasDeletionBan(*accounts, identity.user_name);
+}
+
+bool HasStoredDenial(const AccessSet& set, const Accounts* accounts, FileId acl, Action action,
+                     std::string_view topic, const Names& names) {
+  const User* const user = FindRestrictedUser(accounts, names.user_name);
+  return set.HasFileDenial(acl, action, topic, names) ||
+         (user != nullptr &&
+          AskUserRules(*accounts, *user, action, topic, names) == Opinion::kDenied);
+}
 
 }  // namespace
 
@@ -141,6 +190,14 @@ bool AccessSet::HasPasswordEntry(const Identity& identity) const {
                              [&](const auto& entry) { return has_entry(entry.second); });
 }
 
+bool AccessSet::ListsUser(const std::string& user_name) const {
+  return (passwords && passwords->users.contains(user_name)) ||
+         (scram && scram->users.contains(user_name)) ||
+         std::ranges::any_of(listener_passwords, [&](const auto& entry) {
+           return entry.second.users.contains(user_name);
+         });
+}
+
 Opinion AccessSet::AskAclFile(FileId id, Action action, std::string_view topic,
                               const Names& names) const {
   if (const auto own = listener_acls.find(id); own != listener_acls.end()) {
@@ -154,8 +211,42 @@ Opinion AccessSet::AskAclFile(FileId id, Action action, std::string_view topic,
   return opinion;
 }
 
-LoadedAccess LoadAccess(const config::Auth& settings, std::span<const config::Listener> listeners) {
-  return Loader(settings).Run(listeners);
+bool AccessSet::HasFileDenial(FileId id, Action action, std::string_view topic,
+                              const Names& names) const {
+  const auto denies = [&](const auto& entry) {
+    return HasAclDenial(entry.second, action, topic, names);
+  };
+  if (const auto own = listener_acls.find(id); own != listener_acls.end()) return denies(*own);
+  return (acl && HasAclDenial(*acl, action, topic, names)) ||
+         (id != kCommonFile && std::ranges::any_of(listener_acls, denies));
+}
+
+LoadedAccess LoadAccess(const config::Auth& settings, std::span<const config::Listener> listeners,
+                        const AccessSet* previous) {
+  return Loader(settings, previous).Run(listeners);
+}
+
+const char* ExplainBlockedBridge(const AccessSet& set, const Accounts* accounts,
+                                 const Identity& identity) {
+  if (identity.provider != kBridgeProvider || !identity.verified) return nullptr;
+  const std::string& name = identity.user_name;
+  const User* const user = accounts != nullptr ? accounts->users.Find(name) : nullptr;
+  if (user != nullptr && user->disabled) {
+    return "its local_user is disabled; enable it with ternctl user enable";
+  }
+  if (accounts != nullptr && FindUserBan(*accounts, name) != nullptr) {
+    return HasDeletionBan(*accounts, name)
+               ? "its local_user was deleted; create it again with ternctl user add"
+               : "its local_user is banned; see ternctl ban list";
+  }
+  if (!set.acl && (user == nullptr || !user->restricted)) {
+    if (user != nullptr || set.ListsUser(name)) return nullptr;
+    return "its local_user does not exist; create it with ternctl user add, or unset local_user";
+  }
+  // Running would only drop the whole queue as not authorized.
+  if (user != nullptr && HasUserGrants(*accounts, *user)) return nullptr;
+  if (set.acl && HasFileGrants(*set.acl, name)) return nullptr;
+  return "no rule allows its local_user anything; add one to the user or to auth.acl_file";
 }
 
 Opinion AskStoredRules(const AccessSet& set, const Accounts* accounts, FileId acl, Action action,
@@ -163,7 +254,10 @@ Opinion AskStoredRules(const AccessSet& set, const Accounts* accounts, FileId ac
   const User* const user = FindRestrictedUser(accounts, names.user_name);
   if (user == nullptr) return set.AskAclFile(acl, action, topic, names);
   const Opinion own = AskUserRules(*accounts, *user, action, topic, names);
-  if (own == Opinion::kDenied || (own == Opinion::kAllowed && acl == kCommonFile)) return own;
+  if (own == Opinion::kDenied) return own;
+  if (own == Opinion::kAllowed && acl == kCommonFile) {
+    return set.HasFileDenial(acl, action, topic, names) ? Opinion::kDenied : own;
+  }
   const Opinion of_file = set.AskAclFile(acl, action, topic, names);
   return of_file == Opinion::kAllowed ? of_file : Opinion::kDenied;
 }
@@ -174,15 +268,19 @@ bool Allowed(const AccessSet& set, const Identity& identity, Action action, std:
       !IsOwnStateTopic(topic, identity.client_id)) {
     return false;
   }
-  // A deleted user's rules are gone some turns before its connections are.
-  if (accounts != nullptr && identity.provider == kAccountProvider &&
-      accounts->users.Find(identity.user_name) == nullptr) {
+  if (IsDeletedUser(accounts, identity) ||
+      ExplainBlockedBridge(set, accounts, identity) != nullptr) {
     return false;
   }
   const Names names = identity.names();
   if (identity.rules != nullptr) {
     const Opinion opinion = identity.rules->Ask(action, topic, names);
-    if (opinion != Opinion::kSilent) return opinion == Opinion::kAllowed;
+    if (opinion == Opinion::kDenied) return false;
+    if (opinion == Opinion::kAllowed) {
+      // Only a bridge without local_user has rules of its own, and no others apply to it.
+      return identity.provider == kBridgeProvider ||
+             !HasStoredDenial(set, accounts, identity.files.acl, action, topic, names);
+    }
   }
   const Opinion stored = AskStoredRules(set, accounts, identity.files.acl, action, topic, names);
   if (stored != Opinion::kSilent) return stored == Opinion::kAllowed;

@@ -34,7 +34,7 @@ const char* FindBan(const Accounts& accounts, const Names& names, const net::Pee
   if (IsBanned(accounts, MakeNameKey(BanKind::kClient, names.client_id))) {
     return "the client identifier is banned";
   }
-  if (IsBanned(accounts, MakeNameKey(BanKind::kUser, names.user_name))) return "the user is banned";
+  if (FindUserBan(accounts, names.user_name) != nullptr) return "the user is banned";
   if (!peer.known()) return nullptr;
   for (std::size_t length = 0; length < accounts.network_bans.size(); ++length) {
     if (accounts.network_bans[length] != 0 &&
@@ -90,9 +90,21 @@ std::optional<Denial> FindBindingDenial(const Accounts& accounts, const Names& n
                 kUsersRule};
 }
 
+const Ban* FindUserBan(const Accounts& accounts, std::string_view user_name) {
+  if (accounts.bans.empty()) return nullptr;
+  const Ban* const ban = accounts.bans.Find(MakeNameKey(BanKind::kUser, user_name));
+  return ban != nullptr && !ban->IsExpired(GetUnixSeconds()) ? ban : nullptr;
+}
+
+bool HasDeletionBan(const Accounts& accounts, std::string_view user_name) {
+  if (accounts.bans.empty() || accounts.users.Find(user_name) != nullptr) return false;
+  const Ban* const ban = FindUserBan(accounts, user_name);
+  return ban != nullptr && ban->reason.starts_with(kDeletionBanPrefix);
+}
+
 std::optional<bool> CheckLogin(const Accounts& accounts, const Identity& identity) {
-  // The broker's own bridges use a name only for its rules.
-  if (!identity.verified || identity.provider == "bridge") return std::nullopt;
+  // The broker's own bridges do not log in; see ExplainBlockedBridge().
+  if (!identity.verified || identity.provider == kBridgeProvider) return std::nullopt;
   const bool own_login = identity.provider == kAccountProvider;
   const User* const user = accounts.users.Find(identity.user_name);
   if (user == nullptr) return own_login ? std::optional(false) : std::nullopt;

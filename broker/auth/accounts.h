@@ -60,6 +60,9 @@ struct Ban {
   }
 };
 
+// Reasons of the bans that replace deleted users (broker/accounts/deletion.h) start with this.
+inline constexpr std::string_view kDeletionBanPrefix = "deleted while ";
+
 struct Accounts {
   std::uint64_t revision = 0;  // number of changes so far
   SortedTable<User> users;
@@ -94,6 +97,12 @@ struct Denial {
 
 // Checks whether the client identifier is bound to other users. After authentication only.
 [[nodiscard]] std::optional<Denial> FindBindingDenial(const Accounts& accounts, const Names& names);
+
+// Returns the ban of this user name, or null if there is none or it has expired.
+[[nodiscard]] const Ban* FindUserBan(const Accounts& accounts, std::string_view user_name);
+
+// Whether there is no such user, and a ban has taken its place.
+[[nodiscard]] bool HasDeletionBan(const Accounts& accounts, std::string_view user_name);
 
 // Returns whether the identity's login is still valid, or nothing if its provider decides that.
 [[nodiscard]] std::optional<bool> CheckLogin(const Accounts& accounts, const Identity& identity);

@@ -82,6 +82,21 @@ class Parser {
   std::size_t number_ = 0;
 };
 
+Opinion AskUserSection(const AclFile& file, Action action, std::string_view topic,
+                       const Names& names) {
+  if (names.user_name.empty()) return file.anonymous.Ask(action, topic, names);
+  const auto found = file.users.find(names.user_name);
+  return found == file.users.end() ? Opinion::kSilent : found->second.Ask(action, topic, names);
+}
+
+RuleList CopyDenyRules(const RuleList& list) {
+  RuleList denials;
+  for (const AccessRule& rule : list.rules()) {
+    if (rule.access == Access::kDeny) denials.Add(rule);
+  }
+  return denials;
+}
+
 }  // namespace
 
 std::string ParseRule(std::string_view text, bool pattern, AccessRule& rule) {
@@ -106,24 +121,35 @@ std::string ParseRule(std::string_view text, bool pattern, AccessRule& rule) {
 ParsedAcl ParseAcl(std::string_view text) {
   Parser parser;
   ForEachLine(text, [&](std::size_t number, std::string_view line) { parser.Line(number, line); });
-  return parser.Take();
+  ParsedAcl parsed = parser.Take();
+  parsed.file.blank = text.find_first_not_of(" \t\r\n") == std::string_view::npos;
+  return parsed;
 }
 
 Opinion AskAcl(const AclFile& file, Action action, std::string_view topic, const Names& names) {
-  const RuleList* own = &file.anonymous;
-  if (!names.user_name.empty()) {
-    const auto found = file.users.find(names.user_name);
-    own = found != file.users.end() ? &found->second : nullptr;
-  }
-  if (own != nullptr) {
-    const Opinion opinion = own->Ask(action, topic, names);
-    if (opinion != Opinion::kSilent) return opinion;
-  }
+  const Opinion own = AskUserSection(file, action, topic, names);
+  if (own != Opinion::kSilent) return own;
   const bool dangerous = names.user_name.find_first_of("+#") != std::string_view::npos ||
                          names.client_id.find_first_of("+#") != std::string_view::npos;
   if (dangerous) return Opinion::kDenied;
   const Opinion opinion = file.patterns.Ask(action, topic, names);
   return opinion == Opinion::kAllowed ? opinion : Opinion::kDenied;
+}
+
+bool HasAclDenial(const AclFile& file, Action action, std::string_view topic, const Names& names) {
+  const Opinion own = AskUserSection(file, action, topic, names);
+  if (own != Opinion::kSilent) return own == Opinion::kDenied;
+  return file.patterns.Ask(action, topic, names) == Opinion::kDenied;
+}
+
+AclFile CopyDenials(const AclFile& file) {
+  AclFile denials;
+  denials.anonymous = CopyDenyRules(file.anonymous);
+  denials.patterns = CopyDenyRules(file.patterns);
+  for (const auto& [name, rules] : file.users) {
+    if (RuleList own = CopyDenyRules(rules); !own.empty()) denials.users[name] = std::move(own);
+  }
+  return denials;
 }
 
 }  // namespace tern::auth

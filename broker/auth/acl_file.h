@@ -26,6 +26,7 @@ struct AclFile {
   RuleList anonymous;
   std::map<std::string, RuleList, std::less<>> users;
   RuleList patterns;
+  bool blank = false;  // the text had nothing but white space
 };
 
 struct ParsedAcl {
@@ -41,6 +42,13 @@ struct ParsedAcl {
 // whose user name or identifier holds a wildcard gets nothing from patterns.
 [[nodiscard]] Opinion AskAcl(const AclFile& file, Action action, std::string_view topic,
                              const Names& names);
+
+// Whether a `deny` rule decides that, rather than the lack of a rule.
+[[nodiscard]] bool HasAclDenial(const AclFile& file, Action action, std::string_view topic,
+                                const Names& names);
+
+// Returns a file with only the `deny` rules of `file`.
+[[nodiscard]] AclFile CopyDenials(const AclFile& file);
 
 // One rule, without the leading word: "read a/b", "a/b". Returns the sentence of what is wrong.
 [[nodiscard]] std::string ParseRule(std::string_view text, bool pattern, AccessRule& rule);

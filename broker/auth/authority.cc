@@ -28,22 +28,21 @@ Bytes RandomSecret() {
 
 Authority::Authority(const config::Auth& settings, std::shared_ptr<const AccessSet> access,
                      Executor* executor, std::unique_ptr<Provider> hooks)
-    : settings_(settings), access_(std::move(access)), scram_secret_(RandomSecret()) {
+    : settings_(settings),
+      access_(std::move(access)),
+      executor_(executor),
+      scram_secret_(RandomSecret()) {
   TERN_CHECK(access_ != nullptr, "an authority has files to go by");
   const bool passwords = !settings_.password_file.empty();
   const bool any_passwords = passwords || !access_->listener_passwords.empty();
   const bool http = !settings_.http.url.empty();
-  if ((any_passwords || settings_.jwt.enabled()) && executor == nullptr) {
-    pool_ = std::make_unique<WorkerPool>(kHashThreads, kHashQueueMax);
-    executor = pool_.get();
-  }
   const bool hooked = hooks != nullptr;
   if (hooked) chain_.push_back(std::move(hooks));
   chain_.push_back(std::make_unique<CertificateProvider>());
   if (settings_.jwt.enabled()) {
-    chain_.push_back(std::make_unique<JwtProvider>(settings_.jwt, *executor));
+    chain_.push_back(std::make_unique<JwtProvider>(settings_.jwt, GetExecutor()));
   }
-  if (any_passwords) chain_.push_back(std::make_unique<PasswordProvider>(*executor, !http));
+  if (any_passwords) chain_.push_back(std::make_unique<PasswordProvider>(GetExecutor(), !http));
   if (http) {
     auto provider = std::make_unique<HttpProvider>(settings_.http);
     http_ = provider.get();
@@ -59,7 +58,7 @@ Authority::~Authority() {
 
 std::shared_ptr<const AccessSet> Authority::Reload(std::span<const config::Listener> listeners,
                                                    std::vector<std::string>& problems) {
-  LoadedAccess loaded = LoadAccess(settings_, listeners);
+  LoadedAccess loaded = LoadAccess(settings_, listeners, access_.get());
   for (const std::string& warning : loaded.warnings) log::Warn(warning);
   for (const std::string& problem : loaded.problems) log::Error(problem);
   problems.insert(problems.end(), loaded.problems.begin(), loaded.problems.end());
@@ -76,13 +75,20 @@ std::shared_ptr<const AccessSet> Authority::Reload(std::span<const config::Liste
 
 void Authority::UseAccounts(const AccountSource& accounts) {
   accounts_ = &accounts;
-  if (pool_ == nullptr) pool_ = std::make_unique<WorkerPool>(kHashThreads, kHashQueueMax);
   const auto next = std::ranges::find_if(chain_, [](const auto& provider) {
     const std::string_view name = provider->name();
     return name == "password_file" || name == "http" || name == "anonymous";
   });
   const bool last = settings_.password_file.empty() && http_ == nullptr;
-  chain_.insert(next, std::make_unique<AccountProvider>(*pool_, last));
+  chain_.insert(next, std::make_unique<AccountProvider>(GetExecutor(), last));
+}
+
+Executor& Authority::GetExecutor() {
+  if (executor_ == nullptr) {
+    pool_ = std::make_unique<WorkerPool>(kHashThreads, kHashQueueMax);
+    executor_ = pool_.get();
+  }
+  return *executor_;
 }
 
 std::size_t Authority::hash_queue() const noexcept {

@@ -67,9 +67,12 @@ class Authority {
   void Stop();
 
  private:
+  Executor& GetExecutor();
+
   const config::Auth settings_;
   std::shared_ptr<const AccessSet> access_;
   std::unique_ptr<WorkerPool> pool_;
+  Executor* executor_;  // the caller's or pool_; null while nothing is hashed
   std::vector<std::unique_ptr<Provider>> chain_;
   HttpProvider* http_ = nullptr;  // one of the chain
   const AccountSource* accounts_ = nullptr;

@@ -5,7 +5,6 @@
 
 #include "broker/auth/account_source.h"
 #include "broker/auth/publisher.h"
-#include "broker/auth/state_topic.h"
 #include "broker/mqtt/reserved_topics.h"
 #include "storage/base/check.h"
 
@@ -112,9 +111,10 @@ void Gate::Count(std::array<Counter, kResults>& answers, Reason reason) {
 
 bool Gate::Authorize(const Subject& subject, Action action, std::string_view topic) {
   if (!Watches(&subject)) {
-    if (action != Action::kPublish || !mqtt::IsReservedTopic(topic)) [[likely]]
+    if (action != Action::kPublish ||
+        (!mqtt::IsReservedTopic(topic) && !bridge_states_.Contains(topic))) [[likely]]
       return true;
-    if (IsOwnStateTopic(topic, subject.identity_->client_id)) return true;
+    if (Authorize(*subject.identity_, action, topic)) return true;
     counters_.denied_publishes.Add();
     return false;
   }
@@ -124,7 +124,7 @@ bool Gate::Authorize(const Subject& subject, Action action, std::string_view top
     allowed = *cached;
   } else {
     counters_.cache_misses.Add();
-    allowed = Allowed(*access_, *subject.identity_, action, topic, accounts_.get());
+    allowed = Authorize(*subject.identity_, action, topic);
     cache_.Put(subject.number_, action, topic, allowed);
   }
   if (!allowed) {
@@ -152,32 +152,36 @@ bool Gate::DecidesByName() const noexcept {
 std::string_view Gate::PublisherOf(const Subject& subject) {
   const Identity& identity = subject.identity();
   if (!check_retain_source_ || identity.rules != nullptr || !HasRules(identity)) return {};
-  WritePublisher(identity, publisher_);
+  const User* const user = FindRestrictedUser(accounts(), identity.names().user_name);
+  WritePublisher(identity, user != nullptr, publisher_);
   return publisher_;
 }
 
 bool Gate::MayHavePublished(std::string_view publisher, std::string_view topic) {
   if (!check_retain_source_ || publisher.empty()) return true;
-  const Opinion opinion = AskStoredRules(*access_, accounts(), ReadPublisherAcl(publisher),
-                                         Action::kPublish, topic, ReadPublisher(publisher));
-  if (opinion != Opinion::kDenied) return true;
+  const Names names = ReadPublisher(publisher);
+  const bool deleted = accounts_ != nullptr && WasRestrictedUser(publisher) &&
+                       accounts_->users.Find(names.user_name) == nullptr;
+  if (!deleted && AskStoredRules(*access_, accounts(), ReadPublisherAcl(publisher),
+                                 Action::kPublish, topic, names) != Opinion::kDenied) {
+    return true;
+  }
   counters_.denied_retained.Add();
   return false;
 }
 
 void Gate::Use(std::shared_ptr<const AccessSet> access) {
   access_ = std::move(access);
-  restricted_ = !access_->open() || (accounts_ != nullptr && accounts_->restricted_users > 0);
+  restricted_ = !access_->open() || had_restricted_users_;
   cache_.Clear();
 }
 
-void Gate::RefreshAccounts() {
-  if (account_source_ == nullptr || account_source_->IsCurrent(accounts_.get())) return;
+bool Gate::RefreshAccounts() {
+  if (account_source_ == nullptr || account_source_->IsCurrent(accounts_.get())) return false;
   accounts_ = account_source_->Get();
-  // The last restricted user may have been deleted and still be connected.
-  const bool was_restricted = restricted_;
+  had_restricted_users_ = had_restricted_users_ || accounts_->restricted_users > 0;
   Use(access_);
-  restricted_ = restricted_ || was_restricted;
+  return true;
 }
 
 bool Gate::StillKnows(const Identity& identity) const {

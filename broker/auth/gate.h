@@ -15,6 +15,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/auth/access_set.h"
@@ -22,6 +23,7 @@
 #include "broker/auth/exchange.h"
 #include "broker/auth/identity.h"
 #include "broker/auth/provider.h"
+#include "broker/auth/state_topic.h"
 #include "broker/net/loop.h"
 #include "storage/base/counter.h"
 #include "storage/base/histogram.h"
@@ -117,12 +119,25 @@ class Gate {
   // provider brings rules, and no listener has its own ACL file.
   [[nodiscard]] bool DecidesByName() const noexcept;
 
-  // See Allowed(). A denial is counted.
+  // See Allowed(); besides, nobody publishes to the state topic of one of this broker's bridges.
+  // A denial is counted.
   [[nodiscard]] bool Authorize(const Subject& subject, Action action, std::string_view topic);
   // The same without the cache, for what is rare: wills, retained messages of others.
   [[nodiscard]] bool Authorize(const Identity& identity, Action action,
                                std::string_view topic) const {
+    if (action == Action::kPublish && bridge_states_.Contains(topic)) return false;
     return Allowed(*access_, identity, action, topic, accounts_.get());
+  }
+
+  void UseBridgeStateTopics(BridgeStateTopics topics) {
+    bridge_states_ = std::move(topics);
+    cache_.Clear();
+  }
+  // Whether a client that publishes here is likely another broker's bridge that reports its state.
+  // Such a bridge works without that message, so a denial must not end its connection.
+  [[nodiscard]] bool IsStateTopic(std::string_view topic,
+                                  std::string_view client_id) const noexcept {
+    return IsOwnStateTopic(topic, client_id) || bridge_states_.Contains(topic);
   }
 
   // In whose name this client's message is retained (MessageView::publisher); until the next call.
@@ -138,8 +153,9 @@ class Gate {
   [[nodiscard]] bool StillKnows(const Identity& identity) const;
   [[nodiscard]] const std::shared_ptr<const AccessSet>& access() const noexcept { return access_; }
 
-  // Switches to the newest run-time users, roles and bans. Takes no lock if they are unchanged.
-  void RefreshAccounts();
+  // Switches to the newest run-time users, roles and bans. Takes no lock if they are unchanged,
+  // and returns false then.
+  bool RefreshAccounts();
   // As of the last RefreshAccounts(); null if the environment has none.
   [[nodiscard]] const Accounts* accounts() const noexcept { return accounts_.get(); }
 
@@ -160,12 +176,14 @@ class Gate {
   const AccountSource* const account_source_;
   std::shared_ptr<const Accounts> accounts_;
   const Bytes scram_secret_;
+  BridgeStateTopics bridge_states_;
   DecisionCache cache_;
   GateCounters counters_;
   std::string publisher_;  // what PublisherOf() has answered
   std::uint64_t subjects_ = 0;
   const bool check_retain_source_;
   bool restricted_;
+  bool had_restricted_users_ = false;  // the last one may have been deleted and still be connected
 };
 
 }  // namespace tern::auth

@@ -54,6 +54,9 @@ struct Credentials {
   [[nodiscard]] bool has_user_name() const noexcept { return user_name && !user_name->empty(); }
 };
 
+// Identity::provider of a bridge that this node runs. Its user name is the bridge's local_user.
+inline constexpr std::string_view kBridgeProvider = "bridge";
+
 // Who the broker takes a client for. Never changes; shared by whatever acts in its name.
 struct Identity {
   std::string user_name;  // empty for an anonymous client
@@ -63,7 +66,7 @@ struct Identity {
   // means nothing to an ACL.
   bool verified = false;
   std::string_view provider;  // who checked it, "password_file"; static
-  // Rules that came with the credentials (token, service), asked before the ACL file's.
+  // Rules that came with the credentials (token, service); see Allowed().
   std::shared_ptr<const RuleList> rules;
   std::uint64_t credential_mark = 0;  // of the file's entry that let it in; see Gate::StillKnows
   std::int64_t valid_for_s = 0;       // seconds from the verdict until it is nobody; 0: for good

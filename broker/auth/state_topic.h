@@ -1,8 +1,13 @@
 // $SYS/broker/connection/ID/state, where a bridge reports whether it is connected (Mosquitto's
-// convention). It is the only reserved topic that a client may publish to.
+// convention). It is the only reserved topic that a client may publish to, unless a bridge of this
+// broker reports its own state there.
 #pragma once
 
+#include <algorithm>
+#include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace tern::auth {
 
@@ -14,5 +19,25 @@ namespace tern::auth {
          topic.starts_with(kPrefix) && topic.ends_with(kSuffix) &&
          topic.substr(kPrefix.size(), client_id.size()) == client_id;
 }
+
+// The state topics of this broker's bridges. They can be any topics, and only the bridges write
+// them.
+class BridgeStateTopics {
+ public:
+  BridgeStateTopics() = default;
+  explicit BridgeStateTopics(std::vector<std::string> topics) : topics_(std::move(topics)) {
+    std::sort(topics_.begin(), topics_.end());
+    for (const std::string& topic : topics_) has_ordinary_ |= !topic.starts_with('$');
+  }
+
+  [[nodiscard]] bool Contains(std::string_view topic) const noexcept {
+    return (has_ordinary_ || topic.starts_with('$')) &&
+           std::binary_search(topics_.begin(), topics_.end(), topic);
+  }
+
+ private:
+  std::vector<std::string> topics_;
+  bool has_ordinary_ = false;  // with the default topics, ordinary publishes need no search
+};
 
 }  // namespace tern::auth

@@ -23,7 +23,7 @@ std::shared_ptr<const auth::Identity> MakeIdentity(const config::Bridge& definit
                                                    const TopicMap& topics) {
   auto identity = std::make_shared<auth::Identity>();
   identity->client_id = session_id;
-  identity->provider = "bridge";
+  identity->provider = auth::kBridgeProvider;
   identity->user_name = definition.local_user;
   identity->verified = !definition.local_user.empty();
   if (identity->verified) return identity;
@@ -59,20 +59,39 @@ Bridge::Bridge(config::Bridge definition, session::Sessions& sessions,
   status_.failures = monitor_->status().failures;
 }
 
+void Bridge::Start() {
+  sessions_.RefreshAccounts();
+  Compete();
+}
+
+const char* Bridge::ExplainBlockedUser() const {
+  const auth::Gate& gate = sessions_.gate();
+  return auth::ExplainBlockedBridge(*gate.access(), gate.accounts(), *identity_);
+}
+
 void Bridge::Compete() {
-  const std::string_view blocked = environment_.why_blocked();
-  if (blocked.empty()) {
+  const std::string_view of_node = environment_.why_blocked();
+  const char* const of_user = of_node.empty() ? ExplainBlockedUser() : nullptr;
+  if (of_node.empty() && of_user == nullptr) {
     if (status_.phase == Phase::kBlocked) status_.last_error.clear();
     return Claim(Step::kStandby);
   }
   local_.Close();
-  if (status_.last_error != blocked) {
-    log::Info("bridge does not run on this node", {{"bridge", definition_.name}, {"why", blocked}});
-    status_.phase = Phase::kBlocked;
-    status_.last_error = blocked;
-    monitor_->SetStatus(status_);
-  }
   reactor_.ArmAfter(step_timer_, kCompeteMs);
+  // Without a lease the node may not have the user yet.
+  if (of_user != nullptr && reactor_.frozen()) return;
+  const std::string_view blocked = of_user != nullptr ? of_user : of_node;
+  if (status_.phase == Phase::kBlocked && status_.last_error == blocked) return;
+  if (of_user != nullptr) {
+    log::Warn(
+        "bridge is blocked and keeps its queue",
+        {{"bridge", definition_.name}, {"local_user", definition_.local_user}, {"why", blocked}});
+  } else {
+    log::Info("bridge does not run on this node", {{"bridge", definition_.name}, {"why", blocked}});
+  }
+  status_.phase = Phase::kBlocked;
+  status_.last_error = blocked;
+  monitor_->SetStatus(status_);
 }
 
 void Bridge::Claim(Step step) {
@@ -141,7 +160,10 @@ void Bridge::OnSubscribed(std::span<const mqtt::Reason> codes) {
 }
 
 void Bridge::OnClientClosed(std::string_view why) {
-  FailLocal(why);
+  if (ExplainBlockedUser() == nullptr) return FailLocal(why);
+  local_.Close();
+  EnterStandby();
+  Compete();
 }
 
 // The session may belong to another node by now, so not another byte goes to the remote broker.
@@ -214,6 +236,8 @@ void Bridge::OnLost(Endpoint& endpoint, std::string why) {
 
 void Bridge::OnTimer(net::Timer& /*timer*/, std::uint64_t /*now_ms*/) {
   if (reactor_.stopping()) return;
+  // A node that has just got its lease back must not dial with outdated users. May change step_.
+  sessions_.RefreshAccounts();
   switch (step_) {
     case Step::kStandby:
       return Compete();

@@ -35,7 +35,7 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   Bridge(const Bridge&) = delete;
   Bridge& operator=(const Bridge&) = delete;
 
-  void Start() { Compete(); }
+  void Start();
 
  private:
   enum class Step : std::uint8_t {
@@ -67,6 +67,7 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
 
   // The local session (bridge.cc)
+  [[nodiscard]] const char* ExplainBlockedUser() const;
   void Compete();
   void Claim(Step step);
   void NoteRunner(std::uint64_t definition_hash);

@@ -84,7 +84,8 @@ Failure InRelay::OnLocalAck(const mqtt::Ack& ack) {
     return "the local broker acknowledged a message out of order";
   }
   if (ack.reason == mqtt::Reason::kNotAuthorized) {
-    context_.RecordDrop(context_.monitor.in, Drop::kRefused, {}, "denied to local_user");
+    context_.RecordDrop(context_.monitor.in, Drop::kRefused, {},
+                        "denied to local_user, or the state topic of a local bridge");
   } else if (mqtt::IsError(ack.reason)) {
     return "cannot store a message, which stays at the remote broker: " +
            DescribeReason(ack.reason, {}) + "; check the disk and the limits on retained messages";

@@ -14,7 +14,7 @@
 namespace tern::bridge {
 
 enum class Phase : std::uint8_t {
-  kBlocked,       // this node may not run bridges now; last_error says why
+  kBlocked,       // this node may not run it now; last_error says why
   kStandby,       // another node runs it, or no store leader has answered yet
   kDisconnected,  // this node runs it and waits for the next attempt
   kConnecting,

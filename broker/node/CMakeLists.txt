@@ -19,6 +19,7 @@ tern_library(tern_node
     hook_setup.cc
     listeners.cc
     node.cc
+    node_access.cc
     node_metrics.cc
     node_reporter.cc
     overview_sampling.cc

@@ -162,7 +162,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
                                       RandomSeed()},
       disk_, FormatsOf(settings.cluster));
   accounts_.Attach({calls_.get(), cluster_ == nullptr ? nullptr : &cluster_->licence(),
-                    storage.has_account_group(), [this] { return storage_.RecordAccountGroup(); }});
+                    storage.has_account_group(), [this] { return storage_.RecordAccountGroup(); },
+                    [this](const std::string& user_name) { return HasOtherLogin(user_name); }});
   std::vector<std::string> problems;  // in the log
   ReadBans(settings.limits.ban_file, problems);
 }
@@ -220,6 +221,7 @@ bool Node::Start(const std::function<bool()>& stopped) {
     for (const auto& leader : store_.leaders().all())
       leader->SetFeatures(replica::GetLeaderFeatures(FormatsOf(settings_.cluster)));
   }
+  ProtectStateTopics(settings_.bridges);
   store_.Open();
   store_open_ = true;
   std::vector<net::Reactor*> reactors;
@@ -535,6 +537,7 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
   admin_->ReloadCertificates();
   UseLimits(now);
   hooks_.ClearCaches();
+  ProtectStateTopics(now.bridges);
   bridges_->Apply(now.bridges);
   ReadBans(now.limits.ban_file, problems);
   ReadAdminTokens(problems);

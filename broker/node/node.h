@@ -153,6 +153,9 @@ class Node {
   [[nodiscard]] admin::CallTable MakeCalls();
   void OpenAdminPort(admin::CallTable calls);
   void UseLimits(const config::Settings& now);
+  void ProtectStateTopics(std::span<const config::Bridge> bridges);
+  // See accounts::HasOtherLogin. For threads that may wait.
+  [[nodiscard]] bool HasOtherLogin(const std::string& user_name);
   // Any thread. Empty: this node may run bridges.
   [[nodiscard]] std::string_view WhyBridgesAreBlocked();
 

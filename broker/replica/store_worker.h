@@ -83,6 +83,8 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   void AddAccountGroup();
   // On the loop: wills are checked against the newest accounts from now on.
   void RefreshAccounts();
+  // On the loop, after Guard().
+  [[nodiscard]] auth::Gate& gate() noexcept { return *gate_; }
 
   // Reactors in the order of their numbers.
   void AddReactor(session::Sessions& sessions);

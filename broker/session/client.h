@@ -72,6 +72,8 @@ class Client final : public net::Handler, private net::TimerOwner {
 
   // Instead of CONNECT, for a bridge that this node runs (client_bridge.cc).
   void LogInBridge(const BridgeLogin& login);
+  // See auth::ExplainBlockedBridge(); null for any other client.
+  [[nodiscard]] const char* ExplainBlockedBridge() const;
   [[nodiscard]] bool is_own_bridge() const noexcept {
     return claimed_ && client_id().starts_with(kBridgeSessionPrefix);
   }

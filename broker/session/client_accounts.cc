@@ -18,7 +18,7 @@ std::optional<Refusal> Client::FindAccountRefusal(
     std::optional<std::string_view> verified_user) const {
   auth::Gate& gate = sessions_.gate();
   // A reactor that has just got its lease back may read a CONNECT before it drains its inbox.
-  gate.RefreshAccounts();
+  sessions_.RefreshAccounts();
   if (gate.accounts() == nullptr) return std::nullopt;
   const auth::Names names{verified_user.value_or(""), client_id()};
   auto denial = auth::FindDenial(*gate.accounts(), names, connection_.peer());
@@ -46,8 +46,12 @@ void Client::EnforceAccounts() {
   Close(mqtt::Reason::kNotAuthorized, refusal->why, net::CloseCause::kRequested, refusal->rule);
 }
 
+void Sessions::RefreshAccounts() {
+  if (gate_.RefreshAccounts()) StopBlockedBridges();
+}
+
 void Sessions::EnforceAccounts(std::function<void()> done) {
-  gate_.RefreshAccounts();
+  RefreshAccounts();
   next_to_enforce_ = 0;
   on_enforced_ = std::move(done);
   environment_.reactor.TurnAgain();

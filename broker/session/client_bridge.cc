@@ -47,4 +47,24 @@ void Client::OnBridgeClaimed(const ClaimAnswer& answer) {
   }
 }
 
+const char* Client::ExplainBlockedBridge() const {
+  if (!is_own_bridge()) return nullptr;
+  const auth::Gate& gate = sessions_.gate();
+  return auth::ExplainBlockedBridge(*gate.access(), gate.accounts(), subject_->identity());
+}
+
+// In the same step in which the gate changes: a delivery that it denies is dropped from the queue.
+void Sessions::StopBlockedBridges() {
+  const bool any = std::ranges::any_of(bridge_observers_, [this](const auto& entry) {
+    const Client* client = Find(net::ConnectionHandle::FromRaw(entry.first));
+    return client != nullptr && client->ExplainBlockedBridge() != nullptr;
+  });
+  if (!any) return;
+  // A bridge that is claiming its session again has a second client, without an observer.
+  for (const auto& client : clients_) {
+    if (client == nullptr) continue;
+    if (const char* why = client->ExplainBlockedBridge()) client->Drop(why);
+  }
+}
+
 }  // namespace tern::session

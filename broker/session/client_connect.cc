@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "broker/admission/entrance.h"
-#include "broker/auth/state_topic.h"
 #include "broker/session/client.h"
 #include "broker/session/send.h"
 #include "broker/session/sessions.h"
@@ -120,7 +119,7 @@ void Client::Authenticated(auth::Verdict verdict) {
     return Refuse(Reason::kNotAuthorized, "the credentials were revoked during the login", "auth");
   }
   const bool state_will =
-      has_will_ && auth::IsOwnStateTopic(connecting_->will->message->view().topic, client_id_);
+      has_will_ && gate.IsStateTopic(connecting_->will->message->view().topic, client_id_);
   if (verdict.identity->verified || gate.restricted() || state_will) {
     subject_ = gate.Enter(verdict.identity);
   }

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/auth/state_topic.h"
 #include "broker/hook/message_view.h"
 #include "broker/hook/publish_queue.h"
 #include "broker/hook/subscribe_check.h"
@@ -91,7 +90,7 @@ void Client::OnWillDecided() {
   } else if (!allowed) {
     // Bridges name their state topic as a will by default, and work without it.
     if (item->outcome != Outcome::kDrop && !sessions_.drops_denied_wills() &&
-        !auth::IsOwnStateTopic(message.topic, client_id())) {
+        !gate.IsStateTopic(message.topic, client_id())) {
       return Refuse(mqtt::Reason::kNotAuthorized, "a hook refused the will", "hooks");
     }
     connecting_->will.reset();

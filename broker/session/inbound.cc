@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/auth/state_topic.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/send.h"
 #include "broker/session/sessions.h"
@@ -76,8 +75,8 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
     return Rejection{Reason::kImplementationSpecificError, DropReason::kTooLarge, nullptr};
   }
   if (!sessions_.gate().Authorize(subject, auth::Action::kPublish, topic)) {
-    const bool closes =
-        sessions_.closes_denied() && !auth::IsOwnStateTopic(topic, subject.identity().client_id);
+    const bool closes = sessions_.closes_denied() &&
+                        !sessions_.gate().IsStateTopic(topic, subject.identity().client_id);
     return Rejection{Reason::kNotAuthorized, DropReason::kNotAuthorized,
                      closes ? "the client may not publish to the topic" : nullptr};
   }

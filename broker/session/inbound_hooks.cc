@@ -5,7 +5,6 @@
 #include <list>
 #include <utility>
 
-#include "broker/auth/state_topic.h"
 #include "broker/hook/footprint.h"
 #include "broker/hook/message_view.h"
 #include "broker/hook/publish_queue.h"
@@ -168,7 +167,7 @@ std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
   const mqtt::Publish publish = ViewHeldPublish(item);
   const auto refuse = [&](mqtt::Reason reason, DropReason drop) {
     const bool closes = sessions_.closes_denied() &&
-                        !auth::IsOwnStateTopic(publish.topic, subject.identity().client_id);
+                        !sessions_.gate().IsStateTopic(publish.topic, subject.identity().client_id);
     // A bridge would fetch the message again after any other reason.
     return Reject(publish, publish.topic,
                   {serves_bridge() ? mqtt::Reason::kNotAuthorized : reason, drop,

@@ -76,8 +76,7 @@ bool Outbound::AskGate(std::string_view topic) {
 }
 
 bool Outbound::PublisherMay(const mqtt::MessageView& message) {
-  return message.publisher.empty() ||
-         sessions_.gate().MayHavePublished(message.publisher, message.topic);
+  return sessions_.gate().MayHavePublished(message.publisher, message.topic);
 }
 
 bool Outbound::PassOn(const MessageRef& message, routing::Slot group) {

@@ -69,7 +69,8 @@ class Outbound {
   void Watch(const auth::Subject* subject) noexcept { subject_ = subject; }
   // What is retained is for nobody once its publisher may not say it.
   [[nodiscard]] bool MayReceive(const mqtt::MessageView& message) {
-    return subject_ == nullptr || (AskGate(message.topic) && PublisherMay(message));
+    return (subject_ == nullptr || AskGate(message.topic)) &&
+           (message.publisher.empty() || PublisherMay(message));
   }
 
   // The output has room again: goes on with the queue.

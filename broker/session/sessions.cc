@@ -118,6 +118,7 @@ void Sessions::Forget(Client& client) {
 
 void Sessions::UseAccess(std::shared_ptr<const auth::AccessSet> access) {
   gate_.Use(std::move(access));
+  StopBlockedBridges();
   for (const auto& client : clients_) {
     if (client != nullptr) client->AccessChanged();
   }

@@ -160,6 +160,8 @@ class Sessions final : public net::HandlerFactory,
   // New files that say who may do what: in force for everybody from now on; clients whom they do
   // not know any more are let go in the turns that follow.
   void UseAccess(std::shared_ptr<const auth::AccessSet> access);
+  // Switches the gate to the newest run-time users, roles and bans, which may stop bridges.
+  void RefreshAccounts();
   // Applies the newest run-time users, roles and bans to all clients, incrementally, and then calls
   // `done`. Must not be called again before that.
   void EnforceAccounts(std::function<void()> done);
@@ -286,6 +288,7 @@ class Sessions final : public net::HandlerFactory,
   void PickAgainNow();
   void ResumeOverloaded();
   [[nodiscard]] bool CheckSomeStillKnown();
+  void StopBlockedBridges();
   // Returns whether clients are left.
   [[nodiscard]] bool ContinueEnforcingAccounts();
 

@@ -1,8 +1,9 @@
 tern_test(accounts
-  LIBS tern_accounts ternctl_account_import
+  LIBS tern_accounts ternctl_account_import session_rig
   SOURCES
     change_test.cc
-    import_test.cc)
+    import_test.cc
+    revocation_test.cc)
 
 if(TARGET ternmq AND TARGET ternctl)
   tern_python_test(accounts.ownership ownership_test.py TIMEOUT 240 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)

@@ -4,6 +4,7 @@
 #include <map>
 #include <random>
 
+#include "broker/accounts/deletion.h"
 #include "broker/accounts/validation.h"
 #include "broker/auth/account_provider.h"
 #include "broker/auth/account_source.h"
@@ -247,7 +248,9 @@ TEST(AccountRules, TheAclFileDecidesTheRestAndAListenersOwnFileIsNotExceeded) {
   const RuleEdit rules{
       .add = {MakeRule(Access::kWrite, "own"), MakeRule(Access::kDeny, "file/no")}};
   ASSERT_EQ(accounts.Apply({UserEdit{.name = "a", .rules = rules}}), Code::kOk);
-  accounts.files.acl = auth::ParseAcl("user a\ntopic write file/#\ntopic deny own\n").file;
+  accounts.files.acl = auth::ParseAcl("user a\ntopic deny own\n").file;
+  EXPECT_FALSE(accounts.MayWrite("a", "own"));
+  accounts.files.acl = auth::ParseAcl("user a\ntopic write file/#\n").file;
   EXPECT_TRUE(accounts.MayWrite("a", "own"));
   EXPECT_TRUE(accounts.MayWrite("a", "file/yes"));
   EXPECT_FALSE(accounts.MayWrite("a", "file/no"));
@@ -258,6 +261,60 @@ TEST(AccountRules, TheAclFileDecidesTheRestAndAListenersOwnFileIsNotExceeded) {
   EXPECT_FALSE(accounts.MayWrite("a", "own"));
   EXPECT_TRUE(accounts.MayWrite("a", "file/yes"));
   EXPECT_FALSE(accounts.MayWrite("a", "file/no"));
+}
+
+TEST(AccountDeletion, ABanReplacesOnlyAUserWhoseRestrictionsWouldBeLifted) {
+  TestAccounts accounts;
+  const auto hash = auth::HashPassword("secret", 1);
+  const auto commit = [&](std::vector<Edit> edits) {
+    const auto has_other_login = [](const std::string& name) { return name == "listed"; };
+    const Change change = AddDeletionBans({0, std::move(edits)}, *accounts.state, has_other_login);
+    EXPECT_EQ(accounts.Apply(change.edits), Code::kOk);
+  };
+  commit(
+      {UserEdit{.name = "free"}, UserEdit{.name = "own", .password_hash = hash, .restricted = true},
+       UserEdit{.name = "listed", .password_hash = hash, .restricted = true},
+       UserEdit{.name = "disabled", .disabled = true}, UserEdit{.name = "bound", .client_id = "c"},
+       UserEdit{.name = "banned", .restricted = true},
+       BanEdit{.kind = BanKind::kUser, .value = "banned"}});
+  for (const std::string name : {"free", "own", "listed", "disabled", "bound", "banned"}) {
+    commit({UserEdit{Mode::kDelete, name}});
+    EXPECT_EQ(accounts.MayWrite(name, "x"), name == "free" || name == "own") << name;
+    commit({UserEdit{Mode::kPut, name}, UserEdit{Mode::kPut, name}});
+    EXPECT_EQ(auth::FindUserBan(*accounts.state, name) != nullptr, name == "banned") << name;
+    EXPECT_EQ(accounts.state->users.Find(name)->restricted, name == "listed") << name;
+  }
+}
+
+TEST(AccountRules, ABridgeRunsOnlyWhileItsUserIsKnownAndMayDoSomething) {
+  TestAccounts accounts;
+  auth::Identity bridge;
+  bridge.user_name = "a";
+  bridge.verified = true;
+  bridge.provider = auth::kBridgeProvider;
+  const auto runs = [&] {
+    return auth::ExplainBlockedBridge(accounts.files, accounts.state.get(), bridge) == nullptr;
+  };
+  EXPECT_FALSE(runs());
+  accounts.files.passwords =
+      auth::ParsePasswords("a:" + auth::HashPassword("secret", 1).value_or("")).file;
+  EXPECT_TRUE(runs());
+  for (const char* const acl : {"user a\ntopic read x", "pattern read %u/#"}) {
+    accounts.files.acl = auth::ParseAcl(acl).file;
+    EXPECT_TRUE(runs()) << acl;
+  }
+  accounts.files.acl = auth::ParseAcl("topic #\nuser a\ntopic deny x\nuser b\ntopic #").file;
+  EXPECT_FALSE(runs());
+  accounts.files = {};
+  ASSERT_EQ(accounts.Apply({UserEdit{.name = "a", .client_id = "another"}}), Code::kOk);
+  EXPECT_TRUE(runs());
+  ASSERT_EQ(accounts.Apply({RoleEdit{.name = "r"},
+                            UserEdit{.mode = Mode::kUpdate, .name = "a", .add_roles = {"r"}}}),
+            Code::kOk);
+  EXPECT_FALSE(runs());
+  ASSERT_EQ(accounts.Apply({RoleEdit{Mode::kUpdate, "r", AddRule(Access::kWrite, "x")}}),
+            Code::kOk);
+  EXPECT_TRUE(runs());
 }
 
 TEST(AccountLogin, TakesOnlyItsOwnUsersUnlessNobodyElseWould) {

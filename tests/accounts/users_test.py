@@ -135,6 +135,19 @@ class OneNode(UsersCase):
         wait_for(lambda: broker.metric("ternmq_acl_denied_total", action="retained"), "the retained message to be withheld")
         self.assertEqual(anonymous.ping(), [])
 
+    def test_deleting_a_restricted_user_does_not_free_its_entry_in_the_password_file(self):
+        passwords = self.write("passwd", "")
+        self.assertEqual(ternctl("passwd", "--iterations", "1", passwords, "ann", stdin="ann-secret\n")[0], 0)
+        broker = self.start({**CLOSED, "auth.password_file": passwords})
+        for name in ("ann", "bob"):
+            self.add_user(broker, name, "--restricted")
+            self.ctl(broker, "user", "delete", name)
+        self.assertEqual([(ban["value"], ban["reason"]) for ban in self.call(broker, "GET", "/bans")["bans"]],
+                         [("ann", "deleted while restricted")])
+        self.assertEqual(self.log_in(broker, "ann"), BANNED)
+        self.ctl(broker, "ban", "delete", "user", "ann")
+        self.assertEqual(self.log_in(broker, "ann"), 0)
+
     def test_a_crash_keeps_users_and_judges_wills_by_them(self):
         broker = self.start(CLOSED)
         for name in ("ann", "bob", "cid"):

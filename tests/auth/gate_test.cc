@@ -160,7 +160,51 @@ TEST_F(GateTest, ANameThatNobodyCheckedMeansNothingToTheRules) {
   EXPECT_FALSE(gate_->Authorize(*subject, Action::kPublish, "home/admin"));
 }
 
-TEST_F(GateTest, RulesThatCameWithTheCredentialsAreAskedFirst) {
+TEST_F(GateTest, ADenyOfTheAclFileWinsOverRulesThatCameWithTheCredentials) {
+  AccessSet access = WithAcl("topic deny anonymous\nuser u\ntopic deny own\npattern deny all/%u\n");
+  access.listener_acls[MakeFileId("a")] = ParseAcl("user u\ntopic deny listener\n").file;
+  Make(std::move(access));
+  Identity identity = *Somebody("u");
+  identity.client_id = "c+";  // gets no grant from patterns, and does not escape their denials
+  auto rules = std::make_shared<RuleList>();
+  rules->Add({Access::kReadWrite, "#", false});
+  identity.rules = rules;
+  const auto list_denied = [&] {
+    std::string denied;
+    for (const char* const topic : {"anonymous", "own", "all/u", "listener"}) {
+      if (!gate_->Authorize(identity, Action::kReceive, topic)) denied.append(topic).append(" ");
+    }
+    return denied;
+  };
+  EXPECT_EQ(list_denied(), "own all/u ");
+  identity.files.acl = MakeFileId("a");
+  EXPECT_EQ(list_denied(), "listener ");
+  identity.files.acl = MakeFileId("of another node");
+  EXPECT_EQ(list_denied(), "own all/u listener ");
+  identity.files = {};
+  identity.verified = false;
+  EXPECT_EQ(list_denied(), "anonymous ");
+  identity.provider = kBridgeProvider;
+  EXPECT_EQ(list_denied(), "") << "no ACL applies to a bridge without local_user";
+}
+
+TEST_F(GateTest, NobodyPublishesToTheStateTopicOfALocalBridge) {
+  Make();
+  const auto subject = gate_->Enter(Somebody("u"));
+  for (const AccessSet& access : {AccessSet(), WithAcl("user u\ntopic #\ntopic $SYS/#\n")}) {
+    gate_->Use(std::make_shared<const AccessSet>(access));
+    for (const char* const topic : {"$SYS/broker/connection/c/state", "state"}) {
+      EXPECT_TRUE(gate_->Authorize(*subject, Action::kPublish, topic));
+      gate_->UseBridgeStateTopics(BridgeStateTopics({"z", topic, "a"}));
+      EXPECT_FALSE(gate_->Authorize(*subject, Action::kPublish, topic));
+      EXPECT_FALSE(gate_->Authorize(subject->identity(), Action::kPublish, topic));
+      EXPECT_TRUE(gate_->Authorize(*subject, Action::kReceive, topic));
+      gate_->UseBridgeStateTopics({});
+    }
+  }
+}
+
+TEST_F(GateTest, RulesThatCameWithTheCredentialsGrantAndDeny) {
   Make(WithAcl("user u\ntopic file\ntopic both\n"));
   auto identity = std::make_shared<Identity>(*Somebody("u"));
   auto rules = std::make_shared<RuleList>();

@@ -239,6 +239,7 @@ Rig::Rig(const Options& options)
       index_(epochs_),
       authority_(options.auth, std::make_shared<const auth::AccessSet>(options.access), &at_once_,
                  options.hooks != nullptr ? options.hooks->MakeLoginProvider() : nullptr) {
+  if (options.accounts != nullptr) authority_.UseAccounts(*options.accounts);
   store_ = std::make_unique<replica::StoreWorker>(
       replica::StoreWorker::Environment{.epochs = epochs_,
                                         .index = index_,
@@ -332,6 +333,17 @@ void Rig::UseAccess(const auth::AccessSet& access) {
   const auto set = std::make_shared<const auth::AccessSet>(access);
   for (const auto& sessions : sessions_) sessions->UseAccess(set);
   store_->UseAccess(set);
+  Settle();
+}
+
+void Rig::Reload() {
+  std::vector<std::string> problems;
+  if (const auto access = authority_.Reload({}, problems)) UseAccess(*access);
+}
+
+void Rig::EnforceAccounts() {
+  store_->RefreshAccounts();
+  for (const auto& sessions : sessions_) sessions->EnforceAccounts([] {});
   Settle();
 }
 

@@ -110,6 +110,7 @@ class Rig {
     admission::PressureGauge* pressure = nullptr;
     std::uint64_t publish_bytes_max = UINT64_MAX;
     std::size_t workers = 1;  // of the store; they fork for any work
+    const auth::AccountSource* accounts = nullptr;
   };
 
   Rig() : Rig(Options{}) {}
@@ -163,6 +164,10 @@ class Rig {
   [[nodiscard]] admission::DiskGauge& disk() { return disk_; }
   // As a reload does it.
   void UseAccess(const auth::AccessSet& access);
+  // Reads the files of Options::auth again.
+  void Reload();
+  // Applies what Options::accounts has now.
+  void EnforceAccounts();
   void UseRates(const PublishRates& rates);
 
  private:

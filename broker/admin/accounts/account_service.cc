@@ -72,10 +72,12 @@ Outcome AccountService::CheckLease() const {
 Outcome AccountService::Commit(const accounts::Change& change, std::uint64_t& revision) {
   if (Outcome outcome = CheckFormat(); !outcome.done()) return outcome;
   if (Outcome outcome = MaybeAddGroup(); !outcome.done()) return outcome;
+  const accounts::Change complete =
+      accounts::AddDeletionBans(change, *source_.Get(), environment_.has_other_login);
   using Promise = std::promise<accounts::Result>;
   const auto result = Await<accounts::Result>(
       environment_.node->store().accounts_loop(),
-      [this, entry = SharedBytes::Copy(accounts::EncodeChange(change))](Promise promise) {
+      [this, entry = SharedBytes::Copy(accounts::EncodeChange(complete))](Promise promise) {
         replica_.Propose(entry, [shared = std::make_shared<Promise>(std::move(promise))](
                                     const accounts::Result& done) { shared->set_value(done); });
       });

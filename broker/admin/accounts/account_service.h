@@ -11,6 +11,7 @@
 #include <mutex>
 #include <span>
 
+#include "broker/accounts/deletion.h"
 #include "broker/accounts/replica.h"
 #include "broker/admin/api/outcome.h"
 #include "broker/admin/calls/node_calls.h"
@@ -27,7 +28,8 @@ class AccountService {
     const net::Licence* lease = nullptr;  // null on a standalone node
     // Of a standalone node, which runs the accounts' Raft group only once it has been needed:
     bool has_group = false;
-    std::function<Status()> record_group;  // makes `has_group` true for all later starts; blocks
+    std::function<Status()> record_group;     // makes `has_group` true for all later starts; blocks
+    accounts::HasOtherLogin has_other_login;  // blocks
   };
 
   AccountService() : replica_(source_, [this] { OnChange(); }) {}

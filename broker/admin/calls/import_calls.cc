@@ -10,10 +10,12 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/calls/stored_message.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/replica/leader/subscriber_lists.h"
 #include "broker/session/inflight.h"
 #include "cluster/life/admission.h"
+#include "storage/base/log.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -229,18 +231,28 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
 Outcome ImportRetained(NodeCalls& node, const v1::ImportRetainedRequest& request) {
   for (const v1::StoredMessage& message : request.messages()) {
     if (const std::string problem = ProblemOf(message); !problem.empty()) return Problem(problem);
+    if (mqtt::IsReservedTopic(message.topic())) {
+      return Problem("topic: " + std::string(mqtt::kReservedTopicNames) +
+                     " are reserved for the broker");
+    }
     if (message.payload().empty()) return Problem("payload: a retained message must not be empty");
     if (!FitsIntoPacket(ViewOf(message), node.packet_limit().bytes())) return TooLarge();
   }
   std::vector<mqtt::MessageView> some;
   for (const v1::StoredMessage& message : request.messages()) {
+    // No error: a backup has the value of a state topic that is not reserved.
+    if (node.IsBridgeStateTopic(message.topic())) {
+      log::Info("skipped an imported retained message on a bridge's state topic",
+                {{"topic", message.topic()}});
+      continue;
+    }
     some.push_back(ViewOf(message));
     some.back().retain = true;
-    if (some.size() < kRetainedAtOnce && &message != &*request.messages().rbegin()) continue;
+    if (some.size() < kRetainedAtOnce) continue;
     if (Outcome set = SetRetained(node, some); !set.done()) return set;
     some.clear();
   }
-  return {};
+  return some.empty() ? Outcome() : SetRetained(node, some);
 }
 
 // In JSON a message takes a third more than as a packet; others may be with it.

@@ -12,9 +12,11 @@
 
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/admin/api/call_table.h"
@@ -22,6 +24,7 @@
 #include "broker/admin/calls/store_client.h"
 #include "broker/admin/calls/traces.h"
 #include "broker/admission/disk_gauge.h"
+#include "broker/auth/state_topic.h"
 #include "broker/config/settings.h"
 #include "broker/replica/store_worker.h"
 #include "broker/session/sessions.h"
@@ -41,6 +44,16 @@ class NodeCalls {
 
   void Start() { client_.loop().Start(); }
   void Stop();
+
+  // Any thread.
+  void UseBridgeStateTopics(const auth::BridgeStateTopics& topics) {
+    const std::lock_guard lock(bridge_states_mutex_);
+    bridge_states_ = topics;
+  }
+  [[nodiscard]] bool IsBridgeStateTopic(std::string_view topic) const {
+    const std::lock_guard lock(bridge_states_mutex_);
+    return bridge_states_.Contains(topic);
+  }
 
   // For the files above.
   [[nodiscard]] const std::string& name() const { return name_; }
@@ -74,6 +87,8 @@ class NodeCalls {
   StoreClient client_;
   Traces traces_;
   Feeds feeds_;
+  mutable std::mutex bridge_states_mutex_;
+  auth::BridgeStateTopics bridge_states_;
 };
 
 // Ends the connection of a client.

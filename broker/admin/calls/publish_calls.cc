@@ -77,6 +77,10 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
   if (std::string problem = Problem(request, node.settings()); !problem.empty()) {
     return {Kind::kInvalid, std::move(problem)};
   }
+  if (node.IsBridgeStateTopic(request.topic())) {
+    return {Kind::kInvalid,
+            "topic: it is the state topic of a bridge, which only the bridge writes"};
+  }
   const std::string& payload = request.has_text() ? request.text() : request.payload();
   const std::vector<std::uint8_t> properties = Properties(request);
   mqtt::MessageView view;

@@ -9,9 +9,12 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/record_pages.h"
 #include "broker/admin/calls/stored_message.h"
+#include "broker/auth/state_topic.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "broker/replica/shard/presence_event.h"
 #include "broker/replica/shard/will_owner.h"
 #include "storage/base/fields.h"
+#include "storage/base/log.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -113,6 +116,11 @@ Outcome Read(const v1::StoredWill& will, session::Will& read) {
   if (const std::string problem = ProblemOf(message); !problem.empty()) {
     return {Kind::kInvalid, problem};
   }
+  if (mqtt::IsReservedTopic(message.topic()) &&
+      !auth::IsOwnStateTopic(message.topic(), will.client_id())) {
+    return {Kind::kInvalid,
+            "topic: " + std::string(mqtt::kReservedTopicNames) + " are reserved for the broker"};
+  }
   mqtt::MessageView view = ViewOf(message);
   view.retain = message.retain();
   read.message = session::MessageRef(view, SharedBytes::Copy(view.payload));
@@ -167,12 +175,18 @@ Outcome ImportAsWills(NodeCalls& node, const Rows& rows) {
       return {Kind::kInvalid, "client_id: expected 1 to 65535 bytes"};
     }
     if (Outcome read = Read(row, wills.emplace_back()); !read.done()) return read;
+    if (const auto topic = wills.back().message->view().topic; node.IsBridgeStateTopic(topic)) {
+      log::Info("skipped an imported will on a bridge's state topic",
+                {{"client", row.client_id()}, {"topic", topic}});
+      wills.pop_back();
+      continue;
+    }
     clients.push_back(row.client_id());
-    if (wills.size() < kImportedAtOnce && &row != &*rows.rbegin()) continue;
+    if (wills.size() < kImportedAtOnce) continue;
     Outcome imported = ImportSome(node, std::exchange(clients, {}), std::exchange(wills, {}));
     if (!imported.done()) return imported;
   }
-  return {};
+  return wills.empty() ? Outcome() : ImportSome(node, std::move(clients), std::move(wills));
 }
 
 Outcome Import(NodeCalls& node, const v1::ImportWillsRequest& request) {

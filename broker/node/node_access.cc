@@ -1,0 +1,48 @@
+// What access control needs to know about the rest of a node's configuration.
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/admin/calls/ask.h"
+#include "broker/auth/state_topic.h"
+#include "broker/node/node.h"
+
+namespace tern::node {
+namespace {
+
+bool TakesUserFromTls(const config::Listener& listener) {
+  return listener.tls.user_name != config::TlsUserName::kNone ||
+         (!listener.tls.psk_file.empty() && listener.tls.psk_user_name);
+}
+
+}  // namespace
+
+void Node::ProtectStateTopics(std::span<const config::Bridge> bridges) {
+  std::vector<std::string> names;
+  for (const config::Bridge& bridge : bridges) names.push_back(bridge.state.topic);
+  const auth::BridgeStateTopics topics(std::move(names));
+  for (const auto& sessions : sessions_) {
+    sessions->reactor().PostCall(
+        [&gate = sessions->gate(), topics] { gate.UseBridgeStateTopics(topics); });
+  }
+  store_.loop().PostCall([this, topics] { store_.gate().UseBridgeStateTopics(topics); });
+  calls_->UseBridgeStateTopics(topics);
+}
+
+bool Node::HasOtherLogin(const std::string& user_name) {
+  const auto is_local_user = [&](const bridge::Bridges::Entry& entry) {
+    return entry.definition.local_user == user_name;
+  };
+  if (settings_.auth.jwt.enabled() || !settings_.auth.http.url.empty() ||
+      std::ranges::any_of(settings_.hooks, &config::Hook::authenticate) ||
+      std::ranges::any_of(settings_.listeners, TakesUserFromTls) ||
+      std::ranges::any_of(bridges_->List(), is_local_user)) {
+    return true;
+  }
+  const auto is_listed = [this, user_name] { return store_.gate().access()->ListsUser(user_name); };
+  return admin::Ask(store_.loop(), is_listed).value_or(true);
+}
+
+}  // namespace tern::node
