@@ -35,7 +35,7 @@ class LocalUserTest(AccessCase):
 
         wait_for(is_blocked, f"the bridge to be blocked: {why}", DEADLINE_S)
         log = BridgeLog(broker)
-        wait_for(lambda: any(why in event["why"] for event in log.find(BLOCKED, local_user="partner")), "the log line", DEADLINE_S)
+        wait_for(lambda: any(why in event["why"] for event in log.find(BLOCKED, local_user="partner")), "the log line")
 
     def check_outage(self, local, why, restore):
         """What is published on both sides while the bridge is blocked crosses afterwards, if it is allowed."""
