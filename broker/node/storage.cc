@@ -150,6 +150,10 @@ replica::Backing Storage::backing() {
   group::CheckpointOptions checkpoints;
   checkpoints.log_bytes_max = settings_.storage.journal_bytes;
   checkpoints.young_bytes_max = settings_.storage.young_bytes;
+  constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
+  checkpoints.group_dirty_bytes =
+      std::max(std::clamp(settings_.storage.young_bytes, 8 * kMiB, 32 * kMiB),
+               settings_.storage.young_bytes / 4);
   checkpoints.stall_bytes =
       std::max(PlanMemory(settings_.node).stall_bytes, settings_.storage.journal_bytes / 4 * 5);
   checkpoints.interval_ms =

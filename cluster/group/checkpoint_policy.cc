@@ -38,8 +38,11 @@ std::uint64_t CheckpointPolicy::GetKeepBytes(std::uint64_t segments,
   return reclaim_bytes_ == 0 ? keep : std::min(keep, 2 * reclaim_bytes_);
 }
 
-bool CheckpointPolicy::StallWrite(std::uint64_t log_bytes, bool is_large, std::uint64_t now_ms) {
-  if ((is_large ? log_bytes : log_bytes / 3 * 2) < options_.stall_bytes) return false;
+bool CheckpointPolicy::StallWrite(std::uint64_t log_bytes, std::uint64_t dirty_bytes, bool is_large,
+                                  std::uint64_t now_ms) {
+  const bool stalls = is_large ? MayStall(log_bytes, dirty_bytes)
+                               : MayStall(log_bytes / 3 * 2, dirty_bytes / 3 * 2);
+  if (!stalls) return false;
   if (std::exchange(stalled_, true)) return true;
   stalls_.Add();
   if (now_ms >= next_log_line_ms_) {
@@ -47,7 +50,7 @@ bool CheckpointPolicy::StallWrite(std::uint64_t log_bytes, bool is_large, std::u
     log::Info(
         "writes wait for a checkpoint, because they arrive faster than the tables take them; a "
         "faster disk or a larger node.memory shortens the waits",
-        {{"log_bytes", log_bytes}});
+        {{"log_bytes", log_bytes}, {"dirty_bytes", dirty_bytes}});
   }
   return true;
 }

@@ -29,7 +29,13 @@ class CheckpointPolicy {
                                            std::uint64_t segment_bytes) const;
 
   // While a checkpoint runs: whether a write must wait for it. A stall is counted and logged.
-  [[nodiscard]] bool StallWrite(std::uint64_t log_bytes, bool is_large, std::uint64_t now_ms);
+  // `dirty_bytes` are those of the group that is written to.
+  [[nodiscard]] bool StallWrite(std::uint64_t log_bytes, std::uint64_t dirty_bytes, bool is_large,
+                                std::uint64_t now_ms);
+  // Whether StallWrite() would stall a large write.
+  [[nodiscard]] bool MayStall(std::uint64_t log_bytes, std::uint64_t dirty_bytes) const {
+    return log_bytes >= options_.stall_bytes || dirty_bytes / 2 >= options_.group_dirty_bytes;
+  }
   // The checkpoint has ended. Returns true if a write waited for it.
   [[nodiscard]] bool EndStall();
   // Any thread: checkpoints that writes had to wait for.

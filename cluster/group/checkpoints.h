@@ -31,6 +31,9 @@ struct CheckpointOptions {
   // Of all groups together: entries in memory and journal, rows that the tables do not have.
   std::uint64_t log_bytes_max = 256ULL << 20U;
   std::uint64_t young_bytes_max = 128ULL << 20U;
+  // Dirty rows of one group that make a round due. They become one batch, which takes several times
+  // their size in memory. From twice as much the group's proposals stall, as with `stall_bytes`.
+  std::uint64_t group_dirty_bytes = UINT64_MAX;
   // Log growth from which a checkpoint starts early if it is cheap (CheckpointPolicy::IsCheap).
   std::uint64_t early_log_bytes = 16ULL << 20U;
   // Entries that the tables have already and that stay because a member lacks them; of all groups

@@ -69,7 +69,12 @@ bool Host::IsCheckpointDue() const {
   const auto table_bytes = static_cast<std::uint64_t>(checkpoint_counters().table_bytes.Value());
   // A member that is catching up needs the log, or it would get one snapshot after the other.
   const auto needs_log = [](const auto& slot) { return HasLaggingMember(*slot.second.group); };
+  const std::uint64_t group_max = options_.checkpoints.group_dirty_bytes;
+  const auto is_large = [group_max](const auto& slot) {
+    return slot.second.young_bytes >= group_max;
+  };
   const bool is_early = policy_.MustReclaim(log_bytes, young_bytes) ||
+                        (young_bytes >= group_max && std::ranges::any_of(slots_, is_large)) ||
                         (policy_.IsCheap(log_bytes, young_bytes, table_bytes) &&
                          std::ranges::none_of(slots_, needs_log));
   return checkpoints_.Due(now_ms_, is_early ? UINT64_MAX : log_bytes, young_bytes);
@@ -96,8 +101,11 @@ void Host::CompactAgain() {
 }
 
 bool Host::StallWrite(const Slot& slot, bool is_large) {
-  return slot.may_stall && checkpoints_.Running() &&
-         policy_.StallWrite(static_cast<std::uint64_t>(log_bytes_.Value()), is_large, now_ms_);
+  if (!slot.may_stall || !checkpoints_.Running()) return false;
+  // The leader sets the pace. A follower that ignored appends this early would need snapshots.
+  const std::uint64_t dirty_bytes = slot.group->Leads() ? slot.young_bytes : 0;
+  return policy_.StallWrite(static_cast<std::uint64_t>(log_bytes_.Value()), dirty_bytes, is_large,
+                            now_ms_);
 }
 
 // Of each group's log.

@@ -29,7 +29,7 @@ void Host::EstimateWork(const std::function<void(raft::GroupId, std::size_t)>& r
 bool Host::Lend(raft::GroupId group) {
   Slot& slot = slots_.at(group);
   const bool may_stall =
-      static_cast<std::uint64_t>(log_bytes_.Value()) >= options_.checkpoints.stall_bytes;
+      policy_.MayStall(static_cast<std::uint64_t>(log_bytes_.Value()), slot.young_bytes);
   // The ticket of the open submission must not vouch for records that are still staged.
   if (failed_ || stopping_ || refused_ || may_stall || slot.in_submission || slot.is_lent) {
     return false;

@@ -431,6 +431,30 @@ TEST_F(ClusterOfOne, WritesWaitForARunningCheckpointWhileTheLogIsTooLarge) {
   EXPECT_EQ(host_->write_stalls().Value(), 1U);
 }
 
+TEST_F(ClusterOfOne, AGroupWithManyDirtyRowsStartsACheckpointAndThenWaitsForIt) {
+  options_.checkpoints.group_dirty_bytes = 10'000;
+  io_refused_ = INT32_MAX;  // The checkpoint begins, and does not end.
+  Begin(1);
+  ASSERT_TRUE(WaitForLeadership(1));
+  std::uint64_t tag = 0;
+  const auto propose = [&](std::uint32_t group, std::size_t bytes) {
+    const auto answer = std::make_shared<std::atomic<int>>(-1);
+    thread_->Post([answer, group, bytes, own_tag = Tag(++tag)](Host& host) {
+      const SharedBytes command[] = {Text(std::string(bytes, 'x'))};
+      *answer = host.Propose(GroupId(group), command, own_tag) == raft::Refusal::kNone ? 1 : 0;
+    });
+    return Eventually([&] { return *answer >= 0; }) && *answer == 1;
+  };
+  EXPECT_TRUE(propose(1, 11'000));
+  EXPECT_TRUE(Eventually([&] { return io_refused_ < INT32_MAX; }));
+  EXPECT_TRUE(propose(1, 11'000));
+  EXPECT_TRUE(Eventually([&] { return host_->young_bytes().Value() >= 22'000; }));
+  EXPECT_FALSE(propose(1, 5000));
+  EXPECT_TRUE(propose(1, 10));
+  io_refused_ = 0;
+  EXPECT_TRUE(Eventually([&] { return propose(1, 5000); }));
+}
+
 TEST_F(ClusterOfOne, TablesThatAreOlderThanTheJournalAreRefused) {
   options_.checkpoints.young_bytes_max = 1;
   Begin(1);

@@ -9,6 +9,7 @@ import time
 
 from harness import OwnBrokerTest, main, needs, run, ternmq_only, wait_for
 from raw_client import CONNACK, PUBACK, Closed, RawClient, connect_packet
+from support.broker_process import free_port
 from support.certificates import secure_listener
 
 RATE_EXCEEDED, BANNED, BUSY = 0x9F, 0x8A, 0x89
@@ -330,6 +331,45 @@ class Memory(OwnBrokerTest):
         print(f"budget {budget >> 20} MiB, peak {broker.peak_rss_bytes() >> 20} MiB")
         self.assertLess(broker.peak_rss_bytes(), budget)
         self.assertEqual(broker.metric("ternmq_memory_pressure_total", level="full"), 0)
+
+    def fill_queue(self, broker, total_bytes):
+        """Publishes on `backlog` as fast as the broker acknowledges."""
+        payload, batch = b"x" * 10_000, 50
+        senders = [RawClient(broker.port, 5, deadline_s=60) for _ in range(4)]
+        rounds = total_bytes // (len(senders) * batch * len(payload))
+        for _ in range(rounds):
+            for sender in senders:
+                for _ in range(batch):
+                    sender.publish("backlog", payload, qos=1)
+            for sender in senders:
+                for _ in range(batch):
+                    sender.expect(PUBACK, reason=0)
+        wait_for(lambda: broker.metric("ternmq_queued_messages") == rounds * len(senders) * batch, "all to be queued")
+
+    def test_the_backlog_of_a_bridge_stays_within_the_budget(self):
+        probe = self.start({"node.threads": 2})
+        budget = probe.rss_bytes() + (96 << 20)
+        probe.stop()
+        bridge = {"name": "edge", "addresses": [f"mqtt://127.0.0.1:{free_port()}"], "queue": {"bytes": "1GiB"},
+                  "topics": [{"filter": "backlog", "direction": "out", "qos": 1}]}
+        broker = self.start({"node.memory": budget, "node.threads": 2, "bridges": [bridge]})
+        with RawClient(broker.port) as watcher:
+            watcher.subscribe("$SYS/broker/connection/edge/state")
+            watcher.expect_publish(b"0")
+        self.fill_queue(broker, 2 * budget)
+        print(f"budget {budget >> 20} MiB, peak {broker.peak_rss_bytes() >> 20} MiB")
+        self.assertLess(broker.peak_rss_bytes(), budget)
+
+    def test_one_offline_backlog_takes_little_of_a_large_budget_and_returns_it(self):
+        broker = self.start({"node.memory": "4GiB", "node.threads": 2})
+        client = RawClient(broker.port, 5, "away", **DURABLE)
+        client.subscribe("backlog", qos=1)
+        client.disconnect()
+        idle = broker.rss_bytes()
+        self.fill_queue(broker, 360 << 20)
+        print(f"idle {idle >> 20} MiB, peak {broker.peak_rss_bytes() >> 20} MiB")
+        self.assertLess(broker.peak_rss_bytes() - idle, 300 << 20)
+        wait_for(lambda: broker.rss_bytes() - idle < 96 << 20, "memory to be returned", 30)
 
     def test_at_the_budget_publishers_wait_and_nobody_new_comes_in(self):
         """Retained messages fill the memory: publishers are held back before, new clients are told that the

@@ -10,6 +10,8 @@ namespace tern::replica {
 
 namespace {
 
+constexpr std::uint64_t kLongBacklogBytes = std::uint64_t{8} << 20U;
+
 using table::Table;
 
 constexpr std::size_t kNumberBytes = 8;
@@ -85,6 +87,10 @@ void SessionRecords::Done(bool durable) {
     if (durable) {
       if (Has(parts, Part::kQueue)) {
         record->queue.Stored();
+        // A long backlog that nobody reads would only push the short ones out of memory.
+        if (record->in_flight_max() == 0 && record->queue.waiting_bytes() >= kLongBacklogBytes) {
+          record->queue.LetGo();
+        }
         List(*record);
       }
       continue;
