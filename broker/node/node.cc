@@ -58,6 +58,13 @@ std::uint32_t HandshakerCount(const config::Node& settings, std::size_t reactors
   return static_cast<std::uint32_t>((reactors + 3) / 4);
 }
 
+// The loops run on the steady clock.
+std::int64_t ReadWallOffsetMs() {
+  const auto offset = std::chrono::system_clock::now().time_since_epoch() -
+                      std::chrono::steady_clock::now().time_since_epoch();
+  return std::chrono::duration_cast<std::chrono::milliseconds>(offset).count();
+}
+
 }  // namespace
 
 Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessSet> access,
@@ -83,7 +90,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
               replica::kSliceItems,
               replica::AlignToWallClock(
                   std::chrono::nanoseconds(settings.storage.group_commit).count()),
-              {CountStoreWorkers(settings.node), settings.node.worker_batch}},
+              {CountStoreWorkers(settings.node), settings.node.worker_batch},
+              &ReadWallOffsetMs},
              [this](net::Loop& loop, group::Transport* transport) {
                return MakeGroups(loop, transport);
              }),

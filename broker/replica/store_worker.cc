@@ -102,7 +102,7 @@ StoreLeaders::Sections StoreWorker::MakeLeaders(const Environment& environment) 
         GetPublisher(environment, position, set.number), frames_, counters_, *hosting_,
         hosting_->shards(), Incarnation(hosting_->boot()), environment.queue_memory / set.count,
         set.number, set.count, set.slice_items, node_store_.layout().retained_stride,
-        &group_commit_.pacer()}));
+        &group_commit_.pacer(), environment.wall_offset_ms}));
   }
   return sections;
 }

@@ -56,6 +56,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
     std::size_t slice_items = kSliceItems;
     PacingOptions pacing = {};
     WorkerOptions workers = {};
+    WallOffset wall_offset_ms = nullptr;
   };
   // Makes what hosts the groups of the shards, on this loop; with the way to other nodes, if there
   // are any.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/session/client.h"
+#include "broker/session/expiry_sweep.h"
 #include "broker/session/send.h"
 #include "broker/session/sessions.h"
 #include "storage/base/check.h"
@@ -420,6 +421,7 @@ void Outbound::Enqueue(Publication& publication, const Grant& grant) {
 void Outbound::Push(Queued queued, std::size_t ahead_of) {
   const std::size_t cost = queued.message->cost();
   state().queued_bytes += cost;
+  state_->first_expiry_ms = std::min(state_->first_expiry_ms, queued.expires_at_ms);
   if (queued.live_qos0) {
     ++state_->waiting_qos0;
     state_->waiting_qos0_bytes += static_cast<std::uint32_t>(cost);
@@ -443,16 +445,40 @@ Outbound::Queued Outbound::Pop(std::size_t position) {
     state_->queue->erase(at);
   }
   if (state_->queue->empty()) state_->queue.reset();
+  if (state_->held > this->queued()) --state_->held;  // dropped as the oldest
+  Uncount(queued);
+  return queued;
+}
+
+void Outbound::Uncount(const Queued& queued) {
   const std::size_t cost = queued.message->cost();
   state_->queued_bytes -= cost;
   if (queued.live_qos0) {
     --state_->waiting_qos0;
     state_->waiting_qos0_bytes -= static_cast<std::uint32_t>(cost);
   }
-  if (state_->held > this->queued()) --state_->held;  // dropped as the oldest
   sessions_.counters().queued.Add(-1);
   sessions_.counters().queued_bytes.Add(-static_cast<std::int64_t>(cost));
-  return queued;
+}
+
+void Outbound::RemoveExpired() {
+  const std::uint64_t cutoff_ms = GetSweepCutoffMs(sessions_.now_ms(), queued());
+  if (cutoff_ms < state_->first_expiry_ms) return;
+  state_->first_expiry_ms = UINT64_MAX;
+  const std::size_t first_held = queued() - held();
+  std::size_t position = 0;
+  std::erase_if(*state_->queue, [&](const Queued& waiting) {
+    const bool is_held = position++ >= first_held;
+    if (waiting.expires_at_ms > cutoff_ms) {
+      state_->first_expiry_ms = std::min(state_->first_expiry_ms, waiting.expires_at_ms);
+      return false;
+    }
+    if (is_held) --state_->held;
+    Uncount(waiting);
+    Drop(DropReason::kExpired, waiting.message->view(), waiting.publisher);
+    return true;
+  });
+  if (state_->queue->empty()) state_->queue.reset();
 }
 
 bool Outbound::MakeRoom(std::size_t cost) {
@@ -463,6 +489,7 @@ bool Outbound::MakeRoom(std::size_t cost) {
     return messages > 0 &&
            (messages >= settings.max_queued_messages || bytes + cost > settings.max_queued_bytes);
   };
+  if (!idle() && full()) RemoveExpired();
   while (!idle() && full()) {
     if (settings.queue_full == config::QueueFull::kRejectNewest) return false;
     const Queued oldest = Pop();

@@ -147,7 +147,8 @@ class Outbound {
     std::uint64_t next_sequence = 0;  // of an ephemeral session
     std::uint64_t sent_up_to = 0;
     std::uint64_t progress_ms = 0;
-    std::uint32_t held = 0;  // messages at the back of the queue
+    std::uint64_t first_expiry_ms = UINT64_MAX;  // no queued message expires earlier
+    std::uint32_t held = 0;                      // messages at the back of the queue
     std::uint32_t held_bytes = 0;
     std::uint32_t waiting_qos0 = 0;  // messages with live_qos0
     std::uint32_t waiting_qos0_bytes = 0;
@@ -190,7 +191,9 @@ class Outbound {
   // `ahead_of`: how many messages at the back of the queue stay behind it.
   void Push(Queued queued, std::size_t ahead_of = 0);
   Queued Pop(std::size_t position = 0);
+  void Uncount(const Queued& queued);
   [[nodiscard]] bool MakeRoom(std::size_t cost);
+  void RemoveExpired();
   void Finish(std::uint64_t sequence, mqtt::Reason reason);
   // Counts a message that comes to nothing, and tells whoever traces it.
   void Drop(DropReason reason, const mqtt::MessageView& message, std::uint32_t publisher = 0);

@@ -63,6 +63,8 @@ inline constexpr directory::FormatVersion kLogsEphemeralPicks(10);
 inline constexpr directory::FormatVersion kBatchesEntries(11);
 // Nodes tell a member with doubtful data whether they can do without it (survey.h).
 inline constexpr directory::FormatVersion kAnswersSurveys(12);
+// Message expiry counts downtime, and expired messages make room in a full queue.
+inline constexpr directory::FormatVersion kLogsClock(12);
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.

@@ -152,6 +152,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 14:
       Batch(in);
       break;
+    case 15:
+      Row<LoggedClock>(in);
+      break;
     default:
       break;
   }

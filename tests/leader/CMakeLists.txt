@@ -17,6 +17,7 @@ tern_test(leader
     bridge_queue_editor_test.cc
     comparing_test.cc
     leader_under_test.cc
+    message_clock_test.cc
     outbox_seal_test.cc
     paging_test.cc
     presence_test.cc

@@ -8,10 +8,18 @@ LedStore::LedStore(const Environment& environment, const Storage& storage)
 }
 
 void LedStore::Start() {
-  leader_.emplace(LeaderEnvironment{environment_.events, environment_.index, environment_.settings,
-                                    environment_.publisher, environment_.frames,
-                                    environment_.counters, host_, kShards,
-                                    Incarnation(host_.boot()), storage_.queue_memory});
+  LeaderEnvironment environment{environment_.events,
+                                environment_.index,
+                                environment_.settings,
+                                environment_.publisher,
+                                environment_.frames,
+                                environment_.counters,
+                                host_,
+                                kShards,
+                                Incarnation(host_.boot()),
+                                storage_.queue_memory};
+  environment.wall_offset_ms = storage_.wall_offset_ms;
+  leader_.emplace(environment);
   // Tests count entries and crash between them.
   leader_->SetFeatures({.batches_entries = false});
   leader_->SetBodyOptions(storage_.bodies);

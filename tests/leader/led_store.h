@@ -19,6 +19,7 @@ class LedStore final : public TestedStore {
     table::Engine* tables = nullptr;
     std::uint64_t queue_memory = 0;
     BodyOptions bodies = {};
+    WallOffset wall_offset_ms = nullptr;
   };
 
   explicit LedStore(const Environment& environment) : LedStore(environment, Storage()) {}

@@ -19,9 +19,9 @@ LedStore& Led(StoreRig& rig) {
   return static_cast<LedStore&>(rig.tested());
 }
 
-// The log of each shard begins with a LimitsEntry.
+// The log of each shard begins with a LimitsEntry and a ClockEntry.
 std::size_t CountEntriesAfterLimits(StoreRig& rig) {
-  return Led(rig).host().entries() - LedStore::kShards;
+  return Led(rig).host().entries() - std::size_t{2} * LedStore::kShards;
 }
 
 TEST(StoreTurns, APublishIsAnsweredWhenItsEntryIsApplied_G1) {

@@ -1,4 +1,4 @@
-"""A node whose time of day is wrong. No promise hangs on it, so it serves as any other; only certificates care."""
+"""A node whose time of day is wrong. It serves as any other; only certificates care, and message expiry after a restart."""
 
 import os
 import sys
@@ -6,12 +6,14 @@ import tempfile
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..")
+sys.path[:0] = [TESTS, os.path.join(TESTS, "integration")]
 
 from jumping_clock import JumpingClock  # noqa: E402
+from raw_client import RawClient  # noqa: E402
 from support.broker_process import wait_for  # noqa: E402
 from support.certificates import Authority  # noqa: E402
-from support.cluster import Cluster  # noqa: E402
+from support.cluster import Cluster, are_leaders_spread  # noqa: E402
 
 WRONG_S = 800 * 86400
 
@@ -42,6 +44,59 @@ class WrongClockTest(unittest.TestCase):
                 self.assertTrue(node.alive())
                 clock.set(0)
                 node.await_ready(60)
+
+
+class MessageExpiryTest(unittest.TestCase):
+    SHARDS = 3
+    NAMES = [f"device{number}" for number in range(12)]  # in all shards
+    DURABLE = {"clean": False, "props": {"session_expiry_interval": 600}, "deadline_s": 60}
+
+    def setUp(self):
+        nodes = Cluster(3, {"cluster.shards": self.SHARDS})
+        self.clocks = [clock_of(node) for node in nodes]
+        self.nodes = self.enterContext(nodes)
+        self.await_leaders()
+        with RawClient(nodes[0].port, deadline_s=60) as publisher:
+            for name in self.NAMES:
+                with RawClient(nodes[0].port, 5, name, **self.DURABLE) as client:
+                    client.subscribe(f"{name}/#", qos=1)
+                    client.disconnect()
+                for seconds in (1000, 9000):
+                    publisher.publish_acked(f"{name}/{seconds}", b"m", retain=True, props={"message_expiry_interval": seconds})
+
+    def await_leaders(self):
+        wait_for(lambda: are_leaders_spread(self.nodes, self.SHARDS), "each node to lead a shard", 60)
+
+    def check_messages(self, intervals, elapsed_s):
+        """Each session has survived, and gets these messages from its queue and again as retained ones."""
+        for name in self.NAMES:
+            with RawClient(self.nodes[0].port, 5, name, **self.DURABLE) as client:
+                self.assertTrue(client.connack.session_present)
+                messages = [client.expect_publish() for _ in intervals]
+                client.subscribe(f"{name}/+", qos=1)
+                messages += [client.expect_publish() for _ in intervals]
+                self.assertEqual([message.topic for message in messages], [f"{name}/{seconds}" for seconds in intervals] * 2)
+                for message, seconds in zip(messages, intervals * 2):
+                    self.assertIn(seconds - elapsed_s - message.properties["message_expiry_interval"], range(600))
+
+    def test_the_downtime_of_a_whole_cluster_counts(self):
+        for node in self.nodes:
+            node.kill()
+        for node, clock in zip(self.nodes, self.clocks):
+            clock.set(3600)
+            node.start_again()
+        for node in self.nodes:
+            node.await_ready(60)
+        self.check_messages([9000], 3600)
+
+    def test_a_node_that_returns_with_a_wrong_clock_expires_nothing(self):
+        self.nodes[1].kill()
+        wait_for(lambda: are_leaders_spread([self.nodes[0], self.nodes[2]], self.SHARDS), "the failover", 60)
+        self.clocks[1].set(WRONG_S)
+        self.nodes[1].start_again().await_ready(60)
+        self.await_leaders()
+        self.nodes[1].await_lines("the wall clock disagrees")
+        self.check_messages([1000, 9000], 0)
 
 
 if __name__ == "__main__":

@@ -119,6 +119,37 @@ TEST(DurableDelivery, ExpiresWhatWaitsTooLong_MQTT_3_3_2_5) {
   EXPECT_EQ(rig.Dropped(DropReason::kExpired), 1u);
 }
 
+TEST(Delivery, ExpiredMessagesMakeRoomInAFullQueue_MQTT_3_3_2_5) {
+  for (const auto policy : {config::QueueFull::kRejectNewest, config::QueueFull::kDropOldest}) {
+    config::Mqtt settings;
+    settings.queue_full = policy;
+    settings.max_queued_messages = 3;
+    Rig rig({.settings = settings});
+    mqtt::Connect connect;
+    connect.client_id = "s";
+    connect.properties.receive_maximum = 1;
+    Peer& subscriber = rig.Connect(connect);
+    subscriber.Subscribe("t", QoS::k1);
+    Peer& publisher = rig.Connect("p");
+    for (const char* payload : {"sent", "live"}) publisher.Publish("t", payload, QoS::k1);
+    mqtt::Publish brief;
+    brief.topic = "t";
+    brief.qos = QoS::k1;
+    brief.properties.message_expiry_s = 2;
+    for (brief.packet_id = 100; brief.packet_id < 102; ++brief.packet_id) publisher.Send(brief);
+    rig.Pass(seconds(3));
+    publisher.Publish("t", "new", QoS::k1);
+    EXPECT_EQ(rig.Dropped(DropReason::kExpired), 2u);
+    EXPECT_EQ(rig.Dropped(DropReason::kQueueFull), 0u);
+    for (const char* payload : {"sent", "live", "new"}) {
+      const auto received = subscriber.TakePublishes();
+      ASSERT_EQ(received.size(), 1u);
+      EXPECT_EQ(received[0].payload, payload);
+      subscriber.Acknowledge(received);
+    }
+  }
+}
+
 TEST(DurableDelivery, CountsEveryMessageThatMadeRoomForALargeOne_G9) {
   config::Mqtt settings;
   settings.queue_full = config::QueueFull::kDropOldest;

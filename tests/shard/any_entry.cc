@@ -1,6 +1,7 @@
 #include "tests/shard/any_entry.h"
 
 #include "broker/replica/shard/presence_event.h"
+#include "broker/replica/shard/shard_time.h"
 
 namespace tern::replica {
 
@@ -189,6 +190,9 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       break;
     case 20:
       entry.fields = SealEntry{static_cast<std::uint32_t>(random_() | 1)};
+      break;
+    case 21:
+      entry.fields = ClockEntry{Below(2) * Below(kWallTimeMsMax), Below(kDowntimeMsMax)};
       break;
     default: {
       PickEntry pick;

@@ -121,7 +121,9 @@ TEST(Entry, OfANewerProgramIsRefusedByName) {
   bytes[1] = AnyEntry::kKinds + 1;
   Status status = DecodeEntry(bytes, decoded);
   EXPECT_EQ(status.kind(), Status::Kind::kNotSupported);
-  EXPECT_NE(status.sentence().find("kind 21"), std::string::npos) << status.sentence();
+  EXPECT_NE(status.sentence().find("kind " + std::to_string(AnyEntry::kKinds + 1)),
+            std::string::npos)
+      << status.sentence();
   bytes[0] = 2;
   status = DecodeEntry(bytes, decoded);
   EXPECT_EQ(status.kind(), Status::Kind::kNotSupported);

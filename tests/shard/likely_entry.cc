@@ -66,6 +66,7 @@ EntryFields LikelyEntry::Fields(const Shard& shard) {
     case 15:
       return RetainEntry{Message(), AnySource()};
     case 16:
+      if (Below(4) == 0) return ClockEntry{now_ms_, shard.downtime_ms() + Below(10'000)};
       return PassTimeEntry{static_cast<std::uint32_t>(1 + Below(3))};
     case 17:
       if (Below(2) == 0) return PickEntry{shard.outbox().last_number() - Below(3), {{"g/a", 1}}};

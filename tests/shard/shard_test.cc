@@ -436,6 +436,112 @@ TEST_F(ShardTest, DamageChangesNothing) {
   EXPECT_EQ(shard_.Hash(), before);
 }
 
+class ExpiryShardTest : public ShardTest, public testing::WithParamInterface<config::QueueFull> {
+ protected:
+  void Limit(std::uint32_t messages, std::uint64_t bytes = UINT64_MAX) {
+    Apply(LimitsEntry{{{messages, bytes, GetParam()}, 1}});
+  }
+  SessionId OpenOffline() {
+    const SessionId session = Open("c", 1);
+    Close("c", 1);
+    return session;
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(QueueFull, ExpiryShardTest,
+                         testing::Values(config::QueueFull::kRejectNewest,
+                                         config::QueueFull::kDropOldest));
+
+TEST_P(ExpiryShardTest, ExpiredMessagesMakeRoomAlsoBehindLiveOnes) {
+  Apply(ClockEntry{});
+  const SessionId session = OpenOffline();
+  for (const bool by_bytes : {false, true}) {
+    const std::uint32_t messages = by_bytes ? 5 : 3;
+    by_bytes ? Limit(100, messages * MessageCost(Message("x"))) : Limit(messages);
+    Enqueue(session, "l");
+    Enqueue(session, "x", {}, 5);
+    Enqueue(session, "y", {}, 10);
+    now_ms_ += 10'000;
+    const Applied applied = Enqueue(session, "n");
+    EXPECT_EQ(applied.expired, 2u);
+    EXPECT_EQ(applied.queue_full, 0u);
+  }
+  EXPECT_EQ(Queue("c"), "lnln");
+  EXPECT_EQ(shard_.totals().queued, 4u);
+  EXPECT_EQ(shard_.totals().expiring, 0u);
+}
+
+// As 0.7 does, whose replicas and journals have no clock entry.
+TEST_P(ExpiryShardTest, ExpiredMessagesStayBeforeTheFirstClockEntry) {
+  Limit(2);
+  const SessionId session = OpenOffline();
+  for (const char* payload : {"1", "2"}) Enqueue(session, payload, {}, 1);
+  now_ms_ += 5000;
+  const Applied applied = Enqueue(session, "3", {}, 0);
+  EXPECT_EQ(applied.expired, 0u);
+  EXPECT_EQ(applied.queue_full, 1u);
+  Apply(ClockEntry{});
+  EXPECT_EQ(Enqueue(session, "4").expired, 2u);
+  EXPECT_EQ(Queue("c"), "4");
+}
+
+TEST_P(ExpiryShardTest, MessagesThatMayHaveBeenSentStayUntilTheConnectionEnds) {
+  Apply(ClockEntry{});
+  Limit(7);
+  const SessionId session = Open("c", 1);  // window 3
+  for (const char* payload : {"1", "2", "3", "4", "5", "6", "7"}) Enqueue(session, payload, {}, 1);
+  now_ms_ += 1000;
+  EXPECT_EQ(Enqueue(session, "8").expired, 1u);
+  Close("c", 1, 2);
+  Limit(5);
+  EXPECT_EQ(Enqueue(session, "9").expired, 4u);
+  EXPECT_EQ(Queue("c"), "1289");
+}
+
+TEST_P(ExpiryShardTest, ALongQueueIsSweptInSteps) {
+  Apply(ClockEntry{});
+  Limit(8192);  // steps of 128 ms
+  const SessionId session = OpenOffline();
+  for (int i = 0; i < 8192; ++i, ++now_ms_) Enqueue(session, "x", {}, 100);
+  now_ms_ = 101'000;
+  int sweeps = 0;
+  std::uint64_t expired = 0;
+  for (int i = 0; i < 512; ++i, ++now_ms_) {
+    for (Applied applied; applied.queue_full == 0; expired += applied.expired) {
+      applied = Enqueue(session, "n");
+      sweeps += applied.expired != 0 ? 1 : 0;
+    }
+  }
+  EXPECT_LE(sweeps, 4);
+  // The last step is at 101,504 ms. Dropping the oldest overtakes expiry after the first step.
+  EXPECT_EQ(expired, GetParam() == config::QueueFull::kRejectNewest ? 505u : 1u);
+}
+
+TEST_F(ShardTest, DowntimeExpiresMessagesButNoSessionOrWill) {
+  const SessionId session = Open("c", 1, 60, WillFields{30, Message("will"), {}});
+  Close("c", 1);
+  Enqueue(session, "old", {}, 10);
+  Apply(RetainEntry{Message("old", 10), {}});
+  Apply(ClockEntry{0, 3'600'000});
+  Enqueue(session, "new", {}, 10);
+  Apply(PassTimeEntry{100});
+  using What = AcknowledgeEntry::What;
+  Apply(AcknowledgeEntry{{{session, 1, What::kExpired}, {session, 2, What::kExpired}}});
+  EXPECT_EQ(Queue("c"), "new");
+  EXPECT_TRUE(shard_.retained().values().empty());
+  EXPECT_EQ(Outbox(), "");
+}
+
+TEST_F(ShardTest, AGroupDoesNotInheritExpiredMessages) {
+  Apply(ClockEntry{});
+  const SessionId session = Open("c", 1);
+  Enqueue(session, "old", "$share/g/t", 1);
+  Enqueue(session, "live", "$share/g/t", 10);
+  now_ms_ += 1000;
+  EXPECT_EQ(Close("c", 1, 0, 0).expired, 1u);
+  EXPECT_EQ(Outbox(), "live$share/g/t ");
+}
+
 class SmallShardTest : public ShardTest {
  protected:
   static ShardLimits Limits(config::QueueFull when_full) {

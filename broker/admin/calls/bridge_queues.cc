@@ -55,7 +55,8 @@ BridgeQueueFront FindBridgeQueueFront(const replica::StoreLeaders& leaders,
   front.place = {shard, record->id, first->sequence, first->sequence};
   front.qos = first->qos;
   front.expired = first->sequence > record->queue.sent_up_to() &&
-                  first->expires_at_ms <= GetShardTimeMs(leaders, shard);
+                  leaders.shard_leader(shard).MessageLoopTime(first->expires_at_ms) <=
+                      leaders.OfShard(shard).now_ms();
   return front;
 }
 

@@ -117,7 +117,7 @@ void Add(const replica::StoreLeaders& leader, std::uint32_t shard,
          const QueuedMessage& message, PartialSlice& slice) {
   std::int64_t left_ms = 0;
   if (queued.expires_at_ms != replica::kNeverMs) {
-    left_ms = leader.shard_leader(shard).LoopTime(queued.expires_at_ms) - leader.now_ms();
+    left_ms = leader.shard_leader(shard).MessageLoopTime(queued.expires_at_ms) - leader.now_ms();
     // What was sent in time is owed all the same.
     if (left_ms <= 0 && queued.sequence > record.queue.sent_up_to()) return;
     left_ms = std::max<std::int64_t>(left_ms, 1);

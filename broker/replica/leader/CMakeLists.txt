@@ -14,6 +14,7 @@ tern_library(tern_leader
     feeder.cc
     live_hold.cc
     lost_nodes.cc
+    message_clock.cc
     outbox_publisher.cc
     outbox_sender.cc
     paging.cc

@@ -156,7 +156,8 @@ void Feeder::OnApplied(const AcknowledgeProposal::Item& item) {
   if (client.session == nullptr) return;
   const bool waits = client.session->feed.open && !HasRoom(*client.session);
   --client.session->finished_in_log;
-  if (waits) Touch(*client.session);
+  // A message that was not sent may have been removed before, and then was subtracted twice.
+  if (waits || !item.connection) Touch(*client.session);
 }
 
 void Feeder::OnApplied(const ReplayProposal& proposal) {
@@ -214,7 +215,7 @@ void Feeder::SendNext(LedSession& session, const SessionRecord& record) {
     const bool sent_before = at->sequence <= record.queue.sent_up_to();
     if (!at->received && !sent_before && at->expires_at_ms <= now_ms_) {
       feed.cursor = at->sequence + 1;
-      worker_.counters.Drop(session::DropReason::kExpired);
+      // It is counted when it is removed, which a full queue may do first.
       if (worker_.tracer.on() && at->message) [[unlikely]] {
         worker_.tracer.Tell(session::TraceStep::kDropped, session.client.id, at->message->view(),
                             {.reason = session::ToString(session::DropReason::kExpired)});

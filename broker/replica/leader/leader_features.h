@@ -11,13 +11,14 @@ struct LeaderFeatures {
   bool writes_bodies = true;
   bool orders_retained = true;  // versions of retained writes
   bool batches_entries = true;
+  bool logs_clock = true;  // ClockEntry
   // These two also require other nodes.
   bool compares = false;  // CompareEntry
   bool logs_ephemeral_picks = false;
   bool knows_client_rights = true;  // identities of sessions, scopes of shared groups' members
 
   [[nodiscard]] static constexpr LeaderFeatures None() {
-    return {false, false, false, false, false, false, false, false, false};
+    return {false, false, false, false, false, false, false, false, false, false};
   }
 };
 

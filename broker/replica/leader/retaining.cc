@@ -188,7 +188,7 @@ void Retaining::OnApplied(const RetainProposal& proposal, const Applied& applied
       worker_.retained.Share(found->second.message);
     } else {
       worker_.retained.Put(proposal.topic, found->second.message,
-                           shard.LoopTime(found->second.expires_at_ms));
+                           shard.MessageLoopTime(found->second.expires_at_ms));
     }
     Count();
   }

@@ -39,7 +39,8 @@ ShardLeader::ShardLeader(WorkerParts& worker, WorkerTarget& target, OutboxTarget
       claims_(worker, proposals_, feeder_, *this),
       subscribing_(worker, proposals_, feeder_),
       outbox_(worker, proposals_, paging_, outbox, shard),
-      comparing_(proposals_) {}
+      comparing_(proposals_),
+      message_clock_(worker, proposals_, shard) {}
 
 void ShardLeader::Read(Shard& shard) {
   shard_ = &shard;
@@ -50,6 +51,7 @@ void ShardLeader::Read(Shard& shard) {
   subscribing_.Read(shard);
   outbox_.Read(shard);
   comparing_.Read(shard);
+  message_clock_.SetShard(shard);
 }
 
 void ShardLeader::Succeed(const ShardLeader& previous) {
@@ -79,13 +81,14 @@ bool ShardLeader::Restore(Slice& slice) {
     // A new shard begins with the loop's time; any other goes on where it stood.
     const auto stood_at_ms = static_cast<std::int64_t>(shard_->now_ms());
     offset_ms_ = stood_at_ms == 0 ? 0 : stood_at_ms - worker_.now_ms;
+    message_clock_.CountDowntime();
   }
   if (!claims_.Restore(slice) || !subscribing_.RestoreFloors(claims_, slice)) return false;
   const auto& values = shard_->retained().values();
   auto next = values.upper_bound(restored_);
   for (; next != values.end() && !slice.spent(); ++next) {
     const auto& [topic, value] = *next;
-    worker_.retained.Put(topic, value.message, LoopTime(value.expires_at_ms));
+    worker_.retained.Put(topic, value.message, MessageLoopTime(value.expires_at_ms));
     restored_ = topic;
     slice.Spend(1);
   }
@@ -142,18 +145,28 @@ std::int64_t ShardLeader::LoopTime(std::uint64_t shard_ms) const {
   return static_cast<std::int64_t>(shard_ms) - offset_ms;
 }
 
+std::int64_t ShardLeader::MessageLoopTime(std::uint64_t message_ms) const {
+  const std::int64_t loop_ms = LoopTime(message_ms);
+  if (loop_ms == INT64_MAX) return loop_ms;
+  return loop_ms - static_cast<std::int64_t>(time_runs_ ? message_clock_.downtime_ms()
+                                                        : shard_->downtime_ms());
+}
+
 void ShardLeader::Advance() {
   if (!leads_) return;
   proposals_.SetTime(ShardTime());
-  feeder_.SetTime(ShardTime());
+  message_clock_.Update(ShardTime());
+  feeder_.SetTime(ShardTime() + message_clock_.downtime_ms());
   PassTime();
 }
 
 // Shard time at which there is something to do.
 std::uint64_t ShardLeader::NextDeadlineMs() const {
   const std::uint64_t retained_ms = shard_->retained().NextDeadlineMs();
-  return std::min(shard_->sessions().NextDeadlineMs(),
-                  retained_ms == kNeverMs ? kNeverMs : retained_ms + kRetainedSlackMs);
+  const std::uint64_t sessions_ms = shard_->sessions().NextDeadlineMs();
+  if (retained_ms == kNeverMs) return sessions_ms;
+  const std::uint64_t due_ms = retained_ms + kRetainedSlackMs;
+  return std::min(sessions_ms, due_ms - std::min(due_ms, message_clock_.downtime_ms()));
 }
 
 void ShardLeader::PassTime() {
@@ -170,7 +183,9 @@ std::int64_t ShardLeader::NextDeadline() {
   std::int64_t next = feeder_.live_hold().NextDeadline().value_or(INT64_MAX);
   if (!body_writer_.is_idle())
     next = std::min(next, body_writer_.NextDeadline().value_or(INT64_MAX));
-  if (!leads_ || passing_time_) return next;
+  if (!leads_) return next;
+  next = std::min(next, message_clock_.GetNextDeadline());
+  if (passing_time_) return next;
   const std::uint64_t next_ms = NextDeadlineMs();
   if (next_ms == kNeverMs) return next;
   return std::min(next, LoopTime(std::min(next_ms, shard_->now_ms() + kTimeLostMs)));
@@ -221,7 +236,10 @@ void ShardLeader::OnFetched(const PageWanted& page) {
 // ---- What came of it --------------------------------------------------------------------------
 
 void ShardLeader::OnApplied(group::Tag tag, const Applied& applied, bool ends_batch) {
-  if (ends_batch) worker_.MarkActive();
+  if (ends_batch) {
+    worker_.MarkActive();
+    message_clock_.ObserveLog();
+  }
   if (tag == group::Tag(0)) return;
   if (!proposals_.Knows(tag)) {
     if (ends_batch) Returned();
@@ -229,6 +247,7 @@ void ShardLeader::OnApplied(group::Tag tag, const Applied& applied, bool ends_ba
   }
   worker_.counters.Drop(DropReason::kQueueFull, applied.queue_full);
   worker_.counters.Drop(DropReason::kSessionEnded, applied.session_ended);
+  if (applied.expired != 0) worker_.counters.Drop(DropReason::kExpired, applied.expired);
   for (const Applied::Overflow& overflow : applied.overflows) {
     LedSession* session = claims_.Find(overflow.session);
     if (session == nullptr) continue;

@@ -7,7 +7,8 @@
 // are sent (Feeder), what the shard publishes itself (OutboxSender), which messages are in memory
 // (Paging). Time is the shard's own: it
 // goes on from where it stood when this node began to lead, by the loop's clock, and stands still
-// while nobody leads. Home: the worker.
+// while nobody leads. Messages expire by another time, which does not (MessageClock).
+// Home: the worker.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +21,7 @@
 #include "broker/replica/leader/claims.h"
 #include "broker/replica/leader/comparing.h"
 #include "broker/replica/leader/feeder.h"
+#include "broker/replica/leader/message_clock.h"
 #include "broker/replica/leader/outbox_sender.h"
 #include "broker/replica/leader/paging.h"
 #include "broker/replica/leader/proposals.h"
@@ -119,6 +121,7 @@ class ShardLeader {
   [[nodiscard]] Feeder& feeder() { return feeder_; }
   [[nodiscard]] Proposals& proposals() { return proposals_; }
   [[nodiscard]] BodyWriter& body_writer() { return body_writer_; }
+  [[nodiscard]] MessageClock& message_clock() { return message_clock_; }
   [[nodiscard]] RetainedClock& retained_clock() { return retained_clock_; }
 
   void TakeQos2(const LedSession& session, const session::Origin& origin, std::uint16_t packet_id,
@@ -127,6 +130,8 @@ class ShardLeader {
   void ReleaseQos2(const LedSession& session, std::uint16_t packet_id);
   // From shard time to loop time; INT64_MAX: never. Where another node leads the shard, about.
   [[nodiscard]] std::int64_t LoopTime(std::uint64_t shard_ms) const;
+  // The same from message time, which is that of queued and retained messages.
+  [[nodiscard]] std::int64_t MessageLoopTime(std::uint64_t message_ms) const;
 
  private:
   [[nodiscard]] std::uint64_t ShardTime() const;
@@ -168,6 +173,7 @@ class ShardLeader {
   Subscribing subscribing_;
   OutboxSender outbox_;
   Comparing comparing_;
+  MessageClock message_clock_;
   RetainedClock retained_clock_{number_};
   bool elected_ = false;
   std::size_t returning_ = 0;  // entries of an earlier office that are not applied yet

@@ -176,7 +176,13 @@ void StoreLeader::Resume(const ResumeRequest& request) {
 }
 
 void StoreLeader::Resumed(NodeNumber node) {
-  if (leads()) parts_.observer->OnResumed(node);
+  if (!leads()) return;
+  parts_.observer->OnResumed(node);
+  for (const auto& shard : shards_) shard->message_clock().RequestEntry();
+}
+
+void StoreLeader::NoteRemoteLeader() {
+  for (const auto& shard : shards_) shard->message_clock().ExpectClockEntry();
 }
 
 // ---- Turns ------------------------------------------------------------------------------------

@@ -221,6 +221,8 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
   // Only in a cluster; see LeaderRequest.
   void Resume(const ResumeRequest& request);
   void Resumed(NodeNumber node);
+  // Another node has become the leader of this set, and this node is about to resume there.
+  void NoteRemoteLeader();
   void PublishUnmatched(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                         const session::Origin& origin, const Unmatched& unmatched,
                         session::Ticket ticket, RequestNumber number);

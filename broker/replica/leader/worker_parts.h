@@ -41,6 +41,9 @@ namespace tern::replica {
 // Leaves 10 bits of a ticket's number for 1,024 shard sets.
 inline constexpr unsigned kTicketSetShift = 54;
 
+// Returns wall time, in milliseconds since 1970, less loop time. Called on any worker.
+using WallOffset = std::int64_t (*)();
+
 struct LeaderEnvironment {
   session::StoreEvents& events;
   routing::Index& index;
@@ -58,8 +61,9 @@ struct LeaderEnvironment {
   std::uint32_t section = 0;
   std::uint32_t sections = 1;
   std::size_t slice_items = kSliceItems;
-  std::uint32_t retained_stride = 1;  // see ShardLayout
-  CommitPacer* pacer = nullptr;       // null: no publish waits for others
+  std::uint32_t retained_stride = 1;    // see ShardLayout
+  CommitPacer* pacer = nullptr;         // null: no publish waits for others
+  WallOffset wall_offset_ms = nullptr;  // null: there is no wall clock
 };
 
 struct WorkerParts {
@@ -75,6 +79,7 @@ struct WorkerParts {
         sections(environment.sections),
         retained_stride(environment.retained_stride),
         pacer(environment.pacer),
+        wall_offset_ms(environment.wall_offset_ms),
         lives(environment.incarnation),
         queue_memory(environment.queue_memory),
         lists(environment.index, self, std::bind_front(&WorkerParts::MakeScope, this)),
@@ -92,6 +97,7 @@ struct WorkerParts {
   const std::uint32_t sections;
   const std::uint32_t retained_stride;
   CommitPacer* const pacer;
+  const WallOffset wall_offset_ms;
   OtherSections* others = nullptr;  // null: there are none
   NodeLives lives;
   LostNodes lost_nodes;

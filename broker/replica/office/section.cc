@@ -235,6 +235,8 @@ void Section::Follow(const std::string& node, std::uint64_t term) {
   environment_.port.Listen(
       node, events_,
       stream::Receiver(events_, stream::Term(term), {}, stream::Receiver::Memory::kEvery), *this);
+  // A founding set may be followed before its leader has its shards.
+  if (environment_.is_per_shard) store_->NoteRemoteLeader();
   Approach(node);
   log::Info("following a new store leader",
             {{"section", environment_.number}, {"node", node}, {"term", term}});

@@ -14,6 +14,7 @@ LeaderFeatures GetLeaderFeatures(directory::FormatVersion format) {
           .writes_bodies = format >= life::kSharesBodies,
           .orders_retained = format >= life::kOrdersRetained,
           .batches_entries = format >= life::kBatchesEntries,
+          .logs_clock = format >= life::kLogsClock,
           .knows_client_rights = format >= life::kKnowsClientRights};
 }
 

@@ -9,6 +9,7 @@
 #include "broker/replica/shard/floor_fields.h"
 #include "broker/replica/shard/message_fields.h"
 #include "broker/replica/shard/presence_event.h"
+#include "broker/replica/shard/shard_time.h"
 #include "storage/base/fields.h"
 
 namespace tern::replica {
@@ -526,6 +527,17 @@ void Read(FieldReader& in, SealEntry& seal) {
   in.Demand(seal.attempt != 0);
 }
 
+void Write(FieldWriter& out, const ClockEntry& clock) {
+  out.Put(clock.wall_ms);
+  out.Put(clock.downtime_ms);
+}
+
+void Read(FieldReader& in, ClockEntry& clock) {
+  clock.wall_ms = in.Get<std::uint64_t>();
+  clock.downtime_ms = in.Get<std::uint64_t>();
+  in.Demand(clock.wall_ms <= kWallTimeMsMax && clock.downtime_ms <= kDowntimeMsMax);
+}
+
 // Calls `read` with the fields of this kind out of `kinds`; false when there is no such kind.
 template <std::size_t kAt = 0, typename Tuple, typename ReadFields>
 bool ReadKind(Tuple& kinds, std::uint8_t kind, const ReadFields& read) {
@@ -588,6 +600,7 @@ template void EncodeFields(std::uint64_t, const ChunkEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const UnpinEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const DeferEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const SealEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const ClockEntry&, FieldWriter&);
 
 Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms,
                             Fields& fields) {

@@ -245,12 +245,19 @@ struct SealEntry {
   std::uint32_t attempt = 0;
 };
 
+// Messages expire by message time, which is shard time plus the downtime. From its first clock
+// entry on, a shard also removes expired messages from a queue that is full.
+struct ClockEntry {
+  std::uint64_t wall_ms = 0;      // the leader's, since 1970; 0: unknown
+  std::uint64_t downtime_ms = 0;  // in total
+};
+
 // In the order of their kinds, from 1.
 using EntryFields =
     std::variant<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry, EnqueueEntry,
                  AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry, RetainEntry, PassTimeEntry,
                  TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
-                 LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry>;
+                 LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry, ClockEntry>;
 
 struct ShardEntry {
   std::uint64_t time_ms = 0;
@@ -276,7 +283,7 @@ class EntryDecoder {
       const EnqueueEntry*, const AcknowledgeEntry*, const TakeQos2Entry*, const ReleaseQos2Entry*,
       const RetainEntry*, const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
       const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*, const LimitsEntry*,
-      const ChunkEntry*, const UnpinEntry*, const DeferEntry*, const SealEntry*>;
+      const ChunkEntry*, const UnpinEntry*, const DeferEntry*, const SealEntry*, const ClockEntry*>;
 
   // As DecodeEntry().
   Status Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms, Fields& fields);
@@ -285,7 +292,7 @@ class EntryDecoder {
   std::tuple<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry, EnqueueEntry,
              AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry, RetainEntry, PassTimeEntry,
              TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
-             LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry>
+             LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry, ClockEntry>
       kinds_;
 };
 

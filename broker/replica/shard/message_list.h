@@ -4,6 +4,7 @@
 // Appending is at the back, removing mostly at the front; either moves few or no others. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -37,7 +38,7 @@ struct QueuedMessage {
   session::MessageRef message;
   std::unique_ptr<Details> details;
   std::uint64_t sequence = 0;
-  std::uint64_t expires_at_ms = kNeverMs;
+  std::uint64_t expires_at_ms = kNeverMs;  // message time
   BodyId body = 0;         // the payload, which `message` then lacks; 0 once received
   std::uint32_t cost = 0;  // MessageCost(), the body included
   mqtt::QoS qos = mqtt::QoS::k1;
@@ -84,10 +85,15 @@ class MessageList {
     } else {
       messages_.erase(gone);
     }
-    if (!empty()) return;
-    messages_.clear();
-    first_ = 0;
-    if (messages_.capacity() > kKeptWhenEmpty) messages_.shrink_to_fit();
+    ResetIfEmpty();
+  }
+  // Calls `remove` once for each message from `from` on, in order, and removes those for which it
+  // returns true.
+  template <typename Predicate>
+  void RemoveIf(std::size_t from, const Predicate& remove) {
+    const auto begin = messages_.begin() + static_cast<std::ptrdiff_t>(first_ + from);
+    messages_.erase(std::remove_if(begin, messages_.end(), remove), messages_.end());
+    ResetIfEmpty();
   }
   void Clear() {
     messages_ = std::vector<QueuedMessage>();
@@ -102,6 +108,12 @@ class MessageList {
  private:
   static constexpr std::size_t kKeptWhenEmpty = 64;
 
+  void ResetIfEmpty() {
+    if (!empty()) return;
+    messages_.clear();
+    first_ = 0;
+    if (messages_.capacity() > kKeptWhenEmpty) messages_.shrink_to_fit();
+  }
   void Close() {
     messages_.erase(messages_.begin(), messages_.begin() + static_cast<std::ptrdiff_t>(first_));
     first_ = 0;

@@ -29,6 +29,8 @@ constexpr std::uint8_t kPicksVersion = 2;
 constexpr std::uint8_t kDeferredVersion = 4;
 // Of a shard's numbers after a seal.
 constexpr std::uint8_t kSealedVersion = 5;
+// Of a shard's clock. Older programs read the row as a shard's numbers, and refuse it as too new.
+constexpr std::uint8_t kClockRowVersion = 6;
 // Of an index block, a retained value and an item of the outbox that refer to a body.
 constexpr std::uint8_t kBodyRowVersion = 2;
 constexpr std::uint8_t kOutboxBodyVersion = 3;
@@ -195,6 +197,26 @@ Status DecodeRow(std::string_view value, ShardCounts& counts) {
     in.Demand(sealed ? counts.sealed_attempt != 0 : deferred == HasDeferred(counts));
   };
   return DecodeVersions("a shard's counters", value, kSealedVersion, read);
+}
+
+std::string_view EncodeRow(FieldWriter& out, const LoggedClock& clock) {
+  out.Clear();
+  out.Put(kClockRowVersion);
+  out.Put(clock.shard_ms);
+  out.Put(clock.wall_ms);
+  out.Put(clock.downtime_ms);
+  return out.text();
+}
+
+Status DecodeRow(std::string_view value, LoggedClock& clock) {
+  const auto read = [&](std::uint8_t version, FieldReader& in) {
+    clock.shard_ms = in.Get<std::uint64_t>();
+    clock.wall_ms = in.Get<std::uint64_t>();
+    clock.downtime_ms = in.Get<std::uint64_t>();
+    in.Demand(version == kClockRowVersion && clock.wall_ms <= kWallTimeMsMax &&
+              clock.downtime_ms <= kDowntimeMsMax);
+  };
+  return DecodeVersions("a shard's clock", value, kClockRowVersion, read);
 }
 
 Status DecodeOrderRow(const char* what, std::string_view value,

@@ -57,7 +57,11 @@ struct ShardCounts {
   std::uint32_t sealed_attempt = 0;                    // of the last SealEntry
 };
 
+// Of the LoggedClock, in the table of ShardCounts.
+inline constexpr std::string_view kClockRowKey = "c";
+
 std::string_view EncodeRow(FieldWriter& out, const ShardCounts& counts);
+std::string_view EncodeRow(FieldWriter& out, const LoggedClock& clock);
 std::string_view EncodeRow(FieldWriter& out, const SessionRecord& record);
 std::string_view EncodeRow(FieldWriter& out, const session::SubscriptionOptions& options);
 std::string_view EncodeRow(FieldWriter& out, const QueueHead& head);
@@ -73,6 +77,7 @@ std::string_view EncodeRow(FieldWriter& out, const BodyHead& head);
 std::string_view EncodeRow(FieldWriter& out, const ChunkRow& chunk);
 
 Status DecodeRow(std::string_view value, ShardCounts& counts);
+Status DecodeRow(std::string_view value, LoggedClock& clock);
 // All but the client identifier and what has rows of its own.
 Status DecodeRow(std::string_view value, SessionRecord& record);
 Status DecodeRow(std::string_view value, session::SubscriptionOptions& options);

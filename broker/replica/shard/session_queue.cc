@@ -3,15 +3,25 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/expiry_sweep.h"
+
 namespace tern::replica {
 
 SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimits& limits,
-                                        std::size_t in_flight_max) {
+                                        std::size_t in_flight_max,
+                                        std::optional<std::uint64_t> now_ms) {
   message.cost = static_cast<std::uint32_t>(MessageCost(message.message->view()));
   if (message.body != 0) message.cost += young_.bodies.GetSize(message.body);
-  Pushed result{0, 0};
-  while (waiting_ >= limits.messages ||
-         (waiting_ > 0 && waiting_bytes_ + message.cost > limits.bytes)) {
+  const auto is_full = [&] {
+    return waiting_ >= limits.messages ||
+           (waiting_ > 0 && waiting_bytes_ + message.cost > limits.bytes);
+  };
+  Pushed result{0, 0, 0};
+  if (is_full() && now_ms) {
+    result.expired =
+        RemoveExpired(session::GetSweepCutoffMs(*now_ms, messages_.size()), in_flight_max);
+  }
+  while (is_full()) {
     if (limits.when_full == config::QueueFull::kRejectNewest || !DropOldest(in_flight_max)) {
       return result;
     }
@@ -21,12 +31,35 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
   waiting_bytes_ += message.cost;
   ++waiting_;
   ++young_.totals.queued;
+  if (message.expires_at_ms != kNeverMs) {
+    ++young_.totals.expiring;
+    first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
+  }
   young_.totals.queued_bytes += message.memory_cost();
   young_.Add(message.memory_cost());
   if (message.body != 0) young_.bodies.AddReference(message.body);
   messages_.Append(std::move(message));
   result.sequence = last_sequence_;
   return result;
+}
+
+std::uint64_t SessionQueue::RemoveExpired(std::uint64_t cutoff_ms, std::size_t in_flight_max) {
+  const std::size_t before = messages_.size();
+  if (in_flight_max >= before || (in_flight_max >= swept_from_ && cutoff_ms < first_expiry_ms_)) {
+    return 0;
+  }
+  swept_from_ = static_cast<std::uint32_t>(in_flight_max);
+  first_expiry_ms_ = kNeverMs;
+  messages_.RemoveIf(in_flight_max, [&](QueuedMessage& message) {
+    if (!Waits(message)) return false;
+    if (message.expires_at_ms > cutoff_ms) {
+      first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
+      return false;
+    }
+    Release(message);
+    return true;
+  });
+  return before - messages_.size();
 }
 
 bool SessionQueue::Finish(std::uint64_t sequence) {
@@ -110,11 +143,15 @@ void SessionQueue::Remove(std::size_t at) {
   // Acknowledgements come in order, and long after a follower has last touched their messages.
   constexpr std::size_t kAhead = 6;
   if (at + kAhead < messages_.size()) messages_.view()[at + kAhead].message.Prefetch();
-  QueuedMessage& message = messages_.view()[at];
+  Release(messages_.view()[at]);
+  messages_.Remove(at);
+}
+
+void SessionQueue::Release(QueuedMessage& message) {
   Uncount(message);
   Forget(message);
   --young_.totals.queued;
-  messages_.Remove(at);
+  if (message.expires_at_ms != kNeverMs) --young_.totals.expiring;
 }
 
 void SessionQueue::Forget(QueuedMessage& message) {

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -42,11 +43,17 @@ class SessionQueue {
   struct Pushed {
     std::uint64_t sequence;  // 0: rejected
     std::uint64_t dropped;   // older messages that made room for it
+    std::uint64_t expired;   // the same, of messages that had expired
   };
 
   // Gives the message the next sequence number and appends it, unless the limits say otherwise. Its
   // cost and number are set here. The first `in_flight_max` messages make no room for it.
-  Pushed Push(QueuedMessage&& message, const QueueLimits& limits, std::size_t in_flight_max);
+  // With `now_ms`, a full queue first removes expired messages.
+  Pushed Push(QueuedMessage&& message, const QueueLimits& limits, std::size_t in_flight_max,
+              std::optional<std::uint64_t> now_ms);
+  // Removes the waiting messages behind the first `in_flight_max` that expire at or before
+  // `cutoff_ms`, and returns how many. Scans the queue only if there may be any.
+  std::uint64_t RemoveExpired(std::uint64_t cutoff_ms, std::size_t in_flight_max);
   void CountDropped(std::uint64_t messages) { dropped_ += messages; }
   // Each false when there is no such message (any more).
   bool Finish(std::uint64_t sequence);
@@ -107,6 +114,8 @@ class SessionQueue {
   // Its place; size() when there is none.
   [[nodiscard]] std::size_t PlaceOf(std::uint64_t sequence) const;
   void Remove(std::size_t at);
+  // Everything that Remove() does but taking it out of the list.
+  void Release(QueuedMessage& message);
   // Its message is let go, or never was; `given` ones leave a row.
   void Forget(QueuedMessage& message);
   void Uncount(const QueuedMessage& message);
@@ -128,6 +137,10 @@ class SessionQueue {
   std::uint64_t dropped_ = 0;
   std::uint64_t waiting_bytes_ = 0;
   std::uint32_t waiting_ = 0;
+  // No waiting message behind the first `swept_from_` expires before `first_expiry_ms_`. These only
+  // save scans, so replicas may differ in them.
+  std::uint32_t swept_from_ = 0;
+  std::uint64_t first_expiry_ms_ = kNeverMs;
 };
 
 }  // namespace tern::replica

@@ -81,6 +81,7 @@ void SessionQueue::Clear(SessionId session) {
   for (const QueuedMessage& message : all) {
     if (message.message) young_.totals.queued_bytes -= message.memory_cost();
     if (message.body != 0) young_.bodies.DropReference(message.body);
+    if (message.expires_at_ms != kNeverMs) --young_.totals.expiring;
     if (message.sequence > given_up_to_) {
       if (!message.received) young_.Sub(message.memory_cost());
     } else if (message.away() && message.grouped) {
@@ -167,6 +168,8 @@ Status SessionQueue::FinishLoad() {
     if (message.body != 0 && !young_.bodies.AddReference(message.body)) {
       return DamagedQueue("the body of a message is missing");
     }
+    if (message.expires_at_ms != kNeverMs) ++young_.totals.expiring;
+    first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
   }
   young_.totals.queued += all.size();
   Recount();

@@ -82,7 +82,11 @@ void Shard::Do(const CloseEntry& close) {
 
 void Shard::Do(const PassTimeEntry& pass) {
   applied_->dealt_with = sessions_.PassTime(now_ms_, pass.at_most);
-  applied_->dealt_with += retained_.Expire(now_ms_, pass.at_most);
+  applied_->dealt_with += retained_.Expire(message_ms(), pass.at_most);
+}
+
+void Shard::Do(const ClockEntry& clock) {
+  clock_ = LoggedClock{now_ms_, clock.wall_ms, std::max(downtime_ms(), clock.downtime_ms)};
 }
 
 void Shard::Do(const LoseConnectionsEntry& lose) {
@@ -102,6 +106,10 @@ std::vector<Incarnation> Shard::Lives() const {
 }
 
 void Shard::SessionEnded(SessionRecord& record) {
+  // The outbox would give a shared group's message its whole expiry interval again.
+  if (clock_ && std::ranges::any_of(record.queue.messages(), &QueuedMessage::grouped)) {
+    applied_->expired += record.queue.RemoveExpired(message_ms(), 0);
+  }
   for (const QueuedMessage& queued : record.queue.messages()) {
     if (queued.received) continue;
     if (!queued.grouped) {
@@ -250,7 +258,7 @@ void Shard::Enqueue(const EnqueueEntry& enqueue, const EnqueueEntry::Target& tar
   QueuedMessage queued;
   queued.message = message;
   queued.body = enqueue.body;
-  queued.expires_at_ms = SecondsAfter(now_ms_, enqueue.message.expiry_s, mqtt::kNoExpiry);
+  queued.expires_at_ms = SecondsAfter(message_ms(), enqueue.message.expiry_s, mqtt::kNoExpiry);
   queued.qos = target.qos;
   queued.retain = target.retain;
   queued.grouped = !target.group.empty();
@@ -286,7 +294,7 @@ void Shard::Do(const ReplayEntry& replay) {
     QueuedMessage queued;
     if (!replay.bodies.empty()) queued.body = replay.bodies[i];
     queued.message = Keep(message);
-    queued.expires_at_ms = SecondsAfter(now_ms_, message.expiry_s, mqtt::kNoExpiry);
+    queued.expires_at_ms = SecondsAfter(message_ms(), message.expiry_s, mqtt::kNoExpiry);
     queued.qos = std::min(message.qos, options.qos);
     queued.retain = true;
     if (options.identifier != 0) {
@@ -303,7 +311,9 @@ void Shard::Push(SessionRecord& record, QueuedMessage&& message) {
                              : logged_limits_  ? logged_limits_->queue
                                                : limits_.queue;
   const SessionQueue::Pushed pushed =
-      record.queue.Push(std::move(message), limits, record.in_flight_max());
+      record.queue.Push(std::move(message), limits, record.in_flight_max(),
+                        clock_ ? std::optional(message_ms()) : std::nullopt);
+  applied_->expired += pushed.expired;
   sessions_.Touch(record, Part::kQueue);
   if (bridge != nullptr && pushed.sequence != 0 &&
       bridge->RecordQueued(record.queue.messages().front().sequence, pushed.sequence, now_ms_)) {
@@ -338,7 +348,7 @@ bool Shard::Acknowledge(SessionQueue& queue, const AcknowledgeEntry::Item& item)
     case AcknowledgeEntry::What::kReceived:
       return queue.Receive(item.sequence);
     case AcknowledgeEntry::What::kExpired:
-      if (!queue.Expire(item.sequence, now_ms_)) return false;
+      if (!queue.Expire(item.sequence, message_ms())) return false;
       ++applied_->expired;
       return true;
   }
@@ -400,7 +410,7 @@ void Shard::Do(const RetainEntry& retain) {
   if (retain.versioned) applied_->retained_sequence = retained_sequence_.Assign(retain.source);
   retained_.Set(
       body != nullptr ? AttachPayload(retain.message, body->payload) : Keep(retain.message),
-      now_ms_, retain.body);
+      message_ms(), retain.body);
 }
 
 void Shard::Do(const TrimOutboxEntry& trim) {

@@ -168,6 +168,11 @@ class Shard {
   [[nodiscard]] const Bodies& bodies() const { return young_.bodies; }
   [[nodiscard]] const ShardTotals& totals() const { return young_.totals; }
   [[nodiscard]] std::uint64_t now_ms() const { return now_ms_; }
+  // The time by which queued and retained messages expire.
+  [[nodiscard]] std::uint64_t message_ms() const { return now_ms_ + downtime_ms(); }
+  [[nodiscard]] std::uint64_t downtime_ms() const { return clock_ ? clock_->downtime_ms : 0; }
+  // Of the last ClockEntry; empty if there has been none.
+  [[nodiscard]] const std::optional<LoggedClock>& clock() const { return clock_; }
   // Of the last LimitsEntry; empty if there has been none.
   [[nodiscard]] const std::optional<SessionLimits>& logged_limits() const { return logged_limits_; }
   // Of the last SealEntry; 0: there was none.
@@ -196,6 +201,7 @@ class Shard {
   void Do(const UnpinEntry& unpin);
   void Do(const DeferEntry& defer);
   void Do(const SealEntry& seal);
+  void Do(const ClockEntry& clock);
 
   // What is no session and no retained message; of the outbox so many items.
   void AddRest(StateHash& hash, std::size_t outbox_items) const;
@@ -232,6 +238,7 @@ class Shard {
   LoggedFloors floors_{young_};
   std::map<SourceId, Taken> taken_;
   std::uint64_t now_ms_ = 0;
+  std::optional<LoggedClock> clock_;
   EntryDecoder decoder_;
   // While an entry is being applied:
   Applied* applied_ = nullptr;

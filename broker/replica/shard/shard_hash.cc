@@ -54,6 +54,11 @@ void Shard::AddRest(StateHash& hash, std::size_t outbox_items) const {
   young_.bodies.AddTo(hash);
   if (sealed_attempt_ != 0) hash.Add(sealed_attempt_);
   if (retained_sequence_.last() != 0) hash.Add(retained_sequence_.last());
+  if (clock_) {
+    hash.Add(clock_->shard_ms);
+    hash.Add(clock_->wall_ms);
+    hash.Add(clock_->downtime_ms);
+  }
   if (!logged_limits_) return;
   hash.Add(logged_limits_->queue.messages);
   hash.Add(logged_limits_->queue.bytes);
