@@ -148,6 +148,42 @@ class OneNode(UsersCase):
         self.ctl(broker, "ban", "delete", "user", "ann")
         self.assertEqual(self.log_in(broker, "ann"), 0)
 
+    def test_deleting_a_user_does_not_release_its_withheld_retained_message(self):
+        broker = self.start({"auth.allow_anonymous": True})
+        self.add_user(broker, "ann")
+        self.ctl(broker, "user", "add-rule", "ann", "write", "a")
+        self.assertTrue(self.may_publish(self.connect(broker, "ann"), "a", retain=True))
+
+        def read_first_topic():
+            reader = self.connect(broker, None)
+            reader.subscribe("#")
+            reader.publish("end", b"x")
+            return reader.receive().topic
+
+        self.assertEqual(read_first_topic(), "a")
+        self.ctl(broker, "user", "remove-rule", "ann", "write", "a")
+        self.assertEqual(read_first_topic(), "end")
+        self.ctl(broker, "user", "delete", "ann")
+        self.assertEqual(read_first_topic(), "end")
+        broker.stop()
+        broker.start()
+        self.assertEqual(read_first_topic(), "end")
+
+    def test_an_emptied_acl_file_keeps_its_deny_rules(self):
+        broker = self.start({**CLOSED, "auth.acl_file": self.write("acl", "user ann\ntopic deny secret\n")})
+        self.add_user(broker, "ann")
+        self.ctl(broker, "user", "add-rule", "ann", "write", "#")
+        ann = self.connect(broker, "ann")
+        self.assertEqual([self.may_publish(ann, topic) for topic in ("open", "secret")], [True, False])
+        for count in (1, 2):
+            self.write("acl", "")
+            self.ctl(broker, "config", "reload")
+            broker.await_lines("previous deny rules stay in force", count)
+            self.assertFalse(self.may_publish(ann, "secret"))
+        self.write("acl", "# no rules\n")
+        self.ctl(broker, "config", "reload")
+        wait_for(lambda: self.may_publish(ann, "secret"), "the deny rule to end")
+
     def test_a_crash_keeps_users_and_judges_wills_by_them(self):
         broker = self.start(CLOSED)
         for name in ("ann", "bob", "cid"):
