@@ -2,6 +2,8 @@
 
 import os
 import sys
+import tempfile
+import time
 import unittest
 from unittest import mock
 
@@ -12,6 +14,7 @@ from actors import Contender  # noqa: E402
 from checker import check, check_account  # noqa: E402
 from figures import Figures  # noqa: E402
 from history import Event, Message, matches  # noqa: E402
+from lease_log import LeaseLog  # noqa: E402
 from raw_client import CONNACK, PUBACK, PUBLISH, Packet  # noqa: E402
 
 
@@ -528,6 +531,96 @@ class Wills(unittest.TestCase):
         self.story.opens("m")
         self.story.gets("s", self.s, self.will)
         self.assertEqual(self.found(), ["will unwanted"])
+
+
+class LostDisconnect(unittest.TestCase):
+    """A client of tern-1 sends DISCONNECT, the broker closes, and the will fires."""
+
+    def judge(self, *steps, copies=1):
+        """steps: "open", "disconnect", "gone", or (kind, node); for a line of a log also how many steps ago it was written."""
+        story = Story()
+        watcher = story.opens("s")
+        story.subscribes("s", watcher, "w/#")
+        will = message(1, qos=2, topic="w/1", publisher="m")
+        for step in steps:
+            if step == "open":
+                conn = story.opens("m", durable=False, will=will)
+            elif step == "disconnect":
+                story.tell("disconnect", "m", conn)
+            elif step == "gone":
+                story.gone("m", conn)
+            else:
+                kind, node, *late = step
+                story.tell(kind, node, logged_at=(len(story.history) - sum(late)) * 0.01)
+        story.tell("routed", "tern-1", conn)
+        for _ in range(copies):
+            story.gets("s", watcher, will)
+        story.drained()
+        return [violation.kind for violation in check(story.history)]
+
+    CUT, EXPIRED, DOWN = ("cut", "tern-1"), ("lease expired", "tern-1"), ("declared down", "tern-1")
+
+    def test_a_node_without_a_lease_that_is_declared_down_publishes_the_will_at_most_once(self):
+        for copies, expected in ((0, []), (1, []), (2, ["will double"])):
+            self.assertEqual(self.judge(self.CUT, "open", self.EXPIRED, "disconnect", self.DOWN, "gone", copies=copies), expected)
+
+    def test_the_lease_may_expire_between_the_disconnect_and_its_commit(self):
+        self.assertEqual(self.judge("open", "disconnect", self.EXPIRED, self.DOWN, "gone"), [])
+
+    def test_the_client_may_not_have_noticed_the_close_yet(self):
+        self.assertEqual(self.judge("open", self.EXPIRED, self.DOWN, "disconnect", "gone"), [])
+
+    def test_the_log_may_be_read_late(self):
+        self.assertEqual(self.judge("open", "disconnect", "gone", (*self.EXPIRED, 1.7), (*self.DOWN, 2.5)), [])
+
+    def test_a_paused_node_need_not_notice_the_expiry(self):
+        self.assertEqual(self.judge("open", ("pause", "tern-1"), "disconnect", self.DOWN, "gone"), [])
+
+    def test_a_lease_that_comes_back_is_no_excuse(self):
+        self.assertEqual(self.judge("open", self.CUT, self.EXPIRED, "disconnect", "gone"), ["will unwanted"])
+
+    def test_a_node_that_had_its_lease_is_not_excused(self):
+        self.assertEqual(self.judge("open", "disconnect", self.DOWN, "gone"), ["will unwanted"])
+        self.assertEqual(self.judge("open", "disconnect", self.DOWN, self.EXPIRED, "gone"), ["will unwanted"])
+
+    def test_a_close_before_the_node_is_declared_down_is_not_excused(self):
+        self.assertEqual(self.judge("open", self.EXPIRED, "disconnect", "gone", self.DOWN), ["will unwanted"])
+
+    def test_an_earlier_incarnation_is_no_excuse(self):
+        self.assertEqual(self.judge(self.EXPIRED, self.DOWN, "open", "disconnect", "gone"), ["will unwanted"])
+
+    def test_the_lease_of_another_node_is_no_excuse(self):
+        for expired in ("tern-1", "tern-2"):
+            self.assertEqual(self.judge("open", ("lease expired", expired), "disconnect", ("declared down", "tern-2"), "gone"),
+                             ["will unwanted"])
+
+    def test_only_the_end_of_its_own_node_is_an_excuse(self):
+        for kind in ("kill", "failing", "term", "leave"):
+            self.assertEqual(self.judge("open", "disconnect", (kind, "tern-1"), "gone"), [], kind)
+            self.assertEqual(self.judge("open", "disconnect", (kind, "tern-2"), "gone"), ["will unwanted"], kind)
+
+    def test_a_fault_that_the_node_survives_is_no_excuse(self):
+        for kind in ("pause", "cut", "slow", "lossy", "full", "slow disk"):
+            self.assertEqual(self.judge("open", (kind, "tern-1"), "disconnect", "gone"), ["will unwanted"], kind)
+
+
+class LeaseLines(unittest.TestCase):
+    NOON = 1_798_632_000  # 2026-12-30T12:00:00Z
+
+    def test_lines_are_told_once_and_complete_with_their_own_time(self):
+        story = Story()
+        story.now = lambda: 100.0
+        with tempfile.NamedTemporaryFile("w", buffering=1) as file, mock.patch.object(time, "time", lambda: self.NOON + 10):
+            log = LeaseLog(story, "tern-1", file.name)
+            file.write('2026-12-30T12:00:01.000Z INFO  client connected client="serving lease expired"\n'
+                       '{"time":"2026-12-30T12:00:02.250Z","level":"warn","message":"serving lease expired; clients are paused"}\n'
+                       "2026-12-30T13:00:05.000Z WARN  this node was")
+            log.set_clock(3600)
+            file.write(" declared down; disconnecting its clients and registering again\n")
+            log.read()
+            log.read()
+        self.assertEqual([(event.kind, event.client, event.info) for event in story.history],
+                         [("lease expired", "tern-1", {"logged_at": 92.25}), ("declared down", "tern-1", {"logged_at": 95.0})])
 
 
 class Retained(unittest.TestCase):

@@ -1,6 +1,9 @@
 """G6: wills fire, once."""
 
-from history import NODE_FAULTS, Violation, matches
+from history import Violation, matches
+
+# The process is killed, or shuts down and waits only briefly for commits.
+PROCESS_ENDS = frozenset(("kill", "ended", "failing", "term", "leave"))
 
 
 def wills(tables):
@@ -40,7 +43,7 @@ def _expected(tables, connections, at):
         return 0, 1
     if connection.disconnect is not None:
         # A clean end counts when it is committed; the broker closes only then.
-        return (0, 0) if connection.gone_by == "broker" and not _killed(tables, connection) else (0, 1)
+        return (0, 0) if connection.gone_by == "broker" and not _may_have_lost_disconnect(tables, connection) else (0, 1)
     delay = connection.connect.info.get("delay_s", 0)
     resumed = next((other for other in connections[at + 1:] if other.connack is not None), None)
     if delay and resumed:
@@ -51,8 +54,30 @@ def _expected(tables, connections, at):
     return 1, 1
 
 
-def _killed(tables, connection):
-    """The end of the connection was the balancer's doing, or may have been the end of the process: what the client
-    sent before it noticed, its DISCONNECT too, reached nobody."""
-    return connection.number in tables.thrown_out or any(tables.history[place].kind in NODE_FAULTS
-                                                         for place in range(connection.opened, connection.gone))
+def _may_have_lost_disconnect(tables, connection):
+    """Whether the connection may have been closed without the commit (promises.md, "DISCONNECT and the will"): by the
+    balancer, or because its own node ended or was declared down. No other fault is an excuse."""
+    if connection.number in tables.thrown_out:
+        return True
+    meanwhile = [event for event in tables.history[connection.opened:connection.gone] if _is_at(tables, connection, event)]
+    return any(event.kind in PROCESS_ENDS for event in meanwhile) or _was_declared_down(tables, connection, meanwhile)
+
+
+def _was_declared_down(tables, connection, meanwhile):
+    """The node lost its lease, and then learned that it was declared down while the connection stood. A node that was
+    paused may learn that before it notices the expiry."""
+    opened_at, gone_at = connection.connect.at, tables.history[connection.gone].at
+    logged = [event for event in tables.lease_events
+              if _is_at(tables, connection, event) and opened_at <= event.info["logged_at"] <= gone_at]
+    without_lease = {event.client for event in meanwhile if event.kind == "pause"}
+    for event in logged:
+        if event.kind == "lease expired":
+            without_lease.add(event.client)
+        elif event.client in without_lease:
+            return True
+    return False
+
+
+def _is_at(tables, connection, event):
+    """The event is of the connection's node; of any node, if the history does not name that."""
+    return tables.node_of.get(connection.number, event.client) == event.client

@@ -39,6 +39,7 @@ class Cluster:
 
     def set_clock(self, node, offset_s):
         self.world.tell("clock", node.name, offset_s=offset_s)
+        node.lease_log.set_clock(offset_s)
         self._clocks[node].set(offset_s)
 
     def start(self):
@@ -137,8 +138,11 @@ class Front:
         self._world = cluster.world
 
     def act(self):
-        for port in self._proxy.thrown_out():
-            self._world.tell("thrown out", self.name, self._world.at_port.get(port, 0))
+        for port, node, was_down in self._proxy.read_ended():
+            conn = self._world.at_port.get(port, 0)
+            self._world.tell("routed", node, conn)
+            if was_down:
+                self._world.tell("thrown out", self.name, conn)
 
     def close(self):
         self._proxy.close()

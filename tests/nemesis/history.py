@@ -7,6 +7,7 @@ entered before the first byte leaves, what it gets when it has read it.
     connect     conn opens with {clean, durable, expiry_s}, and with a will: message, {delay_s}
     connack     {present, reason}
     gone        the connection has ended; {by: "client" | "broker"}
+    routed      conn is at the node in client; a balancer says so only when conn has ended
     thrown out  the balancer says that it has ended conn itself; before or after the client's "gone"
     disconnect  DISCONNECT is sent
     subscribe, suback, unsubscribe, unsuback       {filter, qos}; the suback has what was granted
@@ -24,6 +25,7 @@ entered before the first byte leaves, what it gets when it has read it.
     full                                           its disk, for a while
     failing                                        its next sync, which ends the process
     clock                                          its time of day is {offset_s} ahead; this excuses nothing
+    lease expired, declared down                   its log says so, and {logged_at} when (lease_log.py)
     copied                                         {took_s} after its start with an empty disk no copy is missing
     join, leave                                    a node comes to the cluster, or is told to go for good
     fault       a packet that the protocol does not allow here, or a client that waited in vain; {text}
@@ -165,6 +167,8 @@ class Tables:
         several = len({event.client for event in history if event.kind == "start"}) > 1
         self.failovers = [place for place, event in enumerate(history) if several and event.kind in NODE_FAULTS]
         self.thrown_out = {event.conn for event in history if event.kind == "thrown out"}
+        self.node_of = {event.conn: event.client for event in history if event.kind == "routed"}
+        self.lease_events = [event for event in history if event.kind in ("lease expired", "declared down")]
         self._firsts = collections.defaultdict(list)  # topic -> places of those sends
         self._told = None
         self._matching = {}  # filter -> topics

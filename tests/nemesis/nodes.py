@@ -8,6 +8,7 @@ import shutil
 import signal
 import time
 
+from lease_log import LeaseLog
 from support.broker_process import SLOWNESS, BrokerProcess, free_port
 from world import Stuck
 
@@ -26,6 +27,7 @@ class Node:
         self.world, self.name, self.disk = world, name, disk
         self.place = place or contextlib.nullcontext()
         self.process = BrokerProcess(settings=settings, program=program)
+        self.lease_log = LeaseLog(world, name, self.process.log_path)
         if disk:
             disk.put_beneath(self.process)
         self.up = self.paused = self.leaving = False
@@ -119,6 +121,7 @@ class Node:
             self.world.tell("fault", self.name, text=str(error).partition("\n")[0])
 
     def act(self, now):
+        self.lease_log.read()
         if self.up and self.process.process.poll() is not None:
             self.up = False
             code = self.process.process.returncode

@@ -82,9 +82,12 @@ class World:
         for node in sorted(nodes, key=lambda one: (one.leaving, one is elsewhere)):
             if node.up:
                 try:
-                    return Link(self, owner, node)
+                    link = Link(self, owner, node)
                 except OSError:
                     continue
+                if not self.front:
+                    self.tell("routed", node.name, link.number)
+                return link
         return None
 
 

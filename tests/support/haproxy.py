@@ -26,8 +26,7 @@ frontend mqtt
     bind 127.0.0.1:{port}
     default_backend ternmq
     log stdout format raw daemon
-    log-format "ended %cp %ts"
-    option dontlog-normal
+    log-format "ended %cp %s %ts"
 backend ternmq
     balance leastconn
 {checks}
@@ -61,9 +60,15 @@ class HAProxy:
         self._log = open(self.log_path, encoding="utf-8", errors="replace")
         wait_for(self._accepts, "HAProxy to listen")
 
+    def read_ended(self):
+        """The connections that have ended since the last call: the client's port, the name of its broker, and whether
+        HAProxy ended it because that broker was down."""
+        lines = re.findall(r"^ended (\d+) (\S+) (.)", self._log.read(), re.MULTILINE)
+        return [(int(port), server, cause == "D") for port, server, cause in lines]
+
     def thrown_out(self):
         """The ports of the clients whose connections it has ended since the last call, because their node was down."""
-        return [int(port) for port in re.findall(r"^ended (\d+) D", self._log.read(), re.MULTILINE)]
+        return [port for port, _, was_down in self.read_ended() if was_down]
 
     def close(self):
         self._log.close()
