@@ -59,9 +59,9 @@ class Soak(unittest.TestCase):
         self.assertEqual(sum(map(int, counts)), 777)
         self.soak(2, "wide", "--seeds", "0")
 
-    def test_scenarios_get_a_new_seed_in_each_layout(self):
+    def test_scenarios_get_a_new_seed_in_each_mode(self):
         self.add_program("cluster_sim", "")
-        self.assertEqual(len(set(re.findall(r"--scenario all (\d+)", self.soak(0, "scenario", "--seed", "7")))), 3)
+        self.assertEqual(len(set(re.findall(r"--scenario all (\d+)", self.soak(0, "scenario", "--seed", "7")))), 2)
         self.add_program("cluster_sim", '[ "$1" != --workers ]')
         self.assertRegex(self.soak(1, "scenario"), r"reproduce: .* --workers .*--scenario all \d+")
 

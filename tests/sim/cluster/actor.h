@@ -30,6 +30,8 @@ class Actor final : public mqtt::Client {
   void Dies();
   // The same by DISCONNECT; it waits until the broker closes.
   void SaysGoodbye();
+  // Before its first connection: it makes none until Returns().
+  void Waits() { dead_ = true; }
   // It does after all.
   void Returns() { dead_ = false; }
   // What it has last been given of this topic is what it will remember.

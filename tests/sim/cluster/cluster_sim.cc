@@ -13,8 +13,9 @@
 //   a bridge to such runs, and --presence the events of all clients
 //   --chunked: brief runs with chunked bodies and a wide fan-out
 //   --wide: any of these with 3 to 9 nodes and up to 16 shards
-//   --per-shard: one leader per shard from the start, also in scenarios; --switching: from mid-run
-//   --workers: --per-shard with several store workers; --threads: in runs, on real threads
+//   --founding: runs keep the shard sets of the bootstrap, as before an upgrade to cluster format
+//   10, instead of one leader per shard; --switching: they change to that in mid-run
+//   --workers: several store workers; --threads: in runs, on real threads
 //   --slow-disks: longer brief runs with disks that are slow or hang for a while
 //   --skip-unreached: with "all", a scenario that does not reach its setup is no failure
 //
@@ -37,7 +38,7 @@ namespace tern::sim::cluster {
 namespace {
 
 std::uint16_t sections = 0;  // 0: as drawn
-bool per_shard = false;
+bool founding = false;
 bool switching = false;
 bool workers = false;
 bool threads = false;
@@ -50,7 +51,7 @@ Plan PlanOf(std::uint64_t seed, Fault fault) {
   if (wide) plan = Widen(plan);
   plan.fault = fault;
   if (sections != 0) plan.sections = std::min(sections, plan.shards);
-  if (per_shard) plan.per_shard_at = 0;
+  if (founding) plan.per_shard_at.reset();
   if (workers) plan = AddWorkers(plan, threads);
   const bool needs_change =
       fault >= Fault::kLayoutNumbersRestart && fault <= Fault::kLayoutMatchNotSplit;
@@ -97,7 +98,7 @@ int PlayAll(std::uint64_t seed) {
   int result = 0;
   for (const Scenario& scenario : Scenarios()) {
     std::printf("%s: ", scenario.name.data());
-    const auto verdicts = Play(scenario, seed, Fault::kNone, false, per_shard, workers ? 2 : 1);
+    const auto verdicts = Play(scenario, seed, Fault::kNone, false, workers ? 2 : 1);
     const bool has_failed = Tell(verdicts) != 0;
     if (has_failed && !(skips_unreached && verdicts.front().kind == "not reached")) result = 1;
   }
@@ -131,10 +132,10 @@ int Main(int argc, char** argv) {
       wide = true;
     } else if (word == "--skip-unreached") {
       skips_unreached = true;
-    } else if (word == "--per-shard") {
-      per_shard = true;
+    } else if (word == "--founding") {
+      founding = true;
     } else if (word == "--workers" || word == "--threads") {
-      per_shard = workers = true;
+      workers = true;
       threads = word == "--threads";
     } else if (word == "--switching") {
       switching = true;
@@ -170,11 +171,14 @@ int Main(int argc, char** argv) {
       return ReportWork(sizes, sections) ? 0 : 1;
     } else if (word == "--scenarios") {
       return List();
+    } else if (founding && (word == "--scenario" || word == "--unrepaired")) {
+      std::fprintf(stderr, "--founding is for random runs; each scenario has its own layout\n");
+      return 2;
     } else if (word == "--scenario" && i + 1 < argc) {
       if (std::string_view(argv[i + 1]) == "all") return PlayAll(number(i + 2, 1));
       const Scenario* const scenario = FindScenario(argv[i + 1]);
       if (scenario == nullptr) return Usage();
-      return Tell(Play(*scenario, number(i + 2, 1), fault, trace, per_shard, workers ? 2 : 1));
+      return Tell(Play(*scenario, number(i + 2, 1), fault, trace, workers ? 2 : 1));
     } else if (word == "--unrepaired") {
       return PlayUnrepaired(number(i + 1, 1)) ? 0 : 1;
     } else if (word == "--planted") {

@@ -65,12 +65,14 @@ enum class Fault : std::uint8_t {
   // The control thread.
   kLeaseOnStoreThread,  // it stalls together with the store thread
   kStallUnannounced,    // peers do not learn that a store thread is stalled
+  // DISCONNECT.
+  kClosesWithoutLease,  // a node drops its connections as soon as its lease expires
 };
 // Only scenarios show the faults from here on: in a random run, every node comes back.
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 43> kFaultNames = {
+inline constexpr std::array<std::string_view, 44> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -114,6 +116,7 @@ inline constexpr std::array<std::string_view, 43> kFaultNames = {
     "picks-unlogged",
     "lease-on-store-thread",
     "stall-unannounced",
+    "closes-without-lease",
 };
 
 [[nodiscard]] constexpr std::string_view Name(Fault fault) {

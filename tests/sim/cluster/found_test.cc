@@ -31,14 +31,18 @@ void ExpectHarmless(void (*play)(Scene&), void (*prepare)(Nodes::Options&) = nul
 
 // From now on, the messages of cores that `is_lost` picks are unreadable.
 void Lose(Scene& s, const std::function<bool(const raft::Message&)>& is_lost) {
-  s.net().SetTamper([is_lost](const peer::Identity&, peer::Lane, peer::Frame& frame) {
-    if (frame.kind != wire::kRaftFrame) return;
-    if (is_lost(*wire::DecodeMessage(frame.bytes))) frame.bytes = {};
-  });
+  s.LoseRaftMessages(
+      [is_lost](Scene::Place, const raft::Message& message) { return is_lost(message); });
 }
 
 bool IsOfShard(const raft::Message& message) {
   return message.group != raft::GroupId(0);
+}
+
+// For schedules in which one leader has several shards, of which only some commit.
+void UseEightShardsInOneSet(Nodes::Options& options) {
+  UseFoundingLayout(options);
+  options.shards = 8;
 }
 
 TEST(OnceFound, SlowDisksAndLinksElectLeaders) {
@@ -46,31 +50,28 @@ TEST(OnceFound, SlowDisksAndLinksElectLeaders) {
       [](Scene& s) {
         s.Kill(s.leader(), 60 * kSecond);
         s.Promise("G1", "another one leads",
-                  [&] { return s.Leads(s.other(0)) || s.Leads(s.other(1)); });
+                  [&] { return s.LeadsSubject(s.other(0)) || s.LeadsSubject(s.other(1)); });
       },
       [](Nodes::Options& options) { options.step_max = 60 * kMillisecond; });
 }
 
 TEST(OnceFound, AShardWhoseReplicasAreAllDrainedKeepsALeader) {
-  ExpectHarmless(
-      [](Scene& s) {
-        const auto expect_leader = [&s](Scene::Place first) {
-          s.Run(2 * kSecond);
-          s.Promise("G1", "the shard has a leader", [&] {
-            for (Scene::Place node = first; node < 3; ++node) {
-              if (s.LeadsSessionOf(node, "c")) return true;
-            }
-            return false;
-          });
-        };
-        s.Run(3 * kSecond);
-        for (Scene::Place node = 0; node < 3; ++node)
-          s.SetMode(node, directory::Node::Duty::kDraining);
-        expect_leader(0);
-        s.SetMode(2, directory::Node::Duty::kFull);
-        expect_leader(2);
-      },
-      [](Nodes::Options& options) { options.per_shard_at = 0; });
+  ExpectHarmless([](Scene& s) {
+    const auto expect_leader = [&s](Scene::Place first) {
+      s.Run(2 * kSecond);
+      s.Promise("G1", "the shard has a leader", [&] {
+        for (Scene::Place node = first; node < 3; ++node) {
+          if (s.LeadsSessionOf(node, "c")) return true;
+        }
+        return false;
+      });
+    };
+    s.Run(3 * kSecond);
+    for (Scene::Place node = 0; node < 3; ++node) s.SetMode(node, directory::Node::Duty::kDraining);
+    expect_leader(0);
+    s.SetMode(2, directory::Node::Duty::kFull);
+    expect_leader(2);
+  });
 }
 
 TEST(OnceFound, AFirstPreVoteInVainCostsNoElectionTimeout) {
@@ -80,13 +81,12 @@ TEST(OnceFound, AFirstPreVoteInVainCostsNoElectionTimeout) {
       s.Until("all serve", [&] { return s.AllServe(); });
       s.Run(2 * kSecond);
       Lose(s, [](const raft::Message&) { return true; });
-      for (Scene::Place node = 0; node < 3; ++node) {
-        if (s.Leads(node)) s.Kill(node, 3 * kSecond);
-      }
+      s.KillSubjectLeader(3 * kSecond);
       s.Run(50 * kMillisecond);
       s.net().SetTamper(nullptr);
       s.Promise(
-          "G1", "another one leads", [&] { return s.Leads(0) || s.Leads(1) || s.Leads(2); },
+          "G1", "another one leads",
+          [&] { return s.LeadsSubject(0) || s.LeadsSubject(1) || s.LeadsSubject(2); },
           300 * kMillisecond);
     }
   });
@@ -96,8 +96,8 @@ TEST(OnceFound, AFirstPreVoteInVainCostsNoElectionTimeout) {
 // first is not committed. Its node hears nothing of all that, and asks the next leader.
 TEST(OnceFound, WhatAnEndedConnectionLeftUnansweredComesNotAfterItsSuccessor_G4) {
   ExpectHarmless([](Scene& s) {
-    Actor& reader = s.Enter("reader", s.other(0), Session::kDurable);
-    Actor& writer = s.Enter("writer", s.other(1));
+    Actor& reader = s.Enter(s.NameInSubject("reader"), s.other(0), Session::kDurable);
+    Actor& writer = s.Enter(s.NameInSubject("writer"), s.other(1));
     reader.Wants("t");
     s.Until("both are there", [&] { return reader.subscribed() && writer.up(); });
     Lose(s, IsOfShard);
@@ -156,7 +156,7 @@ TEST(OnceFound, ADrainClosesNobodyWhoseGoodbyeIsNotCommitted_G6) {
 
 // A client of other(0) has said goodbye, unheard by the leader, when `close` would end it.
 void CloseBehindAGoodbye(Scene& s, const std::function<void()>& close) {
-  Actor& device = s.Enter("device", s.other(0));
+  Actor& device = s.Enter(s.NameInSubject("device"), s.other(0));
   device.LeavesWill("w/1", 1);
   s.Until("it is there", [&] { return device.up(); });
   s.Hold(s.other(0), s.leader(), LaneClass::kMessages);
@@ -170,7 +170,9 @@ void CloseBehindAGoodbye(Scene& s, const std::function<void()>& close) {
 }
 
 TEST(OnceFound, ATakeoverClosesNobodyWhoseGoodbyeIsNotCommitted_G6) {
-  ExpectHarmless([](Scene& s) { CloseBehindAGoodbye(s, [&] { s.Enter("device", s.other(1)); }); });
+  ExpectHarmless([](Scene& s) {
+    CloseBehindAGoodbye(s, [&] { s.Enter(s.NameInSubject("device"), s.other(1)); });
+  });
 }
 
 TEST(OnceFound, AStopClosesNobodyWhoseGoodbyeIsNotCommitted_G6) {
@@ -292,13 +294,13 @@ TEST(OnceFound, WhatAnOfficeLeavesToTheNextOneOfItsNodeArrives_G3) {
   ExpectHarmless([](Scene& s) {
     Actor& subscriber = s.Enter("subscriber", s.other(0));
     subscriber.Wants("t");
-    Actor& publisher = s.Enter("publisher", s.leader(), Session::kDurable);
+    Actor& publisher = s.Enter(s.NameInSubject("publisher"), s.leader(), Session::kDurable);
     s.Until("both are there", [&] { return subscriber.subscribed() && publisher.up(); });
     Lose(s, [](const raft::Message& message) {
       return IsOfShard(message) && message.type != raft::MessageType::kAppend;
     });
     publisher.Says("t", 2);
-    s.Until("the office ends", [&] { return !s.Leads(s.leader()); });
+    s.Until("the office ends", [&] { return !s.LeadsSubject(s.leader()); });
     s.net().SetTamper(nullptr);
   });
 }
@@ -325,7 +327,7 @@ TEST(OnceFound, TheNextLeaderDoesNotBringAnAnsweredValueBack_G7) {
         s.Run(5 * kSecond);
         reader.Remembers("r");
       },
-      [](Nodes::Options& options) { options.shards = 8; });
+      UseEightShardsInOneSet);
 }
 
 // The will of `device`, of QoS 1, is stored and sent, and its trim does not get into the log.
@@ -364,7 +366,7 @@ TEST(OnceFound, TheNextLeaderDoesNotSendARetainedWillAfterItsClientIsBack_G7) {
         s.Run(5 * kSecond);
         s.Promise("G7", "it ends with the newer value", [&] { return s.LastGot(reader).qos == 2; });
       },
-      [](Nodes::Options& options) { options.shards = 8; });
+      UseEightShardsInOneSet);
 }
 
 // Between two publishers the live order is not promised (deploy/docs/promises.md); what is stored
@@ -384,14 +386,14 @@ TEST(OnceFound, TheNextLeaderDoesNotStoreARetainedWillAgain_G7) {
         s.Until("it is read", [&] { return reader.got() == 1; });
         s.Promise("G7", "it ends with the newer value", [&] { return s.LastGot(reader).qos == 2; });
       },
-      [](Nodes::Options& options) { options.shards = 8; });
+      UseEightShardsInOneSet);
 }
 
 TEST(OnceFound, AReadThatOutlastsItsOfficeIsAskedAgain_G7) {
   ExpectHarmless(
       [](Scene& s) {
         Actor& writer = s.Enter("writer", s.leader());
-        writer.Says("r", 1, true);
+        writer.Says(s.NameInSubject("r"), 1, true);
         s.Until("there is a value", [&] { return writer.heard(); });
         Lose(s, IsOfShard);
         s.Run(900 * kMillisecond);
@@ -399,8 +401,8 @@ TEST(OnceFound, AReadThatOutlastsItsOfficeIsAskedAgain_G7) {
         std::vector<Actor*> readers;
         s.Until("the office ends", [&] {
           readers.push_back(&s.Enter("reader-" + std::to_string(readers.size()), s.leader()));
-          readers.back()->Wants("r");
-          return !s.Leads(s.leader());
+          readers.back()->Wants(s.NameInSubject("r"));
+          return !s.LeadsSubject(s.leader());
         });
         s.net().SetTamper(nullptr);
         s.Promise("G7", "all have it", [&] { return std::ranges::all_of(readers, &Actor::got); });
@@ -411,12 +413,12 @@ TEST(OnceFound, AReadThatOutlastsItsOfficeIsAskedAgain_G7) {
 // A slow link delays the route, and with it the SUBACK, but no commit.
 void SubscribeTwiceBehindASlowRoute(Scene& s) {
   Actor& writer = s.Enter("writer", s.leader());
-  Actor& durable = s.Enter("durable", s.other(0), Session::kDurable);
-  writer.Says("r", 1, true);
+  Actor& durable = s.Enter(s.NameInSubject("durable"), s.other(0), Session::kDurable);
+  writer.Says(s.NameInSubject("r"), 1, true);
   s.Until("all are there", [&] { return writer.heard() && durable.up(); });
   for (int round = 1; round <= 2; ++round) {
     s.Hold(s.leader(), s.other(1), LaneClass::kMessages);
-    durable.Wants("r");
+    durable.Wants(s.NameInSubject("r"));
     s.Run(200 * kMillisecond);
     s.Expect(round == 2 || !durable.subscribed(), "the SUBACK waits for the route");
     s.Expect(durable.subscribed() || durable.got() < round, "the replay waits for the SUBACK");
@@ -427,19 +429,17 @@ void SubscribeTwiceBehindASlowRoute(Scene& s) {
 
 TEST(OnceFound, ADurableSessionsReplayFollowsItsSuback) {
   ExpectHarmless(SubscribeTwiceBehindASlowRoute);
-  // Cluster format 9.
-  ExpectHarmless(SubscribeTwiceBehindASlowRoute,
-                 [](Nodes::Options& options) { options.each.keeps_routes = false; });
+  ExpectHarmless(SubscribeTwiceBehindASlowRoute, UseFormat9);
 }
 
 TEST(OnceFound, ASubscribeThatIsRepeatedToANewLeaderIsReplayedOnce) {
   ExpectHarmless([](Scene& s) {
     Actor& writer = s.Enter("writer", s.other(0));
-    Actor& durable = s.Enter("durable", s.other(0), Session::kDurable);
-    writer.Says("r", 1, true);
+    Actor& durable = s.Enter(s.NameInSubject("durable"), s.other(0), Session::kDurable);
+    writer.Says(s.NameInSubject("r"), 1, true);
     s.Until("all are there", [&] { return writer.heard() && durable.up(); });
     s.Hold(s.leader(), s.other(1), LaneClass::kMessages);
-    durable.Wants("r");
+    durable.Wants(s.NameInSubject("r"));
     s.Run(200 * kMillisecond);
     s.Kill(s.leader(), 10 * kSecond);
     s.Release();
@@ -455,7 +455,7 @@ TEST(OnceFound, AFleetThatSubscribesAtOnceGetsItsValues_G7_G9) {
   ExpectHarmless(
       [](Scene& s) {
         Actor& writer = s.Enter("writer", s.leader());
-        writer.Says("r", 1, true);
+        writer.Says(s.NameInSubject("r"), 1, true);
         std::vector<Actor*> fleet;
         while (fleet.size() < raft::Limits().pending_reads + 10) {
           fleet.push_back(&s.Enter("device-" + std::to_string(fleet.size()), s.leader()));
@@ -465,7 +465,7 @@ TEST(OnceFound, AFleetThatSubscribesAtOnceGetsItsValues_G7_G9) {
         for (const std::size_t other : {0U, 1U}) {
           s.Hold(s.other(other), s.leader(), LaneClass::kConfirm);
         }
-        for (Actor* device : fleet) device->Wants("r");
+        for (Actor* device : fleet) device->Wants(s.NameInSubject("r"));
         s.Run(300 * kMillisecond);
         s.Release();
         s.Promise("G7", "all have it", [&] { return std::ranges::all_of(fleet, &Actor::got); });
@@ -479,7 +479,6 @@ TEST(ClusterLeaders, AShardIsServedWhileItsPreferredLeaderCatchesUp_G8) {
   Nodes::Options options;
   options.count = 3;
   options.shards = 12;
-  options.per_shard_at = 0;
   Scene s(options, 1, false);
   const Scene::Place preferred = s.other(0);
   const Scene::Place interim = s.other(1);

@@ -8,6 +8,8 @@
 
 #include "broker/replica/leader/placement.h"
 #include "broker/replica/office/request_count.h"
+#include "broker/replica/office/request_router.h"
+#include "broker/replica/office/shard_observer.h"
 #include "cluster/directory/layout.h"
 #include "cluster/raft/describe.h"
 #include "storage/base/check.h"
@@ -145,18 +147,6 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   if (!options_.keeps_routes) {
     cluster.formats = directory::FormatVersion(life::kKeepsRoutes.raw() - 1);
   }
-  if (Lacks(Fault::kStatesUncompared)) {
-    cluster.formats = directory::FormatVersion(life::kComparesStates.raw() - 1);
-  }
-  if (Lacks(Fault::kRetainedUnordered)) {
-    cluster.formats = directory::FormatVersion(life::kOrdersRetained.raw() - 1);
-  }
-  if (Lacks(Fault::kPicksUnlogged)) {
-    cluster.formats = directory::FormatVersion(life::kLogsEphemeralPicks.raw() - 1);
-  }
-  if (Lacks(Fault::kLocalLimits)) {
-    cluster.formats = directory::FormatVersion(life::kLogsLimits.raw() - 1);
-  }
   cluster.placement = options_.placement;
   cluster.placement.is_factor_exact = options_.wants_per_shard && options_.wants_per_shard();
   if (Lacks(Fault::kNoRepair)) cluster.placement.replace_after_ms = 0;
@@ -233,7 +223,8 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
   const replica::Backing backing{*data_, io_, checkpoints, limits};
   const replica::Seats seats{*transport, cluster_->environment().record, cluster_->id()};
   auto groups = Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLayoutNumbersRestart) ||
-                        Lacks(Fault::kLeadersTime)
+                        Lacks(Fault::kLeadersTime) || Lacks(Fault::kLocalLimits) ||
+                        Lacks(Fault::kStatesUncompared)
                     ? std::make_unique<CarelessGroups>(loop, backing, seats, options_.fault)
                     : std::make_unique<replica::ShardGroups>(loop, backing, seats);
   groups_ = groups.get();
@@ -260,6 +251,9 @@ void Node::AddReactor(std::uint32_t number) {
   } else if (Lacks(Fault::kLayoutMatchNotSplit)) {
     links_.push_back(
         std::make_unique<RestampingStoreLink>(reactor, store_->loop(), store_->store()));
+  } else if (Lacks(Fault::kRetainedUnordered)) {
+    links_.push_back(
+        std::make_unique<UnorderedStoreLink>(reactor, store_->loop(), store_->store()));
   } else if (options_.bridge != nullptr) {
     auto link = std::make_unique<BridgeStoreLink>(reactor, store_->loop(), store_->store(),
                                                   *options_.bridge, name_, options_.fault);
@@ -323,6 +317,9 @@ void Node::Turn() {
   if (!(is_stalled && Lacks(Fault::kLeaseOnStoreThread)) && rng_.Chance(0.9))
     store_->cluster()->control().loop().RunTurn(0);
   if (!is_stalled && rng_.Chance(0.8)) TurnStore();
+  if (Lacks(Fault::kClosesWithoutLease) && !std::exchange(had_lease_, serves()) && !serves()) {
+    for (const auto& sessions : sessions_) sessions->DropAll("the serving lease expired");
+  }
   for (const auto& reactor : reactors_) {
     at_next_look = std::exchange(meanwhile_, nullptr);
     if (at_next_look || rng_.Chance(0.8)) reactor->RunTurn(0);
@@ -374,15 +371,31 @@ void Node::TurnStore() {
     if (Lacks(Fault::kRoutesDropped)) section->lists().ObserveRemovals({});
     if (Lacks(Fault::kOnlyNewRoutesSent)) section->lists().ObserveSubscribes({});
   }
+  WithholdFeatures();
   store_->loop().RunTurn(0);
   if (Lacks(Fault::kLayoutNumbersRestart) && store_->leaders().is_per_shard()) {
     static_cast<CarelessGroups*>(groups_)->RestartRequestNumbers();
   }
   requests_executed_ += replica::requests_executed - requests_before;
   if (Lacks(Fault::kQueuePushesBack) || Lacks(Fault::kUnreleasedPushBack)) PushBack("client");
-  if (Lacks(Fault::kNoCatchAll)) {
-    index_.Apply(routing::Change::Remove("#", replica::StoreLeader::CatchAll()));
+  for (std::uint32_t set = 0; Lacks(Fault::kNoCatchAll) && set < store_->cluster()->sections();
+       ++set) {
+    index_.Apply(routing::Change::Remove("#", replica::StoreLeader::CatchAll(set)));
   }
+}
+
+void Node::WithholdFeatures() {
+  if (!Lacks(Fault::kPicksUnlogged) && !Lacks(Fault::kRetainedUnordered)) return;
+  if (!member().directory().founded()) return;
+  const directory::FormatVersion format = member().directory().nodes().CommonVersion();
+  replica::LeaderFeatures features = replica::GetLeaderFeatures(format);
+  features.compares = format >= life::kComparesStates;
+  features.orders_retained = features.orders_retained && !Lacks(Fault::kRetainedUnordered);
+  features.logs_ephemeral_picks =
+      format >= life::kLogsEphemeralPicks && !Lacks(Fault::kPicksUnlogged);
+  for (const auto& section : store_->leaders().sections()) section->SetFeatures(features);
+  static_cast<replica::RequestRouter&>(store_->cluster()->router())
+      .SetFeatures(features.orders_retained, features.logs_ephemeral_picks);
 }
 
 LayoutStep Node::GetLayoutStep() const {

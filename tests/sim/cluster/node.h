@@ -126,6 +126,9 @@ class Node {
   [[nodiscard]] bool LeadsSessionOf(std::string_view client_id) const {
     return store_->leaders().OfClient(client_id).leads();
   }
+  [[nodiscard]] bool LeadsShard(std::uint32_t shard) const {
+    return store_->leaders().OfShard(shard).leads();
+  }
   [[nodiscard]] bool leads_directory() const { return store_->cluster()->member().leads(); }
   [[nodiscard]] LayoutStep GetLayoutStep() const;
   // As far as it knows.
@@ -157,6 +160,9 @@ class Node {
     return *store_->cluster()->control().hosting().host();
   }
   void TurnStore();
+  // Fault::kRetainedUnordered and kPicksUnlogged. An older cluster format would
+  // do the same, but also keep the founding layout.
+  void WithholdFeatures();
   void TurnJournal();
   // Fault::kQueuePushesBack and Fault::kUnreleasedPushBack, for a client of this leading node.
   void PushBack(const std::string& client_id);
@@ -189,6 +195,7 @@ class Node {
   Micros store_stalled_until_ = 0;
   std::uint64_t requests_executed_ = 0;
   bool listens_ = false;
+  bool had_lease_ = false;  // in the last turn; for Fault::kClosesWithoutLease
   bool stops_ = false;
   bool leaves_ = false;
   bool left_ = false;

@@ -152,9 +152,8 @@ void Nodes::Turn(std::size_t place) {
       return Empty(place);
     }
   }
-  if (std::exchange(host.leads, host.node->leads()) != host.leads && host.leads) {
-    Tell(Kind::kLeads, NameOf(place));
-  }
+  const std::uint64_t led_sets = host.node->CountLedSets();
+  if (std::exchange(host.led_sets, led_sets) < led_sets) Tell(Kind::kLeads, NameOf(place));
   // Its clients' connections end without anything that they asked for being done.
   if (std::exchange(host.lives_ended, host.node->lives_ended()) != host.lives_ended) {
     Tell(Kind::kCrash, NameOf(place) + " was declared down");
@@ -177,7 +176,10 @@ void Nodes::Start(std::size_t place) {
   Host& host = *hosts_[place];
   NodeOptions options = options_.each;
   options.bridge = bridge_.get();
-  options.wants_per_shard = [this] { return wants_per_shard_ || now_ >= options_.per_shard_at; };
+  options.wants_per_shard = [this] {
+    const bool is_due = wants_per_shard_ || now_ >= options_.per_shard_at.value_or(UINT64_MAX);
+    return is_due && options_.shards > 1;  // as ClusterNode::WantsLeaderPerShard()
+  };
   if (host.settings) options.settings = *host.settings;
   if (options.replication_factor == 0) {
     options.replication_factor = static_cast<std::uint8_t>(options_.count);
@@ -190,7 +192,7 @@ void Nodes::Start(std::size_t place) {
   host.look_at = now_ + kLookEvery;
   host.end_by = UINT64_MAX;
   host.lives_ended = 0;
-  host.leads = false;
+  host.led_sets = 0;
 }
 
 void Nodes::End(std::size_t place) {

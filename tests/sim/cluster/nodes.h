@@ -33,8 +33,9 @@ class Nodes : public mqtt::Play {
     std::uint32_t later = 0;  // nodes that may join them; outside at first
     std::uint16_t shards = 4;
     std::uint16_t sections = 1;
-    Micros per_shard_at = UINT64_MAX;  // from when on all nodes want one leader per shard
-    bool spreads_retained = true;      // false: as bootstrapped before cluster format 10
+    // From when on all nodes want one leader per shard. Nothing: the founding layout stays.
+    std::optional<Micros> per_shard_at = 0;
+    bool spreads_retained = true;  // false: as bootstrapped before cluster format 10
     Micros step_max = 1000;
     std::uint64_t frames_per_step = 40;           // network events, at most
     std::optional<config::BridgeVersion> bridge;  // of the one bridge that all nodes have
@@ -126,7 +127,7 @@ class Nodes : public mqtt::Play {
     Micros still_since = 0;      // while it is paused and the others have not heard of it
     Micros still_until = 0;      // 0: it is not paused
     std::uint64_t lives_ended = 0;
-    bool leads = false;
+    std::uint64_t led_sets = 0;
   };
   struct CutLink {
     std::string from, to;

@@ -295,7 +295,6 @@ Plan AddLayoutChange(Plan plan) {
 Plan AddWorkers(Plan plan, bool has_threads) {
   plan.workers = {2 + plan.seed % 3, plan.seed % 4 == 3 ? 3U : 0U, has_threads};
   plan.shards = std::max<std::uint16_t>(plan.shards, 3);
-  plan.per_shard_at = 0;
   return plan;
 }
 
@@ -313,8 +312,10 @@ std::string Describe(const Plan& plan) {
   if (plan.slow_disks) out += " slow-disks";
   if (plan.replication_factor != 0) out += ", replicas: " + std::to_string(plan.replication_factor);
   if (plan.sections > 1 && !plan.spreads_retained) out += ", retained messages in the first set";
-  if (plan.per_shard_at != UINT64_MAX) {
-    out += ", per shard from " + std::to_string(plan.per_shard_at / kMillisecond) + " ms";
+  if (!plan.per_shard_at) {
+    out += ", founding layout";
+  } else if (*plan.per_shard_at != 0) {
+    out += ", per shard from " + std::to_string(*plan.per_shard_at / kMillisecond) + " ms";
   }
   out += ", cast:";
   for (int kind = 0; kind < mqtt::kCastKinds; ++kind) {

@@ -53,8 +53,8 @@ struct Plan {
   std::uint32_t reactors = 1;
   std::uint16_t shards = 4;
   std::uint16_t sections = 1;
-  Micros per_shard_at = UINT64_MAX;  // see Nodes::Options
-  bool spreads_retained = true;      // see Nodes::Options
+  std::optional<Micros> per_shard_at = 0;  // see Nodes::Options
+  bool spreads_retained = true;            // see Nodes::Options
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
   replica::BodyLimits body_limits;

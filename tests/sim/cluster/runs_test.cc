@@ -105,6 +105,7 @@ TEST(ClusterSimulation, AGroupInAnotherSectionGetsEachMessageOnce_G2) {
   plan.length = 25 * kSecond;
   plan.shards = 8;
   plan.sections = 2;
+  plan.per_shard_at.reset();
   plan.pace.publish = 0.5;
   plan.seed = 13;  // shows it
   const auto verdicts = RunPlan(plan);
@@ -114,7 +115,10 @@ TEST(ClusterSimulation, AGroupInAnotherSectionGetsEachMessageOnce_G2) {
 // A node stands still while another one joins, takes a keeper's place and comes to lead.
 TEST(ClusterSimulation, ANodeComesBackToALeaderThatItHasNeverHeardOf) {
   log::SetLevel(log::Level::kError);
-  RunSeeds(30634, 1, &Plan::DrawBrief);
+  Plan plan = Plan::DrawBrief(30634);
+  plan.per_shard_at.reset();
+  const auto verdicts = RunPlan(plan);
+  ASSERT_TRUE(verdicts.empty()) << verdicts.front().kind << ": " << verdicts.front().text;
 }
 
 TEST(ClusterSimulation, TheSameSeedIsTheSameRun) {
@@ -125,7 +129,6 @@ TEST(ClusterSimulation, TheSameSeedIsTheSameRun) {
     static_cast<void>(RunPlan(Plan::Draw(3), tallies));
     for (std::uint64_t seed = 1; seed <= kSeedsPerCase; ++seed) {
       Plan plan = AddWorkers(Plan::DrawBrief(seed), false);
-      plan.per_shard_at = 0;
       plan.slice_items = 2;  // The order of hash tables then decides what a turn does.
       static_cast<void>(RunPlan(plan, tallies));
     }

@@ -32,7 +32,7 @@ const Scenario* FindScenario(std::string_view name) {
 }
 
 std::vector<mqtt::Verdict> Play(const Scenario& scenario, std::uint64_t seed, Fault fault,
-                                bool trace, bool per_shard, std::size_t workers) {
+                                bool trace, std::size_t workers) {
   Nodes::Options options;
   options.each.workers = {workers, 0, false};
   options.count = scenario.nodes;
@@ -40,9 +40,6 @@ std::vector<mqtt::Verdict> Play(const Scenario& scenario, std::uint64_t seed, Fa
   options.each.disk_turns = 0.8;
   options.each.fault = fault;
   if (scenario.prepare != nullptr) scenario.prepare(options);
-  const bool needs_founding_layout =
-      scenario.name.starts_with("layout-") || !options.each.keeps_routes;
-  if (per_shard && !needs_founding_layout) options.per_shard_at = 0;
   try {
     Scene scene(options, seed, trace);
     scenario.play(scene);
@@ -57,11 +54,12 @@ bool PlayUnrepaired(std::uint64_t seed) {
   for (const Scenario& scenario : Scenarios()) {
     for (const Scenario::Repair& repair : scenario.repairs) {
       std::optional<std::string> said;
-      for (std::uint64_t tried = 0; tried < repair.seeds && !said; ++tried) {
+      bool noticed = false;
+      for (std::uint64_t tried = 0; tried < repair.seeds && !noticed; ++tried) {
         said = mqtt::JudgeApart([&] { return Play(scenario, seed + tried, repair.off); });
+        noticed = said && said->find("not reached") == std::string::npos &&
+                  said->find(repair.noticed) != std::string::npos;
       }
-      const bool noticed = said && said->find("not reached") == std::string::npos &&
-                           said->find(repair.noticed) != std::string::npos;
       std::printf("%s without its repair (%s): %s%s\n", scenario.name.data(),
                   Name(repair.off).data(), noticed ? "" : "NOT noticed, but ",
                   said ? said->substr(0, said->find('\n')).c_str() : "all promises held");

@@ -33,6 +33,16 @@ struct Scenario {
   void (*prepare)(Nodes::Options& options) = nullptr;
 };
 
+// For Scenario::prepare, where a schedule is about a cluster before its change to one leader per
+// shard.
+inline void UseFoundingLayout(Nodes::Options& options) {
+  options.per_shard_at.reset();
+}
+inline void UseFormat9(Nodes::Options& options) {
+  UseFoundingLayout(options);
+  options.each.keeps_routes = false;
+}
+
 [[nodiscard]] std::vector<Scenario> LifeScenarios();
 [[nodiscard]] std::vector<Scenario> OwnerScenarios();
 [[nodiscard]] std::vector<Scenario> MessageScenarios();
@@ -58,7 +68,7 @@ inline constexpr std::uint64_t kLayoutCutPoints = 15;
 // What did not hold; a schedule that does not come to where it should is "not reached".
 [[nodiscard]] std::vector<mqtt::Verdict> Play(const Scenario& scenario, std::uint64_t seed,
                                               Fault fault = Fault::kNone, bool trace = false,
-                                              bool per_shard = false, std::size_t workers = 1);
+                                              std::size_t workers = 1);
 // Plays all without each of their repairs, and says what was noticed. False if one was not.
 [[nodiscard]] bool PlayUnrepaired(std::uint64_t seed);
 

@@ -28,7 +28,8 @@ class BridgedScene {
       : s_(scene),
         remote_(scene.bridge().remote),
         publisher_(scene.Enter("publisher", clients, Scene::Session::kDurable)),
-        subscriber_(scene.Enter("subscriber", clients, Scene::Session::kDurable)) {
+        subscriber_(
+            scene.Enter(scene.NameInSubject("subscriber"), clients, Scene::Session::kDurable)) {
     s_.StartBridgeOn(runner);
     subscriber_.Wants(BridgeRig::kInboundFilter);
     publisher_.Says("out/retained", 1, true);
@@ -149,7 +150,7 @@ void PauseBridgeRunner(Scene& s) {
 }
 
 void KillLeaderUnderBridge(Scene& s) {
-  const Scene::Place next = s.other(0);  // Of the nodes that are left, the first leads.
+  const Scene::Place next = s.other(0);
   const Scene::Place runner = s.other(1);
   BridgedScene bridged(s, runner, next);
   const int connects = bridged.remote().connects();
@@ -158,7 +159,7 @@ void KillLeaderUnderBridge(Scene& s) {
   // The new leader has its own claim for the session before it hears of the runner's connection.
   s.Hold(runner, next, peer::LaneClass::kMessages);
   s.Kill(s.leader(), 5 * kSecond);
-  s.Until("the next node leads", [&] { return s.Leads(next); });
+  s.Until("the next node leads", [&] { return s.LeadsSubject(next); });
   s.Run(700 * kMillisecond);
   s.Release();
   bridged.Exchange();
@@ -242,7 +243,7 @@ std::vector<Scenario> BridgeScenarios() {
        KillBridgeRunner,
        kUse5},
       {"bridge-runner-and-leader-killed",
-       "the same when the runner also leads the store",
+       "the same when the runner also leads the shard of its session",
        3,
        {acks_early, clean_start},
        KillLeadingBridgeRunner,

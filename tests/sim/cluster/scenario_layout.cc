@@ -133,18 +133,23 @@ std::vector<Scenario> LayoutScenarios() {
        kLayoutNodes,
        {{Fault::kLayoutNumbersRestart, "G1 lost"},
         {Fault::kLayoutMatchNotSplit, "G1 lost", kLayoutCutPoints}},
-       PlayLayoutCutPoint},
+       PlayLayoutCutPoint,
+       UseFoundingLayout},
       {"layout-cut-points-from-two-sets",
        "the same in a cluster that was bootstrapped with two shard sets",
        kLayoutNodes,
        {{Fault::kLayoutNumbersRestart, "G1 lost"}},
        PlayLayoutCutPoint,
-       [](Nodes::Options& options) { options.sections = 2; }},
+       [](Nodes::Options& options) {
+         UseFoundingLayout(options);
+         options.sections = 2;
+       }},
       {"layout-change-aborted",
        "a node does not drain, and the founding set goes on with sealed shards",
        kLayoutNodes,
        {{Fault::kLayoutNumbersRestart, "G1 lost"}},
-       PlayAbortedLayoutChange},
+       PlayAbortedLayoutChange,
+       UseFoundingLayout},
   };
 }
 

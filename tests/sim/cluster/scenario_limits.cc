@@ -13,7 +13,7 @@ void SmallLimits(Nodes::Options& options) {
 }
 
 void FillsItsOwnQueue(Scene& s) {
-  Actor& client = s.Enter("client", s.leader(), Scene::Session::kDurable);
+  Actor& client = s.Enter("client", s.FindLeaderOf("client"), Scene::Session::kDurable);
   client.Wants("t", 1);
   client.AnswersWithin(kSecond);
   s.Until("it is there", [&] { return client.subscribed(); });
@@ -24,7 +24,7 @@ void FillsItsOwnQueue(Scene& s) {
 }
 
 void BurstOfQos2(Scene& s) {
-  Actor& client = s.Enter("client", s.leader(), Scene::Session::kDurable);
+  Actor& client = s.Enter("client", s.FindLeaderOf("client"), Scene::Session::kDurable);
   client.Speaks(tern::mqtt::Version::k311);
   s.Until("it is there", [&] { return client.up(); });
   for (int i = 0; i < 8 * kLimit; ++i) client.Says("t", 2);

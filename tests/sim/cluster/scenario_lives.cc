@@ -45,14 +45,16 @@ void StopsBehindItsClock(Scene& s) {
 void ComesBackDuringABarrier(Scene& s) {
   const Place here = s.other(0);
   const Place back = s.other(1);
+  // The topic's floor and the publisher's claim do not cross the slow link.
+  const std::string topic = s.NameInSubject("t");
   Actor& subscriber = s.Enter("subscriber", here);
   s.Until("it is there", [&] { return subscriber.up(); });
   s.Hold(here, back, LaneClass::kMessages);
   s.Kill(back, 100 * kMillisecond);
-  subscriber.Wants("t");
+  subscriber.Wants(topic);
   s.Until("the barrier leaves out who is gone", [&] { return subscriber.subscribed(); });
-  Actor& publisher = s.Enter("publisher", back);
-  publisher.Says("t", 1);
+  Actor& publisher = s.Enter(s.NameInSubject("publisher"), back);
+  publisher.Says(topic, 1);
   s.Run(3 * kSecond);  // It has registered by now, and does not know of the subscription.
   s.Release();
   s.Until("it serves again", [&] { return publisher.heard(); });
@@ -105,6 +107,51 @@ void NextLeaderIsAnHourAhead(Scene& s) {
   away.Returns();
 }
 
+// A client with a will on other(0), and a durable subscriber that would get the will.
+struct WatchedDevice {
+  explicit WatchedDevice(Scene& s)
+      : watcher(s.Enter(s.NameInSubject("watcher"), s.leader(), Scene::Session::kDurable)),
+        device(s.Enter(s.NameInSubject("device"), s.other(0))) {
+    device.LeavesWill("w/1", 2);
+    device.Waits();
+    watcher.Wants("w/1");
+    s.Until("the watcher has subscribed", [this] { return watcher.subscribed(); });
+    device.Returns();
+    s.Until("the device is connected", [this] { return device.up(); });
+  }
+
+  // The DISCONNECT stays in the socket, because a node without a lease reads no client (G8).
+  void DisconnectWithoutLease(Scene& s) {
+    s.Until("the lease expires", [&] { return !s.Serves(s.other(0)); });
+    s.Expect(device.up(), "the device is still connected");
+    device.SaysGoodbye();
+  }
+
+  Actor& watcher;
+  Actor& device;
+};
+
+void PlayLostDisconnect(Scene& s) {
+  WatchedDevice clients(s);
+  for (const Place node : {s.leader(), s.other(1)}) s.CutFor(s.other(0), node, 6 * kSecond);
+  clients.DisconnectWithoutLease(s);
+  s.Promise("G6", "the will is published", [&] { return clients.watcher.got() == 1; });
+  s.Promise("G8", "the node closes the connection", [&] { return clients.device.Idle(); });
+}
+
+// Without a leader of the directory, all leases expire and no node is declared down.
+void PlayDelayedDisconnect(Scene& s) {
+  WatchedDevice clients(s);
+  const mqtt::Place start = s.story_size();
+  s.LoseRaftMessages(
+      [](Place, const raft::Message& message) { return message.group == directory::kGroup; });
+  clients.DisconnectWithoutLease(s);
+  s.Run(kSecond);
+  s.net().SetTamper(nullptr);
+  s.Promise("G6", "the DISCONNECT is read", [&] { return clients.device.Idle(); });
+  s.Expect(!s.Happened(mqtt::Kind::kCrash, start), "no node is declared down");
+}
+
 }  // namespace
 
 std::vector<Scenario> LifeScenarios() {
@@ -134,6 +181,16 @@ std::vector<Scenario> LifeScenarios() {
        3,
        {{Fault::kLagUntold, "G3 waits in vain"}},
        AppliesNothing},
+      {"disconnect-lost-with-lease",
+       "the node is declared down, so the will fires; it closes the connection only then",
+       3,
+       {{Fault::kClosesWithoutLease, "G6 will unwanted"}},
+       PlayLostDisconnect},
+      {"disconnect-waits-for-lease",
+       "the node gets its lease back and reads it, so the will never fires",
+       3,
+       {{Fault::kClosesWithoutLease, "G6 will unwanted"}},
+       PlayDelayedDisconnect},
       {"new-leader-clock-plus-1-h",
        "by its clock the time of a session is over (31)",
        3,

@@ -15,38 +15,40 @@ using Session = Scene::Session;
 void TwoFirstSubscribers(Scene& s) {
   const Place here = s.other(0);
   const Place there = s.other(1);
+  const std::string topic = s.NameInSubject("t");  // Its floor does not cross the slow link.
   Actor& first = s.Enter("first", here);
   Actor& second = s.Enter("second", here);
   Actor& publisher = s.Enter("publisher", there);
   s.Until("all are there", [&] { return first.up() && second.up() && publisher.up(); });
   s.Hold(here, there, LaneClass::kMessages);
-  first.Wants("t");
+  first.Wants(topic);
   s.Run(50 * kMillisecond);
-  second.Wants("t");
+  second.Wants(topic);
   if (!s.Comes([&] { return second.subscribed(); }, 300 * kMillisecond)) s.Release();
   s.Until("the second has its SUBACK", [&] { return second.subscribed(); });
-  publisher.Says("t", 1);
+  publisher.Says(topic, 1);
   s.Run(100 * kMillisecond);
 }
 
 void LeaderDiesBeforeItTellsTheRoute(Scene& s) {
-  Actor& subscriber = s.Enter("subscriber", s.leader(), Session::kDurable);
+  const std::string topic = s.NameInSubject("t");  // Its floor does not cross the slow links.
+  Actor& subscriber = s.Enter(s.NameInSubject("subscriber"), s.leader(), Session::kDurable);
   Actor& one = s.Enter("one", s.other(0));
   Actor& two = s.Enter("two", s.other(1));
   s.Until("all are there", [&] { return subscriber.up() && one.up() && two.up(); });
   for (const std::size_t other : {0U, 1U}) s.Hold(s.leader(), s.other(other), LaneClass::kMessages);
-  subscriber.Wants("t");
+  subscriber.Wants(topic);
   s.Run(200 * kMillisecond);
   s.Expect(!subscriber.subscribed(), "the subscription is in the log and nowhere else");
   s.Kill(s.leader(), 10 * kSecond);
   s.Until("it has subscribed again", [&] { return subscriber.subscribed(); });
-  one.Says("t", 1);
-  two.Says("t", 1);
+  one.Says(topic, 1);
+  two.Says(topic, 1);
 }
 
 // The log of the leader of before goes on elsewhere; it has not heard yet what the next one wants.
 void DeposedLeaderMatchesNothing(Scene& s) {
-  Actor& subscriber = s.Enter("subscriber", s.other(0), Session::kDurable);
+  Actor& subscriber = s.Enter(s.NameInSubject("subscriber"), s.other(0), Session::kDurable);
   subscriber.Wants("t", 1);
   Actor& publisher = s.Enter("publisher", s.leader());
   s.Until("both are there", [&] { return subscriber.subscribed() && publisher.up(); });
@@ -55,16 +57,36 @@ void DeposedLeaderMatchesNothing(Scene& s) {
     s.Hold(s.leader(), s.other(other), LaneClass::kAppend);
     s.Hold(s.other(other), s.leader(), LaneClass::kMessages);
   }
-  s.Until("another one leads", [&] { return s.Leads(s.other(0)) || s.Leads(s.other(1)); });
-  s.Until("the older one knows it", [&] { return !s.Leads(s.leader()); });
+  s.Until("it steps down", [&] { return !s.LeadsSubject(s.leader()); });
+  s.Expect(s.Serves(s.leader()), "it still has its lease");
   publisher.Says("t", 1);
   s.Run(100 * kMillisecond);
 }
 
+void PlayStartWithLeaderlessShard(Scene& s) {
+  const Place restarted = s.other(1);
+  const std::string publisher_name = s.FindNameLedBy(s.other(0), "publisher-");
+  Actor& subscriber = s.Enter(s.NameInSubject("subscriber"), s.other(0), Session::kDurable);
+  subscriber.Wants("t", 1);
+  s.Until("it has subscribed", [&] { return subscriber.subscribed(); });
+  s.LoseRaftMessages([group = s.subject_group()](Place, const raft::Message& message) {
+    return message.group == group;
+  });
+  s.Until("the shard has no leader", [&] { return !s.LeadsSubject(s.leader()); });
+  s.Kill(restarted, 100 * kMillisecond);
+  Actor& publisher = s.Enter(publisher_name, restarted);
+  s.Until("the node serves again", [&] { return publisher.up(); });
+  publisher.Says("t", 1);
+  s.Run(500 * kMillisecond);
+  s.net().SetTamper(nullptr);
+}
+
 // Each of the three nodes that a message of QoS 2 goes through dies at each step of it.
 void Qos2CutPoints(Scene& s) {
-  Actor& publisher = s.Enter("publisher", s.other(0), Session::kDurable);
-  Actor& subscriber = s.Enter("subscriber", s.other(1), Session::kDurable);
+  // The two sessions have different leaders, so the message outlives the one that sends it.
+  Actor& publisher = s.Enter(s.NameInSubject("publisher"), s.other(0), Session::kDurable);
+  Actor& subscriber =
+      s.Enter(s.FindNameLedBy(s.other(1), "subscriber-"), s.other(1), Session::kDurable);
   subscriber.Wants("t");
   for (const mqtt::Kind step :
        {mqtt::Kind::kSend, mqtt::Kind::kAcked, mqtt::Kind::kGot, mqtt::Kind::kFinished}) {
@@ -86,7 +108,7 @@ void WillHalfway(Scene& s) {
     watchers.back()->Wants("w/#");
   }
   for (int life = 1; life <= 6; ++life) {
-    Actor& mortal = s.Enter("mortal-" + std::to_string(life), s.other(0));
+    Actor& mortal = s.Enter(s.NameInSubject("mortal-" + std::to_string(life) + "-"), s.other(0));
     mortal.LeavesWill("w/" + std::to_string(life), 2);
     s.Until("all are there", [&] {
       return s.AllServe() && mortal.up() && watchers[0]->Idle() && watchers[1]->Idle() &&
@@ -94,29 +116,28 @@ void WillHalfway(Scene& s) {
     });
     mortal.Dies();
     s.Run(static_cast<Micros>(life) * 2 * kMillisecond);
-    for (Place node = 0; node < 3; ++node) {
-      if (s.Leads(node)) s.Kill(node, 100 * kMillisecond);
-    }
+    s.KillSubjectLeader(100 * kMillisecond);
   }
 }
 
 void RetainedBetweenMatchAndFetch(Scene& s) {
+  const std::string topic = s.NameInSubject("r");
   Actor& writer = s.Enter("writer", s.other(0));
-  writer.Says("r", 1, true);
+  writer.Says(topic, 1, true);
   s.Until("there is a value", [&] { return writer.heard(); });
   for (const std::size_t other : {0U, 1U}) {  // The log stands still, the leader leads.
     s.Hold(s.leader(), s.other(other), LaneClass::kAppend);
   }
-  writer.Says("r", 1, true);
+  writer.Says(topic, 1, true);
   s.Run(50 * kMillisecond);
   Actor& reader = s.Enter("reader", s.other(1));
-  reader.Wants("r");
+  reader.Wants(topic);
   s.Until("the reader is there", [&] { return reader.subscribed(); });
   s.Run(300 * kMillisecond);
   s.Release();
   s.Until("the newer value is stored", [&] { return writer.heard(); });
   s.Run(300 * kMillisecond);
-  reader.Remembers("r");
+  reader.Remembers(topic);
 }
 
 }  // namespace
@@ -143,7 +164,12 @@ std::vector<Scenario> MessageScenarios() {
        3,
        {{Fault::kNoCatchAll, "G1 lost"}},
        DeposedLeaderMatchesNothing,
-       [](Nodes::Options& options) { options.each.keeps_routes = false; }},
+       UseFormat9},
+      {"node-starts-while-shard-has-no-leader",
+       "nobody advertises that shard's routes to it, and its first client publishes",
+       3,
+       {{Fault::kNoCatchAll, "G1 lost"}},
+       PlayStartWithLeaderlessShard},
       {"qos-2-cut-points",
        "every node that has part in an exchange dies at each step of it (19)",
        3,

@@ -147,7 +147,6 @@ void TwoWritersAcrossSets(Scene& s) {
 
 void UseSetsAndReactors(Nodes::Options& options) {
   options.shards = 6;
-  options.sections = 3;
   options.each.reactors = 2;
 }
 
@@ -209,7 +208,7 @@ int CountGroupMessages(const std::vector<Actor*>& members) {
 // The items are delivered and not yet trimmed when the leader dies.
 void PickThenLeaderDies(Scene& s) {
   constexpr int kMessages = 8;
-  Actor& publisher = s.Enter("publisher", s.other(0), Scene::Session::kDurable);
+  Actor& publisher = s.Enter(s.NameInSubject("publisher"), s.other(0), Scene::Session::kDurable);
   const std::vector<Actor*> members = {&s.Enter("on-leader", s.leader()),
                                        &s.Enter("near", s.other(0)), &s.Enter("far", s.other(1)),
                                        &s.Enter("durable", s.other(1), Scene::Session::kDurable)};
@@ -220,7 +219,8 @@ void PickThenLeaderDies(Scene& s) {
   for (int i = 0; i < kMessages; ++i) publisher.Says("t", 2);
   s.Until("the group has all", [&] { return CountGroupMessages(members) == kMessages; });
   s.Kill(s.leader());
-  s.Until("another node leads", [&] { return s.Leads(s.other(0)) || s.Leads(s.other(1)); });
+  s.Until("another node leads",
+          [&] { return s.LeadsSubject(s.other(0)) || s.LeadsSubject(s.other(1)); });
   s.Run(kSecond);
   for (const Actor* member : members) {
     s.Promise("G2", member->name() + " has its share", [&] { return member->got() > 0; });
@@ -229,7 +229,7 @@ void PickThenLeaderDies(Scene& s) {
 
 void PickThenMemberLeaves(Scene& s) {
   constexpr int kMessages = 4;
-  Actor& publisher = s.Enter("publisher", s.other(0), Scene::Session::kDurable);
+  Actor& publisher = s.Enter(s.NameInSubject("publisher"), s.other(0), Scene::Session::kDurable);
   Actor& stays = s.Enter("stays", s.other(0));
   Actor& leaves = s.Enter("leaves", s.other(1));
   stays.Wants("$share/g/t");
@@ -266,8 +266,8 @@ std::vector<Scenario> OrderingScenarios() {
       {"two-writers-qos-0", "the older value is visible before it is logged", 3, stale,
        TwoWritersQos0},
       {"two-writers-will", "the older value is a will", 3, older, WillAndAnotherWriter},
-      {"two-writers-across-sets", "each link is slow in turn, with three shard sets", 3, stale,
-       TwoWritersAcrossSets, UseSetsAndReactors},
+      {"two-writers-across-sets", "each link is slow in turn, with six shards and two reactors", 3,
+       stale, TwoWritersAcrossSets, UseSetsAndReactors},
       {"two-writers-answer-delayed", "the older value is matched after a durable SUBSCRIBE", 3,
        older, TwoWritersAnswerDelayed},
       {"two-writers-leader-dies",

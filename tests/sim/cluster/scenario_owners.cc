@@ -10,9 +10,9 @@ using peer::LaneClass;
 using Place = Scene::Place;
 
 void LeaderDiesBeforeItCloses(Scene& s) {
-  const Place next = s.other(0);  // Of those that are left the first leads.
+  const Place next = s.other(0);
   const Place old = s.other(1);
-  Actor& client = s.Enter("client", old);
+  Actor& client = s.Enter(s.NameInSubject("client"), old);
   client.Wants("t");
   Actor& publisher = s.Enter("publisher", next);
   s.Until("both are there", [&] { return client.subscribed() && publisher.up(); });
@@ -23,7 +23,7 @@ void LeaderDiesBeforeItCloses(Scene& s) {
   s.Run(50 * kMillisecond);  // The leader has the claim, and tells nobody any more.
   s.Hold(old, next, LaneClass::kMessages);
   s.Kill(s.leader(), 5 * kSecond);
-  s.Until("the first of the others leads", [&] { return s.Leads(next); });
+  s.Until("the first of the others leads", [&] { return s.LeadsSubject(next); });
   s.Run(300 * kMillisecond);
   publisher.Says("t", 1);
   s.Run(100 * kMillisecond);
@@ -34,27 +34,28 @@ void LeaderDiesBeforeItCloses(Scene& s) {
 void PublisherHops(Scene& s) {
   const Place still = s.other(0);
   const Place next = s.leader();
-  Actor& publisher = s.Enter("publisher", still);
-  Actor& subscriber = s.Enter("subscriber", s.other(1), Scene::Session::kDurable);
+  const std::string kept = s.NameInSubject("t/kept");
+  Actor& publisher = s.Enter(s.NameInSubject("publisher"), still);
+  Actor& subscriber = s.Enter(s.NameInSubject("subscriber"), s.other(1), Scene::Session::kDurable);
   subscriber.Wants("t/#");
   s.Until("both are there", [&] { return publisher.up() && subscriber.subscribed(); });
   s.Pause(still);
   publisher.Says("t/once", 0);
-  publisher.Says("t/kept", 1, true);
+  publisher.Says(kept, 1, true);
   s.Lead(publisher, next);
   publisher.Moves();
   s.Comes([&] { return publisher.heard(); }, 500 * kMillisecond);
   publisher.Says("t/once", 0);
-  publisher.Says("t/kept", 1, true);
+  publisher.Says(kept, 1, true);
   s.Run(500 * kMillisecond);
   s.Resume(still);  // It was shorter than a lease.
   s.Until("the newer connection is served", [&] { return publisher.heard(); });
   s.Run(200 * kMillisecond);
   Actor& reader = s.Enter("reader", s.other(1));
-  reader.Wants("t/kept");
+  reader.Wants(kept);
   s.Until("the reader is there", [&] { return reader.subscribed(); });
   s.Run(200 * kMillisecond);
-  reader.Remembers("t/kept");
+  reader.Remembers(kept);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "broker/replica/leader/placement.h"
 #include "tests/sim/cluster/scenario.h"
 #include "tests/sim/cluster/scene.h"
 
@@ -13,13 +14,14 @@ namespace {
 
 constexpr Micros kUntilRestarted = 3600 * kSecond;
 constexpr Micros kRepairTimeMax = 20 * kSecond;
+constexpr std::uint16_t kZoneShards = 4;
 
 // A durable subscriber that stays away until the end, when the judge checks what it receives.
 class OfflineBacklog {
  public:
   OfflineBacklog(Scene& s, Scene::Place at)
       : s_(s),
-        subscriber_(s.Enter("subscriber", at, Scene::Session::kDurable)),
+        subscriber_(s.Enter(s.NameInSubject("subscriber"), at, Scene::Session::kDurable)),
         publisher_(s.Enter("publisher", at)) {
     subscriber_.Wants("t");
     s.Until("it has subscribed", [this] { return subscriber_.subscribed() && publisher_.up(); });
@@ -129,22 +131,40 @@ void FailAgainDuringRepair(Scene& s) {
   backlog.Read();
 }
 
+// Only the last node is alone in its zone, so it needs a replica of every shard. An even spread
+// that ignores zones gives it fewer, and some shard then has its quorum in one of the other zones.
 void LoseZone(Scene& s) {
+  constexpr Scene::Place kAlone = 4;
   OfflineBacklog backlog(s, 2);
-  JoinNodes(s, 3, 4);
-  s.Kill(0, kUntilRestarted);
-  s.Kill(1, kUntilRestarted);
-  backlog.Publish("without the zone");
-  backlog.Read();
-  s.Restart(0);
-  s.Restart(1);
-  PromiseFullReplication(s, "after the zone has returned");
+  JoinNodes(s, 3, kAlone);
+  std::set<std::uint32_t> shards;
+  for (std::string name = "reader"; shards.size() < kZoneShards; name += "x") {
+    if (!shards.insert(replica::ShardOf(name, kZoneShards)).second) continue;
+    Actor& reader = s.Enter(name, kAlone, Scene::Session::kDurable);
+    reader.Wants("all", 1);
+    s.Until("each shard has a subscriber", [&] { return reader.subscribed(); });
+  }
+  Actor& writer = s.Enter("writer", kAlone);
+  s.Until("the writer is connected", [&] { return writer.up(); });
+  for (const Scene::Place first : {0U, 2U}) {
+    s.Kill(first, kUntilRestarted);
+    s.Kill(first + 1, kUntilRestarted);
+    writer.Says("all", 1);
+    s.Promise("G1", "every shard commits without the zone", [&] { return writer.heard(); });
+    if (first == 0) {
+      backlog.Publish("without the zone");
+      backlog.Read();
+    }
+    s.Restart(first);
+    s.Restart(first + 1);
+    PromiseFullReplication(s, "after the zone has returned");
+  }
 }
 
 void LeaveLongestLogOnArbiter(Scene& s) {
   constexpr Scene::Place kArbiter = 0;
   s.Run(kSecond);
-  const Scene::Place first = s.Leads(2) ? 2 : 1;
+  const Scene::Place first = s.LeadsSubject(2) ? 2 : 1;
   const Scene::Place second = 3 - first;
   OfflineBacklog backlog(s, first);
   s.Hold(first, second, peer::LaneClass::kAppend);
@@ -157,7 +177,10 @@ void LeaveLongestLogOnArbiter(Scene& s) {
   s.Release();
   backlog.Publish("by the other server and the arbiter");
   s.Promise("G1", "the server takes over from the arbiter",
-            [&] { return s.Leads(second) && !s.Leads(kArbiter); });
+            [&] { return s.LeadsSubject(second) && !s.Leads(kArbiter); });
+  s.Run(3 * kSecond);  // Every shard has its preferred leader by now.
+  s.Promise(
+      "G1", "the arbiter leads no shard", [&] { return !s.Leads(kArbiter); }, 0);
   backlog.Read();
 }
 
@@ -187,12 +210,13 @@ std::vector<Scenario> PlacementScenarios() {
        FailAgainDuringRepair,
        PrepareRepair<2>},
       {"zone-lost",
-       "two of the three founders are in the zone that fails",
+       "each zone with two nodes fails in turn; one of them has two of the three founders",
        3,
        {{Fault::kZonesIgnored, "G1 waits in vain"}},
        LoseZone,
        [](Nodes::Options& options) {
          PrepareRepair<2>(options);
+         options.shards = kZoneShards;
          options.zones = {"a", "a", "b", "b", "c"};
        }},
       {"arbiter-has-longest-log",

@@ -14,14 +14,12 @@ void EnableLivePresence(Nodes::Options& options) {
 }
 
 void KillLeaderDuringTakeovers(Scene& s) {
-  Actor& device = s.Enter("device", s.other(0));
+  Actor& device = s.Enter(s.NameInSubject("device"), s.other(0));
   for (Micros round = 1; round <= 12; ++round) {
     s.Until("the device is connected", [&] { return s.AllServe() && device.up(); });
     device.Moves();
     s.Run(round * 4 * kMillisecond);
-    for (Scene::Place node = 0; node < 3; ++node) {
-      if (s.Leads(node)) s.Kill(node, 100 * kMillisecond);
-    }
+    s.KillSubjectLeader(100 * kMillisecond);
   }
 }
 

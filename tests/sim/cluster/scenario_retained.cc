@@ -1,4 +1,4 @@
-// Retained messages that are spread over three shard sets, each led by another node.
+// Retained messages that are spread over six shards, of which each node leads two.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -10,9 +10,8 @@
 namespace tern::sim::cluster {
 namespace {
 
-void UseThreeSets(Nodes::Options& options) {
+void UseSixShards(Nodes::Options& options) {
   options.shards = 6;
-  options.sections = 3;
 }
 
 void AwaitThreeLeaders(Scene& s) {
@@ -82,17 +81,17 @@ void ReadWhileSetsCannotCommit(Scene& s) {
 std::vector<Scenario> RetainedScenarios() {
   return {
       {"leader-dies-in-merged-scan",
-       "one of three sets loses its leader between two pages of a wildcard's retained messages",
+       "two of six shards lose their leader between two pages of a wildcard's retained messages",
        3,
        {{Fault::kScanNotRepeated, "every retained message"}},
        KillLeaderInMergedScan,
-       UseThreeSets},
+       UseSixShards},
       {"spread-retained-between-match-and-fetch",
-       "a value is on its way to the log of its topic's set when a reader comes (32)",
+       "a value is on its way to the log of its topic's shard when a reader comes (32)",
        3,
        {{Fault::kRetainedUnstored, "G7 stale retained"}},
        ReadWhileSetsCannotCommit,
-       UseThreeSets},
+       UseSixShards},
   };
 }
 

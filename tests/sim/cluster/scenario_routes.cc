@@ -19,15 +19,8 @@ void UseTinySlices(Nodes::Options& options) {
   options.each.slice_items = 1;
 }
 
-// A client ID in the ballast's shard, so that they share a leader in any layout.
-std::string NameNearBallast(std::string name) {
-  const std::uint32_t shards = Nodes::Options().shards;
-  while (replica::ShardOf(name, shards) != replica::ShardOf("ballast", shards)) name += "x";
-  return name;
-}
-
 void SubscribeBallast(Scene& s, Place node) {
-  Actor& ballast = s.Enter("ballast", node, Session::kDurable);
+  Actor& ballast = s.Enter(s.NameInSubject("ballast"), node, Session::kDurable);
   for (int i = 0; i < kBallastFilters; ++i) {
     ballast.Wants("ballast/" + std::to_string(i), 1);
     // The client has few packet identifiers.
@@ -40,7 +33,7 @@ void SubscribeBallast(Scene& s, Place node) {
 std::vector<Actor*> EnterSubscribers(Scene& s, Place node, const std::string& suffix = {}) {
   std::vector<Actor*> subscribers;
   for (const char* name : {"sub-1", "sub-2", "sub-3", "sub-4"}) {
-    Actor& subscriber = s.Enter(NameNearBallast(name + suffix), node, Session::kDurable);
+    Actor& subscriber = s.Enter(s.NameInSubject(name + suffix + "-"), node, Session::kDurable);
     s.Until("a subscriber is connected", [&] { return subscriber.up(); });
     subscribers.push_back(&subscriber);
   }
@@ -66,7 +59,7 @@ void PublishAfterSubacks(Scene& s, const std::vector<Actor*>& subscribers,
 // the third node wins instead.
 bool TrySubackFromDeposedLeader(Scene& s, std::size_t attempt) {
   const std::string suffix = "-" + std::to_string(attempt);
-  const auto leads = [&s](Place node) { return s.LeadsSessionOf(node, "ballast"); };
+  const auto leads = [&s](Place node) { return s.LeadsSubject(node); };
   s.Until("all nodes serve", [&] { return s.AllServe() && (leads(0) || leads(1) || leads(2)); });
   Place leader = 0;
   while (!leads(leader)) ++leader;
@@ -84,8 +77,8 @@ bool TrySubackFromDeposedLeader(Scene& s, std::size_t attempt) {
       s.Hold(other, leader, lane);
     }
   }
-  // With one leader per shard, no node takes over from a preferred leader that it is linked to.
-  if (s.GetLayoutStep(leader) == LayoutStep::kSwitched) s.CutFor(leader, successor, 2 * kSecond);
+  // No node takes over from a preferred leader that it is linked to.
+  s.CutFor(leader, successor, 2 * kSecond);
   s.Until("another node leads", [&] { return leads(successor) || leads(third); });
   if (leads(third) || !leads(leader)) return false;
   s.Run(20 * kMillisecond);
@@ -154,6 +147,40 @@ void OutboxOnNodeDeclaredDown(Scene& s) {
             [&] { return watcher.got() == 1; });
 }
 
+void PlayElectionWithStaleRoutes(Scene& s) {
+  const Place stale = s.leader();
+  const Place interim = s.other(0);
+  const Place third = s.other(1);
+  Actor& subscriber = s.Enter(s.FindNameLedBy(third, "subscriber-"), third, Session::kDurable);
+  Actor& publisher = s.Enter(s.NameInSubject("publisher"), interim, Session::kDurable);
+  s.Until("both are there", [&] { return subscriber.up() && publisher.up(); });
+  s.Pause(stale);
+  subscriber.Wants("t");
+  s.Until("SUBACK skips the node that is declared down", [&] { return subscriber.subscribed(); });
+  s.Until("the next node leads", [&] { return s.LeadsSubject(interim); });
+  s.Run(kSecond);
+
+  // The message is in the outbox of the publisher's shard, and does not reach the subscriber's.
+  s.Hold(interim, third, LaneClass::kMessages);
+  publisher.Says("t", 2);
+  s.Run(200 * kMillisecond);
+
+  // The stale node gets the shard's entries but not the directory's, and wins the next election.
+  s.LoseRaftMessages([third](Place from, const raft::Message& message) {
+    return message.group == directory::kGroup ||
+           (from == third && message.type == raft::MessageType::kPreVote);
+  });
+  s.Resume(stale);
+  s.Until("it knows of the next leader", [&] { return !s.LeadsSubject(stale); });
+  s.Run(kSecond);
+  s.Kill(interim, 10 * kSecond);
+  s.Until("the stale node leads again", [&] { return s.LeadsSubject(stale); });
+  s.Run(500 * kMillisecond);
+  s.Expect(subscriber.got() == 0 && !s.Serves(stale), "only its outbox has the message");
+  s.net().SetTamper(nullptr);
+  s.Until("the repeated PUBLISH is acknowledged", [&] { return publisher.heard(); });
+}
+
 }  // namespace
 
 std::vector<Scenario> RouteScenarios() {
@@ -175,7 +202,12 @@ std::vector<Scenario> RouteScenarios() {
        3,
        {{Fault::kOutboxWithoutLease, "G6"}},
        OutboxOnNodeDeclaredDown,
-       [](Nodes::Options& options) { options.shards = options.sections = 3; }},
+       [](Nodes::Options& options) { options.shards = 3; }},
+      {"stale-routes-on-node-declared-down",
+       "it wins a shard whose outbox has a QoS 2 message for a newer subscription",
+       3,
+       {{Fault::kOutboxWithoutLease, "G1 lost: subscriber"}},
+       PlayElectionWithStaleRoutes},
   };
 }
 

@@ -18,7 +18,8 @@ class DurableLoad {
  public:
   DurableLoad(Scene& scene, Scene::Place node, int count) : scene_(scene) {
     for (int number = 0; number < count; ++number) {
-      const std::string name = "client-" + std::to_string(number);
+      const std::string name =
+          number == 0 ? scene.NameInSubject("client") : "client-" + std::to_string(number);
       Actor& client = scene.Enter(name, node, Scene::Session::kDurable);
       client.Wants(name, 1);
       scene.Until(name + " has subscribed", [&] { return client.subscribed(); });
@@ -72,7 +73,6 @@ void UseLongerSteps(Nodes::Options& options) {
 void UsePreferredLeaders(Nodes::Options& options) {
   UseLongerSteps(options);
   options.shards = 3;
-  options.sections = 3;
 }
 
 void PromiseNoLeaderChange(Scene& s, mqtt::Place since, const std::string& when) {
@@ -84,7 +84,10 @@ void PlayHandover(Scene& s, Micros sync_time) {
   DurableLoad load(s, s.other(1), 1);
   s.SetSyncTime(s.leader(), sync_time);
   load.Promise(
-      "another node leads", [&] { return s.Leads(s.other(0)) || s.Leads(s.other(1)); },
+      "another node leads",
+      [&] {
+        return !s.Leads(s.leader()) && (s.LeadsSubject(s.other(0)) || s.LeadsSubject(s.other(1)));
+      },
       7 * kSecond);
   load.Run(3 * kSecond);
   const mqtt::Place after_handover = s.story_size();
@@ -104,24 +107,27 @@ void PlayHungLeader(Scene& s) {
 
 void PlayAllDisksSlow(Scene& s) {
   DurableLoad load(s, s.other(1), 1);
-  const mqtt::Place start = s.story_size();
+  // A slow node hands over the shards that it leads itself, so only the subject has to stay.
+  const auto promise_same_leader = [&](const std::string& when, Micros duration) {
+    const bool has_moved = load.RunUntil([&] { return !s.LeadsSubject(s.leader()); }, duration);
+    s.Promise(
+        "G9", "no change of leader " + when, [&] { return !has_moved; }, 0);
+  };
   s.SetSyncTime(s.other(0), kSecond);
-  load.Run(6 * kSecond);
+  promise_same_leader("for a slow follower", 6 * kSecond);
   load.PromiseLowLatency("with a slow follower");
   s.SetSyncTime(s.other(0), 0);
 
   s.SetSyncTime(s.leader(), kHungSync);
-  load.Run(3 * kSecond);
+  promise_same_leader("during a hiccup", 3 * kSecond);
   s.SetSyncTime(s.leader(), 0);
-  load.Run(3 * kSecond);
-  PromiseNoLeaderChange(s, start, "for a slow follower or a hiccup");
+  promise_same_leader("after a hiccup", 3 * kSecond);
 
   // The leader's comes first: nodes that are demoted all at once would have no successor anyway.
   s.SetSyncTime(s.leader(), kSecond);
   load.Run(2250 * kMillisecond);
   for (const Scene::Place node : {s.other(0), s.other(1)}) s.SetSyncTime(node, kSecond);
-  load.Run(20 * kSecond);
-  PromiseNoLeaderChange(s, start, "while all disks are slow");
+  promise_same_leader("while all disks are slow", 20 * kSecond);
 }
 
 void PlaySlowPreferredLeader(Scene& s) {

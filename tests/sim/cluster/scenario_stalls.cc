@@ -72,10 +72,7 @@ std::vector<Scenario> StallScenarios() {
        3,
        {{Fault::kStallUnannounced, "G1 waits in vain"}},
        PlayStalledLeader,
-       [](Nodes::Options& options) {
-         options.shards = 3;
-         options.per_shard_at = 0;
-       }},
+       [](Nodes::Options& options) { options.shards = 3; }},
   };
 }
 

@@ -10,7 +10,7 @@ using Session = Scene::Session;
 
 // A message waits for a client that is away, and `wrong` does not know of it any more.
 Actor& LosesAMessage(Scene& s, Place wrong) {
-  Actor& subscriber = s.Enter("subscriber", s.other(1), Session::kDurable);
+  Actor& subscriber = s.Enter(s.NameInSubject("subscriber"), s.other(1), Session::kDurable);
   subscriber.Wants("t", 1);
   Actor& publisher = s.Enter("publisher", s.other(1));
   s.Until("both are there", [&] { return subscriber.subscribed() && publisher.up(); });
@@ -26,10 +26,10 @@ Actor& LosesAMessage(Scene& s, Place wrong) {
 }
 
 void FollowerGoesWrong(Scene& s) {
-  const Place next = s.other(0);  // Of those that are left the first leads.
+  const Place next = s.other(0);
   Actor& subscriber = LosesAMessage(s, next);
   s.Kill(s.leader(), 5 * kSecond);
-  s.Until("the first of the others leads", [&] { return s.Leads(next); });
+  s.Until("the first of the others leads", [&] { return s.LeadsSubject(next); });
   subscriber.Returns();
 }
 
@@ -50,10 +50,9 @@ void ChangeLimitsNodeByNode(Scene& s) {
     s.Until("it is back", [&] { return s.AllServe(); });
     s.Run(2 * kSecond);
   }
-  s.Expect(s.Leads(s.leader()), "the leader is the same");
+  s.Expect(s.LeadsSubject(s.leader()), "the leader is the same");
 
-  Actor& subscriber =
-      s.Enter(s.FindNameLedBy(s.leader(), "subscriber-"), s.other(1), Session::kDurable);
+  Actor& subscriber = s.Enter(s.NameInSubject("subscriber"), s.other(1), Session::kDurable);
   subscriber.Wants("t", 1);
   Actor& publisher = s.Enter("publisher", s.other(1));
   s.Until("both are there", [&] { return subscriber.subscribed() && publisher.up(); });
@@ -68,7 +67,8 @@ void ChangeLimitsNodeByNode(Scene& s) {
     return !s.HasDiverged(s.leader()) && !s.HasDiverged(s.other(0)) && !s.HasDiverged(s.other(1));
   });
   s.Kill(s.leader(), 5 * kSecond);
-  s.Until("another node leads", [&] { return s.Leads(s.other(0)) || s.Leads(s.other(1)); });
+  s.Until("another node leads",
+          [&] { return s.LeadsSubject(s.other(0)) || s.LeadsSubject(s.other(1)); });
   subscriber.Returns();
 }
 

@@ -3,6 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/replica/leader/placement.h"
+#include "cluster/directory/leaders.h"
+#include "cluster/wire/group_transport.h"
+#include "cluster/wire/raft_message.h"
+
 namespace tern::sim::cluster {
 namespace {
 
@@ -12,23 +17,86 @@ constexpr Micros kQuietAfterScene = 5 * kSecond;
 }  // namespace
 
 Scene::Scene(const Options& options, std::uint64_t seed, bool trace)
-    : Nodes(options, Rng(seed), trace), chance_(seed + 1), seed_(seed) {
+    : Nodes(options, Rng(seed), trace), chance_(seed + 1), seed_(seed), shards_(options.shards) {
   for (Place node = 0; options.bridge && node < count(); ++node) {
     bridge().blocked.insert(NameOf(node));
   }
   Until("all nodes serve", [this] { return AllServe(); });
-  const bool per_shard = options.per_shard_at == 0;
-  for (Place node = 0; per_shard && node < options.count; ++node) {
-    Until("the layout changes", [&] { return GetLayoutStep(node) == LayoutStep::kSwitched; });
-  }
-  if (per_shard) Run(kSecond);  // Leaderships spread.
-  for (Place node = 0; node < count(); ++node) {
-    if (per_shard ? Lives(node) && At(node)->leads_directory() : Leads(node)) {
-      leader_ = node;
-    } else {
-      others_.push_back(node);
+  std::vector<Place> order;
+  if (options.per_shard_at) {
+    for (Place node = 0; node < options.count; ++node) {
+      Until("the layout changes", [&] { return GetLayoutStep(node) == LayoutStep::kSwitched; });
     }
+    Run(kSecond);  // Leaderships spread.
+    order = ChooseSubject(options.bridge.has_value());
+    Until("the preferred leader leads", [&] { return LeadsSubject(order.front()); });
+  } else {
+    AwaitSubjectLeader();
   }
+  for (Place node = 0; node < count(); ++node) {
+    if (std::ranges::count(order, node) == 0) order.push_back(node);
+  }
+  leader_ = *std::ranges::find_if(order, [this](Place node) { return LeadsSubject(node); });
+  std::erase(order, leader_);
+  others_ = std::move(order);
+}
+
+std::vector<Scene::Place> Scene::ChooseSubject(bool has_bridge) {
+  const directory::Directory& directory = GetDirectory();
+  std::vector<std::vector<Place>> orders;
+  for (const auto& ids : directory::ListPreferredLeaders(directory, shards_)) {
+    orders.emplace_back();
+    for (const directory::NodeId id : ids) {
+      orders.back().push_back(FindPlace(directory.nodes().Find(id)->name));
+    }
+    Expect(!ids.empty(), "every shard has replicas");
+  }
+  const auto led = std::ranges::find_if(
+      orders, [this](const std::vector<Place>& order) { return LeadsDirectory(order.front()); });
+  if (has_bridge) {
+    subject_ = replica::ShardOf("$bridge/" + bridge().definition.name, shards_);
+  } else if (led != orders.end()) {
+    subject_ = static_cast<std::uint32_t>(led - orders.begin());
+  }
+  return orders[subject_];
+}
+
+std::string Scene::NameInSubject(const std::string& prefix) const {
+  std::string name = prefix;
+  for (int number = 0; replica::ShardOf(name, shards_) != subject_; ++number) {
+    name = prefix + std::to_string(number);
+  }
+  return name;
+}
+
+Scene::Place Scene::FindLeaderOf(const std::string& client_id) const {
+  Place node = 0;
+  while (node < count() && !LeadsSessionOf(node, client_id)) ++node;
+  Expect(node < count(), "the shard of " + client_id + " has a leader");
+  return node;
+}
+
+void Scene::AwaitSubjectLeader() {
+  Until("the shard has a leader", [this] {
+    for (Place node = 0; node < count(); ++node) {
+      if (LeadsSubject(node)) return true;
+    }
+    return false;
+  });
+}
+
+void Scene::KillSubjectLeader(Micros away) {
+  for (Place node = 0; node < count(); ++node) {
+    if (LeadsSubject(node)) Kill(node, away);
+  }
+}
+
+void Scene::LoseRaftMessages(std::function<bool(Place from, const raft::Message&)> is_lost) {
+  net().SetTamper([this, is_lost = std::move(is_lost)](const peer::Identity& from, peer::Lane,
+                                                       peer::Frame& frame) {
+    if (frame.kind != wire::kRaftFrame) return;
+    if (is_lost(FindPlace(from.node), *wire::DecodeMessage(frame.bytes))) frame.bytes = {};
+  });
 }
 
 bool Scene::AllServe() const {

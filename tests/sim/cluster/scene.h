@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/peer/types.h"
+#include "cluster/raft/message.h"
 #include "tests/sim/cluster/actor.h"
 #include "tests/sim/cluster/nodes.h"
 #include "tests/sim/mqtt/judge.h"
@@ -20,20 +21,30 @@ class Scene final : private Nodes {
   using Place = std::size_t;  // of a node
   enum class Session : std::uint8_t { kEphemeral, kDurable };
 
-  // All nodes serve and one leads the store. Throws Unreached, as everything here does that waits.
+  // All nodes serve and all shards are led. Throws Unreached, as everything here does that waits.
   Scene(const Options& options, std::uint64_t seed, bool trace);
 
   [[nodiscard]] std::uint64_t seed() const { return seed_; }
 
-  // Who leads, and the others in the order of their numbers, as it was when the scene began.
+  // A schedule is about one shard, the *subject*: that of the bridge's session, or else one that
+  // the directory's leader leads. These are its leader, and the other nodes in the order in which
+  // they would take over, as it was when the scene began.
   [[nodiscard]] Place leader() const { return leader_; }
   [[nodiscard]] Place other(std::size_t which) const { return others_[which]; }
+  // `prefix`, with a number if necessary: a client ID or retained topic of the subject shard.
+  [[nodiscard]] std::string NameInSubject(const std::string& prefix) const;
+  [[nodiscard]] bool LeadsSubject(Place node) const {
+    return At(node) != nullptr && At(node)->LeadsShard(subject_);
+  }
+  [[nodiscard]] raft::GroupId subject_group() const { return raft::GroupId(subject_ + 1ULL); }
+  // Any shard.
   [[nodiscard]] bool Leads(Place node) const { return At(node) != nullptr && At(node)->leads(); }
   [[nodiscard]] bool LeadsSessionOf(Place node, const std::string& client_id) const {
     return At(node) != nullptr && At(node)->LeadsSessionOf(client_id);
   }
   // `prefix` and a number: a client ID or retained topic whose shard the node leads.
   [[nodiscard]] std::string FindNameLedBy(Place node, const std::string& prefix) const;
+  [[nodiscard]] Place FindLeaderOf(const std::string& client_id) const;
   [[nodiscard]] bool LeadsDirectory(Place node) const {
     return At(node) != nullptr && At(node)->leads_directory();
   }
@@ -70,6 +81,7 @@ class Scene final : private Nodes {
 
   // Nodes.
   void Kill(Place node, Micros away = kSecond) { Nodes::Kill(node, away); }
+  void KillSubjectLeader(Micros away);
   using Nodes::Configure;
   using Nodes::Dismiss;
   using Nodes::IsOutside;
@@ -115,6 +127,9 @@ class Scene final : private Nodes {
   void Release(Place from, Place to, peer::LaneClass kind) {
     net().Release(NameOf(from), NameOf(to), kind);
   }
+  // From now on the Raft messages that `is_lost` picks are unreadable. This replaces a fault that
+  // changes frames, and net().SetTamper(nullptr) ends it.
+  void LoseRaftMessages(std::function<bool(Place from, const raft::Message&)> is_lost);
   using Nodes::net;
 
   // Mends everything, has everybody finish, and judges what the clients saw.
@@ -122,9 +137,14 @@ class Scene final : private Nodes {
 
  private:
   int Open(const std::string& client) override;
+  void AwaitSubjectLeader();
+  // The subject's replicas, in the order in which they should lead it.
+  std::vector<Place> ChooseSubject(bool has_bridge);
 
   Rng chance_;
   const std::uint64_t seed_;
+  const std::uint16_t shards_;
+  std::uint32_t subject_ = 0;
   Place leader_ = 0;
   std::vector<Place> others_;
   std::map<std::string, Place> next_;

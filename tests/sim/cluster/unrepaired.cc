@@ -36,14 +36,27 @@ void ReplaceDiskLatency(std::uint32_t latency_ms, peer::Frame& frame) {
   frame.bytes = life::EncodeWord(*report);
 }
 
-// Copies a record of routes and messages, without the routes of shard sets.
+// Whether the routes of a shard set are removed from a record. `term` is that of the leadership
+// that the record has announced for the set, or 0.
+using RouteChooser = std::function<bool(std::uint32_t set, std::uint64_t term)>;
+
+// Copies a record of routes and messages, without the routes that are chosen.
 struct RecordCopier final : replica::PeerRecordHandler {
+  explicit RecordCopier(RouteChooser chooser) : must_remove(std::move(chooser)) {}
+
   void OnRoutesBegin(replica::RouteOwner owner, std::uint64_t term) override {
-    begun_term = std::max(begun_term, term);
+    if (owner.is_shard_set()) removes[owner] = must_remove(owner.shard_set(), term);
     replica::EncodeRoutesBegin(out, owner, term);
   }
   void OnRoute(replica::RouteOwner owner, const replica::Route& route) override {
-    if (!owner.is_shard_set()) replica::EncodeRoute(out, owner, route);
+    if (owner.is_shard_set() && !removes.contains(owner)) {
+      removes[owner] = must_remove(owner.shard_set(), 0);
+    }
+    if (removes[owner]) {
+      has_removed = true;
+    } else {
+      replica::EncodeRoute(out, owner, route);
+    }
   }
   void OnRoutesEnd(replica::RouteOwner owner) override { replica::EncodeRoutesEnd(out, owner); }
   void OnMessage(const replica::Envelope& envelope, const tern::mqtt::MessageView& message,
@@ -52,22 +65,22 @@ struct RecordCopier final : replica::PeerRecordHandler {
     replica::Write(out, message);
   }
 
+  RouteChooser must_remove;
+  std::map<replica::RouteOwner, bool> removes;
   FieldWriter out;
-  std::uint64_t begun_term = 0;
+  bool has_removed = false;
 };
 
-// Removes the routes of shard sets from a record if `must_remove` says so. That gets the term of
-// the leadership that the record announces, or 0.
-void RemoveShardRoutes(peer::Frame& frame, const std::function<bool(std::uint64_t)>& must_remove) {
+void RemoveShardRoutes(peer::Frame& frame, const RouteChooser& must_remove) {
   if (frame.kind != wire::kStreamFrame) return;
   auto decoded = stream::Decode(frame.bytes);
   auto* const record = decoded ? std::get_if<stream::Record>(&*decoded) : nullptr;
   if (record == nullptr || record->stream != replica::PeerStream::kId) return;
   replica::BodyEnvironment environment;
   replica::BodyReceiver bodies(environment);
-  RecordCopier copier;
+  RecordCopier copier(must_remove);
   const auto content = replica::DecodePeerRecord(record->bytes.bytes(), bodies, copier);
-  if (content == replica::PeerRecordContent::kInvalid || !must_remove(copier.begun_term)) return;
+  if (content == replica::PeerRecordContent::kInvalid || !copier.has_removed) return;
   // A record is never empty. This operation only requests the acknowledgement.
   if (copier.out.text().empty()) copier.OnRoutesEnd(replica::RouteOwner::Node());
   record->bytes = SharedBytes::Copy(copier.out.Take());
@@ -104,17 +117,15 @@ void LeaveOut(Fault fault, peer::Frame& frame) {
     LeaveOutRepeatedScans(frame);
   }
   if (fault == Fault::kRoutesUnrestored) {
-    RemoveShardRoutes(frame, [](std::uint64_t term) { return term != 0; });
+    RemoveShardRoutes(frame, [](std::uint32_t, std::uint64_t term) { return term != 0; });
   }
 }
 
 void OldRouteFilter::Apply(const std::string& sender, peer::Frame& frame) {
-  RemoveShardRoutes(frame, [&](std::uint64_t term) {
-    if (term > term_) {
-      term_ = term;
-      leader_ = sender;
-    }
-    return sender != leader_;
+  RemoveShardRoutes(frame, [&](std::uint32_t set, std::uint64_t term) {
+    Leadership& newest = newest_[set];
+    if (term > newest.term) newest = {sender, term};
+    return sender != newest.node;
   });
 }
 
@@ -151,6 +162,12 @@ raft::Refusal CarelessGroups::Propose(std::uint32_t shard, std::span<const Share
       source.oldest -= skipped;
     }
     if (fault_ == Fault::kLeadersTime) entry.time_ms = clock_.now_ms();
+    if ((fault_ == Fault::kLocalLimits &&
+         std::holds_alternative<replica::LimitsEntry>(entry.fields)) ||
+        (fault_ == Fault::kStatesUncompared &&
+         std::holds_alternative<replica::CompareEntry>(entry.fields))) {
+      entry.fields = replica::AcknowledgeEntry{};  // which changes nothing
+    }
     return replica::EncodeEntry(entry);
   };
   std::vector<SharedBytes> changed;

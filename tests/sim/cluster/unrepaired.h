@@ -66,7 +66,17 @@ class RestampingStoreLink final : public replica::StoreLink {
   }
 };
 
-// Changes what is proposed: Fault::kOutboxUnnumbered, kLeadersTime or kLayoutNumbersRestart.
+// Fault::kRetainedUnordered: publishes wait for no version, and subscriptions for no floor.
+class UnorderedStoreLink final : public replica::StoreLink {
+ public:
+  using StoreLink::StoreLink;
+
+  [[nodiscard]] bool OrdersRetained() const override { return false; }
+  [[nodiscard]] bool NeedsRetainedFloor() const override { return false; }
+};
+
+// Changes what is proposed: Fault::kOutboxUnnumbered, kLeadersTime, kLocalLimits, kStatesUncompared
+// or kLayoutNumbersRestart.
 class CarelessGroups final : public replica::ShardGroups {
  public:
   CarelessGroups(net::Loop& loop, const replica::Backing& backing, const replica::Seats& seats,
@@ -85,14 +95,18 @@ class CarelessGroups final : public replica::ShardGroups {
   std::map<std::pair<std::uint32_t, replica::SourceId>, std::uint64_t> skipped_numbers_;
 };
 
-// Fault::kOldRoutesIgnored, for one shard set: removes the routes of any but its newest leader.
+// Fault::kOldRoutesIgnored: removes a shard set's routes unless they are its newest leader's.
 class OldRouteFilter {
  public:
   void Apply(const std::string& sender, peer::Frame& frame);
 
  private:
-  std::string leader_;
-  std::uint64_t term_ = 0;
+  struct Leadership {
+    std::string node;
+    std::uint64_t term = 0;
+  };
+
+  std::map<std::uint32_t, Leadership> newest_;  // by shard set
 };
 
 // The only filter that Fault::kScanNotRepeated affects.

@@ -40,7 +40,7 @@ Nodes::Options MakeLoadOptions(std::uint32_t nodes, std::uint16_t shard_sets) {
   options.later = nodes - options.count;
   options.shards = static_cast<std::uint16_t>(nodes * kShardsPerNode);
   options.sections = std::clamp<std::uint16_t>(shard_sets, 1, options.shards);
-  if (shard_sets == 0) options.per_shard_at = 0;
+  if (shard_sets != 0) options.per_shard_at.reset();
   options.step_max = 10 * kMillisecond;
   options.frames_per_step = 100ULL * nodes * nodes;  // so that the network is no bottleneck
   options.each.replication_factor = 3;
