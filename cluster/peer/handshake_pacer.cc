@@ -31,14 +31,14 @@ HandshakePacer::HandshakePacer(std::unique_ptr<Timer> timer, std::function<Clock
 void HandshakePacer::QueueDial(LaneClass kind, Start start) {
   if (is_stopped_) return;
   dials_.emplace(now_() + GetDialPriority(kind) * kPriorityStep, std::move(start));
-  ++waiting_;
+  waiting_.Add(1);
   if (!is_pausing_) StartNext({});
 }
 
 void HandshakePacer::QueueAccept(Start start) {
   if (is_stopped_) return;
   accepts_.push_back(std::move(start));
-  ++waiting_;
+  waiting_.Add(1);
   if (!is_pausing_) StartNext({});
 }
 
@@ -46,17 +46,17 @@ void HandshakePacer::Stop() {
   is_stopped_ = true;
   dials_.clear();
   accepts_.clear();
-  waiting_ = 0;
+  waiting_.Set(0);
   timer_->Cancel();
 }
 
 HandshakeTotals HandshakePacer::GetTotals() const {
-  return {dialled_, accepted_, waiting_};
+  return {dialled_.Value(), accepted_.Value(), static_cast<std::uint64_t>(waiting_.Value())};
 }
 
 void HandshakePacer::Run(bool /*ok*/) {
   is_pausing_ = false;
-  if (waiting_ != 0) StartNext(now_() - pause_end_);
+  if (waiting_.Value() != 0) StartNext(now_() - pause_end_);
 }
 
 void HandshakePacer::StartNext(Clock::duration lateness) {
@@ -73,17 +73,17 @@ void HandshakePacer::StartNext(Clock::duration lateness) {
   if (pause_ < kPauseMax || end < next_warning_) return;
   next_warning_ = end + kWarningInterval;
   log::Warn("delaying TLS handshakes with other nodes: this node is short of CPU time",
-            {{"waiting", waiting_.load()}});
+            {{"waiting", waiting_.Value()}});
 }
 
 HandshakePacer::Start HandshakePacer::TakeNext() {
-  --waiting_;
+  waiting_.Add(-1);
   accepted_last_ = !accepts_.empty() && (dials_.empty() || !accepted_last_);
   if (!accepted_last_) {
-    ++dialled_;
+    dialled_.Add();
     return std::move(dials_.extract(dials_.begin()).mapped());
   }
-  ++accepted_;
+  accepted_.Add();
   Start start = std::move(accepts_.front());
   accepts_.pop_front();
   return start;

@@ -9,7 +9,6 @@
 // Peer thread, except for GetTotals().
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -18,6 +17,7 @@
 #include <memory>
 
 #include "cluster/peer/rpc.h"
+#include "storage/base/counter.h"
 
 namespace tern::peer {
 
@@ -56,9 +56,9 @@ class HandshakePacer : private Event {
   std::chrono::milliseconds pause_ = kPauseMin;
   Clock::time_point pause_end_;
   Clock::time_point next_warning_;
-  std::atomic<std::uint64_t> dialled_{0};
-  std::atomic<std::uint64_t> accepted_{0};
-  std::atomic<std::uint64_t> waiting_{0};
+  Counter dialled_;
+  Counter accepted_;
+  Gauge waiting_;
 };
 
 }  // namespace tern::peer

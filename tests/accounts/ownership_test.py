@@ -45,8 +45,8 @@ class Checks:
         for user, readable in ("worker", "billing/#"), ("guest", "public/#"), ("former", "#"):
             self.add_user(nodes[0], user)
             self.ctl(nodes[0], "user", "add-rule", user, "read", readable)
-        others = [self.connect(nodes[number % 3], user, **session)
-                  for number, (user, session) in enumerate([("guest", {}), ("guest", DURABLE), ("former", {}), ("former", DURABLE)])]
+        members = [("guest", {}), ("guest", DURABLE), ("former", {}), ("former", DURABLE)]
+        others = [self.connect(nodes[number % 3], user, **session) for number, (user, session) in enumerate(members)]
         for client in others:
             client.subscribe(GROUP, qos=1)
         self.ctl(nodes[0], "user", "add-rule", "former", "deny", "billing/#")
