@@ -64,7 +64,7 @@ struct LoginResult {
 
   Verdict verdict = Verdict::kDeny;
   std::optional<std::string> user_name;                // replaces the client's
-  std::optional<std::vector<auth::AccessRule>> rules;  // asked before the ACL file
+  std::optional<std::vector<auth::AccessRule>> rules;  // see auth::Allowed()
   std::chrono::seconds valid_for{0};                   // 0: unlimited
   std::chrono::seconds cache_for{0};
   Attributes attributes;
