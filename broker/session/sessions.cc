@@ -320,7 +320,9 @@ void Sessions::PauseForOverload(net::Connection& connection) {
 }
 
 bool Sessions::OnTurn(std::uint64_t now) {
-  if (!pick_again_.empty()) PickAgainNow();
+  // The link to the store has had this turn, so what is picked now needs another one.
+  const bool picks_again = !pick_again_.empty();
+  if (picks_again) PickAgainNow();
   fanout_.floors().Expire(now);
   limit_log_.ReportLoopDrops(counters_, now);
   outbox_.Flush();
@@ -331,7 +333,7 @@ bool Sessions::OnTurn(std::uint64_t now) {
   if (!overloaded() && !overload_paused_.empty()) ResumeOverloaded();
   reader_.Quiet();
   // While another loop is behind, nobody wakes this one when it has caught up.
-  return overloaded_ || more_to_check || more_to_enforce || !pick_again_.empty();
+  return overloaded_ || more_to_check || more_to_enforce || picks_again;
 }
 
 void Sessions::AfterTurn(std::uint64_t turn_ns) {

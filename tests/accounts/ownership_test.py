@@ -147,6 +147,18 @@ class OneNode(UsersCase, Checks):
         self.check_protected_sessions(node, [])
         self.check_token_members(node)
 
+    def test_an_idle_node_hands_the_messages_of_a_lost_member_on(self):
+        node = self.start({"auth.allow_anonymous": True, "mqtt.sys_interval": "0s", "mqtt.progress_timeout": "0s"})
+        source = self.connect(node, None, keepalive=0)
+        for number in range(5):
+            lost, heir = self.connect(node, None, keepalive=0), self.connect(node, None, keepalive=0, **DURABLE)
+            lost.subscribe(f"$share/g/{number}", qos=1)
+            source.publish_acked(str(number), b"job")
+            lost.expect_publish("job")
+            heir.subscribe(f"$share/g/{number}", qos=1)
+            lost.reset()
+            heir.expect_publish("job")
+
     def test_an_anonymous_session_is_not_protected_and_takes_no_other(self):
         node = self.start({"auth.allow_anonymous": True, "auth.protect_sessions": True})
         self.add_user(node, "owner")
