@@ -50,6 +50,10 @@ class Checks:
         for client in others:
             client.subscribe(GROUP, qos=1)
         self.ctl(nodes[0], "user", "add-rule", "former", "deny", "billing/#")
+        for user, lock in ("disabled", ("user", "disable")), ("banned", ("ban", "add", "user")):
+            self.add_user(nodes[0], user)
+            self.leave_session(nodes[0], user, user, GROUP)
+            self.ctl(nodes[0], *lock, user)
         self.leave_session(nodes[1], "worker", "worker", GROUP)
         self.fill(nodes[2], "billing/jobs", 12)
         worker = self.connect(nodes[1], "worker", client_id="worker", **DURABLE)

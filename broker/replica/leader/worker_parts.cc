@@ -1,5 +1,6 @@
 #include "broker/replica/leader/worker_parts.h"
 
+#include "broker/auth/accounts.h"
 #include "broker/auth/read_rules.h"
 #include "broker/replica/leader/outbox_sender.h"
 #include "broker/replica/leader/shard_leader.h"
@@ -13,12 +14,22 @@ void AnswerWaiter(const Waiter& waiter, session::StoreEvents& events) {
   waiter.outbox->OnArrived(waiter.item, waiter.version);
 }
 
+bool IsLockedOut(const auth::Accounts* accounts, const std::string& user_name) {
+  if (accounts == nullptr || user_name.empty()) return false;
+  const auth::User* const user = accounts->users.Find(user_name);
+  return (user != nullptr && user->disabled) || auth::FindUserBan(*accounts, user_name) != nullptr;
+}
+
 }  // namespace
 
 std::string WorkerParts::MakeScope(const LedSession& session, std::string_view filter) const {
   if (gate == nullptr || (lives.clustered() && !features.knows_client_rights)) return {};
   const SessionRecord* record = session.client.shard.shard().sessions().FindSession(session.id);
   if (record == nullptr || record->bridge != nullptr) return {};
+  if (IsLockedOut(gate->accounts(), record->user_name)) {
+    const auth::ReadRule nothing{false, std::string(filter)};
+    return session::EncodeScope({&nothing, 1});
+  }
   std::shared_ptr<const auth::Identity> identity;
   if (record->identity != nullptr) {
     if (!DecodeOwner(AsBytes(*record->identity), record->client_id, identity).ok()) return {};
