@@ -11,9 +11,11 @@ namespace {
 constexpr std::string_view kWasRestricted = "deleted while restricted";
 constexpr std::string_view kWasLockedOut = "deleted while disabled or bound to a client identifier";
 constexpr std::string_view kWasBanned = "deleted while banned";
+constexpr std::string_view kWasBannedAndRestricted = "deleted while banned and restricted";
 static_assert(kWasRestricted.starts_with(auth::kDeletionBanPrefix) &&
               kWasLockedOut.starts_with(auth::kDeletionBanPrefix) &&
-              kWasBanned.starts_with(auth::kDeletionBanPrefix));
+              kWasBanned.starts_with(auth::kDeletionBanPrefix) &&
+              kWasBannedAndRestricted.starts_with(auth::kDeletionBanPrefix));
 
 bool NeedsBan(const auth::User& user, const HasOtherLogin& has_other_login) {
   return (user.restricted || user.disabled || !user.client_id.empty()) &&
@@ -21,8 +23,27 @@ bool NeedsBan(const auth::User& user, const HasOtherLogin& has_other_login) {
 }
 
 std::string_view ChooseBanReason(const auth::Accounts& accounts, const auth::User& user) {
-  if (auth::FindUserBan(accounts, user.name) != nullptr) return kWasBanned;
+  if (auth::FindUserBan(accounts, user.name) != nullptr) {
+    return user.restricted ? kWasBannedAndRestricted : kWasBanned;
+  }
   return user.restricted ? kWasRestricted : kWasLockedOut;
+}
+
+bool RecordsRestriction(const auth::Ban& ban) {
+  return ban.reason == kWasRestricted || ban.reason == kWasBannedAndRestricted;
+}
+
+// Another ban of the same name would replace it, and might expire.
+void KeepDeletionBan(BanEdit& edit, const auth::Accounts& accounts) {
+  if (edit.kind != auth::BanKind::kUser || edit.mode == Mode::kDelete ||
+      !auth::HasDeletionBan(accounts, edit.value)) {
+    return;
+  }
+  const auth::Ban& ban = *auth::FindUserBan(accounts, edit.value);
+  if (edit.reason != ban.reason) {
+    edit.reason = RecordsRestriction(ban) ? kWasBannedAndRestricted : kWasBanned;
+  }
+  edit.expires_s = 0;
 }
 
 }  // namespace
@@ -31,6 +52,7 @@ Change AddDeletionBans(Change change, const auth::Accounts& accounts,
                        const HasOtherLogin& has_other_login) {
   std::map<std::string, BanEdit> bans;  // an import may name a user twice
   for (Edit& any : change.edits) {
+    if (BanEdit* const ban = std::get_if<BanEdit>(&any)) KeepDeletionBan(*ban, accounts);
     UserEdit* const edit = std::get_if<UserEdit>(&any);
     if (edit == nullptr || edit->mode == Mode::kUpdate) continue;
     const std::string& name = edit->name;
@@ -40,11 +62,12 @@ Change AddDeletionBans(Change change, const auth::Accounts& accounts,
       bans[name] = {Mode::kPut, auth::BanKind::kUser, name,
                     std::string(ChooseBanReason(accounts, *user)), change.now_s};
     } else if (const auth::Ban* ban = auth::FindUserBan(accounts, name)) {
-      if (user != nullptr || (ban->reason != kWasRestricted && ban->reason != kWasLockedOut))
-        continue;
+      if (user != nullptr) continue;
       // Rules are usually added by later changes.
-      if (ban->reason == kWasRestricted) edit->restricted = edit->restricted.value_or(true);
-      bans[name] = {Mode::kDelete, auth::BanKind::kUser, name};
+      if (RecordsRestriction(*ban)) edit->restricted = edit->restricted.value_or(true);
+      if (ban->reason == kWasRestricted || ban->reason == kWasLockedOut) {
+        bans[name] = {Mode::kDelete, auth::BanKind::kUser, name};
+      }
     }
   }
   for (auto& entry : bans) change.edits.emplace_back(std::move(entry.second));

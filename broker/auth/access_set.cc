@@ -236,12 +236,13 @@ const char* ExplainBlockedBridge(const AccessSet& set, const Accounts* accounts,
   }
   if (accounts != nullptr && FindUserBan(*accounts, name) != nullptr) {
     return HasDeletionBan(*accounts, name)
-               ? "its local_user was deleted; create it again with ternctl user add"
+               ? "its local_user was deleted; create it again with ternctl user add --restricted"
                : "its local_user is banned; see ternctl ban list";
   }
   if (!set.acl && (user == nullptr || !user->restricted)) {
     if (user != nullptr || set.ListsUser(name)) return nullptr;
-    return "its local_user does not exist; create it with ternctl user add, or unset local_user";
+    return "its local_user does not exist; create it with ternctl user add --restricted, or unset "
+           "local_user";
   }
   // Running would only drop the whole queue as not authorized.
   if (user != nullptr && HasUserGrants(*accounts, *user)) return nullptr;

@@ -152,15 +152,16 @@ bool Gate::DecidesByName() const noexcept {
 std::string_view Gate::PublisherOf(const Subject& subject) {
   const Identity& identity = subject.identity();
   if (!check_retain_source_ || identity.rules != nullptr || !HasRules(identity)) return {};
-  const User* const user = FindRestrictedUser(accounts(), identity.names().user_name);
-  WritePublisher(identity, user != nullptr, publisher_);
+  const bool runtime_user =
+      accounts_ != nullptr && accounts_->users.Find(identity.names().user_name) != nullptr;
+  WritePublisher(identity, runtime_user, publisher_);
   return publisher_;
 }
 
 bool Gate::MayHavePublished(std::string_view publisher, std::string_view topic) {
   if (!check_retain_source_ || publisher.empty()) return true;
   const Names names = ReadPublisher(publisher);
-  const bool deleted = accounts_ != nullptr && WasRestrictedUser(publisher) &&
+  const bool deleted = accounts_ != nullptr && WasRuntimeUser(publisher) &&
                        accounts_->users.Find(names.user_name) == nullptr;
   if (!deleted && AskStoredRules(*access_, accounts(), ReadPublisherAcl(publisher),
                                  Action::kPublish, topic, names) != Opinion::kDenied) {

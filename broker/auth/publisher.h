@@ -4,7 +4,7 @@
 //
 // The user name (empty where nobody has checked it), U+0000, the client identifier; neither of them
 // holds that character. If its listener has an ACL file of its own, U+0000 and that file's number
-// follow. The number is also there, with a leading 0, if the rules of a run-time user applied.
+// follow. The number is also there, with a leading 0, if the publisher was a run-time user.
 // Shards replicate it (FORMAT.md) and do not look into it.
 #pragma once
 
@@ -15,11 +15,11 @@
 
 namespace tern::auth {
 
-inline void WritePublisher(const Identity& identity, bool restricted_user, std::string& to) {
+inline void WritePublisher(const Identity& identity, bool runtime_user, std::string& to) {
   const Names names = identity.names();
   to.assign(names.user_name).append(1, '\0').append(names.client_id);
-  if (restricted_user || identity.files.acl != kCommonFile) to.append(1, '\0');
-  if (restricted_user) to.append(1, '0');
+  if (runtime_user || identity.files.acl != kCommonFile) to.append(1, '\0');
+  if (runtime_user) to.append(1, '0');
   if (identity.files.acl != kCommonFile) AppendFileId(identity.files.acl, to);
 }
 
@@ -36,7 +36,7 @@ inline void WritePublisher(const Identity& identity, bool restricted_user, std::
   return last == publisher.find('\0') ? kCommonFile : ParseFileId(publisher.substr(last + 1));
 }
 
-[[nodiscard]] inline bool WasRestrictedUser(std::string_view publisher) noexcept {
+[[nodiscard]] inline bool WasRuntimeUser(std::string_view publisher) noexcept {
   const std::size_t last = publisher.rfind('\0');
   return last != publisher.find('\0') && publisher.substr(last + 1).starts_with('0');
 }

@@ -148,6 +148,30 @@ class OneNode(UsersCase):
         self.ctl(broker, "ban", "delete", "user", "ann")
         self.assertEqual(self.log_in(broker, "ann"), 0)
 
+    def test_another_ban_neither_ends_that_of_a_deleted_user_nor_lifts_its_restriction(self):
+        broker = self.start(CLOSED)
+        ban, delete = ["ban", "add", "user", "ann", "--duration", "3600"], ["user", "delete", "ann"]
+        self.ctl(broker, "user", "add", "ann", "--no-password", "--restricted")
+        for commands in (delete, ban), (ban, delete):
+            for command in commands:
+                self.ctl(broker, *command)
+            self.assertEqual([(each["reason"], int(each["expires_s"])) for each in self.call(broker, "GET", "/bans")["bans"]],
+                             [("deleted while banned and restricted", 0)])
+            self.ctl(broker, "user", "add", "ann", "--no-password")
+            self.ctl(broker, "ban", "delete", "user", "ann")
+            self.assertTrue(self.call(broker, "GET", "/users/ann")["restricted"])
+
+    def test_deleting_a_user_withholds_what_it_retained_before_it_was_restricted(self):
+        broker = self.start({"auth.allow_anonymous": True, "auth.acl_file": self.write("acl", "pattern #\n")})
+        self.add_user(broker, "ann")
+        self.assertTrue(self.may_publish(self.connect(broker, "ann"), "a", retain=True))
+        self.ctl(broker, "user", "add-rule", "ann", "deny", "a")
+        self.ctl(broker, "user", "delete", "ann")
+        reader = self.connect(broker, None)
+        reader.subscribe("#")
+        reader.publish("end", b"x")
+        self.assertEqual(reader.receive().topic, "end")
+
     def test_deleting_a_user_does_not_release_its_withheld_retained_message(self):
         broker = self.start({"auth.allow_anonymous": True})
         self.add_user(broker, "ann")
