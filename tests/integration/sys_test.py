@@ -6,6 +6,7 @@ import tempfile
 from harness import (BrokerTest, OwnBrokerTest, Program, free_port, main, mosquitto_pub, mosquitto_sub, needs, run,
                      wait_for)
 from raw_client import SUBSCRIBE, RawClient, packet, text
+from support.admin_port import ask
 from support.cluster import Cluster
 
 # What a broker has of Mosquitto's names; deploy/docs/monitoring.md lists them, and those that are missing.
@@ -111,6 +112,12 @@ class SysTopicsOtherwise(OwnBrokerTest):
                 other.wait_line("x kept")
             self.assertEqual(sys_lines(watcher.lines()), {})
         self.assertEqual(broker.metric("ternmq_retained_messages"), 1)
+
+    def test_the_admin_api_cannot_delete_them(self):
+        broker = self.start()
+        path = "/retained/%24SYS%2Fbroker%2Fversion"
+        wait_for(lambda: ask(broker, "GET", path)[0] == 200, "the version")
+        self.assertEqual([ask(broker, verb, path)[0] for verb in ("DELETE", "GET")], [400, 200])
 
     def test_nobody_who_listens_is_no_message_dropped(self):
         broker = self.start({"mqtt.sys_interval": "1s"})

@@ -145,6 +145,15 @@ class Waiting {
 };
 
 Outcome DeleteRetained(NodeCalls& node, const std::string& topic) {
+  // The state of another broker's bridge, like a presence event, may be left over.
+  const bool is_statistic =
+      topic.starts_with("$SYS/broker/") && !topic.starts_with("$SYS/broker/connection/");
+  if (is_statistic || node.IsBridgeStateTopic(topic)) {
+    return {
+        Kind::kInvalid,
+        "topic: the broker reports its statistics or the state of one of its bridges there; only "
+        "the broker writes it"};
+  }
   v1::RetainedMessage before;
   const Outcome there = Get(node, topic, before);
   if (!there.done() && there.kind() != Kind::kTooLarge) return there;
