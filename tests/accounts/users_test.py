@@ -155,8 +155,8 @@ class OneNode(UsersCase):
         for commands in (delete, ban), (ban, delete):
             for command in commands:
                 self.ctl(broker, *command)
-            self.assertEqual([(each["reason"], int(each["expires_s"])) for each in self.call(broker, "GET", "/bans")["bans"]],
-                             [("deleted while banned and restricted", 0)])
+            self.assertEqual([(each["reason"], each.get("expires_at")) for each in self.call(broker, "GET", "/bans")["bans"]],
+                             [("deleted while banned and restricted", None)])
             self.ctl(broker, "user", "add", "ann", "--no-password")
             self.ctl(broker, "ban", "delete", "user", "ann")
             self.assertTrue(self.call(broker, "GET", "/users/ann")["restricted"])
