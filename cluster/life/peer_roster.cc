@@ -37,6 +37,9 @@ std::vector<peer::Peer> PeerRoster::ListPeers() {
       add(node, std::ranges::any_of(nodes.all(), [&name = node.name](const auto& other) {
             return other.second.Gone() && other.second.name == name;
           }));
+      if (node.boot.number == 0) continue;
+      by_name[node.name].registered = {peer::Incarnation(id.raw()),
+                                       {node.boot.number, node.boot.nonce}};
     }
   }
   std::erase_if(announced_, [this](const auto& entry) { return WasAdmitted(entry.first); });

@@ -37,6 +37,7 @@ void Doorkeeper::SetPeers(std::span<const Peer> peers) {
     Known& known = next[peer.node];
     known.incarnation_min = peer.incarnation_min;
     known.address = peer.address;
+    known.registered = peer.registered;
     const auto found = peers_.find(peer.node);
     if (found == peers_.end()) continue;
     const Known& before = found->second;
@@ -140,13 +141,19 @@ std::optional<Refusal> Doorkeeper::JudgeIdentity(const Identity& identity) {
                   "its incarnation " + std::to_string(identity.incarnation.raw()) +
                       " has ended; it must register again");
   }
-  if (known.boot && identity.boot.number < known.boot->number) {
+  // After a restart of this node, only the directory remembers. A rolled-back disk must not vote.
+  std::optional<Boot> newest = known.boot;
+  if (known.registered && identity.incarnation <= known.registered->incarnation_max &&
+      (!newest || newest->number < known.registered->boot.number)) {
+    newest = known.registered->boot;
+  }
+  if (newest && identity.boot.number < newest->number) {
     return Refuse(RefusalReason::kOlderBoot, node,
                   "its boot number " + std::to_string(identity.boot.number) +
-                      " is lower than the previously seen " + std::to_string(known.boot->number) +
+                      " is lower than the previously seen " + std::to_string(newest->number) +
                       "; its data directory was rolled back");
   }
-  if (known.boot && identity.boot.number == known.boot->number && identity.boot != *known.boot) {
+  if (newest && identity.boot.number == newest->number && identity.boot != *newest) {
     return Refuse(RefusalReason::kTwoProcesses, node,
                   "another process has the same boot number " +
                       std::to_string(identity.boot.number) +

@@ -46,6 +46,7 @@ class Doorkeeper {
   struct Known {
     Incarnation incarnation_min;
     std::optional<Boot> boot;
+    std::optional<RegisteredBoot> registered;
     std::string address;
     std::optional<Incarnation> address_from;  // which has said so; nothing: SetPeers() has
   };

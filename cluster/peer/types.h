@@ -7,6 +7,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -58,12 +59,21 @@ struct Identity {
   friend bool operator==(const Identity&, const Identity&) = default;
 };
 
+// The last boot that a disk has registered in the directory.
+struct RegisteredBoot {
+  Incarnation incarnation_max;  // A later incarnation is another disk, which counts its own boots.
+  Boot boot;
+
+  friend constexpr bool operator==(const RegisteredBoot&, const RegisteredBoot&) = default;
+};
+
 // A node that may talk to us and that we talk to.
 struct Peer {
   std::string node;
   std::string address;  // host:port
   // Those before it have gone: who claims to be one of them is refused.
   Incarnation incarnation_min;
+  std::optional<RegisteredBoot> registered = std::nullopt;
 
   friend bool operator==(const Peer&, const Peer&) = default;
 };

@@ -91,6 +91,23 @@ class DamagedData(unittest.TestCase):
             os.rename(old.data_dir, old.data_dir + "-old")
             old.start_again().await_ready(60)
 
+    def test_a_copy_does_not_elect_a_lagging_node_that_has_restarted(self):
+        with Cluster(3, SMALL) as nodes:
+            current, lagging, old = nodes
+            old.kill()
+            save_copy(old)
+            old.start_again().await_ready(60)
+            wait_for(lambda: is_replicated(current), "all replicas to be current", 60, 0.1)
+            meter = Meter(current)
+            lagging.stop()
+            meter.publish(current)
+            current.kill()
+            restore_copy(old)
+            lagging.start_again()
+            self.assert_exits(old, "data is stale")
+            current.start_again().await_ready(60)
+            meter.read(current)
+
     def test_a_node_that_joined_later_learns_of_its_rollback_from_the_directory(self):
         with Cluster(2, SMALL) as nodes:
             old = nodes.join()

@@ -102,6 +102,18 @@ TEST_F(DoorkeeperTest, ADiskThatWentBackInTimeIsNoticed) {
   EXPECT_TRUE(door_.StillWelcome(NodeNamed("tern-2", 6, 9)));
 }
 
+TEST_F(DoorkeeperTest, KnowsTheRegisteredBootOfAPeerThatItHasNotMet) {
+  const Peer peers[] = {{"tern-2", "h:1", {}, RegisteredBoot{Incarnation(5), {8, 76}}},
+                        {"tern-3", "h:2", {}, RegisteredBoot{Incarnation(3), {8, 77}}}};
+  door_.SetPeers(peers);
+  EXPECT_TRUE(Said(From(NodeNamed("tern-2", 5, 7))).ends_with("was rolled back"));
+  EXPECT_TRUE(Said(From(NodeNamed("tern-2", 5, 8))).ends_with("copies of one data directory"));
+  // A replacement that this node's directory has not heard of yet.
+  EXPECT_EQ(Said(From(NodeNamed("tern-2", 6, 1))), "");
+  EXPECT_EQ(Said(From(NodeNamed("tern-3", 1, 8))), "");
+  EXPECT_EQ(Said(From(NodeNamed("tern-3", 1, 9))), "");
+}
+
 TEST_F(DoorkeeperTest, WhoIsRefusedIsNotRemembered) {
   Hello hello = From(NodeNamed("tern-2", 5, 100));
   hello.from.cluster = "b";
