@@ -214,6 +214,13 @@ class Backup(OwnBrokerTest):
         self.assertEqual(observe(new), crashed)
         self.assertEqual((new.metric("ternmq_presence_events_total"), new.metric("ternmq_wills_published_total")), (3, 2))
 
+    def test_sessions_that_expire_soon_are_restored_last(self):
+        broker = self.start()
+        for name, expiry_s in (("a", 100), ("b", 3000), ("c", 86400), ("d", 200)):
+            self.connect(broker, name, props={"session_expiry_interval": expiry_s}).ping()
+        records = map(json.loads, self.ctl(broker, "export", "-").splitlines())
+        self.assertEqual([each["session"]["client_id"] for each in records if "session" in each], ["c", "b", "d", "a"])
+
     def test_a_cluster_saves_and_ends_each_connection_once(self):
         names = [f"dev-{number}" for number in range(12)]
         with Cluster(3, {"presence.clients": ["dev-*"]}) as nodes:

@@ -11,11 +11,13 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <iostream>
 #include <set>
 #include <stdexcept>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "broker/session/reserved_ids.h"
 #include "tools/ternctl/account_transfer.h"
@@ -29,6 +31,7 @@ namespace {
 
 constexpr const char* kExportRows = "1000";
 constexpr std::size_t kSessionsMax = 500;  // of one request
+constexpr std::uint32_t kShortExpirySeconds = 3600;
 constexpr long kNotFound = 404;
 constexpr long kTooLarge = 413;
 constexpr long kUnavailable = 503;
@@ -92,12 +95,7 @@ class Exporter {
     ForEachPage("/export/retained", {{"cursor", ""}}, [this](const Json& page) {
       for (const Json& message : page.at("messages")) writer_.Retained(message);
     });
-    ForEachPage("/sessions", {{"limit", kExportRows}, {"cursor", ""}}, [this](const Json& page) {
-      for (const Json& session : page.at("sessions")) {
-        // Others end with their connections.
-        if (session.at("session_expiry_s") != 0) Export(session.at("client_id"));
-      }
-    });
+    ExportSessions();
     // Last, so that whoever has subscribed to one is there again when it is published.
     ForEachPage("/export/wills", {{"cursor", ""}}, [this](const Json& page) {
       for (const Json& connection : page.value("connections", Json::array())) {
@@ -117,6 +115,23 @@ class Exporter {
       progress_.Update([this] { return FormatProgress("saving", writer_.counts()); });
       fields.back().second = page.value("next", "");
     } while (!fields.back().second.empty());
+  }
+
+  // A session starts to expire when it is restored, so those that expire soon come last.
+  void ExportSessions() {
+    std::vector<std::pair<std::uint32_t, std::string>> short_lived;
+    ForEachPage("/sessions", {{"limit", kExportRows}, {"cursor", ""}}, [&](const Json& page) {
+      for (const Json& session : page.at("sessions")) {
+        const auto expiry_s = session.at("session_expiry_s").get<std::uint32_t>();
+        if (expiry_s > kShortExpirySeconds) {
+          Export(session.at("client_id"));
+        } else if (expiry_s != 0) {  // Others end with their connections.
+          short_lived.emplace_back(expiry_s, session.at("client_id").get<std::string>());
+        }
+      }
+    });
+    std::sort(short_lived.begin(), short_lived.end(), std::greater<>());
+    for (const auto& [expiry_s, client_id] : short_lived) Export(client_id);
   }
 
   void Export(const std::string& client_id) {
