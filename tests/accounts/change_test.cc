@@ -282,7 +282,8 @@ TEST(AccountDeletion, ABanReplacesOnlyAUserWhoseRestrictionsWouldBeLifted) {
     EXPECT_EQ(accounts.MayWrite(name, "x"), name == "free" || name == "own") << name;
     commit({UserEdit{Mode::kPut, name}, UserEdit{Mode::kPut, name}});
     EXPECT_EQ(auth::FindUserBan(*accounts.state, name) != nullptr, name == "banned") << name;
-    EXPECT_EQ(accounts.state->users.Find(name)->restricted, name == "listed") << name;
+    EXPECT_EQ(accounts.state->users.Find(name)->restricted, name == "listed" || name == "banned")
+        << name;
   }
 }
 

@@ -125,7 +125,7 @@ class StateTopicTest(AccessCase):
                 self.assertEqual(client.publish_acked(topic, payload, retain=True).reason, NOT_AUTHORIZED)
         self.call(local, "POST", "/publish", {"topic": topic, "text": "forged", "retain": True}, 400)
         message = {"topic": topic, "payload": base64.b64encode(b"forged").decode(), "qos": 1, "retain": True}
-        self.call(local, "POST", "/import/wills", {"wills": [{"client_id": "other", "message": message}]})
+        self.call(local, "POST", "/import/wills", {"wills": [{"client_id": NAME, "message": message}]})
         self.call(local, "POST", "/import/retained", {"messages": [message]}, 400 if topic.startswith("$") else 200)
         self.publish(local, "end", b"end")
         self.assertEqual(watcher.read_until(b"end"), [])

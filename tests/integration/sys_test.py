@@ -114,7 +114,7 @@ class SysTopicsOtherwise(OwnBrokerTest):
         self.assertEqual(broker.metric("ternmq_retained_messages"), 1)
 
     def test_the_admin_api_cannot_delete_them(self):
-        broker = self.start()
+        broker = self.start({"mqtt.sys_interval": "1s"})
         path = "/retained/%24SYS%2Fbroker%2Fversion"
         wait_for(lambda: ask(broker, "GET", path)[0] == 200, "the version")
         self.assertEqual([ask(broker, verb, path)[0] for verb in ("DELETE", "GET")], [400, 200])

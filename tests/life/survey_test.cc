@@ -72,7 +72,7 @@ TEST(Survey, OnlyAnotherProcessWithTheSameOrALaterBootProvesARollback) {
 
 TEST(Survey, AReportIsNeverOlderThanItsRequest) {
   FrontDesk desk;
-  const SurveyReport report{{7, 70}, true, {0, 3}};
+  SurveyReport report{{7, 70}, true, {0, 3}};
   const auto ask = [&desk](std::uint64_t round) {
     return DecodeSurveyReport(desk.Answer(EncodeSurveyRequest({{1}, {2}, round})));
   };
