@@ -192,7 +192,8 @@ class Console(unittest.TestCase):
         for topic in ("lamp", "/lamp", ".."):
             self.publisher.publish_acked(topic, f"value of {topic}".encode(), retain=True)
         self.browser.call("open", proxy.url)
-        self.browser.evaluate(f"sessionStorage.setItem('ternmq-token', '{WRITER}')")
+        self.enter_token(WRITER)
+        self.browser.wait_for_text("#served-by", "tern-0")
         for number, topic in enumerate(("/lamp", "..")):
             self.browser.call("open", f"{proxy.url}?{number}#/topics?filter={part(topic)}&topic={part(topic)}")
             self.browser.wait_for_texts(".payload", [f"value of {topic}"])
