@@ -282,7 +282,10 @@ class Restore(BridgeTest):
         file = self.make_backup()
         with open(file, encoding="utf-8") as backup:
             lines = "".join(backup.readlines()[1:-1])
-        smaller = lines.replace('"max_messages":1000000', '"max_messages":50')
+        broker = self.start()
+        self.assertIn("payload_at works only in a whole backup", self.ctl(broker, "import", "-", stdin=lines, code=1))
+        self.ctl(broker, "restore", file, "--replace")
+        smaller = self.ctl(broker, "export", "-").replace('"max_messages":1000000', '"max_messages":50')
         self.assertIn("10 messages did not fit", self.ctl(self.start(), "import", "-", stdin=smaller, code=1))
         self.assertIn("cluster format 7", self.ctl(self.start({"cluster.formats": 6}), "restore", file, code=1))
 

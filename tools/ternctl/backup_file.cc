@@ -236,7 +236,12 @@ BackupRead ReadBackup(std::istream& in, bool sealed, const TakeLine& take) {
       } else if (kind != "connection") {
         throw std::runtime_error(place + "unexpected " + kind + " record");
       }
-      if (sealed && !payloads.Resolve(object[kind])) {
+      if (!sealed && object[kind].contains("payload_at")) {
+        throw std::runtime_error(place +
+                                 "payload_at works only in a whole backup. Restore it into a spare "
+                                 "node, and take the lines from `ternctl export`");
+      }
+      if (!payloads.Resolve(object[kind])) {
         throw std::runtime_error(place +
                                  "the backup is corrupted: payload_at refers to no payload");
       }
