@@ -51,6 +51,7 @@ struct BridgeTls {
   std::string psk_identity;  // with psk, instead of psk_file
   std::string psk;           // hexadecimal
   TlsVersion min_version = TlsVersion::k12;
+  bool verify_name = true;
 
   bool operator==(const BridgeTls&) const = default;
 };
@@ -67,6 +68,7 @@ struct BridgeQueue {
   std::uint64_t bytes = std::uint64_t{1} << 30U;
   QueueFull full = QueueFull::kRejectNewest;
   bool keep_qos0 = false;
+  bool keep_offline = true;  // false: what is published while the remote is away is discarded
 
   bool operator==(const BridgeQueue&) const = default;
 };

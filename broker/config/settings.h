@@ -152,6 +152,7 @@ struct Auth {
   Denied deny_will = Denied::kClose;
   std::uint32_t cache_entries = 8192;  // decisions that each reactor remembers
   std::string scram_file;
+  std::string dynamic_security_file;  // imported once, as run-time users and roles
   AuthJwt jwt;
   AuthHttp http;
 };
@@ -183,6 +184,7 @@ struct Mqtt {
   std::uint16_t topic_alias_maximum = 32;  // what a client may use towards the broker
   std::uint8_t max_qos = 2;
   bool request_response = true;  // give response information when asked for it
+  bool copy_per_subscription_id = false;
 
   // Windows and queues of one session.
   std::uint16_t max_inflight = 32;       // sent, unacknowledged, where the client gives no limit
