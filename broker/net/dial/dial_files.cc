@@ -62,6 +62,7 @@ tls::ConnectorOptions MakeConnectorOptions(const config::BridgeTls& settings,
       .alpn = settings.alpn,
       .min_version =
           settings.min_version == config::TlsVersion::k12 ? tls::Version::k12 : tls::Version::k13,
+      .verify_name = settings.verify_name,
   };
 }
 

@@ -80,7 +80,8 @@ std::shared_ptr<const Connector> Connector::Load(const ConnectorOptions& options
       context, options.min_version == Version::k12 ? TLS1_2_VERSION : TLS1_3_VERSION);
   // Sessions are never resumed, so that each dial verifies the remote anew.
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
-  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+  SSL_CTX_set_app_data(context, connector.get());
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, &CheckNameMismatch);
   if (options.ca.empty() && !connector->uses_psk() &&
       SSL_CTX_set_default_verify_paths(context) != 1) {
     problems.push_back({"ca", "is not set, and the system's CAs cannot be loaded: " + TakeError()});
@@ -174,7 +175,6 @@ void Connector::LoadPsk(std::vector<Complaint>& problems) {
       SSL_CTX_set_ciphersuites(context, kClientPskSuites) != 1) {
     return problems.push_back({"psk_file", "cannot be used: " + TakeError()});
   }
-  SSL_CTX_set_app_data(context, this);
   SSL_CTX_set_psk_client_callback(context, &ProvidePsk);
   SSL_CTX_set_cert_verify_callback(context, &RejectCertificate, nullptr);
 }
@@ -184,7 +184,10 @@ void Connector::SetServerName(std::vector<Complaint>& problems) {
   std::string name = options_.server_name.substr(0, options_.server_name.find('%'));
   if (name.ends_with('.')) name.pop_back();
   X509_VERIFY_PARAM* verify = SSL_CTX_get0_param(context_.get());
-  if (X509_VERIFY_PARAM_set1_ip_asc(verify, name.c_str()) == 1) return;
+  if (X509_VERIFY_PARAM_set1_ip_asc(verify, name.c_str()) == 1) {
+    address_ = std::move(name);
+    return;
+  }
   X509_VERIFY_PARAM_set_hostflags(verify, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   // OpenSSL checks no name if it is empty, and accepts every subdomain if it begins with a dot.
   if (name.empty() || name.front() == '.' || name.size() > kNameBytesMax ||
@@ -193,6 +196,28 @@ void Connector::SetServerName(std::vector<Complaint>& problems) {
     return problems.push_back({"server_name", "must be a host name or an IP address"});
   }
   sni_ = std::move(name);
+}
+
+// Accepts a wrong name without verify_name, and an IP address that the certificate has as a DNS
+// name or, lacking those, as its common name. Many private certificates rely on Mosquitto 2.0 doing
+// so.
+int Connector::CheckNameMismatch(int verified, X509_STORE_CTX* store) {
+  const int error = X509_STORE_CTX_get_error(store);
+  if (verified == 1 ||
+      (error != X509_V_ERR_IP_ADDRESS_MISMATCH && error != X509_V_ERR_HOSTNAME_MISMATCH)) {
+    return verified;
+  }
+  const auto* ssl = static_cast<const SSL*>(
+      X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  const auto* connector = static_cast<const Connector*>(SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl)));
+  const std::string& address = connector->address_;
+  const bool accepted =
+      !connector->options_.verify_name ||
+      (!address.empty() &&
+       X509_check_host(X509_STORE_CTX_get0_cert(store), address.data(), address.size(),
+                       X509_CHECK_FLAG_NO_WILDCARDS, nullptr) == 1);
+  if (accepted) X509_STORE_CTX_set_error(store, X509_V_OK);
+  return accepted ? 1 : 0;
 }
 
 void Connector::SetAlpn(std::vector<Complaint>& problems) {

@@ -23,6 +23,7 @@ struct ConnectorOptions {
   std::string psk_line = {};  // IDENTITY:HEXKEY, instead of psk_file
   std::vector<std::string> alpn;
   Version min_version = Version::k12;
+  bool verify_name = true;  // false: server_name is for SNI only
 };
 
 class Connector {
@@ -58,13 +59,15 @@ class Connector {
     return !options_.psk_file.empty() || !options_.psk_line.empty();
   }
 
+  static int CheckNameMismatch(int verified, X509_STORE_CTX* store);
   static unsigned ProvidePsk(SSL* ssl, const char* hint, char* identity, unsigned identity_max,
                              unsigned char* key, unsigned key_max);
 
   const ConnectorOptions options_;
   const ContextPtr context_;
   PskKeys psk_;
-  std::string sni_;  // empty for an IP address
+  std::string sni_;      // empty for an IP address
+  std::string address_;  // empty for a host name
 };
 
 // Describes an alert from the server. `error` is from ERR_peek_error().

@@ -23,7 +23,7 @@ class DialTlsTest : public ReactorTest, public ::testing::WithParamInterface<tls
   }
 
   void UseServerCertificate(tls::Subject subject) {
-    subject.common_names = {"server"};
+    if (subject.common_names.empty()) subject.common_names = {"server"};
     const tls::PairFiles files = WritePair(folder_, "server", ca_.Issue(subject));
     server_.certs = {files.cert};
     server_.keys = {files.key};
@@ -103,6 +103,29 @@ TEST_P(DialTlsTest, RejectsAWrongName) {
     bridge_.tls.server_name = name;
     ExpectFailure(Dial(), "tls.server_name: must be");
   }
+}
+
+TEST_P(DialTlsTest, TakesAnAddressAsCommonNameOrDnsName) {
+  const auto dial = [&](const char* common_name, const char* alternative_names) {
+    UseServerCertificate({.common_names = {common_name}, .alternative_names = alternative_names});
+    StartRemote();
+    return Dial("127.0.0.1");
+  };
+  ExpectEcho(dial("127.0.0.1", ""));
+  ExpectEcho(dial("server", "DNS:127.0.0.1"));
+  ExpectFailure(dial("127.0.0.2", ""), "not valid for 127.0.0.1");
+  ExpectFailure(dial("127.0.0.1", "DNS:broker.test"), "not valid for 127.0.0.1");
+  ExpectFailure(dial("server", "DNS:*.0.0.1"), "not valid for 127.0.0.1");
+}
+
+TEST_P(DialTlsTest, WithoutVerifyNameEverythingElseIsStillChecked) {
+  bridge_.tls.verify_name = false;
+  StartRemote(true);
+  EXPECT_EQ(ReadGreeting("other.test"), "other.test/");
+  EXPECT_EQ(ReadGreeting("127.0.0.2"), "/");
+  UseServerCertificate({.begins_in_days = -9, .ends_in_days = -1});
+  StartRemote();
+  ExpectFailure(Dial(), "certificate has expired");
 }
 
 TEST_P(DialTlsTest, TrustsTheSystemsCasOnlyWithoutCa) {
