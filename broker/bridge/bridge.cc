@@ -30,10 +30,11 @@ std::shared_ptr<const auth::Identity> MakeIdentity(const config::Bridge& definit
   auto rules = std::make_shared<auth::RuleList>();
   rules->Add({auth::Access::kReadWrite, "#"});
   for (const Filter& filter : topics.LocalFilters()) {
-    if (filter.text.starts_with('$')) rules->Add({auth::Access::kRead, filter.text});
+    const std::string_view text = config::StripShareName(filter.text);
+    if (text.starts_with('$')) rules->Add({auth::Access::kRead, std::string(text)});
   }
   for (const config::BridgeTopic& rule : definition.topics) {
-    const std::string filter = config::LocalFilterOf(rule);
+    const std::string filter = config::MakeIncomingMapping(rule).target_filter;
     if (rule.receives() && filter.starts_with('$')) rules->Add({auth::Access::kWrite, filter});
   }
   identity->rules = std::move(rules);
@@ -97,6 +98,8 @@ void Bridge::Compete() {
 void Bridge::Claim(Step step) {
   SetStep(step);
   session::BridgeLogin login{identity_, {definition_.queue, definition_hash_}};
+  // Only the owner discards the queue, and only when it has no remote connection.
+  if (step != Step::kParking) login.claim.queue.keep_offline = true;
   login.receive_maximum = definition_.remote.max_inflight;
   if (step == Step::kActivating) {
     login.send_window = terms_.window;
@@ -113,6 +116,10 @@ void Bridge::OnClaimed(const session::ClaimAnswer& answer) {
   }
   if (step_ == Step::kActivating) return Activate(answer);
   if (step_ == Step::kStandby) announced_ = false;
+  if (step_ == Step::kStandby && !definition_.queue.keep_offline) {
+    plan_ = PlanSession(session_id_, {}, topics_.RemoteFilters(), answer.filters);
+    return Claim(Step::kParking);
+  }
   Prepare(answer);
 }
 
@@ -129,7 +136,10 @@ void Bridge::NoteRunner(std::uint64_t definition_hash) {
 }
 
 void Bridge::Prepare(const session::ClaimAnswer& answer) {
-  plan_ = PlanSession(session_id_, topics_.LocalFilters(), topics_.RemoteFilters(), answer.filters);
+  plan_ = definition_.queue.keep_offline
+              ? PlanSession(session_id_, topics_.LocalFilters(), topics_.RemoteFilters(),
+                            answer.filters)
+              : PlanCleanSession(session_id_, topics_.RemoteFilters(), plan_.obsolete_remote);
   marked_ = plan_.resync;
   local_.Unsubscribe(plan_.unsubscribe);
   if (plan_.subscribe.empty()) return FinishPreparing();
@@ -245,7 +255,7 @@ void Bridge::OnTimer(net::Timer& /*timer*/, std::uint64_t /*now_ms*/) {
       SetStep(Step::kDialling);
       return Dial(redial_.address());
     case Step::kAwaitingConnack:
-      return FailRemote("the remote broker did not answer CONNECT within 10 s");
+      return OnConnackTimeout();
     case Step::kConnected:
       return Dial(0);
     default:

@@ -2,6 +2,7 @@
 // connection to the remote broker. README.md explains the steps. Used on its reactor only.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -82,6 +83,8 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   void Dial(std::size_t address);
   void OnDialled(net::DialResult result);
   void SendConnect();
+  [[nodiscard]] std::chrono::seconds GetConnackTimeout() const;
+  void OnConnackTimeout();
   void OnConnack(const mqtt::Frame& frame);
   void Activate(const session::ClaimAnswer& answer);
   void MaybeFinishSetup();
@@ -107,9 +110,10 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   Step step_ = Step::kStandby;
   Status status_;
   SessionPlan plan_;
-  bool marked_ = false;     // the session has the resync marker
-  bool announced_ = false;  // that this node is the runner
-  bool stuck_ = false;      // see Link::is_stuck()
+  bool marked_ = false;             // the session has the resync marker
+  bool announced_ = false;          // that this node is the runner
+  bool stuck_ = false;              // see Link::is_stuck()
+  bool connack_timed_out_ = false;  // since the last connection
   bool awaits_local_subscriptions_ = false;
   bool awaits_remote_subscriptions_ = false;
   std::string refusal_;  // of a subscription on either side

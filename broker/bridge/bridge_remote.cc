@@ -4,14 +4,13 @@
 #include <utility>
 
 #include "broker/bridge/bridge.h"
-#include "broker/mqtt/decoder.h"
 #include "storage/base/log.h"
 
 namespace tern::bridge {
 
 namespace {
 
-constexpr std::uint64_t kConnackMs = 10'000;
+constexpr std::chrono::seconds kConnackTimeout(10);
 
 std::string_view AdviseOn(mqtt::Reason refusal) {
   switch (refusal) {
@@ -20,18 +19,47 @@ std::string_view AdviseOn(mqtt::Reason refusal) {
       return "; check user_name and password_file, or set state.remote to false if the remote "
              "broker forbids a will on the state topic";
     case mqtt::Reason::kUnsupportedProtocolVersion:
-      return "; check version and try_private";
+      return "; it accepts none of MQTT 5.0, 3.1.1 and 3.1";
     case mqtt::Reason::kClientIdentifierNotValid:
       return "; check client_id";
-    case mqtt::Reason::kRetainNotSupported:
-      return "; set remote.retain to false";
-    case mqtt::Reason::kQosNotSupported:
-      return "; lower remote.max_qos";
     case mqtt::Reason::kTopicNameInvalid:
       return "; change state.topic, or set state.remote to false";
     default:
       return "";
   }
+}
+
+Redial::Cause ClassifyRefusal(mqtt::Reason refusal) {
+  switch (refusal) {
+    case mqtt::Reason::kUnsupportedProtocolVersion:
+      return Redial::Cause::kVersionRefused;
+    case mqtt::Reason::kRetainNotSupported:
+      return Redial::Cause::kRetainRefused;
+    case mqtt::Reason::kQosNotSupported:
+      return Redial::Cause::kQosRefused;
+    default:
+      return Redial::Cause::kOther;
+  }
+}
+
+// Logs what the bridge has given up to be accepted.
+void WarnOfFallback(const config::Bridge& definition, const Redial& redial) {
+  const Dialect dialect = redial.dialect();
+  const auto warn = [&](std::string_view effect) {
+    log::Warn("bridge adapted to the remote broker", {{"bridge", definition.name},
+                                                      {"protocol", mqtt::Name(dialect.version)},
+                                                      {"effect", effect}});
+  };
+  if (definition.version == config::BridgeVersion::k5 && dialect.version != mqtt::Version::k5) {
+    warn("it refuses MQTT 5.0, so properties are not forwarded");
+  }
+  if (redial.echoes()) {
+    warn(
+        "it supports neither MQTT 5.0 nor the bridge bit, so it sends back what the in and out "
+        "rules both match; give them filters that do not overlap");
+  }
+  if (!dialect.retain) warn("it refuses retained messages, so the RETAIN flag is cleared");
+  if (dialect.max_qos == mqtt::QoS::k0) warn("it refuses QoS 1, so all messages have QoS 0");
 }
 
 }  // namespace
@@ -81,23 +109,40 @@ void Bridge::SendConnect() {
       MakeConnect(definition_, dialect, dialled.password, sessions_.settings().max_packet_size),
       dialect.version);
   SetStep(Step::kAwaitingConnack);
-  reactor_.ArmDeadline(step_timer_, reactor_.now_ms() + kConnackMs);
+  reactor_.ArmDeadline(
+      step_timer_,
+      reactor_.now_ms() + static_cast<std::uint64_t>(GetConnackTimeout().count()) * 1000);
+}
+
+// Short at first, so that the next address is tried soon. A slow broker then gets the keep alive.
+std::chrono::seconds Bridge::GetConnackTimeout() const {
+  return connack_timed_out_ ? std::max(kConnackTimeout, definition_.keepalive) : kConnackTimeout;
+}
+
+void Bridge::OnConnackTimeout() {
+  const std::string seconds = std::to_string(GetConnackTimeout().count());
+  connack_timed_out_ = true;
+  FailRemote("the remote broker did not answer CONNECT within " + seconds + " s");
 }
 
 void Bridge::OnConnack(const mqtt::Frame& frame) {
   if (frame.type() != mqtt::PacketType::kConnack) {
     return FailRemote(DescribeMalformed({{}, "the first packet is no CONNACK"}));
   }
-  const auto connack = mqtt::DecodeConnack(frame, redial_.dialect().version);
+  const auto connack = DecodeRemoteConnack(frame, redial_.dialect().version);
   if (!connack) return FailRemote(DescribeMalformed(connack.error()));
   if (mqtt::IsError(connack->reason)) {
     SetStep(Step::kDialling);  // no session has begun
-    const bool version = connack->reason == mqtt::Reason::kUnsupportedProtocolVersion;
     return FailRemote("the remote broker refused the connection: " +
                           DescribeReason(connack->reason, connack->properties.reason_string) +
+                          DescribeRedirect(connack->properties.server_reference) +
                           std::string(AdviseOn(connack->reason)),
-                      version ? Redial::Cause::kVersionRefused : Redial::Cause::kOther);
+                      ClassifyRefusal(connack->reason));
   }
+  if (redial_.needs_confirmation()) return FailRemote({}, Redial::Cause::kUnconfirmed);
+  if (redial_.dialect().version == mqtt::Version::k31) plan_.resync = true;
+  WarnOfFallback(definition_, redial_);
+  connack_timed_out_ = false;
   terms_ = NegotiateTerms(definition_, redial_.dialect(), *connack);
   redial_.RecordConnected(reactor_.now_ms());
   monitor_->connects.Add();
@@ -138,7 +183,7 @@ void Bridge::OnRemoteSubscribed(std::string refusal) {
 void Bridge::MaybeFinishSetup() {
   if (awaits_local_subscriptions_ || awaits_remote_subscriptions_) return;
   std::vector<std::string> markers;
-  for (const std::string& filter : plan_.obsolete_remote) {
+  for (const std::string& filter : std::exchange(plan_.obsolete_remote, {})) {
     markers.push_back(MakeRemoteMarker(session_id_, filter));
   }
   // After a refusal the next connection subscribes again.
@@ -180,10 +225,8 @@ void Bridge::FailRemote(std::string why, Redial::Cause cause) {
     return Claim(Step::kParking);
   }
   if (step_ == Step::kAwaitingConnack) plan_.resync = true;
-  if (cause == Redial::Cause::kVersionRefused && redial_.is_last_safe_dialect()) {
-    why =
-        "the remote broker supports neither MQTT 5.0 nor the bridge bit, so it would send back "
-        "what the in and out rules both match; give them filters that do not overlap";
+  if (cause == Redial::Cause::kOther && redial_.dialect().version == mqtt::Version::k31) {
+    why += " (with MQTT 3.1, because the remote broker did not accept a newer version)";
   }
   if (!redial_.WillFallBack(cause)) ReportFailure(std::move(why));
   next_dial_ms_ = now_ms + redial_.RecordFailed(cause);

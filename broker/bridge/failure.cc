@@ -22,6 +22,12 @@ std::string DescribeReason(mqtt::Reason reason, std::optional<std::string_view> 
   return description;
 }
 
+std::string DescribeRedirect(std::optional<std::string_view> server_reference) {
+  if (!server_reference) return {};
+  return "; it redirects to " + QuoteText(*server_reference) +
+         ", which a bridge does not follow: add that server to addresses";
+}
+
 std::string DescribeMalformed(const mqtt::Malformed& error) {
   return std::string("received a malformed packet: ") + error.rule +
          "; check that the address is an MQTT listener with this transport";

@@ -17,6 +17,8 @@ using Failure = std::optional<std::string>;
 [[nodiscard]] std::string QuoteText(std::string_view text);
 // "not authorized", followed by the remote broker's reason string if there is one.
 [[nodiscard]] std::string DescribeReason(mqtt::Reason reason, std::optional<std::string_view> text);
+// Advice on a Server Reference, to be appended; empty without one.
+[[nodiscard]] std::string DescribeRedirect(std::optional<std::string_view> server_reference);
 [[nodiscard]] std::string DescribeMalformed(const mqtt::Malformed& error);
 
 }  // namespace tern::bridge

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/mqtt/decoder.h"
 #include "storage/base/fields.h"
 
 namespace tern::bridge {
@@ -11,6 +12,7 @@ namespace {
 // A 3.1.1 broker cannot state its receive maximum. This is Mosquitto's, which drops or delays
 // QoS 2 messages beyond it.
 constexpr std::uint16_t kQos2WindowBefore5 = 20;
+constexpr std::uint8_t kUnacceptableVersionBefore5 = 1;
 
 }  // namespace
 
@@ -33,14 +35,17 @@ mqtt::Connect MakeConnect(const config::Bridge& definition, Dialect dialect,
   connect.keep_alive_s = static_cast<std::uint16_t>(definition.keepalive.count());
   connect.client_id = definition.client_id;
   if (!definition.user_name.empty()) connect.user_name = definition.user_name;
-  if (password) connect.password = AsBytes(*password);
+  if (password && (connect.user_name || dialect.version == mqtt::Version::k5)) {
+    connect.password = AsBytes(*password);
+  }
   if (definition.state.remote) {
     const mqtt::MessageView state = MakeStateMessage(definition, false);
     mqtt::Will& will = connect.will.emplace();
     will.topic = state.topic;
     will.payload = state.payload;
-    will.qos = std::min(state.qos, static_cast<mqtt::QoS>(definition.remote.max_qos));
-    will.retain = definition.remote.retain;
+    will.qos =
+        std::min({state.qos, static_cast<mqtt::QoS>(definition.remote.max_qos), dialect.max_qos});
+    will.retain = definition.remote.retain && dialect.retain;
   }
   connect.properties.session_expiry_s = static_cast<std::uint32_t>(
       std::min<std::int64_t>(definition.session_expiry.count(), mqtt::kSessionNeverExpires));
@@ -49,15 +54,31 @@ mqtt::Connect MakeConnect(const config::Bridge& definition, Dialect dialect,
   return connect;
 }
 
+mqtt::Result<mqtt::Connack> DecodeRemoteConnack(const mqtt::Frame& frame, mqtt::Version version) {
+  mqtt::Result<mqtt::Connack> connack = mqtt::DecodeConnack(frame, version);
+  if (connack || frame.body.size() < 2) return connack;
+  constexpr mqtt::Reason kRefusal = mqtt::Reason::kUnsupportedProtocolVersion;
+  const std::uint8_t code = frame.body[1];
+  if (code == kUnacceptableVersionBefore5 || code == static_cast<std::uint8_t>(kRefusal)) {
+    connack = {};
+    connack.value().reason = kRefusal;
+  }
+  return connack;
+}
+
 RemoteTerms NegotiateTerms(const config::Bridge& definition, Dialect dialect,
                            const mqtt::Connack& connack) {
   const config::BridgeRemote& remote = definition.remote;
   const mqtt::ConnackProperties& offered = connack.properties;
   RemoteTerms terms;
   terms.version = dialect.version;
-  terms.session_present = connack.session_present;
-  terms.max_qos = std::min(static_cast<mqtt::QoS>(remote.max_qos), offered.maximum_qos);
-  terms.retain = remote.retain && offered.retain_available;
+  // A 3.1 CONNACK has no such flag. The bridge treats that session as one that may be new.
+  terms.session_present = dialect.version == mqtt::Version::k31
+                              ? definition.session_expiry.count() != 0
+                              : connack.session_present;
+  terms.max_qos =
+      std::min({static_cast<mqtt::QoS>(remote.max_qos), offered.maximum_qos, dialect.max_qos});
+  terms.retain = remote.retain && dialect.retain && offered.retain_available;
   terms.max_packet_size = offered.maximum_packet_size;
   if (remote.max_packet_size != 0) {
     terms.max_packet_size = std::min(terms.max_packet_size, remote.max_packet_size);

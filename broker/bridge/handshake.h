@@ -7,8 +7,10 @@
 
 #include "broker/bridge/redial.h"
 #include "broker/config/bridge_settings.h"
+#include "broker/mqtt/frame.h"
 #include "broker/mqtt/message.h"
 #include "broker/mqtt/packets.h"
+#include "broker/mqtt/result.h"
 
 namespace tern::bridge {
 
@@ -27,6 +29,9 @@ struct RemoteTerms {
 [[nodiscard]] mqtt::Connect MakeConnect(const config::Bridge& definition, Dialect dialect,
                                         const std::optional<std::string>& password,
                                         std::uint32_t max_packet_size);
+// Brokers that do not know the version answer in the form of their own, or in a mixture of both.
+[[nodiscard]] mqtt::Result<mqtt::Connack> DecodeRemoteConnack(const mqtt::Frame& frame,
+                                                              mqtt::Version version);
 [[nodiscard]] RemoteTerms NegotiateTerms(const config::Bridge& definition, Dialect dialect,
                                          const mqtt::Connack& connack);
 

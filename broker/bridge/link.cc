@@ -190,7 +190,8 @@ Failure Link::DispatchRemote(const mqtt::Frame& frame) {
       const auto bye = mqtt::DecodeDisconnect(frame, version, mqtt::Sender::kServer);
       if (!bye) return DescribeMalformed(bye.error());
       return "the remote broker disconnected: " +
-             DescribeReason(bye->reason, bye->properties.reason_string) + DescribeLastSent();
+             DescribeReason(bye->reason, bye->properties.reason_string) +
+             DescribeRedirect(bye->properties.server_reference) + DescribeLastSent();
     }
     default:
       return "the remote broker sent an unexpected " + std::string(mqtt::Name(frame.type()));

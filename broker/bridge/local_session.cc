@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/mqtt/topic.h"
 #include "broker/session/client.h"
 
 namespace tern::bridge {
@@ -9,11 +10,15 @@ namespace tern::bridge {
 namespace {
 
 session::Subscription MakeLiveSubscription(const Filter& filter) {
+  const auto shared = mqtt::ParseShared(filter.text);
   const session::SubscriptionOptions options{
       .qos = filter.qos,
-      .no_local = true,
+      .no_local = !shared,
       .retain_as_published = true,
       .retain_handling = session::RetainHandling::kDoNotSend};
+  if (shared) {
+    return {filter.text, std::string(shared->share_name), std::string(shared->filter), options};
+  }
   return {filter.text, {}, filter.text, options};
 }
 

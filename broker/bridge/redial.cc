@@ -1,6 +1,8 @@
 #include "broker/bridge/redial.h"
 
 #include <algorithm>
+#include <functional>
+#include <utility>
 
 #include "broker/config/bridge_rules.h"
 
@@ -20,35 +22,85 @@ constexpr std::uint64_t kProbeMsMax = 300'000;
 Redial::Redial(const config::Bridge& definition, std::uint64_t seed)
     : definition_(definition),
       accepted_(definition.addresses.size()),
+      rules_overlap_(config::FindEchoingRules(definition).has_value()),
       pause_ms_(static_cast<std::uint64_t>(definition.reconnect.min.count())),
       probe_ms_(kProbeMsMin),
       random_(seed) {
-  if (definition.version != config::BridgeVersion::k311) dialects_.push_back({mqtt::Version::k5});
-  if (definition.version == config::BridgeVersion::k5) return;
-  if (definition.try_private) dialects_.push_back({mqtt::Version::k311, true});
-  would_echo_ = !dialects_.empty() && config::FindEchoingRules(definition).has_value();
-  if (!would_echo_) dialects_.push_back({mqtt::Version::k311, false});
+  using mqtt::Version;
+  dialects_ = {{Version::k5},
+               {Version::k311, true},
+               {Version::k311, false},
+               {Version::k31, true},
+               {Version::k31, false}};
+  if (definition.version == config::BridgeVersion::k311) {
+    std::swap(dialects_[0], dialects_[1]);
+    // Without the bridge bit, only 5.0 prevents echoes.
+    if (!rules_overlap_) std::swap(dialects_[1], dialects_[2]);
+  }
+  if (!definition.try_private) std::erase_if(dialects_, std::mem_fn(&Dialect::bridge_bit));
+  MoveTo(0);
+}
+
+bool Redial::WouldEcho(Dialect dialect) const {
+  return rules_overlap_ && dialect.version != mqtt::Version::k5 && !dialect.bridge_bit;
+}
+
+std::optional<std::size_t> Redial::FindNextDialect(Cause cause) const {
+  const bool known = accepted_[address_].has_value();
+  bool refused = refused_;
+  switch (cause) {
+    case Cause::kRetainRefused:
+      return dialect_.retain ? std::optional(index_) : std::nullopt;
+    case Cause::kQosRefused:
+      return dialect_.max_qos != mqtt::QoS::k0 ? std::optional(index_) : std::nullopt;
+    case Cause::kUnconfirmed:
+      return 0;
+    case Cause::kVersionRefused:
+      if (known && index_ != 0) return 0;  // the remote broker has changed
+      refused = true;
+      break;
+    case Cause::kClosedSilently:
+      // A load balancer without a backend closes silently, too. That must cost neither a known
+      // dialect nor a configured 5.0, and must not lead to echoes.
+      if (!refused && (known || definition_.version == config::BridgeVersion::k5)) {
+        return std::nullopt;
+      }
+      break;
+    case Cause::kOther:
+      // A broker that has refused the bridge bit may fail at 5.0 in any way.
+      if (!refused || dialect_.version != mqtt::Version::k5) return std::nullopt;
+      break;
+  }
+  for (std::size_t next = index_ + 1; next < dialects_.size(); ++next) {
+    if (refused || !WouldEcho(dialects_[next])) return next;
+  }
+  return std::nullopt;
 }
 
 bool Redial::WillFallBack(Cause cause) const {
-  // A load balancer without a backend closes silently, too. That must not cost a known dialect.
-  const bool refused =
-      cause == Cause::kVersionRefused || (cause == Cause::kClosedSilently && !accepted_[address_]);
-  return refused && dialect_ + 1 < dialects_.size();
+  return FindNextDialect(cause).has_value();
 }
 
 void Redial::RecordConnected(std::uint64_t now_ms) {
-  accepted_[address_] = dialect_;
+  // After echoes, the next connection tries the other dialects again.
+  if (!echoes()) accepted_[address_] = index_;
   connected_ms_ = now_ms;
   failed_addresses_ = 0;
   if (address_ == 0) probe_ms_ = kProbeMsMin;
 }
 
 std::uint64_t Redial::RecordFailed(Cause cause) {
-  const bool falls_back = WillFallBack(cause);
-  if (cause == Cause::kVersionRefused) accepted_[address_].reset();
-  if (falls_back) {
-    ++dialect_;
+  const std::optional<std::size_t> next = FindNextDialect(cause);
+  if (cause == Cause::kVersionRefused) {
+    accepted_[address_].reset();
+    refused_ = next != 0U;
+  }
+  if (next) {
+    if (cause == Cause::kUnconfirmed) confirming_ = true;
+    if (cause == Cause::kRetainRefused) dialect_.retain = false;
+    if (cause == Cause::kQosRefused) dialect_.max_qos = mqtt::QoS::k0;
+    if (*next != index_) dialect_ = dialects_[*next];
+    index_ = *next;
     return 0;
   }
   MoveTo(address_ + 1);
@@ -77,7 +129,10 @@ void Redial::ReturnToFirst() {
 
 void Redial::MoveTo(std::size_t address) {
   address_ = address % accepted_.size();
-  dialect_ = accepted_[address_].value_or(0);
+  index_ = accepted_[address_].value_or(0);
+  dialect_ = dialects_[index_];
+  refused_ = false;
+  confirming_ = false;
 }
 
 // Between the present pause and the next, so that a fleet of bridges spreads out.

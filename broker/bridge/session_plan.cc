@@ -42,4 +42,19 @@ SessionPlan PlanSession(std::string_view session_id, std::span<const Filter> loc
   return plan;
 }
 
+SessionPlan PlanCleanSession(std::string_view session_id, std::span<const Filter> remote,
+                             std::span<const std::string> obsolete_remote) {
+  SessionPlan plan;
+  plan.subscribe.push_back({MakeResyncMarker(session_id)});
+  for (const Filter& filter : remote) {
+    plan.subscribe.push_back({MakeRemoteMarker(session_id, filter.text), filter.qos});
+  }
+  for (const std::string& filter : obsolete_remote) {
+    plan.subscribe.push_back({MakeRemoteMarker(session_id, filter)});
+    plan.obsolete_remote.push_back(filter);
+  }
+  plan.resync = true;
+  return plan;
+}
+
 }  // namespace tern::bridge

@@ -30,6 +30,12 @@ struct SessionPlan {
                                       std::span<const Filter> remote,
                                       std::span<const session::ClaimAnswer::Filter> stored);
 
+// For a session that was just discarded. It gets only markers, so nothing is queued before the
+// resync of the next connection subscribes to the filters of the `out` rules.
+[[nodiscard]] SessionPlan PlanCleanSession(std::string_view session_id,
+                                           std::span<const Filter> remote,
+                                           std::span<const std::string> obsolete_remote);
+
 [[nodiscard]] std::string MakeResyncMarker(std::string_view session_id);
 [[nodiscard]] std::string MakeRemoteMarker(std::string_view session_id, std::string_view filter);
 

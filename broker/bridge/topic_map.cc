@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/config/bridge_rules.h"
 #include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 
@@ -11,14 +10,8 @@ namespace tern::bridge {
 TopicMap::TopicMap(std::span<const config::BridgeTopic> rules) {
   for (const config::BridgeTopic& rule : rules) {
     const auto qos = static_cast<mqtt::QoS>(rule.qos);
-    if (rule.sends()) {
-      outgoing_.push_back(
-          {{config::LocalFilterOf(rule), qos}, rule.local_prefix, rule.remote_prefix});
-    }
-    if (rule.receives()) {
-      incoming_.push_back(
-          {{config::RemoteFilterOf(rule), qos}, rule.remote_prefix, rule.local_prefix});
-    }
+    if (rule.sends()) outgoing_.push_back({config::MakeOutgoingMapping(rule), qos});
+    if (rule.receives()) incoming_.push_back({config::MakeIncomingMapping(rule), qos});
   }
 }
 
@@ -47,13 +40,15 @@ std::optional<std::string_view> TopicMap::MapTopic(std::span<const Mapping> mapp
   bool matched = false;
   for (const Mapping& mapping : mappings) {
     if (mapping.source_prefix.empty() && mapping.target_prefix.empty()) {
-      matched = matched || mqtt::Matches(mapping.source.text, topic);
+      matched = matched || mqtt::Matches(mapping.source_filter, topic);
       continue;
     }
-    if (!mqtt::Matches(mapping.source.text, topic)) continue;
-    if (!topic.starts_with(mapping.source_prefix)) return std::nullopt;
-    if (mapping.source_prefix == mapping.target_prefix) return topic;
-    buffer.assign(mapping.target_prefix).append(topic.substr(mapping.source_prefix.size()));
+    if (!mqtt::Matches(mapping.source_filter, topic)) continue;
+    if (topic.starts_with(mapping.source_prefix)) {
+      if (mapping.source_prefix == mapping.target_prefix) return topic;
+      topic.remove_prefix(mapping.source_prefix.size());
+    }
+    buffer.assign(mapping.target_prefix).append(topic);
     if (!mqtt::ValidTopicName(buffer)) return std::nullopt;
     return buffer;
   }
@@ -64,11 +59,11 @@ std::optional<std::string_view> TopicMap::MapTopic(std::span<const Mapping> mapp
 std::vector<Filter> TopicMap::MergeFilters(std::span<const Mapping> mappings) {
   std::vector<Filter> filters;
   for (const Mapping& mapping : mappings) {
-    const auto same = std::ranges::find(filters, mapping.source.text, &Filter::text);
+    const auto same = std::ranges::find(filters, mapping.subscription, &Filter::text);
     if (same == filters.end()) {
-      filters.push_back(mapping.source);
+      filters.push_back({mapping.subscription, mapping.qos});
     } else {
-      same->qos = std::max(same->qos, mapping.source.qos);
+      same->qos = std::max(same->qos, mapping.qos);
     }
   }
   return filters;

@@ -2,7 +2,8 @@
 //
 // Among the rules of a direction whose prefixed filter matches, the first that has a prefix maps
 // the topic: one prefix is removed and the other added, as plain text. If only rules without a
-// prefix match, the topic is unchanged. This is Mosquitto's meaning.
+// prefix match, the topic is unchanged. A topic that lacks the prefix ("a/" + "#" matches "a") only
+// gets the other one. This is Mosquitto's meaning.
 //
 // Immutable after construction, so any thread may use it.
 #pragma once
@@ -13,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/config/bridge_settings.h"
+#include "broker/config/bridge_rules.h"
 #include "broker/mqtt/protocol.h"
 
 namespace tern::bridge {
@@ -33,8 +34,8 @@ class TopicMap {
   // Maps a valid topic name, which must not point into `buffer`. The result is the topic itself if
   // it is unchanged, and otherwise points into `buffer`; only growing `buffer` allocates.
   //
-  // Returns nullopt if no rule of the direction matches, if the topic lacks the mapping rule's
-  // prefix ("a/" + "#" matches "a"), or if the result is not a valid topic name.
+  // Returns nullopt if no rule of the direction matches, or if the result is not a valid topic
+  // name.
   [[nodiscard]] std::optional<std::string_view> ToRemote(std::string_view local_topic,
                                                          std::string& buffer) const;
   // Also returns nullopt if the result is a reserved topic. Otherwise, with remote prefix "a/" and
@@ -47,11 +48,8 @@ class TopicMap {
   [[nodiscard]] std::vector<Filter> RemoteFilters() const;
 
  private:
-  // A rule in one direction.
-  struct Mapping {
-    Filter source;  // with the prefix
-    std::string source_prefix;
-    std::string target_prefix;
+  struct Mapping : config::BridgeMapping {
+    mqtt::QoS qos = mqtt::QoS::k0;
   };
 
   static std::optional<std::string_view> MapTopic(std::span<const Mapping> mappings,

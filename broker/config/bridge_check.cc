@@ -185,13 +185,7 @@ class BridgeChecker : EntryChecker {
                     DescribeInvalidFilter("remote_prefix", rule.remote_prefix, violation));
     }
     const std::string_view local_key = rule.local_prefix.empty() ? "filter" : "local_prefix";
-    const std::string_view remote_key = rule.remote_prefix.empty() ? "filter" : "remote_prefix";
-    // The remote side too: shared subscriptions cannot have No Local, which prevents echoes.
-    if (mqtt::IsShared(local) || mqtt::IsShared(remote)) {
-      return reject(mqtt::IsShared(local) ? local_key : remote_key,
-                    "a bridge cannot use a shared subscription; remove $share/NAME/");
-    }
-    if (rule.receives() && mqtt::IsReservedTopic(local)) {
+    if (rule.receives() && mqtt::IsReservedTopic(MakeIncomingMapping(rule).target_filter)) {
       return reject(local_key,
                     "incoming messages cannot be published to the reserved local topics " +
                         std::string(mqtt::kReservedTopicNames) +
@@ -209,6 +203,12 @@ class BridgeChecker : EntryChecker {
   }
 
   void CheckEcho() {
+    if (const auto loop = FindLoopingRules(bridge_)) {
+      Report(FormatRuleKey(index_, loop->second) + ".filter",
+             "receives what " + FormatRuleKey(index_, loop->first) +
+                 " sends, and shared subscriptions on both sides would pass it back and forth "
+                 "forever; use $share in one direction only, or separate topics");
+    }
     if (bridge_.version != BridgeVersion::k311 || bridge_.try_private) return;
     const auto echo = FindEchoingRules(bridge_);
     if (!echo) return;

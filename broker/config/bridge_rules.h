@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "broker/config/bridge_settings.h"
@@ -17,11 +18,31 @@ namespace tern::config {
   return rule.remote_prefix + rule.filter;
 }
 
+// Removes a leading $share/NAME/ from a filter or a prefix.
+[[nodiscard]] std::string_view StripShareName(std::string_view text);
+
+// A rule in one direction. $share/NAME/ is part of the subscription only, and of no topic.
+struct BridgeMapping {
+  std::string subscription;
+  std::string source_filter;
+  std::string source_prefix;
+  std::string target_filter;
+  std::string target_prefix;
+
+  [[nodiscard]] bool shared() const { return subscription != source_filter; }
+};
+[[nodiscard]] BridgeMapping MakeOutgoingMapping(const BridgeTopic& rule);
+[[nodiscard]] BridgeMapping MakeIncomingMapping(const BridgeTopic& rule);
+
 // Finds a sending rule (first) and a receiving rule (second) whose remote filters overlap, as
 // indexes into bridge.topics; a rule with direction `both` pairs with itself. A remote broker that
 // offers neither No Local nor the bridge bit would send such messages back. The bridge's protocol
-// version is not considered.
+// version is not considered. Shared subscriptions are left out, since they echo in any case.
 [[nodiscard]] std::optional<std::pair<std::size_t, std::size_t>> FindEchoingRules(
+    const Bridge& bridge);
+// The same among rules that subscribe with $share. Neither side has No Local then, so a message
+// would circle forever.
+[[nodiscard]] std::optional<std::pair<std::size_t, std::size_t>> FindLoopingRules(
     const Bridge& bridge);
 
 }  // namespace tern::config

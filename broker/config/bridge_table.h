@@ -10,7 +10,7 @@
 namespace tern::config {
 
 inline constexpr std::size_t kMaxBridges = 64;
-inline constexpr std::size_t kMaxBridgeRules = 256;  // per bridge
+inline constexpr std::size_t kMaxBridgeRules = 2048;  // per bridge
 
 // The keys of each entry of `bridges`, except `topics`.
 [[nodiscard]] std::span<const Setting<Bridge>> BridgeSettings();

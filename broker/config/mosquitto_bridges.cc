@@ -5,6 +5,9 @@
 #include "broker/config/bridge_rules.h"
 #include "broker/config/bridge_table.h"
 #include "broker/config/mosquitto_translator.h"
+#include "broker/mqtt/topic.h"
+#include "storage/base/crc32c.h"
+#include "storage/base/fields.h"
 #include "storage/base/text_file.h"
 
 namespace tern::config {
@@ -56,6 +59,27 @@ std::string FormatBridgeUrl(std::string_view address, bool tls) {
       .append(colon == std::string_view::npos ? ":1883" : address.substr(colon));
 }
 
+std::string ReplaceInvalidNameBytes(const std::string& text) {
+  std::string name = text.substr(0, kBridgeNameBytesMax);
+  std::ranges::replace_if(
+      name, [](char c) { return !IsHostName(std::string_view(&c, 1)); }, '_');
+  return name;
+}
+
+// Names that would be equal get a checksum of the connection's name. A position in the file would
+// not do: after an edit, one bridge would send the queue of another.
+std::string ChooseBridgeName(const MosquittoOption& connection,
+                             const std::vector<MosquittoSection>& bridges) {
+  std::string name = ReplaceInvalidNameBytes(connection.text);
+  const bool ambiguous = std::ranges::any_of(bridges, [&](const MosquittoSection& other) {
+    const std::string& text = other.options.front().text;
+    return text != connection.text && ReplaceInvalidNameBytes(text) == name;
+  });
+  if (!ambiguous || name == connection.text) return name;
+  const std::string suffix = std::to_string(Crc32c(AsBytes(connection.text)));
+  return name.substr(0, kBridgeNameBytesMax - suffix.size() - 1) + '-' + suffix;
+}
+
 class BridgeTranslator {
  public:
   BridgeTranslator(const MosquittoSection& section, std::size_t index,
@@ -67,26 +91,28 @@ class BridgeTranslator {
         out_(assignments, FormatBridgeKey(index) + '.'),
         report_(report) {}
 
-  void Run(const MosquittoSection& global, const std::string& host_name) {
-    TranslateIdentity(host_name);
+  void Run(const MosquittoFile& file, const std::string& host_name) {
+    TranslateIdentity(ChooseBridgeName(connection_, file.bridges), host_name);
     TranslateAddresses(TranslateTls());
     TranslateVersion(TranslateTopics());
     TranslateSession();
     TranslateRestartTimeout();
-    TranslateLimits(global);
+    TranslateLimits(file.global);
   }
 
  private:
-  void TranslateIdentity(const std::string& host_name) {
-    std::string name = connection_.text.substr(0, kBridgeNameBytesMax);
-    std::ranges::replace_if(
-        name, [](char c) { return !IsHostName(std::string_view(&c, 1)); }, '_');
+  void TranslateIdentity(const std::string& name, const std::string& host_name) {
     out_.Set("name", name, connection_.origin());
     // The remote broker knows the bridge's session and access rules by this identifier.
-    if (const MosquittoOption* client_id = section_.Find("remote_clientid")) {
+    const MosquittoOption* client_id = section_.Find("remote_clientid");
+    if (client_id != nullptr) {
       out_.Copy("client_id", client_id);
     } else {
       out_.Set("client_id", host_name + '.' + connection_.text, connection_.origin());
+    }
+    const MosquittoOption& id_source = client_id != nullptr ? *client_id : connection_;
+    if (mqtt::HasWildcard(id_source.text) && section_.Find("notification_topic") == nullptr) {
+      out_.Set("state.topic", "$SYS/broker/connection/" + name + "/state", id_source.origin());
     }
     out_.Copy("user_name", section_.Find("remote_username"));
     if (section_.Find("remote_username") != nullptr || IsVersion5()) {
@@ -114,6 +140,9 @@ class BridgeTranslator {
     out_.CopyPath("tls.ca", ca);
     out_.CopyPath("tls.cert", section_.Find("bridge_certfile"));
     out_.CopyPath("tls.key", section_.Find("bridge_keyfile"));
+    if (section_.IsTrue("bridge_insecure")) {
+      out_.Set("tls.verify_name", "false", section_.Find("bridge_insecure")->origin());
+    }
     out_.Copy("tls.alpn", section_.Find("bridge_alpn"));
     out_.Copy("tls.psk_identity", section_.Find("bridge_identity"));
     out_.Copy("tls.psk", section_.Find("bridge_psk"));
@@ -156,10 +185,25 @@ class BridgeTranslator {
                            "with \"\" for an empty pattern or prefix");
         continue;
       }
+      RemovePrefixesIfShared(*rule, *option);
       WriteRule(*rule, bridge.topics.size(), option->origin());
       bridge.topics.push_back(std::move(*rule));
     }
     return section_.HasValue("try_private", "false") && FindEchoingRules(bridge).has_value();
+  }
+
+  // Mosquitto compares topics with the whole $share/NAME/FILTER, so it never maps them.
+  void RemovePrefixesIfShared(BridgeTopic& rule, const MosquittoOption& option) {
+    if (rule.direction == BridgeDirection::kBoth) return;
+    const BridgeMapping mapping =
+        rule.sends() ? MakeOutgoingMapping(rule) : MakeIncomingMapping(rule);
+    if (!mapping.shared()) return;
+    if (mapping.source_prefix != mapping.target_prefix) {
+      report_.AddWarning(option,
+                         "as in Mosquitto, the prefixes do not change the topics of a shared "
+                         "subscription");
+    }
+    rule = {mapping.subscription, rule.direction, rule.qos};
   }
 
   void WriteRule(BridgeTopic& rule, std::size_t rule_index, const std::string& origin) {
@@ -181,14 +225,12 @@ class BridgeTranslator {
     if (may_echo && !IsVersion5()) {
       report_.AddWarning(*try_private,
                          "with MQTT 3.1.1 the remote broker would echo this bridge's messages, so "
-                         "the bridge connects only if that broker supports MQTT 5.0");
+                         "the bridge tries MQTT 5.0 first");
       out_.Set("version", "auto", try_private->origin());
       return;
     }
     const MosquittoOption* version = section_.Find("bridge_protocol_version");
-    if (version != nullptr && version->text == "mqttv31") {
-      report_.AddWarning(*version, "mqttv31 is not supported; the bridge uses MQTT 3.1.1");
-    }
+    // With mqttv31 too: the bridge falls back to 3.1 where it must.
     out_.Set("version", IsVersion5() ? "5.0" : "3.1.1",
              version != nullptr ? version->origin() : kMosquittoDefault);
   }
@@ -198,6 +240,11 @@ class BridgeTranslator {
       out_.Set("session_expiry", "0", section_.Find("cleansession")->origin());
     } else if (IsVersion5()) {
       out_.Copy("session_expiry", section_.Find("bridge_session_expiry_interval"));
+    }
+    const MosquittoOption* clean = section_.Find("local_cleansession");
+    if (clean == nullptr) clean = section_.Find("cleansession");
+    if (clean != nullptr && clean->text == "true") {
+      out_.Set("queue.keep_offline", "false", clean->origin());
     }
     if (const MosquittoOption* keepalive = section_.Find("keepalive_interval")) {
       out_.Set("keepalive", std::to_string(std::max<std::int64_t>(keepalive->number, 5)),
@@ -227,7 +274,7 @@ class BridgeTranslator {
       return;
     }
     for (const auto& [key, seconds] :
-         {std::pair("reconnect.min", *base), {"reconnect.max", *cap}}) {
+         {std::pair("reconnect.min", std::min(*base, *cap)), {"reconnect.max", *cap}}) {
       out_.Set(key, std::to_string(std::clamp<std::int64_t>(seconds, 1, 86'400)), option->origin());
     }
   }
@@ -259,7 +306,7 @@ class BridgeTranslator {
 void TranslateMosquittoBridges(const MosquittoFile& file, const MosquittoHost& host,
                                std::vector<Assignment>& assignments, MosquittoReport& report) {
   for (std::size_t i = 0; i < file.bridges.size(); ++i) {
-    BridgeTranslator(file.bridges[i], i, assignments, report).Run(file.global, host.name);
+    BridgeTranslator(file.bridges[i], i, assignments, report).Run(file, host.name);
   }
 }
 

@@ -139,6 +139,7 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"remote_password", Scope::kBridge, Value::kText},
   {"notification_topic", Scope::kBridge, Value::kText},
   {"cleansession", Scope::kBridge, Value::kBoolean},
+  {"local_cleansession", Scope::kBridge, Value::kBoolean},
   {"notifications", Scope::kBridge, Value::kBoolean},
   {"notifications_local_only", Scope::kBridge, Value::kBoolean},
   {"round_robin", Scope::kBridge, Value::kBoolean},
@@ -152,7 +153,6 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"start_type", Scope::kBridge, Value::kWord, Support::kNoEffect, kAlwaysConnected, "automatic"},
   {"idle_timeout", Scope::kBridge, Value::kText, Support::kNoEffect, kAlwaysConnected},
   {"threshold", Scope::kBridge, Value::kText, Support::kNoEffect, kAlwaysConnected},
-  {"local_cleansession", Scope::kBridge, Value::kBoolean, Support::kNoEffect, "a bridge's local queue is always kept", "false"},
   {"local_clientid", Scope::kBridge, Value::kText, Support::kNoEffect, "a bridge's local session is named $bridge/NAME"},
   {"local_username", Scope::kBridge, Value::kText, Support::kNoEffect, kBridgeUser},
   {"local_password", Scope::kBridge, Value::kText, Support::kNoEffect, kBridgeUser},
@@ -171,11 +171,11 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"bridge_alpn", Scope::kBridge, Value::kText},
   {"bridge_identity", Scope::kBridge, Value::kText},
   {"bridge_psk", Scope::kBridge, Value::kText},
+  {"bridge_insecure", Scope::kBridge, Value::kBoolean},
   {"bridge_tls_use_os_certs", Scope::kBridge, Value::kBoolean},
   {"bridge_tls_version", Scope::kBridge, Value::kWord, Support::kTranslated, "", "", "tlsv1.3, tlsv1.2, tlsv1.1, tlsv1"},
   {"bridge_ciphers", Scope::kBridge, Value::kText, Support::kNoEffect, kBridgeCiphers},
   {"bridge_ciphers_tls1.3", Scope::kBridge, Value::kText, Support::kNoEffect, kBridgeCiphers},
-  {"bridge_insecure", Scope::kBridge, Value::kBoolean, Support::kNoEffect, "the remote broker's host name is always verified. If its certificate has another name, set bridges[].tls.server_name", "false"},
   {"bridge_require_ocsp", Scope::kBridge, Value::kBoolean, Support::kRefused, "the bridge would accept a revoked certificate. Remove this line to accept that", "false"},
 };
 // clang-format on

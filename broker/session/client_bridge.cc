@@ -30,6 +30,7 @@ void Client::LogInBridge(const BridgeLogin& login) {
   ClaimRequest request;
   request.connection = handle();
   request.client_id = client_id_;
+  request.clean_start = !login.claim.queue.keep_offline;
   request.expiry_s = terms_.session_expiry_s;
   if (has_will_) request.will = Will{login.will.Clone(), 0, nullptr};
   request.window = login.send_window;

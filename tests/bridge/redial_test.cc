@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <vector>
 
 namespace tern::bridge {
 namespace {
@@ -13,6 +14,15 @@ using Cause = Redial::Cause;
 constexpr Dialect kV5{mqtt::Version::k5, false};
 constexpr Dialect kWithBit{mqtt::Version::k311, true};
 constexpr Dialect kPlain{mqtt::Version::k311, false};
+constexpr Dialect kV31WithBit{mqtt::Version::k31, true};
+constexpr Dialect kV31{mqtt::Version::k31, false};
+
+// The dialects of one round in which every attempt fails in the same way.
+std::vector<Dialect> FailRound(Redial& redial, Cause cause) {
+  std::vector<Dialect> tried = {redial.dialect()};
+  while (redial.RecordFailed(cause) == 0) tried.push_back(redial.dialect());
+  return tried;
+}
 
 config::Bridge MakeBridgeWithAddresses(std::size_t addresses) {
   config::Bridge definition;
@@ -28,8 +38,52 @@ TEST(Redial, FallsBackThroughTheDialectsWithoutAPauseAndThenBeginsAgain) {
   EXPECT_EQ(redial.RecordFailed(Cause::kVersionRefused), 0U);
   EXPECT_EQ(redial.dialect(), kWithBit);
   EXPECT_EQ(redial.RecordFailed(Cause::kClosedSilently), 0U);
-  EXPECT_EQ(redial.dialect(), kPlain);
-  EXPECT_GE(redial.RecordFailed(Cause::kVersionRefused), 1000U);
+  EXPECT_EQ(FailRound(redial, Cause::kVersionRefused), (std::vector{kPlain, kV31WithBit, kV31}));
+  EXPECT_EQ(redial.dialect(), kV5);
+}
+
+TEST(Redial, TheConfiguredVersionComesFirst) {
+  config::Bridge definition = MakeBridgeWithAddresses(1);
+  definition.version = config::BridgeVersion::k311;
+  Redial redial(definition, 1);
+  EXPECT_EQ(FailRound(redial, Cause::kVersionRefused),
+            (std::vector{kWithBit, kPlain, kV5, kV31WithBit, kV31}));
+}
+
+TEST(Redial, OnlyARefusalLeavesAConfiguredVersion5) {
+  config::Bridge definition = MakeBridgeWithAddresses(1);
+  definition.version = config::BridgeVersion::k5;
+  definition.try_private = false;
+  Redial redial(definition, 1);
+  EXPECT_EQ(FailRound(redial, Cause::kClosedSilently), std::vector{kV5});
+  EXPECT_EQ(FailRound(redial, Cause::kOther), std::vector{kV5});
+  EXPECT_EQ(FailRound(redial, Cause::kVersionRefused), (std::vector{kV5, kPlain, kV31}));
+}
+
+TEST(Redial, ARefusalOfTheDialectThatWorkedStartsFromTheFirst) {
+  const config::Bridge definition = MakeBridgeWithAddresses(1);
+  Redial redial(definition, 1);
+  EXPECT_EQ(redial.RecordFailed(Cause::kVersionRefused), 0U);
+  redial.RecordConnected(0);
+  static_cast<void>(redial.RecordLost(10));
+  EXPECT_EQ(FailRound(redial, Cause::kVersionRefused),
+            (std::vector{kWithBit, kV5, kWithBit, kPlain, kV31WithBit, kV31}));
+}
+
+TEST(Redial, TheWillIsReducedOnceAndOnlyForThisRound) {
+  const config::Bridge definition = MakeBridgeWithAddresses(1);
+  Redial redial(definition, 1);
+  EXPECT_EQ(FailRound(redial, Cause::kRetainRefused), (std::vector{kV5, Dialect{.retain = false}}));
+  EXPECT_EQ(FailRound(redial, Cause::kQosRefused),
+            (std::vector{kV5, Dialect{.max_qos = mqtt::QoS::k0}}));
+}
+
+TEST(Redial, ABrokerThatWasStartingIsNotTakenForOneOfMqtt31) {
+  const config::Bridge definition = MakeBridgeWithAddresses(1);
+  Redial redial(definition, 1);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(redial.RecordFailed(Cause::kClosedSilently), 0U);
+  EXPECT_TRUE(redial.needs_confirmation());
+  EXPECT_EQ(redial.RecordFailed(Cause::kUnconfirmed), 0U);
   EXPECT_EQ(redial.dialect(), kV5);
 }
 
@@ -44,14 +98,20 @@ TEST(Redial, AnOutageDoesNotCostTheDialectThatWorked) {
   EXPECT_EQ(redial.dialect(), kWithBit);
 }
 
-TEST(Redial, NeverTriesADialectThatWouldEcho) {
+TEST(Redial, TriesADialectThatWouldEchoOnlyAfterARefusalAndDoesNotKeepIt) {
   config::Bridge definition = MakeBridgeWithAddresses(1);
   definition.topics[0].direction = config::BridgeDirection::kBoth;
+  definition.version = config::BridgeVersion::k311;
   Redial redial(definition, 1);
+  EXPECT_EQ(FailRound(redial, Cause::kClosedSilently), (std::vector{kWithBit, kV5, kV31WithBit}));
   EXPECT_EQ(redial.RecordFailed(Cause::kVersionRefused), 0U);
-  EXPECT_TRUE(redial.is_last_safe_dialect());
-  EXPECT_GT(redial.RecordFailed(Cause::kVersionRefused), 0U);
   EXPECT_EQ(redial.dialect(), kV5);
+  EXPECT_EQ(redial.RecordFailed(Cause::kOther), 0U);
+  EXPECT_EQ(redial.dialect(), kPlain);
+  EXPECT_TRUE(redial.echoes());
+  redial.RecordConnected(0);
+  static_cast<void>(redial.RecordLost(10));
+  EXPECT_EQ(redial.dialect(), kWithBit);
 }
 
 TEST(Redial, PausesGrowWithinTheirBoundsAndShrinkOnlyAfterAStableConnection) {

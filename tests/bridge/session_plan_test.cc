@@ -25,6 +25,17 @@ TEST(SessionPlan, ANewSessionStoresTheResyncMarkerFirst) {
   EXPECT_TRUE(plan.resync);
 }
 
+TEST(SessionPlan, ADiscardedSessionGetsOnlyItsMarkersBack) {
+  const std::vector<Filter> remote = {{"down/#", QoS::k2}};
+  const std::vector<std::string> obsolete = {"old"};
+  const SessionPlan plan = PlanCleanSession("$bridge/b", remote, obsolete);
+  EXPECT_THAT(plan.subscribe,
+              ElementsAre(Filter{"$bridge/b/resync"}, Filter{"$bridge/b/remote/down/#", QoS::k2},
+                          Filter{"$bridge/b/remote/old"}));
+  EXPECT_EQ(plan.obsolete_remote, obsolete);
+  EXPECT_TRUE(plan.resync);
+}
+
 TEST(SessionPlan, ASessionThatMatchesNeedsAResyncOnlyIfItIsMarked) {
   std::vector<session::ClaimAnswer::Filter> stored = {{"up/#", QoS::k1},
                                                       {"$bridge/b/remote/down/#", QoS::k2}};

@@ -60,11 +60,23 @@ TEST_F(TopicMapTest, TheFirstMatchingRuleWithAPrefixWins) {
   EXPECT_EQ(map.ToRemote("b", buffer), "b");
 }
 
-TEST_F(TopicMapTest, ATopicWithoutThePrefixIsDropped) {
+TEST_F(TopicMapTest, ATopicWithoutThePrefixOnlyGetsTheOther) {
   const TopicMap map = MakeMap({{"#", kBoth, 0, "l/", "r/"}, {"#", kBoth}});
-  EXPECT_EQ(map.ToRemote("l", buffer), std::nullopt);
-  EXPECT_EQ(map.ToLocal("r", buffer), std::nullopt);
+  EXPECT_EQ(map.ToRemote("l", buffer), "r/l");
+  EXPECT_EQ(map.ToLocal("r", buffer), "l/r");
   EXPECT_EQ(map.ToRemote("l/", buffer), "r/");
+}
+
+TEST_F(TopicMapTest, AShareNameIsPartOfTheSubscriptionAndOfNoTopic) {
+  const TopicMap map = MakeMap({{"$share/g/a/#", kIn},
+                                {"b/#", kBoth, 0, "l/", "$share/g/r/"},
+                                {"$share/h/c", kOut, 0, "", "r/"}});
+  EXPECT_EQ(map.RemoteFilters(), (std::vector<Filter>{{"$share/g/a/#"}, {"$share/g/r/b/#"}}));
+  EXPECT_EQ(map.LocalFilters(), (std::vector<Filter>{{"l/b/#"}, {"$share/h/c"}}));
+  EXPECT_EQ(map.ToLocal("a/1", buffer), "a/1");
+  EXPECT_EQ(map.ToLocal("r/b/1", buffer), "l/b/1");
+  EXPECT_EQ(map.ToRemote("l/b/1", buffer), "r/b/1");
+  EXPECT_EQ(map.ToRemote("c", buffer), "r/c");
 }
 
 TEST_F(TopicMapTest, AnEmptyOrOversizedResultIsDropped) {

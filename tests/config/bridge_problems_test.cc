@@ -117,9 +117,9 @@ TEST_F(BridgeProblems, InvalidRules) {
       {"{filter: a, local_prefix: +/}", ".local_prefix: must not contain the wildcards"},
       {"{filter: a, remote_prefix: '#'}", ".remote_prefix: must not contain the wildcards"},
       {"{filter: a, remote_prefix: \xFF}", ".remote_prefix: must be valid UTF-8"},
-      {"{filter: $share/g/a, remote_prefix: r/}", ".filter: a bridge cannot use a shared"},
-      {"{filter: a, local_prefix: $share/g/}", ".local_prefix: a bridge cannot use a shared"},
-      {"{filter: a, direction: in, remote_prefix: $share/g/}", ".remote_prefix: a bridge cannot"},
+      {"{filter: $share/g}", ".filter: is not a valid topic filter"},
+      {"{filter: $share/g/a, direction: both}", ".filter: receives what bridges[0].topics[1]"},
+      {"{filter: $share/g/$SYS/#, direction: in}", ".filter: incoming messages cannot be"},
       {"{filter: $SYS/#, direction: in}", ".filter: incoming messages cannot be published"},
       {"{filter: a, direction: both, local_prefix: $events/}", ".local_prefix: incoming messages"}};
   for (const auto& [rule, problem] : cases) {
@@ -191,8 +191,8 @@ TEST_F(BridgeProblems, NumbersOfBridgesAndRulesAreLimited) {
   }
   EXPECT_EQ(FindProblem(bridges), ":66: bridges[64]: exceeds the limit of 64 bridges");
   std::string rules = "bridges:\n- name: a\n  addresses: x\n  topics:\n";
-  for (int i = 0; i < 260; ++i) rules += "  - {filter: c}\n";
-  EXPECT_EQ(FindProblem(rules), ":261: bridges[0].topics[256]: exceeds the limit of 256 rules");
+  for (int i = 0; i < 2052; ++i) rules += "  - {filter: c}\n";
+  EXPECT_EQ(FindProblem(rules), ":2053: bridges[0].topics[2048]: exceeds the limit of 2048 rules");
 }
 
 }  // namespace

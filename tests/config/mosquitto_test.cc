@@ -254,6 +254,52 @@ TEST_F(MosquittoConf, TranslatesBridges) {
   EXPECT_EQ(settings.bridges[2].version, BridgeVersion::kAuto);
 }
 
+TEST_F(MosquittoConf, LocalCleansessionDefaultsToCleansession) {
+  const auto keeps = [&](const char* lines) {
+    return LoadValid(std::string(kBridgeLines) + lines).bridges.at(0).queue.keep_offline;
+  };
+  EXPECT_TRUE(keeps(""));
+  EXPECT_FALSE(keeps("cleansession true\n"));
+  EXPECT_FALSE(keeps("local_cleansession true\n"));
+  EXPECT_TRUE(keeps("local_cleansession false\ncleansession true\n"));
+}
+
+TEST_F(MosquittoConf, BridgeInsecureConcernsOnlyBridgesWithTls) {
+  const std::string lines = std::string(kBridgeLines) + "bridge_insecure true\n";
+  EXPECT_TRUE(LoadValid(lines).bridges.at(0).tls.verify_name);
+  EXPECT_FALSE(LoadValid(lines + "bridge_tls_use_os_certs true\n").bridges.at(0).tls.verify_name);
+}
+
+TEST_F(MosquittoConf, BridgeNamesStayDistinctWhateverTheirOrder) {
+  const auto load_names = [&](std::initializer_list<const char*> connections) {
+    std::string text;
+    for (const char* connection : connections) {
+      text.append("connection ").append(connection).append("\naddress r\ntopic a\n");
+    }
+    std::vector<std::string> names;
+    for (const Bridge& bridge : LoadValid(text).bridges) names.push_back(bridge.name);
+    return names;
+  };
+  EXPECT_THAT(load_names({"工", "x"}), ElementsAre("___", "x"));
+  const std::vector<std::string> names = load_names({"工", "仓", "___"});
+  ASSERT_THAT(names, ElementsAre(HasSubstr("___-"), HasSubstr("___-"), "___"));
+  EXPECT_THAT(load_names({"仓", "工"}), ElementsAre(names[1], names[0]));
+}
+
+TEST_F(MosquittoConf, AClientIdWithAWildcardStaysOutOfTheStateTopic) {
+  const Settings settings = LoadValid(std::string(kBridgeLines) + "remote_clientid site+1\n");
+  EXPECT_EQ(settings.bridges.at(0).client_id, "site+1");
+  EXPECT_EQ(settings.bridges.at(0).state.topic, "$SYS/broker/connection/c/state");
+}
+
+TEST_F(MosquittoConf, PrefixesDoNotMapTheTopicsOfSharedSubscriptions) {
+  const Settings settings =
+      LoadValid(std::string(kBridgeLines) + "topic jobs/# in 1 l/ $share/g/\n");
+  EXPECT_EQ(settings.bridges.at(0).topics.at(1),
+            (BridgeTopic{"$share/g/jobs/#", BridgeDirection::kIn, 1}));
+  EXPECT_THAT(warnings, Contains(HasSubstr(":5: topic: as in Mosquitto")));
+}
+
 TEST_F(MosquittoConf, SecretsAreNeverShown) {
   const auto load = [&](const std::string& secret) {
     return LoadConf(std::string(kBridgeLines) + "remote_username u\nremote_password " + secret +

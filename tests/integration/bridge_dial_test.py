@@ -72,6 +72,14 @@ class TransportTest(BridgeCase):
         self.reload_bridges(local, make_bridge(make_url(remote.tls_port, "mqtts"), tls={**tls, "server_name": "central.test"}))
         self.await_state(local, b"1")
 
+    def test_without_verify_name_only_the_ca_counts(self):
+        authority = Authority(self.folder)
+        remote = self.start_tls_mosquitto(authority, san="DNS:central.test")
+        tls = {**self.make_client_tls(authority), "verify_name": False}
+        local = self.assert_rejects_certificate(remote, {**tls, "ca": Authority(self.folder, "other").cert})
+        self.reload_bridges(local, make_bridge(make_url(remote.tls_port, "mqtts"), tls=tls))
+        self.await_state(local, b"1")
+
     def test_tls_with_a_pre_shared_key(self):
         keys = self.write_file("keys", "plant-7:00112233445566778899aabbccddeeff\n")
         remote = self.make_mosquitto([f"psk_file {keys}"], tls={"psk_hint": "central", "use_identity_as_username": "true"})

@@ -114,13 +114,6 @@ class HandshakeTest(ScriptedCase):
         self.remote.accept().send_connack(0x84).close()
         self.assertEqual(self.remote.accept().connect.level, 4)
 
-    def test_overlapping_rules_do_not_run_on_a_remote_that_would_echo(self):
-        self.start_bridge(make_rule("out/#", "both"), queued=QUEUED)
-        self.refuse_version(5)
-        self.refuse_version(0x84)
-        self.assertEqual(self.remote.accept().connect.level, 5)
-        self.assertIn("overlap", self.await_log(self.local, FAILED)[0]["error"])
-
 
 class LimitsTest(ScriptedCase):
     def check_limits(self, connection):
