@@ -43,7 +43,7 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"persistent_client_expiration", Scope::kGlobal, Value::kWord},
   {"queue_qos0_messages", Scope::kGlobal, Value::kBoolean},
   {"retain_available", Scope::kGlobal, Value::kBoolean},
-  {"allow_duplicate_messages", Scope::kGlobal, Value::kBoolean, Support::kNoEffect, "overlapping subscriptions get one copy of a message", "false"},
+  {"allow_duplicate_messages", Scope::kGlobal, Value::kBoolean, Support::kNoEffect, "overlapping subscriptions get one copy of a message, unless their identifiers differ", "false"},
   {"enable_control_api", Scope::kGlobal, Value::kBoolean, Support::kNoEffect, "use ternctl or the admin API (admin.http)", "false"},
   {"global_max_clients", Scope::kGlobal, Value::kNumber, Support::kNoEffect, "the number of sessions is limited by node.memory only", "-1"},
   {"global_max_connections", Scope::kGlobal, Value::kNumber, Support::kNoEffect, "set max_connections for each listener", "-1"},

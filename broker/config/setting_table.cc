@@ -108,6 +108,8 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Maximum QoS for publishes and granted subscriptions."},
   {"mqtt.request_response", [](S& s) -> Field { return &s.mqtt.request_response; }, kPlain, {}, kRestart,
    "Send Response Information in CONNACK to MQTT 5.0 clients that request it."},
+  {"mqtt.copy_per_subscription_id", [](S& s) -> Field { return &s.mqtt.copy_per_subscription_id; }, kPlain, {}, kRestart,
+   "Send a client whose subscriptions overlap one copy of a message for each subscription identifier, as Node-RED needs. Otherwise one copy carries all identifiers."},
   {"mqtt.max_inflight", [](S& s) -> Field { return &s.mqtt.max_inflight; }, kPlain, {1, 65'535}, kRestart,
    "Maximum unacknowledged QoS 1 and 2 messages sent to a client that sets no Receive Maximum."},
   {"mqtt.receive_maximum", [](S& s) -> Field { return &s.mqtt.receive_maximum; }, kPlain, {1, 65'535}, kRestart,

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/session/client.h"
+#include "broker/session/merge_copies.h"
 #include "broker/session/sessions.h"
 
 namespace tern::session {
@@ -98,26 +99,36 @@ void Fanout::DeliverMerged(Publication& publication, std::span<const SlotPick> s
   identifiers_.clear();
   const bool has_floors = ConcernsFloors(publication);
   const RetainedVersion& version = publication.origin().version;
+  const bool per_identifier = sessions_.settings().copy_per_subscription_id;
+  bool has_second_copies = false;
   for (const SlotPick& pick : slots) {
     if (pick.shared()) continue;
     for (const Subscriber& subscriber : subscribers_.Find(pick.slot, stamp)) {
       Client& client = *subscriber.client;
       if (subscriber.no_local() && publication.origin().connection == client.handle()) continue;
       if (has_floors && !floors_.Admit({&client, pick.slot}, version)) continue;
+      const std::uint32_t only_identifier = per_identifier ? subscriber.identifier : 0;
       std::uint32_t place = client.merge_place();
-      if (place >= merged_.size() || merged_[place].client != &client) {
+      const bool is_first = place >= merged_.size() || merged_[place].client != &client;
+      if (is_first || merged_[place].only_identifier != only_identifier) {
         place = static_cast<std::uint32_t>(merged_.size());
-        client.SetMergePlace(place);
-        merged_.push_back({&client, mqtt::QoS::k0, false, 0, 0});
+        if (is_first) client.SetMergePlace(place);
+        has_second_copies |= !is_first;
+        merged_.push_back({&client, mqtt::QoS::k0, false, 0, 0, only_identifier});
       }
       Merged& merged = merged_[place];
       merged.qos = std::max(merged.qos, subscriber.qos());
       merged.retain_as_published |= subscriber.retain_as_published();
-      if (subscriber.identifier != 0) {
+      if (subscriber.identifier != 0 && !per_identifier) {
         ++merged.identifier_count;
         identifiers_.emplace_back(place, subscriber.identifier);
       }
     }
+  }
+  if (has_second_copies) {
+    MergeEqualCopies(merged_, [](const Merged& merged) {
+      return std::pair(merged.client->merge_place(), merged.only_identifier);
+    });
   }
   // Identifiers of one client side by side.
   std::stable_sort(identifiers_.begin(), identifiers_.end(),
@@ -137,6 +148,7 @@ void Fanout::DeliverMerged(Publication& publication, std::span<const SlotPick> s
     grant.retain = message.retain && merged.retain_as_published;
     grant.subscription_identifiers =
         std::span(sorted_identifiers_).subspan(merged.identifiers_from, merged.identifier_count);
+    if (merged.only_identifier != 0) grant.subscription_identifiers = {&merged.only_identifier, 1};
     merged.client->Deliver(publication, grant);
   }
 }

@@ -1,8 +1,9 @@
 // From matched slots to the ephemeral subscribers of one reactor.
 //
 // A client that several filters of its own match gets one copy, with the highest QoS and all its
-// subscription identifiers [MQTT-3.3.4-2] [MQTT-3.3.4-4]. Subscriber lists are plain vectors by
-// slot; the usual message (one slot) is delivered straight from the list. Home: the reactor.
+// subscription identifiers [MQTT-3.3.4-2] [MQTT-3.3.4-4], or one copy for each identifier with
+// mqtt.copy_per_subscription_id. Subscriber lists are plain vectors by slot; the usual message (one
+// slot) is delivered straight from the list. Home: the reactor.
 #pragma once
 
 #include <cstdint>
@@ -76,6 +77,7 @@ class Fanout final : public Subscribers, public HandoffReceiver {
     bool retain_as_published;
     std::uint32_t identifiers_from;  // into identifiers_
     std::uint32_t identifier_count;
+    std::uint32_t only_identifier;  // with mqtt.copy_per_subscription_id, instead of those
   };
 
   void DeliverOne(Publication& publication, const Subscriber& subscriber,

@@ -9,6 +9,9 @@ listeners:
 auth:
   # To add a user: ternctl passwd /etc/ternmq/passwd alice; systemctl reload ternmq
   password_file: passwd
+mqtt:
+  # Overlapping subscriptions get a copy each if they have identifiers. Node-RED loses messages otherwise.
+  copy_per_subscription_id: true
 # For a three-node cluster (install.md in the manual); identical on all nodes except for advertise and node.name:
 # cluster:
 #   listen: "0.0.0.0:7883"

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/replica/leader/placement.h"
+#include "broker/session/merge_copies.h"
 #include "broker/session/reserved_ids.h"
 
 namespace tern::replica {
@@ -43,6 +44,11 @@ void Publishing::Deliver(session::Publication& publication,
       Collect(publication, subscriber);
     }
   }
+  if (std::exchange(has_second_copies_, false)) {
+    session::MergeEqualCopies(copies_, [](const Copy& copy) {
+      return std::pair(copy.session->merge_place, copy.only_identifier);
+    });
+  }
   for (Copy& copy : copies_) DeliverCopy(publication, std::move(copy));
   for (const session::SlotPick& pick : slots) {
     if (pick.shared()) DeliverToMember(publication, pick, stamp);
@@ -79,15 +85,19 @@ void Publishing::Collect(const session::Publication& publication,
   LedSession& session = *subscriber.session;
   const session::SubscriptionOptions& options = subscriber.options;
   if (options.no_local && IsOf(publication, session.client)) return;  // [MQTT-3.8.3-3]
-  if (session.merge_mark != mark_) {
-    session.merge_mark = mark_;
-    session.merge_place = static_cast<std::uint32_t>(copies_.size());
-    copies_.push_back({&session, QoS::k0, false, {}, {}});
-  }
-  Copy& copy = copies_[session.merge_place];
+  const bool per_identifier = worker_.settings.copy_per_subscription_id;
+  const std::uint32_t only_identifier = per_identifier ? options.identifier : 0;
+  const bool is_first = std::exchange(session.merge_mark, mark_) != mark_;
+  const bool is_new = is_first || copies_[session.merge_place].only_identifier != only_identifier;
+  if (is_first) session.merge_place = static_cast<std::uint32_t>(copies_.size());
+  if (is_new) copies_.push_back({&session, QoS::k0, false, {}, {}, only_identifier});
+  has_second_copies_ |= is_new && !is_first;
+  Copy& copy = is_new ? copies_.back() : copies_[session.merge_place];
   copy.qos = std::max(copy.qos, options.qos);
   copy.retain_as_published |= options.retain_as_published;
-  if (options.identifier != 0) copy.identifiers.push_back(options.identifier);
+  if (options.identifier != 0 && (is_new || !per_identifier)) {
+    copy.identifiers.push_back(options.identifier);
+  }
 }
 
 void Publishing::DeliverToMember(session::Publication& publication, session::SlotPick pick,

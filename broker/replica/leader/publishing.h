@@ -55,6 +55,7 @@ class Publishing {
     bool retain_as_published;
     std::string_view group;
     std::vector<std::uint32_t> identifiers;
+    std::uint32_t only_identifier = 0;  // with mqtt.copy_per_subscription_id
   };
 
   // The message is the client's own, for No Local.
@@ -77,6 +78,7 @@ class Publishing {
   group::Urgency urgency_ = group::Urgency::kNow;
   std::string_view publisher_;
   std::vector<Copy> copies_;
+  bool has_second_copies_ = false;  // a session is in `copies_` more than once
   // By shard, of the message in hand; `touched_` are the shards that have some.
   struct ShardTargets {
     ShardLeader* shard = nullptr;
