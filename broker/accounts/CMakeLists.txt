@@ -2,7 +2,9 @@ tern_library(tern_accounts
   SOURCES
     change.cc
     deletion.cc
+    dynsec_import.cc
     encoding.cc
+    import_plan.cc
     replica.cc
     validation.cc
   DEPS tern_base tern_table tern_raft tern_group tern_directory tern_life tern_mqtt tern_auth)

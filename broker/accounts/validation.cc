@@ -4,7 +4,7 @@
 #include <array>
 
 #include "broker/auth/password_file.h"
-#include "broker/mqtt/topic.h"
+#include "broker/auth/shared_groups.h"
 #include "broker/mqtt/utf8.h"
 
 namespace tern::accounts {
@@ -81,7 +81,7 @@ class Validator {
       if (rules->size() > kRulesMax) ReportTooMany(kRulesMax, "rules");
       for (const auth::AccessRule& rule : *rules) {
         CheckText("a topic filter", rule.filter, kFilterBytesMax);
-        if (const char* const broken = mqtt::TopicFilterRule(rule.filter)) {
+        if (const char* const broken = auth::CheckRuleFilter(rule.filter)) {
           Report("\"" + rule.filter + "\" is not a valid topic filter: " + broken);
         }
       }

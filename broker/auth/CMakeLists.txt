@@ -12,12 +12,15 @@ tern_library(tern_auth
     acl_file.cc
     authority.cc
     base64.cc
+    dynsec_file.cc
+    dynsec_rules.cc
     exchange.cc
     file_providers.cc
     gate.cc
     http_answer.cc
     http_poster.cc
     http_provider.cc
+    json_tree.cc
     jwt.cc
     jwt_key_file.cc
     jwt_keys.cc
@@ -26,6 +29,7 @@ tern_library(tern_auth
     password_text.cc
     read_rules.cc
     scram.cc
+    shared_groups.cc
     worker_pool.cc
   DEPS tern_base tern_config tern_mqtt tern_net
   LIBS ${ARGON2_LIBRARY} CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)

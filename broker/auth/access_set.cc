@@ -4,10 +4,13 @@
 #include <openssl/x509_vfy.h>
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 #include "broker/auth/accounts.h"
+#include "broker/auth/dynsec_rules.h"
 #include "broker/auth/jwt_key_file.h"
+#include "broker/auth/shared_groups.h"
 #include "broker/auth/state_topic.h"
 #include "broker/mqtt/reserved_topics.h"
 #include "storage/base/text_file.h"
@@ -32,6 +35,7 @@ class Loader {
       LoadListenerFile(key + "acl_file", listeners[i].acl_file, ParseAcl, set_.listener_acls);
     }
     if (previous_ != nullptr) KeepDenialsOfBlankFiles(listeners);
+    if (!settings_.dynamic_security_file.empty()) LoadDynamicSecurity();
     if (settings_.jwt.enabled()) Jwt();
     CheckHttpCaFile();
     if (loaded_.problems.empty()) loaded_.set = std::make_shared<AccessSet>(std::move(set_));
@@ -102,6 +106,42 @@ class Loader {
     std::optional<File> file;
     Take(key, path, parse, file);
     if (file) files.emplace(MakeFileId(path), std::move(*file));
+  }
+
+  // The file's users are imported. What remains acts as an ACL file: it has the rules of anonymous
+  // clients, and denies everything to users that it does not know.
+  void LoadDynamicSecurity() {
+    const std::string& path = settings_.dynamic_security_file;
+    const auto json = Read("auth.dynamic_security_file", path);
+    if (!json) return;
+    dynsec::File file;
+    try {
+      file = dynsec::ParseFile(path, *json);
+    } catch (const std::runtime_error& error) {
+      loaded_.problems.emplace_back(error.what());
+      return;
+    }
+    const dynsec::Translation anonymous =
+        dynsec::TranslateRoles(file, file.anonymous_roles, !set_.open());
+    for (const std::string& difference : anonymous.differences) {
+      loaded_.warnings.push_back((path + ": anonymous clients: ").append(difference));
+    }
+    if (!set_.open()) {
+      loaded_.warnings.push_back(
+          path +
+          ": together with an ACL file, clients may get less access than in "
+          "Mosquitto, because a denial in either file overrides every grant");
+    }
+    if (!set_.acl) set_.acl.emplace();
+    for (const AccessRule& rule : anonymous.rules) {
+      if (IsGroupFilter(rule.filter)) {
+        set_.acl->users[kAnonymousGroupRules].Add(rule);
+        continue;
+      }
+      set_.acl->anonymous.Add(rule);
+      if (rule.access != Access::kDeny) continue;
+      for (auto& entry : set_.listener_acls) entry.second.anonymous.Add(rule);
+    }
   }
 
   void Jwt() {

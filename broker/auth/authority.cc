@@ -48,7 +48,8 @@ Authority::Authority(const config::Auth& settings, std::shared_ptr<const AccessS
     http_ = provider.get();
     chain_.push_back(std::move(provider));
   }
-  const bool names = hooked || passwords || http || settings_.jwt.enabled();
+  const bool names = hooked || passwords || http || settings_.jwt.enabled() ||
+                     !settings_.dynamic_security_file.empty();
   chain_.push_back(std::make_unique<AnonymousProvider>(!names));
 }
 

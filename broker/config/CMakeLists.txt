@@ -9,5 +9,6 @@ tern_library(tern_config
           check.cc command_line.cc field.cc known_keys.cc load.cc nearest_key.cc
           override_source.cc quantity.cc setting_table.cc show.cc version.cc yaml_source.cc
           convert.cc mosquitto_bridges.cc mosquitto_file.cc mosquitto_globals.cc mosquitto_host.cc
-          mosquitto_keys.cc mosquitto_listeners.cc mosquitto_source.cc mosquitto_translator.cc)
+          mosquitto_keys.cc mosquitto_listeners.cc mosquitto_plugins.cc mosquitto_source.cc
+          mosquitto_translator.cc)
 set_property(SOURCE version.cc APPEND PROPERTY COMPILE_DEFINITIONS TERN_VERSION="${PROJECT_VERSION}")

@@ -261,7 +261,7 @@ class Checker {
     if (std::ranges::any_of(settings_.hooks, &Hook::authenticate)) return true;
     const Auth& auth = settings_.auth;
     return !auth.password_file.empty() || !auth.scram_file.empty() || auth.jwt.enabled() ||
-           !auth.http.url.empty() ||
+           !auth.http.url.empty() || !auth.dynamic_security_file.empty() ||
            std::ranges::any_of(settings_.listeners, [](const Listener& listener) {
              return listener.tls.user_name != TlsUserName::kNone ||
                     !listener.tls.psk_file.empty() || !listener.password_file.empty();
@@ -276,6 +276,10 @@ class Checker {
     const std::string& url = settings_.auth.http.url;
     if (!url.empty() && !url.starts_with("http://") && !url.starts_with("https://")) {
       Add("auth.http.url", "expected a URL that begins with http:// or https://");
+    }
+    if (!settings_.auth.dynamic_security_file.empty() && settings_.cluster.formats != 0 &&
+        settings_.cluster.formats < 8) {
+      Add("cluster.formats", "must be at least 8 when auth.dynamic_security_file is set");
     }
     if (settings_.auth.jwt.user_claim.empty()) {
       Add("auth.jwt.user_claim", "expected the name of a claim");

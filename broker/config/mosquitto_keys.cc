@@ -12,9 +12,6 @@ using Support = MosquittoKey::Support;
 using Value = MosquittoKey::Value;
 
 // clang-format off
-constexpr std::string_view kNoPlugins =
-    "TernMQ loads no plugins. Remove this line, and use hooks (plugins.md) for your own logic, "
-    "`ternctl user import --dynsec FILE` for dynamic security (users.md), or password_file and acl_file";
 constexpr std::string_view kPluginOption = "TernMQ loads no plugins";
 constexpr std::string_view kNoEngines = "TernMQ uses no OpenSSL engines. Put a PEM key into keyfile, and remove this line";
 constexpr std::string_view kAlwaysSaved = "every change is on disk before it is acknowledged";
@@ -79,11 +76,11 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"auto_id_prefix", Scope::kSecurity, Value::kText},
   {"password_file", Scope::kSecurity, Value::kText},
   {"psk_file", Scope::kSecurity, Value::kText},
-  {"plugin", Scope::kGlobal, Value::kText, Support::kRefused, kNoPlugins},
-  {"auth_plugin", Scope::kGlobal, Value::kText, Support::kRefused, kNoPlugins},
-  {"global_plugin", Scope::kGlobal, Value::kText, Support::kRefused, kNoPlugins},
-  {"plugin_load", Scope::kGlobal, Value::kText, Support::kRefused, kNoPlugins},
-  {"plugin_use", Scope::kGlobal, Value::kText, Support::kRefused, kNoPlugins},
+  {"plugin", Scope::kSecurity, Value::kText},
+  {"global_plugin", Scope::kGlobal, Value::kText},
+  {"plugin_load", Scope::kGlobal, Value::kText},
+  {"plugin_use", Scope::kListener, Value::kText},
+  {"plugin_opt_config_file", Scope::kGlobal, Value::kText},
   {"plugin_opt_*", Scope::kGlobal, Value::kText, Support::kNoEffect, kPluginOption},
   {"auth_opt_*", Scope::kGlobal, Value::kText, Support::kNoEffect, kPluginOption},
   {"auth_plugin_deny_special_chars", Scope::kGlobal, Value::kText, Support::kNoEffect, kPluginOption},
@@ -182,6 +179,8 @@ constexpr MosquittoKey kMosquittoKeys[] = {
 
 constexpr std::pair<std::string_view, std::string_view> kMosquittoAliases[] = {
     {"addresses", "address"},
+    {"auth_opt_config_file", "plugin_opt_config_file"},
+    {"auth_plugin", "plugin"},
     {"clientid", "remote_clientid"},
     {"maximum_qos", "max_qos"},
     {"password", "remote_password"},

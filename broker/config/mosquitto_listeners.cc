@@ -17,7 +17,7 @@ bool NeedsListenerLine(const MosquittoOption& option) {
   const std::string_view key = option.key->name;
   return key == "listener_allow_anonymous" || key == "listener_auto_id_prefix" ||
          key == "websockets_origin" || key == "enable_proxy_protocol" ||
-         key == "accept_protocol_versions";
+         key == "accept_protocol_versions" || key == "plugin_use";
 }
 
 // Mosquitto 2.0 opens its default listener beside the others if one of that listener's settings

@@ -66,6 +66,7 @@ MosquittoSource ReadMosquittoSource(const std::string& path, std::string_view by
   const MosquittoFile file = ParseMosquittoFile(path, bytes, host, report);
   // A rejected line would cause misleading errors about what its section lacks.
   if (report.problems.empty()) {
+    TranslateMosquittoPlugins(file, source.assignments, report);
     TranslateMosquittoGlobals(file.global, source.assignments, report);
     TranslateMosquittoListeners(path, file, host, source.assignments, report);
     TranslateMosquittoBridges(file, host, source.assignments, report);
@@ -84,7 +85,8 @@ void CheckMosquittoPaths(const MosquittoSource& source, Loaded& loaded) {
     if (origin == loaded.origins.end() || origin->second != assignment.where) continue;
     if (key == "node.data_dir") {
       CheckDataDirectory(assignment, loaded);
-    } else if (key.ends_with(".password_file") || key.ends_with(".acl_file")) {
+    } else if (key.ends_with(".password_file") || key.ends_with(".acl_file") ||
+               key == "auth.dynamic_security_file") {
       CheckAccessFile(assignment, loaded);
     }
   }

@@ -57,6 +57,8 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Action when a client may not publish to its will's topic: reject the connection (close), or accept it without the will (drop), as Mosquitto does."},
   {"auth.scram_file", [](S& s) -> Field { return &s.auth.scram_file; }, kPath, {}, kRestart,
    "File of SCRAM-SHA-256 credentials for MQTT 5.0 enhanced authentication. Add users with ternctl passwd --scram. Reloaded on SIGHUP."},
+  {"auth.dynamic_security_file", [](S& s) -> Field { return &s.auth.dynamic_security_file; }, kPath, {}, kRestart,
+   "File of Mosquitto's dynamic security plugin. Its clients and roles are imported as run-time users and roles, unless those were ever changed. Its rules for anonymous clients stay in the file, and are reloaded on SIGHUP. Anything that no rule allows is denied."},
   {"auth.jwt.key_file", [](S& s) -> Field { return &s.auth.jwt.key_file; }, kPath, {}, kRestart,
    "Key that verifies passwords that are JWTs: a public key or certificate (PEM, DER, Base64 or JWK), several of them in PEM, or an HMAC secret of at least 32 bytes. Reloaded on SIGHUP."},
   {"auth.jwt.jwks_file", [](S& s) -> Field { return &s.auth.jwt.jwks_file; }, kPath, {}, kRestart,

@@ -16,6 +16,7 @@
 #include "broker/node/admin_port.h"
 #include "broker/node/configuration.h"
 #include "broker/node/damaged_data.h"
+#include "broker/node/dynamic_security.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/force_new_cluster.h"
 #include "broker/node/node.h"
@@ -148,6 +149,8 @@ int main(int argc, char** argv) {
   sources.environment = config::ProcessEnvironment();
   config::Loaded loaded = config::Load(sources);
   if (loaded.ok() && !command.force_new_cluster) tern::node::CheckTlsFiles(loaded);
+  if (loaded.ok() && !command.force_new_cluster)
+    tern::node::CheckDynamicSecurity(loaded, command.check);
   for (const std::string& problem : loaded.problems) std::cerr << problem << '\n';
   if (!loaded.ok()) return kConfiguration;
   if (command.force_new_cluster) {

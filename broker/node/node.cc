@@ -256,6 +256,10 @@ bool Node::Start(const std::function<bool()>& stopped) {
   disk_watch_->Begin();
   LogResourceLimits();
   if (cluster_ != nullptr && !JoinOthers(stopped)) return false;
+  if (!settings_.auth.dynamic_security_file.empty()) {
+    if (cluster_ == nullptr) store_.Start();
+    if (!ImportDynamicSecurity(stopped)) return false;
+  }
   OpenListeners();
   return true;
 }
@@ -376,7 +380,7 @@ void Node::OpenListeners() {
     std::thread([] {}).join();
     throw ListenError(error.what());
   }
-  if (cluster_ == nullptr) store_.Start();
+  if (cluster_ == nullptr && settings_.auth.dynamic_security_file.empty()) store_.Start();
   store_.loop().PostCall([] { admission::DeferPageRelease(); });
   calls_->Start();
   for (const auto& reactor : reactors_) {

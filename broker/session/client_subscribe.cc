@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/auth/shared_groups.h"
 #include "broker/hook/link.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/client.h"
@@ -118,6 +119,12 @@ Reason Client::CheckSubscription(const mqtt::Subscription& wanted) {
   const std::string_view filter = shared ? shared->filter : wanted.filter;
   if (mqtt::LevelCount(filter) > settings.max_topic_levels) return Reason::kTopicFilterInvalid;
   if (!sessions_.gate().Authorize(Who(), auth::Action::kSubscribe, filter)) {
+    return Reason::kNotAuthorized;
+  }
+  auth::Gate& gate = sessions_.gate();
+  if (shared &&
+      !auth::MayJoinGroup(*gate.access(), gate.accounts(), Who().identity(), wanted.filter)) {
+    gate.counters().denied_subscriptions.Add();
     return Reason::kNotAuthorized;
   }
   return Reason::kSuccess;

@@ -6,6 +6,7 @@ tern_test(accounts
     revocation_test.cc)
 
 if(TARGET ternmq AND TARGET ternctl)
+  tern_python_test(accounts.dynamic_security dynamic_security_test.py TIMEOUT 240 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
   tern_python_test(accounts.ownership ownership_test.py TIMEOUT 240 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
   tern_python_test(accounts.users users_test.py TIMEOUT 240 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
 endif()

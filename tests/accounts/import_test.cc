@@ -12,8 +12,8 @@
 namespace tern::accounts {
 namespace {
 
-TestAccounts LoadPlan(const ctl::ImportPlan& plan) {
-  ctl::ValidatePlan(plan);
+TestAccounts LoadPlan(const ImportPlan& plan) {
+  ValidatePlan(plan);
   std::vector<Edit> edits(plan.roles.begin(), plan.roles.end());
   edits.insert(edits.end(), plan.users.begin(), plan.users.end());
   TestAccounts accounts;
@@ -44,22 +44,53 @@ TEST(AccessFileImport, RefusesWhatItCannotKeep) {
   EXPECT_THROW((void)ctl::ConvertAccessFiles({}, "user a\ntopic x/%u\n"), std::runtime_error);
 }
 
-TEST(DynamicSecurityImport, RefusesWhatWouldWidenAccess) {
-  for (
-      const char* const json :
-      {"", "[]", "{}", R"({"clients": 1})", R"({"clients": [{"username": 1}]})",
-       R"({"clients": [], "anonymousGroup": "g"})",
-       R"({"clients": [], "defaultACLAccess": {"unsubscribe": false}})",
-       R"({"clients": [], "roles": [{"rolename": "r", "allowwildcardsubs": false}]})",
-       R"({"clients": [], "roles": [{"rolename": "r", "acls": [{"acltype": "new", "topic": "a"}]}]})",
-       R"({"clients": [], "roles": [{"rolename": "r", "acls": [{"acltype": "unsubscribePattern", "topic": "a"}]}]})"}) {
-    EXPECT_THROW((void)ctl::ConvertDynamicSecurity(json), std::runtime_error) << json;
+ImportPlan ConvertJson(const std::string& json) {
+  return ConvertDynamicSecurity("f", json, false);
+}
+
+TEST(DynamicSecurityImport, ErrorsNameLineAndKey) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"", "f:1: invalid JSON"},
+      {"{\n\"clients\": [\n}", "f:3: invalid JSON"},
+      {"[]", "f:1: expected an object"},
+      {"{}", "f:1: not a dynamic security file"},
+      {"{\n\"clients\": 1\n}", "f:2: clients: expected an array"},
+      {"{\"clients\": [\n{}]}", "f:2: username: is missing"},
+      {"{\"clients\": [{\"username\": \"a\"},\n{\"USERNAME\": \"a\"}]}",
+       "f:2: USERNAME: \"a\" is defined twice"}};
+  for (const auto& [json, expected] : cases) {
+    try {
+      (void)ConvertJson(json);
+      ADD_FAILURE() << json;
+    } catch (const std::runtime_error& error) {
+      EXPECT_TRUE(std::string(error.what()).starts_with(expected)) << error.what();
+    }
+  }
+}
+
+TEST(DynamicSecurityImport, TheFirstImportResumesAfterACrashAndIsNeverRepeated) {
+  ImportPlan plan;
+  for (int i = 0; i < 1500; ++i) plan.users.push_back({.name = std::to_string(i)});
+  const std::vector<Change> changes = PlanFirstImport(plan, {});
+  ASSERT_EQ(changes.size(), 4U);
+  for (std::size_t committed = 0; committed < changes.size(); ++committed) {
+    TestAccounts accounts;
+    for (std::size_t i = 0; i < committed; ++i) {
+      ASSERT_EQ(accounts.Apply(changes[i].edits), Result::Code::kOk);
+    }
+    ASSERT_TRUE(IsFirstImportDue(*accounts.state));
+    for (const Change& change : PlanFirstImport(plan, *accounts.state)) {
+      ASSERT_EQ(accounts.Apply(change.edits), Result::Code::kOk);
+    }
+    EXPECT_EQ(accounts.state->users.size(), 1500U);
+    EXPECT_FALSE(IsFirstImportDue(*accounts.state));
+    EXPECT_EQ(accounts.Apply(changes[1].edits), Result::Code::kNotFound);
   }
 }
 
 TEST(DynamicSecurityImport, ACatchAllDenialBehindGrantsIsExact) {
-  const ctl::ImportPlan plan = ctl::ConvertDynamicSecurity(R"({
-    "defaultACLAccess": {"publishClientReceive": true},
+  const ImportPlan plan = ConvertJson(R"({
+    "defaultACLAccess": {"publishClientReceive": true, "unsubscribe": true}, "changeIndex": 1,
     "clients": [{"username": "a", "clientid": "id", "disabled": true}, {"username": "b"}],
     "groups": [{"groupname": "g", "roles": [{"rolename": "r"}], "clients": [{"username": "a"}]}],
     "roles": [{"rolename": "r", "acls": [
@@ -157,7 +188,7 @@ TEST(DynamicSecurityImport, NeverGrantsMoreAndWarnsWhenItGrantsLess) {
   int exact = 0;
   for (int round = 0; round < 1000; ++round) {
     const PluginModel model(random);
-    const ctl::ImportPlan plan = ctl::ConvertDynamicSecurity(model.ToJson());
+    const ImportPlan plan = ConvertJson(model.ToJson());
     const bool warned = std::ranges::any_of(plan.warnings, [](const std::string& warning) {
       return warning.find("less access") != std::string::npos;
     });

@@ -44,9 +44,9 @@ void CheckRow(std::string_view value) {
 
 void CheckImport(std::string_view text) {
   try {
-    tern::ctl::ValidatePlan(text.starts_with('{')
-                                ? tern::ctl::ConvertDynamicSecurity(text)
-                                : tern::ctl::ConvertAccessFiles({}, std::string(text)));
+    accounts::ValidatePlan(
+        text.starts_with('{') ? accounts::ConvertDynamicSecurity("file", text, text.size() % 2 == 0)
+                              : tern::ctl::ConvertAccessFiles({}, std::string(text)));
   } catch (const std::runtime_error& error) {
     Expect(*error.what() != '\0', "a refusal has a reason");
   }

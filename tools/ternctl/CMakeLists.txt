@@ -4,8 +4,8 @@ find_package(nlohmann_json CONFIG REQUIRED)
 find_package(OpenSSL REQUIRED)
 
 # Converts the files of other brokers into run-time users. A library, so that tests can link it.
-add_library(ternctl_account_import STATIC account_import.cc dynamic_security.cc)
-target_link_libraries(ternctl_account_import PUBLIC tern_options tern_accounts PRIVATE nlohmann_json::nlohmann_json)
+add_library(ternctl_account_import STATIC account_import.cc)
+target_link_libraries(ternctl_account_import PUBLIC tern_options tern_accounts)
 
 add_executable(ternctl
   account_commands.cc account_transfer.cc

@@ -116,10 +116,16 @@ void UploadPlan(const AdminPort& port, const ImportPlan& plan, bool replace) {
 
 Answer ImportUsers(const AdminPort& port, const AccountArguments& arguments, Output output) {
   const auto dynsec = ReadImportFile(arguments.dynsec_file);
-  const ImportPlan plan = dynsec ? ConvertDynamicSecurity(*dynsec)
-                                 : ConvertAccessFiles(ReadImportFile(arguments.password_file),
-                                                      ReadImportFile(arguments.acl_file));
-  ValidatePlan(plan);
+  ImportPlan plan = dynsec ? accounts::ConvertDynamicSecurity(arguments.dynsec_file, *dynsec, false)
+                           : ConvertAccessFiles(ReadImportFile(arguments.password_file),
+                                                ReadImportFile(arguments.acl_file));
+  if (dynsec) {
+    plan.warnings.emplace_back(
+        "the rules for anonymous clients are not imported; set auth.dynamic_security_file to apply "
+        "them. Without it or auth.acl_file, any anonymous client that may connect may use every "
+        "topic");
+  }
+  accounts::ValidatePlan(plan);
   if (!arguments.dry_run) UploadPlan(port, plan, arguments.replace);
   Answer answer;
   for (const std::string& warning : plan.warnings) {

@@ -5,7 +5,6 @@
 #include <stdexcept>
 #include <utility>
 
-#include "broker/accounts/validation.h"
 #include "broker/auth/acl_file.h"
 #include "broker/auth/password_text.h"
 
@@ -78,20 +77,6 @@ ImportPlan ConvertAccessFiles(const std::optional<std::string>& passwords,
     plan.users.push_back(std::move(user));
   }
   return plan;
-}
-
-void ValidatePlan(const ImportPlan& plan) {
-  const auto validate = [](const auto& edits, std::size_t limit, const char* what) {
-    if (edits.size() > limit) {
-      throw std::runtime_error("at most " + std::to_string(limit) + " " + what + " are supported");
-    }
-    for (const auto& edit : edits) {
-      const std::string problem = accounts::ValidateEdit(edit);
-      if (!problem.empty()) throw std::runtime_error(problem);
-    }
-  };
-  validate(plan.roles, accounts::kRolesMax, "roles");
-  validate(plan.users, accounts::kUsersMax, "users");
 }
 
 }  // namespace tern::ctl

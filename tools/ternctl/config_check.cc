@@ -5,6 +5,7 @@
 #include "broker/auth/access_set.h"
 #include "broker/config/convert.h"
 #include "broker/config/load.h"
+#include "broker/node/dynamic_security.h"
 #include "broker/node/tls_of.h"
 
 namespace tern::ctl {
@@ -23,6 +24,7 @@ Answer CheckConfiguration(const std::string& file, const std::vector<std::string
         auth::LoadAccess(loaded.settings.auth, loaded.settings.listeners);
     loaded.problems.insert(loaded.problems.end(), access.problems.begin(), access.problems.end());
     loaded.warnings.insert(loaded.warnings.end(), access.warnings.begin(), access.warnings.end());
+    if (access.set != nullptr) node::CheckDynamicSecurity(loaded, true);
   }
   Answer answer;
   answer.exit_code = loaded.ok() ? 0 : kFailed;

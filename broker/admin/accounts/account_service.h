@@ -50,9 +50,10 @@ class AccountService {
   // Waits up to a second until every reactor has applied `revision` to all of its clients. Returns
   // the revision for which that holds.
   [[nodiscard]] std::uint64_t AwaitEnforced(std::uint64_t revision) const;
+  // On a standalone node, starts the accounts' group and waits until its log is applied.
+  Outcome MaybeAddGroup();
 
  private:
-  Outcome MaybeAddGroup();
   // On the loop of group 0.
   void OnChange();
   // On the store's loop.

@@ -63,7 +63,8 @@ struct FilePaths {
   explicit FilePaths(const config::Settings& settings)
       : passwords(settings.auth.password_file),
         scram(settings.auth.scram_file),
-        acl(settings.auth.acl_file) {
+        acl(settings.auth.acl_file.empty() ? settings.auth.dynamic_security_file
+                                           : settings.auth.acl_file) {
     for (const config::Listener& listener : settings.listeners) {
       of_listeners[auth::MakeFileId(listener.password_file)] = listener.password_file;
       of_listeners[auth::MakeFileId(listener.acl_file)] = listener.acl_file;
@@ -103,7 +104,8 @@ void AddFileRules(const auth::AclFile& file, const std::string& path, FilePage& 
   };
   add("anonymous", "", file.anonymous);
   add("pattern", "", file.patterns);
-  for (const auto& [user, rules] : file.users) add("user", user, rules);
+  for (const auto& [user, rules] : file.users)
+    add(user.empty() ? "anonymous" : "user", user, rules);
 }
 
 void ListFileEntries(const auth::AccessSet& access, const FilePaths& paths, const FileBans&,

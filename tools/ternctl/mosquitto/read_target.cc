@@ -73,8 +73,8 @@ void ReadLimits(const NodeSettings& settings, Target& target) {
 }
 
 bool VerifiesOnAllListeners(const NodeSettings& settings) {
-  for (const char* key :
-       {"auth.password_file", "auth.jwt.key_file", "auth.jwt.jwks_file", "auth.http.url"}) {
+  for (const char* key : {"auth.password_file", "auth.jwt.key_file", "auth.jwt.jwks_file",
+                          "auth.http.url", "auth.dynamic_security_file"}) {
     if (!settings.GetText(key).empty()) return true;
   }
   for (std::size_t i = 0; settings.Has(fmt::format("hooks[{}].name", i)); ++i) {

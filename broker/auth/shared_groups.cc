@@ -1,0 +1,51 @@
+#include "broker/auth/shared_groups.h"
+
+#include <vector>
+
+#include "broker/auth/accounts.h"
+#include "broker/mqtt/topic.h"
+
+namespace tern::auth {
+namespace {
+
+std::vector<const RuleList*> ListGroupRuleSources(const AccessSet& set, const Accounts* accounts,
+                                                  std::string_view user_name) {
+  std::vector<const RuleList*> lists;
+  if (const User* const user = FindRestrictedUser(accounts, user_name)) {
+    lists.push_back(&user->rules);
+    for (const std::string& role : user->roles) lists.push_back(&accounts->roles.Find(role)->rules);
+  } else if (user_name.empty() && set.acl) {
+    const auto found = set.acl->users.find(kAnonymousGroupRules);
+    if (found != set.acl->users.end()) lists.push_back(&found->second);
+  }
+  return lists;
+}
+
+}  // namespace
+
+const char* CheckRuleFilter(std::string_view filter) noexcept {
+  return mqtt::TopicFilterRule(filter.substr(IsGroupFilter(filter) ? 1 : 0));
+}
+
+bool MayJoinGroup(const AccessSet& set, const Accounts* accounts, const Identity& identity,
+                  std::string_view subscription) {
+  const Names names = identity.names();
+  bool has_grants = false;
+  bool is_granted = false;
+  for (const RuleList* list : ListGroupRuleSources(set, accounts, names.user_name)) {
+    for (const AccessRule& rule : list->rules()) {
+      if (!IsGroupFilter(rule.filter) || rule.access == Access::kWrite) continue;
+      const std::optional<std::string> filter = FillPlaceholders(rule, names);
+      const bool covers = filter && Covers(*filter, subscription);
+      if (rule.access != Access::kDeny) {
+        has_grants = true;
+        is_granted = is_granted || covers;
+      } else if (covers) {
+        return false;
+      }
+    }
+  }
+  return is_granted || !has_grants;
+}
+
+}  // namespace tern::auth
