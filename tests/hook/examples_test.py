@@ -88,6 +88,8 @@ class Postgres(BrokerTest):
         cls.start_database()
         inserts = "".join("INSERT INTO vmq_auth_acl VALUES ('{}', '{}', '{}', crypt('{}', gen_salt('bf', 4)), '{}', '{}');"
                           .format(*row) for row in cls.ROWS)
+        inserts += """INSERT INTO vmq_auth_acl VALUES ('', '*', 'md5', crypt('any', gen_salt('md5')), '[]', '[]'),
+                                                      ('', '*', 'locked', '!', '[]', '[]');"""
         run([str(POSTGRES / "psql"), "-v", "ON_ERROR_STOP=1", "-f", str(PLUGINS / "postgres/schema.sql"), "-f", "-"],
             stdin_bytes=inserts.encode(), env={**cls.environment, "PGCLIENTENCODING": "UTF8"})
         address = f"unix:{folder}/hook.sock"
@@ -124,10 +126,19 @@ class Postgres(BrokerTest):
         self.assertEqual(self.connect("#", "alice", "any").publish_acked("u/alice/c1").reason, 0x87)
 
     def test_the_row_of_a_client_takes_precedence(self):
-        self.assert_denied("alice", "any", "special")
         client = self.connect("special", "alice", "own")
         self.assertLess(client.publish_acked("s").reason, 0x80)
         self.assertEqual(client.subscribe("#").reasons, [0x87])
+
+    def test_the_row_for_any_client_applies_if_only_its_password_fits(self):
+        self.assert_denied("alice", "own", "other")
+        client = self.connect("special", "alice", "any")
+        self.assertEqual([client.publish_acked(topic).reason < 0x80 for topic in ("u/alice/special", "s")], [True, False])
+
+    def test_other_crypt_hashes_are_checked_by_the_database(self):
+        self.connect("c", "md5", "any")
+        for user, password in (("md5", "wrong"), ("md5", b"\xff"), ("locked", "!")):
+            self.assert_denied(user, password)
 
     def test_client_text_is_data(self):
         self.assertEqual(self.connect("x' OR ''='", "o'hara", "pässword").publish_acked("t").reason, 0x87)

@@ -9,6 +9,7 @@ The database is named by libpq's variables: PGHOST, PGDATABASE, PGUSER, PGPASSWO
 # gRPC and the generated modules have no type annotations.
 # mypy: disable-error-code="import", allow-subclassing-any
 
+import hmac
 import logging
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -22,11 +23,11 @@ import hook_pb2 as pb
 import hook_pb2_grpc
 
 # TernMQ has no mount points. Admitting the users of other mount points would merge their topics.
-# A row for this client takes precedence over the one for any client.
+# As in VerneMQ, the first row whose password fits decides: this client's, then the one for any client.
 QUERY = """
     SELECT password, publish_acl, subscribe_acl FROM vmq_auth_acl
-    WHERE mountpoint = '' AND username = %s AND client_id IN (%s, '*')
-    ORDER BY client_id = '*' LIMIT 1
+    WHERE mountpoint = '' AND username = %s AND client_id IN (%s, '*') AND password IS NOT NULL
+    ORDER BY client_id = '*'
 """
 # Keys of a rule that the broker cannot enforce, with the value that restricts nothing.
 NEUTRAL = {"max_qos": 2, "allowed_retain": True, "modifiers": {}}
@@ -52,6 +53,20 @@ def convert_rules(acl: Any, access: int) -> list[Any]:
     return rules
 
 
+def check_password(database: Any, password: bytes, password_hash: str) -> bool:
+    """bcrypt is checked here. Other crypt() hashes need pgcrypto, so the database sees the password."""
+    try:
+        if password_hash.startswith("$2"):
+            return bool(bcrypt.checkpw(password, password_hash.encode()))
+        row = database.execute("SELECT crypt(%s, %s)", (password.decode(), password_hash)).fetchone()
+        return hmac.compare_digest(row[0].encode(), password_hash.encode())
+    except UnicodeDecodeError:
+        return False
+    except (ValueError, psycopg.DataError, psycopg.ProgrammingError, psycopg.errors.ExternalRoutineInvocationException) as error:
+        logging.error("skipped a row whose password hash is invalid or needs pgcrypto: %s", type(error).__name__)
+        return False
+
+
 class Hook(hook_pb2_grpc.HookServicer):
     def Authenticate(self, request: Any, context: Any) -> Any:
         client = request.client
@@ -61,17 +76,17 @@ class Hook(hook_pb2_grpc.HookServicer):
         try:
             # One connection per login needs no recovery after a restart of the database.
             with psycopg.connect(connect_timeout=2, autocommit=True, client_encoding="utf8") as database:
-                row = database.execute(QUERY, (client.user_name, client.client_id)).fetchone()
+                rows = database.execute(QUERY, (client.user_name, client.client_id)).fetchall()
+                row = next((row for row in rows if check_password(database, request.password, row[0])), None)
         except psycopg.Error as error:
             logging.error("database query failed: %s", error)
             context.abort(grpc.StatusCode.UNAVAILABLE, "the database query failed; see the plugin's log")
-        if row is None or row[0] is None:
+        if not rows:
             bcrypt.checkpw(request.password, DECOY_HASH)
+        if row is None:
             return denial
-        password_hash, publish_acl, subscribe_acl = row
+        _, publish_acl, subscribe_acl = row
         try:
-            if not bcrypt.checkpw(request.password, password_hash.encode()):
-                return denial
             rules = convert_rules(publish_acl, pb.Rule.WRITE) + convert_rules(subscribe_acl, pb.Rule.READ)
         except ValueError as error:
             logging.error("denied user %r, whose row cannot be used: %s", client.user_name, error)
