@@ -39,7 +39,17 @@ struct Assignment {
   return text.append(": ").append(sentence);
 }
 
-// Escapes control characters, which messages may quote from their source.
+// The origin of a listener that the command line opens.
+inline constexpr const char* kPortOption = "--port";
+inline constexpr std::string_view kPortOptionIgnored =
+    "--port has no effect, because this file defines a listener";
+
+// Web pages and word processors put it into text that is copied from them.
+inline constexpr std::string_view kNoBreakSpace = "\xC2\xA0";
+inline constexpr std::string_view kNoBreakSpaceAdvice =
+    "the line has a no-break space (U+00A0); replace it with an ordinary space";
+
+// Escapes control characters and no-break spaces, which messages may quote from their source.
 void MakeOneLineEach(std::vector<std::string>& sentences);
 
 // Reads up to 1 MiB. On failure, `problem` is a sentence without the path.
@@ -53,6 +63,10 @@ void ReadEnvironment(const Variables& environment, std::vector<Assignment>& assi
                      std::vector<std::string>& problems);
 void ReadSets(const std::vector<std::string>& sets, std::vector<Assignment>& assignments,
               std::vector<std::string>& problems);
+
+// For a file that has problems: names the first no-break space that stands in place of syntax.
+void ReportYamlNoBreakSpace(const std::filesystem::path& file, std::string_view bytes,
+                            std::vector<std::string>& problems);
 
 // `key` gets a value in YAML syntax that is not in a file: "[{bind: ...}]" or a plain text.
 void ReadYamlValue(std::string_view key, const std::string& value, const std::string& where,

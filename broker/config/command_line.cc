@@ -30,17 +30,35 @@ CommandLine ParseCommandLine(int argc, const char* const* argv, std::string_view
   CLI::App app("TernMQ, a clustered MQTT broker", "ternmq");
   app.footer(kFooter);
   std::string config;
+  bool verbose = false;
   bool version = false;
   bool help_config = false;
-  CLI::Option* config_option =
-      app.add_option("-c,--config", config, "Configuration file: YAML or mosquitto.conf")
-          ->type_name("FILE");
+  CLI::Option* config_option = app.add_option("-c,--config,--config-file", config,
+                                              "Configuration file: YAML or mosquitto.conf")
+                                   ->type_name("FILE");
   app.add_option("--set", result.sets, "Override one configuration key; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
-  CLI::Option* check = app.add_flag(
-      "--check", result.check, "Validate the configuration, print the effective settings and exit");
+  app.add_option("-p,--port", result.ports,
+                 "Listen on this port of the loopback address, unless the file defines a listener; "
+                 "may be repeated")
+      ->type_name("PORT")
+      ->check(CLI::Range(1, UINT16_MAX).description(""))
+      ->allow_extra_args(false)
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+  app.add_flag("-v,--verbose", verbose, "The same as --set log.level=debug");
+  app.add_flag_callback(
+         "-d,--daemon",
+         [] {
+           throw CLI::ValidationError(
+               "--daemon",
+               "TernMQ stays in the foreground; run it with systemd, or remove the option");
+         })
+      ->group("");
+  CLI::Option* check =
+      app.add_flag("--check", result.check,
+                   "Report what would stop the start, print the effective settings and exit");
   CLI::Option* force =
       app.add_flag("--force-new-cluster", result.force_new_cluster,
                    "After a permanent loss of quorum: show what a new cluster made of this stopped "
@@ -62,6 +80,7 @@ CommandLine ParseCommandLine(int argc, const char* const* argv, std::string_view
     return result;
   }
   if (config_option->count() > 0) result.config = config;
+  if (verbose) result.sets.insert(result.sets.begin(), "log.level=debug");
   if (version || help_config) {
     result.exit_code = 0;
     result.output =

@@ -1,9 +1,10 @@
 // The arguments of ternmq.
 //
 //   ternmq [--config FILE] [--set KEY=VALUE]... [--check] [--version] [--help] [--help-config]
-//          [--force-new-cluster [--accept-data-loss]]
+//          [--port PORT]... [--verbose] [--force-new-cluster [--accept-data-loss]]
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,7 +14,8 @@ namespace tern::config {
 
 struct CommandLine {
   std::optional<std::string> config;  // --config
-  std::vector<std::string> sets;      // --set, in order
+  std::vector<std::string> sets;      // --set, in order, after what --verbose stands for
+  std::vector<std::uint16_t> ports;   // --port
   bool check = false;                 // --check: read the configuration, say what is wrong, leave
   bool force_new_cluster = false;
   bool accept_data_loss = false;

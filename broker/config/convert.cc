@@ -119,6 +119,8 @@ Converted ConvertMosquittoText(const std::string& path, std::string_view bytes,
     yaml = FormatGivenSettings(loaded);
     AppendCheckResults(loaded);
   }
+  // These lines are missing in the output.
+  loaded.warnings.insert(loaded.warnings.end(), loaded.notes.begin(), loaded.notes.end());
   MakeOneLineEach(loaded.problems);
   MakeOneLineEach(loaded.warnings);
   return {std::move(yaml), std::move(loaded.problems), std::move(loaded.warnings)};

@@ -61,9 +61,10 @@ constexpr std::array kSharedStrategies{
     Word<SharedStrategy>{"hash_topic", SharedStrategy::kHashTopic},
     Word<SharedStrategy>{"local_first", SharedStrategy::kLocalFirst}};
 constexpr std::array kLevels{
-    Word<log::Level>{"trace", log::Level::kTrace}, Word<log::Level>{"debug", log::Level::kDebug},
-    Word<log::Level>{"info", log::Level::kInfo},   Word<log::Level>{"warn", log::Level::kWarn},
-    Word<log::Level>{"error", log::Level::kError}, Word<log::Level>{"off", log::Level::kOff}};
+    Word<log::Level>{"trace", log::Level::kTrace},  Word<log::Level>{"debug", log::Level::kDebug},
+    Word<log::Level>{"info", log::Level::kInfo},    Word<log::Level>{"warn", log::Level::kWarn},
+    Word<log::Level>{"warning", log::Level::kWarn}, Word<log::Level>{"error", log::Level::kError},
+    Word<log::Level>{"off", log::Level::kOff}};
 constexpr std::array kFormats{Word<log::Format>{"text", log::Format::kText},
                               Word<log::Format>{"json", log::Format::kJson}};
 // Of several words for one value, the first is shown.

@@ -1,5 +1,6 @@
 #include "broker/config/load.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +14,29 @@
 #include "broker/config/mosquitto_source.h"
 
 namespace tern::config {
+namespace {
+
+// As in Mosquitto, -p only replaces the listener that a file without listeners gets.
+void AssignPortOptions(const std::vector<std::uint16_t>& ports, std::vector<Assignment>& file,
+                       Loaded& loaded) {
+  if (ports.empty()) return;
+  const auto listener = std::ranges::find_if(
+      file, [](const Assignment& assignment) { return assignment.key.starts_with("listeners"); });
+  if (listener != file.end()) {
+    loaded.warnings.push_back(Problem(listener->where, "", kPortOptionIgnored));
+    return;
+  }
+  file.push_back({"listeners", Assignment::Kind::kList, "", {}, kPortOption});
+  for (std::size_t i = 0; i < ports.size(); ++i) {
+    file.push_back({"listeners[" + std::to_string(i) + "].bind",
+                    Assignment::Kind::kScalar,
+                    "127.0.0.1:" + std::to_string(ports[i]),
+                    {},
+                    kPortOption});
+  }
+}
+
+}  // namespace
 
 // Sentences quote what they are about: a value with a line end in it, or the character that the
 // YAML library did not like.
@@ -27,6 +51,7 @@ void MakeOneLineEach(std::vector<std::string>& sentences) {
       } else {
         line += c;
       }
+      if (line.ends_with(kNoBreakSpace)) line.replace(line.size() - 2, 2, "\\u00a0");
     }
     sentence = std::move(line);
   }
@@ -43,23 +68,31 @@ Loaded Load(const Sources& sources) {
     if (!text) {
       loaded.problems.push_back(Problem(path.string(), "", problem));
     } else if (IsMosquittoConfiguration(path, *text)) {
-      mosquitto = ReadMosquittoSource(path.string(), *text, InspectMosquittoHost(), loaded);
+      MosquittoHost host = InspectMosquittoHost();
+      host.local_ports = sources.ports;
+      mosquitto = ReadMosquittoSource(path.string(), *text, host, loaded);
+      Apply(mosquitto.assignments, loaded);
     } else {
       ReadYamlText(path, *text, file, loaded.problems);
+      AssignPortOptions(sources.ports, file, loaded);
+      Apply(file, loaded);
+      if (!loaded.ok()) ReportYamlNoBreakSpace(path, *text, loaded.problems);
     }
+  } else {
+    AssignPortOptions(sources.ports, file, loaded);
+    Apply(file, loaded);
   }
   ReadEnvironment(sources.environment, environment, loaded.problems);
   ReadSets(sources.sets, sets, loaded.problems);
-  Apply(file, loaded);
-  Apply(mosquitto.assignments, loaded);
   Apply(environment, loaded);
   Apply(sets, loaded);
-  CheckMosquittoPaths(mosquitto, loaded);
+  FinishMosquittoSource(mosquitto, loaded);
   FinishAndCheckHooks(loaded);  // first: it finds out whether a hook authenticates
   FinishAndCheck(loaded, sources.file.has_value());
   FinishAndCheckBridges(loaded);
   MakeOneLineEach(loaded.problems);
   MakeOneLineEach(loaded.warnings);
+  MakeOneLineEach(loaded.notes);
   return loaded;
 }
 

@@ -28,6 +28,7 @@ struct Sources {
   std::optional<std::filesystem::path> file = std::nullopt;
   std::vector<std::string> sets = {};  // "mqtt.max_inflight=64", in the order of the command line
   Variables environment = {};          // all of it; only names with TERNMQ_ in front are looked at
+  std::vector<std::uint16_t> ports = {};  // -p: loopback listeners, unless the file has listeners
 };
 
 struct Loaded {
@@ -36,6 +37,8 @@ struct Loaded {
   std::vector<std::string> problems;
   // What is allowed but probably not meant; to be logged.
   std::vector<std::string> warnings;
+  // What needs no action, such as a line of a mosquitto.conf that matters to no client.
+  std::vector<std::string> notes;
   // Key to where its value came from ("ternmq.yaml:12", "environment TERNMQ_...", "--set");
   // a key that is not here has its default.
   std::map<std::string, std::string> origins;

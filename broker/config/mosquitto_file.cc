@@ -40,6 +40,18 @@ std::optional<std::string_view> FindChoice(std::string_view choices, std::string
   return std::nullopt;
 }
 
+// Whether each line with this key adds something, instead of replacing a value.
+bool IsRepeatableKey(std::string_view key) {
+  return key == "log_type" || key == "log_dest" || key == "websockets_origin" || key == "topic" ||
+         key == "address" || key.ends_with('*') || key.find("plugin") != std::string_view::npos;
+}
+
+// Whether the key names a file that decides who may connect, or do what.
+bool IsAccessFileKey(std::string_view key) {
+  return key == "acl_file" || key == "password_file" || key == "psk_file" || key == "cafile" ||
+         key == "capath" || key == "crlfile";
+}
+
 class MosquittoParser {
  public:
   MosquittoParser(const MosquittoHost& host, MosquittoReport& report)
@@ -84,7 +96,7 @@ class MosquittoParser {
     const auto key_end = std::ranges::find_if_not(name, IsKeyCharacter);
     option.written_key = std::string(name.begin(), key_end).substr(0, kShownWordBytes);
     if (option.key == nullptr) {
-      ReportUnknownKey(option);
+      ReportUnknownKey(option, name);
       return;
     }
     if (!ParseOptionValue(line, option)) return;
@@ -92,11 +104,34 @@ class MosquittoParser {
     if (option.key->name == "include_dir") {
       IncludeDirectory(option, position);
     } else if (MosquittoSection* section = SelectSection(option, position)) {
+      ReportReplacedValue(*section, option);
       section->options.push_back(std::move(option));
     }
   }
 
-  void ReportUnknownKey(const MosquittoOption& option) {
+  // Mosquitto 2.0 refuses a second text value, and takes the last number or boolean.
+  void ReportReplacedValue(const MosquittoSection& section, const MosquittoOption& option) {
+    const MosquittoKey& key = *option.key;
+    if (key.support != MosquittoKey::Support::kTranslated || IsRepeatableKey(key.name)) return;
+    const MosquittoOption* earlier = section.Find(key.name);
+    if (earlier == nullptr || earlier->text == option.text) return;
+    const std::string advice =
+        key.scope == MosquittoKey::Scope::kSecurity && !per_listener_
+            ? " for all listeners; remove one line, or put \"per_listener_settings true\" first to "
+              "give each listener its own"
+            : "; remove one line";
+    if (IsAccessFileKey(key.name)) {
+      report_.AddProblem(option, "is already set in " + earlier->where + advice);
+    } else {
+      report_.AddWarning(option, "replaces the value of " + earlier->where + advice);
+    }
+  }
+
+  void ReportUnknownKey(const MosquittoOption& option, std::string_view first_word) {
+    if (first_word.find(kNoBreakSpace) != std::string_view::npos) {
+      report_.AddProblem(option, kNoBreakSpaceAdvice);
+      return;
+    }
     if (option.written_key.empty() || FindMosquittoKey(option.written_key) != nullptr) {
       report_.AddProblem(option, "expected a key, a space and a value, as in \"listener 1883\"");
       return;
@@ -165,6 +200,8 @@ class MosquittoParser {
     if (EqualsIgnoringCase(option.text, key.harmless)) return;
     if (key.support == MosquittoKey::Support::kNoEffect) {
       report_.AddWarning(option, "has no effect: " + std::string(key.advice));
+    } else if (key.support == MosquittoKey::Support::kIgnored) {
+      report_.AddNote(option, "has no effect: " + std::string(key.advice));
     } else if (key.support == MosquittoKey::Support::kRefused) {
       report_.AddProblem(option, "is not supported: " + std::string(key.advice));
     }
@@ -262,6 +299,12 @@ void MosquittoReport::AddProblem(const MosquittoOption& option, std::string_view
 void MosquittoReport::AddWarning(const MosquittoOption& option, std::string_view sentence) {
   if (warned_keys_.insert(option.key->name).second) {
     warnings.push_back(Problem(option.where, option.written_key, sentence));
+  }
+}
+
+void MosquittoReport::AddNote(const MosquittoOption& option, std::string_view sentence) {
+  if (noted_keys_.insert(option.key->name).second) {
+    notes.push_back(Problem(option.where, option.written_key, sentence));
   }
 }
 

@@ -51,12 +51,16 @@ class MosquittoReport {
   void AddProblem(const MosquittoOption& option, std::string_view sentence);
   // Only the first warning about each key is kept.
   void AddWarning(const MosquittoOption& option, std::string_view sentence);
+  // Likewise.
+  void AddNote(const MosquittoOption& option, std::string_view sentence);
 
   std::vector<std::string> problems;
   std::vector<std::string> warnings;
+  std::vector<std::string> notes;
 
  private:
   std::set<std::string_view> warned_keys_;
+  std::set<std::string_view> noted_keys_;
 };
 
 // Decides by the first line that is not a comment: `key value` is Mosquitto's, `key:` is YAML. The

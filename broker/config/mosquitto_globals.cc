@@ -4,6 +4,7 @@
 
 #include "broker/config/mosquitto_translator.h"
 #include "broker/mqtt/protocol.h"
+#include "storage/base/text_file.h"
 
 namespace tern::config {
 namespace {
@@ -11,6 +12,24 @@ namespace {
 constexpr std::int64_t kSessionExpiryNever = mqtt::kSessionNeverExpires;
 // With less, an idle node would already apply backpressure.
 constexpr std::int64_t kUsableMemoryLimitMin = std::int64_t{256} << 20U;
+
+constexpr std::int64_t kMosquittoInflight = 20;
+constexpr std::int64_t kMosquittoQueued = 1000;
+constexpr std::int64_t kInflightLimitMax = 65'535;
+constexpr std::int64_t kQueuedLimitMax = 100'000'000;
+
+// Mosquitto keeps the messages in flight beside the queue, but a durable queue includes them.
+void TranslateDurableQueueLimit(const MosquittoSection& global, AssignmentWriter& out) {
+  const MosquittoOption* queued = global.Find("max_queued_messages");
+  const MosquittoOption* inflight = global.Find("max_inflight_messages");
+  std::int64_t limit = queued != nullptr ? queued->number : kMosquittoQueued;
+  if (limit <= 0 || limit > kQueuedLimitMax) return;
+  // An unlimited window adds nothing: it would lift the limit of offline sessions too.
+  limit += inflight != nullptr ? std::clamp<std::int64_t>(inflight->number, 0, kInflightLimitMax)
+                               : kMosquittoInflight;
+  out.Set("mqtt.durable_queue_messages", std::to_string(std::min(limit, kQueuedLimitMax)),
+          queued != nullptr ? queued->origin() : kMosquittoDefault);
+}
 
 void TranslateMessageLimits(const MosquittoSection& global, AssignmentWriter& out) {
   const auto limit = [&](std::string_view key, std::string_view theirs, std::int64_t min,
@@ -21,8 +40,9 @@ void TranslateMessageLimits(const MosquittoSection& global, AssignmentWriter& ou
   };
   constexpr std::int64_t kQueueBytesMax = std::int64_t{1} << 40U;
   limit("mqtt.max_packet_size", "max_packet_size", 128, mqtt::kMaxPacketSize, mqtt::kMaxPacketSize);
-  limit("mqtt.max_inflight", "max_inflight_messages", 1, 65'535, 20);
-  limit("mqtt.max_queued_messages", "max_queued_messages", 1, 100'000'000, 1000);
+  limit("mqtt.max_inflight", "max_inflight_messages", 1, kInflightLimitMax, kMosquittoInflight);
+  limit("mqtt.max_queued_messages", "max_queued_messages", 1, kQueuedLimitMax, kMosquittoQueued);
+  TranslateDurableQueueLimit(global, out);
   limit("mqtt.max_queued_bytes", "max_queued_bytes", 1024, kQueueBytesMax, kQueueBytesMax);
   // Preallocated segments for the largest packet would take 650 MiB on an empty node.
   out.Set("storage.grow_segments", "true", kMosquittoDefault);
@@ -83,6 +103,23 @@ void TranslateLogLevel(const MosquittoSection& global, AssignmentWriter& out) {
   if (selected != nullptr) out.Set("log.level", kLevelNames[level], selected->origin());
 }
 
+// `none` cancels the destinations before it.
+void TranslateLogDestinations(const MosquittoSection& global, AssignmentWriter& out,
+                              MosquittoReport& report) {
+  for (const MosquittoOption* option : global.FindAll("log_dest")) {
+    std::string_view rest = option->text;
+    const std::string_view destination = TakeWord(rest);
+    if (EqualsIgnoringCase(destination, "none")) {
+      if (option == global.Find("log_dest")) out.Set("log.level", "off", option->origin());
+    } else if (EqualsIgnoringCase(destination, "topic")) {
+      report.AddWarning(*option, "has no effect: TernMQ publishes no log under $SYS/broker/log");
+    } else if (!EqualsIgnoringCase(destination, "stderr")) {
+      report.AddNote(*option,
+                     "has no effect: TernMQ logs to stderr, which systemd and Docker collect");
+    }
+  }
+}
+
 }  // namespace
 
 void TranslateMosquittoGlobals(const MosquittoSection& global, std::vector<Assignment>& assignments,
@@ -97,6 +134,7 @@ void TranslateMosquittoGlobals(const MosquittoSection& global, std::vector<Assig
   TranslateSessionExpiry(global, out, report);
   TranslateMemoryLimit(global, out, report);
   TranslateLogLevel(global, out);
+  TranslateLogDestinations(global, out, report);
   // 65535 is the default of early 2.0 releases, which also accept a disabled keep alive.
   if (!global.HasValue("max_keepalive", "65535")) {
     out.Copy("mqtt.max_keepalive", global.Find("max_keepalive"));

@@ -2,6 +2,7 @@
 // their own, so that they touch neither DNS nor the file system.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -22,6 +23,8 @@ struct MosquittoHost {
   // The *.conf files of a directory, in any order. Sets `problem` on failure.
   std::function<std::vector<File>(const std::string& directory, std::string& problem)>
       read_directory;
+  // From -p: the ports of a file without listeners. Empty: 1883.
+  std::vector<std::uint16_t> local_ports = {};
 };
 
 // This machine. The functions block.

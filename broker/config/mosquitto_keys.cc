@@ -15,7 +15,6 @@ using Value = MosquittoKey::Value;
 constexpr std::string_view kPluginOption = "TernMQ loads no plugins";
 constexpr std::string_view kNoEngines = "TernMQ uses no OpenSSL engines. Put a PEM key into keyfile, and remove this line";
 constexpr std::string_view kAlwaysSaved = "every change is on disk before it is acknowledged";
-constexpr std::string_view kLogsToStderr = "TernMQ logs to stderr, which systemd and Docker collect";
 constexpr std::string_view kTimestamps = "log lines always have an ISO 8601 timestamp";
 constexpr std::string_view kLogType = "log_type selects what is logged";
 constexpr std::string_view kAlwaysConnected = "a bridge always connects, and reconnects after a failure";
@@ -45,11 +44,11 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"global_max_clients", Scope::kGlobal, Value::kNumber, Support::kNoEffect, "the number of sessions is limited by node.memory only", "-1"},
   {"global_max_connections", Scope::kGlobal, Value::kNumber, Support::kNoEffect, "set max_connections for each listener", "-1"},
   {"max_inflight_bytes", Scope::kGlobal, Value::kNumber, Support::kNoEffect, "max_inflight_messages and mqtt.output_high_water limit unacknowledged output", "0"},
-  {"packet_buffer_size", Scope::kGlobal, Value::kText, Support::kNoEffect, "buffers are sized automatically"},
-  {"pid_file", Scope::kGlobal, Value::kText, Support::kNoEffect, "TernMQ stays in the foreground and writes no PID file"},
+  {"packet_buffer_size", Scope::kGlobal, Value::kText, Support::kIgnored, "buffers are sized automatically"},
+  {"pid_file", Scope::kGlobal, Value::kText, Support::kIgnored, "TernMQ stays in the foreground and writes no PID file"},
   {"retain_expiry_interval", Scope::kGlobal, Value::kText, Support::kNoEffect, "expired retained messages are never delivered"},
-  {"retry_interval", Scope::kGlobal, Value::kText, Support::kNoEffect, "messages are resent after a reconnect only"},
-  {"set_tcp_nodelay", Scope::kGlobal, Value::kText, Support::kNoEffect, "TCP_NODELAY is always set"},
+  {"retry_interval", Scope::kGlobal, Value::kText, Support::kIgnored, "messages are resent after a reconnect only"},
+  {"set_tcp_nodelay", Scope::kGlobal, Value::kText, Support::kIgnored, "TCP_NODELAY is always set"},
   {"upgrade_outgoing_qos", Scope::kGlobal, Value::kBoolean, Support::kNoEffect, "a message is never delivered with a higher QoS than it was published with", "false"},
   {"user", Scope::kGlobal, Value::kText, Support::kNoEffect, "TernMQ keeps the user that starts it, even root; set User= in the systemd unit"},
 
@@ -57,17 +56,17 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"persistence_location", Scope::kGlobal, Value::kText},
   {"persistence_file", Scope::kGlobal, Value::kText},
   {"persistence", Scope::kGlobal, Value::kBoolean, Support::kNoEffect, "sessions and retained messages are always stored, in node.data_dir", "true"},
-  {"autosave_interval", Scope::kGlobal, Value::kText, Support::kNoEffect, kAlwaysSaved},
-  {"autosave_on_changes", Scope::kGlobal, Value::kText, Support::kNoEffect, kAlwaysSaved},
+  {"autosave_interval", Scope::kGlobal, Value::kText, Support::kIgnored, kAlwaysSaved},
+  {"autosave_on_changes", Scope::kGlobal, Value::kText, Support::kIgnored, kAlwaysSaved},
 
   // Logging.
   {"log_type", Scope::kGlobal, Value::kWord, Support::kTranslated, "", "", "debug, error, warning, notice, information, subscribe, unsubscribe, websockets, internal, none, all"},
-  {"log_dest", Scope::kGlobal, Value::kWord, Support::kNoEffect, kLogsToStderr, "stderr"},
-  {"log_facility", Scope::kGlobal, Value::kText, Support::kNoEffect, kLogsToStderr},
-  {"log_timestamp", Scope::kGlobal, Value::kText, Support::kNoEffect, kTimestamps},
-  {"log_timestamp_format", Scope::kGlobal, Value::kText, Support::kNoEffect, kTimestamps},
-  {"connection_messages", Scope::kGlobal, Value::kText, Support::kNoEffect, kLogType},
-  {"websockets_log_level", Scope::kGlobal, Value::kText, Support::kNoEffect, kLogType},
+  {"log_dest", Scope::kGlobal, Value::kText},
+  {"log_facility", Scope::kGlobal, Value::kText, Support::kIgnored, "TernMQ logs to stderr"},
+  {"log_timestamp", Scope::kGlobal, Value::kText, Support::kIgnored, kTimestamps},
+  {"log_timestamp_format", Scope::kGlobal, Value::kText, Support::kIgnored, kTimestamps},
+  {"connection_messages", Scope::kGlobal, Value::kText, Support::kIgnored, kLogType},
+  {"websockets_log_level", Scope::kGlobal, Value::kText, Support::kIgnored, kLogType},
 
   // Authentication and access control.
   {"acl_file", Scope::kSecurity, Value::kText},
@@ -120,7 +119,7 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"use_identity_as_username", Scope::kListener, Value::kBoolean},
   {"use_subject_as_username", Scope::kListener, Value::kBoolean},
   {"tls_version", Scope::kListener, Value::kWord, Support::kTranslated, "", "", "tlsv1.3, tlsv1.2, tlsv1.1, tlsv1"},
-  {"dhparamfile", Scope::kListener, Value::kText, Support::kNoEffect, "key exchange uses elliptic curves"},
+  {"dhparamfile", Scope::kListener, Value::kText, Support::kIgnored, "key exchange uses elliptic curves"},
   {"disable_client_cert_date_checks", Scope::kListener, Value::kBoolean, Support::kRefused, "expired client certificates are always rejected. Renew them, and remove this line", "false"},
   {"tls_engine", Scope::kListener, Value::kText, Support::kRefused, kNoEngines},
   {"tls_engine_kpass_sha1", Scope::kListener, Value::kText, Support::kRefused, kNoEngines},

@@ -22,6 +22,7 @@ struct MosquittoKey {
   };
   enum class Support : std::uint8_t {
     kTranslated,
+    kIgnored,   // matters to no client: one note
     kNoEffect,  // one warning
     kRefused    // affects access control and cannot be honoured: an error
   };

@@ -64,8 +64,14 @@ class ListenerTranslator {
           Problem(path, "",
                   "has no listener line, so only this machine can connect; add \"listener 1883\" "
                   "and a password_file for other clients"));
-      TranslateListener(file_.default_listener, {});
+      if (host_.local_ports.empty()) TranslateListener(file_.default_listener, {});
+      for (const std::uint16_t port : host_.local_ports) {
+        TranslateListener(file_.default_listener, {nullptr, port});
+      }
     } else {
+      if (!host_.local_ports.empty()) {
+        report_.warnings.push_back(Problem(path, "", kPortOptionIgnored));
+      }
       TranslateDefaultListener();
     }
     TranslateAuth(out);
@@ -155,8 +161,8 @@ class ListenerTranslator {
     const bool tls = section.Find("certfile") != nullptr || section.Find("keyfile") != nullptr ||
                      section.Find("psk_hint") != nullptr;
     const bool websocket = section.HasValue("protocol", "websockets");
-    const std::string origin =
-        endpoint.line != nullptr ? endpoint.line->origin() : kMosquittoDefault;
+    std::string origin = host_.local_ports.empty() ? kMosquittoDefault : kPortOption;
+    if (endpoint.line != nullptr) origin = endpoint.line->origin();
     for (std::string& bind : ListBindAddresses(section, endpoint)) {
       AssignmentWriter out(assignments_, "listeners[" + std::to_string(count_++) + "].");
       out.Set("type", std::string(websocket ? "ws" : "mqtt").append(tls ? "s" : ""), origin);
@@ -215,8 +221,10 @@ class ListenerTranslator {
       return hosts;
     } else if (name.empty() || IsNumericAddress(name)) {
       return {name.empty() ? "*" : name};
-    } else if (IsHostName(name)) {
-      hosts = host_.resolve_name(name);
+    } else {
+      // Mosquitto passes the name to libwebsockets, which takes it for an interface.
+      if (section.HasValue("protocol", "websockets")) hosts = host_.resolve_interface(name);
+      if (hosts.empty() && IsHostName(name)) hosts = host_.resolve_name(name);
     }
     if (!host_.has_ipv6_loopback) std::erase(hosts, "::1");
     if (hosts.empty()) {

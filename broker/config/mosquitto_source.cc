@@ -49,6 +49,15 @@ void CheckAccessFile(const Assignment& assignment, Loaded& loaded) {
   loaded.problems.push_back(Problem(assignment.where, assignment.key, sentence));
 }
 
+// Mosquitto needs no directory unless it persists, so its users do not expect one.
+void NoteDefaultDataDirectory(Loaded& loaded) {
+  std::error_code ignored;
+  const std::filesystem::path directory = std::filesystem::absolute(Node().data_dir, ignored);
+  loaded.notes.push_back("data is stored in " + directory.lexically_normal().string() +
+                         ", below the working directory; set persistence_location or "
+                         "node.data_dir to find it from anywhere");
+}
+
 void SuggestImport(const std::string& database, Loaded& loaded) {
   if (database.empty() || access(database.c_str(), F_OK) != 0) return;
   std::string sentence = "TernMQ does not read or change this file. To import it once, ";
@@ -75,16 +84,23 @@ MosquittoSource ReadMosquittoSource(const std::string& path, std::string_view by
   if (!report.problems.empty()) source.assignments.clear();
   loaded.problems.insert(loaded.problems.end(), report.problems.begin(), report.problems.end());
   loaded.warnings.insert(loaded.warnings.end(), report.warnings.begin(), report.warnings.end());
+  loaded.notes.insert(loaded.notes.end(), report.notes.begin(), report.notes.end());
   return source;
 }
 
-void CheckMosquittoPaths(const MosquittoSource& source, Loaded& loaded) {
+void FinishMosquittoSource(const MosquittoSource& source, Loaded& loaded) {
+  if (source.assignments.empty()) return;
+  if (!loaded.origins.contains("node.data_dir")) NoteDefaultDataDirectory(loaded);
   for (const Assignment& assignment : source.assignments) {
     const std::string& key = assignment.key;
     const auto origin = loaded.origins.find(key);
     if (origin == loaded.origins.end() || origin->second != assignment.where) continue;
     if (key == "node.data_dir") {
       CheckDataDirectory(assignment, loaded);
+    } else if (key == "mqtt.durable_queue_messages") {
+      if (loaded.origins["mqtt.max_queued_messages"] == assignment.where) continue;
+      loaded.settings.mqtt.durable_queue_messages = 0;
+      loaded.origins.erase(key);
     } else if (key.ends_with(".password_file") || key.ends_with(".acl_file") ||
                key == "auth.dynamic_security_file") {
       CheckAccessFile(assignment, loaded);

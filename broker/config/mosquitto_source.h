@@ -15,12 +15,13 @@ struct MosquittoSource {
   std::string database;                 // where Mosquitto saves its state; empty if it does not
 };
 
-// Appends to the problems and warnings of `loaded`, and leaves its settings alone.
+// Appends to the messages of `loaded`, and leaves its settings alone.
 [[nodiscard]] MosquittoSource ReadMosquittoSource(const std::string& path, std::string_view bytes,
                                                   const MosquittoHost& host, Loaded& loaded);
 
-// Checks the paths that no later source has overridden, and keeps the default data directory if
-// persistence_location is not writable. Call it after all sources have been applied.
-void CheckMosquittoPaths(const MosquittoSource& source, Loaded& loaded);
+// Checks the paths that no later source has overridden, keeps the default data directory if
+// persistence_location is not writable, and withdraws values that were derived from an overridden
+// one. Call it after all sources have been applied.
+void FinishMosquittoSource(const MosquittoSource& source, Loaded& loaded);
 
 }  // namespace tern::config

@@ -207,6 +207,23 @@ void ReadYamlText(const std::filesystem::path& file, const std::string& text,
   }
 }
 
+void ReportYamlNoBreakSpace(const std::filesystem::path& file, std::string_view bytes,
+                            std::vector<std::string>& problems) {
+  bool reported = false;
+  ForEachLine(bytes, [&](std::size_t number, std::string_view line) {
+    const std::size_t at = StripComment(line).find(kNoBreakSpace);
+    if (reported || at == std::string_view::npos) return;
+    const std::string_view before = Trim(line.substr(0, at));
+    // After a value's first character it may be data.
+    if (before.find(':') != std::string_view::npos && before.back() != ':' && before.back() != ',')
+      return;
+    reported = true;
+    const std::string_view key = before.substr(0, before.find(':'));
+    problems.push_back(Problem(file.string() + ':' + std::to_string(number),
+                               before.ends_with(':') ? key : "", kNoBreakSpaceAdvice));
+  });
+}
+
 void ReadYamlValue(std::string_view key, const std::string& value, const std::string& where,
                    std::vector<Assignment>& assignments, std::vector<std::string>& problems) {
   try {

@@ -17,8 +17,9 @@ struct ReactorCounters {
   std::array<Counter, kPauseCauses> paused;  // By PauseCause, each time the cause was set.
   Counter bytes_in;
   Counter bytes_out;
-  Counter reads;              // System calls that read, also those that brought nothing.
-  Counter writes;             // System calls that wrote.
+  Counter control_packets_out;  // Counted by the handler: all but PUBLISH.
+  Counter reads;                // System calls that read, also those that brought nothing.
+  Counter writes;               // System calls that wrote.
   Counter refused;            // The handler factory refused, or the kernel had no room to watch it.
   Gauge connections;          // Open sockets, lingering ones included.
   Gauge partial_input_bytes;  // Held in connections' private input buffers.

@@ -91,6 +91,8 @@ class Reactor final : public Loop, private TimerOwner {
   void DropLoad() noexcept { load_.fetch_sub(1, std::memory_order_relaxed); }
 
   [[nodiscard]] const ReactorCounters& counters() const noexcept { return counters_; }
+  // Home only.
+  void CountControlPacketOut() noexcept { counters_.control_packets_out.Add(); }
   [[nodiscard]] const ConnectionLimits& limits() const noexcept { return options_.limits; }
   [[nodiscard]] ChunkPool& chunk_pool() noexcept { return chunk_pool_; }
 

@@ -11,6 +11,7 @@ tern_library(tern_node
     cluster_settings.cc
     config_calls.cc
     configuration.cc
+    configured_files.cc
     damaged_data.cc
     dynamic_security.cc
     file_budget.cc
@@ -18,6 +19,7 @@ tern_library(tern_node
     hook_calls.cc
     hook_metrics.cc
     hook_setup.cc
+    host_check.cc
     listeners.cc
     node.cc
     node_access.cc

@@ -15,15 +15,16 @@
 #include "broker/config/load.h"
 #include "broker/node/admin_port.h"
 #include "broker/node/configuration.h"
+#include "broker/node/configured_files.h"
 #include "broker/node/damaged_data.h"
 #include "broker/node/dynamic_security.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/force_new_cluster.h"
+#include "broker/node/host_check.h"
 #include "broker/node/node.h"
 #include "broker/node/service_notifier.h"
 #include "broker/node/start_failure.h"
 #include "broker/node/storage.h"
-#include "broker/node/tls_of.h"
 #include "storage/base/commit.h"
 #include "storage/base/fatal.h"
 #include "storage/base/log.h"
@@ -38,6 +39,12 @@ namespace log = tern::log;
 constexpr int kConfiguration = static_cast<int>(tern::ExitCode::kConfiguration);
 constexpr int kDataDirectory = static_cast<int>(tern::ExitCode::kDataDirectory);
 
+// Scripts send these to Mosquitto: to save its database, to print its subscriptions, and to reopen
+// its log file. A blocked SIGUSR1 still reaches sigtimedwait().
+void IgnoreMosquittoSignals() {
+  for (const int number : {SIGUSR1, SIGUSR2, SIGRTMIN}) signal(number, SIG_IGN);
+}
+
 // Signals that main waits for; blocked before any thread starts, so that all threads inherit it.
 sigset_t BlockSignals() {
   sigset_t signals;
@@ -45,15 +52,27 @@ sigset_t BlockSignals() {
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
   sigaddset(&signals, SIGHUP);
+  sigaddset(&signals, SIGUSR1);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGPIPE, SIG_IGN);
   signal(SIGXFSZ, SIG_IGN);  // A write beyond `ulimit -f` then fails with an error.
   return signals;
 }
 
+// Returns the exit code that the start would have.
+int Check(config::Loaded& loaded) {
+  const tern::ExitCode code = tern::node::CheckHost(loaded);
+  for (const std::string& problem : loaded.problems) std::cerr << problem << '\n';
+  if (!loaded.ok()) return static_cast<int>(code);
+  for (const std::string& warning : loaded.warnings) std::cerr << warning << '\n';
+  for (const std::string& note : loaded.notes) std::cerr << "note: " << note << '\n';
+  std::cout << config::EffectiveYaml(loaded);
+  return 0;
+}
+
 // Most errors during the start are not caught here; see StartFailureHandler.
 int Serve(const config::Sources& sources, const config::Loaded& loaded,
-          const auth::LoadedAccess& access, const sigset_t& signals,
+          const std::shared_ptr<const auth::AccessSet>& access, const sigset_t& signals,
           tern::node::StartFailureHandler& start_failure, char** argv) {
   const config::Settings& settings = loaded.settings;
   tern::node::RaiseOpenFileLimit();
@@ -71,7 +90,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
       notifier.ReportWaiting();
       const timespec at_once{};
       for (int signal = 0; (signal = sigtimedwait(&signals, nullptr, &at_once)) > 0;) {
-        asked |= signal != SIGHUP;
+        asked |= signal == SIGTERM || signal == SIGINT;
       }
       return asked;
     };
@@ -85,7 +104,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
     });
     admin_port->SetPhase("replaying the journal");
     tern::node::Configuration configuration(sources, loaded);
-    tern::node::Node node(settings, access.set, storage, &configuration, std::move(admin_port));
+    tern::node::Node node(settings, access, storage, &configuration, std::move(admin_port));
     if (!node.Start(stopped)) {
       node.Stop();
       storage.Close();
@@ -103,6 +122,10 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
         if (received == SIGHUP) {
           notifier.ReportReloading();
           configuration.Reload(node);
+        } else if (received == SIGUSR1) {
+          log::Warn(
+              "ignoring SIGUSR1: TernMQ stores changes continuously and writes no mosquitto.db; "
+              "use ternctl backup");
         } else if (received > 0) {
           break;
         } else {
@@ -137,6 +160,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
 }  // namespace
 
 int main(int argc, char** argv) {
+  IgnoreMosquittoSignals();
   tern::node::StartFailureHandler start_failure;
   const config::CommandLine command = config::ParseCommandLine(argc, argv, tern::GetCommit());
   if (command.exit_code) {
@@ -146,11 +170,14 @@ int main(int argc, char** argv) {
   config::Sources sources;
   sources.file = command.config;
   sources.sets = command.sets;
+  sources.ports = command.ports;
   sources.environment = config::ProcessEnvironment();
   config::Loaded loaded = config::Load(sources);
-  if (loaded.ok() && !command.force_new_cluster) tern::node::CheckTlsFiles(loaded);
-  if (loaded.ok() && !command.force_new_cluster)
-    tern::node::CheckDynamicSecurity(loaded, command.check);
+  std::shared_ptr<const auth::AccessSet> access;
+  if (loaded.ok() && !command.force_new_cluster) {
+    access = tern::node::LoadConfiguredFiles(loaded);
+    if (loaded.ok()) tern::node::CheckDynamicSecurity(loaded, command.check);
+  }
   for (const std::string& problem : loaded.problems) std::cerr << problem << '\n';
   if (!loaded.ok()) return kConfiguration;
   if (command.force_new_cluster) {
@@ -160,19 +187,10 @@ int main(int argc, char** argv) {
     tern::node::ForceNewCluster(loaded.settings, command.accept_data_loss, std::cout);
     return 0;
   }
-  const auth::LoadedAccess access =
-      auth::LoadAccess(loaded.settings.auth, loaded.settings.listeners);
-  for (const std::string& problem : access.problems) std::cerr << problem << '\n';
-  if (access.set == nullptr) return kConfiguration;
-  if (command.check) {
-    for (const std::string& warning : loaded.warnings) std::cerr << warning << '\n';
-    for (const std::string& warning : access.warnings) std::cerr << warning << '\n';
-    std::cout << config::EffectiveYaml(loaded);
-    return 0;
-  }
+  if (command.check) return Check(loaded);
   const sigset_t signals = BlockSignals();
   log::Configure(loaded.settings.log.level, loaded.settings.log.format);
   for (const std::string& warning : loaded.warnings) log::Warn(warning);
-  for (const std::string& warning : access.warnings) log::Warn(warning);
+  for (const std::string& note : loaded.notes) log::Info(note);
   return Serve(sources, loaded, access, signals, start_failure, argv);
 }

@@ -8,17 +8,9 @@
 #include "broker/admin/calls/ask.h"
 #include "broker/auth/state_topic.h"
 #include "broker/node/node.h"
+#include "broker/node/tls_of.h"
 
 namespace tern::node {
-namespace {
-
-bool TakesUserFromTls(const config::Listener& listener) {
-  return listener.tls.user_name != config::TlsUserName::kNone ||
-         (!listener.tls.psk_file.empty() && listener.tls.psk_user_name);
-}
-
-}  // namespace
-
 void Node::ProtectStateTopics(std::span<const config::Bridge> bridges) {
   std::vector<std::string> names;
   for (const config::Bridge& bridge : bridges) names.push_back(bridge.state.topic);

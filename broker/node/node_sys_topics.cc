@@ -89,8 +89,21 @@ void Node::AddSysTraffic(admin::SysTopics& topics) const {
   const auto of_sessions = [this](auto read) { return SumOver(sessions_, read); };
   add("publish/messages/received", "publish/received",
       of_sessions([](const auto& sessions) { return Sum(sessions.counters().received); }));
-  add("publish/messages/sent", "publish/sent",
-      of_sessions([](const auto& sessions) { return Sum(sessions.counters().sent); }));
+  const auto sent = of_sessions([](const auto& sessions) { return Sum(sessions.counters().sent); });
+  add("publish/messages/sent", "publish/sent", sent);
+  add("messages/received", "messages/received", of_sessions([](const auto& sessions) {
+        return sessions.counters().packets_received.Value();
+      }));
+  const auto control_sent = SumOver(reactors_, [](const auto& reactor) {
+    return reactor.counters().control_packets_out.Value();
+  });
+  add("messages/sent", "messages/sent", [sent, control_sent] { return sent() + control_sent(); });
+  topics.AddCount("publish/bytes/received", of_sessions([](const auto& sessions) {
+                    return sessions.counters().payload_bytes_received.Value();
+                  }));
+  topics.AddCount("publish/bytes/sent", of_sessions([](const auto& sessions) {
+                    return sessions.counters().payload_bytes_sent.Value();
+                  }));
   const auto dropped =
       of_sessions([](const auto& sessions) { return DroppedByLimits(sessions.counters()); });
   add("publish/messages/dropped", "publish/dropped",
@@ -118,7 +131,18 @@ admin::SysTopics Node::MakeSysTopics() const {
   topics.AddUptime("uptime");
   AddSysClients(topics);
   AddSysTraffic(topics);
+  const auto resident = [this] { return NotNegative(memory_watch_->used_bytes().Value()); };
+  topics.AddCount("heap/current", resident);
+  topics.AddHighest("heap/maximum", resident);
   if (cluster_ != nullptr) return topics;
+  const auto stored = [this] {
+    std::int64_t sum = store_.leaders().Sum(&replica::StoreCounters::retained) +
+                       store_.leaders().Sum(&replica::StoreCounters::queued);
+    for (const auto& sessions : sessions_) sum += sessions->counters().queued.Value();
+    return NotNegative(sum);
+  };
+  topics.AddCount("store/messages/count", stored);
+  topics.AddCount("messages/stored", stored);
   topics.AddCount("subscriptions/count", [this] {
     std::int64_t sum = store_.leaders().Sum(&replica::StoreCounters::subscriptions);
     for (const auto& sessions : sessions_) sum += sessions->counters().subscriptions.Value();

@@ -43,6 +43,11 @@ OptionalCount CountAllSessions(const v1::Totals& totals) {
   return totals.durable_sessions() + totals.ephemeral_sessions();
 }
 
+OptionalCount CountStoredMessages(const v1::Totals& totals) {
+  if (!totals.has_retained() || !totals.has_queued()) return std::nullopt;
+  return totals.retained() + totals.queued();
+}
+
 OptionalCount CountOfflineSessions(const v1::Totals& totals) {
   const OptionalCount all = CountAllSessions(totals);
   if (!all) return std::nullopt;
@@ -145,6 +150,8 @@ void OverviewService::AddClusterSysTopics(admin::SysTopics& topics) const {
   add("clients/inactive", &CountOfflineSessions);
   add("subscriptions/count", kSubscriptionsTotal);
   add("retained messages/count", kRetainedTotal);
+  add("store/messages/count", &CountStoredMessages);
+  add("messages/stored", &CountStoredMessages);
   topics.AddOptionalCount("clients/maximum", [this]() -> OptionalCount {
     if (!CountAllSessions(GetFreshTotals())) return std::nullopt;
     const std::scoped_lock lock(totals_mutex_);

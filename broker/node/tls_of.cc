@@ -135,6 +135,11 @@ tls::Options TlsOptionsOf(const config::AdminTls& settings) {
   return options;
 }
 
+bool TakesUserFromTls(const config::Listener& listener) {
+  return listener.tls.user_name != config::TlsUserName::kNone ||
+         (!listener.tls.psk_file.empty() && listener.tls.psk_user_name);
+}
+
 void CheckTlsFiles(config::Loaded& loaded) {
   for (std::size_t i = 0; i < loaded.settings.listeners.size(); ++i) {
     const config::Listener& listener = loaded.settings.listeners[i];

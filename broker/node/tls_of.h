@@ -9,6 +9,9 @@ namespace tern::node {
 [[nodiscard]] tls::Options TlsOptionsOf(const config::ListenerTls& settings);
 [[nodiscard]] tls::Options TlsOptionsOf(const config::AdminTls& settings);
 
+// Whether a client certificate or a pre-shared key gives the user name.
+[[nodiscard]] bool TakesUserFromTls(const config::Listener& listener);
+
 // Loads the files of every TLS listener, admin.tls, cluster.tls, hook and bridge, and adds what is
 // wrong to the problems and warnings of the configuration, with place and key: for the start and
 // for

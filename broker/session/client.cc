@@ -59,6 +59,7 @@ net::InputResult Client::OnBytes(net::Connection& connection, std::span<const st
       break;
     if (WaitsForPublishes(frame)) break;
     result.consumed += frame.size;
+    sessions_.counters().packets_received.Add();
     if (state_ == State::kNew) {
       OnConnect(frame);
     } else {
@@ -203,6 +204,7 @@ void Client::OnPing(const mqtt::Frame& frame) {
   const auto ping = mqtt::DecodePingreq(frame);
   if (!ping) return BreakOff(ping.error());
   connection_.Append(mqtt::kPingrespBytes);
+  connection_.reactor().CountControlPacketOut();
 }
 
 void Client::OnDisconnect(const mqtt::Frame& frame) {

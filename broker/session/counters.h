@@ -50,6 +50,9 @@ inline constexpr double kPublishAckBounds[] = {5e-6, 1e-5,   2.5e-5, 5e-5, 1e-4,
 struct Counters {
   std::array<Counter, 3> received;  // PUBLISH from clients, by QoS
   std::array<Counter, 3> sent;      // PUBLISH to clients, by QoS
+  Counter packets_received;         // of all types
+  Counter payload_bytes_received;
+  Counter payload_bytes_sent;
   std::array<Counter, kDropReasons> dropped;
   std::array<Counter, kUnorderedCauses.size()> unordered;
 

@@ -45,6 +45,7 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
                                           const auth::Subject& subject) {
   Counters& counters = sessions_.counters();
   counters.received[static_cast<std::size_t>(publish.qos)].Add();
+  counters.payload_bytes_received.Add(publish.payload.size());
   std::string_view topic;
   if (const auto refusal = Check(publish, topic)) return refusal;
   if (sessions_.tracer().on()) [[unlikely]]

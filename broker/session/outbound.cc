@@ -344,6 +344,7 @@ void Outbound::Write(Publication& publication, QoS qos, bool duplicate, bool ret
     }
   }
   sessions_.counters().sent[static_cast<std::size_t>(qos)].Add();
+  sessions_.counters().payload_bytes_sent.Add(publication.message().payload.size());
   if (sessions_.tracer().on()) [[unlikely]] {
     mqtt::MessageView message = publication.message();
     message.qos = qos;

@@ -6,6 +6,7 @@
 
 #include "broker/mqtt/encoder.h"
 #include "broker/net/connection.h"
+#include "broker/net/reactor.h"
 #include "broker/session/negotiation.h"
 
 namespace tern::session {
@@ -17,6 +18,7 @@ void Send(net::Connection& connection, const Terms& terms, const Packet& packet)
   std::uint8_t* to = connection.Prepare(size);
   mqtt::Encode(packet, terms.version, terms.max_packet_size, std::span(to, size));
   connection.Commit(size);
+  connection.reactor().CountControlPacketOut();
 }
 
 // PUBACK, PUBREC, PUBREL or PUBCOMP; before 5.0 they carry no reason.
@@ -27,6 +29,7 @@ inline void SendAck(net::Connection& connection, mqtt::Version version, mqtt::Pa
   } else {
     connection.Append(mqtt::ShortAck(type, packet_id));
   }
+  connection.reactor().CountControlPacketOut();
 }
 
 }  // namespace tern::session

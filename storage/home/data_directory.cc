@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "storage/base/damage.h"
+#include "storage/home/verify.h"
 #include "storage/journal/segment.h"
 
 namespace tern::home {
@@ -105,6 +106,13 @@ Status RequireNoData(disk::Files& files, const std::filesystem::path& folder) {
   return {Status::Kind::kCorrupt, files.Describe(kIdentityName) +
                                       ": is missing, but the directory contains data" +
                                       kCorruptionAdvice};
+}
+
+Status VerifyIdentity(disk::Files& files, const Options& options) {
+  Identity identity;
+  const Status status = ReadIdentity(files, identity);
+  if (status.kind() == Status::Kind::kNotFound) return RequireNoData(files, options.folder);
+  return status.ok() ? IsOurs(files, options, identity) : status;
 }
 
 Status DataDirectory::Open(disk::Files& files, Options options,

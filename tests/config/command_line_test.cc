@@ -31,6 +31,18 @@ TEST(CommandLine, TakesFileSetsAndCheck) {
   EXPECT_THAT(line.sets, ElementsAre("a.b=1", "listeners=[{bind: \"1:2\"}, {}]", "c=[d,e]"));
 }
 
+TEST(CommandLine, TakesMosquittosOptions) {
+  const CommandLine line =
+      Parse({"--set", "a=1", "-v", "-p", "1", "--port", "65535", "--config-file", "m.conf"});
+  EXPECT_EQ(line.exit_code, std::nullopt);
+  EXPECT_EQ(line.config, "m.conf");
+  EXPECT_THAT(line.ports, ElementsAre(1, 65535));
+  EXPECT_THAT(line.sets, ElementsAre("log.level=debug", "a=1"));
+  for (const char* port : {"0", "65536", "x"}) EXPECT_EQ(Parse({"-p", port}).exit_code, 2) << port;
+  EXPECT_EQ(Parse({"-d"}).exit_code, 2);
+  EXPECT_THAT(Parse({"-d"}).output, HasSubstr("stays in the foreground"));
+}
+
 TEST(CommandLine, ASetTakesOneArgumentOnly) {
   const CommandLine line = Parse({"--set", "a.b=1", "c.d=2"});
   EXPECT_EQ(line.exit_code, 2);

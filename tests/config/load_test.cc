@@ -364,6 +364,22 @@ TEST_F(ConfigLoad, ATabInTheIndentationIsNamed) {
               HasSubstr("line 2 is indented with a tab"));
 }
 
+TEST_F(ConfigLoad, ANoBreakSpaceInPlaceOfSyntaxIsNamed) {
+  for (const char* text :
+       {"log:\n  level:\u00a0warn\n  format: json\n", "log:\n  level:\u00a0warn\n",
+        "log:\n\u00a0\u00a0level: warn\n", "log:\n  level: \u00a0warn\n"}) {
+    EXPECT_THAT(LoadText(text).problems,
+                testing::Contains(testing::ContainsRegex("yaml:2: .*no-break space")))
+        << text;
+  }
+  EXPECT_THAT(OnlyProblem(LoadText("node: {data_dir: a\u00a0b} #\u00a0\nlog: {level: x}\n")),
+              HasSubstr("log.level"));
+}
+
+TEST_F(ConfigLoad, WarningIsALogLevel) {
+  EXPECT_EQ(LoadText("log.level: WARNING\n").settings.log.level, log::Level::kWarn);
+}
+
 TEST_F(ConfigLoad, TildeIsTheHomeDirectoryUnlessTheLiteralPathExists) {
   const char* original = getenv("HOME");
   const std::string saved = original != nullptr ? original : "";

@@ -78,7 +78,7 @@ TEST_F(MosquittoConf, DefaultsAreMosquittos) {
   EXPECT_EQ(settings.mqtt.max_session_expiry.count(), 4'294'967'295);
   EXPECT_EQ(settings.mqtt.max_inflight, 20);
   EXPECT_EQ(settings.mqtt.max_queued_messages, 1000U);
-  EXPECT_EQ(settings.mqtt.durable_queue_messages, 1000U);
+  EXPECT_EQ(settings.mqtt.durable_queue_messages, 1020U);
   EXPECT_EQ(settings.mqtt.topic_alias_maximum, 10);
   EXPECT_EQ(settings.storage.segment_bytes, Storage().segment_bytes);
   EXPECT_TRUE(settings.admin.http.empty());
@@ -119,6 +119,93 @@ TEST_F(MosquittoConf, ResolvesNamesAndInterfaces) {
   (void)ReadMosquittoSource("m", "listener 1 x\nlistener 2\nbind_interface y\n", host, loaded);
   EXPECT_THAT(loaded.problems, ElementsAre(HasSubstr("m:1: listener: x is neither"),
                                            HasSubstr("m:3: bind_interface: found no address")));
+}
+
+TEST_F(MosquittoConf, AWebSocketListenerMayNameAnInterface) {
+  MosquittoHost host;
+  host.resolve_name = [](const std::string&) { return std::vector<std::string>{"192.0.2.1"}; };
+  host.resolve_interface = [](const std::string& name) {
+    return name == "eth0" ? std::vector<std::string>{"192.0.2.2"} : std::vector<std::string>{};
+  };
+  Loaded loaded;
+  const char* text =
+      "listener 1 eth0\nprotocol websockets\nlistener 2 box\nprotocol websockets\n"
+      "listener 3 eth0\n";
+  Apply(ReadMosquittoSource("m", text, host, loaded).assignments, loaded);
+  EXPECT_THAT(ListBinds(loaded.settings), ElementsAre("192.0.2.2:1", "192.0.2.1:2", "192.0.2.1:3"));
+}
+
+TEST_F(MosquittoConf, ThePortOptionAppliesToAFileWithoutListeners) {
+  const auto load = [&](const std::string& name, const std::string& text) {
+    return Load({.file = Write(name, text), .ports = {7, 8}});
+  };
+  EXPECT_THAT(ListBinds(load("mosquitto.conf", "").settings),
+              AllOf(testing::IsSupersetOf({"127.0.0.1:7", "127.0.0.1:8"}),
+                    testing::IsSubsetOf({"127.0.0.1:7", "127.0.0.1:8", "[::1]:7", "[::1]:8"})));
+  for (const Loaded& loaded : {load("a.yaml", kAnonymous), Load({.ports = {7, 8}})}) {
+    EXPECT_THAT(loaded.problems, IsEmpty());
+    EXPECT_THAT(ListBinds(loaded.settings), ElementsAre("127.0.0.1:7", "127.0.0.1:8"));
+  }
+  for (const Loaded& loaded : {load("mosquitto.conf", "listener 9 127.0.0.1\n"),
+                               load("a.yaml", "listeners: [{bind: \"127.0.0.1:9\"}]\n")}) {
+    EXPECT_THAT(ListBinds(loaded.settings), ElementsAre("127.0.0.1:9"));
+    EXPECT_THAT(loaded.warnings, Contains(HasSubstr("--port has no effect")));
+  }
+}
+
+TEST_F(MosquittoConf, ASecondAccessFileIsRefused) {
+  const auto twice = [&](const std::string& key, const std::string& between) {
+    return "listener 1\n" + key + ' ' + Touch("a") + '\n' + between + key + ' ' + Touch("b") + '\n';
+  };
+  for (const std::string key : {"acl_file", "password_file", "psk_file"}) {
+    const std::string text = twice(key, "listener 2\n");
+    EXPECT_THAT(OnlyProblem(LoadConf(text)), AllOf(HasSubstr(":4: " + key + ": is already set in "),
+                                                   HasSubstr("mosquitto.conf:2 for all listeners"),
+                                                   HasSubstr("per_listener_settings true")));
+    LoadValid("per_listener_settings true\n" + text);
+  }
+  for (const std::string key : {"cafile", "capath", "crlfile"}) {
+    EXPECT_THAT(OnlyProblem(LoadConf(twice(key, ""))), HasSubstr(":3: " + key + ": is already"));
+  }
+  const std::string line = "acl_file " + Touch("a") + '\n';
+  LoadValid(line + line);
+}
+
+TEST_F(MosquittoConf, AReplacedValueIsAWarning) {
+  EXPECT_TRUE(LoadValid("listener 1\nallow_anonymous false\nlistener 2\nallow_anonymous true\n")
+                  .auth.allow_anonymous);
+  EXPECT_THAT(warnings, Contains(AllOf(HasSubstr(":4: allow_anonymous: replaces the value of "),
+                                       HasSubstr("mosquitto.conf:2 for all listeners"))));
+  LoadValid(std::string(kBridgeLines) + "topic b\nlog_type error\nlog_type notice\n");
+  EXPECT_THAT(warnings, Not(Contains(HasSubstr("replaces"))));
+}
+
+TEST_F(MosquittoConf, ATypicalFileGivesNotesButNoWarning) {
+  const Loaded loaded = LoadConf(
+      "listener 1883 127.0.0.1\nallow_anonymous true\npersistence true\nautosave_interval 60\n"
+      "log_dest stdout\nlog_dest file /var/log/m.log\nlog_timestamp true\n");
+  EXPECT_THAT(loaded.warnings, IsEmpty());
+  EXPECT_THAT(loaded.notes, Contains(HasSubstr(":5: log_dest: has no effect")));
+  EXPECT_THAT(loaded.notes, Contains(HasSubstr((std::filesystem::current_path() / "data").string() +
+                                               ", below the working directory")));
+  EXPECT_THAT(LoadConf("log_dest stderr\n", {"node.data_dir=/d"}).notes, IsEmpty());
+}
+
+TEST_F(MosquittoConf, TranslatesLogDestinations) {
+  EXPECT_EQ(LoadValid("log_dest stdout\nlog_dest none\nlog_type all\n").log.level,
+            log::Level::kOff);
+  EXPECT_EQ(LoadValid("log_dest none\nlog_dest topic\n").log.level, log::Level::kInfo);
+  EXPECT_THAT(warnings, Contains(HasSubstr(":2: log_dest: has no effect")));
+}
+
+TEST_F(MosquittoConf, ADurableQueueAlsoHoldsTheMessagesInFlight) {
+  const std::string text = "max_queued_messages 5\nmax_inflight_messages ";
+  EXPECT_EQ(LoadValid(text + "3\n").mqtt.durable_queue_messages, 8U);
+  EXPECT_EQ(LoadValid(text + "0\n").mqtt.durable_queue_messages, 5U);
+  EXPECT_EQ(LoadValid("max_queued_messages 0\n").mqtt.durable_queue_messages, 100'000'000U);
+  for (const char* set : {"mqtt.max_queued_messages=70", "mqtt.durable_queue_messages=70"}) {
+    EXPECT_EQ(LoadConf(text + "3\n", {set}).settings.mqtt.durable_queue_messages, 70U) << set;
+  }
 }
 
 TEST_F(MosquittoConf, TheDefaultListenerOpensAsInMosquitto) {
@@ -381,7 +468,10 @@ TEST_F(MosquittoConf, EveryUnsupportedKeyWarnsOnceOrStopsTheStart) {
       EXPECT_THAT(loaded.problems, Contains(mention));
     } else {
       EXPECT_THAT(loaded.problems, IsEmpty());
-      EXPECT_THAT(loaded.warnings, Contains(HasSubstr(name + ": has no effect")).Times(1));
+      const bool is_note = key.support == MosquittoKey::Support::kIgnored;
+      const auto no_effect = HasSubstr(name + ": has no effect");
+      EXPECT_THAT(loaded.warnings, Contains(no_effect).Times(is_note ? 0 : 1));
+      EXPECT_THAT(loaded.notes, Contains(no_effect).Times(is_note ? 1 : 0));
     }
     if (key.harmless.empty()) continue;
     const Loaded harmless =
@@ -396,6 +486,8 @@ TEST_F(MosquittoConf, ProblemsNameTheLineAndTheKeyAsWritten) {
       {"alow_anonymous true", ":5: alow_anonymous: unknown Mosquitto key; did you mean allow_anon"},
       {"allow_anonymous maybe", ":5: allow_anonymous: \"maybe\" is not valid; expected true or"},
       {"allow_anonymous=true", ":5: allow_anonymous: expected a key, a space and a value"},
+      {"allow_anonymous\u00a0true", ":5: allow_anonymous: the line has a no-break space"},
+      {"allow_anonymous true\u00a0", R"(:5: allow_anonymous: "true\u00a0" is not valid)"},
       {"password_file", ":5: password_file: has no value"},
       {"password_file /nowhere", ":5 (password_file): auth.password_file: /nowhere cannot be read"},
       {"include_dir /nowhere", ":5: include_dir: /nowhere cannot be read"},

@@ -1,23 +1,27 @@
 """The broker's own topics under $SYS, as users of Mosquitto read them."""
 
+import os
 import re
 import tempfile
 
-from harness import (BrokerTest, OwnBrokerTest, Program, free_port, main, mosquitto_pub, mosquitto_sub, needs, run,
-                     wait_for)
+from harness import (BrokerTest, OwnBrokerTest, Program, broker_program, free_port, main, mosquitto_pub, mosquitto_sub,
+                     needs, run, wait_for)
 from raw_client import SUBSCRIBE, RawClient, packet, text
 from support.admin_port import ask
 from support.cluster import Cluster
 
 # What a broker has of Mosquitto's names; deploy/docs/monitoring.md lists them, and those that are missing.
-LOADS = ["bytes/received", "bytes/sent", "connections", "publish/dropped", "publish/received", "publish/sent", "sockets"]
+LOADS = ["bytes/received", "bytes/sent", "connections", "publish/dropped", "publish/received", "publish/sent", "sockets",
+         "messages/received", "messages/sent"]
 NAMES = {
     "version", "uptime", "clients/total", "clients/maximum", "clients/connected", "clients/active",
     "clients/disconnected", "clients/inactive", "clients/expired", "bytes/received", "bytes/sent",
     "publish/messages/received", "publish/messages/sent", "publish/messages/dropped", "subscriptions/count",
-    "retained messages/count",
+    "retained messages/count", "messages/received", "messages/sent", "messages/stored", "store/messages/count",
+    "publish/bytes/received", "publish/bytes/sent", "heap/current", "heap/maximum",
 } | {f"load/{load}/{minutes}min" for load in LOADS for minutes in (1, 5, 15)}
 ROOT = "$SYS/broker/"
+TERNCTL = os.path.join(os.path.dirname(broker_program()), "ternctl")
 
 
 def sys_lines(lines):
@@ -112,6 +116,28 @@ class SysTopicsOtherwise(OwnBrokerTest):
                 other.wait_line("x kept")
             self.assertEqual(sys_lines(watcher.lines()), {})
         self.assertEqual(broker.metric("ternmq_retained_messages"), 1)
+
+    def test_packets_payload_bytes_and_stored_messages_are_counted(self):
+        broker = self.start({"mqtt.sys_interval": "1s"})
+
+        def read(name):
+            """Without a subscription, which would be traffic itself."""
+            return run([TERNCTL, "--endpoint", f"127.0.0.1:{broker.admin_port}", "retained", "get", ROOT + name, "--raw"],
+                       expect=None).decode()
+
+        with RawClient(broker.port, 4, "away", clean=False) as away:
+            away.subscribe("a", qos=1)
+            away.disconnect()
+        with RawClient(broker.port) as client:
+            client.subscribe("a")
+            client.publish("a", b"12345", qos=1, packet_id=1)
+            client.receive()
+            client.receive()
+            client.ping()
+            for name, value in (("messages/received", 7), ("messages/sent", 7), ("publish/bytes/received", 5),
+                                ("publish/bytes/sent", 5), ("messages/stored", len(NAMES) + 1)):
+                wait_for(lambda: read(name) == str(value), f"{name} to be {value}")
+            self.assertGreater(int(read("heap/current")), 1 << 20)
 
     def test_the_admin_api_cannot_delete_them(self):
         broker = self.start({"mqtt.sys_interval": "1s"})

@@ -125,6 +125,22 @@ class MosquittoImport(OwnBrokerTest):
             reader.expect_publish(bytes(range(256)), retain=True)
         self.assertEqual(self.run_import(new)["skipped"]["existing_retained"], 2)
 
+    def test_the_same_configuration_holds_a_full_queue_and_the_messages_in_flight(self):
+        limits = ["max_inflight_messages 3", "max_queued_messages 5"]
+        old = self.start_mosquitto(*limits)
+        self.connect(old, "stalled").subscribe("jobs", qos=1)
+        self.publish(old, "jobs", *"0123456789")
+        old.stop()
+        admin_port = free_port()
+        new = self.start(config_text="\n".join([*limits, "allow_anonymous true", "listener {port} 127.0.0.1"]),
+                         args=["--set", f"admin.http=127.0.0.1:{admin_port}"], ready=False)
+        new.admin_port = admin_port
+        new.await_lines("serving")
+        self.assertEqual(self.run_import(new)["queued"], 8)
+        client = self.resume(new, "stalled")
+        for payload in "01234567":
+            client.ack(PUBACK, client.expect_publish(payload, qos=1).packet_id)
+
     def test_exchanges_in_flight_complete_once_on_three_nodes(self):
         old = self.start_mosquitto("max_inflight_messages 3")
         self.subscribe_and_leave(old, "away", "in")

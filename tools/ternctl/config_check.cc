@@ -2,11 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/auth/access_set.h"
 #include "broker/config/convert.h"
 #include "broker/config/load.h"
+#include "broker/node/configured_files.h"
 #include "broker/node/dynamic_security.h"
-#include "broker/node/tls_of.h"
 
 namespace tern::ctl {
 
@@ -18,13 +17,8 @@ Answer CheckConfiguration(const std::string& file, const std::vector<std::string
   sources.environment = config::ProcessEnvironment();
   config::Loaded loaded = config::Load(sources);
   // The files that it names are looked at only where their names can be trusted.
-  if (loaded.ok()) {
-    node::CheckTlsFiles(loaded);
-    const auth::LoadedAccess access =
-        auth::LoadAccess(loaded.settings.auth, loaded.settings.listeners);
-    loaded.problems.insert(loaded.problems.end(), access.problems.begin(), access.problems.end());
-    loaded.warnings.insert(loaded.warnings.end(), access.warnings.begin(), access.warnings.end());
-    if (access.set != nullptr) node::CheckDynamicSecurity(loaded, true);
+  if (loaded.ok() && node::LoadConfiguredFiles(loaded) != nullptr) {
+    node::CheckDynamicSecurity(loaded, true);
   }
   Answer answer;
   answer.exit_code = loaded.ok() ? 0 : kFailed;
@@ -38,6 +32,7 @@ Answer CheckConfiguration(const std::string& file, const std::vector<std::string
   }
   for (const std::string& problem : loaded.problems) answer.problem += problem + "\n";
   for (const std::string& warning : loaded.warnings) answer.output += "warning: " + warning + "\n";
+  for (const std::string& note : loaded.notes) answer.output += "note: " + note + "\n";
   if (loaded.ok()) answer.output += "the configuration is valid\n";
   return answer;
 }

@@ -155,7 +155,7 @@ bool Connector::ReadPsk(std::vector<Complaint>& problems) {
   if (path.empty()) {
     return (psk_.Parse(options_.psk_line, problem) && psk_.size() == 1) ||
            reject("psk",
-                  "expected 1 to 64 bytes in hexadecimal, and an identity of up to 127 bytes "
+                  "expected 1 to 512 bytes in hexadecimal, and an identity of up to 255 bytes "
                   "without ':'");
   }
   std::optional<std::string> text = ReadFile(path, problem);

@@ -2,10 +2,7 @@
 
 #include <openssl/pem.h>
 
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <string_view>
 #include <utility>
 
@@ -13,8 +10,6 @@
 
 namespace tern::tls {
 namespace {
-
-constexpr std::size_t kFileBytesMax = std::size_t{4} << 20;
 
 BioPtr MemoryBio(const std::string& bytes) {
   return BioPtr(BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())));
@@ -63,24 +58,8 @@ bool IsHashedCertificateName(const std::string& name) {
 }  // namespace
 
 std::optional<std::string> ReadFile(const std::string& path, std::string& problem) {
-  std::error_code error;
-  if (std::filesystem::is_directory(path, error)) {
-    problem = path + " is a directory, not a file";
-    return std::nullopt;
-  }
-  errno = 0;
-  std::ifstream in(path, std::ios::binary);
-  std::string bytes(kFileBytesMax + 1, '\0');
-  if (in) in.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-  if (!in && !in.eof()) {
-    problem = path + " cannot be read: " + std::strerror(errno);
-    return std::nullopt;
-  }
-  bytes.resize(static_cast<std::size_t>(in.gcount()));
-  if (bytes.size() > kFileBytesMax) {
-    problem = path + " is larger than 4 MiB";
-    return std::nullopt;
-  }
+  std::optional<std::string> bytes = ReadWholeFile(path, problem);
+  if (!bytes) problem.insert(0, path + ' ');
   return bytes;
 }
 

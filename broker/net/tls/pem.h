@@ -10,7 +10,7 @@
 
 namespace tern::tls {
 
-// The bytes of a file of at most 4 MiB; nothing, and a sentence in `problem`, when it cannot be.
+// The bytes of a file of at most 64 MiB; nothing, and a sentence in `problem`, when it cannot be.
 [[nodiscard]] std::optional<std::string> ReadFile(const std::string& path, std::string& problem);
 
 // At least one certificate, in the order of the file; empty with a sentence in `problem`.

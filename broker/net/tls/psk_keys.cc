@@ -44,12 +44,12 @@ const char* PskKeys::AddLine(std::size_t number, std::string_view line) {
   if (colon == std::string_view::npos || colon == 0) return "expected identity:hexadecimal-key";
   const std::string_view identity = Trim(line.substr(0, colon));
   const std::string_view hex = StripComment(line.substr(colon + 1));
-  if (identity.size() > kIdentityBytesMax) return "the identity is longer than 127 bytes";
+  if (identity.size() > kIdentityBytesMax) return "the identity is longer than 255 bytes";
   const bool plain = std::ranges::none_of(
       identity, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
   if (!plain) return "the identity has a control character";
   if (hex.empty() || hex.size() > 2 * kKeyBytesMax) {
-    return "the key must be 1 to 64 bytes in hexadecimal";
+    return "the key must be 1 to 512 bytes in hexadecimal";
   }
   std::vector<std::uint8_t> key;
   if (hex.size() % 2 != 0)

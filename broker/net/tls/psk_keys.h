@@ -13,8 +13,9 @@ namespace tern::tls {
 
 class PskKeys {
  public:
-  static constexpr std::size_t kIdentityBytesMax = 127;
-  static constexpr std::size_t kKeyBytesMax = 64;
+  // OpenSSL's limits. A client needs one more byte after the identity.
+  static constexpr std::size_t kIdentityBytesMax = 255;
+  static constexpr std::size_t kKeyBytesMax = 512;
   // A shorter key can be guessed from one recorded handshake.
   static constexpr std::size_t kKeyBytesGood = 16;
 

@@ -27,7 +27,7 @@ TEST(PskKeys, NamesTheLineThatIsWrongAndNeverTheKey) {
   const std::pair<const char*, const char*> cases[] = {
       {"one", "line 1: expected identity:hexadecimal-key"},
       {"\n:00", "line 2: expected identity:hexadecimal-key"},
-      {"one:", "line 1: the key must be 1 to 64 bytes in hexadecimal"},
+      {"one:", "line 1: the key must be 1 to 512 bytes in hexadecimal"},
       {"one:0g", "line 1: the key contains a non-hexadecimal character"},
       {"one:00:11", "line 1: the key contains a non-hexadecimal character"},
       {"o\x01ne:00", "line 1: the identity has a control character"}};
@@ -52,10 +52,10 @@ TEST(PskKeys, WarnsOfDuplicatesAndOddDigits) {
 TEST(PskKeys, BoundsIdentityAndKey) {
   PskKeys keys;
   std::string problem;
-  EXPECT_TRUE(keys.Parse(std::string(127, 'i') + ":" + std::string(128, 'a'), problem)) << problem;
-  EXPECT_FALSE(keys.Parse(std::string(128, 'i') + ":aa", problem));
-  EXPECT_EQ(problem, "line 1: the identity is longer than 127 bytes");
-  EXPECT_FALSE(keys.Parse("one:" + std::string(130, 'a'), problem));
+  EXPECT_TRUE(keys.Parse(std::string(255, 'i') + ":" + std::string(1024, 'a'), problem)) << problem;
+  EXPECT_FALSE(keys.Parse(std::string(256, 'i') + ":aa", problem));
+  EXPECT_EQ(problem, "line 1: the identity is longer than 255 bytes");
+  EXPECT_FALSE(keys.Parse("one:" + std::string(1026, 'a'), problem));
 }
 
 TEST(PskKeys, SkipsAByteOrderMarkBlanksAndComments) {

@@ -1,0 +1,15 @@
+// Reads the files that a configuration names: for the start, --check and ternctl config check.
+#pragma once
+
+#include <memory>
+
+#include "broker/auth/access_set.h"
+#include "broker/config/load.h"
+
+namespace tern::node {
+
+// Adds what is wrong with the TLS and access files to the problems and warnings of `loaded`, which
+// must have no problems yet. Returns null if the access files have problems.
+[[nodiscard]] std::shared_ptr<const auth::AccessSet> LoadConfiguredFiles(config::Loaded& loaded);
+
+}  // namespace tern::node
