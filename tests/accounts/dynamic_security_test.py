@@ -44,7 +44,8 @@ def generate_file(users):
     def generate_acl():
         kind = RANDOM.choice(["publishClientSend", "publishClientReceive", "subscribePattern", "subscribeLiteral"])
         shared = kind == "subscribePattern" and RANDOM.random() < 0.3
-        return rank({"acltype": kind, "topic": RANDOM.choice(GROUP_FILTERS if shared else FILTERS), "allow": RANDOM.random() < 0.75})
+        return rank({"acltype": kind, "topic": RANDOM.choice(GROUP_FILTERS if shared else FILTERS),
+                     "allow": RANDOM.random() < 0.75})
 
     everything = [(kind, topic, True) for kind in ("publishClientSend", "publishClientReceive") for topic in ("#", "$x/#")]
     file = {"defaultACLAccess": {**{key: RANDOM.random() < 0.5 for key in DEFAULTS}, "unsubscribe": True},
@@ -58,7 +59,8 @@ def generate_file(users):
         own, *of_groups = ([rank({"rolename": role}) for role in RANDOM.sample(roles, RANDOM.randrange(3))] for _ in range(3))
         members = [] if user == "anonymous" else [user]
         file["clients"] += [{**make_client(member), "roles": own} for member in members]
-        file["groups"] += [{"groupname": f"{user}-g{number}", "roles": chosen, "clients": [rank({"username": one}) for one in members]}
+        file["groups"] += [{"groupname": f"{user}-g{number}", "roles": chosen,
+                            "clients": [rank({"username": one}) for one in members]}
                            for number, chosen in enumerate(of_groups)]
     return file
 
@@ -86,7 +88,8 @@ class DynamicSecurity(UsersCase):
         broker = self.start_conf(self.write_file(
             clients=[make_client("ann", ["all"]), make_client("bob")], anonymousGroup="guests",
             groups=[{"groupname": "guests", "roles": [{"rolename": "lobby"}]}],
-            roles=[make_role("all", ("publishClientSend", "#", True), ("subscribeLiteral", "#", False), ("subscribePattern", "#", True)),
+            roles=[make_role("all", ("publishClientSend", "#", True), ("subscribeLiteral", "#", False),
+                             ("subscribePattern", "#", True)),
                    make_role("lobby", ("publishClientSend", "lobby", True))]))
         ann, guest = self.connect(broker, "ann"), self.connect(broker, None)
         self.assertEqual([self.may_publish(*case) for case in [(ann, "x"), (guest, "lobby"), (guest, "x")]], [True, True, False])
@@ -106,7 +109,8 @@ class DynamicSecurity(UsersCase):
                 node.kill()
             for node in nodes:
                 node.start_again()
-            self.assertEqual([self.log_in(node.await_ready(), user) for node in nodes for user in ("ann", "bob")], [0, BAD_LOGIN] * 3)
+            self.assertEqual([self.log_in(node.await_ready(), user) for node in nodes for user in ("ann", "bob")],
+                             [0, BAD_LOGIN] * 3)
 
     def test_the_check_reports_what_would_stop_the_start(self):
         conf = self.make_conf(self.write_file(clients=[make_client("ann", ["typo"])]))
