@@ -11,6 +11,7 @@ tern_library(tern_bridge
     in_relay.cc
     link.cc
     local_session.cc
+    loop_guard.cc
     out_relay.cc
     redial.cc
     session_plan.cc

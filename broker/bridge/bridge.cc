@@ -165,8 +165,7 @@ void Bridge::OnSubscribed(std::span<const mqtt::Reason> codes) {
   }
   if (step_ == Step::kPreparing) return FinishPreparing();
   if (step_ == Step::kMarking) return SendConnect();
-  awaits_local_subscriptions_ = false;
-  MaybeFinishSetup();
+  FinishSetup();
 }
 
 void Bridge::OnClientClosed(std::string_view why) {
@@ -226,9 +225,9 @@ void Bridge::OnPacket(Endpoint& endpoint, const mqtt::Frame& frame) {
   }
 }
 
-void Bridge::OnOversizedPublish(Endpoint& /*endpoint*/, mqtt::QoS qos, mqtt::PacketId id) {
+void Bridge::OnOversizedPublish(Endpoint& /*endpoint*/, const mqtt::Publish& header) {
   Failure failure =
-      link_ ? link_->OnOversizedPublish(qos, id) : "the remote broker sent PUBLISH before CONNACK";
+      link_ ? link_->OnOversizedPublish(header) : "the remote broker sent PUBLISH before CONNACK";
   if (failure) FailRemote(std::move(*failure));
 }
 
@@ -241,7 +240,7 @@ void Bridge::OnLost(Endpoint& endpoint, std::string why) {
   if (step_ == Step::kAwaitingConnack) {
     return FailRemote("no CONNACK: " + why, Redial::Cause::kClosedSilently);
   }
-  FailRemote(link_ ? why + link_->DescribeLastSent() : why);
+  FailRemote(link_ ? link_->OnRemoteLost(why) : why);
 }
 
 void Bridge::OnTimer(net::Timer& /*timer*/, std::uint64_t /*now_ms*/) {

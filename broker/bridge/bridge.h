@@ -58,7 +58,7 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   void OnClientClosed(std::string_view why) override;
   // Endpoint::Delegate
   void OnPacket(Endpoint& endpoint, const mqtt::Frame& frame) override;
-  void OnOversizedPublish(Endpoint& endpoint, mqtt::QoS qos, mqtt::PacketId id) override;
+  void OnOversizedPublish(Endpoint& endpoint, const mqtt::Publish& header) override;
   void OnDrained(Endpoint& endpoint) override;
   void OnLost(Endpoint& endpoint, std::string why) override;
   // Link::Delegate
@@ -87,7 +87,7 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   void OnConnackTimeout();
   void OnConnack(const mqtt::Frame& frame);
   void Activate(const session::ClaimAnswer& answer);
-  void MaybeFinishSetup();
+  void FinishSetup();
   void ScheduleProbe();
   void FailRemote(std::string why, Redial::Cause cause = Redial::Cause::kOther);
   void ReportFailure(std::string why);
@@ -105,6 +105,7 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   LocalSession local_;
   Endpoint remote_;
   Redial redial_;
+  RelayHistory history_;
   std::optional<Link> link_;
 
   Step step_ = Step::kStandby;
@@ -112,11 +113,8 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   SessionPlan plan_;
   bool marked_ = false;             // the session has the resync marker
   bool announced_ = false;          // that this node is the runner
-  bool stuck_ = false;              // see Link::is_stuck()
   bool connack_timed_out_ = false;  // since the last connection
-  bool awaits_local_subscriptions_ = false;
-  bool awaits_remote_subscriptions_ = false;
-  std::string refusal_;  // of a subscription on either side
+  std::string refusal_;             // of a subscription on either side
   std::uint64_t next_dial_ms_ = 0;
   std::uint64_t last_dial_ = 0;  // results of earlier dials are discarded
   net::DialResult dialled_;      // until CONNECT is sent

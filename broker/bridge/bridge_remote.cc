@@ -105,9 +105,7 @@ void Bridge::SendConnect() {
     return FailRemote("the node takes no more connections");
   }
   const Dialect dialect = redial_.dialect();
-  remote_.Send(
-      MakeConnect(definition_, dialect, dialled.password, sessions_.settings().max_packet_size),
-      dialect.version);
+  remote_.Send(MakeConnect(definition_, dialect, dialled.password), dialect.version);
   SetStep(Step::kAwaitingConnack);
   reactor_.ArmDeadline(
       step_timer_,
@@ -152,23 +150,16 @@ void Bridge::OnConnack(const mqtt::Frame& frame) {
 
 void Bridge::Activate(const session::ClaimAnswer& answer) {
   SetStep(Step::kSubscribing);
-  const bool resync = plan_.resync || !terms_.session_present;
   const bool v5 = terms_.version == mqtt::Version::k5;
-  Link::Setup setup{{}, plan_.obsolete_remote, answer.unreleased, plan_.resync, resync, stuck_};
-  // Before 5.0 each SUBSCRIBE brings the retained messages again. Another address may be another
-  // broker, whose session has older subscriptions.
-  if (resync || v5 || definition_.addresses.size() > 1) setup.subscribe = topics_.RemoteFilters();
-  const std::vector<Filter> replayed = resync ? topics_.LocalFilters() : std::vector<Filter>();
-  awaits_local_subscriptions_ = !replayed.empty();
-  awaits_remote_subscriptions_ = true;
-  if (!replayed.empty()) local_.Replay(replayed);
+  Link::Setup setup{topics_.RemoteFilters(), plan_.obsolete_remote, answer.unreleased,
+                    plan_.resync};
 
   const std::string mark =
       definition_.loop_guard && v5 ? environment_.cluster_id + "/" + definition_.name : "";
   Link::Delegate& delegate = *this;
   link_.emplace(definition_,
-                RelayContext{sessions_.settings(), topics_, local_.endpoint(), remote_, *monitor_,
-                             terms_, LoopGuard(mark), sessions_.packet_limit()},
+                RelayContext{sessions_, topics_, local_.endpoint(), remote_, *monitor_, terms_,
+                             LoopGuard(mark), history_},
                 std::move(setup), delegate);
   remote_.connection().ResumeReading(net::PauseCause::kAnswer);
   link_->Start();
@@ -176,18 +167,19 @@ void Bridge::Activate(const session::ClaimAnswer& answer) {
 
 void Bridge::OnRemoteSubscribed(std::string refusal) {
   refusal_ = std::move(refusal);
-  awaits_remote_subscriptions_ = false;
-  MaybeFinishSetup();
+  // A remote broker that retains nothing would only get old messages again.
+  const bool replays = terms_.retain || plan_.resync || !terms_.session_present;
+  const std::vector<Filter> filters = topics_.LocalFilters();
+  if (!replays || filters.empty()) return FinishSetup();
+  local_.Replay(filters);
 }
 
-void Bridge::MaybeFinishSetup() {
-  if (awaits_local_subscriptions_ || awaits_remote_subscriptions_) return;
+void Bridge::FinishSetup() {
   std::vector<std::string> markers;
   for (const std::string& filter : std::exchange(plan_.obsolete_remote, {})) {
     markers.push_back(MakeRemoteMarker(session_id_, filter));
   }
-  // After a refusal the next connection subscribes again.
-  if (refusal_.empty()) markers.push_back(MakeResyncMarker(session_id_));
+  markers.push_back(MakeResyncMarker(session_id_));
   local_.Unsubscribe(std::move(markers));
   local_.PublishRetained(MakeStateMessage(definition_, true));
   link_->PublishState();
@@ -245,7 +237,6 @@ void Bridge::ReportFailure(std::string why) {
 void Bridge::DropRemote() {
   ++last_dial_;
   dialled_ = {};
-  if (link_) stuck_ = link_->is_stuck();
   link_.reset();
   remote_.Close();
 }

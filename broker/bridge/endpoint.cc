@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/bridge/failure.h"
+#include "storage/base/fields.h"
 
 namespace tern::bridge {
 
@@ -30,7 +31,29 @@ std::size_t ReadUint16(std::span<const std::uint8_t> bytes, std::size_t at) {
   return std::size_t{bytes[at]} << 8U | bytes[at + 1];
 }
 
+unsigned ReadQos(std::uint8_t first) {
+  return (first >> 1U) & 3U;
+}
+
+// A lower bound while `body` lacks the topic's length.
+std::size_t GetPublishHeaderSize(std::uint8_t first, std::span<const std::uint8_t> body) {
+  return 2 + (body.size() < 2 ? 0 : ReadUint16(body, 0)) + (ReadQos(first) == 0 ? 0 : 2);
+}
+
 }  // namespace
+
+std::optional<mqtt::Publish> ReadPublishHeader(std::uint8_t first,
+                                               std::span<const std::uint8_t> body) {
+  const std::size_t size = GetPublishHeaderSize(first, body);
+  if (ReadQos(first) == 3 || body.size() < size) return std::nullopt;
+  mqtt::Publish header;
+  header.qos = static_cast<mqtt::QoS>(ReadQos(first));
+  header.topic = AsText(body.subspan(2, ReadUint16(body, 0)));
+  if (header.qos == mqtt::QoS::k0) return header;
+  header.packet_id = static_cast<mqtt::PacketId>(ReadUint16(body, size - 2));
+  if (header.packet_id == 0) return std::nullopt;
+  return header;
+}
 
 bool Endpoint::Attach(std::unique_ptr<net::Pipe> pipe, const net::PeerAddress& peer) {
   Close();
@@ -96,30 +119,24 @@ net::InputResult Endpoint::OnBytes(net::Connection& connection,
   return {bytes.size(), 0};
 }
 
-// A 3.1.1 broker cannot be told our limit, and would send the message again after each reconnect.
+// The remote broker would send the message again after each reconnect.
 bool Endpoint::SkipOversized(const mqtt::Frame& frame, std::span<const std::uint8_t> bytes) {
-  const unsigned qos = (bytes[0] >> 1U) & 3U;
-  if (static_cast<mqtt::PacketType>(bytes[0] >> 4U) != mqtt::PacketType::kPublish || qos == 3) {
+  if (static_cast<mqtt::PacketType>(bytes[0] >> 4U) != mqtt::PacketType::kPublish) {
     Fail("received a packet that is larger than mqtt.max_packet_size and is no PUBLISH");
     return true;
   }
-  std::size_t body = 2;
-  while ((bytes[body - 1] & 0x80U) != 0) ++body;
-  mqtt::PacketId id = 0;
-  if (qos != 0) {
-    if (bytes.size() < body + 2) return false;
-    const std::size_t id_at = body + 2 + ReadUint16(bytes, body);
-    if (id_at + 2 <= frame.size) {
-      if (bytes.size() < id_at + 2) return false;
-      id = static_cast<mqtt::PacketId>(ReadUint16(bytes, id_at));
-    }
-    if (id == 0) {
-      Fail("received an oversized PUBLISH without a packet identifier");
-      return true;
-    }
+  std::size_t body_at = 2;
+  while ((bytes[body_at - 1] & 0x80U) != 0) ++body_at;
+  const auto body = bytes.first(std::min(bytes.size(), frame.size)).subspan(body_at);
+  if (body.size() < std::min(GetPublishHeaderSize(bytes[0], body), frame.size - body_at)) {
+    return false;
   }
-  bytes_to_skip_ = frame.size;
-  delegate_.OnOversizedPublish(*this, static_cast<mqtt::QoS>(qos), id);
+  if (const auto header = ReadPublishHeader(bytes[0], body)) {
+    bytes_to_skip_ = frame.size;
+    delegate_.OnOversizedPublish(*this, *header);
+  } else {
+    Fail("received an oversized PUBLISH without a valid QoS or packet identifier");
+  }
   return true;
 }
 

@@ -7,16 +7,23 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
 #include "broker/mqtt/encoder.h"
 #include "broker/mqtt/frame.h"
+#include "broker/mqtt/packets.h"
 #include "broker/net/connection.h"
 #include "broker/net/handler.h"
 #include "broker/net/reactor.h"
 
 namespace tern::bridge {
+
+// The flags, topic and packet identifier of a PUBLISH, which are enough to drop it. The topic is
+// not validated. Nothing if `body` ends before them, or the packet cannot be acknowledged.
+[[nodiscard]] std::optional<mqtt::Publish> ReadPublishHeader(std::uint8_t first,
+                                                             std::span<const std::uint8_t> body);
 
 class Endpoint final : private net::Handler, private net::HandlerFactory {
  public:
@@ -24,7 +31,7 @@ class Endpoint final : private net::Handler, private net::HandlerFactory {
    public:
     virtual void OnPacket(Endpoint& endpoint, const mqtt::Frame& frame) = 0;
     // A PUBLISH above the size limit; its bytes are discarded.
-    virtual void OnOversizedPublish(Endpoint& endpoint, mqtt::QoS qos, mqtt::PacketId id) = 0;
+    virtual void OnOversizedPublish(Endpoint& endpoint, const mqtt::Publish& header) = 0;
     virtual void OnDrained(Endpoint& endpoint) = 0;
     // The endpoint is detached by now.
     virtual void OnLost(Endpoint& endpoint, std::string why) = 0;

@@ -26,8 +26,7 @@ mqtt::MessageView MakeStateMessage(const config::Bridge& definition, bool connec
 }
 
 mqtt::Connect MakeConnect(const config::Bridge& definition, Dialect dialect,
-                          const std::optional<std::string>& password,
-                          std::uint32_t max_packet_size) {
+                          const std::optional<std::string>& password) {
   mqtt::Connect connect;
   connect.version = dialect.version;
   connect.bridge = dialect.bridge_bit;
@@ -50,7 +49,8 @@ mqtt::Connect MakeConnect(const config::Bridge& definition, Dialect dialect,
   connect.properties.session_expiry_s = static_cast<std::uint32_t>(
       std::min<std::int64_t>(definition.session_expiry.count(), mqtt::kSessionNeverExpires));
   connect.properties.receive_maximum = definition.remote.max_inflight;
-  connect.properties.maximum_packet_size = max_packet_size;
+  // No Maximum Packet Size: the remote broker would discard larger messages without a trace here,
+  // and Mosquitto 2.0 loses a slot of its window for each, until it sends nothing.
   return connect;
 }
 

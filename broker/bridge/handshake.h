@@ -27,8 +27,7 @@ struct RemoteTerms {
 
 // The result points into the arguments.
 [[nodiscard]] mqtt::Connect MakeConnect(const config::Bridge& definition, Dialect dialect,
-                                        const std::optional<std::string>& password,
-                                        std::uint32_t max_packet_size);
+                                        const std::optional<std::string>& password);
 // Brokers that do not know the version answer in the form of their own, or in a mixture of both.
 [[nodiscard]] mqtt::Result<mqtt::Connack> DecodeRemoteConnack(const mqtt::Frame& frame,
                                                               mqtt::Version version);

@@ -1,53 +1,73 @@
 #include "broker/bridge/in_relay.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/mqtt/topic.h"
 
 namespace tern::bridge {
 
-InRelay::InRelay(RelayContext& context, std::span<const std::uint16_t> unreleased)
-    : context_(context) {
+InRelay::InRelay(RelayContext& context, std::span<const std::uint16_t> unreleased, bool two_way)
+    : context_(context), two_way_(two_way) {
   for (const std::uint16_t id : unreleased) inherited_.Insert(id);
 }
 
 Failure InRelay::OnRemotePublish(mqtt::Publish publish) {
-  const config::Mqtt& limits = context_.local_limits;
-  if (publish.topic_alias != 0)
-    return "the remote broker used a topic alias, which was not offered";
-  if (static_cast<std::uint8_t>(publish.qos) > limits.max_qos) {
-    return "the remote broker sent a message above mqtt.max_qos";
-  }
+  if (blockage_ && publish.qos != mqtt::QoS::k0) return std::nullopt;
   // A repeat has DUP [MQTT-3.3.1-1]. Without it the identifier is from another remote session.
   if (publish.qos == mqtt::QoS::k2 && !publish.dup && inherited_.Erase(publish.packet_id)) {
     Release(publish.packet_id);
   }
+  if (publish.topic_alias != 0) {
+    return DropMessage(publish, Drop::kInvalid, "it has a topic alias, which was not offered");
+  }
+  topic_buffer_.clear();
   const auto topic = context_.topics.ToLocal(publish.topic, topic_buffer_);
-  if (!topic) return DropMessage(publish, Drop::kNoRule);
-  if (!context_.loop_guard.Stamp(publish.properties)) return DropMessage(publish, Drop::kLoop);
+  if (!topic && topic_buffer_.empty()) return DropMessage(publish, Drop::kNoRule);
+  if (!topic) {
+    return DropMessage(publish, Drop::kInvalid, "the mapped topic is too long or reserved");
+  }
+  const bool is_loop = !context_.loop_guard.Stamp(publish, *topic, LoopGuard::Crossing::kIn);
+  if (two_way_ && publish.retain && MergeValue(publish, *topic, is_loop)) {
+    return Track(publish, true);
+  }
+  if (is_loop) return DropMessage(publish, Drop::kLoop);
 
+  const config::Mqtt& limits = context_.sessions.settings();
   mqtt::Publish sent = publish;
   sent.topic = *topic;
+  // The remote session may be older than this limit.
+  sent.qos = std::min(publish.qos, static_cast<mqtt::QoS>(limits.max_qos));
+  sent.dup = publish.dup && sent.qos != mqtt::QoS::k0;
   sent.retain = publish.retain && limits.retain_available;
   sent.subscription_ids = {};
-  if (mqtt::LevelCount(sent.topic) > limits.max_topic_levels ||
-      !context_.local.Send(sent, mqtt::Version::k5, context_.local_packet_limit.bytes())) {
-    return DropMessage(publish, Drop::kTooLarge);
+  if (mqtt::LevelCount(sent.topic) > limits.max_topic_levels) {
+    return DropMessage(publish, Drop::kTooLarge, "the topic exceeds mqtt.max_topic_levels");
+  }
+  if (limits.ExceedsPayloadLimit(sent.payload.size())) {
+    return DropMessage(publish, Drop::kTooLarge, "the payload exceeds mqtt.max_payload_size");
+  }
+  if (!context_.local.Send(sent, mqtt::Version::k5, context_.sessions.packet_limit().bytes())) {
+    return DropMessage(publish, Drop::kTooLarge, "the packet exceeds mqtt.max_packet_size");
   }
   context_.monitor.in.messages.Add();
   context_.monitor.in.bytes.Add(sent.payload.size());
-  return Track(publish, false);
+  if (sent.qos != mqtt::QoS::k0) topics_.Add(publish.packet_id, publish.topic);
+  return Track(publish, sent.qos == mqtt::QoS::k0);
 }
 
-Failure InRelay::OnOversizedPublish(mqtt::QoS qos, mqtt::PacketId id) {
-  mqtt::Publish publish;
-  publish.qos = qos;
-  publish.packet_id = id;
-  return DropMessage(publish, Drop::kTooLarge);
+// A value with our mark was sent by this bridge, which it shows even after a restart.
+bool InRelay::MergeValue(const mqtt::Publish& publish, std::string_view local_topic, bool is_loop) {
+  if (context_.topics.ToRemote(local_topic, reverse_topic_buffer_) != publish.topic) return false;
+  const auto previous = context_.history.remote_values.Record(local_topic, publish.payload);
+  if (!merging_) return false;
+  merge_progress_ = merge_progress_ || !previous.same_connection;
+  return previous.same_value || is_loop;
 }
 
-Failure InRelay::DropMessage(const mqtt::Publish& publish, Drop drop) {
-  context_.RecordDrop(context_.monitor.in, drop, publish.topic);
+Failure InRelay::DropMessage(const mqtt::Publish& publish, Drop drop, std::string_view detail) {
+  if (blockage_ && publish.qos != mqtt::QoS::k0) return std::nullopt;
+  context_.RecordDrop(context_.monitor.in, drop, publish.topic, detail);
   return Track(publish, true);
 }
 
@@ -80,19 +100,33 @@ Failure InRelay::OnLocalAck(const mqtt::Ack& ack) {
     if (!releasing_.Erase(ack.packet_id)) context_.remote.SendAck(ack.type, ack.packet_id);
     return std::nullopt;
   }
+  if (blockage_) return std::nullopt;
   if (unacknowledged_.empty() || unacknowledged_.front().id != ack.packet_id) {
     return "the local broker acknowledged a message out of order";
   }
+  const std::string_view topic = topics_.Remove(ack.packet_id);
   if (ack.reason == mqtt::Reason::kNotAuthorized) {
-    context_.RecordDrop(context_.monitor.in, Drop::kRefused, {},
-                        "denied to local_user, or the state topic of a local bridge");
+    context_.RecordDrop(context_.monitor.in, Drop::kRefused, topic,
+                        "denied to local_user or by a hook, or the state topic of a local bridge");
   } else if (mqtt::IsError(ack.reason)) {
-    return "cannot store a message, which stays at the remote broker: " +
-           DescribeReason(ack.reason, {}) + "; check the disk and the limits on retained messages";
+    Block(topic, ack.reason);
+    return std::nullopt;
   }
   unacknowledged_.front().done = true;
   SendDueAcks();
   return std::nullopt;
+}
+
+void InRelay::Block(std::string_view topic, mqtt::Reason reason) {
+  std::string cause = DescribeReason(reason, {});
+  if (reason == mqtt::Reason::kQuotaExceeded) {
+    cause =
+        context_.sessions.disk_full()
+            ? "the disk is full"
+            : "the retained store is full; raise mqtt.retain_max_messages or mqtt.retain_max_bytes";
+  }
+  blockage_ = "cannot store a message on " + QuoteText(topic) +
+              ", which stays at the remote broker: " + cause;
 }
 
 void InRelay::ReleaseInherited() {

@@ -9,8 +9,11 @@
 #include <deque>
 #include <span>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "broker/bridge/failure.h"
+#include "broker/bridge/inflight_topics.h"
 #include "broker/bridge/relay_context.h"
 #include "broker/mqtt/packets.h"
 #include "broker/session/packet_id_set.h"
@@ -20,10 +23,13 @@ namespace tern::bridge {
 class InRelay {
  public:
   // `unreleased`: QoS 2 identifiers that the session holds from earlier connections.
-  InRelay(RelayContext& context, std::span<const std::uint16_t> unreleased);
+  // `two_way`: some topics are retained in both directions.
+  InRelay(RelayContext& context, std::span<const std::uint16_t> unreleased, bool two_way);
 
   [[nodiscard]] Failure OnRemotePublish(mqtt::Publish publish);
-  [[nodiscard]] Failure OnOversizedPublish(mqtt::QoS qos, mqtt::PacketId id);
+  // Counts, logs and acknowledges it.
+  [[nodiscard]] Failure DropMessage(const mqtt::Publish& publish, Drop drop,
+                                    std::string_view detail = {});
   void OnRemotePubrel(mqtt::PacketId id);
   // PUBACK, PUBREC or PUBCOMP.
   [[nodiscard]] Failure OnLocalAck(const mqtt::Ack& ack);
@@ -33,6 +39,15 @@ class InRelay {
   [[nodiscard]] bool has_inherited() const { return inherited_.size() != 0; }
   // A release of ours is not committed yet.
   [[nodiscard]] bool is_releasing() const { return releasing_.size() != 0; }
+  // Why the local broker cannot store a message for now. Neither it nor a later one is acknowledged
+  // on this connection.
+  [[nodiscard]] const Failure& blockage() const { return blockage_; }
+
+  // While the remote broker sends its retained values, one that it has not changed must not replace
+  // the local value of a two-way topic.
+  void set_merging(bool merging) { merging_ = merging; }
+  // Whether the first value of a two-way topic on this connection has come since the last call.
+  [[nodiscard]] bool TakeMergeProgress() { return std::exchange(merge_progress_, false); }
 
  private:
   // Acknowledgements go out in the order of their publishes [MQTT-4.6.0-2].
@@ -42,13 +57,22 @@ class InRelay {
     bool done;
   };
 
-  [[nodiscard]] Failure DropMessage(const mqtt::Publish& publish, Drop drop);
+  // Records the value of a two-way topic. True if it must not be published.
+  [[nodiscard]] bool MergeValue(const mqtt::Publish& publish, std::string_view local_topic,
+                                bool is_loop);
+  void Block(std::string_view topic, mqtt::Reason reason);
   [[nodiscard]] Failure Track(const mqtt::Publish& publish, bool done);
   void SendDueAcks();
   void Release(mqtt::PacketId id);
 
   RelayContext& context_;
+  const bool two_way_;
+  bool merging_ = false;
+  bool merge_progress_ = false;
+  Failure blockage_;
   std::string topic_buffer_;
+  std::string reverse_topic_buffer_;
+  InflightTopics topics_;
   std::deque<Unacknowledged> unacknowledged_;
   session::PacketIdSet inherited_;
   session::PacketIdSet releasing_;  // their PUBCOMP is not for the remote broker

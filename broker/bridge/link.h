@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -20,7 +21,8 @@ class Link final : private net::TimerOwner {
  public:
   class Delegate {
    public:
-    // The remote broker has answered every subscription change. `refusal` is empty if it made all.
+    // The remote broker has answered every subscription change, and the retained values may be
+    // replayed. `refusal` is empty if it made all subscriptions as requested.
     virtual void OnRemoteSubscribed(std::string refusal) = 0;
     // May destroy the link.
     virtual void OnLinkTimeout(std::string why) = 0;
@@ -35,14 +37,12 @@ class Link final : private net::TimerOwner {
     std::span<const std::uint16_t> unreleased;  // see InRelay
     // The remote broker may have begun its session at a CONNECT whose CONNACK nobody handled.
     bool session_may_be_new = false;
-    bool replays = false;    // see OutRelay
-    bool was_stuck = false;  // the previous link
   };
 
   Link(const config::Bridge& definition, RelayContext context, Setup setup, Delegate& delegate);
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;
-  ~Link() = default;
+  ~Link();
 
   void Start();
   // Publishes the state "1" at the remote broker.
@@ -50,30 +50,62 @@ class Link final : private net::TimerOwner {
 
   [[nodiscard]] Failure OnLocalPacket(const mqtt::Frame& frame);
   [[nodiscard]] Failure OnRemotePacket(const mqtt::Frame& frame);
-  [[nodiscard]] Failure OnOversizedPublish(mqtt::QoS qos, mqtt::PacketId id) {
-    return in_.OnOversizedPublish(qos, id);
-  }
+  [[nodiscard]] Failure OnOversizedPublish(const mqtt::Publish& header);
   void OnDrained(Endpoint& endpoint);
-
-  // The remote broker has refused a message for now, or owes the answer to the first one or to one
-  // that was sent singly. The next link then sends one window's messages singly: nothing overtakes
-  // the message at fault or is repeated with it, and it ends up first in the queue, where `ternctl
-  // bridge skip` finds it.
-  [[nodiscard]] bool is_stuck() const { return stuck_; }
-  [[nodiscard]] std::string DescribeLastSent() const { return out_.DescribeLastSent(); }
+  // The remote connection has ended. Returns `why`, and the message that may have caused it.
+  [[nodiscard]] std::string OnRemoteLost(const std::string& why);
 
  private:
-  enum class Step : std::uint8_t { kAwaitingRepeats, kReleasing, kSubscribing, kDone };
+  using Evidence = PoisonDetector::Evidence;
+
+  enum class Step : std::uint8_t {
+    kAwaitingRepeats,
+    kReleasing,
+    kDraining,  // two-way only: the queued changes reach the remote broker
+    kSubscribing,
+    kMerging,  // two-way only: the remote broker's retained values arrive
+    kDone,
+  };
+
+  // The only message in flight.
+  struct SingleMessage {
+    PoisonDetector::Fingerprint fingerprint;
+    mqtt::PacketId id = 0;  // 0: QoS 0, which a PINGRESP confirms
+    std::uint64_t sent_ms = 0;
+    bool is_test = false;  // the remote broker has just answered a probe
+  };
+
+  // A suspect that waits for the answer to a probe.
+  struct HeldMessage {
+    std::uint8_t first = 0;
+    std::vector<std::uint8_t> body;
+    bool awaits_puback = false;
+  };
 
   [[nodiscard]] Failure DispatchLocal(const mqtt::Frame& frame);
   [[nodiscard]] Failure DispatchRemote(const mqtt::Frame& frame);
   [[nodiscard]] Failure OnRemoteAck(const mqtt::Frame& frame);
+  void OnStateAck(const mqtt::Ack& ack);
+  void OnPingresp();
   void OnSubscriptionAnswer(mqtt::PacketId id, std::span<const std::uint8_t> codes);
   // `resumed`: the remote broker has shown that it has our old session.
   void ResolveInherited(bool resumed);
   void AdvanceSetup();
   void SendSubscriptions();
-  void OnSent(mqtt::QoS qos);
+  void OnSetupTick();
+  void FinishSetup();
+  void SendState(mqtt::PacketId id, mqtt::QoS qos);
+  void SendPing();
+  [[nodiscard]] bool awaits_pingresp() const { return unanswered_pings_ != 0; }
+
+  void SendMessage(const mqtt::Publish& publish, bool is_test);
+  void OnSuspect(const mqtt::Frame& frame, const mqtt::Publish& publish);
+  void MaybeTestSuspect();
+  void SendHeldMessage(bool is_test);
+  void OnProbeTimeout();
+  void FinishSingleMessage();
+  void BlameSingleMessage(Evidence evidence, const std::string& error);
+
   void ChargeRate();
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
   void CheckKeepAlive();
@@ -83,22 +115,36 @@ class Link final : private net::TimerOwner {
   RelayContext context_;
   net::Reactor& reactor_;
   Delegate& delegate_;
+  const bool two_way_;  // some topics are retained in both directions
   OutRelay out_;
   InRelay in_;
   std::vector<Filter> subscribe_;
   std::vector<std::string> unsubscribe_;
   const bool session_may_be_new_;
   Step step_ = Step::kAwaitingRepeats;
-  std::map<mqtt::PacketId, std::string> unanswered_filters_;
+  std::uint32_t ticks_ = 0;     // of this step
+  bool window_filled_ = false;  // since the last tick
+  std::map<mqtt::PacketId, Filter> unanswered_filters_;
   std::string refusal_;
-  std::uint32_t single_messages_;  // still to be sent one at a time
-  bool acknowledged_ = false;      // any message
+  bool connected_ = false;     // as the state topic has it
+  bool acknowledged_ = false;  // any message
+  // The remote broker has refused a message for now, or owes the answer to the first one or to one
+  // that was sent singly.
   bool stuck_ = false;
+  std::optional<SingleMessage> single_;
+  std::optional<HeldMessage> held_;
+  // Replayed values of QoS 0: sent, sent before the last PINGREQ, and known to have arrived.
+  std::uint32_t replays_sent_ = 0;
+  std::uint32_t replays_pinged_ = 0;
+  std::uint32_t replays_confirmed_ = 0;
+  std::uint32_t unanswered_pings_ = 0;
   std::uint64_t ping_ms_ = 0;       // when the last PINGREQ was sent; 0: never
   std::uint64_t rate_debt_ns_ = 0;  // the time at which the messages sent so far are paid for
   net::Timer setup_timer_{*this};
   net::Timer ping_timer_{*this};
   net::Timer rate_timer_{*this};
+  net::Timer probe_timer_{*this};
+  net::Timer blockage_timer_{*this};
 };
 
 }  // namespace tern::bridge

@@ -1,38 +1,41 @@
-// Keeps a message from passing the same bridge twice, by a user property that names the bridge.
+// Keeps a message from circling through a bridge, by a user property that names the bridge.
+//
+// Applications copy user properties into replies, so the mark also identifies the message:
+//
+//   CLUSTER/BRIDGE/CCCCCCCCTTTTTTTTD
+//
+// C is a checksum of the content and T one of the local topic, in hexadecimal. D is the direction
+// in which that content has crossed: i, o or b for both. A message is a loop if its content has
+// crossed in this direction or with this topic. Prefixes can change the topic on every round.
 #pragma once
 
-#include <span>
+#include <cstdint>
 #include <string>
-#include <utility>
+#include <string_view>
 #include <vector>
 
-#include "broker/mqtt/properties.h"
-#include "broker/session/via_property.h"
+#include "broker/mqtt/packets.h"
 
 namespace tern::bridge {
 
 class LoopGuard {
  public:
-  // An empty mark turns the guard off.
-  explicit LoopGuard(std::string mark) : mark_(std::move(mark)) {}
+  enum class Crossing : std::uint8_t {
+    kIn,
+    kOut,
+    kReplay,  // outgoing; a retained value may cross again under the same topic
+  };
 
-  // Adds the mark; false if the message has it already. `properties` is valid until the next call.
-  [[nodiscard]] bool Stamp(mqtt::MessageProperties& properties) {
-    if (mark_.empty()) return true;
-    const mqtt::UserProperty via{session::kViaProperty, mark_};
-    stamped_.clear();
-    for (const mqtt::UserProperty property : properties.user_properties) {
-      if (property == via) return false;
-      stamped_.push_back(property);
-    }
-    stamped_.push_back(via);
-    properties.user_properties =
-        mqtt::UserProperties(std::span<const mqtt::UserProperty>(stamped_));
-    return true;
-  }
+  // `bridge`: CLUSTER/BRIDGE. An empty name turns the guard off.
+  explicit LoopGuard(std::string bridge);
+
+  // Replaces this bridge's mark and keeps all others. False if the message is a loop. The
+  // properties of `publish` are valid until the next call.
+  [[nodiscard]] bool Stamp(mqtt::Publish& publish, std::string_view local_topic, Crossing crossing);
 
  private:
-  const std::string mark_;
+  const std::string bridge_;
+  std::string mark_;
   std::vector<mqtt::UserProperty> stamped_;
 };
 

@@ -7,24 +7,47 @@ namespace tern::bridge {
 namespace {
 
 // The remote broker would refuse this message again, so retrying would block the queue.
+// The standard allows only some of these codes in an acknowledgement, but brokers send others.
 bool IsPermanentRefusal(mqtt::Reason reason) {
-  return reason == mqtt::Reason::kNotAuthorized || reason == mqtt::Reason::kTopicNameInvalid ||
-         reason == mqtt::Reason::kPayloadFormatInvalid;
+  switch (reason) {
+    case mqtt::Reason::kMalformedPacket:
+    case mqtt::Reason::kProtocolError:
+    case mqtt::Reason::kImplementationSpecificError:
+    case mqtt::Reason::kNotAuthorized:
+    case mqtt::Reason::kTopicFilterInvalid:
+    case mqtt::Reason::kTopicNameInvalid:
+    case mqtt::Reason::kPacketTooLarge:
+    case mqtt::Reason::kPayloadFormatInvalid:
+    case mqtt::Reason::kRetainNotSupported:
+    case mqtt::Reason::kQosNotSupported:
+      return true;
+    default:
+      return false;
+  }
 }
 
 }  // namespace
 
 bool OutRelay::OnLocalPublish(mqtt::Publish publish) {
   const RemoteTerms& terms = context_.terms;
+  const bool replayed = IsReplayed(publish);
+  // The local state is "0" when a replay begins, and the bridge never receives its own "1".
+  if (replayed && (skips_replays_ || publish.topic == state_topic_)) return SkipMessage(publish);
+  topic_buffer_.clear();
   const auto topic = context_.topics.ToRemote(publish.topic, topic_buffer_);
-  if (!topic) return DropMessage(publish, Drop::kNoRule);
-  if (!context_.loop_guard.Stamp(publish.properties)) return DropMessage(publish, Drop::kLoop);
-
-  const bool replayed = !publish.subscription_ids.empty();
-  if (publish.retain && sent_values_ && !sent_values_->Record(publish.topic, publish.payload) &&
-      replayed) {
-    AcknowledgeLocally(publish.qos, publish.packet_id);
-    return false;
+  if (!topic && topic_buffer_.empty()) return DropMessage(publish, Drop::kNoRule);
+  if (!topic) return DropMessage(publish, Drop::kInvalid, "the mapped topic is too long");
+  const auto crossing = replayed ? LoopGuard::Crossing::kReplay : LoopGuard::Crossing::kOut;
+  if (!context_.loop_guard.Stamp(publish, publish.topic, crossing)) {
+    return DropMessage(publish, Drop::kLoop);
+  }
+  if (replayed && context_.history.poison.IsDroppedValue(publish)) {
+    return DropMessage(publish, Drop::kRefused,
+                       "this retained value has ended earlier connections");
+  }
+  if (publish.retain) {
+    const auto previous = context_.history.remote_values.Record(publish.topic, publish.payload);
+    if (replayed && previous.same_value && previous.same_connection) return SkipMessage(publish);
   }
 
   mqtt::Publish sent = publish;
@@ -34,12 +57,13 @@ bool OutRelay::OnLocalPublish(mqtt::Publish publish) {
   sent.dup = publish.dup && sent.qos != mqtt::QoS::k0;
   sent.retain = publish.retain && terms.retain;
   if (!context_.remote.Send(sent, terms.version, terms.max_packet_size)) {
-    return DropMessage(publish, Drop::kTooLarge);
+    return DropMessage(publish, Drop::kTooLarge, "it exceeds the remote broker's packet size");
   }
   if (sent.qos == mqtt::QoS::k0) {
     AcknowledgeLocally(publish.qos, publish.packet_id);
-  } else if (sent.qos != publish.qos) {
-    downgraded_.Insert(publish.packet_id);
+  } else {
+    topics_.Add(publish.packet_id, publish.topic);
+    if (sent.qos != publish.qos) downgraded_.Insert(publish.packet_id);
   }
   context_.monitor.out.messages.Add();
   context_.monitor.out.bytes.Add(sent.payload.size());
@@ -50,8 +74,12 @@ bool OutRelay::OnLocalPublish(mqtt::Publish publish) {
   return true;
 }
 
-bool OutRelay::DropMessage(const mqtt::Publish& publish, Drop drop) {
-  context_.RecordDrop(context_.monitor.out, drop, publish.topic);
+bool OutRelay::DropMessage(const mqtt::Publish& publish, Drop drop, std::string_view detail) {
+  context_.RecordDrop(context_.monitor.out, drop, publish.topic, detail);
+  return SkipMessage(publish);
+}
+
+bool OutRelay::SkipMessage(const mqtt::Publish& publish) {
   AcknowledgeLocally(publish.qos, publish.packet_id);
   return false;
 }
@@ -71,18 +99,24 @@ void OutRelay::OnLocalPubrel(mqtt::PacketId id) {
 }
 
 Failure OutRelay::OnRemoteAck(const mqtt::Ack& ack) {
-  const bool refused = ack.type != mqtt::PacketType::kPubcomp && mqtt::IsError(ack.reason);
+  const bool answers = ack.type != mqtt::PacketType::kPubcomp;
+  const std::string_view topic = answers ? topics_.Remove(ack.packet_id) : std::string_view();
+  const bool refused = answers && mqtt::IsError(ack.reason);
   if (refused) {
     const std::string reason = DescribeReason(ack.reason, ack.properties.reason_string);
     if (!IsPermanentRefusal(ack.reason)) {
-      return "the remote broker refused a message, which stays queued: " + reason;
+      return "the remote broker refused a message on " + QuoteText(topic) +
+             ", which stays queued: " + reason;
     }
-    context_.RecordDrop(context_.monitor.out, Drop::kRefused, {}, reason);
+    const bool too_large = ack.reason == mqtt::Reason::kPacketTooLarge;
+    context_.RecordDrop(context_.monitor.out, too_large ? Drop::kTooLarge : Drop::kRefused, topic,
+                        "the remote broker answered: " + reason);
   }
   const bool downgraded = ack.type == mqtt::PacketType::kPuback && downgraded_.Erase(ack.packet_id);
   const mqtt::PacketType type = downgraded ? mqtt::PacketType::kPubrec : ack.type;
   if (refused) {
-    context_.local.connection().Append(mqtt::ReasonAck(type, ack.packet_id, ack.reason));
+    context_.local.connection().Append(
+        mqtt::ReasonAck(type, ack.packet_id, mqtt::Reason::kUnspecifiedError));
   } else {
     context_.local.SendAck(type, ack.packet_id);
   }

@@ -28,6 +28,8 @@ std::string_view ToString(Drop drop) noexcept {
       return "too_large";
     case Drop::kRefused:
       return "refused";
+    case Drop::kInvalid:
+      return "invalid";
   }
   return "unknown";
 }

@@ -28,8 +28,9 @@ enum class Drop : std::uint8_t {
   kLoop,      // this bridge has carried it before
   kTooLarge,  // for the receiving side
   kRefused,   // by the remote broker, or by the access rules of local_user
+  kInvalid,   // it breaks a rule of MQTT, or would with its mapped topic
 };
-inline constexpr std::size_t kDrops = 4;
+inline constexpr std::size_t kDrops = 5;
 [[nodiscard]] std::string_view ToString(Drop drop) noexcept;
 
 // One direction. The bridge's reactor counts, any thread reads.

@@ -17,7 +17,7 @@ if(TARGET ternmq)
   tern_integration_test(article)
   # Its latencies are a pair's under attack, and its memory the broker's alone.
   tern_integration_test(attack TIMEOUT 300 PROPERTIES RUN_SERIAL ON)
-  foreach(subject access cluster dial fallback queue remote rules scripted session)
+  foreach(subject access cluster dial fallback queue recovery remote rules scripted session)
     tern_integration_test(bridge_${subject} TIMEOUT 240)
   endforeach()
   tern_integration_test(cluster_admin TIMEOUT 300)

@@ -114,7 +114,7 @@ class RetainedTest(BridgeCase):
     def test_retain_crosses_with_mqtt_311(self):
         self.check_retain_flag("3.1.1")
 
-    def test_values_are_sent_to_a_new_remote_session_only_and_deletes_are_queued(self):
+    def test_values_are_sent_at_each_connection_and_deletes_are_queued(self):
         remote = self.make_mosquitto(persistence=True).start()
         self.publish(remote, "in/value", b"theirs", qos=0, retain=True)
         local = self.start_ternmq()
@@ -135,12 +135,10 @@ class RetainedTest(BridgeCase):
         self.publish(local, "out/a", b"", retain=True)
         remote.start()
         self.await_state(local, b"1")
-        self.publish(local, "out/end", b"end")
         witness = self.connect(remote, client_id="witness", durable=True)
-        self.assertEqual(summarize(witness.read_until(b"end"), "topic", "payload"), [("out/a", b"")])
+        self.assertEqual(summarize([witness.read(), witness.read()], "topic", "payload"), [("out/a", b""), ("out/b", b"b")])
         self.assertEqual(self.read_retained(remote, "out"), {"out/b": b"b"})
-        self.publish(remote, "in/end", b"end")
-        self.assertEqual(at_local.read_until(b"end"), [])
+        self.assertEqual(at_local.read().payload, b"theirs")
 
         remote.kill()
         remote.persistence = False

@@ -42,9 +42,8 @@ class BrokenRemoteTest(ScriptedCase):
         malformed = [b"\x00\x00", b"\x30\xff\xff\xff\xff\x7f", wire.connect(5, "x"), wire.subscribe(5, 1, [("a", 0)])]
         before = [b"HTTP/1.1 400 Bad Request\r\n" + b"Server: none\r\n" * 10, wire.publish(5, "in/a", b"early"),
                   wire.packet("CONNACK", 0, b"\x00"), wire.packet("CONNACK", 0, b"\x00\x00" + wire.properties({33: 0}))]
-        after = [connack, wire.publish(5, "in/#", b"wildcard"), wire.publish(5, b"in/\xff", b"not UTF-8"),
-                 wire.publish(5, "in/a", qos=3, packet_id=1), wire.publish(5, "in/a", qos=1, packet_id=0),
-                 wire.publish(5, "", b"unknown alias", props={"topic_alias": 7}), wire.disconnect(5, 0x8B)]
+        after = [connack, wire.publish(5, "in/a", qos=3, packet_id=1), wire.publish(5, "in/a", qos=1, packet_id=0),
+                 wire.disconnect(5, 0x8B)]
         subscriber = self.connect(self.local, "in/#")
         for garbage in [*malformed, *before, *(connack + data for data in malformed + after)]:
             with self.subTest(garbage=garbage):
@@ -92,7 +91,7 @@ class HandshakeTest(ScriptedCase):
         self.assertEqual(connect.will, {"topic": STATE_TOPIC, "payload": b"0", "qos": 1, "retain": True})
         connection.send_connack().expect("PUBLISH", topic=STATE_TOPIC, payload=b"1", retain=True)
         self.assertEqual([packet.filters for packet in connection.subscribes],
-                         [[("a/#", wire.options(1, True, True, 1))], [("r/b", wire.options(2, True, True, 1))]])
+                         [[("a/#", wire.options(1, True, True, 0))], [("r/b", wire.options(2, True, True, 0))]])
 
     def test_auto_falls_back_to_311_with_the_bridge_bit_and_then_without(self):
         self.start_bridge(queued=QUEUED)
@@ -178,6 +177,7 @@ class LimitsTest(ScriptedCase):
         self.start_bridge(settings={"mqtt.max_user_properties": 4, "mqtt.max_topic_levels": 8})
         subscriber, connection = self.connect(self.local, "in/#"), self.remote.accept().send_connack()
         messages = [("in" + "/a" * 8, b"deep", None), ("in/a", b"\xff", {"payload_format": 1}),
+                    ("in/#", b"wildcard", None), (b"in/\xff", b"not UTF-8", None), ("", b"alias", {"topic_alias": 7}),
                     ("in/a", b"too many", [("user_property", ("a", "b"))] * 5),
                     ("in/a", b"at the limit", [("user_property", ("a", "b"))] * 4), ("in/a", b"end", None)]
         for packet_id, (topic, payload, props) in enumerate(messages, 1):

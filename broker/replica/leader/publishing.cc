@@ -24,6 +24,13 @@ bool IsConnectedTo(const LedClient& client, NodeNumber node) {
   return client.open && NodeOf(client.owner) == node;
 }
 
+// A bridge replays retained values when it reconnects, but a replay cannot show a deletion.
+bool IsDeletionForOfflineBridge(const mqtt::MessageView& message, const LedSession& session) {
+  return message.retain && message.payload.empty() &&
+         (!session.feed.open || session.feed.window == 0) &&
+         session.client.id.view().starts_with(session::kBridgeSessionPrefix);
+}
+
 }  // namespace
 
 void Publishing::Deliver(session::Publication& publication,
@@ -138,7 +145,8 @@ void Publishing::DeliverCopy(session::Publication& publication, Copy&& copy) {
   LedClient& client = copy.session->client;
   const mqtt::MessageView& message = publication.message();
   QoS qos = std::min(message.qos, copy.qos);
-  const bool queued_qos0 = qos == QoS::k0 && MustQueueQos0(*copy.session);
+  const bool is_deletion = qos == QoS::k0 && IsDeletionForOfflineBridge(message, *copy.session);
+  const bool queued_qos0 = is_deletion || (qos == QoS::k0 && MustQueueQos0(*copy.session));
   if (queued_qos0) [[unlikely]] {
     // Nothing slows a publisher of QoS 0 down, so what waits for the log needs a bound.
     if (message.qos == QoS::k0 &&
@@ -149,7 +157,7 @@ void Publishing::DeliverCopy(session::Publication& publication, Copy&& copy) {
     if (message.qos == QoS::k0 && worker_.disk_full) {
       return worker_.counters.Drop(DropReason::kDiskFull);
     }
-    if (copy.session->queues_qos0) qos = QoS::k1;
+    if (is_deletion || copy.session->queues_qos0) qos = QoS::k1;
   }
   const bool retain = message.retain && copy.retain_as_published;
   LiveTopics* const live = copy.session->feed.live.get();

@@ -130,7 +130,7 @@ void RemoteBroker::OnPublish(const codec::Frame& frame) {
   }
   const bool qos2 = publish->qos == codec::QoS::k2;
   if (publish->topic == kStateTopic) {
-    current_->ready = true;
+    current_->ready = AsText(publish->payload) == "1";
   } else if (!qos2 || session_.unreleased.insert(publish->packet_id).second) {
     const auto message = mqtt::MessageOf(publish->topic, publish->payload);
     if (!message) {
