@@ -172,7 +172,7 @@ TEST_F(AdminApi, WebPagesFromElsewhereGetNothingWithoutTokens) {
     rebound.host = host;
     Refused(api_.Answer(rebound), 403, "forbidden", "admin.token_file is not set");
   }
-  for (const char* host : {"localhost", "localhost:8080", "127.0.0.1", "[::1]:8080"}) {
+  for (const char* host : {"localhost", "LOCALHOST", "localhost:8080", "127.0.0.1", "[::1]:8080"}) {
     rebound.host = host;
     EXPECT_EQ(api_.Answer(rebound).status, 200) << host;
   }
@@ -181,8 +181,11 @@ TEST_F(AdminApi, WebPagesFromElsewhereGetNothingWithoutTokens) {
     form.content_type = type;
     Refused(api_.Answer(form), 400, "invalid", "Content-Type must be application/json");
   }
-  form.content_type = "application/json; charset=utf-8";
-  EXPECT_EQ(api_.Answer(form).status, 200);
+  for (const char* type :
+       {"application/json; charset=utf-8", "Application/JSON", "application/json \t;a=b"}) {
+    form.content_type = type;
+    EXPECT_EQ(api_.Answer(form).status, 200) << type;
+  }
 }
 
 TEST_F(AdminApi, APostWithoutABodyNeedsNoTypeUnlessABrowserSendsIt) {

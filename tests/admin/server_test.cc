@@ -103,6 +103,15 @@ TEST_F(AdminServer, IsAliveWithoutAProbe) {
   EXPECT_THAT(Request(*server, "GET /livez"), StartsWith("HTTP/1.1 200 "));
 }
 
+TEST_F(AdminServer, SendsTheDateAndNeedsNoHostForAHealthCheck) {
+  const auto server = Start();
+  const std::string answer = Exchange(server->port(), "GET HTTP://node/livez HTTP/1.1\r\n\r\n");
+  EXPECT_THAT(answer, StartsWith("HTTP/1.1 200 "));
+  EXPECT_THAT(answer,
+              testing::ContainsRegex(
+                  "\r\nDate: [A-Z][a-z]{2}, [0-9]{2} [A-Z][a-z]{2} [0-9]{4} [0-9:]{8} GMT\r\n"));
+}
+
 TEST_F(AdminServer, AnswersHeadWithoutABody) {
   const auto server = Start();
   const std::string answer = Request(*server, "HEAD /livez");

@@ -13,6 +13,7 @@
 #include "broker/admin/api/request.h"
 #include "storage/base/check.h"
 #include "storage/base/log.h"
+#include "storage/base/text_file.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -50,8 +51,8 @@ std::string_view ParseBearerToken(std::string_view authorization) {
 }
 
 bool IsJson(std::string_view content_type) {
-  const std::string_view type = content_type.substr(0, content_type.find(';'));
-  return type == "application/json" || type == "application/json ";
+  return EqualsIgnoringCase(Trim(content_type.substr(0, content_type.find(';'))),
+                            "application/json");
 }
 
 Outcome WrongMethod(const std::vector<std::string>& allowed, std::string& header) {

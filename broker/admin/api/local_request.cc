@@ -39,7 +39,7 @@ bool IsLocalHost(std::string_view host) {
   if (host.starts_with("::ffff:127.")) host.remove_prefix(std::string_view("::ffff:").size());
   const std::string_view name = host.substr(0, host.find(':'));
   const bool address = name.find_first_not_of("0123456789.") == std::string_view::npos;
-  return name == "localhost" || (address && name.starts_with("127."));
+  return EqualsIgnoringCase(name, "localhost") || (address && name.starts_with("127."));
 }
 
 bool IsForwardedFromElsewhere(std::span<const std::pair<std::string, std::string>> headers) {

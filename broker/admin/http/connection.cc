@@ -7,6 +7,7 @@
 #include <array>
 #include <boost/beast/http/status.hpp>
 #include <cerrno>
+#include <ctime>
 #include <utility>
 
 #include "broker/net/proxy_header.h"
@@ -25,6 +26,15 @@ constexpr auto kBodyTimeout = std::chrono::seconds(10);
 
 bool WouldBlock() {
   return errno == EAGAIN || errno == EINTR;
+}
+
+// RFC 9110, section 5.6.7. The names are English because the process keeps the C locale.
+std::string FormatCurrentDate() {
+  const std::time_t now = std::time(nullptr);
+  std::tm utc{};
+  ::gmtime_r(&now, &utc);
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%a, %d %b %Y %H:%M:%S GMT", &utc)};
 }
 
 }  // namespace
@@ -164,6 +174,7 @@ void Connection::Respond(const Response& response) {
       boost::beast::http::int_to_status(static_cast<unsigned>(response.status)));
   output_ = "HTTP/1.1 " + std::to_string(response.status) + ' ';
   output_.append(reason.data(), reason.size());
+  output_.append("\r\nDate: ").append(FormatCurrentDate());
   output_.append("\r\nContent-Type: ").append(response.type);
   output_.append("\r\nContent-Length: ").append(std::to_string(response.body.size()));
   output_.append("\r\nCache-Control: no-store\r\nConnection: close\r\n");

@@ -19,7 +19,10 @@ std::string_view ToView(beast::string_view text) {
 
 // A target may be an absolute URL (RFC 9112, section 3.2.2).
 std::string_view RemoveAuthority(std::string_view target) {
-  if (!target.starts_with("http://") && !target.starts_with("https://")) return target;
+  if (!EqualsIgnoringCase(target.substr(0, 7), "http://") &&
+      !EqualsIgnoringCase(target.substr(0, 8), "https://")) {
+    return target;
+  }
   const std::size_t path = target.find('/', target.find("//") + 2);
   return path == std::string_view::npos ? "/" : target.substr(path);
 }
