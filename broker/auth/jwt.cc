@@ -143,6 +143,7 @@ CheckedToken ReadClaims(const Json& claims, const config::AuthJwt& settings, std
 
   Token token;
   token.expires_at_s = *expires + skew_s;
+  token.audience_unchecked = settings.audience.empty() && claims.contains("aud");
   auto user = TextClaim(claims, settings.user_claim);
   if (!user || user->empty() || !ValidUserName(*user)) {
     return No("the token has no valid user name claim");

@@ -26,6 +26,7 @@ struct Token {
   std::optional<std::string> client_id;   // from auth.jwt.client_id_claim
   std::shared_ptr<const RuleList> rules;  // from auth.jwt.acl_claim
   std::int64_t expires_at_s = 0;          // Unix time, skew included
+  bool audience_unchecked = false;        // it has an aud claim, and auth.jwt.audience is not set
 };
 
 struct CheckedToken {

@@ -5,6 +5,7 @@
 
 #include "broker/auth/access_set.h"
 #include "broker/auth/jwt.h"
+#include "storage/base/log.h"
 
 namespace tern::auth {
 
@@ -41,6 +42,12 @@ Verdict JwtProvider::Check(const Credentials& credentials) const {
   if (checked.token->client_id && *checked.token->client_id != credentials.client_id) {
     return {Reason::kNotAuthorized, "the token is for another client identifier", kJwtRule,
             nullptr};
+  }
+  if (checked.token->audience_unchecked && !warned_of_audience_.exchange(true)) {
+    log::Warn(
+        "accepted a token without checking its aud claim, so tokens that were issued for other "
+        "services are accepted too; set auth.jwt.audience",
+        {{"user", checked.token->user_name}});
   }
   auto identity = std::make_shared<Identity>();
   identity->user_name = std::move(checked.token->user_name);

@@ -1,6 +1,7 @@
 // Clients whose password is a token.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 
 #include "broker/auth/provider.h"
@@ -24,6 +25,7 @@ class JwtProvider final : public Provider {
   const config::AuthJwt settings_;
   Executor& pool_;
   std::int64_t (*const clock_s_)();
+  mutable std::atomic<bool> warned_of_audience_{false};
 };
 
 }  // namespace tern::auth
