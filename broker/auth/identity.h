@@ -32,6 +32,35 @@ struct ListenerPolicy {
   ListenerFiles files = {};
 };
 
+// A listener's address and transport, for hooks.
+struct ListenerEndpoint {
+  std::string host = {};  // empty for a Unix socket
+  std::uint16_t port = 0;
+  bool tls = false;
+  bool websocket = false;
+};
+
+// What hooks are told about a login besides the credentials.
+struct ConnectDetails {
+  ListenerEndpoint listener = {};
+  std::string server_name = {};  // TLS SNI; empty: none
+  // The properties of CONNECT, with the protocol's defaults.
+  std::uint32_t session_expiry_s = 0;
+  std::uint32_t maximum_packet_size = mqtt::kMaxPacketSize;
+  std::uint16_t receive_maximum = UINT16_MAX;
+  std::uint16_t topic_alias_maximum = 0;
+  bool request_response_information = false;
+  bool request_problem_information = true;
+};
+
+// What the hook that authenticated a client changes in its CONNECT.
+struct ConnectOverrides {
+  std::optional<std::string> client_id = {};
+  std::optional<std::uint32_t> session_expiry_s = {};
+  std::uint16_t max_inflight = 0;  // before MQTT 5.0; 0: mqtt.max_inflight
+  bool force_clean_start = false;
+};
+
 // What a client shows when it connects; a copy, since answers may take a while.
 struct Credentials {
   std::string client_id;
@@ -46,6 +75,7 @@ struct Credentials {
   mqtt::Version version = mqtt::Version::k311;
   bool clean_start = true;
   std::vector<std::pair<std::string, std::string>> user_properties = {};
+  ConnectDetails details = {};
   // The files that were in force when the client asked.
   std::shared_ptr<const AccessSet> access;
   std::shared_ptr<const Accounts> accounts;  // likewise; null: there are none
@@ -73,6 +103,7 @@ struct Identity {
   // From the hook that authenticated the client.
   std::vector<std::pair<std::string, std::string>> attributes = {};
   std::uint32_t max_payload_size = 0;  // 0: no limit of its own
+  std::uint32_t max_publish_rate = 0;  // messages per second; 0: no limit of its own
 
   [[nodiscard]] bool ExceedsPayloadLimit(std::size_t bytes) const noexcept {
     return max_payload_size != 0 && bytes > max_payload_size;
@@ -90,6 +121,7 @@ struct Verdict {
   const char* rule = "";
   std::shared_ptr<const Identity> identity;  // with kSuccess
   bool abstains = false;                     // no verdict: the next provider is asked
+  ConnectOverrides overrides = {};
 };
 
 using Reply = std::function<void(Verdict)>;

@@ -60,6 +60,11 @@ std::string ExplainUnsupportedWebhook(const std::string& name) {
            " is not supported, because no service is called when a message is queued; combine "
            "on_publish with on_client_offline";
   }
+  if (name == "on_session_expired") {
+    return name +
+           " is not supported, because sessions expire in the replicated store, which calls no "
+           "service; use on_client_offline";
+  }
   std::vector<std::string> names;
   std::string list;
   for (const Webhook& webhook : kWebhooks) {

@@ -9,6 +9,7 @@ tern_library(tern_hook
     publish_queue.cc
     service.cc
     subscribe_check.cc
+    unsubscribe_check.cc
     validation.cc
   DEPS tern_base tern_auth tern_config tern_mqtt tern_net
   LIBS OpenSSL::Crypto)

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/auth/access_rule.h"
+#include "broker/auth/identity.h"
 #include "broker/mqtt/protocol.h"
 
 namespace tern::hook {
@@ -57,6 +58,7 @@ struct Login {
   std::optional<std::string> password;
   std::string transport_user;  // proved by a client certificate or a pre-shared key
   Attributes user_properties;  // of CONNECT
+  auth::ConnectDetails details = {};
 };
 
 struct LoginResult {
@@ -69,25 +71,50 @@ struct LoginResult {
   std::chrono::seconds cache_for{0};
   Attributes attributes;
   std::uint32_t max_payload_size = 0;  // of what the client publishes; 0: no limit of its own
+  std::uint32_t max_publish_rate = 0;  // messages per second; 0: no limit of its own
+  // Of each connection, whereas `valid_for` also runs while the result is cached. 0: unlimited.
+  std::chrono::seconds max_lifetime{0};
+  auth::ConnectOverrides overrides = {};
 };
 
 // Authorize
 
+// As in mqtt::Subscription.
+struct SubscriptionOptions {
+  bool no_local = false;
+  bool retain_as_published = false;
+  std::uint8_t retain_handling = 0;
+
+  bool operator==(const SubscriptionOptions&) const = default;
+};
+
 struct TopicAccess {
   std::string topic;  // a name, or a filter as the client wrote it
   mqtt::QoS qos = mqtt::QoS::k0;
+  SubscriptionOptions options = {};
+
+  bool operator==(const TopicAccess&) const = default;
 };
 
-// One publish or will, or all filters of one SUBSCRIBE.
+// The properties of a SUBSCRIBE or UNSUBSCRIBE.
+struct FilterProperties {
+  Attributes user_properties = {};
+  std::uint32_t subscription_id = 0;  // 0: none
+};
+
+// One publish or will, or all filters of one SUBSCRIBE or UNSUBSCRIBE.
 struct AccessRequest {
   std::shared_ptr<const ClientInfo> client;
   auth::Action action = auth::Action::kPublish;
   std::vector<TopicAccess> topics;
+  FilterProperties properties = {};
+  bool unsubscribe = false;  // see Backend::RewritesUnsubscribe(); it cannot be denied
 };
 
 struct TopicDecision {
   bool allowed = false;
-  std::optional<TopicAccess> replacement;  // of a subscription, by a VerneMQ service
+  std::optional<TopicAccess> replacement;               // of a subscription, by a VerneMQ service
+  mqtt::Reason refusal = mqtt::Reason::kNotAuthorized;  // of a subscription that is not allowed
 };
 
 struct AccessResult {
@@ -96,6 +123,8 @@ struct AccessResult {
   // VerneMQ's "next", with every topic denied above: allowed after all if access rules or another
   // hook allow it explicitly.
   bool no_opinion = false;
+  // Replaces the filters of an UNSUBSCRIBE, unless it is empty. Their number may differ.
+  std::vector<TopicAccess> unsubscribe_from = {};
 };
 
 // Intercept
@@ -104,6 +133,7 @@ struct Publish {
   std::shared_ptr<const ClientInfo> client;
   Message message;
   bool will = false;  // asked at CONNECT; it may never be published
+  std::uint32_t will_delay_s = 0;
 };
 
 struct PublishResult {
@@ -113,9 +143,18 @@ struct PublishResult {
   Message replacement;                                 // complete; for kReplace
   mqtt::Reason reason = mqtt::Reason::kNotAuthorized;  // for kRefuse
   bool no_opinion = false;                             // with kRefuse; see AccessResult
+  std::optional<std::uint32_t> will_delay_s = {};      // for kReplace of a will
+  std::uint32_t throttle_ms = 0;                       // pauses reading from the publisher
 };
 
 // Observe
+
+// What the broker chose for a client and states in CONNACK.
+struct ConnackChoices {
+  std::optional<std::uint32_t> session_expiry_s = {};
+  std::optional<std::uint16_t> keep_alive_s = {};
+  bool client_id_assigned = false;
+};
 
 struct Event {
   enum class Kind : std::uint8_t {
@@ -136,6 +175,9 @@ struct Event {
   std::uint64_t count = 0;                   // kDropped: messages since the last such event
   std::vector<TopicAccess> topics;           // kSubscribed, kUnsubscribed
   Message message;                           // kPublished
+  ConnackChoices connack = {};               // kConnected
+  std::vector<TopicAccess> refused = {};     // kSubscribed: the other filters of the packet
+  FilterProperties properties = {};          // kSubscribed
 };
 
 struct Received {};
@@ -168,6 +210,9 @@ class Backend {
   // The caller has at most one of these calls in progress.
   virtual void Observe(Batch<Event> events, Timeout timeout,
                        std::function<void(OrFailure<Received>)> done) = 0;
+  // True if the event "unsubscribed" is replaced by an Authorize() call before the UNSUBSCRIBE
+  // takes effect.
+  [[nodiscard]] virtual bool RewritesUnsubscribe() const { return false; }
   // For a backend that caches responses which the caller cannot.
   virtual void ClearCache() {}
 };

@@ -43,6 +43,21 @@ void AppendKeyClient(const ClientInfo& client, std::string& key) {
   AppendKeyPairs(client.attributes, key);
 }
 
+void AppendKeyDetails(const auth::ConnectDetails& details, std::string& key) {
+  AppendKeyText(details.listener.host, key);
+  AppendKeyNumber(details.listener.port, key);
+  AppendKeyText(details.server_name, key);
+  AppendKeyNumber(details.session_expiry_s, key);
+  AppendKeyNumber(details.maximum_packet_size, key);
+  AppendKeyNumber(details.receive_maximum, key);
+  AppendKeyNumber(details.topic_alias_maximum, key);
+  for (const bool flag :
+       {details.listener.tls, details.listener.websocket, details.request_response_information,
+        details.request_problem_information}) {
+    key += flag ? '1' : '0';
+  }
+}
+
 std::string HashKey(std::string_view text) {
   std::string hash(SHA256_DIGEST_LENGTH, '\0');
   SHA256(reinterpret_cast<const std::uint8_t*>(text.data()), text.size(),
@@ -66,6 +81,7 @@ std::string MakeLoginKey(const Login& login) {
   AppendKeyClient(login.client, text);
   AppendKeyText(login.transport_user, text);
   AppendKeyPairs(login.user_properties, text);
+  AppendKeyDetails(login.details, text);
   AppendKeyOption(login.password, text);
   return HashKey(text);
 }
@@ -80,6 +96,18 @@ void AppendAccessKey(auth::Action action, std::string_view topic, mqtt::QoS qos,
   key += static_cast<char>(action);
   key += static_cast<char>(qos);
   AppendKeyText(topic, key);
+}
+
+void AppendSubscribeKey(const AccessRequest& request, std::string& key) {
+  key += static_cast<char>(auth::Action::kSubscribe);
+  AppendKeyPairs(request.properties.user_properties, key);
+  AppendKeyNumber(request.properties.subscription_id, key);
+  for (const TopicAccess& access : request.topics) {
+    AppendAccessKey(auth::Action::kSubscribe, access.topic, access.qos, key);
+    key += access.options.no_local ? '1' : '0';
+    key += access.options.retain_as_published ? '1' : '0';
+    key += static_cast<char>(access.options.retain_handling);
+  }
 }
 
 }  // namespace tern::hook

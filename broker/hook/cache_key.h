@@ -16,5 +16,7 @@ namespace tern::hook {
 
 // The key of an access request is its client's key followed by this, for each topic.
 void AppendAccessKey(auth::Action action, std::string_view topic, mqtt::QoS qos, std::string& key);
+// Everything in the request of a SUBSCRIBE but the client.
+void AppendSubscribeKey(const AccessRequest& request, std::string& key);
 
 }  // namespace tern::hook

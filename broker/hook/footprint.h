@@ -29,13 +29,20 @@ namespace tern::hook {
   return bytes;
 }
 
+[[nodiscard]] inline std::size_t CountBytes(const AccessRequest& request) noexcept {
+  return CountBytes(*request.client) + CountBytes(request.topics) +
+         CountBytes(request.properties.user_properties);
+}
+
 [[nodiscard]] inline std::size_t CountBytes(const Login& login) noexcept {
   return CountBytes(login.client) + (login.password ? login.password->size() : 0) +
-         login.transport_user.size() + CountBytes(login.user_properties);
+         login.transport_user.size() + CountBytes(login.user_properties) +
+         login.details.server_name.size();
 }
 
 [[nodiscard]] inline std::size_t CountBytes(const LoginResult& result) noexcept {
   std::size_t bytes = (result.user_name ? result.user_name->size() : 0);
+  if (result.overrides.client_id) bytes += result.overrides.client_id->size();
   if (result.rules) {
     for (const auth::AccessRule& rule : *result.rules) bytes += sizeof(rule) + rule.filter.size();
   }
@@ -52,7 +59,8 @@ namespace tern::hook {
 
 [[nodiscard]] inline std::size_t CountBytes(const Event& event) noexcept {
   return (event.client != nullptr ? CountBytes(*event.client) : 0) + event.reason.size() +
-         CountBytes(event.topics) + CountBytes(event.message);
+         CountBytes(event.topics) + CountBytes(event.message) + CountBytes(event.refused) +
+         CountBytes(event.properties.user_properties);
 }
 
 }  // namespace tern::hook

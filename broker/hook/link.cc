@@ -56,6 +56,7 @@ Requester::~Requester() {
 Link::Link(Hooks& hooks, net::Reactor& reactor) : hooks_(hooks), reactor_(reactor), ticker_(*this) {
   for (const auto& service : hooks_.services_) {
     if (service->settings().authorize.subscribe) subscribe_hooks_.push_back(per_hook_.size());
+    if (service->rewrites_unsubscribe()) unsubscribe_hooks_.push_back(per_hook_.size());
     event_kinds_ |= service->event_kinds();
     per_hook_.push_back(std::make_unique<PerHook>(*service));
   }
@@ -131,6 +132,14 @@ void Link::Ask(Requester& requester, std::size_t hook, std::span<AccessRequest> 
 void Link::Ask(Requester& requester, std::size_t hook, std::span<Publish> publishes,
                std::size_t bytes) {
   AddRequests(*per_hook_[hook], per_hook_[hook]->publishes, requester, publishes, bytes);
+}
+
+void Link::AskAboutUnsubscribe(Requester& requester, std::size_t hook, AccessRequest request,
+                               std::size_t bytes) {
+  FlushEvents();
+  OpenJob<AccessRequest, AccessResult> open;
+  AddRequests(*per_hook_[hook], open, requester, std::span(&request, 1), bytes);
+  SubmitJob(*per_hook_[hook], open);
 }
 
 template <typename Request, typename Result>

@@ -78,6 +78,10 @@ class Link final : private net::TurnHook, private net::TimerOwner {
   [[nodiscard]] std::span<const std::size_t> subscribe_hooks() const noexcept {
     return subscribe_hooks_;
   }
+  // The hooks that may rewrite an UNSUBSCRIBE.
+  [[nodiscard]] std::span<const std::size_t> unsubscribe_hooks() const noexcept {
+    return unsubscribe_hooks_;
+  }
   [[nodiscard]] bool Observes(Event::Kind kind) const noexcept {
     return (event_kinds_ >> static_cast<unsigned>(kind) & 1U) != 0;
   }
@@ -92,6 +96,9 @@ class Link final : private net::TurnHook, private net::TimerOwner {
   void Ask(Requester& requester, std::size_t hook, std::span<AccessRequest> requests,
            std::size_t bytes);
   void Ask(Requester& requester, std::size_t hook, std::span<Publish> publishes, std::size_t bytes);
+  // The request is a job of its own, because it may have to wait for events.
+  void AskAboutUnsubscribe(Requester& requester, std::size_t hook, AccessRequest request,
+                           std::size_t bytes);
 
   // Valid until the next call. The key is the client's followed by AppendAccessKey().
   [[nodiscard]] std::string& BeginAccessKey(Requester& requester);
@@ -138,6 +145,7 @@ class Link final : private net::TurnHook, private net::TimerOwner {
   std::vector<std::unique_ptr<PerHook>> per_hook_;
   std::vector<Stage> stages_;
   std::vector<std::size_t> subscribe_hooks_;
+  std::vector<std::size_t> unsubscribe_hooks_;
   unsigned event_kinds_ = 0;  // one bit per Event::Kind
   std::unordered_map<std::uint64_t, Requester*> requesters_;
   std::uint64_t last_requester_id_ = 0;

@@ -43,6 +43,7 @@ Login MakeLogin(const auth::Credentials& credentials) {
   login.password = credentials.password;
   login.transport_user = credentials.transport_user;
   login.user_properties = credentials.user_properties;
+  login.details = credentials.details;
   return login;
 }
 
@@ -55,7 +56,7 @@ auth::Verdict AllowLogin(const Login& login, LoginResult result) {
   } else {
     identity->user_name = login.client.user_name.value_or("");
   }
-  identity->client_id = login.client.client_id;
+  identity->client_id = result.overrides.client_id.value_or(login.client.client_id);
   identity->verified = true;
   identity->provider = kLoginProviderName;
   if (result.rules) {
@@ -63,10 +64,12 @@ auth::Verdict AllowLogin(const Login& login, LoginResult result) {
     for (auth::AccessRule& rule : *result.rules) rules->Add(std::move(rule));
     identity->rules = std::move(rules);
   }
-  identity->valid_for_s = std::min<std::int64_t>(result.valid_for.count(), kValidSecondsMax);
+  const auto lifetime = result.valid_for.count() > 0 ? result.valid_for : result.max_lifetime;
+  identity->valid_for_s = std::min<std::int64_t>(lifetime.count(), kValidSecondsMax);
   identity->attributes = std::move(result.attributes);
   identity->max_payload_size = result.max_payload_size;
-  return {mqtt::Reason::kSuccess, {}, "", std::move(identity)};
+  identity->max_publish_rate = result.max_publish_rate;
+  return {mqtt::Reason::kSuccess, {}, "", std::move(identity), false, std::move(result.overrides)};
 }
 
 auth::Verdict DenyLogin(const Login& login) {

@@ -22,11 +22,13 @@ void ApplyAccessResult(const AccessResult& result, HeldPublish& publish) {
 
 void ApplyPublishResult(PublishResult& result, HeldPublish& publish) {
   publish.needs_rules = result.action == PublishResult::Action::kRefuse && result.no_opinion;
+  publish.throttle_ms = std::max(publish.throttle_ms, result.throttle_ms);
   switch (result.action) {
     case PublishResult::Action::kPass:
       return;
     case PublishResult::Action::kReplace:
       publish.replaced = true;
+      publish.will_delay_s = result.will_delay_s.value_or(publish.will_delay_s);
       if (result.replacement.topic != publish.message.topic) publish.topic_changed = true;
       publish.message = std::move(result.replacement);
       return;
@@ -127,7 +129,8 @@ void PublishQueue::AskNextStage() {
     std::vector<Publish> publishes;
     publishes.reserve(asked_.size());
     for (const Item* item : asked_) {
-      publishes.push_back({client(), item->publish.message, item->publish.will});
+      publishes.push_back(
+          {client(), item->publish.message, item->publish.will, item->publish.will_delay_s});
     }
     return link().Ask(*this, stage.hook, publishes, bytes);
   }

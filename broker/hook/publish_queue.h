@@ -30,6 +30,8 @@ struct HeldPublish {
   };
 
   Message message;
+  std::uint32_t will_delay_s = 0;
+  std::uint32_t throttle_ms = 0;  // the longest that a hook asked for
   mqtt::PacketId packet_id = 0;
   Outcome outcome = Outcome::kAccept;
   mqtt::Reason reason = mqtt::Reason::kSuccess;

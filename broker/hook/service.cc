@@ -26,13 +26,14 @@ constexpr std::size_t IndexOf(Enum value) noexcept {
   return static_cast<std::size_t>(value);
 }
 
-unsigned ParseEventKinds(const std::vector<std::string>& names) {
+unsigned ParseEventKinds(const std::vector<std::string>& names, bool rewrites_unsubscribe) {
   unsigned kinds = 0;
   for (std::size_t kind = 0; kind < kEventKindNames.size(); ++kind) {
     if (std::find(names.begin(), names.end(), kEventKindNames[kind]) != names.end()) {
       kinds |= 1U << kind;
     }
   }
+  if (rewrites_unsubscribe) kinds &= ~(1U << IndexOf(Event::Kind::kUnsubscribed));
   return kinds;
 }
 
@@ -62,6 +63,7 @@ ItemResult ClassifyResult(const LoginResult& result) {
 
 ItemResult ClassifyResult(const AccessResult& result) {
   if (result.no_opinion) return ItemResult::kNext;
+  if (!result.unsubscribe_from.empty()) return ItemResult::kReplaced;
   ItemResult summary = ItemResult::kAllowed;
   for (const TopicDecision& decision : result.topics) {
     if (!decision.allowed) return ItemResult::kDenied;
@@ -137,11 +139,13 @@ Service::Service(Definition definition, const config::Mqtt& limits, Hooks::Clock
       limits_(limits),
       clock_(clock),
       timeout_ns_(static_cast<std::uint64_t>(settings_.timeout.count()) * kNsPerMs),
-      event_kinds_(ParseEventKinds(settings_.events)),
+      rewrites_unsubscribe_(definition.backend->RewritesUnsubscribe()),
+      event_kinds_(ParseEventKinds(settings_.events, rewrites_unsubscribe_)),
       backend_(std::move(definition.backend)),
       login_cache_(kLoginCacheBytes) {
   logins_.status.used = settings_.authenticate;
-  accesses_.status.used = settings_.authorize.subscribe || !settings_.authorize.publish.empty();
+  accesses_.status.used = settings_.authorize.subscribe || !settings_.authorize.publish.empty() ||
+                          rewrites_unsubscribe_;
   publishes_.status.used = !settings_.intercept.topics.empty();
   observes_.status.used = event_kinds_ != 0;
 }
@@ -208,6 +212,13 @@ void Service::ClearCaches() {
 }
 
 void Service::Submit(AccessJob job) {
+  if (!job.requests.empty() && job.requests.front().unsubscribe) {
+    const std::lock_guard lock(mutex_);
+    if (finished_event_number_ < subscribed_event_number_ && !events_stalled_) {
+      unsubscribes_.push_back({std::move(job), subscribed_event_number_, clock_()});
+      return;
+    }
+  }
   Enqueue(accesses_, std::move(job));
 }
 
@@ -369,6 +380,7 @@ void Service::Observe(std::vector<Event> events) {
       ++dropped;
       continue;
     }
+    if (event.kind == Event::Kind::kSubscribed) subscribed_event_number_ = event.number;
     event_bytes_ += CountEventBytes(event);
     events_.push_back(std::move(event));
   }
@@ -407,7 +419,7 @@ void Service::StartEvents(std::uint64_t now_ns) {
 
 void Service::FinishEvents(const std::vector<Event>& events, std::uint64_t since_ns,
                            const OrFailure<Received>& result) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (backend_ == nullptr) return;
   const std::uint64_t now_ns = clock_();
   --observes_.status.in_progress;
@@ -426,9 +438,28 @@ void Service::FinishEvents(const std::vector<Event>& events, std::uint64_t since
   } else {
     for (const Event& event : events) event_bytes_ -= CountEventBytes(event);
     if (failure != nullptr) DropEvents(events.size(), now_ns);
+    finished_event_number_ = events.back().number;
   }
   StartEvents(now_ns);
   events_sent_.notify_all();
+  Completions completions;
+  ReleaseUnsubscribes(now_ns, completions);
+  lock.unlock();
+  for (const auto& complete : completions) complete();
+}
+
+// A long queue of events delays an UNSUBACK only until the first call that ends after `timeout`.
+void Service::ReleaseUnsubscribes(std::uint64_t now_ns, Completions& completions) {
+  while (!unsubscribes_.empty()) {
+    DeferredUnsubscribe& first = unsubscribes_.front();
+    if (first.event_number > finished_event_number_ && !events_stalled_ &&
+        now_ns < first.since_ns + timeout_ns_) {
+      return;
+    }
+    completions.emplace_back(
+        [this, job = std::move(first.job)]() mutable { Enqueue(accesses_, std::move(job)); });
+    unsubscribes_.pop_front();
+  }
 }
 
 void Service::DropEvents(std::size_t count, std::uint64_t now_ns) {

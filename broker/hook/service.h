@@ -65,6 +65,7 @@ class Service {
   ~Service();
 
   [[nodiscard]] const config::Hook& settings() const noexcept { return settings_; }
+  [[nodiscard]] bool rewrites_unsubscribe() const noexcept { return rewrites_unsubscribe_; }
   [[nodiscard]] unsigned event_kinds() const noexcept { return event_kinds_; }
   [[nodiscard]] bool Observes(Event::Kind kind) const noexcept {
     return (event_kinds_ >> static_cast<unsigned>(kind) & 1U) != 0;
@@ -130,6 +131,12 @@ class Service {
     LoginResult result;
     std::uint64_t since_ms = 0;
   };
+  // Waits so that the service hears of a subscription before it hears of its end.
+  struct DeferredUnsubscribe {
+    AccessJob job;
+    std::uint64_t event_number = 0;
+    std::uint64_t since_ns = 0;
+  };
   // Run when the lock is released.
   using Completions = std::vector<std::function<void()>>;
 
@@ -151,6 +158,7 @@ class Service {
   template <typename Request, typename Result>
   void FailJob(Lane<Request, Result>& lane, Queued<Request, Result>& queued, FailureCause cause,
                std::string_view detail, std::uint64_t now_ns, Completions& completions);
+  void ReleaseUnsubscribes(std::uint64_t now_ns, Completions& completions);
   void StartEvents(std::uint64_t now_ns);
   void DropEvents(std::size_t count, std::uint64_t now_ns);
   static void CountFailures(Calls& calls, FailureCause cause, std::size_t items);
@@ -162,6 +170,7 @@ class Service {
   const config::Mqtt limits_;
   const Hooks::Clock clock_;
   const std::uint64_t timeout_ns_;
+  const bool rewrites_unsubscribe_;
   const unsigned event_kinds_;  // one bit per Event::Kind
   std::atomic<std::int64_t> held_bytes_{0};
   std::atomic<std::uint64_t> cache_generation_{0};
@@ -177,6 +186,9 @@ class Service {
   std::deque<Event> events_;
   std::size_t event_bytes_ = 0;  // queued or in a call
   std::uint64_t last_event_number_ = 0;
+  std::uint64_t finished_event_number_ = 0;       // confirmed or given up
+  std::uint64_t subscribed_event_number_ = 0;     // of the newest kSubscribed that was queued
+  std::deque<DeferredUnsubscribe> unsubscribes_;  // only while events are in a call
   std::uint64_t events_dropped_ = 0;
   bool events_stalled_ = false;  // until RetryEvents()
   std::uint64_t pauses_ = 0;

@@ -26,18 +26,20 @@ class SubscribeCheck final : public Requester {
 
   // `done` runs once, after the constructor has returned, and may destroy this object.
   SubscribeCheck(Link& link, std::shared_ptr<const ClientInfo> client,
-                 std::vector<CheckedFilter> filters, Done done);
+                 std::vector<CheckedFilter> filters, FilterProperties properties, Done done);
 
  private:
   void OnScheduled() override;
   void OnAnswers(std::span<OrFailure<AccessResult>> results) override;
   void OnAnswers(std::span<OrFailure<PublishResult>> /*results*/) override {}
 
-  [[nodiscard]] std::string_view MakeKey();
+  [[nodiscard]] AccessRequest MakeRequest() const;
+  [[nodiscard]] std::string_view MakeKey(const AccessRequest& request);
   // Null: the hook failed.
   void ApplyResult(const AccessResult* result);
 
   std::vector<CheckedFilter> filters_;
+  const FilterProperties properties_;
   Done done_;
   std::size_t next_ = 0;  // in Link::subscribe_hooks()
 };

@@ -73,6 +73,10 @@ const char* FindFault(const Login& /*login*/, const LoginResult& result,
   if (result.user_name && !auth::ValidUserName(*result.user_name)) {
     return "the user name is not a valid MQTT string";
   }
+  const std::optional<std::string>& client_id = result.overrides.client_id;
+  if (client_id && (client_id->empty() || !auth::ValidUserName(*client_id))) {
+    return "the new client identifier is empty or not a valid MQTT string";
+  }
   if (result.valid_for.count() < 0) return "valid_for is negative";
   if (CountBytes(result.attributes) > kAttributeBytesMax) return "the attributes exceed 16 KiB";
   for (const auto& [name, value] : result.attributes) {
@@ -90,9 +94,17 @@ const char* FindFault(const Login& /*login*/, const LoginResult& result,
 }
 
 const char* FindFault(const AccessRequest& request, const AccessResult& result,
-                      const config::Mqtt& /*limits*/) {
+                      const config::Mqtt& limits) {
   if (result.topics.size() != request.topics.size()) {
     return "the number of decisions differs from the number of topics";
+  }
+  std::size_t unsubscribe_bytes = 0;
+  for (const TopicAccess& access : result.unsubscribe_from) {
+    if (!mqtt::ValidTopicFilter(access.topic)) return "the new topic filter is not valid";
+    unsubscribe_bytes += 2 + access.topic.size();
+  }
+  if (unsubscribe_bytes > limits.max_packet_size) {
+    return "the new topic filters are larger than mqtt.max_packet_size";
   }
   for (const TopicDecision& decision : result.topics) {
     if (!decision.allowed || !decision.replacement) continue;

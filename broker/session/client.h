@@ -36,8 +36,9 @@
 
 namespace tern::hook {
 struct ClientInfo;
+struct Event;
 class PublishQueue;
-class SubscribeCheck;
+class Requester;
 }  // namespace tern::hook
 
 namespace tern::session {
@@ -216,6 +217,8 @@ class Client final : public net::Handler, private net::TimerOwner {
   // `refusals`: empty, or for each filter what the hooks have decided.
   void Subscribe(const mqtt::Subscribe& subscribe, std::span<const mqtt::Reason> refusals);
   void OnUnsubscribe(const mqtt::Frame& frame);
+  // `code_count`: how many filters the client sent. Hooks may have changed that number.
+  void Unsubscribe(const mqtt::Unsubscribe& unsubscribe, std::size_t code_count);
   [[nodiscard]] mqtt::Reason CheckSubscription(const mqtt::Subscription& wanted);
   [[nodiscard]] mqtt::Reason SubscribeEphemeral(const Subscription& subscription);
   [[nodiscard]] mqtt::Reason UnsubscribeEphemeral(std::string_view filter);
@@ -227,12 +230,16 @@ class Client final : public net::Handler, private net::TimerOwner {
   void FinishEphemeralSubscribe();
 
   // Only if hooks are configured (client_hooks.cc)
-  static void AddHookCredentials(const mqtt::Connect& connect, auth::Credentials& credentials);
+  void AddHookCredentials(const mqtt::Connect& connect, auth::Credentials& credentials) const;
+  [[nodiscard]] std::optional<Refusal> ApplyOverrides(const auth::ConnectOverrides& overrides);
   [[nodiscard]] bool WaitsForHooks(const mqtt::Frame& frame);
   void CheckWillThenClaim();
   void OnWillDecided();
   void CheckSubscribeWithHooks(const mqtt::Subscribe& subscribe);
-  void EmitFilterEvent(bool subscribed);
+  void CheckUnsubscribeWithHooks(const mqtt::Unsubscribe& unsubscribe);
+  void PrepareFilterEvent(const mqtt::Subscribe& subscribe);
+  void PrepareFilterEvent(const mqtt::Unsubscribe& unsubscribe);
+  void EmitFilterEvent(std::span<const std::uint8_t> codes);
   void EmitConnectionEvent(bool connected);
 
   // The end of the connection (client_end.cc)
@@ -272,13 +279,14 @@ class Client final : public net::Handler, private net::TimerOwner {
   struct PendingAck {
     mqtt::PacketId packet_id = 0;
     std::vector<std::uint8_t> codes;
-    std::vector<std::size_t> asked;     // places in `codes` that the store answers
-    std::vector<mqtt::Reason> granted;  // the answers, while other nodes hear of the subscriptions
-    std::vector<std::string> filters;   // for hook events; one per code, or none
+    std::vector<std::size_t> asked;      // places in `codes` that the store answers
+    std::vector<mqtt::Reason> granted;   // the answers, while other nodes hear of the subscriptions
+    std::size_t code_count = 0;          // of an UNSUBACK
+    std::shared_ptr<hook::Event> event;  // with all filters; null: no hook observes it
     // New subscriptions that wait for their floor.
     std::vector<std::string> floor_filters;
     std::vector<routing::Slot> floor_slots;
-    std::shared_ptr<hook::SubscribeCheck> check;  // while hooks are asked
+    std::shared_ptr<hook::Requester> check;  // while hooks are asked
   };
   // What a CONNECT asks for, until it is answered.
   struct PendingConnect {

@@ -106,6 +106,11 @@ void Client::Authenticated(auth::Verdict verdict) {
   if (verdict.reason != Reason::kSuccess) {
     return Refuse(verdict.reason, verdict.why, verdict.rule);
   }
+  if (sessions_.hooks() != nullptr) {
+    if (const auto refusal = ApplyOverrides(verdict.overrides)) {
+      return Refuse(refusal->reason, refusal->why, refusal->rule);
+    }
+  }
   if (const auto refusal = UseUserNameAsClientId(*verdict.identity)) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }

@@ -17,6 +17,9 @@ ListenerOptions MakeListenerOptions(const config::Listener& listener, const conf
                                        : listener.allow_anonymous == config::AllowAnonymous::kTrue;
   options.policy.files = {auth::MakeFileId(listener.password_file),
                           auth::MakeFileId(listener.acl_file)};
+  if (!listener.bind.is_unix()) options.endpoint = {listener.bind.host, listener.bind.port};
+  options.endpoint.tls = listener.has_tls();
+  options.endpoint.websocket = listener.has_websocket();
   if (!listener.assigned_id_prefix.empty())
     options.assigned_id_prefix = listener.assigned_id_prefix;
   options.client_id_prefix = listener.client_id_prefix;

@@ -1,5 +1,6 @@
 // SUBSCRIBE and UNSUBSCRIBE: check each filter, store the subscriptions, answer, replay retained.
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -53,9 +54,9 @@ void Client::OnSubscribe(const mqtt::Frame& frame) {
 void Client::Subscribe(const mqtt::Subscribe& subscribe, std::span<const Reason> refusals) {
   pending_ack_ = std::make_unique<PendingAck>();
   pending_ack_->packet_id = subscribe.packet_id;
+  if (sessions_.hooks() != nullptr) PrepareFilterEvent(subscribe);
   std::vector<Subscription> accepted;
   for (const mqtt::Subscription& wanted : subscribe.subscriptions) {
-    if (sessions_.hooks() != nullptr) pending_ack_->filters.emplace_back(wanted.filter);
     Reason refused = refusals.empty() ? Reason::kSuccess : refusals[pending_ack_->codes.size()];
     if (refused == Reason::kSuccess) refused = CheckSubscription(wanted);
     if (refused == Reason::kSuccess) {
@@ -178,7 +179,7 @@ void Client::FinishSubscribe(std::span<const Reason> codes) {
   suback.packet_id = pending_ack_->packet_id;
   suback.codes = pending_ack_->codes;
   Send(connection_, terms_, suback);
-  if (sessions_.hooks() != nullptr) EmitFilterEvent(true);
+  if (pending_ack_->event != nullptr) EmitFilterEvent(pending_ack_->codes);
   pending_ack_.reset();
 }
 
@@ -188,16 +189,20 @@ void Client::OnUnsubscribe(const mqtt::Frame& frame) {
   if (unsubscribe->user_properties.size() > sessions_.settings().max_user_properties) {
     return BreakOff({Reason::kQuotaExceeded, "UNSUBSCRIBE has too many user properties"});
   }
-  pending_ack_ = std::make_unique<PendingAck>();
-  pending_ack_->packet_id = unsubscribe->packet_id;
-  if (sessions_.hooks() != nullptr) {
-    for (const std::string_view filter : unsubscribe->filters) {
-      pending_ack_->filters.emplace_back(filter);
-    }
+  if (sessions_.hooks() != nullptr && !sessions_.hooks()->unsubscribe_hooks().empty()) {
+    return CheckUnsubscribeWithHooks(*unsubscribe);
   }
+  Unsubscribe(*unsubscribe, unsubscribe->filters.size());
+}
+
+void Client::Unsubscribe(const mqtt::Unsubscribe& unsubscribe, std::size_t code_count) {
+  pending_ack_ = std::make_unique<PendingAck>();
+  pending_ack_->packet_id = unsubscribe.packet_id;
+  pending_ack_->code_count = code_count;
+  if (sessions_.hooks() != nullptr) PrepareFilterEvent(unsubscribe);
   if (durable_) {
     std::vector<std::string> filters;
-    for (const std::string_view filter : unsubscribe->filters) filters.emplace_back(filter);
+    for (const std::string_view filter : unsubscribe.filters) filters.emplace_back(filter);
     WaitForAnswer();
     sessions_.store().Unsubscribe(handle(), std::move(filters));
     return;
@@ -205,7 +210,7 @@ void Client::OnUnsubscribe(const mqtt::Frame& frame) {
   // What was published before the UNSUBSCRIBE comes before its UNSUBACK.
   if (replay_ != nullptr) StopHoldingLive();
   std::vector<Reason> codes;
-  for (const std::string_view filter : unsubscribe->filters) {
+  for (const std::string_view filter : unsubscribe.filters) {
     codes.push_back(UnsubscribeEphemeral(filter));
   }
   FinishUnsubscribe(codes);
@@ -228,11 +233,17 @@ void Client::OnUnsubscribed(std::span<const Reason> codes) {
 
 void Client::FinishUnsubscribe(std::span<const Reason> codes) {
   for (const Reason code : codes) pending_ack_->codes.push_back(static_cast<std::uint8_t>(code));
+  if (pending_ack_->event != nullptr) EmitFilterEvent(pending_ack_->codes);
+  if (codes.size() != pending_ack_->code_count) {
+    // The client's filters cannot be paired with those of a hook, so they share one result.
+    const auto error = std::ranges::find_if(codes, [](Reason code) { return mqtt::IsError(code); });
+    const Reason shared = error == codes.end() ? Reason::kSuccess : *error;
+    pending_ack_->codes.assign(pending_ack_->code_count, static_cast<std::uint8_t>(shared));
+  }
   mqtt::Unsuback unsuback;
   unsuback.packet_id = pending_ack_->packet_id;
   unsuback.codes = pending_ack_->codes;
   Send(connection_, terms_, unsuback);
-  if (sessions_.hooks() != nullptr) EmitFilterEvent(false);
   pending_ack_.reset();
 }
 

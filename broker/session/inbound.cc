@@ -463,11 +463,14 @@ std::uint64_t Inbound::NextNumber() const {
   return unanswered() != nullptr ? unanswered()->next_number() : 1;
 }
 
-void Inbound::PayFor(std::size_t publish_bytes) {
-  if (serves_bridge()) return;
+RateLimit& Inbound::rate_limit() {
   std::unique_ptr<RateLimit>& limit = kept().rate_limit;
   if (limit == nullptr) limit = std::make_unique<RateLimit>(sessions_.rates(), connection_);
-  limit->Published(publish_bytes);
+  return *limit;
+}
+
+void Inbound::PayFor(std::size_t publish_bytes) {
+  if (!serves_bridge()) rate_limit().Published(publish_bytes);
 }
 
 bool Inbound::PauseUntilIdle() {

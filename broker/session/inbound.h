@@ -112,6 +112,7 @@ class Inbound {
     if (kept_ == nullptr) kept_ = std::make_unique<Kept>();
     return *kept_;
   }
+  [[nodiscard]] RateLimit& rate_limit();
   [[nodiscard]] bool serves_bridge() const { return kept_ != nullptr && kept_->bridge_window != 0; }
   // Null: none has ever waited.
   [[nodiscard]] Unanswered* unanswered() const noexcept {

@@ -107,6 +107,9 @@ std::optional<Refusal> Inbound::OnPublishWithHooks(const mqtt::Publish& publish,
   if (!rejection && subject.identity().ExceedsPayloadLimit(publish.payload.size())) {
     rejection = {mqtt::Reason::kImplementationSpecificError, DropReason::kTooLarge, nullptr};
   }
+  if (const std::uint32_t rate = subject.identity().max_publish_rate; rate != 0) {
+    rate_limit().PublishedAtOwnRate(rate);
+  }
   if (holds() || (!rejection && sessions_.hooks()->WantsPublish(topic))) {
     Hold(publish, topic, rejection);
   } else if (!rejection) {
@@ -152,6 +155,7 @@ std::optional<Refusal> Inbound::ReleaseDecided(const auth::Subject& subject) {
   while (const auto item = state.queue.TakeDecided()) {
     if (item->message.qos != mqtt::QoS::k0) --state.open;
     if (item->message.qos == mqtt::QoS::k2) state.qos2.Erase(item->packet_id);
+    if (item->throttle_ms != 0 && !serves_bridge()) rate_limit().Throttle(item->throttle_ms);
     refusal = Release(*item, subject);
     // The client will send this message again, so those behind it must not take effect now (G4).
     if (refusal) DiscardHeld();

@@ -12,6 +12,7 @@ namespace tern::session {
 
 struct ListenerOptions {
   auth::ListenerPolicy policy;
+  auth::ListenerEndpoint endpoint = {};
   std::string assigned_id_prefix = "auto-";
   std::string client_id_prefix = {};
   std::uint8_t max_qos = 2;  // mqtt.max_qos may be lower

@@ -20,6 +20,21 @@ void RateLimit::Published(std::size_t bytes) {
   PauseFor(DebtMs());
 }
 
+void RateLimit::PublishedAtOwnRate(std::uint32_t per_second) {
+  const std::uint64_t now_ms = connection_.reactor().now_ms();
+  const Rate rate{per_second, per_second};
+  own_messages_.Spend(rate, 1, now_ms);
+  hook_pause_end_ms_ = std::max(hook_pause_end_ms_, now_ms + own_messages_.DebtMs(rate));
+  PauseFor(DebtMs());
+}
+
+void RateLimit::Throttle(std::uint32_t pause_ms) {
+  const std::uint64_t now_ms = connection_.reactor().now_ms();
+  hook_pause_end_ms_ =
+      std::min(std::max(hook_pause_end_ms_, now_ms) + pause_ms, now_ms + kPauseMsMax);
+  PauseFor(DebtMs());
+}
+
 void RateLimit::RatesChanged() {
   if (!timer_.armed()) return;
   const std::uint64_t debt_ms = DebtMs();
@@ -35,7 +50,9 @@ void RateLimit::PauseFor(std::uint64_t debt_ms) {
 }
 
 std::uint64_t RateLimit::DebtMs() const {
-  return std::max(messages_.DebtMs(rates_.messages), bytes_.DebtMs(rates_.bytes));
+  const std::uint64_t now_ms = connection_.reactor().now_ms();
+  return std::max({messages_.DebtMs(rates_.messages), bytes_.DebtMs(rates_.bytes),
+                   std::max(hook_pause_end_ms_, now_ms) - now_ms});
 }
 
 void RateLimit::OnTimer(net::Timer& timer, std::uint64_t now_ms) {

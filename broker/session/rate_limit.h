@@ -29,6 +29,10 @@ class RateLimit final : private net::TimerOwner {
 
   // A PUBLISH of so many bytes was taken; may pause reading (PauseCause::kRate).
   void Published(std::size_t bytes);
+  // Likewise for the rate that a hook gave this client, in messages per second.
+  void PublishedAtOwnRate(std::uint32_t per_second);
+  // Pauses reading for a hook. Pauses add up, so messages that were read together each get theirs.
+  void Throttle(std::uint32_t pause_ms);
   // The rates are others now: who waits for the old ones waits as long as the new ones say.
   void RatesChanged();
 
@@ -44,6 +48,8 @@ class RateLimit final : private net::TimerOwner {
   net::Connection& connection_;
   TokenBucket messages_;
   TokenBucket bytes_;
+  TokenBucket own_messages_;
+  std::uint64_t hook_pause_end_ms_ = 0;
   net::Timer timer_;
 };
 

@@ -114,6 +114,7 @@ TEST_F(HookConfig, EachMistakeIsOneProblemThatNamesTheKey) {
       {Vernemq("on_deliver_m5"), ".vernemq.hooks: on_deliver_m5 is not supported, because"},
       {Vernemq("on_auth_m5"), ".vernemq.hooks: on_auth_m5 is not supported, because"},
       {Vernemq("on_offline_message"), ".vernemq.hooks: on_offline_message is not supported, bec"},
+      {Vernemq("on_session_expired"), ".vernemq.hooks: on_session_expired is not supported, bec"},
       {Vernemq("on_client_gone_m5"), ".vernemq.hooks: on_client_gone_m5 is not a supported"},
       {Vernemq("on_register") + ", tls: {ca: file}", ".vernemq.url: must begin with https://"},
       {Vernemq("on_register") + ", authenticate: true", ".authenticate: contradicts"},

@@ -1,6 +1,7 @@
 // The bodies that VerneMQ sends to its webhooks. Pure.
 #pragma once
 
+#include <array>
 #include <string>
 #include <string_view>
 
@@ -14,12 +15,15 @@ struct Dialect {
   bool base64 = true;  // payloads are encoded
 };
 
+// By SubscriptionOptions::retain_handling.
+inline constexpr std::array<std::string_view, 3> kRetainHandlingNames = {
+    "send_retain", "send_if_new_sub", "dont_send"};
+
 // Bytes that are not UTF-8 become U+FFFD, as in VerneMQ.
 [[nodiscard]] std::string EncodeLogin(const Login& login, Dialect dialect);
-[[nodiscard]] std::string EncodeSubscribe(const ClientInfo& client,
-                                          const std::vector<TopicAccess>& topics, Dialect dialect);
-[[nodiscard]] std::string EncodePublish(const ClientInfo& client, const Message& message,
-                                        Dialect dialect);
+[[nodiscard]] std::string EncodeSubscribe(const AccessRequest& request, Dialect dialect);
+[[nodiscard]] std::string EncodeUnsubscribe(const AccessRequest& request, Dialect dialect);
+[[nodiscard]] std::string EncodePublish(const Publish& publish, Dialect dialect);
 // `hook_name` is without _m5, and one of those that the event's kind has.
 [[nodiscard]] std::string EncodeEvent(const Event& event, std::string_view hook_name,
                                       Dialect dialect);

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <charconv>
+#include <cmath>
 #include <limits>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -19,10 +21,13 @@ using nlohmann::json;
 
 // Modifiers that decide nothing about what a client may do.
 constexpr auto kTuningModifiers = std::to_array<std::string_view>(
-    {"allow_publish", "allow_register", "allow_subscribe", "allow_unsubscribe",
-     "max_inflight_messages", "max_offline_messages", "max_online_messages", "queue_deliver_mode",
+    {"allow_publish", "allow_register", "allow_subscribe", "allow_unsubscribe", "max_drain_time",
+     "max_msgs_per_drain_step", "max_offline_messages", "max_online_messages", "queue_deliver_mode",
      "queue_type", "reg_view", "retry_interval", "shared_subscription_policy", "trade_consistency",
      "upgrade_qos"});
+
+// The largest window that a client can ask for.
+constexpr std::uint32_t kInflightMax = UINT16_MAX - 1;
 
 struct InvalidResponse : std::runtime_error {
   using std::runtime_error::runtime_error;
@@ -45,12 +50,18 @@ const std::string& ReadText(std::string_view key, const json& value) {
   return value.get_ref<const std::string&>();
 }
 
+// VerneMQ rounds fractions too.
 std::uint32_t ReadNumber(std::string_view key, const json& value) {
-  if (!value.is_number_unsigned() ||
-      value.get<std::uint64_t>() > std::numeric_limits<std::uint32_t>::max()) {
-    RejectField(key, "is not a whole number from 0 to 4294967295");
+  const double number = value.is_number() ? std::round(value.get<double>()) : -1;
+  if (number < 0 || number > std::numeric_limits<std::uint32_t>::max()) {
+    RejectField(key, "is not a number from 0 to 4294967295");
   }
-  return value.get<std::uint32_t>();
+  return static_cast<std::uint32_t>(number);
+}
+
+bool ReadFlag(std::string_view key, const json& value) {
+  if (!value.is_boolean()) RejectField(key, "is not true or false");
+  return value.get<bool>();
 }
 
 std::string ReadBase64(std::string_view key, const json& value) {
@@ -96,16 +107,16 @@ OrFailure<Result> DecodeResponse(std::string_view body, Decode decode) {
   }
 }
 
-// Succeeds if the modifier leaves the client in its session.
-void CheckSessionModifier(const std::string& key, const json& value, const ClientInfo& client) {
-  if (key == "mountpoint") {
-    if (!ReadText(key, value).empty())
-      RejectField(key, "is set, but mount points are not supported");
-  } else if (key != "client_id") {
-    RejectField(key, "is not a supported modifier");
-  } else if (ReadText(key, value) != client.client_id) {
-    RejectField(key, "differs from the client's, which cannot be changed");
+void CheckMountpoint(const json& value) {
+  if (!ReadText("mountpoint", value).empty()) {
+    RejectField("mountpoint", "is set, but mount points are not supported");
   }
+}
+
+void ApplySubscriberId(const std::string& key, const json& value, LoginResult& result) {
+  if (key == "mountpoint") return CheckMountpoint(value);
+  if (key != "client_id") RejectField(key, "is not a supported modifier");
+  result.overrides.client_id = ReadText(key, value);
 }
 
 void ApplyLoginModifier(const std::string& key, const json& value, const ClientInfo& client,
@@ -116,38 +127,84 @@ void ApplyLoginModifier(const std::string& key, const json& value, const ClientI
   } else if (key == "max_message_size") {
     result.max_payload_size = ReadNumber(key, value);
   } else if (key == "max_message_rate") {
-    if (ReadNumber(key, value) != 0) RejectField(key, "is not supported; use limits.publish_rate");
+    result.max_publish_rate = ReadNumber(key, value);
+  } else if (key == "max_connection_lifetime") {
+    result.max_lifetime = std::chrono::seconds(ReadNumber(key, value));
+  } else if (key == "max_inflight_messages") {
+    result.overrides.max_inflight =
+        static_cast<std::uint16_t>(std::min(ReadNumber(key, value), kInflightMax));
   } else if (key == "clean_session" || key == "clean_start") {
-    if (value != client.clean_start)
-      RejectField(key, "differs from the client's, which cannot be changed");
+    result.overrides.force_clean_start = ReadFlag(key, value);
+    // The client would reuse packet identifiers, and the session take its messages for repeats.
+    if (client.clean_start && !result.overrides.force_clean_start) {
+      RejectField(key, "is false, but a client that has discarded its session cannot resume it");
+    }
   } else if (key == "properties") {
-    ForEachMember(key, value, [](const std::string& name, const json&) {
-      if (name != "p_user_property" && name != "p_reason_string") {
+    ForEachMember(key, value, [&](const std::string& name, const json& property) {
+      if (name == "p_session_expiry_interval") {
+        result.overrides.session_expiry_s = ReadNumber(name, property);
+      } else if (name != "p_user_property" && name != "p_reason_string") {
         RejectField(name, "is not a supported property");
       }
     });
   } else if (key == "subscriber_id") {
     ForEachMember(key, value, [&](const std::string& name, const json& part) {
-      CheckSessionModifier(name, part, client);
+      ApplySubscriberId(name, part, result);
     });
   } else {
-    CheckSessionModifier(key, value, client);
+    ApplySubscriberId(key, value, result);
   }
 }
 
-TopicDecision ReadSubscription(const json& entry, const TopicAccess& requested) {
+// An option that the entry omits stays as it is.
+void ReadSubscriptionOptions(const json& entry, SubscriptionOptions& options) {
+  ForEachMember("topics", entry, [&](const std::string& key, const json& value) {
+    if (key == "no_local") {
+      options.no_local = ReadFlag(key, value);
+    } else if (key == "rap") {
+      options.retain_as_published = ReadFlag(key, value);
+    } else if (key == "retain_handling") {
+      const auto found =
+          std::ranges::find(kRetainHandlingNames, std::string_view(ReadText(key, value)));
+      if (found == kRetainHandlingNames.end()) {
+        RejectField(key, "is not send_retain, send_if_new_sub or dont_send");
+      }
+      options.retain_handling = static_cast<std::uint8_t>(found - kRetainHandlingNames.begin());
+    }
+  });
+}
+
+// VerneMQ reads 128 as "not allowed" and passes on the other reason codes.
+TopicDecision RefuseSubscription(std::uint32_t code) {
+  TopicDecision decision;
+  if (code > 128 && code <= UINT8_MAX &&
+      mqtt::ReasonAllowed(mqtt::PacketType::kSuback, mqtt::Sender::kServer,
+                          static_cast<std::uint8_t>(code))) {
+    decision.refusal = static_cast<mqtt::Reason>(code);
+  }
+  return decision;
+}
+
+TopicDecision ReadSubscription(const json& entry, const TopicAccess& requested, Dialect dialect) {
   const std::uint32_t qos = ReadNumber("qos", ReadMember(entry, "qos"));
-  if (qos >= 128) return {};
+  if (qos >= 128) return RefuseSubscription(qos);
   if (qos > 2) RejectField("qos", "is not 0, 1, 2 or a reason code from 128");
-  TopicAccess granted{ReadText("topic", ReadMember(entry, "topic")), static_cast<mqtt::QoS>(qos)};
-  if (granted.topic == requested.topic && granted.qos == requested.qos) return {true, std::nullopt};
+  TopicAccess granted{ReadText("topic", ReadMember(entry, "topic")), static_cast<mqtt::QoS>(qos),
+                      requested.options};
+  if (dialect.m5) ReadSubscriptionOptions(entry, granted.options);
+  if (granted == requested) return {true, std::nullopt};
   return {true, std::move(granted)};
+}
+
+const json& ReadTopics(const json& response, Dialect dialect) {
+  return ReadMember(dialect.m5 ? ReadMember(response, "modifiers") : response, "topics");
 }
 
 // Entries that repeat a requested filter stand for it wherever they are, so a service may leave out
 // what it refuses. The others are rewritten filters, and stand for the remaining ones in order.
 std::vector<TopicDecision> MatchSubscriptions(const json& entries,
-                                              const std::vector<TopicAccess>& requested) {
+                                              const std::vector<TopicAccess>& requested,
+                                              Dialect dialect) {
   if (!entries.is_array()) RejectField("topics", "is not a list");
   if (entries.size() > requested.size()) RejectField("topics", "has more entries than the request");
   std::multimap<std::string_view, std::size_t> unmatched;
@@ -171,7 +228,7 @@ std::vector<TopicDecision> MatchSubscriptions(const json& entries,
   auto next = rewritten.begin();
   for (std::size_t i = 0; i < requested.size(); ++i) {
     if (matches[i] == nullptr && next != rewritten.end()) matches[i] = *next++;
-    if (matches[i] != nullptr) decisions[i] = ReadSubscription(*matches[i], requested[i]);
+    if (matches[i] != nullptr) decisions[i] = ReadSubscription(*matches[i], requested[i], dialect);
   }
   return decisions;
 }
@@ -182,13 +239,16 @@ std::string_view CheckLength(std::string_view key, std::string_view text) {
 }
 
 // As in VerneMQ, the modifier replaces all properties.
-void ReplaceProperties(const json& modifier, Message& message) {
+void ReplaceProperties(const json& modifier, PublishResult& result) {
+  Message& message = result.replacement;
   mqtt::MessageProperties properties;
   Attributes users;
   message.expiry_s = mqtt::kNoExpiry;
   ForEachMember("properties", modifier, [&](const std::string& key, const json& value) {
     if (key == "p_message_expiry_interval") {
       message.expiry_s = ReadNumber(key, value);
+    } else if (key == "p_will_delay_interval") {
+      result.will_delay_s = ReadNumber(key, value);
     } else if (key == "p_payload_format_indicator") {
       properties.payload_format = ReadText(key, value) == "utf8" ? 1 : 0;
     } else if (key == "p_content_type") {
@@ -218,20 +278,20 @@ void ReplaceProperties(const json& modifier, Message& message) {
 }
 
 void ApplyPublishModifier(const std::string& key, const json& value, Dialect dialect,
-                          Message& message) {
+                          PublishResult& result) {
+  Message& message = result.replacement;
   if (key == "topic") {
     message.topic = ReadText(key, value);
   } else if (key == "payload") {
     message.payload = dialect.base64 ? ReadBase64(key, value) : ReadText(key, value);
   } else if (key == "retain") {
-    if (!value.is_boolean()) RejectField(key, "is not true or false");
-    message.retain = value.get<bool>();
+    message.retain = ReadFlag(key, value);
   } else if (key == "properties") {
-    ReplaceProperties(value, message);
+    ReplaceProperties(value, result);
   } else if (key == "mountpoint") {
-    CheckSessionModifier(key, value, {});
+    CheckMountpoint(value);
   } else if (key == "throttle") {
-    if (ReadNumber(key, value) != 0) RejectField(key, "is not supported; use limits.publish_rate");
+    result.throttle_ms = ReadNumber(key, value);
   } else if (key != "qos" && key != "reg_view") {  // A message keeps the QoS of its publisher.
     RejectField(key, "is not a supported modifier");
   }
@@ -262,11 +322,25 @@ OrFailure<AccessResult> DecodeSubscribeResponse(std::string_view body,
         const bool allowed = verdict == LoginResult::Verdict::kAllow;
         result.topics.assign(requested.size(), {allowed, std::nullopt});
         if (!allowed) return result;
-        const json& modifiers = ReadMember(response, "modifiers");
-        const json& entries = ReadMember(dialect.m5 ? modifiers : response, "topics");
-        if (!IsUnset(entries)) result.topics = MatchSubscriptions(entries, requested);
+        const json& entries = ReadTopics(response, dialect);
+        if (!IsUnset(entries)) result.topics = MatchSubscriptions(entries, requested, dialect);
         return result;
       });
+}
+
+OrFailure<AccessResult> DecodeUnsubscribeResponse(std::string_view body, std::size_t filter_count,
+                                                  Dialect dialect) {
+  AccessResult result;
+  result.topics.assign(filter_count, {true, std::nullopt});
+  const json response = json::parse(body, nullptr, false);
+  const json& entries = ReadTopics(response, dialect);
+  if (ReadMember(response, "result") != "ok" || IsUnset(entries)) return result;
+  if (!entries.is_array() || !std::all_of(entries.begin(), entries.end(),
+                                          [](const json& entry) { return entry.is_string(); })) {
+    return Failure{Failure::Kind::kInvalidResponse, "\"topics\" is not a list of strings"};
+  }
+  for (const json& entry : entries) result.unsubscribe_from.push_back({entry.get<std::string>()});
+  return result;
 }
 
 OrFailure<PublishResult> DecodePublishResponse(std::string_view body, const Message& message,
@@ -281,7 +355,7 @@ OrFailure<PublishResult> DecodePublishResponse(std::string_view body, const Mess
             IsUnset(modifiers) ? PublishResult::Action::kPass : PublishResult::Action::kReplace;
         if (result.action == PublishResult::Action::kReplace) result.replacement = message;
         ForEachMember("modifiers", modifiers, [&](const std::string& key, const json& value) {
-          ApplyPublishModifier(key, value, dialect, result.replacement);
+          ApplyPublishModifier(key, value, dialect, result);
         });
         return result;
       });
@@ -294,8 +368,12 @@ bool AllowsAnyPayload(std::string_view body) {
 }
 
 std::chrono::seconds ParseMaxAge(std::string_view cache_control) {
+  std::string lower(cache_control);
+  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  if (lower.find("no-store") != std::string::npos || lower.find("no-cache") != std::string::npos)
+    return {};
   constexpr std::string_view kDirective = "max-age=";
-  const std::size_t at = cache_control.find(kDirective);
+  const std::size_t at = lower.find(kDirective);
   std::uint32_t seconds = 0;
   if (at != std::string_view::npos) {
     const std::string_view digits = cache_control.substr(at + kDirective.size());

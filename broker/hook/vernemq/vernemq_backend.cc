@@ -35,10 +35,11 @@ std::uint64_t ToCacheTime(Clock::time_point time) {
 std::string MakePublishKey(const Publish& publish, Dialect dialect) {
   const Message& message = publish.message;
   // The properties are appended as bytes, because JSON cannot tell all correlation data apart.
-  return EncodePublish(*publish.client,
-                       {message.topic, {}, {}, message.expiry_s, message.qos, message.retain},
-                       dialect) +
-         message.properties;
+  const Publish bare{publish.client,
+                     {message.topic, {}, {}, message.expiry_s, message.qos, message.retain},
+                     publish.will,
+                     publish.will_delay_s};
+  return EncodePublish(bare, dialect) + message.properties;
 }
 
 std::optional<Failure> FindHttpFailure(const HttpResponse& response) {
@@ -103,10 +104,9 @@ std::vector<std::string_view> ListEventHooks(const Event& event) {
       return {event.durable ? "on_client_offline" : "on_client_gone"};
     case Event::Kind::kSubscribed:
       return {"on_subscribe"};
-    case Event::Kind::kUnsubscribed:
-      return {"on_unsubscribe"};
     case Event::Kind::kPublished:
       return {"on_publish"};
+    case Event::Kind::kUnsubscribed:  // see RewritesUnsubscribe()
     case Event::Kind::kDropped:
       break;
   }
@@ -181,6 +181,10 @@ class VernemqBackend final : public Backend {
       }
       sequences->Start();
     });
+  }
+
+  [[nodiscard]] bool RewritesUnsubscribe() const override {
+    return IsConfigured("on_unsubscribe") || IsConfigured("on_unsubscribe_m5");
   }
 
   void ClearCache() override {
@@ -266,9 +270,18 @@ class VernemqBackend final : public Backend {
     if (request.action != auth::Action::kSubscribe) {
       return Failure{Failure::Kind::kServiceError, "VerneMQ authorizes publishes by interception"};
     }
+    if (request.unsubscribe) {
+      const Call call = PrepareCall("on_unsubscribe", *request.client, deadline);
+      Send<AccessResult>(call, EncodeUnsubscribe(request, call.dialect), std::move(done),
+                         [&request, dialect = call.dialect](const HttpResponse& response) {
+                           return DecodeUnsubscribeResponse(response.body, request.topics.size(),
+                                                            dialect);
+                         });
+      return std::nullopt;
+    }
     const Call call = PrepareCall("auth_on_subscribe", *request.client, deadline);
     Send<AccessResult>(
-        call, EncodeSubscribe(*request.client, request.topics, call.dialect), std::move(done),
+        call, EncodeSubscribe(request, call.dialect), std::move(done),
         [&request, dialect = call.dialect](const HttpResponse& response) {
           auto result = DecodeSubscribeResponse(response.body, request.topics, dialect);
           auto* decided = std::get_if<AccessResult>(&result);
@@ -291,7 +304,7 @@ class VernemqBackend final : public Backend {
       }
     }
     Send<PublishResult>(
-        call, EncodePublish(*publish.client, publish.message, call.dialect), std::move(done),
+        call, EncodePublish(publish, call.dialect), std::move(done),
         [this, &publish, dialect = call.dialect,
          generation = cache_generation_](const HttpResponse& response) {
           auto result = DecodePublishResponse(response.body, publish.message, dialect);
