@@ -35,7 +35,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       Expect(result->topics.size() == requested.size(), "each filter gets one decision");
       for (const TopicDecision& decision : result->topics) {
         Expect(may_allow || !decision.allowed, "only ok subscribes");
+        Expect(tern::mqtt::IsError(decision.refusal), "a refusal is an error");
+        Expect(!decision.replacement || decision.replacement->options.retain_handling <= 2,
+               "retain handling is valid");
       }
+    }
+    const auto unsubscribe = vernemq::DecodeUnsubscribeResponse(body, requested.size(), dialect);
+    if (const auto* result = std::get_if<AccessResult>(&unsubscribe)) {
+      Expect(result->topics.size() == requested.size(), "each filter gets one decision");
+      Expect(may_allow || result->unsubscribe_from.empty(), "only ok rewrites an unsubscribe");
     }
     const auto publish = vernemq::DecodePublishResponse(body, message, dialect);
     if (const auto* result = std::get_if<PublishResult>(&publish)) {

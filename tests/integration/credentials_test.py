@@ -89,6 +89,13 @@ class Tokens(Folder):
         self.assertIn("user=x", broker.log().replace("user=alice", "user=x"))
         self.assertNotIn(good, broker.log())
 
+    def test_an_unchecked_audience_is_accepted_with_one_warning(self):
+        broker = self.start({"auth.allow_anonymous": False, "auth.jwt.key_file": self.path("secret", SECRET)})
+        for extra in ({}, {"aud": "web", "sub": "first"}, {"aud": "web", "sub": "second"}):
+            self.assertEqual(pub(broker, "-u", "u", "-P", token({**claims(), **extra}, hs256(SECRET), "HS256"))[0], 0)
+        warnings = broker.await_lines("set auth.jwt.audience")
+        self.assertEqual(["user=first" in line for line in warnings], [True])
+
     @needs("mosquitto_sub")
     def test_paho_with_a_token_and_its_end(self):
         if paho is None:

@@ -9,9 +9,10 @@ import signal
 import ssl
 import tempfile
 import threading
+import time
 
 from harness import BrokerTest, OwnBrokerTest, SLOWNESS, main, mosquitto_pub, run, ternmq_only, wait_for
-from raw_client import CONNACK, PUBACK, RawClient, connect_packet, unique
+from raw_client import CONNACK, DISCONNECT, PUBACK, RawClient, connect_packet, unique
 from support.certificates import Authority
 
 OK = {"result": "ok"}
@@ -143,7 +144,8 @@ class AllHooks(BrokerTest):
         client.disconnect()
         subscription = {**user, "topics": [{"topic": "a/+", "qos": 1}]}
         message = {**user, "topic": "b/c", "qos": 1, "retain": True, "payload": "AP8="}
-        expected = {"auth_on_register": {**peer, "password": "secret", "clean_session": False}, "on_register": peer,
+        listener = {"listener_addr": "127.0.0.1", "listener_port": self.port, "listener_type": "mqtt"}
+        expected = {"auth_on_register": {**peer, **listener, "password": "secret", "clean_session": False}, "on_register": peer,
                     "auth_on_subscribe": subscription, "on_subscribe": subscription, "auth_on_publish": message,
                     "on_publish": message, "on_unsubscribe": {**user, "topics": ["a/+"]}, "on_client_wakeup": session,
                     "on_client_offline": session}
@@ -173,12 +175,12 @@ class AllHooks(BrokerTest):
     def test_responses_to_a_login(self):
         accepted = [OK, modified(), {"result": "ok", "modifiers": []}, modified(mountpoint="", username=None),
                     modified(max_message_size=65535, max_inflight_messages=10000, retry_interval=20000),
-                    modified(clean_start=True, max_message_rate=0)]
+                    modified(clean_start=True, max_message_rate=0), modified(max_drain_time=100, max_message_size=1e3)]
         denied = [ERROR, NEXT, {"result": {}}]
         failed = [b"", b"ok", b"[]", {}, {"result": True}, {"result": "OK "}, (500, OK, {}), (204, b"", {}),
                   (302, OK, {"Location": self.service.url}), b"[" * 100_000, modified(mountpoint="tenant"),
-                  modified(subscriber_id={"mountpoint": "", "client_id": "another"}), modified(clean_start=False),
-                  modified(max_message_rate=5), modified(max_message_size=-1), modified(username=7), modified(new_limit=1),
+                  modified(subscriber_id={"mountpoint": "", "client_id": ""}), modified(clean_start=False),
+                  modified(max_message_rate=-5), modified(max_message_size=-1), modified(username=7), modified(new_limit=1),
                   modified(properties={"p_max_qos": 0}), {"result": "ok", "modifiers": "none"}]
         for responses, reasons in ((accepted, [0]), (denied, [0x86, 0x87]), (failed, [0x88])):
             for response in responses:
@@ -204,6 +206,7 @@ class AllHooks(BrokerTest):
 
         cases = [(granted(("s/a", 0), ("s/b", 128)), [0, 0x87]), (granted(("s/b", 1)), [0x87, 1]),
                  (granted(("s/b", 135), ("s/a", 1)), [1, 0x87]), ([], [1, 1]),
+                 (granted(("s/a", 0x97), ("s/b", 0xFF)), [0x97, 0x87]),
                  (granted(("s/other", 1)), [0x80, 0x80]), (granted(("s/a", 3), ("s/b", 1)), [0x80, 0x80]),
                  (granted(("s/a", 1), ("s/b", 1), ("#", 1)), [0x80, 0x80]), (["s/a"], [0x80, 0x80])]
         for topics, reasons in cases:
@@ -225,6 +228,87 @@ class AllHooks(BrokerTest):
         mosquitto_pub(self.broker, "-u", "alice", "-P", "secret", "-t", "real/1", "-m", "hello")
         client.expect_publish("hello", topic="real/1")
 
+    def test_an_unsubscribe_is_rewritten(self):
+        for version, clean in ((4, True), (4, False), (5, True)):
+            for topics in (["u/real"], ["u/none", "u/real"]):
+                client = self.connect(version, clean=clean)
+                self.respond("on_unsubscribe", client.client_id, {**modified(topics=topics), "topics": topics})
+                client.subscribe("u/real", "u/asked")
+                self.assertEqual(list(client.unsubscribe("u/asked").reasons or []), [0] if version == 5 else [])
+                for topic in ("u/real", "u/asked"):
+                    client.publish(topic, topic)
+                client.expect_publish("u/asked")
+                hooks = [hook.removesuffix("_m5") for hook, body in list(self.service.requests)
+                         if body["client_id"] == client.client_id]
+                self.assertLess(hooks.index("on_subscribe"), hooks.index("on_unsubscribe"))
+                client.disconnect()
+
+    def test_other_responses_leave_an_unsubscribe_unchanged(self):
+        client = self.connect()
+        for response in (OK, NEXT, ERROR, b"", (500, OK, {}), modified(topics=["a/#/b"]), modified(topics=[7])):
+            self.respond("on_unsubscribe", client.client_id, response)
+            client.subscribe("plain")
+            self.assertEqual(client.unsubscribe("plain", "never").reasons, [0, 0x11], response)
+
+    def test_subscription_options_and_properties_are_sent_and_applied(self):
+        client = self.connect()
+        granted = {"topic": "o/own", "qos": 0, "no_local": True, "rap": True, "retain_handling": "dont_send"}
+        other = {**granted, "topic": "o/other", "no_local": False}
+        refused = {"topic": "o/no", "qos": 128}
+        self.respond("auth_on_subscribe", client.client_id, modified(topics=[granted, other, refused]))
+        client.subscribe("o/own", "o/other", "o/no", options=0x18,
+                         props={"subscription_identifier": [7], "user_property": [("k", "v")]})
+        for topic in ("o/own", "o/other"):
+            client.publish(topic, topic)
+        client.expect_publish("o/other")
+        asked, told = (self.service.await_request(hook, client.client_id) for hook in ("auth_on_subscribe_m5", "on_subscribe_m5"))
+        self.assertEqual(asked["topics"][0], {**granted, "no_local": False, "retain_handling": "send_if_new_sub"})
+        self.assertEqual(told["topics"], [granted, other, refused])
+        for request in (asked, told):
+            self.assertEqual(request["properties"],
+                             {"p_subscription_id": [7], "p_user_property": [{"key": encode("k"), "val": encode("v")}]})
+
+    def test_a_login_can_change_client_id_and_session_expiry(self):
+        name, renamed = unique(), unique()
+        self.respond("auth_on_register", name,
+                     modified(client_id=renamed, mountpoint="", properties={"p_session_expiry_interval": 60}))
+        self.connect(client_id=name, props={"receive_maximum": 9, "request_problem_information": 0}).disconnect()
+        self.assertEqual(self.service.await_request("auth_on_register_m5", name)["properties"],
+                         {"p_receive_max": 9, "p_request_problem_info": False})
+        self.assertEqual(self.service.await_request("on_register_m5", renamed)["properties"], {"p_session_expiry_interval": 60})
+        self.service.await_request("on_client_offline", renamed)
+        self.respond("auth_on_register", name, modified(client_id="$bridge/b"))
+        self.assertEqual(try_login(self.port, name), 0x85)
+
+    def test_a_login_can_force_a_clean_session(self):
+        name = unique()
+        self.respond("auth_on_register", name, modified(clean_session=True))
+        self.connect(4, name, clean=False).disconnect()
+        self.service.await_request("on_client_gone", name)
+
+    def test_a_login_can_limit_the_lifetime_of_the_connection(self):
+        name = unique()
+        self.respond("auth_on_register", name, modified(max_connection_lifetime=1))
+        self.connect(client_id=name).expect(DISCONNECT, reason=0x87)
+
+    def test_rate_and_throttle_delay_a_publisher_and_lose_nothing(self):
+        for hook, response in (("auth_on_register", modified(max_message_rate=4)), ("auth_on_publish", modified(throttle=100))):
+            name = unique()
+            self.respond(hook, name, response)
+            client = self.connect(client_id=name)
+            began = time.monotonic()
+            for _ in range(7):
+                self.assertLess(client.publish_acked("slow").reason, 0x80)
+            self.assertGreater(time.monotonic() - began, 0.4)  # a lower bound, which load cannot break
+
+    def test_the_delay_of_a_will_is_sent_and_can_be_changed(self):
+        watcher, name = self.watch("will/#"), unique()
+        self.respond("auth_on_publish", name, modified(properties={"p_will_delay_interval": 0}))
+        self.connect(client_id=name, props={"session_expiry_interval": 900},
+                     will={"topic": "will/1", "payload": "gone", "props": {"will_delay_interval": 600}}).close()
+        self.assertEqual(self.service.await_request("auth_on_publish_m5", name)["properties"], {"p_will_delay_interval": 600})
+        watcher.expect_publish("gone")
+
     def test_a_message_is_rewritten(self):
         watcher, client = self.watch("rewritten/#"), self.connect()
         self.respond("auth_on_publish", client.client_id, modified(
@@ -237,7 +321,7 @@ class AllHooks(BrokerTest):
     def test_a_message_that_is_not_allowed_is_not_delivered(self):
         watcher, client = self.watch("refused/#"), self.connect()
         cases = [(ERROR, 0x87), (NEXT, 0x87), ((503, OK, {}), 0x80), (modified(payload="not base64!"), 0x80),
-                 (modified(mountpoint="tenant"), 0x80), (modified(throttle=100), 0x80), (modified(topic="refused/#"), 0x80),
+                 (modified(mountpoint="tenant"), 0x80), (modified(throttle="1"), 0x80), (modified(topic="refused/#"), 0x80),
                  (modified(retain="yes"), 0x80), (modified(properties={"p_content_type": "x" * 70_000}), 0x80)]
         for response, reason in cases:
             with self.subTest(str(response)[:100]):
@@ -279,10 +363,12 @@ class AllHooks(BrokerTest):
 
     def test_max_age_caches_neither_errors_nor_payloads(self):
         client = self.connect()
+        self.respond("auth_on_publish", client.client_id, (200, OK, {"Cache-Control": "No-Store, max-age=600"}))
+        client.publish_acked("uncached", "old")
         for response in (ERROR, modified(payload=encode("new"))) * 2:
             self.respond("auth_on_publish", client.client_id, (200, response, {"Cache-Control": "max-age=600"}))
             client.publish_acked("uncached", "old")
-        self.assertEqual(len(self.service.find_requests("auth_on_publish_m5", client.client_id)), 4)
+        self.assertEqual(len(self.service.find_requests("auth_on_publish_m5", client.client_id)), 5)
 
 
 @ternmq_only
