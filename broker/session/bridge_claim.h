@@ -1,8 +1,8 @@
 // What a bridge adds to the claim of its durable session, `$bridge/NAME`.
 //
 // Such a claim takes the session over only from a connection of the same reactor. Its owner is
-// therefore the one node that runs the bridge. With a clean start, which only a restore asks for,
-// it takes the session over from any connection.
+// therefore the one node that runs the bridge. With a clean start, which a restore and
+// `queue.keep_offline: false` ask for, it takes the session over from any connection.
 #pragma once
 
 #include <cstdint>
