@@ -23,6 +23,16 @@ Awaits AwaitedBy(QoS qos) {
   return qos == QoS::k1 ? Awaits::kAwaitsPuback : Awaits::kAwaitsPubrec;
 }
 
+std::uint64_t GetExpiryTime(const mqtt::MessageView& message, std::uint64_t now_ms) {
+  if (message.expiry_s == mqtt::kNoExpiry) return UINT64_MAX;
+  return now_ms + std::uint64_t{message.expiry_s} * 1000;
+}
+
+// Rounded up, so a message that has not expired never shows 0 [MQTT-3.3.2-6].
+std::uint32_t GetSecondsLeft(std::uint64_t expires_at_ms, std::uint64_t now_ms) {
+  return static_cast<std::uint32_t>((expires_at_ms - now_ms + 999) / 1000);
+}
+
 Refusal WrongAck() {
   return {Reason::kProtocolError, "the acknowledgement does not match the QoS of the delivery"};
 }
@@ -253,11 +263,21 @@ std::optional<std::uint64_t> Outbound::waiting_since_ms() const noexcept {
 std::vector<Outbound::Owed> Outbound::TakeOwed() {
   std::vector<Owed> taken;
   if (state_ == nullptr) return taken;
-  for (InflightOwed& owed : state_->owed) taken.push_back(std::move(owed.owed));
+  const std::uint64_t now_ms = sessions_.now_ms();
+  const auto take = [&](const MessageRef& message, routing::Slot group,
+                        std::uint64_t expires_at_ms) {
+    if (expires_at_ms == UINT64_MAX) return taken.push_back({message, group});
+    if (expires_at_ms <= now_ms) return sessions_.counters().Drop(DropReason::kExpired);
+    mqtt::MessageView view = message->view();
+    view.expiry_s = GetSecondsLeft(expires_at_ms, now_ms);
+    taken.push_back({MessageRef(view, message->shared_payload()), group});
+  };
+  for (const InflightOwed& sent : state_->owed)
+    take(sent.owed.message, sent.owed.group, sent.expires_at_ms);
   state_->owed.clear();
   if (state_->queue != nullptr && !durable_) {
     for (Queued& queued : *state_->queue) {
-      if (queued.group) taken.push_back({queued.message, *queued.group});
+      if (queued.group) take(queued.message, *queued.group, queued.expires_at_ms);
     }
   }
   return taken;
@@ -288,7 +308,11 @@ void Outbound::Send(Publication& publication, QoS qos, bool retain,
     packet_id = state.inflight.Add(sequence, AwaitedBy(qos));
     sessions_.counters().inflight.Add(1);
     if (state.inflight.outstanding() == 1) state.progress_ms = sessions_.now_ms();
-    if (group) state.owed.push_back({sequence, {publication.stored(), *group}});
+    if (group) {
+      state.owed.push_back({sequence,
+                            {publication.stored(), *group},
+                            GetExpiryTime(publication.message(), sessions_.now_ms())});
+    }
   }
   Write(publication, qos, false, retain, packet_id, identifiers);
 }
@@ -296,9 +320,7 @@ void Outbound::Send(Publication& publication, QoS qos, bool retain,
 void Outbound::SendQueued(Queued& queued) {
   mqtt::MessageView view = queued.message->view();
   if (queued.expires_at_ms != UINT64_MAX) {
-    // What is left, rounded up: it is not 0, or it would have been dropped [MQTT-3.3.2-6].
-    view.expiry_s =
-        static_cast<std::uint32_t>((queued.expires_at_ms - sessions_.now_ms() + 999) / 1000);
+    view.expiry_s = GetSecondsLeft(queued.expires_at_ms, sessions_.now_ms());
   }
   Publication publication(view, queued.message->shared_payload(), {{}, queued.publisher},
                           sessions_.queue_frames());
@@ -409,10 +431,7 @@ void Outbound::Enqueue(Publication& publication, const Grant& grant) {
   queued.qos = grant.qos;
   queued.retain = grant.retain;
   queued.live_qos0 = live_qos0;
-  const std::uint32_t expiry_s = publication.message().expiry_s;
-  if (expiry_s != mqtt::kNoExpiry) {
-    queued.expires_at_ms = sessions_.now_ms() + std::uint64_t{expiry_s} * 1000;
-  }
+  queued.expires_at_ms = GetExpiryTime(publication.message(), sessions_.now_ms());
   Push(std::move(queued), grant.patient ? held() : 0);
   if (!grant.held) return;
   ++state_->held;

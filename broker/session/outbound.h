@@ -134,6 +134,7 @@ class Outbound {
   struct InflightOwed {
     std::uint64_t sequence;
     Owed owed;
+    std::uint64_t expires_at_ms;
   };
   // What a client does not need that is sent QoS 0 only and takes it at once.
   struct State {
