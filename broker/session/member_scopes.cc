@@ -8,7 +8,14 @@
 namespace tern::session {
 namespace {
 
-bool ScopeAllows(std::string_view scope, std::string_view topic) {
+// In front of the rules.
+constexpr char kLockedOut = 2;
+
+bool ScopeAllows(std::string_view scope, std::string_view topic, Readers readers) {
+  if (scope.starts_with(kLockedOut)) {
+    if (readers == Readers::kActive) return false;
+    scope.remove_prefix(1);
+  }
   FieldReader in(AsBytes(scope));
   while (in.left() > 0) {
     const bool allows = in.Get<std::uint8_t>() != 0;
@@ -18,7 +25,7 @@ bool ScopeAllows(std::string_view scope, std::string_view topic) {
 }
 
 bool IsScopeValid(std::span<const std::uint8_t> scope) {
-  FieldReader in(scope);
+  FieldReader in(scope.subspan(AsText(scope).starts_with(kLockedOut) ? 1 : 0));
   do {
     in.Demand(in.Get<std::uint8_t>() <= 1);
     in.Demand(!in.GetBytes().empty());
@@ -37,6 +44,11 @@ std::string EncodeScope(std::span<const auth::ReadRule> rules) {
   return std::string(out.text());
 }
 
+std::string MarkLockedOut(std::string_view scope, std::string_view filter) {
+  const auth::ReadRule everything{true, std::string(filter)};
+  return kLockedOut + (scope.empty() ? EncodeScope({&everything, 1}) : std::string(scope));
+}
+
 bool AreScopesValid(std::string_view scopes, routing::MemberCounts counts) {
   FieldReader in(AsBytes(scopes));
   while (in.left() > 0) {
@@ -51,13 +63,13 @@ bool AreScopesValid(std::string_view scopes, routing::MemberCounts counts) {
   return in.Complete();
 }
 
-routing::SharedDestination CountReaders(routing::SharedDestination members,
-                                        std::string_view topic) {
+routing::SharedDestination CountReaders(routing::SharedDestination members, std::string_view topic,
+                                        Readers readers) {
   FieldReader in(AsBytes(members.scopes));
   while (in.left() > 0) {
     const auto connected = in.Get<std::uint32_t>();
     const auto total = in.Get<std::uint32_t>();
-    if (ScopeAllows(AsText(in.GetBytes()), topic)) continue;
+    if (ScopeAllows(AsText(in.GetBytes()), topic, readers)) continue;
     members.connected -= connected;
     members.total -= total;
   }
@@ -99,20 +111,23 @@ std::string MemberScopes::Encode(routing::Slot group) const {
   return std::string(out.text());
 }
 
-bool MemberScopes::MayRead(routing::Slot group, const void* member, std::string_view topic) const {
+bool MemberScopes::MayRead(routing::Slot group, const void* member, std::string_view topic,
+                           Readers readers) const {
   const auto scopes = groups_.find(group);
   if (scopes == groups_.end()) return true;
   const auto found = scopes->second.members.find(member);
-  return found == scopes->second.members.end() || ScopeAllows(found->second.scope->first, topic);
+  return found == scopes->second.members.end() ||
+         ScopeAllows(found->second.scope->first, topic, readers);
 }
 
 routing::MemberCounts MemberScopes::CountLocalReaders(routing::Slot group,
                                                       routing::MemberCounts all,
-                                                      std::string_view topic) const {
+                                                      std::string_view topic,
+                                                      Readers readers) const {
   const auto found = groups_.find(group);
   if (found == groups_.end()) return all;
   for (const auto& [scope, counts] : found->second.counts) {
-    if (ScopeAllows(scope, topic)) continue;
+    if (ScopeAllows(scope, topic, readers)) continue;
     all.connected -= counts.connected;
     all.total -= counts.total;
   }

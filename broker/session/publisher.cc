@@ -222,11 +222,15 @@ std::optional<routing::PickedMember> Publisher::PickMember(routing::SharedPicker
                                                            const Publication& publication,
                                                            const Counts& counts) {
   members_.clear();
-  for (const routing::SharedDestination& member : matched.group()) {
-    if (!counts(member.destination)) continue;
-    members_.push_back(member.scopes.empty() ? member
-                                             : CountReaders(member, publication.message().topic));
-    if (members_.back().total == 0) members_.pop_back();
+  for (const Readers readers : {Readers::kActive, Readers::kLockedOutToo}) {
+    for (const routing::SharedDestination& member : matched.group()) {
+      if (!counts(member.destination)) continue;
+      members_.push_back(member.scopes.empty()
+                             ? member
+                             : CountReaders(member, publication.message().topic, readers));
+      if (members_.back().total == 0) members_.pop_back();
+    }
+    if (!members_.empty()) break;
   }
   if (members_.empty()) {
     std::ranges::copy_if(matched.group(), std::back_inserter(members_), counts,

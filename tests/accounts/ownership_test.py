@@ -3,6 +3,7 @@
 import base64
 import hmac
 import json
+import time
 
 from users_test import CLOSED, NOT_AUTHORIZED, UsersCase, main, wait_for
 from raw_client import CONNACK, PUBACK, RawClient, connect_packet
@@ -58,9 +59,17 @@ class Checks:
         self.fill(nodes[2], "billing/jobs", 12)
         worker = self.connect(nodes[1], "worker", client_id="worker", **DURABLE)
         self.assertEqual(len({worker.expect_publish().payload for _ in range(12)}), 12)
-        worker.disconnect(props={"session_expiry_interval": 0}, reason=0)
+        worker.unsubscribe(GROUP)
+        worker.disconnect()
         for client in others:
             self.assertEqual(client.ping(), [])
+
+        self.ctl(nodes[0], "ban", "delete", "user", "banned")
+        self.ctl(nodes[0], "user", "add-rule", "banned", "read", "public/#")
+        self.ctl(nodes[0], "ban", "add", "user", "banned")
+        self.fill(nodes[2], "billing/jobs", 12)  # Only the disabled user's rules allow these.
+        self.ctl(nodes[0], "user", "enable", "disabled")
+        self.expect_all(self.connect(nodes[1], "disabled", client_id="disabled", **DURABLE), 12)
 
     def check_bound_identifier(self, nodes):
         for user in "owner", "spare":
@@ -162,6 +171,20 @@ class OneNode(UsersCase, Checks):
             heir.subscribe(f"$share/g/{number}", qos=1)
             lost.reset()
             heir.expect_publish("job")
+
+    def test_messages_that_are_handed_on_keep_their_age(self):
+        node = self.start({"auth.allow_anonymous": True})
+        source, heir = self.connect(node, None), self.connect(node, None)
+        lost = self.connect(node, None, props={"receive_maximum": 2})
+        lost.subscribe("$share/g/jobs", qos=1)
+        for expiry_s in (1, 1000, 1, 1000):  # two in flight, two queued
+            source.publish_acked("jobs", b"%d" % expiry_s, props={"message_expiry_interval": expiry_s})
+        time.sleep(2.1)
+        heir.subscribe("$share/g/jobs", qos=1)
+        lost.reset()
+        for _ in range(2):
+            self.assertLess(heir.expect_publish("1000").properties["message_expiry_interval"], 1000)
+        self.assertEqual(heir.ping(), [])
 
     def test_an_anonymous_session_is_not_protected_and_takes_no_other(self):
         node = self.start({"auth.allow_anonymous": True, "auth.protect_sessions": True})

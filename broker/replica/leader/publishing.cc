@@ -112,13 +112,17 @@ void Publishing::DeliverToMember(session::Publication& publication, session::Slo
   const bool connected = (pick.member & session::SlotPick::kOffline) == 0;
   const std::uint32_t ordinal = pick.member & ~session::SlotPick::kOffline;
   const std::string_view topic = publication.message().topic;
-  const auto* member = worker_.lists.PickReader(pick.slot, stamp, ordinal, connected, topic);
+  const auto pick_reader = [&](session::Readers readers) {
+    return worker_.lists.PickReader(pick.slot, stamp, ordinal, connected, topic, readers);
+  };
+  const auto* member = pick_reader(session::Readers::kActive);
   if (member == nullptr) {
     // A message that no member may read is dropped, and counted, like any other at its delivery.
     member = worker_.lists.Pick(pick.slot, stamp, ordinal, connected);
     if (member != nullptr && worker_.publisher.HasReader(pick.slot, topic)) {
       return LeaveOver(publication, *member->group);
     }
+    if (const auto* locked_out = pick_reader(session::Readers::kLockedOutToo)) member = locked_out;
   }
   if (member == nullptr) {
     auto outcome =

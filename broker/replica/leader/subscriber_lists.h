@@ -67,9 +67,10 @@ class SubscriberLists {
   // The same among the members that may read the topic.
   [[nodiscard]] const Member* PickReader(routing::Slot slot, routing::Stamp stamp,
                                          std::uint32_t ordinal, bool connected,
-                                         std::string_view topic) {
-    return scopes_.PickReader(members_, slot, stamp, ordinal, connected, topic,
-                              [](const Member& member) { return member.subscriber.session; });
+                                         std::string_view topic, session::Readers readers) {
+    return scopes_.PickReader(
+        members_, slot, stamp, ordinal, connected, topic,
+        [](const Member& member) { return member.subscriber.session; }, readers);
   }
   // Called with share name (or nothing) and filter when that changes, or the number of members.
   using Changed = std::function<void(std::string_view, std::string_view)>;

@@ -20,30 +20,34 @@ bool IsLockedOut(const auth::Accounts* accounts, const std::string& user_name) {
   return (user != nullptr && user->disabled) || auth::FindUserBan(*accounts, user_name) != nullptr;
 }
 
+// Empty, too, if the session's rights are not known here.
+std::string EncodeReadRules(const auth::Gate& gate, const SessionRecord& record,
+                            std::string_view filter) {
+  std::shared_ptr<const auth::Identity> identity;
+  if (record.identity != nullptr) {
+    if (!DecodeOwner(AsBytes(*record.identity), record.client_id, identity).ok()) return {};
+  } else if (gate.restricted() && gate.DecidesByName()) {
+    auto by_name = std::make_shared<auth::Identity>();
+    by_name->user_name = record.user_name;
+    by_name->client_id = record.client_id;
+    by_name->verified = !record.user_name.empty();
+    identity = std::move(by_name);
+  } else {
+    return {};
+  }
+  return session::EncodeScope(
+      auth::ListReadRules(*gate.access(), gate.accounts(), *identity, filter));
+}
+
 }  // namespace
 
 std::string WorkerParts::MakeScope(const LedSession& session, std::string_view filter) const {
   if (gate == nullptr || (lives.clustered() && !features.knows_client_rights)) return {};
   const SessionRecord* record = session.client.shard.shard().sessions().FindSession(session.id);
   if (record == nullptr || record->bridge != nullptr) return {};
-  if (IsLockedOut(gate->accounts(), record->user_name)) {
-    const auth::ReadRule nothing{false, std::string(filter)};
-    return session::EncodeScope({&nothing, 1});
-  }
-  std::shared_ptr<const auth::Identity> identity;
-  if (record->identity != nullptr) {
-    if (!DecodeOwner(AsBytes(*record->identity), record->client_id, identity).ok()) return {};
-  } else if (gate->restricted() && gate->DecidesByName()) {
-    auto by_name = std::make_shared<auth::Identity>();
-    by_name->user_name = record->user_name;
-    by_name->client_id = record->client_id;
-    by_name->verified = !record->user_name.empty();
-    identity = std::move(by_name);
-  } else {
-    return {};
-  }
-  return session::EncodeScope(
-      auth::ListReadRules(*gate->access(), gate->accounts(), *identity, filter));
+  std::string scope = EncodeReadRules(*gate, *record, filter);
+  if (!IsLockedOut(gate->accounts(), record->user_name)) return scope;
+  return session::MarkLockedOut(scope, filter);
 }
 
 void WorkerParts::CountArrival(std::uint32_t waiter) {
