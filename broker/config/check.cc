@@ -339,6 +339,10 @@ class Checker {
     if (cluster.store_leaders > 1 && cluster.formats != 0 && cluster.formats < 4) {
       Add("cluster.formats", "must be at least 4 when cluster.store_leaders is greater than 1");
     }
+    if (settings_.auth.protect_sessions && cluster.formats != 0 && cluster.formats < 12) {
+      loaded_.warnings.emplace_back(
+          "auth.protect_sessions has no effect in a cluster while cluster.formats is below 12");
+    }
     if (settings_.node.role == NodeRole::kArbiter && cluster.formats != 0 && cluster.formats < 10) {
       Add("cluster.formats", "must be at least 10 when node.role is arbiter");
     }

@@ -46,6 +46,17 @@ TEST_F(ConfigLoad, AnonymousByDefaultStaysOnLoopback) {
   EXPECT_THAT(said.warnings, Contains(HasSubstr("0.0.0.0:1883 is reachable")));
 }
 
+TEST_F(ConfigLoad, WarnsIfAHeldFormatLeavesSessionsUnprotected) {
+  const auto get_warnings = [](const std::string& formats) {
+    return Load({.sets = {"cluster.listen=127.0.0.1:7883", "cluster.seeds=[127.0.0.1:7883]",
+                          "cluster.expect=1", "auth.protect_sessions=true",
+                          "cluster.formats=" + formats}})
+        .warnings;
+  };
+  EXPECT_THAT(get_warnings("11"), Contains(HasSubstr("protect_sessions has no effect")));
+  EXPECT_THAT(get_warnings("12"), testing::Each(testing::Not(HasSubstr("protect_sessions"))));
+}
+
 TEST_F(ConfigLoad, ReadsEverySectionOfAFile) {
   const Loaded loaded = LoadText(R"(
 node: {name: tern-0, data_dir: /var/lib/ternmq, threads: 3}
