@@ -1,0 +1,138 @@
+"""A client that acknowledges everything and writes down what it sees."""
+
+import contextlib
+import socket
+import struct
+import typing
+
+import raw_client as raw
+from raw_client import RawClient
+
+from script import LONG_S, MARKERS, SHORT_S
+
+
+class Message(typing.NamedTuple):
+    topic: str
+    payload: str  # PUBLISHER:STEP:NUMBER, and the size if it is padded; or empty
+    qos: int
+    retain: bool
+    identifiers: tuple = ()
+    properties: tuple = ()  # pairs of name and value
+
+
+class Answer(typing.NamedTuple):
+    kind: str
+    value: object = None
+
+
+def make_message(packet):
+    properties = dict(packet.properties)
+    identifiers = tuple(sorted(properties.pop("subscription_identifier", ())))
+    user = [("user_property", pair) for pair in properties.pop("user_property", ())]
+    left = properties.get("message_expiry_interval")
+    if left is not None and left <= LONG_S:
+        properties["message_expiry_interval"] = SHORT_S if left <= SHORT_S else LONG_S
+    payload = packet.payload.decode(errors="replace")
+    if payload.endswith("."):
+        payload = f"{payload.rstrip('.')}:{len(payload)}"
+    return Message(packet.topic, payload, packet.qos, packet.retain, identifiers, (*sorted(properties.items()), *user))
+
+
+class Client(RawClient):
+    """options: the step that connects it."""
+
+    def __init__(self, loop, port, client_id, options, seen, **connect):
+        super().__init__(port, options.get("version", 4), client_id, connect=False)
+        self.options, self.seen = options, seen
+        self.is_open = True
+        self.markers = {}  # the last payload of each marker topic
+        self.user_properties = []  # of the last message
+        self._loop = loop
+        self._answers = {}
+        self._unreleased = set()
+        self._close_reason = None
+        loop.add(self.socket, self._read)
+        self.connack = self._request(raw.connect_packet(client_id, self.version, **connect), None, "CONNACK")
+        if self.connack and self.connack.reason:
+            self.close()
+
+    def send(self, data):
+        with contextlib.suppress(OSError):
+            super().send(data)
+
+    def publish_all(self, topic, payloads, qos, **options):
+        """Sends them without a pause. Returns the reason codes; none once the connection has ended."""
+        identifiers = [self.publish(topic, payload, qos, **options) for payload in payloads]
+        answers = [self._request(b"", one, "the acknowledgement of a PUBLISH") for one in identifiers if qos]
+        return [answer.reason for answer in answers if answer]
+
+    def change_subscriptions(self, kind, filters, properties=None):
+        """filters: each with its options for SUBSCRIBE, or b"". Returns the reason codes."""
+        packet_id = self.packet_id()
+        body = struct.pack("!H", packet_id) + (raw.properties(properties) if self.version == 5 else b"")
+        body += b"".join(raw.text(topic_filter) + options for topic_filter, options in filters)
+        answer = self._request(raw.packet(kind, 2, body), packet_id, f"the answer to {raw.NAMES[kind]}")
+        return answer.reasons if answer else []
+
+    def synchronize(self):
+        """A barrier. Unlike PINGRESP, UNSUBACK waits until this client's publishes are stored and routed."""
+        if self.is_open:
+            self.change_subscriptions(raw.UNSUBSCRIBE, [(MARKERS + "none", b"")])
+            self._loop.wait(lambda: not self._unreleased or not self.is_open, "PUBREL")
+
+    def leave(self, last_packet):
+        """Returns when the broker has closed the connection."""
+        self.send(last_packet)
+        self.seen = []
+        with contextlib.suppress(OSError):
+            self.socket.shutdown(socket.SHUT_WR)
+        self._loop.wait(lambda: not self.is_open, "the broker to close a connection")
+
+    def close(self):
+        if self.is_open:
+            self.is_open = False
+            self._loop.remove(self.socket)
+            super().close()
+
+    def _request(self, data, packet_id, what):
+        if data:
+            self.send(data)
+        self._loop.wait(lambda: packet_id in self._answers or not self.is_open, what)
+        return self._answers.pop(packet_id, None)
+
+    def _read(self):
+        data = b""
+        with contextlib.suppress(ConnectionError):
+            data = self.socket.recv(65536)
+        self._buffer += data
+        while packet := self._take():
+            self._handle(packet)
+            if packet.kind == raw.CONNACK and packet.reason:
+                return
+        if not data:
+            self.seen.append(Answer("closed", self._close_reason))
+            self.close()
+
+    def _handle(self, packet):
+        if packet.kind == raw.PUBLISH:
+            self._receive_message(packet)
+        elif packet.kind == raw.PUBREL:
+            self._unreleased.discard(packet.packet_id)
+            self.ack(raw.PUBCOMP, packet.packet_id)
+        elif packet.kind == raw.PUBREC and packet.reason < 0x80:
+            self.ack(raw.PUBREL, packet.packet_id)
+        elif packet.kind == raw.DISCONNECT:
+            self._close_reason = packet.reason
+        else:
+            self._answers[getattr(packet, "packet_id", None)] = packet
+
+    def _receive_message(self, packet):
+        if packet.topic.startswith((MARKERS, "$SYS/")):
+            self.markers[packet.topic] = packet.payload.decode()
+        else:
+            self.seen.append(make_message(packet))
+            self.user_properties = packet.properties.get("user_property", [])
+        if packet.qos == 2:
+            self._unreleased.add(packet.packet_id)
+        if packet.qos:
+            self.ack(raw.PUBACK if packet.qos == 1 else raw.PUBREC, packet.packet_id)

@@ -1,0 +1,316 @@
+"""Recognises the intended differences. Each explanation names its row of the table in deploy/docs/mosquitto.md.
+
+An explanation removes from a Difference the events that it accounts for, and nothing else. A final one ends the
+comparison of its script, because the brokers then hold different state. Rows without one are not generated.
+"""
+
+import dataclasses
+import typing
+
+from client import Answer, Message
+from script import SIDES, get_side, matches
+
+
+@dataclasses.dataclass
+class Difference:
+    """In what one client saw during one step; without a client, the step stalled."""
+
+    script: dict
+    number: int
+    client: str
+    theirs: object  # Mosquitto's Outcome
+    ours: object
+    missing: list  # only with Mosquitto
+    extra: list  # only with TernMQ
+    read_log: typing.Callable
+    is_stall_explained: bool = False
+
+    def remains(self):
+        return bool(self.missing or self.extra) if self.client else not self.is_stall_explained
+
+    @property
+    def step(self):
+        return self.script["steps"][self.number - 1] if self.number else {"do": "start"}
+
+    @property
+    def version(self):
+        return self.theirs.options.get(self.client, {}).get("version", 4)
+
+    def list_matching(self, message):
+        held = self.theirs.subscriptions.get(self.client, {})
+        return [one for topic_filter, one in held.items() if matches(topic_filter, message.topic)]
+
+    def drop(self, events, kind, predicate):
+        events[:] = [one for one in events if not (isinstance(one, kind) and predicate(one))]
+
+    def pair(self, kind, predicate):
+        """Removes each missing event together with an extra one for which predicate(missing, extra) holds."""
+        for theirs in [one for one in self.missing if isinstance(one, kind)]:
+            ours = next((one for one in self.extra if isinstance(one, kind) and predicate(theirs, one)), None)
+            if ours is not None:
+                self.missing.remove(theirs)
+                self.extra.remove(ours)
+
+
+class Explanation(typing.NamedTuple):
+    row: str
+    explain: typing.Callable
+    is_final: bool
+
+    def apply(self, difference):
+        """Returns whether it explained anything."""
+        before = (list(difference.missing), list(difference.extra), difference.is_stall_explained)
+        self.explain(difference)
+        return before != (difference.missing, difference.extra, difference.is_stall_explained)
+
+
+EXPLANATIONS = []
+
+
+def explains(row, is_final=False):
+    return lambda explain: EXPLANATIONS.append(Explanation(row, explain, is_final))
+
+
+def list_copies(outcome, client, message):
+    return [one for one in outcome.seen.get(client, []) if isinstance(one, Message) and one[:2] == message[:2]]
+
+
+@explains("Wrong password")
+def explain_wrong_password(d):
+    if "password" in d.step or "dynsec" in d.script:
+        d.pair(Answer, lambda theirs, ours: theirs.kind == ours.kind == "CONNACK" and
+               (theirs.value, ours.value) in ((5, 4), (0x87, 0x86)))
+
+
+@explains("Payload above `message_size_limit`, MQTT 5")
+def explain_size_code(d):
+    d.pair(Answer, lambda theirs, ours: (theirs, ours) == (("acknowledged", 0x95), ("acknowledged", 0x83)))
+
+
+@explains("Overlapping subscriptions of one client")
+def explain_overlap(d):
+    """TernMQ must have sent one copy for each identifier and shared subscription, with the highest QoS."""
+    def is_right(message):
+        matching, copies = d.list_matching(message), list_copies(d.ours, d.client, message)
+        plain = [one for one in matching if not one["filter"].startswith("$share/")]
+        most = len({one["identifier"] for one in plain}) + len(matching) - len(plain)
+        theirs = list_copies(d.theirs, d.client, message)
+        return (len(matching) > 1 and d.step["do"] != "subscribe" and theirs and 0 < len(copies) <= most and
+                {one.identifiers for one in theirs} - {()} <= {one.identifiers for one in copies} and
+                {one.identifiers for one in copies} - {()} <= {(one["identifier"],) for one in matching} and
+                {one.properties for one in copies} == {one.properties for one in theirs} and
+                max(one.qos for one in theirs) <= max(one.qos for one in copies) <= max(one["qos"] for one in matching))
+
+    d.drop(d.missing, Message, is_right)
+    d.drop(d.extra, Message, is_right)
+
+
+LOOP_MARK = "Message that crosses an MQTT 5 bridge"
+
+
+def remove_loop_marks(script, outcome):
+    def unmark(one):
+        kept = tuple(pair for pair in one.properties if pair[0] != "user_property" or pair[1][0] != "ternmq-via")
+        return one._replace(properties=kept)
+
+    if not any(bridge.get("bridge_protocol_version") == "mqttv50" for bridge in script.get("bridges", [])):
+        return outcome
+    return outcome._replace(seen={name: [unmark(one) if isinstance(one, Message) else one for one in seen]
+                                  for name, seen in outcome.seen.items()})
+
+
+@explains("Connection that is taken over")
+def explain_takeover(d):
+    if d.step["do"] == "connect":
+        d.pair(Answer, lambda theirs, ours: (theirs, ours) == (("closed", None), ("closed", 0x8E)))
+        d.drop(d.missing, Message, lambda one: d.step["client"] == d.client and one.payload.startswith(d.client + ":") and
+               one.payload.endswith(":will") and ("closed", None) in d.theirs.seen[d.client])
+
+
+@explains("Will of a connection whose session is taken over and resumed", is_final=True)
+def explain_takeover_will(d):
+    if d.step["do"] == "connect" and d.step.get("resume") and ("closed", None) in d.theirs.seen.get(d.step["client"], []):
+        d.drop(d.extra, Message, lambda one: one.payload.startswith(d.step["client"] + ":") and one.payload.endswith(":will"))
+
+
+@explains("Delayed will of a session that ends first", is_final=True)
+def explain_delayed_will(d):
+    def is_due(message):
+        if not message.payload.endswith(":will") or not message.payload.startswith(d.step.get("client", "") + ":"):
+            return False
+        origin = d.script["steps"][int(message.payload.split(":")[1]) - 1]
+        delay = origin["will"].get("properties", {}).get("will_delay_interval", 0)
+        starts_clean = d.step["do"] == "connect" and not d.step.get("resume")
+        return delay > (0 if starts_clean else origin.get("properties", {}).get("session_expiry_interval", 0))
+
+    d.drop(d.extra, Message, is_due)
+
+
+@explains("Full queue of an offline session", is_final=True)
+def explain_longer_queue(d):
+    settings = d.script.get("settings", {})
+    if "max_queued_messages" in settings and d.step["do"] == "connect" and d.step["client"] == d.client:
+        theirs, ours = (sum(isinstance(one, Message) for one in outcome.seen.get(d.client, [])) for outcome in (d.theirs, d.ours))
+        limit = settings["max_queued_messages"]
+        if theirs >= limit and ours <= limit + settings.get("max_inflight_messages", 20):
+            d.drop(d.extra, Message, lambda queued: True)
+
+
+@explains("Restart with a session that began with Clean Start", is_final=True)
+def explain_saved_session(d):
+    if d.step["do"] != "connect" or d.step["client"] != d.client or d.version != 5:
+        return
+    earlier = d.script["steps"][:d.number - 1]
+    last = max((at for at, step in enumerate(earlier) if step["do"] == "connect" and step["client"] == d.client and
+                "password" not in step), default=None)
+    if last is not None and not earlier[last].get("resume") and {"do": "restart", "side": "local"} in earlier[last:]:
+        if ("session present", False) in d.missing and ("session present", True) in d.extra:
+            d.pair(Answer, lambda theirs, ours: theirs.kind == ours.kind == "session present")
+            d.drop(d.extra, Message, lambda queued: True)
+
+
+@explains("Subscription that matches no readable topic")
+def explain_refused_subscription(d):
+    """If it did match one, Mosquitto's deliveries are a difference of their own."""
+    def is_refusal(theirs, ours):
+        if not theirs.kind == ours.kind or theirs.kind not in ("SUBACK", "UNSUBACK"):
+            return False
+        if theirs.kind == "SUBACK":
+            return theirs.value[1] < 0x80 and ours.value[1] in (0x80, 0x87)
+        return (theirs.value[1], ours.value[1]) == (0, 0x11) and (d.step["client"], d.step["filter"]) in d.ours.refused
+
+    if "acl" in d.script or "dynsec" in d.script:
+        d.pair(Answer, is_refusal)
+
+
+@explains("Retained messages for a shared subscription")
+def explain_shared_retained(d):
+    if d.step["do"] == "subscribe" and all(one["filter"].startswith("$share/") for one in d.step["filters"]):
+        d.drop(d.missing, Message, lambda one: one.retain)
+
+
+def list_retained(outcome, side):
+    return {one.topic: one.payload for one in outcome.seen.get(f"{side} retained", [])}
+
+
+@explains("Bridge that reconnects")
+def explain_repeated_retained(d):
+    """Mosquitto queues the current values at each attempt. Which value each side retains is compared as usual."""
+    def is_resent(message):
+        return message.payload in d.theirs.resent | d.ours.resent
+
+    d.pair(Message, lambda theirs, ours: is_resent(theirs) and theirs.retain and ours.retain and theirs[:2] == ours[:2])
+    if d.step["do"] in ("mend", "restart", "connect") and d.client and not d.client.endswith(" retained"):
+        d.drop(d.missing, Message, is_resent)
+        d.drop(d.extra, Message, is_resent)
+
+
+@explains("Remote session of an MQTT 5 bridge", is_final=True)
+def explain_remote_session(d):
+    """What remote clients published during the outage arrives only with TernMQ."""
+    def is_from_outage(message):
+        if not message.payload or message.payload.endswith(":will"):
+            return not message.payload.startswith(("c", "w"))
+        before = [step["do"] for step in d.script["steps"][:int(message.payload.split(":")[1])] if step["do"] in ("cut", "mend")]
+        return get_side(message.payload) == "remote" and before[-1:] == ["cut"]
+
+    if d.step["do"] == "mend" and any(bridge.get("bridge_protocol_version") == "mqttv50" and not bridge.get("cleansession")
+                                      for bridge in d.script["bridges"]):
+        d.drop(d.extra, Message, is_from_outage)
+
+
+@explains("QoS 0 over a bridge with `queue_qos0_messages`", is_final=True)
+def explain_raised_qos(d):
+    if d.script.get("settings", {}).get("queue_qos0_messages") and d.client and get_side(d.client) == "remote":
+        d.pair(Message, lambda theirs, ours: theirs.qos == 0 and ours == theirs._replace(qos=1) and
+               get_side(ours.payload) == "local")
+
+
+def list_rules(difference, message):
+    """For each rule that covers a message of a survey: its direction, and the message's topic on each side."""
+    for rule in (rule.split() for bridge in difference.script.get("bridges", []) for rule in bridge["topics"]):
+        prefixes = dict(zip(SIDES, [word.strip('"') for word in rule[3:]] or ["", ""]))
+        prefix = prefixes[difference.client.split()[0]]
+        if matches(prefix + rule[0], message.topic):
+            yield rule[1], {side: prefixes[side] + message.topic[len(prefix):] for side in SIDES}
+
+
+def list_outage_writes(difference, side, topic):
+    """The retained publishes of one side since the line was last cut."""
+    steps = difference.script["steps"][:difference.number]
+    cut = max((at for at, step in enumerate(steps) if step["do"] == "cut"), default=len(steps))
+    return [step for step in steps[cut:] if step.get("retain") and step["topic"] == topic and get_side(step["client"]) == side]
+
+
+def drop_if_sides_agree(difference, predicate):
+    """predicate(direction, topics, Mosquitto's values, TernMQ's one value)"""
+    def is_settled(message):
+        for direction, topics in list_rules(difference, message):
+            theirs, ours = ({list_retained(outcome, side).get(topics[side]) for side in SIDES}
+                            for outcome in (difference.theirs, difference.ours))
+            return len(ours) == 1 and predicate(direction, topics, theirs, *ours)
+        return False
+
+    if difference.step["do"] in ("mend", "restart") and difference.client and difference.client.endswith(" retained"):
+        difference.drop(difference.missing, Message, is_settled)
+        difference.drop(difference.extra, Message, is_settled)
+
+
+@explains("Retained value that differs on the two sides of a `both` rule", is_final=True)
+def explain_retained_conflict(d):
+    drop_if_sides_agree(d, lambda direction, topics, theirs, ours: direction == "both" and (
+        len(theirs) == 2 and ours in theirs or all(list_outage_writes(d, side, topics[side]) for side in SIDES)))
+
+
+@explains("Retained value that is deleted with QoS 0 during an outage", is_final=True)
+def explain_queued_deletion(d):
+    drop_if_sides_agree(d, lambda direction, topics, theirs, ours: direction != "in" and ours is None and
+                        any(step.get("empty") for step in list_outage_writes(d, "local", topics["local"])[-1:]))
+
+
+@explains("Incoming message with a wildcard in its Response Topic", is_final=True)
+def explain_invalid_message(d):
+    def is_invalid(message):
+        origin = d.script["steps"][int(message.payload.split(":")[1]) - 1] if message.payload else d.step
+        return "+" in origin.get("properties", {}).get("response_topic", "")
+
+    if d.client and get_side(d.client) == "local":
+        d.drop(d.missing, Message, is_invalid)
+
+
+@explains("Incoming message above `max_packet_size`", is_final=True)
+def explain_jammed_bridge(d):
+    limit = d.script.get("settings", {}).get("max_packet_size")
+    if limit and d.theirs.stalled and not d.ours.stalled:
+        d.is_stall_explained = any(step.get("size", 0) > limit and get_side(step["client"]) == "remote"
+                                   for step in d.script["steps"][:d.number])
+
+
+@explains("Dynamic security: a filter that the plugin refuses", is_final=True)
+def explain_wider_filter(d):
+    """Who may join a shared group must still be the same."""
+    if "dynsec" in d.script:
+        d.pair(Answer, lambda theirs, ours: theirs.kind == ours.kind == "SUBACK" and theirs.value[1] >= 0x80 > ours.value[1] and
+               not theirs.value[0].startswith("$share/"))
+        if not d.missing and d.step["do"] == "subscribe" and (d.client, d.step["filters"][0]["filter"]) in d.theirs.refused:
+            d.drop(d.extra, Message, lambda one: one.retain)
+
+
+@explains("Dynamic security: a denial in front of a wider grant", is_final=True)
+def explain_less_access(d):
+    """The import must have warned, and the topic must be one that the file denies to somebody."""
+    def is_denied(topic):
+        return any(not acl["allow"] and matches(acl["topic"], topic)
+                   for role in d.script["dynsec"].get("roles", []) for acl in role.get("acls", []))
+
+    if "dynsec" in d.script and "less access" in d.read_log():
+        d.drop(d.missing, Message, lambda one: is_denied(one.topic))
+        d.pair(Answer, lambda theirs, ours: ours == ("acknowledged", 0x87) and is_denied(d.step["topic"]))
+
+
+@explains("Dynamic security: a client with a `clientid`", is_final=True)
+def explain_bound_identifier(d):
+    owners = [one["username"] for one in d.script.get("dynsec", {}).get("clients", []) if one.get("clientid", "") == d.client]
+    if d.step["do"] == "connect" and owners and d.step.get("user") not in owners:
+        if d.extra in ([("CONNACK", 5)], [("CONNACK", 0x87)]):
+            d.missing, d.extra = [], []

@@ -1,0 +1,95 @@
+"""The parts of the differential test that need no broker: the table, the verdicts, the generator and the shrinker."""
+
+import json
+import pathlib
+import sys
+import unittest
+
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+sys.path += [str(TESTS), str(TESTS / "integration")]
+
+from client import Answer, Message  # noqa: E402
+from compare import judge  # noqa: E402
+from generate import generate  # noqa: E402
+from intended import EXPLANATIONS, LOOP_MARK  # noqa: E402
+from player import Outcome  # noqa: E402
+from script import format_script  # noqa: E402
+from shrink import shrink  # noqa: E402
+
+FIRST, SECOND = Message("a/x", "c2:1:0", 1, False), Message("a/x", "c2:1:1", 1, False)
+PUBLISH = {"do": "publish", "client": "c2", "topic": "a/x"}
+
+
+def find_kind(theirs, ours, step=PUBLISH, held=(), stalled=None, client="c1", resent=(), **script):
+    subscriptions = {client: {one["filter"]: one for one in held}}
+    outcomes = [Outcome({client: seen}, {}, subscriptions, set(), set(resent), stall)
+                for seen, stall in ((theirs, None), (ours, stalled))]
+    return judge({**script, "steps": [step]}, 1, *outcomes, str)[0].kind
+
+
+class Table(unittest.TestCase):
+    def setUp(self):
+        table = (TESTS.parent / "deploy/docs/mosquitto.md").read_text().split("\n## Differences\n")[1].split("\n## ")[0]
+        self.rows = [line[2:-2].split(" | ") for line in table.splitlines() if line.startswith("| ")][1:]
+
+    def test_every_explanation_is_a_row(self):
+        self.assertEqual({LOOP_MARK, *(one.row for one in EXPLANATIONS)} - {row[0] for row in self.rows}, set())
+
+    def test_every_row_has_a_reason(self):
+        self.assertEqual([row for row in self.rows if len(row) != 4 or not all(row)], [])
+
+
+class Verdicts(unittest.TestCase):
+    def test_a_lost_repeated_or_changed_message_differs(self):
+        self.assertFalse(find_kind([FIRST], [FIRST]))
+        for ours in ([], [FIRST, FIRST], [FIRST._replace(qos=0)], [FIRST._replace(retain=True)]):
+            self.assertTrue(find_kind([FIRST], ours), ours)
+
+    def test_a_stall_differs(self):
+        self.assertTrue(find_kind([], [], stalled="a marker"))
+
+    def test_order_counts_for_one_publisher_only(self):
+        other = FIRST._replace(payload="c3:1:0")
+        self.assertEqual(find_kind([FIRST, SECOND], [SECOND, FIRST]), ("order",))
+        self.assertFalse(find_kind([FIRST, other], [other, FIRST]))
+
+    def test_overlap_excuses_no_loss_lower_qos_or_merged_identifiers(self):
+        held = [{"filter": "a/#", "qos": 0, "identifier": None}, {"filter": "a/x", "qos": 1, "identifier": None}]
+        theirs = [FIRST._replace(qos=0), FIRST]
+        self.assertFalse(find_kind(theirs, [FIRST], held=held))
+        self.assertTrue(find_kind(theirs, [], held=held))
+        self.assertTrue(find_kind(theirs, theirs[:1], held=held))
+        held = [{**one, "identifier": number} for number, one in enumerate(held, 1)]
+        self.assertTrue(find_kind([FIRST._replace(identifiers=(1,)), FIRST._replace(identifiers=(2,))],
+                                  [FIRST._replace(identifiers=(1, 2))], held=held))
+
+    def test_a_reconnect_excuses_only_copies_of_retained_values(self):
+        options = {"step": {"do": "mend"}, "resent": [FIRST.payload], "bridges": []}
+        self.assertFalse(find_kind([FIRST], [], **options))
+        self.assertTrue(find_kind([SECOND], [], **options))
+        self.assertTrue(find_kind([FIRST], [], client="local retained", **options))
+
+    def test_no_shared_group_may_be_joined_that_the_plugin_refuses(self):
+        for topic_filter, differs in (("a/#", False), ("$share/g/a/#", True)):
+            step = {"do": "subscribe", "client": "c1", "filters": [{"filter": topic_filter}]}
+            theirs, ours = ([Answer("SUBACK", (topic_filter, code))] for code in (0x87, 0))
+            self.assertEqual(bool(find_kind(theirs, ours, step, dynsec={})), differs)
+
+
+class Scripts(unittest.TestCase):
+    def test_a_seed_has_one_script_which_survives_its_file(self):
+        for seed in range(50):
+            self.assertEqual(json.loads(format_script(generate(seed))), generate(seed))
+        self.assertNotEqual(generate(1), generate(2))
+
+    def test_shrinking_keeps_only_what_the_failure_needs(self):
+        def fails(script):
+            return any(step.get("qos") == 2 for step in script["steps"]) and {"do": "cut"} in script["steps"]
+
+        steps = [PUBLISH, {"do": "cut"}, {"do": "cut"}, {**PUBLISH, "qos": 2, "retain": True}, {"do": "mend"}]
+        self.assertEqual(shrink({"settings": {"persistence": True}, "steps": steps}, lambda scripts: map(fails, scripts)),
+                         {"steps": [{"do": "cut"}, {**PUBLISH, "qos": 2}]})
+
+
+if __name__ == "__main__":
+    unittest.main()
