@@ -234,7 +234,7 @@ std::vector<Scenario> BridgeScenarios() {
   const Scenario::Repair acks_early{Fault::kBridgeAcksEarly, "G1 lost: subscriber"};
   const Scenario::Repair clean_start{Fault::kBridgeCleanStart, "G2 duplicated: the remote"};
   const Scenario::Repair ids_kept{Fault::kBridgeIdsKept, "G1 lost: subscriber"};
-  const Scenario::Repair no_marker{Fault::kBridgeNoMarker, "resync waits in vain"};
+  const Scenario::Repair no_marker{Fault::kBridgeNoMarker, "G1 lost: subscriber"};
   return {
       {"bridge-runner-killed",
        "another node finishes the exchanges that are under way",
