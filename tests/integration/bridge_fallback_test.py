@@ -57,6 +57,7 @@ class VersionFilter:
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 16):
                 sink.sendall(data)
+        with contextlib.suppress(OSError):  # also after a reset
             sink.shutdown(socket.SHUT_RDWR)
 
 

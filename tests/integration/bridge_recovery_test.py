@@ -53,6 +53,7 @@ class Line:
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 16):
                 sink.sendall(data)
+        with contextlib.suppress(OSError):  # also after a reset
             sink.shutdown(socket.SHUT_RDWR)
 
 
