@@ -386,7 +386,7 @@ TEST_F(Pages, RowsThatDoNotFitEachOtherAreRefused) {
   EXPECT_EQ(Load(false).kind(), Status::Kind::kCorrupt) << "of no session";
   Change([&](table::Batch& batch) {
     batch.DeleteRange(table::Table::kReceived, "", "");
-    batch.Put(table::Table::kSessions, "c", "\4");
+    batch.Put(table::Table::kSessions, "c", "\5");
   });
   EXPECT_EQ(Load(false).kind(), Status::Kind::kNotSupported) << "of a newer program";
 }
