@@ -97,7 +97,7 @@ class MembersTest(unittest.TestCase):
                 subscriber.subscribe("live", qos=1)
                 publisher.publish_acked("live", b"now")
                 subscriber.expect_publish("now")
-            self.assertEqual(keepers(fourth), ["tern-0", "tern-1", "tern-2"], "three are enough")
+            await_keepers(fourth, ["tern-0", "tern-1", "tern-2", "tern-3"])
             # Two of three have everything.
             meter.publish(fourth)
             nodes[0].kill()
@@ -132,11 +132,12 @@ class MembersTest(unittest.TestCase):
             nodes.join()
             await_keepers(nodes[0], ["tern-0", "tern-1", "tern-2"])
             away = nodes.join()
+            await_keepers(nodes[0], ["tern-0", "tern-1", "tern-2", "tern-3"])
             away.kill()
             wait_for(lambda: members(nodes[0])["tern-3"]["state"] == "down", "tern-3 to be down", 30)
             stranger = nodes.join()
             ask(stranger, "tern-2", "leave")
-            await_keepers(stranger, ["tern-0", "tern-1", "tern-4"])
+            await_keepers(stranger, ["tern-0", "tern-1", "tern-3", "tern-4"])
             for name in ("tern-0", "tern-1"):
                 ask(stranger, name, "drain")
             wait_for(lambda: members(stranger)["tern-4"].get("leads"), "tern-4 to lead", 30)
