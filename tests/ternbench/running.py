@@ -8,6 +8,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+sys.path.append(os.path.join(sys.path[0], "integration"))
 
 from support.broker_process import BrokerProcess  # noqa: E402
 

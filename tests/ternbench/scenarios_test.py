@@ -2,6 +2,7 @@
 
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import time
@@ -9,6 +10,8 @@ import unittest
 
 import running
 from running import address, mosquitto, run
+
+from raw_client import RawClient  # running has put it on the path
 
 
 class Scenarios(unittest.TestCase):
@@ -64,10 +67,15 @@ class Scenarios(unittest.TestCase):
         self.assertLessEqual(result["latency_us"]["mean"] * 200, result["interval_s"] * 1e6 * 1.01)
 
     def test_open_loop_sends_at_its_rate(self):
-        code, result, printed = run("one-to-one", "-H", address(self.broker), "-c", 4, "-r", 2000, "-s", 1,
-                                    "--warmup", 0.1)
-        self.assertEqual(code, 0, printed)
-        self.assertAlmostEqual(result["published"] + result["backlog"], 2000 * result["interval_s"], delta=200)
+        # Each payload holds the time at which it was due, however late a busy machine sends it.
+        with RawClient(self.broker.port) as watcher:
+            watcher.subscribe("paced/#")
+            code, result, printed = run("one-to-one", "-H", address(self.broker), "-c", 4, "-r", 2000, "-n", 400,
+                                        "--warmup", 0, "--prefix", "paced")
+            self.assertEqual(code, 0, printed)
+            due_ns = sorted(struct.unpack_from("=Q", watcher.expect_publish().payload, 12)[0] for _ in range(400))
+        self.assertEqual({later - earlier for earlier, later in zip(due_ns, due_ns[1:])}, {500_000})
+        self.assertGreaterEqual(result["interval_s"], 399 / 2000)
 
     def test_open_loop_with_count(self):
         result = self.run_well("one-to-one", "-c", 4, "-r", 2000, "-n", 500, "--qos", 1)
@@ -150,15 +158,14 @@ class Scenarios(unittest.TestCase):
         second = mosquitto()
         self.addCleanup(second.cleanup)
         code, result, _ = run("one-to-one", "--publish-host", address(self.broker), "--subscribe-host", address(second),
-                              "--qos", 1, "-n", 5, "-w", 10, "-s", 0.5, "--warmup", 0, "--drain", 0.5)
+                              "--qos", 1, "-n", 5, "-w", 10, "-s", 2, "--warmup", 0, "--drain", 0.5)
         self.assertEqual(code, 1)
         self.assertEqual(result["faults"]["lost"], 5)
         self.assertFalse(result["passed"])
 
     def test_the_brokers_cpu_time_is_charged(self):
-        code, result, printed = run("one-to-one", "-H", address(self.broker), "--pid", self.broker.process.pid, "-w",
-                                    50, "-s", 0.5, "--warmup", 0)
-        self.assertEqual(code, 0, printed)
+        # Enough work for several of the kernel's 10 ms ticks, however long it takes.
+        result = self.run_well("one-to-one", "-w", 50, "-n", 20_000, "--qos", 1)
         broker = result["broker"]
         self.assertGreater(broker["cpu_s"], 0)
         self.assertAlmostEqual(broker["cpu_us_per_work"], broker["cpu_s"] * 1e6 / result["work"]["count"])
