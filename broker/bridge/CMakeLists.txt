@@ -10,9 +10,12 @@ tern_library(tern_bridge
     handshake.cc
     in_relay.cc
     link.cc
+    link_sending.cc
+    link_setup.cc
     local_session.cc
     loop_guard.cc
     out_relay.cc
+    poison_detector.cc
     redial.cc
     session_plan.cc
     status.cc

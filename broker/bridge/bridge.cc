@@ -181,7 +181,8 @@ void Bridge::FailLocal(std::string_view why) {
     next_dial_ms_ = reactor_.now_ms() + redial_.RecordLost(reactor_.now_ms());
   }
   if (step_ != Step::kStandby && !reactor_.stopping()) {
-    ReportFailure("the local session ended: " + std::string(why));
+    ReportFailure("the local session ended: " + std::string(why) +
+                  (link_ ? link_->DescribeIncoming() : ""));
   }
   local_.Close();
   EnterStandby();

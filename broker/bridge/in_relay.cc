@@ -59,10 +59,26 @@ Failure InRelay::OnRemotePublish(mqtt::Publish publish) {
 // A value with our mark was sent by this bridge, which it shows even after a restart.
 bool InRelay::MergeValue(const mqtt::Publish& publish, std::string_view local_topic, bool is_loop) {
   if (context_.topics.ToRemote(local_topic, reverse_topic_buffer_) != publish.topic) return false;
-  const auto previous = context_.history.remote_values.Record(local_topic, publish.payload);
+  RemoteValues& values = context_.history.remote_values;
+  const auto previous = values.RecordReceived(local_topic, publish.payload);
   if (!merging_) return false;
   merge_progress_ = merge_progress_ || !previous.same_connection;
-  return previous.same_value || is_loop;
+  const bool outdated = previous.same_value || previous.maybe_lost || is_loop;
+  if (outdated && previous.deleted && !previous.same_value) {
+    // The replay has nothing to send for this topic.
+    mqtt::Publish deletion;
+    deletion.topic = publish.topic;
+    deletion.retain = true;
+    context_.remote.Send(deletion, context_.terms.version);
+    values.RecordSent(local_topic, {});
+  }
+  return outdated;
+}
+
+std::string InRelay::DescribeOldest() const {
+  if (unacknowledged_.empty()) return {};
+  return "; the message on " + QuoteText(topics_.Get(unacknowledged_.front().id)) +
+         " stays at the remote broker";
 }
 
 Failure InRelay::DropMessage(const mqtt::Publish& publish, Drop drop, std::string_view detail) {

@@ -42,6 +42,8 @@ class InRelay {
   // Why the local broker cannot store a message for now. Neither it nor a later one is acknowledged
   // on this connection.
   [[nodiscard]] const Failure& blockage() const { return blockage_; }
+  // For the log: the oldest message that the local broker has not acknowledged, if any.
+  [[nodiscard]] std::string DescribeOldest() const;
 
   // While the remote broker sends its retained values, one that it has not changed must not replace
   // the local value of a two-way topic.

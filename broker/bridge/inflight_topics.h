@@ -32,6 +32,11 @@ class InflightTopics {
     return slot.topic;
   }
 
+  // `id` must be known.
+  [[nodiscard]] std::string_view Get(mqtt::PacketId id) const {
+    return slots_[id & (slots_.size() - 1)].topic;
+  }
+
   [[nodiscard]] std::size_t size() const { return size_; }
 
  private:

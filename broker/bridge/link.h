@@ -1,5 +1,6 @@
 // One accepted connection to the remote broker, joined to the local session: dispatches packets to
 // the two relays, subscribes remotely, keeps the connection alive, and applies backpressure.
+// link_setup.cc has the steps up to the replay, and link_sending.cc the outgoing messages.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +15,7 @@
 #include "broker/bridge/out_relay.h"
 #include "broker/bridge/relay_context.h"
 #include "broker/net/timer_wheel.h"
+#include "broker/session/inflight.h"
 
 namespace tern::bridge {
 
@@ -54,9 +56,12 @@ class Link final : private net::TimerOwner {
   void OnDrained(Endpoint& endpoint);
   // The remote connection has ended. Returns `why`, and the message that may have caused it.
   [[nodiscard]] std::string OnRemoteLost(const std::string& why);
+  [[nodiscard]] std::string DescribeIncoming() const { return in_.DescribeOldest(); }
 
  private:
-  using Evidence = PoisonDetector::Evidence;
+  // The bridge's own packets use identifiers above those of the queue.
+  static constexpr mqtt::PacketId kStatePacketId = session::kConnectionNumbered.first;
+  static constexpr mqtt::PacketId kProbePacketId = UINT16_MAX;
 
   enum class Step : std::uint8_t {
     kAwaitingRepeats,
@@ -75,10 +80,11 @@ class Link final : private net::TimerOwner {
     bool is_test = false;  // the remote broker has just answered a probe
   };
 
-  // A suspect that waits for the answer to a probe.
+  // A suspect that waits for its probe, and then for the answer.
   struct HeldMessage {
     std::uint8_t first = 0;
     std::vector<std::uint8_t> body;
+    bool probed = false;
     bool awaits_puback = false;
   };
 
@@ -92,14 +98,18 @@ class Link final : private net::TimerOwner {
   void ResolveInherited(bool resumed);
   void AdvanceSetup();
   void SendSubscriptions();
+  void OnSetupTimer();
   void OnSetupTick();
   void FinishSetup();
   void SendState(mqtt::PacketId id, mqtt::QoS qos);
   void SendPing();
+  // Sends PINGREQ if a replayed or two-way value awaits its confirmation and none is under way.
+  void ConfirmValues();
   [[nodiscard]] bool awaits_pingresp() const { return unanswered_pings_ != 0; }
 
   void SendMessage(const mqtt::Publish& publish, bool is_test);
   void OnSuspect(const mqtt::Frame& frame, const mqtt::Publish& publish);
+  void SendProbe();
   void MaybeTestSuspect();
   void SendHeldMessage(bool is_test);
   void OnProbeTimeout();
@@ -138,8 +148,9 @@ class Link final : private net::TimerOwner {
   std::uint32_t replays_pinged_ = 0;
   std::uint32_t replays_confirmed_ = 0;
   std::uint32_t unanswered_pings_ = 0;
-  std::uint64_t ping_ms_ = 0;       // when the last PINGREQ was sent; 0: never
-  std::uint64_t rate_debt_ns_ = 0;  // the time at which the messages sent so far are paid for
+  std::uint32_t silent_intervals_ = 0;  // of the keep alive, in a row
+  std::uint64_t ping_ms_ = 0;           // when the last PINGREQ was sent; 0: never
+  std::uint64_t rate_debt_ns_ = 0;      // the time at which the messages sent so far are paid for
   net::Timer setup_timer_{*this};
   net::Timer ping_timer_{*this};
   net::Timer rate_timer_{*this};

@@ -4,30 +4,6 @@
 
 namespace tern::bridge {
 
-namespace {
-
-// The remote broker would refuse this message again, so retrying would block the queue.
-// The standard allows only some of these codes in an acknowledgement, but brokers send others.
-bool IsPermanentRefusal(mqtt::Reason reason) {
-  switch (reason) {
-    case mqtt::Reason::kMalformedPacket:
-    case mqtt::Reason::kProtocolError:
-    case mqtt::Reason::kImplementationSpecificError:
-    case mqtt::Reason::kNotAuthorized:
-    case mqtt::Reason::kTopicFilterInvalid:
-    case mqtt::Reason::kTopicNameInvalid:
-    case mqtt::Reason::kPacketTooLarge:
-    case mqtt::Reason::kPayloadFormatInvalid:
-    case mqtt::Reason::kRetainNotSupported:
-    case mqtt::Reason::kQosNotSupported:
-      return true;
-    default:
-      return false;
-  }
-}
-
-}  // namespace
-
 bool OutRelay::OnLocalPublish(mqtt::Publish publish) {
   const RemoteTerms& terms = context_.terms;
   const bool replayed = IsReplayed(publish);
@@ -41,12 +17,9 @@ bool OutRelay::OnLocalPublish(mqtt::Publish publish) {
   if (!context_.loop_guard.Stamp(publish, publish.topic, crossing)) {
     return DropMessage(publish, Drop::kLoop);
   }
-  if (replayed && context_.history.poison.IsDroppedValue(publish)) {
-    return DropMessage(publish, Drop::kRefused,
-                       "this retained value has ended earlier connections");
-  }
+  if (replayed && context_.history.poison.IsDroppedValue(publish)) return SkipMessage(publish);
   if (publish.retain) {
-    const auto previous = context_.history.remote_values.Record(publish.topic, publish.payload);
+    const auto previous = context_.history.remote_values.RecordSent(publish.topic, publish.payload);
     if (replayed && previous.same_value && previous.same_connection) return SkipMessage(publish);
   }
 
@@ -104,7 +77,7 @@ Failure OutRelay::OnRemoteAck(const mqtt::Ack& ack) {
   const bool refused = answers && mqtt::IsError(ack.reason);
   if (refused) {
     const std::string reason = DescribeReason(ack.reason, ack.properties.reason_string);
-    if (!IsPermanentRefusal(ack.reason)) {
+    if (WeighReason(ack.reason) < Evidence::kRejected) {
       return "the remote broker refused a message on " + QuoteText(topic) +
              ", which stays queued: " + reason;
     }

@@ -7,7 +7,6 @@
 #include <optional>
 #include <string>
 #include <unordered_set>
-#include <utility>
 
 #include "broker/mqtt/packets.h"
 #include "storage/base/crc32c.h"
@@ -15,16 +14,18 @@
 
 namespace tern::bridge {
 
+// What a failure says about the message that was in flight.
+enum class Evidence : std::uint8_t {
+  kNone,
+  kUnspecifiedError,  // also the answer of brokers whose plugin or backend is down
+  kRejected,          // a close, or a reason that may concern the connection as well
+  kCertain,
+};
+
+[[nodiscard]] Evidence WeighReason(mqtt::Reason reason);
+
 class PoisonDetector {
  public:
-  // Points for one failed test. A message is poison at kCertain.
-  enum class Evidence : std::uint8_t {
-    kNone = 0,              // the remote broker had not shown that it works
-    kUnspecifiedError = 1,  // also the answer of brokers whose plugin or backend is down
-    kClosed = 4,
-    kCertain = 12,
-  };
-
   // Packet identifiers will not do: a replayed value has a new one each time, or none.
   struct Fingerprint {
     std::size_t payload_bytes = 0;
@@ -39,11 +40,10 @@ class PoisonDetector {
   }
 
   // The message was the only one in flight when the connection failed with `error`.
-  void RecordFailure(const Fingerprint& message, Evidence evidence, std::string error) {
-    if (std::exchange(suspect_, message) != message) points_ = 0;
-    points_ += static_cast<unsigned>(evidence);
-    error_ = std::move(error);
-  }
+  void RecordFailure(const Fingerprint& message, Evidence evidence, std::uint64_t sent_ms,
+                     std::uint64_t now_ms, std::string error);
+  // The connection failed while the suspect was held back, so earlier closes prove nothing.
+  void RecordIdleFailure() { tests_ = {}; }
   void RecordAnswer(const Fingerprint& message) {
     if (suspect_ == message) suspect_.reset();
   }
@@ -52,11 +52,11 @@ class PoisonDetector {
     return suspect_ && suspect_->payload_bytes == publish.payload.size() &&
            suspect_ == MakeFingerprint(publish);
   }
-  // These two describe the suspect.
-  [[nodiscard]] bool is_certain() const {
-    return points_ >= static_cast<unsigned>(Evidence::kCertain);
-  }
+  // These three describe the suspect.
+  [[nodiscard]] bool is_certain() const { return tests_.certain; }
   [[nodiscard]] const std::string& error() const { return error_; }
+  // For how long the connection must stay up without it before the next test.
+  [[nodiscard]] std::uint64_t GetIdleMs() const;
 
   // The suspect is dropped. A retained one is remembered, or every replay would bring it back.
   void RecordDrop(const mqtt::Publish& publish) {
@@ -72,8 +72,16 @@ class PoisonDetector {
  private:
   static constexpr std::size_t kDroppedValuesMax = 65'536;
 
+  struct Tests {
+    unsigned closes = 0;
+    std::uint64_t slowest_close_ms = 0;
+    unsigned errors = 0;
+    std::uint64_t first_error_ms = 0;
+    bool certain = false;
+  };
+
   std::optional<Fingerprint> suspect_;
-  unsigned points_ = 0;
+  Tests tests_;
   std::string error_;
   std::unordered_set<std::uint64_t> dropped_values_;
 };

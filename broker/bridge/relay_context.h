@@ -30,6 +30,8 @@ struct RelayHistory {
   // overtakes a message at fault or is repeated with it.
   std::uint32_t single_messages = 0;
   std::uint32_t single_replays = 0;
+  // Further keep alive intervals for a single message, which may be too large for a slow line.
+  std::uint32_t extra_intervals = 0;
 };
 
 struct RelayContext {

@@ -221,7 +221,8 @@ std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
 // For what is not the publisher's fault. Where it cannot be told, it must keep the message (G1).
 std::optional<Refusal> Inbound::RejectUnacknowledged(const mqtt::Publish& publish,
                                                      const Rejection& rejection) {
-  const bool sends_again = serves_bridge() || (durable_ && connection_.output_ended());
+  const bool sends_again = serves_bridge() ? rejection.reason != mqtt::Reason::kNotAuthorized
+                                           : durable_ && connection_.output_ended();
   if (publish.qos == mqtt::QoS::k0 || (version_ == mqtt::Version::k5 && !sends_again)) {
     Refuse(publish, publish.topic, rejection.reason, rejection.drop);
     return std::nullopt;

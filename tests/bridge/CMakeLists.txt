@@ -2,6 +2,7 @@ tern_test(bridge
   LIBS tern_bridge
   SOURCES
     definition_hash_test.cc
+    poison_detector_test.cc
     redial_test.cc
     session_plan_test.cc
     topic_map_test.cc)

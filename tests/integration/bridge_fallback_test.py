@@ -1,8 +1,6 @@
 """A bridge adapts to what the remote broker refuses, and so connects wherever a bridge of Mosquitto does."""
 
-import contextlib
 import socket
-import threading
 
 from bridge_case import NAME, BridgeCase, make_bridge, make_rule
 from conformance import wire
@@ -10,55 +8,28 @@ from harness import free_port, main
 from scripted_remote import ScriptedRemote
 from support.bridge_log import CONNECTED, FAILED, BridgeLog
 from support.mosquitto import needs_mosquitto
+from support.relay import Relay
 
 ADAPTED = "bridge adapted to the remote broker"
 REFUSAL = bytes.fromhex("20020001")
 
 
-class VersionFilter:
+class VersionFilter(Relay):
     """Passes connections with the given protocol levels on to a broker. Others get `refusal` and are closed."""
 
     def __init__(self, target_port, levels, refusal=REFUSAL):
-        self.port = free_port()
-        self.tried = []
-        self._target_port, self._levels, self._refusal = target_port, levels, refusal
-        self._listener = socket.create_server(("127.0.0.1", self.port))
-        threading.Thread(target=self._serve, daemon=True).start()
+        self.tried, self._levels, self._refusal = [], levels, refusal
+        super().__init__(target_port)
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self._listener.shutdown(socket.SHUT_RDWR)
-        self._listener.close()
-
-    def _serve(self):
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=self._filter, args=self._listener.accept()[:1], daemon=True).start()
-
-    def _filter(self, near):
-        with contextlib.suppress(OSError), near:
-            connect = near.recv(4096)
-            body = wire.Cursor(connect[1:])
-            body.varint()
-            body.string()
-            self.tried.append(level := body.byte())
-            if level not in self._levels:
-                near.sendall(self._refusal)
-                return
-            with socket.create_connection(("127.0.0.1", self._target_port)) as far:
-                far.sendall(connect)
-                threading.Thread(target=self._copy, args=(far, near), daemon=True).start()
-                self._copy(near, far)
-
-    @staticmethod
-    def _copy(source, sink):
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                sink.sendall(data)
-        with contextlib.suppress(OSError):  # also after a reset
-            sink.shutdown(socket.SHUT_RDWR)
+    def admit(self, near):
+        body = wire.Cursor(near.recv(4096, socket.MSG_PEEK)[1:])
+        body.varint()
+        body.string()
+        self.tried.append(level := body.byte())
+        if level not in self._levels:
+            near.recv(4096)  # a close with unread input is a reset
+            near.sendall(self._refusal)
+        return level in self._levels
 
 
 @needs_mosquitto

@@ -1,60 +1,18 @@
 """A bridge gets past messages that a broker never accepts, restores retained values, and tells replies from loops."""
 
 import contextlib
-import socket
-import threading
+import time
 
 from bridge_case import NAME, BridgeCase, make_bridge, make_payloads, make_rule
-from harness import free_port, main, wait_for
+from harness import main, wait_for
 from scripted_remote import ScriptedRemote
 from support.bridge_log import CONNECTED, FAILED
 from support.mosquitto import needs_mosquitto
+from support.relay import Relay
+from vernemq_webhooks_test import Service, make_settings
 
 DROPPED = "bridge dropped a message"
 LARGE = b"x" * 2000
-
-
-class Line:
-    """A TCP relay to a local port that a test can cut."""
-
-    def __init__(self, target):
-        self.port, self._target, self._sockets = free_port(), target, []
-        self._lock, self._open = threading.Lock(), True
-        self._listener = socket.create_server(("127.0.0.1", self.port))
-        threading.Thread(target=self._accept, daemon=True).start()
-
-    def set_open(self, is_open):
-        with self._lock:
-            self._open = is_open
-            while self._sockets and not is_open:
-                with contextlib.suppress(OSError), self._sockets.pop() as sock:
-                    sock.shutdown(socket.SHUT_RDWR)
-
-    def close(self):
-        self.set_open(False)
-        self._listener.shutdown(socket.SHUT_RDWR)
-        self._listener.close()
-
-    def _accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                near = self._listener.accept()[0]
-                with self._lock:
-                    if not self._open:
-                        near.close()
-                        continue
-                    far = socket.create_connection(("127.0.0.1", self._target))
-                    self._sockets += [near, far]
-                for pair in ((near, far), (far, near)):
-                    threading.Thread(target=self._copy, args=pair, daemon=True).start()
-
-    @staticmethod
-    def _copy(source, sink):
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                sink.sendall(data)
-        with contextlib.suppress(OSError):  # also after a reset
-            sink.shutdown(socket.SHUT_RDWR)
 
 
 class RecoveryCase(BridgeCase):
@@ -106,6 +64,18 @@ class PoisonTest(RecoveryCase):
         self.assert_dropped(local, "in/odd", "invalid")
         self.assertEqual(len(self.await_log(local, CONNECTED)), 1)
 
+    def test_a_failing_hook_keeps_a_message_and_a_denied_new_topic_drops_it(self):
+        service, remote = self.enterContext(contextlib.closing(Service())), self.make_mosquitto().start()
+        acl = self.write_file("acl", "topic read #\ntopic read $SYS/#\nuser edge\ntopic in/#\ntopic out/#\n")
+        settings = {**make_settings(service, ["auth_on_publish"]), "auth.allow_anonymous": True, "auth.acl_file": acl}
+        local = self.start_connected(make_bridge(remote.port, local_user="edge"), settings=settings)
+        call = ("auth_on_publish", f"$bridge/{NAME}")
+        service.responses[call] = (500, b"", {})
+        self.publish(remote, "in/odd", b"odd")
+        self.assertIn("'in/odd' stays at the remote broker", self.await_log(local, FAILED)[0]["error"])
+        service.responses[call] = {"result": "ok", "modifiers": {"topic": "elsewhere"}}
+        self.assert_dropped(local, "in/odd", "refused")
+
     def test_a_lower_granted_qos_is_reported(self):
         local = self.start_connected(make_bridge(self.make_mosquitto(["max_qos 1"]).start().port, version="3.1.1"))
         self.assertIn("granted only QoS 1", self.await_log(local, "bridge subscription failed")[0]["error"])
@@ -126,6 +96,38 @@ class OutageTest(RecoveryCase):
             connection.send_ack("PUBACK", message.packet_id)
             arrived += [message.payload] if message.topic == "out/a" else []
         self.assertEqual(arrived, make_payloads(3))
+
+    def test_a_line_that_breaks_by_itself_loses_nothing(self):
+        remote = self.enterContext(ScriptedRemote())
+        bridge = make_bridge(remote.port, make_rule("out/#"), version="3.1.1", state={"remote": False})
+        local = self.start_disconnected(bridge)
+        self.publish(local, "out/a", b"good")
+        # Four connections end at the message, one while it is held back, and two more at the message.
+        for at_message in [True] * 4 + [False] + [True] * 2:
+            connection = remote.accept()
+            connection.answers_pings = at_message
+            connection.send_connack(present=True)
+            if at_message:
+                connection.expect("PUBLISH", payload=b"good")
+            else:
+                wait_for(lambda: connection.pings, "the probe", 60)
+            connection.close()
+        remote.accept().send_connack(present=True).expect("PUBLISH", payload=b"good")
+
+    def test_a_message_that_outlasts_the_keep_alive_gets_more_time(self):
+        remote = self.enterContext(ScriptedRemote())
+        bridge = make_bridge(remote.port, make_rule("out/#"), keepalive="1s", state={"remote": False})
+        local = self.start_disconnected(bridge)
+        self.publish(local, "out/large", LARGE)
+        lifetimes = []
+        for _ in range(3):
+            connection, began = remote.accept(), time.monotonic()
+            connection.answers_pings = False
+            connection.send_connack(present=True).expect("PUBLISH", topic="out/large")
+            connection.expect_closed()
+            lifetimes.append(time.monotonic() - began)
+        self.assertGreater(lifetimes[2], 3.5, "two intervals, and two more")
+        self.assertIn("'out/large', QoS 1, 2000 bytes", self.await_log(local, FAILED)[0]["error"])
 
     def test_a_full_retained_store_keeps_the_message_at_the_remote(self):
         remote = self.enterContext(ScriptedRemote())
@@ -150,7 +152,7 @@ class ResyncTest(RecoveryCase):
 
     def check_outage(self, version, *rules):
         remote = self.make_mosquitto().start()
-        line = self.enterContext(contextlib.closing(Line(remote.port)))
+        line = self.enterContext(Relay(remote.port))
         local = self.start_connected(make_bridge(line.port, *rules, version=version))
         sources = {"v/up/a": local, "v/up/deleted": local, "v/down/a": remote}
         for topic, source in sources.items():
@@ -175,6 +177,22 @@ class ResyncTest(RecoveryCase):
         for version, qos in (("3.1.1", 0), ("5.0", 0), ("5.0", 1)):
             with self.subTest(version=version, qos=qos):
                 self.check_outage(version, make_rule("v/#", "both", qos))
+
+    def test_local_changes_that_a_dead_line_swallowed_win(self):
+        remote = self.make_mosquitto().start()
+        line = self.enterContext(Relay(remote.port))
+        local = self.start_connected(make_bridge(line.port, make_rule("v/#", "both", qos=0), version="3.1.1"))
+        for topic in ("v/changed", "v/deleted"):
+            self.publish(local, topic, b"old", retain=True)
+        self.await_values(remote, {"v/changed": b"old", "v/deleted": b"old"})
+        line.swallowed = bytearray()
+        self.publish(local, "v/deleted", b"", retain=True)
+        self.publish(local, "v/changed", b"new", retain=True)
+        wait_for(lambda: b"new" in line.swallowed, "the bridge to send both")
+        line.set_open(False)
+        line.set_open(True)
+        for broker in (remote, local):
+            self.await_values(broker, {"v/changed": b"new"})
 
     def test_the_replay_leaves_the_remote_state_alone(self):
         remote, local = self.make_mosquitto().start(), self.start_ternmq()
