@@ -87,7 +87,8 @@ std::optional<std::string> StripGroup(const std::string& filter) {
 // What the ACLs of one type come to.
 struct Decision {
   Filters allowed;
-  Filters denied;  // the denials that hide a part of a later grant
+  Filters denied;                  // the denials that hide a part of a later grant
+  std::vector<const Acl*> grants;  // the ACLs behind `allowed`
 };
 
 class Translator {
@@ -135,6 +136,8 @@ class Translator {
 
   void AddAcl(Acl acl) {
     if (acl.type == AclType::kUnsubscribe) return;
+    // No subscription equals a literal with a wildcard in place of the group.
+    if (acl.literal && !mqtt::ValidTopicFilter(acl.topic)) return;
     if (HasPlaceholderAsText(acl)) {
       Note("may get less access than in Mosquitto, where %u and %c in \"" + acl.topic +
            "\" are plain text");
@@ -186,6 +189,7 @@ class Translator {
         if (Hides(*denial, acl.topic)) keep(denial);
       }
       AddFilter(decision.allowed, acl.topic);
+      decision.grants.push_back(&acl);
     }
     for (const Acl* denial : denials) {
       if (has_acl_file_ && Hides(*denial, denial->topic)) keep(denial);
@@ -264,7 +268,31 @@ class Translator {
   void AddGroupRules(const Decision& join) {
     if (join.allowed.empty()) return AddRules(Access::kDeny, {kAllGroups});
     if (!AnyCovers(join.allowed, kAllGroups)) AddRules(Access::kRead, join.allowed);
-    AddRules(Access::kDeny, join.denied);
+    Filters denied = join.denied;
+    for (const Acl* grant : join.grants) {
+      if (grant->literal && mqtt::HasWildcard(grant->topic)) {
+        DenyNarrowerFilters(grant->topic, join.grants, denied);
+      }
+    }
+    AddRules(Access::kDeny, denied);
+  }
+
+  // A literal grant admits one filter, but its rule admits all that it covers. Rules can deny those
+  // others only if the one wildcard is a final '#', and no other grant needs them.
+  void DenyNarrowerFilters(const std::string& filter, const std::vector<const Acl*>& grants,
+                           Filters& denied) {
+    const std::string parent = filter.substr(0, filter.rfind('/'));
+    bool can_deny = filter.ends_with('#') && !mqtt::HasWildcard(parent);
+    for (const Acl* other : grants) {
+      if (!other->literal && Covers(other->topic, filter)) return;
+      if (other->topic != filter && MayOverlap(other->topic, filter)) can_deny = false;
+    }
+    if (!can_deny) {
+      return Note("the literal grant of \"" + filter +
+                  "\" also allows joining that group with narrower filters");
+    }
+    AddFilter(denied, parent + "/+/#");
+    if (mqtt::ValidTopicFilter(parent)) AddFilter(denied, parent);
   }
 
   void AddRules(Access access, const Filters& filters) {

@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "broker/auth/password_text.h"
+#include "broker/auth/shared_groups.h"
 #include "tests/accounts/test_accounts.h"
 #include "tests/support/seed.h"
 #include "tools/ternctl/account_import.h"
@@ -110,6 +111,63 @@ TEST(DynamicSecurityImport, ACatchAllDenialBehindGrantsIsExact) {
   EXPECT_FALSE(accounts.MayWrite("b", "up/b") || accounts.MayRead("b", "down/x"));
 }
 
+// The user "u" has one role for each grant, which is an ACL type and a filter.
+ImportPlan ConvertGrants(const std::vector<std::pair<std::string, std::string>>& grants) {
+  std::string roles;
+  std::string names;
+  for (std::size_t i = 0; i < grants.size(); ++i) {
+    const std::string name = (i == 0 ? "" : ",") + (R"({"rolename": "r)" + std::to_string(i));
+    names.append(name).append(R"("})");
+    roles.append(name).append(R"(", "acls": [{"allow": true, "acltype": ")");
+    roles.append(grants[i].first).append(R"(", "topic": ")").append(grants[i].second);
+    roles.append(R"("}]})");
+  }
+  return ConvertJson(R"({"defaultACLAccess": {"publishClientReceive": true}, "roles": [)" + roles +
+                     R"(], "clients": [{"username": "u", "roles": [)" + names + "]}]}");
+}
+
+bool MayJoin(const ImportPlan& plan, const std::string& subscription) {
+  const TestAccounts accounts = LoadPlan(plan);
+  auth::Identity identity;
+  identity.user_name = "u";
+  identity.verified = true;
+  return auth::MayJoinGroup(accounts.files, accounts.state.get(), identity, subscription);
+}
+
+bool HasWarning(const ImportPlan& plan, std::string_view words) {
+  return std::ranges::any_of(
+      plan.warnings, [&](const std::string& warning) { return warning.find(words) != words.npos; });
+}
+
+TEST(DynamicSecurityImport, ALiteralGrantForAGroupAdmitsNoOtherFilter) {
+  for (const std::string grant : {"$share/g/#", "$share/g/a/#"}) {
+    const ImportPlan plan = ConvertGrants({{"subscribeLiteral", grant}});
+    EXPECT_FALSE(HasWarning(plan, "narrower"));
+    for (const std::string filter : {"$share/g/#", "$share/g/a/#", "$share/g/a", "$share/g/a/+",
+                                     "$share/g/a/b/#", "$share/h/a/#"}) {
+      EXPECT_EQ(MayJoin(plan, filter), filter == grant) << grant << " " << filter;
+    }
+  }
+}
+
+TEST(DynamicSecurityImport, ALiteralGrantWithAWildcardGroupGrantsNothing) {
+  for (const char* const grant : {"$share/#", "$share/+/a"}) {
+    const ImportPlan plan = ConvertGrants({{"subscribeLiteral", grant}, {"subscribePattern", "b"}});
+    EXPECT_FALSE(MayJoin(plan, "$share/g/a") || LoadPlan(plan).MayRead("u", "a")) << grant;
+  }
+}
+
+TEST(DynamicSecurityImport, NamesALiteralGrantForAGroupThatAdmitsOtherFilters) {
+  const std::string warning = "also allows joining that group with narrower filters";
+  ImportPlan plan = ConvertGrants({{"subscribeLiteral", "$share/g/a/+"}});
+  EXPECT_TRUE(MayJoin(plan, "$share/g/a/+") && HasWarning(plan, warning));
+  plan = ConvertGrants({{"subscribeLiteral", "$share/g/#"}, {"subscribeLiteral", "$share/g/a"}});
+  EXPECT_TRUE(MayJoin(plan, "$share/g/#") && MayJoin(plan, "$share/g/a"));
+  EXPECT_TRUE(HasWarning(plan, "user u: the literal grant of \"$share/g/#\" " + warning));
+  plan = ConvertGrants({{"subscribeLiteral", "$share/g/#"}, {"subscribePattern", "$share/g/#"}});
+  EXPECT_TRUE(MayJoin(plan, "$share/g/a") && !HasWarning(plan, warning));
+}
+
 // The plugin's documented order, for roles and ACLs with falling priorities.
 class PluginModel {
  public:
@@ -189,9 +247,7 @@ TEST(DynamicSecurityImport, NeverGrantsMoreAndWarnsWhenItGrantsLess) {
   for (int round = 0; round < 1000; ++round) {
     const PluginModel model(random);
     const ImportPlan plan = ConvertJson(model.ToJson());
-    const bool warned = std::ranges::any_of(plan.warnings, [](const std::string& warning) {
-      return warning.find("less access") != std::string::npos;
-    });
+    const bool warned = HasWarning(plan, "less access");
     exact += warned ? 0 : 1;
     const TestAccounts accounts = LoadPlan(plan);
     for (const char* const topic : {"a", "b", "a/a", "a/b", "b/b", "a/b/c", "c/c"}) {
