@@ -46,7 +46,6 @@ class Client(RawClient):
         self.options, self.seen = options, seen
         self.is_open = True
         self.markers = {}  # the last payload of each marker topic
-        self.user_properties = []  # of the last message
         self._loop = loop
         self._answers = {}
         self._unreleased = set()
@@ -131,7 +130,6 @@ class Client(RawClient):
             self.markers[packet.topic] = packet.payload.decode()
         else:
             self.seen.append(make_message(packet))
-            self.user_properties = packet.properties.get("user_property", [])
         if packet.qos == 2:
             self._unreleased.add(packet.packet_id)
         if packet.qos:

@@ -57,6 +57,9 @@ class Generator:
         names = ["c1", "c2", "c3"] + ["w1", "w2"] * self.has("shared") + ["r1", "r2"] * self.has("bridges")
         for name in names:
             self.versions[name] = self.worker["version"] if name[0] == "w" else self.pick(3, 4, 4, 5, 5, 5)
+            # Mosquitto tells a client of MQTT 3.1 that a subscription is granted which the plugin has refused.
+            if security == "dynsec" and get_side(name) == "local":
+                self.versions[name] = max(4, self.versions[name])
             if security and get_side(name) == "local":
                 self.users[name] = self.worker["user"] if name[0] == "w" else self.pick(*USERS, None)
         steps = []
@@ -69,6 +72,9 @@ class Generator:
     def make_settings(self):
         settings = self.some(0.15, max_inflight_messages=[1, 5, 0], queue_qos0_messages=[True], max_keepalive=[1000],
                              persistent_client_expiration=["1d"], sys_interval=[0, 1])
+        # Mosquitto 2.0.11 loses a queued message beyond the in-flight limit if one of QoS 0 follows it.
+        if settings.get("queue_qos0_messages") and settings.get("max_inflight_messages"):
+            del settings["max_inflight_messages"]
         settings.update(self.some(0.8, persistence=[True]))
         if not self.has("retained") and not self.has("bridges"):
             settings.update(self.some(0.3, retain_available=[False]))
@@ -187,8 +193,9 @@ class Generator:
         if name == "c3" and self.has("listener"):
             step["listener"] = 1
         if step["version"] == 5:
+            few = 20 if self.script["settings"].get("queue_qos0_messages") else 2  # see make_settings()
             step["properties"] = {**self.some(0.8, session_expiry_interval=[self.pick_timer()]),
-                                  **self.some(0.15, receive_maximum=[2, 100]),
+                                  **self.some(0.15, receive_maximum=[few, 100]),
                                   **self.some(0.3 * self.has("sizes"), maximum_packet_size=[LIMIT])}
             step.update(self.some(0.1, keepalive=[2000]))
         if self.has("wills", 0.6):

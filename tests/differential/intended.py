@@ -5,6 +5,7 @@ comparison of its script, because the brokers then hold different state. Rows wi
 """
 
 import dataclasses
+import re
 import typing
 
 from client import Answer, Message
@@ -73,6 +74,14 @@ def explains(row, is_final=False):
 
 def list_copies(outcome, client, message):
     return [one for one in outcome.seen.get(client, []) if isinstance(one, Message) and one[:2] == message[:2]]
+
+
+@explains("The same password or ACL file named twice", is_final=True)
+def explain_repeated_file(d):
+    if (d.number, d.theirs.stalled, d.ours.stalled) == (0, "the broker to start", None):
+        d.is_stall_explained = bool(d.script.get("listener", {}).get("same_files") and
+                                    (d.script.get("passwords") or "acl" in d.script) and
+                                    not d.script.get("settings", {}).get("per_listener_settings"))
 
 
 @explains("Wrong password")
@@ -294,6 +303,17 @@ def explain_wider_filter(d):
                not theirs.value[0].startswith("$share/"))
         if not d.missing and d.step["do"] == "subscribe" and (d.client, d.step["filters"][0]["filter"]) in d.theirs.refused:
             d.drop(d.extra, Message, lambda one: one.retain)
+
+
+@explains("Dynamic security: a literal grant for a shared group, with `+` or beside an overlapping grant", is_final=True)
+def explain_narrower_group_filter(d):
+    """The import must have warned of a grant that covers the filter."""
+    def is_named(topic_filter):
+        grants = re.findall(r'the literal grant of \\"\$(share/\S+)\\" also allows joining', d.read_log())
+        return any(matches(grant, topic_filter[1:]) for grant in grants)
+
+    d.pair(Answer, lambda theirs, ours: theirs.kind == ours.kind == "SUBACK" and theirs.value[1] >= 0x80 > ours.value[1] and
+           is_named(theirs.value[0]))
 
 
 @explains("Dynamic security: a denial in front of a wider grant", is_final=True)

@@ -20,11 +20,11 @@ FIRST, SECOND = Message("a/x", "c2:1:0", 1, False), Message("a/x", "c2:1:1", 1, 
 PUBLISH = {"do": "publish", "client": "c2", "topic": "a/x"}
 
 
-def find_kind(theirs, ours, step=PUBLISH, held=(), stalled=None, client="c1", resent=(), **script):
+def find_kind(theirs, ours, step=PUBLISH, held=(), stalled=None, client="c1", resent=(), log="", **script):
     subscriptions = {client: {one["filter"]: one for one in held}}
     outcomes = [Outcome({client: seen}, {}, subscriptions, set(), set(resent), stall)
                 for seen, stall in ((theirs, None), (ours, stalled))]
-    return judge({**script, "steps": [step]}, 1, *outcomes, str)[0].kind
+    return judge({**script, "steps": [step]}, 1, *outcomes, lambda: log)[0].kind
 
 
 class Table(unittest.TestCase):
@@ -74,6 +74,13 @@ class Verdicts(unittest.TestCase):
             step = {"do": "subscribe", "client": "c1", "filters": [{"filter": topic_filter}]}
             theirs, ours = ([Answer("SUBACK", (topic_filter, code))] for code in (0x87, 0))
             self.assertEqual(bool(find_kind(theirs, ours, step, dynsec={})), differs)
+
+    def test_a_warning_excuses_only_the_filters_of_its_own_group(self):
+        log = r'role r: the literal grant of \"$share/g/a/+\" also allows joining that group with narrower filters'
+        for topic_filter, differs in (("$share/g/a/x", False), ("$share/h/a/x", True), ("$share/g/b/x", True)):
+            step = {"do": "subscribe", "client": "c1", "filters": [{"filter": topic_filter}]}
+            theirs, ours = ([Answer("SUBACK", (topic_filter, code))] for code in (0x87, 0))
+            self.assertEqual(bool(find_kind(theirs, ours, step, log=log, dynsec={})), differs)
 
 
 class Scripts(unittest.TestCase):

@@ -37,8 +37,13 @@ class Player:
         self._number, self._step, self._stalled = None, None, None
         self._timed = set()  # connections whose end starts a short timer
         self._is_timer_running = False
+        self._requests = {}  # client: the last live message that it received
 
     def play(self, number, step):
+        # Retained and queued messages come in no defined order, so nobody replies to them.
+        for name, seen in self._world.seen.items():
+            self._requests.update({name: one for one in seen if isinstance(one, Message) and
+                                   one.payload.startswith(f"{self._step.get('client')}:{self._number}:0")})
         self._number, self._step = number, step
         for side in SIDES:
             self._world.seen.pop(f"{side} retained", None)
@@ -121,10 +126,11 @@ class Player:
         self._subscriptions[step["client"]].pop(step["filter"], None)
 
     def publish(self, step, client):
-        """With `reply`, it passes on the user properties of the last message that the client received."""
+        """With `reply`, it passes on the user properties of the last live message that the client received."""
         properties = convert_properties(step.get("properties", {}))
         if step.get("reply"):
-            properties["user_property"] = client.user_properties
+            request = self._requests[step["client"]].properties if step["client"] in self._requests else ()
+            properties["user_property"] = [value for name, value in request if name == "user_property"]
         payloads = ["" if step.get("empty") else f"{step['client']}:{self._number}:{index}".ljust(step.get("size", 0), ".")
                     for index in range(step.get("count", 1))]
         reasons = client.publish_all(step["topic"], payloads, step.get("qos", 0), retain=step.get("retain"), props=properties)

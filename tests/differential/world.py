@@ -85,7 +85,7 @@ class World(contextlib.ExitStack):
 
     def commit(self):
         """A retained value of QoS 0 is logged within a second. A cluster loses it if all nodes stop earlier."""
-        if self._nodes == 1:
+        if self._nodes == 1 or not self.observers["local"].connack.properties.get("retain_available", 1):
             return
         self.loop.run(1.5)
         for number in range(8):
