@@ -318,6 +318,12 @@ class AllHooks(BrokerTest):
         watcher.expect_publish(b"\x00new", topic="rewritten/1", qos=1, retain=True,
                                properties={"content_type": "new", "user_property": [("k", "v")]})
 
+    def test_binary_correlation_data_survives_a_service_that_hands_it_back(self):
+        watcher, client = self.watch("binary"), self.connect()
+        self.respond("auth_on_publish", client.client_id, modified(properties={"p_correlation_data": "\ufffd\x01"}))
+        client.publish_acked("binary", "request", props={"correlation_data": b"\xff\x01"})
+        watcher.expect_publish("request", properties={"correlation_data": b"\xff\x01"})
+
     def test_a_message_that_is_not_allowed_is_not_delivered(self):
         watcher, client = self.watch("refused/#"), self.connect()
         cases = [(ERROR, 0x87), (NEXT, 0x87), ((503, OK, {}), 0x80), (modified(payload="not base64!"), 0x80),

@@ -238,6 +238,19 @@ std::string_view CheckLength(std::string_view key, std::string_view text) {
   return text;
 }
 
+// JSON cannot carry binary correlation data. A service that hands back what it got keeps the
+// original.
+std::span<const std::uint8_t> ReadCorrelationData(const std::string& key, const json& value,
+                                                  const Message& message) {
+  const auto old = mqtt::DecodeForwarded(mqtt::AsBytes(message.properties));
+  if (old && old->correlation_data) {
+    const json sent = mqtt::AsText(*old->correlation_data);
+    if (sent.dump(-1, ' ', false, json::error_handler_t::replace) == value.dump())
+      return *old->correlation_data;
+  }
+  return mqtt::AsBytes(CheckLength(key, ReadText(key, value)));
+}
+
 // As in VerneMQ, the modifier replaces all properties.
 void ReplaceProperties(const json& modifier, PublishResult& result) {
   Message& message = result.replacement;
@@ -256,7 +269,7 @@ void ReplaceProperties(const json& modifier, PublishResult& result) {
     } else if (key == "p_response_topic") {
       properties.response_topic = CheckLength(key, ReadText(key, value));
     } else if (key == "p_correlation_data") {
-      properties.correlation_data = mqtt::AsBytes(CheckLength(key, ReadText(key, value)));
+      properties.correlation_data = ReadCorrelationData(key, value, message);
     } else if (key == "p_user_property" && value.is_array()) {
       for (const json& pair : value) {
         users.emplace_back(ReadBase64("key", ReadMember(pair, "key")),
