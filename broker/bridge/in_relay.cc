@@ -63,7 +63,7 @@ bool InRelay::MergeValue(const mqtt::Publish& publish, std::string_view local_to
   const auto previous = values.RecordReceived(local_topic, publish.payload);
   if (!merging_) return false;
   merge_progress_ = merge_progress_ || !previous.same_connection;
-  const bool outdated = previous.same_value || previous.maybe_lost || is_loop;
+  const bool outdated = previous.same_value || previous.unconfirmed || is_loop;
   if (outdated && previous.deleted && !previous.same_value) {
     // The replay has nothing to send for this topic.
     mqtt::Publish deletion;

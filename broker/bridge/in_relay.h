@@ -47,7 +47,8 @@ class InRelay {
 
   // While the remote broker sends its retained values, one that it has not changed must not replace
   // the local value of a two-way topic.
-  void set_merging(bool merging) { merging_ = merging; }
+  // The start counts as progress, so that a round trip follows SUBACK before the merge can end.
+  void set_merging(bool merging) { merging_ = merge_progress_ = merging; }
   // Whether the first value of a two-way topic on this connection has come since the last call.
   [[nodiscard]] bool TakeMergeProgress() { return std::exchange(merge_progress_, false); }
 

@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t kFewMessages = 8;
 // Outgoing messages flow for so long before a reconnect fetches a blocked incoming one again.
 constexpr std::uint64_t kBlockedMs = 5000;
+// Bounds the time that it takes to notice a dead line behind a large message.
 constexpr std::uint32_t kExtraIntervalsMax = 126;
 
 // Mosquitto refuses a message with 0x95, which the standard allows only in DISCONNECT.
@@ -42,16 +43,20 @@ Link::Link(const config::Bridge& definition, RelayContext context, Setup setup, 
       subscribe_(std::move(setup.subscribe)),
       unsubscribe_(std::move(setup.unsubscribe)),
       session_may_be_new_(setup.session_may_be_new) {
-  context_.history.remote_values.BeginConnection();
   if (!two_way_) context_.history.remote_values.Clear();
+  context_.history.remote_values.BeginConnection();
   out_.set_skips_replays(two_way_);
 }
 
 Link::~Link() {
-  const std::size_t few = out_.unanswered() <= kFewMessages ? out_.unanswered() : 0;
-  context_.history.single_messages =
-      stuck_ ? context_.terms.window : static_cast<std::uint32_t>(few);
-  context_.history.single_replays = replays_confirmed_ == replays_sent_ ? 0 : replays_sent_;
+  RelayHistory& history = context_.history;
+  const auto unanswered = static_cast<std::uint32_t>(out_.unanswered());
+  history.single_messages = unanswered <= kFewMessages ? unanswered : 0;
+  if (stuck_) history.single_messages = context_.terms.window;
+  // A two-way bridge starts its replay again from the first value.
+  if (two_way_ && unanswered != 0) history.single_messages += replays_with_ack_;
+  history.single_replays = awaits_replays() ? replays_sent_ : 0;
+  if (unanswered == 0 && !awaits_replays()) history.extra_intervals = 0;
 }
 
 void Link::PublishState() {
@@ -95,7 +100,6 @@ Failure Link::OnOversizedPublish(const mqtt::Publish& header) {
 }
 
 std::string Link::OnRemoteLost(const std::string& why) {
-  if (held_) context_.history.poison.RecordIdleFailure();
   BlameSingleMessage(Evidence::kRejected, why);
   return why + out_.DescribeLastSent();
 }
@@ -231,8 +235,8 @@ void Link::SendPing() {
 }
 
 void Link::ConfirmValues() {
-  const bool due = replays_confirmed_ != replays_sent_ ||
-                   (two_way_ && context_.history.remote_values.has_unconfirmed());
+  const bool due =
+      awaits_replays() || (two_way_ && context_.history.remote_values.has_unconfirmed());
   if (due && !awaits_pingresp()) SendPing();
 }
 
@@ -268,8 +272,9 @@ void Link::CheckKeepAlive() {
   const bool listening = !reactor_.input_suspended() && !remote.reading_paused();
   if (listening && remote.last_read_ms() < ping_ms_) {
     std::uint32_t& extra = context_.history.extra_intervals;
-    if (single_ && silent_intervals_++ < extra) return SchedulePing();
-    if (single_) extra = std::min(2 * extra + 2, kExtraIntervalsMax);
+    const bool sending = single_ || awaits_replays();
+    if (sending && silent_intervals_++ < extra) return SchedulePing();
+    if (sending) extra = std::min(2 * extra + 2, kExtraIntervalsMax);
     return delegate_.OnLinkTimeout(
         "the remote broker did not answer PINGREQ within the keep alive" + out_.DescribeLastSent());
   }

@@ -106,6 +106,7 @@ class Link final : private net::TimerOwner {
   // Sends PINGREQ if a replayed or two-way value awaits its confirmation and none is under way.
   void ConfirmValues();
   [[nodiscard]] bool awaits_pingresp() const { return unanswered_pings_ != 0; }
+  [[nodiscard]] bool awaits_replays() const { return replays_confirmed_ != replays_sent_; }
 
   void SendMessage(const mqtt::Publish& publish, bool is_test);
   void OnSuspect(const mqtt::Frame& frame, const mqtt::Publish& publish);
@@ -147,6 +148,7 @@ class Link final : private net::TimerOwner {
   std::uint32_t replays_sent_ = 0;
   std::uint32_t replays_pinged_ = 0;
   std::uint32_t replays_confirmed_ = 0;
+  std::uint32_t replays_with_ack_ = 0;  // sent, until a later message shows that all have arrived
   std::uint32_t unanswered_pings_ = 0;
   std::uint32_t silent_intervals_ = 0;  // of the keep alive, in a row
   std::uint64_t ping_ms_ = 0;           // when the last PINGREQ was sent; 0: never

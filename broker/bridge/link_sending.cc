@@ -20,8 +20,12 @@ void Link::SendMessage(const mqtt::Publish& publish, bool is_test) {
   if (!out_.OnLocalPublish(publish)) return;
   if (definition_.remote.rate != 0) ChargeRate();
   const bool awaits_ack = std::min(publish.qos, context_.terms.max_qos) != mqtt::QoS::k0;
-  if (!awaits_ack && IsReplayed(publish)) ++replays_sent_;
-  if (publish.retain || !awaits_ack) ConfirmValues();
+  if (IsReplayed(publish)) {
+    ++(awaits_ack ? replays_with_ack_ : replays_sent_);
+  } else if (awaits_ack && out_.unanswered() == 1) {
+    replays_with_ack_ = 0;
+  }
+  ConfirmValues();
   // Any other message of QoS 0 is not repeated, so it can end only one connection.
   if (!awaits_ack && !IsReplayed(publish)) return;
   std::uint32_t& singles =
@@ -42,13 +46,13 @@ void Link::SendMessage(const mqtt::Publish& publish, bool is_test) {
 
 void Link::FinishSingleMessage() {
   context_.history.poison.RecordAnswer(single_->fingerprint);
-  context_.history.extra_intervals = 0;
   single_.reset();
   probe_timer_.Cancel();
   context_.local.connection().ResumeReading(net::PauseCause::kUnanswered);
 }
 
 void Link::BlameSingleMessage(Evidence evidence, const std::string& error) {
+  if (held_) context_.history.poison.RecordIdleFailure();
   if (!single_) return;
   context_.history.poison.RecordFailure(single_->fingerprint,
                                         single_->is_test ? evidence : Evidence::kNone,

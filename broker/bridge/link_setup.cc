@@ -61,6 +61,9 @@ void Link::OnSetupTimer() {
     reactor_.ArmDeadline(setup_timer_, reactor_.now_ms() + kRepeatsMs);
   } else if (step_ == Step::kAwaitingRepeats) {
     ResolveInherited(false);
+  } else if (single_ && context_.terms.keep_alive_s != 0) {
+    // SUBSCRIBE may wait behind a large message, which the keep alive watches.
+    reactor_.ArmDeadline(setup_timer_, reactor_.now_ms() + kSubscribeMs);
   } else {
     delegate_.OnLinkTimeout("the remote broker did not answer SUBSCRIBE within 60 s");
   }
@@ -87,6 +90,8 @@ void Link::FinishSetup() {
   step_ = Step::kDone;
   setup_timer_.Cancel();
   in_.set_merging(false);
+  context_.history.remote_values.EndMerge();
+  ConfirmValues();
   out_.set_skips_replays(false);
   delegate_.OnRemoteSubscribed(std::move(refusal_));
 }

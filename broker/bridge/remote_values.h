@@ -2,7 +2,6 @@
 // seen. It outlives connections, so that a reconnect can tell which side has changed a value.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -21,14 +20,17 @@ class RemoteValues {
     bool same_value = false;
     bool same_connection = false;
     bool deleted = false;
-    bool maybe_lost =
-        false;  // we sent it, and the connection ended before a PINGRESP showed that it arrived
+    bool unconfirmed = false;  // we sent it, and no PINGRESP has shown that it arrived
   };
 
   void BeginConnection() {
     ++connection_;
     for (auto& [topic, value] : values_) value.maybe_lost |= value.sequence > confirmed_;
     confirmed_ = pinged_ = sent_;
+  }
+  // A deletion that the remote broker has not contradicted has arrived.
+  void EndMerge() {
+    for (auto& [topic, value] : values_) value.maybe_lost = false;
   }
   void Clear() { values_.clear(); }
 
@@ -50,9 +52,9 @@ class RemoteValues {
   struct Value {
     std::uint64_t hash = 0;
     std::uint64_t connection = 0;
-    std::uint64_t sequence = 0;  // 0: received
+    std::uint64_t sequence = 0;  // 0: the remote broker has it
     bool deleted = false;
-    bool maybe_lost = false;
+    bool maybe_lost = false;  // unconfirmed when its connection ended
   };
 
   // Beyond the bound, new topics are not recorded and their values may be sent twice.
@@ -68,10 +70,9 @@ class RemoteValues {
     }
     const Previous previous{found->second.hash == value.hash,
                             found->second.connection == connection_, found->second.deleted,
-                            found->second.maybe_lost};
+                            found->second.maybe_lost || found->second.sequence > confirmed_};
     // Sending a value that the remote broker has already is no change that could be lost.
-    if (previous.same_value && !previous.maybe_lost)
-      value.sequence = std::min(sequence, found->second.sequence);
+    if (previous.same_value && !previous.unconfirmed) value.sequence = 0;
     found->second = value;
     return previous;
   }

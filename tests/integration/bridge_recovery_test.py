@@ -49,6 +49,17 @@ class PoisonTest(RecoveryCase):
         self.assert_dropped(local, "out/large", "refused")
         self.assertEqual(subscriber.read().payload, b"z")
 
+    def test_a_value_deep_in_the_replay_of_a_two_way_bridge(self):
+        remote, local = self.make_mosquitto(["max_packet_size 1000"]).start(), self.start_ternmq()
+        for number in range(40):
+            self.publish(local, f"a/{number}", b"value", retain=True)
+        self.publish(local, "b/large", LARGE, retain=True)
+        for number in range(40):
+            self.publish(local, f"c/{number}", b"value", retain=True)
+        rules = make_rule("a/#"), make_rule("b/#"), make_rule("c/#"), make_rule("v/#", "both")
+        self.reload_bridges(local, make_bridge(remote.port, *rules, version="3.1.1"))
+        self.assert_dropped(local, "b/large", "refused")
+
     def test_incoming_messages_that_we_never_accept(self):
         remote = self.make_mosquitto().start()
         local = self.start_connected(make_bridge(remote.port, remote={"max_inflight": 2}),
