@@ -4,7 +4,7 @@ import socket
 
 from bridge_case import NAME, BridgeCase, make_bridge, make_rule
 from conformance import wire
-from harness import free_port, main
+from harness import free_port, main, wait_for
 from scripted_remote import ScriptedRemote
 from support.bridge_log import CONNECTED, FAILED, BridgeLog
 from support.mosquitto import needs_mosquitto
@@ -86,6 +86,7 @@ class MosquittoTest(BridgeCase):
     def test_a_broker_of_qos0(self):
         port = free_port()
         remote = self.make_mosquitto([f"listener {port} 127.0.0.1", "max_qos 0"]).start()
+        wait_for(lambda: " running" in remote.log(), "Mosquitto to open all listeners")
         local = self.start_connected(make_bridge(port, version="5.0"))
         subscriber = self.connect(remote, "out/#")
         self.publish(local, "out/a", b"value", qos=2)

@@ -67,8 +67,9 @@ def roll_back_within_one_boot(nodes, node, meter):
 class DamagedData(unittest.TestCase):
     def assert_exits(self, node, *words):
         self.assertEqual(node.start_again().wait_exit(60), DATA_DIRECTORY, node.log_tail())
+        error = [line for line in node.log().splitlines() if " ERROR " in line][-1]
         for word in words:
-            self.assertIn(word, node.log_tail(1))
+            self.assertIn(word, error)
         self.assertNotIn("force-new-cluster", node.log())
 
     def assert_rejoined(self, nodes, node, meter):

@@ -1,8 +1,8 @@
 """Overlapping subscriptions of one client, with and without mqtt.copy_per_subscription_id."""
 
-from harness import OwnBrokerTest, main
+from harness import OwnBrokerTest, main, wait_for
 from raw_client import PUBACK, PUBCOMP, PUBREC, PUBREL, RawClient
-from support.cluster import Cluster
+from support.cluster import Cluster, are_leaders_spread
 
 PER_IDENTIFIER = {"mqtt.copy_per_subscription_id": True}
 DURABLE = {"clean": False, "props": {"session_expiry_interval": 600}}
@@ -46,6 +46,7 @@ class Overlap(OwnBrokerTest):
 
     def test_each_identifier_gets_a_copy_with_its_own_options_on_any_node(self):
         with Cluster(3, PER_IDENTIFIER) as nodes:
+            wait_for(lambda: are_leaders_spread(nodes), "the leaders to settle, since QoS 0 may be lost at a move", 60)
             clients = [self.subscribe(node.port, **options) for node in nodes for options in ({}, {}, DURABLE, DURABLE)]
             self.publish(nodes[0].port)
             self.assertEqual([self.read_copies(client) for client in clients], [COPIES] * len(clients))
