@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "tests/leader/led_store.h"
 #include "tests/replica/store_rig.h"
@@ -79,6 +80,23 @@ TEST_F(MessageExpiry, CountsDowntimeOnceFromTheJournalAndFromTheTables) {
   RestartAfter(100'000);
   RestartAfter(0);
   EXPECT_EQ(TakeRemaining(), (Remaining{{"lasting", 400}}));
+  EXPECT_EQ(rig_->Dropped(session::DropReason::kExpired), 1U);
+}
+
+TEST_F(MessageExpiry, KeepsRunningWhenAMessageGoesToAnotherMemberOfItsGroup) {
+  Start();
+  const auto first = rig_->Claim("first", {.expiry_s = 60});
+  rig_->Subscribe(first, "$share/g/+", QoS::k1);
+  PublishBriefAndLasting();
+  EXPECT_EQ(rig_->TakeDeliveries(first).size(), 2U);
+  rig_->Pass(10'000);
+  const auto second = rig_->Claim("second", {.expiry_s = 60});
+  rig_->Subscribe(second, "$share/g/+", QoS::k1);
+  rig_->End(first, false, 0);
+  const std::vector<Delivered> got = rig_->TakeDeliveries(second);
+  ASSERT_EQ(got.size(), 1U);
+  EXPECT_EQ(got[0].topic, "lasting");
+  EXPECT_EQ(got[0].expiry_s, 590U);
   EXPECT_EQ(rig_->Dropped(session::DropReason::kExpired), 1U);
 }
 

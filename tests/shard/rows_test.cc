@@ -142,6 +142,8 @@ std::vector<Sample> Samples() {
   queued.body = item.body = retained.body = 7;
   add("block, version 2", std::span<const QueuedMessage>(&queued, 1), samples.back().decode);
   add("outbox, version 3", item, plain(ShardOutbox::Item{}));
+  item.expires_at_ms = 9;
+  add("outbox, version 5", item, plain(ShardOutbox::Item{}));
   add("retained, version 2", retained, plain(RetainedValues::Value{}));
   add("counts, version 5", ShardCounts{1, 2, 3, {{SourceId(4), {5, 6, {}}}}, SessionLimits{}, 7},
       plain(ShardCounts{}));

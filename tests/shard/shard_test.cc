@@ -540,6 +540,15 @@ TEST_F(ShardTest, AGroupDoesNotInheritExpiredMessages) {
   now_ms_ += 1000;
   EXPECT_EQ(Close("c", 1, 0, 0).expired, 1u);
   EXPECT_EQ(Outbox(), "live$share/g/t ");
+  EXPECT_EQ(shard_.outbox().items().front().expires_at_ms, now_ms_ + 9000);
+}
+
+// As in 0.7, which cannot read such a row.
+TEST_F(ShardTest, TheOutboxHasNoExpiryBeforeTheFirstClockEntry) {
+  Enqueue(Open("c", 1), "live", "$share/g/t", 10);
+  Close("c", 1, 0, 0);
+  ASSERT_EQ(Outbox(), "live$share/g/t ");
+  EXPECT_EQ(shard_.outbox().items().front().expires_at_ms, kNeverMs);
 }
 
 class SmallShardTest : public ShardTest {

@@ -149,6 +149,11 @@ session::MessageRef OutboxSender::GetMessage(const Sending& sending,
 }
 
 void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
+  if (item.expires_at_ms <= message_ms_) {
+    worker_.counters.Drop(session::DropReason::kExpired);
+    Finish(sending);
+    return;
+  }
   sending.retains = Retains(item);
   if (item.is_will() && !IsPresenceEvent(item)) {
     if (!MayPublish(item)) {
@@ -225,6 +230,12 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
   mqtt::MessageView live = message->view();
   live.publisher = {};                                         // for the retained value only
   if (IsPresenceEvent(item)) live.expiry_s = mqtt::kNoExpiry;  // likewise
+  if (item.expires_at_ms != kNeverMs) {
+    // It may have expired while its pick was logged.
+    const std::uint64_t left_ms = std::max(item.expires_at_ms, message_ms_ + 1) - message_ms_;
+    live.expiry_s =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(live.expiry_s, (left_ms + 999) / 1000));
+  }
   session::Publication publication(live, message->shared_payload(), origin, worker_.frames);
   session::Subscription parsed;
   if (!item.group.empty()) parsed = ParseSubscription(item.group);

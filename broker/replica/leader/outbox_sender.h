@@ -59,6 +59,7 @@ class OutboxSender {
       : worker_(worker), proposals_(proposals), paging_(paging), target_(target), id_(shard + 1) {}
 
   void Read(const Shard& shard) { shard_ = &shard; }
+  void SetMessageTime(std::uint64_t message_ms) { message_ms_ = message_ms; }
 
   // What the item with this number, which is not trimmed, is published as.
   [[nodiscard]] Source SourceOf(std::uint64_t number) const;
@@ -124,6 +125,7 @@ class OutboxSender {
   OutboxTarget& target_;
   const SourceId id_;
   const Shard* shard_ = nullptr;
+  std::uint64_t message_ms_ = 0;
   OutboxSeal seal_;
   std::deque<Sending> sending_;      // by number, without gaps; what is not trimmed
   std::deque<Sending> trimming_;     // with RETAIN, until their trim is applied

@@ -157,6 +157,7 @@ void ShardLeader::Advance() {
   proposals_.SetTime(ShardTime());
   message_clock_.Update(ShardTime());
   feeder_.SetTime(ShardTime() + message_clock_.downtime_ms());
+  outbox_.SetMessageTime(ShardTime() + message_clock_.downtime_ms());
   PassTime();
 }
 

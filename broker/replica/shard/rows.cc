@@ -36,6 +36,8 @@ constexpr std::uint8_t kBodyRowVersion = 2;
 constexpr std::uint8_t kOutboxBodyVersion = 3;
 // Of an item of the outbox with a pick of an ephemeral member.
 constexpr std::uint8_t kNodePicksVersion = 4;
+// Of an item of the outbox with an expiry, which precedes a row of an earlier version.
+constexpr std::uint8_t kOutboxExpiryVersion = 5;
 constexpr std::uint8_t kPinned = 1;
 constexpr std::uint8_t kResident = 2;
 constexpr std::uint8_t kDurable = 1;
@@ -451,6 +453,10 @@ Status DecodeRow(std::string_view value, QueuedMessage& message) {
 
 std::string_view EncodeRow(FieldWriter& out, const ShardOutbox::Item& item) {
   out.Clear();
+  if (item.expires_at_ms != kNeverMs) {
+    out.Put(kOutboxExpiryVersion);
+    out.Put(item.expires_at_ms);
+  }
   const bool has_nodes =
       std::ranges::any_of(item.picks, [](const auto& pick) { return pick.node.raw() != 0; });
   if (has_nodes || item.body != 0) {
@@ -484,7 +490,13 @@ std::string_view EncodeRow(FieldWriter& out, const ShardOutbox::Item& item) {
 
 Status DecodeRow(std::string_view value, ShardOutbox::Item& item) {
   return DecodeVersions(
-      "the outbox", value, kNodePicksVersion, [&](std::uint8_t version, FieldReader& in) {
+      "the outbox", value, kOutboxExpiryVersion, [&](std::uint8_t version, FieldReader& in) {
+        if (version == kOutboxExpiryVersion) {
+          item.expires_at_ms = in.Get<std::uint64_t>();
+          version = in.Get<std::uint8_t>();
+          in.Demand(item.expires_at_ms != kNeverMs && version != 0 &&
+                    version < kOutboxExpiryVersion);
+        }
         if (version == kOutboxBodyVersion) item.body = ReadBodyId(in);
         if (version == kNodePicksVersion) item.body = in.Get<BodyId>();
         const auto flags = in.Get<std::uint8_t>();

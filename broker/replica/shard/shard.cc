@@ -106,19 +106,23 @@ std::vector<Incarnation> Shard::Lives() const {
 }
 
 void Shard::SessionEnded(SessionRecord& record) {
-  // The outbox would give a shared group's message its whole expiry interval again.
   if (clock_ && std::ranges::any_of(record.queue.messages(), &QueuedMessage::grouped)) {
     applied_->expired += record.queue.RemoveExpired(message_ms(), 0);
   }
   for (const QueuedMessage& queued : record.queue.messages()) {
     if (queued.received) continue;
+    const std::uint64_t expires_at_ms = clock_ ? queued.expires_at_ms : kNeverMs;
     if (!queued.grouped) {
       ++applied_->session_ended;
     } else if (queued.away()) {
-      outbox_.Push({.from = {record.id, queued.sequence}, .body = queued.body});
+      outbox_.Push({.from = {record.id, queued.sequence},
+                    .body = queued.body,
+                    .expires_at_ms = expires_at_ms});
     } else {
-      outbox_.Push(
-          {.message = queued.message, .group = std::string(queued.group()), .body = queued.body});
+      outbox_.Push({.message = queued.message,
+                    .group = std::string(queued.group()),
+                    .body = queued.body,
+                    .expires_at_ms = expires_at_ms});
     }
   }
   applied_->ended.push_back({record.id, record.client_id, std::move(record.subscriptions)});

@@ -59,6 +59,8 @@ class ShardOutbox {
     };
     std::vector<Pick> picks = {};
     BodyId body = 0;  // the payload, which `message` then lacks
+    // In message time, of what a member of a group left. Only after the shard's first ClockEntry.
+    std::uint64_t expires_at_ms = kNeverMs;
     RowMark row = {};
 
     // Its message has to be read first: Shard::NeedsPage().
@@ -141,6 +143,7 @@ class ShardOutbox {
         if (pick.node.raw() != 0) hash.Add(pick.node.raw());
       }
       if (item.body != 0) hash.Add(item.body);
+      if (item.expires_at_ms != kNeverMs) hash.Add(item.expires_at_ms);
       // What a member of a group has left may have been in the tables alone, and be so still.
       if (item.away() || (item.client_id.empty() && !hash.with_texts())) continue;
       hash.Add(item.group);
