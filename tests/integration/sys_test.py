@@ -151,6 +151,13 @@ class SysTopicsOtherwise(OwnBrokerTest):
             wait_for(lambda: sum("PUBLISH" in line for line in watcher.lines()) >= 3, "two more looks")
         self.assertEqual(broker.metric("ternmq_messages_dropped_total", reason="no_subscriber"), 0)
 
+    def test_in_a_cluster_an_offline_member_of_a_shared_group_queues_none(self):
+        with Cluster(1, {"mqtt.sys_interval": "1s", "mqtt.queue_qos0": True, "cluster.shards": 1}) as nodes:
+            with RawClient(nodes[0].port, 4, "away", clean=False) as away:
+                away.subscribe(f"$share/g/{ROOT}uptime")
+            wait_for(lambda: nodes[0].metric("ternmq_messages_dropped_total", reason="offline_qos0") >= 2, "two updates")
+            self.assertEqual(nodes[0].metric("ternmq_queued_messages"), 0)
+
     def test_without_retained_messages_updates_still_come(self):
         broker = self.start({"mqtt.sys_interval": "1s", "mqtt.retain_available": False})
         with mosquitto_sub(broker, "-t", "$SYS/broker/uptime", "-F", "%r %p") as watcher:

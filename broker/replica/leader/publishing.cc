@@ -24,6 +24,11 @@ bool IsConnectedTo(const LedClient& client, NodeNumber node) {
   return client.open && NodeOf(client.owner) == node;
 }
 
+bool IsStatistic(const session::Publication& publication) {
+  const net::ConnectionHandle connection = publication.origin().connection;
+  return connection == StatisticsOf(NodeOf(connection));
+}
+
 // A bridge replays retained values when it reconnects, but a replay cannot show a deletion.
 bool IsDeletionForOfflineBridge(const mqtt::MessageView& message, const LedSession& session) {
   return message.retain && message.payload.empty() &&
@@ -42,7 +47,7 @@ void Publishing::Deliver(session::Publication& publication,
   session::FloorTable& floors = worker_.lists.floors();
   const bool has_floors = publication.message().retain && floors.Concerns(version);
   const NodeNumber node = NodeOf(publication.origin().connection);
-  const bool is_statistic = publication.origin().connection == StatisticsOf(node);
+  const bool is_statistic = IsStatistic(publication);
   for (const session::SlotPick& pick : slots) {
     if (pick.shared()) continue;
     for (const auto& subscriber : worker_.lists.Find(pick.slot, stamp)) {
@@ -150,7 +155,8 @@ void Publishing::DeliverCopy(session::Publication& publication, Copy&& copy) {
   const mqtt::MessageView& message = publication.message();
   QoS qos = std::min(message.qos, copy.qos);
   const bool is_deletion = qos == QoS::k0 && IsDeletionForOfflineBridge(message, *copy.session);
-  const bool queued_qos0 = is_deletion || (qos == QoS::k0 && MustQueueQos0(*copy.session));
+  const bool queued_qos0 = is_deletion || (qos == QoS::k0 && MustQueueQos0(*copy.session) &&
+                                           (client.open || !IsStatistic(publication)));
   if (queued_qos0) [[unlikely]] {
     // Nothing slows a publisher of QoS 0 down, so what waits for the log needs a bound.
     if (message.qos == QoS::k0 &&
