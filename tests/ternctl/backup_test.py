@@ -214,6 +214,84 @@ class Backup(OwnBrokerTest):
         self.assertEqual(observe(new), crashed)
         self.assertEqual((new.metric("ternmq_presence_events_total"), new.metric("ternmq_wills_published_total")), (3, 2))
 
+    def join_group(self, broker, name):
+        member = self.connect(broker, name, props=DAY)
+        member.subscribe("$share/g/job", qos=1)
+        return member
+
+    def test_restored_messages_of_a_shared_group_go_to_another_member(self):
+        old = self.start()
+        self.join_group(old, "first").disconnect()
+        self.ctl(old, "publish", "job", "-m", "work", "-q", "1")
+        self.ctl(old, "backup", self.file)
+        new = self.start()
+        self.ctl(new, "restore", self.file)
+        second = self.join_group(new, "second")
+        self.ctl(new, "sessions", "delete", "first")
+        second.expect_publish(b"work")
+
+        session = {"session": {"client_id": "c", "session_expiry_s": 60}}
+        for group in ("", "job", "$share/g", "$share/g/#/x"):
+            status, answer, _ = ask(new, "POST", "/import/sessions", {"sessions": [{**session, "queued": [{"topic": "job", "group": group}]}]})
+            self.assertEqual((status, answer["message"]), (400, "session of c: group: expected $share/NAME/FILTER"))
+
+    def test_replacing_members_of_a_shared_group_duplicates_nothing(self):
+        broker = self.start()
+        for name in ("m1", "m2", "m3"):
+            self.join_group(broker, name).disconnect()
+        with RawClient(broker.port) as publisher:
+            for number in range(9):
+                publisher.publish_acked("job", b"%d" % number)
+        self.ctl(broker, "backup", self.file)
+        before = self.ctl(broker, "export", "-")
+        outsider = self.join_group(broker, "outsider")
+        for _ in range(2):
+            self.ctl(broker, "restore", "--replace", self.file)
+            self.assertEqual(outsider.ping(), [])
+        outsider.disconnect()
+        self.ctl(broker, "sessions", "delete", "outsider")
+        self.assertEqual(self.ctl(broker, "export", "-"), before)
+        self.assertEqual(broker.metric("ternmq_messages_dropped_total", reason="session_ended"), 18)
+
+    def take_ends(self, watcher, count):
+        """Will payloads and reasons of presence events. Nothing else may follow."""
+        ends = []
+        for _ in range(count):
+            packet = watcher.expect_publish()
+            ends.append(json.loads(packet.payload).get("reason", "connected") if packet.topic.startswith("$") else packet.payload.decode())
+        self.assertEqual(watcher.ping(), [])
+        return ends
+
+    def test_replacing_a_connected_client_ends_its_connection_once(self):
+        broker = self.start({"presence.clients": ["dev"]})
+        watcher = self.connect(broker, "watcher")
+        watcher.subscribe("will", "$events/clients/+")
+        self.connect(broker, "dev", props=DAY, will={"topic": "will", "payload": b"gone"}).subscribe("will", "commands/#")
+        self.ctl(broker, "backup", self.file)
+        for _ in range(2):
+            self.ctl(broker, "restore", "--replace", self.file)
+        self.connect(broker, "dev")
+        self.assertEqual(self.take_ends(watcher, 4), ["connected", "taken_over", "gone", "connected"])
+
+    def test_restored_sessions_and_topics_get_the_end_of_a_replaced_connection(self):
+        broker = self.start({"presence.clients": ["dev"]})
+        self.connect(broker, "dev", props=DAY, will={"topic": "state/dev", "payload": b"gone", "qos": 1, "retain": True})
+        self.ctl(broker, "publish", "state/dev", "-m", "online", "-r", "-q", "1")
+        # They expire sooner, so they follow the device in the backup.
+        filters = {"exact": "state/dev", "wild": "+/dev/#", "member": "$share/g/state/#", "events": "$events/#"}
+        for name, topic_filter in filters.items():
+            watcher = self.connect(broker, name, props={"session_expiry_interval": 3000})
+            watcher.subscribe(topic_filter, qos=1, options=2 << 4)  # without retained messages
+            watcher.disconnect()
+        self.ctl(broker, "backup", self.file)
+        for reason in ("taken_over", "node_lost"):
+            self.ctl(broker, "restore", "--replace", self.file)
+            for name in filters:
+                watcher = self.connect(broker, name, clean=False, props=DAY)
+                self.assertEqual(self.take_ends(watcher, 1), [reason if name == "events" else "gone"], name)
+                watcher.disconnect()
+            self.assertEqual(self.ctl(broker, "retained", "get", "state/dev", "--raw"), "gone")
+
     def test_sessions_that_expire_soon_are_restored_last(self):
         broker = self.start()
         for name, expiry_s in (("a", 100), ("b", 3000), ("c", 86400), ("d", 200)):

@@ -13,6 +13,7 @@
 #include <fstream>
 #include <functional>
 #include <iostream>
+#include <optional>
 #include <set>
 #include <stdexcept>
 #include <thread>
@@ -22,6 +23,7 @@
 #include "broker/session/reserved_ids.h"
 #include "tools/ternctl/account_transfer.h"
 #include "tools/ternctl/backup_file.h"
+#include "tools/ternctl/connection_ends.h"
 #include "tools/ternctl/progress.h"
 #include "tools/ternctl/request_size.h"
 #include "tools/ternctl/text_table.h"
@@ -32,6 +34,7 @@ namespace {
 constexpr const char* kExportRows = "1000";
 constexpr std::size_t kSessionsMax = 500;  // of one request
 constexpr std::uint32_t kShortExpirySeconds = 3600;
+constexpr long kBadRequest = 400;
 constexpr long kNotFound = 404;
 constexpr long kTooLarge = 413;
 constexpr long kUnavailable = 503;
@@ -208,15 +211,19 @@ std::pair<Json, Json> Halves(const Json& items) {
 class Importer {
  public:
   // `elapsed_s`: since the backup was made.
-  Importer(const AdminPort& port, std::int64_t elapsed_s, std::set<std::string> state_topics)
-      : port_(port), elapsed_s_(elapsed_s), state_topics_(std::move(state_topics)) {}
+  Importer(const AdminPort& port, std::int64_t elapsed_s, std::set<std::string> state_topics,
+           ConnectionEnds& ends)
+      : port_(port), elapsed_s_(elapsed_s), state_topics_(std::move(state_topics)), ends_(ends) {}
 
   void Take(const std::string& kind, Json& content) {
+    if (content.contains("group") && IsBefore08()) content.erase("group");
     if (kind == "session") {
+      SendRetained(retained_.Take());  // A will that a replaced session publishes is newer.
       EndSession();
       session_ = std::move(content);
       ++counts_.sessions;
     } else if (kind == "connection") {
+      if (IsBefore08()) return;
       connections_.Add(std::move(content));
       if (connections_.size() == kSessionsMax || connections_.full()) SendWills();
     } else if (kind == "will") {
@@ -238,6 +245,10 @@ class Importer {
       SendSessions(sessions_.Take());
     }
   }
+  void FlushSessions() {
+    EndSession();
+    SendSessions(sessions_.Take());
+  }
   // Everything that was taken is where it belongs.
   void Finish() {
     SendWills();
@@ -248,6 +259,18 @@ class Importer {
   [[nodiscard]] const std::string& problems() const { return problems_; }
 
  private:
+  // Such a broker refuses a request with `connections` or `group`.
+  bool IsBefore08() {
+    if (is_before_08_) return *is_before_08_;
+    try {
+      AskUntilItIsDone(port_, "POST", "/import/wills", {}, {{"connections", Json::array()}});
+      return is_before_08_.emplace(false);
+    } catch (const Refusal& refusal) {
+      if (refusal.status() != kBadRequest) throw;
+      return is_before_08_.emplace(true);
+    }
+  }
+
   // False: its time is over.
   bool Age(Json& message) const {
     if (!message.contains("expires_in_s")) return true;
@@ -276,8 +299,7 @@ class Importer {
 
   // Behind everything that came before them: they may be published at once.
   void SendWills() {
-    EndSession();
-    SendSessions(sessions_.Take());
+    FlushSessions();
     SendRetained(retained_.Take());
     Json body = Json::object();
     if (connections_.size() > 0) body["connections"] = connections_.Take();
@@ -327,6 +349,7 @@ class Importer {
       }
       last_.sent += sessions[i].at("queued").size();
       const Json& imported = answer.at("sessions").at(i);
+      ends_.RecordImport(last_.client_id, imported);
       last_.in_queue = imported.value("queued", std::uint64_t{0});
       if (imported.contains("dropped")) {
         // A running bridge has already sent some of them.
@@ -368,6 +391,8 @@ class Importer {
   const AdminPort& port_;
   const std::int64_t elapsed_s_;
   const std::set<std::string> state_topics_;  // of running bridges: their saved values are stale
+  ConnectionEnds& ends_;
+  std::optional<bool> is_before_08_;
   Load retained_;
   Json session_;        // that the next messages are for; null: none
   Load queued_;         // for it
@@ -424,7 +449,8 @@ Json AskUntilItIsDone(const AdminPort& port, const char* verb, const char* path,
 
 std::string ImportRecords(const AdminPort& port,
                           const std::function<void(const RecordSink&)>& produce) {
-  Importer importer(port, 0, ReadBridgeTraces(port).state_topics);
+  ConnectionEnds none;
+  Importer importer(port, 0, ReadBridgeTraces(port).state_topics, none);
   Progress progress;
   produce([&](const std::string& kind, Json content) {
     importer.Take(kind, content);
@@ -480,9 +506,11 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
     if (!file) throw FileProblem(arguments.file);
   }
   std::int64_t elapsed_s = 0;
+  ConnectionEnds ends;
   if (arguments.sealed) {
     Progress verification;
-    const BackupRead read = ReadBackup(file, true, [&](const std::string&, Json&) {
+    const BackupRead read = ReadBackup(file, true, [&](const std::string& kind, Json& content) {
+      if (arguments.replace) ends.Add(kind, content);
       verification.Update([&] { return "verifying" + FormatPercentRead(file, arguments.file); });
     });
     const auto elapsed = std::chrono::system_clock::now() - read.time;
@@ -493,20 +521,37 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   }
   const BridgeTraces bridges = ReadBridgeTraces(port);
   if (arguments.sealed && !arguments.replace) DemandEmpty(port, bridges);
-  Importer importer(port, elapsed_s, bridges.state_topics);
+  Importer importer(port, elapsed_s, bridges.state_topics, ends);
   AccountUploader accounts(BindPort(port), arguments.replace || !arguments.sealed);
   Progress progress;
   const auto describe = [&] {
     return FormatProgress("restoring" + FormatPercentRead(file, arguments.file), importer.counts());
   };
+  bool is_watcher = false;  // the last session read
   ReadBackup(from_stdin ? std::cin : file, arguments.sealed,
              [&](const std::string& kind, Json& content) {
                progress.Update(describe);
                if (IsAccountRecord(kind)) return accounts.Add(kind, std::move(content));
                accounts.Flush();  // wills are checked against them
-               importer.Take(kind, content);
+               if (kind == "session") is_watcher = ends.AddSession(content);
+               if (ends.empty() || kind == "retained" || (is_watcher && !IsConnectionEnd(kind)))
+                 importer.Take(kind, content);
              });
   accounts.Flush();
+  if (!ends.empty()) {
+    // The sessions that subscribe to wills and presence events are in place. Now the others.
+    importer.FlushSessions();
+    file.clear();
+    file.seekg(0);
+    ReadBackup(file, true, [&](const std::string& kind, Json& content) {
+      progress.Update(describe);
+      if (IsAccountRecord(kind) || kind == "retained") return;
+      if (kind == "session") is_watcher = ends.AddSession(content);
+      if (IsConnectionEnd(kind)) importer.FlushSessions();
+      if (IsConnectionEnd(kind) ? ends.MustPublish(content) : !is_watcher)
+        importer.Take(kind, content);
+    });
+  }
   importer.Finish();
   BackupCounts counts = importer.counts();
   counts.accounts = accounts.sent();

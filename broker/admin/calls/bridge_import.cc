@@ -88,7 +88,8 @@ Outcome AppendToBridge(NodeCalls& node, StoreClient::Import import) {
         for (StoreClient::Import::Queued& each : queued) {
           // Without content, only a PUBREL is owed, whose packet identifier cannot be kept here.
           if (!each.message) continue;
-          append.Queue(each.message->view(), each.qos, each.retain, std::move(each.identifiers), 0);
+          append.Queue(each.message->view(), each.qos, each.retain, std::move(each.identifiers), 0,
+                       {}, each.group);
         }
         editor->AwaitCommit([reply] { reply->Set({}); });
       });

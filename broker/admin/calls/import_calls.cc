@@ -65,6 +65,11 @@ Outcome ReadQueued(const v1::StoredMessage& message, std::uint32_t max_packet_si
   if (message.packet_id() > UINT16_MAX) return Problem("packet_id: expected 0 to 65535");
   if (message.received()) return {};
   if (const std::string problem = ProblemOf(message); !problem.empty()) return Problem(problem);
+  queued.group = message.group();
+  if (message.has_group() &&
+      !(mqtt::IsShared(queued.group) && mqtt::ValidTopicFilter(queued.group))) {
+    return Problem("group: expected $share/NAME/FILTER");
+  }
   const mqtt::MessageView view = ViewOf(message);
   if (!FitsIntoPacket(view, max_packet_size)) return TooLarge();
   if (view.payload.size() >= replica::BodyOptions().shared_bytes_min) {
@@ -142,6 +147,32 @@ std::uint64_t CountSkippedPositions(const std::vector<StoreClient::Import>& impo
   return skipped;
 }
 
+// Adds a row to `answer` for each session. A replaced session must not hand its shared groups'
+// messages to other members, because the import brings them back.
+Outcome PrepareReplacement(NodeCalls& node, const v1::ImportSessionsRequest& request,
+                           v1::ImportSessionsResponse& answer) {
+  std::vector<std::pair<std::string, bool>> clients;
+  for (const v1::SessionImport& each : request.sessions()) {
+    clients.emplace_back(each.session().client_id(), each.goes_on());
+  }
+  auto found = Ask(node.store().loop(), [&leaders = node.store().leaders(), clients] {
+    v1::ImportSessionsResponse rows;
+    for (const auto& [client_id, goes_on] : clients) {
+      replica::StoreLeader& leader = leaders.OfClient(client_id);
+      if (!leader.leads()) break;
+      v1::ImportedSession& row = *rows.add_sessions();
+      if (goes_on) continue;
+      if (leader.FindSession(client_id) != nullptr) row.set_replaced(true);
+      if (leader.ConnectionOf(client_id)) row.set_disconnected(true);
+      leader.DropGroupMessages(client_id);
+    }
+    return rows;
+  });
+  if (!found) return TooSlow();
+  answer.Swap(&*found);
+  return answer.sessions_size() == request.sessions_size() ? Outcome() : LedElsewhere();
+}
+
 // A will that waits would be published when its session is replaced. To resume that cancels it.
 Outcome CancelWills(NodeCalls& node, const std::vector<std::string>& clients) {
   auto claims = Ask(node.store().loop(), [&leader = node.store().leaders(), clients] {
@@ -202,6 +233,7 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
   }
   if (Outcome allowed = CheckBridgeImports(node, imports); !allowed.done()) return allowed;
   if (Outcome allowed = CheckQos0Imports(node, imports); !allowed.done()) return allowed;
+  if (Outcome ready = PrepareReplacement(node, request, answer); !ready.done()) return ready;
   if (Outcome cancelled = CancelWills(node, begun); !cancelled.done()) return cancelled;
   const std::vector<Outcome> imported = ImportOrAppend(node, std::move(imports));
   if (Outcome problem = NodeProblem(imported); !problem.done()) return problem;
@@ -221,8 +253,8 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
   if (!queued) return TooSlow();
   if (queued->size() < clients.size()) return LedElsewhere();
   for (std::size_t i = 0; i < clients.size(); ++i) {
-    v1::ImportedSession& session = *answer.add_sessions();
-    session = (*queued)[i];
+    v1::ImportedSession& session = *answer.mutable_sessions(static_cast<int>(i));
+    session.MergeFrom((*queued)[i]);
     session.set_problem(imported[i].sentence());
   }
   return {};

@@ -129,6 +129,7 @@ void Add(const replica::StoreLeaders& leader, std::uint32_t shard,
   if (left_ms > 0) shown.set_expires_in_s(static_cast<std::uint32_t>((left_ms + 999) / 1000));
   shown.set_qos(static_cast<std::uint32_t>(queued.qos));
   shown.set_retain(queued.retain);
+  if (queued.grouped) shown.set_group(std::string(message.group()));
   shown.set_packet_id(PacketIdOf(record, queued));
   for (const std::uint32_t identifier : message.identifiers()) {
     shown.add_subscription_identifiers(identifier);

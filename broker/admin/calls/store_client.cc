@@ -144,7 +144,7 @@ void StoreClient::Enqueue(net::ConnectionHandle handle, Request& request) {
       for (Import::Queued& each : queued) {
         if (each.message) {
           import->Queue(each.message->view(), each.qos, each.retain, std::move(each.identifiers),
-                        each.packet_id, each.payload);
+                        each.packet_id, each.payload, each.group);
         } else {
           import->QueueReceived(each.packet_id);
         }

@@ -84,6 +84,7 @@ class StoreClient final : public session::StoreEvents,
       std::vector<std::uint32_t> identifiers;
       std::uint16_t packet_id = 0;
       replica::ImportedPayload payload;
+      std::string group;
     };
     std::vector<Queued> queued;
     std::vector<std::uint16_t> received;  // packet identifiers

@@ -34,10 +34,10 @@ SessionImport::SessionImport(Proposals& proposals, BodyWriter& body_writer,
 
 void SessionImport::Queue(const mqtt::MessageView& message, mqtt::QoS qos, bool retain,
                           std::vector<std::uint32_t> identifiers, std::uint16_t packet_id,
-                          const ImportedPayload& payload) {
+                          const ImportedPayload& payload, std::string_view group) {
   if (packet_id != 0 && (PassOverTo(packet_id) || (numbered_ && qos == mqtt::QoS::k1)))
     sent_up_to_ = next_;
-  Put(message, {session_.id, qos, retain, {}, std::move(identifiers)},
+  Put(message, {session_.id, qos, retain, group, std::move(identifiers)},
       body_writer_.AddImported(payload));
 }
 

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "broker/config/settings.h"
@@ -29,10 +30,10 @@ class SessionImport {
 
   // `qos` (1 or 2), `retain` and `identifiers` are as the session's subscriptions have granted
   // them. `packet_id`: under which the client may have it; 0: under none. QoS 1 is
-  // sent again as a duplicate even if its identifier cannot be kept.
+  // sent again as a duplicate even if its identifier cannot be kept. `group`: see EnqueueEntry.
   void Queue(const mqtt::MessageView& message, mqtt::QoS qos, bool retain,
              std::vector<std::uint32_t> identifiers, std::uint16_t packet_id,
-             const ImportedPayload& payload = {});
+             const ImportedPayload& payload = {}, std::string_view group = {});
   // The client has this one, and only its release is owed.
   void QueueReceived(std::uint16_t packet_id);
   // The client has published a message of QoS 2 under this identifier and has not released it. The

@@ -371,6 +371,22 @@ std::optional<SessionImport> StoreLeader::ImportFor(net::ConnectionHandle connec
   return SessionImport(shard.proposals(), shard.body_writer(), *session, *record, parts_.settings);
 }
 
+void StoreLeader::DropGroupMessages(std::string_view client_id) {
+  constexpr std::size_t kItemsPerEntry = 4096;
+  const SessionRecord* record = FindSession(client_id);
+  if (record == nullptr) return;
+  Proposals& proposals = sessions_.GetShard(client_id).proposals();
+  AcknowledgeEntry entry;
+  for (const QueuedMessage& queued : record->queue.messages()) {
+    if (!queued.grouped || queued.received) continue;
+    parts_.counters.Drop(session::DropReason::kSessionEnded);
+    entry.items.push_back({record->id, queued.sequence, AcknowledgeEntry::What::kFinished});
+    if (entry.items.size() < kItemsPerEntry) continue;
+    proposals.Add(std::exchange(entry, {}), OtherProposal{});
+  }
+  if (!entry.items.empty()) proposals.Add(entry, OtherProposal{});
+}
+
 std::optional<BridgeQueueEditor> StoreLeader::EditBridgeQueue(std::string_view client_id) {
   if (!sessions_.is_open()) return std::nullopt;
   const SessionRecord* record = FindSession(client_id);

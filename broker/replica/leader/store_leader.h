@@ -175,6 +175,9 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
   // The way into the queue of the session that this connection has claimed, for this turn. What
   // takes it is in the log before the connection's End(). Nothing: it has no session here.
   [[nodiscard]] std::optional<SessionImport> ImportFor(net::ConnectionHandle connection);
+  // Removes the messages of shared groups from a session that an import is about to replace, so
+  // that its end hands none to another member. Only while this node leads.
+  void DropGroupMessages(std::string_view client_id);
   // For this turn. Nothing: the session is not a bridge's, or this node does not serve it now.
   [[nodiscard]] std::optional<BridgeQueueEditor> EditBridgeQueue(std::string_view client_id);
 
