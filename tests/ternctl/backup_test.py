@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "integration"))
 from harness import OwnBrokerTest, main, wait_for  # noqa: E402
 from raw_client import PUBACK, PUBCOMP, PUBREC, PUBREL, RawClient, publish_packet  # noqa: E402
 from support.admin_port import ask  # noqa: E402
-from support.cluster import Cluster  # noqa: E402
+from support.cluster import Cluster, are_leaders_spread  # noqa: E402
 from support.seed import RANDOM  # noqa: E402
 from ternctl_test import ternctl  # noqa: E402
 
@@ -302,6 +302,7 @@ class Backup(OwnBrokerTest):
     def test_a_cluster_saves_and_ends_each_connection_once(self):
         names = [f"dev-{number}" for number in range(12)]
         with Cluster(3, {"presence.clients": ["dev-*"]}) as nodes:
+            wait_for(lambda: are_leaders_spread(nodes), "the leaders to settle, since a move can count an event twice", 60)
             clients = [self.connect(nodes[number % 3], name) for number, name in enumerate(names)]
             self.ctl(nodes[0], "backup", self.file)
             watcher = self.connect(nodes[1], "watcher")
