@@ -9,7 +9,7 @@ import re
 import typing
 
 from client import Answer, Message
-from script import SIDES, get_side, matches
+from script import LONG_S, SIDES, get_side, matches
 
 
 @dataclasses.dataclass
@@ -153,6 +153,21 @@ def explain_delayed_will(d):
         return delay > (0 if starts_clean else origin.get("properties", {}).get("session_expiry_interval", 0))
 
     d.drop(d.extra, Message, is_due)
+
+
+@explains("Delayed will that is pending when the broker stops", is_final=True)
+def explain_early_will(d):
+    def is_early(message):
+        if not message.payload.endswith(":will") or get_side(message.payload) != "local":
+            return False
+        origin, *later = d.script["steps"][int(message.payload.split(":")[1]) - 1:d.number]
+        return (origin["will"].get("properties", {}).get("will_delay_interval") == LONG_S and
+                origin.get("properties", {}).get("session_expiry_interval") == LONG_S and
+                any(step["do"] == "restart" and step["side"] == "local" for step in later))
+
+    replaced = {one.topic for one in d.missing if isinstance(one, Message) and one.retain and is_early(one)}
+    d.drop(d.missing, Message, is_early)
+    d.drop(d.extra, Message, lambda one: one.retain and one.topic in replaced)
 
 
 @explains("Full queue of an offline session", is_final=True)

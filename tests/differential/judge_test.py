@@ -13,18 +13,18 @@ from compare import judge  # noqa: E402
 from generate import generate  # noqa: E402
 from intended import EXPLANATIONS, LOOP_MARK  # noqa: E402
 from player import Outcome  # noqa: E402
-from script import format_script  # noqa: E402
+from script import LONG_S, format_script  # noqa: E402
 from shrink import shrink  # noqa: E402
 
 FIRST, SECOND = Message("a/x", "c2:1:0", 1, False), Message("a/x", "c2:1:1", 1, False)
 PUBLISH = {"do": "publish", "client": "c2", "topic": "a/x"}
 
 
-def find_kind(theirs, ours, step=PUBLISH, held=(), stalled=None, client="c1", resent=(), log="", **script):
+def find_kind(theirs, ours, step=PUBLISH, held=(), stalled=None, client="c1", resent=(), log="", earlier=(), **script):
     subscriptions = {client: {one["filter"]: one for one in held}}
     outcomes = [Outcome({client: seen}, {}, subscriptions, set(), set(resent), stall)
                 for seen, stall in ((theirs, None), (ours, stalled))]
-    return judge({**script, "steps": [step]}, 1, *outcomes, lambda: log)[0].kind
+    return judge({**script, "steps": [*earlier, step]}, len(earlier) + 1, *outcomes, lambda: log)[0].kind
 
 
 class Table(unittest.TestCase):
@@ -68,6 +68,13 @@ class Verdicts(unittest.TestCase):
         self.assertFalse(find_kind([FIRST], [], **options))
         self.assertTrue(find_kind([SECOND], [], **options))
         self.assertTrue(find_kind([FIRST], [], client="local retained", **options))
+
+    def test_a_restart_excuses_only_a_will_that_is_not_due(self):
+        will, restart = FIRST._replace(payload="c2:1:will"), {"do": "restart", "side": "local"}
+        for delay, step, differs in ((LONG_S, restart, False), (0, restart, True), (LONG_S, PUBLISH, True)):
+            connect = {"do": "connect", "client": "c2", "properties": {"session_expiry_interval": LONG_S},
+                       "will": {"properties": {"will_delay_interval": delay}}}
+            self.assertEqual(bool(find_kind([will], [], step, earlier=[connect])), differs)
 
     def test_no_shared_group_may_be_joined_that_the_plugin_refuses(self):
         for topic_filter, differs in (("a/#", False), ("$share/g/a/#", True)):
