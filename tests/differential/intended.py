@@ -338,8 +338,15 @@ def explain_less_access(d):
         return any(not acl["allow"] and matches(acl["topic"], topic)
                    for role in d.script["dynsec"].get("roles", []) for acl in role.get("acls", []))
 
+    def get_local_topic(message):
+        """A bridge may have changed the prefix on the way to a remote client."""
+        origin = d.script["steps"][int(message.payload.split(":")[1]) - 1] if message.payload else d.step
+        if get_side(d.client) == "local" or get_side(origin.get("client", "")) == "remote":
+            return message.topic
+        return origin.get("will", origin).get("topic", message.topic)
+
     if "dynsec" in d.script and "less access" in d.read_log():
-        d.drop(d.missing, Message, lambda one: is_denied(one.topic))
+        d.drop(d.missing, Message, lambda one: is_denied(get_local_topic(one)))
         d.pair(Answer, lambda theirs, ours: ours == ("acknowledged", 0x87) and is_denied(d.step["topic"]))
 
 
