@@ -304,7 +304,16 @@ def explain_invalid_message(d):
 
 @explains("Incoming message above `max_packet_size`", is_final=True)
 def explain_jammed_bridge(d):
+    """Mosquitto's bridge stalls, or reconnects once and exchanges the retained messages again."""
+    def is_old_retained(message):
+        number = int(message.payload.split(":")[1]) if message.payload else d.number
+        origin = d.script["steps"][number - 1]
+        return number < d.number and origin.get("will", origin).get("retain")
+
     limit = d.script.get("settings", {}).get("max_packet_size")
+    is_survey = d.client and d.client.endswith(" retained")
+    if limit and d.step.get("size", 0) > limit and get_side(d.step["client"]) == "remote" and not is_survey:
+        d.drop(d.missing, Message, is_old_retained)
     if limit and d.theirs.stalled and not d.ours.stalled:
         d.is_stall_explained = any(step.get("size", 0) > limit and get_side(step["client"]) == "remote"
                                    for step in d.script["steps"][:d.number])
