@@ -193,6 +193,24 @@ def explain_saved_session(d):
             d.drop(d.extra, Message, lambda queued: True)
 
 
+@explains("Restart with a shared subscription", is_final=True)
+def explain_saved_group(d):
+    """One copy for each shared subscription that the client has not repeated since the last restart."""
+    steps = d.script["steps"][:d.number]
+    restarts = [at for at, step in enumerate(steps) if step["do"] == "restart" and step["side"] == "local"]
+    if not restarts or not d.client or get_side(d.client) != "local":
+        return
+    repeated = {one["filter"] for step in steps[restarts[-1]:] if step.get("client") == d.client
+                for one in step.get("filters", [])}
+
+    def is_through_group(message):
+        shared = {one["filter"] for one in d.list_matching(message) if one["filter"].startswith("$share/")}
+        surplus = len(list_copies(d.ours, d.client, message)) - len(list_copies(d.theirs, d.client, message))
+        return 0 < surplus <= len(shared - repeated)
+
+    d.drop(d.extra, Message, is_through_group)
+
+
 @explains("Subscription that matches no readable topic")
 def explain_refused_subscription(d):
     """If it did match one, Mosquitto's deliveries are a difference of their own."""
