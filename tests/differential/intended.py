@@ -180,6 +180,17 @@ def explain_longer_queue(d):
             d.drop(d.extra, Message, lambda queued: True)
 
 
+@explains("Message above a subscriber's Maximum Packet Size", is_final=True)
+def explain_lost_window(d):
+    """Enough such messages to fill the window must have come before."""
+    announced = d.theirs.options.get(d.client, {}).get("properties", {})
+    window = min(announced.get("receive_maximum", 20), d.script.get("settings", {}).get("max_inflight_messages") or 20)
+    too_large = sum(step.get("count", 1) for step in d.script["steps"][:d.number]
+                    if step.get("qos") and step.get("size", 0) > announced.get("maximum_packet_size", step.get("size", 0)))
+    if too_large >= window:
+        d.drop(d.extra, Message, lambda one: one.qos > 0)
+
+
 @explains("Restart with a session that began with Clean Start", is_final=True)
 def explain_saved_session(d):
     if d.step["do"] != "connect" or d.step["client"] != d.client or d.version != 5:
@@ -256,9 +267,13 @@ def explain_remote_session(d):
         before = [step["do"] for step in d.script["steps"][:int(message.payload.split(":")[1])] if step["do"] in ("cut", "mend")]
         return get_side(message.payload) == "remote" and before[-1:] == ["cut"]
 
-    if d.step["do"] == "mend" and any(bridge.get("bridge_protocol_version") == "mqttv50" and not bridge.get("cleansession")
-                                      for bridge in d.script["bridges"]):
+    if not any(bridge.get("bridge_protocol_version") == "mqttv50" and not bridge.get("cleansession")
+               for bridge in d.script.get("bridges", [])):
+        return
+    if d.step["do"] == "mend":
         d.drop(d.extra, Message, is_from_outage)
+    elif d.step == {"do": "restart", "side": "remote"}:  # it publishes pending wills when it stops
+        d.drop(d.extra, Message, lambda one: one.payload.endswith(":will") and get_side(one.payload) == "remote")
 
 
 @explains("QoS 0 over a bridge with `queue_qos0_messages`", is_final=True)
