@@ -27,13 +27,14 @@ def subtract(events, others):
     return list((collections.Counter(events) - collections.Counter(others)).elements())
 
 
-def find_reordered(theirs, ours):
+def find_reordered(steps, theirs, ours):
     """MQTT orders the live messages of one publisher with one topic and QoS. Returns those that came in another order."""
     def list_flows(events):
         flows = collections.defaultdict(list)
         for one in dict.fromkeys(events):
             if one in common and isinstance(one, Message) and one.payload and not one.retain and "will" not in one.payload:
-                flows[one.topic, one.qos, one.identifiers, one.payload.split(":")[0]].append(one)
+                publisher, number = one.payload.split(":")[:2]
+                flows[one.topic, one.qos, steps[int(number) - 1].get("qos"), one.identifiers, publisher].append(one)
         return flows
 
     common = set(theirs) & set(ours)
@@ -67,7 +68,7 @@ def judge(script, number, theirs, ours, log):
             lines += [f"  {name}, only with Mosquitto: {one}" for one in difference.missing]
             lines += [f"  {name}, only with TernMQ:    {one}" for one in difference.extra]
         elif name != "workers":
-            for flows in find_reordered(expected, found):
+            for flows in find_reordered(script["steps"], expected, found):
                 verdict.kind = verdict.kind or ("order",)
                 lines += [f"  {name}, order with {who}: {[one.payload for one in flow]}"
                           for who, flow in zip(("Mosquitto", "TernMQ"), flows)]
