@@ -8,11 +8,12 @@ namespace tern::routing {
 
 namespace {
 
-// An object's address fits into a word: 47 bits, of which the lowest three are 0.
+// An object's address fits into a word: 48 bits, of which the lowest three are 0. Linux uses 47 on
+// amd64 and up to 48 on arm64, and more only for a process that asks for it.
 void CheckAddress(const void* object) {
   const auto address = reinterpret_cast<std::uintptr_t>(object);
-  TERN_CHECK(address < std::uintptr_t{1} << 47 && address % 8 == 0,
-             "addresses have 47 bits and objects are aligned");
+  TERN_CHECK(address < std::uintptr_t{1} << 48 && address % 8 == 0,
+             "addresses have 48 bits and objects are aligned");
 }
 
 }  // namespace

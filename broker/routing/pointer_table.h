@@ -7,7 +7,7 @@
 // Shape. The top 12 bits of a hash choose one of 4096 parts, each an array of its own that is
 // replaced when it gets too full (or too empty), one at a time: growth of a table of ten million
 // entries takes a writer some ten microseconds now and then, and a reader nothing. An entry is one
-// word: 44 bits of pointer (to an object aligned to 8), and the 19 lowest bits of the hash, its
+// word: 45 bits of pointer (to an object aligned to 8), and the 18 lowest bits of the hash, its
 // tag. The tag alone says where in its part an entry belongs, so an array is rebuilt without a look
 // at the objects, which would be a cache miss each. Arrays are made of buckets of one cache line;
 // an entry is in its bucket or in the ones that follow.
@@ -113,7 +113,7 @@ class PointerTable {
   static constexpr std::uint64_t kEmpty = 0;
   static constexpr std::uint64_t kTombstone = 1;
   static constexpr std::uint64_t kLive = std::uint64_t{1} << 63;
-  static constexpr unsigned kTagBits = 19;
+  static constexpr unsigned kTagBits = 18;
   static constexpr unsigned kTagShift = 63 - kTagBits;
   // Tag and kLive: a word that is in use and has the tag that is looked for.
   static constexpr std::uint64_t kTagMask = ~std::uint64_t{0} << kTagShift;

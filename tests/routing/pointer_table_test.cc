@@ -44,6 +44,17 @@ TEST_F(PointerTableTest, KeepsApartObjectsWhoseHashesCollide) {
   EXPECT_EQ(table.size(), 0u);
 }
 
+// The heap is that high on arm64, but neither on amd64 nor under qemu-user.
+TEST_F(PointerTableTest, HoldsAddressesOf48Bits) {
+  constexpr std::uint64_t kHash = 0x123456789abcdef0U;
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): never dereferenced
+  void* const high = reinterpret_cast<void*>(std::uintptr_t{0xffff'ffff'fff8});
+  table.Insert(kHash, high);
+  EXPECT_EQ(table.Find(kHash, [](const void*) { return true; }), high);
+  table.Erase(kHash, high);
+  EXPECT_EQ(table.size(), 0U);
+}
+
 // Hashes from a small set in two parts, so that runs grow long, wrap around and are full of
 // tombstones.
 TEST_F(PointerTableTest, AgreesWithAMapUnderRandomChanges) {
