@@ -129,6 +129,9 @@ Index::Impl::~Impl() {
   }
 }
 
+// Every load that decides the result is an acquire, and every store that it can read is a release,
+// also where no pointer is published. A caller that reads Now() before and after therefore notices
+// when its match has seen a change that was made under a later stamp.
 void Index::Impl::Match(std::string_view topic, MatchBuffer& found) const {
   found.Clear();
   found.probes_ = 0;

@@ -24,10 +24,10 @@ namespace tern::routing {
 class SlotWord {
  public:
   void Set(Slot slot, Stamp birth) noexcept {
-    word_.store(std::uint64_t{birth.raw()} << 32 | slot.raw(), std::memory_order_relaxed);
+    word_.store(std::uint64_t{birth.raw()} << 32 | slot.raw(), std::memory_order_release);
   }
   [[nodiscard]] Slot slot() const noexcept {
-    return Slot(static_cast<std::uint32_t>(word_.load(std::memory_order_relaxed)));
+    return Slot(static_cast<std::uint32_t>(word_.load(std::memory_order_acquire)));
   }
   [[nodiscard]] Stamp birth() const noexcept {
     return Stamp(static_cast<std::uint32_t>(word_.load(std::memory_order_relaxed) >> 32));

@@ -104,8 +104,8 @@ void WildcardTrie::Match(std::string_view topic, MatchBuffer& found) const {
   states.push_back({&root_, 0});
   // [MQTT-4.7.2-1]: a leading wildcard does not match a topic that begins with "$".
   bool wildcards = topic.empty() || topic.front() != '$';
-  if (root_.children.load(std::memory_order_relaxed) == 0 &&
-      root_.plus.load(std::memory_order_relaxed) == nullptr) {
+  if (root_.children.load(std::memory_order_acquire) == 0 &&
+      root_.plus.load(std::memory_order_acquire) == nullptr) {
     // No filter but "#" has a wildcard, so no level has to be hashed.
     if (wildcards) Emit(root_.tail, found.slots_);
     return;
@@ -147,7 +147,7 @@ void WildcardTrie::Step(std::size_t at, bool last, bool wildcards, MatchBuffer& 
         follow(child, Join(state.path_hash, plus_hash_));
       }
     }
-    if (node->children.load(std::memory_order_relaxed) == 0) continue;
+    if (node->children.load(std::memory_order_acquire) == 0) continue;
     ++found.probes_;
     const std::uint64_t path = Join(state.path_hash, level.hash);
     if (const Node* child = FindChild(node, path, level.text); child != nullptr) {
@@ -244,7 +244,7 @@ WildcardTrie::Node* WildcardTrie::MakeChild(Node* parent, std::uint64_t path,
     parent->plus.store(node, std::memory_order_release);
   } else {
     parent->children.store(parent->children.load(std::memory_order_relaxed) + 1,
-                           std::memory_order_relaxed);
+                           std::memory_order_release);
   }
   ++nodes_;
   return node;
@@ -256,7 +256,7 @@ void WildcardTrie::UnlinkAndRetire(Node* node) {
     parent->plus.store(nullptr, std::memory_order_release);
   } else {
     parent->children.store(parent->children.load(std::memory_order_relaxed) - 1,
-                           std::memory_order_relaxed);
+                           std::memory_order_release);
   }
   table_.Erase(node->path_hash, node);
   limbo_.Retire(node, Node::Bytes(node->size));
