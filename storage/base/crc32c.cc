@@ -3,6 +3,10 @@
 #include <array>
 #include <cstring>
 
+#if defined(__aarch64__)
+#include <sys/auxv.h>
+#endif
+
 namespace tern {
 namespace crc32c_internal {
 namespace {
@@ -29,11 +33,16 @@ std::uint32_t ExtendPortably(std::uint32_t crc, std::span<const std::uint8_t> by
   return ~crc;
 }
 
-#if defined(__x86_64__)
 namespace {
 
-__attribute__((target("sse4.2"))) std::uint32_t ExtendBySse42(std::uint32_t crc,
-                                                              std::span<const std::uint8_t> bytes) {
+#if defined(__x86_64__)
+
+bool HasInstruction() {
+  return __builtin_cpu_supports("sse4.2") != 0;
+}
+
+__attribute__((target("sse4.2"))) std::uint32_t ExtendByInstruction(
+    std::uint32_t crc, std::span<const std::uint8_t> bytes) {
   const std::uint8_t* in = bytes.data();
   std::size_t left = bytes.size();
   std::uint64_t wide = ~crc;
@@ -47,17 +56,53 @@ __attribute__((target("sse4.2"))) std::uint32_t ExtendBySse42(std::uint32_t crc,
   return ~narrow;
 }
 
-}  // namespace
+#elif defined(__aarch64__) && defined(__AARCH64EL__)
+
+// The CRC instructions are optional in ARMv8.0.
+bool HasInstruction() {
+  return (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+}
+
+// Assembly, because older versions of clang offer the intrinsics only to a whole translation unit.
+std::uint32_t ExtendByInstruction(std::uint32_t crc, std::span<const std::uint8_t> bytes) {
+  const std::uint8_t* in = bytes.data();
+  std::size_t left = bytes.size();
+  crc = ~crc;
+  for (; left >= 8; left -= 8, in += 8) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, in, 8);
+    asm volatile(".arch_extension crc\n\tcrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
+  }
+  for (; left > 0; --left, ++in) {
+    asm volatile(".arch_extension crc\n\tcrc32cb %w0, %w0, %w1" : "+r"(crc) : "r"(*in));
+  }
+  return ~crc;
+}
+
+#else
+
+bool HasInstruction() {
+  return false;
+}
+
+std::uint32_t ExtendByInstruction(std::uint32_t crc, std::span<const std::uint8_t> bytes) {
+  return ExtendPortably(crc, bytes);
+}
+
 #endif
+
+}  // namespace
+
+bool UsesInstruction() {
+  static const bool has_instruction = HasInstruction();
+  return has_instruction;
+}
 
 }  // namespace crc32c_internal
 
 std::uint32_t ExtendCrc32c(std::uint32_t crc, std::span<const std::uint8_t> bytes) {
-#if defined(__x86_64__)
-  static const bool fast = __builtin_cpu_supports("sse4.2") != 0;
-  if (fast) return crc32c_internal::ExtendBySse42(crc, bytes);
-#endif
-  return crc32c_internal::ExtendPortably(crc, bytes);
+  return crc32c_internal::UsesInstruction() ? crc32c_internal::ExtendByInstruction(crc, bytes)
+                                            : crc32c_internal::ExtendPortably(crc, bytes);
 }
 
 }  // namespace tern

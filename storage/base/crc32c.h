@@ -19,6 +19,8 @@ namespace tern {
 namespace crc32c_internal {
 // Without the instruction; for tests to compare with.
 [[nodiscard]] std::uint32_t ExtendPortably(std::uint32_t crc, std::span<const std::uint8_t> bytes);
+// Whether ExtendCrc32c() uses the instruction on this processor.
+[[nodiscard]] bool UsesInstruction();
 }  // namespace crc32c_internal
 
 }  // namespace tern

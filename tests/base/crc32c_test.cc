@@ -1,6 +1,7 @@
 #include "storage/base/crc32c.h"
 
 #include <gtest/gtest.h>
+#include <sys/auxv.h>
 
 #include <array>
 #include <random>
@@ -34,6 +35,18 @@ TEST(Crc32c, IsTheSameInPiecesAndWithoutTheInstruction) {
     const std::size_t cut = size == 0 ? 0 : random() % size;
     EXPECT_EQ(ExtendCrc32c(Crc32c(all.first(cut)), all.subspan(cut)), whole) << size;
   }
+}
+
+// Where this passes, the previous case has compared the instruction with the table.
+TEST(Crc32c, UsesTheInstructionOfTheProcessor) {
+  bool has_instruction = false;
+#if defined(__x86_64__)
+  has_instruction = __builtin_cpu_supports("sse4.2") != 0;
+#elif defined(__aarch64__)
+  has_instruction = (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+#endif
+  ASSERT_EQ(crc32c_internal::UsesInstruction(), has_instruction);
+  if (!has_instruction) GTEST_SKIP() << "this processor has no CRC-32C instruction";
 }
 
 TEST(Crc32c, NoticesEverySingleBit) {
