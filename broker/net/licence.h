@@ -26,12 +26,13 @@ class Licence {
 
   [[nodiscard]] std::uint64_t NowMs() const noexcept { return clock_ms_(); }
 
-  // Good before this time; 0: not now.
+  // Good before this time; 0: not now. A reader that sees the lease also sees what the writer
+  // published before it, such as the current users and bans.
   void SetUntil(std::uint64_t until_ms) noexcept {
-    until_ms_.store(until_ms, std::memory_order_relaxed);
+    until_ms_.store(until_ms, std::memory_order_release);
   }
   [[nodiscard]] std::uint64_t until_ms() const noexcept {
-    return until_ms_.load(std::memory_order_relaxed);
+    return until_ms_.load(std::memory_order_acquire);
   }
   [[nodiscard]] bool Good() const noexcept { return NowMs() < until_ms(); }
 

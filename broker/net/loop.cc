@@ -106,7 +106,7 @@ std::span<const epoll_event> Loop::Wait(int timeout_ms) {
   // A guest that has begun a turn ends it first.
   Turner turner = Turner::kNobody;
   while (!turner_.compare_exchange_strong(turner, Turner::kHomeThread, std::memory_order_acquire)) {
-    turner_.wait(turner, std::memory_order_relaxed);
+    turner_.wait(turner);
     turner = Turner::kNobody;
   }
   BeginTurns();
@@ -136,7 +136,9 @@ void Loop::BeginTurns() {
 
 void Loop::LeaveTurns() {
   for (TurnHook* hook : hooks_) hook->BeforeSleep();
-  turner_.store(Turner::kNobody, std::memory_order_release);
+  // Sequentially consistent: libstdc++'s notify_one() then loads its count of waiters, and must not
+  // do so before a waiter can see this store.
+  turner_.store(Turner::kNobody);
 }
 
 void Loop::RunTurn(int max_wait_ms) {

@@ -178,8 +178,9 @@ void Host::Wake() {
 }
 
 void Host::Receive(std::uint64_t now_ms) {
-  // First: what comes from now on asks for the next turn.
-  woken_.store(false);
+  // First: what comes from now on asks for the next turn. An exchange, so that this turn sees the
+  // writes of every thread whose Wake() found the flag set and therefore woke nobody.
+  woken_.exchange(false);
   proposal_waits_ = false;
   SetTime(now_ms);
   if (failed_) return;
