@@ -1,5 +1,6 @@
 #include "tools/ternbench/loop.h"
 
+#include <poll.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
@@ -45,8 +46,13 @@ void Loop::Wait(std::uint64_t timeout_ns) {
   timeout.tv_sec = static_cast<time_t>(timeout_ns / kSecond);
   timeout.tv_nsec = static_cast<long>(timeout_ns % kSecond);
   if (!pump_.empty() || !flush_.empty()) timeout = {};
-  const int ready =
-      epoll_pwait2(epoll_, events.data(), static_cast<int>(events.size()), &timeout, nullptr);
+  const int capacity = static_cast<int>(events.size());
+  int ready = epoll_pwait2(epoll_, events.data(), capacity, &timeout, nullptr);
+  if (ready < 0 && errno == ENOSYS) {  // before Linux 5.11, and under qemu-user
+    pollfd readable{epoll_, POLLIN, 0};
+    ppoll(&readable, 1, &timeout, nullptr);
+    ready = epoll_wait(epoll_, events.data(), capacity, 0);
+  }
   Tick();
   for (int i = 0; i < ready; ++i) {
     static_cast<Connection*>(events[i].data.ptr)->OnEvents(events[i].events);

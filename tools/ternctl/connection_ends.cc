@@ -44,8 +44,10 @@ bool ConnectionEnds::MatchesOtherClient(std::string_view filter, std::string_vie
        ++at) {
     if (at->second != client_id && mqtt::Matches(filter, at->first)) return true;
     // Topics that continue the prefix's last level, as a/10 does a/1, sort behind those below it.
-    if (at->first.size() > prefix.size() && !prefix.empty() && at->first[prefix.size()] > '/')
+    if (at->first.size() > prefix.size() && !prefix.empty() &&
+        static_cast<unsigned char>(at->first[prefix.size()]) > '/') {
       break;
+    }
     if (++compared == kComparedTopicsMax) return true;
   }
   return false;
