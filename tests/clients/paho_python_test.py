@@ -33,7 +33,7 @@ class Paho:
         self.version, self.port = version, port
         self.client_id = client_id or unique("paho")[:23]
         options = {} if version == 5 else {"clean_session": clean}
-        self.client = mqtt.Client(self.client_id, protocol=version, transport=transport, **options)
+        self.client = mqtt.Client(client_id=self.client_id, protocol=version, transport=transport, **options)
         if transport == "websockets":
             self.client.ws_set_options(path="/mqtt")
         if authority:

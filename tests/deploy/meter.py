@@ -18,7 +18,7 @@ class Client:
     def __init__(self, identifier, ready, clean):
         self.ready = ready
         self.connects = 0
-        self.client = mqtt.Client(identifier, clean_session=clean)
+        self.client = mqtt.Client(client_id=identifier, clean_session=clean)
         self.client.reconnect_delay_set(0.05, 0.2)
         self.client.on_connect = self._connected
 

@@ -68,7 +68,7 @@ class Fahrenheit(BrokerTest):
             subscriber.expect_publish("10.0", properties=properties)
 
 
-@unittest.skipUnless(POSTGRES.exists(), "not installed: postgresql-15")
+@unittest.skipUnless(POSTGRES.exists(), "not installed: postgresql")
 class Postgres(BrokerTest):
     ROWS = [("", "*", "alice", "any", '[{"pattern": "u/%u/%c"}, {"pattern": "%m/m"}]', '[{"pattern": "u/%u/#"}]'),
             ("", "special", "alice", "own", '[{"pattern": "s", "max_qos": 2, "allowed_retain": true}]', "null"),

@@ -179,7 +179,7 @@ class LongTopics(BrokerTest):
         import paho.mqtt.client as mqtt
         topic = "p" * 65535
         got, ready = [], []
-        client = mqtt.Client("long-topic-paho")
+        client = mqtt.Client(client_id="long-topic-paho")
         client.on_message = lambda c, u, message: got.append((len(message.topic), message.payload))
         client.on_connect = lambda c, u, flags, code: c.subscribe(topic, 1)
         client.on_subscribe = lambda c, u, packet_id, granted: ready.append(granted)

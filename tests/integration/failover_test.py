@@ -56,7 +56,7 @@ class Connected:
     def __init__(self, port, on_message=None, topic=None):
         self.connections, self.present = 0, []
         self._topic, self._subscribed = topic, threading.Event()
-        self.client = paho.Client(unique("failover"), clean_session=False)
+        self.client = paho.Client(client_id=unique("failover"), clean_session=False)
         self.client.reconnect_delay_set(0.05, 0.2)
         self.client.max_queued_messages_set(0)
         self.client.on_connect = self._on_connect

@@ -51,7 +51,7 @@ class OneNode(OwnBrokerTest):
         broker = self.start()
         watcher = watch(broker.port)
         for number in range(20):
-            script = paho.Client(f"script-{number}")
+            script = paho.Client(client_id=f"script-{number}")
             script.connect("127.0.0.1", broker.port)
             script.publish("t/state", str(number), qos=1, retain=True)
             script.disconnect()

@@ -295,7 +295,7 @@ class Soak(OwnBrokerTest):
         """A paho client with its own thread that keeps an account."""
         import paho.mqtt.client as mqtt
         account = Account(f"paho-{number}")
-        client = mqtt.Client(unique("soak-paho"), protocol=4 + number % 2)
+        client = mqtt.Client(client_id=unique("soak-paho"), protocol=4 + number % 2)
         ready = threading.Event()
         client.on_connect = lambda c, *_: c.subscribe(f"{self.stem}/+/+", 2)
         client.on_subscribe = lambda *_: ready.set()

@@ -186,7 +186,7 @@ class RealClients(TlsTest):
         broker.await_lines("INFO  serving ")
         port = int(re.search(r"listening type=wss address=127.0.0.1:(\d+)", broker.log()).group(1))
         limits = []
-        client = paho.Client(unique("paho"), protocol=paho.MQTTv5, transport="websockets")
+        client = paho.Client(client_id=unique("paho"), protocol=paho.MQTTv5, transport="websockets")
         client.ws_set_options(path="/")
         client.tls_set(ca_certs=self.authority.cert)
         client.on_connect = lambda _client, _data, _flags, _reason, properties: limits.append(properties.MaximumPacketSize)
