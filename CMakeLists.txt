@@ -1,19 +1,24 @@
 cmake_minimum_required(VERSION 3.25)
 project(ternmq VERSION 0.8.0 LANGUAGES C CXX)
 
+if(NOT CMAKE_SIZEOF_VOID_P EQUAL 8)
+  message(FATAL_ERROR "TernMQ needs a 64-bit system (amd64 or arm64), and this compiler builds 32-bit programs.")
+endif()
+
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 # Assertions of ours (TERN_CHECK) do not depend on NDEBUG.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
 
 set(TERN_SANITIZE "" CACHE STRING "Value of -fsanitize for all targets; empty for none")
 option(TERN_FUZZ "Build the libFuzzer targets (clang only)" OFF)
-option(TERN_WERROR "Treat compiler warnings as errors" ON)
+option(TERN_WERROR "Treat compiler warnings as errors" OFF)
 option(TERN_COVERAGE "Instrument for gcov" OFF)
-option(TERN_PRECOMPILE_HEADERS "Use precompiled headers for test code and sanitizer builds" OFF)
+option(TERN_PRECOMPILE_HEADERS "Use precompiled headers" OFF)
 option(TERN_SHORT_SUITES "Under sanitizers, build and run only the unit tests that CI has time for" OFF)
 option(TERN_BUILD_ONCE "Leave to the asan suite the test programs that it builds too, and omit the benchmarks" OFF)
 option(TERN_SUITES "Have the sanitizer and fuzzing suites as tests of this build" OFF)
@@ -67,6 +72,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
     target_compile_options(tern_options INTERFACE -mstringop-strategy=libcall)
   endif()
+  # Its garbage collector takes a tenth of the compile time. Where memory permits, it first runs at 1.2 GiB.
+  cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+  if(memory_mib GREATER 6000)
+    target_compile_options(tern_options INTERFACE --param=ggc-min-heapsize=614400)
+  endif()
 endif()
 
 find_package(Threads REQUIRED)
@@ -103,13 +113,8 @@ add_subdirectory(broker)
 add_subdirectory(tools)
 add_subdirectory(deploy/package)
 
-# A message passes hundreds of small functions in these libraries, so inlining them is worth the build time.
-# Their loops are short, and vectorising them only adds code.
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT TERN_SANITIZE)
-  foreach(library journal raft group wire mqtt net session replica shard leader office)
-    target_compile_options(tern_${library} PRIVATE -O3 -fno-tree-vectorize -fPIE -fno-plt
-      --param=inline-unit-growth=300 --param=max-inline-insns-auto=100 --param=large-function-growth=400)
-  endforeach()
+  include(tools/cmake/optimisation.cmake)
 endif()
 
 if(BUILD_TESTING)
@@ -130,9 +135,9 @@ if(BUILD_TESTING)
   else()
     include(GoogleTest)
     add_subdirectory(tests)
-    if(TERN_PRECOMPILE_HEADERS)
-      include(tests/support/precompiled_headers.cmake)
-      tern_use_precompiled_headers(${PROJECT_SOURCE_DIR})
-    endif()
   endif()
+endif()
+
+if(TERN_PRECOMPILE_HEADERS)
+  include(tools/cmake/precompiled_headers.cmake)
 endif()

@@ -1,5 +1,9 @@
 # Messages between nodes, and the admin service, as generated C++: include "ternmq/link/v1/link.pb.h".
-find_package(Protobuf REQUIRED)
+# Since version 22, only Protobuf's own package file names the libraries that it needs. Debian ships none.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)
+  find_package(Protobuf REQUIRED)
+endif()
 
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${generated})
@@ -24,11 +28,13 @@ protobuf_generate(TARGET tern_proto LANGUAGE cpp PROTOC_OUT_DIR ${generated}
 # What protoc writes has the same private names in every file.
 set_target_properties(tern_proto PROPERTIES UNITY_BUILD OFF)
 target_include_directories(tern_proto SYSTEM PUBLIC ${generated})
-target_link_libraries(tern_proto PUBLIC protobuf::libprotobuf)
+target_link_libraries(tern_proto PUBLIC protobuf::libprotobuf PRIVATE tern_options)
+target_compile_options(tern_proto PRIVATE -w)
 
 # A library of its own, so that only the gRPC hook backend waits for it.
 add_library(tern_hook_proto STATIC ternmq/hook/v1/hook.proto)
 protobuf_generate(TARGET tern_hook_proto LANGUAGE cpp PROTOC_OUT_DIR ${generated}
   IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})
 target_include_directories(tern_hook_proto SYSTEM PUBLIC ${generated})
-target_link_libraries(tern_hook_proto PUBLIC protobuf::libprotobuf)
+target_link_libraries(tern_hook_proto PUBLIC protobuf::libprotobuf PRIVATE tern_options)
+target_compile_options(tern_hook_proto PRIVATE -w)

@@ -177,7 +177,7 @@ if(TERN_BUILD_ONCE)
 endif()
 
 # The simulators spend their time in the broker's libraries, so their own code gains little from -O2.
-if(NOT TERN_SANITIZE AND NOT TERN_COVERAGE AND CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo)
+if(NOT TERN_SANITIZE AND NOT TERN_COVERAGE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
   foreach(simulator cluster_sim cluster_sim_lib mqtt_sim_lib)
     target_compile_options(${simulator} PRIVATE -O1)
   endforeach()
