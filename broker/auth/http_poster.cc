@@ -6,6 +6,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include "broker/net/system_cas.h"
+
 namespace tern::auth {
 namespace {
 
@@ -199,6 +201,8 @@ void HttpPoster::ConfigureTls(Transfer& transfer) const {
     // Otherwise libcurl also trusts the system's directory of CAs.
     curl_easy_setopt(easy, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
     curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+  } else if (static const char* const system_cas = FindSystemCaFile(); system_cas != nullptr) {
+    curl_easy_setopt(easy, CURLOPT_CAINFO, system_cas);
   }
   if (!options_.cert.empty()) {
     curl_easy_setopt(easy, CURLOPT_SSLCERT, options_.cert.c_str());

@@ -11,6 +11,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include "broker/net/system_cas.h"
+
 namespace tern::ctl {
 namespace {
 
@@ -136,7 +138,8 @@ void HttpClient::ConfigureTls(const Endpoint& endpoint) {
   // Without the default directory, --ca-file is the only trust anchor. libcurl then also caches the
   // CA store, which matters to a backup with its many requests.
   curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
-  if (!options_.ca_file.empty()) curl_easy_setopt(curl, CURLOPT_CAINFO, options_.ca_file.c_str());
+  const char* cas = options_.ca_file.empty() ? FindSystemCaFile() : options_.ca_file.c_str();
+  if (cas != nullptr) curl_easy_setopt(curl, CURLOPT_CAINFO, cas);
   if (!options_.cert_file.empty()) {
     curl_easy_setopt(curl, CURLOPT_SSLCERT, options_.cert_file.c_str());
   }

@@ -1,9 +1,13 @@
 #include "broker/net/tls/connector.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 
+#include "broker/net/system_cas.h"
 #include "broker/net/tls/context_defaults.h"
 #include "broker/net/tls/handshake_result.h"
 #include "broker/net/tls/pem.h"
@@ -58,6 +62,15 @@ int ExtractAlert(unsigned long error) {
   return ERR_GET_REASON(error) - SSL_AD_REASON_OFFSET;
 }
 
+bool LoadSystemCas(SSL_CTX* context) {
+  const bool has_default = std::getenv(X509_get_default_cert_file_env()) != nullptr ||
+                           ::access(X509_get_default_cert_file(), F_OK) == 0;
+  const char* bundle = has_default ? nullptr : FindSystemCaFile();
+  // As with OpenSSL's own default, a bundle that is empty or invalid only fails the handshakes.
+  if (bundle != nullptr) SSL_CTX_load_verify_file(context, bundle);
+  return SSL_CTX_set_default_verify_paths(context) == 1;
+}
+
 }  // namespace
 
 std::string ExplainRemoteAlert(unsigned long error) {
@@ -82,8 +95,7 @@ std::shared_ptr<const Connector> Connector::Load(const ConnectorOptions& options
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   SSL_CTX_set_app_data(context, connector.get());
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, &CheckNameMismatch);
-  if (options.ca.empty() && !connector->uses_psk() &&
-      SSL_CTX_set_default_verify_paths(context) != 1) {
+  if (options.ca.empty() && !connector->uses_psk() && !LoadSystemCas(context)) {
     problems.push_back({"ca", "is not set, and the system's CAs cannot be loaded: " + TakeError()});
   }
   connector->SetServerName(problems);
