@@ -25,6 +25,8 @@ hang for a while; `everything`, all of these.
 
 --upgrade-from PROGRAM starts the cluster with an older ternmq; its only fault is a rolling upgrade (upgrade.py).
 
+--mixed-with PROGRAM runs every second node with another ternmq, and goes on until each node has been killed.
+
 --seconds ends the killing earlier or, with --kills 0, is the length of an undisturbed run. --acts N does that
 N times to the same nodes, each time with new clients that are judged by themselves, so a run can last as long
 as one likes. The seed is
@@ -142,6 +144,8 @@ class Run:
             self.cluster = Cluster(self.world, options.cluster, settings, program, bool(faults.OF_NETWORK & set(options.fault)),
                                    self._disk, later)
             self.world.nodes = self.cluster.nodes
+            for node in self.cluster.nodes[1::2] if options.mixed_with else ():
+                node.process.program = options.mixed_with
             if "clock" in options.fault:
                 self.cluster.give_clocks(options.clock_library)
         else:
@@ -242,7 +246,12 @@ class Run:
         else:
             killer = Killer(world, world.nodes[0], options)
         end = world.now() + options.seconds if options.seconds else float("inf")
-        while killer.busy or ((killer.count < options.kills or not options.kills) and world.now() < end):
+
+        def wants_more():
+            is_node_spared = options.mixed_with and not all(node.kills for node in world.nodes)
+            return killer.count < options.kills or not options.kills or is_node_spared
+
+        while killer.busy or (wants_more() and world.now() < end):
             self._turn()
             if options.kills:
                 killer.act(world.now())
@@ -336,6 +345,7 @@ def arguments():
     parser.add_argument("--cluster", type=int, default=0, metavar="NODES", help="run several nodes that are one broker")
     parser.add_argument("--fault", default="kill,leader,pause", help=", ".join(faults.KINDS) + ", several with commas, or everything")
     parser.add_argument("--upgrade-from", type=os.path.abspath, metavar="PROGRAM", help="the older ternmq to upgrade")
+    parser.add_argument("--mixed-with", type=os.path.abspath, metavar="PROGRAM", help="the ternmq of every second node")
     parser.add_argument("--haproxy", action="store_true", help="all clients of the cluster go through HAProxy")
     parser.add_argument("--hook", action="store_true", help="intercept the load with a service that is killed and paused too")
     parser.add_argument("--load", type=float, default=1.0, help="factor for what is published: 1 is 500 messages a second")
@@ -358,6 +368,8 @@ def arguments():
         if not options.cluster or options.acts != 1 or not os.access(options.upgrade_from, os.X_OK):
             parser.error("--upgrade-from needs an executable program, --cluster, and a single act")
         options.kills, options.seconds = 1, 0
+    if options.mixed_with and not ("kill" in options.fault and os.access(options.mixed_with, os.X_OK)):
+        parser.error("--mixed-with needs an executable program, --cluster, and the fault kill")
     if not options.kills and not options.seconds:
         options.seconds = 10
     if options.seed is None:
