@@ -25,7 +25,7 @@ tern_install_output(share/man/man1/ternctl.1.gz gzip -9nc "${tern_source}/tools/
 tern_install_output(share/man/man1/ternmq.1.gz gzip -9nc "${tern_source}/broker/node/ternmq.1")
 tern_install_output(share/man/man8/ternmq-replace-mosquitto.8.gz
   gzip -9nc "${tern_source}/deploy/systemd/ternmq-replace-mosquitto.8")
-tern_install_output(share/bash-completion/completions/ternctl "${tern_ternctl}" completion bash)
+tern_install_output(share/bash-completion/completions/ternctl ${tern_emulator} "${tern_ternctl}" completion bash)
 tern_install_output(share/doc/ternmq/changelog.gz gzip -9nc "${tern_source}/deploy/docs/changelog.md")
 
 # The manual is README.md and every file that links lead to from there, in the layout of the source, so that all links work.

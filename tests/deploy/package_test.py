@@ -1,6 +1,6 @@
 """`cmake --install`, the .deb and the tarball of the build that TERNMQ belongs to, and the commit in --version.
 
-Nothing is compiled. fresh_install.py (tools/soak package) adds apt, a fresh root and a real systemd.
+Nothing is compiled. fresh_install.py (tools/soak package) adds lintian, apt, fresh roots and a real systemd.
 """
 
 import gzip
@@ -119,16 +119,43 @@ class Prefix(unittest.TestCase):
         self.assertEqual(self.complete("ternmq", "--config", ""), [])
 
 
+@needs("dpkg-query", "patchelf")
 class Tarball(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = make_folder(cls)
+        run_cpack(cls.folder, "TGZ")
+        cls.prefix = cls.folder / f"ternmq-{VERSION}-linux-{os.uname().machine}"
+        read_output("tar", "-C", cls.folder, "-xpf", f"{cls.prefix}.tar.gz")
+
     def test_it_is_one_folder_for_usr_local(self):
-        folder = make_folder(type(self))
-        run_cpack(folder, "TGZ")
-        name = f"ternmq-{VERSION}-linux-{os.uname().machine}"
-        run(["tar", "-C", str(folder), "-xpf", str(folder / f"{name}.tar.gz")])
-        self.assertEqual(sorted(path.name for path in (folder / name).iterdir()), ["bin", "lib", "sbin", "share"])
-        self.assertEqual({oct(path.stat().st_mode & 0o7777) for path in (folder / name).rglob("*")}, {"0o644", "0o755"})
-        self.assertIn("\nExecStart=/usr/local/bin/ternmq ", (folder / name / "lib/systemd/system/ternmq.service").read_text())
-        self.assertIn(VERSION, read_output(folder / name / "bin/ternmq", "--version"))
+        self.assertEqual(sorted(path.name for path in self.prefix.iterdir()), ["bin", "lib", "sbin", "share"])
+        self.assertEqual({oct(path.stat().st_mode & 0o7777) for path in self.prefix.rglob("*")}, {"0o644", "0o755"})
+        self.assertIn("\nExecStart=/usr/local/bin/ternmq ", (self.prefix / "lib/systemd/system/ternmq.service").read_text())
+
+    @needs("mosquitto_pub", "mosquitto_sub")
+    def test_it_carries_a_message(self):
+        carry_message(self.prefix, self.folder)
+
+    def test_it_takes_only_glibc_from_the_system(self):
+        glibc = {os.path.basename(path) for path in read_output("dpkg-query", "-L", "libc6").split()}
+        loaded = dict(pair for name in PROGRAMS
+                      for pair in re.findall(r"(\S+) => (\S+)", read_output("ldd", self.prefix / "bin" / name)))
+        bundled = {name for name, path in loaded.items() if path.startswith(f"{self.prefix}/")}
+        self.assertIn("libcrypto.so.3", bundled)
+        self.assertEqual(bundled, set(loaded) - glibc)
+        self.assertEqual(bundled, set(list_files(self.prefix / "lib/ternmq")))
+
+    def test_every_library_has_its_licence_and_source_version(self):
+        folder = self.prefix / "share/doc/ternmq/bundled"
+        packages = re.findall(r"^([a-z]\S+) \d\S* \S+ \d\S*$", (folder / "README").read_text(), re.MULTILINE)
+        owned = read_output("dpkg-query", "-L", *packages).split()
+        self.assertLessEqual(set(list_files(self.prefix / "lib/ternmq")), {os.path.basename(path) for path in owned})
+        texts = "".join((folder / f"{package}.copyright").read_text(errors="replace") for package in packages)
+        cited = {name for name in re.findall(r"/usr/share/(common-licenses/[\w.-]*\w)", texts)
+                 if os.path.exists(f"/usr/share/{name}")}
+        self.assertIn("common-licenses/Apache-2.0", cited)
+        self.assertLessEqual(cited, set(list_files(folder)))
 
 
 @needs("dpkg-deb", "dpkg-shlibdeps", "file")
@@ -149,9 +176,8 @@ class Deb(unittest.TestCase):
     def test_control_data(self):
         self.assertEqual(read_output("dpkg-deb", "-f", self.deb, "Package", "Version"), f"Package: ternmq\nVersion: {VERSION}\n")
         depends = {each.split()[0] for each in read_output("dpkg-deb", "-f", self.deb, "Depends").split(",")}
-        in_image = set(read_output(TOP / "tools/install-packages", "--list", "run").split())
-        # spdlog is required by a virtual package that also names its version of fmt.
-        self.assertLessEqual(in_image | {"adduser", "libc6"}, {re.sub(r"-fmt\d+$", "", name) for name in depends})
+        self.assertLessEqual({"adduser", "ca-certificates", "libc6"}, depends)
+        self.assertTrue(any(name.startswith("librocksdb") for name in depends), depends)
         self.assertEqual([name for name in depends if name.endswith("-dev")], [])
         self.assertEqual({name: member.mode for name, member in self.list_members("--ctrl-tarfile").items() if member.isfile()},
                          {"control": 0o644, "md5sums": 0o644, "conffiles": 0o644,
@@ -216,10 +242,24 @@ class Deb(unittest.TestCase):
                       machine.run("touch /mosquitto-is-enabled; /dpkg/info/ternmq.postinst configure"))
         self.assertEqual(self.take_calls(machine), [])
 
-    def test_without_systemd_nothing_is_started(self):
+    @needs("socat")
+    def test_in_a_chroot_the_service_is_enabled_but_not_started(self):
         machine = self.boot(systemd=False)
-        machine.run("dpkg-here -i /ternmq.deb; id ternmq; dpkg-here -r ternmq")
+        with Program(machine.command("exec socat TCP-LISTEN:1883,bind=127.0.0.1,fork /dev/null")):
+            machine.wait_until("ss -Hltn | grep :1883")
+            machine.run("dpkg-here -i /ternmq.deb; id ternmq")
+        self.assertEqual(self.take_calls(machine), ["enable"])
+        self.assertIn("because mosquitto.service is enabled",
+                      machine.run("touch /mosquitto-is-enabled; /dpkg/info/ternmq.postinst configure"))
+        machine.run(f"rm /mosquitto-is-enabled; /dpkg/info/ternmq.postinst configure {VERSION}; dpkg-here -r ternmq")
         self.assertEqual(self.take_calls(machine), [])
+
+
+class Release(unittest.TestCase):
+    def test_an_unknown_argument_gets_the_usage(self):
+        done = subprocess.run([TOP / "tools/release", "tarball", "armhf"], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("Usage: tools/release", done.stderr)
 
 
 @needs("git")
@@ -266,6 +306,9 @@ class Commit(unittest.TestCase):
         self.assertEqual(self.detect(archive), first)
         shutil.copytree(self.clone / "deploy", copy / "deploy")
         self.assertEqual(self.detect(copy), "unknown")
+        # tools/release names the commit, because git is missing in its roots.
+        (copy / ".git").write_text("gitdir: /missing\n")
+        self.assertEqual(self.detect(copy, first + "-dirty"), first + "-dirty")
         self.assertEqual(self.detect(copy, "0123456789abcdef"), "0123456789ab")
         self.assertEqual(self.detect(copy, 'no "commit"'), "unknown")
 

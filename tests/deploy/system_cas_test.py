@@ -47,10 +47,12 @@ class SystemCas(fail_closed_test.FailClosedTest):
         hook = self.enterContext(HookService("--only", "pass", "--tls", self.cert, self.key, self.ca.cert,
                                              address=f"127.0.0.1:{free_port()}")).start()
         admin = f"127.0.0.1:{free_port()}"
-        self.start({"admin.http": admin, "admin.tls.cert": self.cert, "admin.tls.key": self.key}, ready=False).await_lines("serving ")
+        node = self.start({"admin.http": admin, "admin.tls.cert": self.cert, "admin.tls.key": self.key}, ready=False)
+        node.await_lines("serving ")
         broker = self.start({
             "auth.http.url": service, "auth.allow_anonymous": True,
-            "bridges": [{"name": "b", "addresses": [f"mqtts://localhost:{remote.port}"], "topics": [{"filter": "a", "direction": "out"}]}],
+            "bridges": [{"name": "b", "addresses": [f"mqtts://localhost:{remote.port}"],
+                         "topics": [{"filter": "a", "direction": "out"}]}],
             "hooks": [{"name": "h", "grpc": hook.address, "timeout": "25s", "intercept": {"topics": ["hooked"]},
                        "tls": {"cert": self.cert, "key": self.key}}]}, program=launchers["ternmq"])
 
@@ -61,7 +63,8 @@ class SystemCas(fail_closed_test.FailClosedTest):
             reached["auth"] = client.expect(CONNACK).reason == 0
         with RawClient(broker.port, deadline_s=30) as client:
             reached["hook"] = client.publish_acked("hooked", b"x").reason < 0x80
-        wait_for(lambda: "bridge connected" in broker.log() or "the system's CAs were used" in broker.log(), "the bridge to dial", 30)
+        wait_for(lambda: "bridge connected" in broker.log() or "the system's CAs were used" in broker.log(),
+                 "the bridge to dial", 30)
         reached["bridge"] = "bridge connected" in broker.log()
         return {name for name, success in reached.items() if success}
 
