@@ -1,4 +1,4 @@
-# The image of TernMQ: Debian slim, the run-time packages of tools/packages.txt, and what `cmake --install` installs.
+# The image of TernMQ: Debian slim with the Debian package installed.
 #
 #   docker build -f deploy/container/Dockerfile --build-arg TERN_COMMIT="$(git rev-parse HEAD)" -t ternmq .
 #   docker run --read-only -v ternmq:/var/lib/ternmq -v ./ternmq.yaml:/etc/ternmq/ternmq.yaml:ro -p 1883:1883 ternmq
@@ -9,30 +9,31 @@ ARG BASE=debian:bookworm-slim
 FROM ${BASE} AS build
 # The packages alone first: they change less often than the source.
 COPY tools/packages.txt tools/install-packages /source/tools/
-RUN /source/tools/install-packages build
+RUN /source/tools/install-packages build package
 COPY . /source
 WORKDIR /source
 ENV CCACHE_DIR=/var/cache/ccache
 # What --version names. The build context has no .git.
 ARG TERN_COMMIT=
-RUN . tools/build-environment \
- && cmake --preset release -DBUILD_TESTING=OFF \
- && cmake --build --preset release -j "$jobs" --target ternmq ternctl ternbench \
- && DESTDIR=/out cmake --install build/release --prefix /usr \
- && strip --strip-debug /out/usr/bin/*
+RUN tools/package -G DEB
+
+# tools/release replaces this stage with the package that it has built, so that nothing is compiled.
+FROM scratch AS package
+COPY --from=build /source/build/packages/ /
 
 FROM ${BASE}
-COPY tools/packages.txt tools/install-packages /tmp/tools/
-RUN /tmp/tools/install-packages run \
- && rm -rf /tmp/tools /var/lib/apt/lists/* /var/cache/apt/*.bin /var/log/* \
- && groupadd --system --gid 10001 ternmq \
+COPY --from=package /*.deb /tmp/ternmq.deb
+# The package keeps a user that exists. Its empty password file would hide that a mount is missing.
+RUN groupadd --system --gid 10001 ternmq \
  && useradd --system --uid 10001 --gid 10001 --home-dir /var/lib/ternmq --shell /usr/sbin/nologin ternmq \
- && install -d -o 10001 -g 10001 -m 0700 /var/lib/ternmq
-COPY --from=build /out/usr /usr
+ && apt-get -q update \
+ && DEBIAN_FRONTEND=noninteractive apt-get -q -y install /tmp/ternmq.deb --no-install-recommends \
+      -o 'Dpkg::Options::=--path-include=/usr/share/doc/ternmq/*' \
+ && rm -rf /tmp/ternmq.deb /etc/ternmq/* /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/apt/archives/*.deb /var/log/*
 COPY deploy/container/ternmq.yaml /etc/ternmq/ternmq.yaml
 LABEL org.opencontainers.image.title="TernMQ" \
       org.opencontainers.image.description="MQTT broker for MQTT 3.1, 3.1.1 and 5.0" \
-      org.opencontainers.image.licenses="Apache-2.0 AND MIT"
+      org.opencontainers.image.licenses="Apache-2.0 AND MIT AND BSD-3-Clause"
 # By number, so that Kubernetes can see that it is not root.
 USER 10001:10001
 WORKDIR /var/lib/ternmq

@@ -138,46 +138,6 @@ class Prepare(FolderTest):
         self.prepare(expect=2)
 
 
-@needs("dpkg-query", "ldd")
-@unittest.skipIf("asan" in broker_program() or "tsan" in broker_program(), "a sanitizer build links more")
-class RunTimePackages(unittest.TestCase):
-    """What the image installs is enough for the programs that it holds."""
-
-    @staticmethod
-    def with_dependencies(packages):
-        """The packages and all that they depend on, first alternatives and installed ones alike."""
-        depends = {}
-        text = run(["dpkg-query", "-W", "-f", "${Package}\t${Pre-Depends}, ${Depends}\n"]).decode()
-        for line in text.splitlines():
-            name, _, needed = line.partition("\t")
-            depends[name] = set(re.findall(r"(?:^|[,|])\s*([a-z0-9][a-z0-9+.-]+)", needed))
-        found, rest = set(), list(packages)
-        while rest:
-            name = rest.pop()
-            if name not in found:
-                found.add(name)
-                rest += depends.get(name, ())
-        return found
-
-    def test_every_library_of_the_programs_is_in_them(self):
-        packages = run([str(HERE.parents[1] / "tools/install-packages"), "--list", "run"]).decode().split()
-        covered = self.with_dependencies(packages)
-        self.assertIn("libc6", covered)
-        installed = run(["dpkg-query", "-S", "*.so*"]).decode()  # Each pattern costs a pass over all files.
-        for program in (broker_program(), TERNCTL):
-            libraries = set(re.findall(r"^\s+(\S+) => /", run(["ldd", program]).decode(), re.MULTILINE))
-            self.assertIn("libcrypto.so.3", libraries)
-            owners = {}  # A library that no package owns is not Debian's, and not here to be judged.
-            for line in installed.splitlines():
-                package, _, path = line.rpartition(": ")
-                if os.path.basename(path) not in libraries:
-                    continue
-                owners.setdefault(os.path.basename(path), set()).update(one.partition(":")[0] for one in package.split(", "))
-            self.assertGreater(len(owners), 10)
-            missing = {name: sorted(have) for name, have in owners.items() if not have & covered}
-            self.assertEqual(missing, {}, f"{program} needs more than [run] of tools/packages.txt")
-
-
 @unittest.skipIf(HAPROXY is None, "not installed: haproxy")
 @needs("mosquitto_sub", "mosquitto_pub")
 class Compose(FolderTest):

@@ -1,8 +1,9 @@
 """The container image: built from the Dockerfile, and run as it is meant to be run.
 
 It builds the broker anew, so it is asked for: TERNMQ_BASE_IMAGE names the base (debian:bookworm-slim), which must be in
-podman's store, because nothing is pulled; or TERNMQ_IMAGE names an image that was built before. Needs root, buildah,
-podman and runc. Whatever is missing, the test is skipped and says so. To make the base where there is no registry:
+podman's store, because nothing is pulled; or TERNMQ_IMAGE names an image that was built before, or an archive of
+tools/release. Needs root, buildah, podman and runc. Whatever is missing, the test is skipped and says so. To make the
+base where there is no registry:
 
     debootstrap --variant=minbase bookworm base http://deb.debian.org/debian
     tar -C base -c . | podman import - debian:bookworm-slim
@@ -24,6 +25,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "integration"))
 
 from harness import free_port, main, needs, run, wait_for  # noqa: E402
+from installation import VERSION  # noqa: E402
 
 TOP = HERE.parents[1]
 BASE = os.environ.get("TERNMQ_BASE_IMAGE")
@@ -58,12 +60,25 @@ def build():
     return "localhost/ternmq:test"
 
 
+def load_archive(archive):
+    """Loads it into a temporary store, where it replaces no image of the same name."""
+    store = unittest.enterModuleContext(tempfile.TemporaryDirectory(prefix="ternmq-store-"))
+    PODMAN.extend(["--root", f"{store}/root", "--runroot", f"{store}/run", "--tmpdir", f"{store}/tmp", "--storage-driver", "vfs"])
+    podman("load", "--input", archive, deadline_s=300)
+    image = f"ternmq:{VERSION}"
+    architecture = podman("image", "inspect", "--format", "{{.Architecture}}", image)
+    assert archive.endswith(f"-{architecture}.tar"), architecture
+    return image
+
+
 @needs("mosquitto_sub", "mosquitto_pub")
 class Image(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         skip_unless_possible()
         cls.image = os.environ.get("TERNMQ_IMAGE") or build()
+        if cls.image.endswith(".tar"):
+            cls.image = load_archive(cls.image)
 
     def setUp(self):
         self.name = f"ternmq-test-{uuid.uuid4().hex[:12]}"
@@ -107,6 +122,11 @@ class Image(unittest.TestCase):
         podman("exec", self.name, "sh", "-c", "touch /var/lib/ternmq/x && ! touch /tmp/x && ! touch /etc/ternmq/x && ! touch /usr/x")
         status = podman("exec", self.name, "cat", "/proc/1/status")
         self.assertIn("CapEff:\t0000000000000000", status)
+
+    def test_its_health_check_passes(self):
+        podman("run", "--detach", "--name", self.name, "--network", "none", *ULIMITS, self.image)
+        wait_for(lambda: self.health(8080) == 0, "the default configuration to serve", 30)
+        podman("healthcheck", "run", self.name)
 
     def test_a_stop_is_clean(self):
         self.start()

@@ -12,7 +12,7 @@ import tempfile
 
 import tree
 
-SECTIONS = ["build", "checks", "test", "package", "root", "emulated", "run"]
+SECTIONS = ["build", "checks", "test", "package", "root", "emulated", "release"]
 
 
 def check_cross_list(top):
@@ -69,7 +69,8 @@ def main():
             if path.suffix in (".py", ".md", ".txt") or path.name == "packages.txt":
                 continue
             text = (top / path).read_text(errors="ignore")
-            if re.search(r"\bapt(?:-get)?\s+(?:-\S+\s+)*install\b", text):
+            # A .deb file brings its own list of dependencies.
+            if re.search(r"\bapt(?:-get)?\s+(?:-\S+\s+)*install\b(?! \S+\.deb\b)", text):
                 wrong.append(f"{path}: installs packages by itself; use tools/install-packages")
     tree.report(wrong, checked, "packages")
 
