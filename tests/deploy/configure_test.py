@@ -1,6 +1,9 @@
-"""The broker's build can be configured whichever test libraries a machine has. tools/run installs none of them."""
+"""The broker's build can be configured whichever test libraries a machine has (tools/run installs none of them), and
+with compilers other than CI's."""
 
+import os
 import pathlib
+import platform
 import re
 import subprocess
 import tempfile
@@ -41,6 +44,28 @@ class WithoutTestLibraries(unittest.TestCase):
         requiring = [str(path.relative_to(TOP)) for path in (TOP / "tests").rglob("CMakeLists.txt")
                      if "node_modules" not in path.parts and re.search(r"\bREQUIRED\b", path.read_text())]
         self.assertEqual(requiring, [], "look the library up in the top CMakeLists.txt")
+
+
+class OnOtherSystems(unittest.TestCase):
+    def configure(self, *options, **environment):
+        self.build = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq-configure-")))
+        inherited = {name: value for name, value in os.environ.items() if name != "TERN_WERROR"}
+        return subprocess.run(["cmake", "--preset", "release", "-B", self.build, "-DBUILD_TESTING=OFF", *options],
+                              cwd=TOP, env=inherited | environment, capture_output=True, text=True, check=False)
+
+    def test_warnings_are_errors_only_on_request(self):
+        for environment, expected in (({}, False), ({"TERN_WERROR": "ON"}, True)):
+            done = self.configure(**environment)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual("-Werror" in (self.build / "compile_commands.json").read_text(), expected)
+
+    @unittest.skipUnless(platform.machine() == "x86_64", "the compiler has no -m32")
+    def test_a_32_bit_compiler_is_refused_in_one_sentence(self):
+        # Without linking, the probes need no 32-bit libraries.
+        done = self.configure("-DCMAKE_TRY_COMPILE_TARGET_TYPE=STATIC_LIBRARY", CFLAGS="-m32", CXXFLAGS="-m32")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertEqual(done.stderr.count("CMake Error"), 1, done.stderr)
+        self.assertIn("TernMQ needs a 64-bit system", done.stderr)
 
 
 if __name__ == "__main__":
