@@ -4,7 +4,7 @@ set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE
 
 # g++ links with GNU ld by default, which is several times slower. This applies to test programs only.
 find_program(TERN_LLD ld.lld)
-if(TERN_LLD)
+if(TERN_LLD AND NOT CMAKE_CROSSCOMPILING)  # A cross compiler does not find it.
   add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-fuse-ld=lld>)
 endif()
 
