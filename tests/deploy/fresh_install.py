@@ -3,19 +3,21 @@
   Clone       builds a clone of the last commit with tools/package, installs it under a prefix and deletes the clone
   Folder      the checksums and versions of a release
   Debian1...  for each Debian version and architecture: lintian; the .deb with apt in a fresh root, without systemd, and then
-              under a real one beside Mosquitto (not when emulated); the tarball in a bare root
+              under a real one beside Mosquitto (not when emulated); the tarball in a bare root; the image in a chroot
 
 TERNMQ_RELEASE  the folder that tools/release wrote (default: build/dist). Tests of files that it lacks are skipped.
 
 Needs root and Debian's mirror. Brokers run only in network namespaces of their own.
 """
 
+import json
 import os
 import pathlib
 import re
 import shutil
 import signal
 import sys
+import tarfile
 import tempfile
 import unittest
 
@@ -125,6 +127,24 @@ class FreshRoot:
             self.assertIn(f"{prefix}/lib/ternmq/libcrypto.so.3", loaded)
             self.assertLessEqual({os.path.basename(path) for path in loaded if not path.startswith(prefix)}, glibc)
         self.assert_versions()
+
+    def test_the_image_carries_messages(self):
+        if self.suite != "bookworm":
+            self.skipTest("the image is of Debian 12")
+        path = self.find_file(f"ternmq-{VERSION}-image-{self.architecture}.tar")
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq-image-")))
+        with tarfile.open(path) as archive:
+            manifest, = json.load(archive.extractfile("manifest.json"))
+            image = json.load(archive.extractfile(manifest["Config"]))
+            for layer in manifest["Layers"]:
+                run(["tar", "-C", str(self.root), "--numeric-owner", "-x"], 300, stdin_bytes=archive.extractfile(layer).read())
+        self.assertEqual((image["architecture"], image["config"]["User"]), (self.architecture, "10001:10001"))
+        self.root.chmod(0o755)
+        run(["cp", "-a", "--remove-destination", "/dev/null", "/dev/urandom", str(self.root / "dev")])
+        self.assertEqual(self.run_in_chroot("dpkg --print-architecture").strip(), self.architecture)
+        command = " ".join(image["config"]["Entrypoint"] + image["config"]["Cmd"])
+        self.run_in_chroot(f"""TERNMQ_AUTH__ALLOW_ANONYMOUS=true setpriv --reuid 10001 --regid 10001 --clear-groups {command} &
+            {AWAIT_BROKER}; ternbench one-to-one --pairs 1 --qos 1 --count 10 --warmup 0; kill $!; wait $!""")
 
     def boot(self):
         # Only a host that runs systemd can give the container a scope.
