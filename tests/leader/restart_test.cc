@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/replica/leader/placement.h"
 #include "tests/leader/led_store.h"
 #include "tests/replica/store_rig.h"
 
@@ -214,6 +215,18 @@ TEST_F(Restart, TimeThatPassedIsKeptToTheMinute) {
   EXPECT_EQ(rig().store_counters().sessions.Value(), 1);
   rig().Pass(70'000);
   EXPECT_EQ(rig().store_counters().sessions.Value(), 0);
+}
+
+TEST_F(Restart, ADistantExpiryIsLoggedEveryHour) {
+  constexpr std::int64_t kMinuteMs = 60'000;
+  NewRig();
+  rig().End(rig().Claim("c", {.expiry_s = 7 * 86'400}));
+  const Shard& shard = led().leader().shard(ShardOf("c", LedStore::kShards));
+  const std::uint64_t before_ms = shard.now_ms();
+  for (int i = 0; i < 59; ++i) rig().Pass(kMinuteMs);
+  EXPECT_EQ(shard.now_ms(), before_ms);
+  for (int i = 0; i < 2; ++i) rig().Pass(kMinuteMs);
+  EXPECT_EQ(shard.now_ms(), before_ms + 60 * kMinuteMs);
 }
 
 }  // namespace

@@ -19,6 +19,7 @@ broker is; what only ours has (metrics, exit codes) is guarded with `ternmq_only
 """
 
 import collections
+import contextlib
 import ctypes
 import json
 import os
@@ -301,12 +302,28 @@ class BrokerProcess:
     def rss_bytes(self):
         return self._status_kib("VmRSS") * 1024
 
+    def anonymous_bytes(self):
+        """The resident set without program code, which is mapped and unmapped as it is used."""
+        return self._status_kib("RssAnon") * 1024
+
     def peak_rss_bytes(self):
         return self._status_kib("VmHWM") * 1024
 
     def reset_peak_rss(self):
         with open(f"/proc/{self.process.pid}/clear_refs", "w", encoding="ascii") as file:
             file.write("5")
+
+    def list_written_files(self):
+        """The log and all that is in the data directory, as a set that changes with every write."""
+        paths = [self.log_path]
+        for folder, _, names in os.walk(self.data_dir):
+            paths += [folder, *(os.path.join(folder, name) for name in names)]
+        files = set()
+        for path in paths:
+            with contextlib.suppress(FileNotFoundError):
+                status = os.stat(path)
+                files.add((path, status.st_size, status.st_ctime_ns))
+        return files
 
     def cpu_seconds(self):
         with open(f"/proc/{self.process.pid}/stat", encoding="ascii") as file:

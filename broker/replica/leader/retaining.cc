@@ -22,6 +22,13 @@ constexpr std::size_t kUnloggedBytesMax = std::size_t{1} << 20;
 // Values that wait for a backlogged log are tried again this often.
 constexpr std::int64_t kDeferredRetryMs = 200;
 
+// A single node's own statistics change all the time, and it publishes them again after a restart.
+// The state topics of bridges are stored like any other.
+bool IsStatistic(const mqtt::MessageView& message) {
+  return message.expiry_s != mqtt::kNoExpiry && message.topic.starts_with("$SYS/broker/") &&
+         !message.topic.starts_with("$SYS/broker/connection/");
+}
+
 }  // namespace
 
 ShardLeader& Retaining::ShardOfTopic(std::string_view topic) const {
@@ -41,7 +48,11 @@ void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_
   if (message.qos == mqtt::QoS::k0 && !of_outbox) {
     if (worker_.retained.unlogged() == 0) unlogged_since_ms_ = worker_.now_ms;
     reason = worker_.retained.Show(message, shared_payload, worker_.now_ms);
-    unlogged_bytes_ += message.payload.size();
+    if (IsStatistic(message)) [[unlikely]] {
+      static_cast<void>(worker_.retained.TakeUnlogged(message.topic));  // It stays in memory only.
+    } else {
+      unlogged_bytes_ += message.payload.size();
+    }
     Count();
     if (ticket.number != 0 && worker_.features.orders_retained && !mqtt::IsError(reason)) {
       return AnswerUnlogged(message.topic, ticket);

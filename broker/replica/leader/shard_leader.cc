@@ -21,9 +21,14 @@ constexpr std::uint32_t kAtOnce = 1000;
 // Nobody sees a retained message whose time is over; it may take its room a little longer, so that
 // many are dealt with at once.
 constexpr std::uint64_t kRetainedSlackMs = 10'000;
-// Where somebody has a deadline the log hears of the time this often: so much of it a crash loses
-// at most, or a shard in which nothing else happens would never get on.
-constexpr std::uint64_t kTimeLostMs = 60'000;
+// While a session, will or retained message has a deadline, an idle shard logs its time, or a
+// restart would lose all of it. A distant deadline needs that less often, which spares the disk.
+std::uint64_t GetTimeEntryIntervalMs(const Shard& shard, std::uint64_t deadline_ms) {
+  constexpr std::uint64_t kMinuteMs = 60'000;
+  // The expiry of queued messages is not among the deadlines.
+  if (shard.totals().expiring != 0 || deadline_ms <= shard.now_ms()) return kMinuteMs;
+  return std::clamp((deadline_ms - shard.now_ms()) / 100, kMinuteMs, 60 * kMinuteMs);
+}
 
 }  // namespace
 
@@ -174,7 +179,7 @@ void ShardLeader::PassTime() {
   const std::uint64_t due_ms = NextDeadlineMs();
   if (passing_time_ || due_ms == kNeverMs) return;
   const bool due = due_ms <= ShardTime();
-  if (!due && ShardTime() - shard_->now_ms() < kTimeLostMs) return;
+  if (!due && ShardTime() - shard_->now_ms() < GetTimeEntryIntervalMs(*shard_, due_ms)) return;
   passing_time_ = true;
   proposals_.Add(PassTimeEntry{kAtOnce}, PassTimeProposal{},
                  due ? Proposals::Urgency::kNow : Proposals::Urgency::kLazy);
@@ -189,7 +194,8 @@ std::int64_t ShardLeader::NextDeadline() {
   if (passing_time_) return next;
   const std::uint64_t next_ms = NextDeadlineMs();
   if (next_ms == kNeverMs) return next;
-  return std::min(next, LoopTime(std::min(next_ms, shard_->now_ms() + kTimeLostMs)));
+  return std::min(next, LoopTime(std::min(
+                            next_ms, shard_->now_ms() + GetTimeEntryIntervalMs(*shard_, next_ms))));
 }
 
 void ShardLeader::Answer(const PassTimeProposal&, const Applied& applied) {
