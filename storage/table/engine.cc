@@ -97,11 +97,18 @@ rocksdb::Options MakeOptions(const Options& options, std::shared_ptr<rocksdb::Ca
   // limit.
   rocks.table_cache_numshardbits = 2;
   rocks.max_background_jobs = 2;
+  // LogBridge would discard these statistics.
+  rocks.stats_dump_period_sec = 0;
+  rocks.stats_persist_period_sec = 0;
   rocks.wal_bytes_per_sync = 0;
   // A table file that reached the device all at once would delay the journal's syncs.
   rocks.bytes_per_sync = 1U << 20U;
   rocks.strict_bytes_per_sync = true;
   rocks.write_buffer_size = std::max<std::uint64_t>(options.memory_bytes / 4, 2ULL << 20U);
+  // Small write buffers fill level 0 sooner, and writes stop if a compaction takes too long. So
+  // level 1 and its files shrink with them, from RocksDB's defaults at buffers of 16 MiB.
+  rocks.target_file_size_base = std::min<std::uint64_t>(4 * rocks.write_buffer_size, 64ULL << 20U);
+  rocks.max_bytes_for_level_base = 4 * rocks.target_file_size_base;
   rocks.write_buffer_manager =
       std::make_shared<rocksdb::WriteBufferManager>(options.memory_bytes / 2, cache);
   // A checkpoint makes eight files; to merge them into the rest after every four costs more than

@@ -5,11 +5,6 @@
 #include "storage/table/parts.h"
 
 namespace tern::table {
-namespace {
-
-constexpr std::size_t kScanReadahead = 1U << 20U;
-
-}  // namespace
 
 Status Engine::Get(ShardId shard, Table table, std::string_view key, std::string& value) const {
   const std::string row = RowKey(shard, parts_->GenerationOf(shard), table, key);
@@ -53,7 +48,7 @@ Status Engine::Scan(ShardId shard, Table table, const Visit& visit) const {
   rocksdb::ReadOptions read;
   read.iterate_upper_bound = &end_slice;
   read.fill_cache = false;  // it is read once
-  read.readahead_size = kScanReadahead;
+  // No readahead_size: it would allocate a buffer for each level-0 file. The kernel reads ahead.
   const std::unique_ptr<rocksdb::Iterator> it(parts_->db->NewIterator(read));
   for (it->Seek(begin); it->Valid(); it->Next()) {
     rocksdb::Slice key = it->key();

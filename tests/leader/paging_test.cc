@@ -95,6 +95,38 @@ TEST_F(Paging, ALargeReceiveMaximumDoesNotLoadTheWholeBacklog) {
   EXPECT_THAT(rig().Drain(Come("c", 60'000)), SizeIs(100));
 }
 
+TEST_F(Paging, SessionsThatReturnTogetherShareTheMemoryForDeliveries) {
+  constexpr std::size_t kSessions = 20;
+  constexpr std::size_t kMessages = 32;
+  const std::vector<std::string> names = Numbers(1, kSessions);
+  for (const std::string& name : names) {
+    Subscriber(name, name);
+    for (std::size_t i = 0; i < kMessages; ++i)
+      rig().Publish(name, std::string(20'000, 'x'), QoS::k1);
+  }
+  PutAway();
+  Hold();
+  std::vector<ConnectionHandle> connections;
+  for (const std::string& name : names) connections.push_back(Come(name));
+  GoOn();
+  std::size_t in_flight = 0;
+  for (const ConnectionHandle connection : connections) {
+    const std::size_t count = rig().TakeDeliveries(connection).size();
+    EXPECT_GE(count, 1U);
+    in_flight += count;
+  }
+  EXPECT_LT(in_flight, kSessions * kMessages / 3);
+  for (const ConnectionHandle connection : connections) rig().End(connection);
+  // A session that is alone has its whole window again.
+  const auto alone = Come(names.back());
+  EXPECT_THAT(rig().TakeDeliveries(alone), SizeIs(kMessages));
+  rig().End(alone);
+  connections.clear();
+  for (const std::string& name : names) connections.push_back(Come(name));
+  for (const ConnectionHandle connection : connections)
+    EXPECT_THAT(rig().Drain(connection), SizeIs(kMessages));
+}
+
 TEST(QueueMemory, ShrinksUnderPressure) {
   TableRig tables;
   StoreRig rig(config::Mqtt{}, [&tables](const auto& environment) {

@@ -9,6 +9,7 @@ tern_test(shard
     entry_test.cc
     filter_map_test.cc
     likely_entry.cc
+    message_list_test.cc
     presence_event_test.cc
     rows_test.cc
     shard_model_test.cc

@@ -284,10 +284,30 @@ TEST_F(Pages, OnlyWhatTheTablesHaveIsLetGo) {
   ASSERT_TRUE(wanted);
   EXPECT_EQ(wanted->first, 1u);
   EXPECT_EQ(wanted->last, 10u);
-  const auto messages = shard_->sessions().FindClient("c")->queue.messages();
-  EXPECT_FALSE(messages.back().away()) << "the last one is in no table";
-  EXPECT_EQ(shard_->totals().queued_bytes, messages.back().cost);
+  const MessageList& messages = shard_->sessions().FindClient("c")->queue.messages();
+  EXPECT_FALSE(messages.At(10)->away()) << "the last one is in no table";
+  EXPECT_EQ(shard_->totals().queued_bytes, messages.At(10)->cost);
   EXPECT_FALSE(shard_->NeedsPage(session_, 11));
+}
+
+TEST_F(Pages, TheIndexOfPagedOutMessagesIsPacked) {
+  Open();
+  Close();
+  Enqueue(600);
+  Checkpoint();
+  Enqueue(10);
+  shard_->LetGo(0);
+  EXPECT_EQ(shard_->totals().packed, 600u);
+  Checkpoint();
+  const std::uint64_t bytes = shard_->sessions().FindClient("c")->queue.waiting_bytes();
+  ASSERT_TRUE(Load(false).ok());
+  EXPECT_EQ(shard_->totals().packed, 610u);
+  EXPECT_EQ(shard_->sessions().FindClient("c")->queue.waiting_bytes(), bytes);
+  Open();
+  Close(0);
+  EXPECT_EQ(shard_->totals().packed, 0u);
+  Checkpoint();
+  EXPECT_EQ(Rows(table::Table::kQueues) + Rows(table::Table::kQueueIndex), 0u);
 }
 
 TEST_F(Pages, WhoIsAwayForLongestIsLetGoFirst_G9) {
@@ -334,9 +354,9 @@ TEST_F(Pages, ALongQueueComesInPages) {
     ++pages;
   }
   EXPECT_EQ(pages, (600 + kPageMessages - 1) / kPageMessages);
-  const auto messages = shard_->sessions().FindClient("c")->queue.messages();
+  const MessageList& messages = shard_->sessions().FindClient("c")->queue.messages();
   ASSERT_EQ(messages.size(), 600u);
-  EXPECT_EQ(messages[599].message->view().payload.size(), 3u);
+  EXPECT_EQ(messages.At(599)->message->view().payload.size(), 3u);
 }
 
 TEST_F(Pages, WhatAGroupsMemberLeavesAwayComesOutOfTheOutbox) {

@@ -146,8 +146,8 @@ EntryFields LikelyEntry::Acknowledge(const Shard& shard) {
   for (std::uint64_t left = 1 + Below(5); left > 0; --left) {
     const SessionRecord* record = AnyRecord(shard);
     if (record == nullptr) break;
-    const auto queue = record->queue.messages();
-    const std::uint64_t sequence = queue.empty() ? 1 : queue[Below(queue.size())].sequence;
+    const MessageList& queue = record->queue.messages();
+    const std::uint64_t sequence = queue.empty() ? 1 : queue.At(Below(queue.size()))->sequence;
     acknowledge.items.push_back(
         {record->id, sequence, static_cast<AcknowledgeEntry::What>(1 + Below(3))});
   }

@@ -240,10 +240,10 @@ TEST_F(ShardTest, AReplayIsMadeByItsSubscriptionAndComesPageByPage_G7) {
   EXPECT_EQ(Apply(first).sequences, (std::vector<std::uint64_t>{1, 2}));
   EXPECT_EQ(Apply(first).outcome, Outcome::kStale) << "a page comes once";
   ASSERT_EQ(Queue("c"), "xy");
-  EXPECT_EQ(record.queue.messages()[0].qos, QoS::k0);
-  EXPECT_EQ(record.queue.messages()[1].qos, QoS::k1);
-  EXPECT_TRUE(record.queue.messages()[1].retain);
-  EXPECT_EQ(record.queue.messages()[1].identifiers()[0], 7u);
+  EXPECT_EQ(record.queue.messages().At(0)->qos, QoS::k0);
+  EXPECT_EQ(record.queue.messages().At(1)->qos, QoS::k1);
+  EXPECT_TRUE(record.queue.messages().At(1)->retain);
+  EXPECT_EQ(record.queue.messages().At(1)->identifiers()[0], 7u);
   EXPECT_EQ(record.replays[0].cursor, "cursor");
 
   // The subscription is there by now: no new replay; unsubscribing ends the one there is.
@@ -420,7 +420,7 @@ TEST_F(ShardTest, ALargePayloadIsAPartOfItsEntry) {
   Applied applied;
   ASSERT_TRUE(shard_.Apply(entry, applied).ok());
   const auto payload =
-      shard_.sessions().FindClient("c")->queue.messages()[0].message->view().payload;
+      shard_.sessions().FindClient("c")->queue.messages().At(0)->message->view().payload;
   EXPECT_EQ(std::string(payload.begin(), payload.end()), large);
   EXPECT_GE(payload.data(), entry.bytes().data());
   EXPECT_LT(payload.data(), entry.bytes().data() + entry.size());

@@ -17,7 +17,7 @@ std::uint64_t GetShardTimeMs(const replica::StoreLeaders& leaders, std::uint32_t
 }
 
 v1::BridgeQueue DescribeBridgeQueue(const replica::SessionRecord& record, std::uint64_t now_ms) {
-  const auto messages = record.queue.messages();
+  const auto& messages = record.queue.messages();
   std::uint64_t bytes = record.queue.waiting_bytes();
   for (const replica::QueuedMessage& message : messages) {
     if (message.sequence > record.queue.sent_up_to()) break;
@@ -27,7 +27,7 @@ v1::BridgeQueue DescribeBridgeQueue(const replica::SessionRecord& record, std::u
   queue.set_messages(static_cast<std::uint32_t>(messages.size()));
   queue.set_bytes(bytes);
   if (!messages.empty()) {
-    const std::uint64_t age_ms = record.bridge->GetAgeMs(messages.front().sequence, now_ms);
+    const std::uint64_t age_ms = record.bridge->GetAgeMs(messages.begin()->sequence, now_ms);
     queue.set_age_s(static_cast<std::uint32_t>(age_ms / 1000));
   }
   queue.set_dropped(record.queue.dropped());
@@ -49,8 +49,9 @@ BridgeQueueFront FindBridgeQueueFront(const replica::StoreLeaders& leaders,
   const replica::SessionRecord* record = leaders.FindSession(client_id);
   front.found =
       leaders.OfClient(client_id).leads() && record != nullptr && record->bridge != nullptr;
-  const replica::QueuedMessage* first = front.found ? FindFirstUndelivered(*record) : nullptr;
-  if (first == nullptr) return front;
+  if (!front.found) return front;
+  const auto first = FindFirstUndelivered(*record);
+  if (!first) return front;
   const std::uint32_t shard = replica::ShardOf(client_id, leaders.shards());
   front.place = {shard, record->id, first->sequence, first->sequence};
   front.qos = first->qos;

@@ -25,6 +25,7 @@ struct PartialSlice : QueueSlice {
     std::uint64_t sequence;
   };
   std::vector<Missing> missing;
+  std::uint64_t last_sent = 0;  // FindLastSent()
 };
 
 // Reads the missing payloads, last to first, and is gone when it has kept the promise.
@@ -60,9 +61,9 @@ class PayloadReader final : public replica::PageTaker {
   // 0 if the client has the message by now.
   [[nodiscard]] replica::BodyId FindNextBody() const {
     const auto* record = store_.leaders().shard(shard_).sessions().FindSession(session_);
-    const QueuedMessage* queued =
-        record == nullptr ? nullptr : record->queue.Find(slice_.missing.back().sequence);
-    return queued == nullptr ? 0 : queued->body;
+    if (record == nullptr) return 0;
+    const auto queued = record->queue.Find(slice_.missing.back().sequence);
+    return queued ? queued->body : 0;
   }
 
   void ReadNext(std::shared_ptr<PayloadReader> self) {
@@ -90,12 +91,17 @@ class PayloadReader final : public replica::PageTaker {
   std::shared_ptr<PayloadReader> self_;
 };
 
+// The highest sequence number that the client of this session may have been sent.
+std::uint64_t FindLastSent(const replica::SessionRecord& record) {
+  const replica::MessageList& messages = record.queue.messages();
+  const std::size_t in_flight = std::min<std::size_t>(record.in_flight_max(), messages.size());
+  return std::max(record.queue.sent_up_to(),
+                  in_flight == 0 ? 0 : messages.At(in_flight - 1)->sequence);
+}
+
 // The identifier under which the client of this session may have a message of its queue.
-std::uint32_t PacketIdOf(const replica::SessionRecord& record, const QueuedMessage& queued) {
-  const auto messages = record.queue.messages();
-  const auto place = static_cast<std::size_t>(&queued - messages.data());
-  const bool sent = queued.received || queued.sequence <= record.queue.sent_up_to() ||
-                    place < record.in_flight_max();
+std::uint32_t PacketIdOf(std::uint64_t last_sent, const QueuedMessage& queued) {
+  const bool sent = queued.received || queued.sequence <= last_sent;
   if (queued.qos == mqtt::QoS::k0 || !sent) return 0;
   // Restoring an identifier can take 1 MiB of log, which only exactly-once delivery justifies.
   static_assert(session::kQueueNumbered.first + session::kQueueNumbered.count <= UINT16_MAX);
@@ -103,11 +109,10 @@ std::uint32_t PacketIdOf(const replica::SessionRecord& record, const QueuedMessa
   return session::Inflight(session::kQueueNumbered).PacketId(queued.sequence);
 }
 
-void AddReceived(const replica::SessionRecord& record, const QueuedMessage& queued,
-                 QueueSlice& slice) {
+void AddReceived(const QueuedMessage& queued, PartialSlice& slice) {
   ternmq::admin::v1::StoredMessage& shown = slice.messages.emplace_back();
   shown.set_qos(2);
-  shown.set_packet_id(PacketIdOf(record, queued));
+  shown.set_packet_id(PacketIdOf(slice.last_sent, queued));
   shown.set_received(true);
 }
 
@@ -130,7 +135,7 @@ void Add(const replica::StoreLeaders& leader, std::uint32_t shard,
   shown.set_qos(static_cast<std::uint32_t>(queued.qos));
   shown.set_retain(queued.retain);
   if (queued.grouped) shown.set_group(std::string(message.group()));
-  shown.set_packet_id(PacketIdOf(record, queued));
+  shown.set_packet_id(PacketIdOf(slice.last_sent, queued));
   for (const std::uint32_t identifier : message.identifiers()) {
     shown.add_subscription_identifiers(identifier);
   }
@@ -167,12 +172,11 @@ class PageOfQueue final : public replica::PageTaker {
               PartialSlice& slice) const {
     std::size_t body_bytes = 0;
     auto row = page.rows.begin();
-    const auto messages = record.queue.messages();
-    for (auto at =
-             std::ranges::lower_bound(messages, page.covered.first, {}, &QueuedMessage::sequence);
-         at != messages.end() && at->sequence <= page.covered.last; ++at) {
+    slice.last_sent = FindLastSent(record);
+    for (auto at = record.queue.messages().LowerBound(page.covered.first);
+         at && at->sequence <= page.covered.last; ++at) {
       if (at->received) {
-        AddReceived(record, *at, slice);
+        AddReceived(*at, slice);
         continue;
       }
       if (body_bytes > kSliceBytes) {
@@ -208,10 +212,10 @@ void ReadQueue(replica::StoreWorker& store, const QueuePlace& place,
   if (record == nullptr) return promise.set_value({{}, place.last + 1});
   PartialSlice slice;
   slice.next = place.last + 1;
-  const auto messages = record->queue.messages();
+  slice.last_sent = FindLastSent(*record);
   std::size_t bytes = 0;
-  for (auto at = std::ranges::lower_bound(messages, place.next, {}, &QueuedMessage::sequence);
-       at != messages.end() && at->sequence <= place.last; ++at) {
+  for (auto at = record->queue.messages().LowerBound(place.next); at && at->sequence <= place.last;
+       ++at) {
     if (at->away() && slice.messages.empty()) {
       const auto wanted = shard.NeedsPage(place.session, at->sequence);
       return PageOfQueue::Read(store, place.shard, *wanted, std::move(promise));
@@ -222,7 +226,7 @@ void ReadQueue(replica::StoreWorker& store, const QueuePlace& place,
     }
     bytes += at->cost;
     if (at->received) {
-      AddReceived(*record, *at, slice);
+      AddReceived(*at, slice);
     } else {
       Add(leader, place.shard, *record, *at, *at, slice);
     }

@@ -8,16 +8,14 @@
 
 namespace tern::replica {
 
-const QueuedMessage* FindFirstUndelivered(const SessionRecord& record) {
-  const auto messages = record.queue.messages();
-  const auto first = std::ranges::find(messages, false, &QueuedMessage::received);
-  return first == messages.end() ? nullptr : &*first;
+MessageList::Iterator FindFirstUndelivered(const SessionRecord& record) {
+  return std::ranges::find(record.queue.messages(), false, &QueuedMessage::received);
 }
 
 BridgeQueueEditor::SkipResult BridgeQueueEditor::Skip(SessionId session, std::uint64_t sequence,
                                                       bool disconnect) {
-  const QueuedMessage* first = FindFirstUndelivered(record_);
-  if (record_.id != session || first == nullptr || first->sequence != sequence) {
+  const auto first = FindFirstUndelivered(record_);
+  if (record_.id != session || !first || first->sequence != sequence) {
     return SkipResult::kNotFirst;
   }
   LedClient& client = session_.client;

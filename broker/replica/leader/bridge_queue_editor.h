@@ -14,9 +14,9 @@
 
 namespace tern::replica {
 
-// The first queued message that the remote broker has not received, or null. Those before it only
+// The first queued message that the remote broker has not received, if any. Those before it only
 // await PUBCOMP.
-[[nodiscard]] const QueuedMessage* FindFirstUndelivered(const SessionRecord& record);
+[[nodiscard]] MessageList::Iterator FindFirstUndelivered(const SessionRecord& record);
 
 class BridgeQueueEditor {
  public:

@@ -38,6 +38,15 @@ bool FitsMemory(const WorkerParts& worker, std::uint64_t in_flight, const Queued
   return in_flight * next.cost < std::max(kWindowBytesMin, worker.queue_memory_limit() / 16);
 }
 
+// Sessions that read backlogs at the same time divide half of the queue memory among them. The
+// share limits a session's pages, and what it may have in flight when it reads another.
+std::uint64_t GetBacklogShare(const WorkerParts& worker) {
+  constexpr std::uint64_t kShareMin = std::uint64_t{8} << 10U;
+  const std::uint64_t readers = std::max<std::int64_t>(worker.backlog_readers.use_count() - 1, 1);
+  return std::max(std::max<std::uint64_t>(worker.queue_memory_limit() / 2, kPageBytes) / readers,
+                  kShareMin);
+}
+
 }  // namespace
 
 void Feeder::Open(LedSession& session, std::uint32_t window) {
@@ -73,6 +82,7 @@ void Feeder::Resume(LedSession& session, const ResumeRequest& request) {
 
 void Feeder::Close(LedSession& session) {
   session.feed.open = false;
+  session.feed.backlog_reader.reset();
   session.feed.body.reset();
   live_hold_.Discard(session, session::DropReason::kOffline);
   session.feed.inflight = session::Inflight(session::kQueueNumbered);
@@ -180,6 +190,10 @@ void Feeder::Flush() {
       if (session->feed.open) {
         SendNext(*session, *record);
         ReadAhead(*session, *record);
+        if (session->feed.backlog_reader != nullptr &&
+            (session->feed.cursor > record->queue.stored_up_to() || AllSent(*session, *record))) {
+          session->feed.backlog_reader.reset();
+        }
         AskForPage(*session, *record);
         const bool replayed = record->replays.empty() && session->subscribes_in_log == 0;
         if (session->feed.holds_live && replayed && AllSent(*session, *record)) {
@@ -195,8 +209,7 @@ void Feeder::Flush() {
 }
 
 bool Feeder::AllSent(const LedSession& session, const SessionRecord& record) {
-  const auto messages = record.queue.messages();
-  return messages.empty() || messages.back().sequence < session.feed.cursor;
+  return record.queue.messages().last_sequence() < session.feed.cursor;
 }
 
 bool Feeder::HasUnsent(const LedSession& session) const {
@@ -207,11 +220,7 @@ bool Feeder::HasUnsent(const LedSession& session) const {
 
 void Feeder::SendNext(LedSession& session, const SessionRecord& record) {
   Feed& feed = session.feed;
-  const auto messages = record.queue.messages();
-  auto at = std::lower_bound(
-      messages.begin(), messages.end(), feed.cursor,
-      [](const QueuedMessage& queued, std::uint64_t wanted) { return queued.sequence < wanted; });
-  for (; at != messages.end(); ++at) {
+  for (auto at = record.queue.messages().LowerBound(feed.cursor); at; ++at) {
     const bool sent_before = at->sequence <= record.queue.sent_up_to();
     if (!at->received && !sent_before && at->expires_at_ms <= now_ms_) {
       feed.cursor = at->sequence + 1;
@@ -238,8 +247,12 @@ void Feeder::SendNext(LedSession& session, const SessionRecord& record) {
                       FitsMemory(worker_, feed.inflight.outstanding(), *at);
     if (!at->received && !fits) return;
     // The body first: the feed holds it, whereas a page may be evicted while the body is read.
-    if (at->body != 0 && !FetchBody(session, {at, messages.end()})) return;
-    if (at->away()) return Fetch(session, at->sequence);
+    if (at->body != 0 && !FetchBody(session, at)) return;
+    if (at->away()) {
+      const std::uint64_t in_flight_bytes = std::uint64_t{feed.inflight.outstanding()} * at->cost;
+      if (in_flight_bytes < GetBacklogShare(worker_)) Fetch(session, at->sequence);
+      return;
+    }
     feed.cursor = at->sequence + 1;
     feed.inflight.Add(at->sequence, AwaitedBy(*at));
     Send(session, record, *at);
@@ -255,13 +268,15 @@ void Feeder::Fetch(LedSession& session, std::uint64_t from) {
   if (paging_.short_of_memory()) {
     wanted->messages_max = std::min<std::size_t>(kPageMessages, 2 * feed.window);
   }
+  feed.backlog_reader = worker_.backlog_readers;
+  wanted->bytes_max = std::min<std::uint64_t>(kPageBytes, GetBacklogShare(worker_));
   feed.fetching = true;
   paging_.Fetch(*wanted);
 }
 
-bool Feeder::FetchBody(LedSession& session, std::span<const QueuedMessage> messages) {
+bool Feeder::FetchBody(LedSession& session, MessageList::Iterator next) {
   Feed& feed = session.feed;
-  const BodyId body = messages.front().body;
+  const BodyId body = next->body;
   feed.body = paging_.FetchBody(body);
   if (feed.body != nullptr) return true;
   if (feed.awaited_body == body) return false;
@@ -270,10 +285,10 @@ bool Feeder::FetchBody(LedSession& session, std::span<const QueuedMessage> messa
   body_readers_[{body, session.id}] = &session;
   if (paging_.short_of_memory()) return false;
   std::uint64_t bytes = 0;
-  for (const QueuedMessage& next : messages.first(std::min(messages.size(), kBodiesAheadMax))) {
-    bytes += next.cost;
+  for (std::size_t count = 0; next && count < kBodiesAheadMax; ++next, ++count) {
+    bytes += next->cost;
     if (bytes > kBodyBytesAheadMax) break;
-    if (next.body != 0) static_cast<void>(paging_.FetchBody(next.body));
+    if (next->body != 0) static_cast<void>(paging_.FetchBody(next->body));
   }
   return false;
 }
@@ -305,7 +320,7 @@ void Feeder::ReadAhead(LedSession& session, const SessionRecord& record) {
   const std::uint64_t stored_up_to = record.queue.stored_up_to();
   const std::uint64_t next = std::max(feed.cursor, feed.here_up_to + 1);
   if (feed.fetching || next > stored_up_to || next > feed.cursor + feed.window) return;
-  if (paging_.short_of_memory()) return;
+  if (paging_.short_of_memory() || GetBacklogShare(worker_) < kPageBytes) return;
   Fetch(session, next);
   if (!feed.fetching) feed.here_up_to = stored_up_to;
 }

@@ -95,8 +95,8 @@ class Feeder {
   void SendNext(LedSession& session, const SessionRecord& record);
   void Send(LedSession& session, const SessionRecord& record, const QueuedMessage& queued);
   void Fetch(LedSession& session, std::uint64_t from);
-  // Of the first of these messages, into Feed::body. False: the session waits for it.
-  [[nodiscard]] bool FetchBody(LedSession& session, std::span<const QueuedMessage> messages);
+  // Of the message `next`, into Feed::body. False: the session waits for it.
+  [[nodiscard]] bool FetchBody(LedSession& session, MessageList::Iterator next);
   void StopAwaitingBody(LedSession& session);
   void TouchBodyReaders();
   [[nodiscard]] session::MessageRef AttachBody(const LedSession& session,

@@ -70,6 +70,8 @@ struct Feed {
   std::unique_ptr<LiveTopics> live;  // while pages of replays may come from elsewhere, or wait
   BodyId awaited_body = 0;           // is being read
   CachedBody body;                   // the next or last one sent, so that others find the same copy
+  // WorkerParts::backlog_readers, from the first page until all stored messages are sent.
+  std::shared_ptr<const void> backlog_reader;
 };
 
 struct LedSession {

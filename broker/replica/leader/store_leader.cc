@@ -264,7 +264,12 @@ void StoreLeader::LetGo() {
 
 std::uint64_t StoreLeader::CountBacklogBytes() const {
   auto bytes = static_cast<std::uint64_t>(parts_.store_counters.queue_memory.Value());
-  for (const auto& shard : shards_) bytes += shard->shard().totals().queued * sizeof(QueuedMessage);
+  constexpr std::uint64_t kPackedEntryBytes = 3;
+  for (const auto& shard : shards_) {
+    const ShardTotals& totals = shard->shard().totals();
+    bytes +=
+        (totals.queued - totals.packed) * sizeof(QueuedMessage) + totals.packed * kPackedEntryBytes;
+  }
   return bytes;
 }
 

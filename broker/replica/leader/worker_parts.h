@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <memory>
 
 #include "broker/auth/gate.h"
 #include "broker/config/settings.h"
@@ -103,6 +104,8 @@ struct WorkerParts {
   LostNodes lost_nodes;
   std::uint64_t queue_memory;
   std::uint64_t reclaim_bytes = 0;  // not 0: memory is short, and queues keep at most this much
+  // Counts the sessions that read a backlog from the tables: each holds a reference.
+  const std::shared_ptr<const void> backlog_readers = std::make_shared<char>();
   bool disk_full = false;
   const auth::Gate* gate = nullptr;
   StoreCounters store_counters;

@@ -6,6 +6,7 @@ tern_library(tern_shard
     entry.cc
     logged_floors.cc
     message_fields.cc
+    message_list.cc
     message_page.cc
     presence_event.cc
     retained_sequence.cc

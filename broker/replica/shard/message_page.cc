@@ -16,7 +16,7 @@ Status ReadMessagePage(const table::Engine& engine, table::ShardId shard, const 
   request.from = table::QueueKey(session, wanted.first);
   request.before = table::QueueKey(session, wanted.last + 1);
   request.rows_max = wanted.messages_max;
-  request.bytes_max = kPageBytes;
+  request.bytes_max = wanted.bytes_max;
   std::string next;
   Status status = engine.ReadPage(shard, request, page.rows, next);
   if (!next.empty()) {

@@ -27,7 +27,8 @@ struct PageWanted {
   SessionId session;
   std::uint64_t first = 0;
   std::uint64_t last = 0;
-  std::size_t messages_max = kPageMessages;   // at least 1
+  std::size_t messages_max = kPageMessages;  // at least 1
+  std::size_t bytes_max = kPageBytes;
   std::uint32_t state = 0;                    // the asker's own, comes back with the page
   std::shared_ptr<const BodyRead> body = {};  // if set, this is read instead of a queue
 };

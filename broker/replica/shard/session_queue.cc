@@ -63,47 +63,45 @@ std::uint64_t SessionQueue::RemoveExpired(std::uint64_t cutoff_ms, std::size_t i
 }
 
 bool SessionQueue::Finish(std::uint64_t sequence) {
-  const std::size_t at = PlaceOf(sequence);
-  if (at == messages_.size()) return false;
-  Remove(at);
+  QueuedMessage* const message = messages_.Edit(sequence);
+  if (message == nullptr) return false;
+  Remove(*message);
   return true;
 }
 
 bool SessionQueue::Receive(std::uint64_t sequence) {
-  const std::size_t at = PlaceOf(sequence);
-  if (at == messages_.size()) return false;
-  QueuedMessage& message = messages_.view()[at];
-  if (message.received || message.qos != mqtt::QoS::k2) return false;
-  Uncount(message);
-  Forget(message);
-  message.received = true;
+  QueuedMessage* const message = messages_.Edit(sequence);
+  if (message == nullptr || message->received || message->qos != mqtt::QoS::k2) return false;
+  Uncount(*message);
+  Forget(*message);
+  message->received = true;
   return true;
 }
 
 bool SessionQueue::Expire(std::uint64_t sequence, std::uint64_t now_ms) {
-  const std::size_t at = PlaceOf(sequence);
-  if (at == messages_.size()) return false;
-  const QueuedMessage& message = messages_.view()[at];
-  if (!Waits(message) || message.expires_at_ms > now_ms) return false;
-  Remove(at);
+  QueuedMessage* const message = messages_.Edit(sequence);
+  if (message == nullptr || !Waits(*message) || message->expires_at_ms > now_ms) return false;
+  Remove(*message);
   return true;
 }
 
 void SessionQueue::EndConnection(std::uint64_t sent_up_to) {
   const std::uint64_t end = std::max(sent_up_to_, std::min(sent_up_to, last_sequence_));
   if (end == sent_up_to_) return;
+  for (auto at = messages_.LowerBound(sent_up_to_ + 1); at && at->sequence <= end; ++at) {
+    Uncount(*at);
+  }
   sent_up_to_ = end;
-  Recount();
 }
 
 void SessionQueue::EndUnknown(std::size_t at_most) {
   if (messages_.empty() || at_most == 0) return;
-  EndConnection(messages_.view()[std::min(at_most, messages_.size()) - 1].sequence);
+  EndConnection(messages_.At(std::min(at_most, messages_.size()) - 1)->sequence);
 }
 
-const QueuedMessage* SessionQueue::Find(std::uint64_t sequence) const {
-  const std::size_t at = PlaceOf(sequence);
-  return at == messages_.size() ? nullptr : &messages_.view()[at];
+MessageList::Iterator SessionQueue::Find(std::uint64_t sequence) const {
+  MessageList::Iterator at = messages_.LowerBound(sequence);
+  return at && at->sequence == sequence ? at : MessageList::Iterator();
 }
 
 void SessionQueue::AddTo(StateHash& hash) const {
@@ -111,7 +109,7 @@ void SessionQueue::AddTo(StateHash& hash) const {
   hash.Add(sent_up_to_);
   if (dropped_ != 0) hash.Add(dropped_);
   hash.Add(messages_.size());
-  for (const QueuedMessage& message : messages_.view()) {
+  for (const QueuedMessage& message : messages_) {
     hash.Add(message.sequence);
     hash.Add(message.expires_at_ms);
     hash.Add(message.cost);
@@ -127,24 +125,9 @@ void SessionQueue::AddTo(StateHash& hash) const {
   }
 }
 
-std::size_t SessionQueue::PlaceOf(std::uint64_t sequence) const {
-  const std::span<const QueuedMessage> all = messages_.view();
-  if (all.empty()) return 0;
-  const std::uint64_t without_gaps = sequence - all.front().sequence;
-  if (without_gaps < all.size() && all[without_gaps].sequence == sequence) return without_gaps;
-  const auto at = std::lower_bound(
-      all.begin(), all.end(), sequence,
-      [](const QueuedMessage& message, std::uint64_t wanted) { return message.sequence < wanted; });
-  if (at == all.end() || at->sequence != sequence) return all.size();
-  return static_cast<std::size_t>(at - all.begin());
-}
-
-void SessionQueue::Remove(std::size_t at) {
-  // Acknowledgements come in order, and long after a follower has last touched their messages.
-  constexpr std::size_t kAhead = 6;
-  if (at + kAhead < messages_.size()) messages_.view()[at + kAhead].message.Prefetch();
-  Release(messages_.view()[at]);
-  messages_.Remove(at);
+void SessionQueue::Remove(QueuedMessage& message) {
+  Release(message);
+  messages_.Remove(message);
 }
 
 void SessionQueue::Release(QueuedMessage& message) {
@@ -173,22 +156,9 @@ void SessionQueue::Uncount(const QueuedMessage& message) {
   waiting_bytes_ -= message.cost;
 }
 
-void SessionQueue::Recount() {
-  waiting_ = 0;
-  waiting_bytes_ = 0;
-  for (const QueuedMessage& message : messages_.view()) {
-    if (!Waits(message)) continue;
-    ++waiting_;
-    waiting_bytes_ += message.cost;
-  }
-}
-
 bool SessionQueue::DropOldest(std::size_t in_flight_max) {
-  const std::span<const QueuedMessage> all = messages_.view();
-  for (std::size_t at = in_flight_max; at < all.size(); ++at) {
-    if (!Waits(all[at])) continue;
-    Remove(at);
-    return true;
+  for (auto at = messages_.At(in_flight_max); at; ++at) {
+    if (Waits(*at)) return Finish(at->sequence);
   }
   return false;
 }

@@ -79,8 +79,7 @@ class SessionQueue {
   // Lets all messages go that are rows for good; whether there may be any.
   void LetGo();
   [[nodiscard]] bool HasToLetGo() const {
-    return away_up_to_ < stored_up_to_ && !messages_.empty() &&
-           messages_.view().back().sequence > away_up_to_;
+    return away_up_to_ < stored_up_to_ && messages_.last_sequence() > away_up_to_;
   }
   // The row of a message; does nothing if that is not away (any more).
   Status Bring(std::uint64_t sequence, std::string_view value);
@@ -94,9 +93,9 @@ class SessionQueue {
   [[nodiscard]] Status FinishLoad();
 
   // By rising sequence number.
-  [[nodiscard]] std::span<const QueuedMessage> messages() const { return messages_.view(); }
-  // Null when there is no such message (any more).
-  [[nodiscard]] const QueuedMessage* Find(std::uint64_t sequence) const;
+  [[nodiscard]] const MessageList& messages() const { return messages_; }
+  // False when there is no such message (any more).
+  [[nodiscard]] MessageList::Iterator Find(std::uint64_t sequence) const;
   [[nodiscard]] std::uint64_t sent_up_to() const { return sent_up_to_; }
   [[nodiscard]] std::uint64_t last_sequence() const { return last_sequence_; }
   // Messages that the limits have dropped since the session began.
@@ -111,18 +110,14 @@ class SessionQueue {
   [[nodiscard]] bool Waits(const QueuedMessage& message) const {
     return message.sequence > sent_up_to_ && !message.received;
   }
-  // Its place; size() when there is none.
-  [[nodiscard]] std::size_t PlaceOf(std::uint64_t sequence) const;
-  void Remove(std::size_t at);
+  // `message` is from MessageList::Edit().
+  void Remove(QueuedMessage& message);
   // Everything that Remove() does but taking it out of the list.
   void Release(QueuedMessage& message);
   // Its message is let go, or never was; `given` ones leave a row.
   void Forget(QueuedMessage& message);
   void Uncount(const QueuedMessage& message);
-  void Recount();
   bool DropOldest(std::size_t in_flight_max);
-
-  [[nodiscard]] std::span<const QueuedMessage> Block(std::uint64_t block) const;
 
   YoungRows& young_;
   MessageList messages_;

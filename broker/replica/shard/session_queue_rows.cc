@@ -20,18 +20,7 @@ Status DamagedQueue(std::string_view what) {
   return {Status::Kind::kCorrupt, "inconsistent queue rows: " + std::string(what)};
 }
 
-constexpr auto kBefore = [](const QueuedMessage& message, std::uint64_t sequence) {
-  return message.sequence < sequence;
-};
-
 }  // namespace
-
-std::span<const QueuedMessage> SessionQueue::Block(std::uint64_t block) const {
-  const std::span<const QueuedMessage> all = messages_.view();
-  const auto from = std::lower_bound(all.begin(), all.end(), block * kQueueBlock, kBefore);
-  const auto to = std::lower_bound(from, all.end(), (block + 1) * kQueueBlock, kBefore);
-  return {from, to};
-}
 
 void SessionQueue::Give(SessionId session, table::Batch& batch, FieldWriter& out,
                         std::vector<std::uint64_t>& gone) {
@@ -42,9 +31,7 @@ void SessionQueue::Give(SessionId session, table::Batch& batch, FieldWriter& out
     blocks.push_back(sequence / kQueueBlock);
   }
   gone = std::exchange(gone_, {});
-  const std::span<const QueuedMessage> all = messages_.view();
-  for (auto at = std::lower_bound(all.begin(), all.end(), stored_up_to_ + 1, kBefore);
-       at != all.end(); ++at) {
+  for (auto at = messages_.LowerBound(stored_up_to_ + 1); at; ++at) {
     blocks.push_back(at->sequence / kQueueBlock);
     if (at->received) continue;
     batch.Put(Table::kQueues, table::QueueKey(Number(session), at->sequence), EncodeRow(out, *at));
@@ -56,10 +43,16 @@ void SessionQueue::Give(SessionId session, table::Batch& batch, FieldWriter& out
 
   std::sort(blocks.begin(), blocks.end());
   blocks.erase(std::unique(blocks.begin(), blocks.end()), blocks.end());
+  std::vector<QueuedMessage> entries;
   for (const std::uint64_t block : blocks) {
+    entries.clear();
+    for (auto at = messages_.LowerBound(block * kQueueBlock);
+         at && at->sequence / kQueueBlock == block; ++at) {
+      entries.push_back(CopyIndexEntry(*at));
+    }
     const std::string key = table::SessionPartKey(Number(session), block);
-    if (const auto messages = Block(block); !messages.empty()) {
-      batch.Put(Table::kQueueIndex, key, EncodeRow(out, messages));
+    if (!entries.empty()) {
+      batch.Put(Table::kQueueIndex, key, EncodeRow(out, std::span<const QueuedMessage>(entries)));
     } else {
       batch.Delete(Table::kQueueIndex, key);
     }
@@ -71,14 +64,13 @@ void SessionQueue::GiveAgain(std::span<const std::uint64_t> gone) {
 }
 
 void SessionQueue::Clear(SessionId session) {
-  const std::span<QueuedMessage> all = messages_.view();
   std::vector<std::uint64_t> blocks;
   const auto delete_row = [&](std::uint64_t sequence) {
     young_.Delete(Table::kQueues, table::QueueKey(Number(session), sequence));
     blocks.push_back(sequence / kQueueBlock);
   };
   for (const std::uint64_t sequence : gone_) delete_row(sequence);
-  for (const QueuedMessage& message : all) {
+  for (const QueuedMessage& message : messages_) {
     if (message.message) young_.totals.queued_bytes -= message.memory_cost();
     if (message.body != 0) young_.bodies.DropReference(message.body);
     if (message.expires_at_ms != kNeverMs) --young_.totals.expiring;
@@ -96,7 +88,7 @@ void SessionQueue::Clear(SessionId session) {
     young_.Delete(Table::kQueueIndex, table::SessionPartKey(Number(session), block));
   }
   if (head_given_) young_.Delete(Table::kQueueIndex, table::SessionKey(Number(session)));
-  young_.totals.queued -= all.size();
+  young_.totals.queued -= messages_.size();
   messages_.Clear();
   gone_ = {};
   given_up_to_ = stored_up_to_ = away_up_to_ = last_sequence_ = sent_up_to_ = waiting_bytes_ = 0;
@@ -108,21 +100,23 @@ void SessionQueue::Clear(SessionId session) {
 // ---- Away and back ------------------------------------------------------------------------------
 
 void SessionQueue::LetGo() {
-  const std::span<QueuedMessage> all = messages_.view();
-  for (auto at = std::lower_bound(all.begin(), all.end(), away_up_to_ + 1, kBefore);
-       at != all.end() && at->sequence <= stored_up_to_; ++at) {
-    if (!at->message) continue;
-    young_.totals.queued_bytes -= at->memory_cost();
-    at->message = {};
-    at->details.reset();
+  for (const std::span<QueuedMessage> part : messages_.unpacked()) {
+    for (auto at = std::ranges::upper_bound(part, away_up_to_, {}, &QueuedMessage::sequence);
+         at != part.end() && at->sequence <= stored_up_to_; ++at) {
+      if (!at->message) continue;
+      young_.totals.queued_bytes -= at->memory_cost();
+      at->message = {};
+      at->details.reset();
+    }
   }
   away_up_to_ = stored_up_to_;
+  messages_.Pack(stored_up_to_, young_.totals.packed);
 }
 
 Status SessionQueue::Bring(std::uint64_t sequence, std::string_view value) {
-  const std::size_t at = PlaceOf(sequence);
-  if (at == messages_.size()) return {};
-  QueuedMessage& message = messages_.view()[at];
+  QueuedMessage* const found = messages_.Edit(sequence);
+  if (found == nullptr) return {};
+  QueuedMessage& message = *found;
   if (!message.away()) return {};
   if (Status status = DecodeRow(value, message); !status.ok()) return status;
   const std::uint32_t body_size = message.body == 0 ? 0 : young_.bodies.GetSize(message.body);
@@ -137,9 +131,7 @@ Status SessionQueue::Bring(std::uint64_t sequence, std::string_view value) {
 }
 
 std::uint64_t SessionQueue::AwayFrom(std::uint64_t from) const {
-  const std::span<const QueuedMessage> all = messages_.view();
-  for (auto at = std::lower_bound(all.begin(), all.end(), from, kBefore);
-       at != all.end() && at->sequence <= stored_up_to_; ++at) {
+  for (auto at = messages_.LowerBound(from); at && at->sequence <= stored_up_to_; ++at) {
     if (at->away()) return at->sequence;
   }
   return 0;
@@ -155,24 +147,27 @@ void SessionQueue::LoadHead(const QueueHead& head) {
 }
 
 Status SessionQueue::LoadBlock(std::uint64_t block, std::string_view value) {
-  return messages_.Extend(
+  Status status = messages_.Extend(
       [&](std::vector<QueuedMessage>& messages) { return DecodeRow(value, block, messages); });
+  messages_.Pack(messages_.last_sequence(), young_.totals.packed);
+  return status;
 }
 
 Status SessionQueue::FinishLoad() {
-  const std::span<const QueuedMessage> all = messages_.view();
-  if (!all.empty() && all.back().sequence > last_sequence_) {
+  if (messages_.last_sequence() > last_sequence_) {
     return DamagedQueue("a message has an unallocated sequence number");
   }
-  for (const QueuedMessage& message : all) {
+  for (const QueuedMessage& message : messages_) {
     if (message.body != 0 && !young_.bodies.AddReference(message.body)) {
       return DamagedQueue("the body of a message is missing");
     }
     if (message.expires_at_ms != kNeverMs) ++young_.totals.expiring;
     first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
+    if (!Waits(message)) continue;
+    ++waiting_;
+    waiting_bytes_ += message.cost;
   }
-  young_.totals.queued += all.size();
-  Recount();
+  young_.totals.queued += messages_.size();
   return {};
 }
 

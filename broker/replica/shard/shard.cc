@@ -320,7 +320,7 @@ void Shard::Push(SessionRecord& record, QueuedMessage&& message) {
   applied_->expired += pushed.expired;
   sessions_.Touch(record, Part::kQueue);
   if (bridge != nullptr && pushed.sequence != 0 &&
-      bridge->RecordQueued(record.queue.messages().front().sequence, pushed.sequence, now_ms_)) {
+      bridge->RecordQueued(record.queue.messages().begin()->sequence, pushed.sequence, now_ms_)) {
     sessions_.Touch(record, Part::kRow);
   }
   applied_->sequences.push_back(pushed.sequence);

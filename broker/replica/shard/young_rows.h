@@ -20,6 +20,7 @@ struct ShardTotals {
   std::uint64_t subscriptions = 0;
   std::uint64_t queued = 0;        // messages that sessions are owed
   std::uint64_t expiring = 0;      // those of them that have an expiry
+  std::uint64_t packed = 0;        // those of them whose index entry is packed (MessageList)
   std::uint64_t queued_bytes = 0;  // of those in memory; what may go away is a part of it
 };
 
