@@ -6,6 +6,7 @@ tern_library(tern_admission
     allocator.cc
     ban_list.cc
     batch_scheduling.cc
+    code_pages.cc
     disk_watch.cc
     entrance.cc
     flapping.cc

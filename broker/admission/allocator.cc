@@ -14,9 +14,11 @@
 //   - Blocks of 1 MiB or more are returned as soon as they are freed.
 //   - A free range is reused however much larger it is than the request. By default the range that
 //     a burst leaves behind is too large for the next burst's buffers.
+//   - No transparent huge pages, except where the index asks for them. If the kernel uses them
+//     everywhere, as Debian's does, each arena of an idle node takes megabytes.
 const char* malloc_conf =
     "background_thread:true,max_background_threads:1,dirty_decay_ms:500,muzzy_decay_ms:0,"
-    "oversize_threshold:1048576,lg_extent_max_active_fit:32";
+    "oversize_threshold:1048576,lg_extent_max_active_fit:32,thp:never";
 
 void tern::admission::ReleaseFreePages() {
   const std::string purge_all = "arena." + std::to_string(MALLCTL_ARENAS_ALL) + ".purge";

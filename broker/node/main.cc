@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/admission/code_pages.h"
 #include "broker/auth/access_set.h"
 #include "broker/config/command_line.h"
 #include "broker/config/load.h"
@@ -114,6 +115,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
     log::Info("serving", {{"node", storage.node_name()},
                           {"version", config::VersionText()},
                           {"commit", tern::GetCommit()}});
+    tern::admission::CodePageWatch code_pages;
     try {
       for (;;) {
         notifier.ReportRunning(node.Ready().reason, node.is_arbiter());
@@ -132,6 +134,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
           node.UpdateScheduling();
           node.LookForPlace();
           node.SampleOverview();
+          code_pages.Poll();
         }
       }
     } catch (const tern::disk::DataDirError& error) {

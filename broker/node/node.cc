@@ -10,6 +10,7 @@
 #include "broker/admin/nodes/cluster_calls.h"
 #include "broker/admin/search/search_calls.h"
 #include "broker/admission/allocator.h"
+#include "broker/admission/code_pages.h"
 #include "broker/admission/process_limits.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/bridge_calls.h"
@@ -380,6 +381,7 @@ void Node::OpenListeners() {
     std::thread([] {}).join();
     throw ListenError(error.what());
   }
+  admission::ReleaseCodePages();
   if (cluster_ == nullptr && settings_.auth.dynamic_security_file.empty()) store_.Start();
   store_.loop().PostCall([] { admission::DeferPageRelease(); });
   calls_->Start();

@@ -20,7 +20,8 @@ namespace tern::log {
 namespace {
 
 // Lines waiting for stderr. When it is full the oldest goes: nobody waits for a terminal.
-constexpr std::size_t kQueuedLinesMax = 8192;
+// spdlog fills in 400 bytes for each at the start.
+constexpr std::size_t kQueuedLinesMax = 2048;
 constexpr auto kDropReportInterval = std::chrono::seconds(1);
 constexpr auto kDrainTimeMax = std::chrono::seconds(5);
 

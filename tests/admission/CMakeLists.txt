@@ -4,6 +4,7 @@ tern_test(admission
     admin_tokens_test.cc
     ban_list_test.cc
     batch_scheduling_test.cc
+    code_pages_test.cc
     disk_watch_test.cc
     entrance_test.cc
     flapping_test.cc

@@ -124,11 +124,11 @@ class Crowd(OwnBrokerTest):
         broker = self.start()
         observer = RawClient(broker.port, 5, keepalive=0)
         observer.subscribe("crowd/#", qos=1)
-        before = broker.rss_bytes()
+        before = broker.anonymous_bytes()
         with crowd(broker.port, self.COUNT) as program:
             if broker.is_ternmq:
                 wait_for(lambda: broker.metric("ternmq_connections") == self.COUNT + 1, "the whole crowd to be counted")
-            each = (broker.rss_bytes() - before) / self.COUNT
+            each = (broker.anonymous_bytes() - before) / self.COUNT
             cpu = broker.cpu_seconds()
             time.sleep(1)
             idle = broker.cpu_seconds() - cpu
@@ -152,7 +152,7 @@ class Crowd(OwnBrokerTest):
         peaks = []
         for _ in range(4):
             with crowd(broker.port, self.COUNT):
-                peaks.append(broker.rss_bytes())
+                peaks.append(broker.anonymous_bytes())
             if broker.is_ternmq:
                 wait_for(lambda: broker.metric("ternmq_connections") == 0, "the crowd to be gone")
             else:
@@ -174,10 +174,10 @@ class ComeAndGo(OwnBrokerTest):
                 (client.close, client.reset, client.disconnect)[number % 3]()
 
         churn(1000)  # warm: pools have their size
-        warm, files = broker.rss_bytes(), broker.open_files()
+        warm, files = broker.anonymous_bytes(), broker.open_files()
         churn(3000)
-        print(f"3000 more connections: {(broker.rss_bytes() - warm) / 1024:.0f} KiB more")
-        self.assertLess(broker.rss_bytes() - warm, 3 * MIB)
+        print(f"3000 more connections: {(broker.anonymous_bytes() - warm) / 1024:.0f} KiB more")
+        self.assertLess(broker.anonymous_bytes() - warm, 3 * MIB)
         wait_for(lambda: broker.open_files() <= files + 2, "files to be closed")
         if broker.is_ternmq:
             wait_for(lambda: broker.metric("ternmq_connections") == 0, "no connection to be left")
@@ -197,9 +197,9 @@ class ComeAndGo(OwnBrokerTest):
                 client.close()
 
         churn(500)
-        warm = broker.rss_bytes()
+        warm = broker.anonymous_bytes()
         churn(2000)
-        self.assertLess(broker.rss_bytes() - warm, 3 * MIB)
+        self.assertLess(broker.anonymous_bytes() - warm, 3 * MIB)
         self.assertEqual(broker.metric("ternmq_subscriptions"), 1)
         broker.stop()
 
@@ -218,10 +218,10 @@ class ComeAndGo(OwnBrokerTest):
                          "all sessions to expire", 10)
 
         fill(500)
-        warm = broker.rss_bytes()
+        warm = broker.anonymous_bytes()
         for _ in range(3):
             fill(500)
-        self.assertLess(broker.rss_bytes() - warm, 4 * MIB)
+        self.assertLess(broker.anonymous_bytes() - warm, 4 * MIB)
         broker.stop()
 
 
