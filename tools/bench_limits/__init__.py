@@ -1,1 +1,1 @@
-"""The modules of tools/bench-limits. tools/bench-scale uses them too."""
+"""The modules of tools/bench-limits. tools/bench-scale and tools/bench-small use them too."""

@@ -1,4 +1,4 @@
-"""A blocking MQTT 5.0 client for QoS 1. Requests and responses are separate calls, so that one thread can drive many clients."""
+"""A blocking MQTT 5.0 client for QoS 0 and 1. Requests and responses are separate calls, so one thread can drive many clients."""
 
 import contextlib
 import socket
@@ -54,9 +54,9 @@ class Client:
         self.await_suback()
         return self
 
-    def send_publish(self, topic: str, payload: bytes, retain: bool = False) -> None:
-        head = encode_text(topic) + self._take_packet_id() + b"\0"
-        head = bytes([0x32 | retain]) + encode_length(len(head) + len(payload)) + head
+    def send_publish(self, topic: str, payload: bytes, retain: bool = False, qos: int = 1) -> None:
+        head = encode_text(topic) + (self._take_packet_id() if qos else b"") + b"\0"
+        head = bytes([0x30 | qos << 1 | retain]) + encode_length(len(head) + len(payload)) + head
         if len(payload) <= CHUNK_BYTES:
             self._socket.sendall(head + payload)
         else:
@@ -66,12 +66,12 @@ class Client:
     def await_puback(self) -> None:
         self._check_reasons("PUBACK", self._read(self._await_packet(PUBACK))[2:3])
 
-    def receive(self, expected: bytes) -> bool:
-        """Reads and acknowledges the next message. True if it has this payload."""
+    def receive(self, expected: bytes, qos: int = 1) -> bool:
+        """Reads and acknowledges the next message, which has this QoS. True if it has this payload."""
         length = self._await_packet(PUBLISH)
         topic_length = int.from_bytes(self._read(2), "big")
-        packet_id = self._read(topic_length + 2)[-2:]
-        length -= 4 + topic_length + self._skip_properties()
+        packet_id = self._read(topic_length + 2 * qos)[topic_length:]
+        length -= 2 + topic_length + len(packet_id) + self._skip_properties()
         intact = length == len(expected)
         chunk = memoryview(bytearray(min(length, CHUNK_BYTES)))
         for offset in range(0, length, CHUNK_BYTES):
@@ -79,7 +79,8 @@ class Client:
             if self._input.readinto(part) < len(part):
                 raise ConnectionError(f"{self.client_id}: connection closed within a message")
             intact = intact and expected.startswith(part, offset)
-        self._send(0x40, packet_id)
+        if qos:
+            self._send(0x40, packet_id)
         return intact
 
     def send_ping(self) -> None:

@@ -192,12 +192,13 @@ def measure_subscriptions(options: Options, report: Report) -> None:
     per_session = 50
     with run_nodes(options, 1, FREQUENT_CHECKPOINTS) as nodes:
         time.sleep(1)
-        before = nodes[0].rss_bytes()
+        before = nodes[0].anonymous_bytes()
         create_offline_sessions(nodes, names, lambda name: [f"site/{name}/channel/{number}" for number in range(per_session)])
         await_checkpoints(nodes)
         time.sleep(2)  # the allocator returns free pages within half a second
         count = len(names) * per_session
-        report(at_most(f"memory per durable subscription, of {count:,}", (nodes[0].rss_bytes() - before) / count, 300, "bytes"))
+        added = nodes[0].anonymous_bytes() - before
+        report(at_most(f"memory per durable subscription, of {count:,}", added / count, 300, "bytes"))
 
 
 def measure_slow_disk(options: Options, report: Report) -> None:
