@@ -115,9 +115,10 @@ void ClusterNode::FindEnd(const std::string& address, std::function<void()> ende
 
 // Frozen reactors sleep until they are told.
 void ClusterNode::OnLease(std::uint64_t until_ms) {
-  const bool thaws = !licence_.Good() && until_ms != 0;
+  const std::uint64_t previous_ms = licence_.until_ms();
   licence_.SetUntil(until_ms);
-  if (!thaws) return;
+  // The clock is read last, because the previous lease may expire until the new one is stored.
+  if (until_ms == 0 || licence_.NowMs() < previous_ms) return;
   for (const Home& home : reactors_) home.reactor->PostCall([] {});
 }
 
