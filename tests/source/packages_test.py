@@ -12,7 +12,7 @@ import tempfile
 
 import tree
 
-SECTIONS = ["build", "checks", "test", "package", "root", "emulated", "release"]
+SECTIONS = ["build", "checks", "test", "package", "root", "emulated", "release", "run"]
 
 
 def check_cross_list(top):
