@@ -81,8 +81,9 @@ int MarkSent(void* sent, char*, char*, int, int) {
 }
 
 std::string DescribeCurlError(CURLcode code, const std::string& detail, bool tls) {
-  const bool explains = tls && !detail.empty() && code != CURLE_COULDNT_CONNECT;
-  std::string text = explains ? detail : curl_easy_strerror(code);
+  // Scripts compare this text, and libcurl's own differs between its versions.
+  if (code == CURLE_COULDNT_CONNECT) return "Couldn't connect to server";
+  std::string text = tls && !detail.empty() ? detail : curl_easy_strerror(code);
   if (code == CURLE_PEER_FAILED_VERIFICATION) {
     text += "; pass the CA with --ca-file, or the certificate's name with --tls-server-name";
   } else if (code == CURLE_SSL_CONNECT_ERROR) {
