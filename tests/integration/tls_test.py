@@ -168,10 +168,10 @@ class RealClients(TlsTest):
 
     def test_an_intermediate_in_client_ca_is_sent_to_clients(self):
         signer = (self.authority.cert, self.authority._key)
-        for name, is_ca in (("middle", "TRUE"), ("leaf", "FALSE")):
+        for name, is_ca, usage in (("middle", "TRUE", "keyCertSign"), ("leaf", "FALSE", "digitalSignature")):
             cert, key = (os.path.join(self.folder, name + suffix) for suffix in (".crt", ".key"))
             run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
-                 "-subj", f"/CN={name}", "-addext", f"basicConstraints=critical,CA:{is_ca}",
+                 "-subj", f"/CN={name}", "-addext", f"basicConstraints=critical,CA:{is_ca}", "-addext", f"keyUsage={usage}",
                  "-addext", "subjectAltName=DNS:localhost", "-CA", signer[0], "-CAkey", signer[1], "-out", cert, "-keyout", key])
             signer = (cert, key)
         leaf = f"cert: {cert}, key: {key}"
