@@ -2,6 +2,7 @@
 
 import json
 import os
+import socket
 import struct
 import sys
 import time
@@ -294,7 +295,16 @@ class MosquittoImport(OwnBrokerTest):
         self.assertIn("not a regular file", ternctl("import", "--mosquitto-db", old.folder)[2])
 
     def test_the_queue_of_a_bridge_is_forwarded_once(self):
-        old = self.start_mosquitto(*bridge_config("up", free_port(), ["# out 1 local/ remote/"]))
+        # A message that arrives while Mosquitto's bridge connects overtakes its queue, so that attempt must be over.
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            server.settimeout(60)
+            old = self.start_mosquitto(*bridge_config("up", server.getsockname()[1], ["# out 1 local/ remote/"],
+                                                      restart_timeout=3600))
+            with server.accept()[0] as attempt:
+                attempt.settimeout(60)
+                attempt.shutdown(socket.SHUT_WR)
+                while attempt.recv(4096):
+                    pass
         self.publish(old, "local/t", *"123")
         old.stop()
         remote = self.start()
