@@ -6,6 +6,7 @@
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/node_calls.h"
+#include "broker/admin/calls/trace_reading.h"
 #include "broker/mqtt/topic.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -19,7 +20,6 @@ constexpr std::uint32_t kDurationUsual = 60;
 constexpr std::uint32_t kDurationMax = 3600;
 constexpr std::uint32_t kEventsUsual = 1000;
 constexpr std::uint32_t kEventsMax = 10'000;
-constexpr std::uint32_t kEventsAtOnce = 1000;
 
 v1::TraceEvent::Step StepOf(session::TraceStep step) {
   switch (step) {
@@ -100,10 +100,6 @@ Outcome Start(NodeCalls& node, const v1::StartTraceRequest& request, v1::Trace& 
   answer.set_duration_s(duration_s);
   answer.set_events_max(events_max);
   return {};
-}
-
-Outcome NoTrace(const std::string& trace_id) {
-  return {Kind::kNotFound, "unknown trace " + trace_id};
 }
 
 // 0: this is none.

@@ -24,24 +24,24 @@ struct Part {
   std::string kind = {};  // of subscriptions
 };
 
-struct Place {
+struct ListPosition {
   std::string key;
   std::string cursor;  // of the node; empty: from its beginning
 };
 
-std::string TextOf(const Place& place) {
+std::string TextOf(const ListPosition& place) {
   FieldWriter writer;
   writer.PutText(place.key);
   writer.PutBytes(AsBytes(place.cursor));
   return CursorText(writer.Take());
 }
 
-std::optional<Place> ParsePlace(const std::string& cursor) {
-  if (cursor.empty()) return Place();
+std::optional<ListPosition> ParseListPosition(const std::string& cursor) {
+  if (cursor.empty()) return ListPosition();
   const auto bytes = ParseCursor(cursor);
   if (!bytes) return std::nullopt;
   FieldReader reader(*bytes);
-  Place place;
+  ListPosition place;
   place.key = reader.GetText();
   place.cursor = AsText(reader.GetBytes());
   if (!reader.Complete()) return std::nullopt;
@@ -96,7 +96,7 @@ Outcome ReadPart(Nodes& nodes, const Part& part, v1::ListSubscriptionsRequest& r
 
 template <typename Request, typename Answer>
 Outcome ListParts(Nodes& nodes, Request request, const std::vector<Part>& parts, Answer& answer) {
-  auto place = ParsePlace(request.cursor());
+  auto place = ParseListPosition(request.cursor());
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   auto part = std::ranges::lower_bound(parts, place->key, {}, &Part::key);

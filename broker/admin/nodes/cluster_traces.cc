@@ -11,6 +11,7 @@
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/page.h"
+#include "broker/admin/calls/trace_reading.h"
 #include "broker/admin/nodes/cluster_calls.h"
 #include "storage/base/fields.h"
 
@@ -20,7 +21,6 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 using Kind = Outcome::Kind;
 
-constexpr std::uint32_t kEventsAtOnce = 1000;
 // What clocks of different nodes may differ by without a later event being shown first.
 constexpr std::int64_t kSkewUs = 200'000;
 
@@ -51,10 +51,6 @@ TraceName ParseName(const std::string& text) {
     name.traces.emplace_back(std::move(node), reader.GetText());
   }
   return reader.ok() ? name : TraceName();
-}
-
-Outcome NoTrace(const std::string& trace_id) {
-  return {Kind::kNotFound, "unknown trace " + trace_id};
 }
 
 // ---- Start and stop ---------------------------------------------------------------------------
