@@ -46,6 +46,10 @@ if(TERN_SANITIZE)
     add_compile_options(-O0)
   endif()
 endif()
+find_package(absl CONFIG REQUIRED)
+if(TERN_SANITIZE MATCHES address AND absl_VERSION VERSION_GREATER_EQUAL 20230125)
+  add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-include ${PROJECT_SOURCE_DIR}/tools/cmake/abseil_without_asan.h>")
+endif()
 if(TERN_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
@@ -66,6 +70,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   target_compile_options(tern_options INTERFACE -Wno-null-dereference -Wduplicated-cond -Wlogical-op)
   # In a unity build it takes every source for a header.
   target_compile_options(tern_options INTERFACE $<$<BOOL:${CMAKE_UNITY_BUILD}>:-Wno-subobject-linkage>)
+endif()
+# A user can do nothing about warnings, and looking for them takes a twentieth of the compile time.
+if(CMAKE_BUILD_TYPE STREQUAL Release AND NOT TERN_WERROR)
+  set_property(TARGET tern_options PROPERTY INTERFACE_COMPILE_OPTIONS -w)
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # With -fPIC it would otherwise inline no function that has external linkage.
   target_compile_options(tern_options INTERFACE -fno-semantic-interposition)
   # "rep stos" takes longer to start than memset takes to clear a small struct.

@@ -53,11 +53,12 @@ class OnOtherSystems(unittest.TestCase):
         return subprocess.run(["cmake", "--preset", "release", "-B", self.build, "-DBUILD_TESTING=OFF", *options],
                               cwd=TOP, env=inherited | environment, capture_output=True, text=True, check=False)
 
-    def test_warnings_are_errors_only_on_request(self):
+    def test_a_release_build_has_warnings_only_on_request(self):
         for environment, expected in (({}, False), ({"TERN_WERROR": "ON"}, True)):
             done = self.configure(**environment)
             self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertEqual("-Werror" in (self.build / "compile_commands.json").read_text(), expected)
+            commands = (self.build / "compile_commands.json").read_text()
+            self.assertEqual(("-Wall" in commands, "-Werror" in commands), (expected, expected))
 
     @unittest.skipUnless(platform.machine() == "x86_64", "the compiler has no -m32")
     def test_a_32_bit_compiler_is_refused_in_one_sentence(self):

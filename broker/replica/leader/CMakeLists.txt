@@ -1,5 +1,3 @@
-find_package(absl CONFIG REQUIRED)
-
 tern_library(tern_leader
   SOURCES
     body_cache.cc
