@@ -90,6 +90,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
 endif()
 
 find_package(Threads REQUIRED)
+# gRPC's package file asks pkg-config about RE2 a dozen times. pkgconf 1.8 follows every path through the Abseil modules
+# that a newer RE2 requires, which takes a minute. Shared libraries need only the first levels.
+set(ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH} 3)
 
 # tern_library(NAME DEPS [folder targets...] LIBS [foreign targets...] SOURCES ...)
 #
