@@ -67,12 +67,10 @@ class PoisonTest(RecoveryCase):
         subscriber = self.connect(local, "in/#")
         self.publish(remote, "in/packet", *[LARGE * 3] * 3)
         self.publish(remote, "in/payload", LARGE, qos=2)
-        self.publish(remote, "in/odd", b"odd", props={"response_topic": "replies/#"})
         self.publish(remote, "in/next", b"next")
         self.assertEqual(subscriber.read().payload, b"next")
         self.assert_dropped(local, "in/packet", "too_large", 3)
         self.assert_dropped(local, "in/payload", "too_large")
-        self.assert_dropped(local, "in/odd", "invalid")
         self.assertEqual(len(self.await_log(local, CONNECTED)), 1)
 
     def test_a_failing_hook_keeps_a_message_and_a_denied_new_topic_drops_it(self):
@@ -90,6 +88,19 @@ class PoisonTest(RecoveryCase):
     def test_a_lower_granted_qos_is_reported(self):
         local = self.start_connected(make_bridge(self.make_mosquitto(["max_qos 1"]).start().port, version="3.1.1"))
         self.assertIn("granted only QoS 1", self.await_log(local, "bridge subscription failed")[0]["error"])
+
+
+class InvalidMessageTest(RecoveryCase):
+    def test_a_response_topic_with_a_wildcard(self):
+        """Mosquitto 2.0.11 forwards such a message; 2.0.21 refuses it from the publisher."""
+        remote = self.enterContext(ScriptedRemote())
+        local = self.start_disconnected(make_bridge(remote.port))
+        subscriber, connection = self.connect(local, "in/#"), remote.accept().send_connack()
+        connection.send_publish("in/odd", b"odd", 1, 1, props={"response_topic": "replies/#"})
+        connection.expect("PUBACK", packet_id=1)
+        connection.send_publish("in/next", b"next", 1, 2)
+        self.assertEqual(subscriber.read().payload, b"next")
+        self.assert_dropped(local, "in/odd", "invalid")
 
 
 class OutageTest(RecoveryCase):
