@@ -2,6 +2,8 @@
 
 import random
 
+from support.mosquitto import VERSION
+
 from script import LONG_S, SHORT_S, USERS, get_side
 
 TOPICS = ["a", "a/x", "a/y", "a/x/z", "a//x", "b/x", "b/y", "b/é x", "$data/x", "dev/c1", "dev/alice"]
@@ -198,6 +200,9 @@ class Generator:
                                   **self.some(0.15, receive_maximum=[few, 100]),
                                   **self.some(0.3 * self.has("sizes"), maximum_packet_size=[LIMIT])}
             step.update(self.some(0.1, keepalive=[2000]))
+            # Mosquitto 2.0.21 can time out a client at once if its keep alive is max_keepalive.
+            if VERSION > (2, 0, 11) and "max_keepalive" in self.script["settings"]:
+                step.pop("keepalive", None)
         if self.has("wills", 0.6):
             step["will"] = {"topic": self.pick(*self.topics[get_side(name)]), "qos": self.pick(0, 1, 2),
                             **self.some(0.4 * self.has("retained"), retain=[True])}

@@ -8,6 +8,8 @@ import dataclasses
 import re
 import typing
 
+from support.mosquitto import VERSION
+
 from client import Answer, Message
 from script import LONG_S, SIDES, get_side, matches
 
@@ -350,6 +352,14 @@ def explain_jammed_bridge(d):
     if limit and d.theirs.stalled and not d.ours.stalled:
         d.is_stall_explained = any(step.get("size", 0) > limit and get_side(step["client"]) == "remote"
                                    for step in d.script["steps"][:d.number])
+
+
+@explains("Outgoing message above the remote broker's `message_size_limit`, MQTT 5", is_final=True)
+def explain_rejected_outgoing(d):
+    limit = d.script.get("remote", {}).get("message_size_limit")
+    if limit and d.theirs.stalled and not d.ours.stalled and VERSION > (2, 0, 11):
+        d.is_stall_explained = (any(one.get("bridge_protocol_version") == "mqttv50" for one in d.script["bridges"]) and
+                                d.step.get("size", 0) > limit and get_side(d.step["client"]) == "local")
 
 
 @explains("Dynamic security: a filter that the plugin refuses", is_final=True)

@@ -105,7 +105,7 @@ class World(contextlib.ExitStack):
 
     def _observe(self, side, name, filters, seen):
         client = self.connect(self.brokers[side].get_port(), name.replace(" ", "-"), {"version": 5}, seen,
-                              keepalive=0, username=OBSERVER, password=PASSWORD, props={"receive_maximum": 1000})
+                              keepalive=600, username=OBSERVER, password=PASSWORD, props={"receive_maximum": 1000})
         if not client.is_open:
             seen.append(Answer("CONNACK", client.connack and client.connack.reason))
             raise Stalled("the observer to be accepted")

@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 
 from harness import OwnBrokerTest, main, needs, ternmq_only, wait_for
+from raw_client import connect_packet, publish_packet
 from support.broker_process import SLOWNESS
 from support.certificates import Authority
 from support.programs import Program
@@ -103,8 +104,16 @@ class Identity(OwnBrokerTest):
     def test_the_identity_of_a_pre_shared_key(self):
         keys = self.write("psk", f"sensor-7:{PSK}\ncarol:{PSK[::-1]}\n")
         port, = self.serve(f"psk_file: {keys}")
-        for version in ("tlsv1.2", "tlsv1.3"):
-            self.assert_is("sensor-7", port, ["--psk-identity", "sensor-7", "--psk", PSK, "--tls-version", version])
+        self.assert_is("sensor-7", port, ["--psk-identity", "sensor-7", "--psk", PSK, "--tls-version", "tlsv1.2"])
+        # The clients of Mosquitto 2.0.21 use no pre-shared key with TLS 1.3.
+        with Program(["openssl", "s_client", "-quiet", "-tls1_3", "-psk_identity", "sensor-7", "-psk", PSK,
+                      "-connect", f"127.0.0.1:{port}"], stdin=subprocess.PIPE) as client, client.process.stdin as stdin:
+            stdin.write(connect_packet("tls13", 5, username="carol") + publish_packet("dev/sensor-7/x", b"m", 1, 1, 5)
+                        + publish_packet("dev/carol/x", b"m", 1, 2, 5))
+            stdin.flush()
+            wait_for(lambda: re.search(rb"\x40.\x00\x02\x87", client.output, re.DOTALL), "the PUBACK that denies")
+            self.assertRegex(bytes(client.output), rb"\x40(\x02\x00\x01|[\x03\x04]\x00\x01[\x00\x10])")
+        self.assertIn("user=sensor-7 ", self.broker.await_lines("client=tls13 ")[0])
 
     def test_such_a_name_can_be_banned(self):
         port, = self.serve(f"{self.keys}, user_name: cn")

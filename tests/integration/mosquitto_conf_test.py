@@ -17,8 +17,8 @@ from harness import Program, broker_program, main, needs, run, ternmq_only, wait
 from raw_client import RawClient, connect_packet
 from support import websocket
 from support.certificates import Authority, openssl
+from support.mosquitto import PROGRAM as MOSQUITTO, VERSION
 
-MOSQUITTO = shutil.which("mosquitto") or shutil.which("mosquitto", path="/usr/sbin")
 STOCK_FILE = "/etc/mosquitto/mosquitto.conf"
 IN_NAMESPACE = "TERNMQ_TEST_IN_NAMESPACE"
 NAMESPACES = ["unshare", "--map-root-user", "--net", "--mount"]
@@ -288,6 +288,10 @@ class Mosquitto(SameBehaviour, InNamespace):
     def setUpClass(cls):
         cls.start_brokers(MOSQUITTO)
 
+    @unittest.skipIf(VERSION > (2, 0, 11), "with per_listener_settings, this Mosquitto queues nothing for an offline session")
+    def test_qos_0_is_queued(self):
+        super().test_qos_0_is_queued()
+
 
 class TernMQ(SameBehaviour, InNamespace):
     @classmethod
@@ -337,8 +341,11 @@ class StockFile(InNamespace):
             self.assertEqual(broker.wait_exit(), 0)
             for directory in ("/var/lib/mosquitto", "/var/log/mosquitto"):
                 run(["mount", "-o", "remount,ro", directory])
-        for text in ("ternctl import --mosquitto-db /var/lib/mosquitto/mosquitto.db", "pid_file: has no effect", "in ./data"):
+        for text in ("ternctl import --mosquitto-db /var/lib/mosquitto/mosquitto.db", "in ./data"):
             self.assertEqual(broker.errors.decode().count(text), 1, text)
+        # Debian 12's file has this key, and Debian 13's does not.
+        self.assertEqual(broker.errors.decode().count("pid_file: has no effect"),
+                         pathlib.Path(STOCK_FILE).read_text().count("\npid_file "))
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from raw_client import (CONNACK, CONNECT, DISCONNECT, NAMES, PINGREQ, PINGRESP, 
                         Closed, RawClient, connect_packet, packet, publish_packet, text, unique)
 from support.broker_process import free_port
 from support.certificates import Authority
-from support.mosquitto import Mosquitto, needs_mosquitto
+from support.mosquitto import VERSION, Mosquitto, needs_mosquitto
 
 ALL = (3, 4, 5)
 PACKET_ID = b"\0\1"
@@ -26,6 +26,10 @@ NOT_RESERVED = "only the whole first level decides whether a topic is reserved"
 UNVERIFIED = "a user name that nobody verified gets the rights of anonymous clients"
 SLASH = "a name with '/' gets nothing from a pattern"
 SUBSCRIPTION = "a subscription that matches no readable topic is rejected"
+FLAGS_31 = "reserved header flags are ignored in 3.1"
+# Mosquitto 2.0.11 ignores these, and later versions close the connection.
+NEWLY_CHECKED = ("DUP with QoS 0", "header flags of UNSUBSCRIBE", "header flags of PUBACK",
+                 *(f"header flags {flags} of SUBSCRIBE" for flags in (0, 3, 10)))
 
 
 def build_connect(version, flags=0x02, payload=None, header=0, keep_alive=60, name=None, level=None):
@@ -252,6 +256,8 @@ class Differences(unittest.TestCase):
         for listener, cases in CASES.items():
             for name, versions, make, ours, *difference in cases:
                 theirs, why = difference or (ours, "no difference is intended")
+                if name in NEWLY_CHECKED and VERSION > (2, 0, 11):
+                    theirs, why = "closed", FLAGS_31
                 for version in versions:
                     with self.subTest(listener=listener, case=name, version=version):
                         self.assertEqual([observe(ports[listener], version, make(version)) for _, ports in self.both],

@@ -70,7 +70,7 @@ class PahoClient:
     def vanish(self):
         if self._socket is not None:
             self._client.disconnect()
-            self._client.loop_write(64)
+            self._client.loop_write()
             self._on_gone()
 
     # What the world's loop calls
@@ -80,7 +80,7 @@ class PahoClient:
 
     def flush(self):
         if self._socket is not None:
-            self._client.loop_write(64)
+            self._client.loop_write()
 
     # Inside
 
