@@ -15,7 +15,7 @@ from harness import OwnBrokerTest, free_port, main, run, wait_for  # noqa: E402
 from raw_client import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, RawClient  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.cluster import Cluster  # noqa: E402
-from support.mosquitto import Mosquitto, bridge_config, needs_mosquitto  # noqa: E402
+from support.mosquitto import VERSION, Mosquitto, bridge_config, needs_mosquitto  # noqa: E402
 from ternctl_test import ternctl  # noqa: E402
 
 HOUR = {"session_expiry_interval": 3600}
@@ -137,6 +137,10 @@ class MosquittoImport(OwnBrokerTest):
                          args=["--set", f"admin.http=127.0.0.1:{admin_port}"], ready=False)
         new.admin_port = admin_port
         new.await_lines("serving")
+        if VERSION > (2, 0, 11):
+            # It keeps max_inflight_messages more for a connected client, so the import must say what to change.
+            self.assertIn("mqtt.durable_queue_messages; raise it to 10", self.run_import(new, code=1)["stderr"])
+            return
         self.assertEqual(self.run_import(new)["queued"], 8)
         client = self.resume(new, "stalled")
         for payload in "01234567":
