@@ -20,7 +20,7 @@ import unittest
 from support.broker_process import SLOWNESS, STOP_DEADLINE_S, die_with_parent, free_port, wait_for
 
 PROGRAM = shutil.which("mosquitto") or shutil.which("mosquitto", path="/usr/sbin:/usr/local/sbin")
-# Debian 12 has (2, 0, 11), and Debian 13 has (2, 0, 21). Its clients are taken to be of the same version.
+# Debian 12 has (2, 0, 11), and Debian 13 has (2, 0, 21).
 VERSION = tuple(map(int, re.search(rb"version (\d+)\.(\d+)\.(\d+)", subprocess.run(
     [PROGRAM, "-h"], stdout=subprocess.PIPE, check=False).stdout).groups())) if PROGRAM else ()
 
