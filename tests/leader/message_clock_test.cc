@@ -83,6 +83,23 @@ TEST_F(MessageExpiry, CountsDowntimeOnceFromTheJournalAndFromTheTables) {
   EXPECT_EQ(rig_->Dropped(session::DropReason::kExpired), 1U);
 }
 
+TEST_F(MessageExpiry, AnIdleShardLogsEveryMinuteOnlyWithoutAWallClock) {
+  for (const bool has_clock : {true, false}) {
+    wall_offset_ms = has_clock ? kRightClockMs : 0;
+    Start();
+    rig_->End(rig_->Claim("c", {.expiry_s = 7 * 86'400}));
+    rig_->Publish("lasting", "m", QoS::k1, true, 7 * 86'400);
+    led().Settle();
+    const Shard& shard = led().leader().shard(ShardOf("c", LedStore::kShards));
+    const std::uint64_t before_ms = shard.now_ms();
+    for (int i = 0; i < 30; ++i) rig_->Pass(60'000);
+    EXPECT_EQ(shard.now_ms() - before_ms, has_clock ? 0U : 30U * 60'000);
+    if (!has_clock) break;
+    RestartAfter(0);
+    EXPECT_EQ(TakeRemaining(), (Remaining{{"lasting", 7 * 86'400 - 30 * 60}}));
+  }
+}
+
 TEST_F(MessageExpiry, KeepsRunningWhenAMessageGoesToAnotherMemberOfItsGroup) {
   Start();
   const auto first = rig_->Claim("first", {.expiry_s = 60});

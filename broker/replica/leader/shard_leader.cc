@@ -25,8 +25,11 @@ constexpr std::uint64_t kRetainedSlackMs = 10'000;
 // restart would lose all of it. A distant deadline needs that less often, which spares the disk.
 std::uint64_t GetTimeEntryIntervalMs(const Shard& shard, std::uint64_t deadline_ms) {
   constexpr std::uint64_t kMinuteMs = 60'000;
-  // The expiry of queued messages is not among the deadlines.
-  if (shard.totals().expiring != 0 || deadline_ms <= shard.now_ms()) return kMinuteMs;
+  // The expiry of queued messages is not among the deadlines. It loses no time in a restart if the
+  // log has the wall clock.
+  const bool has_wall_clock = shard.clock() && shard.clock()->wall_ms != 0;
+  if (shard.totals().expiring != 0 && !has_wall_clock) return kMinuteMs;
+  if (deadline_ms <= shard.now_ms()) return kMinuteMs;
   return std::clamp((deadline_ms - shard.now_ms()) / 100, kMinuteMs, 60 * kMinuteMs);
 }
 
