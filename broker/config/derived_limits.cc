@@ -1,5 +1,6 @@
 #include "broker/config/derived_limits.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -7,11 +8,17 @@
 #include "broker/admission/memory_watch.h"
 
 namespace tern::config {
+namespace {
+
+std::uint64_t GetBudget(const Settings& settings) {
+  static const std::uint64_t kDefaultBudget = admission::BudgetOf(0);
+  return settings.node.memory != 0 ? settings.node.memory : kDefaultBudget;
+}
+
+}  // namespace
 
 void DeriveStorageBuffers(Loaded& loaded) {
-  static const std::uint64_t kDefaultBudget = admission::BudgetOf(0);
-  const std::uint64_t configured = loaded.settings.node.memory;
-  const std::uint64_t budget = configured != 0 ? configured : kDefaultBudget;
+  const std::uint64_t budget = GetBudget(loaded.settings);
   const admission::MemoryPlan plan = admission::PlanMemory(budget);
   std::uint64_t total = 0;
   std::string oversized;
@@ -34,6 +41,39 @@ void DeriveStorageBuffers(Loaded& loaded) {
                             " MiB, more than half of the memory budget of " +
                             std::to_string(budget >> 20U) + " MiB; lower or unset " + oversized +
                             ", or raise node.memory");
+}
+
+void DeriveRetainedLimit(Loaded& loaded) {
+  // Backpressure starts at four fifths of the budget. A node with clients and the smallest storage
+  // buffers takes this much of that.
+  constexpr std::uint64_t kNodeMib = 60;
+  constexpr std::uint64_t kStepMib = 16;
+  const std::uint64_t usable_mib = (GetBudget(loaded.settings) >> 20U) * 4 / 5;
+  const std::uint64_t left_mib = std::max(usable_mib, kNodeMib + kStepMib) - kNodeMib;
+  const std::uint64_t limit = (left_mib - left_mib % kStepMib) << 20U;
+  std::uint64_t& value = loaded.settings.mqtt.retain_max_bytes;
+  if (value > limit && loaded.origins.emplace("mqtt.retain_max_bytes", "for node.memory").second) {
+    value = limit;
+  }
+}
+
+void CheckMemoryBudget(Loaded& loaded) {
+  constexpr std::uint64_t kBudgetMin = std::uint64_t{48} << 20U;
+  const std::uint64_t budget = GetBudget(loaded.settings);
+  const Mqtt& mqtt = loaded.settings.mqtt;
+  const std::uint64_t per_subscriber = mqtt.max_queued_bytes + mqtt.max_output_bytes;
+  if (budget < kBudgetMin) {
+    loaded.warnings.push_back("the memory budget is " + std::to_string(budget) +
+                              " bytes, so the node may reject all new clients; raise node.memory "
+                              "to at least 48MiB, and write it with its unit");
+  } else if (per_subscriber > budget / 2 && !loaded.origins.contains("mqtt.max_queued_bytes")) {
+    loaded.warnings.push_back(
+        "one subscriber that stops reading may take " + std::to_string(per_subscriber >> 20U) +
+        " MiB of the memory budget of " + std::to_string(budget >> 20U) +
+        " MiB, which can stall publishers and lock out new clients; raise node.memory, or lower "
+        "mqtt.max_output_bytes and mqtt.max_queued_bytes (set mqtt.durable_queue_bytes too, or "
+        "durable queues shrink with it)");
+  }
 }
 
 void DeriveDurableQueueLimits(Loaded& loaded) {

@@ -195,7 +195,7 @@ TEST_F(ConfigLoad, LimitsAboveThePacketSizeFollowItUnlessGiven) {
 TEST_F(ConfigLoad, StorageBuffersFollowTheMemoryBudget) {
   const auto buffers_mib = [](const std::string& memory) {
     const Loaded loaded = Load({.sets = {"node.memory=" + memory}});
-    EXPECT_THAT(loaded.warnings, IsEmpty());
+    EXPECT_THAT(loaded.warnings, testing::SizeIs(memory == "1" ? 1 : 0));
     const Storage& storage = loaded.settings.storage;
     return std::vector{storage.journal_bytes >> 20U, storage.young_bytes >> 20U,
                        storage.table_memory >> 20U, storage.queue_memory >> 20U};
@@ -215,6 +215,32 @@ TEST_F(ConfigLoad, StorageBuffersThatAreSetStayAndWarnIfTheyDoNotFit) {
   EXPECT_THAT(large.problems, IsEmpty());
   EXPECT_EQ(large.settings.storage.journal_bytes, 256U << 20U);
   EXPECT_THAT(large.warnings, ElementsAre(HasSubstr("unset storage.journal_bytes, or raise")));
+}
+
+TEST_F(ConfigLoad, TheRetainedLimitFollowsTheMemoryBudgetUnlessItIsSet) {
+  const auto limit_mib = [](std::vector<std::string> sets) {
+    return Load({.sets = std::move(sets)}).settings.mqtt.retain_max_bytes >> 20U;
+  };
+  EXPECT_EQ(limit_mib({"node.memory=1"}), 16U);
+  EXPECT_EQ(limit_mib({"node.memory=96MiB"}), 16U);
+  EXPECT_EQ(limit_mib({"node.memory=768MiB"}), 544U);
+  EXPECT_EQ(limit_mib({"node.memory=2GiB"}), 1024U);
+  EXPECT_EQ(limit_mib({"node.memory=96MiB", "mqtt.retain_max_bytes=1GiB"}), 1024U);
+}
+
+TEST_F(ConfigLoad, AMemoryBudgetThatIsTooSmallIsAWarning) {
+  const auto warnings = [](std::vector<std::string> sets) {
+    const Loaded loaded = Load({.sets = std::move(sets)});
+    EXPECT_THAT(loaded.problems, IsEmpty());
+    return loaded.warnings;
+  };
+  EXPECT_THAT(warnings({"node.memory=96"}), ElementsAre(HasSubstr("budget is 96 bytes")));
+  EXPECT_THAT(warnings({"node.memory=96MiB"}),
+              ElementsAre(HasSubstr("may take 80 MiB of the memory budget of 96 MiB")));
+  EXPECT_THAT(warnings({"node.memory=160MiB"}), IsEmpty());
+  EXPECT_THAT(
+      warnings({"node.memory=96MiB", "mqtt.max_queued_bytes=8MiB", "mqtt.max_output_bytes=4MiB"}),
+      IsEmpty());
 }
 
 TEST_F(ConfigLoad, DurableQueuesAreLongerUnlessALimitIsSet) {

@@ -12,7 +12,7 @@ from raw_client import CONNACK, PUBACK, Closed, RawClient, connect_packet
 from support.broker_process import free_port
 from support.certificates import secure_listener
 
-RATE_EXCEEDED, BANNED, BUSY = 0x9F, 0x8A, 0x89
+RATE_EXCEEDED, BANNED, BUSY, QUOTA_EXCEEDED = 0x9F, 0x8A, 0x89, 0x97
 
 # So many connections, one after the other, are faster than the rate even where each takes 0.2 s.
 RATE, TRIES = 5, 100
@@ -370,6 +370,23 @@ class Memory(OwnBrokerTest):
         print(f"idle {idle >> 20} MiB, peak {broker.peak_rss_bytes() >> 20} MiB")
         self.assertLess(broker.peak_rss_bytes() - idle, 300 << 20)
         wait_for(lambda: broker.rss_bytes() - idle < 96 << 20, "memory to be returned", 30)
+
+    def test_the_limits_of_a_small_machine_keep_it_open_to_new_clients(self):
+        """The settings of "Small machines" in sizing.md, with stalled subscribers and too many retained messages."""
+        broker = self.start({"node.memory": "96MiB", "node.threads": 2, "mqtt.max_queued_bytes": "8MiB",
+                             "mqtt.durable_queue_bytes": "1GiB", "mqtt.max_output_bytes": "4MiB"})
+        stalled = [RawClient(broker.port, 5) for _ in range(2)]
+        for client in stalled:
+            client.subscribe(client.client_id, qos=1)
+        sender = RawClient(broker.port, 5, deadline_s=60)
+        refusals = 0
+        for number in range(800):
+            sender.publish_acked(stalled[number % 2].client_id, b"x" * 100_000)
+            refusals += sender.publish_acked(f"kept/{number}", b"x" * 100_000, retain=True).reason == QUOTA_EXCEEDED
+        self.assertIn(800 - refusals, range(160, 168), "16 MiB of retained messages")
+        self.assertEqual(attempt(broker.port), 0)
+        print(f"peak {broker.peak_rss_bytes() >> 20} MiB")
+        self.assertEqual(broker.metric("ternmq_memory_pressure_total", level="full"), 0)
 
     def test_at_the_budget_publishers_wait_and_nobody_new_comes_in(self):
         """Retained messages fill the memory: publishers are held back before, new clients are told that the
