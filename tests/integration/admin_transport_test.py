@@ -168,6 +168,7 @@ class Tls(unittest.TestCase):
                                        ((by_address, *trust, *identity), 1, "--tls-server-name"),
                                        ((by_name, *trust, *identity, "--tls-server-name", "other"), 1, "--tls-server-name"),
                                        ((by_name, *identity), 1, "--ca-file"),
+                                       ((by_name, "--ca-file", self.tokens, *identity), 1, "a PEM file of CA certificates"),
                                        ((by_name, *trust), 1, "missing client certificate"),
                                        ((by_address,), 1, "use https://")):
             result = run_program(TERNCTL, "--endpoint", *arguments, "sessions", "list")

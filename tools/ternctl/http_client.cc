@@ -86,6 +86,8 @@ std::string DescribeCurlError(CURLcode code, const std::string& detail, bool tls
   std::string text = tls && !detail.empty() ? detail : curl_easy_strerror(code);
   if (code == CURLE_PEER_FAILED_VERIFICATION) {
     text += "; pass the CA with --ca-file, or the certificate's name with --tls-server-name";
+  } else if (code == CURLE_SSL_CACERT_BADFILE) {
+    text += "; pass a PEM file of CA certificates with --ca-file";
   } else if (code == CURLE_SSL_CONNECT_ERROR) {
     text += "; if the node has no admin.tls, use http://";
   } else if (tls && detail.find("alert") != std::string::npos) {
