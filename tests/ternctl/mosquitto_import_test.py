@@ -133,17 +133,23 @@ class MosquittoImport(OwnBrokerTest):
         self.publish(old, "jobs", *"0123456789")
         old.stop()
         admin_port = free_port()
-        new = self.start(config_text="\n".join([*limits, "allow_anonymous true", "listener {port} 127.0.0.1"]),
-                         args=["--set", f"admin.http=127.0.0.1:{admin_port}"], ready=False)
-        new.admin_port = admin_port
-        new.await_lines("serving")
+
+        def start_new(*args):
+            node = self.start(config_text="\n".join([*limits, "allow_anonymous true", "listener {port} 127.0.0.1"]),
+                              args=["--set", f"admin.http=127.0.0.1:{admin_port}", *args], ready=False)
+            node.admin_port = admin_port
+            node.await_lines("serving")
+            return node
+
+        new, queued = start_new(), "01234567"
         if VERSION > (2, 0, 11):
             # It keeps max_inflight_messages more for a connected client, so the import must say what to change.
             self.assertIn("mqtt.durable_queue_messages; raise it to 10", self.run_import(new, code=1)["stderr"])
-            return
-        self.assertEqual(self.run_import(new)["queued"], 8)
+            new.stop()
+            new, queued = start_new("--set", "mqtt.durable_queue_messages=10"), "0123456789"
+        self.assertEqual(self.run_import(new)["queued"], len(queued))
         client = self.resume(new, "stalled")
-        for payload in "01234567":
+        for payload in queued:
             client.ack(PUBACK, client.expect_publish(payload, qos=1).packet_id)
 
     def test_exchanges_in_flight_complete_once_on_three_nodes(self):
