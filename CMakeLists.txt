@@ -34,6 +34,11 @@ if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
 endif()
+# The broker needs jemalloc anyway, and the compiler runs 3 % faster on it.
+find_library(COMPILER_ALLOCATOR libjemalloc.so.2)
+if(COMPILER_ALLOCATOR AND NOT CMAKE_CROSSCOMPILING)
+  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${COMPILER_ALLOCATOR})
+endif()
 
 if(TERN_SANITIZE)
   add_compile_options(-fsanitize=${TERN_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)

@@ -29,6 +29,7 @@ tern_library(tern_node
     overview_service.cc
     quorum_calls.cc
     quorum_watch.cc
+    serve.cc
     service_notifier.cc
     shard_calls.cc
     start_failure.cc

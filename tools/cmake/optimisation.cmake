@@ -11,7 +11,7 @@ endforeach()
 # Of an inline function that several objects define, the linker keeps the first. That must be a fast one, so the
 # objects of the message path are passed as options, which come before all others.
 foreach(library IN LISTS hot_libraries ITEMS
-    base table stream peer routing tls net_websocket admission auth hook bridge)
+    base table stream peer routing tls net_websocket admission hook bridge auth)
   target_link_options(ternmq PRIVATE $<TARGET_OBJECTS:tern_${library}>)
 endforeach()
 
@@ -23,15 +23,15 @@ function(tern_optimise_less level)
   endforeach()
 endfunction()
 
-# These run in every turn or work through large amounts of data, or their time goes to a call over the network.
-tern_optimise_less(-O1 tern_disk tern_directory tern_life tern_accounts tern_admin_search
+# These run in every turn or work through large amounts of data, or their time goes to a hash or a call over the network.
+tern_optimise_less(-O1 tern_disk tern_directory tern_life tern_accounts tern_auth
   tern_hook_grpc tern_hook_proto tern_hook_vernemq
   ternctl ternctl_account_import ternctl_mosquitto tern_raftread raftread)
 
 # Startup, configuration and the admin API. -Og compiles faster than any other level, even -O0.
 tern_optimise_less(-Og tern_home tern_proto tern_bootstrap tern_question tern_snapshot tern_config tern_net_dial
   tern_recovery tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_http tern_admin_nodes
-  tern_admin_overview tern_admin_page tern_node ternmq)
+  tern_admin_overview tern_admin_page tern_admin_search tern_node ternmq)
 
 # Moves the sources of the further libraries, which depend on `host`, into its translation unit. They include the same
 # large headers and instantiate the same templates, which takes longer than compiling their own code.
@@ -52,5 +52,5 @@ endfunction()
 
 if(CMAKE_UNITY_BUILD)
   tern_compile_together(tern_office tern_replica)
-  tern_compile_together(tern_admin_calls tern_admin_nodes tern_admin_accounts)
+  tern_compile_together(tern_admin_calls tern_admin_nodes tern_admin_accounts tern_admin_search)
 endif()
