@@ -4,6 +4,8 @@
 Usage: make_fixtures.py CHECKOUT [FOLDER]
   CHECKOUT  a checkout of the release, with ternmq and ternctl in build/release/bin
   FOLDER    instead of VERSION, for a new stored format under an unchanged version
+       make_fixtures.py --killed TERNMQ
+  writes data directories of nodes that were killed under load to tests/compat/killed/VERSION
 
   NAME.tar.xz    the data directory of each node, and manifest.json with their settings
   backup.tar.xz  backup.jsonl from `ternctl backup`, and manifest.json
@@ -14,7 +16,6 @@ import contextlib
 import json
 import pathlib
 import shutil
-import re
 import sys
 import tarfile
 import tempfile
@@ -26,6 +27,7 @@ from contents import DEADLINE_S, SETTINGS, WRITER_SETTINGS, Writer, await_leader
 from interface import list_interface, read_output  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.broker_process import BrokerProcess, free_port, wait_for  # noqa: E402
+from under_load import Load  # noqa: E402
 
 # name: (nodes, store leaders)
 LAYOUTS = {"one-node": (1, 1), "three-nodes-one-leader": (3, 1), "three-nodes-three-leaders": (3, 3),
@@ -42,12 +44,23 @@ def make_settings(count, leaders):
             for number, address in enumerate(PEER_ADDRESSES)]
 
 
+def read_version(ternmq):
+    return read_output(ternmq, "--version").split()[1]
+
+
+def has_leader_per_shard(ternmq):
+    return tuple(map(int, read_version(ternmq).split("."))) >= (0, 5)
+
+
+def make_writer_settings(stage):
+    return {**WRITER_SETTINGS, "bridges": [make_bridge(stage, free_port())]}
+
+
 @contextlib.contextmanager
-def run_nodes(ternmq, folder, settings, stage, checkpoint_interval):
+def run_nodes(ternmq, folder, settings, checkpoint_interval, extra_settings=()):
     """Ends with kill -9, because a clean stop writes a checkpoint."""
     with contextlib.ExitStack() as stack:
-        shared = {**WRITER_SETTINGS, "storage.checkpoint_interval": checkpoint_interval,
-                  "bridges": [make_bridge(stage, free_port())]}
+        shared = {"storage.checkpoint_interval": checkpoint_interval, **dict(extra_settings)}
         nodes = [BrokerProcess({**own, **shared}, program=ternmq, data_dir=str(folder / own["node.name"])) for own in settings]
         for node in nodes:
             stack.callback(node.cleanup)
@@ -55,8 +68,7 @@ def run_nodes(ternmq, folder, settings, stage, checkpoint_interval):
         for node in nodes:
             node.await_ready(DEADLINE_S)
         if len(nodes) > 1:
-            version = tuple(map(int, re.search(r"(\d+)\.(\d+)", read_output(ternmq, "--version")).groups()))
-            await_leaders(nodes, 16 if version >= (0, 5) else settings[0]["cluster.store_leaders"])
+            await_leaders(nodes, 16 if has_leader_per_shard(ternmq) else settings[0]["cluster.store_leaders"])
         yield nodes
 
 
@@ -86,13 +98,13 @@ def write_archive(folder, manifest, path):
 def write_layout(name, ternmq, ternctl, scratch, output):
     folder = scratch / name
     manifest = {"nodes": make_settings(*LAYOUTS[name])}
-    with run_nodes(ternmq, folder, manifest["nodes"], "tables", "1s") as nodes:
+    with run_nodes(ternmq, folder, manifest["nodes"], "1s", make_writer_settings("tables")) as nodes:
         writer = Writer(nodes)
         manifest["tables"] = writer.write_stage("tables")
         await_replication(nodes)
         wait_for(lambda: all(count_checkpoints(node) and not node.metric("ternmq_log_bytes") for node in nodes),
                  "a checkpoint of everything", DEADLINE_S)
-    with run_nodes(ternmq, folder, manifest["nodes"], "journal", "1d") as nodes:
+    with run_nodes(ternmq, folder, manifest["nodes"], "1d", make_writer_settings("journal")) as nodes:
         before = list(map(count_checkpoints, nodes))
         writer = Writer(nodes)
         manifest["journal"] = writer.write_stage("journal")
@@ -106,22 +118,49 @@ def write_layout(name, ternmq, ternctl, scratch, output):
     write_archive(folder, manifest, output / f"{name}.tar.xz")
 
 
+def write_killed(name, ternmq, scratch, output):
+    for attempt in range(20):
+        folder = scratch / f"{name}-{attempt}"
+        settings = make_settings(*LAYOUTS[name])
+        with run_nodes(ternmq, folder, settings, "1s") as nodes:
+            received = Load(nodes).run_and_kill()
+        if received:
+            return write_archive(folder, {"nodes": settings, "received": received}, output / f"{name}.tar.xz")
+    sys.exit(f"{name}: no kill came while a QoS 2 message was partly sent")
+
+
+@contextlib.contextmanager
+def write_folder(path):
+    """Yields a scratch folder, and one that is copied to `path` if all goes well."""
+    if path.exists():
+        sys.exit(f"{path} exists, and the fixtures of a release never change; give the new release its own version")
+    with tempfile.TemporaryDirectory() as scratch:
+        output = pathlib.Path(scratch, "output")
+        output.mkdir()
+        yield pathlib.Path(scratch), output
+        shutil.copytree(output, path)
+    print(f"wrote {path}")
+
+
+def write_all_killed(ternmq):
+    layouts = ["three-nodes-leader-per-shard"] if has_leader_per_shard(ternmq) else [
+        "three-nodes-one-leader", "three-nodes-three-leaders"]
+    with write_folder(HERE / "killed" / read_version(ternmq)) as (scratch, output):
+        for name in ("one-node", *layouts):
+            write_killed(name, ternmq, scratch, output)
+
+
 def main():
+    if len(sys.argv) == 3 and sys.argv[1] == "--killed":
+        return write_all_killed(str(pathlib.Path(sys.argv[2]).resolve()))
     if len(sys.argv) not in (2, 3) or not pathlib.Path(sys.argv[1], "build/release/bin/ternctl").exists():
         sys.exit(__doc__)
     checkout = pathlib.Path(sys.argv[1]).resolve()
     ternmq, ternctl = (str(checkout / "build/release/bin" / name) for name in ("ternmq", "ternctl"))
-    release = HERE / "releases" / (sys.argv[2] if len(sys.argv) == 3 else read_output(ternmq, "--version").split()[1])
-    if release.exists():
-        sys.exit(f"{release} exists, and the fixtures of a release never change; give the new release its own version")
-    with tempfile.TemporaryDirectory() as scratch:
-        output = pathlib.Path(scratch, "output")
-        output.mkdir()
+    with write_folder(HERE / "releases" / (sys.argv[2] if len(sys.argv) == 3 else read_version(ternmq))) as (scratch, output):
         for name in LAYOUTS:
-            write_layout(name, ternmq, ternctl, pathlib.Path(scratch), output)
+            write_layout(name, ternmq, ternctl, scratch, output)
         (output / "interface.txt").write_text("".join(f"{line}\n" for line in list_interface(ternmq, ternctl, checkout)))
-        shutil.copytree(output, release)
-    print(f"wrote {release}")
 
 
 if __name__ == "__main__":

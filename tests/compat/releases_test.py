@@ -1,6 +1,6 @@
 """Every release in releases/ stays usable: what it stored opens whole, and the names that it offered still exist.
 
-Each folder there becomes one test class, such as Release_0_1_0.
+Each folder there becomes one test class, such as Release_0_1_0, and so does each archive in killed/.
 """
 
 import json
@@ -17,12 +17,13 @@ sys.path.insert(0, str(HERE.parent / "integration"))
 from harness import OwnBrokerTest, broker_program, free_port, main, run  # noqa: E402
 from contents import DEADLINE_S, SETTINGS, Checker, await_leaders  # noqa: E402
 from interface import list_interface  # noqa: E402
+from under_load import LoadChecker  # noqa: E402
 
 TOP = HERE.parents[1]
 TERNCTL = os.environ.get("TERNCTL", str(TOP / "build/release/bin/ternctl"))
 
 
-class ReleaseCases:
+class Fixture:
     release = None  # its folder
 
     def unpack(self, name):
@@ -52,6 +53,8 @@ class ReleaseCases:
             self.addCleanup(nodes[-1].kill)
         return [node.await_ready(DEADLINE_S) for node in nodes]
 
+
+class ReleaseCases(Fixture):
     def check_cluster(self, name):
         self.unpack(name)
         nodes = self.start_nodes()
@@ -86,6 +89,18 @@ class LeaderPerShardCases(ReleaseCases):
         self.check_cluster("three-nodes-leader-per-shard")
 
 
+class KilledCases(Fixture):
+    layout = None
+
+    def test_interrupted_messages_and_wills_arrive_once(self):
+        self.unpack(self.layout)
+        nodes = self.start_nodes()
+        if len(nodes) > 1:
+            await_leaders(nodes, 16)
+        LoadChecker(self, nodes).check_all(self.manifest["received"])
+        self.assertFalse([node for node in nodes if node.metric("ternmq_replicas_differ_total")])
+
+
 class Interface(OwnBrokerTest):
     def test_keys_flags_routes_fields_metrics_and_chart_values_still_exist(self):
         current = set(list_interface(broker_program(), TERNCTL, TOP))
@@ -98,10 +113,17 @@ class Interface(OwnBrokerTest):
                     self.fail("\n".join([f"release {release.name} has these, so they must stay:", *missing]))
 
 
+def add_class(name, cases, **attributes):
+    name = "".join(letter if letter.isalnum() else "_" for letter in name)
+    globals()[name] = type(name, (cases, OwnBrokerTest), attributes)
+
+
 for folder in sorted((HERE / "releases").iterdir()):
-    class_name = "Release_" + "".join(letter if letter.isalnum() else "_" for letter in folder.name)
     cases = LeaderPerShardCases if (folder / "three-nodes-leader-per-shard.tar.xz").exists() else ReleaseCases
-    globals()[class_name] = type(class_name, (cases, OwnBrokerTest), {"release": folder})
+    add_class(f"Release_{folder.name}", cases, release=folder)
+for path in sorted(HERE.glob("killed/*/*.tar.xz")):
+    layout = path.name.removesuffix(".tar.xz")
+    add_class(f"Killed_{path.parent.name}_{layout}", KilledCases, release=path.parent, layout=layout)
 
 if __name__ == "__main__":
     main()
