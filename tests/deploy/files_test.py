@@ -10,6 +10,7 @@ import stat
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -185,6 +186,13 @@ class Compose(FolderTest):
             wait_for(lambda: publishes("before"), "a client to come through HAProxy", 20)
             for dead in self.nodes[:2]:
                 dead.kill()
+                # Clients that come while HAProxy has not yet marked the node down may be refused, but must not hang.
+                early = []
+                for _ in range(10):
+                    early.append(subprocess.Popen(["mosquitto_pub", *client, "-t", "b", "-n"], stderr=subprocess.DEVNULL))
+                    self.addCleanup(early[-1].kill)
+                    time.sleep(0.2)
+                wait_for(lambda early=early: None not in [each.poll() for each in early], "the early clients to end", 40)
                 wait_for(lambda dead=dead: publishes(f"without {dead.name}"), "a client to come through to another node", 20)
                 # More often than there are nodes: whoever is asked has it.
                 self.assertEqual({retained() for _ in range(4)}, {f"without {dead.name}\n".encode()})

@@ -21,7 +21,7 @@ defaults
     timeout client 1h
     timeout server 1h
     retries 3
-    option redispatch
+    option redispatch 1
 frontend mqtt
     bind 127.0.0.1:{port}
     default_backend ternmq
