@@ -4,7 +4,7 @@ import contextlib
 
 from harness import main, ternmq_only
 from limit_case import DISCONNECTED, DROPPED, LimitTest
-from raw_client import CONNACK, DISCONNECT, PUBACK, PUBLISH, Closed, connect_packet, publish_packet, unique
+from raw_client import CONNACK, DISCONNECT, PUBACK, PUBLISH, Closed, RawClient, connect_packet, publish_packet, unique
 
 
 @ternmq_only
@@ -209,6 +209,23 @@ class Retained(LimitTest):
         kept = reasons.count(0)
         self.assertIn(kept, (6, 7, 8))
         self.assertEqual(reasons, [0] * kept + [0x80] * (12 - kept))
+
+    def test_above_a_lowered_limit_retained_messages_stay_and_can_be_replaced(self):
+        broker = self.start()
+        with RawClient(broker.port) as sender:
+            for number in range(4):
+                sender.publish_acked(f"over/{number}", b"x" * 8192, retain=True)
+        broker.stop()
+        broker.settings["mqtt.retain_max_bytes"] = "16KiB"
+        broker.start_again().await_ready()
+        written = {"over/0": b"y" * 8192, "over/1": b"y", "over/2": b"y" * 8193, "over/new": b"y"}
+        with RawClient(broker.port) as client:
+            reasons = [client.publish_acked(*each, retain=True).reason for each in written.items()]
+            self.assertEqual(reasons, [0x10, 0x10, 0x97, 0x97])
+            client.subscribe("over/+")
+            kept = [client.expect_publish() for _ in range(4)]
+        self.assertEqual({got.topic: got.payload for got in kept},
+                         {"over/0": b"y" * 8192, "over/1": b"y", "over/2": b"x" * 8192, "over/3": b"x" * 8192})
 
 
 if __name__ == "__main__":

@@ -45,6 +45,8 @@ std::uint64_t RetainedStore::CostOf(const mqtt::MessageView& message) {
 }
 
 bool RetainedStore::HasRoom(std::uint64_t before, std::uint64_t after, const More& more) const {
+  // The store may be above a limit that was lowered, which must not freeze the values that exist.
+  if (before != 0 && after <= before) return true;
   const std::uint64_t messages = tree_.size() + static_cast<std::uint64_t>(more.messages);
   const std::uint64_t bytes = bytes_ + static_cast<std::uint64_t>(more.bytes);
   return (before != 0 || messages < limits_.messages) && bytes - before + after <= limits_.bytes;
