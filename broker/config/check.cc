@@ -31,11 +31,10 @@ class Checker {
   void Run() {
     FillNodeName();
     DeriveStorageBuffers(loaded_);
-    DeriveRetainedLimit(loaded_);
+    CheckMemoryBudget(loaded_);
     DeriveDurableQueueLimits(loaded_);
     ChoosePacketSize();
     FitToPacketSize();
-    CheckMemoryBudget(loaded_);
     if (Given("mqtt.receive_maximum"))
       settings_.mqtt.publish_window = settings_.mqtt.receive_maximum;
     CheckNode();

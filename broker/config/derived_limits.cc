@@ -1,6 +1,5 @@
 #include "broker/config/derived_limits.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -43,37 +42,27 @@ void DeriveStorageBuffers(Loaded& loaded) {
                             ", or raise node.memory");
 }
 
-void DeriveRetainedLimit(Loaded& loaded) {
-  // Backpressure starts at four fifths of the budget. A node with clients and the smallest storage
-  // buffers takes this much of that.
-  constexpr std::uint64_t kNodeMib = 60;
-  constexpr std::uint64_t kStepMib = 16;
-  const std::uint64_t usable_mib = (GetBudget(loaded.settings) >> 20U) * 4 / 5;
-  const std::uint64_t left_mib = std::max(usable_mib, kNodeMib + kStepMib) - kNodeMib;
-  const std::uint64_t limit = (left_mib - left_mib % kStepMib) << 20U;
-  std::uint64_t& value = loaded.settings.mqtt.retain_max_bytes;
-  if (value > limit && loaded.origins.emplace("mqtt.retain_max_bytes", "for node.memory").second) {
-    value = limit;
-  }
-}
-
 void CheckMemoryBudget(Loaded& loaded) {
-  constexpr std::uint64_t kBudgetMin = std::uint64_t{48} << 20U;
+  constexpr std::uint64_t kBudgetMin = std::uint64_t{64} << 20U;
+  // Twice what one subscriber may take with the default limits.
+  constexpr std::uint64_t kSmallBudget = std::uint64_t{160} << 20U;
   const std::uint64_t budget = GetBudget(loaded.settings);
-  const Mqtt& mqtt = loaded.settings.mqtt;
-  const std::uint64_t per_subscriber = mqtt.max_queued_bytes + mqtt.max_output_bytes;
   if (budget < kBudgetMin) {
     loaded.warnings.push_back("the memory budget is " + std::to_string(budget) +
                               " bytes, so the node may reject all new clients; raise node.memory "
-                              "to at least 48MiB, and write it with its unit");
-  } else if (per_subscriber > budget / 2 && !loaded.origins.contains("mqtt.max_queued_bytes")) {
-    loaded.warnings.push_back(
-        "one subscriber that stops reading may take " + std::to_string(per_subscriber >> 20U) +
-        " MiB of the memory budget of " + std::to_string(budget >> 20U) +
-        " MiB, which can stall publishers and lock out new clients; raise node.memory, or lower "
-        "mqtt.max_output_bytes and mqtt.max_queued_bytes (set mqtt.durable_queue_bytes too, or "
-        "durable queues shrink with it)");
+                              "to at least 64MiB, and write it with its unit");
+    return;
   }
+  std::string unset;
+  for (const char* key : {"mqtt.max_queued_bytes", "mqtt.retain_max_bytes"}) {
+    if (!loaded.origins.contains(key)) unset.append(unset.empty() ? "" : " and ").append(key);
+  }
+  if (budget >= kSmallBudget || unset.empty()) return;
+  loaded.warnings.push_back("with the default of " + unset +
+                            ", clients can fill the memory budget of " +
+                            std::to_string(budget >> 20U) +
+                            " MiB and lock out new ones; raise node.memory, or set the limits that "
+                            "the manual's sizing page gives for small machines");
 }
 
 void DeriveDurableQueueLimits(Loaded& loaded) {

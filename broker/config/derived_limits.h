@@ -1,4 +1,4 @@
-// Defaults that depend on other settings: storage buffers, retained messages and durable queues.
+// Defaults that depend on other settings: storage buffers and the queues of durable sessions.
 #pragma once
 
 #include "broker/config/load.h"
@@ -9,12 +9,8 @@ namespace tern::config {
 // those that are set leave too little of it.
 void DeriveStorageBuffers(Loaded& loaded);
 
-// Lowers mqtt.retain_max_bytes, if it is not set, to what the memory budget can hold.
-void DeriveRetainedLimit(Loaded& loaded);
-
-// Warns if the memory budget is too small for an idle node, or for the default queue of a
-// subscriber that stops reading. That default cannot follow the budget, because log entries from
-// before format 6 are replayed with it. Must run after the limits of a connection are final.
+// Warns if the memory budget is too small for a node, or for the default limits. Those do not
+// follow the budget, because a node would then refuse or drop what an earlier version kept.
 void CheckMemoryBudget(Loaded& loaded);
 
 // Resolves mqtt.durable_queue_messages and mqtt.durable_queue_bytes where they are 0. Must run

@@ -149,7 +149,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"mqtt.retain_max_messages", [](S& s) -> Field { return &s.mqtt.retain_max_messages; }, kPlain, {0, 1'000'000'000}, kRestart,
    "Maximum retained messages in the cluster. At the limit, a retained publish to a new topic is rejected."},
   {"mqtt.retain_max_bytes", [](S& s) -> Field { return &s.mqtt.retain_max_bytes; }, kBytes, {0, 64 * kTiB}, kRestart,
-   "Maximum total size of retained messages, including topic names. If not set, at most 80 % of the memory budget less 60MiB, but no less than 16MiB."},
+   "Maximum total size of retained messages, including topic names."},
   {"mqtt.shared_subscriptions.strategy", [](S& s) -> Field { return &s.mqtt.shared_subscriptions.strategy; }, kPlain, {}, kRestart,
    "Load-balancing strategy for shared subscriptions."},
   {"mqtt.sys_interval", [](S& s) -> Field { return &s.mqtt.sys_interval; }, kPlain, {0, 65'535}, kRestart,

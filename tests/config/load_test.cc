@@ -217,17 +217,6 @@ TEST_F(ConfigLoad, StorageBuffersThatAreSetStayAndWarnIfTheyDoNotFit) {
   EXPECT_THAT(large.warnings, ElementsAre(HasSubstr("unset storage.journal_bytes, or raise")));
 }
 
-TEST_F(ConfigLoad, TheRetainedLimitFollowsTheMemoryBudgetUnlessItIsSet) {
-  const auto limit_mib = [](std::vector<std::string> sets) {
-    return Load({.sets = std::move(sets)}).settings.mqtt.retain_max_bytes >> 20U;
-  };
-  EXPECT_EQ(limit_mib({"node.memory=1"}), 16U);
-  EXPECT_EQ(limit_mib({"node.memory=96MiB"}), 16U);
-  EXPECT_EQ(limit_mib({"node.memory=768MiB"}), 544U);
-  EXPECT_EQ(limit_mib({"node.memory=2GiB"}), 1024U);
-  EXPECT_EQ(limit_mib({"node.memory=96MiB", "mqtt.retain_max_bytes=1GiB"}), 1024U);
-}
-
 TEST_F(ConfigLoad, AMemoryBudgetThatIsTooSmallIsAWarning) {
   const auto warnings = [](std::vector<std::string> sets) {
     const Loaded loaded = Load({.sets = std::move(sets)});
@@ -235,11 +224,14 @@ TEST_F(ConfigLoad, AMemoryBudgetThatIsTooSmallIsAWarning) {
     return loaded.warnings;
   };
   EXPECT_THAT(warnings({"node.memory=96"}), ElementsAre(HasSubstr("budget is 96 bytes")));
-  EXPECT_THAT(warnings({"node.memory=96MiB"}),
-              ElementsAre(HasSubstr("may take 80 MiB of the memory budget of 96 MiB")));
+  EXPECT_THAT(
+      warnings({"node.memory=96MiB"}),
+      ElementsAre(HasSubstr("of mqtt.max_queued_bytes and mqtt.retain_max_bytes, clients")));
+  EXPECT_THAT(warnings({"node.memory=96MiB", "mqtt.max_queued_bytes=8MiB"}),
+              ElementsAre(HasSubstr("default of mqtt.retain_max_bytes, clients")));
   EXPECT_THAT(warnings({"node.memory=160MiB"}), IsEmpty());
   EXPECT_THAT(
-      warnings({"node.memory=96MiB", "mqtt.max_queued_bytes=8MiB", "mqtt.max_output_bytes=4MiB"}),
+      warnings({"node.memory=96MiB", "mqtt.max_queued_bytes=8MiB", "mqtt.retain_max_bytes=16MiB"}),
       IsEmpty());
 }
 

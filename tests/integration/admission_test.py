@@ -374,7 +374,8 @@ class Memory(OwnBrokerTest):
     def test_the_limits_of_a_small_machine_keep_it_open_to_new_clients(self):
         """The settings of "Small machines" in sizing.md, with stalled subscribers and too many retained messages."""
         broker = self.start({"node.memory": "96MiB", "node.threads": 2, "mqtt.max_queued_bytes": "8MiB",
-                             "mqtt.durable_queue_bytes": "1GiB", "mqtt.max_output_bytes": "4MiB"})
+                             "mqtt.durable_queue_bytes": "1GiB", "mqtt.max_output_bytes": "4MiB",
+                             "mqtt.retain_max_bytes": "16MiB"})
         stalled = [RawClient(broker.port, 5) for _ in range(2)]
         for client in stalled:
             client.subscribe(client.client_id, qos=1)
