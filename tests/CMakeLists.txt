@@ -151,6 +151,7 @@ add_subdirectory(wire)
 add_subdirectory(life)
 add_subdirectory(office)
 add_subdirectory(snapshot)
+add_subdirectory(store)
 add_subdirectory(stream)
 
 # After all libraries that a fuzzer may link.

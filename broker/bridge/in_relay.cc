@@ -47,7 +47,7 @@ Failure InRelay::OnRemotePublish(mqtt::Publish publish) {
   if (limits.ExceedsPayloadLimit(sent.payload.size())) {
     return DropMessage(publish, Drop::kTooLarge, "the payload exceeds mqtt.max_payload_size");
   }
-  if (!context_.local.Send(sent, mqtt::Version::k5, context_.sessions.packet_limit().bytes())) {
+  if (!context_.local.Send(sent, mqtt::Version::k5, context_.sessions.settings().max_packet_size)) {
     return DropMessage(publish, Drop::kTooLarge, "the packet exceeds mqtt.max_packet_size");
   }
   context_.monitor.in.messages.Add();

@@ -79,16 +79,12 @@ class Checker {
     }
   }
 
-  // The default gives way to a small output limit, and to a format that is kept for a rollback.
+  // The default gives way to a small output limit.
   void ChoosePacketSize() {
     const std::string key = "mqtt.max_packet_size";
     Mqtt& mqtt = settings_.mqtt;
-    mqtt.max_packet_size_given = Given(key) || mqtt.max_packet_size != Mqtt::kDefaultPacketSize;
-    if (mqtt.max_packet_size_given) return;
-    if (settings_.cluster.formats != 0 && settings_.cluster.formats < 8) {
-      mqtt.max_packet_size = Mqtt::kFormerPacketSize;
-      loaded_.origins[key] = "for cluster.formats";
-    } else if (mqtt.max_output_bytes / 2 < mqtt.max_packet_size) {
+    if (Given(key) || mqtt.max_packet_size != Mqtt::kDefaultPacketSize) return;
+    if (mqtt.max_output_bytes / 2 < mqtt.max_packet_size) {
       mqtt.max_packet_size =
           std::max(Mqtt::kFormerPacketSize, static_cast<std::uint32_t>(mqtt.max_output_bytes / 2));
       loaded_.origins[key] = "for mqtt.max_output_bytes";
@@ -278,9 +274,11 @@ class Checker {
     if (!url.empty() && !url.starts_with("http://") && !url.starts_with("https://")) {
       Add("auth.http.url", "expected a URL that begins with http:// or https://");
     }
-    if (!settings_.auth.dynamic_security_file.empty() && settings_.cluster.formats != 0 &&
-        settings_.cluster.formats < 8) {
-      Add("cluster.formats", "must be at least 8 when auth.dynamic_security_file is set");
+    if (settings_.cluster.AsksForOldFormat()) {
+      loaded_.warnings.emplace_back(
+          "cluster.formats is below 11, which this version no longer writes. It converts the data "
+          "to format 11, and for a rollback keeps a copy in the folder before-upgrade of "
+          "node.data_dir");
     }
     if (settings_.auth.jwt.user_claim.empty()) {
       Add("auth.jwt.user_claim", "expected the name of a claim");
@@ -333,19 +331,14 @@ class Checker {
     if (cluster.store_leaders > cluster.shards) {
       Add("cluster.store_leaders", "must not exceed cluster.shards");
     }
-    if (cluster.store_leaders > kFoundingSetsMax && cluster.store_leaders < cluster.shards) {
-      Add("cluster.store_leaders",
-          "must be at most 8, or equal to cluster.shards for one leader per shard");
-    }
-    if (cluster.store_leaders > 1 && cluster.formats != 0 && cluster.formats < 4) {
-      Add("cluster.formats", "must be at least 4 when cluster.store_leaders is greater than 1");
+    if (cluster.store_leaders > 1) {
+      loaded_.warnings.emplace_back(
+          "cluster.store_leaders does not set the number of leaders: every shard has its own. It "
+          "only gives a new cluster exactly cluster.replication_factor replicas");
     }
     if (settings_.auth.protect_sessions && cluster.formats != 0 && cluster.formats < 12) {
       loaded_.warnings.emplace_back(
           "auth.protect_sessions has no effect in a cluster while cluster.formats is below 12");
-    }
-    if (settings_.node.role == NodeRole::kArbiter && cluster.formats != 0 && cluster.formats < 10) {
-      Add("cluster.formats", "must be at least 10 when node.role is arbiter");
     }
     const ClusterTls& tls = cluster.tls;
     const bool all = !tls.ca.empty() && !tls.cert.empty() && !tls.key.empty();

@@ -8,9 +8,6 @@
 
 namespace tern::config {
 
-// The most shard sets that a cluster can be bootstrapped with.
-inline constexpr std::uint16_t kFoundingSetsMax = 8;
-
 // Sets what follows from other settings and appends to loaded.problems and loaded.warnings.
 void FinishAndCheck(Loaded& loaded, bool has_file);
 

@@ -69,13 +69,10 @@ void DeriveDurableQueueLimits(Loaded& loaded) {
   // Enough for an hour of 100 messages per second, of up to 2 KB each.
   constexpr std::uint32_t kMessages = 500'000;
   constexpr std::uint64_t kBytes = std::uint64_t{1} << 30U;
-  // Before format 6 limits are not logged, and replicas apply mqtt.max_queued_*.
-  const std::uint16_t formats = loaded.settings.cluster.formats;
-  const bool logs_limits = formats == 0 || formats >= 6;
   const auto resolve = [&](const char* key, auto& value, const std::string& general_key,
                            auto general, auto fallback) {
     if (value != 0) return;
-    const bool follows = loaded.origins.contains(general_key) || !logs_limits;
+    const bool follows = loaded.origins.contains(general_key);
     value = follows ? general : fallback;
     if (follows) loaded.origins[key] = "for " + general_key;
   };

@@ -217,8 +217,6 @@ struct Mqtt {
 
   std::chrono::seconds sys_interval{10};  // between looks at the values under $SYS; 0 = none
 
-  // Not keys: Load() derives them.
-  bool max_packet_size_given = false;
   // Publishes of one client that may wait for the store before reading pauses, if receive_maximum
   // is no less. Equal to receive_maximum where that was given.
   std::uint16_t publish_window = 64;
@@ -258,6 +256,9 @@ struct Cluster {
   std::uint16_t formats = 0;                // 0: the newest that this program knows
   bool auto_rejoin = false;
   ClusterTls tls;
+
+  // A format that this version converts, and no longer writes.
+  [[nodiscard]] bool AsksForOldFormat() const { return formats != 0 && formats < 11; }
 };
 
 // When an entry of the journal is on disk: before it is acknowledged (interval 0), or at most this

@@ -43,7 +43,7 @@ tern_library(tern_node
        tern_routing tern_auth tern_session tern_replica tern_office tern_peer tern_life tern_bootstrap tern_journal
        tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_question
        tern_admin_overview tern_admin_search tern_accounts
-       tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq tern_recovery)
+       tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq tern_recovery tern_upgrade)
 
 add_executable(ternmq main.cc)
 target_link_libraries(ternmq PRIVATE tern_node tern_options)

@@ -156,7 +156,7 @@ void AddClusterMetrics(Metrics& metrics, const ClusterNode& node,
       "Lease renewals and retained reads waiting for a quorum to confirm leadership (read index).",
       {}, controller.metrics().pending_reads);
   metrics.AddGauge("ternmq_shard_sets", "Shard sets of the cluster, each with its own leader.", {},
-                   store.shard_sets());
+                   [count = store.sections()] { return static_cast<double>(count); });
   metrics.AddGauge("ternmq_store_leader", "Shard sets that this node leads.", {}, store.leads());
   metrics.AddGauge(
       "ternmq_slow_disk_demoted",

@@ -75,13 +75,6 @@ ClusterNode::ClusterNode(const OpenPort& open_port, Options options, const Membe
                    }} {
   environment_.body_limits = options_.body_limits;
   environment_.placement = options_.placement;
-  environment_.wants_per_shard = [this] { return WantsLeaderPerShard(); };
-  std::vector<peer::Peer> peers;
-  for (const life::Founder& founder : membership.record.founders) {
-    if (founder.name == membership.self.name) continue;
-    peers.push_back({founder.name, founder.address, peer::Incarnation(0)});
-  }
-  channel_->SetPeers(std::move(peers));
 }
 
 void ClusterNode::AddReactor(net::Reactor& reactor, session::Sessions& sessions) {

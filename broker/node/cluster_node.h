@@ -56,10 +56,6 @@ class ClusterNode {
   // It was told to serve no clients for a while, or to leave. Any thread.
   [[nodiscard]] bool draining() const { return draining_.Value() != 0; }
   [[nodiscard]] bool is_arbiter() const { return options_.placement.arbiter; }
-  // The cluster changes to one leader per shard when this is true of all its nodes.
-  [[nodiscard]] bool WantsLeaderPerShard() const {
-    return environment_.record.shards > 1 && options_.formats >= life::kLeadsByShard;
-  }
   [[nodiscard]] question::Questions& questions() { return questions_; }
 
   // In the order of their numbers, before Start().

@@ -1,9 +1,9 @@
 #include "broker/node/cluster_settings.h"
 
+#include <algorithm>
 #include "broker/config/check.h"
 #include "broker/config/field.h"
 #include "cluster/life/admission.h"
-#include "storage/base/log.h"
 
 namespace tern::node {
 
@@ -20,8 +20,6 @@ bootstrap::Options MakeBootstrapOptions(const config::Settings& settings) {
   }
   options.expect = cluster.expect;
   options.shards = cluster.shards;
-  // More leaders than that are one per shard, to which the cluster changes after its bootstrap.
-  if (cluster.store_leaders <= config::kFoundingSetsMax) options.shard_sets = cluster.store_leaders;
   options.formats = FormatsOf(cluster);
   options.tls = TlsFilesOf(cluster);
   return options;
@@ -30,18 +28,12 @@ bootstrap::Options MakeBootstrapOptions(const config::Settings& settings) {
 std::optional<Membership> JoinCluster(const config::Settings& settings, disk::Files& files,
                                       const std::function<bool()>& stopped,
                                       const bootstrap::ReportPhase& report) {
-  const bootstrap::Options options = MakeBootstrapOptions(settings);
-  std::optional<Membership> membership = bootstrap::FindCluster(options, files, stopped, report);
-  if (membership && membership->record.sections != settings.cluster.store_leaders &&
-      options.formats < life::kLeadsByShard) {
-    log::Warn("ignoring cluster.store_leaders: it differs from the value fixed at bootstrap",
-              {{"here", settings.cluster.store_leaders}, {"founded", membership->record.sections}});
-  }
-  return membership;
+  return bootstrap::FindCluster(MakeBootstrapOptions(settings), files, stopped, report);
 }
 
 directory::FormatVersion FormatsOf(const config::Cluster& cluster) {
-  return cluster.formats == 0 ? life::kUnderstood : directory::FormatVersion(cluster.formats);
+  if (cluster.formats == 0) return life::kUnderstood;
+  return std::max(directory::FormatVersion(cluster.formats), directory::kOldestWrittenFormat);
 }
 
 peer::TlsFiles TlsFilesOf(const config::Cluster& cluster) {

@@ -169,7 +169,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       storage_.membership() ? storage_.membership()->self.name : settings.node.name,
       admin::StoreClient::Environment{store_, sessions_, epochs_, index_, settings.mqtt,
                                       RandomSeed()},
-      disk_, FormatsOf(settings.cluster));
+      disk_);
   accounts_.Attach({calls_.get(), cluster_ == nullptr ? nullptr : &cluster_->licence(),
                     storage.has_account_group(), [this] { return storage_.RecordAccountGroup(); },
                     [this](const std::string& user_name) { return HasOtherLogin(user_name); }});
@@ -227,8 +227,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
   // The reactors have their descriptors by now. Without room, the store would fail less clearly.
   RequireRoomForClients(file_budget_);
   if (cluster_ == nullptr) {
-    for (const auto& leader : store_.leaders().all())
-      leader->SetFeatures(replica::GetLeaderFeatures(FormatsOf(settings_.cluster)));
+    for (const auto& leader : store_.leaders().sections())
+      leader->SetFormat(FormatsOf(settings_.cluster));
   }
   ProtectStateTopics(settings_.bridges);
   store_.Open();
@@ -299,20 +299,6 @@ bool Node::JoinOthers(const std::function<bool()>& stopped) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   LookForPlace();
-  return AwaitFirstLayout(stopped);
-}
-
-// A new cluster changes to one leader per shard at once, which could cost its first clients QoS 0
-// messages. The wait is bounded, because a founder may be down or run an older version.
-bool Node::AwaitFirstLayout(const std::function<bool()>& stopped) {
-  constexpr std::chrono::seconds kWaitMax(3);
-  const bool is_new = storage_.data().fresh() && storage_.membership()->record.OfFounders();
-  if (!is_new || !cluster_->WantsLeaderPerShard()) return true;
-  const auto deadline = std::chrono::steady_clock::now() + kWaitMax;
-  while (!store_.cluster()->HasFinalLayout() && std::chrono::steady_clock::now() < deadline) {
-    if (stopped()) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
   return true;
 }
 
@@ -568,12 +554,6 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
 std::string_view Node::WhyBridgesAreBlocked() {
   if (is_arbiter()) return "this node is an arbiter";
   if (cluster_ != nullptr && cluster_->draining()) return "this node is drained";
-  const std::int64_t formats = cluster_ != nullptr
-                                   ? store_.cluster()->member().gauges().formats.Value()
-                                   : std::int64_t{FormatsOf(settings_.cluster).raw()};
-  if (formats < life::kRunsBridges.raw()) {
-    return "bridges need cluster format 7; upgrade every node and unset cluster.formats";
-  }
   return {};
 }
 

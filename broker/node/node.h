@@ -132,7 +132,6 @@ class Node {
   [[nodiscard]] std::unique_ptr<ClusterNode> MakeCluster() const;
   // As one of several nodes: starts the groups and waits for a lease.
   [[nodiscard]] bool JoinOthers(const std::function<bool()>& stopped);
-  [[nodiscard]] bool AwaitFirstLayout(const std::function<bool()>& stopped);
   // Returns when auth.dynamic_security_file has been imported, now or earlier; false if stopped.
   [[nodiscard]] bool ImportDynamicSecurity(const std::function<bool()>& stopped);
   // Lets another node lead, and says goodbye.

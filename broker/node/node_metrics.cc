@@ -339,7 +339,7 @@ void Node::RegisterMetrics() {
       "ternmq_store_parallel_turns_total",
       "Turns of the store thread that had enough work to share it with the other store workers.",
       {}, store_.executor().forks());
-  for (const auto& section : store_.leaders().all()) {
+  for (const auto& section : store_.leaders().sections()) {
     AddStoreCounters(metrics_, section->store_counters());
   }
   for (std::size_t i = 0; i < acceptor_->listeners(); ++i) AddListener(metrics_, *acceptor_, i);

@@ -67,12 +67,10 @@ QuorumWatch::Members QuorumWatch::ReadMembers() const {
   for (const raft::ReplicaId voter : member.view().voters) {
     add_voter(directory::NodeId(voter.raw()));
   }
-  if (!directory.founded() || !member.KeptApart()) return members;
-  // A set moves as a whole, so its first shard stands for it.
-  for (std::uint32_t set = 0; set < store_.cluster()->sections(); ++set) {
+  for (const directory::ShardPlace& place : directory.placement().shards()) {
     members.voters.emplace_back();
-    for (const directory::Seat& seat : directory.placement().shards()[set].seats) {
-      if (seat.voter && !seat.leaving) add_voter(seat.node);
+    for (const directory::Seat& seat : place.seats) {
+      if (seat.IsLastingVoter()) add_voter(seat.node);
     }
   }
   return members;
@@ -83,10 +81,14 @@ void QuorumWatch::Poll(const std::string& rejection) {
   if (now < next_poll_) return;
   next_poll_ = now + kQuorumPollInterval;
   const std::string boot_rejection = CheckBootRejections();
+  const bool has_older_peer = HasRefusedOlderPeer(now);
   bool refresh = false;
   {
     const std::scoped_lock lock(mutex_);
     rejection_ = rejection.empty() ? boot_rejection : rejection;
+    if (rejection_.empty() && has_older_peer) {
+      rejection_ = "a peer is refused: " + std::string(peer::kOlderReleaseAdvice);
+    }
     refresh = !std::exchange(refreshing_, true);
   }
   if (refresh) {
@@ -98,6 +100,15 @@ void QuorumWatch::Poll(const std::string& rejection) {
     });
   }
   LogChanges(GetStatus(), now);
+}
+
+bool QuorumWatch::HasRefusedOlderPeer(Clock::time_point now) {
+  // Longer than a refused peer waits before it dials again.
+  constexpr auto kMemory = std::chrono::seconds(15);
+  const peer::RefusalCounts counts = cluster_.environment().channel.Report().refused;
+  const std::uint64_t count = counts[static_cast<std::size_t>(peer::RefusalReason::kVersion)];
+  if (std::exchange(version_refusals_, count) != count) older_peer_until_ = now + kMemory;
+  return now < older_peer_until_;
 }
 
 std::string QuorumWatch::CheckBootRejections() {

@@ -68,6 +68,7 @@ class QuorumWatch {
   [[nodiscard]] Members ReadMembers() const;
   // Why peers refuse this node's boot number; empty if they do not. May end the process.
   [[nodiscard]] std::string CheckBootRejections();
+  [[nodiscard]] bool HasRefusedOlderPeer(Clock::time_point now);
   void LogChanges(const QuorumStatus& status, Clock::time_point now);
 
   ClusterNode& cluster_;
@@ -84,6 +85,8 @@ class QuorumWatch {
   Clock::time_point next_reminder_;
   std::string logged_;
   std::uint64_t foreign_rejections_ = 0;
+  std::uint64_t version_refusals_ = 0;
+  Clock::time_point older_peer_until_;
   std::uint64_t settled_boot_rejections_ = 0;  // before this node last had a lease
 };
 

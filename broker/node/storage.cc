@@ -5,6 +5,7 @@
 #include "broker/node/admission_of.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/force_new_cluster.h"
+#include "broker/store/upgrade/data_copy.h"
 #include "cluster/bootstrap/cluster_file.h"
 #include "cluster/bootstrap/rejoin.h"
 #include "cluster/directory/placement.h"
@@ -89,6 +90,14 @@ void VerifyDataBeforeJoin(const config::Settings& settings, disk::Files& files) 
 std::optional<Membership> VerifyAndJoin(const config::Settings& settings, disk::Files& files,
                                         const Storage::Join& join) {
   ResolveInterruptedRecovery(settings, files);
+  if (settings.cluster.AsksForOldFormat()) {
+    const Status status = replica::KeepDataCopy(files, settings.node.data_dir);
+    if (!status.ok()) {
+      bootstrap::RejectDataDirectory(
+          "cannot keep a copy for the rollback that cluster.formats asks for: " +
+          status.sentence() + "; free disk space, or remove cluster.formats");
+    }
+  }
   if (!join) return std::nullopt;
   if (settings.cluster.seeds.empty()) return join(files);
   const std::optional<life::Card> card = bootstrap::ReadClusterFile(files);

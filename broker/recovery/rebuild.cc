@@ -7,7 +7,6 @@
 
 #include "broker/accounts/encoding.h"
 #include "broker/replica/shard/rows.h"
-#include "cluster/directory/layout.h"
 #include "cluster/life/directory_machine.h"
 #include "cluster/raft/membership.h"
 #include "storage/base/fields.h"
@@ -64,22 +63,12 @@ class Rebuilder {
     found.cluster = identity.cluster;
     found.shards = static_cast<std::uint16_t>(identity.shards);
     found.replicas = static_cast<std::uint8_t>(old.directory.replicas());
-    found.founders.push_back({identity.node, identity.directory, options_.address,
-                              old.directory.nodes().CommonVersion()});
+    found.founders.push_back(
+        {identity.node, identity.directory, options_.address, old.directory.GetFormat()});
     directory::Directory fresh;
     directory::Applied applied;
     if (Status status = fresh.Apply(directory::EncodeEntry(found), applied); !status.ok()) {
       return status;
-    }
-    // The shards may be ahead of this replica of the directory, and have been led one by one.
-    const directory::Layout layout = directory::GetLayout(old.directory);
-    is_per_shard_ = layout.is_per_shard() || report_.sealed_attempt > layout.GetAbortedAttempt();
-    if (is_per_shard_) {
-      const std::string value = directory::FormatLayout({directory::Layout::Phase::kPerShard, 1});
-      const directory::SettingEntry setting{directory::kLayoutKey, value};
-      if (Status status = fresh.Apply(directory::EncodeEntry(setting), applied); !status.ok()) {
-        return status;
-      }
     }
     table::Batch batch = target_.tables().NewBatch(table::ShardId(0));
     const std::vector<std::uint8_t> encoded = fresh.Encode();
@@ -120,8 +109,8 @@ class Rebuilder {
       const std::uint64_t from = source.raw() - 1;
       if (from < report_.last_outbox.size()) RewindTaken(report_.last_outbox[from], taken);
     }
-    // The new directory counts attempts from the start.
-    counts.sealed_attempt = is_per_shard_ ? 1 : 0;
+    // Whatever state the shard was in, its first leader converts it for the new directory.
+    counts.sealed_attempt = 0;
     FieldWriter out;
     table::Batch batch = target_.tables().NewBatch(shard);
     batch.Put(table::Table::kShard, {}, replica::EncodeRow(out, counts));
@@ -160,7 +149,6 @@ class Rebuilder {
   const RebuildOptions& options_;
   home::DataDirectory& target_;
   journal::Submission submission_;
-  bool is_per_shard_ = false;
 };
 
 }  // namespace

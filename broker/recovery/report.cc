@@ -50,7 +50,6 @@ Status MakeReport(const StoredGroups& stored, const home::Identity& identity,
       report.outdated_shards.push_back(number);
     }
     report.last_outbox.push_back(shard.outbox().last_number());
-    report.sealed_attempt = std::max(report.sealed_attempt, shard.sealed_attempt());
     report.sessions += shard.totals().sessions;
     report.queued += shard.totals().queued;
     report.retained += shard.retained().values().size();

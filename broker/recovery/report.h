@@ -21,7 +21,6 @@ struct Report {
   std::uint64_t users = 0;
   std::uint64_t log_position = 0;  // the sum of the groups' last indexes
   std::uint64_t uncommitted = 0;
-  std::uint32_t sealed_attempt = 0;  // the highest of any shard
 };
 
 // Verifies and replays everything. Writes nothing.

@@ -69,9 +69,9 @@ void GroupCommit::ReleaseHeld() {
   held_acknowledgements_.Set(0);
 }
 
-void GroupCommit::BeginTurn(bool may_hold) {
+void GroupCommit::BeginTurn() {
   has_ticked_ = ticker_.TakeTick(loop_.now_ns());
-  if (has_ticked_ || !may_hold) ReleaseHeld();
+  if (has_ticked_) ReleaseHeld();
 }
 
 bool GroupCommit::EndTurn() {

@@ -45,8 +45,8 @@ class GroupCommit {
   void Post(std::unique_ptr<net::Task> batch, Delayable delayable, bool is_brief);
 
   [[nodiscard]] CommitPacer& pacer() { return pacer_; }
-  // After the inbox, and before the leaders run. Unless `may_hold`, no request outlasts its turn.
-  void BeginTurn(bool may_hold);
+  // After the inbox, and before the leaders run.
+  void BeginTurn();
   // After the leaders have proposed. Returns true if lazy proposals are to be submitted now.
   [[nodiscard]] bool EndTurn();
 

@@ -17,41 +17,19 @@ std::unique_ptr<ClusterStore> MakeCluster(const ClusterEnvironment* environment,
   return environment == nullptr ? nullptr : std::make_unique<ClusterStore>(*environment, parts);
 }
 
-struct ShardSetPlan {
-  std::uint32_t number = 0;
-  std::uint32_t count = 1;  // of its layout
-  std::size_t slice_items = 0;
-};
-
-// In the order of StoreLeaders::all().
-std::vector<ShardSetPlan> PlanShardSets(const StoreWorker::Environment& environment,
-                                        std::uint32_t founding) {
-  const std::uint32_t shards =
-      environment.cluster == nullptr ? 0 : environment.cluster->record.shards;
-  std::vector<ShardSetPlan> plans;
-  plans.reserve(founding + shards);
-  for (std::uint32_t set = 0; set < founding; ++set) {
-    plans.push_back({set, founding, environment.slice_items});
-  }
-  for (std::uint32_t shard = 0; shard < shards; ++shard) {
-    plans.push_back({shard, shards, DivideSlice(environment.slice_items, shards)});
-  }
-  return plans;
-}
-
 }  // namespace
 
 StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make_hosting)
     : loop_(0, "store", environment.loop),
       group_commit_(loop_, environment.pacing, environment.cluster != nullptr),
-      cluster_(MakeCluster(
-          environment.cluster,
-          {loop_, environment.index, GetPublisher(environment, 0, 0), frames_, counters_, events_,
-           environment.slice_items, environment.loop, environment.workers})),
+      cluster_(
+          MakeCluster(environment.cluster,
+                      {loop_, environment.index, GetPublisher(environment, 0), frames_, counters_,
+                       events_, environment.slice_items, environment.loop, environment.workers})),
       hosting_(make_hosting(loop_, cluster_ == nullptr ? nullptr : &cluster_->transport())),
       standalone_(MakeStandalone(environment)),
       node_store_(cluster_ != nullptr ? static_cast<NodeStore&>(*cluster_) : *standalone_),
-      leaders_(MakeLeaders(environment), node_store_.layout().sets, hosting_->shards()),
+      leaders_(MakeLeaders(environment), hosting_->shards()),
       queue_memory_(environment.queue_memory),
       reader_(environment.epochs.Register()),
       timer_(*this) {
@@ -62,7 +40,7 @@ StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make
     standalone_->Attach(leaders_, hosting_->host());
   }
   for (std::size_t section = 0; section < publishers_.size(); ++section) {
-    StoreLeader& leader = *leaders_.all()[section];
+    StoreLeader& leader = *leaders_.sections()[section];
     // A leader's own messages do not pass the gate: it drains its outbox while that is closed.
     publishers_[section]->Wire(leader, node_store_.router());
     publishers_[section]->TraceWith(leader.tracer());
@@ -71,16 +49,15 @@ StoreWorker::StoreWorker(const Environment& environment, const MakeHosting& make
   loop_.AddTurnHook(*this);
 }
 
-session::Publisher& StoreWorker::GetPublisher(const Environment& environment, std::size_t position,
-                                              std::uint32_t set) {
-  if (position == publishers_.size()) {
+session::Publisher& StoreWorker::GetPublisher(const Environment& environment, std::uint32_t set) {
+  if (set == publishers_.size()) {
     const auto strategy =
         static_cast<routing::SharedStrategy>(environment.settings.shared_subscriptions.strategy);
     publishers_.push_back(
         std::make_unique<session::Publisher>(StoreLeader::Self(set), environment.index, strategy,
                                              environment.seed + set, outbox_, counters_));
   }
-  return *publishers_[position];
+  return *publishers_[set];
 }
 
 std::unique_ptr<StandaloneStore> StoreWorker::MakeStandalone(const Environment& environment) {
@@ -94,15 +71,14 @@ std::unique_ptr<StandaloneStore> StoreWorker::MakeStandalone(const Environment& 
 
 StoreLeaders::Sections StoreWorker::MakeLeaders(const Environment& environment) {
   StoreLeaders::Sections sections;
-  for (const ShardSetPlan& set : PlanShardSets(environment, node_store_.layout().sets)) {
-    const std::size_t position = sections.size();
-    session::StoreEvents& answers = node_store_.answers(position);
+  const std::uint32_t sets = node_store_.layout().sets;
+  const std::size_t slice_items = DivideSlice(environment.slice_items, sets);
+  for (std::uint32_t set = 0; set < sets; ++set) {
     sections.push_back(std::make_unique<StoreLeader>(LeaderEnvironment{
-        answers, environment.index, environment.settings,
-        GetPublisher(environment, position, set.number), frames_, counters_, *hosting_,
-        hosting_->shards(), Incarnation(hosting_->boot()), environment.queue_memory / set.count,
-        set.number, set.count, set.slice_items, node_store_.layout().retained_stride,
-        &group_commit_.pacer(), environment.wall_offset_ms}));
+        node_store_.answers(set), environment.index, environment.settings,
+        GetPublisher(environment, set), frames_, counters_, *hosting_, hosting_->shards(),
+        Incarnation(hosting_->boot()), environment.queue_memory / sets, set, sets, slice_items,
+        node_store_.layout().retained_stride, &group_commit_.pacer(), environment.wall_offset_ms}));
   }
   return sections;
 }
@@ -113,19 +89,19 @@ StoreWorker::~StoreWorker() {
 
 void StoreWorker::Guard(const auth::Gate::Environment& access) {
   gate_ = std::make_unique<auth::Gate>(access);
-  for (const auto& section : leaders_.all()) section->Guard(*gate_);
+  for (const auto& section : leaders_.sections()) section->Guard(*gate_);
 }
 
 void StoreWorker::UseAccess(std::shared_ptr<const auth::AccessSet> access) {
   loop_.PostCall([this, access = std::move(access)]() mutable {
     gate_->Use(std::move(access));
-    for (const auto& section : leaders_.all()) section->RefreshAccess();
+    for (const auto& section : leaders_.sections()) section->RefreshAccess();
   });
 }
 
 void StoreWorker::RefreshAccounts() {
   gate_->RefreshAccounts();
-  for (const auto& section : leaders_.all()) section->RefreshAccess();
+  for (const auto& section : leaders_.sections()) section->RefreshAccess();
 }
 
 void StoreWorker::HostAccounts(accounts::Replica& accounts, bool has_group) {
@@ -156,7 +132,8 @@ void StoreWorker::AddAsker(net::Loop& loop, session::StoreEvents& events, sessio
 
 void StoreWorker::Open() {
   for (std::uint32_t shard = 0; shard < hosting_->shards(); ++shard) {
-    hosting_->Add(shard, leaders_.MakeMachine(shard));
+    hosting_->Add(shard, leaders_.OfShard(shard).MakeMachine(
+                             shard, cluster_ == nullptr ? 1 : cluster_->founding_sets()));
   }
   if (cluster_ != nullptr || has_account_group_) AddAccountGroup();
   // Adding may throw, and Join() needs every group.
@@ -178,7 +155,7 @@ void StoreWorker::Join() {
   open_ = false;
   loop_.Join();
   // From here on this thread turns the loop, and nobody asks for anything any more.
-  for (const auto& section : leaders_.all()) section->LogAll();
+  for (const auto& section : leaders_.sections()) section->LogAll();
   hosting_->scheduler().RequestSweep();
   loop_.RunTurn(0);
   hosting_->BeginStop();
@@ -209,8 +186,7 @@ void StoreWorker::BeforeInbox() {
 
 bool StoreWorker::OnTurn(std::uint64_t now_ms) {
   Advance(now_ms);
-  // Held publishes name shared groups by their slots in the index, which a change of layout reuses.
-  group_commit_.BeginTurn(node_store_.HasFinalLayout());
+  group_commit_.BeginTurn();
   node_store_.executor().RunTurn(now_ms);
   hosting_->Receive(now_ms);
   node_store_.Receive();
@@ -229,28 +205,22 @@ bool StoreWorker::OnTurn(std::uint64_t now_ms) {
 
 void StoreWorker::RunSets(std::uint64_t now_ms) {
   SetScheduler& scheduler = hosting_->scheduler();
-  if (!leaders_.is_per_shard()) scheduler.RequestSweep();
+  if (cluster_ == nullptr) scheduler.RequestSweep();
   scheduler.Schedule(node_store_.layout().sets, now_ms);
   if (scheduler.is_sweep()) ApplyResourcePressure();
   node_store_.RunSets();
-  const auto leaders = leaders_.sections();
-  for (const std::uint32_t set : GetScheduledLeaders()) leaders[set]->Flush();
+  const auto& leaders = leaders_.sections();
+  for (const std::uint32_t set : scheduler.scheduled()) leaders[set]->Flush();
   node_store_.Flush();
-  if (scheduler.is_sweep() && HasFinalLeaders()) leaders_.ShareQueueMemory(queue_memory_);
-  for (const std::uint32_t set : GetScheduledLeaders()) leaders[set]->LetGo();
-}
-
-// While the founding leaders retire there are fewer leaders than sets, and every turn is a sweep.
-std::span<const std::uint32_t> StoreWorker::GetScheduledLeaders() const {
-  const std::span<const std::uint32_t> sets = hosting_->scheduler().scheduled();
-  return sets.first(std::min(sets.size(), leaders_.sections().size()));
+  if (scheduler.is_sweep()) leaders_.ShareQueueMemory(queue_memory_);
+  for (const std::uint32_t set : scheduler.scheduled()) leaders[set]->LetGo();
 }
 
 bool StoreWorker::ScheduleNextTurn(std::uint64_t now_ms) {
   SetScheduler& scheduler = hosting_->scheduler();
   bool is_busy = scheduler.has_unscheduled() || node_store_.busy();
   std::uint64_t due_ms = scheduler.is_sweep() ? UINT64_MAX : scheduler.sweep_due_ms();
-  for (const std::uint32_t set : GetScheduledLeaders()) {
+  for (const std::uint32_t set : scheduler.scheduled()) {
     const StoreLeader& leader = *leaders_.sections()[set];
     if (const std::int64_t deadline = leader.NextDeadline().value_or(INT64_MAX);
         deadline != INT64_MAX) {
@@ -268,7 +238,7 @@ bool StoreWorker::ScheduleNextTurn(std::uint64_t now_ms) {
 }
 
 void StoreWorker::Advance(std::uint64_t now_ms) {
-  if (std::exchange(advanced_ms_, now_ms) == now_ms && HasFinalLeaders()) return;
+  if (std::exchange(advanced_ms_, now_ms) == now_ms) return;
   for (const auto& section : leaders_.sections()) {
     section->Advance(static_cast<std::int64_t>(now_ms));
   }
@@ -277,7 +247,7 @@ void StoreWorker::Advance(std::uint64_t now_ms) {
 void StoreWorker::ApplyResourcePressure() {
   if (memory_ == nullptr) return;
   const std::uint64_t reclaim_bytes = memory_->reclaim_bytes();
-  const auto sections = leaders_.sections();
+  const auto& sections = leaders_.sections();
   for (const auto& section : sections) {
     section->SetResourcePressure(reclaim_bytes / sections.size(), disk_->full());
   }

@@ -129,20 +129,15 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   void BeforeSleep() override { reader_.Offline(); }
   void AfterSleep() override;
   void Advance(std::uint64_t now_ms);
-  [[nodiscard]] bool HasFinalLeaders() const {
-    return cluster_ == nullptr || leaders_.is_per_shard();
-  }
   void RunSets(std::uint64_t now_ms);
-  [[nodiscard]] std::span<const std::uint32_t> GetScheduledLeaders() const;
   // Returns true if it is due at once.
   [[nodiscard]] bool ScheduleNextTurn(std::uint64_t now_ms);
   void ApplyResourcePressure();
   void ReportMemoryUse();
   void StopControlLoop();
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
-  // For the leader at `position` in StoreLeaders::all(); made at the first call, in order.
-  [[nodiscard]] session::Publisher& GetPublisher(const Environment& environment,
-                                                 std::size_t position, std::uint32_t set);
+  // Made at the first call, in order.
+  [[nodiscard]] session::Publisher& GetPublisher(const Environment& environment, std::uint32_t set);
   [[nodiscard]] std::unique_ptr<StandaloneStore> MakeStandalone(const Environment& environment);
   [[nodiscard]] StoreLeaders::Sections MakeLeaders(const Environment& environment);
 
@@ -154,7 +149,7 @@ class StoreWorker final : private net::TurnHook, private net::TimerOwner {
   std::unique_ptr<auth::Gate> gate_;
   EventLink events_;
   session::Outbox outbox_;
-  std::vector<std::unique_ptr<session::Publisher>> publishers_;  // as StoreLeaders::all()
+  std::vector<std::unique_ptr<session::Publisher>> publishers_;  // by set
   const std::unique_ptr<ClusterStore> cluster_;                  // null: a cluster of one
   const std::unique_ptr<ShardHosting> hosting_;
   const std::unique_ptr<StandaloneStore> standalone_;  // null in a cluster

@@ -83,7 +83,7 @@ bool Client::ParseMore(mqtt::Frame& frame, std::span<const std::uint8_t> bytes,
                        net::InputResult& result) {
   if (state_ == State::kClosed || state_ == State::kEnding || bytes.empty()) return false;
   const bool first = state_ == State::kNew;
-  std::uint32_t limit = sessions_.packet_limit().bytes();
+  std::uint32_t limit = sessions_.settings().max_packet_size;
   // Not authenticated yet.
   if (first || state_ == State::kExchanging) limit = std::min(limit, mqtt::kDefaultMaxConnectSize);
   const mqtt::FrameStatus status =

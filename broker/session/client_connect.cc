@@ -282,7 +282,7 @@ void Client::OnClaimed(const ClaimAnswer& answer) {
   mqtt::Connack connack;
   connack.session_present = answer.session_present;
   connack.properties = ConnackProperties(terms_, sessions_.settings(), max_qos(),
-                                         sessions_.packet_limit().bytes(), client_id_);
+                                         sessions_.settings().max_packet_size, client_id_);
   if (enhanced_ != nullptr) {
     const std::string& data = connecting->last_data;
     connack.properties.authentication_method = enhanced_->method;

@@ -204,7 +204,7 @@ std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
     }
   }
   // The hook's answer was validated against the size that applies after an upgrade.
-  if (item.replaced && hook::CountBytes(item.message) > sessions_.packet_limit().bytes()) {
+  if (item.replaced && hook::CountBytes(item.message) > sessions_.settings().max_packet_size) {
     return RejectUnacknowledged(publish, {mqtt::Reason::kUnspecifiedError, DropReason::kHookFailed,
                                           "a hook made a message too large for older nodes"});
   }

@@ -41,8 +41,7 @@ Publisher::Publisher(routing::Destination self, const routing::Index& index,
       picker_(strategy, seed),
       ahead_picker_(strategy, ~seed) {}
 
-// The store tells by the stamp which layout of shard sets the destinations name, so a match must
-// not span two stamps.
+// The store tells by the stamp whether a match has seen a catch-all, so it must not span two.
 void Publisher::Match(std::string_view topic) {
   // A client that publishes fast mostly repeats its topic.
   const std::uint64_t version = index_.GetVersion();

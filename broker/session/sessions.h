@@ -35,7 +35,6 @@
 #include "broker/session/limit_log.h"
 #include "broker/session/listener_options.h"
 #include "broker/session/outbox.h"
-#include "broker/session/packet_limit.h"
 #include "broker/session/publisher.h"
 #include "broker/session/rate_limit.h"
 #include "broker/session/route_feed.h"
@@ -89,7 +88,7 @@ class Sessions final : public net::HandlerFactory,
     const config::Presence* presence = nullptr;           // null: off
     RouteFeed* routes = nullptr;                          // null: there is no other node
     hook::Hooks* hooks = nullptr;                         // null: none
-    const Gauge* cluster_format = nullptr;                // see PacketLimit
+    const Gauge* cluster_format = nullptr;                // null on a single node
     bool drop_denied_wills = false;                       // instead of refusing the connection
     net::Door* door = nullptr;  // counts and logs clients that are rejected for memory
     std::uint64_t publish_bytes_max = UINT64_MAX;  // of publishes that wait for the store
@@ -117,7 +116,6 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] const ListenerOptions& listener(std::uint16_t index) const noexcept {
     return listeners_[index];
   }
-  [[nodiscard]] const PacketLimit& packet_limit() const noexcept { return packet_limit_; }
   [[nodiscard]] bool drops_denied_wills() const noexcept { return environment_.drop_denied_wills; }
 
   [[nodiscard]] bool protects_sessions() const noexcept { return environment_.protect_sessions; }
@@ -293,7 +291,6 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] bool ContinueEnforcingAccounts();
 
   const Environment environment_;
-  const PacketLimit packet_limit_{environment_.settings, environment_.cluster_format};
   std::vector<ListenerOptions> listeners_{ListenerOptions{environment_.policy}};
   PublishRates rates_;
   Counters counters_;

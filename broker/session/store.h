@@ -96,9 +96,7 @@ struct ClaimRequest {
   std::optional<Will> will;
   std::uint32_t window = 0;  // most deliveries of QoS > 0 in flight
   std::string user_name;     // verified; a session is resumed by the user who began it only
-  // Only where every node supports life::kRunsBridges.
   std::optional<BridgeClaim> bridge = {};
-  // Ignored until every node supports life::kPublishesPresence.
   std::optional<PresenceClaim> presence = {};
   // These two only where every node supports life::kKnowsClientRights.
   bool protects_sessions = false;  // refused if the client identifier is another user's

@@ -293,8 +293,8 @@ std::optional<Membership> LoadOrJoin(const Options& options, disk::Files& files,
     card->self.address = options.advertise;
     card->expect = options.expect;
     card->shards = options.shards;
-    card->sections = options.shard_sets;
-    card->spreads_retained = card->sections > 1 && options.formats >= life::kSpreadsRetained;
+    card->sections = 1;
+    card->spreads_retained = false;
   }
   const life::Card before = *card;
   const life::Founder self = card->self;

@@ -26,7 +26,6 @@ struct Options {
   // These three apply only to a new cluster.
   std::uint16_t expect = 1;
   std::uint16_t shards = 1;
-  std::uint16_t shard_sets = 1;
   directory::FormatVersion formats;  // the highest that this node accepts
   peer::TlsFiles tls;
 };

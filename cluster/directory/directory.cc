@@ -104,21 +104,6 @@ void Directory::Do(const AdmitEntry& admit) {
   applied_.node = admitted.node;
 }
 
-void Directory::Do(const WriteRoutesEntry& write) {
-  if (placement_.Find(write.shard) == nullptr) {
-    applied_.routes = Routes::Outcome::kGap;
-    return;
-  }
-  applied_.routes = routes_.Register(write.shard, write.term);
-  applied_.changed = applied_.routes == Routes::Outcome::kDone;
-}
-
-void Directory::Do(const RoutesEntry& routes) {
-  applied_.routes =
-      routes_.Change(routes.shard, routes.term, routes.version, routes.removed, routes.added);
-  applied_.changed = applied_.routes == Routes::Outcome::kDone;
-}
-
 void Directory::Do(const SettingEntry& setting) {
   if (setting.value.empty()) {
     const auto found = settings_.find(setting.key);

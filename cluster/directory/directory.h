@@ -1,13 +1,13 @@
-// The cluster's directory as a state machine: nodes, placement of shards, routes of shards,
-// settings.
+// The cluster's directory as a state machine: nodes, placement of shards, settings.
 //
 // Applies the entries of group 0 (FORMAT.md) in order, the same on every node: no clock, no random
 // number, no I/O, no thread. Who asks whom for a lease, and what to propose next, is the leader's
-// (lease.h, links.h, keepers.cc) and changes nothing here.
+// (lease.h, links.h, rebalancer.h) and changes nothing here.
 //
 // Life: made empty, or filled from rows, by the group's host; applies on its worker.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -19,7 +19,6 @@
 #include "cluster/directory/entry.h"
 #include "cluster/directory/nodes.h"
 #include "cluster/directory/placement.h"
-#include "cluster/directory/routes.h"
 #include "storage/base/status.h"
 
 namespace tern::directory {
@@ -34,8 +33,7 @@ struct Applied {
   Incarnation incarnation;
   // Incarnations that are over from now on: their routes, claims, wills, barriers, streams end.
   std::vector<std::pair<NodeId, Incarnation>> ended;
-  std::optional<PlaceChange> placed;                // place, with its replica
-  Routes::Outcome routes = Routes::Outcome::kDone;  // write routes, routes
+  std::optional<PlaceChange> placed;  // place, with its replica
 };
 
 class Directory {
@@ -57,16 +55,10 @@ class Directory {
   [[nodiscard]] std::size_t replicas() const { return replicas_; }
   [[nodiscard]] const Nodes& nodes() const { return nodes_; }
   [[nodiscard]] const Placement& placement() const { return placement_; }
-  // Every node knows of sections with keepers of their own.
-  [[nodiscard]] bool PlacesSections() const { return nodes_.CommonVersion() >= kPlacesSections; }
-  [[nodiscard]] bool RepairsPlacement() const {
-    return nodes_.CommonVersion() >= kRepairsPlacement;
+  // The format that nodes may write. Absent nodes do not hold it below kOldestWrittenFormat.
+  [[nodiscard]] FormatVersion GetFormat() const {
+    return std::max(nodes_.CommonVersion(), kOldestWrittenFormat);
   }
-  // Replicas are assigned by shard set (sections.h), not shard by shard (keepers.cc).
-  [[nodiscard]] bool PlacesBySet(std::uint16_t sets) const {
-    return sets > 1 ? PlacesSections() : RepairsPlacement();
-  }
-  [[nodiscard]] const Routes& routes() const { return routes_; }
   [[nodiscard]] const std::map<std::string, std::string, std::less<>>& settings() const {
     return settings_;
   }
@@ -79,8 +71,6 @@ class Directory {
   void Do(const DrainEntry& drain);
   void Do(const LeaveEntry& leave);
   void Do(const PlaceEntry& place);
-  void Do(const WriteRoutesEntry& write);
-  void Do(const RoutesEntry& routes);
   void Do(const SettingEntry& setting);
   void Do(const AdmitEntry& admit);
   void Do(const SectionEntry& section);
@@ -94,7 +84,6 @@ class Directory {
   std::uint8_t agreed_factor_ = 0;  // the last one that all nodes had configured
   Nodes nodes_;
   Placement placement_;
-  Routes routes_;
   std::map<std::string, std::string, std::less<>> settings_;
   Applied applied_;  // of the entry that is being applied
 };

@@ -10,18 +10,12 @@
 namespace tern::directory {
 namespace {
 
-constexpr std::size_t kAccountsKind = 13;
-
 constexpr std::size_t GetKindAt(std::size_t index) {
-  return index + 1 < kAccountsKind ? index + 1 : index + 2;
+  constexpr std::size_t kKinds[std::variant_size_v<Entry>] = {1, 2, 3, 4, 5, 6, 7, 10, 11, 12, 14};
+  return kKinds[index];
 }
 
 // ---- writing ----
-
-void PutTexts(FieldWriter& out, const std::vector<std::string_view>& texts) {
-  out.Put(static_cast<std::uint32_t>(texts.size()));
-  for (const std::string_view text : texts) out.PutText(text);
-}
 
 void PutFields(FieldWriter& out, const FoundEntry& found) {
   out.Append(found.cluster);
@@ -73,19 +67,6 @@ void PutFields(FieldWriter& out, const PlaceEntry& place) {
   out.Put(place.change.replica.raw());
 }
 
-void PutFields(FieldWriter& out, const WriteRoutesEntry& write) {
-  out.Put(write.shard.raw());
-  out.Put(write.term.raw());
-}
-
-void PutFields(FieldWriter& out, const RoutesEntry& routes) {
-  out.Put(routes.shard.raw());
-  out.Put(routes.term.raw());
-  out.Put(routes.version);
-  PutTexts(out, routes.removed);
-  PutTexts(out, routes.added);
-}
-
 void PutFields(FieldWriter& out, const SettingEntry& setting) {
   out.PutText(setting.key);
   out.PutText(setting.value);
@@ -124,12 +105,6 @@ Value GetValue(FieldReader& in, Value last) {
   const auto raw = in.Get<std::uint8_t>();
   in.Demand(raw >= 1 && raw <= static_cast<std::uint8_t>(last));
   return static_cast<Value>(raw);
-}
-
-std::vector<std::string_view> GetTexts(FieldReader& in) {
-  std::vector<std::string_view> texts(in.GetCount(sizeof(std::uint16_t)));
-  for (std::string_view& text : texts) text = in.GetText();
-  return texts;
 }
 
 void GetFields(FieldReader& in, FoundEntry& found) {
@@ -185,19 +160,6 @@ void GetFields(FieldReader& in, PlaceEntry& place) {
   place.change.shard = GetNumber<ShardNumber>(in);
   place.change.node = GetNumber<NodeId>(in);
   place.change.replica = GetNumber<raft::ReplicaId>(in);
-}
-
-void GetFields(FieldReader& in, WriteRoutesEntry& write) {
-  write.shard = GetNumber<ShardNumber>(in);
-  write.term = GetNumber<raft::Term>(in);
-}
-
-void GetFields(FieldReader& in, RoutesEntry& routes) {
-  routes.shard = GetNumber<ShardNumber>(in);
-  routes.term = GetNumber<raft::Term>(in);
-  routes.version = in.Get<std::uint64_t>();
-  routes.removed = GetTexts(in);
-  routes.added = GetTexts(in);
 }
 
 void GetFields(FieldReader& in, SettingEntry& setting) {

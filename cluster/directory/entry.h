@@ -60,19 +60,6 @@ struct PlaceEntry {
   PlaceChange change;
 };
 
-struct WriteRoutesEntry {
-  ShardNumber shard;
-  raft::Term term;
-};
-
-struct RoutesEntry {
-  ShardNumber shard;
-  raft::Term term;
-  std::uint64_t version = 0;
-  std::vector<std::string_view> removed;
-  std::vector<std::string_view> added;
-};
-
 struct SettingEntry {
   std::string_view key;
   std::string_view value;
@@ -95,18 +82,16 @@ struct ProfileEntry {
   Profile profile;
 };
 
-// In the order of their kinds, from 1. Kind 13 is skipped: it belongs to broker/accounts.
+// In the order of their kinds, from 1. Kinds 8 and 9 are reserved, and 13 belongs to
+// broker/accounts.
 using Entry = std::variant<FoundEntry, RegisterEntry, UpEntry, DownEntry, DrainEntry, LeaveEntry,
-                           PlaceEntry, WriteRoutesEntry, RoutesEntry, SettingEntry, AdmitEntry,
-                           SectionEntry, ProfileEntry>;
+                           PlaceEntry, SettingEntry, AdmitEntry, SectionEntry, ProfileEntry>;
 
 // The newest that this program reads. Each entry is written in the oldest version that has it, and
 // proposed only when every node understands that one (Nodes::CommonVersion).
 inline constexpr std::uint8_t kEntryVersion = 10;
-// From which version on sections of a store have keepers of their own.
-inline constexpr FormatVersion kPlacesSections(5);
-// From which version on the directory knows zones, arbiters and the replication factor.
-inline constexpr FormatVersion kRepairsPlacement(10);
+// Older cluster formats are read and converted, but never written.
+inline constexpr FormatVersion kOldestWrittenFormat(11);
 [[nodiscard]] std::uint8_t VersionOf(const Entry& entry);
 
 [[nodiscard]] std::vector<std::uint8_t> EncodeEntry(const Entry& entry);

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "cluster/directory/layout.h"
-
 namespace tern::directory {
 namespace {
 
@@ -163,21 +161,7 @@ void Leader::MoveShards() {
     }
     candidates.push_back(MakeCandidate(node));
   }
-  if (directory_.PlacesBySet(options_.sections)) return MoveSections(candidates);
-  // Several sets stay where they are until all nodes can move them.
-  if (options_.sections > 1) return;
-  const auto change = NextChange(placement, directory_.replicas(), candidates,
-                                 [this](ShardNumber shard, raft::ReplicaId replica) {
-                                   return duties_.HasCaughtUp(shard, replica);
-                                 });
-  if (!change) return;
-  if (change->kind == PlaceChange::Kind::kWithdraw) {
-    // Whoever leads a shard does not leave it: somebody else sees to that.
-    if (change->node == self_) return duties_.StepAside();
-    // A node without seats may go, so no group may count on its vote any more.
-    if (!duties_.Unseat(*change)) return;
-  }
-  moving_ = duties_.Propose(PlaceEntry{*change});
+  ProposeMoves(candidates);
 }
 
 Candidate Leader::MakeCandidate(const Node& node) const {
@@ -186,17 +170,15 @@ Candidate Leader::MakeCandidate(const Node& node) const {
   candidate.zone = node.profile.zone;
   if (candidate.up) return candidate;
   const std::uint64_t downtime_ms = duties_.GetDowntimeMs(node.id);
-  candidate.overdue = directory_.RepairsPlacement() && options_.replace_after_ms != 0 &&
-                      downtime_ms >= options_.replace_after_ms;
+  candidate.overdue = options_.replace_after_ms != 0 && downtime_ms >= options_.replace_after_ms;
   candidate.restarting = !candidate.overdue && downtime_ms < kRestartMs;
   return candidate;
 }
 
-void Leader::MoveSections(std::span<const Candidate> candidates) {
-  const std::uint16_t sets = CountShardSets(directory_, options_.sections);
-  for (const PlannedChange& planned : rebalancer_.Plan(sets, candidates, applied_)) {
+void Leader::ProposeMoves(std::span<const Candidate> candidates) {
+  for (const PlannedChange& planned : rebalancer_.Plan(candidates, applied_)) {
     const SectionChange& change = planned.change;
-    // The first section is led from here. The others are handed over when they are to leave.
+    // The replicas of the first shard are the directory's voters.
     if (!change.keeps && change.node == self_ && change.section.number == 0) {
       duties_.StepAside();
       continue;

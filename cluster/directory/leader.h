@@ -50,10 +50,6 @@ class Leader {
     // Asks a majority whether this node still leads; answered by Confirmed() or never.
     virtual void Confirm(std::uint64_t round) = 0;
     virtual void Answer(NodeId node, const LeaseAnswer& answer) = 0;
-    // Of shards that all lie on the same nodes, and are led by this one as well.
-    [[nodiscard]] virtual bool HasCaughtUp(ShardNumber shard, raft::ReplicaId replica) const = 0;
-    // Of these, too: has a replica leave its group. Asked in each tick until it has, for good.
-    [[nodiscard]] virtual bool Unseat(const PlaceChange& withdrawal) = 0;
     // This node is in the way of what comes next while it leads: another one shall.
     virtual void StepAside() = 0;
     // How long the node has not been up, also before this term.
@@ -62,7 +58,6 @@ class Leader {
 
   struct Options {
     LeaseTimes lease;
-    std::uint16_t sections = 1;          // of the store
     std::uint64_t replace_after_ms = 0;  // 0: replicas of down nodes are never rebuilt
   };
 
@@ -112,7 +107,7 @@ class Leader {
   [[nodiscard]] bool AreLinksConfirmed(NodeId joiner) const;
   void MoveShards();
   [[nodiscard]] Candidate MakeCandidate(const Node& node) const;
-  void MoveSections(std::span<const Candidate> candidates);
+  void ProposeMoves(std::span<const Candidate> candidates);
   void CountApplied();
 
   const Options options_;

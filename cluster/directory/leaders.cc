@@ -7,10 +7,10 @@
 namespace tern::directory {
 namespace {
 
-// Rendezvous hashing: a node's rank in a set does not depend on the other replicas, so a move
-// changes few leaders, and the sets of a failed node fall to different nodes.
-std::uint64_t HashLeaderRank(std::uint16_t set, NodeId node) {
-  std::uint64_t hash = (node.raw() << 16U | set) * 0x9E3779B97F4A7C15ULL;
+// Rendezvous hashing: a node's rank in a shard does not depend on the other replicas, so a move
+// changes few leaders, and the shards of a failed node fall to different nodes.
+std::uint64_t HashLeaderRank(std::size_t shard, NodeId node) {
+  std::uint64_t hash = (node.raw() << 16U | shard) * 0x9E3779B97F4A7C15ULL;
   hash = (hash ^ hash >> 32U) * 0xD6E8FEB86659FD93ULL;
   return hash ^ hash >> 32U;
 }
@@ -21,12 +21,12 @@ class LeaderBalancer {
  public:
   LeaderBalancer(std::vector<std::vector<NodeId>>& orders, const std::vector<NodeId>& arbiters)
       : orders_(orders) {
-    for (std::size_t set = 0; set < orders.size(); ++set) {
-      for (const NodeId node : orders[set]) {
+    for (std::size_t shard = 0; shard < orders.size(); ++shard) {
+      for (const NodeId node : orders[shard]) {
         if (std::ranges::count(arbiters, node) != 0) continue;
         Server& server = servers_[node];
-        if (node == orders[set].front()) ++server.load;
-        if (set != 0) server.sets.push_back(set);
+        if (node == orders[shard].front()) ++server.load;
+        if (shard != 0) server.shards.push_back(shard);
       }
     }
   }
@@ -41,7 +41,7 @@ class LeaderBalancer {
  private:
   struct Server {
     std::size_t load = 0;
-    std::vector<std::size_t> sets;  // that it hosts, and whose leader may change
+    std::vector<std::size_t> shards;  // that it hosts, and whose leader may change
   };
 
   // Searches breadth first, for the shortest chain.
@@ -53,11 +53,11 @@ class LeaderBalancer {
     std::vector<NodeId> queue{start};
     for (std::size_t next = 0; next < queue.size(); ++next) {
       const NodeId from = queue[next];
-      for (const std::size_t set : servers_.at(from).sets) {
-        if (orders_[set].front() != from) continue;
-        for (const NodeId node : orders_[set]) {
+      for (const std::size_t shard : servers_.at(from).shards) {
+        if (orders_[shard].front() != from) continue;
+        for (const NodeId node : orders_[shard]) {
           const auto server = servers_.find(node);
-          if (server == servers_.end() || !reached_by.emplace(node, set).second) continue;
+          if (server == servers_.end() || !reached_by.emplace(node, shard).second) continue;
           if (has_room(*server)) {
             ShiftAlong(reached_by, start, node);
             return true;
@@ -86,32 +86,28 @@ class LeaderBalancer {
 
 }  // namespace
 
-std::vector<std::vector<NodeId>> SpreadLeaders(const Placement& placement, std::uint16_t sets,
+std::vector<std::vector<NodeId>> SpreadLeaders(const Placement& placement,
                                                const std::vector<NodeId>& arbiters) {
-  std::vector<std::vector<NodeId>> orders(sets);
-  for (std::uint16_t set = 0; set < sets && set < placement.shards().size(); ++set) {
-    for (const Seat& seat : placement.shards()[set].seats) {
-      if (placement.Keeps(seat.node, {set, sets})) orders[set].push_back(seat.node);
+  std::vector<std::vector<NodeId>> orders(placement.shards().size());
+  for (std::size_t shard = 0; shard < orders.size(); ++shard) {
+    for (const Seat& seat : placement.shards()[shard].seats) {
+      if (seat.IsLastingVoter()) orders[shard].push_back(seat.node);
     }
-    std::ranges::sort(orders[set], {}, [&](NodeId node) {
+    std::ranges::sort(orders[shard], {}, [&](NodeId node) {
       return std::tuple(std::ranges::count(arbiters, node),
-                        set == 0 ? 0 : HashLeaderRank(set, node), node);
+                        shard == 0 ? 0 : HashLeaderRank(shard, node), node);
     });
   }
   LeaderBalancer(orders, arbiters).Run();
   return orders;
 }
 
-std::vector<std::vector<NodeId>> ListPreferredLeaders(const Directory& directory,
-                                                      std::uint16_t sets) {
-  if (!directory.RepairsPlacement()) {
-    return LeadersOf(directory.placement(), sets, directory.PlacesBySet(sets));
-  }
+std::vector<std::vector<NodeId>> ListPreferredLeaders(const Directory& directory) {
   std::vector<NodeId> arbiters;
   for (const auto& [id, node] : directory.nodes().all()) {
     if (node.profile.arbiter) arbiters.push_back(id);
   }
-  return SpreadLeaders(directory.placement(), sets, arbiters);
+  return SpreadLeaders(directory.placement(), arbiters);
 }
 
 }  // namespace tern::directory

@@ -11,10 +11,6 @@ namespace {
 // Of a replica's number; the rest counts the rounds.
 constexpr unsigned kNodeBits = 32;
 
-bool StaysAndVotes(const Seat& seat) {
-  return seat.voter && !seat.leaving;
-}
-
 }  // namespace
 
 raft::ReplicaId NumberAfter(raft::ReplicaId highest, NodeId node) {
@@ -101,7 +97,7 @@ bool Placement::Apply(const SectionChange& change) {
 
 bool Placement::HasOtherVoter(const Section& section, NodeId node) const {
   const auto is_other = [node](const Seat& seat) {
-    return seat.node != node && StaysAndVotes(seat);
+    return seat.node != node && seat.IsLastingVoter();
   };
   for (std::size_t shard = section.number; shard < shards_.size(); shard += section.count) {
     if (std::ranges::none_of(shards_[shard].seats, is_other)) return false;
@@ -121,15 +117,9 @@ std::size_t Placement::SeatsOn(NodeId node) const {
 bool Placement::Keeps(NodeId node, const Section& section) const {
   for (std::size_t shard = section.number; shard < shards_.size(); shard += section.count) {
     const Seat* const seat = shards_[shard].On(node);
-    if (seat == nullptr || !StaysAndVotes(*seat)) return false;
+    if (seat == nullptr || !seat->IsLastingVoter()) return false;
   }
   return section.number < shards_.size();
-}
-
-bool Placement::MayBegin(NodeId node) const {
-  return std::ranges::all_of(shards_, [&](const ShardPlace& place) {
-    return place.On(node) != nullptr || node.raw() > place.highest.raw();
-  });
 }
 
 void Placement::Restore(ShardNumber shard, ShardPlace place) {

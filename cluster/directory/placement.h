@@ -5,8 +5,9 @@
 // another order in each shard, and whoever came later has its node's number in all. Who comes back
 // to a shard, or comes after a later node, gets a greater one (NumberAfter).
 //
-//   all shards on the same nodes:  Assign (a learner) -> Promote -> Withdraw (of another) -> gone
-//   sections with their own nodes: a section's shards together (SectionChange), see sections.h
+//   SectionChange (a learner) -> kPromote -> SectionChange (another one leaves) -> kWithdraw
+//
+// kAssign, and a SectionChange of several shards, occur only in the logs of older releases.
 //
 // Pure. What to change next is a function of the picture alone, so that a new leader of the
 // directory goes on where the old one stopped.
@@ -32,9 +33,10 @@ struct Seat {
   raft::ReplicaId replica;
   NodeId node;
   bool voter = false;
-  // It has to leave its group, and has not yet. Of sections with their own nodes only.
+  // It has to leave its group, and has not yet.
   bool leaving = false;
 
+  [[nodiscard]] bool IsLastingVoter() const { return voter && !leaving; }
   friend bool operator==(const Seat&, const Seat&) = default;
 };
 
@@ -107,10 +109,11 @@ class Placement {
   [[nodiscard]] std::size_t SeatsOn(NodeId node) const;
   // It votes, or is to vote, in every shard of the section, and stays.
   [[nodiscard]] bool Keeps(NodeId node, const Section& section = {}) const;
+  [[nodiscard]] Section GetSection(std::size_t shard) const {
+    return {static_cast<std::uint16_t>(shard), static_cast<std::uint16_t>(shards_.size())};
+  }
   // Every shard of the section has a voter that stays, on another node than this one.
   [[nodiscard]] bool HasOtherVoter(const Section& section, NodeId node) const;
-  // Replicas with its number can be added: no later node has any.
-  [[nodiscard]] bool MayBegin(NodeId node) const;
 
   void Restore(ShardNumber shard, ShardPlace place);
 
@@ -123,7 +126,6 @@ struct Candidate {
   NodeId node;
   bool up = false;
   bool leaving = false;
-  // These matter only to the planner of sections.h.
   bool restarting = false;  // down for only a few seconds
   bool overdue = false;     // down for so long that its replicas should be rebuilt
   bool arbiter = false;
@@ -131,19 +133,5 @@ struct Candidate {
 
   friend bool operator==(const Candidate&, const Candidate&) = default;
 };
-
-// Whether a learner has got all that the others have, and votes in its group by now.
-using HasCaughtUp = std::function<bool(ShardNumber shard, raft::ReplicaId replica)>;
-
-// The next change that brings `placement` nearer to this: the same nodes keep all shards, so many
-// as `keepers` says or as there are, and each replica votes. Nothing when it is so, or when the
-// next thing to happen is not the directory's (a learner catches up, a node comes up).
-//
-// A node that is down keeps its replicas until it leaves or is replaced: it may just restart. Of
-// one that leaves and is up they are withdrawn when others have taken its place; of one that is
-// gone, or leaves and is down, at once.
-[[nodiscard]] std::optional<PlaceChange> NextChange(const Placement& placement, std::size_t keepers,
-                                                    std::span<const Candidate> candidates,
-                                                    const HasCaughtUp& has_caught_up);
 
 }  // namespace tern::directory

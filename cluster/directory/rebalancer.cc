@@ -49,21 +49,18 @@ std::string_view DescribeObstacle(RepairObstacle obstacle) {
 
 // Its zone and role are not known yet.
 bool AwaitsProfile(const Directory& directory) {
-  return directory.RepairsPlacement() &&
-         std::ranges::any_of(directory.nodes().all(), [](const auto& entry) {
-           return entry.second.life == Node::Life::kUp && !entry.second.profile.IsReported();
-         });
+  return std::ranges::any_of(directory.nodes().all(), [](const auto& entry) {
+    return entry.second.life == Node::Life::kUp && !entry.second.profile.IsReported();
+  });
 }
 
 }  // namespace
 
-std::vector<PlannedChange> Rebalancer::Plan(std::uint16_t sets,
-                                            std::span<const Candidate> candidates,
+std::vector<PlannedChange> Rebalancer::Plan(std::span<const Candidate> candidates,
                                             raft::LogIndex applied) {
-  Input input{sets, {candidates.begin(), candidates.end()}, applied};
+  Input input{{candidates.begin(), candidates.end()}, applied};
   if (input == idle_ || AwaitsProfile(directory_)) return {};
-  PlacementPlan plan =
-      PlanPlacement(directory_.placement(), sets, directory_.replicas(), candidates);
+  PlacementPlan plan = PlanPlacement(directory_.placement(), directory_.replicas(), candidates);
   if (std::exchange(obstacle_, plan.obstacle) != plan.obstacle) LogObstacle(candidates);
   if (plan.changes.empty()) idle_ = std::move(input);
   return std::move(plan.changes);

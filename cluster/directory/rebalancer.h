@@ -16,14 +16,12 @@ class Rebalancer {
   explicit Rebalancer(const Directory& directory) : directory_(directory) {}
 
   // `applied`: the directory's log index. Costs little while nothing changes.
-  [[nodiscard]] std::vector<PlannedChange> Plan(std::uint16_t sets,
-                                                std::span<const Candidate> candidates,
+  [[nodiscard]] std::vector<PlannedChange> Plan(std::span<const Candidate> candidates,
                                                 raft::LogIndex applied);
   void LogProposed(const PlannedChange& planned) const;
 
  private:
   struct Input {
-    std::uint16_t sets = 0;
     std::vector<Candidate> candidates;
     raft::LogIndex applied;
 

@@ -14,37 +14,31 @@ constexpr std::size_t kPlannedChangesMax = 64;
 constexpr std::size_t kOptionalMovesMax = 4;
 
 struct PlanNode : Candidate {
-  int load = 0;            // sets that it will host when the moves under way are complete
-  bool hosts = false;      // any set, now
+  int load = 0;            // shards that it will host when the moves under way are complete
+  bool hosts = false;      // any shard, now
   bool receiving = false;  // a copy
 };
 
-// A node's part in one set, counted in shards.
 struct PlanReplica {
   PlanNode* host = nullptr;
-  std::size_t assigned = 0;
-  std::size_t voting = 0;    // of these
-  std::size_t removing = 0;  // not among `assigned`
-  bool surplus = false;      // will be removed, because the set has too many
+  bool votes = false;
+  bool removing = false;
+  bool surplus = false;  // will be removed, because the shard has too many
 
-  [[nodiscard]] bool Stays() const { return assigned > 0 && !host->leaving; }
+  [[nodiscard]] bool Stays() const { return !removing && !host->leaving; }
+  [[nodiscard]] bool IsLearner() const { return !removing && !votes; }
 };
 
-struct PlanSet {
+struct PlanShard {
   Section section;
-  std::size_t shards = 0;
   std::vector<PlanReplica> replicas;
   PlanNode* first_surplus = nullptr;
   bool has_quorum = true;
   bool planned = false;  // the plan has a change for it
 
-  [[nodiscard]] bool IsLearner(const PlanReplica& replica) const {
-    return replica.assigned > 0 && replica.voting < shards;
-  }
   [[nodiscard]] bool IsIdle() const {
-    return !planned && std::ranges::none_of(replicas, [this](const PlanReplica& replica) {
-      return IsLearner(replica) || replica.removing > 0;
-    });
+    return !planned && std::ranges::none_of(
+                           replicas, [](const PlanReplica& replica) { return !replica.votes; });
   }
   [[nodiscard]] bool Contains(const PlanNode& node) const {
     return std::ranges::find(replicas, &node, &PlanReplica::host) != replicas.end();
@@ -70,7 +64,7 @@ struct PlanSet {
     std::size_t others = 0;
     std::size_t up = 0;
     for (const PlanReplica& replica : replicas) {
-      if (replica.host == &node || replica.voting == 0) continue;
+      if (replica.host == &node || !replica.votes) continue;
       ++others;
       if (replica.host->up) ++up;
     }
@@ -80,18 +74,18 @@ struct PlanSet {
 
 class PlacementPlanner {
  public:
-  PlacementPlanner(const Placement& placement, std::uint16_t sets, std::size_t replication_factor,
+  PlacementPlanner(const Placement& placement, std::size_t replication_factor,
                    std::span<const Candidate> candidates)
-      : placement_(placement), factor_(replication_factor), sets_(sets) {
+      : placement_(placement), factor_(replication_factor), shards_(placement.shards().size()) {
     for (const Candidate& candidate : candidates) nodes_[candidate.node] = {candidate};
-    for (std::uint16_t number = 0; number < sets; ++number) ReadSet({number, sets});
-    for (PlanSet& set : sets_) MarkSurplus(set);
+    for (std::size_t number = 0; number < shards_.size(); ++number) ReadShard(number);
+    for (PlanShard& shard : shards_) MarkSurplus(shard);
     large_outage_ = IsLargeOutage();
   }
 
   [[nodiscard]] PlacementPlan Run() {
-    for (PlanSet& set : sets_) PlanRemoval(set);
-    for (PlanSet& set : sets_) PlanAddition(set);
+    for (PlanShard& shard : shards_) PlanRemoval(shard);
+    for (PlanShard& shard : shards_) PlanAddition(shard);
     for (std::size_t moves = 0; moves < kOptionalMovesMax && !large_outage_; ++moves) {
       if (!PlanOptionalMove()) break;
     }
@@ -105,7 +99,7 @@ class PlacementPlanner {
 
   struct Move {
     Gain gain;
-    PlanSet* set = nullptr;
+    PlanShard* shard = nullptr;
     PlanNode* target = nullptr;
   };
 
@@ -116,29 +110,23 @@ class PlacementPlanner {
     return nodes_[id] = {Candidate{id, false, true}};
   }
 
-  void ReadSet(const Section& section) {
-    PlanSet& set = sets_[section.number];
-    set.section = section;
-    const std::vector<ShardPlace>& shards = placement_.shards();
-    for (std::size_t shard = section.number; shard < shards.size(); shard += section.count) {
-      ++set.shards;
-      std::size_t voters_up = 0;
-      for (const Seat& seat : shards[shard].seats) {
-        PlanNode& node = GetNode(seat.node);
-        if (!set.Contains(node)) set.replicas.push_back({&node});
-        PlanReplica& replica = *std::ranges::find(set.replicas, &node, &PlanReplica::host);
-        ++(seat.leaving ? replica.removing : replica.assigned);
-        if (seat.voter && !seat.leaving) ++replica.voting;
-        if (seat.voter && node.up) ++voters_up;
-      }
-      if (voters_up * 2 <= shards[shard].Voters()) set.has_quorum = false;
+  void ReadShard(std::size_t number) {
+    PlanShard& shard = shards_[number];
+    shard.section = placement_.GetSection(number);
+    const ShardPlace& place = placement_.shards()[number];
+    std::size_t voters_up = 0;
+    for (const Seat& seat : place.seats) {
+      PlanNode& node = GetNode(seat.node);
+      shard.replicas.push_back({&node, seat.IsLastingVoter(), seat.leaving});
+      if (seat.voter && node.up) ++voters_up;
     }
-    for (const PlanReplica& replica : set.replicas) {
-      if (replica.assigned == 0) continue;
+    shard.has_quorum = voters_up * 2 > place.Voters();
+    for (const PlanReplica& replica : shard.replicas) {
+      if (replica.removing) continue;
       ++replica.host->load;
       replica.host->hosts = true;
-      // Without a quorum the copy stands still, and must not hold up those of other sets.
-      if (set.has_quorum && set.IsLearner(replica)) replica.host->receiving = true;
+      // Without a quorum the copy stands still, and must not hold up those of other shards.
+      if (shard.has_quorum && replica.IsLearner()) replica.host->receiving = true;
     }
   }
 
@@ -156,138 +144,131 @@ class PlacementPlanner {
     return down * 3 >= up + down;
   }
 
-  void MarkSurplus(PlanSet& set) {
-    const auto rank = [&set](const PlanNode& node) {
-      const int load = set.section.number == 0 ? 0 : node.load;
+  void MarkSurplus(PlanShard& shard) {
+    const auto rank = [&shard](const PlanNode& node) {
+      const int load = shard.section.number == 0 ? 0 : node.load;
       const bool down = !node.up && !node.restarting;
-      return std::tuple(node.overdue, down, set.CountInZone(node), node.arbiter, load, node.node);
+      return std::tuple(node.overdue, down, shard.CountInZone(node), node.arbiter, load, node.node);
     };
-    for (std::size_t staying = set.CountStaying(); staying > factor_; --staying) {
+    for (std::size_t staying = shard.CountStaying(); staying > factor_; --staying) {
       PlanReplica* worst = nullptr;
-      for (PlanReplica& replica : set.replicas) {
+      for (PlanReplica& replica : shard.replicas) {
         if (!replica.Stays() || replica.surplus) continue;
         if (worst == nullptr || rank(*replica.host) > rank(*worst->host)) worst = &replica;
       }
       if (worst == nullptr) return;
       worst->surplus = true;
       --worst->host->load;
-      if (set.first_surplus == nullptr) set.first_surplus = worst->host;
+      if (shard.first_surplus == nullptr) shard.first_surplus = worst->host;
     }
   }
 
   // False if a shard would be left without a voter.
-  bool RemoveReplica(PlanSet& set, const PlanNode& node, MoveReason reason) {
-    if (!placement_.HasOtherVoter(set.section, node.node)) return false;
-    plan_.changes.push_back({{set.section, node.node, false}, reason});
-    set.planned = true;
+  bool RemoveReplica(PlanShard& shard, const PlanNode& node, MoveReason reason) {
+    if (!placement_.HasOtherVoter(shard.section, node.node)) return false;
+    plan_.changes.push_back({{shard.section, node.node, false}, reason});
+    shard.planned = true;
     return true;
   }
 
-  void AddReplica(PlanSet& set, PlanNode& node, MoveReason reason) {
-    plan_.changes.push_back({{set.section, node.node, true}, reason});
-    set.planned = true;
+  void AddReplica(PlanShard& shard, PlanNode& node, MoveReason reason) {
+    plan_.changes.push_back({{shard.section, node.node, true}, reason});
+    shard.planned = true;
     node.receiving = true;
-    if (set.Contains(node)) return;
-    set.replicas.push_back({&node, set.shards});
+    shard.replicas.push_back({&node});
     ++node.load;
-    if (set.first_surplus == nullptr) MarkSurplus(set);
+    if (shard.first_surplus == nullptr) MarkSurplus(shard);
   }
 
-  void PlanRemoval(PlanSet& set) {
-    // These cannot wait for a successor: they will never vote again, or hold up the set's changes.
-    for (const PlanReplica& replica : set.replicas) {
+  void PlanRemoval(PlanShard& shard) {
+    // These cannot wait for a successor: they will never vote again, or hold up the shard's
+    // changes.
+    for (const PlanReplica& replica : shard.replicas) {
       const PlanNode& node = *replica.host;
-      const bool learner = set.IsLearner(replica);
-      const bool useless = node.up ? learner && node.leaving && set.HasQuorumWithout(node)
-                                   : replica.assigned > 0 && (learner || node.leaving);
+      const bool learner = replica.IsLearner();
+      const bool useless = node.up ? learner && node.leaving && shard.HasQuorumWithout(node)
+                                   : !replica.removing && (learner || node.leaving);
       const MoveReason reason = node.leaving ? MoveReason::kNodeLeaves : MoveReason::kLearnerDown;
-      if (useless && RemoveReplica(set, node, reason)) return;
+      if (useless && RemoveReplica(shard, node, reason)) return;
     }
-    if (!set.IsIdle()) return;
-    for (const PlanReplica& replica : set.replicas) {
+    if (!shard.IsIdle()) return;
+    for (const PlanReplica& replica : shard.replicas) {
       const PlanNode& node = *replica.host;
-      if (!node.leaving || !set.HasQuorumWithout(node)) continue;
-      const bool awaits_successor = NeedsReplica(set) && FindTarget(set) != nullptr;
-      if (!awaits_successor && RemoveReplica(set, node, MoveReason::kNodeLeaves)) return;
+      if (!node.leaving || !shard.HasQuorumWithout(node)) continue;
+      const bool awaits_successor = NeedsReplica(shard) && FindTarget(shard) != nullptr;
+      if (!awaits_successor && RemoveReplica(shard, node, MoveReason::kNodeLeaves)) return;
     }
-    const PlanNode* const surplus = set.first_surplus;
-    if (surplus == nullptr || !set.HasQuorumWithout(*surplus)) return;
-    // A restart is not worth a copy, and the set is safer with all its replicas meanwhile.
+    const PlanNode* const surplus = shard.first_surplus;
+    if (surplus == nullptr || !shard.HasQuorumWithout(*surplus)) return;
+    // A restart is not worth a copy, and the shard is safer with all its replicas meanwhile.
     const bool restarts = std::ranges::any_of(
-        set.replicas, [](const PlanReplica& replica) { return replica.host->restarting; });
+        shard.replicas, [](const PlanReplica& replica) { return replica.host->restarting; });
     if (restarts && !surplus->overdue) return;
-    RemoveReplica(set, *surplus, surplus->overdue ? MoveReason::kRepair : MoveReason::kSurplus);
+    RemoveReplica(shard, *surplus, surplus->overdue ? MoveReason::kRepair : MoveReason::kSurplus);
   }
 
-  [[nodiscard]] bool NeedsReplica(const PlanSet& set) const {
-    return (large_outage_ ? set.CountStaying() : set.CountHealthy()) < factor_;
+  [[nodiscard]] bool NeedsReplica(const PlanShard& shard) const {
+    return (large_outage_ ? shard.CountStaying() : shard.CountHealthy()) < factor_;
   }
 
-  [[nodiscard]] static bool CanHost(const PlanNode& node, const PlanSet& set) {
-    return node.up && !node.leaving && !set.Contains(node);
+  [[nodiscard]] static bool CanHost(const PlanNode& node, const PlanShard& shard) {
+    return node.up && !node.leaving && !shard.Contains(node);
   }
 
-  // The result may be receiving another set: waiting for it beats a worse zone or an arbiter.
-  [[nodiscard]] PlanNode* FindTarget(const PlanSet& set) {
-    const auto rank = [&set](const PlanNode& node) {
-      return std::tuple(set.CountInZone(node), node.arbiter, node.receiving, node.load);
+  // The result may be receiving another shard: waiting for it beats a worse zone or an arbiter.
+  [[nodiscard]] PlanNode* FindTarget(const PlanShard& shard) {
+    const auto rank = [&shard](const PlanNode& node) {
+      return std::tuple(shard.CountInZone(node), node.arbiter, node.receiving, node.load);
     };
     PlanNode* best = nullptr;
     for (auto& [id, node] : nodes_) {
-      if (CanHost(node, set) && (best == nullptr || rank(node) < rank(*best))) best = &node;
+      if (CanHost(node, shard) && (best == nullptr || rank(node) < rank(*best))) best = &node;
     }
     return best;
   }
 
-  void PlanAddition(PlanSet& set) {
-    if (set.planned) return;
-    // An older version assigns a set shard by shard, and may have stopped halfway.
-    for (const PlanReplica& replica : set.replicas) {
-      if (replica.Stays() && replica.host->up && replica.assigned < set.shards &&
-          replica.removing == 0) {
-        return AddReplica(set, *replica.host, MoveReason::kTooFew);
-      }
-    }
-    const std::size_t healthy = set.CountHealthy();
+  void PlanAddition(PlanShard& shard) {
+    if (shard.planned) return;
+    const std::size_t healthy = shard.CountHealthy();
     if (healthy >= factor_) return;
-    const bool repairs = healthy < set.CountStaying();
-    if (!set.has_quorum) {
+    const bool repairs = healthy < shard.CountStaying();
+    if (!shard.has_quorum) {
       if (repairs) plan_.obstacle = RepairObstacle::kNoQuorum;
       return;
     }
-    if (!set.IsIdle()) return;
-    PlanNode* const target = FindTarget(set);
-    if (target == nullptr || !NeedsReplica(set)) {
+    if (!shard.IsIdle()) return;
+    PlanNode* const target = FindTarget(shard);
+    if (target == nullptr || !NeedsReplica(shard)) {
       const RepairObstacle obstacle =
           target == nullptr ? RepairObstacle::kNoSpareNode : RepairObstacle::kLargeOutage;
       if (repairs) plan_.obstacle = std::max(plan_.obstacle, obstacle);
       return;
     }
     if (target->receiving) return;
-    const bool has_leaver = set.CountStaying() < set.replicas.size();
+    const bool has_leaver = shard.CountStaying() < shard.replicas.size();
     const MoveReason otherwise = has_leaver ? MoveReason::kNodeLeaves : MoveReason::kTooFew;
-    AddReplica(set, *target, repairs ? MoveReason::kRepair : otherwise);
+    AddReplica(shard, *target, repairs ? MoveReason::kRepair : otherwise);
   }
 
-  // No target: no move gains anything, or the best target is receiving another set.
-  [[nodiscard]] Move FindBestMove(PlanSet& set) {
+  // No target: no move gains anything, or the best target is receiving another shard.
+  [[nodiscard]] Move FindBestMove(PlanShard& shard) {
     Move best;
-    const bool settled = set.IsIdle() && set.replicas.size() == factor_ &&
-                         std::ranges::all_of(set.replicas, [](const PlanReplica& replica) {
+    const bool settled = shard.IsIdle() && shard.replicas.size() == factor_ &&
+                         std::ranges::all_of(shard.replicas, [](const PlanReplica& replica) {
                            return replica.Stays() && replica.host->up;
                          });
     if (!settled) return best;
-    for (const PlanReplica& replica : set.replicas) {
+    for (const PlanReplica& replica : shard.replicas) {
       const PlanNode& source = *replica.host;
-      const int in_zone = set.CountInZone(source);
+      const int in_zone = shard.CountInZone(source);
       for (auto& [id, target] : nodes_) {
-        const int load_gain = set.section.number == 0 ? 0 : source.load - target.load - 1;
+        const int load_gain = shard.section.number == 0 ? 0 : source.load - target.load - 1;
         if (in_zone == 0 && !source.arbiter && load_gain <= 0) continue;
-        if (!CanHost(target, set)) continue;
-        const Gain gain(in_zone - set.CountInZone(target, &source),
+        if (!CanHost(target, shard)) continue;
+        const Gain gain(in_zone - shard.CountInZone(target, &source),
                         (source.arbiter ? 1 : 0) - (target.arbiter ? 1 : 0), load_gain);
         const bool frees = gain == best.gain && best.target != nullptr && best.target->receiving;
-        if (gain > best.gain || frees) best = {gain, &set, &target};
+        if (gain > best.gain || frees) best = {gain, &shard, &target};
       }
     }
     return best.target == nullptr || best.target->receiving ? Move() : best;
@@ -296,31 +277,31 @@ class PlacementPlanner {
   // Only adds the target. MarkSurplus() picks the source by the same measure.
   bool PlanOptionalMove() {
     Move best;
-    for (PlanSet& set : sets_) {
-      const Move move = FindBestMove(set);
+    for (PlanShard& shard : shards_) {
+      const Move move = FindBestMove(shard);
       if (move.gain > best.gain) best = move;
     }
-    if (best.set == nullptr || best.target == nullptr) return false;
+    if (best.shard == nullptr || best.target == nullptr) return false;
     MoveReason reason = MoveReason::kBalance;
     if (std::get<1>(best.gain) > 0) reason = MoveReason::kArbiter;
     if (std::get<0>(best.gain) > 0) reason = MoveReason::kZone;
-    AddReplica(*best.set, *best.target, reason);
+    AddReplica(*best.shard, *best.target, reason);
     return true;
   }
 
   const Placement& placement_;
   const std::size_t factor_;
   std::map<NodeId, PlanNode> nodes_;
-  std::vector<PlanSet> sets_;
+  std::vector<PlanShard> shards_;
   bool large_outage_ = false;
   PlacementPlan plan_;
 };
 
 }  // namespace
 
-PlacementPlan PlanPlacement(const Placement& placement, std::uint16_t sets,
-                            std::size_t replication_factor, std::span<const Candidate> candidates) {
-  return PlacementPlanner(placement, sets, replication_factor, candidates).Run();
+PlacementPlan PlanPlacement(const Placement& placement, std::size_t replication_factor,
+                            std::span<const Candidate> candidates) {
+  return PlacementPlanner(placement, replication_factor, candidates).Run();
 }
 
 }  // namespace tern::directory

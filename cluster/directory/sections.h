@@ -1,13 +1,13 @@
-// The placement planner: which nodes host the replicas of which shard set.
+// The placement planner: which nodes host the replicas of which shard.
 //
 //   a move:  the target becomes a learner -> it votes -> the replica that fits worst is removed
 //
-// The goals, by priority: each set has as many voters as the replication factor, on nodes that stay
-// and are not overdue; its replicas are in different zones; they are on servers rather than on
-// arbiters; no node hosts two sets more than another that could take one. The first set, whose
+// The goals, by priority: each shard has as many voters as the replication factor, on nodes that
+// stay and are not overdue; its replicas are in different zones; they are on servers rather than on
+// arbiters; no node hosts two shards more than another that could take one. The first shard, whose
 // replicas are the directory's voters, is never moved for the last goal.
 //
-// A set makes one change at a time, and a node receives one set at a time. The plan is a pure
+// A shard makes one change at a time, and a node receives one shard at a time. The plan is a pure
 // function of its arguments, so a new leader of the directory continues where the old one stopped.
 #pragma once
 
@@ -40,13 +40,13 @@ struct PlannedChange {
 };
 
 struct PlacementPlan {
-  // At most one per set. Any subset may be applied, in any order.
+  // At most one per shard. Any subset may be applied, in any order.
   std::vector<PlannedChange> changes;
   RepairObstacle obstacle = RepairObstacle::kNone;
 };
 
 // No changes: the goals are met as far as possible, or a copy, a removal or a node is awaited.
-[[nodiscard]] PlacementPlan PlanPlacement(const Placement& placement, std::uint16_t sets,
+[[nodiscard]] PlacementPlan PlanPlacement(const Placement& placement,
                                           std::size_t replication_factor,
                                           std::span<const Candidate> candidates);
 

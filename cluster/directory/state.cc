@@ -14,6 +14,8 @@ constexpr std::uint8_t kLeavingVersion = 2;
 // That of a state without seats that are leaving: older programs can read it.
 constexpr std::uint8_t kFirstVersion = 1;
 
+// The counts of two lists that no release has filled.
+constexpr std::uint64_t kNoRoutes = 0;
 // Of a seat.
 constexpr std::uint8_t kVotes = 1;
 constexpr std::uint8_t kLeaves = 2;
@@ -95,18 +97,7 @@ std::vector<std::uint8_t> Directory::Encode() const {
     out.PutText(key);
     out.PutText(value);
   }
-  out.Put(static_cast<std::uint32_t>(routes_.writers().size()));
-  for (const auto& [shard, writer] : routes_.writers()) {
-    out.Put(shard.raw());
-    out.Put(writer.term.raw());
-    out.Put(writer.version);
-  }
-  out.Put(static_cast<std::uint32_t>(routes_.all().size()));
-  for (const auto& [filter, shards] : routes_.all()) {
-    out.PutText(filter);
-    out.Put(static_cast<std::uint32_t>(shards.size()));
-    for (const ShardNumber shard : shards) out.Put(shard.raw());
-  }
+  out.Put(kNoRoutes);
   if (profiles == 0) return out.Take();
   out.Put(agreed_factor_);
   out.Put(static_cast<std::uint32_t>(profiles));
@@ -144,17 +135,7 @@ Status Directory::Decode(std::span<const std::uint8_t> bytes) {
     const std::string key(in.GetText());
     settings_[key] = in.GetText();
   }
-  for (std::uint32_t left = in.GetCount(18); left > 0 && in.ok(); --left) {
-    const ShardNumber shard(in.Get<std::uint16_t>());
-    const raft::Term term(in.Get<std::uint64_t>());
-    routes_.RestoreWriter(shard, {term, in.Get<std::uint64_t>()});
-  }
-  for (std::uint32_t left = in.GetCount(6); left > 0 && in.ok(); --left) {
-    const std::string filter(in.GetText());
-    ShardSet wanting(in.GetCount(2));
-    for (ShardNumber& shard : wanting) shard = ShardNumber(in.Get<std::uint16_t>());
-    if (in.ok()) routes_.Restore(filter, std::move(wanting));
-  }
+  in.Demand(in.Get<std::uint64_t>() == kNoRoutes);
   if (version > kLeavingVersion) {
     agreed_factor_ = in.Get<std::uint8_t>();
     for (std::uint32_t left = in.GetCount(12); left > 0 && in.ok(); --left) {

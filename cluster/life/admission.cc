@@ -9,8 +9,6 @@ namespace tern::life {
 namespace {
 
 constexpr std::uint8_t kAdmissionVersion = 1;
-// From which version on nodes know of others that came later.
-constexpr directory::FormatVersion kAdmits(2);
 
 std::string Text(const directory::Node& node) {
   return life::Text({node.name, node.disk, node.address, node.id});
@@ -98,24 +96,13 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
             known->life == directory::Node::Life::kLeft ? Loss::kLeft : Loss::kReplaced,
             std::nullopt};
   }
-  // The common version is 1 until all founders have registered.
-  const directory::FormatVersion written =
-      spreads_retained ? std::max(nodes.CommonVersion(), kSpreadsRetained) : nodes.CommonVersion();
+  const directory::FormatVersion written = directory.GetFormat();
   if (newcomer.version < written) {
     return refuse("it supports data formats up to " + std::to_string(newcomer.version.raw()) +
                   ", but the cluster writes " + std::to_string(written.raw()) +
                   "; upgrade the node");
   }
   if (known != nullptr) return {{}, Loss::kNone, RecordOf(directory, sections, spreads_retained)};
-  for (const auto& [id, node] : nodes.all()) {
-    if (!node.Gone() && node.version < kAdmits) {
-      if (node.incarnation == directory::Incarnation(0)) {
-        return refuse(Text(node) + " has not registered since the bootstrap; start it first");
-      }
-      return refuse(Text(node) +
-                    " runs a version that does not support adding nodes; upgrade it first");
-    }
-  }
   const std::size_t shards = directory.placement().shards().size();
   if (newcomer.shards != shards) {
     return refuse("its cluster.shards is " + std::to_string(newcomer.shards) +

@@ -20,47 +20,12 @@
 
 namespace tern::life {
 
-// What nodes of this program understand. 2: others that came later, and members that change.
+// The newest cluster format that this program supports. A feature below is used once all nodes
+// support its format.
 inline constexpr directory::FormatVersion kUnderstood(12);
-// From which version on nodes number what they ask of each other, and shards remember it.
-inline constexpr directory::FormatVersion kNumbersRequests(3);
-// From which version on a claim's answer lists the session's unreleased QoS 2 identifiers.
-inline constexpr directory::FormatVersion kListsUnreleased(6);
-// From which version on the replicas of a shard compare their states.
-inline constexpr directory::FormatVersion kComparesStates(4);
-// From which version on a store may have several sections.
-inline constexpr directory::FormatVersion kSections(4);
-// From which version on session limits are replicated through the shards' logs.
-inline constexpr directory::FormatVersion kLogsLimits(6);
-// From which version on a bridge may claim its session.
-inline constexpr directory::FormatVersion kRunsBridges(7);
-// From which version on shards may publish presence events and queue QoS 0 for any session.
-inline constexpr directory::FormatVersion kPublishesPresence(8);
-// From which version on users, roles and bans are replicated.
-inline constexpr directory::FormatVersion kReplicatesUsers(8);
 // Claims, sessions and routes carry what a client may read and whose session it is; shards deliver
 // a node's statistics to that node's clients only.
 inline constexpr directory::FormatVersion kKnowsClientRights(12);
-// From which version on nodes report their disk latency to each other.
-inline constexpr directory::FormatVersion kReportsDisks(9);
-// From which version on a shard stores a message body once, and logs a large one in chunks.
-inline constexpr directory::FormatVersion kSharesBodies(9);
-// From which version on nodes send each other a body once, and a large one in chunks.
-inline constexpr directory::FormatVersion kSendsChunks(9);
-// From which version on a large body carries a tag, by which streams share its buffer.
-inline constexpr directory::FormatVersion kTagsBodies(10);
-// From which version on retained messages may be stored in the shards of every shard set.
-inline constexpr directory::FormatVersion kSpreadsRetained(10);
-// From which version on nodes keep a shard set's routes through a leader change.
-inline constexpr directory::FormatVersion kKeepsRoutes(10);
-// From which version on a cluster may change to one leader per shard.
-inline constexpr directory::FormatVersion kLeadsByShard(10);
-// From which version on retained writes have versions, and new subscriptions floors.
-inline constexpr directory::FormatVersion kOrdersRetained(10);
-// From which version on a shard logs the pick of a shared group's ephemeral member.
-inline constexpr directory::FormatVersion kLogsEphemeralPicks(10);
-// A Raft entry may hold several entries of a shard.
-inline constexpr directory::FormatVersion kBatchesEntries(11);
 // Nodes tell a member with doubtful data whether they can do without it (survey.h).
 inline constexpr directory::FormatVersion kAnswersSurveys(12);
 // Message expiry counts downtime, and expired messages make room in a full queue.

@@ -35,8 +35,6 @@ class BootstrapVote {
   void ObserveVote(const Founder& node, const Vote& vote);
   void RecordAnswer(const std::string& address, const std::string& node);
   void AdoptDecision(const Record& record);
-  // For the record that this node may propose.
-  void SetSpreadsRetained(bool spreads) { blank_.spreads_retained = spreads; }
   // Counts votes against freshly resolved seeds. Called once per round of requests to the seeds.
   void Advance(std::vector<Seed> seeds, std::uint64_t now_ms);
 

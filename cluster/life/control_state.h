@@ -12,15 +12,6 @@
 
 namespace tern::life {
 
-// A replica that has to leave its group before the directory withdraws it (below format 10).
-struct Withdrawal {
-  directory::ShardNumber shard;
-  directory::NodeId node;
-  raft::ReplicaId replica;
-
-  friend bool operator==(const Withdrawal&, const Withdrawal&) = default;
-};
-
 struct DirectoryView {
   std::shared_ptr<const directory::Directory> directory;  // as of `applied`
   raft::LogIndex applied;
@@ -30,9 +21,8 @@ struct DirectoryView {
   directory::NodeId leader;
   raft::Term term;
   bool leads = false;
-  bool has_successor = false;    // if it leads
-  bool has_live_quorum = false;  // see HasLiveQuorum()
-  std::optional<Withdrawal> withdrawal;
+  bool has_successor = false;       // if it leads
+  bool has_live_quorum = false;     // see HasLiveQuorum()
   std::uint64_t slow_write_ms = 0;  // how long a slow journal write has been pending
 
   friend bool operator==(const DirectoryView&, const DirectoryView&) = default;
@@ -45,9 +35,8 @@ struct StoreReport {
   bool is_up = false;
   std::vector<directory::NodeId> unreachable;  // of the nodes that are alive in that view
   std::vector<directory::NodeId> demoted;
-  // Committed, by shard. Empty unless this node leads the directory.
-  std::vector<std::vector<raft::ReplicaId>> shard_voters;
-  std::optional<Withdrawal> completed_withdrawal;
+  // The committed voters of the first shard. Empty unless this node leads the directory.
+  std::vector<raft::ReplicaId> first_shard_voters;
   std::uint64_t checkpoints = 0;  // rounds of the shards
   bool wants_checkpoint = false;  // of the directory
 };

@@ -85,7 +85,6 @@ void Controller::TakeReport() {
 
 // Peers treat a stalled store like a slow disk. Otherwise they would return its shards to it.
 void Controller::AnnounceDemotion() const {
-  if (!directory_.founded() || directory_.nodes().CommonVersion() < kReportsDisks) return;
   const bool is_demoted = std::ranges::count(store_.demoted, self_) != 0;
   const SharedBytes report = EncodeWord(DiskReport{self_, UINT32_MAX, is_demoted, false});
   for (const auto& [id, node] : directory_.nodes().all()) {
@@ -121,7 +120,7 @@ void Controller::AnswerJoinRequests() {
 
 void Controller::MaybeRegister() {
   if (!directory_.founded() || now_ms_ < next_registration_ms_ ||
-      store_.applied < store_applied_min_)
+      store_.applied < store_applied_min_ || options_.get_upgrade_step(directory_))
     return;
   next_registration_ms_ = now_ms_ + kRegistrationRetryMs;
   if (!is_registered()) {
@@ -130,7 +129,7 @@ void Controller::MaybeRegister() {
   }
   const directory::Profile profile{options_.placement.zone, options_.placement.arbiter,
                                    options_.replication_factor};
-  if (!directory_.RepairsPlacement() || directory_.nodes().Find(self_)->profile == profile) return;
+  if (directory_.nodes().Find(self_)->profile == profile) return;
   SendToLeader(directory::ProfileEntry{self_, incarnation_, profile});
 }
 
@@ -173,7 +172,6 @@ void Controller::PublishView() {
       return node != nullptr && node->life == directory::Node::Life::kUp &&
              std::ranges::count(store_.unreachable, node->id) == 0;
     });
-    view.withdrawal = leadership_->withdrawal();
   }
   const group::WriteSample& write = host_->write_timer().sample();
   if (!write.done && write.pending_ms >= group::SlowWriteDetector::kSlowWriteMs)

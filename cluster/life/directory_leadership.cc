@@ -19,12 +19,8 @@ DirectoryLeadership::DirectoryLeadership(Environment environment, std::uint64_t 
     : environment_(std::move(environment)),
       directory_(environment_.directory),
       self_(environment_.options.GetSelf()),
-      founding_sets_(environment_.options.record.sections),
-      leader_({environment_.options.lease, founding_sets_,
-               environment_.options.placement.replace_after_ms},
-              directory_, self_, *this, now_ms),
-      layout_(directory_, founding_sets_,
-              [this](const directory::Entry& entry) { return Propose(entry); }) {}
+      leader_({environment_.options.lease, environment_.options.placement.replace_after_ms},
+              directory_, self_, *this, now_ms) {}
 
 void DirectoryLeadership::Turn(std::uint64_t now_ms) {
   now_ms_ = now_ms;
@@ -33,8 +29,8 @@ void DirectoryLeadership::Turn(std::uint64_t now_ms) {
     if (status.applied == status.last) ProposeBootstrap();
     return;
   }
+  if (!Upgrade(status)) return;
   leader_.OnApplied(status.applied, status.committed, now_ms);
-  layout_.Turn(status.applied, now_ms);
   for (; !reads_.empty(); reads_.pop_front()) {
     const Read& read = reads_.front();
     if (!read.index || *read.index > status.applied) break;
@@ -42,7 +38,6 @@ void DirectoryLeadership::Turn(std::uint64_t now_ms) {
   }
   if (now_ms < next_tick_ms_) return;
   next_tick_ms_ = now_ms + kLeadershipTickMs;
-  withdrawal_.reset();
   leader_.Tick(now_ms);
   ReconcileVoters();
   if (!MayLead(self_)) {
@@ -58,10 +53,9 @@ void DirectoryLeadership::ProposeBootstrap() {
   entry.cluster = options.record.cluster;
   entry.shards = options.record.shards;
   const auto founders = static_cast<std::uint8_t>(options.record.founders.size());
-  const bool spreads =
-      founding_sets_ > 1 || (options.placement.is_factor_exact && options.formats >= kLeadsByShard);
-  entry.replicas =
-      spreads ? options.replication_factor : std::max(options.replication_factor, founders);
+  entry.replicas = options.placement.is_factor_exact
+                       ? options.replication_factor
+                       : std::max(options.replication_factor, founders);
   for (const Founder& founder : options.record.founders) {
     // Each node reports its real format when it registers.
     entry.founders.push_back(
@@ -70,11 +64,17 @@ void DirectoryLeadership::ProposeBootstrap() {
   Propose(entry);
 }
 
+bool DirectoryLeadership::Upgrade(const raft::Status& status) {
+  const std::optional<DirectorySetting> step = environment_.options.get_upgrade_step(directory_);
+  if (step && status.applied == status.last)
+    Propose(directory::SettingEntry{step->key, step->value});
+  return !step;
+}
+
 void DirectoryLeadership::HandleRequest(const Word& request, std::uint64_t now_ms) {
+  if (!directory_.founded() || environment_.options.get_upgrade_step(directory_)) return;
   if (const auto* question = std::get_if<directory::LeaseQuestion>(&request)) {
     leader_.OnQuestion(*question, now_ms);
-  } else if (const auto* layout = std::get_if<LayoutReport>(&request)) {
-    layout_.Receive(*layout);
   } else if (const auto* goodbye = std::get_if<Goodbye>(&request)) {
     leader_.OnFarewell(goodbye->node, goodbye->incarnation);
   } else if (const auto* change = std::get_if<directory::PlaceChange>(&request)) {
@@ -82,7 +82,7 @@ void DirectoryLeadership::HandleRequest(const Word& request, std::uint64_t now_m
   } else if (const auto* profile = std::get_if<directory::ProfileEntry>(&request)) {
     Propose(*profile);
   } else if (const auto* order = std::get_if<Order>(&request)) {
-    if (!WhyNot(directory_, order->node, order->duty, founding_sets_).empty()) return;
+    if (!WhyNot(directory_, order->node, order->duty).empty()) return;
     Propose(directory::DrainEntry{order->node, order->duty});
   } else if (const auto* wish = std::get_if<Wish>(&request)) {
     RegisterNode({wish->name, wish->disk, wish->address, wish->boot, wish->version}, now_ms);
@@ -112,10 +112,8 @@ void DirectoryLeadership::RegisterNode(const directory::Registration& registrati
 
 std::optional<raft::LogIndex> DirectoryLeadership::Propose(const directory::Entry& entry) {
   // A node that cannot read it would have to stop.
-  if (directory_.founded() &&
-      directory::FormatVersion(directory::VersionOf(entry)) > directory_.nodes().CommonVersion()) {
+  if (directory::FormatVersion(directory::VersionOf(entry)) > directory_.GetFormat())
     return std::nullopt;
-  }
   const SharedBytes command = SharedBytes::Copy(directory::EncodeEntry(entry));
   const raft::Refusal refusal =
       environment_.host.Propose(directory::kGroup, {&command, 1}, group::Tag(1));
@@ -142,42 +140,27 @@ void DirectoryLeadership::Answer(NodeId node, const directory::LeaseAnswer& answ
   if (node == self_ || name != environment_.options.name) environment_.send(name, answer);
 }
 
-bool DirectoryLeadership::HasCaughtUp(directory::ShardNumber shard, raft::ReplicaId replica) const {
-  const auto& voters = environment_.store.shard_voters;
-  return shard.raw() < voters.size() && std::ranges::count(voters[shard.raw()], replica) != 0;
-}
-
-bool DirectoryLeadership::Unseat(const directory::PlaceChange& change) {
-  withdrawal_ = Withdrawal{change.shard, change.node, change.replica};
-  return environment_.store.completed_withdrawal == withdrawal_;
-}
-
 void DirectoryLeadership::ReconcileVoters() {
   Seated wanted;
   for (const auto& [id, node] : directory_.nodes().all()) {
     if (node.Gone()) continue;
     const raft::ReplicaId replica(id.raw());
-    const bool votes = HostsVoterShards(directory_, founding_sets_, id, withdrawal_) &&
-                       (core().LatestMembership().IsVoter(replica) || VotesInVoterShards(id));
+    const bool votes = HostsFirstShard(directory_, id) &&
+                       (core().LatestMembership().IsVoter(replica) || VotesInFirstShard(id));
     (votes ? wanted.voters : wanted.learners).push_back(replica);
   }
   ChangeMembers(environment_.host, directory::kGroup, wanted, /*may_remove=*/true);
 }
 
-bool DirectoryLeadership::VotesInVoterShards(NodeId node) const {
-  const directory::Section set = GetVoterShards(directory_, founding_sets_);
-  const auto& shards = directory_.placement().shards();
-  for (std::size_t shard = 0; shard < shards.size(); ++shard) {
-    const directory::ShardNumber number(static_cast<std::uint16_t>(shard));
-    if (set.Has(shard) && !HasCaughtUp(number, shards[shard].On(node)->replica)) return false;
-  }
-  return true;
+bool DirectoryLeadership::VotesInFirstShard(NodeId node) const {
+  const raft::ReplicaId replica = directory_.placement().shards().front().On(node)->replica;
+  return std::ranges::count(environment_.store.first_shard_voters, replica) != 0;
 }
 
 bool DirectoryLeadership::MayLead(NodeId id) const {
   const directory::Node& node = *directory_.nodes().Find(id);
   return node.duty == directory::Node::Duty::kFull && !node.profile.arbiter &&
-         HostsVoterShards(directory_, founding_sets_, id, std::nullopt);
+         HostsFirstShard(directory_, id);
 }
 
 bool DirectoryLeadership::IsDemoted(NodeId node) const {

@@ -1,5 +1,5 @@
 // One term as the directory's leader: bootstraps the directory, registers nodes, and runs
-// directory::Leader, LayoutCoordinator and the membership changes of Raft group 0.
+// directory::Leader and the membership changes of Raft group 0.
 //
 // Used on the control thread.
 #pragma once
@@ -42,7 +42,6 @@ class DirectoryLeadership final : private directory::Leader::Duties {
   void Transfer() { TransferTo(FindAnySuccessor()); }
   [[nodiscard]] bool HasSuccessor() const { return FindAnySuccessor().has_value(); }
 
-  [[nodiscard]] const std::optional<Withdrawal>& withdrawal() const { return withdrawal_; }
   [[nodiscard]] std::size_t pending_reads() const { return reads_.size(); }
 
  private:
@@ -56,9 +55,6 @@ class DirectoryLeadership final : private directory::Leader::Duties {
   std::optional<raft::LogIndex> Propose(const directory::Entry& entry) override;
   void Confirm(std::uint64_t round) override;
   void Answer(NodeId node, const directory::LeaseAnswer& answer) override;
-  [[nodiscard]] bool HasCaughtUp(directory::ShardNumber shard,
-                                 raft::ReplicaId replica) const override;
-  [[nodiscard]] bool Unseat(const directory::PlaceChange& change) override;
   void StepAside() override { Transfer(); }
   [[nodiscard]] std::uint64_t GetDowntimeMs(NodeId node) const override {
     return environment_.placement.GetDowntimeMs(node, now_ms_);
@@ -68,9 +64,11 @@ class DirectoryLeadership final : private directory::Leader::Duties {
     return environment_.host.Find(directory::kGroup)->core();
   }
   void ProposeBootstrap();
+  // False while the directory lacks a setting of MemberOptions::get_upgrade_step.
+  [[nodiscard]] bool Upgrade(const raft::Status& status);
   void RegisterNode(const directory::Registration& registration, std::uint64_t now_ms);
   void ReconcileVoters();
-  [[nodiscard]] bool VotesInVoterShards(NodeId node) const;
+  [[nodiscard]] bool VotesInFirstShard(NodeId node) const;
   [[nodiscard]] bool MayLead(NodeId id) const;
   [[nodiscard]] bool IsDemoted(NodeId node) const;
   [[nodiscard]] std::optional<NodeId> FindSuccessor(bool is_demoted) const;
@@ -80,14 +78,11 @@ class DirectoryLeadership final : private directory::Leader::Duties {
   const Environment environment_;
   const directory::Directory& directory_;
   const NodeId self_;
-  const std::uint16_t founding_sets_;
   directory::Leader leader_;
-  LayoutCoordinator layout_;
   std::uint64_t now_ms_ = 0;
   std::uint64_t next_tick_ms_ = 0;
   std::map<directory::DiskId, std::uint64_t> registering_since_ms_;
   std::deque<Read> reads_;
-  std::optional<Withdrawal> withdrawal_;
 };
 
 }  // namespace tern::life

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/directory/layout.h"
 #include "cluster/directory/placement.h"
 #include "cluster/life/admission.h"
 #include "cluster/life/words.h"
@@ -17,9 +16,8 @@ constexpr std::uint64_t kDiskReportIntervalMs = 250;
 
 }  // namespace
 
-DiskMonitor::DiskMonitor(const directory::Directory& directory, directory::NodeId self,
-                         std::uint16_t shard_sets, Send send)
-    : directory_(directory), self_(self), shard_sets_(shard_sets), send_(std::move(send)) {}
+DiskMonitor::DiskMonitor(const directory::Directory& directory, directory::NodeId self, Send send)
+    : directory_(directory), self_(self), send_(std::move(send)) {}
 
 void DiskMonitor::Turn(const group::WriteTimer& timer, std::uint64_t directory_write_ms,
                        std::uint64_t now_ms) {
@@ -56,20 +54,18 @@ bool DiskMonitor::IsDemoted(directory::NodeId node) const {
   return node == self_ ? policy_.is_demoted() : peers_.IsDemoted(node, now_ms_);
 }
 
-// The worst of the shard sets in which this node votes. The first set has the directory's voters.
+// The worst of the shards in which this node votes. The first shard has the directory's voters.
 std::optional<std::uint64_t> DiskMonitor::ComputeQuorumLatencyMs() const {
-  const auto& shards = directory_.placement().shards();
   std::optional<std::uint64_t> worst_ms;
-  const std::uint16_t sets = directory::CountShardSets(directory_, shard_sets_);
-  for (std::size_t set = 0; set < sets && set < shards.size(); ++set) {
+  for (const directory::ShardPlace& place : directory_.placement().shards()) {
     std::vector<directory::NodeId> voters;
-    for (const directory::Seat& seat : shards[set].seats) {
+    for (const directory::Seat& seat : place.seats) {
       if (seat.voter) voters.push_back(seat.node);
     }
     if (std::ranges::find(voters, self_) == voters.end()) continue;
-    const std::optional<std::uint64_t> set_ms = peers_.GetQuorumLatencyMs(voters, self_, now_ms_);
-    if (!set_ms) return std::nullopt;
-    worst_ms = std::max(worst_ms.value_or(0), *set_ms);
+    const std::optional<std::uint64_t> shard_ms = peers_.GetQuorumLatencyMs(voters, self_, now_ms_);
+    if (!shard_ms) return std::nullopt;
+    worst_ms = std::max(worst_ms.value_or(0), *shard_ms);
   }
   return worst_ms;
 }
@@ -81,7 +77,6 @@ SharedBytes DiskMonitor::EncodeReport(bool wants_reply) const {
 }
 
 void DiskMonitor::BroadcastReport() {
-  if (!directory_.founded() || directory_.nodes().CommonVersion() < kReportsDisks) return;
   const SharedBytes report = EncodeReport(true);
   // Also to nodes that look down: with a hung disk, this node's directory does not advance.
   for (const auto& [id, node] : directory_.nodes().all()) {

@@ -21,8 +21,7 @@ class DiskMonitor {
   using Send = std::function<void(const std::string& node, SharedBytes bytes)>;
 
   // `directory` outlives the monitor.
-  DiskMonitor(const directory::Directory& directory, directory::NodeId self,
-              std::uint16_t shard_sets, Send send);
+  DiskMonitor(const directory::Directory& directory, directory::NodeId self, Send send);
 
   // After each Host::Receive(). `directory_write_ms`: see DirectoryView::slow_write_ms.
   void Turn(const group::WriteTimer& timer, std::uint64_t directory_write_ms, std::uint64_t now_ms);
@@ -43,7 +42,6 @@ class DiskMonitor {
 
   const directory::Directory& directory_;
   const directory::NodeId self_;
-  const std::uint16_t shard_sets_;
   const Send send_;
   PeerDisks peers_;
   DemotionPolicy policy_;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "cluster/directory/layout.h"
-
 namespace tern::life {
 namespace {
 
@@ -39,9 +37,7 @@ Rest RestWithout(const directory::Directory& directory, directory::NodeId leaver
 
 }  // namespace
 
-std::string WhyNot(const directory::Directory& directory, directory::NodeId id, Node::Duty duty,
-                   std::uint16_t founding_sets) {
-  const std::uint16_t sections = directory::CountShardSets(directory, founding_sets);
+std::string WhyNot(const directory::Directory& directory, directory::NodeId id, Node::Duty duty) {
   const Node* const node = directory.nodes().Find(id);
   if (node == nullptr || node->Gone()) return "unknown node";
   if (node->duty == duty) return {};
@@ -58,17 +54,8 @@ std::string WhyNot(const directory::Directory& directory, directory::NodeId id, 
   if (!node->profile.arbiter && other_node && !other_server) {
     return "node " + node->name + " is the last server: arbiters accept no clients";
   }
-  const bool moves_sections = sections > 1 && duty == Node::Duty::kLeaving;
-  const directory::FormatVersion needed =
-      moves_sections ? directory::kPlacesSections : directory::FormatVersion(2);
-  for (const auto& [other_id, other] : directory.nodes().all()) {
-    if (!other.Gone() && other.version < needed) {
-      return "node " + other.name +
-             " runs a version that does not support this operation; upgrade it first";
-    }
-  }
-  for (std::uint16_t number = 0; number < sections; ++number) {
-    const Rest rest = RestWithout(directory, id, {number, sections});
+  for (std::size_t shard = 0; shard < directory.placement().shards().size(); ++shard) {
+    const Rest rest = RestWithout(directory, id, directory.placement().GetSection(shard));
     if (rest.up * 2 > rest.keepers) continue;
     if (rest.keepers == 0) {
       return "node " + node->name + " is the last node of the cluster";

@@ -1,7 +1,6 @@
 // What a node can be asked to do: to serve no clients for a while, or to leave for good.
 #pragma once
 
-#include <cstdint>
 #include <string>
 
 #include "cluster/directory/directory.h"
@@ -9,9 +8,8 @@
 namespace tern::life {
 
 // Why `node` cannot get that duty now, as a sentence that names who is in the way. Empty: it can.
-// `founding_sets`: the shard sets of the bootstrap.
 [[nodiscard]] std::string WhyNot(const directory::Directory& directory, directory::NodeId node,
-                                 directory::Node::Duty duty, std::uint16_t founding_sets = 1);
+                                 directory::Node::Duty duty);
 
 // It has given away all that it kept, so nobody lacks it. `votes`: it does in the directory's
 // group.

@@ -33,9 +33,8 @@ std::string Founding::Clash(const Card& other) const {
     return both + "have different cluster.shards: " + std::to_string(card_.shards) + " and " +
            std::to_string(other.shards);
   }
-  if (other.sections != card_.sections) {
-    return both + "have different cluster.store_leaders: " + std::to_string(card_.sections) +
-           " and " + std::to_string(other.sections);
+  if (!other.vote || other.sections != card_.sections) {
+    return both + "run different versions; bootstrap a cluster with one version on all nodes";
   }
   const Record* const ours = FindDecision(card_);
   const Record* const theirs = FindDecision(other);
@@ -57,38 +56,18 @@ std::string Founding::Heard(const Card& other) {
   if (other.self == card_.self) return {};  // Its own voice.
   if (std::string clash = Clash(other); !clash.empty()) return clash;
   others_[other.self.name].card = other;
-  // A proposer has heard all whom it names. Older releases accept its card only without the flag.
-  if (!other.spreads_retained) card_.spreads_retained = false;
-  vote_.SetSpreadsRetained(card_.spreads_retained);
   if (other.record) vote_.AdoptDecision(*other.record);
-  if (other.vote) vote_.ObserveVote(other.self, *other.vote);
+  vote_.ObserveVote(other.self, *other.vote);
   Decide();
   return {};
 }
 
 void Founding::Advance(std::vector<Seed> seeds, std::uint64_t now_ms) {
-  if (!MakeRecordWithoutVote()) vote_.Advance(std::move(seeds), now_ms);
+  vote_.Advance(std::move(seeds), now_ms);
   Decide();
 }
 
-// Nodes with version 1 cards do not vote: they take the `expect` least names that they know, and
-// the first of these proposes. Returns that record if it names such a node.
-std::optional<Record> Founding::MakeRecordWithoutVote() const {
-  if (vote_.state().proposal || others_.size() + 1 < card_.expect) return std::nullopt;
-  Record record{cluster_, card_.shards, {card_.self}, card_.sections, card_.spreads_retained};
-  for (const auto& [name, other] : others_) record.founders.push_back(other.card.self);
-  std::ranges::sort(record.founders, {}, &Founder::name);
-  record.founders.resize(card_.expect);
-  const bool needed = std::ranges::any_of(others_, [&record](const auto& other) {
-    return !other.second.card.vote && record.PlaceOf(other.first);
-  });
-  if (!needed) return std::nullopt;
-  return record;
-}
-
 void Founding::Decide() {
-  const std::optional<Record> unvoted = MakeRecordWithoutVote();
-  if (unvoted && unvoted->founders.front() == card_.self) vote_.AdoptDecision(*unvoted);
   card_.vote = vote_.state();
   if (!card_.record) {
     const Record* const decision = FindDecision(card_);

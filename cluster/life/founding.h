@@ -50,7 +50,6 @@ class Founding {
   };
 
   void Decide();
-  [[nodiscard]] std::optional<Record> MakeRecordWithoutVote() const;
   [[nodiscard]] std::string Clash(const Card& other) const;
 
   Card card_;

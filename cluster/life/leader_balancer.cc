@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/directory/layout.h"
 #include "cluster/directory/leaders.h"
 #include "cluster/directory/placement.h"
 
@@ -12,8 +11,6 @@ namespace {
 
 // How long the preferred leader has to win its groups before other nodes campaign.
 constexpr std::uint64_t kHeadStartMs = 50;
-// After which a node that has come back may lead the directory again.
-constexpr std::uint64_t kDirectoryReturnMs = 3000;
 // After a broken link: by then a dying process is dead, and its last frames are read.
 constexpr std::uint64_t kLinkRecheckMs = 100;
 // Committed entries that a replica may lack when it is made the leader.
@@ -24,20 +21,15 @@ constexpr std::uint64_t kTransferLagMax = 256;
 LeaderBalancer::LeaderBalancer(Environment environment)
     : environment_(std::move(environment)),
       member_(environment_.member),
-      sets_(environment_.founding_sets),
-      leaderless_since_ms_(sets_),
+      leaderless_since_ms_(environment_.shards),
       leads_(environment_.shards) {}
 
 void LeaderBalancer::UpdatePlacement() {
-  const directory::Directory& directory = member_.directory();
-  const std::uint16_t sets = directory::CountShardSets(directory, environment_.founding_sets);
-  is_per_shard_ = directory::GetLayout(directory).is_per_shard();
-  if (std::exchange(sets_, sets) != sets) leaderless_since_ms_.assign(sets, 0);
-  candidates_ = directory::ListPreferredLeaders(directory, sets);
+  candidates_ = directory::ListPreferredLeaders(member_.directory());
 }
 
 void LeaderBalancer::RankNodes() {
-  if (sets_ == 1 && !is_per_shard_) return;
+  if (follows_directory()) return;
   ranks_.fill(Rank::kIneligible);
   for (const auto& [id, node] : member_.directory().nodes().all()) {
     if (!node.Gone()) ranks_.at(directory::PlaceOf(id)) = RankNode(node);
@@ -57,19 +49,19 @@ LeaderBalancer::Rank LeaderBalancer::RankNode(const directory::Node& node) const
   return is_avoided ? Rank::kAvoided : Rank::kEligible;
 }
 
-NodeId LeaderBalancer::GetPreferredLeader(std::uint32_t set) const {
-  return FollowsDirectory(set) ? member_.leader() : ChooseByRank(set);
+NodeId LeaderBalancer::GetPreferredLeader(std::uint32_t shard) const {
+  return follows_directory() ? member_.leader() : ChooseByRank(shard);
 }
 
-bool LeaderBalancer::DecideToLead(std::uint32_t set) {
-  if (FollowsDirectory(set)) return member_.leads();
-  const NodeId preferred = ChooseByRank(set);
-  leads_[set] = preferred == member_.self() || AwaitsCatchUp(set, preferred);
-  return leads_[set];
+bool LeaderBalancer::DecideToLead(std::uint32_t shard) {
+  if (follows_directory()) return member_.leads();
+  const NodeId preferred = ChooseByRank(shard);
+  leads_[shard] = preferred == member_.self() || AwaitsCatchUp(shard, preferred);
+  return leads_[shard];
 }
 
 bool LeaderBalancer::AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const {
-  if (!is_per_shard_ || ranks_.at(directory::PlaceOf(member_.self())) <= Rank::kDraining)
+  if (follows_directory() || ranks_.at(directory::PlaceOf(member_.self())) <= Rank::kDraining)
     return false;
   const raft::GroupId group(shard + 1ULL);
   const raft::Core& core = host_->Find(group)->core();
@@ -84,11 +76,11 @@ bool LeaderBalancer::AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const 
   return progress->state() == raft::ProgressState::kSnapshot || leads_[shard];
 }
 
-NodeId LeaderBalancer::ChooseByRank(std::uint32_t set) const {
+NodeId LeaderBalancer::ChooseByRank(std::uint32_t shard) const {
   if (candidates_.empty()) return {};
   NodeId best;
   Rank best_rank = Rank::kIneligible;
-  for (const NodeId id : candidates_[set]) {
+  for (const NodeId id : candidates_[shard]) {
     // A node that is gone may still have replicas, while a newer one has its place in ranks_.
     if (member_.directory().nodes().Find(id)->Gone()) continue;
     const Rank rank = ranks_.at(directory::PlaceOf(id));
@@ -102,56 +94,41 @@ NodeId LeaderBalancer::ChooseByRank(std::uint32_t set) const {
 
 void LeaderBalancer::Balance(std::uint64_t now_ms) {
   RecheckLinks(now_ms);
-  for (std::uint32_t set = 0; set < sets_; ++set) BalanceSet(set, now_ms);
-  BalanceDirectory(now_ms);
+  for (std::uint32_t shard = 0; shard < environment_.shards; ++shard) BalanceShard(shard, now_ms);
 }
 
-void LeaderBalancer::BalanceSet(std::uint32_t set, std::uint64_t now_ms) {
-  const NodeId preferred = GetPreferredLeader(set);
+void LeaderBalancer::BalanceShard(std::uint32_t shard, std::uint64_t now_ms) {
+  const raft::GroupId group(shard + 1ULL);
+  std::uint64_t& since_ms = leaderless_since_ms_[shard];
+  if (member_.directory().founded() && FindReplica(member_.self(), group) == raft::kNoReplica) {
+    since_ms = 0;
+    return;
+  }
+  const NodeId preferred = GetPreferredLeader(shard);
   const bool is_preferred = preferred == member_.self();
-  std::uint64_t& since_ms = leaderless_since_ms_[set];
   // The preferred leader cannot win a group whose last entry only another node has. That node wins
   // and transfers, unless its slow disk would hold up the election.
   const bool may_campaign = is_preferred || (!member_.disks().IsDemoted(member_.self()) &&
                                              since_ms != 0 && now_ms >= since_ms + kHeadStartMs);
-  bool is_leaderless = false;
-  for (std::uint64_t number = set + 1; number <= environment_.shards; number += sets_) {
-    const raft::GroupId group(number);
-    if (member_.directory().founded() && FindReplica(member_.self(), group) == raft::kNoReplica) {
-      continue;
-    }
-    raft::Core& core = host_->Find(group)->core();
-    const raft::Status status = core.GetStatus();
-    const bool has_leader = status.leader != raft::kNoReplica;
-    is_leaderless = is_leaderless || !has_leader;
-    if (has_leader) campaigns_[group].Led(status.term);
-    if (!has_leader && campaigns_[group].MayStand(status.term, is_preferred, now_ms) &&
-        may_campaign) {
-      core.Campaign();
-    } else if (status.role == raft::Role::kLeader && preferred.raw() != 0 && !is_preferred &&
-               !status.transfer_to && !AwaitsCatchUp(set, preferred)) {
-      static_cast<void>(core.Transfer(FindReplica(preferred, group)));
-    } else {
-      continue;
-    }
+  raft::Core& core = host_->Find(group)->core();
+  const raft::Status status = core.GetStatus();
+  const bool has_leader = status.leader != raft::kNoReplica;
+  if (has_leader || since_ms == 0) since_ms = has_leader ? 0 : now_ms;
+  if (has_leader) campaigns_[group].Led(status.term);
+  if (!has_leader && campaigns_[group].MayStand(status.term, is_preferred, now_ms) &&
+      may_campaign) {
+    core.Campaign();
+    host_->Touch(group);
+  } else if (status.role == raft::Role::kLeader && preferred.raw() != 0 && !is_preferred &&
+             !status.transfer_to && !AwaitsCatchUp(shard, preferred)) {
+    static_cast<void>(core.Transfer(FindReplica(preferred, group)));
     host_->Touch(group);
   }
-  if (!is_leaderless || since_ms == 0) since_ms = is_leaderless ? now_ms : 0;
-}
-
-// Set 0 gets to its preferred leader only together with the directory.
-void LeaderBalancer::BalanceDirectory(std::uint64_t now_ms) {
-  const bool is_misplaced =
-      sets_ > 1 && FollowsDirectory(0) && member_.leads() && ChooseByRank(0) != member_.self();
-  if (!is_misplaced || misplaced_since_ms_ == 0) misplaced_since_ms_ = is_misplaced ? now_ms : 0;
-  if (!is_misplaced || now_ms < misplaced_since_ms_ + kDirectoryReturnMs) return;
-  misplaced_since_ms_ = now_ms;
-  member_.TransferLeadership();
 }
 
 void LeaderBalancer::OnDirectoryLeader(NodeId leader) {
   const NodeId previous = std::exchange(directory_leader_, leader);
-  if (previous.raw() != 0 && previous != leader) HastenElections(previous, 1, sets_);
+  if (previous.raw() != 0 && previous != leader) HastenElections(previous);
   leaderless_since_ms_.front() = 0;  // Its head start begins now.
 }
 
@@ -181,21 +158,20 @@ void LeaderBalancer::RecheckLinks(std::uint64_t now_ms) {
 
 void LeaderBalancer::Suspect(const directory::Node& node, bool led_directory) {
   environment_.on_suspect(node);
-  HastenElections(node.id, 1, 1);
+  HastenElections(node.id);
   // One voter campaigns at once, so that no random timeout has to choose among them.
   const directory::Directory& directory = member_.directory();
   const std::vector<NodeId> up = directory.nodes().Up();
   const auto successor = std::ranges::find_if(up, [&](NodeId other) {
     return other != node.id && !member_.disks().IsDemoted(other) &&
-           !directory.nodes().Find(other)->profile.arbiter &&
-           directory.placement().Keeps(other, member_.OfVoters());
+           !directory.nodes().Find(other)->profile.arbiter && HostsFirstShard(directory, other);
   });
   member_.SuspectNode(node.id,
                       led_directory && successor != up.end() && *successor == member_.self());
 }
 
-void LeaderBalancer::HastenElections(NodeId node, std::uint64_t first_group, std::uint64_t step) {
-  for (std::uint64_t number = first_group; number <= environment_.shards; number += step) {
+void LeaderBalancer::HastenElections(NodeId node) {
+  for (std::uint64_t number = 1; number <= environment_.shards; ++number) {
     const raft::GroupId group(number);
     const raft::ReplicaId replica = FindReplica(node, group);
     if (replica != raft::kNoReplica) host_->PeerDown(replica, group);

@@ -28,10 +28,10 @@ Member::Member(Controller& controller, Post post, SendToNode send, Listener& lis
       post_(std::move(post)),
       listener_(listener),
       self_(options_.GetSelf()),
-      seating_(directory_, view_, options_.record.sections,
+      seating_(directory_, view_,
                [this](const directory::PlaceChange& change) { SendToLeader(change); }),
-      own_seats_(directory_, view_, self_, options_.record.sections),
-      disks_(directory_, self_, options_.record.sections, std::move(send)) {}
+      own_seats_(directory_, view_, self_),
+      disks_(directory_, self_, std::move(send)) {}
 
 void Member::Attach(group::Host& host) {
   host_ = &host;
@@ -53,12 +53,11 @@ bool Member::Keeps(NodeId node) const {
   }
   // Operators wait for this before they stop the next node, and shards arrive one at a time.
   if (AwaitsReplicas(directory_, node)) return false;
-  if (placement.Keeps(node, OfVoters())) {
+  if (HostsFirstShard(directory_, node)) {
     return std::ranges::count(view_.committed_voters, raft::ReplicaId(node.raw())) != 0;
   }
-  const std::uint16_t sets = OfVoters().count;
-  for (std::uint16_t set = 1; set < sets; ++set) {
-    if (placement.Keeps(node, {set, sets})) return true;
+  for (std::size_t shard = 1; shard < placement.shards().size(); ++shard) {
+    if (placement.Keeps(node, placement.GetSection(shard))) return true;
   }
   return false;
 }
@@ -112,7 +111,7 @@ void Member::NotifyListener() {
   gauges_.up.Set(std::ssize(directory_.nodes().Up()));
   gauges_.down.Set(std::ranges::count_if(
       nodes, [](const auto& entry) { return !entry.second.Alive() && !entry.second.Gone(); }));
-  gauges_.formats.Set(directory_.nodes().CommonVersion().raw());
+  gauges_.formats.Set(directory_.GetFormat().raw());
   listener_.OnNodes();
   for (const auto& [id, node] : nodes) {
     const auto known = known_.find(id);
@@ -143,7 +142,7 @@ void Member::NotifyEnded(NodeId id, Incarnation ended) {
 }
 
 void Member::ReconcileReplicas() {
-  if (leads() || options_.record.sections > 1 || KeptApart()) seating_.Turn();
+  seating_.Turn();
   own_seats_.Turn(incarnation_ != Incarnation(0));
 }
 
@@ -161,8 +160,7 @@ void Member::SendReport() {
     if (has_links && !listener_.IsLinked(id)) report.unreachable.push_back(id);
     if (node.is_up && disks_.IsDemoted(id)) report.demoted.push_back(id);
   }
-  if (leads()) report.shard_voters = seating_.ListCommittedVoters();
-  if (seating_.IsWithdrawalComplete()) report.completed_withdrawal = view_.withdrawal;
+  if (leads()) report.first_shard_voters = seating_.ListFirstShardVoters();
   report.checkpoints = host_->checkpoint_counters().rounds.Value();
   report.wants_checkpoint = own_seats_.wants_checkpoint();
   controller_.reports().Put(std::move(report));

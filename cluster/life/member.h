@@ -76,11 +76,6 @@ class Member {
   [[nodiscard]] const DirectoryView& view() const { return view_; }
   // The node votes in its shards, and in the directory if it should, so another one may be lost.
   [[nodiscard]] bool Keeps(NodeId node) const;
-  [[nodiscard]] directory::Section OfVoters() const {
-    return GetVoterShards(directory_, options_.record.sections);
-  }
-  // Each shard set has its own replicas.
-  [[nodiscard]] bool KeptApart() const { return directory_.PlacesBySet(options_.record.sections); }
   // Of the directory. Node 0: none is known.
   [[nodiscard]] NodeId leader() const { return view_.leader; }
   [[nodiscard]] raft::Term term() const { return view_.term; }

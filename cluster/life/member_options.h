@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "cluster/directory/lease.h"
 #include "cluster/life/admission.h"
@@ -19,16 +21,25 @@ using directory::NodeId;
 // The message may be lost.
 using SendToNode = std::function<void(const std::string& node, SharedBytes bytes)>;
 
+struct DirectorySetting {
+  std::string_view key;
+  std::string value;
+};
+
+// Returns the next setting that a bootstrapped directory needs before any node may register.
+using GetUpgradeStep = std::function<std::optional<DirectorySetting>(const directory::Directory&)>;
+
 struct MemberOptions {
   Record record;
   std::string name;
   directory::BootId boot;
   directory::LeaseTimes lease;
-  // A new cluster with one shard set uses all its founders instead.
+  // See PlacementOptions::is_factor_exact.
   std::uint8_t replication_factor = 3;
   directory::FormatVersion formats = kUnderstood;
   FrontDesk* desk = nullptr;  // null: no node can join
   PlacementOptions placement = {};
+  GetUpgradeStep get_upgrade_step = {};
 
   [[nodiscard]] NodeId GetSelf() const { return record.IdAt(*record.PlaceOf(name)); }
   // Empty if neither the directory nor the bootstrap record has the node.

@@ -20,7 +20,6 @@ bool IsEmpty(const raft::Core& core) {
 
 void OwnSeats::Turn(bool registered) {
   wants_checkpoint_ = false;
-  if (!directory_.founded() || !directory_.PlacesBySet(sections_)) return;
   const auto& shards = directory_.placement().shards();
   for (std::size_t shard = 0; shard < shards.size(); ++shard) {
     const raft::GroupId group(shard + 1);

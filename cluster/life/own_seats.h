@@ -1,6 +1,5 @@
-// Which replica of each shard this node is, where the sections of a store have keepers of their
-// own: the one that the directory has on it. Where it has none this node is nobody, and what it had
-// of the shard goes.
+// Which replica of each shard this node is: the one that the directory has on it. Where it has none
+// this node is nobody, and what it had of the shard goes.
 //
 // A replica that has left its group is asked for nothing any more, so the node may forget what it
 // had as that one, and come to the shard again as another one. It must never pass for the old one
@@ -24,9 +23,8 @@ namespace tern::life {
 
 class OwnSeats {
  public:
-  OwnSeats(const directory::Directory& directory, const DirectoryView& view, directory::NodeId self,
-           std::uint16_t sections)
-      : directory_(directory), view_(view), self_(self), sections_(sections) {}
+  OwnSeats(const directory::Directory& directory, const DirectoryView& view, directory::NodeId self)
+      : directory_(directory), view_(view), self_(self) {}
   void Attach(group::Host& host) { host_ = &host; }
 
   // First before the host's first turn, with the directory as the tables have it.
@@ -40,7 +38,6 @@ class OwnSeats {
   const directory::Directory& directory_;
   const DirectoryView& view_;
   const directory::NodeId self_;
-  const std::uint16_t sections_;
   group::Host* host_ = nullptr;
   // Where the directory's log stood when it was seen that there is no seat.
   std::map<raft::GroupId, raft::LogIndex> without_seat_;

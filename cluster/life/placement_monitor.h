@@ -18,7 +18,7 @@ struct PlacementOptions {
   std::string zone;
   bool arbiter = false;
   std::uint64_t replace_after_ms = 600'000;  // 0: never
-  // Otherwise a new cluster with one shard set has a replica on every founder, if that is more.
+  // Otherwise a new cluster has a replica on every founder, if that is more.
   bool is_factor_exact = false;
 };
 

@@ -35,7 +35,8 @@ struct Record {
   directory::ClusterId cluster{};
   std::uint16_t shards = 0;
   std::vector<Founder> founders;  // by name
-  // Into which the store is divided: so many nodes can lead it at a time. At most `shards`.
+  // The shard sets with which an older release has bootstrapped the cluster. They still decide
+  // where retained messages are, and how the beginning of a log is applied.
   std::uint16_t sections = 1;
   // Every set holds retained messages, not just the first. Never with one set, which holds them
   // all.

@@ -50,43 +50,23 @@ std::optional<raft::MembershipChange> NextChange(const raft::Membership& now,
 
 void Seating::Turn() {
   if (!directory_.founded()) return;
-  const directory::Section voter_shards = GetVoterShards(directory_, sections_);
   const bool must_wait = MustWait();
   const auto& shards = directory_.placement().shards();
   for (std::size_t shard = 0; shard < shards.size(); ++shard) {
-    const bool may_remove = !must_wait || !voter_shards.Has(shard);
+    const bool may_remove = !must_wait || shard != 0;
     ChangeMembers(*host_, GroupOf(shard), OfShard(shard), may_remove, shards[shard].highest);
-    if (directory_.PlacesBySet(sections_)) TellNews(shard);
+    TellNews(shard);
   }
 }
 
-bool Seating::IsWithdrawalComplete() const {
-  if (!view_.withdrawal) return false;
-  const Withdrawal& withdrawal = *view_.withdrawal;
-  const raft::GroupId id = GroupOf(withdrawal.shard.raw());
-  const group::HostedGroup& group = *host_->Find(id);
-  return group.Leads() && !group.core().LatestMembership().IsMember(withdrawal.replica) &&
-         !Committed(*host_, id).IsMember(withdrawal.replica);
-}
-
-directory::Section GetVoterShards(const directory::Directory& directory,
-                                  std::uint16_t founding_sets) {
-  if (!directory.PlacesBySet(founding_sets)) return {0, 1};
-  return {0, directory::CountShardSets(directory, founding_sets)};
-}
-
-bool HostsVoterShards(const directory::Directory& directory, std::uint16_t founding_sets,
-                      directory::NodeId node, const std::optional<Withdrawal>& withdrawal) {
-  return directory.placement().Keeps(node, GetVoterShards(directory, founding_sets)) &&
-         !(withdrawal && withdrawal->node == node);
+bool HostsFirstShard(const directory::Directory& directory, directory::NodeId node) {
+  return directory.placement().Keeps(node, directory.placement().GetSection(0));
 }
 
 Seated Seating::OfShard(std::size_t shard) const {
   const raft::GroupId group = GroupOf(shard);
   Seated wanted;
   for (const directory::Seat& seat : directory_.placement().shards()[shard].seats) {
-    const std::optional<Withdrawal>& withdrawal = view_.withdrawal;
-    if (withdrawal && withdrawal->shard.raw() == shard && withdrawal->node == seat.node) continue;
     if (seat.leaving) {
       // Whoever was no member yet becomes one first. Else somebody who knows an older directory
       // could still make it one, when everybody thinks that it has left.
@@ -129,17 +109,12 @@ void ChangeMembers(group::Host& host, raft::GroupId group, const Seated& wanted,
 
 bool Seating::MustWait() const {
   return std::ranges::any_of(view_.committed_voters, [this](raft::ReplicaId voter) {
-    return !HostsVoterShards(directory_, sections_, directory::NodeId(voter.raw()),
-                             view_.withdrawal);
+    return !HostsFirstShard(directory_, directory::NodeId(voter.raw()));
   });
 }
 
-std::vector<std::vector<raft::ReplicaId>> Seating::ListCommittedVoters() const {
-  std::vector<std::vector<raft::ReplicaId>> voters(directory_.placement().shards().size());
-  for (std::size_t shard = 0; shard < voters.size(); ++shard) {
-    voters[shard] = Committed(*host_, GroupOf(shard)).voters;
-  }
-  return voters;
+std::vector<raft::ReplicaId> Seating::ListFirstShardVoters() const {
+  return Committed(*host_, GroupOf(0)).voters;
 }
 
 bool Seating::MayVote(raft::GroupId group, const directory::Seat& seat) const {

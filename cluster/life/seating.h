@@ -1,17 +1,15 @@
 // Makes the members of all groups what the directory says: who keeps the shards, who votes in the
-// directory, who learns it. The work of whoever leads a group: the directory's leader, which leads
-// the shards as well, but for those of other sections of the store.
+// directory, who learns it. The work of whoever leads a group.
 //
 //   a node comes     learner of group 0 -> learner of each shard -> votes there -> votes in group 0
 //   a keeper leaves  only learns in group 0 -> leaves each shard, and only then loses its seat
 //                    there -> leaves group 0 when it has gone
 //
-// In this order whoever may lead the directory may always lead every shard of the first section,
-// which is all of them in most stores. One change in a group at a time; each turn looks at what is
+// In this order whoever may lead the directory may always lead the first shard.
+// One change in a group at a time; each turn looks at what is
 // and decides anew, so another leader goes on from anywhere.
 //
-// Where sections have keepers of their own, the directory's leader belongs to few of the groups.
-// Their leaders tell it what has come about.
+// The shards' leaders tell the directory's leader  what has come about.
 //
 // Life: the member's, which turns it while it leads any. Home: the thread of the host.
 #pragma once
@@ -23,7 +21,6 @@
 #include <vector>
 
 #include "cluster/directory/directory.h"
-#include "cluster/directory/layout.h"
 #include "cluster/group/host.h"
 #include "cluster/life/control_state.h"
 #include "cluster/raft/membership.h"
@@ -46,13 +43,8 @@ struct Seated {
 void ChangeMembers(group::Host& host, raft::GroupId group, const Seated& wanted, bool may_remove,
                    raft::ReplicaId highest = raft::ReplicaId(UINT64_MAX));
 
-// The shards that the directory's voters host: the first set, or all.
-[[nodiscard]] directory::Section GetVoterShards(const directory::Directory& directory,
-                                                std::uint16_t founding_sets);
-// The node hosts those, and is not about to give one up.
-[[nodiscard]] bool HostsVoterShards(const directory::Directory& directory,
-                                    std::uint16_t founding_sets, directory::NodeId node,
-                                    const std::optional<Withdrawal>& withdrawal);
+// The directory's voters are the nodes that host the first shard and stay there.
+[[nodiscard]] bool HostsFirstShard(const directory::Directory& directory, directory::NodeId node);
 
 // The shards' part. DirectoryLeadership changes group 0.
 class Seating {
@@ -60,18 +52,14 @@ class Seating {
   // To the directory's leader. May be lost: it is said until it shows in the directory.
   using Tell = std::function<void(const directory::PlaceChange&)>;
 
-  // `sections`: of the store.
-  Seating(const directory::Directory& directory, const DirectoryView& view, std::uint16_t sections,
-          Tell tell)
-      : directory_(directory), view_(view), sections_(sections), tell_(std::move(tell)) {}
+  Seating(const directory::Directory& directory, const DirectoryView& view, Tell tell)
+      : directory_(directory), view_(view), tell_(std::move(tell)) {}
   void Attach(group::Host& host) { host_ = &host; }
 
   // Asks for what can be changed now.
   void Turn();
-  // By shard.
-  [[nodiscard]] std::vector<std::vector<raft::ReplicaId>> ListCommittedVoters() const;
-  // The replica of the view's withdrawal has left its group for good.
-  [[nodiscard]] bool IsWithdrawalComplete() const;
+  // The committed ones.
+  [[nodiscard]] std::vector<raft::ReplicaId> ListFirstShardVoters() const;
 
  private:
   [[nodiscard]] Seated OfShard(std::size_t shard) const;
@@ -82,7 +70,6 @@ class Seating {
 
   const directory::Directory& directory_;
   const DirectoryView& view_;
-  const std::uint16_t sections_;
   const Tell tell_;
   group::Host* host_ = nullptr;
 };

@@ -77,23 +77,6 @@ directory::ProfileEntry GetProfileEntry(FieldReader& in) {
   return {node, incarnation, directory::GetProfile(in)};
 }
 
-void Put(FieldWriter& out, const LayoutReport& report) {
-  out.Put(report.node.raw());
-  out.Put(report.incarnation.raw());
-  out.Put(report.attempt);
-  out.Put(report.sealed_sets);
-}
-
-LayoutReport GetLayoutReport(FieldReader& in) {
-  LayoutReport report;
-  report.node = directory::NodeId(in.Get<std::uint64_t>());
-  report.incarnation = directory::Incarnation(in.Get<std::uint64_t>());
-  report.attempt = in.Get<std::uint32_t>();
-  report.sealed_sets = in.Get<std::uint16_t>();
-  in.Demand(report.attempt != 0 || report.sealed_sets == 0);
-  return report;
-}
-
 Wish GetWish(FieldReader& in) {
   Wish wish;
   wish.name = in.GetText();
@@ -208,9 +191,6 @@ std::optional<Word> DecodeWord(const SharedBytes& bytes) {
       break;
     case 9:
       word = GetProfileEntry(in);
-      break;
-    case 10:
-      word = GetLayoutReport(in);
       break;
     default:
       return std::nullopt;

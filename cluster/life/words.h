@@ -6,10 +6,10 @@
 #include <string>
 #include <variant>
 
+#include "cluster/directory/entry.h"
 #include "cluster/directory/leader.h"
 #include "cluster/directory/nodes.h"
 #include "cluster/life/demotion_policy.h"
-#include "cluster/life/layout_coordinator.h"
 #include "storage/base/shared_bytes.h"
 
 namespace tern::life {
@@ -38,9 +38,8 @@ struct Order {
 
 // A PlaceChange is what has come about in a shard's group, as its leader says (see
 // directory::Leader::OnSeated). Since version 5.
-using Word =
-    std::variant<Wish, directory::LeaseQuestion, directory::LeaseAnswer, Goodbye, Denial, Order,
-                 directory::PlaceChange, DiskReport, directory::ProfileEntry, LayoutReport>;
+using Word = std::variant<Wish, directory::LeaseQuestion, directory::LeaseAnswer, Goodbye, Denial,
+                          Order, directory::PlaceChange, DiskReport, directory::ProfileEntry>;
 
 [[nodiscard]] SharedBytes EncodeWord(const Word& word);
 // Nothing if the bytes are no such word.

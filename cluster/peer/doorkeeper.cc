@@ -38,9 +38,11 @@ void Doorkeeper::SetPeers(std::span<const Peer> peers) {
     known.incarnation_min = peer.incarnation_min;
     known.address = peer.address;
     known.registered = peer.registered;
+    known.version_min = peer.version_min;
     const auto found = peers_.find(peer.node);
     if (found == peers_.end()) continue;
     const Known& before = found->second;
+    known.version = before.version;
     // Another disk of that name counts its starts anew.
     if (before.incarnation_min == peer.incarnation_min) known.boot = before.boot;
     if (before.address_from && *before.address_from >= peer.incarnation_min) {
@@ -79,7 +81,7 @@ Answer Doorkeeper::Judge(const Hello& hello) {
   if (hello.from.cluster == self_.cluster && hello.to != self_.node) {
     return Refuse(RefusalReason::kWrongNode, node, "it was trying to reach node " + hello.to);
   }
-  if (auto refusal = JudgeIdentity(hello.from)) return *std::move(refusal);
+  if (auto refusal = JudgeIdentity(hello.from, hello.version_max)) return *std::move(refusal);
   if (!limits_.Has(hello.lane)) {
     return Refuse(RefusalReason::kLane, node,
                   "there is no lane " + std::to_string(hello.lane.number) + " of class " +
@@ -96,7 +98,7 @@ Answer Doorkeeper::Judge(const Hello& hello) {
 }
 
 void Doorkeeper::TakeNotice(const Hello& notice) {
-  if (!JudgeIdentity(notice.from)) TakeAddress(notice);
+  if (!JudgeIdentity(notice.from, notice.version_max)) TakeAddress(notice);
 }
 
 void Doorkeeper::TakeAddress(const Hello& hello) {
@@ -120,10 +122,10 @@ std::optional<Refusal> Doorkeeper::JudgeWelcome(std::string_view to, const Welco
     return Refuse(RefusalReason::kWrongNode, welcome.from.node,
                   "it responded at the address of node " + std::string(to));
   }
-  return JudgeIdentity(welcome.from);
+  return JudgeIdentity(welcome.from, welcome.version);
 }
 
-std::optional<Refusal> Doorkeeper::JudgeIdentity(const Identity& identity) {
+std::optional<Refusal> Doorkeeper::JudgeIdentity(const Identity& identity, std::uint32_t version) {
   const std::string& node = identity.node;
   if (identity.cluster != self_.cluster) {
     return Refuse(RefusalReason::kCluster, node, "it belongs to cluster " + identity.cluster);
@@ -136,6 +138,8 @@ std::optional<Refusal> Doorkeeper::JudgeIdentity(const Identity& identity) {
     return Refuse(RefusalReason::kUnknown, node, "it is not a known cluster member");
   }
   Known& known = found->second;
+  if (version < known.version_min)
+    return Refuse(RefusalReason::kVersion, node, kOlderReleaseAdvice);
   if (identity.incarnation < known.incarnation_min) {
     return Refuse(RefusalReason::kIncarnation, node,
                   "its incarnation " + std::to_string(identity.incarnation.raw()) +
@@ -160,12 +164,14 @@ std::optional<Refusal> Doorkeeper::JudgeIdentity(const Identity& identity) {
                       "; they run on copies of one data directory");
   }
   known.boot = identity.boot;
+  known.version = version;
   return std::nullopt;
 }
 
 bool Doorkeeper::StillWelcome(const Identity& identity) const {
   const auto found = peers_.find(identity.node);
-  return found != peers_.end() && identity.incarnation >= found->second.incarnation_min &&
+  return found != peers_.end() && found->second.version >= found->second.version_min &&
+         identity.incarnation >= found->second.incarnation_min &&
          (!found->second.boot || identity.boot.number >= found->second.boot->number);
 }
 

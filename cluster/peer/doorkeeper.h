@@ -47,11 +47,14 @@ class Doorkeeper {
     Incarnation incarnation_min;
     std::optional<Boot> boot;
     std::optional<RegisteredBoot> registered;
+    std::uint32_t version_min = kVersionMin;
+    std::uint32_t version = kVersionMax;  // the newest that its last process speaks
     std::string address;
     std::optional<Incarnation> address_from;  // which has said so; nothing: SetPeers() has
   };
 
-  [[nodiscard]] std::optional<Refusal> JudgeIdentity(const Identity& identity);
+  [[nodiscard]] std::optional<Refusal> JudgeIdentity(const Identity& identity,
+                                                     std::uint32_t version);
   // Of a peer that is let in.
   void TakeAddress(const Hello& hello);
   [[nodiscard]] Refusal Refuse(RefusalReason reason, std::string_view node,

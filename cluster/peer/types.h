@@ -74,6 +74,8 @@ struct Peer {
   // Those before it have gone: who claims to be one of them is refused.
   Incarnation incarnation_min;
   std::optional<RegisteredBoot> registered = std::nullopt;
+  // Of the link protocol. A process that speaks only older ones is refused.
+  std::uint32_t version_min = 1;
 
   friend bool operator==(const Peer&, const Peer&) = default;
 };

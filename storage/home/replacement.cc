@@ -15,9 +15,21 @@ constexpr char kUncommittedFolder[] = "recovery.tmp";
 constexpr char kCommittedFolder[] = "recovery.commit";
 constexpr char kCommittedParts[] = "recovery.commit/new";
 
+// Does nothing if `from` has no such entry.
+Status MoveDurably(disk::Files& files, const std::string& name, const std::string& from,
+                   const std::string& to) {
+  const auto path = [&name](const std::string& in) { return in.empty() ? name : in + "/" + name; };
+  Status status = files.Rename(path(from), path(to));
+  if (status.kind() == Status::Kind::kNotFound) return {};
+  if (status.ok()) status = files.SyncFolder(to);
+  if (status.ok()) status = files.SyncFolder(from);
+  return status;
+}
+
+}  // namespace
+
 Status LinkOrCopyFile(disk::Files& files, const std::filesystem::path& folder,
-                      const std::string& name) {
-  const std::string target = std::string(kStagedFolder) + "/" + name;
+                      const std::string& name, const std::string& target) {
   std::error_code error;
   if (name.ends_with(".sst")) {
     std::filesystem::create_hard_link(folder / name, folder / target, error);
@@ -34,19 +46,6 @@ Status LinkOrCopyFile(disk::Files& files, const std::filesystem::path& folder,
   return status.ok() ? copy->Sync() : status;
 }
 
-// Does nothing if `from` has no such entry.
-Status MoveDurably(disk::Files& files, const std::string& name, const std::string& from,
-                   const std::string& to) {
-  const auto path = [&name](const std::string& in) { return in.empty() ? name : in + "/" + name; };
-  Status status = files.Rename(path(from), path(to));
-  if (status.kind() == Status::Kind::kNotFound) return {};
-  if (status.ok()) status = files.SyncFolder(to);
-  if (status.ok()) status = files.SyncFolder(from);
-  return status;
-}
-
-}  // namespace
-
 Status BeginReplacement(disk::Files& files, const std::filesystem::path& folder) {
   const std::string tables = std::string(kStagedFolder) + "/" + kTablesFolder;
   Status status = AbortReplacement(folder);
@@ -56,7 +55,8 @@ Status BeginReplacement(disk::Files& files, const std::filesystem::path& folder)
   std::vector<std::string> names;
   if (status.ok()) status = files.List(kTablesFolder, names);
   for (const std::string& name : names) {
-    if (status.ok()) status = LinkOrCopyFile(files, folder, kTablesFolder + ("/" + name));
+    if (status.ok())
+      status = LinkOrCopyFile(files, folder, kTablesFolder + ("/" + name), tables + "/" + name);
   }
   return status.ok() ? files.SyncFolder(tables) : status;
 }

@@ -17,8 +17,12 @@ namespace tern::home {
 // Where the caller builds the new data directory.
 inline constexpr char kStagedFolder[] = "recovery.tmp/new";
 
-// Creates kStagedFolder with a copy of the tables, which must be closed. Table files are immutable,
-// so they are hard links where the file system has them.
+// Copies a file within the data directory `folder`, durably. Table files are immutable, so they
+// become hard links where the file system has them.
+Status LinkOrCopyFile(disk::Files& files, const std::filesystem::path& folder,
+                      const std::string& name, const std::string& target);
+
+// Creates kStagedFolder with a copy of the tables, which must be closed.
 Status BeginReplacement(disk::Files& files, const std::filesystem::path& folder);
 
 // Removes a replacement that was not committed, if there is one.

@@ -253,10 +253,6 @@ class OneNode(UsersCase):
         for secret in ("hunter2", "$7$1"):
             self.assertNotIn(secret, json.dumps(users) + broker.log())
 
-    def test_an_older_format_refuses_changes(self):
-        broker = self.start({"cluster.formats": 7})
-        self.assertIn("need cluster format 8", self.ctl(broker, "role", "add", "r", code=1))
-
     def test_imported_files_then_backup_and_restore(self):
         passwords = os.path.join(self.folder, "passwd")
         ternctl("passwd", "--create", "--iterations", "1", passwords, "ann", stdin="ann-secret\n")
@@ -344,8 +340,8 @@ class SeveralNodes(UsersCase):
             self.assertEqual([self.log_in(node, "ann") for node in nodes], [NOT_AUTHORIZED] * 2)
 
     def test_a_standalone_node_grows_into_a_cluster_with_its_users(self):
-        # From format 10 on the second node would soon get shards.
-        first = self.start({**CLOSED, "node.name": "tern-0", "cluster.replication_factor": 1, "cluster.formats": 9})
+        # With more shards the second node would soon get some.
+        first = self.start({**CLOSED, "node.name": "tern-0", "cluster.replication_factor": 1, "cluster.shards": 1})
         self.add_user(first, "ann")
         first.stop()
         first.start()

@@ -1,7 +1,6 @@
 """What users really send passes without configuration, on one node and on three: large messages, many user properties
 and bursts from MQTT.js (mqttjs_defaults.js), and topics that start with '$'."""
 
-import base64
 import os
 import unittest
 
@@ -87,29 +86,6 @@ class ThreeNodes(Checks, unittest.TestCase):
         nodes = cls.enterClassContext(Cluster(3))
         leader = wait_for(lambda: leading(nodes), "a store leader", 60)
         cls.publishing, cls.subscribing = (node for node in nodes if node is not leader)
-
-
-@ternmq_only
-class Upgrade(unittest.TestCase):
-    def test_the_former_packet_size_applies_until_the_last_node_is_upgraded(self):
-        cluster = Cluster(3, {"cluster.shards": 2})
-        cluster[2].settings["cluster.formats"] = 7
-        with cluster as nodes:
-            wait_for(lambda: nodes[0].metric("ternmq_formats") == 7, "the older format", 60)
-            with RawClient(nodes[0].port) as early, RawClient(nodes[0].port, 4) as stays:
-                self.assertEqual(early.connack.properties["maximum_packet_size"], MIB)
-                early.send(b"\x30" + varint(MIB))
-                early.expect_closed(0x95)
-                large = {"topic": "t", "payload": base64.b64encode(bytes(MIB)).decode()}
-                self.assertEqual(ask(nodes[0], "POST", "/publish", large)[0], 413)
-
-                nodes[2].stop()
-                nodes[2].settings["cluster.formats"] = 0
-                nodes[2].start_again().await_ready()
-                wait_for(lambda: nodes[0].metric("ternmq_formats") >= 8, "the newer format", 60)
-                stays.publish_acked("t", bytes(5 * MIB), retain=True)
-            with RawClient(nodes[0].port) as late:
-                self.assertEqual(late.connack.properties["maximum_packet_size"], 7 * MIB)
 
 
 @ternmq_only

@@ -39,7 +39,7 @@ class Fixture:
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         holder.bind((host, int(port)))
 
-    def start_nodes(self):
+    def start_nodes(self, ready=True):
         """Starts the unpacked nodes on free ports; they find each other by their seeds."""
         all_settings = self.manifest["nodes"]
         seeds = [f"127.0.0.1:{free_port()}" for _ in all_settings]
@@ -51,7 +51,7 @@ class Fixture:
         for settings in all_settings:
             nodes.append(self.start(settings, ready=False, data_dir=str(self.folder / settings["node.name"])))
             self.addCleanup(nodes[-1].kill)
-        return [node.await_ready(DEADLINE_S) for node in nodes]
+        return [node.await_ready(DEADLINE_S) if ready else node for node in nodes]
 
 
 class ReleaseCases(Fixture):
@@ -99,6 +99,26 @@ class KilledCases(Fixture):
             await_leaders(nodes, 16)
         LoadChecker(self, nodes).check_all(self.manifest["received"])
         self.assertFalse([node for node in nodes if node.metric("ternmq_replicas_differ_total")])
+
+
+class Conversion(Fixture, OwnBrokerTest):
+    release = HERE / "killed/0.1.0"
+
+    def test_a_held_format_keeps_a_copy_that_opens_whole(self):
+        self.unpack("three-nodes-one-leader")
+        for settings in self.manifest["nodes"]:
+            settings["cluster.formats"] = 5
+        nodes = self.start_nodes()
+        LoadChecker(self, nodes).check_all(self.manifest["received"])
+        self.assertEqual([node.metric("ternmq_formats") for node in nodes], [11] * 3)
+        for node in nodes:
+            self.assertIn("kept a copy of the data from before the upgrade", node.log())
+            node.kill()
+            data = pathlib.Path(node.data_dir)
+            (data.rename(data.with_suffix(".converted")) / "before-upgrade").rename(data)
+        for node in nodes:
+            node.start(ready=False)
+        LoadChecker(self, [node.await_ready(DEADLINE_S) for node in nodes]).check_all(self.manifest["received"])
 
 
 class Interface(OwnBrokerTest):

@@ -46,6 +46,15 @@ TEST_F(ConfigLoad, AnonymousByDefaultStaysOnLoopback) {
   EXPECT_THAT(said.warnings, Contains(HasSubstr("0.0.0.0:1883 is reachable")));
 }
 
+TEST_F(ConfigLoad, AcceptsTheKeysOfOlderLayoutsWithAWarning) {
+  const Loaded loaded =
+      Load({.sets = {"cluster.listen=127.0.0.1:7883", "cluster.seeds=[127.0.0.1:7883]",
+                     "cluster.expect=3", "cluster.formats=5", "cluster.store_leaders=9"}});
+  EXPECT_THAT(loaded.problems, IsEmpty());
+  EXPECT_THAT(loaded.warnings, Contains(HasSubstr("keeps a copy in the folder before-upgrade")));
+  EXPECT_THAT(loaded.warnings, Contains(HasSubstr("every shard has its own")));
+}
+
 TEST_F(ConfigLoad, WarnsIfAHeldFormatLeavesSessionsUnprotected) {
   const auto get_warnings = [](const std::string& formats) {
     return Load({.sets = {"cluster.listen=127.0.0.1:7883", "cluster.seeds=[127.0.0.1:7883]",
@@ -138,13 +147,10 @@ TEST_F(ConfigLoad, RelativePathsOfAFileAreRelativeToItsFolder) {
 }
 
 TEST_F(ConfigLoad, TheDefaultPacketSizeKeepsOlderConfigurationsValid) {
-  const std::pair<const char*, std::uint32_t> cases[] = {{"storage.segment_bytes=16MiB", 7},
-                                                         {"mqtt.max_output_bytes=1MiB", 1},
-                                                         {"mqtt.max_output_bytes=8MiB", 4},
-                                                         {"mqtt.max_output_bytes=64GiB", 7},
-                                                         {"mqtt.max_queued_bytes=1KiB", 7},
-                                                         {"cluster.formats=7", 1},
-                                                         {"cluster.formats=8", 7}};
+  const std::pair<const char*, std::uint32_t> cases[] = {
+      {"storage.segment_bytes=16MiB", 7}, {"mqtt.max_output_bytes=1MiB", 1},
+      {"mqtt.max_output_bytes=8MiB", 4},  {"mqtt.max_output_bytes=64GiB", 7},
+      {"mqtt.max_queued_bytes=1KiB", 7},  {"cluster.formats=7", 7}};
   for (const auto& [set, mib] : cases) {
     const Loaded loaded = Load({.sets = {set}});
     EXPECT_THAT(loaded.problems, IsEmpty()) << set;
@@ -247,7 +253,6 @@ TEST_F(ConfigLoad, DurableQueuesAreLongerUnlessALimitIsSet) {
               ElementsAre(10'000U, 2U, 10'000U, 2U));
   EXPECT_THAT(limits({"mqtt.max_queued_messages=5", "mqtt.durable_queue_messages=7"}),
               ElementsAre(5U, 64U, 7U, 1024U));
-  EXPECT_THAT(limits({"cluster.formats=5"}), ElementsAre(10'000U, 64U, 10'000U, 64U));
 }
 
 TEST_F(ConfigLoad, VariablesOfKubernetesForAServiceOfThisNameAreNotOurs) {

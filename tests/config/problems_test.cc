@@ -140,11 +140,6 @@ INSTANTIATE_TEST_SUITE_P(
                 "listeners: [{bind: \"127.0.0.1:1\", proxy_from: [10.0.0.0/33]}]\n",
                 ":2: listeners[0].proxy_from: \"10.0.0.0/33\" is not valid; expected networks such "
                 "as 10.0.0.0/8, addresses, or unix"},
-        BadText{
-            "StoreLeadersBetweenTheLayouts",
-            "cluster: {seeds: [\"a:1\"], expect: 3, listen: \"127.0.0.1:1\", store_leaders: 9}\n",
-            ":2: cluster.store_leaders: must be at most 8, or equal to cluster.shards for one "
-            "leader per shard"},
         BadText{"ClusterWithoutSeeds", "cluster: {expect: 3}\n",
                 ":2: cluster.expect: is greater than 1, but cluster.seeds is empty; list the other "
                 "nodes there"},

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <random>
 #include "tests/directory/disks.h"
 
@@ -75,8 +76,6 @@ TEST_F(DirectoryMachine, ACheckpointHasAllOfIt) {
   EXPECT_FALSE(Do(ProfileEntry{NodeId(2), Incarnation(7), {"stale", false, 3}}).changed);
   EXPECT_TRUE(Do(ProfileEntry{NodeId(2), Incarnation(1), {"eu-1a", true, 5}}).changed);
   Do(SettingEntry{"key", "value"});
-  Do(WriteRoutesEntry{ShardNumber(4), raft::Term(7)});
-  Do(RoutesEntry{ShardNumber(4), raft::Term(7), 1, {}, {"a/#", "b"}});
   const std::vector<std::uint8_t> bytes = directory.Encode();
   Directory loaded;
   ASSERT_TRUE(loaded.Decode(bytes).ok());
@@ -85,7 +84,6 @@ TEST_F(DirectoryMachine, ACheckpointHasAllOfIt) {
   EXPECT_EQ(loaded.Encode(), bytes);
   EXPECT_EQ(loaded.nodes().all(), directory.nodes().all());
   EXPECT_EQ(loaded.placement().shards(), directory.placement().shards());
-  EXPECT_EQ(loaded.routes().all(), directory.routes().all());
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     Directory damaged;
     EXPECT_FALSE(damaged.Decode(std::span(bytes).first(size)).ok());
@@ -168,15 +166,6 @@ TEST_F(DirectoryMachine, APlaceGetsItsReplicaIdByApplying) {
       Do(PlaceEntry{{PlaceChange::Kind::kAssign, ShardNumber(5), NodeId(77), {}}}).changed);
 }
 
-TEST_F(DirectoryMachine, RoutesNeedAShardAndAWriter) {
-  Do(Founding(3));
-  EXPECT_FALSE(Do(WriteRoutesEntry{ShardNumber(16), raft::Term(1)}).changed);
-  EXPECT_FALSE(Do(RoutesEntry{ShardNumber(1), raft::Term(1), 1, {}, {"a"}}).changed);
-  EXPECT_TRUE(Do(WriteRoutesEntry{ShardNumber(1), raft::Term(1)}).changed);
-  EXPECT_TRUE(Do(RoutesEntry{ShardNumber(1), raft::Term(1), 1, {}, {"a"}}).changed);
-  EXPECT_NE(directory.routes().Find("a"), nullptr);
-}
-
 TEST_F(DirectoryMachine, SettingsAreSetAndTakenBack) {
   Do(Founding(1));
   EXPECT_TRUE(Do(SettingEntry{"log.level", "debug"}).changed);
@@ -203,8 +192,6 @@ std::vector<Entry> OneOfEach() {
           DrainEntry{NodeId(1), Node::Duty::kDraining},
           LeaveEntry{NodeId(3)},
           PlaceEntry{{PlaceChange::Kind::kPromote, ShardNumber(7), NodeId(2), raft::ReplicaId(9)}},
-          WriteRoutesEntry{ShardNumber(7), raft::Term(12)},
-          RoutesEntry{ShardNumber(7), raft::Term(12), 3, {"gone", ""}, {"a/#"}},
           SettingEntry{"key", "value"},
           AdmitEntry{{"tern-3", Disk(3), "host:1", {}, FormatVersion(2)}},
           SectionEntry{{{1, 4}, NodeId(2), true}},
@@ -244,8 +231,10 @@ TEST(DirectoryEntry, ANewerOneIsNamed) {
   bytes[0] = 11;
   EXPECT_THAT(DecodeEntry(bytes, entry).sentence(), HasSubstr("version 11 and kind 6"));
   bytes[0] = 10;
-  bytes[1] = 20;
-  EXPECT_EQ(DecodeEntry(bytes, entry).kind(), Status::Kind::kNotSupported);
+  for (const std::uint8_t kind : std::array<std::uint8_t, 3>{8, 9, 20}) {
+    bytes[1] = kind;
+    EXPECT_EQ(DecodeEntry(bytes, entry).kind(), Status::Kind::kNotSupported);
+  }
 }
 
 // A cluster that is being upgraded writes nothing that its older nodes cannot read.

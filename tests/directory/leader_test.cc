@@ -61,8 +61,6 @@ class DirectoryLeader : public testing::Test, public Leader::Duties {
     answers.push_back({node, answer});
   }
 
-  [[nodiscard]] bool HasCaughtUp(ShardNumber, raft::ReplicaId) const override { return caught_up; }
-  [[nodiscard]] bool Unseat(const PlaceChange&) override { return unseated; }
   void StepAside() override { stepped_aside = true; }
   [[nodiscard]] std::uint64_t GetDowntimeMs(NodeId) const override { return 0; }
 
@@ -72,6 +70,15 @@ class DirectoryLeader : public testing::Test, public Leader::Duties {
       ASSERT_TRUE(DecodeEntry(bytes, entry).ok());
       Commit(entry);
     }
+  }
+  // The shards' leaders report that learners vote, or that leaving replicas have left.
+  void Report(PlaceChange::Kind kind) {
+    for (std::uint16_t shard = 0; shard < 4; ++shard) {
+      for (const Seat& seat : directory.placement().shards()[shard].seats) {
+        leader->OnSeated({kind, ShardNumber(shard), seat.node, seat.replica});
+      }
+    }
+    CommitProposed();
   }
   LeaseQuestion Question(NodeId node, Incarnation incarnation = Incarnation(1)) {
     return {node, incarnation, ++number, index, unreachable[node]};
@@ -101,8 +108,6 @@ class DirectoryLeader : public testing::Test, public Leader::Duties {
   raft::LogIndex index;
   std::optional<Leader> leader;
   bool refusing = false;
-  bool unseated = true;
-  bool caught_up = true;
   bool stepped_aside = false;
   std::vector<std::vector<std::uint8_t>> proposed;
   std::optional<std::uint64_t> asked_round;
@@ -292,20 +297,17 @@ TEST_F(DirectoryLeader, WhoLeavesIsReplacedFirstThenGoesForGood) {
   Commit(RegisterEntry{{"tern-4", Disk(4), "host:1", {1, 4}, FormatVersion(2)}});
   Commit(UpEntry{NodeId(4), Incarnation(1)});
   std::vector<NodeId> four = all;
-  four.push_back(NodeId(4));
-  Run(2000, four);
-  EXPECT_EQ(directory.placement().SeatsOn(NodeId(4)), 0U) << "three are enough";
+  four.emplace_back(4);
   Commit(DrainEntry{NodeId(2), Node::Duty::kLeaving});
-  caught_up = false;
   Run(2000, four);
   EXPECT_TRUE(directory.placement().Keeps(NodeId(2))) << "nobody can take its place yet";
-  caught_up = true;
-  unseated = false;
-  Run(2000, four);
-  EXPECT_TRUE(directory.placement().Keeps(NodeId(4))) << "it comes to all before the other goes";
-  EXPECT_TRUE(directory.placement().Keeps(NodeId(2))) << "the groups count on its votes (G1)";
-  unseated = true;
-  Run(2000, four);
+  for (int shard = 0; shard < 4; ++shard) {
+    Report(PlaceChange::Kind::kPromote);
+    Run(500, four);
+  }
+  EXPECT_TRUE(directory.placement().Keeps(NodeId(4)));
+  EXPECT_EQ(directory.placement().SeatsOn(NodeId(2)), 4U) << "the groups count on its votes (G1)";
+  Report(PlaceChange::Kind::kWithdraw);
   EXPECT_EQ(directory.placement().SeatsOn(NodeId(2)), 0U);
   EXPECT_TRUE(directory.placement().Keeps(NodeId(4)));
   EXPECT_EQ(LifeOf(2), Life::kUp);
@@ -321,15 +323,13 @@ TEST_F(DirectoryLeader, TheLeaderItselfStepsAsideBeforeItGivesItsReplicasAway) {
   EXPECT_TRUE(directory.placement().Keeps(NodeId(1)));
 }
 
-// A store of several sections, when all nodes understand that: what the leaders of the shards say
-// is written down, and nothing that is old.
-TEST_F(DirectoryLeader, ALaterNodeGetsSectionsOfItsOwn) {
-  options.sections = 4;
+// What the leaders of the shards report is logged, unless it is out of date.
+TEST_F(DirectoryLeader, ALaterNodeGetsItsShareOfShards) {
   for (std::uint64_t i = 1; i <= 3; ++i) {
-    Commit(RegisterEntry{{names[i - 1], Disk(i), "host:1", {2, i}, kPlacesSections}});
+    Commit(RegisterEntry{{names[i - 1], Disk(i), "host:1", {2, i}, kOldestWrittenFormat}});
     Commit(UpEntry{NodeId(i), Incarnation(2)});
   }
-  Commit(RegisterEntry{{"tern-4", Disk(4), "host:1", {1, 4}, kPlacesSections}});
+  Commit(RegisterEntry{{"tern-4", Disk(4), "host:1", {1, 4}, kOldestWrittenFormat}});
   Commit(UpEntry{NodeId(4), Incarnation(1)});
   Elect();
   for (int i = 0; i < 40; ++i) {

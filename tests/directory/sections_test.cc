@@ -19,7 +19,7 @@ using Kind = PlaceChange::Kind;
 // up where their nodes are up, and who has to leave leaves.
 class DirectorySections : public testing::Test {
  protected:
-  void Found(std::size_t nodes, std::uint16_t section_count = 5, std::uint16_t shards = 16) {
+  void Found(std::size_t nodes, std::uint16_t shards = 5) {
     std::vector<NodeId> founders;
     candidates.clear();
     for (std::uint64_t id = 1; id <= nodes; ++id) {
@@ -28,7 +28,7 @@ class DirectorySections : public testing::Test {
     }
     placement = {};
     placement.Found(shards, founders);
-    sections = section_count;
+    sections = shards;
     copies = 0;
   }
   void Join(std::uint64_t id) { candidates.push_back({NodeId(id), true, false}); }
@@ -82,7 +82,7 @@ class DirectorySections : public testing::Test {
   }
   // One decision of the directory. False: there is none.
   bool Decide() {
-    const PlacementPlan plan = PlanPlacement(placement, sections, factor, candidates);
+    const PlacementPlan plan = PlanPlacement(placement, factor, candidates);
     obstacle = plan.obstacle;
     if (plan.changes.empty()) return false;
     for (const PlannedChange& planned : plan.changes) {
@@ -222,7 +222,6 @@ TEST_F(DirectorySections, WhoLeftASectionMayComeBackToIt) {
 // Nobody who is needed for a majority is sent away, though there is somebody in its place.
 TEST_F(DirectorySections, ALeaverWaitsWhileTooFewOfTheOthersAreUp) {
   Found(3, 1);
-  sections = 1;
   At(1).leaving = true;
   At(2).up = false;
   Settle();
@@ -265,8 +264,7 @@ TEST_F(DirectorySections, AnyPictureComesToRestEvenAndComplete) {
   std::mt19937_64 random(20261223);
   for (int round = 0; round < 300; ++round) {
     const std::size_t founders = 1 + random() % 5;
-    const auto section_count = static_cast<std::uint16_t>(2 + random() % 7);
-    Found(founders, section_count, static_cast<std::uint16_t>(section_count + random() % 24));
+    Found(founders, static_cast<std::uint16_t>(2 + random() % 23));
     std::uint64_t last = founders;
     for (int event = 0; event < 12; ++event) {
       Candidate& one = candidates[random() % candidates.size()];
@@ -397,9 +395,9 @@ TEST_F(DirectorySections, AnArbiterHostsOnlyWhatNoServerCanOrWhatNeedsItsZone) {
 TEST_F(DirectorySections, AnyHistoryEndsFullyReplicatedOverAllZones) {
   std::mt19937_64 random(20261227);
   for (int round = 0; round < 150; ++round) {
-    constexpr std::uint16_t kSetCounts[] = {1, 3, 16};
-    const std::uint16_t sets = kSetCounts[random() % 3];
-    Found(1 + random() % 5, sets, std::max<std::uint16_t>(sets, 4));
+    constexpr std::uint16_t kShardCounts[] = {1, 3, 16};
+    const std::uint16_t shards = kShardCounts[random() % 3];
+    Found(1 + random() % 5, shards);
     factor = 3;
     const std::uint64_t zones = random() % 5;
     const auto describe = [&](Candidate& candidate) {
@@ -463,7 +461,7 @@ TEST_F(DirectorySections, LeadersAreAsManyNodesAsPossible) {
   Join(4);
   Join(5);
   Settle();
-  const auto order = LeadersOf(placement, sections, true);
+  const auto order = SpreadLeaders(placement, {});
   std::set<NodeId> first;
   for (std::uint16_t number = 0; number < sections; ++number) {
     ASSERT_EQ(order[number].size(), 3U);
@@ -486,7 +484,7 @@ TEST_F(DirectorySections, LeadersOfManyShardsAreEvenAndAMoveChangesFew) {
     placement.Restore(ShardNumber(set), place);
   }
   const NodeId arbiter(1);
-  const auto before = SpreadLeaders(placement, kSets, {arbiter});
+  const auto before = SpreadLeaders(placement, {arbiter});
   std::map<NodeId, int> led;
   for (const std::vector<NodeId>& order : before) {
     ASSERT_EQ(order.size(), 3U);
@@ -496,7 +494,7 @@ TEST_F(DirectorySections, LeadersOfManyShardsAreEvenAndAMoveChangesFew) {
   EXPECT_FALSE(led.contains(arbiter));
   for (const auto& [node, count] : led) EXPECT_TRUE(count == 33 || count == 34) << count;
   ASSERT_TRUE(placement.Apply(SectionChange{{500, kSets}, before[500].front(), false}));
-  const auto after = SpreadLeaders(placement, kSets, {arbiter});
+  const auto after = SpreadLeaders(placement, {arbiter});
   int changed = 0;
   for (std::size_t set = 0; set < kSets; ++set) changed += before[set][0] != after[set][0] ? 1 : 0;
   EXPECT_LE(changed, kSets / 20) << "a fresh assignment would change two thirds";
@@ -507,20 +505,9 @@ TEST_F(DirectorySections, SixteenSetsAreLedEvenlyByAnyNumberOfNodes) {
   for (std::uint64_t nodes = 3; nodes <= 16; Join(++nodes)) {
     Settle();
     std::map<NodeId, std::uint64_t> led;
-    for (const auto& order : SpreadLeaders(placement, sections, {})) ++led[order.front()];
+    for (const auto& order : SpreadLeaders(placement, {})) ++led[order.front()];
     EXPECT_EQ(led.size(), nodes);
     for (const auto& [node, count] : led) EXPECT_LE(count, (16 + nodes - 1) / nodes);
-  }
-}
-
-// As it was before sections had keepers of their own; older nodes of the cluster do the same.
-TEST_F(DirectorySections, WhereAllKeepAllTheyLeadInTurn) {
-  Found(3);
-  const auto order = LeadersOf(placement, sections, false);
-  for (std::uint16_t number = 0; number < sections; ++number) {
-    for (std::uint64_t i = 0; i < 3; ++i) {
-      EXPECT_EQ(order[number][i], NodeId((number + i) % 3 + 1));
-    }
   }
 }
 

@@ -43,7 +43,6 @@ if(TARGET ternmq)
   tern_integration_test(feed TIMEOUT 240)
   # Memory and CPU of the whole machine are what these look at.
   tern_integration_test(figures TIMEOUT 400)
-  tern_integration_test(figures_layouts TIMEOUT 400 LABELS long)
   tern_integration_test(flood TIMEOUT 400 PROPERTIES RUN_SERIAL ON)
   tern_integration_test(huge_payload TIMEOUT 300 LABELS slow PROPERTIES RUN_SERIAL ON)
   tern_integration_test(idle)

@@ -90,22 +90,5 @@ class TakeoverTest(BridgeCase):
             return False
 
 
-@needs_mosquitto
-class FormatsTest(BridgeCase):
-    def test_bridges_are_blocked_until_the_cluster_writes_their_format(self):
-        remote = self.make_mosquitto().start()
-        local = self.start_ternmq(make_bridge(remote.port), settings={"cluster.formats": 6})
-        log = BridgeLog(local)
-        wait_for(lambda: any("format" in str(event) for event in log.find(bridge=NAME)), "the reason in the log")
-        self.assert_carries(local, local, "out/a")
-        self.assertEqual(log.find(RUNS), [])
-        self.assertNotIn(f" as {NAME} ", remote.log())
-
-        local.stop()
-        local.settings["cluster.formats"] = 0
-        self.await_state(local.start_again().await_ready(), b"1")
-        self.assert_carries_both_ways(local, remote)
-
-
 if __name__ == "__main__":
     main()

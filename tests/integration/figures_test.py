@@ -103,7 +103,8 @@ class NodeClients:
         self.watcher.close()
 
 
-class FiguresCase(unittest.TestCase):
+@ternmq_only
+class FiguresTest(unittest.TestCase):
     def populate(self, nodes):
         self.clients = {}
         self.used_nodes = set()
@@ -217,11 +218,11 @@ class FiguresCase(unittest.TestCase):
                 return point
         return None
 
-    def check_history(self, with_rolling_restart):
+    def check_history(self):
         point = wait_for(self.find_true_history_point, "a point with the true figures", DEADLINE_S, 0.2)
         self.assertGreater(point["received_per_s"], 0)
         self.assertTrue(0 <= point["ack_p50_s"] <= point["ack_p95_s"] <= point["ack_p99_s"] <= 10, point)
-        for node in list(self.clients) if with_rolling_restart else []:
+        for node in list(self.clients):
             self.clients.pop(node).close()
             node.stop()
             self.start_again(node)
@@ -252,17 +253,11 @@ class FiguresCase(unittest.TestCase):
         self.kill(survivor)
         self.start_again(*nodes)
 
-    def check_figures(self, store_leaders, shards=6, with_rolling_restart=False):
-        with Cluster(3, {**SETTINGS, "cluster.shards": shards, "cluster.store_leaders": store_leaders}) as nodes:
+    def test_through_a_failover_a_rolling_restart_and_a_lost_quorum(self):
+        with Cluster(3, {**SETTINGS, "cluster.shards": 6}) as nodes:
             self.check_failover_and_placement(nodes)
-            self.check_history(with_rolling_restart)
+            self.check_history()
             self.check_lost_quorum_and_cold_start()
-
-
-@ternmq_only
-class FiguresTest(FiguresCase):
-    def test_with_three_store_leaders(self):
-        self.check_figures(3)
 
 
 if __name__ == "__main__":

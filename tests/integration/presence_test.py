@@ -134,13 +134,6 @@ class Presence(OwnBrokerTest):
             watcher.expect("dev", "connected", "node_lost")
             self.assertEqual(self.read_retained(one, "dev")["reason"], "node_lost")
 
-    def test_nothing_is_published_with_an_older_cluster_format(self):
-        with Cluster(3, {**SETTINGS, "cluster.formats": 7}) as cluster:
-            for node in cluster:
-                self.connect(node, "dev").disconnect()
-            self.connect(cluster[1], "dev", clean=False, props={"session_expiry_interval": 60}).disconnect()
-            self.assertEqual([node.metric("ternmq_presence_events_total") for node in cluster], [0, 0, 0])
-
 
 if __name__ == "__main__":
     main()

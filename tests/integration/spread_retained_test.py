@@ -1,4 +1,4 @@
-"""Retained messages of a cluster with three shard sets: spread by topic, read in one order, under one limit (G7, G9)."""
+"""Retained messages of a cluster: spread by topic, read in one order, under one limit (G7, G9)."""
 
 import unittest
 
@@ -36,8 +36,8 @@ def await_total(nodes, total):
     wait_for(lambda: sum(count_retained(nodes)) == total, f"{total} messages, each counted once", DEADLINE_S)
 
 
-def await_three_leaders(nodes, sets=16):
-    wait_for(lambda: are_leaders_spread(nodes, sets), "each node to lead a set", DEADLINE_S)
+def await_three_leaders(nodes):
+    wait_for(lambda: are_leaders_spread(nodes), "each node to lead a shard", DEADLINE_S)
 
 
 @ternmq_only
@@ -76,15 +76,6 @@ class SpreadRetained(unittest.TestCase):
             for topic in topics[:6]:
                 self.assertEqual(ask(joined, "DELETE", f"/retained/{part(topic)}")[0], 200)
             self.assertEqual(read(nodes[0], "r/+", LIMIT - 6), topics[6:])
-
-    def test_an_older_format_at_bootstrap_keeps_them_in_the_first_set(self):
-        with Cluster(3, {"cluster.store_leaders": 3, "cluster.formats": 9}) as nodes:
-            await_three_leaders(nodes, sets=3)
-            topics = [f"r/{number:02}" for number in range(20)]
-            with RawClient(nodes[0].port, deadline_s=DEADLINE_S) as writer:
-                self.assertTrue(all(write(writer, topic, "v") for topic in topics))
-            wait_for(lambda: sorted(count_retained(nodes)) == [0, 0, len(topics)], "one node to count them all", DEADLINE_S)
-            self.assertEqual(read(nodes[1], "#", len(topics), DURABLE), topics)
 
 
 if __name__ == "__main__":

@@ -6,10 +6,9 @@ import unittest
 
 from failover_test import Connected
 from harness import main, ternmq_only, wait_for
-from raw_client import PUBREC, RawClient
-from support.cluster import Cluster, leading
+from support.cluster import Cluster
 
-OLDER, NEWER = 2, 12
+OLDER, NEWER = 11, 12
 
 
 def formats(nodes):
@@ -79,21 +78,6 @@ class UpgradeTest(unittest.TestCase):
             reason = f"it supports data formats up to {OLDER}, but the cluster writes {NEWER}; upgrade the node"
             wait_for(lambda: reason in late.log_tail(), "the reason why the node waits", 60)
             self.assertTrue(late.alive())
-
-    def test_unreleased_qos_2_identifiers_go_to_other_nodes_only_from_format_6(self):
-        """A format 5 release cannot parse the list. Only a node that has it accepts a repeat that it would refuse as new."""
-        session = {"client_id": "repeater", "clean": False, "props": {"session_expiry_interval": 100}}
-        for version, reason in ((5, 0x87), (6, 0)):
-            with self.subTest(formats=version), Cluster(3, settings={"cluster.formats": version}) as nodes:
-                wait_for(lambda: formats(nodes) == {version}, "the formats to be agreed", 60)
-                leader = wait_for(lambda: leading(nodes), "a store leader", 60)
-                follower = next(node for node in nodes if node is not leader)
-                with RawClient(follower.port, **session) as first:
-                    first.publish("upgrade/x", "once", 2, packet_id=7)
-                    first.expect(PUBREC, packet_id=7)
-                with RawClient(follower.port, **session) as second:
-                    second.publish("$SYS/forbidden", "once", 2, packet_id=7, dup=True)
-                    self.assertEqual(second.expect(PUBREC, packet_id=7).reason & ~0x10, reason)
 
 
 if __name__ == "__main__":

@@ -18,7 +18,6 @@ tern_test(leader
     comparing_test.cc
     leader_under_test.cc
     message_clock_test.cc
-    outbox_seal_test.cc
     paging_test.cc
     presence_test.cc
     queued_qos0_test.cc

@@ -46,7 +46,6 @@ TEST(EntryBatch, IsCorruptUnlessItsOffsetsCoverIt) {
 class BatchedEntries : public testing::Test {
  protected:
   BatchedEntries() {
-    store_.leader().SetFeatures({});
     rig_.Subscribe(rig_.Claim("c", {.expiry_s = 100, .window = 200}), "t", mqtt::QoS::k1);
   }
   void Publish(int count, std::size_t padding = 0) {
@@ -59,7 +58,10 @@ class BatchedEntries : public testing::Test {
     return rig_.Drain(rig_.Claim("c", {.expiry_s = 100, .window = 200}));
   }
 
-  StoreRig rig_{{}, MakeLedStore};
+  StoreRig rig_{
+      {}, [](const TestedStore::Environment& environment) -> std::unique_ptr<TestedStore> {
+        return std::make_unique<LedStore>(environment, LedStore::Storage{.batches = true});
+      }};
   LedStore& store_ = static_cast<LedStore&>(rig_.tested());
   std::vector<std::string> sent_;
 };
@@ -70,13 +72,6 @@ TEST_F(BatchedEntries, AreAnsweredTogetherOnceApplied_G1) {
   EXPECT_TRUE(rig_.published.empty());
   store_.ApplyOnly(1);
   EXPECT_EQ(rig_.published.size(), 10U);
-}
-
-TEST_F(BatchedEntries, AreNotWrittenInAnOlderFormat) {
-  store_.leader().SetFeatures({.batches_entries = false});
-  Publish(10);
-  store_.ApplyOnly(1);
-  EXPECT_EQ(rig_.published.size(), 1U);
 }
 
 TEST_F(BatchedEntries, KeepTheirOrderAmongLargeOnesThroughRefusalsAndARestart_G4) {

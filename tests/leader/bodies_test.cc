@@ -105,14 +105,6 @@ TEST_F(LeaderBodiesTest, AFanOutIsStoredOncePerShardAndReadOnce_G1) {
   ExpectNoBodies();
 }
 
-TEST_F(LeaderBodiesTest, NoneIsWrittenBelowFormat9) {
-  led().leader().SetFeatures({.writes_bodies = false});
-  AddFleet(8);
-  rig().Publish("t", large_, mqtt::QoS::k1, true);
-  ExpectNoBodies();
-  EXPECT_THAT(rig().Drain(Connect("c0")), testing::ElementsAre(large_));
-}
-
 TEST_F(LeaderBodiesTest, OtherTopicsOvertakeALargeMessageButItsOwnDoesNot_G4) {
   AddOffline("c", "#");
   rig().PublishAsked("t", large_, mqtt::QoS::k1, 1);

@@ -44,7 +44,7 @@ TEST_F(ComparingTest, EachSliceIsLookedAtOnceAndAgainWhenSomethingHasChanged) {
   for (int i = 0; i < kClients; ++i) {
     rig_.Subscribe(rig_.Claim("c" + std::to_string(i), {.expiry_s = 100}), "t", mqtt::QoS::k1);
   }
-  store().leader().SetFeatures({.compares = true});
+  store().leader().SetComparesReplicas(true);
   const auto first = Minute();
   ASSERT_EQ(first.size(), LedStore::kShards);
   for (const auto& [shard, slices] : first) {

@@ -19,9 +19,8 @@ void LedStore::Start() {
                                 Incarnation(host_.boot()),
                                 storage_.queue_memory};
   environment.wall_offset_ms = storage_.wall_offset_ms;
+  if (!storage_.batches) environment.batch_bytes = 0;
   leader_.emplace(environment);
-  // Tests count entries and crash between them.
-  leader_->SetFeatures({.batches_entries = false});
   leader_->SetBodyOptions(storage_.bodies);
   leader_->Advance(now_ms_);
   for (std::uint32_t shard = 0; shard < kShards; ++shard) {

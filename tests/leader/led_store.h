@@ -20,6 +20,7 @@ class LedStore final : public TestedStore {
     std::uint64_t queue_memory = 0;
     BodyOptions bodies = {};
     WallOffset wall_offset_ms = nullptr;
+    bool batches = false;  // Most tests count entries and crash between them.
   };
 
   explicit LedStore(const Environment& environment) : LedStore(environment, Storage()) {}

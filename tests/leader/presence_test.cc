@@ -154,15 +154,5 @@ TEST(Presence, ALongOutboxDelaysConnack_G9) {
   EXPECT_EQ(p.rig.store_counters().claims_behind_events.Value(), 0);
 }
 
-TEST(Presence, IsOffWithAnOlderFormat) {
-  PresenceRig p;
-  p.led().leader().SetFeatures({.writes_format8 = false});
-  const ConnectionHandle connection = p.Connect("c");
-  EXPECT_TRUE(p.rig.claimed(connection)) << "without an entry";
-  p.led().leader().SetFeatures({.writes_format8 = true});
-  p.Disconnect(connection, session::DisconnectReason::kDisconnect);
-  EXPECT_THAT(p.TakeEvents(), testing::IsEmpty());
-}
-
 }  // namespace
 }  // namespace tern::replica

@@ -111,13 +111,5 @@ TEST_F(QueuedQos0Test, IsNotQueuedWhileTheDiskIsFull) {
   EXPECT_EQ(Receive(Connect()), "b0 ");
 }
 
-TEST_F(QueuedQos0Test, IsNotQueuedWhileANodeLacksTheFormat) {
-  led().leader().SetFeatures({.writes_format8 = false});
-  SubscribeAndLeave(mqtt::QoS::k1);
-  rig_.Publish("t", "a", mqtt::QoS::k0);
-  EXPECT_EQ(rig_.queued(), 0);
-  EXPECT_EQ(rig_.Dropped(session::DropReason::kOffline), 1U);
-}
-
 }  // namespace
 }  // namespace tern::replica

@@ -42,7 +42,7 @@ class Duties : public testing::Test {
     return WhyNot(directory, NodeId(node), Duty::kLeaving);
   }
 
-  static constexpr FormatVersion kVersion = directory::kPlacesSections;
+  static constexpr FormatVersion kVersion = directory::kOldestWrittenFormat;
   const std::string names[4] = {"a", "b", "c", "d"};
   directory::Directory directory;
 };
@@ -83,17 +83,12 @@ TEST_F(Duties, WhoIsNeededInOneSectionStays) {
     Commit(directory::RegisterEntry{{names[number], {number}, "h:1", {2, 1}, kVersion}});
     Commit(directory::UpEntry{NodeId(number + 1ULL), Incarnation(2)});
   }
-  EXPECT_THAT(WhyNot(directory, NodeId(2), Duty::kLeaving, 2), IsEmpty());
+  EXPECT_THAT(WhyNot(directory, NodeId(2), Duty::kLeaving), IsEmpty());
   // The second section is kept by b and c alone.
   Commit(directory::SectionEntry{{{1, 2}, NodeId(1), false}});
   Commit(directory::DownEntry{NodeId(3), Incarnation(2), directory::DownEntry::Why::kLease});
   Commit(directory::DownEntry{NodeId(1), Incarnation(2), directory::DownEntry::Why::kLease});
-  EXPECT_THAT(WhyNot(directory, NodeId(2), Duty::kLeaving, 2), HasSubstr("node b is needed"));
-}
-
-TEST_F(Duties, SectionsMoveWhenAllNodesKnowHow) {
-  EXPECT_THAT(WhyNot(directory, NodeId(1), Duty::kLeaving, 2), HasSubstr("upgrade it first"));
-  EXPECT_THAT(WhyNot(directory, NodeId(1), Duty::kDraining, 2), IsEmpty());
+  EXPECT_THAT(WhyNot(directory, NodeId(2), Duty::kLeaving), HasSubstr("node b is needed"));
 }
 
 TEST_F(Duties, ALeaverGoesWhenNobodyLacksIt) {

@@ -6,7 +6,6 @@ format changes, or if the cluster does not end in the newest format and with one
 
 from actors import Publisher, Subscriber
 from faults import POLL_S, Faults
-from impatient import FireAndLeave, OftenRefused
 from world import Link
 
 FORMAT = 12
@@ -55,9 +54,7 @@ class Upgrade(Faults):
         self.restarting = None
         self.stage = "the start"
         self._pinned = [client.pin(node, self) for node in cluster.nodes for client in self._make_clients(node)]
-        # Versions before 0.2.0 lose messages of these clients (see the changelog), so they start after the upgrade.
-        self._deferred = [actor for actor in world.actors if isinstance(actor, (FireAndLeave, OftenRefused))]
-        world.actors = [actor for actor in world.actors if actor not in self._deferred] + self._pinned
+        world.actors += self._pinned
 
     def _make_clients(self, node):
         for durable in (False, True):
@@ -67,10 +64,8 @@ class Upgrade(Faults):
 
     def _upgrade(self):
         nodes = self.cluster.nodes
-        settings = nodes[0].process.settings
-        # From 0.5.0 on, a cluster starts with one set per shard. The oldest versions lack the metric.
-        sets = nodes[0].process.metric("ternmq_shard_sets") or settings.get("cluster.store_leaders", 1)
-        yield from self._await_leaders(int(sets))
+        shards = int(nodes[0].process.settings.get("cluster.shards", 16))
+        yield from self._await_leaders(shards)
         for node in self.random.sample(nodes, len(nodes)):
             yield from self._run_load()
             self.restarting, self.stage = node, f"the restart of {node.name}"
@@ -82,8 +77,7 @@ class Upgrade(Faults):
             self.restarting, self.stage = None, f"the time after the restart of {node.name}"
         self.stage = "the change of format"
         yield from self._until(lambda: min(self._read_metric("ternmq_formats")) >= FORMAT, "the newest format", 5 * POLL_S)
-        yield from self._await_leaders(int(settings.get("cluster.shards", 16)))
-        self.world.actors += self._deferred
+        yield from self._await_leaders(shards)
         yield from self._run_load()
 
     def _run_load(self):
@@ -93,10 +87,10 @@ class Upgrade(Faults):
     def _read_metric(self, name):
         return [int(node.process.metric(name)) for node in self.cluster.nodes]
 
-    def _await_leaders(self, sets):
+    def _await_leaders(self, shards):
         def are_spread():
             led = self._read_metric("ternmq_store_leader")
-            return sum(led) == sets and sum(count > 0 for count in led) == min(sets, len(led))
+            return sum(led) == shards and sum(count > 0 for count in led) == min(shards, len(led))
 
-        yield from self._until(are_spread, f"{sets} shard sets with leaders spread over the nodes", 5 * POLL_S)
-        print(f"{self.world.now():7.1f} s  {sets} shard sets, formats {self._read_metric('ternmq_formats')}", flush=True)
+        yield from self._until(are_spread, f"{shards} shards with leaders spread over the nodes", 5 * POLL_S)
+        print(f"{self.world.now():7.1f} s  {shards} shards, formats {self._read_metric('ternmq_formats')}", flush=True)

@@ -11,10 +11,10 @@ tern_test(office
     failover_test.cc
     floor_reader_test.cc
     large_office_test.cc
-    layout_change_test.cc
     neighbours_test.cc
     office_under_test.cc
     request_codec_test.cc
+    request_gate_test.cc
     route_table_test.cc
     serial_events_test.cc
     spread_retained_test.cc

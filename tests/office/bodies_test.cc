@@ -84,7 +84,7 @@ struct StreamEnd {
   std::deque<std::function<void()>> tasks;
   std::unique_ptr<peer::Channel> channel;
   std::unique_ptr<wire::StreamPort> port;
-  BodyEnvironment bodies{kSmallBodyLimits, true, {}};
+  BodyEnvironment bodies{kSmallBodyLimits, {}};
 };
 
 class BodyStreamTest : public testing::Test, private wire::Taker {
@@ -144,7 +144,8 @@ class EventBodies : public BodyStreamTest {
   }
   void Flush() override { stream_->Flush(now_ms_); }
   bool Read(std::span<const std::uint8_t> record) override {
-    return ReadEvents(record, events_, &receiver_);
+    EventCaller caller(events_);
+    return ReadEvents(record, caller, &receiver_);
   }
   void Deliver(std::uint32_t slot, const session::MessageRef& message) {
     session::Delivery delivery;
@@ -259,15 +260,6 @@ TEST_F(EventBodies, ARetainedPageWaitsForAllOfItsBodies) {
   for (std::size_t i = 0; i < page.size(); ++i) EXPECT_TRUE(HasArrived(i, page[i])) << i;
 }
 
-TEST_F(EventBodies, OlderNodesGetPayloadsInline) {
-  from_.bodies.enabled = false;
-  const session::MessageRef large = MakePatternMessage("large", 50'000);
-  Deliver(1, large);
-  Settle();
-  EXPECT_TRUE(HasArrived(0, large));
-  EXPECT_EQ(from_.bodies.counters.sent.Value(), 0U);
-}
-
 // The events streams of two shard sets between the same nodes.
 class TwoSetsBodies : public EventBodies {
  protected:
@@ -278,7 +270,8 @@ class TwoSetsBodies : public EventBodies {
         : end(node), events(recorder), receiver(node.bodies) {}
     void Take(const std::string& node, const stream::Record& record) override {
       receiver.BeginRecord(record.number.raw());
-      EXPECT_TRUE(ReadEvents(record.bytes.bytes(), events, &receiver));
+      EventCaller caller(events);
+      EXPECT_TRUE(ReadEvents(record.bytes.bytes(), caller, &receiver));
       end.port->Applied(node, record.stream, record.number);
     }
 
@@ -288,7 +281,6 @@ class TwoSetsBodies : public EventBodies {
   };
 
   TwoSetsBodies() {
-    from_.bodies.sends_tags = true;
     to_.port->Listen(
         "from", kSecondStream,
         stream::Receiver(kSecondStream, stream::Term(1), {}, stream::Receiver::Memory::kEvery),
@@ -374,7 +366,6 @@ TEST_F(TwoSetsBodies, AllCachesTogetherKeepToTheNodesBudget_G9) {
 class RequestBodies : public BodyStreamTest, private StoreProxy::Way {
  protected:
   RequestBodies() {
-    proxy_.Number(true);
     proxy_.DetachAbove(kSmallBodyLimits.chunk_bytes);
     ChangeLeader();
   }
@@ -497,7 +488,8 @@ TEST(BodyRecords, InvalidOperationsMakeARecordUnreadable) {
     BodyCounters counters;
     BodyReceiver receiver(counters);
     EventRecorder events;
-    return ReadEvents(AsBytes(record), events, &receiver);
+    EventCaller caller(events);
+    return ReadEvents(AsBytes(record), caller, &receiver);
   };
   EXPECT_TRUE(is_readable(whole + attach + detached + encode(BodyKind::kRelease)));
   const std::string tagged = encode(BodyKind::kBeginTagged, 4, "abcd");

@@ -85,15 +85,5 @@ TEST_F(FloorReaderTest, ASetWithoutALeaderIsLeftOutUntilItAnswers_G9) {
   EXPECT_EQ(Flush(FloorReader::kWaitMs).size(), 2U);
 }
 
-TEST_F(FloorReaderTest, AReadBeginsAgainWhenTheSetsAreReplaced) {
-  Read(1, "#");
-  reader().TakeResponse(Flush(0).at(0), {kOfFirst});
-  reader().Restart();
-  const auto again = Flush(1);
-  reader().TakeResponse(again.at(0), {kOfFirst});
-  reader().TakeResponse(again.at(1), {kOfSecond});
-  EXPECT_THAT(floors().at(1), testing::ElementsAre(kOfFirst, kOfSecond));
-}
-
 }  // namespace
 }  // namespace tern::replica

@@ -54,7 +54,7 @@ struct Answers final : session::StoreEvents {
 
 // A node with one reactor; its loop is the test.
 struct Node {
-  Node(peer::SimulatedNet& net, std::uint32_t number)
+  Node(peer::SimulatedNet& net, std::uint32_t number, std::uint32_t shards)
       : name("tern-" + std::to_string(number)),
         index(epochs),
         reactor_loop(number * kReactorsPerNode, "reactor", {}),
@@ -77,7 +77,7 @@ struct Node {
         bodies,
         [this](const session::Ticket& ticket) { answers.OnPublished(ticket, true); },
         {},
-        1,
+        shards,
         kSlice});
     neighbours->Begin(1);
   }
@@ -132,7 +132,7 @@ struct Node {
   Reactors reactors;
   Answers answers;
   session::Counters counters;
-  BodyEnvironment bodies{{.chunk_bytes = 4096, .window_bytes = 8192}, true, {}};
+  BodyEnvironment bodies{{.chunk_bytes = 4096, .window_bytes = 8192}, {}};
   session::Outbox outbox;
   mqtt::FrameBuilder frames;
   session::Publisher publisher;
@@ -144,7 +144,7 @@ struct Node {
 
 class NeighboursTest : public testing::Test {
  protected:
-  NeighboursTest() {
+  explicit NeighboursTest(std::uint32_t shards = 1) : a_(net_, 0, shards), b_(net_, 1, shards) {
     a_.channel->SetPeers({{b_.name, b_.name, {}}});
     b_.channel->SetPeers({{a_.name, a_.name, {}}});
     a_.channel->Start();
@@ -171,8 +171,8 @@ class NeighboursTest : public testing::Test {
   }
 
   peer::SimulatedNet net_{1};
-  Node a_{net_, 0};
-  Node b_{net_, 1};
+  Node a_;
+  Node b_;
   std::uint64_t now_ms_ = 1000;
 };
 
@@ -377,19 +377,11 @@ TEST_F(NeighboursLargeTest, NobodyWaitsForATransferToARemovedNode) {
 
 TEST_F(NeighboursLargeTest, ADroppedItemOfQos0IsAnswered_G9) {
   net_.Cut(b_.name, a_.name);
-  b_.bodies.enabled = false;
+  b_.bodies.limits.chunk_bytes = 2 * kBacklogMax;
   Publish("large", kBacklogMax + 1, kPublisher, 1);
   b_.neighbours->Publish(NodeNumber(0), Message("will", mqtt::QoS::k0), {}, {}, b_.index.Now(),
                          {{}, 2}, {SourceId(1), 1, 1});
   EXPECT_EQ(b_.answers.published, std::vector<std::uint64_t>{2});
-}
-
-TEST_F(NeighboursLargeTest, NoBodyIsSentBeforeEveryNodeSupportsIt) {
-  b_.bodies.enabled = false;
-  Publish("large", 50'000, kPublisher, 1);
-  Steps();
-  EXPECT_EQ(a_.reactors.topics, std::vector<std::string>{"large"});
-  EXPECT_EQ(b_.bodies.counters.sent.Value(), 0U);
 }
 
 TEST_F(NeighboursTest, NobodyWaitsForAProcessThatHasEnded) {
@@ -549,10 +541,14 @@ TEST_F(NeighboursTest, TheSweepOfANodesRoutesSparesThoseOfItsNextLife_G3) {
     EXPECT_EQ(b_.Match(std::to_string(i)).contains(kA), i % 2 == 1) << i;
 }
 
-TEST_F(NeighboursTest, ManyShardSetsShareOneScanOfTheIndex) {
-  constexpr std::uint32_t kSets = 1024;
-  a_.neighbours->ResetShardSets(kSets);
-  b_.neighbours->ResetShardSets(kSets);
+class ManyShardsTest : public NeighboursTest {
+ protected:
+  static constexpr std::uint32_t kSets = 1024;
+
+  ManyShardsTest() : NeighboursTest(kSets) {}
+};
+
+TEST_F(ManyShardsTest, TheyShareOneScanOfTheIndex) {
   Meet();
   for (std::uint32_t set = 0; set < kSets; ++set) {
     a_.index.Apply(Change::Add(std::to_string(set), StoreLeader::Self(set)));

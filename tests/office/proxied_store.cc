@@ -90,7 +90,6 @@ ProxiedStore::ProxiedStore(const Environment& environment)
       proxy_(kNode, clients_, environment.counters),
       door_(std::make_unique<Door>(*this)),
       way_(std::make_unique<Way>(*this)) {
-  proxy_.Number(true);
   Lead();
 }
 
@@ -105,9 +104,6 @@ int ProxiedStore::Lead() {
       answers_, environment_.index, environment_.settings, environment_.publisher,
       environment_.frames, environment_.counters, host_, kShards, Incarnation(host_.boot())});
   leader_->BecomeCluster();
-  LeaderFeatures features = LeaderFeatures::None();
-  features.tells_oldest = true;
-  leader_->SetFeatures(features);
   leader_->lives().Begin(kNode, kLife);
   leader_->Advance(now_ms_);
   for (std::uint32_t shard = 0; shard < kShards; ++shard) {

@@ -21,7 +21,6 @@ class RouteTableTest : public testing::Test {
 
   // The first leader has advertised "0" to "49".
   RouteTableTest() {
-    table_.SetKeepsRoutes(true);
     Begin(kFirst, 5);
     for (int i = 0; i < kFilters; ++i) Add(kFirst, std::to_string(i));
     End(kFirst);
@@ -70,15 +69,6 @@ TEST_F(RouteTableTest, KeepsTheOldRoutesUntilTheNewOnesAreComplete_G3) {
   EXPECT_EQ(Count("2"), 0U);
 }
 
-TEST_F(RouteTableTest, UsesTheCatchAllWhileANodeHasAnOlderFormat_G3) {
-  table_.SetKeepsRoutes(false);
-  Begin(kSecond, 6);
-  table_.SetKeepsRoutes(true);
-  EXPECT_TRUE(table_.has_catch_all());
-  End(kSecond);
-  EXPECT_FALSE(table_.has_catch_all());
-}
-
 TEST_F(RouteTableTest, TakesOnlyAdditionsFromADeposedLeader_G3) {
   table_.MarkSelfUp();
   Begin(kSecond, 6);
@@ -96,31 +86,6 @@ TEST_F(RouteTableTest, TakesOnlyAdditionsFromADeposedLeader_G3) {
   Add(kFirst, "too late");
   EXPECT_EQ(Count("late") + Count("unsubscribed") + Count("too late"), 0U);
   EXPECT_EQ(Count("t", "g"), 2U);
-}
-
-TEST_F(RouteTableTest, IgnoresLeadersOfThePreviousLayout_G3) {
-  table_.ResetShardSets(1, /*min_term=*/100);
-  EXPECT_FALSE(table_.ReceiveBegin(kSecond, kSet, 6));
-  End(kSecond);
-  EXPECT_TRUE(table_.has_catch_all());
-  Begin(kSecond, 101);
-  End(kSecond);
-  EXPECT_FALSE(table_.has_catch_all());
-}
-
-TEST_F(RouteTableTest, ReportsRoutesOfThePreviousLayoutUntilTheyAreSwept_G1) {
-  table_.ReceiveRoute(kFirst, kSet, {"g", "t", 1, 2});
-  table_.ResetShardSets(2, /*min_term=*/100);
-  table_.Sweep();
-  EXPECT_TRUE(table_.has_previous_layout());
-  Begin(kSecond, 101);
-  table_.ReceiveEnd(kSecond, kSet);
-  table_.Sweep();
-  ASSERT_TRUE(table_.busy());
-  EXPECT_TRUE(table_.has_previous_layout());
-  Settle();
-  EXPECT_FALSE(table_.has_previous_layout());
-  EXPECT_EQ(Count("t", "g"), 0U);
 }
 
 TEST_F(RouteTableTest, TheNextLeaderStopsTheSweep_G3) {

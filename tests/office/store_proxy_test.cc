@@ -58,27 +58,29 @@ TEST(ClaimedEvent, ListsUnreleasedIdentifiersOnlyWhenThereAreSome) {
   EXPECT_THAT(bytes, testing::ElementsAreArray<std::uint8_t>(
                          {1, 1, 0, 0, 0, 1, 0, 0, 0, 7, 2, 0, 0, 0, 7, 0, 0x34, 0x12}));
   Clients clients;
-  ASSERT_TRUE(ReadEvents(bytes, clients));
+  EventCaller caller(clients);
+  ASSERT_TRUE(ReadEvents(bytes, caller));
   EXPECT_THAT(clients.unreleased, ElementsAre(7, 0x1234));
   bytes.pop_back();
-  EXPECT_FALSE(ReadEvents(bytes, clients));
+  EXPECT_FALSE(ReadEvents(bytes, caller));
 }
 
 TEST(ClaimedEvent, CarriesABridgesFiltersOrItsRefusal) {
   EventWriter writer;
   Clients clients;
+  EventCaller caller(clients);
   writer.OnClaimed(kClient, {true, true, {7}, {{"a/#", mqtt::QoS::k2}}});
   std::vector<std::uint8_t> bytes = writer.Take();
-  ASSERT_TRUE(ReadEvents(bytes, clients));
+  ASSERT_TRUE(ReadEvents(bytes, caller));
   ASSERT_EQ(clients.last_answer.filters.size(), 1U);
   EXPECT_EQ(clients.last_answer.filters[0].text, "a/#");
   EXPECT_EQ(clients.last_answer.filters[0].qos, mqtt::QoS::k2);
   EXPECT_FALSE(clients.last_answer.runner_definition);
   bytes.back() = 3;
-  EXPECT_FALSE(ReadEvents(bytes, clients));
+  EXPECT_FALSE(ReadEvents(bytes, caller));
 
   writer.OnClaimed(kClient, {.runner_definition = 0});
-  ASSERT_TRUE(ReadEvents(writer.Take(), clients));
+  ASSERT_TRUE(ReadEvents(writer.Take(), caller));
   EXPECT_EQ(clients.last_answer.runner_definition, 0U);
 }
 
@@ -135,39 +137,6 @@ class StoreProxyTest : public testing::Test {
   StoreProxy proxy_{NodeNumber(0), caller_, counters_};
 };
 
-TEST_F(StoreProxyTest, IsNotDrainedWhileAPublishIsUnanswered_G2) {
-  Claim();
-  proxy_.Forward(request::Unsubscribe{kClient, {"t"}});
-  EXPECT_TRUE(proxy_.IsDrained());
-  Publish(mqtt::QoS::k1, 1);
-  EXPECT_FALSE(proxy_.IsDrained());
-  proxy_.OnPublished({kClient, 1}, true);
-  EXPECT_TRUE(proxy_.IsDrained());
-}
-
-TEST_F(StoreProxyTest, ASuccessorResumesAConnectionLikeAfterALeaderChange) {
-  Claim();
-  End();
-  Leader next;
-  proxy_.SetWay(&next);
-  proxy_.SetWay(nullptr);
-
-  StoreProxy successor(NodeNumber(0), caller_, counters_);
-  successor.ContinueNumbersOf(proxy_);
-  proxy_.MoveClients([&](net::ConnectionHandle, std::string_view client_id) -> StoreProxy& {
-    EXPECT_EQ(client_id, "c");
-    return successor;
-  });
-  EXPECT_FALSE(proxy_.Knows(kClient));
-  EXPECT_EQ(proxy_.unanswered().Value(), 0);
-  EXPECT_EQ(successor.unanswered().Value(), 1);
-  Leader of_shard;
-  successor.SetWay(&of_shard);
-  EXPECT_EQ(of_shard.bytes, next.bytes);
-  successor.OnEnded(kClient);
-  EXPECT_THAT(clients_.told, ElementsAre("claimed", "ended"));
-}
-
 // The repeat would overwrite a later write of the same client, which the log knows as taken.
 TEST_F(StoreProxyTest, RetainedQos0IsAnsweredAndNotRepeatedWhenTheLeaderChanges_G7) {
   Claim();
@@ -193,8 +162,7 @@ TEST_F(StoreProxyTest, RetainedQos0IsAnsweredAndNotRepeatedWhenTheLeaderChanges_
   EXPECT_EQ(proxy_.unanswered().Value(), 0);
 }
 
-// Resumed, it would take the session from the node that runs the bridge.
-TEST_F(StoreProxyTest, PresenceAndReasonsAreSentOnlyIfEveryNodeReadsThem) {
+TEST_F(StoreProxyTest, ReasonsAreSentOnlyWithPresence) {
   const auto connect_and_end = [this](bool with_presence) {
     session::ClaimRequest claim;
     claim.connection = kClient;
@@ -211,14 +179,13 @@ TEST_F(StoreProxyTest, PresenceAndReasonsAreSentOnlyIfEveryNodeReadsThem) {
   End();
   proxy_.OnEnded(kClient);
   const std::vector<std::uint8_t> format7 = std::exchange(leader_.bytes, {});
-  EXPECT_EQ(connect_and_end(true), format7);
-  proxy_.AllowPresence(true);
   EXPECT_EQ(connect_and_end(false), format7);
   const std::vector<std::uint8_t> format8 = connect_and_end(true);
   EXPECT_EQ(format8.size(), format7.size() + 7 + 1);
   EXPECT_EQ(format8.back(), 7);
 }
 
+// Resumed, it would take the session from the node that runs the bridge.
 TEST_F(StoreProxyTest, ARefusedBridgeIsNotResumedAtTheNextLeader_G5) {
   Leader first;
   proxy_.SetWay(&first);

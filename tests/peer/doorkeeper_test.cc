@@ -34,7 +34,7 @@ class DoorkeeperTest : public testing::Test {
 TEST_F(DoorkeeperTest, APeerIsWelcomeAndToldItsCredit) {
   const Answer answer = door_.Judge(From(NodeNamed("tern-2")));
   const auto& welcome = std::get<Welcome>(answer);
-  EXPECT_EQ(welcome.version, 1u);
+  EXPECT_EQ(welcome.version, 2u);
   EXPECT_EQ(welcome.from, NodeNamed("tern-1"));
   EXPECT_EQ(welcome.credit.frames, limits_.Of(LaneClass::kAppend).window_frames);
   EXPECT_EQ(welcome.frame_bytes_max, limits_.frame_bytes);
@@ -58,13 +58,24 @@ TEST_F(DoorkeeperTest, RefusalsNameBothSides) {
             "node tern-1 of cluster a refused tern-2: it was trying to reach node tern-3");
 }
 
+TEST_F(DoorkeeperTest, AnOlderReleaseLosesItsLinkWhenANewerOneIsRequired) {
+  Hello older = From(NodeNamed("tern-2"));
+  older.version_max = 1;
+  EXPECT_EQ(Said(older), "");
+  EXPECT_TRUE(door_.StillWelcome(older.from));
+  door_.SetPeers(std::vector<Peer>{{"tern-2", "h:1", Incarnation(4), std::nullopt, 2}});
+  EXPECT_FALSE(door_.StillWelcome(older.from));
+  EXPECT_TRUE(Said(older).ends_with(kOlderReleaseAdvice));
+  EXPECT_EQ(Said(From(NodeNamed("tern-2"))), "");
+}
+
 TEST_F(DoorkeeperTest, VersionsMustMeet) {
   Hello hello = From(NodeNamed("tern-2"));
-  hello.version_min = 2;
+  hello.version_min = 3;
   hello.version_max = 4;
   EXPECT_EQ(Said(hello),
-            "node tern-1 of cluster a refused tern-2: it supports link protocol versions 2 to 4, "
-            "but this node supports 1 to 1");
+            "node tern-1 of cluster a refused tern-2: it supports link protocol versions 3 to 4, "
+            "but this node supports 1 to 2");
   hello.version_min = 1;
   EXPECT_EQ(Said(hello), "");
   hello.version_min = hello.version_max = 0;
@@ -126,7 +137,7 @@ TEST_F(DoorkeeperTest, TheAnswerIsJudgedToo) {
   welcome.from = NodeNamed("tern-2");
   EXPECT_FALSE(door_.JudgeWelcome("tern-2", welcome));
   EXPECT_EQ(door_.JudgeWelcome("tern-3", welcome)->reason, RefusalReason::kWrongNode);
-  welcome.version = 2;
+  welcome.version = 3;
   EXPECT_EQ(door_.JudgeWelcome("tern-2", welcome)->reason, RefusalReason::kVersion);
   welcome.version = 1;
   welcome.from.cluster = "b";

@@ -108,7 +108,6 @@ class Backup(OwnBrokerTest):
         old.start_again().await_ready()
         self.assertIn("2 sessions with 4 queued messages", self.ctl(old, "backup", self.file))
 
-        self.assertIn("cluster format 8", self.ctl(self.start({"cluster.formats": 7}), "restore", self.file, code=1))
         new = self.start(settings)
         self.ctl(new, "restore", self.file)
         for broker in (old, new):
@@ -121,18 +120,17 @@ class Backup(OwnBrokerTest):
 
     def test_payloads_that_are_stored_once_are_in_every_session(self):
         payloads = [RANDOM.randbytes(size) for size in (40_000, 5, 100_000, 1_200_000)]
-        for formats, bodies in ((8, 0), (9, 3)):
-            old = self.start({"cluster.shards": 1, "cluster.formats": formats})
-            for name in "ab":
-                client = self.connect(old, name, props=DAY)
-                client.subscribe("t", qos=1)
-                client.disconnect()
-            with RawClient(old.port) as publisher:
-                for payload in payloads:
-                    publisher.publish_acked("t", payload)
-            old.stop()
-            old.start_again().await_ready()
-            self.assertEqual(old.metric("ternmq_stored_bodies"), bodies)
+        old = self.start({"cluster.shards": 1})
+        for name in "ab":
+            client = self.connect(old, name, props=DAY)
+            client.subscribe("t", qos=1)
+            client.disconnect()
+        with RawClient(old.port) as publisher:
+            for payload in payloads:
+                publisher.publish_acked("t", payload)
+        old.stop()
+        old.start_again().await_ready()
+        self.assertEqual(old.metric("ternmq_stored_bodies"), 3)
         self.assertIn("2 sessions with 8 queued messages", self.ctl(old, "backup", self.file))
         new = self.start()
         self.ctl(new, "restore", self.file)

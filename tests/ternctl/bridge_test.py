@@ -287,7 +287,6 @@ class Restore(BridgeTest):
         self.ctl(broker, "restore", file, "--replace")
         smaller = self.ctl(broker, "export", "-").replace('"max_messages":1000000', '"max_messages":50')
         self.assertIn("10 messages did not fit", self.ctl(self.start(), "import", "-", stdin=smaller, code=1))
-        self.assertIn("cluster format 7", self.ctl(self.start({"cluster.formats": 6}), "restore", file, code=1))
 
     def test_imports_cannot_pose_as_a_bridge(self):
         broker = self.start({"bridges": [define_bridge(free_port())]})
@@ -349,11 +348,6 @@ class ThreeNodes(BridgeTest):
             self.await_stopped(first)
             self.assertIn("2 queued messages", self.ctl(first, "bridge", "delete", "up"))
             self.assertEqual(ask(second, "GET", "/bridges")[1], {"bridges": [], "missing": []})
-
-    def test_a_bridge_waits_for_the_cluster_format(self):
-        with Cluster(2, {"bridges": [define_bridge(free_port())], "cluster.formats": 6}) as nodes:
-            wait_for(lambda: " blocked " in self.ctl(nodes[0], "bridge", "list"), "the state")
-            self.assertRegex(self.ctl(nodes[1], "bridge", "show", "up"), r"\nlast_error +\w")
 
 
 if __name__ == "__main__":

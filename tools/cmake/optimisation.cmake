@@ -30,7 +30,7 @@ tern_optimise_less(-O1 tern_disk tern_directory tern_life tern_accounts tern_aut
 
 # Startup, configuration and the admin API. -Og compiles faster than any other level, even -O0.
 tern_optimise_less(-Og tern_home tern_proto tern_bootstrap tern_question tern_snapshot tern_config tern_net_dial
-  tern_recovery tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_http tern_admin_nodes
+  tern_recovery tern_upgrade tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_http tern_admin_nodes
   tern_admin_overview tern_admin_page tern_admin_search tern_node ternmq)
 
 # Moves the sources of the further libraries, which depend on `host`, into its translation unit. They include the same

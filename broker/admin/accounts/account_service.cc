@@ -52,16 +52,6 @@ void AccountService::RegisterMetrics(Metrics& metrics) const {
                    enforced_revision_);
 }
 
-Outcome AccountService::CheckFormat() {
-  NodeCalls& node = *environment_.node;
-  const auto format = Ask(node.store().loop(), [&node] { return node.GetCommonFormat(); });
-  if (!format) return TooSlow();
-  if (*format >= life::kReplicatesUsers) return {};
-  return {Outcome::Kind::kConflict,
-          "run-time users, roles and bans need cluster format 8; upgrade every node and unset "
-          "cluster.formats"};
-}
-
 Outcome AccountService::CheckLease() const {
   if (environment_.lease == nullptr || environment_.lease->Good()) return {};
   return {Outcome::Kind::kUnavailable,
@@ -70,7 +60,6 @@ Outcome AccountService::CheckLease() const {
 }
 
 Outcome AccountService::Commit(const accounts::Change& change, std::uint64_t& revision) {
-  if (Outcome outcome = CheckFormat(); !outcome.done()) return outcome;
   if (Outcome outcome = MaybeAddGroup(); !outcome.done()) return outcome;
   const accounts::Change complete =
       accounts::AddDeletionBans(change, *source_.Get(), environment_.has_other_login);

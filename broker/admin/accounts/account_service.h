@@ -41,8 +41,6 @@ class AccountService {
 
   // The following are for threads that may wait.
 
-  // Fails unless all nodes support replicated accounts.
-  Outcome CheckFormat();
   // Fails on a node whose accounts may be stale.
   Outcome CheckLease() const;
   // Commits a validated change. kUnavailable: nothing was proposed, because another node leads.

@@ -103,10 +103,9 @@ void AddClusterWideChange(AccountService& service, Nodes& nodes, CallTable& tabl
       method, [&service, &nodes, method](const Request& original, v1::AccountRevision& response) {
         // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): a user request is changed.
         Request request = original;
-        // Before forwarding, because an older leader would not know the method.
-        Outcome outcome = service.CheckFormat();
+        Outcome outcome;
         if constexpr (std::is_same_v<Request, v1::ChangeUserRequest>) {
-          if (outcome.done()) outcome = HashRequestPassword(request);
+          outcome = HashRequestPassword(request);
         }
         if (outcome.done()) outcome = CommitOnLeader(nodes, method, request, response);
         if (outcome.done()) outcome = AwaitEnforcedEverywhere(service, nodes, response.revision());

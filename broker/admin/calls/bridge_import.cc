@@ -42,24 +42,16 @@ Outcome ReadBridgeClaim(const ternmq::admin::v1::StoredSession& session,
 }
 
 Outcome CheckBridgeImports(NodeCalls& node, const std::vector<StoreClient::Import>& imports) {
-  bool has_bridge = false;
   std::vector<std::string> lookalikes;
   for (const StoreClient::Import& import : imports) {
     const std::string_view client_id = import.claim.client_id.view();
-    if (import.claim.bridge) {
-      has_bridge = true;
-    } else if (client_id.starts_with(session::kBridgeSessionPrefix)) {
+    if (!import.claim.bridge && client_id.starts_with(session::kBridgeSessionPrefix)) {
       // Versions without bridges gave such identifiers to clients.
       lookalikes.emplace_back(client_id);
     }
   }
-  if (!has_bridge && lookalikes.empty()) return {};
-  const auto outcome = Ask(node.store().loop(), [&node, has_bridge, lookalikes]() -> Outcome {
-    if (has_bridge && node.GetCommonFormat() < life::kRunsBridges) {
-      return {Outcome::Kind::kConflict,
-              "cannot import the session of a bridge: not all nodes support cluster format 7; "
-              "upgrade them, and raise cluster.formats if it is set"};
-    }
+  if (lookalikes.empty()) return {};
+  const auto outcome = Ask(node.store().loop(), [&node, lookalikes]() -> Outcome {
     for (const std::string& client_id : lookalikes) {
       const replica::SessionRecord* record = node.store().leaders().FindSession(client_id);
       if (record == nullptr || record->bridge == nullptr) continue;

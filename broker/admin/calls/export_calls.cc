@@ -22,10 +22,8 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 using Kind = Outcome::Kind;
 
-// Retained messages that are looked at in one turn. Fewer where each may be large and the store
-// leader may be of a version that does not bound a page's bytes.
+// Retained messages that are looked at in one turn.
 constexpr std::uint32_t kExportSliceMessages = 16;
-constexpr std::uint64_t kExportSliceBytes = std::uint64_t{16} << 20;
 
 // "#" does not match topics that start with '$', so a second scan follows it. Its cursors start
 // with this character, which no topic has.
@@ -152,14 +150,10 @@ Outcome ExportRetained(NodeCalls& node, const v1::ExportRetainedRequest& request
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   std::optional<std::string> from(AsText(*place));
-  const session::PacketLimit& limit = node.packet_limit();
-  const auto count = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(
-      limit.upgrading() ? kExportSliceBytes / limit.bytes() : kExportSliceMessages, 1,
-      kExportSliceMessages));
   for (std::size_t bytes = 0; from && bytes < kExportBytes;) {
     const bool second = from->starts_with(kSecondScan);
     auto slice = ScanRetained(node, std::string(second ? routing::kAllDollarTopics : "#"),
-                              from->substr(second ? 1 : 0), count, ReadMessages);
+                              from->substr(second ? 1 : 0), kExportSliceMessages, ReadMessages);
     if (!slice) return TooSlow();
     for (v1::StoredMessage& message : slice->messages) {
       bytes += message.ByteSizeLong();

@@ -111,21 +111,6 @@ Outcome ReadImport(const v1::SessionImport& request, std::uint32_t max_packet_si
   return ReadSubscriptions(session, import);
 }
 
-Outcome CheckQos0Imports(NodeCalls& node, const std::vector<StoreClient::Import>& imports) {
-  const bool has_qos0 = std::ranges::any_of(imports, [](const StoreClient::Import& import) {
-    return std::ranges::any_of(import.queued, [](const StoreClient::Import::Queued& queued) {
-      return queued.message && queued.qos == mqtt::QoS::k0;
-    });
-  });
-  if (!has_qos0) return {};
-  const auto format = Ask(node.store().loop(), [&node] { return node.GetCommonFormat(); });
-  if (!format) return TooSlow();
-  if (*format >= life::kPublishesPresence) return {};
-  return {Kind::kConflict,
-          "cannot import queued QoS 0 messages: not all nodes support cluster format 8; "
-          "upgrade them, and raise cluster.formats if it is set"};
-}
-
 // How many queue positions replica::SessionImport skips, at most, to restore packet identifiers.
 std::uint64_t CountSkippedPositions(const std::vector<StoreClient::Import>& imports) {
   constexpr std::uint64_t kFirst = session::kQueueNumbered.first;
@@ -222,7 +207,7 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
   for (const v1::SessionImport& each : request.sessions()) {
     clients.push_back(each.session().client_id());
     if (!each.goes_on() && !each.session().has_bridge()) begun.push_back(clients.back());
-    const Outcome read = ReadImport(each, node.packet_limit().bytes(), imports[clients.size() - 1]);
+    const Outcome read = ReadImport(each, node.max_packet_size(), imports[clients.size() - 1]);
     if (!read.done()) {
       return {read.kind(), "session of " + clients.back() + ": " + read.sentence()};
     }
@@ -232,7 +217,6 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
             "too many packet identifiers to restore at once; send fewer sessions per request"};
   }
   if (Outcome allowed = CheckBridgeImports(node, imports); !allowed.done()) return allowed;
-  if (Outcome allowed = CheckQos0Imports(node, imports); !allowed.done()) return allowed;
   if (Outcome ready = PrepareReplacement(node, request, answer); !ready.done()) return ready;
   if (Outcome cancelled = CancelWills(node, begun); !cancelled.done()) return cancelled;
   const std::vector<Outcome> imported = ImportOrAppend(node, std::move(imports));
@@ -268,7 +252,7 @@ Outcome ImportRetained(NodeCalls& node, const v1::ImportRetainedRequest& request
                      " are reserved for the broker");
     }
     if (message.payload().empty()) return Problem("payload: a retained message must not be empty");
-    if (!FitsIntoPacket(ViewOf(message), node.packet_limit().bytes())) return TooLarge();
+    if (!FitsIntoPacket(ViewOf(message), node.max_packet_size())) return TooLarge();
   }
   std::vector<mqtt::MessageView> some;
   for (const v1::StoredMessage& message : request.messages()) {

@@ -5,13 +5,12 @@
 namespace tern::admin {
 
 NodeCalls::NodeCalls(std::string name, const StoreClient::Environment& environment,
-                     const admission::DiskGauge& disk, directory::FormatVersion formats)
+                     const admission::DiskGauge& disk)
     : name_(std::move(name)),
       reactors_(environment.reactors),
       store_(environment.store),
       settings_(environment.settings),
       disk_(disk),
-      formats_(formats),
       client_(environment),
       traces_(client_.loop(), [this](const Traces::Set& running) { UseTraces(running); }),
       feeds_(client_.loop(), ListFeedSources()) {}
@@ -36,11 +35,6 @@ std::optional<std::uint32_t> NodeCalls::ReactorOf(net::ConnectionHandle connecti
   return number;
 }
 
-directory::FormatVersion NodeCalls::GetCommonFormat() {
-  const replica::ClusterStore* cluster = store_.cluster();
-  return cluster == nullptr ? formats_ : cluster->member().directory().nodes().CommonVersion();
-}
-
 std::vector<Feeds::Source> NodeCalls::ListFeedSources() {
   std::vector<Feeds::Source> sources;
   sources.push_back({&client_.loop(), {&client_.tracer().taps()}});
@@ -48,7 +42,7 @@ std::vector<Feeds::Source> NodeCalls::ListFeedSources() {
     sources.push_back({&sessions->reactor(), {&sessions->tracer().taps()}});
   }
   sources.push_back({&store_.loop(), {}});
-  for (const auto& leader : store_.leaders().all()) {
+  for (const auto& leader : store_.leaders().sections()) {
     sources.back().taps.push_back(&leader->tracer().taps());
   }
   return sources;
@@ -66,7 +60,7 @@ void NodeCalls::UseTraces(const Traces::Set& running) {
         [sessions = sessions.get(), running] { sessions->tracer().Use(running); });
   }
   store_.loop().PostCall([this, running] {
-    for (const auto& section : store_.leaders().all()) section->tracer().Use(running);
+    for (const auto& section : store_.leaders().sections()) section->tracer().Use(running);
   });
 }
 

@@ -33,9 +33,9 @@ namespace tern::admin {
 
 class NodeCalls {
  public:
-  // `name`: of this node. `formats`: the newest that it may write.
+  // `name`: of this node.
   NodeCalls(std::string name, const StoreClient::Environment& environment,
-            const admission::DiskGauge& disk, directory::FormatVersion formats);
+            const admission::DiskGauge& disk);
   NodeCalls(const NodeCalls&) = delete;
   NodeCalls& operator=(const NodeCalls&) = delete;
 
@@ -67,12 +67,10 @@ class NodeCalls {
   [[nodiscard]] Traces& traces() { return traces_; }
   [[nodiscard]] Feeds& feeds() { return feeds_; }
   [[nodiscard]] const config::Mqtt& settings() const { return settings_; }
-  [[nodiscard]] const session::PacketLimit& packet_limit() const {
-    return reactors_.front()->packet_limit();
+  [[nodiscard]] std::uint32_t max_packet_size() const {
+    return reactors_.front()->settings().max_packet_size;
   }
   [[nodiscard]] bool disk_full() const { return disk_.full(); }
-  // On the store's loop: the newest format that all nodes support.
-  [[nodiscard]] directory::FormatVersion GetCommonFormat();
 
  private:
   void UseTraces(const Traces::Set& running);
@@ -83,7 +81,6 @@ class NodeCalls {
   replica::StoreWorker& store_;
   const config::Mqtt& settings_;
   const admission::DiskGauge& disk_;
-  const directory::FormatVersion formats_;
   StoreClient client_;
   Traces traces_;
   Feeds feeds_;

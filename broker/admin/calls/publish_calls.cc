@@ -90,7 +90,7 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
   if (request.has_message_expiry_s()) view.expiry_s = request.message_expiry_s();
   view.qos = static_cast<mqtt::QoS>(request.qos());
   view.retain = request.retain();
-  if (!FitsIntoPacket(view, node.packet_limit().bytes())) {
+  if (!FitsIntoPacket(view, node.max_packet_size())) {
     return {Kind::kTooLarge, "the message is larger than mqtt.max_packet_size"};
   }
   if (node.settings().ExceedsPayloadLimit(payload.size())) {

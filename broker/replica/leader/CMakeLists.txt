@@ -34,5 +34,5 @@ tern_library(tern_leader
     subscribing.cc
     worker_parts.cc
   DEPS tern_base tern_auth tern_config tern_mqtt tern_net tern_routing tern_session tern_shard
-       tern_raft tern_group tern_table
+       tern_raft tern_group tern_table tern_upgrade tern_life
   LIBS absl::flat_hash_map absl::flat_hash_set)

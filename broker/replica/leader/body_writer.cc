@@ -37,8 +37,8 @@ void BodyWriter::StepDown() {
 
 bool BodyWriter::ShouldShare(std::size_t bytes, std::size_t queues) const {
   const BodyOptions& options = worker_.body_options;
-  return IsLarge(bytes) || (worker_.features.writes_bodies && bytes >= options.shared_bytes_min &&
-                            bytes * (queues - 1) >= options.saved_bytes_min);
+  return IsLarge(bytes) ||
+         (bytes >= options.shared_bytes_min && bytes * (queues - 1) >= options.saved_bytes_min);
 }
 
 // ---- Chunks -----------------------------------------------------------------------------------
@@ -63,7 +63,7 @@ BodyId BodyWriter::Add(const SharedBytes& payload, bool resident, std::int64_t k
 }
 
 BodyId BodyWriter::AddImported(const ImportedPayload& payload) {
-  if (!payload.bytes || !worker_.features.writes_bodies) return 0;
+  if (!payload.bytes) return 0;
   if (imported_.size() >= kImportedPayloadsMax && !imported_.contains(payload.digest)) {
     imported_.clear();
   }

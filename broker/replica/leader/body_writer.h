@@ -54,7 +54,7 @@ class BodyWriter {
 
   // The payload must go through the log in chunks.
   [[nodiscard]] bool IsLarge(std::size_t bytes) const {
-    return worker_.features.writes_bodies && bytes > worker_.body_options.large_bytes;
+    return bytes > worker_.body_options.large_bytes;
   }
   // A payload for so many queues of this shard is stored as a body.
   [[nodiscard]] bool ShouldShare(std::size_t bytes, std::size_t queues) const;

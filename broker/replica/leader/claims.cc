@@ -103,8 +103,8 @@ void Claims::Begin(LedClient& client, session::ClaimRequest request) {
   client.owner = request.connection;
   worker_.owners.Set(request.connection, client);
   // In a cluster the client's node has checked the format, and its directory may be newer.
-  if (!worker_.features.writes_format8 && !worker_.lives.clustered()) request.presence.reset();
-  if (!worker_.features.knows_client_rights && !worker_.lives.clustered()) request.identity.reset();
+  if (worker_.format < life::kKnowsClientRights && !worker_.lives.clustered())
+    request.identity.reset();
   client.recorded = request.expiry_s > 0 || request.will || request.presence ||
                     client.session != nullptr || client.in_log > 0 ||
                     shard_->sessions().FindClient(client.id) != nullptr || RetainedWillOf(client);

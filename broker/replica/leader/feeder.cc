@@ -468,10 +468,9 @@ void Feeder::ProposeReplay(LedSession& session, const KeptReplay& kept,
 void Feeder::AskElsewhere(LedSession& session, const KeptReplay& kept, std::uint32_t count,
                           std::uint32_t spent) {
   if (session.feed.live == nullptr) session.feed.live = std::make_unique<LiveTopics>();
-  // A bridge replays because its remote broker has lost what it was sent. If values are stored
-  // before they are delivered, the page is no older than those.
-  const bool needs_all = worker_.features.orders_retained &&
-                         shard_->sessions().FindSession(session.id)->bridge != nullptr;
+  // A bridge replays because its remote broker has lost what it was sent. Values are stored
+  // before they are delivered, so the page is no older than those.
+  const bool needs_all = shard_->sessions().FindSession(session.id)->bridge != nullptr;
   session.feed.live->Forget(needs_all ? INT64_MAX : worker_.now_ms - kSkewMs);
   worker_.others->ScanRetained(BeginScan(session, kept, spent), kept.filter, kept.cursor, count);
 }

@@ -12,6 +12,7 @@
 #include "broker/replica/shard/shard.h"
 #include "broker/session/publication.h"
 #include "broker/session/store.h"
+#include "broker/store/upgrade/shard_upgrade.h"
 #include "cluster/raft/types.h"
 
 namespace tern::replica {
@@ -27,6 +28,10 @@ class LeaderObserver {
   // This replica has hashed a slice of its state (Applied::hash).
   virtual void OnCompared(std::uint32_t /*shard*/, raft::LogIndex /*index*/,
                           const Applied& /*applied*/) {}
+
+  // The response to StoreLeader::ReadPicks().
+  virtual void OnPicksRead(const session::Ticket& /*ticket*/,
+                           const std::vector<TakenPick>& /*picks*/) {}
 
   // Whether another node could be the leader without this one knowing (rule 8).
   [[nodiscard]] virtual bool NeedsReadIndex() const { return false; }

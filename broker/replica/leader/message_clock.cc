@@ -125,7 +125,7 @@ std::uint64_t MessageClock::ReadWallClock() const {
 
 bool MessageClock::IsEnabled() const {
   // An earlier ClockEntry proves support, even if this node's directory has not caught up yet.
-  return worker_.features.logs_clock || shard_->clock().has_value();
+  return worker_.format >= life::kLogsClock || shard_->clock().has_value();
 }
 
 bool MessageClock::HasExpiringMessages() const {

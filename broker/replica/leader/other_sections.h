@@ -32,6 +32,9 @@ class OtherSections {
   virtual void ScanRetained(std::uint32_t scan, std::string_view filter, std::string_view cursor,
                             std::uint32_t count) = 0;
 
+  // The response comes through StoreLeader::TakePicks().
+  virtual void ReadPicks(std::uint32_t /*shard*/, std::uint32_t /*asker*/) {}
+
  protected:
   ~OtherSections() = default;
 };

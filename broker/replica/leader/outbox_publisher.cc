@@ -1,4 +1,5 @@
 #include "broker/replica/leader/outbox_publisher.h"
+#include "broker/store/upgrade/shard_upgrade.h"
 
 #include <algorithm>
 #include <optional>
@@ -32,12 +33,12 @@ std::vector<ShardOutbox::Item::Pick> OutboxPublisher::PickFor(
     const session::Subscription* group, std::span<const ShardOutbox::Item::Pick> before,
     bool again) {
   if (!parts_.logs_picks) return {};
-  if (parts_.others == nullptr && !parts_.features.logs_ephemeral_picks) return {};
+  if (parts_.others == nullptr && !parts_.lives.clustered()) return {};
   std::optional<routing::Slot> only;
   if (group != nullptr) only = parts_.lists.SlotOf(*group);
   std::vector<session::Publisher::Elsewhere> chosen;
   parts_.publisher.PickElsewhere(publication, FindPickedSlots(source, before), only, again,
-                                 parts_.features.logs_ephemeral_picks, chosen);
+                                 parts_.lives.clustered(), chosen);
   std::vector<ShardOutbox::Item::Pick> picks;
   for (const session::Publisher::Elsewhere& pick : chosen) {
     using Kind = routing::Destination::Kind;
@@ -66,15 +67,16 @@ void OutboxPublisher::PublishFor(std::uint32_t waiter, const Source& source,
   if (group == nullptr) {
     const bool known = !parts_.observer->TakeItem(source);
     const session::Publisher::Reached reached{known, had, parts_.logs_picks,
-                                              parts_.features.logs_ephemeral_picks};
+                                              parts_.lives.clustered()};
     outcome = parts_.publisher.Publish(publication, ticket, &reached);
   } else if (had.empty()) {
     const session::Publisher::Reached reached{
-        false, {}, parts_.logs_picks, parts_.features.logs_ephemeral_picks};
+        false, {}, parts_.logs_picks, parts_.lives.clustered()};
     outcome =
         parts_.publisher.PublishToGroup(publication, parts_.lists.SlotOf(*group), ticket, &reached);
   }
   for (const ShardOutbox::Item::Pick& pick : picks) {
+    if (IsSuperseded(pick, picks)) continue;
     if (pick.node.raw() != 0) {
       if (PublishToEphemeralMember(pick, publication, source, ticket)) ++outcome.awaited;
       continue;
@@ -96,11 +98,9 @@ bool OutboxPublisher::PublishToEphemeralMember(const ShardOutbox::Item::Pick& pi
                                                const Source& source,
                                                const session::Ticket& ticket) const {
   const NodeNumber node(pick.section);
-  // The pick proves that all nodes support Source::oldest, even if this one's directory lags.
-  const Source item{source.id, source.number, std::max<std::uint64_t>(source.oldest, 1)};
   const bool is_sent =
       pick.section < kNodesMax && parts_.lives.Of(StoreOf(node)) == pick.node &&
-      parts_.observer->PublishToMember(node, pick.group, publication, item, ticket);
+      parts_.observer->PublishToMember(node, pick.group, publication, source, ticket);
   if (!is_sent) parts_.counters.Drop(session::DropReason::kSessionEnded);
   return is_sent;
 }

@@ -53,7 +53,7 @@ OutboxSender::Sending* OutboxSender::Find(std::uint64_t number) {
 Source OutboxSender::SourceOf(std::uint64_t number) const {
   // What is trimmed is so on the next leader, too.
   const auto& items = shard_->outbox().items();
-  return {id_, number, worker_.features.tells_oldest ? items.front().number : 0};
+  return {id_, number, items.front().number};
 }
 
 const ShardOutbox::Item& OutboxSender::ItemOf(std::uint64_t number) const {
@@ -71,7 +71,6 @@ void OutboxSender::Abandon() {
   sending_.clear();
   trimming_.clear();
   next_ = 0;
-  seal_ = {};
   fetching_ = {};
 }
 
@@ -79,12 +78,8 @@ void OutboxSender::Flush() {
   for (; last_number_ < shard_->outbox().last_number(); ++last_number_) {
     sending_.push_back({last_number_ + 1});
   }
-  seal_.Update(worker_.seal_order, shard_->sealed_attempt(), last_number_);
   while (next_ < sending_.size() && Advance(sending_[next_])) ++next_;
   Trim();
-  if (const auto attempt = seal_.TakeDueSeal(trimmed_up_to_)) {
-    proposals_.Add(SealEntry{*attempt}, OtherProposal{});
-  }
 }
 
 void OutboxSender::Trim() {
@@ -111,7 +106,7 @@ void OutboxSender::Trim() {
 
 bool OutboxSender::Advance(Sending& sending) {
   if (sending.step == Step::kNew) {
-    if (!worker_.knows_routes || !seal_.MayBegin(sending.number)) return false;
+    if (!worker_.knows_routes || worker_.is_upgrading) return false;
     if (sending.picks_in_log) return false;
     const ShardOutbox::Item& item = ItemOf(sending.number);
     if (item.body != 0 && sending.body == nullptr) {
@@ -181,7 +176,6 @@ void OutboxSender::RetainAhead() {
   std::set<std::string_view> topics;
   for (std::size_t place = next_; place < end; ++place) {
     Sending& sending = sending_[place];
-    if (!seal_.MayBegin(sending.number)) return;
     const ShardOutbox::Item& item = ItemOf(sending.number);
     if (item.away() || !topics.insert(item.message->view().topic).second) return;
     if (sending.step == Step::kNew && item.body != 0) return;  // Advance() fetches it.
@@ -191,12 +185,9 @@ void OutboxSender::RetainAhead() {
 
 // The picks of the following items share the commit that the next one waits for.
 void OutboxSender::PickAhead() {
-  if (!worker_.features.logs_ephemeral_picks) return;
   const std::size_t end = std::min(sending_.size(), next_ + kPickedAtOnce);
   for (std::size_t place = next_ + 1; place < end; ++place) {
     Sending& sending = sending_[place];
-    // A pick names a shard set, so none may outlive a change of the layout.
-    if (!seal_.MayBegin(sending.number)) return;
     const ShardOutbox::Item& item = ItemOf(sending.number);
     if (sending.step != Step::kNew || sending.picked || sending.picks_in_log) continue;
     if (item.away() || !item.group.empty() || Retains(item)) continue;

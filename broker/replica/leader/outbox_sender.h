@@ -18,7 +18,6 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/replica/leader/outbox_seal.h"
 #include "broker/replica/leader/paging.h"
 #include "broker/replica/leader/proposals.h"
 #include "broker/replica/leader/worker_parts.h"
@@ -71,8 +70,7 @@ class OutboxSender {
   // Sends what came, and has trimmed what is everywhere. At the end of a turn.
   void Flush();
   [[nodiscard]] bool is_idle() const {
-    return shard_->outbox().items().empty() && sending_.empty() && trimming_.empty() &&
-           seal_.IsIdle(worker_.seal_order);
+    return shard_->outbox().items().empty() && sending_.empty() && trimming_.empty();
   }
   // An item's retained value is applied, or all shards have its message.
   void OnArrived(std::uint64_t number, const session::RetainedVersion& version);
@@ -126,7 +124,6 @@ class OutboxSender {
   const SourceId id_;
   const Shard* shard_ = nullptr;
   std::uint64_t message_ms_ = 0;
-  OutboxSeal seal_;
   std::deque<Sending> sending_;      // by number, without gaps; what is not trimmed
   std::deque<Sending> trimming_;     // with RETAIN, until their trim is applied
   std::uint64_t last_number_ = 0;    // that is in sending_

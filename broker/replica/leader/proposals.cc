@@ -54,8 +54,7 @@ SharedBytes Proposals::TakeEncoded() {
 
 void Proposals::SealCommands() {
   if (encoded_ends_.empty()) return;
-  if (features_.batches_entries && encoded_ends_.size() > 1 &&
-      encoded_ends_.back() < 2 * kSharedBufferBytes) {
+  if (encoded_ends_.size() > 1 && encoded_ends_.back() < 2 * batch_bytes_) {
     WriteBatchTrailer(encoded_, encoded_ends_);
     AddCommand(TakeEncoded(), encoded_ends_.size());
   } else {

@@ -22,7 +22,6 @@
 #include <vector>
 
 #include "broker/mqtt/protocol.h"
-#include "broker/replica/leader/leader_features.h"
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/shard_host.h"
 #include "broker/replica/leader/waiters.h"
@@ -121,8 +120,12 @@ class Proposals {
  public:
   using Urgency = group::Urgency;
 
-  Proposals(ShardHost& host, const LeaderFeatures& features, std::uint32_t shard)
-      : host_(host), features_(features), shard_(shard) {}
+  // Small, because a queued payload may keep its command's buffer alive.
+  static constexpr std::size_t kBatchBytes = 2048;
+
+  // Entries share a Raft entry until it has `batch_bytes`.
+  Proposals(ShardHost& host, std::size_t batch_bytes, std::uint32_t shard)
+      : host_(host), batch_bytes_(batch_bytes), shard_(shard) {}
 
   // Shard time of what is added from now on.
   void SetTime(std::uint64_t now_ms) { now_ms_ = now_ms; }
@@ -159,8 +162,6 @@ class Proposals {
   // Nobody waits any more. How many Raft entries are on their way to the log, or in it, and will
   // still come back.
   std::size_t Clear();
-  // Entries that `previous` proposed before its Clear() are not known here.
-  void ContinueTagsOf(const Proposals& previous) { first_tag_ = previous.first_tag_; }
 
   // Proposed or about to be, and not applied.
   [[nodiscard]] std::size_t size() const { return waiting_.size(); }
@@ -170,8 +171,6 @@ class Proposals {
  private:
   static constexpr std::size_t kBacklogBytes = std::size_t{32} << 20U;
   static constexpr std::size_t kKeptBufferBytes = std::size_t{128} << 10U;  // by each shard
-  // Small, because a queued payload may keep its command's buffer alive.
-  static constexpr std::size_t kSharedBufferBytes = 2048;
 
   template <typename Fields>
   void Put(const Fields& fields, Proposal&& proposal) {
@@ -179,7 +178,7 @@ class Proposals {
     EncodeFields(now_ms_, fields, encoded_);
     encoded_ends_.push_back(encoded_.text().size());
     waiting_.push_back(std::move(proposal));
-    if (encoded_ends_.back() >= kSharedBufferBytes) SealCommands();
+    if (encoded_ends_.back() >= batch_bytes_) SealCommands();
   }
   // Moves the encoded commands to commands_. They share one allocation.
   void SealCommands();
@@ -188,7 +187,7 @@ class Proposals {
   void FlushAcknowledgements();
 
   ShardHost& host_;
-  const LeaderFeatures& features_;
+  const std::size_t batch_bytes_;
   const std::uint32_t shard_;
   std::uint64_t now_ms_ = 0;
   FieldWriter encoded_;                    // keeps its memory

@@ -144,7 +144,7 @@ void Publishing::DeliverToMember(session::Publication& publication, session::Slo
 
 bool Publishing::MustQueueQos0(const LedSession& session) const {
   if (session.queues_qos0) return true;
-  if (!worker_.settings.queue_qos0 || !worker_.features.writes_format8) return false;
+  if (!worker_.settings.queue_qos0) return false;
   LedClient& client = session.client;
   if (session::IsReservedClientId(client.id.view())) return false;  // A bridge has its own setting.
   return !client.open || client.shard.feeder().HasUnsent(session);

@@ -41,9 +41,6 @@ class ReadIndexQueue {
     }
   }
 
-  // So that a late confirmation for `previous`, which is cleared, confirms nothing here.
-  void ContinueNumbersOf(const ReadIndexQueue& previous) { removed_ = previous.removed_; }
-
   // Leadership is lost: the readers ask the next leader.
   void Clear() {
     removed_ += waiting_.size();

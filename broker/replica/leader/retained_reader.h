@@ -24,9 +24,7 @@ class RetainedReader {
   void Scan(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
             std::string_view cursor, std::uint32_t count);
   void ReadFloor(session::Ticket ticket, std::span<const std::string> filters);
-  [[nodiscard]] bool NeedsFloor() const {
-    return parts_.features.orders_retained && retaining_.has_written();
-  }
+  [[nodiscard]] bool NeedsFloor() const { return retaining_.has_written(); }
   // For a durable SUBSCRIBE to a single node's only set. Otherwise the router does it
   // (FloorReader).
   void MaybeAttachFloor(std::vector<session::Subscription>& subscriptions);

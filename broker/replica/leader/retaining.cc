@@ -54,7 +54,7 @@ void Retaining::Set(const mqtt::MessageView& message, const SharedBytes& shared_
       unlogged_bytes_ += message.payload.size();
     }
     Count();
-    if (ticket.number != 0 && worker_.features.orders_retained && !mqtt::IsError(reason)) {
+    if (ticket.number != 0 && !mqtt::IsError(reason)) {
       return AnswerUnlogged(message.topic, ticket);
     }
   } else if (const auto fitting = FitIntoLimits(message)) {
@@ -164,9 +164,7 @@ void Retaining::ProposeEntry(RetainEntry entry, const SharedBytes& shared_payloa
     entry.body = body_writer.Add(SharePayload(entry.message, shared_payload), true);
     entry.message.payload = {};
   }
-  // A number proves support, even if this node's directory has not caught up yet.
-  entry.versioned = worker_.features.orders_retained ||
-                    ShardOfTopic(entry.message.topic).shard().retained_sequence().last() != 0;
+  entry.versioned = true;
   const OrderKey key = MakeOrderKey(OrderBy::kRetainedTopic, entry.message.topic);
   body_writer.Propose(entry, entry.body, {&key, 1}, std::move(proposal), urgency);
 }
@@ -181,9 +179,8 @@ void Retaining::LogShown(std::string_view topic) {
   proposal.topic = topic;
   proposal.shown = true;
   proposal.order = worker_.retained.Proposed(message);
-  ProposeEntry(
-      {message, {}}, value ? value->shared_payload() : SharedBytes(), std::move(proposal),
-      worker_.seal_order.attempt != 0 ? Proposals::Urgency::kNow : Proposals::Urgency::kLazy);
+  ProposeEntry({message, {}}, value ? value->shared_payload() : SharedBytes(), std::move(proposal),
+               Proposals::Urgency::kLazy);
 }
 
 void Retaining::OnApplied(const RetainProposal& proposal, const Applied& applied,
@@ -213,9 +210,7 @@ void Retaining::Flush() {
   }
   const bool is_full =
       worker_.retained.unlogged() >= kUnloggedMax || unlogged_bytes_ >= kUnloggedBytesMax;
-  // This leader is about to step down if the layout changes.
-  const bool is_sealing = worker_.seal_order.attempt != 0;
-  const bool due = worker_.now_ms >= NextDeadline() || ((is_full || is_sealing) && !has_deferred_);
+  const bool due = worker_.now_ms >= NextDeadline() || (is_full && !has_deferred_);
   if (!due && !log_all_) return;
   unlogged_bytes_ = 0;
   unlogged_since_ms_ = worker_.now_ms;

@@ -40,7 +40,7 @@ ShardLeader::ShardLeader(WorkerParts& worker, WorkerTarget& target, OutboxTarget
     : worker_(worker),
       target_(target),
       number_(shard),
-      proposals_(worker.host, worker.features, shard),
+      proposals_(worker.host, worker.batch_bytes, shard),
       body_writer_(worker, proposals_),
       paging_(worker, shard, [this](const PageWanted& page) { OnFetched(page); }),
       feeder_(worker, proposals_, body_writer_, paging_, shard),
@@ -60,13 +60,6 @@ void ShardLeader::Read(Shard& shard) {
   outbox_.Read(shard);
   comparing_.Read(shard);
   message_clock_.SetShard(shard);
-}
-
-void ShardLeader::Succeed(const ShardLeader& previous) {
-  elected_ = previous.elected_;
-  returning_ = previous.returning_;
-  retained_clock_ = previous.retained_clock_;  // The term goes on, so its steps must not repeat.
-  proposals_.ContinueTagsOf(previous.proposals_);
 }
 
 void ShardLeader::LeadershipGained(raft::Term term) {
@@ -122,9 +115,7 @@ void ShardLeader::TakeOffice() {
 
 void ShardLeader::MaybeProposeLimits() {
   const SessionLimits configured = GetSessionLimits(worker_.settings);
-  const std::optional<SessionLimits>& logged = shard_->logged_limits();
-  // An earlier LimitsEntry proves support, even if this node's directory has not caught up yet.
-  if (logged ? *logged == configured : !worker_.features.replicates_limits) return;
+  if (shard_->logged_limits() == configured) return;
   proposals_.SetTime(ShardTime());
   proposals_.Add(LimitsEntry{configured}, OtherProposal{});
 }

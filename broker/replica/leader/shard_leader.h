@@ -64,8 +64,6 @@ class ShardLeader {
   // The machine that this shard is; before anything else, and again while this node does not lead,
   // when another state has taken its place.
   void Read(Shard& shard);
-  // Takes the place of `previous`, which has stepped down, towards the shard's Raft group.
-  void Succeed(const ShardLeader& previous);
   void LeadershipGained(raft::Term term);
   void LeadershipLost();
   // The offices of all shards begin and end together (StoreLeader). While it is elected: Restore()
@@ -75,8 +73,6 @@ class ShardLeader {
   void TakeOffice();
   void LeaveOffice();
   [[nodiscard]] bool Abandon(Slice& slice) { return claims_.Abandon(slice); }
-  // Proposes this node's configured limits, unless the shard has them or a node cannot read them.
-  void MaybeProposeLimits();
   // The connections of an incarnation of a node are over.
   void Lose(Incarnation incarnation);
   void OnApplied(group::Tag tag, const Applied& applied, bool ends_batch);
@@ -136,6 +132,7 @@ class ShardLeader {
  private:
   [[nodiscard]] std::uint64_t ShardTime() const;
   [[nodiscard]] std::uint64_t NextDeadlineMs() const;
+  void MaybeProposeLimits();
   void PassTime();
   void TellQueued(const EnqueueProposal& proposal, const Applied& applied);
 

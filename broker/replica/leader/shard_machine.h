@@ -34,12 +34,6 @@ class ShardMachine final : public group::Machine {
   void LeadershipGained(raft::Term term) override;
   void LeadershipLost() override { leader_->LeadershipLost(); }
 
-  // The previous leader has stepped down, and hears nothing from now on.
-  void SetLeader(ShardLeader& leader) {
-    leader_ = &leader;
-    leader_->Read(*shard_);
-  }
-
   [[nodiscard]] const Shard& shard() const { return *shard_; }
 
  private:
@@ -47,7 +41,7 @@ class ShardMachine final : public group::Machine {
 
   const ShardLimits limits_;
   std::unique_ptr<Shard> shard_;
-  ShardLeader* leader_;
+  ShardLeader* const leader_;
   Applied applied_;
 };
 

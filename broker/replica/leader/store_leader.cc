@@ -49,21 +49,10 @@ ShardLeaders StoreLeader::MakeShards() {
   return shards;
 }
 
-std::unique_ptr<ShardMachine> StoreLeader::MakeMachine(std::uint32_t shard) {
-  // A single node's log must apply alike with any number of sets.
-  const std::uint32_t sets = parts_.lives.clustered() ? parts_.sections : 1;
-  return std::make_unique<ShardMachine>(LimitsOf(parts_.settings, sets),
+std::unique_ptr<ShardMachine> StoreLeader::MakeMachine(std::uint32_t shard,
+                                                       std::uint32_t founding_sets) {
+  return std::make_unique<ShardMachine>(LimitsOf(parts_.settings, founding_sets),
                                         *shards_[shard / parts_.sections]);
-}
-
-void StoreLeader::AdoptShard(ShardMachine& machine, const StoreLeader& previous) {
-  TERN_CHECK(shards_.size() == 1 && !may_lead_ && previous.is_out(), "nobody leads the shard here");
-  parts_.office = previous.parts_.office + 1;  // Answers to the old tickets may still come.
-  parts_.now_ms = previous.parts_.now_ms;
-  parts_.last_body_id = previous.parts_.last_body_id;
-  reader_.queue().ContinueNumbersOf(previous.reader_.queue());
-  shards_.front()->Succeed(previous.shard_leader(parts_.section));
-  machine.SetLeader(*shards_.front());
 }
 
 void StoreLeader::ShareHistory(std::span<const std::unique_ptr<StoreLeader>> leaders) {
@@ -83,26 +72,53 @@ void StoreLeader::ShareHistory(std::span<const std::unique_ptr<StoreLeader>> lea
   }
 }
 
-void StoreLeader::Retire() {
-  parts_.chunk_pacer.Update(0, 0, parts_.now_ms);
-  parts_.store_counters.queue_memory.Set(0);
-  parts_.store_counters.bodies.Set(0);
-  parts_.store_counters.body_pending_bytes.Set(0);
-}
-
 // ---- Office -----------------------------------------------------------------------------------
 
 void StoreLeader::BecomeCluster() {
   parts_.lives.BecomeCluster();
-  parts_.features = LeaderFeatures::None();
+  parts_.format = directory::kOldestWrittenFormat;
   may_lead_ = false;
 }
 
-void StoreLeader::SetFeatures(const LeaderFeatures& features) {
-  const LeaderFeatures before = std::exchange(parts_.features, features);
-  if (before.knows_client_rights != features.knows_client_rights) RefreshAccess();
-  if (before.replicates_limits == features.replicates_limits || !leads()) return;
-  for (const auto& shard : shards_) shard->MaybeProposeLimits();
+void StoreLeader::SetFormat(directory::FormatVersion format) {
+  if (std::exchange(parts_.format, format) != format) RefreshAccess();
+}
+
+void StoreLeader::BeginUpgrade() {
+  ShardLeader& shard = *shards_.front();
+  const std::uint32_t sealed = shard.shard().sealed_attempt();
+  parts_.is_upgrading = sealed < required_seal_;
+  if (!parts_.is_upgrading) return;
+  if (sealed == 0 && required_seal_ > ShardUpgrade::kProvisionalSeal) {
+    shard.proposals().Add(SealEntry{ShardUpgrade::kProvisionalSeal}, OtherProposal{});
+  }
+  upgrade_.emplace(shard.shard(), parts_.section, parts_.shards);
+  for (const std::uint32_t other : upgrade_->awaited())
+    parts_.others->ReadPicks(other, parts_.section);
+  MaybeFinishUpgrade();
+}
+
+void StoreLeader::ReadPicks(const session::Ticket& ticket, std::uint32_t asker) {
+  if (leads())
+    parts_.observer->OnPicksRead(ticket, ListTakenPicks(shards_.front()->shard(), asker));
+}
+
+void StoreLeader::TakePicks(std::uint32_t shard, std::span<const TakenPick> picks) {
+  if (!upgrade_) return;
+  upgrade_->TakeResponse(shard, picks);
+  MarkActive();
+  MaybeFinishUpgrade();
+}
+
+void StoreLeader::MaybeFinishUpgrade() {
+  if (!upgrade_->awaited().empty()) return;
+  ShardLeader& shard = *shards_.front();
+  for (const PickEntry& entry : upgrade_->ListMissingPicks(shard.shard().outbox())) {
+    shard.proposals().Add(entry, OtherProposal{});
+  }
+  upgrade_.reset();
+  shard.proposals().Add(SealEntry{required_seal_},
+                        BarrierProposal{[this] { parts_.is_upgrading = false; }});
 }
 
 void StoreLeader::ShareRetainedBudget(RetainedBudget& budget) {
@@ -151,6 +167,7 @@ void StoreLeader::ChangeOffice() {
   // What the last office knew is forgotten if this node has been declared down since (G3).
   parts_.knows_routes = !parts_.lives.clustered();
   for (const auto& shard : shards_) shard->TakeOffice();
+  BeginUpgrade();
   parts_.observer->OnLeadership(true);
 }
 
@@ -161,6 +178,7 @@ void StoreLeader::LeaveOffice() {
   parts_.waiters = Waiters();
   parts_.bodies = LeaderBodies();
   ++parts_.office;
+  upgrade_.reset();
   parts_.earlier_picks.Forget();
   parts_.retained.SetLed(false);
   parts_.retained.Forget();
@@ -214,7 +232,7 @@ void StoreLeader::Flush() {
   retaining_.Flush();
   // First all outboxes: what they send becomes entries of any shard.
   FlushOutboxes();
-  if (parts_.features.compares) CompareNextSlice();
+  if (compares_) CompareNextSlice();
   bodies_.ProposeChunks();
   // Feeding may begin the replay of a large retained value.
   do {

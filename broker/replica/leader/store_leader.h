@@ -44,6 +44,7 @@
 #include "broker/replica/leader/worker_parts.h"
 #include "broker/session/publisher.h"
 #include "broker/session/store.h"
+#include "broker/store/upgrade/shard_upgrade.h"
 
 namespace tern::replica {
 
@@ -72,17 +73,13 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
   // The node's budget, which applies if other sets hold retained messages too. Not while it leads.
   void ShareRetainedBudget(RetainedBudget& budget);
   // For the group of this shard, which is of this section; once for each.
-  [[nodiscard]] std::unique_ptr<ShardMachine> MakeMachine(std::uint32_t shard);
-  // The leader of a per-shard set takes its shard from the founding set's, which is_out().
-  void AdoptShard(ShardMachine& machine, const StoreLeader& previous);
+  [[nodiscard]] std::unique_ptr<ShardMachine> MakeMachine(std::uint32_t shard,
+                                                          std::uint32_t founding_sets = 1);
   // For the leaders of a single node, when all have begun to lead. The shards may have been grouped
   // differently before, and may be again.
   static void ShareHistory(std::span<const std::unique_ptr<StoreLeader>> leaders);
-  // It has given all its shards away.
-  void Retire();
   // It does not lead, and has nothing left of its last leadership.
   [[nodiscard]] bool is_out() const { return stage_ == Stage::kOut; }
-  void SetSealOrder(const SealOrder& order) { parts_.seal_order = order; }
   // In office: whoever is served now gets true answers.
   [[nodiscard]] bool leads() const { return stage_ == Stage::kInOffice; }
   // Flush() has left something for the next turn, which should come at once.
@@ -97,8 +94,13 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
   void BecomeCluster();
   // Before the first turn.
   void Observe(LeaderObserver& observer) { parts_.observer = &observer; }
-  // A cluster's leader begins with none.
-  void SetFeatures(const LeaderFeatures& features);
+  // The one that all nodes support.
+  void SetFormat(directory::FormatVersion format);
+  void SetComparesReplicas(bool compares) { compares_ = compares; }
+  // Before it leads; see ShardUpgrade.
+  void SetRequiredSeal(std::uint32_t seal) { required_seal_ = seal; }
+  void ReadPicks(const session::Ticket& ticket, std::uint32_t asker);
+  void TakePicks(std::uint32_t shard, std::span<const TakenPick> picks);
   // Before the Flush() of any set, because a read may be the answer to another set's leader.
   void ServeConfirmedReads() { reader_.queue().RunConfirmed(); }
   // Whether the index has what the clients of all nodes want; in a cluster of several false when
@@ -208,8 +210,7 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
                     std::string_view cursor, std::uint32_t count) override {
     reader_.Scan(connection, scan, filter, cursor, count);
   }
-  // Reactors call these only on a single node, whose format is set before they start.
-  [[nodiscard]] bool OrdersRetained() const override { return parts_.features.orders_retained; }
+  [[nodiscard]] bool OrdersRetained() const override { return true; }
   [[nodiscard]] bool NeedsRetainedFloor() const override { return reader_.NeedsFloor(); }
   void AnnounceRetainedWrite() override { retaining_.MarkWritten(); }
   void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override {
@@ -256,6 +257,8 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
   // The next slice of kRestoring or kAbandoning, and what follows when that is over.
   void ChangeOffice();
   void CompareNextSlice();
+  void BeginUpgrade();
+  void MaybeFinishUpgrade();
 
   WorkerParts parts_;
   OutboxPublisher outbox_;
@@ -265,6 +268,9 @@ class StoreLeader final : public session::Store, public session::Subscribers, pr
   RetainedReader reader_;
   SessionGate sessions_;
   BodyScheduler bodies_;
+  std::optional<ShardUpgrade> upgrade_;  // until its entries are proposed
+  std::uint32_t required_seal_ = 0;
+  bool compares_ = false;
   bool may_lead_ = true;
   std::size_t slice_items_;
   Stage stage_ = Stage::kOut;

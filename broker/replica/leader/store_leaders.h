@@ -22,35 +22,10 @@ class StoreLeaders {
  public:
   using Sections = std::vector<std::unique_ptr<StoreLeader>>;
 
-  // The leaders of the founding sets; in a cluster, one for each shard follows them.
-  StoreLeaders(Sections all, std::size_t founding_sets, std::uint32_t shards)
-      : all_(std::move(all)),
-        sections_(all_.data(), founding_sets),
-        shards_(shards),
-        machines_(shards) {}
+  StoreLeaders(Sections sections, std::uint32_t shards)
+      : sections_(std::move(sections)), shards_(shards) {}
 
-  // Those of the current layout, by set.
-  [[nodiscard]] std::span<const std::unique_ptr<StoreLeader>> sections() const { return sections_; }
-  // Of both layouts; any thread.
-  [[nodiscard]] const Sections& all() const { return all_; }
-  [[nodiscard]] bool is_per_shard() const { return sections_.data() != all_.data(); }
-
-  // Once for each shard. The machine outlives the last turn.
-  [[nodiscard]] std::unique_ptr<ShardMachine> MakeMachine(std::uint32_t shard) {
-    std::unique_ptr<ShardMachine> machine = OfShard(shard).MakeMachine(shard);
-    machines_[shard] = machine.get();
-    return machine;
-  }
-  // Gives every shard to its own leader, if those of the founding sets have all stepped down.
-  void MaybeSwitchToPerShard() {
-    if (!std::ranges::all_of(sections_, &StoreLeader::is_out)) return;
-    const auto per_shard = std::span(all_).subspan(sections_.size());
-    for (std::uint32_t shard = 0; shard < shards_; ++shard) {
-      per_shard[shard]->AdoptShard(*machines_[shard], OfShard(shard));
-    }
-    for (const auto& founding : sections_) founding->Retire();
-    sections_ = per_shard;
-  }
+  [[nodiscard]] const Sections& sections() const { return sections_; }
 
   // Each set may keep an equal part of `bytes_max`, and whatever the others leave unused.
   void ShareQueueMemory(std::uint64_t bytes_max) {
@@ -98,16 +73,14 @@ class StoreLeaders {
   // The sum of a number of all sections; any thread.
   template <typename Member>
   [[nodiscard]] auto Sum(Member StoreCounters::*member) const {
-    decltype((all_.front()->store_counters().*member).Value()) sum = 0;
-    for (const auto& section : all_) sum += (section->store_counters().*member).Value();
+    decltype((sections_.front()->store_counters().*member).Value()) sum = 0;
+    for (const auto& section : sections_) sum += (section->store_counters().*member).Value();
     return sum;
   }
 
  private:
-  const Sections all_;
-  std::span<const std::unique_ptr<StoreLeader>> sections_;
+  const Sections sections_;
   const std::uint32_t shards_;
-  std::vector<ShardMachine*> machines_;  // by shard
 };
 
 }  // namespace tern::replica

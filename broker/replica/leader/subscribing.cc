@@ -22,7 +22,6 @@ void Subscribing::Subscribe(LedSession& session, std::vector<session::Subscripti
     }
     // An existing subscription is owed every live message (G3), so it gets no new floor.
     const bool takes_floor = replay && subscription.wants_replay() &&
-                             (worker_.features.orders_retained || subscription.floor != nullptr) &&
                              session.subscriptions.Find(subscription.text) == nullptr;
     if (!Place(session, subscription)) {
       proposal.codes.push_back(Reason::kQuotaExceeded);

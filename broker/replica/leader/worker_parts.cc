@@ -42,7 +42,7 @@ std::string EncodeReadRules(const auth::Gate& gate, const SessionRecord& record,
 }  // namespace
 
 std::string WorkerParts::MakeScope(const LedSession& session, std::string_view filter) const {
-  if (gate == nullptr || (lives.clustered() && !features.knows_client_rights)) return {};
+  if (gate == nullptr || (lives.clustered() && format < life::kKnowsClientRights)) return {};
   const SessionRecord* record = session.client.shard.shard().sessions().FindSession(session.id);
   if (record == nullptr || record->bridge != nullptr) return {};
   std::string scope = EncodeReadRules(*gate, *record, filter);

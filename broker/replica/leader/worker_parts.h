@@ -14,14 +14,13 @@
 #include "broker/replica/leader/commit_pacer.h"
 #include "broker/replica/leader/earlier_picks.h"
 #include "broker/replica/leader/leader_bodies.h"
-#include "broker/replica/leader/leader_features.h"
 #include "broker/replica/leader/leader_observer.h"
 #include "broker/replica/leader/led_session.h"
 #include "broker/replica/leader/lost_nodes.h"
 #include "broker/replica/leader/node_lives.h"
 #include "broker/replica/leader/other_sections.h"
-#include "broker/replica/leader/outbox_seal.h"
 #include "broker/replica/leader/owner_table.h"
+#include "broker/replica/leader/proposals.h"
 #include "broker/replica/leader/retained_view.h"
 #include "broker/replica/leader/shard_host.h"
 #include "broker/replica/leader/shard_layout.h"
@@ -36,6 +35,7 @@
 #include "broker/session/publisher.h"
 #include "broker/session/store.h"
 #include "broker/session/trace.h"
+#include "cluster/life/admission.h"
 
 namespace tern::replica {
 
@@ -65,6 +65,7 @@ struct LeaderEnvironment {
   std::uint32_t retained_stride = 1;    // see ShardLayout
   CommitPacer* pacer = nullptr;         // null: no publish waits for others
   WallOffset wall_offset_ms = nullptr;  // null: there is no wall clock
+  std::size_t batch_bytes = Proposals::kBatchBytes;
 };
 
 struct WorkerParts {
@@ -81,6 +82,7 @@ struct WorkerParts {
         retained_stride(environment.retained_stride),
         pacer(environment.pacer),
         wall_offset_ms(environment.wall_offset_ms),
+        batch_bytes(environment.batch_bytes),
         lives(environment.incarnation),
         queue_memory(environment.queue_memory),
         lists(environment.index, self, std::bind_front(&WorkerParts::MakeScope, this)),
@@ -99,6 +101,7 @@ struct WorkerParts {
   const std::uint32_t retained_stride;
   CommitPacer* const pacer;
   const WallOffset wall_offset_ms;
+  const std::size_t batch_bytes;
   OtherSections* others = nullptr;  // null: there are none
   NodeLives lives;
   LostNodes lost_nodes;
@@ -115,8 +118,8 @@ struct WorkerParts {
   std::uint32_t office = 1;  // counted: tickets of earlier ones are nobody's
   EarlierPicks earlier_picks;
   bool logs_picks = true;  // false: `earlier_picks` has those of all sets
-  SealOrder seal_order;
-  LeaderFeatures features;
+  directory::FormatVersion format = life::kUnderstood;  // that all nodes support
+  bool is_upgrading = false;                            // see ShardUpgrade
   LeaderObserver standalone;
   LeaderObserver* observer = &standalone;
   // What the clients of all nodes want is in the index.

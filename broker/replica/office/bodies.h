@@ -73,9 +73,7 @@ class BodyTable;
 // One per node.
 struct BodyEnvironment {
   BodyLimits limits;
-  bool enabled = false;  // every node supports life::kSendsChunks
   BodyCounters counters;
-  bool sends_tags = false;  // every node supports life::kTagsBodies
   BodyPool pool = {};
   // By peer, while an events stream goes there.
   std::map<std::string, std::weak_ptr<BodyTable>> peer_tables = {};

@@ -115,7 +115,7 @@ std::size_t BodySender::WriteChunk(Body& body) {
   const std::size_t size = std::min(limits_.chunk_bytes, body.payload.size() - transfer.sent);
   if (transfer.sent > 0) {
     WriteHeader(BodyKind::kChunk, body.id);
-  } else if (environment_.sends_tags && IsLarge(body.payload)) {
+  } else if (IsLarge(body.payload)) {
     transfer.tagged = environment_.pool.Register(body.payload, limits_);
     WriteHeader(BodyKind::kBeginTagged, body.id);
     stream_.out().Put(transfer.tagged->tag());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/replica/leader/placement.h"
+#include "broker/store/upgrade/directory_upgrade.h"
 #include "cluster/directory/placement.h"
 #include "cluster/life/duties.h"
 #include "storage/base/log.h"
@@ -66,7 +67,8 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
                 environment.keepers,
                 environment.formats,
                 environment.desk,
-                environment.placement},
+                environment.placement,
+                GetDirectoryUpgradeStep},
                {environment.channel, environment.licence, environment.on_lease, parts.loop,
                 parts.control_loop}),
       member_(
@@ -77,8 +79,7 @@ ClusterStore::ClusterStore(const ClusterEnvironment& environment, const Parts& p
           },
           *this),
       balancer_(MakeBalancer()),
-      router_({self_, parts.index, parts.counters, parts.clients}),
-      migration_(MakeMigration()) {
+      router_({self_, parts.index, parts.counters, parts.clients}) {
   bodies_.limits = environment.body_limits;
   bodies_.pool.SetFirstTag(environment.boot.nonce ^ std::hash<std::string>()(environment.name));
   MakeSections();
@@ -130,7 +131,6 @@ void ClusterStore::Attach(StoreLeaders& leaders, ShardHosting& hosting) {
   host_ = &host;
   leaders_ = &leaders;
   balancer_.Attach(host);
-  migration_.Attach(leaders);
   member_.Attach(host);
   transfers_ = std::make_unique<snapshot::Transfers>(
       environment_.channel, *transport_, host,
@@ -140,22 +140,31 @@ void ClusterStore::Attach(StoreLeaders& leaders, ShardHosting& hosting) {
     router_.CompleteForwarded(ticket);
   };
   const auto led = [this](std::uint32_t section, const std::string& node, std::uint64_t term) {
-    if (!balancer_.FollowsDirectory(section)) sections_[section]->Follow(node, term);
+    if (!balancer_.follows_directory()) sections_[section]->Follow(node, term);
   };
   neighbours_ = std::make_unique<Neighbours>(Neighbours::Environment{
       self_, port_, parts_.index, parts_.publisher, parts_.frames, parts_.counters, bodies_,
       published, led, sections(), parts_.slice_items});
-  migration_.splitter().SetRoutes(neighbours_->routes());
-  router_.Attach(*neighbours_, migration_.splitter(), sections_, layout());
-  executor_.Attach(ListSets(std::span(all_sections_).last(environment_.record.shards)), &host,
-                   transport_.get());
-  AttachSections(0);
+  gate_.SetRoutes(neighbours_->routes());
+  router_.Attach(*neighbours_, sections_, layout());
+  executor_.Attach(ListSets(sections_), &host, transport_.get());
+  AttachSections();
+}
+
+void ClusterStore::TakeSeats() {
+  member_.TakeSeats();
+  UpdatePeers();
+}
+
+void ClusterStore::UpdatePeers() {
+  std::vector<peer::Peer> peers = roster_.ListPeers();
+  RestrictPeers(member_.directory(), environment_.record, member_.self(), peers);
+  environment_.channel.SetPeers(std::move(peers));
 }
 
 std::int64_t ClusterStore::unanswered() const {
-  std::int64_t sum = migration_.gate().held().Value();
-  for (const auto& section : all_sections_)
-    sum += std::as_const(*section).proxy().unanswered().Value();
+  std::int64_t sum = gate_.held().Value();
+  for (const auto& section : sections_) sum += std::as_const(*section).proxy().unanswered().Value();
   return sum;
 }
 
@@ -183,14 +192,14 @@ void ClusterStore::Receive() {
   member_.Turn(now_ms);
   transfers_->Turn(now_ms);
   port_.SetDirectoryIndex(member_.view().applied.raw());
-  migration_.Turn(now_ms);
+  gate_.Release(parts_.slice_items, now_ms);
   balancer_.RankNodes();
   if (now_ms >= aligned_ms_ + kAlignMs) {
     aligned_ms_ = now_ms;
     Align();
     scheduler_->RequestSweep();
   }
-  if (!migration_.is_complete() || migration_.busy()) scheduler_->RequestSweep();
+  if (gate_.busy()) scheduler_->RequestSweep();
 }
 
 void ClusterStore::RunSets() {
@@ -198,9 +207,9 @@ void ClusterStore::RunSets() {
   const bool lives = member_.incarnation() != directory::Incarnation(0);
   for (const std::uint32_t number : scheduler_->scheduled()) {
     const bool home = balancer_.DecideToLead(number);
-    sections_[number]->store().SetMayLead(lives && home && migration_.AreLeadersCurrent());
+    sections_[number]->store().SetMayLead(lives && home);
   }
-  if (balancer_.FollowsDirectory(0)) SeekOffice();
+  if (balancer_.follows_directory()) SeekOffice();
   if (scheduler_->is_sweep()) leads_.Set(std::ranges::count_if(sections_, &Section::leads));
   const bool has_lease = environment_.licence.NowMs() < environment_.licence.until_ms();
   for (const std::uint32_t number : scheduler_->scheduled()) sections_[number]->Run(has_lease);
@@ -230,7 +239,7 @@ void ClusterStore::ReportRetainedUsage(std::uint64_t now_ms) {
 }
 
 bool ClusterStore::busy() const {
-  return neighbours_->busy() || migration_.busy() ||
+  return neighbours_->busy() || gate_.busy() ||
          std::ranges::any_of(scheduler_->scheduled(),
                              [this](std::uint32_t set) { return sections_[set]->busy(); });
 }
@@ -241,7 +250,6 @@ void ClusterStore::Send() {
 }
 
 void ClusterStore::Align() {
-  ApplyFormats();
   // Whoever has a wrong state decides nothing by it.
   if (member_.leads() && transfers_->compared().mending.Value() != 0) {
     member_.TransferLeadership();
@@ -252,7 +260,7 @@ void ClusterStore::Align() {
     environment_.on_left();
   }
   balancer_.Balance(aligned_ms_);
-  if (migration_.is_per_shard()) executor_.AssignShards();
+  executor_.AssignShards();
 }
 
 // ---- Nodes ------------------------------------------------------------------------------------
@@ -305,7 +313,7 @@ void ClusterStore::OnEnded(directory::NodeId id, directory::Incarnation incarnat
   environment_.on_end();
   for (const auto& section : sections_) section->EndLife();
   router_.DropRequests();
-  migration_.DropRequests();
+  gate_.Clear();
   neighbours_->Begin(0);
 }
 
@@ -314,7 +322,7 @@ void ClusterStore::OnNodes() {
   if (!directory.founded()) return;
   aligned_ms_ = 0;  // Who is to lead what may have changed.
   balancer_.UpdatePlacement();
-  migration_.UpdateLayout();
+  ApplyFormats();
   const auto& nodes = directory.nodes().all();
   for (const auto& [id, node] : nodes) {
     if (node.Gone()) continue;
@@ -324,7 +332,7 @@ void ClusterStore::OnNodes() {
       if (replica != raft::kNoReplica) SetReplica(group, replica, node.name);
     }
   }
-  environment_.channel.SetPeers(roster_.ListPeers());
+  UpdatePeers();
   const directory::Node* const self = directory.nodes().Find(member_.self());
   if (self == nullptr) return;
   if (std::exchange(duty_, self->duty) == self->duty) return;
@@ -342,13 +350,13 @@ void ClusterStore::HearOf(const life::Record& record) {
   for (const life::Founder& node : added) {
     SetReplica(directory::kGroup, raft::ReplicaId(node.id.raw()), node.name);
   }
-  if (!added.empty()) environment_.channel.SetPeers(roster_.ListPeers());
+  if (!added.empty()) UpdatePeers();
 }
 
 std::string ClusterStore::Ask(std::string_view name, directory::Node::Duty duty) {
   const directory::Node* const node = member_.directory().nodes().FindName(name);
   const directory::NodeId id = node == nullptr ? directory::NodeId(0) : node->id;
-  std::string why_not = life::WhyNot(member_.directory(), id, duty, environment_.record.sections);
+  std::string why_not = life::WhyNot(member_.directory(), id, duty);
   if (why_not.empty()) member_.SendToLeader(life::Order{id, duty});
   return why_not;
 }

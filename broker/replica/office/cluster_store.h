@@ -3,8 +3,7 @@
 //
 // One node serves all others at a time in each section (life::LeaderBalancer chooses it). It serves
 // publishes at once, and claims when every node that is up has told it its connections (DESIGN,
-// rule 9). The sections of the bootstrap may be replaced once, by one for each shard
-// (LayoutMigration).
+// rule 9).
 //
 // Home: the worker.
 #pragma once
@@ -26,9 +25,9 @@
 #include "broker/net/loop.h"
 #include "broker/replica/leader/store_leaders.h"
 #include "broker/replica/office/control_loop.h"
-#include "broker/replica/office/layout_migration.h"
 #include "broker/replica/office/neighbours.h"
 #include "broker/replica/office/node_store.h"
+#include "broker/replica/office/request_gate.h"
 #include "broker/replica/office/request_router.h"
 #include "broker/replica/office/retained_usage_exchange.h"
 #include "broker/replica/office/section.h"
@@ -78,8 +77,6 @@ struct ClusterEnvironment {
   std::function<void(const std::string& address, std::function<void()> ended)> find_end;
   BodyLimits body_limits = {};
   life::PlacementOptions placement = {};
-  // Whether this node agrees to change to one leader per shard. Null: it does not.
-  std::function<bool()> wants_per_shard = {};
 };
 
 class ClusterStore final : public NodeStore, private life::Member::Listener {
@@ -104,7 +101,8 @@ class ClusterStore final : public NodeStore, private life::Member::Listener {
   [[nodiscard]] ControlLoop& control() { return control_; }
   [[nodiscard]] const ControlLoop& control() const { return control_; }
   // All groups are there, and have had no turn.
-  void TakeSeats() { member_.TakeSeats(); }
+  void TakeSeats();
+  [[nodiscard]] std::uint32_t founding_sets() const { return environment_.record.sections; }
   [[nodiscard]] std::uint32_t sections() const {
     return static_cast<std::uint32_t>(sections_.size());
   }
@@ -112,9 +110,9 @@ class ClusterStore final : public NodeStore, private life::Member::Listener {
     return {environment_.record.shards, sections(), environment_.record.retained_stride()};
   }
   [[nodiscard]] session::StoreEvents& answers(std::size_t position) override {
-    return all_sections_[position]->answers();
+    return sections_[position]->answers();
   }
-  [[nodiscard]] RequestSink& gate() override { return migration_.gate(); }
+  [[nodiscard]] RequestSink& gate() override { return gate_; }
   [[nodiscard]] RequestSink& router() override { return router_; }
   // Before the first turn. All outlive the last turn.
   void Attach(StoreLeaders& leaders, ShardHosting& hosting);
@@ -122,7 +120,7 @@ class ClusterStore final : public NodeStore, private life::Member::Listener {
   void AddNodesTo(session::Outbox& outbox);
 
   [[nodiscard]] ShardExecutor& executor() override { return executor_; }
-  [[nodiscard]] bool MayFork() const override { return HasFinalLayout() && !migration_.busy(); }
+  [[nodiscard]] bool MayFork() const override { return !gate_.busy(); }
   void Receive() override;
   void RunSets() override;
   void Flush() override;
@@ -144,8 +142,6 @@ class ClusterStore final : public NodeStore, private life::Member::Listener {
   // For metrics, any thread: how many sections are led here, and requests of this node's clients
   // that wait for an answer.
   [[nodiscard]] const Gauge& leads() const { return leads_; }
-  [[nodiscard]] const Gauge& shard_sets() const { return shard_sets_; }
-  [[nodiscard]] bool HasFinalLayout() const override { return migration_.is_complete(); }
   [[nodiscard]] std::int64_t unanswered() const;
   [[nodiscard]] const Neighbours& neighbours() const { return *neighbours_; }
   [[nodiscard]] const BodyCounters& body_counters() const { return bodies_.counters; }
@@ -183,12 +179,10 @@ class ClusterStore final : public NodeStore, private life::Member::Listener {
   void ReportRetainedUsage(std::uint64_t now_ms);
 
   [[nodiscard]] life::LeaderBalancer MakeBalancer();
-  [[nodiscard]] LayoutMigration MakeMigration();
   void SetReplica(raft::GroupId group, raft::ReplicaId replica, const std::string& node);
   void MakeSections();
-  // Connects the current sections with their leaders, from `first` on in StoreLeaders::all().
-  void AttachSections(std::size_t first);
-  void SwitchSections();
+  void AttachSections();
+  void UpdatePeers();
   void ApplyFormats();
   void OnOffice(std::uint32_t section, bool begun);
   void SeekOffice();
@@ -214,15 +208,13 @@ class ClusterStore final : public NodeStore, private life::Member::Listener {
   ShardExecutor executor_{parts_.workers, environment_.record.shards};
   std::deque<ShardObserver> observers_;
   RetainedUsageExchange retained_usage_;
-  std::vector<std::unique_ptr<Section>> all_sections_;  // as StoreLeaders::all(); never changes
-  std::span<const std::unique_ptr<Section>> sections_;  // those of the current layout
-  LayoutMigration migration_;
+  std::vector<std::unique_ptr<Section>> sections_;
+  RequestGate gate_{router_, parts_.index, parts_.counters};
   std::vector<std::unique_ptr<Messages>> messages_;  // by number, whether there is a node or not
   std::map<NodeNumber, Node> nodes_;                 // that live, this one too
   directory::Node::Duty duty_ = directory::Node::Duty::kFull;  // as told
   std::uint64_t aligned_ms_ = 0;
   Gauge leads_;
-  Gauge shard_sets_;
 };
 
 }  // namespace tern::replica

@@ -1,9 +1,10 @@
-// The shard sets of a node: how they are wired, replaced by one per shard, and come to be led here.
+// The shard sets of a node: how they are wired and come to be led here.
 #include <algorithm>
 #include <functional>
 #include <utility>
 
 #include "broker/replica/office/cluster_store.h"
+#include "broker/store/upgrade/directory_upgrade.h"
 
 namespace tern::replica {
 
@@ -15,41 +16,25 @@ life::LeaderBalancer ClusterStore::MakeBalancer() {
     };
     environment_.find_end(node.address, [this, ended] { parts_.loop.PostCall(ended); });
   };
-  return life::LeaderBalancer({member_, environment_.record.shards, environment_.record.sections,
+  return life::LeaderBalancer({member_, environment_.record.shards,
                                [this](directory::NodeId node) { return IsLinked(node); },
                                [this] { return transfers_->compared().mending.Value() != 0; },
                                on_suspect});
 }
 
-LayoutMigration ClusterStore::MakeMigration() {
-  const auto is_drained = [this] {
-    return std::ranges::all_of(sections_,
-                               [](const auto& section) { return section->proxy().IsDrained(); });
-  };
-  return LayoutMigration(
-      {member_, parts_.index, router_, parts_.clients, parts_.counters,
-       environment_.record.sections, parts_.slice_items, environment_.wants_per_shard, is_drained,
-       [this] { return neighbours_->KnowsStores(); }, [this] { SwitchSections(); }});
-}
-
 void ClusterStore::MakeSections() {
-  const life::Record& record = environment_.record;
-  const auto add = [this](std::uint32_t count, std::size_t slice_items, bool is_per_shard) {
-    for (std::uint32_t number = 0; number < count; ++number) {
-      all_sections_.push_back(std::make_unique<Section>(Section::Environment{
-          number, self_, port_, router_.events(), parts_.counters, slice_items, bodies_,
-          executor_.load(), is_per_shard, is_per_shard ? DivideBacklog(count) : kBacklogMax}));
-    }
-  };
-  add(record.sections, parts_.slice_items, false);
-  add(record.shards, DivideSlice(parts_.slice_items, record.shards), true);
-  sections_ = std::span(all_sections_).first(record.sections);
+  const std::uint32_t shards = environment_.record.shards;
+  for (std::uint32_t number = 0; number < shards; ++number) {
+    sections_.push_back(std::make_unique<Section>(
+        Section::Environment{number, self_, port_, router_.events(), parts_.counters,
+                             DivideSlice(parts_.slice_items, shards), bodies_, executor_.load(),
+                             !balancer_.follows_directory(), DivideBacklog(shards)}));
+  }
 }
 
-void ClusterStore::AttachSections(std::size_t first) {
-  shard_sets_.Set(sections());
+void ClusterStore::AttachSections() {
   for (std::uint32_t number = 0; number < sections(); ++number) {
-    StoreLeader& store = *leaders_->all()[first + number];
+    StoreLeader& store = *leaders_->sections()[number];
     Section& section = *sections_[number];
     section.Attach(store, *neighbours_);
     store.BecomeCluster();
@@ -61,47 +46,14 @@ void ClusterStore::AttachSections(std::size_t first) {
   }
 }
 
-// To the proxies this is a leader change: each new leader gets its connections and their requests.
-void ClusterStore::SwitchSections() {
-  const auto founding = sections_;
-  for (const auto& section : founding) section->Retire();
-  sections_ = std::span(all_sections_).subspan(founding.size());
-  neighbours_->ResetShardSets(sections(), LayoutMigration::kPerShardTermBit);
-  AttachSections(founding.size());
-  ApplyFormats();
-  for (std::uint32_t shard = 0; shard < sections(); ++shard) {
-    Section& section = *sections_[shard];
-    section.proxy().ContinueNumbersOf(founding[shard % founding.size()]->proxy());
-    for (const auto& [number, node] : nodes_) {
-      const directory::Incarnation incarnation(node.incarnation);
-      section.store().lives().Begin(number, IncarnationOf(node.id, incarnation));
-      if (number == self_) section.BeginLife(node.incarnation);
-      section.Begin(number, node.name);
-      if (node.up) section.SetUp(number);
-    }
-  }
-  router_.SwitchSets(sections_, layout());
-}
-
 void ClusterStore::ApplyFormats() {
   const directory::Directory& directory = member_.directory();
-  // Whoever has founded several sections understands what they need.
-  const directory::FormatVersion common = directory.founded() ? directory.nodes().CommonVersion()
-                                          : sections() > 1    ? life::kSections
-                                                              : directory::FormatVersion(0);
-  bodies_.enabled = common >= life::kSendsChunks;
-  bodies_.sends_tags = common >= life::kTagsBodies;
-  neighbours_->SetKeepsRoutes(common >= life::kKeepsRoutes);
-  LeaderFeatures features = GetLeaderFeatures(common);
-  features.compares = common >= life::kComparesStates && directory.nodes().Up().size() > 1;
-  features.logs_ephemeral_picks = common >= life::kLogsEphemeralPicks;
-  router_.SetFeatures(features.orders_retained, features.logs_ephemeral_picks);
-  features.orders_retained = router_.OrdersRetained();
+  const bool compares = directory.nodes().Up().size() > 1;
+  const std::uint32_t seal = GetRequiredSeal(directory);
   for (const auto& section : sections_) {
-    section->ListUnreleased(common >= life::kListsUnreleased);
-    section->proxy().Number(common >= life::kNumbersRequests);
-    section->proxy().AllowPresence(common >= life::kPublishesPresence);
-    section->store().SetFeatures(features);
+    section->store().SetFormat(directory.GetFormat());
+    section->store().SetComparesReplicas(compares);
+    section->store().SetRequiredSeal(seal);
   }
 }
 
@@ -123,14 +75,13 @@ void ClusterStore::OnOffice(std::uint32_t number, bool begun) {
   Section& section = *sections_[number];
   if (!begun) {
     section.Resign();
-  } else if (balancer_.FollowsDirectory(number)) {
+  } else if (balancer_.follows_directory()) {
     // Not before this node itself has left the leader before.
     if (section.term() == member_.term().raw()) section.Lead();
   } else {
     // The store hears a little later that the group is lost. That term is another one's office.
     const raft::Status first = host_->Find(raft::GroupId(number + 1))->core().GetStatus();
-    const std::uint64_t term =
-        first.term.raw() | (migration_.is_per_shard() ? LayoutMigration::kPerShardTermBit : 0);
+    const std::uint64_t term = first.term.raw() | Section::kPerShardTermBit;
     if (first.role == raft::Role::kLeader && section.Expect(term)) section.Lead();
   }
 }

@@ -41,7 +41,7 @@ class EventStream final : public EventSink {
     const BodySender::Key key = BodySender::GetKey(event.connection);
     if (record_ != stream_.next() || sender_.IsHeld(key)) last_message_ = {};
     record_ = stream_.next();
-    if (bodies_.enabled) writer_.DetachAbove(GetInlineBytes(bodies_.limits));
+    writer_.DetachAbove(GetInlineBytes(bodies_.limits));
     EncodeEvent(event, last_message_, writer_);
     if (!writer_.has_bodies() && !sender_.IsHeld(key)) return WriteDirectly();
     sender_.Send(key, writer_.TakeOperation());

@@ -24,6 +24,7 @@ enum class EventKind : std::uint8_t {
   kRetainedPage = 11,
   kRetainedStored = 12,
   kRetainedFloor = 13,
+  kPicks = 14,
 };
 
 constexpr std::uint8_t kPresent = 1;
@@ -82,8 +83,7 @@ session::ClaimAnswer ReadClaimAnswer(FieldReader& in) {
 
 class EventReader {
  public:
-  EventReader(std::span<const std::uint8_t> bytes, session::StoreEvents& events,
-              BodyReceiver* bodies)
+  EventReader(std::span<const std::uint8_t> bytes, EventSink& events, BodyReceiver* bodies)
       : in_(bytes), events_(events), bodies_(bodies) {}
 
   bool Read() {
@@ -150,6 +150,8 @@ class EventReader {
         if (in_.ok()) events_.OnQos2Released(connection, packet_id, reason);
         return;
       }
+      case EventKind::kPicks:
+        return ReadPicks(connection);
       case EventKind::kDelivery:
         return ReadDelivery(connection);
       case EventKind::kRelease: {
@@ -183,6 +185,17 @@ class EventReader {
     events_.OnDelivery(connection, delivery);
   }
 
+  void ReadPicks(net::ConnectionHandle connection) {
+    event::Picks event{in_.Get<std::uint64_t>(), {}};
+    event.picks.resize(in_.GetCount(8 + 2));
+    for (TakenPick& pick : event.picks) {
+      pick.item = in_.Get<std::uint64_t>();
+      pick.group = in_.GetText();
+      in_.Demand(pick.group.find('/') != std::string::npos);
+    }
+    if (in_.ok()) events_.Submit({connection, std::move(event)});
+  }
+
   void ReadPage(net::ConnectionHandle connection) {
     const auto scan = in_.Get<std::uint32_t>();
     const auto flags = in_.Get<std::uint8_t>();
@@ -196,7 +209,7 @@ class EventReader {
   }
 
   FieldReader in_;
-  session::StoreEvents& events_;
+  EventSink& events_;
   BodyReceiver* const bodies_;
   session::MessageRef last_;
 };
@@ -262,6 +275,16 @@ struct EventEncoder {
     WriteFloor(out, e.floor);
   }
 
+  void operator()(const event::Picks& e) const {
+    WriteHeader(EventKind::kPicks);
+    out.Put(e.ticket);
+    out.Put(static_cast<std::uint32_t>(e.picks.size()));
+    for (const TakenPick& pick : e.picks) {
+      out.Put(pick.item);
+      out.PutText(pick.group);
+    }
+  }
+
   void operator()(const event::Qos2Released& e) const {
     WriteHeader(EventKind::kQos2Released);
     out.Put(e.packet_id);
@@ -316,8 +339,7 @@ void EncodeEvent(const StoreEvent& event, session::MessageRef& last_message, Ope
   std::visit(EventEncoder{event.connection, last_message, out}, event.body);
 }
 
-bool ReadEvents(std::span<const std::uint8_t> bytes, session::StoreEvents& events,
-                BodyReceiver* bodies) {
+bool ReadEvents(std::span<const std::uint8_t> bytes, EventSink& events, BodyReceiver* bodies) {
   return EventReader(bytes, events, bodies).Read();
 }
 

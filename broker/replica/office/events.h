@@ -16,7 +16,7 @@ namespace tern::replica {
 void EncodeEvent(const StoreEvent& event, session::MessageRef& last_message, OperationWriter& out);
 
 // As DecodeRequests().
-[[nodiscard]] bool ReadEvents(std::span<const std::uint8_t> bytes, session::StoreEvents& events,
+[[nodiscard]] bool ReadEvents(std::span<const std::uint8_t> bytes, EventSink& events,
                               BodyReceiver* bodies = nullptr);
 
 }  // namespace tern::replica

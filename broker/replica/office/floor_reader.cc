@@ -94,18 +94,6 @@ void FloorReader::Finish(Query& query) {
   std::exchange(query.done, nullptr)(std::move(floor));
 }
 
-void FloorReader::Restart() {
-  overdue_.clear();
-  for (const auto& [number, request] : std::exchange(requests_, {})) {
-    for (const std::shared_ptr<Query>& query : request.queries) {
-      if (std::exchange(query->awaited, 0) == 0) continue;
-      query->floor.clear();
-      query->lacks_set = false;
-      unsent_.push_back(query);
-    }
-  }
-}
-
 void FloorReader::Clear() {
   unsent_.clear();
   requests_.clear();

@@ -42,8 +42,6 @@ class FloorReader {
   // Call regularly.
   void Expire(std::uint64_t now_ms);
   void TakeResponse(std::uint64_t number, const session::RetainedFloor& floor);
-  // The shard sets have been replaced, and no request will be answered: all reads begin again.
-  void Restart();
   // Drops all reads without completing them.
   void Clear();
 

@@ -19,6 +19,7 @@ struct RequestExecutor {
   }
   void operator()(request::Resume& r) const { leader.Resume(r); }
   void operator()(request::Resumed& r) const { leader.Resumed(r.node); }
+  void operator()(request::ReadPicks& r) const { leader.ReadPicks(r.ticket, r.asker); }
   void operator()(auto& r) const { DispatchRequest(std::move(r), leader); }
 
   StoreLeader& leader;

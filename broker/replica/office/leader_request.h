@@ -38,6 +38,12 @@ struct ForwardRetained {
 };
 // Its only response is TakenOver, if the connection no longer owns its client ID.
 using Resume = ResumeRequest;
+// Which shared groups have taken the outbox items of the shard `asker`; see ShardUpgrade.
+struct ReadPicks {
+  session::Ticket ticket;
+  std::uint32_t asker = 0;
+};
+
 // All connections of the node have been resumed.
 struct Resumed {
   NodeNumber node;
@@ -50,7 +56,7 @@ using LeaderRequest =
                  request::ForwardPublish, request::ForwardQos2, request::ReleaseQos2,
                  request::Finished, request::Received, request::ForwardRetained,
                  request::ScanRetained, request::ReadRetainedFloor, request::Resume,
-                 request::Resumed>;
+                 request::Resumed, request::ReadPicks>;
 
 void ExecuteRequest(LeaderRequest&& request, StoreLeader& leader);
 

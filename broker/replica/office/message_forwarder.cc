@@ -82,8 +82,7 @@ void MessageForwarder::Send(NodeNumber node, const Envelope& envelope,
   }
   const Source& item = envelope.item;
   const session::Origin& origin = envelope.origin;
-  const BodyEnvironment& bodies = environment_.bodies;
-  const std::size_t inline_max = bodies.enabled ? bodies.limits.chunk_bytes : SIZE_MAX;
+  const std::size_t inline_max = environment_.bodies.limits.chunk_bytes;
   const BodySender::Key key =
       item.oldest == 0 ? BodySender::GetKey(origin.connection) : kOutboxKeys + item.id.raw();
   if (message.payload.size() <= inline_max && !peer.sender.IsHeld(key)) {

@@ -66,14 +66,9 @@ class Neighbours final : private wire::Taker {
   }
 
   // Shard sets; see RouteTable.
-  [[nodiscard]] bool KnowsStores() const { return table_.knows_all_sets(); }
+  [[nodiscard]] bool KnowsStores() const { return !table_.has_catch_all(); }
   [[nodiscard]] const RouteTable& routes() const { return table_; }
   [[nodiscard]] bool IsLedHere(std::uint32_t set) const { return table_.IsLedHere(set); }
-  void SetKeepsRoutes(bool keeps) { table_.SetKeepsRoutes(keeps); }
-  // From then on no leader with a term below `min_term` is believed.
-  void ResetShardSets(std::uint32_t count, std::uint64_t min_term = 0) {
-    table_.ResetShardSets(count, min_term);
-  }
   void OfficeBegins(std::uint32_t set, std::uint64_t term);
   void OfficeEnds(std::uint32_t set);
   void KeepOwnRoute(std::uint32_t set, std::string_view share, std::string_view filter) {

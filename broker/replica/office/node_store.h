@@ -17,8 +17,6 @@ class NodeStore {
   virtual ~NodeStore() = default;
 
   [[nodiscard]] virtual ShardLayout layout() const = 0;
-  // No change of the layout is pending.
-  [[nodiscard]] virtual bool HasFinalLayout() const { return true; }
   // Where the reactors send their requests.
   [[nodiscard]] virtual RequestSink& gate() = 0;
   // Where the leaders send theirs, which are never held.

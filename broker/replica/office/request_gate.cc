@@ -51,34 +51,17 @@ struct MeasureHeld {
 
 void RequestGate::Submit(StoreRequest&& request) {
   if (IsNeverHeld(request)) return store_.Submit(std::move(request));
-  if (is_closed_ || !held_.empty() || MustAwaitRoutes(request)) return Hold(std::move(request));
-  const auto* const publish = std::get_if<request::Publish>(&request);
-  if (publish == nullptr ||
-      (splitter_.IsCurrent(publish->stamp) && !session::IsCatchAll(publish->to)))
-    return store_.Submit(std::move(request));
-  splitter_.PublishByName(publish->to, publish->message->view(), publish->message->shared_payload(),
-                          publish->origin, publish->slots,
-                          splitter_.NameGroups(publish->slots, publish->stamp), publish->stamp,
-                          publish->ticket);
+  if (!held_.empty() || MustAwaitRoutes(request)) return Hold(std::move(request));
+  auto* const publish = std::get_if<request::Publish>(&request);
+  if (publish != nullptr && session::IsCatchAll(publish->to))
+    Rematch(*publish, NameGroups(*publish));
+  store_.Submit(std::move(request));
 }
 
 bool RequestGate::MustAwaitRoutes(const StoreRequest& request) const {
   const auto* const publish = std::get_if<request::Publish>(&request);
-  return publish != nullptr && session::IsCatchAll(publish->to) && may_await_routes_ &&
-         !splitter_.knows_routes();
-}
-
-void RequestGate::UpdateRouteWait(std::uint64_t now_ms) {
-  if (splitter_.knows_routes()) {
-    route_deadline_ms_ = UINT64_MAX;
-  } else if (!is_closed_ && !held_.empty()) {
-    route_deadline_ms_ = std::min(route_deadline_ms_, now_ms + kRouteWaitMs);
-  }
-  const bool was_waiting = std::exchange(may_await_routes_, now_ms < route_deadline_ms_);
-  if (was_waiting && !may_await_routes_) {
-    log::Warn("publishing without the routes of all shards; check that every shard has a quorum",
-              {{"waited_ms", kRouteWaitMs}});
-  }
+  return publish != nullptr && session::IsCatchAll(publish->to) && !has_timed_out_ &&
+         routes_->has_catch_all();
 }
 
 void RequestGate::Hold(StoreRequest&& request) {
@@ -87,39 +70,89 @@ void RequestGate::Hold(StoreRequest&& request) {
     return counters_.Drop(session::DropReason::kHandoffFull);
   }
   std::vector<std::string> groups;
-  if (const auto* const publish = std::get_if<request::Publish>(&request)) {
-    groups = splitter_.NameGroups(publish->slots, publish->stamp);
-  }
+  if (const auto* const publish = std::get_if<request::Publish>(&request))
+    groups = NameGroups(*publish);
   held_.push_back({std::move(request), std::move(groups), cost.bytes});
   held_bytes_ += cost.bytes;
-  if (!is_closed_) ++queued_while_open_;
+  ++queued_since_release_;
   held_count_.Add(1);
 }
 
-void RequestGate::Release(std::size_t items) {
-  if (is_closed_) return;
-  for (items += std::exchange(queued_while_open_, 0); items > 0 && busy(); --items) {
+void RequestGate::Release(std::size_t items, std::uint64_t now_ms) {
+  if (!routes_->has_catch_all()) {
+    deadline_ms_ = UINT64_MAX;
+  } else if (!held_.empty()) {
+    deadline_ms_ = std::min(deadline_ms_, now_ms + kRouteWaitMs);
+  }
+  if (!std::exchange(has_timed_out_, now_ms >= deadline_ms_) && has_timed_out_) {
+    log::Warn("publishing without the routes of all shards; check that every shard has a quorum",
+              {{"waited_ms", kRouteWaitMs}});
+  }
+  for (items += std::exchange(queued_since_release_, 0); items > 0 && busy(); --items) {
     Held first = std::move(held_.front());
     held_.pop_front();
     held_bytes_ -= first.bytes;
     held_count_.Add(-1);
-    if (const auto* const publish = std::get_if<request::Publish>(&first.request)) {
-      splitter_.PublishByName(publish->to, publish->message->view(),
-                              publish->message->shared_payload(), publish->origin, publish->slots,
-                              first.groups, publish->stamp, publish->ticket);
-      // The splitter must see the same routes for all sets of a message.
+    if (auto* const publish = std::get_if<request::Publish>(&first.request)) {
+      Rematch(*publish, first.groups);
+      // All shards of a message must be assigned by the same routes.
       if (items == 1 && !held_.empty() && IsSameMessage(*publish, held_.front().request)) ++items;
-    } else {
-      store_.Submit(std::move(first.request));
     }
+    store_.Submit(std::move(first.request));
   }
 }
 
 void RequestGate::Clear() {
   held_.clear();
-  route_deadline_ms_ = UINT64_MAX;
-  held_bytes_ = queued_while_open_ = 0;
+  deadline_ms_ = UINT64_MAX;
+  held_bytes_ = queued_since_release_ = 0;
   held_count_.Set(0);
+}
+
+std::vector<std::string> RequestGate::NameGroups(const request::Publish& publish) const {
+  std::vector<std::string> groups;
+  groups.reserve(publish.slots.size());
+  for (const session::SlotPick& pick : publish.slots) {
+    const bool is_group = pick.member != session::SlotPick::kEverybody;
+    groups.push_back(is_group ? index_.GroupAt(pick.slot, publish.stamp) : std::string());
+  }
+  return groups;
+}
+
+void RequestGate::Rematch(request::Publish& publish, std::span<const std::string> groups) {
+  const auto before = publish.slots;
+  publish.slots.clear();
+  for (std::size_t at = 0; at < before.size(); ++at) {
+    const std::string_view group = groups[at];
+    if (before[at].member == session::SlotPick::kEverybody) publish.slots.push_back(before[at]);
+    if (group.empty()) continue;
+    const std::size_t slash = group.find('/');
+    index_.Look(group.substr(0, slash), group.substr(slash + 1),
+                [&](const routing::EnumeratedFilter& found) {
+                  publish.slots.push_back({found.slot, before[at].member});
+                });
+  }
+  if (session::IsCatchAll(publish.to) && !routes_->has_catch_all()) AddMissedGroups(publish);
+  publish.stamp = index_.Now();
+}
+
+void RequestGate::AddMissedGroups(request::Publish& publish) {
+  const std::uint32_t shard = session::SectionOf(publish.to);
+  publish.to = session::DestinationOf(shard, session::SectionName::kElsewhere);
+  index_.Match(publish.message->view().topic, matches_);
+  for (const routing::MatchedSlot& matched : matches_.slots()) {
+    const auto names_group = [&matched](const session::SlotPick& pick) {
+      return pick.member != session::SlotPick::kEverybody && pick.slot == matched.slot();
+    };
+    if (!matched.shared() || std::ranges::any_of(publish.slots, names_group)) continue;
+    for (const routing::SharedDestination& members : matched.group()) {
+      if (members.destination.kind() != routing::Destination::Kind::kShard) continue;
+      const std::uint32_t candidate = session::SectionOf(members.destination);
+      if (!routes_->HadCatchAll(candidate, publish.stamp)) continue;
+      if (candidate == shard) publish.slots.push_back({matched.slot(), 0});
+      break;
+    }
+  }
 }
 
 }  // namespace tern::replica

@@ -44,43 +44,14 @@ void RequestRouter::Attach(std::vector<ShardSet*> sets, const ShardLayout& layou
   layout_ = layout;
 }
 
-void RequestRouter::Attach(Neighbours& neighbours, PublishSplitter& splitter, Sections sections,
-                           const ShardLayout& layout) {
+void RequestRouter::Attach(Neighbours& neighbours, Sections sections, const ShardLayout& layout) {
   neighbours_ = &neighbours;
-  splitter_ = &splitter;
   sections_ = sections;
   Attach(ListSets(sections), layout);
 }
 
-void RequestRouter::SwitchSets(Sections sections, const ShardLayout& layout) {
-  const Sections founding = std::exchange(sections_, sections);
-  Attach(ListSets(sections), layout);
-  for (std::uint32_t set = 0; set < founding.size(); ++set) {
-    founding[set]->proxy().MoveClients(
-        [this, set](net::ConnectionHandle connection, std::string_view client_id) -> StoreProxy& {
-          if (client_id.empty()) return sections_[set]->proxy();
-          const std::uint32_t shard = layout_.ShardOfClient(client_id);
-          home_sets_[connection] = shard;
-          return sections_[shard]->proxy();
-        });
-  }
-  // What the founding leaders have asked of other sets.
-  wrapped_.clear();
-  scanner_.Clear();
-  floors_.Restart();
-}
-
-void RequestRouter::SetFeatures(bool orders_retained, bool logs_ephemeral_picks) {
-  if (orders_retained) orders_retained_.Set(1);
-  logs_ephemeral_picks_ = logs_ephemeral_picks;
-}
-
-bool RequestRouter::OrdersRetained() const {
-  return is_clustered() ? orders_retained_.Value() != 0 : sets_.front()->store().OrdersRetained();
-}
-
 bool RequestRouter::NeedsRetainedFloor() const {
-  if (is_clustered()) return OrdersRetained();
+  if (is_clustered()) return true;
   return std::ranges::any_of(sets_,
                              [](ShardSet* set) { return set->store().NeedsRetainedFloor(); });
 }
@@ -101,8 +72,6 @@ void RequestRouter::Flush(std::uint64_t now_ms) {
 
 void RequestRouter::CompleteLeaderRequests() {
   for (const session::Ticket& ticket : std::exchange(completed_, {})) {
-    // After a change of layout, a leader that has not adopted its shard yet could mistake a ticket
-    // of the founding set for its own.
     StoreLeader& leader = sets_[SectionOf(ticket)]->store();
     if (leader.leads()) leader.outbox().Complete(ticket);
   }
@@ -252,7 +221,7 @@ void RequestRouter::Publish(routing::Destination to, const mqtt::MessageView& me
   // Matched before its filters were known here.
   unmatched.every_group = session::IsCatchAll(to);
   // Without `had`, a catch-all gives a group that has an ephemeral member picked a second copy.
-  if (sets_.size() == 1 && !(unmatched.every_group && logs_ephemeral_picks_))
+  if (sets_.size() == 1 && !unmatched.every_group)
     return proxy.Forward(
         request::ForwardPublish{message, shared_payload, origin, unmatched, ticket});
   Names had = NameGroups(slots, stamp, [](const session::SlotPick& pick) {
@@ -310,8 +279,7 @@ EventSink::Relay RequestRouter::ChooseRelay(const StoreEvent& event) const {
   // The router's own requests, whose generations vary (RetainedScanner).
   if (event.connection.slot() == StoreOf(environment_.self).slot()) return Relay::kUnordered;
   const bool may_intercept = std::holds_alternative<event::Ended>(event.body) ||
-                             std::holds_alternative<event::RetainedPage>(event.body) ||
-                             (is_clustered() && splitter_->may_absorb());
+                             std::holds_alternative<event::RetainedPage>(event.body);
   return may_intercept ? Relay::kInOrder : Relay::kBatched;
 }
 
@@ -327,13 +295,11 @@ bool RequestRouter::Intercept(net::ConnectionHandle connection, event::Ended& /*
   }
   home_sets_.erase(connection);
   orphans_.erase(connection);
-  if (is_clustered()) splitter_->Forget(connection);
   return false;
 }
 
 bool RequestRouter::Intercept(net::ConnectionHandle connection, event::Published& event) {
-  const session::Ticket ticket{connection, event.ticket};
-  return CompleteWrapped(ticket) || (is_clustered() && splitter_->AbsorbAnswer(ticket));
+  return CompleteWrapped({connection, event.ticket});
 }
 
 bool RequestRouter::Intercept(net::ConnectionHandle connection, event::RetainedSet& event) {
@@ -407,6 +373,18 @@ void RequestRouter::Retain(const mqtt::MessageView& message, const SharedBytes& 
                            const Source& source, const session::Ticket& ticket) {
   sets_[layout_.SetOfRetained(message.topic)]->Forward(request::ForwardRetained{
       message, shared_payload, WrapTicket(ticket), {source.number, source.oldest, source.id}});
+}
+
+// The ticket's number names both shards. Any response to it is as good as another.
+void RequestRouter::ReadPicks(std::uint32_t shard, std::uint32_t asker) {
+  const std::uint64_t number = std::uint64_t{asker} * layout_.shards + shard + 1;
+  sets_[shard]->Forward(request::ReadPicks{{StoreOf(environment_.self), number}, asker});
+}
+
+bool RequestRouter::Intercept(net::ConnectionHandle /*connection*/, event::Picks& event) {
+  const auto shard = static_cast<std::uint32_t>((event.ticket - 1) % layout_.shards);
+  sets_[(event.ticket - 1) / layout_.shards]->store().TakePicks(shard, event.picks);
+  return true;
 }
 
 void RequestRouter::ScanRetained(std::uint32_t scan, std::string_view filter,

@@ -21,7 +21,6 @@
 #include "broker/replica/leader/other_sections.h"
 #include "broker/replica/office/floor_reader.h"
 #include "broker/replica/office/neighbours.h"
-#include "broker/replica/office/publish_splitter.h"
 #include "broker/replica/office/retained_scanner.h"
 #include "broker/replica/office/section.h"
 
@@ -43,12 +42,7 @@ class RequestRouter final : public RequestSink, public OtherSections, private Ev
   [[nodiscard]] EventSink& events() { return *this; }
   // Before the first turn: on a single node, or in a cluster.
   void Attach(std::vector<ShardSet*> sets, const ShardLayout& layout);
-  void Attach(Neighbours& neighbours, PublishSplitter& splitter, Sections sections,
-              const ShardLayout& layout);
-  // Moves the connections from the current sets to these, one per shard.
-  void SwitchSets(Sections sections, const ShardLayout& layout);
-  // What all nodes support. Retained writes stay ordered once they have been.
-  void SetFeatures(bool orders_retained, bool logs_ephemeral_picks);
+  void Attach(Neighbours& neighbours, Sections sections, const ShardLayout& layout);
   // Another node has acknowledged a message for its ephemeral subscribers.
   void CompleteForwarded(const session::Ticket& ticket);
   // Once per turn, before the sets flush.
@@ -65,7 +59,7 @@ class RequestRouter final : public RequestSink, public OtherSections, private Ev
                const SharedBytes& shared_payload, const session::Origin& origin,
                std::span<const session::SlotPick> slots, routing::Stamp stamp,
                session::Ticket ticket) override;
-  [[nodiscard]] bool OrdersRetained() const override;
+  [[nodiscard]] bool OrdersRetained() const override { return true; }
   [[nodiscard]] bool NeedsRetainedFloor() const override;
   void AnnounceRetainedWrite() override;
   using RequestSink::ScanRetained;
@@ -79,6 +73,8 @@ class RequestRouter final : public RequestSink, public OtherSections, private Ev
               const Source& source, const session::Ticket& ticket) override;
   void ScanRetained(std::uint32_t scan, std::string_view filter, std::string_view cursor,
                     std::uint32_t count) override;
+
+  void ReadPicks(std::uint32_t shard, std::uint32_t asker) override;
 
  private:
   struct Names;
@@ -110,6 +106,7 @@ class RequestRouter final : public RequestSink, public OtherSections, private Ev
   bool Intercept(net::ConnectionHandle connection, event::RetainedStored& event);
   bool Intercept(net::ConnectionHandle connection, event::RetainedFloor& event);
   bool Intercept(net::ConnectionHandle connection, event::RetainedPage& event);
+  bool Intercept(net::ConnectionHandle connection, event::Picks& event);
   template <typename Other>
   static bool Intercept(net::ConnectionHandle /*connection*/, Other& /*event*/) {
     return false;
@@ -143,7 +140,6 @@ class RequestRouter final : public RequestSink, public OtherSections, private Ev
 
   const Environment environment_;
   Neighbours* neighbours_ = nullptr;
-  PublishSplitter* splitter_ = nullptr;
   std::vector<ShardSet*> sets_;
   Sections sections_;  // the same sets, in a cluster
   ShardLayout layout_{};
@@ -158,8 +154,6 @@ class RequestRouter final : public RequestSink, public OtherSections, private Ev
   std::uint64_t last_wrapped_ = 0;
   // Tickets of local leaders. They wait for Flush(), because the leader may be publishing.
   std::vector<session::Ticket> completed_;
-  Gauge orders_retained_;  // read by the reactors
-  bool logs_ephemeral_picks_ = false;
 };
 
 }  // namespace tern::replica

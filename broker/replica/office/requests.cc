@@ -38,6 +38,7 @@ enum class RequestKind : std::uint8_t {
   kStoreRetain = 17,
   kReadFloor = 18,
   kSubscribeWithFloor = 19,
+  kReadPicks = 20,
 };
 
 // The number and the ticket that a message comes with.
@@ -263,6 +264,13 @@ void ReadOne(FieldReader& in, RequestHandler handle, BodyReceiver* bodies) {
       if (in.ok()) handle(request::ReadRetainedFloor{ticket, {}});
       return;
     }
+    case RequestKind::kReadPicks: {
+      const session::Ticket ticket = ReadTicket(in);
+      const auto asker = in.Get<std::uint16_t>();
+      in.Demand(ticket.number != 0);
+      if (in.ok()) handle(request::ReadPicks{ticket, asker});
+      return;
+    }
     case RequestKind::kUnsubscribe:
       return ReadUnsubscribe(in, handle);
     case RequestKind::kPublish:
@@ -439,6 +447,12 @@ void WriteRequest(OperationWriter& out, const request::ReadRetainedFloor& reques
   WriteTicket(out, request.ticket);
 }
 
+void WriteRequest(OperationWriter& out, const request::ReadPicks& request) {
+  Begin(out, RequestKind::kReadPicks);
+  WriteTicket(out, request.ticket);
+  out.Put(static_cast<std::uint16_t>(request.asker));
+}
+
 void WriteRequest(OperationWriter& out, const request::Resume& request) {
   Begin(out, RequestKind::kResume);
   out.Put(request.connection.raw());
@@ -478,14 +492,6 @@ bool DecodeRequests(std::span<const std::uint8_t> bytes, RequestHandler handle,
   FieldReader in(bytes);
   for (; in.ok() && in.left() > 0; ++requests_executed) ReadOne(in, handle, bodies);
   return in.Complete();
-}
-
-bool IsSessionRequest(std::span<const std::uint8_t> request) {
-  const auto kind = static_cast<RequestKind>(request.front());
-  return kind == RequestKind::kClaim || kind == RequestKind::kEnd ||
-         kind == RequestKind::kSubscribe || kind == RequestKind::kSubscribeWithFloor ||
-         kind == RequestKind::kUnsubscribe || kind == RequestKind::kReceiveQos2 ||
-         kind == RequestKind::kReleaseQos2;
 }
 
 void RenumberRequest(std::span<std::uint8_t> request, RequestNumber number) {

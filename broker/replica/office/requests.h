@@ -22,9 +22,6 @@ using RequestHandler = absl::FunctionRef<void(LeaderRequest&&)>;
 [[nodiscard]] bool ExecuteRequests(std::span<const std::uint8_t> bytes, StoreLeader& leader,
                                    BodyReceiver* bodies = nullptr);
 
-// Whether one encoded request concerns only its connection's session, and so only that shard.
-[[nodiscard]] bool IsSessionRequest(std::span<const std::uint8_t> request);
-
 // Replaces the number in one encoded publish or retain request that has a number.
 void RenumberRequest(std::span<std::uint8_t> request, RequestNumber number);
 

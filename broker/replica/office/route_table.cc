@@ -33,43 +33,16 @@ std::optional<routing::SharedDestination> FindMembers(const routing::Index& inde
 }  // namespace
 
 RouteTable::RouteTable(routing::Index& index, std::uint32_t shard_sets, std::size_t slice_items)
-    : index_(index), old_routes_(index, slice_items) {
-  ResetShardSets(shard_sets);
-}
-
-void RouteTable::SetKeepsRoutes(bool keeps) {
-  if (std::exchange(keeps_routes_, keeps) == keeps || keeps) return;
-  for (std::uint32_t set = 0; set < sets_.size(); ++set) {
-    if (!sets_[set].is_complete) MarkIncomplete(set);
-  }
+    : index_(index), old_routes_(index, slice_items), sets_(shard_sets) {
+  BeginIncarnation();
 }
 
 void RouteTable::BeginIncarnation() {
   is_up_ = false;
-  ResetShardSets(static_cast<std::uint32_t>(sets_.size()));
-}
-
-void RouteTable::ResetShardSets(std::uint32_t count, std::uint64_t min_term) {
-  if (min_term != 0 && !peers_.empty()) previous_sets_ = std::min<std::size_t>(sets_.size(), count);
-  for (std::uint32_t set = count; set < sets_.size(); ++set) {
-    SetCatchAll(set, false);
-    old_routes_.Cancel(RemoteLeaderOf(set));
-    old_routes_.StartSweep(RemoteLeaderOf(set));
-  }
-  sets_.resize(count);
   for (auto& [node, peer] : peers_) peer.terms.clear();
-  for (std::uint32_t set = 0; set < count; ++set) {
-    sets_[set].term = std::max(sets_[set].term, min_term);
+  for (std::uint32_t set = 0; set < sets_.size(); ++set) {
     sets_[set].is_kept = false;
     MarkIncomplete(set);
-  }
-}
-
-void RouteTable::Sweep() {
-  old_routes_.Step();
-  if (previous_sets_ == 0 || old_routes_.busy()) return;
-  if (std::ranges::all_of(std::span(sets_).first(previous_sets_), &ShardSet::is_complete)) {
-    previous_sets_ = 0;
   }
 }
 
@@ -158,7 +131,6 @@ void RouteTable::MarkComplete(std::uint32_t set) {
 void RouteTable::MarkIncomplete(std::uint32_t set) {
   ShardSet& state = sets_[set];
   state.is_complete = state.is_led_here = false;
-  state.is_kept = state.is_kept && keeps_routes_;
   old_routes_.StartMarking(RemoteLeaderOf(set));
   UpdateCatchAll(set);
 }

@@ -29,15 +29,10 @@ class RouteTable {
  public:
   RouteTable(routing::Index& index, std::uint32_t shard_sets, std::size_t slice_items);
 
-  // Whether all nodes follow rule 4. If not, each leader change brings the catch-all back.
-  void SetKeepsRoutes(bool keeps);
   // A new incarnation of this node: no SUBACK has waited for it.
   void BeginIncarnation();
   // From now on every SUBACK waits for this node.
   void MarkSelfUp() { is_up_ = true; }
-  // Every set has its catch-all until a leader has advertised it. No set may be led here.
-  // With `min_term` the layout changes, and leaders of lower terms are ignored from then on.
-  void ResetShardSets(std::uint32_t count, std::uint64_t min_term = 0);
 
   void RemovePeer(NodeNumber node);
   // The peer has advertised all routes of its own clients.
@@ -45,7 +40,6 @@ class RouteTable {
   // This node is the newest known leader of the set.
   [[nodiscard]] bool IsLedHere(std::uint32_t set) const { return sets_[set].is_led_here; }
   [[nodiscard]] bool has_catch_all() const { return catch_all_count_ != 0; }
-  [[nodiscard]] bool knows_all_sets() const { return !has_catch_all() && !has_previous_layout(); }
   // Whether a match with this stamp preceded the removal of the set's catch-all.
   [[nodiscard]] bool HadCatchAll(std::uint32_t set, routing::Stamp stamp) const {
     return set < sets_.size() && stamp < sets_[set].known_since;
@@ -66,10 +60,7 @@ class RouteTable {
   void ReceiveEnd(NodeNumber node, RouteOwner owner);
 
   // Once per turn: removes a slice of stale routes.
-  void Sweep();
-  // Some routes may still be those of a set that had the same number in the previous layout. They
-  // name shared groups that the set has no member of, so no set could tell which one chooses (G1).
-  [[nodiscard]] bool has_previous_layout() const { return previous_sets_ != 0; }
+  void Sweep() { old_routes_.Step(); }
   [[nodiscard]] bool busy() const { return old_routes_.busy(); }
 
  private:
@@ -100,8 +91,6 @@ class RouteTable {
   std::vector<ShardSet> sets_;
   std::map<NodeNumber, Peer> peers_;
   std::size_t catch_all_count_ = 0;
-  std::size_t previous_sets_ = 0;  // of the previous layout, until their routes are swept
-  bool keeps_routes_ = false;
   bool is_up_ = false;
 };
 

@@ -17,7 +17,7 @@ namespace {
 // Of the first section; the others' follow. Number 1 is the neighbours'.
 constexpr std::uint32_t kRequests = 2;
 constexpr std::uint32_t kEvents = 3;
-// Added for per-shard sets, whose streams exist beside the founding sets' while nodes switch.
+// Added in a cluster with more than one shard.
 constexpr std::uint32_t kPerShardStreams = 64;
 constexpr std::size_t kKeptRequestsMax = 1024;
 constexpr std::size_t kKeptRequestBytes = std::size_t{32} << 10U;
@@ -106,7 +106,9 @@ Section::Section(const Environment& environment)
       events_(kEvents + GetStreamOffset(environment)),
       proxy_(environment.self, clients_, environment.counters, environment.slice_items,
              environment.backlog_max),
-      event_bodies_(environment.bodies) {}
+      event_bodies_(environment.bodies) {
+  proxy_.DetachAbove(environment.bodies.limits.chunk_bytes);
+}
 
 Section::~Section() = default;
 
@@ -149,7 +151,6 @@ void Section::RunLeader() {
 }
 
 void Section::Run(bool has_lease) {
-  if (environment_.bodies.enabled) proxy_.DetachAbove(environment_.bodies.limits.chunk_bytes);
   ServeWhenStoresAreKnown();
   ServeDeferredNodes();
   proxy_.ContinueResume();
@@ -235,7 +236,7 @@ void Section::Follow(const std::string& node, std::uint64_t term) {
   environment_.port.Listen(
       node, events_,
       stream::Receiver(events_, stream::Term(term), {}, stream::Receiver::Memory::kEvery), *this);
-  // A founding set may be followed before its leader has its shards.
+  // The directory's leader may be followed before it has the shard.
   if (environment_.is_per_shard) store_->NoteRemoteLeader();
   Approach(node);
   log::Info("following a new store leader",
@@ -349,11 +350,6 @@ void Section::End(NodeNumber number) {
 void Section::Resumed(NodeNumber number) {
   const auto found = nodes_.find(number);
   if (found != nodes_.end()) found->second.resumed = true;
-}
-
-void Section::Retire() {
-  store_->SetMayLead(false);
-  Leave();
 }
 
 void Section::EndLife() {

@@ -43,11 +43,14 @@ class Section final : public ShardSet, private wire::Taker {
     std::size_t backlog_max = kBacklogMax;
   };
 
+  // Set in the terms of a shard that has elections of its own.
+  static constexpr std::uint64_t kPerShardTermBit = std::uint64_t{1} << 62U;
+
   explicit Section(const Environment& environment);
   ~Section() override;
 
   // What its leader here answers, whosever client it is.
-  [[nodiscard]] session::StoreEvents& answers() { return answers_; }
+  [[nodiscard]] EventSink& answers() { return answers_; }
   // Before the first turn.
   void Attach(StoreLeader& store, Neighbours& neighbours);
 
@@ -63,9 +66,6 @@ class Section final : public ShardSet, private wire::Taker {
   // It is over: nobody is connected here, and no office is known.
   void EndLife();
 
-  // Its shards get sets of their own: it is led nowhere from now on.
-  void Retire();
-
   // Offices that this node hears of; older ones than it knows change nothing. Follow(): of another
   // node, whose way begins. Expect(): of this one, which the store may take up: Lead(). False: it
   // is over.
@@ -77,9 +77,6 @@ class Section final : public ShardSet, private wire::Taker {
   [[nodiscard]] bool leads() const { return leads_; }
   // The node that leads it; empty: this one, or nobody.
   [[nodiscard]] std::string leader() const;
-
-  // Whether every node understands claim answers that list unreleased packet identifiers.
-  void ListUnreleased(bool lists) { lists_unreleased_ = lists; }
 
   // ShardSet. Requests go to the proxy. The records of other nodes wait for RunQueued() too.
   void Submit(StoreRequest&& request, RequestSender sender) override;
@@ -153,7 +150,6 @@ class Section final : public ShardSet, private wire::Taker {
   std::uint64_t incarnation_ = 0;
   std::uint64_t term_ = 0;        // of the newest office that this node knows of
   std::uint64_t last_epoch_ = 0;  // of the streams that this node writes
-  bool lists_unreleased_ = false;
   bool has_deferred_nodes_ = false;
   bool leads_ = false;
   bool serves_ = false;  // and takes requests

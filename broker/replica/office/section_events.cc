@@ -36,11 +36,6 @@ void Section::SendEvent(StoreEvent&& event) {
         stream.GetBacklog(sent->delivery.message->shared_payload()) > environment_.backlog_max) {
       return environment_.counters.Drop(session::DropReason::kHandoffFull);
     }
-  } else if (auto* const claimed = std::get_if<event::Claimed>(&event.body)) {
-    session::ClaimAnswer& answer = claimed->answer;
-    // A bridge proves that every node supports the list, even if this one's directory lags.
-    const bool is_bridge = answer.runner_definition || !answer.filters.empty();
-    if (!lists_unreleased_ && !is_bridge) answer.unreleased.clear();
   }
   stream.Submit(std::move(event));
 }

@@ -7,17 +7,6 @@
 
 namespace tern::replica {
 
-LeaderFeatures GetLeaderFeatures(directory::FormatVersion format) {
-  return {.tells_oldest = format >= life::kNumbersRequests,
-          .replicates_limits = format >= life::kLogsLimits,
-          .writes_format8 = format >= life::kPublishesPresence,
-          .writes_bodies = format >= life::kSharesBodies,
-          .orders_retained = format >= life::kOrdersRetained,
-          .batches_entries = format >= life::kBatchesEntries,
-          .logs_clock = format >= life::kLogsClock,
-          .knows_client_rights = format >= life::kKnowsClientRights};
-}
-
 ShardObserver::ShardObserver(Environment environment) : environment_(std::move(environment)) {
   StoreLeader& leader = environment_.set.store();
   leader.Observe(*this);

@@ -14,9 +14,6 @@
 
 namespace tern::replica {
 
-// Those of a single node with this format.
-[[nodiscard]] LeaderFeatures GetLeaderFeatures(directory::FormatVersion format);
-
 class ShardObserver final : public LeaderObserver {
  public:
   struct Environment {
@@ -35,6 +32,9 @@ class ShardObserver final : public LeaderObserver {
   void OnLeadership(bool is_leader) override { environment_.on_leadership(is_leader); }
   void OnResumed(NodeNumber node) override { environment_.set.Resumed(node); }
   void OnCompared(std::uint32_t shard, raft::LogIndex index, const Applied& applied) override;
+  void OnPicksRead(const session::Ticket& ticket, const std::vector<TakenPick>& picks) override {
+    environment_.set.answers().Submit({ticket.connection, event::Picks{ticket.number, picks}});
+  }
   [[nodiscard]] bool NeedsReadIndex() const override { return true; }
   void AwaitRoutes(const std::function<void()>& done) override;
   [[nodiscard]] SharedBytes FindPayload(std::size_t size) const override;

@@ -6,6 +6,7 @@ namespace {
 struct EventDispatcher {
   void operator()(event::Claimed& e) const { events.OnClaimed(connection, e.answer); }
   void operator()(event::TakenOver&) const { events.OnTakenOver(connection); }
+  void operator()(event::Picks&) const {}
   void operator()(event::Ended&) const { events.OnEnded(connection); }
   void operator()(event::Subscribed& e) const { events.OnSubscribed(connection, e.codes); }
   void operator()(event::Unsubscribed& e) const { events.OnUnsubscribed(connection, e.codes); }

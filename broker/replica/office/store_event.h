@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/session/store.h"
+#include "broker/store/upgrade/shard_upgrade.h"
 
 namespace tern::replica {
 
@@ -45,6 +46,12 @@ struct RetainedFloor {
   std::uint64_t ticket = 0;
   session::RetainedFloor floor;
 };
+// The response to request::ReadPicks. No client gets it.
+struct Picks {
+  std::uint64_t ticket = 0;
+  std::vector<TakenPick> picks;
+};
+
 struct Qos2Released {
   std::uint16_t packet_id = 0;
   mqtt::Reason reason = mqtt::Reason::kSuccess;
@@ -76,7 +83,7 @@ struct StoreEvent {
   std::variant<event::Claimed, event::TakenOver, event::Ended, event::Subscribed,
                event::Unsubscribed, event::Published, event::RetainedSet, event::RetainedStored,
                event::RetainedFloor, event::Qos2Released, event::Delivery, event::Release,
-               event::RetainedPage>
+               event::RetainedPage, event::Picks>
       body;
 };
 

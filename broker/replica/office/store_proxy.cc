@@ -147,10 +147,8 @@ void StoreProxy::SendOwed(const LeaderRequest& value, net::ConnectionHandle conn
   Operation request = Encode(value);
   BodySender* const stage = FindStage(connection, request);
   if (stage == nullptr) return KeepAndPass(std::move(request), connection, answer, number);
-  ++staged_;
   stage->Hold(BodySender::GetKey(connection), std::move(request),
               [this, connection, answer, number, numbered](Operation released) {
-                --staged_;
                 if (numbered) RenumberRequest(released.bytes, NextNumber({connection, number}));
                 KeepAndPass(std::move(released), connection, answer, number);
               });

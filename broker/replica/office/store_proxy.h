@@ -71,24 +71,10 @@ class StoreProxy final : public EventSink {
   // sends the first. New requests queue behind the last.
   void ContinueResume();
   [[nodiscard]] bool CanContinueResume() const;
-  // Whether every node understands requests with numbers, so that another leader takes none twice.
-  void Number(bool numbers) { numbers_ = numbers; }
-  // Whether every node supports presence. Until then it is removed from claims.
-  void AllowPresence(bool allowed) { allows_presence_ = allowed; }
   // Larger payloads travel as bodies.
   void DetachAbove(std::size_t bytes) { writer_.DetachAbove(bytes); }
   // This node's life is over, or begins: nobody is connected, nothing is owed.
   void Forget();
-
-  // Whether MoveClients() would drop no request that a client waits for.
-  [[nodiscard]] bool IsDrained() const;
-  // Shards deduplicate by request number, so a successor must not use one again (G1).
-  void ContinueNumbersOf(const StoreProxy& previous) { last_order_ = previous.last_order_; }
-  // Moves each connection with its session's requests to a successor, and forgets all else. Neither
-  // has a way. `client_id` is empty for a connection that has no session here.
-  using GetSuccessor =
-      std::function<StoreProxy&(net::ConnectionHandle connection, std::string_view client_id)>;
-  void MoveClients(const GetSuccessor& get_successor);
 
   using Sender = RequestSender;
   // A client's message or acknowledgement. A publish must be for plain subscriptions only.
@@ -136,6 +122,7 @@ class StoreProxy final : public EventSink {
     kReleased,
     kPage,
     kFloor,
+    kPicks,
   };
   struct Owed {
     Answer answer;
@@ -205,9 +192,6 @@ class StoreProxy final : public EventSink {
   // Connection and number of the unanswered tickets of SetRetainedOnce().
   std::set<std::pair<std::uint64_t, std::uint64_t>> unrepeated_;
   std::uint64_t last_order_ = 0;
-  std::size_t staged_ = 0;  // requests that will be owed an answer
-  bool numbers_ = false;
-  bool allows_presence_ = false;
   Gauge unanswered_;
 };
 

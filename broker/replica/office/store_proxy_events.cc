@@ -20,6 +20,9 @@ struct StoreProxy::EventFilter {
   bool operator()(const event::RetainedFloor& e) const {
     return proxy.Answered(handle, Answer::kFloor, e.ticket);
   }
+  bool operator()(const event::Picks& e) const {
+    return proxy.Answered(handle, Answer::kPicks, e.ticket);
+  }
   bool operator()(const event::Qos2Released& e) const {
     return proxy.Answered(handle, Answer::kReleased, e.packet_id);
   }

@@ -27,13 +27,15 @@ struct StoreProxy::RequestForwarder {
   void operator()(request::ReadRetainedFloor& r) const {
     proxy.SendOwed(value, r.ticket.connection, Answer::kFloor, r.ticket.number);
   }
+  void operator()(request::ReadPicks& r) const {
+    proxy.SendOwed(value, r.ticket.connection, Answer::kPicks, r.ticket.number);
+  }
   // Requests that were held for the new leader follow the resumed connections.
   void operator()(request::Resume& /*r*/) const { proxy.way_->Send(proxy.Encode(value)); }
   void operator()(request::Resumed& /*r*/) const { proxy.Pass(proxy.Encode(value), false); }
 
   void operator()(request::Claim& r) const {
     session::ClaimRequest& claim = *r.claim;
-    if (!proxy.allows_presence_) claim.presence.reset();
     Connection& connection = proxy.connections_[claim.connection];
     connection = {};
     connection.client_id = claim.client_id;
@@ -44,7 +46,7 @@ struct StoreProxy::RequestForwarder {
   }
 
   void operator()(request::End& r) const {
-    // Older leaders cannot read a reason.
+    // The reason matters only for presence.
     const Connection* const from = proxy.Find(r.end.connection);
     if (from == nullptr || !from->has_presence) r.end.reason = session::DisconnectReason::kUnknown;
     proxy.SendOwed(value, r.end.connection, Answer::kEnded, 0);
@@ -82,7 +84,7 @@ struct StoreProxy::RequestForwarder {
   void SendNumbered(const session::Ticket& ticket, RequestNumber& number, Answer answer) const {
     const bool needs_number = number.number == 0;
     if (needs_number) number = proxy.NextNumber(ticket);
-    proxy.SendOwed(value, ticket.connection, answer, ticket.number, needs_number && proxy.numbers_);
+    proxy.SendOwed(value, ticket.connection, answer, ticket.number, needs_number);
   }
 
   StoreProxy& proxy;
@@ -123,7 +125,7 @@ void StoreProxy::Submit(const StoreRequest& request, Sender sender) {
 }
 
 RequestNumber StoreProxy::NextNumber(const session::Ticket& ticket) const {
-  if (!numbers_ || ticket.number == 0) return {};
+  if (ticket.number == 0) return {};
   const std::uint64_t next = last_order_ + 1;
   return {next, waiting_.empty() ? next : waiting_.begin()->first};
 }

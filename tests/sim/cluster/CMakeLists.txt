@@ -2,7 +2,7 @@
 add_library(cluster_sim_lib STATIC scenario_placement.cc actor.cc bridge_checker.cc bridge_rig.cc bridge_traffic.cc
   node.cc nodes.cc presence_watcher.cc remote_broker.cc run.cc scenario.cc scenario_bridges.cc scenario_presence.cc
   scenario_ordering.cc
-  scenario_layout.cc scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_stalls.cc scenario_states.cc scene.cc unrepaired.cc
+  scenario_upgrade.cc rewritten_log.cc scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_stalls.cc scenario_states.cc scene.cc unrepaired.cc
   scenario_retained.cc scenario_routes.cc scenario_slow_disks.cc)
 target_sources(cluster_sim_lib PRIVATE wide_plan.cc work_count.cc)
 target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node disk_testing peer_testing)
@@ -20,19 +20,11 @@ if(NOT TERN_SANITIZE)
   set_tests_properties(cluster_sim.unrepaired PROPERTIES LABELS "unit" TIMEOUT 300)
   add_test(NAME cluster_sim.brief COMMAND cluster_sim --brief --seeds 1 100)
   set_tests_properties(cluster_sim.brief PROPERTIES LABELS "unit" TIMEOUT 600)
-  add_test(NAME cluster_sim.founding COMMAND cluster_sim --founding --brief --seeds 101 30)
+  add_test(NAME cluster_sim.upgrading COMMAND cluster_sim --upgrading --brief --seeds 101 30)
   add_test(NAME cluster_sim.workers_scenarios COMMAND cluster_sim --workers --scenario all)
   add_test(NAME cluster_sim.workers COMMAND cluster_sim --workers --brief --seeds 201 60)
-  set_tests_properties(cluster_sim.founding cluster_sim.workers_scenarios cluster_sim.workers
+  set_tests_properties(cluster_sim.upgrading cluster_sim.workers_scenarios cluster_sim.workers
     PROPERTIES LABELS "unit" TIMEOUT 600)
-  function(tern_add_regression_seed name)
-    add_test(NAME cluster_sim.${name} COMMAND cluster_sim --wide ${ARGN})
-    set_tests_properties(cluster_sim.${name} PROPERTIES LABELS "unit" TIMEOUT 60)
-  endfunction()
-  tern_add_regression_seed(refusal_of_replaced_receiver --switching --brief --seed 1474508873)
-  tern_add_regression_seed(group_joined_during_catch_all --workers --brief --seed 397194973)
-  tern_add_regression_seed(publish_of_previous_incarnation --brief --seed 1374389904)
-  tern_add_regression_seed(bridge_replays_recent_value --workers --bridge --seed 952735502)
   add_test(NAME cluster_sim.wide COMMAND cluster_sim --wide --brief --seeds 1 40)
   set_tests_properties(cluster_sim.wide PROPERTIES LABELS "unit;long" TIMEOUT 600)
 endif()

@@ -7,14 +7,13 @@
 //   cluster_sim --scenario NAME [SEED]    plays one, or "all"
 //   cluster_sim --unrepaired [SEED]       plays all without each of their repairs
 //   cluster_sim --work [NODES...]         counts the work of the store threads (3, 9, 27 nodes)
-//   before any of these: --fault NAME plants a fault, --trace and --log as above; --sections N
-//   divides the store, instead of what the seed says; --moving has nodes join and leave, and
+//   before any of these: --fault NAME plants a fault, --trace and --log as above; --moving
+//   has nodes join and leave, and
 //   parts of the store move between them; --brief makes runs of few, long steps; --bridge adds
 //   a bridge to such runs, and --presence the events of all clients
 //   --chunked: brief runs with chunked bodies and a wide fan-out
 //   --wide: any of these with 3 to 9 nodes and up to 16 shards
-//   --founding: runs keep the shard sets of the bootstrap, as before an upgrade to cluster format
-//   10, instead of one leader per shard; --switching: they change to that in mid-run
+//   --upgrading: in mid-run all nodes are killed, and convert the data of an older release
 //   --workers: several store workers; --threads: in runs, on real threads
 //   --slow-disks: longer brief runs with disks that are slow or hang for a while
 //   --skip-unreached: with "all", a scenario that does not reach its setup is no failure
@@ -37,9 +36,7 @@
 namespace tern::sim::cluster {
 namespace {
 
-std::uint16_t sections = 0;  // 0: as drawn
-bool founding = false;
-bool switching = false;
+bool upgrading = false;
 bool workers = false;
 bool threads = false;
 Plan (*draw)(std::uint64_t) = &Plan::Draw;
@@ -50,12 +47,8 @@ Plan PlanOf(std::uint64_t seed, Fault fault) {
   Plan plan = fault >= kFirstBridgeFault ? Plan::DrawBridged(seed) : draw(seed);
   if (wide) plan = Widen(plan);
   plan.fault = fault;
-  if (sections != 0) plan.sections = std::min(sections, plan.shards);
-  if (founding) plan.per_shard_at.reset();
   if (workers) plan = AddWorkers(plan, threads);
-  const bool needs_change =
-      fault >= Fault::kLayoutNumbersRestart && fault <= Fault::kLayoutMatchNotSplit;
-  return switching || needs_change ? AddLayoutChange(plan) : plan;
+  return upgrading || fault == Fault::kUpgradePicksUnread ? AddUpgrade(plan) : plan;
 }
 
 int Tell(const std::vector<mqtt::Verdict>& verdicts) {
@@ -111,7 +104,7 @@ int Usage() {
                "       cluster_sim [--fault NAME] [--trace] [--log] --seed N |\n"
                "       cluster_sim --planted [FIRST [RUNS]] | --unrepaired [SEED] |\n"
                "       cluster_sim [--fault NAME] [--trace] [--log] --scenario NAME [SEED] |\n"
-               "       cluster_sim --scenarios | [--sections N] --work [NODES (3 to 32)...]\n");
+               "       cluster_sim --scenarios |  --work [NODES (3 to 32)...]\n");
   return 2;
 }
 
@@ -132,13 +125,11 @@ int Main(int argc, char** argv) {
       wide = true;
     } else if (word == "--skip-unreached") {
       skips_unreached = true;
-    } else if (word == "--founding") {
-      founding = true;
     } else if (word == "--workers" || word == "--threads") {
       workers = true;
       threads = word == "--threads";
-    } else if (word == "--switching") {
-      switching = true;
+    } else if (word == "--upgrading") {
+      upgrading = true;
     } else if (word == "--brief") {
       draw = &Plan::DrawBrief;
     } else if (word == "--chunked") {
@@ -155,8 +146,6 @@ int Main(int argc, char** argv) {
       const auto named = std::ranges::find(kFaultNames, std::string_view(argv[++i]));
       if (named == kFaultNames.end()) return Usage();
       fault = static_cast<Fault>(named - kFaultNames.begin());
-    } else if (word == "--sections" && i + 1 < argc) {
-      sections = static_cast<std::uint16_t>(number(++i, 1));
     } else if (word == "--seed" && i + 1 < argc) {
       return RunSeed(PlanOf(number(i + 1, 1), fault), trace);
     } else if (word == "--seeds" && i + 2 < argc) {
@@ -168,12 +157,9 @@ int Main(int argc, char** argv) {
         sizes.push_back(static_cast<std::uint32_t>(number(i, 0)));
       }
       if (sizes.empty()) sizes = {3, 9, 27};
-      return ReportWork(sizes, sections) ? 0 : 1;
+      return ReportWork(sizes) ? 0 : 1;
     } else if (word == "--scenarios") {
       return List();
-    } else if (founding && (word == "--scenario" || word == "--unrepaired")) {
-      std::fprintf(stderr, "--founding is for random runs; each scenario has its own layout\n");
-      return 2;
     } else if (word == "--scenario" && i + 1 < argc) {
       if (std::string_view(argv[i + 1]) == "all") return PlayAll(number(i + 2, 1));
       const Scenario* const scenario = FindScenario(argv[i + 1]);

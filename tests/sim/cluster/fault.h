@@ -37,9 +37,8 @@ enum class Fault : std::uint8_t {
   // Slow disks.
   kPeerDisksLookSlow,  // a node never learns that the other nodes' disks are faster
   kPeerDisksLookFast,  // nor that they are as slow as its own
-  // The change to one leader per shard.
-  kLayoutNumbersRestart,  // the new proxies number their requests from 1
-  kLayoutMatchNotSplit,   // a message that was matched before it goes to one shard of its set
+  // The conversion of an older release's data.
+  kUpgradePicksUnread,  // a shard does not learn which groups have had its outbox items
   // Bridges.
   kBridgePlainClaim,     // a bridge's claim takes the session over from any node
   kBridgeAcksEarly,      // an inbound QoS 1 message is acknowledged before it is committed
@@ -72,7 +71,7 @@ enum class Fault : std::uint8_t {
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 44> kFaultNames = {
+inline constexpr std::array<std::string_view, 43> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -95,8 +94,7 @@ inline constexpr std::array<std::string_view, 44> kFaultNames = {
     "unreleased-push-back",
     "peer-disks-look-slow",
     "peer-disks-look-fast",
-    "layout-numbers-restart",
-    "layout-match-not-split",
+    "upgrade-picks-unread",
     "bridge-plain-claim",
     "bridge-acks-early",
     "bridge-clean-start",

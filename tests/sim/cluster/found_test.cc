@@ -39,9 +39,7 @@ bool IsOfShard(const raft::Message& message) {
   return message.group != raft::GroupId(0);
 }
 
-// For schedules in which one leader has several shards, of which only some commit.
-void UseEightShardsInOneSet(Nodes::Options& options) {
-  UseFoundingLayout(options);
+void UseEightShards(Nodes::Options& options) {
   options.shards = 8;
 }
 
@@ -308,7 +306,6 @@ TEST(OnceFound, WhatAnOfficeLeavesToTheNextOneOfItsNodeArrives_G3) {
 TEST(OnceFound, TheNextLeaderDoesNotBringAnAnsweredValueBack_G7) {
   ExpectHarmless(
       [](Scene& s) {
-        // Not in the first shard, which confirms the read.
         Actor& writer = s.Enter("author", s.other(0), Session::kDurable);
         Actor& newer = s.Enter("newer", s.other(0));
         Actor& reader = s.Enter("reader", s.other(1));
@@ -317,27 +314,30 @@ TEST(OnceFound, TheNextLeaderDoesNotBringAnAnsweredValueBack_G7) {
         writer.Says("r", 2, true);
         s.Until("it has its PUBREC", [&] { return s.Happened(mqtt::Kind::kAcked, before); });
         const raft::GroupId silent(replica::ShardOf(writer.name(), 8) + 1ULL);
+        const Scene::Place leader = s.FindLeaderOf(writer.name());
         Lose(s, [silent](const raft::Message& message) { return message.group == silent; });
         newer.Says("r", 1, true);
         s.Until("there is a newer value", [&] { return newer.heard(); });
         reader.Wants("r");
         s.Until("it is read", [&] { return reader.got() == 1; });
-        s.Kill(s.leader());
+        s.Kill(leader);
         s.net().SetTamper(nullptr);
         s.Run(5 * kSecond);
         reader.Remembers("r");
       },
-      UseEightShardsInOneSet);
+      UseEightShards);
 }
 
 // The will of `device`, of QoS 1, is stored and sent, and its trim does not get into the log.
-void ReconnectsWithoutTrim(Scene& s, Actor& device) {
+// Returns the leader of the device's shard.
+Scene::Place ReconnectsWithoutTrim(Scene& s, Actor& device) {
   device.LeavesWill("w/1", 1, true);
   s.Until("it is there", [&] { return device.up(); });
   s.Run(2 * kSecond);
   const raft::GroupId of_device(replica::ShardOf(device.name(), 8) + 1ULL);
   const raft::GroupId of_topic(replica::ShardOf("w/1", 8) + 1ULL);
   s.Expect(of_device != of_topic, "they are in two shards");
+  const Scene::Place leader = s.FindLeaderOf(device.name());
   const auto stored = std::make_shared<bool>(false);
   Lose(s, [=](const raft::Message& message) {
     *stored |= message.group == of_topic && !message.entries.empty();
@@ -347,26 +347,26 @@ void ReconnectsWithoutTrim(Scene& s, Actor& device) {
   device.Moves();
   s.Until("the will is stored", [&] { return *stored; });
   s.Run(100 * kMillisecond);
+  return leader;
 }
 
 TEST(OnceFound, TheNextLeaderDoesNotSendARetainedWillAfterItsClientIsBack_G7) {
   ExpectHarmless(
       [](Scene& s) {
         Actor& reader = s.Enter("reader", s.other(1));
-        // Not in the first shard, which confirms the read.
         Actor& writer = s.Enter("author", s.other(0));
-        ReconnectsWithoutTrim(s, writer);
+        const Scene::Place leader = ReconnectsWithoutTrim(s, writer);
         writer.Says("w/1", 2, true);
         s.Run(100 * kMillisecond);
         reader.Wants("w/1");
         s.Until("a value is read", [&] { return reader.got() == 1; });
-        s.Kill(s.leader());
+        s.Kill(leader);
         s.net().SetTamper(nullptr);
         s.Until("there is a newer value", [&] { return writer.heard(); });
         s.Run(5 * kSecond);
         s.Promise("G7", "it ends with the newer value", [&] { return s.LastGot(reader).qos == 2; });
       },
-      UseEightShardsInOneSet);
+      UseEightShards);
 }
 
 // Between two publishers the live order is not promised (deploy/docs/promises.md); what is stored
@@ -376,17 +376,17 @@ TEST(OnceFound, TheNextLeaderDoesNotStoreARetainedWillAgain_G7) {
       [](Scene& s) {
         Actor& newer = s.Enter("newer", s.other(0));
         Actor& reader = s.Enter("reader", s.other(1));
-        ReconnectsWithoutTrim(s, s.Enter("writer", s.other(0)));
+        const Scene::Place leader = ReconnectsWithoutTrim(s, s.Enter("writer", s.other(0)));
         newer.Says("w/1", 2, true);
         s.Until("there is a newer value", [&] { return newer.heard(); });
-        s.Kill(s.leader());
+        s.Kill(leader);
         s.net().SetTamper(nullptr);
         s.Run(5 * kSecond);
         reader.Wants("w/1");
         s.Until("it is read", [&] { return reader.got() == 1; });
         s.Promise("G7", "it ends with the newer value", [&] { return s.LastGot(reader).qos == 2; });
       },
-      UseEightShardsInOneSet);
+      UseEightShards);
 }
 
 TEST(OnceFound, AReadThatOutlastsItsOfficeIsAskedAgain_G7) {
@@ -429,7 +429,6 @@ void SubscribeTwiceBehindASlowRoute(Scene& s) {
 
 TEST(OnceFound, ADurableSessionsReplayFollowsItsSuback) {
   ExpectHarmless(SubscribeTwiceBehindASlowRoute);
-  ExpectHarmless(SubscribeTwiceBehindASlowRoute, UseFormat9);
 }
 
 TEST(OnceFound, ASubscribeThatIsRepeatedToANewLeaderIsReplayedOnce) {

@@ -10,7 +10,7 @@
 #include "broker/replica/office/request_count.h"
 #include "broker/replica/office/request_router.h"
 #include "broker/replica/office/shard_observer.h"
-#include "cluster/directory/layout.h"
+#include "broker/store/upgrade/directory_upgrade.h"
 #include "cluster/raft/describe.h"
 #include "storage/base/check.h"
 #include "storage/base/log.h"
@@ -144,11 +144,8 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   node::ClusterNode::Options cluster;
   cluster.keepers = static_cast<std::uint8_t>(membership.record.founders.size());
   if (options_.replication_factor != 0) cluster.keepers = options_.replication_factor;
-  if (!options_.keeps_routes) {
-    cluster.formats = directory::FormatVersion(life::kKeepsRoutes.raw() - 1);
-  }
   cluster.placement = options_.placement;
-  cluster.placement.is_factor_exact = options_.wants_per_shard && options_.wants_per_shard();
+  cluster.placement.is_factor_exact = membership.record.shards > 1;
   if (Lacks(Fault::kNoRepair)) cluster.placement.replace_after_ms = 0;
   if (Lacks(Fault::kZonesIgnored)) cluster.placement.zone.clear();
   if (Lacks(Fault::kArbiterLeads)) cluster.placement.arbiter = false;
@@ -166,7 +163,6 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   environment.body_limits = options_.body_limits;
   replica::WorkerOptions workers = options_.workers;
   if (workers.count > 1) workers.count += boot.number % 2;  // varies by restart
-  environment.wants_per_shard = options_.wants_per_shard;
   if (Lacks(Fault::kClientsKept)) environment.on_end = [] {};
   environment.on_duty = [this, on_duty = environment.on_duty](directory::Node::Duty duty) {
     if (!gone_) on_duty(duty);
@@ -179,7 +175,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
                                         OnItsClock(), &environment, options_.queue_memory,
                                         options_.slice_items, options_.pacing, workers},
       [this](net::Loop& loop, group::Transport* transport) { return MakeGroups(loop, transport); });
-  for (const auto& section : store_->leaders().all()) {
+  for (const auto& section : store_->leaders().sections()) {
     section->SetBodyOptions(options_.stored_bodies);
   }
   store_->Guard(authority_.GateOn(store_->loop()));
@@ -210,8 +206,7 @@ void Node::MakeBridges(std::span<session::Sessions* const> reactors) {
 
 std::string_view Node::WhyBridgesAreBlocked() const {
   if (gone_ || draining() || options_.bridge->blocked.contains(name_)) return "not on this node";
-  const std::int64_t formats = store_->cluster()->member().gauges().formats.Value();
-  return formats < life::kRunsBridges.raw() ? "the cluster format is too old" : "";
+  return {};
 }
 
 std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
@@ -222,11 +217,11 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
   limits.proposed_bytes = limits.unstored_bytes = limits.append_bytes = kSegmentBytes / 6;
   const replica::Backing backing{*data_, io_, checkpoints, limits};
   const replica::Seats seats{*transport, cluster_->environment().record, cluster_->id()};
-  auto groups = Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLayoutNumbersRestart) ||
-                        Lacks(Fault::kLeadersTime) || Lacks(Fault::kLocalLimits) ||
-                        Lacks(Fault::kStatesUncompared)
+  auto groups = Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLeadersTime) ||
+                        Lacks(Fault::kLocalLimits) || Lacks(Fault::kStatesUncompared)
                     ? std::make_unique<CarelessGroups>(loop, backing, seats, options_.fault)
-                    : std::make_unique<replica::ShardGroups>(loop, backing, seats);
+                    : std::unique_ptr<replica::ShardGroups>(std::make_unique<RewritingGroups>(
+                          loop, backing, seats, options_.old_release, options_.fault));
   groups_ = groups.get();
   return groups;
 }
@@ -248,9 +243,6 @@ void Node::AddReactor(std::uint32_t number) {
     auto link = std::make_unique<HastyStoreLink>(reactor, store_->loop(), store_->store());
     hasty_link = link.get();
     links_.push_back(std::move(link));
-  } else if (Lacks(Fault::kLayoutMatchNotSplit)) {
-    links_.push_back(
-        std::make_unique<RestampingStoreLink>(reactor, store_->loop(), store_->store()));
   } else if (Lacks(Fault::kRetainedUnordered)) {
     links_.push_back(
         std::make_unique<UnorderedStoreLink>(reactor, store_->loop(), store_->store()));
@@ -371,11 +363,7 @@ void Node::TurnStore() {
     if (Lacks(Fault::kRoutesDropped)) section->lists().ObserveRemovals({});
     if (Lacks(Fault::kOnlyNewRoutesSent)) section->lists().ObserveSubscribes({});
   }
-  WithholdFeatures();
   store_->loop().RunTurn(0);
-  if (Lacks(Fault::kLayoutNumbersRestart) && store_->leaders().is_per_shard()) {
-    static_cast<CarelessGroups*>(groups_)->RestartRequestNumbers();
-  }
   requests_executed_ += replica::requests_executed - requests_before;
   if (Lacks(Fault::kQueuePushesBack) || Lacks(Fault::kUnreleasedPushBack)) PushBack("client");
   for (std::uint32_t set = 0; Lacks(Fault::kNoCatchAll) && set < store_->cluster()->sections();
@@ -384,29 +372,23 @@ void Node::TurnStore() {
   }
 }
 
-void Node::WithholdFeatures() {
-  if (!Lacks(Fault::kPicksUnlogged) && !Lacks(Fault::kRetainedUnordered)) return;
-  if (!member().directory().founded()) return;
-  const directory::FormatVersion format = member().directory().nodes().CommonVersion();
-  replica::LeaderFeatures features = replica::GetLeaderFeatures(format);
-  features.compares = format >= life::kComparesStates;
-  features.orders_retained = features.orders_retained && !Lacks(Fault::kRetainedUnordered);
-  features.logs_ephemeral_picks =
-      format >= life::kLogsEphemeralPicks && !Lacks(Fault::kPicksUnlogged);
-  for (const auto& section : store_->leaders().sections()) section->SetFeatures(features);
-  static_cast<replica::RequestRouter&>(store_->cluster()->router())
-      .SetFeatures(features.orders_retained, features.logs_ephemeral_picks);
+UpgradeStep Node::GetUpgradeStep() const {
+  const directory::Directory& directory = member().directory();
+  if (!directory.settings().contains("converted")) return UpgradeStep::kOld;
+  if (replica::GetDirectoryUpgradeStep(directory)) return UpgradeStep::kDirectoryMarked;
+  std::vector<std::uint32_t> seals;
+  for (std::uint32_t shard = 0; shard < groups_->shards(); ++shard) {
+    seals.push_back(store_->leaders().shard(shard).sealed_attempt());
+  }
+  const auto [lowest, highest] = std::ranges::minmax(seals);
+  if (lowest >= replica::GetRequiredSeal(directory)) return UpgradeStep::kComplete;
+  if (highest >= replica::GetRequiredSeal(directory)) return UpgradeStep::kOneShardSealed;
+  return highest != 0 ? UpgradeStep::kOneShardBegun : UpgradeStep::kDirectoryConverted;
 }
 
-LayoutStep Node::GetLayoutStep() const {
-  const directory::Layout layout = directory::GetLayout(store_->cluster()->member().directory());
-  if (layout.is_per_shard()) return LayoutStep::kSwitched;
-  if (!layout.is_preparing()) return LayoutStep::kFounding;
-  const replica::StoreLeaders& leaders = store_->leaders();
-  for (std::uint32_t shard = 0; shard < leaders.shards(); ++shard) {
-    if (leaders.shard(shard).sealed_attempt() == layout.attempt) return LayoutStep::kSealed;
-  }
-  return LayoutStep::kPreparing;
+raft::Term Node::GetTerm(raft::GroupId group) const {
+  group::Host& host = group == directory::kGroup ? directory_host() : *groups_->host();
+  return host.Find(group)->core().GetStatus().term;
 }
 
 void Node::PushBack(const std::string& client_id) {

@@ -33,6 +33,7 @@
 #include "tests/peer/simulated_net.h"
 #include "tests/sim/cluster/bridge_rig.h"
 #include "tests/sim/cluster/fault.h"
+#include "tests/sim/cluster/rewritten_log.h"
 #include "tests/sim/cluster/unrepaired.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/rng.h"
@@ -54,8 +55,15 @@ struct Disk {
   Micros slow_until = 0;  // when that ends
 };
 
-// How far a node is in the change to one leader per shard. kSealed: one of its replicas is.
-enum class LayoutStep : std::uint8_t { kFounding, kPreparing, kSealed, kSwitched };
+// How far a node's replicas are in the conversion of an older release's data.
+enum class UpgradeStep : std::uint8_t {
+  kOld,
+  kDirectoryMarked,
+  kDirectoryConverted,
+  kOneShardBegun,
+  kOneShardSealed,
+  kComplete,
+};
 
 struct NodeOptions {
   config::Mqtt settings;
@@ -70,12 +78,11 @@ struct NodeOptions {
   replica::BodyOptions stored_bodies;
   std::uint64_t checkpoint_ms = 10'000;
   double disk_turns = 0.5;              // how often the disk gets on, in a step
-  bool keeps_routes = true;             // false: the cluster format before life::kKeepsRoutes
   bool restarts_an_hour_ahead = false;  // by the clock of its loops
   life::PlacementOptions placement;
   Fault fault = Fault::kNone;
-  std::function<bool()> wants_per_shard;  // set by Nodes
-  BridgeRig* bridge = nullptr;            // null: no bridge is configured
+  OldRelease old_release;       // set by Nodes
+  BridgeRig* bridge = nullptr;  // null: no bridge is configured
 };
 
 class Node {
@@ -130,7 +137,8 @@ class Node {
     return store_->leaders().OfShard(shard).leads();
   }
   [[nodiscard]] bool leads_directory() const { return store_->cluster()->member().leads(); }
-  [[nodiscard]] LayoutStep GetLayoutStep() const;
+  [[nodiscard]] UpgradeStep GetUpgradeStep() const;
+  [[nodiscard]] raft::Term GetTerm(raft::GroupId group) const;
   // As far as it knows.
   [[nodiscard]] std::size_t nodes_up() const {
     return static_cast<std::size_t>(store_->cluster()->member().gauges().up.Value());
@@ -160,9 +168,6 @@ class Node {
     return *store_->cluster()->control().hosting().host();
   }
   void TurnStore();
-  // Fault::kRetainedUnordered and kPicksUnlogged. An older cluster format would
-  // do the same, but also keep the founding layout.
-  void WithholdFeatures();
   void TurnJournal();
   // Fault::kQueuePushesBack and Fault::kUnreleasedPushBack, for a client of this leading node.
   void PushBack(const std::string& client_id);

@@ -176,10 +176,8 @@ void Nodes::Start(std::size_t place) {
   Host& host = *hosts_[place];
   NodeOptions options = options_.each;
   options.bridge = bridge_.get();
-  options.wants_per_shard = [this] {
-    const bool is_due = wants_per_shard_ || now_ >= options_.per_shard_at.value_or(UINT64_MAX);
-    return is_due && options_.shards > 1;  // as ClusterNode::WantsLeaderPerShard()
-  };
+  options.old_release = old_release_;
+  if (!old_release_.last_terms.empty()) options.checkpoint_ms = 3000;
   if (host.settings) options.settings = *host.settings;
   if (options.replication_factor == 0) {
     options.replication_factor = static_cast<std::uint8_t>(options_.count);
@@ -202,6 +200,10 @@ void Nodes::End(std::size_t place) {
     client->Cut([&](const mqtt::Wire& wire) { return homes_[wire.number()] == place; });
   }
   if (bridge_ != nullptr) bridge_->remote.CloseConnectionsOf(NameOf(place));
+  last_terms_.resize(options_.shards + 1);
+  for (std::size_t group = 0; group < last_terms_.size(); ++group) {
+    last_terms_[group] = std::max(last_terms_[group], host.node->GetTerm(raft::GroupId(group)));
+  }
   host.node.reset();
   // Only now is the thread gone that makes segments of the journal ahead.
   host.disk->files.SetHook(nullptr);
@@ -249,6 +251,11 @@ void Nodes::Kill(std::size_t place, Micros away) {
   Tell(Kind::kCrash, NameOf(place));
   End(place);
   hosts_[place]->start_at = now_ + away;
+}
+
+void Nodes::RestartWithOldData(std::uint32_t sets) {
+  for (std::size_t place = 0; place < count(); ++place) Kill(place, rng_.Below(kSecond));
+  old_release_ = {last_terms_, sets};
 }
 
 void Nodes::Stop(std::size_t place, Micros away) {

@@ -32,9 +32,7 @@ class Nodes : public mqtt::Play {
     std::uint32_t count = 3;  // founders
     std::uint32_t later = 0;  // nodes that may join them; outside at first
     std::uint16_t shards = 4;
-    std::uint16_t sections = 1;
-    // From when on all nodes want one leader per shard. Nothing: the founding layout stays.
-    std::optional<Micros> per_shard_at = 0;
+    std::uint16_t sections = 1;    // see life::Record
     bool spreads_retained = true;  // false: as bootstrapped before cluster format 10
     Micros step_max = 1000;
     std::uint64_t frames_per_step = 40;           // network events, at most
@@ -86,8 +84,8 @@ class Nodes : public mqtt::Play {
   void StallStore(std::size_t place, Micros length);
   // Each journal write of that node takes `sync_time`, also after a restart; 0 ends that.
   void SetSyncTime(std::size_t place, Micros sync_time, Micros length = 3600 * kSecond);
-  // As if every node were configured for one leader per shard from now on.
-  void WantPerShard() { wants_per_shard_ = true; }
+  // Kills all nodes. They start again as if a release with so many shard sets had run so far.
+  void RestartWithOldData(std::uint32_t sets);
   // A node that is outside comes, with an empty disk.
   void Join(std::size_t place);
   // It is told to leave for good, through another node or itself.
@@ -148,7 +146,8 @@ class Nodes : public mqtt::Play {
   peer::SimulatedNet net_;
   directory::ClusterId cluster_{1};
   std::uint8_t disks_ = 0;  // so far
-  bool wants_per_shard_ = false;
+  OldRelease old_release_;
+  std::vector<raft::Term> last_terms_;  // by group, of the processes that have ended
   std::unique_ptr<BridgeRig> bridge_;
   std::vector<std::unique_ptr<Host>> hosts_;
   std::map<std::uint32_t, std::size_t> homes_;  // connection -> node

@@ -23,7 +23,6 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.replication_factor = plan.replication_factor;
   options.shards = plan.shards;
   options.sections = plan.sections;
-  options.per_shard_at = plan.per_shard_at;
   options.spreads_retained = plan.spreads_retained;
   options.step_max = plan.step_max;
   options.bridge = plan.bridge;
@@ -65,6 +64,10 @@ class World final : public Nodes {
     while (now_ < plan_.length) {
       Step();
       if (bridge_traffic_) bridge_traffic_->Turn();
+      if (now_ >= upgrade_at_) {
+        upgrade_at_ = UINT64_MAX;
+        RestartWithOldData(1 + static_cast<std::uint32_t>(plan_.seed % plan_.sections));
+      }
       if (now_ >= next_trouble_) MakeTrouble();
       if (now_ >= next_change_) ChangeMembers();
       if (plan_.slow_disks && now_ >= next_slow_disk_) SlowDownDisks();
@@ -174,6 +177,7 @@ class World final : public Nodes {
   const Plan plan_;
   Rng chance_;
   std::optional<BridgeTraffic> bridge_traffic_;
+  Micros upgrade_at_ = plan_.upgrade_at.value_or(UINT64_MAX);
   Micros next_trouble_ = 0;
   Micros next_slow_disk_ = 2 * kSecond;
   Micros next_change_ = UINT64_MAX;  // of who belongs to the cluster
@@ -287,8 +291,14 @@ Plan Plan::DrawWithPresence(std::uint64_t seed) {
   return plan;
 }
 
-Plan AddLayoutChange(Plan plan) {
-  plan.per_shard_at = Rng(plan.seed ^ 0x6c61796f7574ULL).Below(plan.length / 2);
+Plan AddUpgrade(Plan plan) {
+  plan.upgrade_at = 2 * kSecond + Rng(plan.seed ^ 0x6c61796f7574ULL).Below(plan.length / 3);
+  plan.first_trouble = *plan.upgrade_at;
+  plan.checkpoint_ms = kNeverCheckpointMs;
+  plan.joiners = plan.later = plan.replication_factor = 0;
+  plan.shards = std::max<std::uint16_t>(plan.shards, 2);
+  // The entries were first applied to sealed shards, whose rules are those of several sets.
+  plan.sections = std::max<std::uint16_t>(plan.sections, 2);
   return plan;
 }
 
@@ -312,11 +322,8 @@ std::string Describe(const Plan& plan) {
   if (plan.slow_disks) out += " slow-disks";
   if (plan.replication_factor != 0) out += ", replicas: " + std::to_string(plan.replication_factor);
   if (plan.sections > 1 && !plan.spreads_retained) out += ", retained messages in the first set";
-  if (!plan.per_shard_at) {
-    out += ", founding layout";
-  } else if (*plan.per_shard_at != 0) {
-    out += ", per shard from " + std::to_string(*plan.per_shard_at / kMillisecond) + " ms";
-  }
+  if (plan.upgrade_at)
+    out += ", upgrade at " + std::to_string(*plan.upgrade_at / kMillisecond) + " ms";
   out += ", cast:";
   for (int kind = 0; kind < mqtt::kCastKinds; ++kind) {
     if ((plan.cast >> kind & 1U) != 0) out += " " + std::string(mqtt::CastKindName(kind));

@@ -53,8 +53,8 @@ struct Plan {
   std::uint32_t reactors = 1;
   std::uint16_t shards = 4;
   std::uint16_t sections = 1;
-  std::optional<Micros> per_shard_at = 0;  // see Nodes::Options
-  bool spreads_retained = true;            // see Nodes::Options
+  std::optional<Micros> upgrade_at;  // see Nodes::RestartWithOldData()
+  bool spreads_retained = true;      // see Nodes::Options
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
   replica::BodyLimits body_limits;
@@ -84,8 +84,9 @@ struct Plan {
   static Plan DrawWithPresence(std::uint64_t seed);
 };
 
-// The same run, whose nodes want one leader per shard from a moment in its first half on.
-[[nodiscard]] Plan AddLayoutChange(Plan plan);
+// The same run, in whose first half all nodes are killed, and start with an older release's data.
+// No node joins, because that needs a checkpoint.
+[[nodiscard]] Plan AddUpgrade(Plan plan);
 
 // The same run with store workers, which fork for the least work. With `has_threads` it does not
 // repeat exactly, but a thread sanitizer sees them.

@@ -51,15 +51,15 @@ TEST(ClusterSimulation, BriefRunsKeepAllPromises) {
   RunSeeds(1, kSanitized ? 3 : 20, &Plan::DrawBrief);
 }
 
-TEST(ClusterSimulation, RunsThatChangeToOneLeaderPerShardKeepAllPromises) {
+TEST(ClusterSimulation, RunsThatConvertOldDataKeepAllPromises) {
   log::SetLevel(log::Level::kError);
   for (std::uint64_t seed = 1; seed <= (kSanitized ? 2U : 16U); ++seed) {
-    const Plan plan = AddLayoutChange(Plan::DrawBrief(seed));
+    const Plan plan = AddUpgrade(Plan::DrawBrief(seed));
     const auto verdicts = RunPlan(plan);
     ASSERT_TRUE(verdicts.empty())
         << Describe(plan) << "\n"
         << verdicts.front().text
-        << "\nsee it with: cluster_sim --brief --switching --trace --log --seed " << seed;
+        << "\nsee it with: cluster_sim --brief --upgrading --trace --log --seed " << seed;
   }
 }
 
@@ -104,8 +104,6 @@ TEST(ClusterSimulation, AGroupInAnotherSectionGetsEachMessageOnce_G2) {
   plan.calm_max = 8 * kSecond;
   plan.length = 25 * kSecond;
   plan.shards = 8;
-  plan.sections = 2;
-  plan.per_shard_at.reset();
   plan.pace.publish = 0.5;
   plan.seed = 13;  // shows it
   const auto verdicts = RunPlan(plan);
@@ -115,8 +113,7 @@ TEST(ClusterSimulation, AGroupInAnotherSectionGetsEachMessageOnce_G2) {
 // A node stands still while another one joins, takes a keeper's place and comes to lead.
 TEST(ClusterSimulation, ANodeComesBackToALeaderThatItHasNeverHeardOf) {
   log::SetLevel(log::Level::kError);
-  Plan plan = Plan::DrawBrief(30634);
-  plan.per_shard_at.reset();
+  const Plan plan = Plan::DrawBrief(30634);
   const auto verdicts = RunPlan(plan);
   ASSERT_TRUE(verdicts.empty()) << verdicts.front().kind << ": " << verdicts.front().text;
 }

@@ -15,7 +15,7 @@ const std::vector<Scenario>& Scenarios() {
     std::vector<Scenario> scenarios;
     for (const auto& part :
          {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios(), LimitScenarios(),
-          BridgeScenarios(), PresenceScenarios(), StallScenarios(), LayoutScenarios(),
+          BridgeScenarios(), PresenceScenarios(), StallScenarios(), UpgradeScenarios(),
           SlowDiskScenarios(), PlacementScenarios(), RouteScenarios(), RetainedScenarios(),
           OrderingScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());

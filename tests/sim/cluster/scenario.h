@@ -33,16 +33,6 @@ struct Scenario {
   void (*prepare)(Nodes::Options& options) = nullptr;
 };
 
-// For Scenario::prepare, where a schedule is about a cluster before its change to one leader per
-// shard.
-inline void UseFoundingLayout(Nodes::Options& options) {
-  options.per_shard_at.reset();
-}
-inline void UseFormat9(Nodes::Options& options) {
-  UseFoundingLayout(options);
-  options.each.keeps_routes = false;
-}
-
 [[nodiscard]] std::vector<Scenario> LifeScenarios();
 [[nodiscard]] std::vector<Scenario> OwnerScenarios();
 [[nodiscard]] std::vector<Scenario> MessageScenarios();
@@ -55,10 +45,10 @@ inline void UseFormat9(Nodes::Options& options) {
 [[nodiscard]] std::vector<Scenario> PlacementScenarios();
 [[nodiscard]] std::vector<Scenario> BridgeScenarios();
 [[nodiscard]] std::vector<Scenario> PresenceScenarios();
-[[nodiscard]] std::vector<Scenario> LayoutScenarios();
+[[nodiscard]] std::vector<Scenario> UpgradeScenarios();
 [[nodiscard]] std::vector<Scenario> StallScenarios();
-// Of the scenarios layout-cut-points*: one for each seed from 1 on.
-inline constexpr std::uint64_t kLayoutCutPoints = 15;
+// Of the scenarios upgrade-cut-points*: one for each seed from 1 on.
+inline constexpr std::uint64_t kUpgradeCutPoints = 15;
 
 // All of the above.
 [[nodiscard]] const std::vector<Scenario>& Scenarios();

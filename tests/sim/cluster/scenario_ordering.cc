@@ -269,14 +269,17 @@ std::vector<Scenario> OrderingScenarios() {
       {"two-writers-across-sets", "each link is slow in turn, with six shards and two reactors", 3,
        stale, TwoWritersAcrossSets, UseSetsAndReactors},
       {"two-writers-answer-delayed", "the older value is matched after a durable SUBSCRIBE", 3,
-       older, TwoWritersAnswerDelayed},
+       stale, TwoWritersAnswerDelayed},
       {"two-writers-leader-dies",
-       "the older write is repeated to a new leader, which has the floors from the log", 3, older,
+       "the older write is repeated to a new leader, which has the floors from the log", 3, stale,
        TwoWritersLeaderDies},
       {"pick-then-leader-dies", "ephemeral members have outbox items that the next leader repeats",
        3, twice, PickThenLeaderDies},
-      {"pick-then-member-leaves", "the picked node has no member when the next leader reaches it",
-       3, twice, PickThenMemberLeaves},
+      {"pick-then-member-leaves",
+       "the picked node has no member when the next leader reaches it",
+       3,
+       {},
+       PickThenMemberLeaves},
   };
 }
 

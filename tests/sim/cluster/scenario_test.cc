@@ -25,11 +25,11 @@ TEST_P(ClusterSchedule, IsHarmless) {
                                 << scenario->name;
 }
 
-TEST(ClusterLayout, AnyNodeMayDieAtEachStepOfTheChange) {
+TEST(ClusterUpgrade, AnyNodeMayDieAtEachStepOfTheConversion) {
   log::SetLevel(log::Level::kError);
-  for (std::uint64_t seed = 2; seed <= kLayoutCutPoints; ++seed) {
+  for (std::uint64_t seed = 2; seed <= kUpgradeCutPoints; ++seed) {
     const char* const name =
-        seed % 2 == 0 ? "layout-cut-points" : "layout-cut-points-from-two-sets";
+        seed % 2 == 0 ? "upgrade-cut-points" : "upgrade-cut-points-from-two-sets";
     const auto verdicts = Play(*FindScenario(name), seed);
     ASSERT_TRUE(verdicts.empty()) << name << " " << seed << ": " << verdicts.front().text;
   }

@@ -23,10 +23,7 @@ Scene::Scene(const Options& options, std::uint64_t seed, bool trace)
   }
   Until("all nodes serve", [this] { return AllServe(); });
   std::vector<Place> order;
-  if (options.per_shard_at) {
-    for (Place node = 0; node < options.count; ++node) {
-      Until("the layout changes", [&] { return GetLayoutStep(node) == LayoutStep::kSwitched; });
-    }
+  if (options.shards > 1) {
     Run(kSecond);  // Leaderships spread.
     order = ChooseSubject(options.bridge.has_value());
     Until("the preferred leader leads", [&] { return LeadsSubject(order.front()); });
@@ -44,7 +41,7 @@ Scene::Scene(const Options& options, std::uint64_t seed, bool trace)
 std::vector<Scene::Place> Scene::ChooseSubject(bool has_bridge) {
   const directory::Directory& directory = GetDirectory();
   std::vector<std::vector<Place>> orders;
-  for (const auto& ids : directory::ListPreferredLeaders(directory, shards_)) {
+  for (const auto& ids : directory::ListPreferredLeaders(directory)) {
     orders.emplace_back();
     for (const directory::NodeId id : ids) {
       orders.back().push_back(FindPlace(directory.nodes().Find(id)->name));

@@ -87,11 +87,11 @@ class Scene final : private Nodes {
   using Nodes::IsOutside;
   using Nodes::Join;
   using Nodes::Restart;
+  using Nodes::RestartWithOldData;
   using Nodes::SetSyncTime;
   using Nodes::StallStore;
   using Nodes::Stop;
-  using Nodes::WantPerShard;
-  [[nodiscard]] LayoutStep GetLayoutStep(Place node) const { return At(node)->GetLayoutStep(); }
+  [[nodiscard]] UpgradeStep GetUpgradeStep(Place node) const { return At(node)->GetUpgradeStep(); }
   [[nodiscard]] bool Lives(Place node) const { return At(node) != nullptr; }
   [[nodiscard]] bool Serves(Place node) const { return At(node)->serves(); }
   void SetMode(Place node, directory::Node::Duty mode) {

@@ -147,20 +147,28 @@ void HastyStoreLink::SetRetained(const tern::mqtt::MessageView& message,
       [this, ticket] { sessions_->OnRetainedSet(ticket, tern::mqtt::Reason::kSuccess); });
 }
 
+SharedBytes RewriteEntries(const SharedBytes& command,
+                           const std::function<void(replica::ShardEntry&)>& change) {
+  const replica::BatchReader batch(command.bytes());
+  FieldWriter out;
+  std::vector<std::size_t> ends;
+  replica::WriteBatchHeader(out);
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    replica::ShardEntry entry;
+    TERN_CHECK(replica::DecodeEntry(batch[i], entry).ok(), "a leader proposes valid entries");
+    change(entry);
+    out.Append(replica::EncodeEntry(entry));
+    ends.push_back(out.text().size());
+  }
+  replica::WriteBatchTrailer(out, ends);
+  return SharedBytes::Copy(out.Take());
+}
+
 raft::Refusal CarelessGroups::Propose(std::uint32_t shard, std::span<const SharedBytes> commands,
                                       group::Tag first_tag, group::Urgency urgency) {
-  const auto change = [&](std::span<const std::uint8_t> bytes) {
-    replica::ShardEntry entry;
-    TERN_CHECK(replica::DecodeEntry(bytes, entry).ok(), "a leader proposes valid entries");
+  const auto change = [&](replica::ShardEntry& entry) {
     auto* const enqueue = std::get_if<replica::EnqueueEntry>(&entry.fields);
     if (fault_ == Fault::kOutboxUnnumbered && enqueue != nullptr) enqueue->source = {};
-    if (restarts_numbers_ && enqueue != nullptr && replica::LifeOf(enqueue->source.id).raw() != 0) {
-      replica::Source& source = enqueue->source;
-      const std::uint64_t skipped =
-          skipped_numbers_.try_emplace({shard, source.id}, source.oldest - 1).first->second;
-      source.number -= skipped * replica::kEntriesOfMessageMax;
-      source.oldest -= skipped;
-    }
     if (fault_ == Fault::kLeadersTime) entry.time_ms = clock_.now_ms();
     if ((fault_ == Fault::kLocalLimits &&
          std::holds_alternative<replica::LimitsEntry>(entry.fields)) ||
@@ -168,21 +176,9 @@ raft::Refusal CarelessGroups::Propose(std::uint32_t shard, std::span<const Share
          std::holds_alternative<replica::CompareEntry>(entry.fields))) {
       entry.fields = replica::AcknowledgeEntry{};  // which changes nothing
     }
-    return replica::EncodeEntry(entry);
   };
   std::vector<SharedBytes> changed;
-  for (const SharedBytes& command : commands) {
-    const replica::BatchReader batch(command.bytes());
-    FieldWriter out;
-    std::vector<std::size_t> ends;
-    replica::WriteBatchHeader(out);
-    for (std::size_t i = 0; i < batch.size(); ++i) {
-      out.Append(change(batch[i]));
-      ends.push_back(out.text().size());
-    }
-    replica::WriteBatchTrailer(out, ends);
-    changed.push_back(SharedBytes::Copy(out.Take()));
-  }
+  for (const SharedBytes& command : commands) changed.push_back(RewriteEntries(command, change));
   return ShardGroups::Propose(shard, changed, first_tag, urgency);
 }
 

@@ -52,20 +52,6 @@ class HastyStoreLink final : public replica::StoreLink {
   session::Sessions* sessions_ = nullptr;
 };
 
-// Fault::kLayoutMatchNotSplit: passes every match off as one of the current layout.
-class RestampingStoreLink final : public replica::StoreLink {
- public:
-  using StoreLink::StoreLink;
-
-  void Publish(routing::Destination shard, const tern::mqtt::MessageView& message,
-               const SharedBytes& shared_payload, const session::Origin& origin,
-               std::span<const session::SlotPick> slots, routing::Stamp /*stamp*/,
-               session::Ticket ticket) override {
-    StoreLink::Publish(shard, message, shared_payload, origin, slots, routing::Stamp(UINT32_MAX),
-                       ticket);
-  }
-};
-
 // Fault::kRetainedUnordered: publishes wait for no version, and subscriptions for no floor.
 class UnorderedStoreLink final : public replica::StoreLink {
  public:
@@ -75,8 +61,12 @@ class UnorderedStoreLink final : public replica::StoreLink {
   [[nodiscard]] bool NeedsRetainedFloor() const override { return false; }
 };
 
-// Changes what is proposed: Fault::kOutboxUnnumbered, kLeadersTime, kLocalLimits, kStatesUncompared
-// or kLayoutNumbersRestart.
+// The command with `change` applied to each of its entries.
+[[nodiscard]] SharedBytes RewriteEntries(const SharedBytes& command,
+                                         const std::function<void(replica::ShardEntry&)>& change);
+
+// Changes what is proposed: Fault::kOutboxUnnumbered, kLeadersTime, kLocalLimits or
+// kStatesUncompared.
 class CarelessGroups final : public replica::ShardGroups {
  public:
   CarelessGroups(net::Loop& loop, const replica::Backing& backing, const replica::Seats& seats,
@@ -85,14 +75,10 @@ class CarelessGroups final : public replica::ShardGroups {
 
   raft::Refusal Propose(std::uint32_t shard, std::span<const SharedBytes> commands,
                         group::Tag first_tag, group::Urgency urgency) override;
-  // From now on the requests of each node reach each shard numbered from 1.
-  void RestartRequestNumbers() { restarts_numbers_ = true; }
 
  private:
   const net::Loop& clock_;
   const Fault fault_;
-  bool restarts_numbers_ = false;
-  std::map<std::pair<std::uint32_t, replica::SourceId>, std::uint64_t> skipped_numbers_;
 };
 
 // Fault::kOldRoutesIgnored: removes a shard set's routes unless they are its newest leader's.

@@ -34,13 +34,11 @@ bool IsRouteFrame(const peer::Frame& frame) {
   return decoded && std::visit(get_stream, *decoded) == stream::StreamId(1);
 }
 
-Nodes::Options MakeLoadOptions(std::uint32_t nodes, std::uint16_t shard_sets) {
+Nodes::Options MakeLoadOptions(std::uint32_t nodes) {
   Nodes::Options options;
   options.count = std::min<std::uint32_t>(nodes, 3);
   options.later = nodes - options.count;
   options.shards = static_cast<std::uint16_t>(nodes * kShardsPerNode);
-  options.sections = std::clamp<std::uint16_t>(shard_sets, 1, options.shards);
-  if (shard_sets != 0) options.per_shard_at.reset();
   options.step_max = 10 * kMillisecond;
   options.frames_per_step = 100ULL * nodes * nodes;  // so that the network is no bottleneck
   options.each.replication_factor = 3;
@@ -51,8 +49,7 @@ Nodes::Options MakeLoadOptions(std::uint32_t nodes, std::uint16_t shard_sets) {
 
 class LoadedCluster final : private Nodes {
  public:
-  LoadedCluster(std::uint32_t nodes, std::uint16_t shard_sets)
-      : Nodes(MakeLoadOptions(nodes, shard_sets), Rng(1), false) {
+  LoadedCluster(std::uint32_t nodes) : Nodes(MakeLoadOptions(nodes), Rng(1), false) {
     for (std::size_t node = 0; node < count(); ++node) {
       traffic_[NameOf(node)] = {};
       if (IsOutside(node)) Join(node);
@@ -242,13 +239,13 @@ double WorkloadResult::GetMaxToMean(WorkKind kind) const {
   return static_cast<double>(GetMax(kind) * threads.size()) / static_cast<double>(total);
 }
 
-std::vector<WorkloadResult> CountWork(std::uint32_t nodes, std::uint16_t shard_sets) {
-  LoadedCluster loaded(nodes, shard_sets);
+std::vector<WorkloadResult> CountWork(std::uint32_t nodes) {
+  LoadedCluster loaded(nodes);
   return {loaded.RunIdle(), loaded.RunDurablePublishes(), loaded.RunRetainedWrites(),
           loaded.RunConnects()};
 }
 
-bool ReportWork(std::span<const std::uint32_t> sizes, std::uint16_t shard_sets) {
+bool ReportWork(std::span<const std::uint32_t> sizes) {
   std::printf(
       "Work of the busiest store thread, and its ratio to the mean. Each node has %zu durable\n"
       "messages, %zu retained writes or %zu connections.\n\n"
@@ -259,7 +256,7 @@ bool ReportWork(std::span<const std::uint32_t> sizes, std::uint16_t shard_sets) 
   std::vector<WorkloadResult> smallest;
   for (const std::uint32_t nodes : sizes) {
     try {
-      const std::vector<WorkloadResult> results = CountWork(nodes, shard_sets);
+      const std::vector<WorkloadResult> results = CountWork(nodes);
       if (smallest.empty()) smallest = results;
       for (std::size_t i = 0; i < results.size(); ++i) {
         met = PrintWorkRow(results[i], smallest[i]) && met;

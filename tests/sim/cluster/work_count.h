@@ -32,11 +32,11 @@ struct WorkloadResult {
 };
 
 // Grows a cluster with two shards per node, waits until it is balanced, and runs each workload for
-// the same time. `shard_sets` 0: one per shard. Throws Unreached.
-[[nodiscard]] std::vector<WorkloadResult> CountWork(std::uint32_t nodes, std::uint16_t shard_sets);
+// the same time.  Throws Unreached.
+[[nodiscard]] std::vector<WorkloadResult> CountWork(std::uint32_t nodes);
 
 // Prints a Markdown table with these cluster sizes. True if the busiest thread's requests and
 // entries stay within 1.5 times the mean, and within 1.5 times those of the first size.
-[[nodiscard]] bool ReportWork(std::span<const std::uint32_t> sizes, std::uint16_t shard_sets);
+[[nodiscard]] bool ReportWork(std::span<const std::uint32_t> sizes);
 
 }  // namespace tern::sim::cluster

@@ -25,8 +25,7 @@ Node::Worker::Worker(routing::EpochDomain& epochs, routing::Index& index,
               options.shards,
               {options.workers, 0, false},
               [] { return true; }}),
-      leaders_(MakeLeaders(index, options, incarnation, seed), store_.layout().sets,
-               options.shards),
+      leaders_(MakeLeaders(index, options, incarnation, seed), options.shards),
       reader_(epochs.Register()) {
   store_.Attach(leaders_, nullptr);
   loop_.AddTurnHook(*this);
@@ -43,21 +42,29 @@ replica::StoreLeaders::Sections Node::Worker::MakeLeaders(routing::Index& index,
         replica::StoreLeader::Self(set), index,
         static_cast<routing::SharedStrategy>(options.settings.shared_subscriptions.strategy),
         seed + set, outbox_, counters_);
-    const auto& leader =
-        leaders.emplace_back(std::make_unique<replica::StoreLeader>(replica::LeaderEnvironment{
-            store_.answers(set), index, options.settings, publisher, frames_, counters_, host_,
-            options.shards, replica::Incarnation(incarnation), options.queue_memory / sets, set,
-            sets}));
-    publisher.Wire(*leader, store_.router());
+    replica::LeaderEnvironment environment{store_.answers(set),
+                                           index,
+                                           options.settings,
+                                           publisher,
+                                           frames_,
+                                           counters_,
+                                           host_,
+                                           options.shards,
+                                           replica::Incarnation(incarnation),
+                                           options.queue_memory / sets,
+                                           set,
+                                           sets};
     // Planted faults change single entries.
-    leader->SetFeatures({.batches_entries = options.log.fault == Fault::kNone});
+    if (options.log.fault != Fault::kNone) environment.batch_bytes = 0;
+    const auto& leader = leaders.emplace_back(std::make_unique<replica::StoreLeader>(environment));
+    publisher.Wire(*leader, store_.router());
     leader->SetBodyOptions(options.bodies);
   }
   return leaders;
 }
 
 void Node::Worker::Advance(std::uint64_t now_ms) {
-  for (const auto& leader : leaders_.all()) leader->Advance(static_cast<std::int64_t>(now_ms));
+  for (const auto& leader : leaders_.sections()) leader->Advance(static_cast<std::int64_t>(now_ms));
 }
 
 void Node::Worker::BeforeInbox() {
@@ -67,7 +74,7 @@ void Node::Worker::BeforeInbox() {
 
 void Node::Worker::Guard(const auth::Gate::Environment& access) {
   gate_ = std::make_unique<auth::Gate>(access);
-  for (const auto& leader : leaders_.all()) leader->Guard(*gate_);
+  for (const auto& leader : leaders_.sections()) leader->Guard(*gate_);
 }
 
 void Node::Worker::AddReactor(session::Sessions& sessions) {
@@ -89,8 +96,8 @@ bool Node::Worker::OnTurn(std::uint64_t now_ms) {
   host_.GivePages(now);
   store_.Receive();
   store_.RunSets();
-  for (const auto& leader : leaders_.all()) leader->Flush();
-  for (const auto& leader : leaders_.all()) leader->LetGo();
+  for (const auto& leader : leaders_.sections()) leader->Flush();
+  for (const auto& leader : leaders_.sections()) leader->LetGo();
   host_.Submit(now);
   host_.Checkpoint(now);
   outbox_.Flush();
@@ -133,7 +140,9 @@ Node::Node(ShardDisk& disk, const NodeOptions& options, std::uint64_t incarnatio
     worker_->AddReactor(*sessions_[id]);
   }
   for (std::uint32_t shard = 0; shard < options_.shards; ++shard) {
-    host_.Add(worker_->leaders().MakeMachine(shard));
+    replica::StoreLeaders& leaders = worker_->leaders();
+    const auto sets = static_cast<std::uint32_t>(leaders.sections().size());
+    host_.Add(leaders.OfShard(shard).MakeMachine(shard, sets));
   }
 }
 

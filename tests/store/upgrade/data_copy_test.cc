@@ -1,0 +1,83 @@
+#include "broker/store/upgrade/data_copy.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <iterator>
+#include <string>
+
+#include "storage/disk/real_files.h"
+#include "storage/home/identity.h"
+
+namespace tern::replica {
+namespace {
+
+namespace fs = std::filesystem;
+
+class DataCopyTest : public testing::Test {
+ protected:
+  ~DataCopyTest() override { fs::remove_all(folder_); }
+
+  static fs::path MakeFolder() {
+    std::string name = testing::TempDir() + "data-copy-XXXXXX";
+    return mkdtemp(name.data());
+  }
+  void Write(const fs::path& name, const std::string& text) {
+    fs::create_directories((folder_ / name).parent_path());
+    std::ofstream(folder_ / name, std::ios::app) << text;
+  }
+  [[nodiscard]] std::string ReadCopy(const fs::path& name) const {
+    std::ifstream file(folder_ / kDataCopyFolder / name);
+    return {std::istreambuf_iterator<char>(file), {}};
+  }
+  void WriteData() {
+    home::Identity identity;
+    identity.node = "a";
+    identity.shards = 1;
+    identity.complete = true;
+    ASSERT_TRUE(home::WriteIdentity(files_, identity).ok());
+    Write("journal/1.seg", "old");
+    Write("tables/7.sst", "table");
+  }
+
+  const fs::path folder_ = MakeFolder();
+  disk::RealFiles files_{folder_};
+};
+
+TEST_F(DataCopyTest, LaterWritesAndStartsDoNotChangeTheCopy) {
+  WriteData();
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  Write("journal/1.seg", " and new");
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  EXPECT_EQ(ReadCopy("journal/1.seg"), "old");
+  EXPECT_EQ(ReadCopy("tables/7.sst"), "table");
+  EXPECT_EQ(fs::hard_link_count(folder_ / "tables/7.sst"), 2U);
+  EXPECT_NE(ReadCopy(home::kIdentityName), "");
+}
+
+TEST_F(DataCopyTest, ACopyThatWasInterruptedIsMadeAgain) {
+  WriteData();
+  Write("before-upgrade.tmp/journal/1.seg", "ol");
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  EXPECT_EQ(ReadCopy("journal/1.seg"), "old");
+  EXPECT_FALSE(fs::exists(folder_ / "before-upgrade.tmp"));
+}
+
+TEST_F(DataCopyTest, ConvertedDataIsNotCopiedAfterTheCopyWasDeleted) {
+  WriteData();
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  fs::remove_all(folder_ / kDataCopyFolder);
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  EXPECT_FALSE(fs::exists(folder_ / kDataCopyFolder));
+}
+
+TEST_F(DataCopyTest, ANewDirectoryNeverGetsACopy) {
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  WriteData();
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  EXPECT_FALSE(fs::exists(folder_ / kDataCopyFolder));
+}
+
+}  // namespace
+}  // namespace tern::replica
