@@ -139,9 +139,7 @@ add_subdirectory(net)
 add_subdirectory(net/websocket)
 add_subdirectory(table)
 add_subdirectory(model)
-add_subdirectory(replica)
-add_subdirectory(shard)
-add_subdirectory(leader)
+add_subdirectory(store)
 add_subdirectory(session)
 add_subdirectory(node)
 add_subdirectory(sim)
@@ -149,9 +147,7 @@ add_subdirectory(peer)
 add_subdirectory(question)
 add_subdirectory(wire)
 add_subdirectory(life)
-add_subdirectory(office)
 add_subdirectory(snapshot)
-add_subdirectory(store)
 add_subdirectory(stream)
 
 # After all libraries that a fuzzer may link.
@@ -162,7 +158,8 @@ tern_optimise_under_sanitizers(tern_mqtt tern_mqtt_testing)
 if(NOT TERN_SHORT_SUITES)
   tern_optimise_under_sanitizers(
     tern_base tern_directory tern_disk tern_group tern_journal tern_leader tern_life tern_net tern_raft
-    tern_office tern_routing tern_session tern_shard tern_stream tern_wire
+    tern_routing tern_session tern_shard tern_stream tern_wire
+    tern_body tern_forward tern_membership tern_retained tern_routes tern_store tern_store_loop tern_store_protocol
     cluster_sim_lib disk_testing life_test mqtt_sim_lib peer_testing)
 endif()
 

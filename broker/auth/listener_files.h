@@ -1,7 +1,7 @@
 // Which password and ACL files apply to a client: those of `auth`, or its listener's own.
 //
 // Wills and retained messages keep these numbers, and other nodes look them up, so a number depends
-// on nothing but the file's path (broker/replica/shard/FORMAT.md).
+// on nothing but the file's path (broker/store/state/FORMAT.md).
 #pragma once
 
 #include <array>

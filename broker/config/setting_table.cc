@@ -97,7 +97,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Maximum cached ACL decisions per reactor."},
 
   {"mqtt.max_packet_size", [](S& s) -> Field { return &s.mqtt.max_packet_size; }, kBytes, {128, kLargestPacket}, kRestart,
-   "Maximum size of a packet from a client, including its header. A larger packet closes the connection. If not set: 1MiB until all nodes write cluster format 8, and at most half of mqtt.max_output_bytes, but no less than 1MiB."},
+   "Maximum size of a packet from a client, including its header. A larger packet closes the connection. If not set: at most half of mqtt.max_output_bytes, but no less than 1MiB."},
   {"mqtt.max_payload_size", [](S& s) -> Field { return &s.mqtt.max_payload_size; }, kBytes, {0, 268'435'455}, kRestart,
    "Largest payload that a client may publish. A larger message is refused, and the connection stays. 0: only mqtt.max_packet_size applies."},
   {"mqtt.max_user_properties", [](S& s) -> Field { return &s.mqtt.max_user_properties; }, kPlain, {0, 10'000}, kRestart,
@@ -127,7 +127,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"mqtt.queue_full", [](S& s) -> Field { return &s.mqtt.queue_full; }, kPlain, {}, kRestart,
    "Which message a full session queue drops: the incoming one or the oldest."},
   {"mqtt.queue_qos0", [](S& s) -> Field { return &s.mqtt.queue_qos0; }, kPlain, {}, kRestart,
-   "Queue QoS 0 messages for durable sessions that are offline or have a backlog, and deliver them as QoS 0. Needs cluster format 8."},
+   "Queue QoS 0 messages for durable sessions that are offline or have a backlog, and deliver them as QoS 0."},
   {"mqtt.max_subscriptions", [](S& s) -> Field { return &s.mqtt.max_subscriptions; }, kPlain, {1, 10'000'000}, kRestart,
    "Maximum subscriptions per session. Further subscriptions are rejected."},
   {"mqtt.max_session_expiry", [](S& s) -> Field { return &s.mqtt.max_session_expiry; }, kOrNever, {0, 4'294'967'295}, kRestart,
@@ -221,7 +221,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Minimum free space on the file system of node.data_dir. Below it, QoS 1 and 2 publishes are rejected (MQTT 5.0: 0x97; earlier versions: the connection is closed) until free space is 25 % above it."},
 
   {"presence.clients", [](S& s) -> Field { return &s.presence.clients; }, kPlain, {}, kRestart,
-   "Client IDs whose connects and disconnects are published on $events/clients/ID; * matches any text. Empty: off. Needs cluster format 8."},
+   "Client IDs whose connects and disconnects are published on $events/clients/ID; * matches any text. Empty: off."},
   {"presence.retain", [](S& s) -> Field { return &s.presence.retain; }, kPlain, {}, kRestart,
    "Retain each client's last presence event. A retained disconnected event expires after 7 days."},
 

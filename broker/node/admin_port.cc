@@ -2,8 +2,9 @@
 
 #include <utility>
 
+#include "broker/admin/handlers/quorum_watch.h"
+#include "broker/metrics/node_metrics.h"
 #include "broker/node/listeners.h"
-#include "broker/node/quorum_watch.h"
 #include "broker/node/tls_of.h"
 #include "storage/base/log.h"
 
@@ -28,17 +29,7 @@ AdminPort::AdminPort(const config::Settings& settings)
     : settings_(settings.admin),
       proxy_from_(GetAdminProxyNetworks(settings)),
       api_([this] { return "the node is " + DescribeStart(); }) {
-  admin::AddProcessMetrics(metrics_);
-  AddStartingMetric(metrics_, true);
-  metrics_.AddCollector([this](admin::Metrics& collected) {
-    const QuorumWatch* const quorum = GetQuorum();
-    if (quorum == nullptr) return;
-    quorum->AddMetrics(collected);
-    // The alert for a node without a lease must also cover one that has never had one.
-    collected.AddGauge("ternmq_lease_remaining_seconds",
-                       "Time left on this node's serving lease. At 0 it serves no clients.", {},
-                       [] { return 0.0; });
-  });
+  metrics::AddStartupMetrics(metrics_, [this] { return GetQuorum(); });
 }
 
 void AdminPort::Open() {
@@ -86,7 +77,7 @@ void AdminPort::ReloadCertificates() {
 
 void AdminPort::RegisterMetrics(admin::Metrics& metrics) const {
   server_->RegisterMetrics(metrics);
-  if (tls_ != nullptr) AddTlsMetrics(metrics, BindText(settings_.http), tls_.get());
+  if (tls_ != nullptr) metrics::AddTlsMetrics(metrics, BindText(settings_.http), tls_.get());
 }
 
 void AdminPort::TryOpen() {
@@ -103,7 +94,7 @@ void AdminPort::SetPhase(std::string phase) {
   phase_ = std::move(phase);
 }
 
-void AdminPort::WaitForQuorum(const QuorumWatch& quorum) {
+void AdminPort::WaitForQuorum(const admin::QuorumWatch& quorum) {
   const std::scoped_lock lock(mutex_);
   phase_ = "waiting for quorum";
   quorum_ = &quorum;
@@ -116,21 +107,15 @@ void AdminPort::Serve(const admin::Metrics& metrics, admin::Probes probes, admin
 std::string AdminPort::DescribeStart() const {
   std::unique_lock lock(mutex_);
   std::string text = "starting: " + phase_;
-  const QuorumWatch* const quorum = quorum_;
+  const admin::QuorumWatch* const quorum = quorum_;
   lock.unlock();
   if (quorum != nullptr) text += ": " + quorum->ExplainMissingLease();
   return text;
 }
 
-const QuorumWatch* AdminPort::GetQuorum() const {
+const admin::QuorumWatch* AdminPort::GetQuorum() const {
   const std::scoped_lock lock(mutex_);
   return quorum_;
-}
-
-void AddStartingMetric(admin::Metrics& metrics, bool starting) {
-  metrics.AddGauge("ternmq_starting",
-                   "1 until the node first serves clients; most other metrics are absent then.", {},
-                   [starting] { return starting ? 1.0 : 0.0; });
 }
 
 }  // namespace tern::node

@@ -10,13 +10,12 @@
 #include <string>
 #include <vector>
 
+#include "broker/admin/handlers/quorum_watch.h"
 #include "broker/admin/server.h"
 #include "broker/config/settings.h"
 #include "broker/node/certificate_files.h"
 
 namespace tern::node {
-
-class QuorumWatch;
 
 class AdminPort {
  public:
@@ -40,7 +39,7 @@ class AdminPort {
 
   void SetPhase(std::string phase);
   // The last phase. `quorum` must stay valid until Close().
-  void WaitForQuorum(const QuorumWatch& quorum);
+  void WaitForQuorum(const admin::QuorumWatch& quorum);
   // Ends the start. The arguments must stay valid until Close().
   void Serve(const admin::Metrics& metrics, admin::Probes probes, admin::Api* api);
 
@@ -51,7 +50,7 @@ class AdminPort {
   void LoadCertificates();
   // Any thread.
   [[nodiscard]] std::string DescribeStart() const;
-  [[nodiscard]] const QuorumWatch* GetQuorum() const;
+  [[nodiscard]] const admin::QuorumWatch* GetQuorum() const;
 
   const config::Admin& settings_;
   const std::vector<net::Network> proxy_from_;
@@ -59,13 +58,10 @@ class AdminPort {
   std::unique_ptr<CertificateFiles> certificate_files_;
   mutable std::mutex mutex_;  // of the next two
   std::string phase_ = "opening storage";
-  const QuorumWatch* quorum_ = nullptr;
+  const admin::QuorumWatch* quorum_ = nullptr;
   admin::Metrics metrics_;
   admin::Api api_;
   std::unique_ptr<admin::Server> server_;
 };
-
-// ternmq_starting.
-void AddStartingMetric(admin::Metrics& metrics, bool starting);
 
 }  // namespace tern::node

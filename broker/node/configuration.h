@@ -14,13 +14,14 @@
 #include <string>
 #include <vector>
 
+#include "broker/admin/handlers/config_calls.h"
 #include "broker/config/load.h"
 
 namespace tern::node {
 
 class Node;
 
-class Configuration {
+class Configuration final : public admin::ConfigSource {
  public:
   // `loaded` is what the process was started with.
   Configuration(config::Sources sources, config::Loaded loaded);
@@ -31,13 +32,8 @@ class Configuration {
   // problems changes nothing. What needs a restart is named each time, until it is done.
   void Reload(Node& node);
 
-  struct Reloaded {
-    std::vector<config::Change> changes;
-    std::vector<std::string> problems;
-  };
-  // Has Reload() run and waits for it; nothing when the time is up, or the process stops.
-  [[nodiscard]] std::optional<Reloaded> AskForReload(std::chrono::milliseconds patience);
-  [[nodiscard]] std::vector<config::Effective> Effective() const;
+  [[nodiscard]] std::optional<Reloaded> AskForReload(std::chrono::milliseconds patience) override;
+  [[nodiscard]] std::vector<config::Effective> Effective() const override;
   // There will be no further reload: nobody needs to wait for one.
   void Stop();
 

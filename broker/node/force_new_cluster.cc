@@ -11,7 +11,7 @@
 
 #include "broker/node/file_budget.h"
 #include "broker/recovery/rebuild.h"
-#include "broker/replica/shard/limits.h"
+#include "broker/store/state/limits.h"
 #include "cluster/bootstrap/cluster_file.h"
 #include "cluster/life/succession.h"
 #include "storage/base/log.h"

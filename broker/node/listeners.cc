@@ -5,6 +5,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "broker/metrics/node_metrics.h"
 #include "broker/node/tls_of.h"
 
 namespace tern::node {
@@ -105,31 +106,9 @@ std::vector<net::PipeLayer*> Listeners::LayersOf(std::size_t listener) const {
 
 void Listeners::RegisterMetrics(admin::Metrics& metrics) const {
   for (std::size_t i = 0; i < settings_.size(); ++i) {
-    if (tls_[i] != nullptr) AddTlsMetrics(metrics, BindText(settings_[i].bind), tls_[i].get());
+    if (tls_[i] != nullptr)
+      metrics::AddTlsMetrics(metrics, BindText(settings_[i].bind), tls_[i].get());
   }
-}
-
-void AddTlsMetrics(admin::Metrics& metrics, const std::string& bind, const tls::TlsLayer* layer) {
-  for (std::size_t j = 0; j < tls::kHandshakeResults; ++j) {
-    const auto result = static_cast<tls::HandshakeResult>(j);
-    metrics.AddCounter("ternmq_tls_handshakes_total", "TLS handshakes, by result.",
-                       {{"listener", bind}, {"result", std::string(tls::ToString(result))}},
-                       [=] { return static_cast<double>(layer->handshakes(result)); });
-  }
-  metrics.AddGauge(
-      "ternmq_tls_certificate_not_after_seconds",
-      "Earliest expiry of the listener's active certificates, in seconds since the Unix epoch.",
-      {{"listener", bind}}, [=] { return static_cast<double>(layer->not_after()); });
-  constexpr std::string_view kReloads = "ternmq_tls_reloads_total";
-  constexpr std::string_view kHelp = "Reloads of the listener's TLS files, by result.";
-  metrics.AddCounter(kReloads, kHelp, {{"listener", bind}, {"result", "done"}},
-                     [=] { return static_cast<double>(layer->reloads()); });
-  metrics.AddCounter(kReloads, kHelp, {{"listener", bind}, {"result", "refused"}},
-                     [=] { return static_cast<double>(layer->failed_reloads()); });
-  metrics.AddGauge(
-      "ternmq_tls_files_refused",
-      "1 while the listener's TLS files are invalid and the previous ones remain in use.",
-      {{"listener", bind}}, [=] { return layer->stale() ? 1.0 : 0.0; });
 }
 
 }  // namespace tern::node

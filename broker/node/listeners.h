@@ -56,7 +56,4 @@ class Listeners {
 [[nodiscard]] std::string BindText(const config::HostPort& bind);
 [[nodiscard]] std::vector<net::Network> NetworksOf(const std::vector<std::string>& texts);
 
-// The ternmq_tls_* metrics of one port. `layer` must outlive their readers.
-void AddTlsMetrics(admin::Metrics& metrics, const std::string& bind, const tls::TlsLayer* layer);
-
 }  // namespace tern::node

@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
+#include "broker/admin/handlers/dynamic_security.h"
 #include "broker/auth/access_set.h"
 #include "broker/config/command_line.h"
 #include "broker/config/load.h"
 #include "broker/node/configured_files.h"
-#include "broker/node/dynamic_security.h"
 #include "broker/node/force_new_cluster.h"
 #include "broker/node/host_check.h"
 #include "broker/node/serve.h"
@@ -79,7 +79,7 @@ int main(int argc, char** argv) {
   std::shared_ptr<const auth::AccessSet> access;
   if (loaded.ok() && !command.force_new_cluster) {
     access = tern::node::LoadConfiguredFiles(loaded);
-    if (loaded.ok()) tern::node::CheckDynamicSecurity(loaded, command.check);
+    if (loaded.ok()) tern::admin::CheckDynamicSecurity(loaded, command.check);
   }
   for (const std::string& problem : loaded.problems) std::cerr << problem << '\n';
   if (!loaded.ok()) return kConfiguration;

@@ -7,18 +7,19 @@
 #include <utility>
 
 #include "broker/admin/accounts/account_calls.h"
+#include "broker/admin/handlers/bridge_calls.h"
+#include "broker/admin/handlers/config_calls.h"
+#include "broker/admin/handlers/dynamic_security.h"
+#include "broker/admin/handlers/hook_calls.h"
+#include "broker/admin/handlers/overview_service.h"
+#include "broker/admin/handlers/quorum_calls.h"
 #include "broker/admin/nodes/cluster_calls.h"
 #include "broker/admin/search/search_calls.h"
 #include "broker/admission/allocator.h"
 #include "broker/admission/code_pages.h"
 #include "broker/admission/process_limits.h"
 #include "broker/node/admission_of.h"
-#include "broker/node/bridge_calls.h"
-#include "broker/node/config_calls.h"
-#include "broker/node/hook_calls.h"
 #include "broker/node/hook_setup.h"
-#include "broker/node/overview_service.h"
-#include "broker/node/quorum_calls.h"
 #include "storage/base/log.h"
 
 namespace tern::node {
@@ -66,6 +67,12 @@ std::int64_t ReadWallOffsetMs() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(offset).count();
 }
 
+replica::StoreOptions MakeStoreOptions(const config::Settings& settings) {
+  return {.leader = {.seed = RandomSeed(), .wall_offset_ms = &ReadWallOffsetMs},
+          .queue_memory = settings.storage.queue_memory,
+          .workers = {CountStoreWorkers(settings.node), settings.node.worker_batch}};
+}
+
 }  // namespace
 
 Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessSet> access,
@@ -84,21 +91,18 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       store_({epochs_,
               index_,
               settings.mqtt,
-              RandomSeed(),
+              MakeStoreOptions(settings),
               {},
-              cluster_ == nullptr ? nullptr : &cluster_->environment(),
-              settings.storage.queue_memory,
-              replica::kSliceItems,
               replica::AlignToWallClock(
                   std::chrono::nanoseconds(settings.storage.group_commit).count()),
-              {CountStoreWorkers(settings.node), settings.node.worker_batch},
-              &ReadWallOffsetMs},
+              cluster_ == nullptr ? nullptr : &cluster_->environment(),
+              FormatsOf(settings.cluster)},
              [this](net::Loop& loop, group::Transport* transport) {
                return MakeGroups(loop, transport);
              }),
       admin_(admin_port ? std::move(admin_port) : std::make_unique<AdminPort>(settings)) {
   if (cluster_ != nullptr) {
-    quorum_.emplace(*cluster_, store_);
+    quorum_.emplace(cluster_->environment(), store_);
     const journal::Boot& boot = storage.data().journal().boot();
     place_.emplace(MakeBootstrapOptions(settings), *storage.membership(),
                    peer::Boot{boot.number, boot.nonce});
@@ -123,8 +127,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
   for (std::uint32_t id = 0; id < count; ++id) {
     auto& reactor = reactors_.emplace_back(std::make_unique<net::Reactor>(first + id, options));
     // The link is asked first at the end of a turn, then the sessions pass their quiet point.
-    links_.push_back(
-        std::make_unique<replica::StoreLink>(*reactor, store_.loop(), store_.store(), &pressure_));
+    links_.push_back(std::make_unique<replica::StoreLink>(*reactor, store_.loop(),
+                                                          store_.requests(), &pressure_));
     links_.back()->UseGroupCommit(store_.group_commit());
     session::Sessions::Environment environment{*reactor,
                                                settings.mqtt,
@@ -214,9 +218,9 @@ std::unique_ptr<ClusterNode> Node::MakeCluster() const {
 
 std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
                                                        group::Transport* transport) {
-  std::optional<replica::Seats> seats;
+  std::optional<replica::GroupPeers> seats;
   if (transport != nullptr) {
-    seats.emplace(replica::Seats{*transport, cluster_->environment().record, cluster_->id()});
+    seats.emplace(replica::GroupPeers{*transport, cluster_->environment().record, cluster_->id()});
   }
   auto groups = std::make_unique<replica::ShardGroups>(loop, storage_.backing(), seats);
   groups_ = groups.get();
@@ -226,10 +230,6 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
 bool Node::Start(const std::function<bool()>& stopped) {
   // The reactors have their descriptors by now. Without room, the store would fail less clearly.
   RequireRoomForClients(file_budget_);
-  if (cluster_ == nullptr) {
-    for (const auto& leader : store_.leaders().sections())
-      leader->SetFormat(FormatsOf(settings_.cluster));
-  }
   ProtectStateTopics(settings_.bridges);
   store_.Open();
   store_open_ = true;
@@ -259,7 +259,9 @@ bool Node::Start(const std::function<bool()>& stopped) {
   if (cluster_ != nullptr && !JoinOthers(stopped)) return false;
   if (!settings_.auth.dynamic_security_file.empty()) {
     if (cluster_ == nullptr) store_.Start();
-    if (!ImportDynamicSecurity(stopped)) return false;
+    const auto set_phase = [this](std::string phase) { admin_->SetPhase(std::move(phase)); };
+    const auto poll = [this] { LookForPlace(); };
+    if (!admin::ImportDynamicSecurity(settings_, accounts_, set_phase, stopped, poll)) return false;
   }
   OpenListeners();
   return true;
@@ -328,8 +330,34 @@ void Node::UpdateScheduling() {
   scheduling_.Update(publishes, admission::BatchScheduling::Clock::now());
 }
 
-StatusSources Node::GetStatusSources() {
-  return {*calls_, *groups_, cluster_.get(), [this] { return Ready(); }};
+admin::StatusSources Node::GetStatusSources() {
+  return {*calls_, *groups_, cluster_ == nullptr ? nullptr : &cluster_->licence(),
+          [this] { return Ready(); }};
+}
+
+metrics::NodeSources Node::GetMetricSources() {
+  return {reactors_,
+          sessions_,
+          handshakers_,
+          *acceptor_,
+          authority_,
+          hooks_,
+          *bridges_,
+          store_,
+          *groups_,
+          storage_.data(),
+          storage_.io(),
+          entrance_,
+          guard_,
+          *memory_watch_,
+          *disk_watch_,
+          disk_,
+          scheduling_,
+          *calls_,
+          *overview_,
+          cluster_ == nullptr ? nullptr : &cluster_->environment(),
+          quorum_ ? &*quorum_ : nullptr,
+          file_budget_.reserve};
 }
 
 std::vector<std::string> Node::BindPorts() {
@@ -347,10 +375,11 @@ std::vector<std::string> Node::BindPorts() {
     addresses.push_back(BindText({settings_.listeners[addresses.size()].bind.host, port}));
   }
   RequireRoomForClients(file_budget_);
-  overview_ = std::make_unique<OverviewService>(
-      NodeReporter(GetStatusSources(), settings_.node, *memory_watch_),
+  overview_ = std::make_unique<admin::OverviewService>(
+      admin::NodeReporter(GetStatusSources(), settings_.node, *memory_watch_),
       quorum_ ? &*quorum_ : nullptr, settings_.mqtt.sys_interval);
-  RegisterMetrics();
+  metrics::AddNodeMetrics(metrics_, GetMetricSources());
+  listeners_.RegisterMetrics(metrics_);
   accounts_.RegisterMetrics(metrics_);
   // Other nodes ask this one also where it has no port for people.
   admin::CallTable calls = MakeCalls();
@@ -380,7 +409,8 @@ void Node::OpenListeners() {
   listeners_.Start();
   acceptor_->Start();
   if (settings_.mqtt.sys_interval.count() != 0) {
-    sys_publisher_ = std::make_unique<SysPublisher>(*sessions_[0], MakeSysTopics());
+    sys_publisher_ = std::make_unique<metrics::SysPublisher>(
+        *sessions_[0], metrics::MakeSysTopics(GetMetricSources(), settings_.mqtt.sys_interval));
     sys_publisher_->Start();
   }
   serving_ = true;
@@ -396,12 +426,12 @@ admin::CallTable Node::MakeCalls() {
   admin::CallTable calls;
   calls.Describe(admin::AdminService());
   calls_->AddTo(calls);
-  AddHookCalls(calls_->name(), settings_.hooks, hooks_, calls);
-  AddConfigCalls(configuration_, calls);
-  AddBridgeCalls(*calls_, *bridges_, calls);
-  const StatusSources sources = GetStatusSources();
-  AddStatusCalls(sources, calls);
-  AddShardCalls(sources, calls);
+  admin::AddHookCalls(calls_->name(), settings_.hooks, hooks_, calls);
+  admin::AddConfigCalls(configuration_, calls);
+  admin::AddBridgeCalls(*calls_, *bridges_, calls);
+  const admin::StatusSources sources = GetStatusSources();
+  admin::AddStatusCalls(sources, calls);
+  admin::AddShardCalls(sources, calls);
   admin::AddAccountCalls(accounts_, cluster_ == nullptr, calls);
   admin::AddFileCalls(*calls_, settings_, file_bans_, calls);
   overview_->AddNodeCalls(calls);
@@ -419,7 +449,7 @@ admin::CallTable Node::MakeCalls() {
   admin::AddClusterWideFileCalls(*nodes_, calls);
   admin::AddSearchCalls(*calls_, nodes_.get(), calls);
   admin::AddUserDeletion(calls);
-  ReportQuorumInCalls(*quorum_, calls);
+  admin::ReportQuorumInCalls(*quorum_, calls);
   return calls;
 }
 

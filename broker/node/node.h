@@ -23,6 +23,8 @@
 #include "broker/admin/accounts/file_calls.h"
 #include "broker/admin/api/api.h"
 #include "broker/admin/calls/node_calls.h"
+#include "broker/admin/handlers/quorum_watch.h"
+#include "broker/admin/handlers/status_calls.h"
 #include "broker/admin/metrics.h"
 #include "broker/admin/nodes/nodes.h"
 #include "broker/admin/server.h"
@@ -37,6 +39,8 @@
 #include "broker/bridge/bridges.h"
 #include "broker/config/settings.h"
 #include "broker/hook/hooks.h"
+#include "broker/metrics/node_metrics.h"
+#include "broker/metrics/sys_publisher.h"
 #include "broker/net/acceptor.h"
 #include "broker/net/dial/dialer.h"
 #include "broker/net/handshaker.h"
@@ -46,22 +50,17 @@
 #include "broker/node/configuration.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/listeners.h"
-#include "broker/node/quorum_watch.h"
-#include "broker/node/status_calls.h"
 #include "broker/node/storage.h"
-#include "broker/node/sys_publisher.h"
-#include "broker/replica/office/route_link.h"
-#include "broker/replica/shard_groups.h"
-#include "broker/replica/store_link.h"
-#include "broker/replica/store_worker.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
 #include "broker/session/sessions.h"
+#include "broker/store/loop/shard_groups.h"
+#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/store_link.h"
+#include "broker/store/membership/route_link.h"
 #include "cluster/bootstrap/membership_watch.h"
 
 namespace tern::node {
-
-class OverviewService;
 
 // Makes the client of a new connection of one listener where the connection lives.
 class HomeFactory final : public net::HandlerFactory {
@@ -132,8 +131,6 @@ class Node {
   [[nodiscard]] std::unique_ptr<ClusterNode> MakeCluster() const;
   // As one of several nodes: starts the groups and waits for a lease.
   [[nodiscard]] bool JoinOthers(const std::function<bool()>& stopped);
-  // Returns when auth.dynamic_security_file has been imported, now or earlier; false if stopped.
-  [[nodiscard]] bool ImportDynamicSecurity(const std::function<bool()>& stopped);
   // Lets another node lead, and says goodbye.
   void LeaveOthers();
   void LogResourceLimits() const;
@@ -142,12 +139,9 @@ class Node {
   void OpenListeners();
   [[nodiscard]] std::vector<net::Handshaker*> MakeHandshakers(
       const std::vector<net::Reactor*>& reactors);
-  [[nodiscard]] StatusSources GetStatusSources();
-  void RegisterMetrics();
-  // Needs the acceptor, as RegisterMetrics() does.
-  [[nodiscard]] admin::SysTopics MakeSysTopics() const;
-  void AddSysClients(admin::SysTopics& topics) const;
-  void AddSysTraffic(admin::SysTopics& topics) const;
+  [[nodiscard]] admin::StatusSources GetStatusSources();
+  // Requires the acceptor and the overview service.
+  [[nodiscard]] metrics::NodeSources GetMetricSources();
   void ReadBans(const std::string& file, std::vector<std::string>& problems);
   void ReadAdminTokens(std::vector<std::string>& problems);
   // What can be called over the admin port.
@@ -178,13 +172,13 @@ class Node {
   const std::unique_ptr<ClusterNode> cluster_;       // null: a cluster of one
   std::optional<bootstrap::MembershipWatch> place_;  // likewise
   replica::ShardGroups* groups_ = nullptr;           // the store's
-  replica::StoreWorker store_;
-  std::optional<QuorumWatch> quorum_;  // none in a cluster of one
+  replica::ShardLoop store_;
+  std::optional<admin::QuorumWatch> quorum_;  // none in a cluster of one
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<session::Sessions>> sessions_;
   std::vector<std::unique_ptr<replica::StoreLink>> links_;
   std::vector<std::unique_ptr<replica::RouteLink>> route_links_;  // none in a cluster of one
-  std::unique_ptr<SysPublisher> sys_publisher_;                   // null: nothing under $SYS
+  std::unique_ptr<metrics::SysPublisher> sys_publisher_;          // null: nothing under $SYS
   std::vector<std::unique_ptr<HomeFactory>> factories_;           // by listener
   std::unique_ptr<net::Dialer> dialer_;
   std::unique_ptr<bridge::Bridges> bridges_;
@@ -201,7 +195,7 @@ class Node {
   admin::Metrics metrics_;
   std::unique_ptr<admin::NodeCalls> calls_;
   std::unique_ptr<admin::Nodes> nodes_;  // null: a cluster of one
-  std::unique_ptr<OverviewService> overview_;
+  std::unique_ptr<admin::OverviewService> overview_;
   std::unique_ptr<admin::Api> api_;
   const std::unique_ptr<AdminPort> admin_;
   std::atomic<bool> serving_{false};

@@ -12,7 +12,7 @@
 
 #include "broker/config/settings.h"
 #include "broker/node/cluster_settings.h"
-#include "broker/replica/shard_groups.h"
+#include "broker/store/loop/shard_groups.h"
 #include "storage/disk/data_dir_lock.h"
 #include "storage/disk/io_pool.h"
 #include "storage/disk/real_files.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/accounts/encoding.h"
-#include "broker/replica/shard/rows.h"
+#include "broker/store/state/rows.h"
 #include "cluster/life/directory_machine.h"
 #include "cluster/raft/membership.h"
 #include "storage/base/fields.h"

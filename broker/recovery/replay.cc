@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/accounts/encoding.h"
-#include "broker/replica/shard/batch.h"
+#include "broker/store/state/batch.h"
 #include "cluster/life/directory_machine.h"
 #include "cluster/raft/entry.h"
 #include "storage/base/fields.h"

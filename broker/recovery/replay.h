@@ -8,7 +8,7 @@
 #include <string>
 
 #include "broker/auth/accounts.h"
-#include "broker/replica/shard/shard.h"
+#include "broker/store/state/shard.h"
 #include "cluster/directory/directory.h"
 #include "storage/base/status.h"
 #include "storage/journal/replay.h"

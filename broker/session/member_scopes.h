@@ -3,7 +3,7 @@
 // A member's *scope* is its read rules, encoded; an empty scope allows everything. A reactor or a
 // store leader puts the scopes of its members into the index (SharedDestination::scopes), and
 // routes carry them to other nodes. A publisher therefore picks a member that may read the message
-// at the first try, which keeps the order (G4). broker/replica/office/FORMAT.md has the bytes.
+// at the first try, which keeps the order (G4). broker/store/forward/FORMAT.md has the bytes.
 #pragma once
 
 #include <cstdint>

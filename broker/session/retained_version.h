@@ -1,5 +1,5 @@
 // The order of retained writes, which keeps a delayed live copy of an old value from following a
-// new subscription's replay (G7). broker/replica/README.md explains the protocol.
+// new subscription's replay (G7). broker/store/README.md explains the protocol.
 #pragma once
 
 #include <algorithm>

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/replica/shard/shard.h"
+#include "broker/store/state/shard.h"
 
 namespace tern::replica {
 namespace {

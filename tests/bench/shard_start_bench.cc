@@ -22,9 +22,9 @@
 
 #include "broker/net/worker_loop.h"
 #include "broker/node/storage.h"
-#include "broker/replica/leader/placement.h"
-#include "broker/replica/shard/shard.h"
-#include "broker/replica/shard_groups.h"
+#include "broker/store/loop/shard_groups.h"
+#include "broker/store/protocol/shard_map.h"
+#include "broker/store/state/shard.h"
 
 namespace {
 

@@ -70,7 +70,7 @@ endfunction()
 
 tern_fuzz(journal_records LIBS tern_journal SOURCES journal_records_fuzz.cc)
 tern_fuzz(directory_entries LIBS tern_directory SOURCES directory_entries_fuzz.cc)
-tern_fuzz(cluster_words LIBS tern_office SOURCES cluster_words_fuzz.cc)
+tern_fuzz(cluster_words LIBS tern_store_loop SOURCES cluster_words_fuzz.cc)
 tern_fuzz(admin_request LIBS tern_admin_api SOURCES admin_request_fuzz.cc RUNS 2000)
 tern_fuzz(accounts LIBS ternctl_account_import SOURCES accounts_fuzz.cc RUNS 2000)
 tern_fuzz(ban_file LIBS tern_admission SOURCES ban_file_fuzz.cc)

@@ -8,18 +8,18 @@
 #include <cstdint>
 #include <vector>
 
-#include "broker/replica/office/events.h"
-#include "broker/replica/office/peer_records.h"
-#include "broker/replica/office/requests.h"
-#include "broker/replica/office/retained_usage_exchange.h"
-#include "broker/replica/office/route_table.h"
-#include "broker/replica/shard/message_fields.h"
+#include "broker/store/forward/event_codec.h"
+#include "broker/store/forward/request_codec.h"
+#include "broker/store/retained/retained_usage_exchange.h"
+#include "broker/store/routes/peer_records.h"
+#include "broker/store/routes/route_table.h"
+#include "broker/store/state/message_fields.h"
 #include "cluster/directory/directory.h"
 #include "cluster/life/admission.h"
 #include "cluster/life/record.h"
 #include "cluster/life/words.h"
 #include "tests/fuzz/expect.h"
-#include "tests/office/event_sinks.h"
+#include "tests/store/forward/event_sinks.h"
 
 using namespace tern;  // NOLINT: a program of its own
 using tern::fuzz::Expect;
@@ -51,12 +51,13 @@ void Words(std::span<const std::uint8_t> bytes) {
 }
 
 void RetainedReport(std::span<const std::uint8_t> bytes) {
-  replica::RetainedUsageExchange exchange;
-  exchange.budget().Configure({16, 3, 1}, {100, 10'000});
-  exchange.budget().SetLed(0, true);
+  replica::RetainedBudget budget;
+  replica::RetainedUsageExchange exchange(budget);
+  budget.Configure({3, 1}, {100, 10'000});
+  budget.SetLed(0, true);
   const bool readable = exchange.ReadReport(bytes);
-  Expect(exchange.budget().GetUsage(0) == replica::RetainedUsage(), "a led set ignores reports");
-  Expect(readable || exchange.budget().HasRoom(0, 100), "a damaged report changes nothing");
+  Expect(budget.GetUsage(0) == replica::RetainedUsage(), "a led shard ignores reports");
+  Expect(readable || budget.HasRoom(0, 100), "a damaged report changes nothing");
 }
 
 void State(std::span<const std::uint8_t> bytes) {
@@ -72,9 +73,7 @@ constexpr std::size_t kBodyBytesMax = 65536;
 // Writes what it reads.
 void Requests(std::span<const std::uint8_t> bytes) {
   replica::OperationWriter writer;
-  const auto encode = [&writer](replica::LeaderRequest&& request) {
-    EncodeRequest(writer, request);
-  };
+  const auto encode = [&writer](replica::Request&& request) { EncodeRequest(writer, request); };
   replica::BodyCounters counters;
   replica::BodyReceiver bodies(counters, kBodyBytesMax);
   const bool whole = replica::DecodeRequests(bytes, encode, &bodies);
@@ -129,7 +128,7 @@ class PeerRecordCopier final : public replica::PeerRecordHandler {
   FieldWriter out_;
   routing::EpochDomain epochs_;
   routing::Index index_{epochs_};
-  replica::RouteTable table_{index_, /*shard_sets=*/2, /*slice_items=*/4};
+  replica::RouteTable table_{index_, 2, /*slice_items=*/4};
 };
 
 void PeerRecords(std::span<const std::uint8_t> bytes) {

@@ -10,11 +10,11 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/replica/shard/batch.h"
-#include "broker/replica/shard/entry.h"
-#include "broker/replica/shard/rows.h"
-#include "broker/replica/shard/shard.h"
-#include "broker/replica/shard/will_owner.h"
+#include "broker/store/state/batch.h"
+#include "broker/store/state/entry.h"
+#include "broker/store/state/rows.h"
+#include "broker/store/state/shard.h"
+#include "broker/store/state/will_owner.h"
 #include "tests/fuzz/expect.h"
 
 namespace {

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "broker/mqtt/protocol.h"
-#include "broker/replica/shard/limits.h"
 #include "broker/routing/index.h"
 #include "broker/session/message.h"
+#include "broker/store/state/limits.h"
 
 namespace tern::replica {
 

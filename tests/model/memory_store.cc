@@ -47,12 +47,12 @@ void MemoryStore::Claim(session::ClaimRequest request) {
   if (const auto older_claim = waiting_.find(client); older_claim != waiting_.end()) {
     // Of several that wait the newest wins; the others are taken over before they began.
     const net::ConnectionHandle older = older_claim->second.connection;
-    owners_.Clear(older);
+    owners_.erase(older);
     environment_.events.OnTakenOver(older);
   } else {
     environment_.events.OnTakenOver(client->owner);
   }
-  owners_.Set(request.connection, *client);
+  owners_[request.connection] = client;
   waiting_.insert_or_assign(client, std::move(request));
 }
 
@@ -84,7 +84,7 @@ void MemoryStore::Grant(Client& client, session::ClaimRequest request) {
   if (request.will) {
     client.will = std::make_unique<ScheduledWill>(ScheduledWill{std::move(*request.will)});
   }
-  owners_.Set(request.connection, client);
+  owners_[request.connection] = &client;
   environment_.events.OnClaimed(request.connection, answer);
   if (client.session == nullptr) return;
 
@@ -97,13 +97,14 @@ void MemoryStore::Grant(Client& client, session::ClaimRequest request) {
 }
 
 void MemoryStore::End(const session::EndRequest& request) {
-  if (Client* client = owners_.Find(request.connection); client != nullptr) {
+  if (const auto found = owners_.find(request.connection); found != owners_.end()) {
+    Client* client = found->second;
     const auto claim = waiting_.find(client);
     if (client->owner == request.connection) {
-      owners_.Clear(request.connection);
+      owners_.erase(request.connection);
       EndOwner(*client, request);
     } else if (claim != waiting_.end() && claim->second.connection == request.connection) {
-      owners_.Clear(request.connection);
+      owners_.erase(request.connection);
       waiting_.erase(claim);
     }
   }
@@ -170,8 +171,8 @@ void MemoryStore::EraseIfIdle(Client& client) {
 }
 
 MemoryStore::Client* MemoryStore::OwnerOf(net::ConnectionHandle connection) {
-  Client* client = owners_.Find(connection);
-  return client != nullptr && client->owner == connection ? client : nullptr;
+  const auto found = owners_.find(connection);
+  return found != owners_.end() && found->second->owner == connection ? found->second : nullptr;
 }
 
 MemoryStore::Client* MemoryStore::DurableOwnerOf(net::ConnectionHandle connection) {

@@ -24,9 +24,6 @@
 
 #include "broker/auth/gate.h"
 #include "broker/config/settings.h"
-#include "broker/replica/leader/owner_table.h"
-#include "broker/replica/leader/retained_store.h"
-#include "broker/replica/leader/store_counters.h"
 #include "broker/routing/index.h"
 #include "broker/routing/keyed_hash.h"
 #include "broker/routing/local_members.h"
@@ -34,6 +31,8 @@
 #include "broker/session/counters.h"
 #include "broker/session/publisher.h"
 #include "broker/session/store.h"
+#include "broker/store/leader/store_counters.h"
+#include "broker/store/retained/retained_store.h"
 #include "storage/base/shared_text.h"
 #include "tests/model/durable_session.h"
 
@@ -171,7 +170,7 @@ class MemoryStore final : public session::Store, public session::Subscribers {
   std::unordered_set<Client, HashOfId, SameId> clients_;
   // Claims that wait until the owner has ended.
   std::unordered_map<Client*, session::ClaimRequest> waiting_;
-  OwnerTable<Client> owners_;  // waiting claims included
+  std::unordered_map<net::ConnectionHandle, Client*> owners_;  // waiting claims included
   std::set<std::pair<std::int64_t, Client*>> deadlines_;
   routing::LocalSubscribers<Subscriber> subscribers_;
   routing::LocalMembers<Subscriber> members_;

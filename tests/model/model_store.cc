@@ -1,7 +1,7 @@
 // MemoryStore as a tested store: it does everything at once.
 
 #include "tests/model/memory_store.h"
-#include "tests/replica/tested_store.h"
+#include "tests/store/contract/tested_store.h"
 
 namespace tern::replica {
 

@@ -1,6 +1,6 @@
 // The shards' groups on a real loop over a real data directory: they lead at once, answer when it
 // is on disk, and after an orderly end nothing is replayed.
-#include "broker/replica/shard_groups.h"
+#include "broker/store/loop/shard_groups.h"
 
 #include <gtest/gtest.h>
 

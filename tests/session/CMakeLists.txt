@@ -1,5 +1,5 @@
 add_library(session_rig STATIC rig.cc)
-target_link_libraries(session_rig PUBLIC tern_options tern_replica instant_hosting GTest::gtest)
+target_link_libraries(session_rig PUBLIC tern_options tern_store_loop instant_hosting GTest::gtest)
 
 tern_test(session
   LIBS session_rig

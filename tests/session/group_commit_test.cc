@@ -1,4 +1,4 @@
-#include "broker/replica/group_commit.h"
+#include "broker/store/loop/group_commit.h"
 
 #include <gtest/gtest.h>
 
@@ -69,7 +69,7 @@ class PacedStore {
     GetClock() += delay_ns;
     commit_.pacer().SetTime(GetClock());
     loop_.RunTurn(0);
-    commit_.BeginTurn(true);
+    commit_.BeginTurn();
     return commit_.EndTurn();
   }
   // Ends in the middle between two ticks, with nothing waiting.

@@ -175,10 +175,8 @@ TEST(ReplayOrderOfQos1, HoldsForAnEphemeralSessionUntilTheReplayEndsOrIsCancelle
 }
 
 TEST(ReplayOfAnEphemeralSession, DoesNotTakeThePageOfACancelledSubscription_G7) {
-  Rig rig;
-  // As below cluster format 10. Reading a floor from the same set would let the old page pass
-  // first.
-  rig.store().leaders().sections().front()->SetFeatures({.orders_retained = false});
+  // A floor read would let the old page pass first. With several shards, the store would drop it.
+  Rig rig({.settings = {}, .shards = 1, .reads_retained_floors = false});
   Peer& device = rig.Connect("device");
   device.Publish("first", "cancelled", QoS::k1, true);
   device.Publish("second", "wanted", QoS::k1, true);

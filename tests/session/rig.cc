@@ -14,13 +14,11 @@
 #include "broker/mqtt/encoder.h"
 #include "broker/mqtt/frame.h"
 #include "broker/net/tcp_pipe.h"
-#include "tests/leader/instant_hosting.h"
+#include "tests/store/instant_hosting.h"
 
 namespace tern::session {
 
 namespace {
-
-constexpr std::uint32_t kShards = 4;
 
 // One test program, one thread: one time.
 std::uint64_t virtual_now_ns = 1'000'000'000;
@@ -34,6 +32,20 @@ net::LoopOptions VirtualTime() {
   options.clock_ns = &VirtualClock;
   return options;
 }
+
+class Link final : public replica::StoreLink {
+ public:
+  Link(net::Loop& reactor, replica::ShardLoop& store, const Rig::Options& options)
+      : StoreLink(reactor, store.loop(), store.requests(), options.pressure),
+        reads_floors_(options.reads_retained_floors) {}
+
+  [[nodiscard]] bool NeedsRetainedFloor() const override {
+    return reads_floors_ && StoreLink::NeedsRetainedFloor();
+  }
+
+ private:
+  const bool reads_floors_;
+};
 
 }  // namespace
 
@@ -240,15 +252,15 @@ Rig::Rig(const Options& options)
       authority_(options.auth, std::make_shared<const auth::AccessSet>(options.access), &at_once_,
                  options.hooks != nullptr ? options.hooks->MakeLoginProvider() : nullptr) {
   if (options.accounts != nullptr) authority_.UseAccounts(*options.accounts);
-  store_ = std::make_unique<replica::StoreWorker>(
-      replica::StoreWorker::Environment{.epochs = epochs_,
-                                        .index = index_,
-                                        .settings = settings_,
-                                        .seed = 1,
-                                        .loop = VirtualTime(),
-                                        .workers = {options.workers, 0, false}},
-      [](net::Loop& loop, group::Transport*) {
-        return std::make_unique<replica::InstantHosting>(kShards, &loop);
+  store_ = std::make_unique<replica::ShardLoop>(
+      replica::ShardLoop::Environment{
+          .epochs = epochs_,
+          .index = index_,
+          .settings = settings_,
+          .store = {.leader = {.seed = 1}, .workers = {options.workers, 0, false}},
+          .loop = VirtualTime()},
+      [&options](net::Loop& loop, group::Transport*) {
+        return std::make_unique<replica::InstantHosting>(options.shards, &loop);
       });
   store_->Guard(authority_.GateOn(store_->loop()));
   std::vector<Sessions*> all;
@@ -260,8 +272,7 @@ Rig::Rig(const Options& options)
     reactor.limits.output_low_water = settings_.output_high_water / 4;
     reactor.limits.output_bytes_max = settings_.max_output_bytes;
     reactors_.push_back(std::make_unique<net::Reactor>(id, reactor));
-    links_.push_back(std::make_unique<replica::StoreLink>(*reactors_.back(), store_->loop(),
-                                                          store_->store(), options.pressure));
+    links_.push_back(std::make_unique<Link>(*reactors_.back(), *store_, options));
     Sessions::Environment environment{*reactors_.back(),
                                       settings_,
                                       epochs_,

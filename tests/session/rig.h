@@ -20,12 +20,12 @@
 #include "broker/config/settings.h"
 #include "broker/mqtt/packets.h"
 #include "broker/net/reactor.h"
-#include "broker/replica/store_link.h"
-#include "broker/replica/store_worker.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
 #include "broker/session/outbox.h"
 #include "broker/session/sessions.h"
+#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/store_link.h"
 
 namespace tern::session {
 
@@ -111,6 +111,8 @@ class Rig {
     std::uint64_t publish_bytes_max = UINT64_MAX;
     std::size_t workers = 1;  // of the store; they fork for any work
     const auth::AccountSource* accounts = nullptr;
+    std::uint32_t shards = 4;
+    bool reads_retained_floors = true;  // false: an ephemeral SUBACK never waits for the store
   };
 
   Rig() : Rig(Options{}) {}
@@ -159,7 +161,7 @@ class Rig {
   [[nodiscard]] const net::ReactorCounters& net_counters(std::uint32_t reactor = 0) const {
     return reactors_[reactor]->counters();
   }
-  [[nodiscard]] replica::StoreWorker& store() { return *store_; }
+  [[nodiscard]] replica::ShardLoop& store() { return *store_; }
   [[nodiscard]] Sessions& sessions(std::uint32_t reactor = 0) { return *sessions_[reactor]; }
   [[nodiscard]] admission::DiskGauge& disk() { return disk_; }
   // As a reload does it.
@@ -177,7 +179,7 @@ class Rig {
   routing::Index index_;
   auth::AtOnce at_once_;
   auth::Authority authority_;
-  std::unique_ptr<replica::StoreWorker> store_;
+  std::unique_ptr<replica::ShardLoop> store_;
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<replica::StoreLink>> links_;
   std::vector<std::unique_ptr<Sessions>> sessions_;

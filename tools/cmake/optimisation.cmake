@@ -2,7 +2,8 @@
 
 # A message passes hundreds of small functions in these libraries, so inlining them is worth the build time.
 # Their loops are short, and vectorising them only adds code.
-set(hot_libraries journal raft group wire mqtt net session replica shard leader office)
+set(hot_libraries journal raft group wire mqtt net session shard
+  store_protocol retained leader body forward routes store membership store_loop)
 foreach(library IN LISTS hot_libraries)
   target_compile_options(tern_${library} PRIVATE -O3 -fno-tree-vectorize -fPIE -fno-plt
     --param=inline-unit-growth=300 --param=max-inline-insns-auto=100 --param=large-function-growth=400)
@@ -31,7 +32,12 @@ tern_optimise_less(-O1 tern_disk tern_directory tern_life tern_accounts tern_aut
 # Startup, configuration and the admin API. -Og compiles faster than any other level, even -O0.
 tern_optimise_less(-Og tern_home tern_proto tern_bootstrap tern_question tern_snapshot tern_config tern_net_dial
   tern_recovery tern_upgrade tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_http tern_admin_nodes
-  tern_admin_overview tern_admin_page tern_admin_search tern_node ternmq)
+  tern_admin_overview tern_admin_page tern_admin_search tern_admin_handlers tern_metrics tern_node ternmq)
+
+# g++ takes the move of an empty absl::InlinedVector, as in a request::Publish, for a read of uninitialized memory.
+foreach(target tern_store_protocol tern_leader tern_body tern_forward tern_store)
+  target_compile_options(${target} PRIVATE -Wno-maybe-uninitialized)
+endforeach()
 
 # Moves the sources of the further libraries, which depend on `host`, into its translation unit. They include the same
 # large headers and instantiate the same templates, which takes longer than compiling their own code.
@@ -51,6 +57,8 @@ function(tern_compile_together host)
 endfunction()
 
 if(CMAKE_UNITY_BUILD)
-  tern_compile_together(tern_office tern_replica)
+  tern_compile_together(tern_store_protocol tern_retained tern_leader)
+  tern_compile_together(tern_body tern_forward tern_routes tern_store tern_membership tern_store_loop)
   tern_compile_together(tern_admin_calls tern_admin_nodes tern_admin_accounts tern_admin_search)
+  tern_compile_together(tern_admin_handlers tern_metrics tern_node)
 endif()

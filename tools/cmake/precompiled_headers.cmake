@@ -9,7 +9,7 @@ set(tern_standard_headers
   <future> <map> <memory> <mutex> <optional> <random> <set> <span> <string> <string_view> <thread> <unordered_map>
   <utility> <variant> <vector>)
 set(tern_admin_api_users tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_admin_overview
-  tern_admin_search tern_node)
+  tern_admin_search tern_admin_handlers tern_metrics tern_node)
 
 # Makes `target` compile the headers, for itself and for others.
 function(tern_own_precompiled_header target)

@@ -2,10 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/admin/handlers/dynamic_security.h"
 #include "broker/config/convert.h"
 #include "broker/config/load.h"
 #include "broker/node/configured_files.h"
-#include "broker/node/dynamic_security.h"
 
 namespace tern::ctl {
 
@@ -18,7 +18,7 @@ Answer CheckConfiguration(const std::string& file, const std::vector<std::string
   config::Loaded loaded = config::Load(sources);
   // The files that it names are looked at only where their names can be trusted.
   if (loaded.ok() && node::LoadConfiguredFiles(loaded) != nullptr) {
-    node::CheckDynamicSecurity(loaded, true);
+    admin::CheckDynamicSecurity(loaded, true);
   }
   Answer answer;
   answer.exit_code = loaded.ok() ? 0 : kFailed;

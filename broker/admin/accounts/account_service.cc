@@ -81,7 +81,7 @@ Outcome AccountService::Commit(const accounts::Change& change, std::uint64_t& re
 
 Outcome AccountService::MaybeAddGroup() {
   if (environment_.lease != nullptr) return {};
-  replica::StoreWorker& store = environment_.node->store();
+  replica::ShardLoop& store = environment_.node->store();
   {
     const std::lock_guard lock(group_mutex_);
     if (!environment_.has_group) {
@@ -111,7 +111,7 @@ std::uint64_t AccountService::AwaitEnforced(std::uint64_t revision) const {
 }
 
 void AccountService::OnChange() {
-  replica::StoreWorker& store = environment_.node->store();
+  replica::ShardLoop& store = environment_.node->store();
   // The store comes first: a client that a reactor disconnects has its will checked there.
   const auto enforce = [this, &store] {
     store.RefreshAccounts();

@@ -26,6 +26,6 @@ tern_library(tern_admin_calls
     traces.cc
     will_calls.cc
   DEPS tern_base tern_table tern_admin_api tern_admission tern_auth tern_config tern_mqtt tern_net tern_routing
-       tern_session tern_shard tern_leader tern_replica tern_office
+       tern_session tern_shard tern_leader tern_store_loop
        tern_life tern_directory
   LIBS OpenSSL::Crypto)

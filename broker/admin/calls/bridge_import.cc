@@ -53,7 +53,7 @@ Outcome CheckBridgeImports(NodeCalls& node, const std::vector<StoreClient::Impor
   if (lookalikes.empty()) return {};
   const auto outcome = Ask(node.store().loop(), [&node, lookalikes]() -> Outcome {
     for (const std::string& client_id : lookalikes) {
-      const replica::SessionRecord* record = node.store().leaders().FindSession(client_id);
+      const replica::SessionRecord* record = node.store().view().FindSession(client_id);
       if (record == nullptr || record->bridge == nullptr) continue;
       return {Outcome::Kind::kConflict,
               "cannot import " + client_id +
@@ -67,10 +67,10 @@ Outcome CheckBridgeImports(NodeCalls& node, const std::vector<StoreClient::Impor
 Outcome AppendToBridge(NodeCalls& node, StoreClient::Import import) {
   const auto outcome = Await<Outcome>(
       node.store().loop(),
-      [&leaders = node.store().leaders(), client_id = std::string(import.claim.client_id.view()),
+      [&store = node.store().store(), client_id = std::string(import.claim.client_id.view()),
        queued = std::move(import.queued)](std::promise<Outcome> promise) mutable {
         const auto reply = std::make_shared<CommitReply>(std::move(promise));
-        auto editor = leaders.OfClient(client_id).EditBridgeQueue(client_id);
+        auto editor = store.EditShardOf(client_id).EditBridgeQueue(client_id);
         if (!editor) {
           return reply->Set({Outcome::Kind::kConflict,
                              "cannot append to the bridge's queue: it does not exist, or its store "

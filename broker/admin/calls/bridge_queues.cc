@@ -3,17 +3,17 @@
 #include <utility>
 
 #include "broker/admin/calls/ask.h"
-#include "broker/replica/leader/placement.h"
 #include "broker/session/reserved_ids.h"
+#include "broker/store/protocol/shard_map.h"
 
 namespace tern::admin {
 namespace {
 
 namespace v1 = ternmq::admin::v1;
 
-std::uint64_t GetShardTimeMs(const replica::StoreLeaders& leaders, std::uint32_t shard) {
+std::uint64_t GetShardTimeMs(const replica::StoreView& leaders, std::uint32_t shard) {
   return static_cast<std::uint64_t>(leaders.OfShard(shard).now_ms() -
-                                    leaders.shard_leader(shard).LoopTime(0));
+                                    leaders.OfShard(shard).LoopTime(0));
 }
 
 v1::BridgeQueue DescribeBridgeQueue(const replica::SessionRecord& record, std::uint64_t now_ms) {
@@ -43,7 +43,7 @@ struct BridgeQueueFront {
   bool expired = false;
 };
 
-BridgeQueueFront FindBridgeQueueFront(const replica::StoreLeaders& leaders,
+BridgeQueueFront FindBridgeQueueFront(const replica::StoreView& leaders,
                                       const std::string& client_id) {
   BridgeQueueFront front;
   const replica::SessionRecord* record = leaders.FindSession(client_id);
@@ -56,7 +56,7 @@ BridgeQueueFront FindBridgeQueueFront(const replica::StoreLeaders& leaders,
   front.place = {shard, record->id, first->sequence, first->sequence};
   front.qos = first->qos;
   front.expired = first->sequence > record->queue.sent_up_to() &&
-                  leaders.shard_leader(shard).MessageLoopTime(first->expires_at_ms) <=
+                  leaders.OfShard(shard).MessageLoopTime(first->expires_at_ms) <=
                       leaders.OfShard(shard).now_ms();
   return front;
 }
@@ -76,7 +76,7 @@ Outcome ReportConfiguredBridge(const std::string& name, const std::string& nodes
                                         nodes + "; remove it from `bridges` and reload first"};
 }
 
-std::vector<BridgeQueueState> ReadBridgeQueues(const replica::StoreLeaders& leaders) {
+std::vector<BridgeQueueState> ReadBridgeQueues(const replica::StoreView& leaders) {
   constexpr std::string_view kPrefix = session::kBridgeSessionPrefix;
   std::vector<BridgeQueueState> queues;
   for (std::uint32_t shard = 0; shard < leaders.shards(); ++shard) {
@@ -94,12 +94,12 @@ std::vector<BridgeQueueState> ReadBridgeQueues(const replica::StoreLeaders& lead
   return queues;
 }
 
-Outcome ReadFirstBridgeMessage(replica::StoreWorker& store, const std::string& name,
+Outcome ReadFirstBridgeMessage(replica::ShardLoop& store, const std::string& name,
                                std::optional<FirstBridgeMessage>& first) {
   using Read = std::pair<BridgeQueueFront, std::future<QueueSlice>>;
   // Both steps in one turn: a busy bridge removes the message before the next.
   auto read = Ask(store.loop(), [&store, client_id = GetBridgeSessionId(name)] {
-    const BridgeQueueFront front = FindBridgeQueueFront(store.leaders(), client_id);
+    const BridgeQueueFront front = FindBridgeQueueFront(store.view(), client_id);
     std::promise<QueueSlice> promise;
     Read result(front, promise.get_future());
     if (front.place.next == 0 || front.expired) {

@@ -9,7 +9,7 @@
 
 #include "broker/admin/api/outcome.h"
 #include "broker/admin/calls/queue_reader.h"
-#include "broker/replica/store_worker.h"
+#include "broker/store/loop/shard_loop.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -25,7 +25,7 @@ struct BridgeQueueState {
   bool claimed = false;  // a node runs the bridge
 };
 // On the store's loop. Covers the shards that this node leads.
-[[nodiscard]] std::vector<BridgeQueueState> ReadBridgeQueues(const replica::StoreLeaders& leaders);
+[[nodiscard]] std::vector<BridgeQueueState> ReadBridgeQueues(const replica::StoreView& leaders);
 
 struct FirstBridgeMessage {
   replica::SessionId session;
@@ -34,7 +34,7 @@ struct FirstBridgeMessage {
 };
 // Waits for the store's loop. Leaves `first` empty if no message is undelivered. kNotFound: this
 // node leads no queue of that name.
-Outcome ReadFirstBridgeMessage(replica::StoreWorker& store, const std::string& name,
+Outcome ReadFirstBridgeMessage(replica::ShardLoop& store, const std::string& name,
                                std::optional<FirstBridgeMessage>& first);
 
 }  // namespace tern::admin

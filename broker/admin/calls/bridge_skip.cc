@@ -19,12 +19,11 @@ constexpr auto kSkipDeadline = std::chrono::seconds(4);
 constexpr auto kSkipRetryInterval = std::chrono::milliseconds(20);
 
 // On the store's loop. kUnavailable: nothing was proposed, and another attempt may succeed.
-void ProposeSkip(const replica::StoreLeaders& leaders, const std::string& name,
-                 const FirstBridgeMessage& first, bool disconnect,
-                 const std::shared_ptr<CommitReply>& reply) {
+void ProposeSkip(replica::Store& store, const std::string& name, const FirstBridgeMessage& first,
+                 bool disconnect, const std::shared_ptr<CommitReply>& reply) {
   using Result = replica::BridgeQueueEditor::SkipResult;
   const std::string client_id = GetBridgeSessionId(name);
-  auto editor = leaders.OfClient(client_id).EditBridgeQueue(client_id);
+  auto editor = store.EditShardOf(client_id).EditBridgeQueue(client_id);
   switch (editor ? editor->Skip(first.session, first.sequence, disconnect) : Result::kBusy) {
     case Result::kProposed:
       // Logged here, because the commit may outlast the call.
@@ -50,7 +49,7 @@ void ProposeSkip(const replica::StoreLeaders& leaders, const std::string& name,
 
 }  // namespace
 
-Outcome SkipBridgeMessage(replica::StoreWorker& store, const std::string& name,
+Outcome SkipBridgeMessage(replica::ShardLoop& store, const std::string& name,
                           ternmq::admin::v1::BridgeMessage& skipped) {
   std::optional<FirstBridgeMessage> first;
   if (Outcome read = ReadFirstBridgeMessage(store, name, first); !read.done()) return read;
@@ -63,9 +62,9 @@ Outcome SkipBridgeMessage(replica::StoreWorker& store, const std::string& name,
   for (;; std::this_thread::sleep_for(kSkipRetryInterval)) {
     const auto waited = std::chrono::steady_clock::now() - start;
     const auto outcome = Await<Outcome>(
-        store.loop(), [&leaders = store.leaders(), name, message = *first,
+        store.loop(), [&store, name, message = *first,
                        disconnect = waited >= kSkipGracePeriod](std::promise<Outcome> promise) {
-          ProposeSkip(leaders, name, message, disconnect,
+          ProposeSkip(store.store(), name, message, disconnect,
                       std::make_shared<CommitReply>(std::move(promise)));
         });
     if (!outcome) return TooSlow();

@@ -4,14 +4,14 @@
 #include <string>
 
 #include "broker/admin/api/outcome.h"
-#include "broker/replica/store_worker.h"
+#include "broker/store/loop/shard_loop.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
 
 // At the queue's store leader; returns after the commit. If the bridge is connected, the remote
 // broker first gets 2 seconds to acknowledge the message, in which case nothing is discarded.
-Outcome SkipBridgeMessage(replica::StoreWorker& store, const std::string& name,
+Outcome SkipBridgeMessage(replica::ShardLoop& store, const std::string& name,
                           ternmq::admin::v1::BridgeMessage& skipped);
 
 }  // namespace tern::admin

@@ -42,7 +42,7 @@ ClientSlice ReadClients(const session::Sessions& sessions, std::uint32_t from,
 }
 
 // On the store's loop: what waits for a durable session waits there.
-void FillIn(const replica::StoreLeaders& leader, std::vector<ClientFacts>& clients) {
+void FillIn(const replica::StoreView& leader, std::vector<ClientFacts>& clients) {
   for (ClientFacts& client : clients) {
     if (!client.durable) continue;
     const replica::SessionRecord* record = leader.FindSession(client.client_id);
@@ -56,7 +56,7 @@ void FillIn(const replica::StoreLeaders& leader, std::vector<ClientFacts>& clien
 
 bool Complete(NodeCalls& node, std::vector<ClientFacts>& clients) {
   auto completed =
-      Ask(node.store().loop(), [&leader = node.store().leaders(), clients = std::move(clients)]() {
+      Ask(node.store().loop(), [&leader = node.store().view(), clients = std::move(clients)]() {
         auto filled = clients;
         FillIn(leader, filled);
         return filled;

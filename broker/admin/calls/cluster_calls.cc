@@ -40,7 +40,7 @@ Outcome Alone() {
 }
 
 Outcome List(NodeCalls& node, v1::ListMembersResponse& answer) {
-  const replica::ClusterStore* cluster = node.store().cluster();
+  const replica::ClusterMembership* cluster = node.store().cluster();
   if (cluster == nullptr) return Alone();
   auto members = Ask(node.store().loop(), [cluster] { return ReadMembers(cluster->member()); });
   if (!members) return TooSlow();
@@ -55,7 +55,7 @@ bool HasDuty(const life::Member& self, const std::string& name, Duty duty) {
 
 // Answers when the directory has it, so that whoever asks next, anybody, is told the same.
 Outcome Change(NodeCalls& node, const std::string& name, Duty duty) {
-  replica::ClusterStore* cluster = node.store().cluster();
+  replica::ClusterMembership* cluster = node.store().cluster();
   if (cluster == nullptr) return Alone();
   const auto ask = [cluster, name, duty] { return cluster->Ask(name, duty); };
   const auto has_it = [cluster, name, duty] { return HasDuty(cluster->member(), name, duty); };

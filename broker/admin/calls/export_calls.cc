@@ -12,8 +12,8 @@
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/calls/stored_message.h"
 #include "broker/mqtt/reserved_topics.h"
-#include "broker/replica/leader/placement.h"
 #include "broker/routing/dollar_filter.h"
+#include "broker/store/protocol/shard_map.h"
 #include "storage/base/fields.h"
 
 namespace tern::admin {
@@ -61,7 +61,7 @@ struct Begun {
 };
 
 // On the store's loop. Nothing: there is no such session.
-std::optional<Begun> Begin(const replica::StoreLeaders& leader, const std::string& client_id) {
+std::optional<Begun> Begin(const replica::StoreView& leader, const std::string& client_id) {
   const replica::SessionRecord* record = leader.FindSession(client_id);
   if (record == nullptr) return std::nullopt;
   Begun begun;
@@ -95,10 +95,10 @@ std::string TextOf(const QueuePlace& place) {
 
 Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
                       v1::ExportSessionResponse& answer) {
-  replica::StoreWorker& store = node.store();
+  replica::ShardLoop& store = node.store();
   std::optional<QueuePlace> place;
   if (request.cursor().empty()) {
-    auto begun = Ask(store.loop(), [&leader = store.leaders(), client_id = request.client_id()] {
+    auto begun = Ask(store.loop(), [&leader = store.view(), client_id = request.client_id()] {
       return Begin(leader, client_id);
     });
     if (!begun) return TooSlow();
@@ -106,7 +106,7 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
     answer.mutable_session()->Swap(&(*begun)->session);
     place = (*begun)->place;
   } else {
-    place = ParseQueuePlace(request.cursor(), store.leaders().shards());
+    place = ParseQueuePlace(request.cursor(), store.view().shards());
     if (!place)
       return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   }

@@ -12,8 +12,8 @@
 #include "broker/admin/calls/stored_message.h"
 #include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
-#include "broker/replica/leader/subscriber_lists.h"
 #include "broker/session/inflight.h"
+#include "broker/store/leader/subscriber_lists.h"
 #include "cluster/life/admission.h"
 #include "storage/base/log.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -140,16 +140,17 @@ Outcome PrepareReplacement(NodeCalls& node, const v1::ImportSessionsRequest& req
   for (const v1::SessionImport& each : request.sessions()) {
     clients.emplace_back(each.session().client_id(), each.goes_on());
   }
-  auto found = Ask(node.store().loop(), [&leaders = node.store().leaders(), clients] {
+  auto found = Ask(node.store().loop(), [&store = node.store().store(), clients] {
+    const replica::StoreView& leaders = store.view();
     v1::ImportSessionsResponse rows;
     for (const auto& [client_id, goes_on] : clients) {
-      replica::StoreLeader& leader = leaders.OfClient(client_id);
+      const replica::ShardView& leader = leaders.OfClient(client_id);
       if (!leader.leads()) break;
       v1::ImportedSession& row = *rows.add_sessions();
       if (goes_on) continue;
       if (leader.FindSession(client_id) != nullptr) row.set_replaced(true);
       if (leader.ConnectionOf(client_id)) row.set_disconnected(true);
-      leader.DropGroupMessages(client_id);
+      store.EditShardOf(client_id).DropGroupMessages(client_id);
     }
     return rows;
   });
@@ -160,7 +161,7 @@ Outcome PrepareReplacement(NodeCalls& node, const v1::ImportSessionsRequest& req
 
 // A will that waits would be published when its session is replaced. To resume that cancels it.
 Outcome CancelWills(NodeCalls& node, const std::vector<std::string>& clients) {
-  auto claims = Ask(node.store().loop(), [&leader = node.store().leaders(), clients] {
+  auto claims = Ask(node.store().loop(), [&leader = node.store().view(), clients] {
     std::vector<session::ClaimRequest> resumed;
     for (const std::string& client_id : clients) {
       const replica::SessionRecord* const record = leader.FindSession(client_id);
@@ -221,7 +222,7 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
   if (Outcome cancelled = CancelWills(node, begun); !cancelled.done()) return cancelled;
   const std::vector<Outcome> imported = ImportOrAppend(node, std::move(imports));
   if (Outcome problem = NodeProblem(imported); !problem.done()) return problem;
-  const auto queued = Ask(node.store().loop(), [&leader = node.store().leaders(), clients] {
+  const auto queued = Ask(node.store().loop(), [&leader = node.store().view(), clients] {
     std::vector<v1::ImportedSession> sizes;
     for (const std::string& client_id : clients) {
       // What was proposed may have gone with the office, and a replica is behind.

@@ -42,8 +42,8 @@ std::vector<Feeds::Source> NodeCalls::ListFeedSources() {
     sources.push_back({&sessions->reactor(), {&sessions->tracer().taps()}});
   }
   sources.push_back({&store_.loop(), {}});
-  for (const auto& leader : store_.leaders().sections()) {
-    sources.back().taps.push_back(&leader->tracer().taps());
+  for (const auto& shard : store_.store().shards()) {
+    sources.back().taps.push_back(&shard->leader().Edit().tracer().taps());
   }
   return sources;
 }
@@ -60,7 +60,7 @@ void NodeCalls::UseTraces(const Traces::Set& running) {
         [sessions = sessions.get(), running] { sessions->tracer().Use(running); });
   }
   store_.loop().PostCall([this, running] {
-    for (const auto& section : store_.leaders().sections()) section->tracer().Use(running);
+    for (const auto& shard : store_.store().shards()) shard->leader().Edit().tracer().Use(running);
   });
 }
 

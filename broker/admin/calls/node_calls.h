@@ -26,8 +26,8 @@
 #include "broker/admission/disk_gauge.h"
 #include "broker/auth/state_topic.h"
 #include "broker/config/settings.h"
-#include "broker/replica/store_worker.h"
 #include "broker/session/sessions.h"
+#include "broker/store/loop/shard_loop.h"
 
 namespace tern::admin {
 
@@ -62,7 +62,7 @@ class NodeCalls {
   }
   // Where the connection is among them; nothing: it is none of this node's.
   [[nodiscard]] std::optional<std::uint32_t> ReactorOf(net::ConnectionHandle connection) const;
-  [[nodiscard]] replica::StoreWorker& store() { return store_; }
+  [[nodiscard]] replica::ShardLoop& store() { return store_; }
   [[nodiscard]] StoreClient& client() { return client_; }
   [[nodiscard]] Traces& traces() { return traces_; }
   [[nodiscard]] Feeds& feeds() { return feeds_; }
@@ -78,7 +78,7 @@ class NodeCalls {
 
   const std::string name_;
   const std::span<const std::unique_ptr<session::Sessions>> reactors_;
-  replica::StoreWorker& store_;
+  replica::ShardLoop& store_;
   const config::Mqtt& settings_;
   const admission::DiskGauge& disk_;
   StoreClient client_;

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "broker/admin/calls/stored_message.h"
-#include "broker/replica/shard/rows.h"
 #include "broker/session/inflight.h"
+#include "broker/store/state/rows.h"
 #include "storage/table/keys.h"
 
 namespace tern::admin {
@@ -31,13 +31,13 @@ struct PartialSlice : QueueSlice {
 // Reads the missing payloads, last to first, and is gone when it has kept the promise.
 class PayloadReader final : public replica::PageTaker {
  public:
-  static void Read(replica::StoreWorker& store, std::uint32_t shard, replica::SessionId session,
+  static void Read(replica::ShardLoop& store, std::uint32_t shard, replica::SessionId session,
                    PartialSlice slice, std::promise<QueueSlice> promise) {
     auto reader = std::make_shared<PayloadReader>(store, shard, session, std::move(slice),
                                                   std::move(promise));
     reader->ReadNext(reader);
   }
-  PayloadReader(replica::StoreWorker& store, std::uint32_t shard, replica::SessionId session,
+  PayloadReader(replica::ShardLoop& store, std::uint32_t shard, replica::SessionId session,
                 PartialSlice slice, std::promise<QueueSlice> promise)
       : store_(store),
         shard_(shard),
@@ -60,7 +60,7 @@ class PayloadReader final : public replica::PageTaker {
  private:
   // 0 if the client has the message by now.
   [[nodiscard]] replica::BodyId FindNextBody() const {
-    const auto* record = store_.leaders().shard(shard_).sessions().FindSession(session_);
+    const auto* record = store_.view().shard(shard_).sessions().FindSession(session_);
     if (record == nullptr) return 0;
     const auto queued = record->queue.Find(slice_.missing.back().sequence);
     return queued ? queued->body : 0;
@@ -71,7 +71,7 @@ class PayloadReader final : public replica::PageTaker {
       if (const replica::BodyId body = FindNextBody(); body != 0) {
         replica::PageWanted wanted;
         wanted.body = std::make_shared<const replica::BodyRead>(
-            store_.leaders().shard(shard_).bodies().PrepareRead(body));
+            store_.view().shard(shard_).bodies().PrepareRead(body));
         self_ = std::move(self);
         return store_.ReadPage(shard_, wanted, *this);
       }
@@ -83,7 +83,7 @@ class PayloadReader final : public replica::PageTaker {
     promise_.set_value(std::move(whole));
   }
 
-  replica::StoreWorker& store_;
+  replica::ShardLoop& store_;
   const std::uint32_t shard_;
   const replica::SessionId session_;
   PartialSlice slice_;
@@ -117,12 +117,12 @@ void AddReceived(const QueuedMessage& queued, PartialSlice& slice) {
 }
 
 // `queued`: what the queue says of the message; `message`: itself, which may come from a page.
-void Add(const replica::StoreLeaders& leader, std::uint32_t shard,
+void Add(const replica::StoreView& leader, std::uint32_t shard,
          const replica::SessionRecord& record, const QueuedMessage& queued,
          const QueuedMessage& message, PartialSlice& slice) {
   std::int64_t left_ms = 0;
   if (queued.expires_at_ms != replica::kNeverMs) {
-    left_ms = leader.shard_leader(shard).MessageLoopTime(queued.expires_at_ms) - leader.now_ms();
+    left_ms = leader.OfShard(shard).MessageLoopTime(queued.expires_at_ms) - leader.now_ms();
     // What was sent in time is owed all the same.
     if (left_ms <= 0 && queued.sequence > record.queue.sent_up_to()) return;
     left_ms = std::max<std::int64_t>(left_ms, 1);
@@ -144,18 +144,18 @@ void Add(const replica::StoreLeaders& leader, std::uint32_t shard,
 // Waits for one page and is gone with it.
 class PageOfQueue final : public replica::PageTaker {
  public:
-  static void Read(replica::StoreWorker& store, std::uint32_t shard,
+  static void Read(replica::ShardLoop& store, std::uint32_t shard,
                    const replica::PageWanted& wanted, std::promise<QueueSlice> promise) {
     auto reader = std::make_shared<PageOfQueue>(store, shard, std::move(promise));
     reader->self_ = reader;
     store.ReadPage(shard, wanted, *reader);
   }
-  PageOfQueue(replica::StoreWorker& store, std::uint32_t shard, std::promise<QueueSlice> promise)
+  PageOfQueue(replica::ShardLoop& store, std::uint32_t shard, std::promise<QueueSlice> promise)
       : store_(store), shard_(shard), promise_(std::move(promise)) {}
 
   void TakePage(const Status& status, const replica::MessagePage& page) override {
     const auto self = std::move(self_);
-    const replica::StoreLeaders& leader = store_.leaders();
+    const replica::StoreView& leader = store_.view();
     PartialSlice slice;
     slice.readable = status.ok();
     slice.next = page.covered.last + 1;
@@ -192,11 +192,11 @@ class PageOfQueue final : public replica::PageTaker {
       QueuedMessage message;
       slice.readable = slice.readable && replica::DecodeRow(row->value, message).ok();
       if (!slice.readable) return;
-      Add(store_.leaders(), shard_, record, *at, message, slice);
+      Add(store_.view(), shard_, record, *at, message, slice);
     }
   }
 
-  replica::StoreWorker& store_;
+  replica::ShardLoop& store_;
   const std::uint32_t shard_;
   std::promise<QueueSlice> promise_;
   std::shared_ptr<PageOfQueue> self_;
@@ -204,9 +204,9 @@ class PageOfQueue final : public replica::PageTaker {
 
 }  // namespace
 
-void ReadQueue(replica::StoreWorker& store, const QueuePlace& place,
+void ReadQueue(replica::ShardLoop& store, const QueuePlace& place,
                std::promise<QueueSlice> promise) {
-  const replica::StoreLeaders& leader = store.leaders();
+  const replica::StoreView& leader = store.view();
   const replica::Shard& shard = leader.shard(place.shard);
   const replica::SessionRecord* record = shard.sessions().FindSession(place.session);
   if (record == nullptr) return promise.set_value({{}, place.last + 1});

@@ -6,8 +6,8 @@
 #include <future>
 #include <vector>
 
-#include "broker/replica/shard/entry.h"
-#include "broker/replica/store_worker.h"
+#include "broker/store/loop/shard_loop.h"
+#include "broker/store/state/entry.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -33,7 +33,7 @@ void AttachPayloads(QueueSlice& slice);
 
 // On the store's loop: reads a small part, in this turn or when a page has come. What the client
 // has finished meanwhile, and what has expired, is left out.
-void ReadQueue(replica::StoreWorker& store, const QueuePlace& place,
+void ReadQueue(replica::ShardLoop& store, const QueuePlace& place,
                std::promise<QueueSlice> promise);
 
 }  // namespace tern::admin

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/replica/leader/store_leaders.h"
+#include "broker/store/store_view.h"
 
 namespace tern::admin {
 
@@ -29,7 +29,7 @@ struct RecordSlice {
 // On the store's loop, for about a tenth of a millisecond: up to `wanted` rows. `show` makes one of
 // a record, or nothing.
 template <typename Row, typename Show>
-RecordSlice<Row> ReadRecords(const replica::StoreLeaders& leader, const RecordPlace& from,
+RecordSlice<Row> ReadRecords(const replica::StoreView& leader, const RecordPlace& from,
                              std::uint32_t wanted, const Show& show) {
   constexpr std::uint32_t kRecordsMax = 200;
   RecordSlice<Row> slice;

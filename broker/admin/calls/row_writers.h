@@ -11,7 +11,7 @@ namespace tern::admin {
 void WriteClientRow(const NodeCalls& node, const session::ClientFacts& facts,
                     ternmq::admin::v1::Client& client);
 // On the store's loop.
-void WriteSessionRow(const replica::StoreLeaders& leaders, const replica::SessionRecord& record,
+void WriteSessionRow(const replica::StoreView& leaders, const replica::SessionRecord& record,
                      ternmq::admin::v1::Session& session);
 
 }  // namespace tern::admin

@@ -7,7 +7,7 @@
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/record_pages.h"
 #include "broker/admin/calls/row_writers.h"
-#include "broker/replica/leader/placement.h"
+#include "broker/store/protocol/shard_map.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -16,7 +16,7 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 using Kind = Outcome::Kind;
 
-void Show(const replica::StoreLeaders& leader, std::uint32_t shard,
+void Show(const replica::StoreView& leader, std::uint32_t shard,
           const replica::SessionRecord& record, v1::Session& session) {
   session.set_client_id(record.client_id);
   session.set_user_name(record.user_name);
@@ -24,7 +24,7 @@ void Show(const replica::StoreLeaders& leader, std::uint32_t shard,
   session.set_shard(shard);
   session.set_session_expiry_s(record.expiry_s);
   if (record.expires_at_ms != replica::kNeverMs) {
-    const std::int64_t ends_ms = leader.shard_leader(shard).LoopTime(record.expires_at_ms);
+    const std::int64_t ends_ms = leader.OfShard(shard).LoopTime(record.expires_at_ms);
     const std::int64_t left_ms = std::max<std::int64_t>(ends_ms - leader.now_ms(), 0);
     session.set_expires_in_s(static_cast<std::uint32_t>((left_ms + 999) / 1000));
   }
@@ -42,7 +42,7 @@ Outcome List(NodeCalls& node, const v1::ListSessionsRequest& request,
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
-  const replica::StoreLeaders& leader = node.store().leaders();
+  const replica::StoreView& leader = node.store().view();
   Page page(request.limit());
   while (place->shard < leader.shards()) {
     const std::uint32_t wanted = page.wanted();
@@ -64,7 +64,7 @@ Outcome List(NodeCalls& node, const v1::ListSessionsRequest& request,
 }
 
 Outcome Get(NodeCalls& node, const std::string& client_id, v1::Session& answer) {
-  const replica::StoreLeaders& leader = node.store().leaders();
+  const replica::StoreView& leader = node.store().view();
   const auto session = Ask(node.store().loop(), [&leader, client_id] {
     std::optional<v1::Session> found;
     if (const replica::SessionRecord* record = leader.FindSession(client_id)) {
@@ -80,7 +80,7 @@ Outcome Get(NodeCalls& node, const std::string& client_id, v1::Session& answer) 
 
 }  // namespace
 
-void WriteSessionRow(const replica::StoreLeaders& leaders, const replica::SessionRecord& record,
+void WriteSessionRow(const replica::StoreView& leaders, const replica::SessionRecord& record,
                      v1::Session& session) {
   Show(leaders, replica::ShardOf(record.client_id, leaders.shards()), record, session);
 }

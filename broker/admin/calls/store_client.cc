@@ -20,7 +20,7 @@ StoreClient::StoreClient(const Environment& environment)
     : number_(environment.reactors.back()->reactor().id() + 1),
       worker_(environment.store),
       loop_(0, "admin", environment.loop),
-      store_(loop_, environment.store.loop(), environment.store.store()),
+      store_(loop_, environment.store.loop(), environment.store.requests()),
       publisher_(
           routing::Destination::Reactor(number_), environment.index,
           static_cast<routing::SharedStrategy>(environment.settings.shared_subscriptions.strategy),
@@ -137,7 +137,7 @@ bool StoreClient::ImportSession(Import import, std::function<void(Imported)> don
 void StoreClient::Enqueue(net::ConnectionHandle handle, Request& request) {
   worker_.loop().PostCall([this, handle, queued = std::move(request.import->queued),
                            received = std::move(request.import->received)]() mutable {
-    auto import = worker_.leaders().ImportFor(handle);
+    auto import = worker_.store().ImportFor(handle);
     std::optional<std::uint64_t> sent_up_to;
     if (import) {
       for (const std::uint16_t packet_id : received) import->TakeQos2(packet_id);

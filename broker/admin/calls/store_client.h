@@ -25,9 +25,6 @@
 #include "broker/config/settings.h"
 #include "broker/mqtt/frame_builder.h"
 #include "broker/net/worker_loop.h"
-#include "broker/replica/leader/imported_payload.h"
-#include "broker/replica/store_link.h"
-#include "broker/replica/store_worker.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
 #include "broker/session/counters.h"
@@ -35,6 +32,9 @@
 #include "broker/session/publisher.h"
 #include "broker/session/sessions.h"
 #include "broker/session/store.h"
+#include "broker/store/leader/imported_payload.h"
+#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/store_link.h"
 
 namespace tern::admin {
 
@@ -43,7 +43,7 @@ class StoreClient final : public session::StoreEvents,
                           private net::TurnHook {
  public:
   struct Environment {
-    replica::StoreWorker& store;
+    replica::ShardLoop& store;
     std::span<const std::unique_ptr<session::Sessions>> reactors;
     routing::EpochDomain& epochs;
     const routing::Index& index;
@@ -165,7 +165,7 @@ class StoreClient final : public session::StoreEvents,
   void AfterSleep() override { reader_.Online(); }
 
   const std::uint32_t number_;  // as a reactor
-  replica::StoreWorker& worker_;
+  replica::ShardLoop& worker_;
   net::WorkerLoop loop_;
   replica::StoreLink store_;
   session::Counters counters_;

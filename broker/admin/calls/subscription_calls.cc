@@ -7,8 +7,8 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/subscription_query.h"
-#include "broker/replica/leader/placement.h"
 #include "broker/session/client.h"
+#include "broker/store/protocol/shard_map.h"
 #include "storage/base/fields.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -81,7 +81,7 @@ SubscriptionSlice ReadEphemeral(const session::Sessions& sessions, const Subscri
 }
 
 // On the store's loop.
-SubscriptionSlice ReadDurable(const replica::StoreLeaders& leader, const SubscriptionQuery& query,
+SubscriptionSlice ReadDurable(const replica::StoreView& leader, const SubscriptionQuery& query,
                               const Place& from, std::uint32_t wanted, std::string_view only) {
   SubscriptionSlice slice;
   const auto& all = leader.shard(from.home).sessions().all();
@@ -154,7 +154,7 @@ class Lister {
       : node_(node),
         request_(request),
         query_(request.filter(), request.topic()),
-        shards_(node.store().leaders().shards()),
+        shards_(node.store().view().shards()),
         first_(request.kind() == kEphemeral ? shards_ : 0),
         end_(request.kind() == kDurable
                  ? shards_
@@ -194,7 +194,7 @@ class Lister {
         return ReadEphemeral(sessions, query, place, wanted, only);
       });
     }
-    const replica::StoreLeaders& leader = node_.store().leaders();
+    const replica::StoreView& leader = node_.store().view();
     return Ask(node_.store().loop(), [&leader, query = query_, place, wanted, only] {
       return ReadDurable(leader, query, place, wanted, only);
     });
@@ -209,7 +209,7 @@ class Lister {
     const std::string& client_id = request_.client_id();
     const auto found = Ask(node_.store().loop(), [&store = node_.store(), client_id] {
       return Whereabouts{store.ConnectionOf(client_id),
-                         store.leaders().FindSession(client_id) != nullptr};
+                         store.view().FindSession(client_id) != nullptr};
     });
     if (!found) return TooSlow();
     const auto reactor = node_.ReactorOf(found->connection);

@@ -11,8 +11,8 @@
 #include "broker/admin/calls/stored_message.h"
 #include "broker/auth/state_topic.h"
 #include "broker/mqtt/reserved_topics.h"
-#include "broker/replica/shard/presence_event.h"
-#include "broker/replica/shard/will_owner.h"
+#include "broker/store/state/presence_event.h"
+#include "broker/store/state/will_owner.h"
 #include "storage/base/fields.h"
 #include "storage/base/log.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -27,7 +27,7 @@ using Kind = Outcome::Kind;
 constexpr std::uint32_t kSliceWills = 4;
 constexpr std::size_t kImportedAtOnce = 200;
 
-std::optional<v1::StoredWill> Show(const replica::StoreLeaders& leader, std::uint32_t shard,
+std::optional<v1::StoredWill> Show(const replica::StoreView& leader, std::uint32_t shard,
                                    const replica::SessionRecord& record) {
   // A bridge publishes its own state when it starts.
   if (record.will == nullptr || record.bridge != nullptr) return std::nullopt;
@@ -35,7 +35,7 @@ std::optional<v1::StoredWill> Show(const replica::StoreLeaders& leader, std::uin
   will.set_client_id(record.client_id);
   will.set_delay_s(record.will->delay_s);
   if (record.will_at_ms != replica::kNeverMs) {
-    const std::int64_t at_ms = leader.shard_leader(shard).LoopTime(record.will_at_ms);
+    const std::int64_t at_ms = leader.OfShard(shard).LoopTime(record.will_at_ms);
     const std::int64_t left_ms = std::max<std::int64_t>(at_ms - leader.now_ms(), 0);
     will.set_delay_s(static_cast<std::uint32_t>((left_ms + 999) / 1000));
   }
@@ -52,7 +52,7 @@ struct PendingEnd {
   std::optional<v1::StoredWill> will;
 };
 
-std::optional<PendingEnd> ShowPendingEnd(const replica::StoreLeaders& leader, std::uint32_t shard,
+std::optional<PendingEnd> ShowPendingEnd(const replica::StoreView& leader, std::uint32_t shard,
                                          const replica::SessionRecord& record) {
   PendingEnd end{std::nullopt, Show(leader, shard, record)};
   if (record.presence != nullptr) {
@@ -71,7 +71,7 @@ Outcome Export(NodeCalls& node, const v1::ExportWillsRequest& request,
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
-  const replica::StoreLeaders& leader = node.store().leaders();
+  const replica::StoreView& leader = node.store().view();
   std::size_t bytes = 0;
   while (place->shard < leader.shards() && bytes < kExportBytes) {
     auto slice = Ask(node.store().loop(), [&leader, from = *place] {
@@ -131,7 +131,7 @@ Outcome Read(const v1::StoredWill& will, session::Will& read) {
 }
 
 // Nothing: the client is connected, and will have said what its will is now; or it is a bridge.
-std::optional<session::ClaimRequest> ClaimFor(const replica::StoreLeaders& leader,
+std::optional<session::ClaimRequest> ClaimFor(const replica::StoreView& leader,
                                               const std::string& client_id) {
   if (leader.ConnectionOf(client_id)) return std::nullopt;
   session::ClaimRequest claim;
@@ -147,7 +147,7 @@ std::optional<session::ClaimRequest> ClaimFor(const replica::StoreLeaders& leade
 Outcome ImportSome(NodeCalls& node, std::vector<std::string> clients,
                    std::vector<session::Will> wills) {
   auto claims =
-      Ask(node.store().loop(), [&leader = node.store().leaders(), clients = std::move(clients)] {
+      Ask(node.store().loop(), [&leader = node.store().view(), clients = std::move(clients)] {
         std::vector<std::optional<session::ClaimRequest>> found;
         for (const std::string& client_id : clients) {
           found.push_back(ClaimFor(leader, client_id));

@@ -10,5 +10,5 @@ tern_library(tern_admin_nodes
     errand.cc
     nodes.cc
     shard_range.cc
-  DEPS tern_base tern_admin_api tern_admin_calls tern_leader tern_replica tern_office tern_life tern_directory tern_question
+  DEPS tern_base tern_admin_api tern_admin_calls tern_leader tern_store_loop tern_life tern_directory tern_question
   LIBS tern_proto)

@@ -52,13 +52,13 @@ std::optional<std::vector<Nodes::Place>> Nodes::Up() {
 }
 
 std::optional<std::vector<Nodes::Place>> Nodes::All() {
-  const replica::ClusterStore* cluster = calls_.store().cluster();
+  const replica::ClusterMembership* cluster = calls_.store().cluster();
   return Ask(calls_.store().loop(), [cluster] { return ReadPlaces(cluster->member()); });
 }
 
 std::optional<std::vector<std::string>> Nodes::LeadersOf(
     const std::vector<std::string>& client_ids) {
-  const replica::ClusterStore* cluster = calls_.store().cluster();
+  const replica::ClusterMembership* cluster = calls_.store().cluster();
   return Ask(calls_.store().loop(), [cluster, client_ids] {
     std::vector<std::string> leaders;
     for (const std::string& client_id : client_ids) {
@@ -69,9 +69,9 @@ std::optional<std::vector<std::string>> Nodes::LeadersOf(
 }
 
 std::optional<std::vector<std::string>> Nodes::ListShardLeaders() {
-  const replica::ClusterStore* cluster = calls_.store().cluster();
+  const replica::ClusterMembership* cluster = calls_.store().cluster();
   return Ask(calls_.store().loop(), [cluster] {
-    std::vector<std::string> leaders(cluster->layout().shards);
+    std::vector<std::string> leaders(cluster->shards());
     for (std::uint32_t shard = 0; shard < leaders.size(); ++shard) {
       leaders[shard] = cluster->GetShardLeader(shard);
     }

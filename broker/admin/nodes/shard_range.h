@@ -12,7 +12,7 @@
 
 #include "broker/admin/api/outcome.h"
 #include "broker/admin/nodes/nodes.h"
-#include "broker/replica/leader/placement.h"
+#include "broker/store/protocol/shard_map.h"
 
 namespace tern::admin {
 

@@ -105,7 +105,7 @@ class SessionScan {
   }
 
   // On the store's loop. Returns true after the last shard.
-  bool ScanSlice(const replica::StoreLeaders& leaders) {
+  bool ScanSlice(const replica::StoreView& leaders) {
     std::size_t budget = kScannedRowsPerTurn;
     for (; shard_ < leaders.shards(); ++shard_) {
       // A follower may lag, or be about to delete its replica.
@@ -185,7 +185,7 @@ Outcome ScanConnections(NodeCalls& node, const SearchQuery& query, v1::ScanRespo
 Outcome ScanSessions(NodeCalls& node, const SearchQuery& query, const v1::ScanRequest& request,
                      v1::ScanResponse& response) {
   const auto scan = std::make_shared<SessionScan>(query, request);
-  const auto slice = [scan, &leaders = node.store().leaders()] { return scan->ScanSlice(leaders); };
+  const auto slice = [scan, &leaders = node.store().view()] { return scan->ScanSlice(leaders); };
   if (!RunSlices(node.store().loop(), ScanClock::now() + kPatience, slice)) return TooSlow();
   scan->WriteResult(response);
   return {};
@@ -225,8 +225,8 @@ Outcome ReadDetails(NodeCalls& node, const v1::ScanRequest& request, v1::ScanRes
     };
     if (!ReadEach(sessions.reactor(), std::move(by_reactor[i]), read, response)) return TooSlow();
   }
-  const auto read = [&leaders = node.store().leaders()](const std::string& client_id,
-                                                        v1::ScanResponse& rows) {
+  const auto read = [&leaders = node.store().view()](const std::string& client_id,
+                                                     v1::ScanResponse& rows) {
     const replica::SessionRecord* const record = leaders.FindSession(client_id);
     if (record != nullptr) WriteSessionRow(leaders, *record, *rows.add_sessions());
   };

@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replica/shard/entry.h"
-#include "broker/replica/shard/shard.h"
+#include "broker/store/state/entry.h"
+#include "broker/store/state/shard.h"
 
 namespace tern::replica {
 

@@ -45,7 +45,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has lost quorum"
-          description: "The node has reached too few voters of the cluster directory or of a shard set for one minute. Its log names the unreachable nodes."
+          description: "The node has reached too few voters of the cluster directory or of a shard for one minute. Its log names the unreachable nodes."
 
       - alert: TernmqShardsUnderReplicated
         # Longer than cluster.replace_after and the repair that follows.

@@ -14,8 +14,8 @@
 #include "broker/config/bridge_settings.h"
 #include "broker/net/dial/dialer.h"
 #include "broker/net/reactor.h"
-#include "broker/replica/store_link.h"
 #include "broker/session/sessions.h"
+#include "broker/store/loop/store_link.h"
 #include "tests/sim/cluster/fault.h"
 #include "tests/sim/cluster/remote_broker.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replica/leader/placement.h"
+#include "broker/store/protocol/shard_map.h"
 #include "cluster/life/words.h"
 #include "cluster/wire/group_transport.h"
 #include "cluster/wire/raft_message.h"

@@ -6,10 +6,8 @@
 #include <chrono>
 #include <utility>
 
-#include "broker/replica/leader/placement.h"
-#include "broker/replica/office/request_count.h"
-#include "broker/replica/office/request_router.h"
-#include "broker/replica/office/shard_observer.h"
+#include "broker/store/protocol/shard_map.h"
+#include "broker/store/request_count.h"
 #include "broker/store/upgrade/directory_upgrade.h"
 #include "cluster/raft/describe.h"
 #include "storage/base/check.h"
@@ -78,10 +76,15 @@ std::unique_ptr<peer::Channel> OpenPort(peer::SimulatedNet& net, const node::Mem
 // The store's view of the lease only; the reactors keep the real one.
 replica::ClusterEnvironment ReplaceLease(const replica::ClusterEnvironment& real,
                                          const net::Licence& lease) {
-  return {real.channel, real.record,   real.name,        real.boot,
-          lease,        real.on_lease, real.on_end,      real.routes_known,
-          real.desk,    real.keepers,  real.formats,     real.on_duty,
-          real.on_left, real.find_end, real.body_limits, real.placement};
+  return {real.channel,  real.record,  real.name,         real.boot,     lease,
+          real.on_lease, real.on_end,  real.routes_known, real.desk,     real.replication_factor,
+          real.formats,  real.on_duty, real.on_left,      real.find_end, real.body_limits,
+          real.placement};
+}
+
+// Fault::kOnlyNewRoutesSent.
+void DropRepeatedRoutes(replica::LeaderOutput& output) {
+  std::erase_if(output.route_changes, [](const auto& change) { return change.is_repeat; });
 }
 
 // What whoever asks why a cluster hangs wants to know first.
@@ -170,14 +173,17 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   environment.on_left = [this] {
     if (!gone_) disk_.left = left_ = true;
   };
-  store_ = std::make_unique<replica::StoreWorker>(
-      replica::StoreWorker::Environment{epochs_, index_, options_.settings, rng_.Next(),
-                                        OnItsClock(), &environment, options_.queue_memory,
-                                        options_.slice_items, options_.pacing, workers},
+  const replica::StoreOptions store{
+      {.seed = rng_.Next(), .slice_items = options_.slice_items, .bodies = options_.stored_bodies},
+      options_.queue_memory,
+      workers};
+  store_ = std::make_unique<replica::ShardLoop>(
+      replica::ShardLoop::Environment{epochs_, index_, options_.settings, store, OnItsClock(),
+                                      options_.pacing, &environment},
       [this](net::Loop& loop, group::Transport* transport) { return MakeGroups(loop, transport); });
-  for (const auto& section : store_->leaders().sections()) {
-    section->SetBodyOptions(options_.stored_bodies);
-  }
+  if (Lacks(Fault::kRoutesDropped)) store_->store().node().before_route_removal = nullptr;
+  if (Lacks(Fault::kOnlyNewRoutesSent))
+    store_->store().shard_environment().edit_output = &DropRepeatedRoutes;
   store_->Guard(authority_.GateOn(store_->loop()));
   for (std::uint32_t number = 0; number < options_.reactors; ++number) AddReactor(number);
   std::vector<session::Sessions*> all;
@@ -216,7 +222,7 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
   raft::Limits limits;
   limits.proposed_bytes = limits.unstored_bytes = limits.append_bytes = kSegmentBytes / 6;
   const replica::Backing backing{*data_, io_, checkpoints, limits};
-  const replica::Seats seats{*transport, cluster_->environment().record, cluster_->id()};
+  const replica::GroupPeers seats{*transport, cluster_->environment().record, cluster_->id()};
   auto groups = Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLeadersTime) ||
                         Lacks(Fault::kLocalLimits) || Lacks(Fault::kStatesUncompared)
                     ? std::make_unique<CarelessGroups>(loop, backing, seats, options_.fault)
@@ -240,20 +246,20 @@ void Node::AddReactor(std::uint32_t number) {
   HastyStoreLink* hasty_link = nullptr;
   BridgeStoreLink* bridge_link = nullptr;
   if (Lacks(Fault::kRetainedUnstored)) {
-    auto link = std::make_unique<HastyStoreLink>(reactor, store_->loop(), store_->store());
+    auto link = std::make_unique<HastyStoreLink>(reactor, store_->loop(), store_->requests());
     hasty_link = link.get();
     links_.push_back(std::move(link));
   } else if (Lacks(Fault::kRetainedUnordered)) {
     links_.push_back(
-        std::make_unique<UnorderedStoreLink>(reactor, store_->loop(), store_->store()));
+        std::make_unique<UnorderedStoreLink>(reactor, store_->loop(), store_->requests()));
   } else if (options_.bridge != nullptr) {
-    auto link = std::make_unique<BridgeStoreLink>(reactor, store_->loop(), store_->store(),
+    auto link = std::make_unique<BridgeStoreLink>(reactor, store_->loop(), store_->requests(),
                                                   *options_.bridge, name_, options_.fault);
     bridge_link = link.get();
     links_.push_back(std::move(link));
   } else {
     links_.push_back(
-        std::make_unique<replica::StoreLink>(reactor, store_->loop(), store_->store()));
+        std::make_unique<replica::StoreLink>(reactor, store_->loop(), store_->requests()));
   }
   links_.back()->UseGroupCommit(store_->group_commit());
   route_links_.push_back(
@@ -356,19 +362,15 @@ void Node::Dismiss(const std::string& name) {
 
 void Node::TurnStore() {
   if (Lacks(Fault::kDoorsOpen)) {
-    for (const auto& section : store_->leaders().sections()) section->OpenDoors();
+    for (const auto& shard : store_->store().shards()) shard->leader().FinishFailover();
   }
   const std::uint64_t requests_before = replica::requests_executed;
-  for (const auto& section : store_->leaders().sections()) {
-    if (Lacks(Fault::kRoutesDropped)) section->lists().ObserveRemovals({});
-    if (Lacks(Fault::kOnlyNewRoutesSent)) section->lists().ObserveSubscribes({});
-  }
   store_->loop().RunTurn(0);
   requests_executed_ += replica::requests_executed - requests_before;
   if (Lacks(Fault::kQueuePushesBack) || Lacks(Fault::kUnreleasedPushBack)) PushBack("client");
-  for (std::uint32_t set = 0; Lacks(Fault::kNoCatchAll) && set < store_->cluster()->sections();
-       ++set) {
-    index_.Apply(routing::Change::Remove("#", replica::StoreLeader::CatchAll(set)));
+  for (std::uint32_t shard = 0; Lacks(Fault::kNoCatchAll) && shard < groups_->shards(); ++shard) {
+    index_.Apply(routing::Change::Remove(
+        "#", session::DestinationOf(shard, session::SectionName::kCatchAll)));
   }
 }
 
@@ -378,7 +380,7 @@ UpgradeStep Node::GetUpgradeStep() const {
   if (replica::GetDirectoryUpgradeStep(directory)) return UpgradeStep::kDirectoryMarked;
   std::vector<std::uint32_t> seals;
   for (std::uint32_t shard = 0; shard < groups_->shards(); ++shard) {
-    seals.push_back(store_->leaders().shard(shard).sealed_attempt());
+    seals.push_back(store_->view().shard(shard).sealed_attempt());
   }
   const auto [lowest, highest] = std::ranges::minmax(seals);
   if (lowest >= replica::GetRequiredSeal(directory)) return UpgradeStep::kComplete;
@@ -392,7 +394,7 @@ raft::Term Node::GetTerm(raft::GroupId group) const {
 }
 
 void Node::PushBack(const std::string& client_id) {
-  const replica::StoreLeader& leader = store_->leaders().OfClient(client_id);
+  const replica::ShardView& leader = store_->view().OfClient(client_id);
   const replica::SessionRecord* const record = leader.FindSession(client_id);
   net::Connection* const connection = reactors_.front()->Find(leader.ConnectionOf(client_id));
   if (record == nullptr || connection == nullptr) return;
@@ -415,14 +417,17 @@ net::LoopOptions Node::OnItsClock() const {
 }
 
 void Node::ForgetOwnerOf(const std::string& client_id) {
-  replica::StoreLeader& leader = store_->leaders().OfClient(client_id);
-  if (const net::ConnectionHandle owner = leader.ConnectionOf(client_id)) {
-    leader.End({.connection = owner, .publish_will = false, .expiry_s = {}, .sent_up_to = 0});
+  replica::ShardReplica& shard =
+      *store_->store().shards()[replica::ShardOf(client_id, groups_->shards())];
+  if (const net::ConnectionHandle owner = shard.leader().view().ConnectionOf(client_id)) {
+    shard.leader().Step(replica::request::End{
+        {.connection = owner, .publish_will = false, .expiry_s = {}, .sent_up_to = 0}});
+    shard.MarkDue();
   }
 }
 
 void Node::LoseQueueOf(const std::string& client_id) {
-  const replica::StoreLeaders& store = store_->leaders();
+  const replica::StoreView& store = store_->view();
   const replica::SessionRecord* const record = store.FindSession(client_id);
   TERN_CHECK(record != nullptr && !record->queue.messages().empty(), "there is something to lose");
   replica::AcknowledgeEntry lost;

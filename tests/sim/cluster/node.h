@@ -20,13 +20,13 @@
 #include "broker/config/settings.h"
 #include "broker/net/reactor.h"
 #include "broker/node/cluster_node.h"
-#include "broker/replica/office/route_link.h"
-#include "broker/replica/shard_groups.h"
-#include "broker/replica/store_link.h"
-#include "broker/replica/store_worker.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
 #include "broker/session/sessions.h"
+#include "broker/store/loop/shard_groups.h"
+#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/store_link.h"
+#include "broker/store/membership/route_link.h"
 #include "storage/disk/io_pool.h"
 #include "storage/home/data_directory.h"
 #include "tests/disk/memory_files.h"
@@ -121,7 +121,7 @@ class Node {
   // It has left for good, and is to end as if it had been asked to.
   [[nodiscard]] bool left() const { return left_; }
   [[nodiscard]] bool leads() const { return store_->cluster()->leads().Value() != 0; }
-  [[nodiscard]] std::uint64_t CountLedSets() const {
+  [[nodiscard]] std::uint64_t CountLedShards() const {
     return static_cast<std::uint64_t>(store_->cluster()->leads().Value());
   }
   // The last log indexes of its replicas of all Raft groups, summed.
@@ -131,10 +131,10 @@ class Node {
   }
   [[nodiscard]] std::uint64_t requests_executed() const { return requests_executed_; }
   [[nodiscard]] bool LeadsSessionOf(std::string_view client_id) const {
-    return store_->leaders().OfClient(client_id).leads();
+    return store_->view().OfClient(client_id).leads();
   }
   [[nodiscard]] bool LeadsShard(std::uint32_t shard) const {
-    return store_->leaders().OfShard(shard).leads();
+    return store_->view().OfShard(shard).leads();
   }
   [[nodiscard]] bool leads_directory() const { return store_->cluster()->member().leads(); }
   [[nodiscard]] UpgradeStep GetUpgradeStep() const;
@@ -185,7 +185,7 @@ class Node {
   disk::IoPool io_;
   net::Licence endless_lease_;  // Fault::kOutboxWithoutLease
   std::unique_ptr<node::ClusterNode> cluster_;
-  std::unique_ptr<replica::StoreWorker> store_;
+  std::unique_ptr<replica::ShardLoop> store_;
   replica::ShardGroups* groups_ = nullptr;  // its
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<session::Sessions>> sessions_;

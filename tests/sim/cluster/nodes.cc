@@ -152,7 +152,7 @@ void Nodes::Turn(std::size_t place) {
       return Empty(place);
     }
   }
-  const std::uint64_t led_sets = host.node->CountLedSets();
+  const std::uint64_t led_sets = host.node->CountLedShards();
   if (std::exchange(host.led_sets, led_sets) < led_sets) Tell(Kind::kLeads, NameOf(place));
   // Its clients' connections end without anything that they asked for being done.
   if (std::exchange(host.lives_ended, host.node->lives_ended()) != host.lives_ended) {

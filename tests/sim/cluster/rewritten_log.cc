@@ -3,8 +3,8 @@
 #include <functional>
 #include <utility>
 
-#include "broker/replica/leader/shard_machine.h"
-#include "broker/replica/shard/batch.h"
+#include "broker/store/shard_machine.h"
+#include "broker/store/state/batch.h"
 #include "cluster/directory/entry.h"
 #include "tests/sim/cluster/unrepaired.h"
 
@@ -99,7 +99,7 @@ std::unique_ptr<replica::ShardHosting> RewritingGroups::MakeDirectoryHosting(
   if (old_.last_terms.empty() && !keeps_log())
     return ShardGroups::MakeDirectoryHosting(loop, transport);
   return std::make_unique<RewritingGroups>(
-      loop, backing_, replica::Seats{transport, seats_.record, seats_.self}, old_, fault_);
+      loop, backing_, replica::GroupPeers{transport, seats_.record, seats_.self}, old_, fault_);
 }
 
 }  // namespace tern::sim::cluster

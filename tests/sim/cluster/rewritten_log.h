@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "broker/replica/shard_groups.h"
+#include "broker/store/loop/shard_groups.h"
 #include "tests/sim/cluster/fault.h"
 
 namespace tern::sim::cluster {
@@ -25,8 +25,8 @@ inline constexpr std::uint64_t kNeverCheckpointMs = 3'600'000;
 
 class RewritingGroups : public replica::ShardGroups {
  public:
-  RewritingGroups(net::Loop& loop, const replica::Backing& backing, const replica::Seats& seats,
-                  const OldRelease& old, Fault fault)
+  RewritingGroups(net::Loop& loop, const replica::Backing& backing,
+                  const replica::GroupPeers& seats, const OldRelease& old, Fault fault)
       : ShardGroups(loop, backing, seats),
         backing_(backing),
         seats_(seats),
@@ -48,7 +48,7 @@ class RewritingGroups : public replica::ShardGroups {
   }
 
   const replica::Backing backing_;
-  const replica::Seats seats_;
+  const replica::GroupPeers seats_;
   const OldRelease old_;
   const Fault fault_;
 };

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "broker/replica/leader/placement.h"
+#include "broker/store/protocol/shard_map.h"
 #include "tests/sim/cluster/scenario.h"
 #include "tests/sim/cluster/scene.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/replica/leader/placement.h"
+#include "broker/store/protocol/shard_map.h"
 #include "cluster/directory/leaders.h"
 #include "cluster/wire/group_transport.h"
 #include "cluster/wire/raft_message.h"

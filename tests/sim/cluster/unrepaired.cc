@@ -7,10 +7,10 @@
 #include <variant>
 #include <vector>
 
-#include "broker/replica/office/peer_stream.h"
-#include "broker/replica/shard/batch.h"
-#include "broker/replica/shard/entry.h"
-#include "broker/replica/shard/message_fields.h"
+#include "broker/store/routes/peer_stream.h"
+#include "broker/store/state/batch.h"
+#include "broker/store/state/entry.h"
+#include "broker/store/state/message_fields.h"
 #include "cluster/life/words.h"
 #include "cluster/wire/group_transport.h"
 #include "cluster/wire/stream_port.h"
@@ -45,12 +45,12 @@ struct RecordCopier final : replica::PeerRecordHandler {
   explicit RecordCopier(RouteChooser chooser) : must_remove(std::move(chooser)) {}
 
   void OnRoutesBegin(replica::RouteOwner owner, std::uint64_t term) override {
-    if (owner.is_shard_set()) removes[owner] = must_remove(owner.shard_set(), term);
+    if (owner.is_shard()) removes[owner] = must_remove(owner.shard(), term);
     replica::EncodeRoutesBegin(out, owner, term);
   }
   void OnRoute(replica::RouteOwner owner, const replica::Route& route) override {
-    if (owner.is_shard_set() && !removes.contains(owner)) {
-      removes[owner] = must_remove(owner.shard_set(), 0);
+    if (owner.is_shard() && !removes.contains(owner)) {
+      removes[owner] = must_remove(owner.shard(), 0);
     }
     if (removes[owner]) {
       has_removed = true;
@@ -88,7 +88,7 @@ void RemoveShardRoutes(peer::Frame& frame, const RouteChooser& must_remove) {
 }
 
 // The first record of a stream of requests repeats those that are unanswered
-// (broker/replica/office/FORMAT.md). Its scans are changed to match nothing.
+// (broker/store/forward/FORMAT.md). Its scans are changed to match nothing.
 void LeaveOutRepeatedScans(peer::Frame& frame) {
   auto decoded = stream::Decode(frame.bytes);
   auto* const record = decoded ? std::get_if<stream::Record>(&*decoded) : nullptr;

@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "broker/net/reactor.h"
-#include "broker/replica/shard_groups.h"
-#include "broker/replica/store_link.h"
 #include "broker/session/route_feed.h"
 #include "broker/session/sessions.h"
+#include "broker/store/loop/shard_groups.h"
+#include "broker/store/loop/store_link.h"
 #include "cluster/peer/frame.h"
 #include "tests/sim/cluster/fault.h"
 
@@ -69,7 +69,7 @@ class UnorderedStoreLink final : public replica::StoreLink {
 // kStatesUncompared.
 class CarelessGroups final : public replica::ShardGroups {
  public:
-  CarelessGroups(net::Loop& loop, const replica::Backing& backing, const replica::Seats& seats,
+  CarelessGroups(net::Loop& loop, const replica::Backing& backing, const replica::GroupPeers& seats,
                  Fault fault)
       : ShardGroups(loop, backing, seats), clock_(loop), fault_(fault) {}
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <variant>
 
-#include "broker/replica/leader/placement.h"
+#include "broker/store/protocol/shard_map.h"
 #include "cluster/stream/frame.h"
 #include "cluster/wire/stream_port.h"
 #include "tests/sim/cluster/actor.h"
@@ -123,7 +123,7 @@ class LoadedCluster final : private Nodes {
       std::vector<std::uint64_t> state;
       for (std::size_t node = 0; node < count(); ++node) {
         if (At(node) == nullptr || !At(node)->serves()) continue;
-        state.push_back(At(node)->CountLedSets());
+        state.push_back(At(node)->CountLedShards());
       }
       if (state.size() != count() || !AppendVoters(state) || state != last) changed = now_;
       last = std::move(state);

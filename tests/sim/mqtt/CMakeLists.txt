@@ -1,7 +1,7 @@
 # The MQTT state machines and their leader on virtual time, with random clients.
 add_library(mqtt_sim_lib STATIC ../apart.cc cast.cc client.cc fixed_hash_key.cc judge.cc ledger.cc node.cc play.cc
   run.cc search.cc shard_log.cc sockets.cc story.cc tables.cc tampering.cc virtual_time.cc wire.cc)
-target_link_libraries(mqtt_sim_lib PUBLIC tern_options tern_replica tern_leader)
+target_link_libraries(mqtt_sim_lib PUBLIC tern_options tern_store_loop)
 
 add_executable(mqtt_sim mqtt_sim.cc)
 target_link_libraries(mqtt_sim PRIVATE mqtt_sim_lib)

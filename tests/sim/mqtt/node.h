@@ -5,7 +5,6 @@
 // after that reaches nobody, and is thrown away with the object.
 #pragma once
 
-#include <deque>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -14,12 +13,13 @@
 #include "broker/config/settings.h"
 #include "broker/net/reactor.h"
 #include "broker/net/worker_loop.h"
-#include "broker/replica/office/standalone_store.h"
-#include "broker/replica/store_link.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
 #include "broker/session/outbox.h"
 #include "broker/session/sessions.h"
+#include "broker/store/loop/store_link.h"
+#include "broker/store/membership/standalone_membership.h"
+#include "broker/store/store.h"
 #include "tests/sim/mqtt/shard_log.h"
 #include "tests/sim/mqtt/tampering.h"
 
@@ -28,7 +28,6 @@ namespace tern::sim::mqtt {
 struct NodeOptions {
   config::Mqtt settings;
   std::uint32_t reactors = 1;
-  std::uint32_t shards = 4;
   std::size_t workers = 1;
   ShardLogHost::Options log;
   std::uint64_t queue_memory = 0;
@@ -46,25 +45,19 @@ class Node {
   void Crash() { host_.Crash(); }
 
  private:
-  // The loop that the store lives on, as replica::StoreWorker has it.
+  // The loop that the store lives on, as replica::ShardLoop has it.
   class Worker final : private net::TurnHook {
    public:
     Worker(routing::EpochDomain& epochs, routing::Index& index, const NodeOptions& options,
-           ShardLogHost& host, std::uint64_t incarnation, std::uint64_t seed, Rng rng);
+           ShardLogHost& host, std::uint64_t seed, Rng rng);
 
     [[nodiscard]] net::Loop& loop() { return loop_; }
-    [[nodiscard]] replica::RequestSink& store() { return store_.gate(); }
-    [[nodiscard]] replica::StoreLeaders& leaders() { return leaders_; }
+    [[nodiscard]] replica::Store& store() { return store_; }
     void Guard(const auth::Gate::Environment& access);
     void AddReactor(session::Sessions& sessions);
 
    private:
-    [[nodiscard]] replica::StoreLeaders::Sections MakeLeaders(routing::Index& index,
-                                                              const NodeOptions& options,
-                                                              std::uint64_t incarnation,
-                                                              std::uint64_t seed);
-    void Tamper(replica::StoreEvent&& event) { replica::DispatchEvent(event, tampering_); }
-    void Advance(std::uint64_t now_ms);
+    void Tamper(replica::Event&& event) { replica::DispatchEvent(event, tampering_); }
     void BeforeInbox() override;
     bool OnTurn(std::uint64_t now_ms) override;
     void BeforeSleep() override { reader_.Offline(); }
@@ -72,18 +65,15 @@ class Node {
 
     ShardLogHost& host_;
     Rng rng_;
-    bool started_ = false;
     net::WorkerLoop loop_;
     session::Counters counters_;
-    tern::mqtt::FrameBuilder frames_;
     std::unique_ptr<auth::Gate> gate_;
     replica::EventLink events_;
     Tampering tampering_;
     session::Outbox outbox_;
     replica::EventHandler<Worker, &Worker::Tamper> clients_{*this};
-    replica::StandaloneStore store_;
-    std::deque<session::Publisher> publishers_;
-    replica::StoreLeaders leaders_;
+    replica::StandaloneMembership membership_;
+    replica::Store store_;
     routing::EpochDomain::Reader reader_;
   };
 

@@ -18,7 +18,6 @@ class World final : public Play {
   World(const Plan& plan, Fault fault, bool trace)
       : Play(trace), plan_(plan), rng_(plan.seed ^ 0x6d71747473696dULL), disk_(plan.shards) {
     options_.reactors = plan.reactors;
-    options_.shards = plan.shards;
     options_.log.sync_max = plan.sync_max;
     options_.log.refuse = plan.refuse;
     options_.log.checkpoint = plan.checkpoint;
@@ -61,7 +60,7 @@ class World final : public Play {
   }
 
   void Start() {
-    // The number of shard sets changes with each restart.
+    // The number of store workers changes with each restart.
     if (options_.log.fault == Fault::kNone) options_.workers = 1 + (plan_.seed + incarnation_) % 4;
     node_ = std::make_unique<Node>(disk_, options_, ++incarnation_, rng_.Fork());
   }

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/replica/leader/leader_bodies.h"
+#include "broker/store/leader/leader_bodies.h"
 #include "tests/sim/mqtt/cast.h"
 #include "tests/sim/mqtt/fault.h"
 #include "tests/sim/mqtt/judge.h"

@@ -3,13 +3,37 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/store/state/entry.h"
 #include "storage/base/check.h"
 #include "tests/sim/mqtt/tables.h"
+#include "tests/sim/mqtt/virtual_time.h"
 
 namespace tern::sim::mqtt {
 namespace {
 
 constexpr Micros kLazy = kSecond;
+constexpr std::uint64_t kEnough = 1000;
+
+// Exchanges two commands if both are enqueues. The numbers of one source stay in order, or the
+// shard would drop the overtaken message as a duplicate.
+void SwapEnqueues(SharedBytes& first, SharedBytes& second) {
+  replica::ShardEntry earlier;
+  replica::ShardEntry later;
+  if (!replica::DecodeEntry(first.bytes(), earlier).ok() ||
+      !replica::DecodeEntry(second.bytes(), later).ok()) {
+    return;
+  }
+  auto* const overtaken = std::get_if<replica::EnqueueEntry>(&earlier.fields);
+  auto* const overtaking = std::get_if<replica::EnqueueEntry>(&later.fields);
+  if (overtaken == nullptr || overtaking == nullptr) return;
+  if (overtaken->source.id == overtaking->source.id) {
+    std::swap(overtaken->source, overtaking->source);
+  }
+  const auto earlier_bytes = replica::EncodeEntry(earlier);
+  const auto later_bytes = replica::EncodeEntry(later);
+  first = SharedBytes::Copy(later_bytes);
+  second = SharedBytes::Copy(earlier_bytes);
+}
 
 }  // namespace
 
@@ -21,16 +45,34 @@ ShardDisk::~ShardDisk() {
   }
 }
 
-ShardLogHost::ShardLogHost(ShardDisk& disk, const Options& options, Rng rng)
+ShardLogHost::ShardLogHost(ShardDisk& disk, const Options& options, std::uint64_t boot, Rng rng)
     : disk_(disk),
       options_(options),
+      boot_(boot),
       rng_(rng),
+      machines_(disk.logs.size()),
+      applied_(disk.logs.size()),
       lazy_(disk.logs.size()),
       lazy_since_(disk.logs.size()) {}
 
-void ShardLogHost::Add(std::unique_ptr<replica::ShardMachine> machine) {
-  machines_.push_back(std::move(machine));
-  applied_.push_back(0);
+void ShardLogHost::Add(std::uint32_t shard, std::unique_ptr<group::Machine> machine) {
+  machines_[shard] = std::move(machine);
+}
+
+void ShardLogHost::Receive(std::uint64_t /*now_ms*/) {
+  // Clients may come before the shards are there.
+  if (!started_ && rng_.Chance(0.3)) {
+    started_ = true;
+    Start();
+  }
+  // A turn may come when any number of entries is applied: a crash finds every state in between.
+  Apply(VirtualTime(), rng_.Chance(0.5) ? rng_.Below(4) : kEnough);
+  GivePages(VirtualTime());
+}
+
+void ShardLogHost::Submit() {
+  Submit(VirtualTime());
+  Checkpoint(VirtualTime());
 }
 
 void ShardLogHost::Start() {
@@ -46,7 +88,7 @@ void ShardLogHost::Start() {
       if (log.first + i > applied_[shard]) ApplyOne({shard, log.entries[i], group::Tag(0)});
     }
   }
-  for (const auto& machine : machines_) machine->LeadershipGained(raft::Term(1));
+  for (const auto& machine : machines_) machine->LeadershipGained(raft::Term(boot_));
 }
 
 raft::Refusal ShardLogHost::Propose(std::uint32_t shard, std::span<const SharedBytes> commands,
@@ -210,14 +252,7 @@ void ShardLogHost::Tamper(std::vector<Entry>& entries) {
                        !tampered.empty() && tampered.back().shard == entry.shard &&
                        rng_.Chance(0.2);
     tampered.push_back(entry);
-    if (swaps) {
-      replica::ShardEntry before;
-      const Entry& last = tampered[tampered.size() - 2];
-      if (replica::DecodeEntry(last.bytes.bytes(), before).ok() &&
-          std::holds_alternative<replica::EnqueueEntry>(before.fields)) {
-        std::swap(tampered[tampered.size() - 2].bytes, tampered.back().bytes);
-      }
-    }
+    if (swaps) SwapEnqueues(tampered[tampered.size() - 2].bytes, tampered.back().bytes);
     if (options_.fault == Fault::kQos2FreedEarly && take != nullptr) {
       const replica::ShardEntry release{decoded.time_ms,
                                         replica::ReleaseQos2Entry{take->session, take->packet_id}};

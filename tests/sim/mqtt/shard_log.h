@@ -18,8 +18,7 @@
 #include <span>
 #include <vector>
 
-#include "broker/replica/leader/shard_host.h"
-#include "broker/replica/leader/shard_machine.h"
+#include "broker/store/shard_hosting.h"
 #include "storage/base/shared_bytes.h"
 #include "storage/table/engine.h"
 #include "tests/sim/mqtt/fault.h"
@@ -42,7 +41,7 @@ struct ShardDisk {
   const std::uint32_t first_table;  // of shard 0
 };
 
-class ShardLogHost final : public replica::ShardHost {
+class ShardLogHost final : public replica::ShardHosting {
  public:
   struct Options {
     Micros sync_min = 100;
@@ -52,23 +51,25 @@ class ShardLogHost final : public replica::ShardHost {
     Fault fault = Fault::kNone;
   };
 
-  ShardLogHost(ShardDisk& disk, const Options& options, Rng rng);
+  ShardLogHost(ShardDisk& disk, const Options& options, std::uint64_t boot, Rng rng);
 
-  // The machine of shard 0, 1, ...; all before Start().
-  void Add(std::unique_ptr<replica::ShardMachine> machine);
-  void Start();
+  [[nodiscard]] std::uint32_t shards() const override {
+    return static_cast<std::uint32_t>(disk_.logs.size());
+  }
+  [[nodiscard]] std::uint64_t boot() const override { return boot_; }
+  // All before the first turn. The machines are loaded in one of the first turns.
+  void Add(std::uint32_t shard, std::unique_ptr<group::Machine> machine) override;
 
   raft::Refusal Propose(std::uint32_t shard, std::span<const SharedBytes> commands,
                         group::Tag first_tag, group::Urgency urgency) override;
   void ReadPage(std::uint32_t shard, const replica::PageWanted& wanted,
                 replica::PageTaker& taker) override;
 
-  // The parts of a turn: what is durable by now is applied, at most `entries` of it; what was
-  // proposed becomes a write.
-  void Apply(Micros now, std::size_t entries);
-  void GivePages(Micros now);
-  void Submit(Micros now);
-  void Checkpoint(Micros now);
+  void Receive(std::uint64_t now_ms) override;
+  void Submit() override;
+  // A simulated process only ends by Crash().
+  void BeginStop() override {}
+  [[nodiscard]] bool Stopped() const override { return dead_; }
   // The process ends here: nothing reaches the disk any more.
   void Crash();
   [[nodiscard]] bool Quiet() const;
@@ -104,6 +105,13 @@ class ShardLogHost final : public replica::ShardHost {
   [[nodiscard]] table::ShardId TableOf(std::uint32_t shard) const {
     return table::ShardId(disk_.first_table + shard);
   }
+  void Start();
+  // The parts of a turn: what is durable by now is applied, at most `entries` of it; what was
+  // proposed becomes a write.
+  void Apply(Micros now, std::size_t entries);
+  void GivePages(Micros now);
+  void Submit(Micros now);
+  void Checkpoint(Micros now);
   void Commit(UnderWay& checkpoint);
   void Gather(std::uint32_t shard);
   void MakeDurable(const Write& write);
@@ -113,8 +121,9 @@ class ShardLogHost final : public replica::ShardHost {
 
   ShardDisk& disk_;
   const Options options_;
+  const std::uint64_t boot_;
   Rng rng_;
-  std::vector<std::unique_ptr<replica::ShardMachine>> machines_;
+  std::vector<std::unique_ptr<group::Machine>> machines_;
   std::vector<std::uint64_t> applied_;
   std::vector<std::vector<Entry>> lazy_;
   std::vector<Micros> lazy_since_;
@@ -123,6 +132,7 @@ class ShardLogHost final : public replica::ShardHost {
   std::deque<Entry> to_apply_;
   std::optional<UnderWay> checkpoint_;
   std::vector<Page> pages_;
+  bool started_ = false;
   bool dead_ = false;
 };
 

@@ -1,0 +1,17 @@
+tern_library(tern_admin_handlers
+  SOURCES
+    bridge_calls.cc
+    config_calls.cc
+    dynamic_security.cc
+    hook_calls.cc
+    node_reporter.cc
+    overview_sampling.cc
+    overview_service.cc
+    quorum_calls.cc
+    quorum_watch.cc
+    shard_calls.cc
+    status_calls.cc
+  DEPS tern_base tern_accounts tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes
+       tern_admin_overview tern_admission tern_bridge tern_config tern_hook tern_membership tern_net tern_peer
+       tern_session tern_store_loop
+  LIBS tern_proto)

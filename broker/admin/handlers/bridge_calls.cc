@@ -1,0 +1,175 @@
+#include "broker/admin/handlers/bridge_calls.h"
+
+#include <google/protobuf/util/time_util.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/admin/api/escape.h"
+#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/bridge_queues.h"
+#include "broker/admin/calls/bridge_skip.h"
+#include "ternmq/admin/v1/admin.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+// The query string of a WebSocket URL may hold a token or a signature.
+std::string RemoveUrlQueries(std::string text, const config::Bridge& definition) {
+  for (const config::BridgeAddress& address : definition.addresses) {
+    const std::size_t begin = address.url.find('?');
+    if (begin == std::string::npos || begin + 1 == address.url.size()) continue;
+    const std::string query = address.url.substr(begin);
+    for (std::size_t at = text.find(query); at != std::string::npos; at = text.find(query, at)) {
+      text.erase(at, query.size());
+    }
+  }
+  return text;
+}
+
+void DescribeBridgeTraffic(const bridge::FlowCounters& counters, v1::BridgeTraffic& traffic) {
+  traffic.set_messages(counters.messages.Value());
+  traffic.set_bytes(counters.bytes.Value());
+  for (std::size_t i = 0; i < bridge::kDrops; ++i) {
+    const std::uint64_t count = counters.dropped[i].Value();
+    if (count == 0) continue;
+    v1::BridgeTraffic::Drop& drop = *traffic.add_drops();
+    drop.set_reason(std::string(ToString(static_cast<bridge::Drop>(i))));
+    drop.set_count(count);
+  }
+}
+
+void DescribeBridge(const std::string& node, const bridge::Bridges::Entry& entry,
+                    v1::Bridge& report) {
+  const bridge::Monitor& monitor = *entry.monitor;
+  const bridge::Status status = monitor.status();
+  report.set_name(entry.definition.name);
+  report.set_state(std::string(ToString(status.phase)));
+  if (status.phase >= bridge::Phase::kDisconnected) {
+    report.set_node(node);
+    report.set_address(status.address.substr(0, status.address.find('?')));
+    report.set_protocol(status.protocol);
+    if (status.since_unix_ms != 0) {
+      *report.mutable_since() =
+          google::protobuf::util::TimeUtil::SecondsToTimestamp(status.since_unix_ms / 1000);
+    }
+  }
+  report.set_last_error(
+      EscapeControlCharacters(RemoveUrlQueries(status.last_error, entry.definition)));
+  DescribeBridgeTraffic(monitor.out, *report.mutable_outgoing());
+  DescribeBridgeTraffic(monitor.in, *report.mutable_incoming());
+  report.set_connects(monitor.connects.Value());
+  report.set_failures(status.failures);
+  report.add_configured_on(node);
+  if (monitor.definition_differs.Value() != 0) report.add_differs_on(node);
+  report.set_client_id(entry.definition.client_id);
+  report.set_state_topic(entry.definition.state.topic);
+}
+
+void DescribeBridgeRules(const config::Bridge& definition, v1::Bridge& report) {
+  for (const config::BridgeTopic& topic : definition.topics) {
+    v1::BridgeRule& rule = *report.add_rules();
+    rule.set_filter(topic.filter);
+    const char* const one_way = topic.sends() ? "out" : "in";
+    rule.set_direction(topic.sends() && topic.receives() ? "both" : one_way);
+    rule.set_qos(topic.qos);
+    rule.set_local_prefix(topic.local_prefix);
+    rule.set_remote_prefix(topic.remote_prefix);
+  }
+}
+
+class BridgeCalls {
+ public:
+  BridgeCalls(NodeCalls& node, const bridge::Bridges& bridges) : node_(node), bridges_(bridges) {}
+
+  Outcome List(v1::ListBridgesResponse& response) const {
+    const auto queues = ReadQueues();
+    if (!queues) return TooSlow();
+    std::map<std::string, v1::Bridge> reports;
+    for (const BridgeQueueState& state : *queues) {
+      v1::Bridge& report = reports[state.name];
+      report.set_name(state.name);
+      report.set_state("unconfigured");
+      *report.mutable_queue() = state.queue;
+      report.mutable_outgoing();
+      report.mutable_incoming();
+    }
+    for (const bridge::Bridges::Entry& entry : bridges_.List()) {
+      DescribeBridge(node_.name(), entry, reports[entry.definition.name]);
+    }
+    for (auto& [name, report] : reports) response.add_bridges()->Swap(&report);
+    return {};
+  }
+
+  Outcome Get(const std::string& name, v1::GetBridgeResponse& response) const {
+    v1::ListBridgesResponse all;
+    if (Outcome listed = List(all); !listed.done()) return listed;
+    for (const v1::Bridge& report : all.bridges()) {
+      if (report.name() == name) *response.mutable_bridge() = report;
+    }
+    if (!response.has_bridge()) return ReportUnknownBridge(name);
+    v1::Bridge& report = *response.mutable_bridge();
+    if (const auto definition = FindDefinition(name)) DescribeBridgeRules(*definition, report);
+    if (!report.has_queue()) return {};
+    std::optional<FirstBridgeMessage> first;
+    Outcome read = ReadFirstBridgeMessage(node_.store(), name, first);
+    if (first) *report.mutable_first_message() = first->message;
+    return read.kind() == Outcome::Kind::kNotFound ? Outcome() : read;
+  }
+
+  Outcome Delete(const std::string& name, v1::DeleteBridgeResponse& response) const {
+    if (FindDefinition(name)) return ReportConfiguredBridge(name, node_.name());
+    const auto queues = ReadQueues();
+    if (!queues) return TooSlow();
+    const auto state = std::ranges::find(*queues, name, &BridgeQueueState::name);
+    if (state == queues->end()) return ReportUnknownBridge(name);
+    if (state->claimed) {
+      return {Outcome::Kind::kConflict,
+              "cannot delete bridge " + name + ": a node still runs it; retry once it has stopped"};
+    }
+    response.set_messages(state->queue.messages());
+    return DeleteSession(node_, GetBridgeSessionId(name));
+  }
+
+ private:
+  [[nodiscard]] std::optional<std::vector<BridgeQueueState>> ReadQueues() const {
+    return Ask(node_.store().loop(),
+               [&leaders = node_.store().view()] { return ReadBridgeQueues(leaders); });
+  }
+
+  [[nodiscard]] std::optional<config::Bridge> FindDefinition(const std::string& name) const {
+    for (const bridge::Bridges::Entry& entry : bridges_.List()) {
+      if (entry.definition.name == name) return entry.definition;
+    }
+    return std::nullopt;
+  }
+
+  NodeCalls& node_;
+  const bridge::Bridges& bridges_;
+};
+
+}  // namespace
+
+void AddBridgeCalls(NodeCalls& node, const bridge::Bridges& bridges, CallTable& table) {
+  const BridgeCalls calls(node, bridges);
+  table.Add<v1::ListBridgesRequest, v1::ListBridgesResponse>(
+      "ListBridges", [calls](const auto&, auto& response) { return calls.List(response); });
+  table.Add<v1::GetBridgeRequest, v1::GetBridgeResponse>(
+      "GetBridge",
+      [calls](const auto& request, auto& response) { return calls.Get(request.name(), response); });
+  table.Add<v1::SkipBridgeMessageRequest, v1::SkipBridgeMessageResponse>(
+      "SkipBridgeMessage", [&node](const auto& request, auto& response) {
+        return SkipBridgeMessage(node.store(), request.name(), *response.mutable_skipped());
+      });
+  table.Add<v1::DeleteBridgeRequest, v1::DeleteBridgeResponse>(
+      "DeleteBridge", [calls](const auto& request, auto& response) {
+        return calls.Delete(request.name(), response);
+      });
+}
+
+}  // namespace tern::admin

@@ -1,0 +1,33 @@
+// The calls of the admin API that are about the configuration.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/admin/api/call_table.h"
+#include "broker/config/load.h"
+
+namespace tern::admin {
+
+// The configuration in force. Any thread.
+class ConfigSource {
+ public:
+  struct Reloaded {
+    std::vector<config::Change> changes;
+    std::vector<std::string> problems;
+  };
+
+  virtual ~ConfigSource() = default;
+  // Requests a reload and waits for it. Returns nothing on timeout, or if the process stops.
+  [[nodiscard]] virtual std::optional<Reloaded> AskForReload(
+      std::chrono::milliseconds patience) = 0;
+  [[nodiscard]] virtual std::vector<config::Effective> Effective() const = 0;
+};
+
+// The table has the admin service. `configuration` outlives it; null: the process has none that
+// could be shown.
+void AddConfigCalls(ConfigSource* configuration, CallTable& table);
+
+}  // namespace tern::admin

@@ -1,0 +1,65 @@
+#include "broker/admin/handlers/hook_calls.h"
+
+#include <google/protobuf/util/time_util.h>
+
+#include <chrono>
+#include <numeric>
+#include <utility>
+
+#include "broker/admin/api/escape.h"
+#include "broker/config/redact.h"
+#include "ternmq/admin/v1/admin.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+const char* DescribeHookState(const hook::Status& status, bool called) {
+  if (status.breaker_open) return "unavailable";
+  const std::chrono::system_clock::time_point failed_at(
+      std::chrono::milliseconds(status.last_failure_unix_ms));
+  if (std::chrono::system_clock::now() - failed_at < std::chrono::minutes(1)) return "failing";
+  return called ? "ok" : "idle";
+}
+
+void DescribeHook(const config::Hook& settings, const hook::Status& status, v1::Hook& report) {
+  report.set_name(status.name);
+  report.set_address(EscapeControlCharacters(
+      settings.grpc.empty() ? config::RedactUrlAndQuery(settings.vernemq.url) : settings.grpc));
+  bool called = false;
+  for (std::size_t i = 0; i < status.calls.size(); ++i) {
+    const hook::CallStatus& call = status.calls[i];
+    if (!call.used) continue;
+    called |= call.calls != 0;
+    report.add_calls(std::string(hook::kCallKindNames[i]));
+    report.set_items(std::accumulate(call.items.begin(), call.items.end(), report.items()));
+    report.set_failures(
+        std::accumulate(call.failures.begin(), call.failures.end(), report.failures()));
+  }
+  report.set_state(DescribeHookState(status, called));
+  report.set_queued_bytes(status.queued_bytes);
+  report.set_events_dropped(status.events_dropped);
+  if (status.last_failure.empty()) return;
+  report.set_last_error(EscapeControlCharacters(status.last_failure));
+  *report.mutable_last_error_time() =
+      google::protobuf::util::TimeUtil::SecondsToTimestamp(status.last_failure_unix_ms / 1000);
+}
+
+}  // namespace
+
+void AddHookCalls(std::string node, const std::vector<config::Hook>& settings,
+                  const hook::Hooks& hooks, CallTable& table) {
+  table.Add<v1::ListHooksRequest, v1::ListHooksResponse>(
+      "ListHooks", [node = std::move(node), &settings, &hooks](const auto&, auto& response) {
+        const std::vector<hook::Status> statuses = hooks.GetStatus();
+        for (std::size_t i = 0; i < statuses.size(); ++i) {
+          v1::Hook& report = *response.add_hooks();
+          report.set_node(node);
+          DescribeHook(settings[i], statuses[i], report);
+        }
+        return Outcome();
+      });
+}
+
+}  // namespace tern::admin

@@ -1,0 +1,164 @@
+#include "broker/admin/handlers/node_reporter.h"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "broker/admin/calls/ask.h"
+#include "broker/admission/process_limits.h"
+#include "broker/store/membership/cluster_membership.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+std::uint64_t ReadUnsigned(const Gauge& gauge) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(gauge.Value(), 0));
+}
+
+// On the store's loop, so that the figures belong to exactly the shards that are listed. A shard
+// that is being restored or abandoned has only some of its sessions counted, and is left out.
+v1::NodeReport ReadLedShards(const replica::StoreView& leaders) {
+  v1::NodeReport report;
+  for (std::uint32_t shard = 0; shard < leaders.shards(); ++shard) {
+    if (leaders.OfShard(shard).leads()) report.add_led_shards(shard);
+  }
+  const auto sum = [&leaders](Gauge replica::StoreCounters::*gauge) {
+    std::uint64_t total = 0;
+    for (const replica::ShardView& shard : leaders.all()) {
+      if (shard.leads()) total += ReadUnsigned(shard.counters().*gauge);
+    }
+    return total;
+  };
+  v1::Totals& share = *report.mutable_share();
+  share.set_durable_sessions(sum(&replica::StoreCounters::sessions));
+  share.set_subscriptions(sum(&replica::StoreCounters::subscriptions));
+  share.set_queued(sum(&replica::StoreCounters::queued));
+  share.set_retained(sum(&replica::StoreCounters::retained));
+  share.set_retained_bytes(sum(&replica::StoreCounters::retained_bytes));
+  return report;
+}
+
+void AddClientShare(const session::Counters& counters, v1::Totals& share) {
+  share.set_connections(share.connections() + ReadUnsigned(counters.connected));
+  share.set_ephemeral_sessions(share.ephemeral_sessions() + ReadUnsigned(counters.ephemeral));
+  share.set_subscriptions(share.subscriptions() + ReadUnsigned(counters.subscriptions));
+  share.set_queued(share.queued() + ReadUnsigned(counters.queued));
+}
+
+void AddAckBuckets(const Histogram& histogram, v1::NodeReport& report) {
+  const std::vector<std::uint64_t> counts = histogram.Snapshot().counts;
+  report.mutable_ack_buckets()->Resize(static_cast<int>(counts.size()), 0);
+  for (int i = 0; const std::uint64_t count : counts) {
+    report.set_ack_buckets(i, report.ack_buckets(i) + count);
+    ++i;
+  }
+}
+
+void ReadSessionCounters(NodeCalls& calls, v1::NodeReport& report) {
+  std::vector<const session::Counters*> loops{&calls.store().counters(),
+                                              &calls.client().counters()};
+  for (const auto& sessions : calls.reactors()) loops.push_back(&sessions->counters());
+  std::array<std::uint64_t, session::kDropReasons> dropped{};
+  for (const session::Counters* const counters : loops) {
+    AddClientShare(*counters, *report.mutable_share());
+    for (const Counter& n : counters->received) report.set_received(report.received() + n.Value());
+    for (const Counter& n : counters->sent) report.set_sent(report.sent() + n.Value());
+    for (std::size_t i = 0; i < dropped.size(); ++i) dropped[i] += counters->dropped[i].Value();
+    AddAckBuckets(counters->publish_ack_direct, report);
+    AddAckBuckets(counters->publish_ack_durable, report);
+  }
+  for (std::size_t i = 0; i < dropped.size(); ++i) {
+    if (dropped[i] == 0) continue;
+    v1::NodeStatus::Drop& drop = *report.add_drops();
+    drop.set_reason(std::string(session::ToString(static_cast<session::DropReason>(i))));
+    drop.set_count(dropped[i]);
+  }
+}
+
+std::vector<v1::OverviewNode> ListDirectoryNodes(const life::Member& member) {
+  std::vector<v1::OverviewNode> rows;
+  for (const auto& [id, node] : member.directory().nodes().all()) {
+    if (node.Gone()) continue;
+    v1::OverviewNode& row = rows.emplace_back();
+    row.set_node(node.name);
+    row.set_state(std::string(directory::Name(node.life)));
+    row.set_role(node.profile.arbiter ? "arbiter" : "server");
+    row.set_zone(node.profile.zone);
+    row.set_duty(std::string(directory::Name(node.duty)));
+    row.set_replicas(static_cast<std::uint32_t>(member.directory().placement().SeatsOn(id)));
+  }
+  std::ranges::sort(rows, [](const auto& a, const auto& b) { return a.node() < b.node(); });
+  return rows;
+}
+
+}  // namespace
+
+NodeReporter::NodeReporter(StatusSources sources, const config::Node& settings,
+                           const admission::MemoryWatch& memory)
+    : sources_(std::move(sources)),
+      settings_(settings),
+      memory_(memory),
+      cpus_(static_cast<std::uint32_t>(admission::ReadProcessLimits().cpus)) {}
+
+bool NodeReporter::HasLease() const {
+  return sources_.licence == nullptr || sources_.licence->Good();
+}
+
+bool NodeReporter::ReadReport(v1::NodeReport& report) const {
+  replica::ShardLoop& store = sources_.calls.store();
+  auto led = Ask(store.loop(), [&store] { return ReadLedShards(store.view()); });
+  if (!led) return false;
+  report = std::move(*led);
+  ReadSessionCounters(sources_.calls, report);
+  ReadResources(report);
+  if (const Health health = sources_.ready(); !health.ok) {
+    report.set_not_ready(health.reason);
+  }
+  report.set_serving(HasLease());
+  if (!report.serving()) {
+    // Other nodes may have taken over its shards and clients.
+    report.clear_led_shards();
+    report.clear_share();
+  }
+  return true;
+}
+
+void NodeReporter::ReadResources(v1::NodeReport& report) const {
+  report.set_uptime_s(
+      std::chrono::duration<double>(std::chrono::steady_clock::now() - started_).count());
+  report.set_cpus(cpus_);
+  report.set_memory_bytes(ReadUnsigned(memory_.used_bytes()));
+  report.set_memory_budget_bytes(memory_.budget_bytes());
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(settings_.data_dir, error);
+  if (error) return;
+  report.set_disk_free_bytes(space.available);
+  report.set_disk_total_bytes(space.capacity);
+}
+
+bool NodeReporter::ReadMembers(v1::GetOverviewResponse& overview) const {
+  replica::ShardLoop& store = sources_.calls.store();
+  overview.set_shards(store.view().shards());
+  const replica::ClusterMembership* const cluster = store.cluster();
+  if (cluster == nullptr) {
+    v1::OverviewNode& row = *overview.add_nodes();
+    row.set_node(name());
+    row.set_state("up");
+    row.set_role("server");
+    row.set_zone(settings_.zone);
+    row.set_duty("full");
+    row.set_replicas(overview.shards());
+    return true;
+  }
+  auto rows = Ask(store.loop(), [cluster] { return ListDirectoryNodes(cluster->member()); });
+  if (!rows) return false;
+  for (v1::OverviewNode& row : *rows) *overview.add_nodes() = std::move(row);
+  return true;
+}
+
+}  // namespace tern::admin

@@ -1,0 +1,92 @@
+// Who keeps which shard, as the node that leads it knows: on the store's loop, where its groups
+// are.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "broker/admin/calls/ask.h"
+#include "broker/admin/handlers/status_calls.h"
+#include "broker/store/membership/cluster_membership.h"
+#include "ternmq/admin/v1/admin.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+template <typename Number>
+std::uint32_t Shown(Number number) {
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(number, UINT32_MAX));
+}
+
+class ShardReader {
+ public:
+  explicit ShardReader(const StatusSources& sources) : sources_(sources) {}
+
+  void Read(std::uint32_t number, v1::Shard& shown) const {
+    const raft::GroupId group(number + 1ULL);
+    const group::HostedGroup& hosted = *sources_.groups.host()->Find(group);
+    const raft::Status status = hosted.core().GetStatus();
+    shown.set_shard(number);
+    shown.set_group(Shown(group.raw()));
+    if (status.leader != raft::kNoReplica) shown.set_leader(NameOf(number, status.leader));
+    const raft::Membership& members = hosted.core().LatestMembership();
+    for (const raft::ReplicaId voter : members.voters) {
+      ReadCopy(number, hosted.core(), voter, *shown.add_copies());
+    }
+    for (const raft::ReplicaId learner : members.learners) {
+      ReadCopy(number, hosted.core(), learner, *shown.add_copies());
+    }
+    const replica::Shard& shard = sources_.calls.store().view().shard(number);
+    shown.set_sessions(Shown(shard.totals().sessions));
+    shown.set_queued(Shown(shard.totals().queued));
+    shown.set_retained(Shown(shard.retained().values().size()));
+    shown.set_log_bytes(hosted.LogBytes());
+  }
+
+ private:
+  void ReadCopy(std::uint32_t number, const raft::Core& core, raft::ReplicaId replica,
+                v1::ShardCopy& shown) const {
+    const raft::Status status = core.GetStatus();
+    shown.set_node(NameOf(number, replica));
+    shown.set_votes(core.LatestMembership().IsVoter(replica));
+    const raft::Progress* const progress = core.tracker().Find(replica);
+    // Its own log is not sent to the leader.
+    if (replica == status.leader || progress == nullptr) return;
+    shown.set_behind(Shown(status.last.raw() - std::min(status.last, progress->match()).raw()));
+    shown.set_copying(progress->state() == raft::ProgressState::kSnapshot);
+  }
+
+  [[nodiscard]] std::string NameOf(std::uint32_t number, raft::ReplicaId replica) const {
+    const replica::ClusterMembership* const cluster = sources_.calls.store().cluster();
+    if (cluster == nullptr) return sources_.calls.name();
+    const directory::ShardPlace* const place = cluster->member().directory().placement().Find(
+        directory::ShardNumber(static_cast<std::uint16_t>(number)));
+    const directory::Seat* const seat = place == nullptr ? nullptr : place->Find(replica);
+    // It has lost its place, and its group does not know yet.
+    if (seat == nullptr) return "replica " + std::to_string(replica.raw());
+    return cluster->member().NameOf(seat->node);
+  }
+
+  const StatusSources& sources_;
+};
+
+}  // namespace
+
+void AddShardCalls(const StatusSources& sources, CallTable& table) {
+  table.Add<v1::ListShardsRequest, v1::ListShardsResponse>(
+      "ListShards", [sources](const auto&, auto& answer) {
+        auto shards = Ask(sources.calls.store().loop(), [sources] {
+          v1::ListShardsResponse all;
+          for (std::uint32_t number = 0; number < sources.groups.shards(); ++number) {
+            ShardReader(sources).Read(number, *all.add_shards());
+          }
+          return all;
+        });
+        if (!shards) return TooSlow();
+        answer.Swap(&*shards);
+        return Outcome();
+      });
+}
+
+}  // namespace tern::admin

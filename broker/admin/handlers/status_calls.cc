@@ -1,0 +1,89 @@
+#include "broker/admin/handlers/status_calls.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include "broker/config/version.h"
+#include "broker/session/counters.h"
+#include "broker/store/membership/cluster_membership.h"
+#include "ternmq/admin/v1/admin.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+// A sum of gauges that different threads write may be read half-way through a change.
+std::uint32_t ShownGauge(std::int64_t gauge) {
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(gauge, 0, UINT32_MAX));
+}
+
+void AddMessages(const StatusSources& sources, v1::NodeStatus& status) {
+  std::uint64_t received = 0;
+  std::uint64_t sent = 0;
+  std::array<std::uint64_t, session::kDropReasons> dropped{};
+  const auto add = [&](const session::Counters& counters) {
+    for (const Counter& each : counters.received) received += each.Value();
+    for (const Counter& each : counters.sent) sent += each.Value();
+    for (std::size_t i = 0; i < dropped.size(); ++i) dropped[i] += counters.dropped[i].Value();
+  };
+  for (const auto& sessions : sources.calls.reactors()) add(sessions->counters());
+  add(sources.calls.store().counters());
+  add(sources.calls.client().counters());
+  status.set_received(received);
+  status.set_sent(sent);
+  for (std::size_t i = 0; i < dropped.size(); ++i) {
+    if (dropped[i] == 0) continue;
+    v1::NodeStatus::Drop& drop = *status.add_drops();
+    drop.set_reason(std::string(session::ToString(static_cast<session::DropReason>(i))));
+    drop.set_count(dropped[i]);
+  }
+}
+
+void AddStore(const StatusSources& sources, v1::NodeStatus& status) {
+  const replica::StoreView& store = sources.calls.store().view();
+  status.set_sessions(ShownGauge(store.Sum(&replica::StoreCounters::sessions)));
+  status.set_queued(ShownGauge(store.Sum(&replica::StoreCounters::queued)));
+  status.set_retained(ShownGauge(store.Sum(&replica::StoreCounters::retained)));
+  std::int64_t unapplied = 0;
+  for (std::uint32_t shard = 0; shard < sources.groups.shards(); ++shard) {
+    unapplied += sources.groups.gauges(shard).unapplied.Value();
+  }
+  status.set_unapplied(ShownGauge(unapplied));
+}
+
+void Show(const StatusSources& sources, v1::NodeStatus& status) {
+  status.set_node(sources.calls.name());
+  status.set_state("up");
+  status.set_version(std::string(config::Version()));
+  const Health health = sources.ready();
+  if (!health.ok) status.set_not_ready(health.reason);
+  status.set_leads(true);
+  if (sources.licence != nullptr) {
+    status.set_leads(sources.calls.store().cluster()->leads().Value() != 0);
+    const net::Licence& licence = *sources.licence;
+    const std::uint64_t now_ms = licence.NowMs();
+    const std::uint64_t until_ms = licence.until_ms();
+    status.set_lease_ms(static_cast<std::uint32_t>(std::max(until_ms, now_ms) - now_ms));
+  }
+  std::int64_t connected = 0;
+  for (const auto& sessions : sources.calls.reactors()) {
+    connected += sessions->counters().connected.Value();
+  }
+  status.set_connections(ShownGauge(connected));
+  AddStore(sources, status);
+  AddMessages(sources, status);
+}
+
+}  // namespace
+
+void AddStatusCalls(const StatusSources& sources, CallTable& table) {
+  table.Add<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>(
+      "GetClusterStatus", [sources](const auto&, auto& answer) {
+        Show(sources, *answer.add_nodes());
+        return Outcome();
+      });
+}
+
+}  // namespace tern::admin

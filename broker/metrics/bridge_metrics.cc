@@ -1,0 +1,135 @@
+#include "broker/metrics/bridge_metrics.h"
+
+#include <chrono>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/admin/calls/bridge_queues.h"
+
+namespace tern::metrics {
+namespace {
+
+// Reads the queues on the store's loop. While that loop stalls, scrapes get the previous values.
+class BridgeQueueSampler : public std::enable_shared_from_this<BridgeQueueSampler> {
+ public:
+  explicit BridgeQueueSampler(replica::ShardLoop& store) : store_(store) {}
+
+  std::vector<admin::BridgeQueueState> Sample() {
+    std::unique_lock lock(mutex_);
+    if (!std::exchange(pending_, true)) {
+      deadline_ = std::chrono::steady_clock::now() + kWait;
+      lock.unlock();
+      store_.loop().PostCall([self = shared_from_this()] { self->Refresh(); });
+      lock.lock();
+    }
+    const auto deadline = deadline_;
+    refreshed_.wait_until(lock, deadline, [this] { return !pending_; });
+    return queues_;
+  }
+
+ private:
+  static constexpr auto kWait = std::chrono::milliseconds(100);
+
+  void Refresh() {
+    std::vector<admin::BridgeQueueState> queues = admin::ReadBridgeQueues(store_.view());
+    const std::scoped_lock lock(mutex_);
+    queues_.swap(queues);
+    pending_ = false;
+    refreshed_.notify_all();
+  }
+
+  replica::ShardLoop& store_;
+  std::mutex mutex_;
+  std::condition_variable refreshed_;
+  bool pending_ = false;
+  std::chrono::steady_clock::time_point deadline_;  // of the pending refresh
+  std::vector<admin::BridgeQueueState> queues_;
+};
+
+// Values are copied, because a reload may remove a bridge during the scrape.
+template <typename Number>
+auto MakeConstantReader(Number value) {
+  return [value] { return static_cast<double>(value); };
+}
+
+void AddBridgeFlowMetrics(admin::Metrics& metrics, const std::string& name, const char* direction,
+                          const bridge::FlowCounters& flow) {
+  const admin::Labels labels{{"bridge", name}, {"direction", direction}};
+  metrics.AddCounter("ternmq_bridge_messages_total",
+                     "Messages that a bridge forwarded, including retransmissions. Direction `out` "
+                     "is to the remote broker.",
+                     labels, MakeConstantReader(flow.messages.Value()));
+  metrics.AddCounter("ternmq_bridge_payload_bytes_total",
+                     "Payload bytes of the messages that a bridge forwarded.", labels,
+                     MakeConstantReader(flow.bytes.Value()));
+  for (std::size_t i = 0; i < bridge::kDrops; ++i) {
+    admin::Labels with_reason = labels;
+    with_reason.emplace_back("reason", ToString(static_cast<bridge::Drop>(i)));
+    metrics.AddCounter("ternmq_bridge_dropped_total",
+                       "Messages that a bridge dropped instead of forwarding them, by reason.",
+                       std::move(with_reason), MakeConstantReader(flow.dropped[i].Value()));
+  }
+}
+
+void AddBridgeMonitorMetrics(admin::Metrics& metrics, const bridge::Monitor& monitor) {
+  const admin::Labels labels{{"bridge", monitor.name()}};
+  const bridge::Status status = monitor.status();
+  metrics.AddGauge("ternmq_bridge_running", "1 if this node runs the bridge.", labels,
+                   MakeConstantReader(status.phase >= bridge::Phase::kDisconnected));
+  metrics.AddGauge("ternmq_bridge_connected",
+                   "1 if this node runs the bridge and is connected to the remote broker.", labels,
+                   MakeConstantReader(status.phase == bridge::Phase::kConnected));
+  metrics.AddGauge("ternmq_bridge_definition_differs",
+                   "1 if this node's definition of the bridge differs from the running node's.",
+                   labels, MakeConstantReader(monitor.definition_differs.Value()));
+  metrics.AddCounter("ternmq_bridge_connects_total",
+                     "Connections of a bridge that the remote broker accepted.", labels,
+                     MakeConstantReader(monitor.connects.Value()));
+  metrics.AddCounter("ternmq_bridge_failures_total",
+                     "Failed connection attempts and lost connections of a bridge.", labels,
+                     MakeConstantReader(status.failures));
+  AddBridgeFlowMetrics(metrics, monitor.name(), "out", monitor.out);
+  AddBridgeFlowMetrics(metrics, monitor.name(), "in", monitor.in);
+}
+
+void AddBridgeQueueMetrics(admin::Metrics& metrics, const admin::BridgeQueueState& state) {
+  const admin::Labels labels{{"bridge", state.name}};
+  const ternmq::admin::v1::BridgeQueue& queue = state.queue;
+  metrics.AddGauge("ternmq_bridge_queue_messages",
+                   "Messages in a bridge's queue, including those in flight. Only the queue's "
+                   "store leader reports the queue metrics.",
+                   labels, MakeConstantReader(queue.messages()));
+  metrics.AddGauge("ternmq_bridge_queue_bytes", "Size of the messages in a bridge's queue.", labels,
+                   MakeConstantReader(queue.bytes()));
+  metrics.AddGauge("ternmq_bridge_queue_max_messages", "Message limit of a bridge's queue.", labels,
+                   MakeConstantReader(queue.max_messages()));
+  metrics.AddGauge("ternmq_bridge_queue_max_bytes", "Size limit of a bridge's queue.", labels,
+                   MakeConstantReader(queue.max_bytes()));
+  metrics.AddGauge("ternmq_bridge_queue_age_seconds",
+                   "How long the oldest message in a bridge's queue has waited; 0 if it is empty.",
+                   labels, MakeConstantReader(queue.age_s()));
+  metrics.AddCounter("ternmq_bridge_queue_dropped_total",
+                     "Messages dropped because a bridge's queue was full, since it was created.",
+                     labels, MakeConstantReader(queue.dropped()));
+}
+
+}  // namespace
+
+void AddBridgeMetrics(admin::Metrics& metrics, const bridge::Bridges& bridges,
+                      replica::ShardLoop& store) {
+  metrics.AddCollector(
+      [&bridges, sampler = std::make_shared<BridgeQueueSampler>(store)](admin::Metrics& scrape) {
+        for (const bridge::Bridges::Entry& entry : bridges.List()) {
+          AddBridgeMonitorMetrics(scrape, *entry.monitor);
+        }
+        for (const admin::BridgeQueueState& state : sampler->Sample()) {
+          AddBridgeQueueMetrics(scrape, state);
+        }
+      });
+}
+
+}  // namespace tern::metrics

@@ -1,0 +1,48 @@
+#include "broker/metrics/sys_publisher.h"
+
+#include <utility>
+
+#include "broker/session/publication.h"
+#include "broker/store/protocol/live_nodes.h"
+
+namespace tern::metrics {
+
+SysPublisher::SysPublisher(session::Sessions& home, admin::SysTopics topics)
+    : home_(home), topics_(std::move(topics)), timer_(*this) {}
+
+void SysPublisher::Start() {
+  home_.reactor().PostCall([this] { OnTimer(timer_, home_.now_ms()); });
+}
+
+void SysPublisher::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
+  for (const admin::SysTopics::Due& due : topics_.TakeDue(now_ms)) Publish(due.topic, due.text);
+  constexpr std::uint64_t kMsPerSecond = 1000;
+  home_.Arm(timer, now_ms + static_cast<std::uint64_t>(topics_.interval().count()) * kMsPerSecond);
+}
+
+void SysPublisher::Publish(std::string_view topic, std::string_view text) {
+  mqtt::MessageView message;
+  message.topic = topic;
+  message.payload = {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
+  if (home_.routes() == nullptr) {
+    message.expiry_s = topics_.kept_s();
+    message.retain = true;
+    if (home_.settings().retain_available) home_.store().SetRetained(message, {}, {});
+  }
+  // Usually nobody listens, which is no message lost.
+  home_.index().Match(topic, found_);
+  if (found_.empty()) return;
+  if (home_.routes() == nullptr) {
+    session::Publication publication(message, {}, {}, home_.frames());
+    home_.publisher().Publish(publication, {});
+    return;
+  }
+  // Of several nodes each tells only its own clients, and no store keeps one's for all. An older
+  // store leader would deliver to the clients of every node.
+  const replica::NodeNumber node(home_.reactor().id() / replica::kReactorsPerNode);
+  session::Publication publication(message, {}, {replica::StatisticsOf(node)}, home_.frames());
+  const session::Publisher::Reached others{.nodes = true, .shards = !home_.SharesClientRights()};
+  home_.publisher().Publish(publication, {}, &others);
+}
+
+}  // namespace tern::metrics

@@ -1,0 +1,3 @@
+tern_library(tern_store
+  SOURCES request_gate.cc request_router.cc shard_executor.cc shard_machine.cc shard_replica.cc store.cc
+  DEPS tern_forward tern_leader tern_retained tern_routes)

@@ -1,0 +1,311 @@
+#include "broker/store/forward/shard_proxy.h"
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <utility>
+#include <variant>
+
+#include "broker/store/protocol/shard_map.h"
+
+namespace tern::replica {
+namespace {
+
+// Unacknowledged bytes at which the next slice waits, so that the leader's turns stay short too.
+constexpr std::size_t kResumeBacklogMax = std::size_t{256} << 10;
+
+constexpr std::size_t kSpareNodesMax = 256;
+
+// Null unless the request takes effect once only by its number.
+RequestNumber* FindNumber(Request& request) {
+  if (auto* const publish = std::get_if<request::Publish>(&request)) return &publish->number;
+  auto* const write = std::get_if<request::SetRetained>(&request);
+  return write != nullptr && write->may_repeat ? &write->number : nullptr;
+}
+
+bool IsUnrepeatableWrite(const Request& request) {
+  const auto* const write = std::get_if<request::SetRetained>(&request);
+  return write != nullptr && !write->may_repeat;
+}
+
+}  // namespace
+
+// Takes note of a request, and returns the response that it waits for.
+struct ShardProxy::RequestObserver {
+  static Awaited Await(const session::Ticket& ticket, Response response) {
+    return {ticket.connection, ticket.number == 0 ? Response::kNone : response, ticket.number};
+  }
+
+  Awaited operator()(const request::End& r) const { return {r.end.connection, Response::kEnded}; }
+  Awaited operator()(const request::Subscribe& r) const {
+    return {r.connection, Response::kSubscribed};
+  }
+  Awaited operator()(const request::Unsubscribe& r) const {
+    return {r.connection, Response::kUnsubscribed};
+  }
+  Awaited operator()(const request::ReceiveQos2& r) const {
+    return Await(r.ticket, Response::kPublished);
+  }
+  Awaited operator()(const request::ReleaseQos2& r) const {
+    return {r.connection, Response::kReleased, r.packet_id};
+  }
+  Awaited operator()(const request::ScanRetained& r) const {
+    return {r.connection, Response::kPage, r.scan};
+  }
+  Awaited operator()(const request::ReadRetainedFloor& r) const {
+    return Await(r.ticket, Response::kFloor);
+  }
+  Awaited operator()(const request::ReadPicks& r) const {
+    return Await(r.ticket, Response::kPicks);
+  }
+  // Only the proxy itself sends these.
+  Awaited operator()(const request::Resume& /*r*/) const { return {}; }
+  Awaited operator()(const request::Resumed& /*r*/) const { return {}; }
+
+  Awaited operator()(const request::Claim& r) const {
+    const session::ClaimRequest& claim = *r.claim;
+    Connection& connection = proxy.connections_[claim.connection] = {};
+    connection.client_id = claim.client_id;
+    connection.window = claim.window;
+    connection.has_presence = claim.presence.has_value();
+    if (claim.protects_sessions) connection.EditDetails().user = HashUserName(claim.user_name);
+    return {claim.connection, Response::kClaimed};
+  }
+
+  Awaited operator()(const request::Publish& r) const {
+    if (r.ticket.number != 0) return Await(r.ticket, Response::kPublished);
+    const bool is_dropped =
+        r.message->view().qos == mqtt::QoS::k0 && proxy.IsBacklogFull(r.message->shared_payload());
+    if (is_dropped) proxy.counters_.Drop(session::DropReason::kHandoffFull);
+    return {.connection = r.origin.connection, .is_dropped = is_dropped};
+  }
+
+  Awaited operator()(const request::SetRetained& r) const {
+    if (r.may_repeat) return Await(r.ticket, Response::kRetained);
+    // Its publisher does not wait for long, so nothing else bounds it. A deletion has no payload.
+    const bool is_full =
+        !r.message->view().payload.empty() && proxy.IsBacklogFull(r.message->shared_payload());
+    if (is_full) proxy.counters_.Drop(session::DropReason::kHandoffFull);
+    if (!is_full && proxy.leader_ != nullptr) return Await(r.ticket, Response::kRetained);
+    proxy.RefuseRetainedWrite(r.ticket);
+    return {.connection = {}, .is_dropped = true};
+  }
+
+  Awaited operator()(const request::Finished& r) const {
+    return Acknowledge(r.connection, r.sequence, true);
+  }
+  Awaited operator()(const request::Received& r) const {
+    return Acknowledge(r.connection, r.sequence, false);
+  }
+
+  // A new leader learns of it from the connection's Resume.
+  [[nodiscard]] Awaited Acknowledge(net::ConnectionHandle handle, std::uint64_t sequence,
+                                    bool is_finished) const {
+    Connection* const from = proxy.Find(handle);
+    if (from == nullptr) return {.connection = {}, .is_dropped = true};
+    auto& unfinished = from->EditDetails().unfinished;
+    auto at = unfinished.begin();
+    if (at != unfinished.end() && at->sequence != sequence) {
+      at = std::ranges::lower_bound(unfinished, sequence, {},
+                                    &request::Resume::Unfinished::sequence);
+    }
+    if (at != unfinished.end() && at->sequence == sequence) {
+      at->received = true;
+      if (is_finished) unfinished.Erase(at);
+    }
+    return {.connection = handle, .is_dropped = from->awaits_resume()};
+  }
+
+  ShardProxy& proxy;
+};
+
+void ShardProxy::Submit(Request&& request) {
+  if (auto* const ending = std::get_if<request::End>(&request)) {
+    // The reason is sent only after a claim with presence (FORMAT.md).
+    const Connection* const from = Find(ending->end.connection);
+    if (from == nullptr || !from->has_presence)
+      ending->end.reason = session::DisconnectReason::kUnknown;
+  }
+  const Awaited awaited = std::visit(RequestObserver{*this}, std::as_const(request));
+  if (awaited.is_dropped) return;
+  if (leader_ == nullptr || !leader_->MustStage(awaited.connection, request)) {
+    return Send(std::move(request), awaited);
+  }
+  leader_->Stage(awaited.connection, std::move(request),
+                 [this, awaited](Request&& released) { Send(std::move(released), awaited); });
+}
+
+void ShardProxy::Send(Request&& request, const Awaited& awaited) {
+  if (awaited.response == Response::kNone) return Pass(request);
+  // A repeated request, such as a PUBREL, replaces the first one. A publish is never repeated.
+  if (awaited.response != Response::kPublished) Complete(awaited);
+  const std::uint64_t order = ++last_order_;
+  if (RequestNumber* const number = FindNumber(request); number != nullptr && number->number == 0) {
+    *number = {order, pending_.empty() ? order : pending_.front().order};
+  }
+  if (spare_.empty()) {
+    pending_.push_back({std::move(request), awaited, order});
+  } else {
+    pending_.splice(pending_.end(), spare_, spare_.begin());
+    Pending& pending = pending_.back();
+    pending.request = std::move(request);
+    pending.awaited = awaited;
+    pending.order = order;
+  }
+  by_connection_[awaited.connection].PushBack(std::prev(pending_.end()));
+  unanswered_.Add(1);
+  Pass(pending_.back().request);
+}
+
+void ShardProxy::Pass(const Request& request) {
+  if (leader_ != nullptr && ends_.Pass(request)) leader_->Send(request);
+}
+
+bool ShardProxy::Complete(const Awaited& awaited) {
+  const auto found = by_connection_.find(awaited.connection);
+  if (found == by_connection_.end()) return false;
+  auto& requests = found->second;
+  const auto at = std::ranges::find_if(requests, [&awaited](PendingList::iterator each) {
+    return each->awaited.number == awaited.number && each->awaited.response == awaited.response;
+  });
+  if (at == requests.end()) return false;
+  Forget(*at);
+  requests.Erase(at);
+  if (requests.empty()) by_connection_.erase(found);
+  return true;
+}
+
+void ShardProxy::Forget(PendingList::iterator pending) {
+  unanswered_.Add(-1);
+  if (spare_.size() < kSpareNodesMax) {
+    pending->request.emplace<request::Resumed>();
+    spare_.splice(spare_.begin(), pending_, pending);
+  } else {
+    pending_.erase(pending);
+  }
+}
+
+bool ShardProxy::IsBacklogFull(const SharedBytes& payload) const {
+  return leader_ != nullptr && ends_.bytes() + leader_->GetBacklog(payload) > backlog_max_;
+}
+
+void ShardProxy::RefuseRetainedWrite(const session::Ticket& ticket) {
+  if (ticket.number == 0) return;
+  events_.push_back(
+      {ticket.connection, event::RetainedSet{ticket.number, mqtt::Reason::kServerUnavailable}});
+}
+
+// ---- Leader changes ---------------------------------------------------------------------------
+
+void ShardProxy::SetLeader(Transport* leader) {
+  if (Transport* const previous = std::exchange(leader_, nullptr)) {
+    GiveUpMessagesOfEnded();
+    // That leader has seen none of the staged requests. They join those that wait.
+    previous->ReleaseStaged();
+    GiveUpUnrepeatableWrites();
+  }
+  leader_ = leader;
+  ends_.Reset();
+  if (leader_ == nullptr) return;
+  unresumed_.clear();
+  for (auto& [handle, connection] : connections_) {
+    connection.is_resumed = false;
+    if (connection.is_granted) unresumed_.push_back(handle);
+  }
+  // Abseil's order depends on addresses, and a simulator's seed must replay.
+  std::ranges::sort(unresumed_, std::greater());
+  ends_.Pause();
+  for (const Pending& pending : pending_) Pass(pending.request);
+  // Last, because a request also tells that its connection is there.
+  Pass(request::Resumed{self_});
+  SendResumeSlice();
+}
+
+// A leader that was sent an end may have let the client's next connection in, and lost the last
+// messages of this one. Repeated, they would come behind those of the next (G4).
+void ShardProxy::GiveUpMessagesOfEnded() {
+  std::vector<Awaited> given_up;
+  for (const Pending& end : pending_) {
+    if (end.awaited.response != Response::kEnded) continue;
+    for (const PendingList::iterator each : by_connection_.at(end.awaited.connection)) {
+      if (FindMessage(each->request) != nullptr && !IsUnrepeatableWrite(each->request))
+        given_up.push_back(each->awaited);
+    }
+  }
+  for (const Awaited& awaited : given_up) Complete(awaited);
+  counters_.Drop(session::DropReason::kLeaderChanged, given_up.size());
+}
+
+void ShardProxy::GiveUpUnrepeatableWrites() {
+  for (auto next = pending_.begin(); next != pending_.end();) {
+    const Pending& pending = *next++;
+    if (!IsUnrepeatableWrite(pending.request)) continue;
+    const Awaited awaited = pending.awaited;
+    RefuseRetainedWrite({awaited.connection, awaited.number});
+    Complete(awaited);
+  }
+}
+
+bool ShardProxy::CanContinueResume() const {
+  return ends_.is_paused() && leader_->GetBacklog({}) < kResumeBacklogMax;
+}
+
+void ShardProxy::ContinueResume() {
+  if (CanContinueResume()) SendResumeSlice();
+}
+
+void ShardProxy::SendResumeSlice() {
+  Slice slice(slice_items_);
+  for (; !unresumed_.empty(); unresumed_.pop_back()) {
+    if (slice.spent()) return;
+    slice.Spend(1);
+    Connection* const connection = Find(unresumed_.back());
+    if (connection == nullptr || !connection->awaits_resume()) continue;
+    connection->is_resumed = true;
+    Details none;
+    Details& details = connection->details != nullptr ? *connection->details : none;
+    leader_->Send(request::Resume{unresumed_.back(),
+                                  connection->client_id,
+                                  connection->is_durable,
+                                  connection->window,
+                                  details.sent_up_to,
+                                  {details.unfinished.begin(), details.unfinished.end()},
+                                  details.user});
+  }
+  unresumed_.shrink_to_fit();
+  ends_.Release(slice, [this](const Request& request) { leader_->Send(request); });
+}
+
+void ShardProxy::Clear() {
+  connections_.clear();
+  unresumed_.clear();
+  pending_.clear();
+  by_connection_.clear();
+  ends_.Reset();
+  unanswered_.Set(0);
+}
+
+// ---- Lookups ----------------------------------------------------------------------------------
+
+ShardProxy::Connection* ShardProxy::Find(net::ConnectionHandle connection) {
+  const auto found = connections_.find(connection);
+  return found == connections_.end() ? nullptr : &found->second;
+}
+
+net::ConnectionHandle ShardProxy::ConnectionOf(std::string_view client_id) const {
+  const auto found = std::ranges::find_if(connections_, [client_id](const auto& entry) {
+    return entry.second.is_granted && entry.second.client_id.view() == client_id;
+  });
+  return found == connections_.end() ? net::ConnectionHandle() : found->first;
+}
+
+SharedBytes ShardProxy::FindUnansweredPayload(std::size_t size) const {
+  for (const Pending& pending : pending_) {
+    const session::MessageRef* const message = FindMessage(pending.request);
+    if (message != nullptr && (*message)->shared_payload().size() == size)
+      return (*message)->shared_payload();
+  }
+  return {};
+}
+
+}  // namespace tern::replica

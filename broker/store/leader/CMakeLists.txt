@@ -1,0 +1,35 @@
+tern_library(tern_leader
+  SOURCES
+    body_cache.cc
+    body_scheduler.cc
+    body_writer.cc
+    bridge_queue_editor.cc
+    client_table.cc
+    commit_pacer.cc
+    fatal.cc
+    leader_context.cc
+    live_hold.cc
+    message_clock.cc
+    outbox_publisher.cc
+    outbox_sender.cc
+    proposals.cc
+    publish_handler.cc
+    queue_dispatcher.cc
+    queue_pager.cc
+    replica_comparer.cc
+    retained_reader.cc
+    retained_wills.cc
+    retained_writer.cc
+    session_gate.cc
+    session_import.cc
+    session_owners.cc
+    shard_clock.cc
+    shard_editor.cc
+    shard_leader.cc
+    shard_leader_apply.cc
+    shard_leader_requests.cc
+    shard_view.cc
+    subscribe_handler.cc
+    subscriber_lists.cc
+  DEPS tern_auth tern_config tern_group tern_life tern_raft tern_retained tern_store_protocol tern_table
+  LIBS absl::flat_hash_set)

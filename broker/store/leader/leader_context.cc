@@ -1,0 +1,95 @@
+#include "broker/store/leader/leader_context.h"
+
+#include <functional>
+#include "broker/auth/accounts.h"
+#include "broker/auth/read_rules.h"
+#include "broker/store/leader/outbox_sender.h"
+#include "broker/store/state/will_owner.h"
+
+namespace tern::replica {
+namespace {
+
+void AnswerWaiter(const Waiter& waiter, session::StoreEvents& events) {
+  if (waiter.outbox == nullptr) return events.OnPublished(waiter.ticket, true);
+  waiter.outbox->OnArrived(waiter.item, waiter.version);
+}
+
+bool IsLockedOut(const auth::Accounts* accounts, const std::string& user_name) {
+  if (accounts == nullptr || user_name.empty()) return false;
+  const auth::User* const user = accounts->users.Find(user_name);
+  return (user != nullptr && user->disabled) || auth::FindUserBan(*accounts, user_name) != nullptr;
+}
+
+// Empty, too, if the session's rights are not known here.
+std::string EncodeReadRules(const auth::Gate& gate, const SessionRecord& record,
+                            std::string_view filter) {
+  std::shared_ptr<const auth::Identity> identity;
+  if (record.identity != nullptr) {
+    if (!DecodeOwner(AsBytes(*record.identity), record.client_id, identity).ok()) return {};
+  } else if (gate.restricted() && gate.DecidesByName()) {
+    auto by_name = std::make_shared<auth::Identity>();
+    by_name->user_name = record.user_name;
+    by_name->client_id = record.client_id;
+    by_name->verified = !record.user_name.empty();
+    identity = std::move(by_name);
+  } else {
+    return {};
+  }
+  return session::EncodeScope(
+      auth::ListReadRules(*gate.access(), gate.accounts(), *identity, filter));
+}
+
+}  // namespace
+
+LeaderContext::LeaderContext(NodeContext& node_context, std::uint32_t number)
+    : node(node_context),
+      settings(node.settings),
+      counters(node.counters),
+      shard(number),
+      lists(node.index, session::DestinationOf(shard, session::SectionName::kSelf),
+            {std::bind_front(&LeaderContext::MakeScope, this),
+             [this](std::string_view share, std::string_view filter) {
+               ReportRoute(share, filter, /*is_repeat=*/false);
+             },
+             [this](std::string_view share, std::string_view filter) {
+               if (node.before_route_removal) node.before_route_removal(shard, share, filter);
+             }}),
+      publisher(session::DestinationOf(shard, session::SectionName::kSelf), node.index,
+                static_cast<routing::SharedStrategy>(settings.shared_subscriptions.strategy),
+                node.options.seed + shard, node.outbox, counters),
+      retained({settings.retain_max_messages, settings.retain_max_bytes}) {
+  publisher.TraceWith(tracer);
+  if (node.map.CountRetainedShards() == 1 || !node.map.HoldsRetained(shard)) return;
+  node.retained_budget.Configure(node.map,
+                                 {settings.retain_max_messages, settings.retain_max_bytes});
+  retained.ShareBudget(node.retained_budget, shard);
+}
+
+// A peer that comes later, and the peers of a new leader, get all routes anyway.
+void LeaderContext::ReportRoute(std::string_view share, std::string_view filter, bool is_repeat) {
+  if (!leads || !node.nodes.has_peers()) return;
+  output.route_changes.push_back({std::string(share), std::string(filter), is_repeat});
+}
+
+std::string LeaderContext::MakeScope(const LedSession& session, std::string_view filter) const {
+  const auth::Gate* const gate = node.gate;
+  const bool may_be_misread = !node.nodes.is_standalone() && node.format < life::kKnowsClientRights;
+  if (gate == nullptr || may_be_misread) return {};
+  const SessionRecord* record = state->sessions().FindSession(session.id);
+  if (record == nullptr || record->bridge != nullptr) return {};
+  std::string scope = EncodeReadRules(*gate, *record, filter);
+  if (!IsLockedOut(gate->accounts(), record->user_name)) return scope;
+  return session::MarkLockedOut(scope, filter);
+}
+
+void LeaderContext::CountArrival(std::uint32_t waiter) {
+  Waiter complete;
+  if (waiters.Arrive(waiter, complete)) AnswerWaiter(complete, events);
+}
+
+void LeaderContext::CloseWaiter(std::uint32_t waiter) {
+  Waiter complete;
+  if (waiters.Close(waiter, complete)) AnswerWaiter(complete, events);
+}
+
+}  // namespace tern::replica

@@ -1,0 +1,80 @@
+// What the shard leaders of one node have in common. The Store owns it, and changes it only on the
+// store thread and outside a fork.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string_view>
+
+#include "broker/auth/gate.h"
+#include "broker/config/settings.h"
+#include "broker/mqtt/frame_builder.h"
+#include "broker/routing/index.h"
+#include "broker/session/counters.h"
+#include "broker/session/outbox.h"
+#include "broker/store/leader/chunk_pacer.h"
+#include "broker/store/leader/commit_pacer.h"
+#include "broker/store/leader/leader_bodies.h"
+#include "broker/store/protocol/delivered_items.h"
+#include "broker/store/protocol/live_nodes.h"
+#include "broker/store/protocol/shard_map.h"
+#include "broker/store/protocol/slice.h"
+#include "broker/store/retained/retained_budget.h"
+#include "cluster/life/admission.h"
+
+namespace tern::replica {
+
+// Returns wall time, in milliseconds since 1970, less loop time. Called on any worker.
+using WallOffset = std::int64_t (*)();
+
+struct LeaderOptions {
+  std::uint64_t seed = 0;  // of shared picks; secret
+  std::size_t slice_items = kSliceItems;
+  // Entries share a Raft entry until it has this size. Small, because a queued payload may keep
+  // its command's buffer alive.
+  std::size_t batch_bytes = 2048;
+  CommitPacer* pacer = nullptr;         // null: no publish waits for others
+  WallOffset wall_offset_ms = nullptr;  // null: there is no wall clock
+  BodyOptions bodies = {};
+};
+
+struct NodeContext {
+  routing::Index& index;
+  const config::Mqtt& settings;
+  session::Outbox& outbox;  // to the reactors' ephemeral subscribers
+  session::Counters& counters;
+  const ShardMap map;
+  LeaderOptions options;
+  LiveNodes nodes;
+
+  directory::FormatVersion format = life::kUnderstood;  // that all nodes support
+  std::uint32_t required_seal = 0;                      // see ShardUpgrade
+  bool compares_replicas = false;
+  std::uint64_t queue_memory = UINT64_MAX;  // of all shards
+  std::uint64_t reclaim_bytes = 0;  // not 0: memory is short, and a shard keeps at most this much
+  bool is_disk_full = false;
+  bool is_stopping = false;  // nothing waits to be logged any more
+  const auth::Gate* gate = nullptr;
+  // Called before a subscription leaves the index. Unlike a LeaderOutput this cannot wait, because
+  // reactors match meanwhile (RouteTable, rule 3).
+  std::function<void(std::uint32_t shard, std::string_view share, std::string_view filter)>
+      before_route_removal = {};
+
+  // The leaders write to these.
+  mqtt::FrameBuilder frames = {};
+  ChunkLoad chunk_load = {};
+  RetainedBudget retained_budget = {};
+  DeliveredItems delivered_items = {};
+  // Counts the sessions that read a backlog from the tables: each holds a reference.
+  const std::shared_ptr<const void> backlog_readers = std::make_shared<char>();
+  // 1 from the first retained write whose live copies have a version. Any thread.
+  Gauge has_versioned_writes = {};
+
+  void NoteVersionedWrite() {
+    if (has_versioned_writes.Value() == 0) has_versioned_writes.Set(1);
+  }
+};
+
+}  // namespace tern::replica

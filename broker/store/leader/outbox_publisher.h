@@ -1,0 +1,54 @@
+// Publishes the outbox items of a shard: stores their retained values, picks members of shared
+// groups, and sends them to all shards and nodes that have subscribers.
+//
+// Used on the store thread, never on a worker.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/store/leader/outbox_sender.h"
+#include "broker/store/leader/publish_handler.h"
+#include "broker/store/leader/retained_writer.h"
+
+namespace tern::replica {
+
+class OutboxPublisher final : public OutboxTarget, public RequestSink {
+ public:
+  OutboxPublisher(LeaderContext& context, PublishHandler& publishes,
+                  RetainedWriter& retained_writer)
+      : context_(context), publishes_(publishes), retained_writer_(retained_writer) {}
+
+  // From the shard's Publisher: a message for another shard or node.
+  void Submit(Request&& request) override;
+  // The receiver has the message of this LeaderContext::TicketOf(). `version`: of a retained write.
+  // Tickets of an earlier leadership are ignored.
+  void Complete(std::uint64_t ticket, const session::RetainedVersion& version = {});
+
+  void RetainFor(std::uint32_t waiter, const Source& source, const mqtt::MessageView& message,
+                 const SharedBytes& shared_payload) override;
+  std::vector<ShardOutbox::Item::Pick> PickFor(const Source& source,
+                                               const session::Publication& publication,
+                                               const session::Subscription* group,
+                                               std::span<const ShardOutbox::Item::Pick> before,
+                                               bool again) override;
+  void PublishFor(std::uint32_t waiter, const Source& source, session::Publication& publication,
+                  std::string_view client_id, const session::Subscription* group,
+                  std::span<const ShardOutbox::Item::Pick> picks) override;
+
+ private:
+  [[nodiscard]] std::vector<routing::Slot> FindPickedSlots(
+      const Source& source, std::span<const ShardOutbox::Item::Pick> picks);
+  // False if the picked node has ended, and its members with it.
+  bool PublishToPick(const ShardOutbox::Item::Pick& pick, session::Publication& publication,
+                     const Source& source, const session::Ticket& ticket);
+
+  LeaderContext& context_;
+  PublishHandler& publishes_;
+  RetainedWriter& retained_writer_;
+};
+
+}  // namespace tern::replica

@@ -1,0 +1,139 @@
+// From the outbox of one shard to everybody: wills, QoS 2 of durable publishers, and what members
+// of shared groups have left behind (rule 10 of the design).
+//
+//   item -> (its retained value is applied ->) matched -> enqueued in all shards -> trimmed
+//                                              (-> picks of members elsewhere are applied -> ...)
+//
+// In the order of their numbers; an item with RETAIN lets the next one wait until its value is
+// applied, so that nobody sees the topic go back (G4, G7). Values of different topics share that
+// wait. Entries that come of an item carry its number: shards that have it already take it as
+// nothing, so that an item that is sent again after a crash is there once (G2, G6). Whoever has
+// subscribed meanwhile gets it then, so one with RETAIN is answered when its trim is applied: else
+// it could follow a value that was published after its PUBREC (G7). Home: the worker.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "broker/session/publication.h"
+#include "broker/store/leader/leader_context.h"
+#include "broker/store/leader/proposals.h"
+#include "broker/store/leader/queue_pager.h"
+#include "broker/store/state/shard.h"
+
+namespace tern::replica {
+
+// Where the messages of an outbox go.
+class OutboxTarget {
+ public:
+  // Readers see it, and its shard has it, when `waiter` has arrived.
+  virtual void RetainFor(std::uint32_t waiter, const Source& source,
+                         const mqtt::MessageView& message, const SharedBytes& shared_payload) = 0;
+  // Members of shared groups in other shards, or ephemeral ones, that are to get this message,
+  // besides those of `before`. They have to be in the log before PublishFor(). `again`: only where
+  // nobody else is left. `group`: as there.
+  virtual std::vector<ShardOutbox::Item::Pick> PickFor(
+      const Source& source, const session::Publication& publication,
+      const session::Subscription* group, std::span<const ShardOutbox::Item::Pick> before,
+      bool again) = 0;
+  // All shards and nodes that have subscribers of it have it when `waiter` has arrived.
+  // `client_id`: who publishes it; empty: nobody who is known. `group`: for one member of this
+  // shared subscription only.
+  virtual void PublishFor(std::uint32_t waiter, const Source& source,
+                          session::Publication& publication, std::string_view client_id,
+                          const session::Subscription* group,
+                          std::span<const ShardOutbox::Item::Pick> picks) = 0;
+
+ protected:
+  ~OutboxTarget() = default;
+};
+
+class OutboxSender {
+ public:
+  OutboxSender(LeaderContext& context, Proposals& proposals, QueuePager& pager,
+               OutboxTarget& target)
+      : context_(context),
+        proposals_(proposals),
+        pager_(pager),
+        target_(target),
+        id_(context.shard + 1) {}
+
+  void Read(const Shard& shard) { shard_ = &shard; }
+  void SetMessageTime(std::uint64_t message_ms) { message_ms_ = message_ms; }
+
+  // What the item with this number, which is not trimmed, is published as.
+  [[nodiscard]] Source SourceOf(std::uint64_t number) const;
+  [[nodiscard]] const ShardOutbox::Item& ItemOf(std::uint64_t number) const;
+
+  // The answer to a QoS 2 message of a durable publisher, which became item `number`.
+  void AnswerWhenSent(std::uint64_t number, const session::Ticket& ticket,
+                      const session::Origin& origin);
+  // Sends what came, and has trimmed what is everywhere. At the end of a turn.
+  void Flush();
+  [[nodiscard]] bool is_idle() const {
+    return shard_->outbox().items().empty() && sending_.empty() && trimming_.empty();
+  }
+  // An item's retained value is applied, or all shards have its message.
+  void OnArrived(std::uint64_t number, const session::RetainedVersion& version);
+  // An item's picks are in the log.
+  void OnPicked(std::uint64_t number);
+  // Messages that this session has left are in memory.
+  void OnFetched(SessionId session);
+
+  // Goes on where the last leader stopped.
+  void Restore();
+  // Another leader goes on.
+  void Abandon();
+
+ private:
+  enum class Step : std::uint8_t { kNew, kRetaining, kRetained, kPicking, kPublishing, kDone };
+  struct Sending {
+    std::uint64_t number;
+    Step step = Step::kNew;
+    bool picked = false;
+    bool picks_in_log = false;
+    bool retains = false;
+    session::Ticket ticket = {};
+    session::Origin origin = {};
+    session::RetainedVersion version = {};  // of its retained value
+    CachedBody body = {};                   // the item's, until it is published
+  };
+
+  // False: what is behind it has to wait.
+  [[nodiscard]] bool Advance(Sending& sending);
+  void Trim();
+  void Fetch(std::uint64_t number);
+  // With its payload.
+  [[nodiscard]] static session::MessageRef GetMessage(const Sending& sending,
+                                                      const ShardOutbox::Item& item);
+  void Begin(Sending& sending, const ShardOutbox::Item& item);
+  void RetainAhead();
+  void Publish(Sending& sending, const ShardOutbox::Item& item);
+  [[nodiscard]] session::Origin GetOrigin(const Sending& sending,
+                                          const ShardOutbox::Item& item) const;
+  void PickAhead();
+  void LogPicks(Sending& sending, std::span<const ShardOutbox::Item::Pick> picks);
+  void Finish(Sending& sending);
+  // May the owner of a will still publish it?
+  [[nodiscard]] bool MayPublish(const ShardOutbox::Item& item) const;
+  [[nodiscard]] Sending* Find(std::uint64_t number);
+
+  LeaderContext& context_;
+  Proposals& proposals_;
+  QueuePager& pager_;
+  OutboxTarget& target_;
+  const SourceId id_;
+  const Shard* shard_ = nullptr;
+  std::uint64_t message_ms_ = 0;
+  std::deque<Sending> sending_;      // by number, without gaps; what is not trimmed
+  std::deque<Sending> trimming_;     // with RETAIN, until their trim is applied
+  std::uint64_t last_number_ = 0;    // that is in sending_
+  std::uint64_t trimmed_up_to_ = 0;  // proposed
+  std::size_t next_ = 0;             // of sending_: those before have begun or are done
+  SessionId fetching_;               // who has left the message that is awaited; 0: none is
+};
+
+}  // namespace tern::replica

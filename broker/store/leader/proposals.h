@@ -1,0 +1,210 @@
+// What the leader of one shard has put into the shard's log, or is about to, and who waits for it.
+//
+//   Add, Acknowledge -> the turn's commands --Flush--> the log --Take--> the answer
+//
+// All commands of a turn are one proposal. Acknowledgements of a turn are gathered into one entry,
+// which goes before the turn's other commands: what is decided later sees them applied. A turn that
+// has nothing but what may wait is proposed lazily.
+//
+// Entries come back in their order, so what waits for them is a queue. Small ones are batched
+// into one Raft entry, and share its tag.
+// Refused commands stay and are proposed again at the next Flush(); they are as bounded as the
+// requests of the connections that wait for them. Home: the worker.
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "broker/mqtt/protocol.h"
+#include "broker/store/leader/led_session.h"
+#include "broker/store/leader/waiters.h"
+#include "broker/store/state/batch.h"
+#include "broker/store/state/entry.h"
+#include "cluster/group/hosted_group.h"
+#include "cluster/raft/ready.h"
+#include "storage/base/fields.h"
+#include "storage/base/shared_bytes.h"
+
+namespace tern::replica {
+
+// Wills, sessions or retained messages that one entry ends at most, because it is applied at once.
+inline constexpr std::uint32_t kItemsPerEntryMax = 1000;
+
+// What an entry was proposed for, by its kind. A LedClient that is named counts the entry in
+// `in_log` and lives until it is applied.
+struct OpenProposal {
+  LedClient* client;
+  net::ConnectionHandle connection;
+  std::uint32_t window;
+};
+struct CloseProposal {
+  LedClient* client;
+  net::ConnectionHandle connection;
+};
+struct SubscribeProposal {
+  LedClient* client;
+  SessionId session;
+  net::ConnectionHandle connection;
+  std::vector<mqtt::Reason> codes;          // of all filters; kSuccess: the entry says
+  std::vector<std::string> filters;         // of the entry
+  std::vector<routing::Slot> pending = {};  // in the FloorTable
+};
+struct UnsubscribeProposal {
+  LedClient* client;
+  SessionId session;
+  net::ConnectionHandle connection;
+  std::vector<std::string> filters;
+};
+struct EnqueueProposal {
+  struct Traced {
+    session::MessageRef message;
+    std::uint32_t publisher;  // Origin::client_hash
+  };
+  std::uint32_t waiter = Waiters::kNobody;
+  bool counted = false;                  // in LedSession::enqueues_in_log of its targets
+  SessionId first;                       // whom it is for
+  std::vector<SessionId> more;           // besides
+  std::unique_ptr<const Traced> traced;  // null while nobody traces messages
+};
+struct AcknowledgeProposal {
+  struct Item {
+    LedClient* client;
+    net::ConnectionHandle connection;
+    std::uint64_t sequence;
+    bool received;  // else it is out of the queue
+  };
+  std::vector<Item> items;
+};
+struct TakeQos2Proposal {
+  session::Ticket ticket;
+  session::Origin origin;
+};
+struct ReleaseQos2Proposal {
+  net::ConnectionHandle connection;
+  std::uint16_t packet_id;
+};
+struct RetainProposal {
+  std::string topic;
+  session::Ticket ticket;
+  std::uint64_t order = 0;  // see RetainedView
+  std::uint32_t waiter = Waiters::kNobody;
+  bool shown = false;  // readers have the value, the log did not
+};
+struct ReplayProposal {
+  LedClient* client;
+  SessionId session;
+  bool ends_batch = true;  // no further page of the session follows it in the log
+};
+struct PassTimeProposal {};
+struct LoseProposal {
+  Incarnation incarnation;
+};
+struct CompareProposal {};
+struct PickProposal {
+  std::uint64_t number;  // in the outbox
+};
+struct BarrierProposal {
+  std::function<void()> on_applied;
+};
+struct OtherProposal {};  // nobody waits for it
+
+using Proposal =
+    std::variant<OtherProposal, EnqueueProposal, AcknowledgeProposal, OpenProposal, CloseProposal,
+                 SubscribeProposal, UnsubscribeProposal, TakeQos2Proposal, ReleaseQos2Proposal,
+                 RetainProposal, ReplayProposal, PassTimeProposal, LoseProposal, CompareProposal,
+                 PickProposal, BarrierProposal>;
+
+class Proposals {
+ public:
+  using Urgency = group::Urgency;
+
+  // Appends all commands to the log or none. The first tag is for the first command, the next one
+  // for the second, and so on.
+  using Append = absl::FunctionRef<raft::Refusal(std::span<const SharedBytes> commands,
+                                                 group::Tag first_tag, Urgency urgency)>;
+
+  // Entries share a Raft entry until it has `batch_bytes`.
+  explicit Proposals(std::size_t batch_bytes) : batch_bytes_(batch_bytes) {}
+
+  // Shard time of what is added from now on.
+  void SetTime(std::uint64_t now_ms) { now_ms_ = now_ms; }
+
+  template <typename Fields>
+  void Add(const Fields& fields, Proposal&& proposal, Urgency urgency = Urgency::kNow) {
+    // What clients have acknowledged before is out of their queues before.
+    FlushAcknowledgements();
+    Put(fields, std::move(proposal));
+    if (urgency == Urgency::kNow) urgency_ = Urgency::kNow;
+  }
+  // Add() in two steps, for an entry that is held back.
+  template <typename Fields>
+  [[nodiscard]] SharedBytes Encode(const Fields& fields) {
+    SealCommands();
+    EncodeFields(now_ms_, fields, encoded_);
+    return TakeEncoded();
+  }
+  void AddEncoded(SharedBytes command, Proposal proposal);
+  void Acknowledge(LedClient& client, SessionId session, net::ConnectionHandle connection,
+                   std::uint64_t sequence, AcknowledgeEntry::What what);
+  // What has been acknowledged is waited for: it is not lazy any more.
+  void HurryAcknowledgements() { acknowledge_urgency_ = Urgency::kNow; }
+
+  // Proposes what there is. At the end of a turn.
+  void Flush(Append append);
+  [[nodiscard]] bool is_idle() const {
+    return encoded_ends_.empty() && commands_.empty() && acknowledged_.items.empty();
+  }
+  // What the entry with this tag was proposed for; each entry once, in their order.
+  [[nodiscard]] Proposal Take(group::Tag tag);
+  // False: it was proposed before Clear().
+  [[nodiscard]] bool Knows(group::Tag tag) const { return tag.raw() >= first_tag_; }
+  // Forgets all proposals. Returns the number of Raft entries that were proposed and will still be
+  // applied or dropped.
+  std::size_t Clear();
+
+  // Proposed or about to be, and not applied.
+  [[nodiscard]] std::size_t size() const { return waiting_.size(); }
+  // So much waits for room in the log that an entry which nobody waits for should be dropped.
+  [[nodiscard]] bool is_backlogged() const { return command_bytes_ > kBacklogBytes; }
+
+ private:
+  static constexpr std::size_t kBacklogBytes = std::size_t{32} << 20U;
+  static constexpr std::size_t kKeptBufferBytes = std::size_t{128} << 10U;  // by each shard
+
+  template <typename Fields>
+  void Put(const Fields& fields, Proposal&& proposal) {
+    if (encoded_ends_.empty()) WriteBatchHeader(encoded_);
+    EncodeFields(now_ms_, fields, encoded_);
+    encoded_ends_.push_back(encoded_.text().size());
+    waiting_.push_back(std::move(proposal));
+    if (encoded_ends_.back() >= batch_bytes_) SealCommands();
+  }
+  // Moves the encoded commands to commands_. They share one allocation.
+  void SealCommands();
+  void AddCommand(SharedBytes command, std::size_t batch_size);
+  [[nodiscard]] SharedBytes TakeEncoded();
+  void FlushAcknowledgements();
+
+  const std::size_t batch_bytes_;
+  std::uint64_t now_ms_ = 0;
+  FieldWriter encoded_;                    // keeps its memory
+  std::vector<std::size_t> encoded_ends_;  // of its commands, which follow commands_
+  std::vector<SharedBytes> commands_;      // the last ones of batch_sizes_
+  std::size_t command_bytes_ = 0;
+  std::deque<Proposal> waiting_;
+  std::deque<std::size_t> batch_sizes_;  // by Raft entry: how many of waiting_ it has
+  std::uint64_t first_tag_ = 1;          // of the first of those
+  Urgency urgency_ = Urgency::kLazy;
+  AcknowledgeEntry acknowledged_;
+  AcknowledgeProposal acknowledgers_;
+  Urgency acknowledge_urgency_ = Urgency::kLazy;
+};
+
+}  // namespace tern::replica

@@ -1,0 +1,46 @@
+// Reads one shard as this node has it. Unless it leads, that is a replica which may be behind.
+//
+// Used on the store thread, except for counters().
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "broker/net/connection_handle.h"
+#include "broker/store/leader/store_counters.h"
+#include "broker/store/state/shard.h"
+
+namespace tern::replica {
+
+class SessionOwners;
+class ShardClock;
+struct LeaderContext;
+
+class ShardView {
+ public:
+  ShardView(const LeaderContext& context, const ShardClock& clock, const SessionOwners& owners)
+      : context_(&context), clock_(&clock), owners_(&owners) {}
+
+  [[nodiscard]] const Shard& state() const;
+  [[nodiscard]] bool leads() const;
+  [[nodiscard]] const StoreCounters& counters() const;
+  // Of the loop.
+  [[nodiscard]] std::int64_t now_ms() const;
+  // See ShardClock.
+  [[nodiscard]] std::int64_t LoopTime(std::uint64_t shard_ms) const;
+  [[nodiscard]] std::int64_t MessageLoopTime(std::uint64_t message_ms) const;
+
+  // The connection on any node that owns the client ID. Null if there is none, or it does not lead.
+  [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const;
+  // Null if the client has no durable session.
+  [[nodiscard]] const SessionRecord* FindSession(std::string_view client_id) const;
+  // Memory of the queued messages, with the index of those that are paged out.
+  [[nodiscard]] std::uint64_t CountBacklogBytes() const;
+
+ private:
+  const LeaderContext* context_;
+  const ShardClock* clock_;
+  const SessionOwners* owners_;
+};
+
+}  // namespace tern::replica

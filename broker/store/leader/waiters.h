@@ -1,0 +1,74 @@
+// Who waits until a message is in the logs of all shards that have durable subscribers of it: a
+// publisher for its answer, or the outbox of a shard to go on.
+//
+//   Begin -> Await (once for each entry) -> Close     then Arrive for each entry; the last one ends
+//
+// A dense pool: a waiter is named by its number, which is given to another one later. Bounded by
+// the unanswered publishes and the unfinished outbox items. Home: the worker.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "broker/session/store.h"
+#include "storage/base/check.h"
+
+namespace tern::replica {
+
+class OutboxSender;
+
+struct Waiter {
+  session::Ticket ticket;                 // of a publisher; number 0: none
+  OutboxSender* outbox = nullptr;         // of a shard
+  std::uint64_t item = 0;                 // of that outbox
+  session::RetainedVersion version = {};  // of the item's retained value
+};
+
+class Waiters {
+ public:
+  // Nobody waits.
+  static constexpr std::uint32_t kNobody = UINT32_MAX;
+
+  [[nodiscard]] std::uint32_t Begin(const Waiter& waiter) {
+    std::uint32_t number = static_cast<std::uint32_t>(slots_.size());
+    if (free_.empty()) {
+      slots_.emplace_back();
+    } else {
+      number = free_.back();
+      free_.pop_back();
+    }
+    slots_[number] = {waiter, 1};  // itself, until Close()
+    return number;
+  }
+  void Await(std::uint32_t number) {
+    if (number != kNobody) ++slots_[number].awaited;
+  }
+  void SetVersion(std::uint32_t number, const session::RetainedVersion& version) {
+    if (number != kNobody) slots_[number].waiter.version = version;
+  }
+  // Good for a number that has not arrived.
+  [[nodiscard]] const Waiter& Get(std::uint32_t number) const { return slots_[number].waiter; }
+  // True when nothing is awaited any more: `waiter` is whom to tell, and the number is free.
+  [[nodiscard]] bool Arrive(std::uint32_t number, Waiter& waiter) {
+    if (number == kNobody) return false;
+    Slot& slot = slots_[number];
+    TERN_CHECK(slot.awaited > 0, "no more answers come than were asked for");
+    if (--slot.awaited > 0) return false;
+    waiter = slot.waiter;
+    free_.push_back(number);
+    return true;
+  }
+  // Everything that is awaited has been named.
+  [[nodiscard]] bool Close(std::uint32_t number, Waiter& waiter) { return Arrive(number, waiter); }
+
+ private:
+  struct Slot {
+    Waiter waiter;
+    std::uint32_t awaited = 0;
+  };
+
+  std::vector<Slot> slots_;
+  std::vector<std::uint32_t> free_;
+};
+
+}  // namespace tern::replica

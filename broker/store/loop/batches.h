@@ -1,0 +1,66 @@
+// Helpers for batches of requests and events that move between threads.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "broker/store/protocol/event.h"
+#include "broker/store/protocol/request.h"
+#include "storage/base/prefetch.h"
+
+namespace tern::replica {
+
+inline constexpr std::size_t kReservedItemsMax = 1024;
+
+// The next batch is likely as large as this one, so it starts with that capacity.
+template <typename Item>
+std::vector<Item> TakeBatch(std::vector<Item>& open) {
+  std::vector<Item> batch = std::exchange(open, {});
+  open.reserve(std::min(batch.size(), kReservedItemsMax));
+  return batch;
+}
+
+// Before the events move to another thread, because a message's holders are counted by one thread.
+// Deliveries in a row share one copy.
+inline void UnshareMessages(std::vector<Event>& events) {
+  session::MessageRef original;
+  session::MessageRef copy;
+  for (Event& event : events) {
+    if (auto* const page = std::get_if<event::RetainedPage>(&event.body)) page->UnshareMessages();
+    auto* const sent = std::get_if<event::Delivery>(&event.body);
+    if (sent == nullptr || sent->delivery.message.is_unique()) continue;
+    if (original.get() != sent->delivery.message.get()) {
+      original = sent->delivery.message;
+      copy = original.Clone();
+    }
+    sent->delivery.message = copy;
+  }
+}
+
+inline void PrefetchMessage(const Request& request) {
+  if (const auto* const publish = std::get_if<request::Publish>(&request))
+    publish->message.Prefetch();
+  if (const auto* const qos2 = std::get_if<request::ReceiveQos2>(&request))
+    qos2->message.Prefetch();
+}
+
+inline void PrefetchMessage(const Event& event) {
+  if (const auto* const sent = std::get_if<event::Delivery>(&event.body))
+    sent->delivery.message.Prefetch();
+}
+
+// Another thread has written the batch, so each item and each message would be a cache miss.
+template <typename Item, typename Visit>
+void VisitBatch(std::vector<Item>& batch, const Visit& visit) {
+  constexpr std::size_t kAhead = 4;
+  for (std::size_t at = 0; at < batch.size(); ++at) {
+    if (at + 3 * kAhead < batch.size()) Prefetch(&batch[at + 3 * kAhead], sizeof(Item));
+    if (at + kAhead < batch.size()) PrefetchMessage(batch[at + kAhead]);
+    visit(batch[at]);
+  }
+}
+
+}  // namespace tern::replica

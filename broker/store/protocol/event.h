@@ -1,0 +1,127 @@
+// The events of session::StoreEvents as values that own their data, so that they can be queued or
+// moved to another thread. A relay derives from EventSink and implements one function.
+#pragma once
+
+#include <absl/container/inlined_vector.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "broker/session/store.h"
+#include "broker/store/upgrade/shard_upgrade.h"
+
+namespace tern::replica {
+
+// session::StoreEvents documents each of them.
+namespace event {
+
+struct Claimed {
+  session::ClaimAnswer answer;
+};
+struct TakenOver {};
+struct Ended {};
+struct Subscribed {
+  std::vector<mqtt::Reason> codes;
+};
+struct Unsubscribed {
+  std::vector<mqtt::Reason> codes;
+};
+struct Published {
+  std::uint64_t ticket = 0;
+  bool matched = false;
+};
+struct RetainedSet {
+  std::uint64_t ticket = 0;
+  mqtt::Reason reason = mqtt::Reason::kSuccess;
+};
+struct RetainedStored {
+  std::uint64_t ticket = 0;
+  session::RetainedVersion version;
+};
+struct RetainedFloor {
+  std::uint64_t ticket = 0;
+  session::RetainedFloor floor;
+};
+// The response to request::ReadPicks. No client gets it.
+struct Picks {
+  std::uint64_t ticket = 0;
+  std::vector<TakenPick> picks;
+};
+
+struct Qos2Released {
+  std::uint16_t packet_id = 0;
+  mqtt::Reason reason = mqtt::Reason::kSuccess;
+};
+struct Delivery {
+  session::Delivery delivery;  // Its span of subscription identifiers is set when it is dispatched.
+  absl::InlinedVector<std::uint32_t, 4> subscription_identifiers;
+};
+struct Release {
+  std::uint64_t sequence = 0;
+};
+struct RetainedPage {
+  std::uint32_t scan = 0;
+  std::vector<session::MessageRef> messages;
+  std::optional<std::string> next;
+
+  // Before another thread gets them.
+  void UnshareMessages() {
+    for (session::MessageRef& message : messages) {
+      if (!message.is_unique()) message = message.Clone();
+    }
+  }
+};
+
+}  // namespace event
+
+struct Event {
+  net::ConnectionHandle connection;
+  std::variant<event::Claimed, event::TakenOver, event::Ended, event::Subscribed,
+               event::Unsubscribed, event::Published, event::RetainedSet, event::RetainedStored,
+               event::RetainedFloor, event::Qos2Released, event::Delivery, event::Release,
+               event::RetainedPage, event::Picks>
+      body;
+};
+
+// Makes the call that `event` stands for.
+void DispatchEvent(Event& event, session::StoreEvents& events);
+
+// StoreEvents that turn each call into a value.
+class EventSink : public session::StoreEvents {
+ public:
+  virtual void Submit(Event&& event) = 0;
+
+  void OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) final;
+  void OnTakenOver(net::ConnectionHandle connection) final;
+  void OnEnded(net::ConnectionHandle connection) final;
+  void OnSubscribed(net::ConnectionHandle connection, std::span<const mqtt::Reason> codes) final;
+  void OnUnsubscribed(net::ConnectionHandle connection, std::span<const mqtt::Reason> codes) final;
+  void OnPublished(session::Ticket ticket, bool matched) final;
+  void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) final;
+  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) final;
+  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) final;
+  void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
+                      mqtt::Reason reason) final;
+  void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) final;
+  void OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) final;
+  void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
+                      std::span<const session::MessageRef> messages,
+                      const std::optional<std::string>& next) final;
+};
+
+// Submits events to a member function.
+template <typename Owner, void (Owner::*Handle)(Event&&)>
+class EventHandler final : public EventSink {
+ public:
+  explicit EventHandler(Owner& owner) : owner_(owner) {}
+  void Submit(Event&& event) override { (owner_.*Handle)(std::move(event)); }
+
+ private:
+  Owner& owner_;
+};
+
+}  // namespace tern::replica

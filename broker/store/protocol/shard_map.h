@@ -1,0 +1,63 @@
+// Maps client IDs and retained topics to shards, and shards to Raft groups. Pure.
+//
+// Stored data is looked for where this says, so none of it can ever change. The hash has no secret
+// key, because all nodes must agree. Client IDs that are chosen to collide fill only one shard,
+// which has limits of its own.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace tern::replica {
+
+// FNV-1a with MurmurHash3's finalizer, because FNV leaves the upper bits of short texts poor.
+[[nodiscard]] constexpr std::uint64_t HashText(std::string_view text) {
+  std::uint64_t hash = 0xCBF29CE484222325U;
+  for (const char c : text) {
+    hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001B3U;
+  }
+  hash = (hash ^ (hash >> 33)) * 0xFF51AFD7ED558CCDU;
+  hash = (hash ^ (hash >> 33)) * 0xC4CEB9FE1A85EC53U;
+  return hash ^ (hash >> 33);
+}
+
+// In [0, shards).
+[[nodiscard]] constexpr std::uint32_t ShardOf(std::string_view text, std::uint32_t shards) {
+  return static_cast<std::uint32_t>(((HashText(text) >> 32) * shards) >> 32);
+}
+
+// Stands for a verified user name in 8 bytes; 0 for an anonymous client.
+[[nodiscard]] constexpr std::uint64_t HashUserName(std::string_view user_name) {
+  return user_name.empty() ? 0 : HashText(user_name);
+}
+
+// Both values are fixed at bootstrap.
+struct ShardMap {
+  std::uint32_t shards = 1;
+  // Retained messages are in the shards whose numbers are multiples of this. Above 1 only in some
+  // clusters that were bootstrapped before cluster format 10.
+  std::uint32_t retained_stride = 1;
+
+  [[nodiscard]] constexpr std::uint32_t ShardOfClient(std::string_view client_id) const {
+    return ShardOf(client_id, shards);
+  }
+  [[nodiscard]] constexpr std::uint32_t ShardOfRetained(std::string_view topic) const {
+    return ShardOf(topic, CountRetainedShards()) * retained_stride;
+  }
+  [[nodiscard]] constexpr bool HoldsRetained(std::uint32_t shard) const {
+    return shard % retained_stride == 0;
+  }
+  [[nodiscard]] constexpr std::uint32_t CountRetainedShards() const {
+    return (shards + retained_stride - 1) / retained_stride;
+  }
+  // A filter without a wildcard can match only in ShardOfRetained(filter).
+  [[nodiscard]] static constexpr bool IsExactFilter(std::string_view filter) {
+    return filter.find_first_of("+#") == std::string_view::npos;
+  }
+  // Group 0 is the cluster directory.
+  [[nodiscard]] static constexpr std::uint64_t GroupOf(std::uint32_t shard) { return shard + 1ULL; }
+
+  friend bool operator==(const ShardMap&, const ShardMap&) = default;
+};
+
+}  // namespace tern::replica

@@ -1,0 +1,95 @@
+#include "broker/store/retained/retained_scanner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/store/retained/retained_view.h"
+
+namespace tern::replica {
+namespace {
+
+// Set in the numbers that are given here. A client's own numbers stay far below.
+constexpr std::uint32_t kScannerNumberBit = 1U << 31U;
+// What a merged page cannot hold is fetched again, so a client gets more than one shard would send.
+// A durable session's page becomes one log entry and keeps the usual size.
+constexpr std::size_t kClientPageBytes = 4 * RetainedView::kPageBytes;
+
+// Topics are spread evenly. With half as many again as its share, a shard seldom ends the page
+// early.
+std::uint32_t GetCountPerShard(std::uint32_t count, std::uint32_t shards) {
+  const std::uint32_t share = (count + shards - 1) / shards;
+  return std::min(count, share + share / 2 + 2);
+}
+
+}  // namespace
+
+RetainedScanner::RetainedScanner(NodeNumber self, SendScan send, session::StoreEvents& events)
+    : store_(StoreOf(self)), send_(std::move(send)), events_(events) {}
+
+void RetainedScanner::Scan(const ShardMap& layout, net::ConnectionHandle connection,
+                           std::uint32_t number, std::string_view filter, std::string_view cursor,
+                           std::uint32_t count) {
+  const std::uint32_t shards = layout.CountRetainedShards();
+  if (shards == 1) {
+    send_(0, {connection, number, count, std::string(filter), std::string(cursor)});
+    return;
+  }
+  last_number_ = last_number_ % (kScannerNumberBit - 1) + 1;
+  // A proxy searches a connection's unanswered requests one by one, and a store may have thousands.
+  // So each of its scans has a handle of its own.
+  const bool is_store = connection == store_;
+  const net::ConnectionHandle sender =
+      is_store ? net::ConnectionHandle(store_.reactor(), store_.slot(), last_number_) : connection;
+  PendingScan& scan = scans_[sender];
+  scan = {};
+  scan.asker = connection;
+  scan.asker_number = number;
+  scan.number = last_number_ | kScannerNumberBit;
+  if (ShardMap::IsExactFilter(filter)) {
+    send_(layout.ShardOfRetained(filter),
+          {sender, scan.number, count, std::string(filter), std::string(cursor)});
+    return;
+  }
+  scan.merger.emplace(count, is_store ? RetainedView::kPageBytes : kClientPageBytes);
+  scan.layout = layout;
+  scan.filter = filter;
+  scan.cursor = cursor;
+  scan.count_per_shard = GetCountPerShard(count, shards);
+  AskNextShards(sender, scan);
+}
+
+void RetainedScanner::AskNextShards(net::ConnectionHandle connection, PendingScan& scan) {
+  for (; scan.next_shard < scan.layout.shards && scan.in_flight < kShardsInFlightMax;
+       ++scan.next_shard) {
+    if (!scan.layout.HoldsRetained(scan.next_shard)) continue;
+    ++scan.in_flight;
+    send_(scan.next_shard,
+          {connection, scan.number, scan.count_per_shard, scan.filter, scan.cursor});
+  }
+}
+
+bool RetainedScanner::TakePage(net::ConnectionHandle connection, std::uint32_t number,
+                               std::span<const session::MessageRef> messages,
+                               const std::optional<std::string>& next) {
+  if (connection == store_ || (number & kScannerNumberBit) == 0) return false;
+  const auto found = scans_.find(connection);
+  if (found == scans_.end() || found->second.number != number) return true;  // Given up.
+  if (PendingScan& scan = found->second; scan.merger) {
+    scan.merger->Add(messages, next);
+    --scan.in_flight;
+    AskNextShards(connection, scan);
+    if (scan.in_flight > 0) return true;
+  }
+  // The asker may scan again at once.
+  const PendingScan done = std::move(found->second);
+  scans_.erase(found);
+  if (done.merger) {
+    const RetainedStore::Page& page = done.merger->page();
+    events_.OnRetainedPage(done.asker, done.asker_number, page.messages, page.next);
+  } else {
+    events_.OnRetainedPage(done.asker, done.asker_number, messages, next);
+  }
+  return true;
+}
+
+}  // namespace tern::replica

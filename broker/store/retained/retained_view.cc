@@ -1,0 +1,130 @@
+#include "broker/store/retained/retained_view.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/base/check.h"
+
+namespace tern::replica {
+
+RetainedView::Page RetainedView::ScanBounded(std::string_view filter, std::string_view cursor,
+                                             std::uint32_t count, std::int64_t now_ms) const {
+  for (;; count /= 2) {
+    Page page = Scan(filter, cursor, count, now_ms);
+    std::size_t bytes = 0;
+    for (const session::MessageRef& message : page.messages) bytes += message->cost();
+    if (bytes <= kPageBytes || count <= 1) return page;
+  }
+}
+
+mqtt::Reason RetainedView::Show(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+                                std::int64_t now_ms) {
+  const bool ends = message.payload.empty();
+  if (!ends && !MakeRoom(message, now_ms)) return mqtt::Reason::kQuotaExceeded;
+  store_.Take(message, shared_payload, now_ms);
+  ++last_number_;
+  if (RetainedInLog::Topic* in_log = in_log_.Find(message.topic)) {
+    in_log->seen = last_number_;
+    const std::uint64_t cost = ends ? 0 : RetainedStore::CostOf(message);
+    in_log_.SetCosts(*in_log, cost, cost);
+  }
+  MarkUnlogged(std::string(message.topic));
+  return mqtt::Reason::kSuccess;
+}
+
+void RetainedView::MarkUnlogged(std::string topic) {
+  if (place_of_unlogged_.emplace(topic, unlogged_.size()).second) {
+    unlogged_.push_back(std::move(topic));
+  }
+}
+
+std::vector<std::string> RetainedView::TakeUnlogged() {
+  place_of_unlogged_.clear();
+  return std::exchange(unlogged_, {});
+}
+
+bool RetainedView::TakeUnlogged(std::string_view topic) {
+  if (unlogged_.empty()) return false;
+  const auto found = place_of_unlogged_.find(std::string(topic));
+  if (found == place_of_unlogged_.end()) return false;
+  const std::size_t place = found->second;
+  place_of_unlogged_.erase(found);
+  if (place + 1 != unlogged_.size()) {
+    unlogged_[place] = std::move(unlogged_.back());
+    place_of_unlogged_[unlogged_[place]] = place;
+  }
+  unlogged_.pop_back();
+  return true;
+}
+
+bool RetainedView::MakeRoom(const mqtt::MessageView& message, std::int64_t now_ms) {
+  const RetainedInLog::Topic* in_log = in_log_.Find(message.topic);
+  for (;;) {
+    const std::uint64_t before =
+        in_log != nullptr ? in_log->cost_to_come : store_.CostOf(message.topic);
+    const std::uint64_t after = RetainedStore::CostOf(message);
+    if (store_.HasRoom(before, after, in_log_.to_come()) &&
+        (budget_ == nullptr || budget_->HasRoom(before, after))) {
+      return true;
+    }
+    if (!ExpireFirst(now_ms)) return false;
+    UpdateBudget();
+  }
+}
+
+void RetainedView::UpdateBudget() {
+  if (budget_ == nullptr) return;
+  const RetainedStore::More& more = in_log_.to_come();
+  const RetainedUsage usage{store_.messages() + static_cast<std::uint64_t>(more.messages),
+                            store_.bytes() + static_cast<std::uint64_t>(more.bytes),
+                            store_.presence_messages(), store_.presence_bytes()};
+  budget_->UpdateLocal(shard_, usage, std::max(store_.largest_bytes(), largest_proposed_bytes_));
+}
+
+bool RetainedView::ExpireFirst(std::int64_t now_ms) {
+  const std::optional<std::string> topic = store_.ExpireFirst(now_ms);
+  if (!topic) return false;
+  if (RetainedInLog::Topic* in_log = in_log_.Find(*topic)) {
+    in_log_.SetCosts(*in_log, 0, in_log->cost_to_come);
+  }
+  return true;
+}
+
+std::uint64_t RetainedView::Proposed(const mqtt::MessageView& message) {
+  RetainedInLog::Topic& in_log = in_log_.FindOrMake(message.topic, store_.CostOf(message.topic));
+  const std::uint64_t cost = message.payload.empty() ? 0 : RetainedStore::CostOf(message);
+  in_log_.SetCosts(in_log, in_log.cost, cost);
+  ++in_log.entries;
+  largest_proposed_bytes_ = std::max(largest_proposed_bytes_, cost);
+  UpdateBudget();
+  return ++last_number_;
+}
+
+bool RetainedView::Applied(std::string_view topic, std::uint64_t number) {
+  RetainedInLog::Topic* in_log = in_log_.Find(topic);
+  TERN_CHECK(in_log != nullptr, "what is applied was proposed");
+  const bool newest = number > in_log->seen;
+  if (newest) in_log->seen = number;
+  if (in_log->awaited == number) in_log->awaited = 0;
+  in_log_.Applied(topic);
+  return newest;
+}
+
+void RetainedView::Forget() {
+  for (const std::string& topic : TakeUnlogged()) store_.Erase(topic);
+  in_log_.clear();
+}
+
+void RetainedView::Put(std::string_view topic, const session::MessageRef& message,
+                       std::int64_t expires_at_ms) {
+  if (message) {
+    store_.Put(message, expires_at_ms);
+  } else {
+    store_.Erase(topic);
+  }
+  if (RetainedInLog::Topic* in_log = in_log_.Find(topic)) {
+    in_log_.SetCosts(*in_log, message ? message->cost() : 0, in_log->cost_to_come);
+  }
+}
+
+}  // namespace tern::replica

@@ -1,0 +1,102 @@
+// Advertises the routes of this node's ephemeral clients, and of the shards that it leads, to
+// all peers; and holds SUBACKs back until the peers have acknowledged them (G3).
+//
+// A peer first gets the full set of each owner, a slice at a time, and every change at once. The
+// index is the only memory of routes: a route is looked up when it is written. So it does not
+// matter in which order threads report changes, or that changes come between the slices.
+//
+// Home: the store thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string_view>
+#include <vector>
+
+#include "broker/routing/index.h"
+#include "broker/store/routes/index_scan.h"
+#include "broker/store/routes/peer_stream.h"
+#include "storage/base/histogram.h"
+
+namespace tern::replica {
+
+class RouteAdvertiser {
+ public:
+  RouteAdvertiser(const routing::Index& index, std::size_t slice_items)
+      : index_(index), slice_items_(slice_items) {}
+
+  // `stream` is valid until RemovePeer().
+  void AddPeer(NodeNumber node, PeerStream& stream);
+  void MarkPeerUp(NodeNumber node);
+  void RemovePeer(NodeNumber node) { peers_.erase(node); }
+  // The peer has all routes of this node's clients, and all that a SUBACK did not wait for.
+  [[nodiscard]] bool IsSynced(NodeNumber node) const;
+
+  // The shard's subscriptions are in the index.
+  void BecomeLeader(std::uint32_t shard, std::uint64_t term);
+  void StepDown(std::uint32_t shard);
+
+  // Does nothing for a shard that is not led here.
+  void AdvertiseChange(RouteOwner owner, std::string_view share, std::string_view filter);
+  // For each durable SUBSCRIBE. The leader before may have logged the filter and died before it
+  // advertised it, so a peer that does not have the full set yet gets it now.
+  void RepeatRoute(std::uint32_t shard, std::string_view share, std::string_view filter);
+  // Calls `done`, perhaps at once, when every peer that may accept a publish has acknowledged
+  // everything written so far.
+  void AwaitRoutes(std::function<void()> done);
+
+  // Once per turn, before the streams are flushed.
+  void SendSlices();
+  // Once per turn: calls those that have waited long enough.
+  void ReleaseBarriers(std::uint64_t now_ms);
+  [[nodiscard]] bool busy() const;
+
+  // Any thread.
+  [[nodiscard]] const Histogram& barrier_seconds() const { return barrier_seconds_; }
+
+ private:
+  struct Peer {
+    explicit Peer(PeerStream& to) : stream(to) {}
+
+    // A joining node accepts no publish before it is synced.
+    [[nodiscard]] bool IsAwaited() const { return is_up || stream.node_routes_acknowledged(); }
+    // One slice is in flight at a time, so that the peer's turns are as short as these.
+    [[nodiscard]] bool IsSliceDue() const {
+      return !unfinished.empty() && stream.answered() >= last_slice;
+    }
+
+    PeerStream& stream;
+    bool is_up = false;
+    IndexScan scan;
+    std::map<RouteOwner, IndexScan::Position> unfinished;  // full sets, and where each ends
+    std::uint64_t last_slice = 0;                          // a record number
+    std::uint64_t last_skipped = 0;  // the last record that a barrier did not wait for
+  };
+  struct Barrier {
+    std::uint64_t since_ms = 0;
+    std::vector<PeerStream::Receipt> receipts;
+    std::function<void()> done;
+  };
+
+  static void BeginFullSet(Peer& peer, RouteOwner owner, std::uint64_t term);
+  void SendSlice(Peer& peer);
+  // Writes the filter for each unfinished owner that has it. Returns how many do.
+  static std::size_t WriteUnfinishedRoutes(Peer& peer, const routing::EnumeratedFilter& filter);
+  [[nodiscard]] Route LookUpRoute(RouteOwner owner, std::string_view share,
+                                  std::string_view filter) const;
+  // Drops the receipts that are settled; true if none is left.
+  bool SettleReceipts(Barrier& barrier) const;
+
+  const routing::Index& index_;
+  const std::size_t slice_items_;
+  std::map<NodeNumber, Peer> peers_;
+  std::map<std::uint32_t, std::uint64_t> led_terms_;  // by shard
+  std::deque<Barrier> barriers_;
+  std::uint64_t now_ms_ = 0;
+  Histogram barrier_seconds_;
+};
+
+}  // namespace tern::replica

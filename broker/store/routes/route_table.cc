@@ -1,0 +1,178 @@
+#include "broker/store/routes/route_table.h"
+
+#include <algorithm>
+#include <optional>
+#include <span>
+#include <utility>
+
+#include "broker/routing/dollar_filter.h"
+#include "broker/session/store.h"
+#include "storage/base/check.h"
+#include "storage/base/worker_pool.h"
+
+namespace tern::replica {
+namespace {
+
+routing::Destination RemoteLeaderOf(std::uint32_t shard) {
+  return session::DestinationOf(shard, session::SectionName::kElsewhere);
+}
+
+std::optional<routing::SharedDestination> FindMembers(const routing::Index& index,
+                                                      std::string_view share,
+                                                      std::string_view filter,
+                                                      routing::Destination destination) {
+  std::optional<routing::SharedDestination> found;
+  index.Look(share, filter, [&](const routing::EnumeratedFilter& group) {
+    for (const routing::SharedDestination& members : group.group) {
+      if (members.destination == destination) found = members;
+    }
+  });
+  return found;
+}
+
+}  // namespace
+
+RouteTable::RouteTable(routing::Index& index, std::uint32_t shards, std::size_t slice_items)
+    : index_(index), old_routes_(index, slice_items), shards_(shards) {
+  BeginIncarnation();
+}
+
+void RouteTable::BeginIncarnation() {
+  is_up_ = false;
+  for (auto& [node, peer] : peers_) peer.terms.clear();
+  for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
+    shards_[shard].is_kept = false;
+    MarkIncomplete(shard);
+  }
+}
+
+void RouteTable::RemovePeer(NodeNumber node) {
+  peers_.erase(node);
+  const routing::Destination destination = routing::Destination::Node(node.raw());
+  old_routes_.Cancel(destination);
+  old_routes_.StartSweep(destination);
+  old_routes_.Step();
+  if (is_up_) return;
+  // It may have led any shard, and sent SUBACKs without waiting for a node that was still joining.
+  for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
+    shards_[shard].is_kept = false;
+    UpdateCatchAll(shard);
+  }
+}
+
+bool RouteTable::HasNodeRoutes(NodeNumber node) const {
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.has_node_routes;
+}
+
+void RouteTable::BecomeLeader(std::uint32_t shard, std::uint64_t term) {
+  if (term < shards_[shard].term) return;  // This node is deposed already.
+  shards_[shard].term = term;
+  shards_[shard].is_led_here = true;
+  old_routes_.Cancel(RemoteLeaderOf(shard));
+  MarkComplete(shard);
+}
+
+void RouteTable::StepDown(std::uint32_t shard) {
+  if (shards_[shard].is_led_here) MarkIncomplete(shard);
+}
+
+void RouteTable::KeepOwnRoute(std::uint32_t shard, std::string_view share,
+                              std::string_view filter) {
+  if (shard >= shards_.size() || shards_[shard].is_complete || !shards_[shard].is_kept) return;
+  if (share.empty()) return AddUnmarkedRoute(shard, {share, filter, 0, 1});
+  const auto members = FindMembers(index_, share, filter,
+                                   session::DestinationOf(shard, session::SectionName::kSelf));
+  if (members)
+    AddUnmarkedRoute(
+        shard, {share, filter, members->connected, members->total, std::string(members->scopes)});
+}
+
+bool RouteTable::ReceiveBegin(NodeNumber node, RouteOwner owner, std::uint64_t term) {
+  if (!owner.is_shard() || owner.shard() >= shards_.size() || term == 0) return false;
+  const std::uint32_t shard = owner.shard();
+  peers_[node].terms[shard] = term;
+  if (term < shards_[shard].term) return false;
+  shards_[shard].term = term;
+  MarkIncomplete(shard);
+  return true;
+}
+
+void RouteTable::ReceiveRoute(NodeNumber node, RouteOwner owner, const Route& route) {
+  if (!owner.is_shard()) return ApplyRoute(routing::Destination::Node(node.raw()), route);
+  const std::uint32_t shard = owner.shard();
+  if (shard >= shards_.size()) return;
+  if (IsNewestLeader(node, shard)) return ApplyRoute(RemoteLeaderOf(shard), route);
+  // A complete set of routes includes all that a deposed leader could commit.
+  if (route.total != 0 && !shards_[shard].is_complete) AddUnmarkedRoute(shard, route);
+}
+
+void RouteTable::ReceiveEnd(NodeNumber node, RouteOwner owner) {
+  if (!owner.is_shard()) {
+    peers_[node].has_node_routes = true;
+    return;
+  }
+  const std::uint32_t shard = owner.shard();
+  if (shard < shards_.size() && IsNewestLeader(node, shard) && !shards_[shard].is_complete)
+    MarkComplete(shard);
+}
+
+bool RouteTable::IsNewestLeader(NodeNumber node, std::uint32_t shard) const {
+  const auto peer = peers_.find(node);
+  if (peer == peers_.end()) return false;
+  const auto term = peer->second.terms.find(shard);
+  return term != peer->second.terms.end() && term->second == shards_[shard].term;
+}
+
+void RouteTable::MarkComplete(std::uint32_t shard) {
+  shards_[shard].is_complete = shards_[shard].is_kept = true;
+  old_routes_.StartSweep(RemoteLeaderOf(shard));
+  UpdateCatchAll(shard);
+}
+
+void RouteTable::MarkIncomplete(std::uint32_t shard) {
+  ShardState& state = shards_[shard];
+  state.is_complete = state.is_led_here = false;
+  old_routes_.StartMarking(RemoteLeaderOf(shard));
+  UpdateCatchAll(shard);
+}
+
+void RouteTable::UpdateCatchAll(std::uint32_t shard) {
+  SetCatchAll(shard, !shards_[shard].is_complete && !shards_[shard].is_kept);
+}
+
+void RouteTable::SetCatchAll(std::uint32_t shard, bool on) {
+  if (std::exchange(shards_[shard].has_catch_all, on) == on) return;
+  catch_all_count_ = on ? catch_all_count_ + 1 : catch_all_count_ - 1;
+  if (!on) shards_[shard].known_since = index_.AdvanceStamp();
+  const auto destination = session::DestinationOf(shard, session::SectionName::kCatchAll);
+  for (const std::string_view filter : {std::string_view("#"), routing::kAllDollarTopics}) {
+    index_.Apply(on ? routing::Change::Add(filter, destination)
+                    : routing::Change::Remove(filter, destination));
+  }
+}
+
+void RouteTable::ApplyRoute(routing::Destination destination, const Route& route) {
+  const routing::ChangeResult result = index_.Apply(
+      !route.share.empty() ? routing::Change::Shared(route.share, route.filter, destination,
+                                                     route.connected, route.total, route.scopes)
+      : route.total != 0   ? routing::Change::Add(route.filter, destination)
+                           : routing::Change::Remove(route.filter, destination));
+  if (result.status == routing::ChangeStatus::kDone) {
+    old_routes_.Mark(destination, result.slot, route.total != 0);
+  }
+}
+
+void RouteTable::AddUnmarkedRoute(std::uint32_t shard, const Route& route) {
+  TERN_CHECK(!WorkerPool::IsForked(), "a deposed leader does not run on a worker");
+  const routing::Destination destination = RemoteLeaderOf(shard);
+  if (route.share.empty()) {
+    index_.Apply(routing::Change::Add(route.filter, destination));
+  } else if (!FindMembers(index_, route.share, route.filter, destination)) {
+    // Existing counts may be the newest leader's.
+    index_.Apply(routing::Change::Shared(route.share, route.filter, destination, route.connected,
+                                         route.total, route.scopes));
+  }
+}
+
+}  // namespace tern::replica

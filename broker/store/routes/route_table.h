@@ -1,0 +1,97 @@
+// The routes that other nodes have advertised, as this node keeps them in its index.
+//
+// For every acknowledged durable subscription the index must have a route to its shard, or the
+// shard's *catch-all*, a filter for all topics (G1, G3). A node starts with the catch-all. Once it
+// has had all routes of a shard, it keeps them through leader changes, by these rules:
+//
+//   1. A new leader's routes are added to the old ones, which are swept only after the last one.
+//   2. Until then, additions from deposed leaders count too: they may still send a SUBACK.
+//   3. A node that steps down turns its own subscriptions into routes, as such additions.
+//   4. A leader repeats a route before a SUBACK, even if it is not new (RouteAdvertiser).
+//
+// Home: the store thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string_view>
+#include <vector>
+
+#include "broker/routing/index.h"
+#include "broker/store/protocol/live_nodes.h"
+#include "broker/store/routes/old_routes.h"
+#include "broker/store/routes/peer_records.h"
+
+namespace tern::replica {
+
+class RouteTable {
+ public:
+  RouteTable(routing::Index& index, std::uint32_t shards, std::size_t slice_items);
+
+  // A new incarnation of this node: no SUBACK has waited for it.
+  void BeginIncarnation();
+  // From now on every SUBACK waits for this node.
+  void MarkSelfUp() { is_up_ = true; }
+
+  void RemovePeer(NodeNumber node);
+  // The peer has advertised all routes of its own clients.
+  [[nodiscard]] bool HasNodeRoutes(NodeNumber node) const;
+  // This node is the newest known leader of the shard.
+  [[nodiscard]] bool IsLedHere(std::uint32_t shard) const { return shards_[shard].is_led_here; }
+  [[nodiscard]] bool has_catch_all() const { return catch_all_count_ != 0; }
+  // Whether a match with this stamp preceded the removal of the shard's catch-all.
+  [[nodiscard]] bool HadCatchAll(std::uint32_t shard, routing::Stamp stamp) const {
+    return shard < shards_.size() && stamp < shards_[shard].known_since;
+  }
+  [[nodiscard]] std::size_t shards() const { return shards_.size(); }
+
+  // The shard's subscriptions are in the index.
+  void BecomeLeader(std::uint32_t shard, std::uint64_t term);
+  // Before they leave it.
+  void StepDown(std::uint32_t shard);
+  // This subscription of a shard that is or was led here is about to leave the index (rule 3).
+  void KeepOwnRoute(std::uint32_t shard, std::string_view share, std::string_view filter);
+
+  // What a peer advertises. Shards that this node does not have are ignored. ReceiveBegin() returns
+  // true if the peer is the newest known leader of a shard.
+  bool ReceiveBegin(NodeNumber node, RouteOwner owner, std::uint64_t term);
+  void ReceiveRoute(NodeNumber node, RouteOwner owner, const Route& route);
+  void ReceiveEnd(NodeNumber node, RouteOwner owner);
+
+  // Once per turn: removes a slice of stale routes.
+  void Sweep() { old_routes_.Step(); }
+  [[nodiscard]] bool busy() const { return old_routes_.busy(); }
+
+ private:
+  struct ShardState {
+    std::uint64_t term = 0;    // of the newest known leader
+    bool is_complete = false;  // the index has all routes of that leader
+    bool is_led_here = false;  // that leader is this node
+    bool is_kept = false;      // it was complete, and no SUBACK since has skipped this node
+    bool has_catch_all = false;
+    routing::Stamp known_since;  // Matches from this stamp on see its routes.
+  };
+  struct Peer {
+    bool has_node_routes = false;
+    std::map<std::uint32_t, std::uint64_t> terms;  // of the shards that it has led
+  };
+
+  [[nodiscard]] bool IsNewestLeader(NodeNumber node, std::uint32_t shard) const;
+  void MarkComplete(std::uint32_t shard);
+  void MarkIncomplete(std::uint32_t shard);
+  void UpdateCatchAll(std::uint32_t shard);
+  void SetCatchAll(std::uint32_t shard, bool on);
+  void ApplyRoute(routing::Destination destination, const Route& route);
+  // Adds a route that the next sweep removes unless the newest leader advertises it too.
+  void AddUnmarkedRoute(std::uint32_t shard, const Route& route);
+
+  routing::Index& index_;
+  OldRoutes old_routes_;
+  std::vector<ShardState> shards_;
+  std::map<NodeNumber, Peer> peers_;
+  std::size_t catch_all_count_ = 0;
+  bool is_up_ = false;
+};
+
+}  // namespace tern::replica

@@ -1,0 +1,90 @@
+#include "broker/store/shard_machine.h"
+
+#include <utility>
+
+#include "broker/store/leader/fatal.h"
+#include "broker/store/shard_replica.h"
+#include "broker/store/state/batch.h"
+#include "storage/base/damage.h"
+
+namespace tern::replica {
+
+namespace {
+
+void LoadInto(Shard& shard, const table::Engine& engine, table::ShardId id,
+              const table::ShardState& state) {
+  if (state.applied_index == 0) return;
+  if (const Status status = shard.Load(engine, id, false); !status.ok()) {
+    ExitOnError(ExitCode::kDataDirectory, "cannot load a shard; exiting", status);
+  }
+}
+
+}  // namespace
+
+ShardMachine::ShardMachine(const ShardLimits& limits, ShardReplica& replica)
+    : limits_(limits), shard_(std::make_unique<Shard>(limits)), replica_(replica) {
+  replica_.leader().SetState(*shard_);
+}
+
+void ShardMachine::Load(const table::Engine& engine, table::ShardId shard,
+                        const table::ShardState& state) {
+  LoadInto(*shard_, engine, shard, state);
+}
+
+std::function<void()> ShardMachine::LoadAside(const table::Engine& engine, table::ShardId shard,
+                                              const table::ShardState& state) {
+  auto loaded = std::make_shared<std::unique_ptr<Shard>>(std::make_unique<Shard>(limits_));
+  LoadInto(**loaded, engine, shard, state);
+  return [this, loaded] {
+    // The old one goes with this function, on the thread that its messages belong to.
+    shard_.swap(*loaded);
+    replica_.leader().SetState(*shard_);
+  };
+}
+
+void ShardMachine::Apply(const raft::Entry& command, group::Tag tag) {
+  const BatchReader batch(command.data.bytes());
+  if (batch.size() == 0) EndProcess("cannot apply a shard log entry; exiting", batch.status());
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    ApplyEntry(command, batch[i]);
+    replica_.leader().Apply(tag, applied_, /*ends_batch=*/i + 1 == batch.size());
+  }
+  replica_.MarkDue();
+}
+
+void ShardMachine::ApplyEntry(const raft::Entry& command, std::span<const std::uint8_t> entry) {
+  if (const Status status = shard_->Apply(command.data, entry, applied_); !status.ok()) {
+    // Going on would make this replica another one than the others are.
+    EndProcess("cannot apply a shard log entry; exiting", status);
+  }
+  if (applied_.hash) replica_.ReportHash(command.index, applied_);
+  if (const BodyId body = applied_.begun_resident; body != 0) {
+    shard_->BorrowPayload(body, replica_.FindPayload(shard_->bodies().GetSize(body)));
+  }
+}
+
+void ShardMachine::LeadershipGained(raft::Term term) {
+  replica_.SetRaftTerm(term);
+}
+
+void ShardMachine::LeadershipLost() {
+  replica_.SetRaftTerm(std::nullopt);
+}
+
+void ShardMachine::Dropped(group::Tag tag) {
+  replica_.leader().Drop(tag);
+  replica_.MarkDue();
+}
+
+void ShardMachine::Confirmed(raft::ReadId read, raft::LogIndex /*index*/) {
+  replica_.leader().ConfirmRead(read);
+  replica_.MarkDue();
+}
+
+// More messages can be evicted now.
+void ShardMachine::CheckpointDone(bool durable) {
+  shard_->CheckpointDone(durable);
+  replica_.MarkDue();
+}
+
+}  // namespace tern::replica

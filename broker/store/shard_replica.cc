@@ -1,0 +1,355 @@
+#include "broker/store/shard_replica.h"
+
+#include <algorithm>
+#include <functional>
+#include <variant>
+
+#include "broker/store/request_count.h"
+#include "broker/store/request_router.h"
+#include "storage/base/log.h"
+
+namespace tern::replica {
+namespace {
+
+// The buffers of a burst are given back after this time.
+constexpr std::int64_t kTrimIntervalMs = 1000;
+
+}  // namespace
+
+ShardReplica::ShardReplica(const Environment& environment, std::uint32_t shard)
+    : environment_(environment),
+      nodes_(environment.node.nodes),
+      shard_(shard),
+      leader_(environment.node, shard),
+      proxy_(nodes_.self(), client_events_, environment.node.counters,
+             DivideSlice(environment.node.options.slice_items, environment.node.map.shards),
+             DivideBacklog(environment.node.map.shards)),
+      streams_(shard, environment.node.map.shards, environment.port, *this, environment.bodies),
+      server_(streams_, environment.node.counters, DivideBacklog(environment.node.map.shards)) {}
+
+// ---- Input ------------------------------------------------------------------------------------
+
+void ShardReplica::Submit(Request&& request) {
+  MarkDue();
+  if (!environment_.load.is_collecting()) return proxy_.Submit(std::move(request));
+  environment_.load.AddItems(shard_, 1);
+  queued_requests_.push_back(std::move(request));
+}
+
+void ShardReplica::Take(const std::string& node, const stream::Record& record) {
+  MarkDue();
+  if (environment_.load.is_collecting()) {
+    environment_.load.AddBytes(shard_, record.bytes.size());
+    queued_records_.emplace_back(node, record);
+  } else {
+    ReadRecord(node, record);
+  }
+  // The sender of a body waits for the answers to its chunks.
+  if (record.bytes.size() < environment_.bodies.limits.chunk_bytes)
+    return environment_.port->AnswerLater(node, record);
+  environment_.port->Applied(node, record.stream, record.number);
+}
+
+void ShardReplica::RunQueued() {
+  for (Request& request : queued_requests_) proxy_.Submit(std::move(request));
+  queued_requests_.clear();
+  for (const auto& [node, record] : queued_records_) ReadRecord(node, record);
+  queued_records_.clear();
+}
+
+void ShardReplica::ReadRecord(const std::string& node, const stream::Record& record) {
+  const bool is_valid =
+      record.stream == streams_.events
+          ? remote_ == nullptr || remote_->ReadRecord(record, remote_events_)
+          : server_.ReadRecord(node, record, [this](Request&& request) { Send(request); });
+  if (!is_valid) log::Error("cannot decode a session store message from a peer", {{"node", node}});
+}
+
+void ShardReplica::AcceptRemoteEvent(Event&& event) {
+  if (proxy_.Accept(event)) client_events_.push_back(std::move(event));
+}
+
+void ShardReplica::Send(const Request& request) {
+  ++requests_executed;
+  if (const auto* const resumed = std::get_if<request::Resumed>(&request))
+    resumed_.set(resumed->node.raw());
+  leader_.Step(request);
+  MarkDue();
+}
+
+void ShardReplica::TakePage(const Status& status, const MessagePage& page) {
+  leader_.TakePage(status, page);
+  MarkDue();
+}
+
+// ---- Turns ------------------------------------------------------------------------------------
+
+void ShardReplica::Tick(std::int64_t now_ms) {
+  leader_.Tick(now_ms);
+  if (now_ms < trimmed_ms_ + kTrimIntervalMs) return;
+  trimmed_ms_ = now_ms;
+  for (auto* const events : {&output_.events, &client_events_, &delivering_})
+    events->shrink_to_fit();
+  output_.requests.shrink_to_fit();
+  queued_requests_.shrink_to_fit();
+}
+
+// A deposed leader writes to the route table when a subscription ends.
+bool ShardReplica::CanRunOnWorker() const {
+  const ShardLeader::Status status = leader_.GetStatus();
+  return status.is_steady && (!status.leads || environment_.routes.IsLedHere(shard_));
+}
+
+void ShardReplica::RunOnWorker() {
+  leader_.Flush();
+  Propose();
+  DispatchEvents();
+}
+
+void ShardReplica::Run(bool has_lease) {
+  may_lead_ = environment_.membership.MayLead(shard_);
+  UpdateRole();
+  const bool leads = leader_.GetStatus().leads;
+  if (leads) ServeNodes();
+  proxy_.ContinueResume();
+  if (is_serving_ && !is_failover_finished_ && HaveAllNodesResumed()) {
+    is_failover_finished_ = true;
+    leader_.FinishFailover();
+  }
+  // Without a lease this node may have been declared down, and SUBACKs no longer wait for it to
+  // learn their routes. It can still lead shards, so their outboxes must wait (G1).
+  leader_.SetConditions({leads && has_lease && KnowsAllRoutes(), queue_memory_});
+  DrainOutput();
+
+  environment_.scheduler.MarkDone(shard_);
+  leader_.Flush();
+  Propose();
+  DrainOutput();
+  if (output_.read_index != 0 &&
+      environment_.host.RequestReadIndex(shard_, raft::ReadId(output_.read_index)) ==
+          raft::Refusal::kNone) {
+    output_.read_index = 0;
+  }
+  if (!leads && leader_.GetStatus().leads) MarkDue();
+  if (const std::int64_t deadline_ms = leader_.GetNextDeadline(); deadline_ms != INT64_MAX) {
+    environment_.scheduler.RequestSweep(
+        static_cast<std::uint64_t>(std::max<std::int64_t>(deadline_ms, 0)));
+  }
+}
+
+void ShardReplica::FlushStreams(std::uint64_t now_ms) {
+  // The acknowledgements of chunks make room for the next ones, and mark nothing.
+  bool is_sending = server_.Flush(now_ms);
+  if (remote_ != nullptr) is_sending = remote_->Flush(now_ms) || is_sending;
+  if (is_sending) environment_.scheduler.KeepActive(shard_);
+  if (remote_ == nullptr || !remote_->is_broken()) return;
+  proxy_.SetLeader(nullptr);
+  remote_->Reconnect();
+  proxy_.SetLeader(remote_.get());
+  MarkDue();
+}
+
+// ---- Output -----------------------------------------------------------------------------------
+
+void ShardReplica::Propose() {
+  leader_.Propose(
+      [this](std::span<const SharedBytes> commands, group::Tag tag, group::Urgency urgency) {
+        return environment_.host.Propose(shard_, commands, tag, urgency);
+      });
+}
+
+void ShardReplica::DispatchEvents() {
+  leader_.TakeOutput(output_);
+  if (environment_.edit_output != nullptr) environment_.edit_output(output_);
+  if (output_.events.empty()) return;
+  auto kept = output_.events.begin();
+  for (Event& event : output_.events) {
+    if (nodes_.GetNode(event.connection) != nodes_.self()) {
+      server_.Send(std::move(event));
+    } else if (remote_ == nullptr && proxy_.Accept(event)) {
+      if (&*kept != &event) *kept = std::move(event);
+      ++kept;
+    }
+  }
+  output_.events.erase(kept, output_.events.end());
+  MoveItems(output_.events, client_events_);
+}
+
+void ShardReplica::DrainOutput() {
+  DispatchEvents();
+  server_.SendDeferred();
+  RouteExchange& routes = environment_.routes;
+  for (const auto& [share, filter, is_repeat] : output_.route_changes) {
+    if (is_repeat) {
+      routes.RepeatRoute(shard_, share, filter);
+    } else {
+      routes.StoreRouteChanged(shard_, share, filter);
+    }
+  }
+  output_.route_changes.clear();
+  if (const std::uint64_t barrier = std::exchange(output_.route_barrier, 0); barrier != 0) {
+    routes.Await([this, barrier] {
+      leader_.ConfirmRoutes(barrier);
+      MarkDue();
+    });
+  }
+  for (Request& request : output_.requests)
+    environment_.router.SubmitFromLeader(shard_, std::move(request));
+  output_.requests.clear();
+  for (const PageWanted& page : output_.page_reads) environment_.host.ReadPage(shard_, page, *this);
+  output_.page_reads.clear();
+  if (std::exchange(output_.wants_checkpoint, false)) {
+    const bool has_checkpoints = environment_.host.RequestCheckpoint();
+    if (std::exchange(environment_.node.chunk_load.has_checkpoints, has_checkpoints) !=
+        has_checkpoints)
+      MarkDue();
+  }
+  for (const Hash& hash : hashes_)
+    environment_.membership.ReportHash(shard_, hash.index, hash.value, hash.part);
+  hashes_.clear();
+
+  delivering_.swap(client_events_);  // The router may cause further ones.
+  for (Event& event : delivering_) environment_.router.Deliver(std::move(event));
+  delivering_.clear();
+}
+
+// ---- Leadership -------------------------------------------------------------------------------
+
+void ShardReplica::SetRaftTerm(std::optional<raft::Term> term) {
+  raft_term_ = term;
+  MarkDue();
+  if (!term) UpdateRole();
+}
+
+void ShardReplica::UpdateRole() {
+  const bool should_lead = may_lead_ && raft_term_.has_value();
+  if (std::exchange(is_elected_, should_lead) == should_lead) return;
+  if (should_lead) return leader_.BecomeLeader(*raft_term_);
+  DrainOutput();
+  Resign();
+  leader_.StepDown();
+  output_.read_index = 0;
+}
+
+void ShardReplica::Announce() {
+  const std::uint64_t term =
+      environment_.membership.GetLeaderTerm(raft_term_.value_or(raft::Term()));
+  if (term == 0 || term < term_) return;
+  if (term > term_) LeaveRemoteLeader();
+  term_ = term;
+  if (remote_ != nullptr) return;
+  is_announced_ = true;
+  if (!nodes_.is_standalone())
+    log::Info("became store leader", {{"section", shard_}, {"term", term_}});
+  environment_.routes.BecomeLeader(shard_, term_);
+}
+
+void ShardReplica::ServeNodes() {
+  if (!is_announced_) Announce();
+  // A node that lacks a shard's routes publishes to all shards, and only the first one with members
+  // of a shared group may choose one (G2). So this one must know the routes of the others.
+  if (is_announced_ && !is_serving_ && remote_ == nullptr && environment_.routes.KnowsAllShards()) {
+    is_serving_ = has_unserved_nodes_ = true;
+    resumed_.reset();
+    proxy_.SetLeader(this);
+  }
+  if (!is_serving_ || !std::exchange(has_unserved_nodes_, false)) return;
+  for (const auto& [number, node] : nodes_.all()) {
+    if (number == nodes_.self() || server_.IsOpen(number)) continue;
+    if (leader_.IsLosing(number)) {
+      has_unserved_nodes_ = true;
+    } else {
+      server_.Open(number, node.name, term_);
+    }
+  }
+}
+
+void ShardReplica::Resign() {
+  if (!std::exchange(is_announced_, false)) return;
+  log::Info("lost store leadership", {{"section", shard_}, {"term", term_}});
+  is_serving_ = is_failover_finished_ = false;
+  // The next leader may be known before the Raft group has heard of it.
+  if (remote_ == nullptr) proxy_.SetLeader(nullptr);
+  environment_.routes.StepDown(shard_);
+  server_.CloseAll();
+}
+
+void ShardReplica::Follow(const std::string& node, std::uint64_t term) {
+  if (term <= term_) return;
+  // All this is from and for the previous leader.
+  RunQueued();
+  DispatchEvents();
+  LeaveRemoteLeader();
+  term_ = term;
+  // A cluster's only shard follows the directory's leader, which may not have the shard yet.
+  if (environment_.node.map.shards > 1) leader_.NoteRemoteLeader();
+  remote_ = std::make_unique<RemoteLeader>(streams_, node, term);
+  proxy_.SetLeader(remote_.get());
+  MarkDue();
+  log::Info("following a new store leader", {{"section", shard_}, {"node", node}, {"term", term}});
+}
+
+void ShardReplica::LeaveRemoteLeader() {
+  proxy_.SetLeader(nullptr);
+  if (remote_ != nullptr) remote_->Close();
+  remote_.reset();
+}
+
+// Two shards that do not know each other's members of a shared group would each choose one (G2).
+bool ShardReplica::KnowsAllRoutes() const {
+  return environment_.routes.KnowsAllShards() &&
+         std::ranges::all_of(nodes_.all(), [this](const auto& entry) {
+           return !entry.second.is_up || entry.first == nodes_.self() ||
+                  environment_.routes.Heard(entry.first);
+         });
+}
+
+bool ShardReplica::HaveAllNodesResumed() const {
+  return std::ranges::all_of(nodes_.all(), [this](const auto& entry) {
+    return !entry.second.is_up || resumed_.test(entry.first.raw());
+  });
+}
+
+// ---- Nodes ------------------------------------------------------------------------------------
+
+void ShardReplica::OnNodeAdded(NodeNumber node) {
+  if (node == nodes_.self()) streams_.incarnation = nodes_.all().at(node).stream_incarnation;
+  resumed_.reset(node.raw());
+  has_unserved_nodes_ = true;
+  MarkDue();
+}
+
+void ShardReplica::OnNodeRemoved(NodeNumber node, Incarnation incarnation) {
+  leader_.LoseNode(node, incarnation);
+  // The node's next incarnation must get no event of this one's connections.
+  DispatchEvents();
+  server_.Close(node);
+  server_.SendDeferred();
+  MarkDue();
+  if (node != nodes_.self()) return;
+  may_lead_ = false;
+  UpdateRole();
+  // The router must see the accepted events before it forgets the connections.
+  DrainOutput();
+}
+
+void ShardReplica::ForgetClients() {
+  LeaveRemoteLeader();
+  proxy_.Clear();
+  term_ = 0;
+}
+
+// ---- Lookups ----------------------------------------------------------------------------------
+
+SharedBytes ShardReplica::FindPayload(std::size_t size) const {
+  SharedBytes own = proxy_.FindUnansweredPayload(size);
+  return own ? own : environment_.bodies.pool.FindComplete(size);
+}
+
+net::ConnectionHandle ShardReplica::ConnectionOf(std::string_view client_id) const {
+  if (!is_local() || !is_failover_finished_) return proxy_.ConnectionOf(client_id);
+  const net::ConnectionHandle owner = leader_.view().ConnectionOf(client_id);
+  return nodes_.GetNode(owner) == nodes_.self() ? owner : net::ConnectionHandle();
+}
+
+}  // namespace tern::replica

@@ -1,0 +1,163 @@
+// One shard on one node: connects its proxy with whichever node leads, and acts on the outputs of
+// the local leader.
+//
+//   router -> ShardProxy -> ShardLeader                                   (local: values)
+//                        -> RemoteLeader -> stream -> ShardServer -> ShardLeader  (remote: bytes)
+//
+// Used on the store thread, and where it says so on a store worker.
+#pragma once
+
+#include <bitset>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/store/forward/remote_leader.h"
+#include "broker/store/forward/shard_proxy.h"
+#include "broker/store/forward/shard_server.h"
+#include "broker/store/leader/shard_leader.h"
+#include "broker/store/membership.h"
+#include "broker/store/routes/route_exchange.h"
+#include "broker/store/shard_host.h"
+#include "broker/store/shard_scheduler.h"
+#include "broker/store/turn_load.h"
+
+namespace tern::replica {
+
+class RequestRouter;
+
+class ShardReplica final : private ShardProxy::Transport, private wire::Taker, private PageTaker {
+ public:
+  // The same for all shards of a node.
+  struct Environment {
+    NodeContext& node;
+    Membership& membership;
+    ShardHost& host;
+    RequestRouter& router;
+    RouteExchange& routes;
+    BodyEnvironment& bodies;
+    ShardScheduler& scheduler;
+    TurnLoad& load;
+    wire::StreamPort* port;
+    // Lets a simulator plant faults.
+    void (*edit_output)(LeaderOutput& output) = nullptr;
+  };
+
+  ShardReplica(const Environment& environment, std::uint32_t shard);
+
+  // A request of this node. While TurnLoad is collecting, it waits for RunQueued().
+  void Submit(Request&& request);
+  // The local leader has taken all requests of the connection, so it needs no End.
+  [[nodiscard]] bool HasTakenAll(net::ConnectionHandle connection) const {
+    return is_local() && queued_requests_.empty() && proxy_.HasSentAll(connection);
+  }
+  // The response to a request of the local leader.
+  void Receive(const Event& response) {
+    leader_.Receive(response);
+    MarkDue();
+  }
+
+  // The steps of a turn. A store worker may call the first two if CanRunOnWorker().
+  void RunQueued();
+  void RunOnWorker();
+  void Run(bool has_lease);
+  void FlushStreams(std::uint64_t now_ms);
+  void Tick(std::int64_t now_ms);
+  [[nodiscard]] bool CanRunOnWorker() const;
+  // Run() has left work for the next turn.
+  [[nodiscard]] bool is_busy() const {
+    return leader_.GetStatus().is_busy || proxy_.CanContinueResume();
+  }
+  void MarkDue() { environment_.scheduler.MarkDue(shard_); }
+  void SetQueueMemory(std::uint64_t bytes) { queue_memory_ = bytes; }
+
+  // Another node leads in this term. A term that is not the newest changes nothing.
+  void Follow(const std::string& node, std::uint64_t term);
+  // Of any node, this one too; after the LiveNodes have changed.
+  void OnNodeAdded(NodeNumber node);
+  void OnNodeRemoved(NodeNumber node, Incarnation incarnation);
+  // After OnNodeRemoved() for this node: it has no connections, and knows no leader.
+  void ForgetClients();
+
+  // For the ShardMachine. SetRaftTerm() is empty while this node does not lead the group.
+  void SetRaftTerm(std::optional<raft::Term> term);
+  void ReportHash(raft::LogIndex index, const Applied& applied) {
+    hashes_.push_back({index, *applied.hash, applied.slice});
+  }
+  // A payload of this size that a client or a peer has just sent to this node; null if none.
+  [[nodiscard]] SharedBytes FindPayload(std::size_t size) const;
+
+  // The other nodes have been told that this one leads.
+  [[nodiscard]] bool leads() const { return is_announced_; }
+  // The proxy sends to the local leader.
+  [[nodiscard]] bool is_local() const { return is_serving_ && remote_ == nullptr; }
+  // Empty if this node leads, or no leader is known.
+  [[nodiscard]] std::string GetRemoteLeader() const {
+    return remote_ == nullptr ? std::string() : remote_->node();
+  }
+  // The connection on this node that owns the client ID; null if there is none.
+  [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const;
+  [[nodiscard]] ShardLeader& leader() { return leader_; }
+  [[nodiscard]] const ShardProxy& proxy() const { return proxy_; }
+
+ private:
+  struct Hash {
+    raft::LogIndex index;
+    std::uint64_t value;
+    std::string part;
+  };
+
+  // To the local leader, from the proxy or a peer.
+  void Send(const Request& request) override;
+  void Take(const std::string& node, const stream::Record& record) override;
+  void TakePage(const Status& status, const MessagePage& page) override;
+  void ReadRecord(const std::string& node, const stream::Record& record);
+  void AcceptRemoteEvent(Event&& event);
+
+  void UpdateRole();
+  void Announce();
+  void ServeNodes();
+  void Resign();
+  void LeaveRemoteLeader();
+  [[nodiscard]] bool KnowsAllRoutes() const;
+  [[nodiscard]] bool HaveAllNodesResumed() const;
+
+  void Propose();
+  // Takes the leader's output, and passes its events to the proxy and the server.
+  void DispatchEvents();
+  // The same, and acts on the rest. Calls nothing in the Raft host that could call back.
+  void DrainOutput();
+
+  const Environment& environment_;
+  const LiveNodes& nodes_;
+  const std::uint32_t shard_;
+  ShardLeader leader_;
+  LeaderOutput output_;
+  std::vector<Event> client_events_;  // for the router
+  std::vector<Event> delivering_;
+  ShardProxy proxy_;
+  ShardStreams streams_;
+  ShardServer server_;
+  std::unique_ptr<RemoteLeader> remote_;
+  EventHandler<ShardReplica, &ShardReplica::AcceptRemoteEvent> remote_events_{*this};
+  std::vector<Request> queued_requests_;
+  std::vector<std::pair<std::string, stream::Record>> queued_records_;  // with their node
+  std::vector<Hash> hashes_;
+
+  std::optional<raft::Term> raft_term_;
+  std::uint64_t term_ = 0;  // of the newest known leader
+  bool may_lead_ = false;
+  bool is_elected_ = false;    // The leader has been told to lead.
+  bool is_announced_ = false;  // It does, and the other nodes have been told.
+  bool is_serving_ = false;    // It takes requests.
+  bool has_unserved_nodes_ = false;
+  bool is_failover_finished_ = false;
+  std::bitset<kNodesMax> resumed_;
+  std::uint64_t queue_memory_ = UINT64_MAX;
+  std::int64_t trimmed_ms_ = 0;
+};
+
+}  // namespace tern::replica

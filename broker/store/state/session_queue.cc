@@ -1,0 +1,166 @@
+#include "broker/store/state/session_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/session/expiry_sweep.h"
+
+namespace tern::replica {
+
+SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimits& limits,
+                                        std::size_t in_flight_max,
+                                        std::optional<std::uint64_t> now_ms) {
+  message.cost = static_cast<std::uint32_t>(MessageCost(message.message->view()));
+  if (message.body != 0) message.cost += young_.bodies.GetSize(message.body);
+  const auto is_full = [&] {
+    return waiting_ >= limits.messages ||
+           (waiting_ > 0 && waiting_bytes_ + message.cost > limits.bytes);
+  };
+  Pushed result{0, 0, 0};
+  if (is_full() && now_ms) {
+    result.expired =
+        RemoveExpired(session::GetSweepCutoffMs(*now_ms, messages_.size()), in_flight_max);
+  }
+  while (is_full()) {
+    if (limits.when_full == config::QueueFull::kRejectNewest || !DropOldest(in_flight_max)) {
+      return result;
+    }
+    ++result.dropped;
+  }
+  message.sequence = ++last_sequence_;
+  waiting_bytes_ += message.cost;
+  ++waiting_;
+  ++young_.totals.queued;
+  if (message.expires_at_ms != kNeverMs) {
+    ++young_.totals.expiring;
+    first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
+  }
+  young_.totals.queued_bytes += message.memory_cost();
+  young_.Add(message.memory_cost());
+  if (message.body != 0) young_.bodies.AddReference(message.body);
+  messages_.Append(std::move(message));
+  result.sequence = last_sequence_;
+  return result;
+}
+
+std::uint64_t SessionQueue::RemoveExpired(std::uint64_t cutoff_ms, std::size_t in_flight_max) {
+  const std::size_t before = messages_.size();
+  if (in_flight_max >= before || (in_flight_max >= swept_from_ && cutoff_ms < first_expiry_ms_)) {
+    return 0;
+  }
+  swept_from_ = static_cast<std::uint32_t>(in_flight_max);
+  first_expiry_ms_ = kNeverMs;
+  messages_.RemoveIf(in_flight_max, [&](QueuedMessage& message) {
+    if (!Waits(message)) return false;
+    if (message.expires_at_ms > cutoff_ms) {
+      first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
+      return false;
+    }
+    Release(message);
+    return true;
+  });
+  return before - messages_.size();
+}
+
+bool SessionQueue::Finish(std::uint64_t sequence) {
+  QueuedMessage* const message = messages_.Edit(sequence);
+  if (message == nullptr) return false;
+  Remove(*message);
+  return true;
+}
+
+bool SessionQueue::Receive(std::uint64_t sequence) {
+  QueuedMessage* const message = messages_.Edit(sequence);
+  if (message == nullptr || message->received || message->qos != mqtt::QoS::k2) return false;
+  Uncount(*message);
+  Forget(*message);
+  message->received = true;
+  return true;
+}
+
+bool SessionQueue::Expire(std::uint64_t sequence, std::uint64_t now_ms) {
+  QueuedMessage* const message = messages_.Edit(sequence);
+  if (message == nullptr || !Waits(*message) || message->expires_at_ms > now_ms) return false;
+  Remove(*message);
+  return true;
+}
+
+void SessionQueue::EndConnection(std::uint64_t sent_up_to) {
+  const std::uint64_t end = std::max(sent_up_to_, std::min(sent_up_to, last_sequence_));
+  if (end == sent_up_to_) return;
+  for (auto at = messages_.LowerBound(sent_up_to_ + 1); at && at->sequence <= end; ++at) {
+    Uncount(*at);
+  }
+  sent_up_to_ = end;
+}
+
+void SessionQueue::EndUnknown(std::size_t at_most) {
+  if (messages_.empty() || at_most == 0) return;
+  EndConnection(messages_.At(std::min(at_most, messages_.size()) - 1)->sequence);
+}
+
+MessageList::Iterator SessionQueue::Find(std::uint64_t sequence) const {
+  MessageList::Iterator at = messages_.LowerBound(sequence);
+  return at && at->sequence == sequence ? at : MessageList::Iterator();
+}
+
+void SessionQueue::AddTo(StateHash& hash) const {
+  hash.Add(last_sequence_);
+  hash.Add(sent_up_to_);
+  if (dropped_ != 0) hash.Add(dropped_);
+  hash.Add(messages_.size());
+  for (const QueuedMessage& message : messages_) {
+    hash.Add(message.sequence);
+    hash.Add(message.expires_at_ms);
+    hash.Add(message.cost);
+    hash.Add(static_cast<std::uint8_t>(message.qos));
+    hash.Add(static_cast<std::uint8_t>(message.retain));
+    hash.Add(static_cast<std::uint8_t>(message.received));
+    hash.Add(static_cast<std::uint8_t>(message.grouped));
+    if (message.body != 0) hash.Add(message.body);
+    if (!hash.with_texts() || !message.message) continue;
+    hash.Add(message.group());
+    for (const std::uint32_t identifier : message.identifiers()) hash.Add(identifier);
+    AddMessage(hash, message.message->view());
+  }
+}
+
+void SessionQueue::Remove(QueuedMessage& message) {
+  Release(message);
+  messages_.Remove(message);
+}
+
+void SessionQueue::Release(QueuedMessage& message) {
+  Uncount(message);
+  Forget(message);
+  --young_.totals.queued;
+  if (message.expires_at_ms != kNeverMs) --young_.totals.expiring;
+}
+
+void SessionQueue::Forget(QueuedMessage& message) {
+  if (message.sequence <= given_up_to_) {
+    gone_.push_back(message.sequence);
+    young_.Add(sizeof(message.sequence));
+  } else if (!message.received) {
+    young_.Sub(message.memory_cost());
+  }
+  if (message.message) young_.totals.queued_bytes -= message.memory_cost();
+  if (message.body != 0) young_.bodies.DropReference(std::exchange(message.body, 0));
+  message.message = {};
+  message.details.reset();
+}
+
+void SessionQueue::Uncount(const QueuedMessage& message) {
+  if (!Waits(message)) return;
+  --waiting_;
+  waiting_bytes_ -= message.cost;
+}
+
+bool SessionQueue::DropOldest(std::size_t in_flight_max) {
+  for (auto at = messages_.At(in_flight_max); at; ++at) {
+    if (Waits(*at)) return Finish(at->sequence);
+  }
+  return false;
+}
+
+}  // namespace tern::replica

@@ -1,9 +1,0 @@
-#include "tests/office/proxied_store.h"
-
-namespace tern::replica {
-
-std::unique_ptr<TestedStore> MakeStoreUnderTest(const TestedStore::Environment& environment) {
-  return MakeProxiedStore(environment);
-}
-
-}  // namespace tern::replica

@@ -1,9 +1,0 @@
-#include "tests/replica/tested_store.h"
-
-namespace tern::replica {
-
-std::unique_ptr<TestedStore> MakeStoreUnderTest(const TestedStore::Environment& environment) {
-  return MakeModelStore(environment);
-}
-
-}  // namespace tern::replica

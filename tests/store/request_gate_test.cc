@@ -1,0 +1,219 @@
+// Requests that wait for the routes of a shard, and shared groups that a match has missed.
+#include "broker/store/request_gate.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "broker/routing/slot_numbers.h"
+#include "broker/store/protocol/backlog.h"
+
+namespace tern::replica {
+namespace {
+
+// Describes each request as "kind" or as "shard: plain, picked group, -group picked elsewhere".
+class RecordingStore final : public RequestSink {
+ public:
+  explicit RecordingStore(const routing::Index& index) : index_(index) {}
+
+  void Submit(Request&& request) override {
+    calls.push_back(std::visit([this](const auto& kind) { return Describe(kind); }, request));
+  }
+
+  std::vector<std::string> calls;
+
+ private:
+  [[nodiscard]] std::string Describe(const request::Publish& publish) const {
+    const bool is_node = publish.to.kind() == routing::Destination::Kind::kNode;
+    std::string call = is_node ? "node:" : std::to_string(session::SectionOf(publish.to)) + ":";
+    for (const session::SlotPick& pick : publish.slots) {
+      if (pick.member == session::SlotPick::kEverybody) {
+        call += " plain";
+      } else {
+        call += (pick.shared() ? " " : " -") + index_.GroupAt(pick.slot, publish.stamp);
+      }
+    }
+    return call;
+  }
+  static std::string Describe(const request::Claim&) { return "claim"; }
+  static std::string Describe(const request::End&) { return "end"; }
+  static std::string Describe(const request::Subscribe&) { return "subscribe"; }
+  static std::string Describe(const request::Unsubscribe&) { return "unsubscribe"; }
+  static std::string Describe(const request::ReceiveQos2&) { return "qos2"; }
+  static std::string Describe(const request::ReleaseQos2&) { return "release"; }
+  static std::string Describe(const request::Finished&) { return "finished"; }
+  static std::string Describe(const request::Received&) { return "received"; }
+  static std::string Describe(const request::SetRetained&) { return "retain"; }
+  static std::string Describe(const request::ScanRetained&) { return "scan"; }
+  static std::string Describe(const auto&) { return "other"; }
+
+  const routing::Index& index_;
+};
+
+// Shard 0 is led here. The routes of the other three are unknown until LearnRoutes().
+class RequestGateTest : public testing::Test {
+ protected:
+  static constexpr net::ConnectionHandle kSender{0, 1, 1};
+
+  RequestGateTest() {
+    message_.topic = "t";
+    routes_.BecomeLeader(0, 1);
+  }
+
+  static routing::Destination MakeShard(std::uint32_t shard) {
+    return session::DestinationOf(shard, session::SectionName::kElsewhere);
+  }
+  session::SlotPick AddFilter(std::uint32_t shard, std::string_view filter = "t") {
+    return {index_.Apply(routing::Change::Add(filter, MakeShard(shard))).slot};
+  }
+  session::SlotPick SetMembers(std::uint32_t shard, std::uint32_t connected, std::uint32_t total) {
+    const auto change = routing::Change::Shared("g", "t", MakeShard(shard), connected, total);
+    return {index_.Apply(change).slot, 0};
+  }
+  void PublishToCatchAll(std::uint32_t shard, const std::vector<session::SlotPick>& picks,
+                         routing::Stamp stamp, std::uint64_t ticket = 1) {
+    gate_.Publish(session::DestinationOf(shard, session::SectionName::kCatchAll), message_, {},
+                  {kSender}, picks, stamp, {kSender, ticket});
+  }
+  // From now on requests wait behind this publish.
+  void Block() { PublishToCatchAll(1, {AddFilter(1)}, index_.Now()); }
+  void LearnRoutes() {
+    for (const std::uint32_t shard : {1U, 2U, 3U}) routes_.BecomeLeader(shard, 1);
+  }
+  void RunTurn(std::uint64_t now_ms = 0) { gate_.Release(100, now_ms); }
+
+  routing::EpochDomain epochs_;
+  routing::Index index_{epochs_};
+  RouteTable routes_{index_, 4, /*slice_items=*/5};
+  mqtt::MessageView message_;
+  RecordingStore store_{index_};
+  session::Counters counters_;
+  RequestGate gate_{store_, index_, routes_, counters_};
+};
+
+TEST_F(RequestGateTest, AHeldPublishKeepsMorePicksThanItStoresInline) {
+  PublishToCatchAll(1, {AddFilter(1, "a"), AddFilter(1, "b"), AddFilter(1, "c")}, index_.Now());
+  LearnRoutes();
+  RunTurn();
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain plain plain"));
+}
+
+TEST_F(RequestGateTest, HeldRequestsKeepTheirOrder_G4) {
+  Block();
+  gate_.Claim({});
+  gate_.Subscribe(kSender, {});
+  gate_.ScanRetained(kSender, 1, "t", {}, 1);
+  gate_.SetRetained(message_, {}, {kSender, 2});
+  gate_.ReceiveQos2({kSender}, 1, message_, {}, {kSender, 3});
+  gate_.ReleaseQos2(kSender, 1);
+  gate_.Unsubscribe(kSender, {});
+  RunTurn();
+  EXPECT_THAT(store_.calls, testing::IsEmpty());
+  EXPECT_EQ(gate_.held().Value(), 8);
+
+  LearnRoutes();
+  gate_.Release(2, 0);
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain", "claim"));
+  gate_.End({});
+  RunTurn();
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain", "claim", "subscribe", "scan", "retain",
+                                                 "qos2", "release", "unsubscribe", "end"));
+  EXPECT_EQ(gate_.held().Value(), 0);
+}
+
+TEST_F(RequestGateTest, AcknowledgementsAndMessagesForNodesAreNotHeld) {
+  Block();
+  gate_.Received(kSender, 1);
+  gate_.Finished(kSender, 1);
+  gate_.Publish(routing::Destination::Node(1), message_, {}, {kSender}, {}, index_.Now(), {});
+  EXPECT_THAT(store_.calls, testing::ElementsAre("received", "finished", "node:"));
+}
+
+TEST_F(RequestGateTest, OnlyMessagesWithoutATicketAreDroppedAtTheBound_G9) {
+  Block();
+  const SharedBytes payload = SharedBytes::Copy(std::vector<std::uint8_t>(kBacklogMax / 4));
+  message_.payload = payload.bytes();
+  for (int sent = 0; sent < 6; ++sent) gate_.SetRetained(message_, payload, {kSender, 0});
+  gate_.SetRetained(message_, payload, {kSender, 2});
+  EXPECT_EQ(gate_.held().Value(), 6);
+  const auto reason = static_cast<std::size_t>(session::DropReason::kHandoffFull);
+  EXPECT_EQ(counters_.dropped.at(reason).Value(), 2U);
+  gate_.Clear();
+  LearnRoutes();
+  RunTurn();
+  EXPECT_THAT(store_.calls, testing::IsEmpty());
+}
+
+TEST_F(RequestGateTest, AGroupThatTheMatchMissedGoesToOneShardThatGetsTheMessage_G1_G2) {
+  const std::vector picks = {AddFilter(1)};
+  const auto publish = [&, stamp = index_.Now()](std::uint64_t ticket) {
+    for (const std::uint32_t shard : {1U, 2U, 3U}) PublishToCatchAll(shard, picks, stamp, ticket);
+  };
+  publish(1);
+  publish(2);
+  RunTurn();
+  LearnRoutes();
+  for (const std::uint32_t shard : {0U, 2U, 3U}) SetMembers(shard, 1, 1);
+  gate_.Release(1, 0);
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain", "2: plain g/t", "3: plain"));
+
+  RunTurn();
+  store_.calls.clear();
+  SetMembers(1, 1, 1);
+  publish(3);
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain g/t", "2: plain", "3: plain"));
+}
+
+TEST_F(RequestGateTest, AGroupGetsItsCopyAlthoughAMemberJoinsAnEarlierShard_G1) {
+  Block();
+  gate_.End({});
+  RunTurn();
+  EXPECT_FALSE(gate_.busy());
+  SetMembers(0, 1, 1);
+  LearnRoutes();
+  SetMembers(1, 1, 1);
+  EXPECT_TRUE(gate_.busy());
+  RunTurn();
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain g/t", "end"));
+}
+
+TEST_F(RequestGateTest, AShardWithoutALeaderStallsRequestsOnlyOnce) {
+  Block();
+  gate_.End({});
+  RunTurn(1);
+  RunTurn(RequestGate::kRouteWaitMs);
+  EXPECT_THAT(store_.calls, testing::IsEmpty());
+  RunTurn(RequestGate::kRouteWaitMs + 1);
+  RunTurn(RequestGate::kRouteWaitMs + 2);
+  Block();
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain", "end", "1: plain"));
+}
+
+TEST_F(RequestGateTest, AHeldMessageFindsItsGroupAfterTheSlotWasReused_G1) {
+  const session::SlotPick pick = SetMembers(1, 1, 1);
+  const auto change_fillers = [this](bool add) {
+    for (std::size_t number = 0; number < 2 * routing::SlotNumbers::kGeneration; ++number) {
+      const std::string filter = std::to_string(number);
+      index_.Apply(routing::Change::Shared("filler", filter, MakeShard(0), 0, add ? 1 : 0));
+    }
+    index_.Reclaim();
+    index_.Reclaim();
+  };
+  change_fillers(true);
+  const routing::Stamp stamp = index_.Now();
+  PublishToCatchAll(1, {pick}, stamp);
+  SetMembers(1, 0, 0);
+  change_fillers(false);
+  change_fillers(true);
+  SetMembers(1, 1, 1);
+  ASSERT_EQ(index_.GroupAt(pick.slot, stamp), "");
+  LearnRoutes();
+  RunTurn();
+  EXPECT_THAT(store_.calls, testing::ElementsAre("1: g/t"));
+}
+
+}  // namespace
+}  // namespace tern::replica
