@@ -97,6 +97,8 @@ std::optional<Membership> VerifyAndJoin(const config::Settings& settings, disk::
           "cannot keep a copy for the rollback that cluster.formats asks for: " +
           status.sentence() + "; free disk space, or remove cluster.formats");
     }
+  } else if (const Status status = replica::FreezeDataCopy(files); !status.ok()) {
+    bootstrap::RejectDataDirectory(status.sentence());
   }
   if (!join) return std::nullopt;
   if (settings.cluster.seeds.empty()) return join(files);
@@ -138,6 +140,10 @@ Storage::Storage(const config::Settings& settings, const Chosen& chosen, const J
   const Status status =
       home::DataDirectory::Open(files_, OptionsOf(settings, chosen, membership_), data_);
   if (!status.ok()) throw disk::DataDirError(status);
+  if (settings.cluster.AsksForOldFormat()) {
+    const Status noted = replica::NoteUpgradedBoot(files_, data_->identity().boot);
+    if (!noted.ok()) throw disk::DataDirError(noted);
+  }
   if (!membership_) RequireStandaloneData(files_, *data_);
   RemoveMarkerFile(files_, kJoiningFile);
   if (membership_) RemoveMarkerFile(files_, kAccountsFile);

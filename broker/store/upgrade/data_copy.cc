@@ -1,5 +1,6 @@
 #include "broker/store/upgrade/data_copy.h"
 
+#include <charconv>
 #include <memory>
 #include <string>
 #include <system_error>
@@ -14,8 +15,12 @@ namespace tern::replica {
 namespace {
 
 constexpr char kUnfinishedCopyFolder[] = "before-upgrade.tmp";
-// Outlasts the copy, so that a later start does not take converted data for the original.
+// Holds the last boot number of this release, so a higher one is an older release's. Outlasts the
+// copy, so that a later start does not take converted data for the original.
 constexpr char kUpgradedFile[] = "UPGRADED";
+constexpr std::uint64_t kUpgradedFileBytesMax = 32;
+// A start opens the directory at most so often.
+constexpr std::uint64_t kBootsPerStartMax = 2;
 
 // Copies the files of `from`, without its folders. Both paths are empty or end with a slash.
 Status CopyFiles(disk::Files& files, const std::filesystem::path& folder, const std::string& from) {
@@ -38,7 +43,10 @@ Status CopyData(disk::Files& files, const std::filesystem::path& folder) {
   for (const char* part : {"", "journal/", "tables/"}) {
     if (status.ok()) status = CopyFiles(files, folder, part);
   }
-  if (status.ok()) return files.Rename(kUnfinishedCopyFolder, kDataCopyFolder);
+  if (status.ok()) {
+    std::filesystem::remove_all(folder / kDataCopyFolder, ignored);
+    return files.Rename(kUnfinishedCopyFolder, kDataCopyFolder);
+  }
   std::filesystem::remove_all(folder / kUnfinishedCopyFolder, ignored);
   return status;
 }
@@ -46,17 +54,17 @@ Status CopyData(disk::Files& files, const std::filesystem::path& folder) {
 }  // namespace
 
 Status KeepDataCopy(disk::Files& files, const std::filesystem::path& folder) {
-  std::error_code ignored;
-  const auto exists = [&](const char* name) {
-    return std::filesystem::exists(folder / name, ignored);
-  };
   home::Identity identity;
   const bool has_data = home::ReadIdentity(files, identity).ok() && identity.complete;
-  Status status;
-  if (has_data && !exists(kUpgradedFile) && !exists(kDataCopyFolder))
-    status = CopyData(files, folder);
-  if (status.ok() && !exists(kUpgradedFile)) status = disk::ReplaceWhole(files, kUpgradedFile, "");
-  if (status.ok() && exists(kDataCopyFolder)) {
+  std::string marker;
+  Status status = disk::ReadWhole(files, kUpgradedFile, kUpgradedFileBytesMax, marker);
+  std::uint64_t upgraded_boot = UINT64_MAX;  // stays so if the marker is empty
+  std::from_chars(marker.data(), marker.data() + marker.size(), upgraded_boot);
+  const bool is_old = status.kind() == Status::Kind::kNotFound || identity.boot > upgraded_boot;
+  if (is_old) status = has_data ? CopyData(files, folder) : Status();
+  if (status.ok()) status = NoteUpgradedBoot(files, identity.boot + kBootsPerStartMax);
+  std::error_code ignored;
+  if (status.ok() && std::filesystem::exists(folder / kDataCopyFolder, ignored)) {
     log::Warn(
         "kept a copy of the data from before the upgrade. To roll back, stop all nodes and start "
         "the old release on that copy; later writes are then lost. Otherwise delete the copy and "
@@ -64,6 +72,16 @@ Status KeepDataCopy(disk::Files& files, const std::filesystem::path& folder) {
         {{"copy", files.Describe(kDataCopyFolder)}});
   }
   return status;
+}
+
+Status NoteUpgradedBoot(disk::Files& files, std::uint64_t boot) {
+  return disk::ReplaceWhole(files, kUpgradedFile, std::to_string(boot));
+}
+
+Status FreezeDataCopy(disk::Files& files) {
+  std::string marker;
+  const Status status = disk::ReadWhole(files, kUpgradedFile, kUpgradedFileBytesMax, marker);
+  return status.ok() && !marker.empty() ? disk::ReplaceWhole(files, kUpgradedFile, "") : Status();
 }
 
 }  // namespace tern::replica

@@ -2,6 +2,7 @@
 // asks for a rollback that the conversion would otherwise rule out.
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 
 #include "storage/base/status.h"
@@ -11,8 +12,12 @@ namespace tern::replica {
 
 inline constexpr char kDataCopyFolder[] = "before-upgrade";
 
-// Fills kDataCopyFolder in the data directory `folder`, unless an earlier start has done so or
-// there is no data. The caller holds the directory's lock and has opened nothing yet.
+// Fills kDataCopyFolder in the data directory `folder` if an older release was the last to use the
+// data. The caller holds the directory's lock and has opened nothing yet.
 Status KeepDataCopy(disk::Files& files, const std::filesystem::path& folder);
+// After KeepDataCopy(), when the directory is open with this boot number.
+Status NoteUpgradedBoot(disk::Files& files, std::uint64_t boot);
+// In place of both, when no rollback is asked for: the next start takes no copy either.
+Status FreezeDataCopy(disk::Files& files);
 
 }  // namespace tern::replica

@@ -31,12 +31,16 @@ class DataCopyTest : public testing::Test {
     std::ifstream file(folder_ / kDataCopyFolder / name);
     return {std::istreambuf_iterator<char>(file), {}};
   }
-  void WriteData() {
+  void WriteIdentity(std::uint64_t boot) {
     home::Identity identity;
+    identity.boot = boot;
     identity.node = "a";
     identity.shards = 1;
     identity.complete = true;
     ASSERT_TRUE(home::WriteIdentity(files_, identity).ok());
+  }
+  void WriteData() {
+    WriteIdentity(1);
     Write("journal/1.seg", "old");
     Write("tables/7.sst", "table");
   }
@@ -54,6 +58,28 @@ TEST_F(DataCopyTest, LaterWritesAndStartsDoNotChangeTheCopy) {
   EXPECT_EQ(ReadCopy("tables/7.sst"), "table");
   EXPECT_EQ(fs::hard_link_count(folder_ / "tables/7.sst"), 2U);
   EXPECT_NE(ReadCopy(home::kIdentityName), "");
+}
+
+TEST_F(DataCopyTest, TheCopyIsReplacedIfTheOldReleaseHasRunAgain) {
+  WriteData();
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  ASSERT_TRUE(NoteUpgradedBoot(files_, 2).ok());
+  WriteIdentity(3);
+  Write("journal/1.seg", " again");
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  EXPECT_EQ(ReadCopy("journal/1.seg"), "old again");
+}
+
+TEST_F(DataCopyTest, StartsOfThisReleaseAreNotTakenForTheOldOne) {
+  WriteData();
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  Write("journal/1.seg", " and new");
+  WriteIdentity(2);  // Killed before it noted this boot.
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  ASSERT_TRUE(FreezeDataCopy(files_).ok());
+  WriteIdentity(9);
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  EXPECT_EQ(ReadCopy("journal/1.seg"), "old");
 }
 
 TEST_F(DataCopyTest, ACopyThatWasInterruptedIsMadeAgain) {
