@@ -8,7 +8,7 @@ import tempfile
 import time
 
 from harness import OwnBrokerTest, main, needs, run, ternmq_only, wait_for
-from raw_client import CONNACK, PUBACK, Closed, RawClient, connect_packet
+from raw_client import CONNACK, PUBACK, Closed, RawClient, connect_packet, publish_packet
 from support.broker_process import free_port
 from support.certificates import secure_listener
 
@@ -400,15 +400,23 @@ class Memory(OwnBrokerTest):
         sender = RawClient(broker.port, 5, deadline_s=60)
         cleaner = RawClient(broker.port, 5, deadline_s=60)
         sender.socket.settimeout(1)
-        sent = 0
-        try:
-            for sent in range(2000):
-                sender.publish(f"full/{sent}", b"x" * 100_000, retain=True)
-        except TimeoutError:
-            pass  # Held back: its bytes wait in the socket.
-        self.assertLess(sent, 1500)
-        wait_for(lambda: broker.metric("ternmq_memory_pressure_total", level="high") > 0, "memory to be short")
-        wait_for(lambda: attempt(broker.port) == BUSY, "new clients to be told that the server is busy", 60)
+        sent, unsent = -1, b""
+
+        def is_busy_once_held_back():
+            # Freed buffers may make room again, so the publisher goes on.
+            nonlocal sent, unsent
+            try:
+                while True:
+                    if not unsent:
+                        sent += 1
+                        self.assertLess(sent, 1500)
+                        unsent = publish_packet(f"full/{sent}", b"x" * 100_000, 0, None, 5, retain=True)
+                    unsent = unsent[sender.socket.send(unsent):]
+            except TimeoutError:  # Held back: its bytes wait in the socket.
+                return attempt(broker.port) == BUSY
+
+        wait_for(is_busy_once_held_back, "new clients to be told that the server is busy", 60)
+        self.assertGreater(broker.metric("ternmq_memory_pressure_total", level="high"), 0)
         self.assertGreater(broker.metric("ternmq_connections_turned_away_total", reason="memory"), 0)
         broker.await_lines("memory budget")
         cleaner.ping()
