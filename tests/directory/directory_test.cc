@@ -231,9 +231,11 @@ TEST(DirectoryEntry, ANewerOneIsNamed) {
   bytes[0] = 11;
   EXPECT_THAT(DecodeEntry(bytes, entry).sentence(), HasSubstr("version 11 and kind 6"));
   bytes[0] = 10;
-  for (const std::uint8_t kind : std::array<std::uint8_t, 3>{8, 9, 20}) {
-    bytes[1] = kind;
-    EXPECT_EQ(DecodeEntry(bytes, entry).kind(), Status::Kind::kNotSupported);
+  bytes[1] = 20;
+  EXPECT_EQ(DecodeEntry(bytes, entry).kind(), Status::Kind::kNotSupported);
+  for (const std::uint8_t reserved : std::array<std::uint8_t, 2>{8, 9}) {
+    bytes[1] = reserved;
+    EXPECT_EQ(DecodeEntry(bytes, entry).kind(), Status::Kind::kCorrupt) << "no release wrote it";
   }
 }
 

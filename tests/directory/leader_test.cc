@@ -71,6 +71,11 @@ class DirectoryLeader : public testing::Test, public Leader::Duties {
       Commit(entry);
     }
   }
+  // No replica moves before all nodes have done this.
+  void ReportProfiles() {
+    for (const auto& [id, node] : directory.nodes().all())
+      Commit(ProfileEntry{id, node.incarnation, {"", false, 3}});
+  }
   // The shards' leaders report that learners vote, or that leaving replicas have left.
   void Report(PlaceChange::Kind kind) {
     for (std::uint16_t shard = 0; shard < 4; ++shard) {
@@ -298,6 +303,7 @@ TEST_F(DirectoryLeader, WhoLeavesIsReplacedFirstThenGoesForGood) {
   Commit(UpEntry{NodeId(4), Incarnation(1)});
   std::vector<NodeId> four = all;
   four.emplace_back(4);
+  ReportProfiles();
   Commit(DrainEntry{NodeId(2), Node::Duty::kLeaving});
   Run(2000, four);
   EXPECT_TRUE(directory.placement().Keeps(NodeId(2))) << "nobody can take its place yet";
@@ -316,11 +322,16 @@ TEST_F(DirectoryLeader, WhoLeavesIsReplacedFirstThenGoesForGood) {
   EXPECT_EQ(LifeOf(2), Life::kLeft);
 }
 
-TEST_F(DirectoryLeader, TheLeaderItselfStepsAsideBeforeItGivesItsReplicasAway) {
+TEST_F(DirectoryLeader, TheLeaderItselfStepsAsideBeforeItGivesItsDirectoryReplicaAway) {
+  ReportProfiles();
   Commit(DrainEntry{NodeId(1), Node::Duty::kLeaving});
   Run(500, all);
   EXPECT_TRUE(stepped_aside);
-  EXPECT_TRUE(directory.placement().Keeps(NodeId(1)));
+  // The first shard's replicas are the directory's voters. Other shards have leaders of their own.
+  const Seat* const own = directory.placement().shards().front().Find(raft::ReplicaId(1));
+  ASSERT_NE(own, nullptr);
+  EXPECT_EQ(own->node, NodeId(1));
+  EXPECT_FALSE(own->leaving);
 }
 
 // What the leaders of the shards report is logged, unless it is out of date.
@@ -331,6 +342,7 @@ TEST_F(DirectoryLeader, ALaterNodeGetsItsShareOfShards) {
   }
   Commit(RegisterEntry{{"tern-4", Disk(4), "host:1", {1, 4}, kOldestWrittenFormat}});
   Commit(UpEntry{NodeId(4), Incarnation(1)});
+  ReportProfiles();
   Elect();
   for (int i = 0; i < 40; ++i) {
     now_ms += 100;
