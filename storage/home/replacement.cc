@@ -55,8 +55,9 @@ Status BeginReplacement(disk::Files& files, const std::filesystem::path& folder)
   std::vector<std::string> names;
   if (status.ok()) status = files.List(kTablesFolder, names);
   for (const std::string& name : names) {
+    const std::string suffix = "/" + name;
     if (status.ok())
-      status = LinkOrCopyFile(files, folder, kTablesFolder + ("/" + name), tables + "/" + name);
+      status = LinkOrCopyFile(files, folder, kTablesFolder + suffix, tables + suffix);
   }
   return status.ok() ? files.SyncFolder(tables) : status;
 }
