@@ -78,7 +78,8 @@ TEST_F(Admitting, AClusterThatSpreadsRetainedMessagesSaysSoAndRefusesOlderNodes)
   EXPECT_EQ(DecodeAdmission(EncodeAdmission(admission)), admission);
   newcomer.version = FormatVersion(9);
   EXPECT_THAT(Receive(directory, kSectionsHere, newcomer, true).refusal,
-              HasSubstr("up to 9, but the cluster writes 10"));
+              HasSubstr("up to 9, but the cluster writes 11"));
+  newcomer.version = kUnderstood;
   EXPECT_EQ(Receive(directory, kSectionsHere, newcomer).record->retained_stride(), kSectionsHere);
 }
 
@@ -119,9 +120,6 @@ TEST_F(Admitting, WhatDoesNotFitIsNamed) {
   newcomer.version = FormatVersion(1);
   EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal,
               HasSubstr("formats up to 1, but the cluster writes 12; upgrade the node"));
-  Found();  // None of them has said that it is newer.
-  EXPECT_THAT(Receive(directory, kSectionsHere, Coming("d", 4)).refusal,
-              HasSubstr("has not registered since the bootstrap"));
 }
 
 TEST_F(Admitting, OnlyMembersOfAReplacedClusterAreFenced) {

@@ -28,7 +28,6 @@ struct BootstrapPlan {
   std::uint16_t expect = 3;
   Seeds seeds = Seeds::kAllNodes;
   std::size_t absent = 0;  // the last so many nodes never start
-  bool votes = true;       // false: cards travel as version 1
 };
 
 class BootstrapSim {
@@ -185,11 +184,6 @@ class BootstrapSim {
     return ((sides_ >> from ^ sides_ >> to) & 1U) != 0 || rng_.Chance(0.05);
   }
 
-  [[nodiscard]] Card Transmit(Card card) const {
-    if (!plan_.votes) card.vote.reset();
-    return card;
-  }
-
   void AskNext(std::size_t from) {
     Node& state = nodes_[from];
     if (!state.process) return;
@@ -208,7 +202,7 @@ class BootstrapSim {
       if (open_requests_.erase(request) != 0) AskNext(from);
     });
     if (IsLost(from, to)) return;
-    const Card shown = Transmit(state.process->card());
+    const Card shown = state.process->card();
     const auto reply = [this, from, to, request, boot = state.boot](std::function<void()> take) {
       if (nodes_[from].boot != boot || IsLost(to, from)) return;
       ScheduleOn(from, DrawDelay(), [this, from, request, take = std::move(take)] {
@@ -235,7 +229,7 @@ class BootstrapSim {
     if (!process) return {};
     static_cast<void>(process->Heard(card));
     StoreCard(node);
-    return Transmit(process->card());
+    return process->card();
   }
 
   void MeetMember(std::size_t node, std::size_t member) {
@@ -271,15 +265,6 @@ void ExpectOneCluster(const BootstrapPlan& plan) {
   }
 }
 
-bool FindsTwoRecords(const BootstrapPlan& plan) {
-  for (std::uint64_t seed = 1; seed <= kBootstrapRuns; ++seed) {
-    BootstrapSim run(plan, seed);
-    run.Run();
-    if (run.CountRecords() > 1) return true;
-  }
-  return false;
-}
-
 TEST(BootstrapSim, AnyNumberOfNodesWithTheSameSeedsFormsOneCluster) {
   for (const std::size_t nodes : {3U, 5U, 6U, 7U}) ExpectOneCluster({.nodes = nodes});
   ExpectOneCluster({.nodes = 4, .expect = 2});
@@ -303,11 +288,6 @@ TEST(BootstrapSim, HalfOfTheSeedsWait) {
   BootstrapSim run({.nodes = 6, .absent = 3}, 1);
   run.Run();
   EXPECT_EQ(run.CountRecords(), 0U);
-}
-
-TEST(BootstrapSim, WithoutTheVoteNodesDisagree) {
-  EXPECT_TRUE(FindsTwoRecords({.nodes = 5, .votes = false}));
-  EXPECT_TRUE(FindsTwoRecords({.nodes = 6, .votes = false}));
 }
 
 // No timing at all: any node may time out, restart, or receive any vote that was ever shown.

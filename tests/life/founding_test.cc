@@ -4,7 +4,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <map>
 #include <optional>
 #include <random>
 #include <vector>
@@ -31,23 +30,28 @@ directory::ClusterId ClusterOf(int number) {
   return cluster;
 }
 
-std::vector<Founding> Nodes(int count, std::uint16_t expect = 3) {
-  std::vector<Founding> nodes;
-  for (int i = 0; i < count; ++i) nodes.emplace_back(CardOf(i, expect), ClusterOf(i));
-  return nodes;
-}
-
-// The card as version 1 has it. Nodes that receive such cards agree without a vote, so these tests
-// cover the consent alone; bootstrap_sim_test.cc covers the vote.
-Card StripVote(Card card) {
-  card.vote.reset();
+Card VotingCardOf(int number) {
+  Card card = CardOf(number);
+  card.vote.emplace();
   return card;
 }
 
+// The first node knows the result of the vote, so these tests cover the consent alone;
+// bootstrap_sim_test.cc covers the vote.
+std::vector<Founding> Nodes(int count) {
+  Card first = VotingCardOf(0);
+  Record& decision = first.vote->proposal.emplace(Record{ClusterOf(0), 16, {}});
+  for (int i = 0; i < count; ++i) decision.founders.push_back(CardOf(i).self);
+  first.vote->decided = true;
+  std::vector<Founding> nodes;
+  for (int i = 0; i < count; ++i) nodes.emplace_back(i == 0 ? first : CardOf(i), ClusterOf(i));
+  return nodes;
+}
+
 void Ask(Founding& from, Founding& to) {
-  const Card shown = StripVote(from.card());
+  const Card shown = from.card();
   EXPECT_THAT(to.Heard(shown), IsEmpty());
-  EXPECT_THAT(from.Heard(StripVote(to.card())), IsEmpty());
+  EXPECT_THAT(from.Heard(to.card()), IsEmpty());
   from.RecordAnswer(to.card().self.address, to.card().self.name, shown);
 }
 
@@ -70,75 +74,25 @@ TEST(Founding, ThreeNodesAgreeWhateverTheOrder) {
   }
 }
 
-TEST(Founding, RetainedMessagesAreSpreadOnlyIfAllFoundersAcceptIt) {
-  for (const int older : {-1, 0, 2}) {
-    std::vector<Founding> nodes;
-    for (int i = 0; i < 3; ++i) {
-      Card card = CardOf(i);
-      card.sections = 3;
-      card.spreads_retained = i != older;
-      nodes.emplace_back(card, ClusterOf(i));
-    }
-    for (std::size_t i = 0; i < 9; ++i) Ask(nodes[i % 3], nodes[(i + 1) % 3]);
-    for (const Founding& node : nodes) {
-      ASSERT_TRUE(node.card().complete);
-      EXPECT_EQ(node.card().record->retained_stride(), older < 0 ? 1 : 3);
-      EXPECT_EQ(node.card().spreads_retained, older < 0);
-      EXPECT_EQ(DecodeCard(EncodeCard(node.card())), node.card());
-    }
-  }
+TEST(Founding, ANodeOfAnOlderReleaseIsRefused) {
+  Founding node(CardOf(0), ClusterOf(0));
+  EXPECT_THAT(node.Heard(CardOf(1)), HasSubstr("run different versions")) << "it does not vote";
+  Card other = VotingCardOf(1);
+  other.sections = 3;
+  EXPECT_THAT(node.Heard(other), HasSubstr("run different versions"));
 }
 
 TEST(Founding, NobodyGoesOnBeforeAllHaveConsented) {
   std::vector<Founding> nodes = Nodes(3);
-  Ask(nodes[0], nodes[1]);
-  EXPECT_FALSE(nodes[0].card().record);
+  Ask(nodes[1], nodes[2]);
+  EXPECT_FALSE(nodes[1].card().record);
   Ask(nodes[0], nodes[2]);
   ASSERT_TRUE(nodes[0].card().record);
   EXPECT_FALSE(nodes[0].card().complete) << "tern-1 has not been heard to agree";
   EXPECT_THAT(nodes[0].Missing(), HasSubstr("tern-1"));
-  Ask(nodes[0], nodes[2]);
   Ask(nodes[0], nodes[1]);
   EXPECT_TRUE(nodes[0].card().complete);
-  EXPECT_FALSE(nodes[1].card().complete) << "it has not heard tern-2";
-}
-
-// ATTACKS 36: six empty nodes that expect three, a bad moment of DNS, and restarts. In how many of
-// 300 runs a node belongs to two clusters.
-int RunsWithANodeInTwoClusters(bool consent_is_kept) {
-  int runs = 0;
-  for (unsigned seed = 0; seed < 300; ++seed) {
-    std::mt19937 random(seed);
-    std::vector<std::optional<Founding>> nodes(6);
-    for (int i = 0; i < 6; ++i) nodes[i].emplace(CardOf(i), ClusterOf(i));
-    for (int i = 0; i < 300; ++i) {
-      const int from = static_cast<int>(random() % 6);
-      const int to = static_cast<int>(random() % 6);
-      const Card card = nodes[from]->card();
-      if (from != to) {
-        static_cast<void>(nodes[to]->Heard(StripVote(card)));
-        static_cast<void>(nodes[from]->Heard(StripVote(nodes[to]->card())));
-      } else if (!card.complete) {
-        nodes[from].emplace(consent_is_kept ? card : CardOf(from), ClusterOf(from));
-      }
-    }
-    std::map<std::string, Record> cluster_of;
-    bool twice = false;
-    for (const auto& node : nodes) {
-      if (!node->card().complete) continue;
-      const Record& record = *node->card().record;
-      for (const Founder& founder : record.founders) {
-        twice |= cluster_of.try_emplace(founder.name, record).first->second != record;
-      }
-    }
-    runs += twice ? 1 : 0;
-  }
-  return runs;
-}
-
-TEST(Founding, SixEmptyNodesExpect3) {
-  EXPECT_EQ(RunsWithANodeInTwoClusters(true), 0);
-  EXPECT_GT(RunsWithANodeInTwoClusters(false), 0) << "without the repair";
+  EXPECT_FALSE(nodes[1].card().complete) << "it has not heard tern-2 agree";
 }
 
 TEST(Founding, AConsentIsForEver) {
@@ -149,7 +103,7 @@ TEST(Founding, AConsentIsForEver) {
   const Record agreed = *nodes[2].card().record;
   // tern-2 is started again with what it kept.
   Founding again(nodes[2].card(), ClusterOf(9));
-  Card other = CardOf(3);
+  Card other = VotingCardOf(3);
   other.record = Record{ClusterOf(8), 16, {CardOf(2).self, CardOf(3).self, CardOf(4).self}};
   EXPECT_THAT(again.Heard(other), HasSubstr("different clusters"));
   EXPECT_EQ(*again.card().record, agreed);
@@ -157,17 +111,17 @@ TEST(Founding, AConsentIsForEver) {
 
 TEST(Founding, NodesThatDoNotFitAreRefusedWithASentenceThatNamesBoth) {
   Founding node(CardOf(0), ClusterOf(0));
-  Card other = CardOf(1);
+  Card other = VotingCardOf(1);
   other.expect = 5;
   EXPECT_THAT(node.Heard(other), testing::AllOf(HasSubstr("tern-0"), HasSubstr("tern-1"),
                                                 HasSubstr("cluster.expect"), HasSubstr("5")));
-  other = CardOf(1);
+  other = VotingCardOf(1);
   other.shards = 8;
   EXPECT_THAT(node.Heard(other), HasSubstr("cluster.shards"));
-  other = CardOf(1);
+  other = VotingCardOf(1);
   other.self.name = "tern-0";
   EXPECT_THAT(node.Heard(other), HasSubstr("the same name"));
-  other = CardOf(1);
+  other = VotingCardOf(1);
   other.record = Record{ClusterOf(1), 16, {CardOf(0).self, CardOf(1).self}};
   other.record->founders[0].disk[1] = 1;
   EXPECT_THAT(node.Heard(other), HasSubstr("had a different data directory"));
@@ -175,10 +129,10 @@ TEST(Founding, NodesThatDoNotFitAreRefusedWithASentenceThatNamesBoth) {
 
 TEST(Founding, ANodeOutsideTheRecordWaitsToJoin) {
   Founding node(CardOf(0), ClusterOf(0));
-  Card other = CardOf(1);
+  Card other = VotingCardOf(1);
   other.record = Record{ClusterOf(1), 16, {CardOf(1).self, CardOf(2).self}};
   EXPECT_THAT(node.Heard(other), IsEmpty());
-  EXPECT_THAT(node.Heard(CardOf(3)), IsEmpty());
+  EXPECT_THAT(node.Heard(VotingCardOf(3)), IsEmpty());
   EXPECT_FALSE(node.card().record);
   EXPECT_THAT(node.ListFounderAddresses(), testing::ElementsAre("host-1:7883", "host-2:7883"));
 }
