@@ -236,10 +236,14 @@ void PickThenMemberLeaves(Scene& s) {
   leaves.Wants("$share/g/t");
   s.Until("all are there",
           [&] { return publisher.up() && stays.subscribed() && leaves.subscribed(); });
+  // The leader does not learn that the member has its first share, and cannot send it the second.
+  s.Hold(s.other(1), s.leader(), peer::LaneClass::kMessages);
+  for (int i = 0; i < kMessages; ++i) publisher.Says("t", 2);
+  s.Until("the group has the first ones", [&] { return stays.got() + leaves.got() == kMessages; });
   s.Hold(s.leader(), s.other(1), peer::LaneClass::kMessages);
   for (int i = 0; i < kMessages; ++i) publisher.Says("t", 2);
   s.Run(200 * kMillisecond);
-  s.Expect(stays.got() < kMessages, "the other member was picked, too");
+  s.Expect(stays.got() + leaves.got() < 2 * kMessages, "the other member was picked, too");
   leaves.Dies();
   s.Run(100 * kMillisecond);
   s.Kill(s.leader());
@@ -275,11 +279,8 @@ std::vector<Scenario> OrderingScenarios() {
        TwoWritersLeaderDies},
       {"pick-then-leader-dies", "ephemeral members have outbox items that the next leader repeats",
        3, twice, PickThenLeaderDies},
-      {"pick-then-member-leaves",
-       "the picked node has no member when the next leader reaches it",
-       3,
-       {},
-       PickThenMemberLeaves},
+      {"pick-then-member-leaves", "the picked node has no member when the next leader reaches it",
+       3, twice, PickThenMemberLeaves},
   };
 }
 
