@@ -64,13 +64,13 @@ std::vector<Scenario> UpgradeScenarios() {
       {"upgrade-cut-points",
        "a node dies at a step of the conversion of a cluster with one shard set",
        kUpgradeNodes,
-       {{Fault::kUpgradePicksUnread, "G2", kUpgradeNodes}},
+       {{Fault::kUpgradePicksUnread, "G2", kUpgradeCutPoints}},
        [](Scene& scene) { PlayUpgradeCutPoint(scene, 1); },
        PrepareUpgrade},
       {"upgrade-cut-points-from-two-sets",
        "the same where logged picks name one of two sets",
        kUpgradeNodes,
-       {{Fault::kUpgradePicksUnread, "G2", kUpgradeNodes}},
+       {{Fault::kUpgradePicksUnread, "G2", kUpgradeCutPoints}},
        [](Scene& scene) { PlayUpgradeCutPoint(scene, 2); },
        [](Nodes::Options& options) {
          PrepareUpgrade(options);
