@@ -221,7 +221,8 @@ class ComeAndGo(OwnBrokerTest):
         warm = broker.anonymous_bytes()
         for _ in range(3):
             fill(500)
-        self.assertLess(broker.anonymous_bytes() - warm, 4 * MIB)
+        # The allocator returns freed pages a moment later.
+        wait_for(lambda: broker.anonymous_bytes() - warm < 4 * MIB, "memory to be within 4 MiB of the first round's", 10)
         broker.stop()
 
 
