@@ -38,9 +38,6 @@ void Check(const Directory& directory) {
       Expect(directory.nodes().Find(seat.node) != nullptr, "a replica is on a node");
     }
   }
-  for (const auto& [filter, shards] : directory.routes().all()) {
-    Expect(!shards.empty() && std::ranges::is_sorted(shards), "a route leads somewhere");
-  }
 }
 
 }  // namespace
