@@ -16,6 +16,8 @@ tern_library(tern_node
     listeners.cc
     node.cc
     node_access.cc
+    node_reload.cc
+    peers.cc
     serve.cc
     service_notifier.cc
     start_failure.cc

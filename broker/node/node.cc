@@ -11,14 +11,11 @@
 #include "broker/admin/handlers/config_calls.h"
 #include "broker/admin/handlers/dynamic_security.h"
 #include "broker/admin/handlers/hook_calls.h"
-#include "broker/admin/handlers/overview_service.h"
-#include "broker/admin/handlers/quorum_calls.h"
-#include "broker/admin/nodes/cluster_calls.h"
-#include "broker/admin/search/search_calls.h"
 #include "broker/admission/allocator.h"
 #include "broker/admission/code_pages.h"
 #include "broker/admission/process_limits.h"
 #include "broker/node/admission_of.h"
+#include "broker/node/cluster_settings.h"
 #include "broker/node/hook_setup.h"
 #include "storage/base/log.h"
 
@@ -87,7 +84,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       hooks_(MakeHookDefinitions(settings, storage.node_name()), settings.mqtt),
       index_(epochs_),
       authority_(settings.auth, std::move(access), nullptr, hooks_.MakeLoginProvider()),
-      cluster_(MakeCluster()),
+      peers_(MakePeers(settings, storage)),
       store_({epochs_,
               index_,
               settings.mqtt,
@@ -95,37 +92,28 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
               {},
               replica::AlignToWallClock(
                   std::chrono::nanoseconds(settings.storage.group_commit).count()),
-              cluster_ == nullptr ? nullptr : &cluster_->environment(),
+              peers_->environment(),
               FormatsOf(settings.cluster)},
              [this](net::Loop& loop, group::Transport* transport) {
                return MakeGroups(loop, transport);
              }),
       admin_(admin_port ? std::move(admin_port) : std::make_unique<AdminPort>(settings)) {
-  if (cluster_ != nullptr) {
-    quorum_.emplace(cluster_->environment(), store_);
-    const journal::Boot& boot = storage.data().journal().boot();
-    place_.emplace(MakeBootstrapOptions(settings), *storage.membership(),
-                   peer::Boot{boot.number, boot.nonce});
-  }
+  peers_->Attach(store_);
   authority_.UseAccounts(accounts_.source());
   store_.WatchResources(pressure_, disk_);
   store_.Guard(authority_.GateOn(store_.loop()));
   for (std::size_t i = 0; i < session::kDropReasons; ++i) {
     hooks_.WatchDrops(ToString(static_cast<session::DropReason>(i)), store_.counters().dropped[i]);
   }
-  std::uint32_t count = ReactorCount(settings.node);
-  std::uint32_t first = 0;
+  const Peers::ReactorNumbers numbers = peers_->GetReactorNumbers();
+  const std::uint32_t count = std::min(ReactorCount(settings.node), numbers.count_max);
   net::ReactorOptions options = OptionsOf(settings.mqtt);
-  if (cluster_ != nullptr) {
-    // The reactors of all nodes are numbered in one row, with one number for the admin API.
-    count = std::min(count, replica::kReactorsPerNode - 1);
-    first = replica::FirstReactorOf(replica::NodeNumber(directory::PlaceOf(cluster_->id())));
-    options.licence = &cluster_->licence();
-  }
+  options.licence = peers_->lease();
   const admission::MemoryPlan memory = PlanMemory(settings.node);
   std::vector<session::Sessions*> all;
   for (std::uint32_t id = 0; id < count; ++id) {
-    auto& reactor = reactors_.emplace_back(std::make_unique<net::Reactor>(first + id, options));
+    auto& reactor =
+        reactors_.emplace_back(std::make_unique<net::Reactor>(numbers.first + id, options));
     // The link is asked first at the end of a turn, then the sessions pass their quiet point.
     links_.push_back(std::make_unique<replica::StoreLink>(*reactor, store_.loop(),
                                                           store_.requests(), &pressure_));
@@ -151,19 +139,14 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     environment.rates = PublishRatesOf(settings.limits);
     environment.protect_sessions = settings.auth.protect_sessions;
     environment.drop_denied_wills = settings.auth.deny_will == config::Denied::kDrop;
-    if (cluster_ != nullptr) {
-      environment.cluster_format = &store_.cluster()->member().gauges().formats;
-      route_links_.push_back(
-          std::make_unique<replica::RouteLink>(*reactor, store_.loop(), *store_.cluster()));
-      environment.routes = route_links_.back().get();
-    }
+    route_links_.push_back(peers_->LinkRoutes(environment));
     sessions_.push_back(std::make_unique<session::Sessions>(environment));
     all.push_back(sessions_.back().get());
   }
   for (std::uint32_t id = 0; id < count; ++id) {
     sessions_[id]->Wire(*links_[id], all);
     store_.AddReactor(*sessions_[id]);
-    if (cluster_ != nullptr) cluster_->AddReactor(*reactors_[id], *sessions_[id]);
+    peers_->AddReactor(*sessions_[id]);
   }
   dialer_ = net::MakeDialer();
   bridges_ = std::make_unique<bridge::Bridges>(
@@ -174,8 +157,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       admin::StoreClient::Environment{store_, sessions_, epochs_, index_, settings.mqtt,
                                       RandomSeed()},
       disk_);
-  accounts_.Attach({calls_.get(), cluster_ == nullptr ? nullptr : &cluster_->licence(),
-                    storage.has_account_group(), [this] { return storage_.RecordAccountGroup(); },
+  accounts_.Attach({calls_.get(), peers_->lease(), storage.has_account_group(),
+                    [this] { return storage_.RecordAccountGroup(); },
                     [this](const std::string& user_name) { return HasOtherLogin(user_name); }});
   std::vector<std::string> problems;  // in the log
   ReadBans(settings.limits.ban_file, problems);
@@ -190,39 +173,14 @@ Node::~Node() {
     store_.RequestStop();
     store_.Join();
   }
-  if (cluster_ != nullptr) cluster_->Stop();
+  peers_->Stop();
   storage_.Close();
-}
-
-std::unique_ptr<ClusterNode> Node::MakeCluster() const {
-  const auto& membership = storage_.membership();
-  if (!membership) return nullptr;
-  const journal::Boot& boot = storage_.data().journal().boot();
-  const auto open_port = [&](life::FrontDesk& desk) {
-    return OpenClusterPort(settings_, *membership, boot, desk);
-  };
-  ClusterNode::Options options;
-  options.body_limits.node_cache_bytes = PlanMemory(settings_.node).body_cache_bytes;
-  options.keepers = static_cast<std::uint8_t>(settings_.cluster.replication_factor);
-  options.placement.zone = settings_.node.zone;
-  options.placement.arbiter = settings_.node.role == config::NodeRole::kArbiter;
-  options.placement.replace_after_ms =
-      static_cast<std::uint64_t>(settings_.cluster.replace_after.count()) * 1000;
-  options.formats = FormatsOf(settings_.cluster);
-  options.placement.is_factor_exact = settings_.cluster.store_leaders > 1;
-  options.question_bytes = FrameBytes(settings_) - 64;  // with what is around it
-  options.io = &storage_.io();
-  options.keep_left = [&storage = storage_] { storage.KeepLeft(); };
-  return std::make_unique<ClusterNode>(open_port, std::move(options), *membership, boot);
 }
 
 std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
                                                        group::Transport* transport) {
-  std::optional<replica::GroupPeers> seats;
-  if (transport != nullptr) {
-    seats.emplace(replica::GroupPeers{*transport, cluster_->environment().record, cluster_->id()});
-  }
-  auto groups = std::make_unique<replica::ShardGroups>(loop, storage_.backing(), seats);
+  auto groups = std::make_unique<replica::ShardGroups>(loop, storage_.backing(),
+                                                       peers_->GetGroupPeers(transport));
   groups_ = groups.get();
   return groups;
 }
@@ -256,9 +214,9 @@ bool Node::Start(const std::function<bool()>& stopped) {
                                    [this] { return storage_.WaitsForRoom(); }});
   disk_watch_->Begin();
   LogResourceLimits();
-  if (cluster_ != nullptr && !JoinOthers(stopped)) return false;
+  if (!peers_->Join(*admin_, stopped)) return false;
   if (!settings_.auth.dynamic_security_file.empty()) {
-    if (cluster_ == nullptr) store_.Start();
+    store_.Start();
     const auto set_phase = [this](std::string phase) { admin_->SetPhase(std::move(phase)); };
     const auto poll = [this] { LookForPlace(); };
     if (!admin::ImportDynamicSecurity(settings_, accounts_, set_phase, stopped, poll)) return false;
@@ -291,31 +249,6 @@ void Node::LogResourceLimits() const {
   }
 }
 
-bool Node::JoinOthers(const std::function<bool()>& stopped) {
-  store_.Start();
-  cluster_->Start();
-  admin_->WaitForQuorum(*quorum_);
-  while (!cluster_->licence().Good()) {
-    if (stopped()) return false;
-    LookForPlace();
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
-  LookForPlace();
-  return true;
-}
-
-void Node::LookForPlace() {
-  if (!place_) return;
-  const bool has_lease = cluster_->licence().Good();
-  quorum_->Poll(has_lease ? std::string() : place_->rejection());
-  // Two old members have a quorum of their own after a recovery, so a lease proves nothing.
-  if (quorum_->TakeForeignRejection()) place_->RequireNotFenced(quorum_->GetPeerAddresses());
-  if (has_lease) return place_->CloseIdleConnections();
-  for (const life::Record& record : place_->Poll()) {
-    store_.loop().PostCall([this, record] { store_.cluster()->HearOf(record); });
-  }
-}
-
 void Node::SampleOverview() {
   overview_->Poll();
 }
@@ -331,33 +264,21 @@ void Node::UpdateScheduling() {
 }
 
 admin::StatusSources Node::GetStatusSources() {
-  return {*calls_, *groups_, cluster_ == nullptr ? nullptr : &cluster_->licence(),
-          [this] { return Ready(); }};
+  return {*calls_, *groups_, peers_->lease(), [this] { return Ready(); }};
 }
 
 metrics::NodeSources Node::GetMetricSources() {
-  return {reactors_,
-          sessions_,
-          handshakers_,
-          *acceptor_,
-          authority_,
-          hooks_,
-          *bridges_,
-          store_,
-          *groups_,
-          storage_.data(),
-          storage_.io(),
-          entrance_,
-          guard_,
-          *memory_watch_,
-          *disk_watch_,
-          disk_,
-          scheduling_,
-          *calls_,
-          *overview_,
-          cluster_ == nullptr ? nullptr : &cluster_->environment(),
-          quorum_ ? &*quorum_ : nullptr,
-          file_budget_.reserve};
+  return {reactors_,        sessions_,
+          handshakers_,     *acceptor_,
+          authority_,       hooks_,
+          *bridges_,        store_,
+          *groups_,         storage_.data(),
+          storage_.io(),    entrance_,
+          guard_,           *memory_watch_,
+          *disk_watch_,     disk_,
+          scheduling_,      *calls_,
+          *overview_,       peers_->environment(),
+          peers_->quorum(), file_budget_.reserve};
 }
 
 std::vector<std::string> Node::BindPorts() {
@@ -376,8 +297,8 @@ std::vector<std::string> Node::BindPorts() {
   }
   RequireRoomForClients(file_budget_);
   overview_ = std::make_unique<admin::OverviewService>(
-      admin::NodeReporter(GetStatusSources(), settings_.node, *memory_watch_),
-      quorum_ ? &*quorum_ : nullptr, settings_.mqtt.sys_interval);
+      admin::NodeReporter(GetStatusSources(), settings_.node, *memory_watch_), peers_->quorum(),
+      settings_.mqtt.sys_interval);
   metrics::AddNodeMetrics(metrics_, GetMetricSources());
   listeners_.RegisterMetrics(metrics_);
   accounts_.RegisterMetrics(metrics_);
@@ -397,14 +318,14 @@ void Node::OpenListeners() {
     throw ListenError(error.what());
   }
   admission::ReleaseCodePages();
-  if (cluster_ == nullptr && settings_.auth.dynamic_security_file.empty()) store_.Start();
+  store_.Start();
   store_.loop().PostCall([] { admission::DeferPageRelease(); });
   calls_->Start();
   for (const auto& reactor : reactors_) {
     reactor->PostCall([] { admission::DeferPageRelease(); });
     reactor->Start();
   }
-  if (nodes_ != nullptr) nodes_->BeginAnswering();
+  peers_->SetAnswering(true);
   for (const auto& handshaker : handshakers_) handshaker->Start();
   listeners_.Start();
   acceptor_->Start();
@@ -432,24 +353,10 @@ admin::CallTable Node::MakeCalls() {
   const admin::StatusSources sources = GetStatusSources();
   admin::AddStatusCalls(sources, calls);
   admin::AddShardCalls(sources, calls);
-  admin::AddAccountCalls(accounts_, cluster_ == nullptr, calls);
+  admin::AddAccountCalls(accounts_, peers_->environment() == nullptr, calls);
   admin::AddFileCalls(*calls_, settings_, file_bans_, calls);
   overview_->AddNodeCalls(calls);
-  if (cluster_ == nullptr) {
-    overview_->AddPublicCalls(nullptr, calls);
-    admin::AddSearchCalls(*calls_, nullptr, calls);
-    admin::AddUserDeletion(calls);
-    return calls;
-  }
-  nodes_ = std::make_unique<admin::Nodes>(*calls_, admin::WithScanCall(*calls_, calls),
-                                          cluster_->questions());
-  overview_->AddPublicCalls(nodes_.get(), calls);
-  admin::AddClusterWideCalls(*nodes_, calls);
-  admin::AddClusterWideAccountCalls(accounts_, *nodes_, calls);
-  admin::AddClusterWideFileCalls(*nodes_, calls);
-  admin::AddSearchCalls(*calls_, nodes_.get(), calls);
-  admin::AddUserDeletion(calls);
-  admin::ReportQuorumInCalls(*quorum_, calls);
+  nodes_ = peers_->AddUserCalls({*calls_, accounts_, *overview_}, calls);
   return calls;
 }
 
@@ -470,18 +377,6 @@ void Node::OpenAdminPort(admin::CallTable calls) {
   admin_->Serve(metrics_, std::move(probes), api_.get());
 }
 
-// A file with problems changes nothing.
-void Node::ReadAdminTokens(std::vector<std::string>& problems) {
-  if (api_ == nullptr || settings_.admin.token_file.empty()) return;
-  admission::ParsedAdminTokens parsed = admission::ReadAdminTokens(settings_.admin.token_file);
-  for (const std::string& problem : parsed.problems) {
-    log::Error("failed to reload admin tokens; keeping the previous ones", {{"problem", problem}});
-    problems.push_back(problem);
-  }
-  if (!parsed.problems.empty()) return;
-  api_->UseTokens(std::make_shared<const admission::AdminTokens>(std::move(parsed.tokens)));
-}
-
 std::vector<net::Handshaker*> Node::MakeHandshakers(const std::vector<net::Reactor*>& reactors) {
   const std::uint32_t count = HandshakerCount(settings_.node, reactors.size());
   net::HandshakerOptions options;
@@ -495,38 +390,6 @@ std::vector<net::Handshaker*> Node::MakeHandshakers(const std::vector<net::React
   return all;
 }
 
-// A file with problems changes nothing; no file bans nobody.
-void Node::ReadBans(const std::string& file, std::vector<std::string>& problems) {
-  admission::ParsedBans parsed = admission::ReadBans(file);
-  for (const std::string& problem : parsed.problems) {
-    log::Error("failed to reload the ban list; keeping the previous one", {{"problem", problem}});
-    problems.push_back(problem);
-  }
-  if (!parsed.problems.empty()) return;
-  if (serving_) {  // At start-up they are among the warnings about the configuration.
-    for (const std::string& warning : parsed.warnings) log::Warn(warning);
-  }
-  if (!file.empty()) {
-    log::Info("ban list loaded", {{"clients", parsed.list.clients.size()},
-                                  {"users", parsed.list.users.size()},
-                                  {"networks", parsed.list.networks.size()}});
-  }
-  file_bans_.Set(std::move(parsed.entries));
-  entrance_.SetBanned(parsed.list.networks);
-  guard_.SetBanned(std::move(parsed.list));
-}
-
-void Node::LeaveOthers() {
-  // Shared: the last question may be answered when nobody waits any more.
-  const auto gone = std::make_shared<std::atomic<bool>>(false);
-  store_.loop().PostCall([this] { store_.cluster()->Leave(); });
-  // Bounded: who cannot say goodbye is missed a lease later.
-  for (int i = 0; i < 300 && !*gone; ++i) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    store_.loop().PostCall([this, gone] { *gone = store_.cluster()->Gone(); });
-  }
-}
-
 void Node::Stop() {
   serving_ = false;
   acceptor_->RequestStop();
@@ -537,65 +400,30 @@ void Node::Stop() {
   // While everybody still answers; but this thread reloads nothing any more.
   if (configuration_ != nullptr) configuration_->Stop();
   if (api_ != nullptr) api_->Close();
-  if (nodes_ != nullptr) nodes_->EndAnswering();
+  peers_->SetAnswering(false);
   calls_->Stop();
   for (const auto& reactor : reactors_) reactor->RequestStop();
   for (const auto& reactor : reactors_) reactor->Join();
   hooks_.Stop();
   authority_.Stop();
-  if (cluster_ != nullptr) LeaveOthers();
+  peers_->Leave();
   store_.RequestStop();
   store_.Join();
-  if (cluster_ != nullptr) cluster_->Stop();
+  peers_->Stop();
   store_open_ = false;
   admin_->Close();
 }
 
-void Node::UseLimits(const config::Settings& now) {
-  const admission::EntranceOptions entrance = EntranceOptionsOf(now.limits, 0);
-  entrance_.SetRates(entrance.node, entrance.per_address);
-  guard_.SetFlapping(FlappingRuleOf(now.limits));
-  memory_watch_->SetBudget(admission::BudgetOf(now.node.memory));
-  const session::PublishRates rates = PublishRatesOf(now.limits);
-  for (std::size_t i = 0; i < reactors_.size(); ++i) {
-    reactors_[i]->PostCall([sessions = sessions_[i].get(), rates] { sessions->UseRates(rates); });
-  }
-}
-
-void Node::Reload(const config::Settings& now, std::vector<std::string>& problems) {
-  listeners_.Reload();
-  admin_->ReloadCertificates();
-  UseLimits(now);
-  hooks_.ClearCaches();
-  ProtectStateTopics(now.bridges);
-  bridges_->Apply(now.bridges);
-  ReadBans(now.limits.ban_file, problems);
-  ReadAdminTokens(problems);
-  const std::shared_ptr<const auth::AccessSet> access =
-      authority_.Reload(settings_.listeners, problems);
-  if (access == nullptr) return;
-  for (std::size_t i = 0; i < reactors_.size(); ++i) {
-    reactors_[i]->PostCall(
-        [sessions = sessions_[i].get(), access]() { sessions->UseAccess(access); });
-  }
-  store_.UseAccess(access);
-}
-
 std::string_view Node::WhyBridgesAreBlocked() {
   if (is_arbiter()) return "this node is an arbiter";
-  if (cluster_ != nullptr && cluster_->draining()) return "this node is drained";
+  if (peers_->is_drained()) return "this node is drained";
   return {};
 }
 
 admin::Health Node::Ready() const {
   if (!serving_) return {false, "not listening"};
-  if (cluster_ != nullptr && !cluster_->licence().Good()) {
-    return {false, "this node has no serving lease: " + quorum_->ExplainMissingLease()};
-  }
-  if (cluster_ != nullptr && cluster_->draining()) {
-    // Balancers look for the word "drained": deploy/proxy/haproxy.cfg.
-    return {false, "this node is drained: clients must use other nodes"};
-  }
+  if (std::string reason = peers_->ExplainNotServing(); !reason.empty())
+    return {false, std::move(reason)};
   if (disk_.full()) return {false, "the disk of the data directory is full"};
   if (pressure_.level() == admission::Pressure::kFull) {
     // Every replica holds the same backlog. If all reported 503, a load balancer would keep out

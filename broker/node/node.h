@@ -12,7 +12,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -23,7 +22,6 @@
 #include "broker/admin/accounts/file_calls.h"
 #include "broker/admin/api/api.h"
 #include "broker/admin/calls/node_calls.h"
-#include "broker/admin/handlers/quorum_watch.h"
 #include "broker/admin/handlers/status_calls.h"
 #include "broker/admin/metrics.h"
 #include "broker/admin/nodes/nodes.h"
@@ -46,10 +44,10 @@
 #include "broker/net/handshaker.h"
 #include "broker/net/reactor.h"
 #include "broker/node/admin_port.h"
-#include "broker/node/cluster_node.h"
 #include "broker/node/configuration.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/listeners.h"
+#include "broker/node/peers.h"
 #include "broker/node/storage.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
@@ -58,7 +56,6 @@
 #include "broker/store/loop/shard_loop.h"
 #include "broker/store/loop/store_link.h"
 #include "broker/store/membership/route_link.h"
-#include "cluster/bootstrap/membership_watch.h"
 
 namespace tern::node {
 
@@ -107,7 +104,7 @@ class Node {
   bool Start(const std::function<bool()>& stopped = {});
   // The thread of main, now and then: while this node may not serve, asks the others whether it has
   // a place among them. Throws disk::DataDirError if it never will have; Stop() is due then.
-  void LookForPlace();
+  void LookForPlace() { peers_->Poll(); }
   // The main thread, about once a second after Start().
   void SampleOverview();
   void UpdateScheduling();
@@ -121,18 +118,13 @@ class Node {
   // Where it listens, in the order of the settings, and the admin port (0: none); after Start().
   [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return ports_; }
   [[nodiscard]] std::uint16_t admin_port() const { return admin_->port(); }
-  [[nodiscard]] bool is_arbiter() const { return cluster_ != nullptr && cluster_->is_arbiter(); }
+  [[nodiscard]] bool is_arbiter() const { return peers_->is_arbiter(); }
   // What /healthz answers, and /readyz unless this node is an arbiter.
   [[nodiscard]] admin::Health Ready() const;
 
  private:
   [[nodiscard]] std::unique_ptr<replica::ShardGroups> MakeGroups(net::Loop& loop,
                                                                  group::Transport* transport);
-  [[nodiscard]] std::unique_ptr<ClusterNode> MakeCluster() const;
-  // As one of several nodes: starts the groups and waits for a lease.
-  [[nodiscard]] bool JoinOthers(const std::function<bool()>& stopped);
-  // Lets another node lead, and says goodbye.
-  void LeaveOthers();
   void LogResourceLimits() const;
   // Returns the addresses of the listeners.
   [[nodiscard]] std::vector<std::string> BindPorts();
@@ -169,15 +161,13 @@ class Node {
   routing::EpochDomain epochs_;
   routing::Index index_;
   auth::Authority authority_;
-  const std::unique_ptr<ClusterNode> cluster_;       // null: a cluster of one
-  std::optional<bootstrap::MembershipWatch> place_;  // likewise
-  replica::ShardGroups* groups_ = nullptr;           // the store's
+  const std::unique_ptr<Peers> peers_;
+  replica::ShardGroups* groups_ = nullptr;  // the store's
   replica::ShardLoop store_;
-  std::optional<admin::QuorumWatch> quorum_;  // none in a cluster of one
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<session::Sessions>> sessions_;
   std::vector<std::unique_ptr<replica::StoreLink>> links_;
-  std::vector<std::unique_ptr<replica::RouteLink>> route_links_;  // none in a cluster of one
+  std::vector<std::unique_ptr<replica::RouteLink>> route_links_;  // null on a standalone node
   std::unique_ptr<metrics::SysPublisher> sys_publisher_;          // null: nothing under $SYS
   std::vector<std::unique_ptr<HomeFactory>> factories_;           // by listener
   std::unique_ptr<net::Dialer> dialer_;

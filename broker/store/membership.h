@@ -3,10 +3,25 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 
 #include "broker/store/protocol/live_nodes.h"
 #include "cluster/raft/types.h"
+
+namespace tern::group {
+class Host;
+class Machine;
+}  // namespace tern::group
+
+namespace tern::net {
+class Loop;
+}
+
+namespace tern::session {
+class Outbox;
+}
 
 namespace tern::wire {
 class GroupTransport;
@@ -30,6 +45,9 @@ class Membership {
     wire::GroupTransport* transport = nullptr;
   };
 
+  using WrapMachine = std::function<std::unique_ptr<group::Machine>(
+      group::Host&, std::unique_ptr<group::Machine> directory)>;
+
   virtual ~Membership() = default;
 
   [[nodiscard]] virtual Setup GetSetup() = 0;
@@ -49,6 +67,21 @@ class Membership {
                           const std::string& /*part*/) {}
   // At the end of each turn: sends what was written for other nodes.
   virtual void Flush() {}
+
+  // For the ShardLoop, in this order. `loop` is the store thread's, and is turned by the caller's
+  // thread in Open() and in the two steps of the stop.
+
+  // For the messages to other nodes that nobody waits for.
+  virtual void AddNodesTo(session::Outbox& /*outbox*/) {}
+  // Raft group 0 holds the directory, if there is one, and the accounts, which `wrap` adds.
+  virtual void AddGroupZero(const WrapMachine& /*wrap*/, bool /*has_accounts*/) {}
+  [[nodiscard]] virtual net::Loop& GetGroupZeroLoop(net::Loop& loop) { return loop; }
+  // All groups have been added, and have had no turn.
+  virtual void Open(net::Loop& /*loop*/) {}
+  virtual void StartThread() {}
+  // Before and after the shards' groups begin to stop.
+  virtual void FinishRequests(net::Loop& /*loop*/) {}
+  virtual void JoinThread(net::Loop& /*loop*/) {}
 };
 
 }  // namespace tern::replica

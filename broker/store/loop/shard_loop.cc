@@ -5,7 +5,6 @@
 
 #include "broker/accounts/replica.h"
 #include "broker/store/membership/standalone_membership.h"
-#include "storage/base/log.h"
 
 namespace tern::replica {
 namespace {
@@ -24,7 +23,7 @@ ShardLoop::ShardLoop(const Environment& environment, const MakeHosting& make_hos
               *membership_},
              MakeStoreOptions(environment)),
       reader_(environment.epochs.Register()) {
-  if (cluster_ != nullptr) cluster_->AddNodesTo(outbox_);
+  membership_->AddNodesTo(outbox_);
   if (environment.pacing.interval_ns != 0) loop_.CreateAlarm();
   loop_.AddTurnHook(*this);
 }
@@ -72,14 +71,13 @@ void ShardLoop::HostAccounts(accounts::Replica& accounts, bool has_group) {
   has_account_group_ = has_group;
 }
 
-void ShardLoop::AddAccountGroup() {
-  if (cluster_ == nullptr)
-    return hosting_->AddDirectory(accounts_->MakeMachine(*hosting_->host(), nullptr));
-  ControlLoop& control = cluster_->control();
-  std::unique_ptr<group::Machine> machine = control.controller().MakeMachine();
-  if (accounts_ != nullptr)
-    machine = accounts_->MakeMachine(*control.hosting().host(), std::move(machine));
-  control.AddGroup(std::move(machine));
+void ShardLoop::AddGroupZero(bool has_accounts) {
+  membership_->AddGroupZero(
+      [this](group::Host& host, std::unique_ptr<group::Machine> directory) {
+        if (accounts_ == nullptr) return directory;
+        return accounts_->MakeMachine(host, std::move(directory));
+      },
+      has_accounts);
 }
 
 void ShardLoop::AddReactor(session::Sessions& sessions) {
@@ -89,23 +87,22 @@ void ShardLoop::AddReactor(session::Sessions& sessions) {
 
 void ShardLoop::AddAsker(net::Loop& loop, session::StoreEvents& events, session::Outbox& outbox) {
   events_.AddReactor(loop, events);
-  if (cluster_ != nullptr) cluster_->AddNodesTo(outbox);
+  membership_->AddNodesTo(outbox);
 }
 
 // ---- Start and stop ---------------------------------------------------------------------------
 
 void ShardLoop::Open() {
   store_.AddGroups();
-  if (cluster_ != nullptr || has_account_group_) AddAccountGroup();
+  AddGroupZero(has_account_group_);
   // Adding may throw, and Join() needs every group.
   is_open_ = true;
-  if (cluster_ != nullptr) return cluster_->Start();
-  // This thread turns the loop until the loop has its own.
-  while (!store_.ServesAllShards()) loop_.RunTurn(kPatienceMs);
+  membership_->Open(loop_);
 }
 
 void ShardLoop::Start() {
-  if (cluster_ != nullptr) cluster_->control().loop().Start();
+  if (std::exchange(is_started_, true)) return;
+  membership_->StartThread();
   loop_.Start();
 }
 
@@ -115,50 +112,13 @@ void ShardLoop::Join() {
   // From here on this thread turns the loop, and no request comes any more.
   store_.BeginStop();
   loop_.RunTurn(0);
-  if (cluster_ == nullptr) FinishRequests();
+  membership_->FinishRequests(loop_);
   hosting_->BeginStop();
   // Even if a failed host has stopped at once: this turn ends the snapshot transfers, which must
   // not outlive the tables.
   loop_.RunTurn(0);
-  if (cluster_ != nullptr) StopControlLoop();
+  membership_->JoinThread(loop_);
   while (!hosting_->Stopped()) loop_.RunTurn(kPatienceMs);
-}
-
-// No other node could take over the ends that wait in the proxies. The outboxes are emptied too,
-// because a release before 0.8.0 cannot read their picks on a standalone node.
-void ShardLoop::FinishRequests() {
-  constexpr std::uint64_t kStallMs = 1000;  // The disk may be full.
-  const auto count_unfinished = [this] {
-    auto count = static_cast<std::size_t>(store_.CountUnanswered());
-    for (const ShardView& shard : view().all()) count += shard.state().outbox().items().size();
-    return count;
-  };
-  std::size_t before = 0;
-  for (std::uint64_t waited_ms = 0; waited_ms < kStallMs;) {
-    const std::size_t left = count_unfinished();
-    if (left == 0) return;
-    const std::uint64_t began_ms = loop_.now_ms();
-    if (hosting_->host() != nullptr) hosting_->host()->HastenLazy();
-    loop_.RunTurn(1);
-    waited_ms = std::exchange(before, left) != left
-                    ? 0
-                    : waited_ms + std::max<std::uint64_t>(loop_.now_ms() - began_ms, 1);
-  }
-  log::Warn(
-      "stopping with unsent wills or QoS 2 messages; this version sends them at its next start",
-      {{"unfinished", before}});
-}
-
-void ShardLoop::StopControlLoop() {
-  ControlLoop& control = cluster_->control();
-  control.loop().RequestStop();
-  control.loop().Join();
-  control.hosting().BeginStop();
-  control.loop().RunTurn(0);  // As in Join().
-  while (!control.hosting().Stopped()) {
-    control.loop().RunTurn(0);
-    loop_.RunTurn(1);
-  }
 }
 
 // ---- Turns ------------------------------------------------------------------------------------

@@ -65,7 +65,7 @@ class ShardLoop final : private net::TurnHook, private net::TimerOwner {
   // Runs `accounts` in group 0; before Open(). A standalone node opens that group only if
   // `has_group`, and can add it later with AddAccountGroup(), on the loop.
   void HostAccounts(accounts::Replica& accounts, bool has_group);
-  void AddAccountGroup();
+  void AddAccountGroup() { AddGroupZero(/*has_accounts=*/true); }
   // On the loop: wills are checked against the newest accounts from now on.
   void RefreshAccounts();
   // On the loop, after Guard().
@@ -79,6 +79,7 @@ class ShardLoop final : private net::TurnHook, private net::TimerOwner {
   // Loads the shards. A standalone node serves all of them when this returns. Throws what
   // ShardHosting::Add() throws.
   void Open();
+  // A second call does nothing.
   void Start();
   void RequestStop() { loop_.RequestStop(); }
   // Waits for the thread, and then writes a checkpoint so that the next start is quick.
@@ -86,9 +87,7 @@ class ShardLoop final : private net::TurnHook, private net::TimerOwner {
 
   [[nodiscard]] net::Loop& loop() { return loop_; }
   // The loop of group 0.
-  [[nodiscard]] net::Loop& accounts_loop() {
-    return cluster_ != nullptr ? cluster_->control().loop() : loop_;
-  }
+  [[nodiscard]] net::Loop& accounts_loop() { return membership_->GetGroupZeroLoop(loop_); }
   [[nodiscard]] RequestSink& requests() { return store_.requests(); }
   [[nodiscard]] Store& store() { return store_; }
   [[nodiscard]] const StoreView& view() const { return store_.view(); }
@@ -115,8 +114,7 @@ class ShardLoop final : private net::TurnHook, private net::TimerOwner {
   [[nodiscard]] StoreOptions MakeStoreOptions(const Environment& environment);
   void ApplyResourcePressure();
   void ReportMemoryUse();
-  void FinishRequests();
-  void StopControlLoop();
+  void AddGroupZero(bool has_accounts);
 
   net::WorkerLoop loop_;
   GroupCommit group_commit_;
@@ -134,6 +132,7 @@ class ShardLoop final : private net::TurnHook, private net::TimerOwner {
   const admission::DiskGauge* disk_ = nullptr;
   bool has_account_group_ = false;
   bool is_open_ = false;
+  bool is_started_ = false;
   routing::EpochDomain::Reader reader_;
   net::Timer timer_{*this};
 };

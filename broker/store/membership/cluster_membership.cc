@@ -166,9 +166,25 @@ void ClusterMembership::Attach(Store& store, ShardHosting& hosting) {
   control_.Attach(hosting, *transfers_);
 }
 
-void ClusterMembership::Start() {
+void ClusterMembership::AddGroupZero(const WrapMachine& wrap, bool /*has_accounts*/) {
+  control_.AddGroup(wrap(*control_.hosting().host(), control_.controller().MakeMachine()));
+}
+
+void ClusterMembership::Open(net::Loop& /*loop*/) {
   member_.TakeSeats();
   UpdatePeers();
+}
+
+void ClusterMembership::JoinThread(net::Loop& loop) {
+  control_.loop().RequestStop();
+  control_.loop().Join();
+  control_.hosting().BeginStop();
+  // At least one turn, which ends the snapshot transfers.
+  control_.loop().RunTurn(0);
+  while (!control_.hosting().Stopped()) {
+    control_.loop().RunTurn(0);
+    loop.RunTurn(1);
+  }
 }
 
 void ClusterMembership::UpdatePeers() {

@@ -83,10 +83,14 @@ class ClusterMembership final : public Membership, private life::Member::Listene
                   const std::string& part) override;
   void Flush() override;
 
-  // All groups have been added, and have had no turn.
-  void Start();
-  // For the messages to other nodes that nobody waits for; before the first turn.
-  void AddNodesTo(session::Outbox& outbox);
+  void AddNodesTo(session::Outbox& outbox) override;
+  void AddGroupZero(const WrapMachine& wrap, bool has_accounts) override;
+  [[nodiscard]] net::Loop& GetGroupZeroLoop(net::Loop& /*loop*/) override {
+    return control_.loop();
+  }
+  void Open(net::Loop& loop) override;
+  void StartThread() override { control_.loop().Start(); }
+  void JoinThread(net::Loop& loop) override;
 
   // Takes another node's list of the members. One that has joined while this node was away may lead
   // by now, and is the only one to send the log that tells of it.

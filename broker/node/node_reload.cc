@@ -1,0 +1,77 @@
+// What a running node takes over from its configuration and from the files that it names.
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/node/admission_of.h"
+#include "broker/node/node.h"
+#include "storage/base/log.h"
+
+namespace tern::node {
+
+// A file with problems changes nothing.
+void Node::ReadAdminTokens(std::vector<std::string>& problems) {
+  if (api_ == nullptr || settings_.admin.token_file.empty()) return;
+  admission::ParsedAdminTokens parsed = admission::ReadAdminTokens(settings_.admin.token_file);
+  for (const std::string& problem : parsed.problems) {
+    log::Error("failed to reload admin tokens; keeping the previous ones", {{"problem", problem}});
+    problems.push_back(problem);
+  }
+  if (!parsed.problems.empty()) return;
+  api_->UseTokens(std::make_shared<const admission::AdminTokens>(std::move(parsed.tokens)));
+}
+
+// A file with problems changes nothing; no file bans nobody.
+void Node::ReadBans(const std::string& file, std::vector<std::string>& problems) {
+  admission::ParsedBans parsed = admission::ReadBans(file);
+  for (const std::string& problem : parsed.problems) {
+    log::Error("failed to reload the ban list; keeping the previous one", {{"problem", problem}});
+    problems.push_back(problem);
+  }
+  if (!parsed.problems.empty()) return;
+  if (serving_) {  // At start-up they are among the warnings about the configuration.
+    for (const std::string& warning : parsed.warnings) log::Warn(warning);
+  }
+  if (!file.empty()) {
+    log::Info("ban list loaded", {{"clients", parsed.list.clients.size()},
+                                  {"users", parsed.list.users.size()},
+                                  {"networks", parsed.list.networks.size()}});
+  }
+  file_bans_.Set(std::move(parsed.entries));
+  entrance_.SetBanned(parsed.list.networks);
+  guard_.SetBanned(std::move(parsed.list));
+}
+
+void Node::UseLimits(const config::Settings& now) {
+  const admission::EntranceOptions entrance = EntranceOptionsOf(now.limits, 0);
+  entrance_.SetRates(entrance.node, entrance.per_address);
+  guard_.SetFlapping(FlappingRuleOf(now.limits));
+  memory_watch_->SetBudget(admission::BudgetOf(now.node.memory));
+  const session::PublishRates rates = PublishRatesOf(now.limits);
+  for (std::size_t i = 0; i < reactors_.size(); ++i) {
+    reactors_[i]->PostCall([sessions = sessions_[i].get(), rates] { sessions->UseRates(rates); });
+  }
+}
+
+void Node::Reload(const config::Settings& now, std::vector<std::string>& problems) {
+  listeners_.Reload();
+  admin_->ReloadCertificates();
+  UseLimits(now);
+  hooks_.ClearCaches();
+  ProtectStateTopics(now.bridges);
+  bridges_->Apply(now.bridges);
+  ReadBans(now.limits.ban_file, problems);
+  ReadAdminTokens(problems);
+  const std::shared_ptr<const auth::AccessSet> access =
+      authority_.Reload(settings_.listeners, problems);
+  if (access == nullptr) return;
+  for (std::size_t i = 0; i < reactors_.size(); ++i) {
+    reactors_[i]->PostCall(
+        [sessions = sessions_[i].get(), access]() { sessions->UseAccess(access); });
+  }
+  store_.UseAccess(access);
+}
+
+}  // namespace tern::node

@@ -1,0 +1,176 @@
+#include "broker/node/peers.h"
+
+#include <atomic>
+#include <chrono>
+#include <thread>
+#include <utility>
+
+#include "broker/admin/accounts/account_calls.h"
+#include "broker/admin/accounts/file_calls.h"
+#include "broker/admin/handlers/quorum_calls.h"
+#include "broker/admin/nodes/cluster_calls.h"
+#include "broker/admin/search/search_calls.h"
+#include "broker/node/admission_of.h"
+#include "broker/node/cluster_node.h"
+#include "cluster/bootstrap/membership_watch.h"
+
+namespace tern::node {
+namespace {
+
+constexpr auto kPollInterval = std::chrono::milliseconds(10);
+// A node that has not deregistered by then is declared down a lease later.
+constexpr int kLeavePollsMax = 300;
+
+ClusterNode::Options MakeClusterOptions(const config::Settings& settings, Storage& storage) {
+  ClusterNode::Options options;
+  options.body_limits.node_cache_bytes = PlanMemory(settings.node).body_cache_bytes;
+  options.keepers = static_cast<std::uint8_t>(settings.cluster.replication_factor);
+  options.placement.zone = settings.node.zone;
+  options.placement.arbiter = settings.node.role == config::NodeRole::kArbiter;
+  options.placement.replace_after_ms =
+      static_cast<std::uint64_t>(settings.cluster.replace_after.count()) * 1000;
+  options.formats = FormatsOf(settings.cluster);
+  options.placement.is_factor_exact = settings.cluster.store_leaders > 1;
+  options.question_bytes = FrameBytes(settings) - 64;  // leaves room for the envelope
+  options.io = &storage.io();
+  options.keep_left = [&storage] { storage.KeepLeft(); };
+  return options;
+}
+
+class ClusterPeers final : public Peers {
+ public:
+  ClusterPeers(const config::Settings& settings, Storage& storage, const journal::Boot& boot)
+      : cluster_(
+            [&](life::FrontDesk& desk) {
+              return OpenClusterPort(settings, *storage.membership(), boot, desk);
+            },
+            MakeClusterOptions(settings, storage), *storage.membership(), boot),
+        membership_(MakeBootstrapOptions(settings), *storage.membership(),
+                    peer::Boot{boot.number, boot.nonce}) {}
+
+  [[nodiscard]] const replica::ClusterEnvironment* environment() const override {
+    return &cluster_.environment();
+  }
+  [[nodiscard]] const net::Licence* lease() const override { return &cluster_.licence(); }
+  [[nodiscard]] const admin::QuorumWatch* quorum() const override { return quorum_.get(); }
+  [[nodiscard]] bool is_arbiter() const override { return cluster_.is_arbiter(); }
+  [[nodiscard]] bool is_drained() const override { return cluster_.draining(); }
+
+  [[nodiscard]] std::string ExplainNotServing() const override {
+    if (!cluster_.licence().Good())
+      return "this node has no serving lease: " + quorum_->ExplainMissingLease();
+    // Balancers look for the word "drained": deploy/proxy/haproxy.cfg.
+    return is_drained() ? "this node is drained: clients must use other nodes" : "";
+  }
+
+  [[nodiscard]] std::optional<replica::GroupPeers> GetGroupPeers(
+      group::Transport* transport) const override {
+    return replica::GroupPeers{*transport, cluster_.environment().record, cluster_.id()};
+  }
+
+  void Attach(replica::ShardLoop& store) override {
+    store_ = &store;
+    quorum_ = std::make_unique<admin::QuorumWatch>(cluster_.environment(), store);
+  }
+
+  // The reactors of all nodes share one range of numbers. Each node keeps one for the admin API.
+  [[nodiscard]] ReactorNumbers GetReactorNumbers() const override {
+    return {replica::FirstReactorOf(replica::NumberOf(cluster_.id())),
+            replica::kReactorsPerNode - 1};
+  }
+
+  [[nodiscard]] std::unique_ptr<replica::RouteLink> LinkRoutes(
+      session::Sessions::Environment& environment) override {
+    replica::ClusterMembership& membership = *store_->cluster();
+    auto link =
+        std::make_unique<replica::RouteLink>(environment.reactor, store_->loop(), membership);
+    environment.routes = link.get();
+    environment.cluster_format = &membership.member().gauges().formats;
+    return link;
+  }
+
+  void AddReactor(session::Sessions& sessions) override {
+    cluster_.AddReactor(sessions.reactor(), sessions);
+  }
+
+  [[nodiscard]] bool Join(AdminPort& admin, const std::function<bool()>& is_stopped) override {
+    store_->Start();
+    cluster_.Start();
+    admin.WaitForQuorum(*quorum_);
+    while (!cluster_.licence().Good()) {
+      if (is_stopped()) return false;
+      Poll();
+      std::this_thread::sleep_for(kPollInterval);
+    }
+    Poll();
+    return true;
+  }
+
+  [[nodiscard]] std::unique_ptr<admin::Nodes> AddUserCalls(const CallSources& sources,
+                                                           admin::CallTable& calls) override {
+    auto nodes = std::make_unique<admin::Nodes>(
+        sources.node, admin::WithScanCall(sources.node, calls), cluster_.questions());
+    nodes_ = nodes.get();
+    sources.overview.AddPublicCalls(nodes_, calls);
+    admin::AddClusterWideCalls(*nodes_, calls);
+    admin::AddClusterWideAccountCalls(sources.accounts, *nodes_, calls);
+    admin::AddClusterWideFileCalls(*nodes_, calls);
+    admin::AddSearchCalls(sources.node, nodes_, calls);
+    admin::AddUserDeletion(calls);
+    admin::ReportQuorumInCalls(*quorum_, calls);
+    return nodes;
+  }
+
+  void SetAnswering(bool is_answering) override {
+    if (nodes_ == nullptr) return;  // The node stops before it has joined.
+    if (is_answering) return nodes_->BeginAnswering();
+    nodes_->EndAnswering();
+  }
+
+  void Poll() override {
+    const bool has_lease = cluster_.licence().Good();
+    quorum_->Poll(has_lease ? std::string() : membership_.rejection());
+    // Two old members have a quorum of their own after a recovery, so a lease proves nothing.
+    if (quorum_->TakeForeignRejection()) membership_.RequireNotFenced(quorum_->GetPeerAddresses());
+    if (has_lease) return membership_.CloseIdleConnections();
+    for (const life::Record& record : membership_.Poll()) {
+      store_->loop().PostCall([this, record] { store_->cluster()->HearOf(record); });
+    }
+  }
+
+  void Leave() override {
+    // Shared, because the last question may be answered after this has returned.
+    const auto is_gone = std::make_shared<std::atomic<bool>>(false);
+    store_->loop().PostCall([this] { store_->cluster()->Leave(); });
+    for (int i = 0; i < kLeavePollsMax && !*is_gone; ++i) {
+      std::this_thread::sleep_for(kPollInterval);
+      store_->loop().PostCall([this, is_gone] { *is_gone = store_->cluster()->Gone(); });
+    }
+  }
+
+  void Stop() override { cluster_.Stop(); }
+
+ private:
+  ClusterNode cluster_;
+  bootstrap::MembershipWatch membership_;
+  replica::ShardLoop* store_ = nullptr;
+  std::unique_ptr<admin::QuorumWatch> quorum_;
+  admin::Nodes* nodes_ = nullptr;
+};
+
+}  // namespace
+
+std::unique_ptr<admin::Nodes> Peers::AddUserCalls(const CallSources& sources,
+                                                  admin::CallTable& calls) {
+  sources.overview.AddPublicCalls(nullptr, calls);
+  admin::AddSearchCalls(sources.node, nullptr, calls);
+  admin::AddUserDeletion(calls);
+  return nullptr;
+}
+
+std::unique_ptr<Peers> MakePeers(const config::Settings& settings, Storage& storage) {
+  if (!storage.membership()) return std::make_unique<Peers>();
+  return std::make_unique<ClusterPeers>(settings, storage, storage.data().journal().boot());
+}
+
+}  // namespace tern::node
