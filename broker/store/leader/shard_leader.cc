@@ -162,7 +162,9 @@ void ShardLeader::BeginUpgrade() {
 
 void ShardLeader::MaybeFinishUpgrade() {
   if (!upgrade_ || !upgrade_->awaited().empty()) return;
-  for (const PickEntry& entry : upgrade_->ListMissingPicks(context_.state->outbox())) {
+  const ShardOutbox& outbox = context_.state->outbox();
+  if (!outbox.items().empty() && !context_.conditions.knows_routes) return;
+  for (const PickEntry& entry : upgrade_->ListMissingPicks(outbox, context_.node.index)) {
     proposals_.Add(entry, OtherProposal{});
   }
   upgrade_.reset();
@@ -211,6 +213,7 @@ void ShardLeader::Flush() {
     gate_.Flush();
     retained_reader_.Flush();
     retained_writer_.Flush();
+    MaybeFinishUpgrade();
     if (!outbox_.is_idle()) outbox_.Flush();
     if (context_.node.compares_replicas) MaybeCompareReplicas();
     body_scheduler_.ProposeChunks();

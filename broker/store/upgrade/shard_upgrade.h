@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/routing/index.h"
 #include "broker/store/state/entry.h"
 #include "broker/store/state/shard.h"
 
@@ -41,10 +42,13 @@ class ShardUpgrade {
   [[nodiscard]] const std::set<std::uint32_t>& awaited() const { return awaited_; }
   void TakeResponse(std::uint32_t shard, std::span<const TakenPick> picks);
 
-  // The picks that the outbox lacks, once all have responded. They refer to this object's strings.
-  [[nodiscard]] std::vector<PickEntry> ListMissingPicks(const ShardOutbox& outbox) const;
+  // The picks that the outbox lacks, once all have responded. They refer to strings of this object
+  // and of the outbox. `routes` must have the routes of all shards, if the outbox has picks.
+  [[nodiscard]] std::vector<PickEntry> ListMissingPicks(const ShardOutbox& outbox,
+                                                        const routing::Index& routes) const;
 
  private:
+  const std::uint32_t self_;
   std::set<std::uint32_t> awaited_;
   std::map<std::pair<std::uint64_t, std::string>, std::uint32_t> takers_;  // by item and group
 };

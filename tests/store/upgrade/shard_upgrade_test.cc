@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/session/store.h"
+
 namespace tern::replica {
 namespace {
 
@@ -37,7 +39,7 @@ class ShardUpgradeTest : public testing::Test {
   // As "item group shard".
   std::vector<std::string> LogMissingPicks(const ShardUpgrade& upgrade) {
     std::vector<std::string> lines;
-    for (const PickEntry& entry : upgrade.ListMissingPicks(shard_.outbox())) {
+    for (const PickEntry& entry : upgrade.ListMissingPicks(shard_.outbox(), routes_)) {
       for (const PickEntry::Item& pick : entry.items) {
         lines.push_back(std::to_string(entry.number) + " " + std::string(pick.group) + " " +
                         std::to_string(pick.section));
@@ -47,6 +49,13 @@ class ShardUpgradeTest : public testing::Test {
     return lines;
   }
 
+  void AddMember(std::string_view share, std::uint32_t shard) {
+    routes_.Apply(routing::Change::Shared(
+        share, "t", session::DestinationOf(shard, session::SectionName::kElsewhere), 1, 1));
+  }
+
+  routing::EpochDomain epochs_;
+  routing::Index routes_{epochs_};
   Shard shard_{ShardLimits()};
   SessionId session_;
 };
@@ -79,6 +88,20 @@ TEST_F(ShardUpgradeTest, APickThatNamesSeveralShardsIsSuperseded_G2) {
   EXPECT_TRUE(IsSuperseded(picks[0], picks));
   EXPECT_FALSE(IsSuperseded(picks[1], picks));
   EXPECT_FALSE(IsSuperseded(picks[2], picks));
+}
+
+TEST_F(ShardUpgradeTest, APickThatNoShardHasTakenMovesToAShardWithAMember_G4) {
+  AddOutboxItems(2);
+  Apply(PickEntry{1, {{"g/t", 0}, {"h/t", 0}, {"empty/t", 0}}});
+  Apply(PickEntry{2, {{"g/t", 0}}});
+  AddMember("g", 2);
+  AddMember("h", 0);
+  AddMember("h", 2);
+  ShardUpgrade upgrade(shard_, 1, 3);
+  upgrade.TakeResponse(0, std::vector<TakenPick>{{2, "g/t"}});
+  upgrade.TakeResponse(2, {});
+  EXPECT_THAT(LogMissingPicks(upgrade), ElementsAre("1 g/t 2"));
+  EXPECT_THAT(LogMissingPicks(upgrade), IsEmpty());
 }
 
 }  // namespace
