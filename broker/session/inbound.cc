@@ -241,7 +241,6 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
 }
 
 bool Inbound::BeginAwaitingVersion() {
-  if (!sessions_.store().OrdersRetained()) return false;
   if (kept().overdue_versions != 0) {
     sessions_.counters().CountUnordered(UnorderedCause::kWrite);
     return false;

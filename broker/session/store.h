@@ -230,10 +230,8 @@ class Store {
                             std::string_view filter, std::string_view cursor,
                             std::uint32_t count) = 0;
 
-  // Whether retained writes have versions. Any thread; never goes back to false.
-  [[nodiscard]] virtual bool OrdersRetained() const { return false; }
   // False if no write with a version has been requested, so every floor is empty. Any thread.
-  [[nodiscard]] virtual bool NeedsRetainedFloor() const { return OrdersRetained(); }
+  [[nodiscard]] virtual bool NeedsRetainedFloor() const { return false; }
   // Tells NeedsRetainedFloor() of a write that is still on its way to the store. Any thread.
   virtual void AnnounceRetainedWrite() {}
   // Answered with a floor that covers every write which these filters match (none: any write) and

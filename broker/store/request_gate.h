@@ -31,7 +31,6 @@ class RequestGate final : public RequestSink {
       : store_(store), index_(index), routes_(routes), counters_(counters) {}
 
   void Submit(Request&& request) override;
-  [[nodiscard]] bool OrdersRetained() const override { return true; }
   [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
   void AnnounceRetainedWrite() override { store_.AnnounceRetainedWrite(); }
 

@@ -227,13 +227,11 @@ bool StoreClient::Publish(session::MessageRef message, std::function<void(Publis
   request->message = std::move(message);
   const mqtt::MessageView& view = request->message->view();
   if (tracer_.on()) tracer_.Tell(session::TraceStep::kReceived, {}, view, {});
-  if (view.retain && (view.qos != mqtt::QoS::k0 || store_.OrdersRetained())) {
+  if (view.retain) {
     // Matched when the value is stored: a subscriber that comes now finds one or the other (G7).
     store_.SetRetained(view, request->message->shared_payload(), ticket);
     return true;
   }
-  if (view.retain)
-    store_.SetRetained(view, request->message->shared_payload(), {ticket.connection, 0});
   Match(ticket.connection, *request);
   return true;
 }

@@ -36,7 +36,6 @@ class StoreLink : public RequestSink, private net::TurnHook {
   void Submit(Request&& request) override;
   void FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
                          std::uint32_t slack) override;
-  [[nodiscard]] bool OrdersRetained() const override { return store_.OrdersRetained(); }
   [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
 
  private:

@@ -52,12 +52,11 @@ class HastyStoreLink final : public replica::StoreLink {
   session::Sessions* sessions_ = nullptr;
 };
 
-// Fault::kRetainedUnordered: publishes wait for no version, and subscriptions for no floor.
+// Fault::kRetainedUnordered: subscriptions wait for no floor.
 class UnorderedStoreLink final : public replica::StoreLink {
  public:
   using StoreLink::StoreLink;
 
-  [[nodiscard]] bool OrdersRetained() const override { return false; }
   [[nodiscard]] bool NeedsRetainedFloor() const override { return false; }
 };
 
@@ -81,7 +80,7 @@ class CarelessGroups final : public replica::ShardGroups {
   const Fault fault_;
 };
 
-// Fault::kOldRoutesIgnored: removes a shard set's routes unless they are its newest leader's.
+// Fault::kOldRoutesIgnored: removes a shard's routes unless they are its newest leader's.
 class OldRouteFilter {
  public:
   void Apply(const std::string& sender, peer::Frame& frame);
@@ -92,7 +91,7 @@ class OldRouteFilter {
     std::uint64_t term = 0;
   };
 
-  std::map<std::uint32_t, Leadership> newest_;  // by shard set
+  std::map<std::uint32_t, Leadership> newest_;  // by shard
 };
 
 // The only filter that Fault::kScanNotRepeated affects.
