@@ -30,7 +30,7 @@ using RefusalCounts = std::array<std::uint64_t, kRefusalReasons + 1>;  // by Ref
 inline constexpr std::string_view kOlderReleaseAdvice =
     "it runs a release before 0.8.0. Those can share a cluster with this node only at cluster "
     "format 11. Either start all nodes with this release, or first upgrade them one by one to "
-    "0.7.7 (operations.md in the manual)";
+    "0.7.7, without cluster.formats (operations.md in the manual)";
 
 struct Refusal {
   RefusalReason reason = RefusalReason::kMalformed;
