@@ -16,7 +16,7 @@
 namespace tern::config {
 namespace {
 
-// Reactors of a node of several; their numbers share a row (replica/leader/node_lives.h).
+// Reactors of a node of several; their numbers share a row (store/protocol/live_nodes.h).
 constexpr std::uint32_t kClusterThreadsMax = 32;
 
 std::string ListenerKeyOf(std::size_t index, std::string_view key) {

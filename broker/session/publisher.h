@@ -154,7 +154,7 @@ class Publisher {
   std::vector<routing::SharedDestination> members_;
   std::vector<Target> targets_;  // the first `used_` are of the current message
   std::size_t used_ = 0;
-  std::vector<std::size_t> set_positions_;  // in targets_, by shard set
+  std::vector<std::size_t> set_positions_;  // in targets_, by shard
 };
 
 }  // namespace tern::session

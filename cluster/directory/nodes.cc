@@ -224,10 +224,6 @@ bool Nodes::IsAlive(NodeId id, Incarnation incarnation) const {
   return node != nullptr && node->incarnation == incarnation && node->Alive();
 }
 
-bool Nodes::IsUp(NodeId id, Incarnation incarnation) const {
-  return IsAlive(id, incarnation) && Find(id)->life == Node::Life::kUp;
-}
-
 std::vector<NodeId> Nodes::Up() const {
   std::vector<NodeId> up;
   for (const auto& [id, node] : nodes_) {

@@ -122,7 +122,6 @@ class Nodes {
   [[nodiscard]] const Node* FindName(std::string_view name) const;  // that is not gone
   [[nodiscard]] const Node* FindDisk(const DiskId& disk) const;
   [[nodiscard]] bool IsAlive(NodeId node, Incarnation incarnation) const;
-  [[nodiscard]] bool IsUp(NodeId node, Incarnation incarnation) const;
   [[nodiscard]] std::vector<NodeId> Up() const;  // by id
   // The newest version that all nodes understand which are not gone and have told it.
   [[nodiscard]] FormatVersion CommonVersion() const;

@@ -31,7 +31,7 @@ if(TARGET ternmq)
     set_tests_properties(conformance.${file} PROPERTIES LABELS conformance TIMEOUT 120
       ENVIRONMENT TERNMQ=$<TARGET_FILE:ternmq>)
   endforeach()
-  # What crosses shard sets when a single node has several.
+  # What crosses store workers when a single node has several.
   foreach(file order_test retained_test shared_test will_test)
     add_test(NAME conformance.workers.${file} COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}.py)
     set_tests_properties(conformance.workers.${file} PROPERTIES LABELS conformance TIMEOUT 120

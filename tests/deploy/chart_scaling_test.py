@@ -22,7 +22,7 @@ PODS = [f"{NAME}-{ordinal}" for ordinal in range(6)]
 VALUES = {
     "replicaCount": len(PODS), "auth": {"allowAnonymous": True},
     "admin": {"tokenSecret": {"name": "admin", "key": "tokens"}, "tls": {"secretName": "admin-tls"}},
-    # Several shard sets put replicas on the nodes that are removed.
+    # Several shards put replicas on the nodes that are removed.
     "config": {"node": {"threads": 1}, "cluster": {"shards": 4, "store_leaders": 2}}}
 TOKEN = "write-write-write"
 TOKENS = f"# token role name\nread-read-read-read read grafana\n{TOKEN} write ops"

@@ -186,7 +186,7 @@ class LostQuorum(OwnBrokerTest):
             meters = [Meter(nodes[0]) for _ in range(4)]
             for meter in meters:
                 meter.publish(nodes[0], 3)
-            topics = [f"kept/{number}" for number in range(10, 30)]  # in both shard sets
+            topics = [f"kept/{number}" for number in range(10, 30)]  # in several shards
             with RawClient(nodes[0].port) as client:
                 for topic in topics:
                     client.publish_acked(topic, b"value", retain=True)

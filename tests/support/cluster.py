@@ -74,7 +74,7 @@ class Cluster:
 
 
 def are_leaders_spread(nodes, count=16):
-    """Whether `count` shards or shard sets have a leader, and no node leads much more than another."""
+    """Whether `count` shards have a leader, and no node leads much more than another."""
     led = [node.metric("ternmq_store_leader") or 0 for node in nodes]
     return sum(led) == count and max(led) - min(led) <= (2 if count > len(led) else 1)
 

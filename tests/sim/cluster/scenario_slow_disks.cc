@@ -132,7 +132,7 @@ void PlayAllDisksSlow(Scene& s) {
 
 void PlaySlowPreferredLeader(Scene& s) {
   const auto all_lead = [&] { return s.Leads(0) && s.Leads(1) && s.Leads(2); };
-  s.Until("each node leads a shard set", all_lead);
+  s.Until("each node leads a shard", all_lead);
   DurableLoad load(s, 2, 6);
   // The first node also leads the directory.
   s.SetSyncTime(0, kSecond);
@@ -177,7 +177,7 @@ std::vector<Scenario> SlowDiskScenarios() {
        PlayAllDisksSlow,
        UseLongerSteps},
       {"slow-preferred-leader-disk",
-       "it gets its shard set back only after its disk has recovered",
+       "it gets its shard back only after its disk has recovered",
        3,
        {{Fault::kPeerDisksLookSlow, "the slow node leads nothing"}},
        PlaySlowPreferredLeader,

@@ -36,7 +36,7 @@ void ReplaceDiskLatency(std::uint32_t latency_ms, peer::Frame& frame) {
   frame.bytes = life::EncodeWord(*report);
 }
 
-// Whether the routes of a shard set are removed from a record. `term` is that of the leadership
+// Whether the routes of a shard are removed from a record. `term` is that of the leadership
 // that the record has announced for the set, or 0.
 using RouteChooser = std::function<bool(std::uint32_t set, std::uint64_t term)>;
 

@@ -10,7 +10,7 @@ namespace tern::sim::cluster {
 
 inline constexpr std::uint16_t kShardSetsMax = 8;  // at bootstrap
 
-// 3 to 9 nodes, 3 or 5 replicas, 2 to 16 shards, and mostly as many shard sets as possible.
+// 3 to 9 nodes, 3 or 5 replicas, and 2 to 16 shards.
 [[nodiscard]] Plan Widen(Plan plan);
 
 }  // namespace tern::sim::cluster

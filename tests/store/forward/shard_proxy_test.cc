@@ -97,9 +97,9 @@ class Leader final : public ShardProxy::Transport {
   std::vector<std::uint8_t> bytes;
 };
 
-class StoreProxyTest : public testing::Test {
+class ShardProxyTest : public testing::Test {
  protected:
-  StoreProxyTest() { proxy_.SetLeader(&leader_); }
+  ShardProxyTest() { proxy_.SetLeader(&leader_); }
   void Accept(Event&& event) {
     if (proxy_.Accept(event)) client_events_.push_back(std::move(event));
   }
@@ -148,11 +148,11 @@ class StoreProxyTest : public testing::Test {
   Leader leader_;
   std::vector<Event> client_events_;
   ShardProxy proxy_{NodeNumber(0), client_events_, counters_};
-  EventHandler<StoreProxyTest, &StoreProxyTest::Accept> responses_{*this};
+  EventHandler<ShardProxyTest, &ShardProxyTest::Accept> responses_{*this};
 };
 
 // The repeat would overwrite a later write of the same client, which the log knows as taken.
-TEST_F(StoreProxyTest, RetainedQos0IsAnsweredAndNotRepeatedWhenTheLeaderChanges_G7) {
+TEST_F(ShardProxyTest, RetainedQos0IsAnsweredAndNotRepeatedWhenTheLeaderChanges_G7) {
   Claim();
   mqtt::MessageView message;
   message.topic = "unlogged";
@@ -180,7 +180,7 @@ TEST_F(StoreProxyTest, RetainedQos0IsAnsweredAndNotRepeatedWhenTheLeaderChanges_
   EXPECT_EQ(proxy_.unanswered().Value(), 0);
 }
 
-TEST_F(StoreProxyTest, ReasonsAreSentOnlyWithPresence) {
+TEST_F(ShardProxyTest, ReasonsAreSentOnlyWithPresence) {
   const auto connect_and_end = [this](bool with_presence) {
     session::ClaimRequest claim;
     claim.connection = kClient;
@@ -204,7 +204,7 @@ TEST_F(StoreProxyTest, ReasonsAreSentOnlyWithPresence) {
 }
 
 // Resumed, it would take the session from the node that runs the bridge.
-TEST_F(StoreProxyTest, ARefusedBridgeIsNotResumedAtTheNextLeader_G5) {
+TEST_F(ShardProxyTest, ARefusedBridgeIsNotResumedAtTheNextLeader_G5) {
   Leader first;
   proxy_.SetLeader(&first);
   session::ClaimRequest claim;
@@ -219,7 +219,7 @@ TEST_F(StoreProxyTest, ARefusedBridgeIsNotResumedAtTheNextLeader_G5) {
 }
 
 // The node was declared down: its clients are dropped, and their ends come after that.
-TEST_F(StoreProxyTest, AnswersForForgottenConnectionsAreTaken_G5) {
+TEST_F(ShardProxyTest, AnswersForForgottenConnectionsAreTaken_G5) {
   Claim();
   proxy_.Clear();
   responses_.OnClaimed(kClient, {});
@@ -230,7 +230,7 @@ TEST_F(StoreProxyTest, AnswersForForgottenConnectionsAreTaken_G5) {
   EXPECT_EQ(proxy_.unanswered().Value(), 0);
 }
 
-TEST_F(StoreProxyTest, EndsBeyondTheWindowWaitAndNothingOvertakesThem_G4_G9) {
+TEST_F(ShardProxyTest, EndsBeyondTheWindowWaitAndNothingOvertakesThem_G4_G9) {
   constexpr std::uint32_t kWindow = kSliceItems / 2;
   const auto end = [this](std::uint32_t slot) {
     proxy_.Submit(request::End{{{0, slot, 1}, false, {}, 0}});
@@ -257,7 +257,7 @@ TEST_F(StoreProxyTest, EndsBeyondTheWindowWaitAndNothingOvertakesThem_G4_G9) {
 }
 
 // The admin API does.
-TEST_F(StoreProxyTest, WhoHasClaimedNothingMayAsk) {
+TEST_F(ShardProxyTest, WhoHasClaimedNothingMayAsk) {
   proxy_.Submit(request::ScanRetained{kClient, 0, 10, "#", {}});
   EXPECT_EQ(proxy_.unanswered().Value(), 1);
   responses_.OnRetainedPage(kClient, 0, {}, {});
@@ -266,7 +266,7 @@ TEST_F(StoreProxyTest, WhoHasClaimedNothingMayAsk) {
   EXPECT_EQ(proxy_.unanswered().Value(), 0);
 }
 
-TEST_F(StoreProxyTest, TheNextLeaderIsAskedWhatTheLastOneOwed_G1) {
+TEST_F(ShardProxyTest, TheNextLeaderIsAskedWhatTheLastOneOwed_G1) {
   Claim();
   mqtt::MessageView message;
   message.topic = "t";
@@ -280,7 +280,7 @@ TEST_F(StoreProxyTest, TheNextLeaderIsAskedWhatTheLastOneOwed_G1) {
   EXPECT_THAT(DeliverEvents(), ElementsAre("claimed", "retained"));
 }
 
-TEST_F(StoreProxyTest, TheNextLeaderIsNotAskedForMessagesOfAnEndThatTheLastOneWasTold_G4) {
+TEST_F(ShardProxyTest, TheNextLeaderIsNotAskedForMessagesOfAnEndThatTheLastOneWasTold_G4) {
   Claim();
   Publish(mqtt::QoS::k1, 1);
   proxy_.Submit(request::SetRetained{session::MessageRef(mqtt::MessageView()), {kClient, 2}});
@@ -293,7 +293,7 @@ TEST_F(StoreProxyTest, TheNextLeaderIsNotAskedForMessagesOfAnEndThatTheLastOneWa
   EXPECT_THAT(DeliverEvents(), ElementsAre("claimed", "ended"));
 }
 
-TEST_F(StoreProxyTest, MessagesOfAnEndThatNobodyWasToldAreKept) {
+TEST_F(ShardProxyTest, MessagesOfAnEndThatNobodyWasToldAreKept) {
   Claim();
   Publish(mqtt::QoS::k1, 1);
   proxy_.SetLeader(nullptr);
@@ -304,7 +304,7 @@ TEST_F(StoreProxyTest, MessagesOfAnEndThatNobodyWasToldAreKept) {
   EXPECT_THAT(DeliverEvents(), ElementsAre("claimed", "published"));
 }
 
-TEST_F(StoreProxyTest, OnlyQos0IsDroppedForALeaderThatIsBehind_G9) {
+TEST_F(ShardProxyTest, OnlyQos0IsDroppedForALeaderThatIsBehind_G9) {
   EXPECT_EQ(Flood(), kBacklogMax >> 20U);
   const std::size_t before = leader_.bytes.size();
   Publish(mqtt::QoS::k1, 1);
@@ -314,7 +314,7 @@ TEST_F(StoreProxyTest, OnlyQos0IsDroppedForALeaderThatIsBehind_G9) {
   EXPECT_EQ(Dropped(), 1U);
 }
 
-TEST_F(StoreProxyTest, WhatWaitsBehindEndsIsBoundedLikewise_G9) {
+TEST_F(ShardProxyTest, WhatWaitsBehindEndsIsBoundedLikewise_G9) {
   for (std::uint32_t slot = 0; slot <= kSliceItems / 2; ++slot) {
     proxy_.Submit(request::End{{{1, slot, 1}, false, {}, 0}});
   }
