@@ -43,7 +43,8 @@ struct LeaderContext {
   const std::uint32_t shard;
   const Shard* state = nullptr;
   LeaderConditions conditions;
-  std::int64_t now_ms = 0;  // of the loop
+  std::int64_t now_ms = 0;       // of the loop
+  std::uint64_t message_ms = 0;  // see MessageClock; advances only while it leads
   bool leads = false;
   bool is_upgrading = false;  // see ShardUpgrade
 

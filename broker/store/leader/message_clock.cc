@@ -29,44 +29,41 @@ std::int64_t GetWallLeadMs(const LoggedClock& clock, std::uint64_t shard_ms,
 
 }  // namespace
 
-void MessageClock::SetShard(const Shard& shard) {
-  shard_ = &shard;
-  ObserveLog();
-}
-
 void MessageClock::ObserveLog() {
   // Shards are loaded before the loop has a time.
-  if (!shard_->clock() || context_.now_ms == 0) return;
-  const std::int64_t offset_ms = static_cast<std::int64_t>(shard_->message_ms()) - context_.now_ms;
-  if (observed_offset_ms_ >= offset_ms && observed_ == *shard_->clock()) return;
-  observed_ = *shard_->clock();
+  if (!context_.state->clock() || context_.now_ms == 0) return;
+  const std::int64_t offset_ms =
+      static_cast<std::int64_t>(context_.state->message_ms()) - context_.now_ms;
+  if (observed_offset_ms_ >= offset_ms && observed_ == *context_.state->clock()) return;
+  observed_ = *context_.state->clock();
   observed_offset_ms_ = offset_ms;
 }
 
 void MessageClock::ExpectClockEntry() {
-  if (before_leader_ || shard_ == nullptr) return;
-  before_leader_ = shard_->clock().value_or(LoggedClock());
+  if (before_leader_ || context_.state == nullptr) return;
+  before_leader_ = context_.state->clock().value_or(LoggedClock());
 }
 
 void MessageClock::CountDowntime() {
-  proposed_ = shard_->clock().value_or(LoggedClock());
+  proposed_ = context_.state->clock().value_or(LoggedClock());
   has_proposed_ = false;
   RequestEntry();
   ExpectClockEntry();
   const std::uint64_t wall_ms = ReadWallClock();
-  const std::int64_t by_wall_ms = GetWallLeadMs(proposed_, shard_->now_ms(), wall_ms);
+  const std::int64_t by_wall_ms = GetWallLeadMs(proposed_, context_.state->now_ms(), wall_ms);
   // A replica that saw the shard being led has measured the gap itself. Both clocks must agree on
   // it, so a failover to a node with a wrong clock expires nothing early.
   const bool has_measured = observed_offset_ms_ && *before_leader_ != proposed_;
-  const std::int64_t measured_ms =
-      has_measured
-          ? context_.now_ms + *observed_offset_ms_ - static_cast<std::int64_t>(shard_->message_ms())
-          : by_wall_ms;
+  const std::int64_t measured_ms = has_measured
+                                       ? context_.now_ms + *observed_offset_ms_ -
+                                             static_cast<std::int64_t>(context_.state->message_ms())
+                                       : by_wall_ms;
   const auto gap_ms =
       static_cast<std::uint64_t>(std::max<std::int64_t>(std::min(by_wall_ms, measured_ms), 0));
   proposed_.downtime_ms = std::min(proposed_.downtime_ms + gap_ms, kDowntimeMsMax);
 
-  if (!shard_->clock() || context_.node.options.wall_offset_ms == nullptr || !HasExpiringMessages())
+  if (!context_.state->clock() || context_.node.options.wall_offset_ms == nullptr ||
+      !HasExpiringMessages())
     return;
   if (wall_ms == 0 || proposed_.wall_ms == 0) {
     log::Warn(
@@ -87,7 +84,7 @@ void MessageClock::CountDowntime() {
 
 void MessageClock::Update(std::uint64_t shard_ms) {
   if (!IsEnabled()) return;
-  const bool is_first = !has_proposed_ && !shard_->clock();
+  const bool is_first = !has_proposed_ && !context_.state->clock();
   if (!is_first && !is_entry_due_ && context_.now_ms < next_check_ms_) return;
   next_check_ms_ = context_.now_ms + kClockCheckMs;
   const std::uint64_t wall_ms = ReadWallClock();
@@ -96,7 +93,7 @@ void MessageClock::Update(std::uint64_t shard_ms) {
       std::abs(jump_ms) >= kClockDriftMs || (wall_ms == 0) != (proposed_.wall_ms == 0);
   const bool is_idle =
       wall_ms != 0 && !context_.node.nodes.is_standalone() && HasExpiringMessages() &&
-      shard_ms >= std::max(shard_->now_ms(), proposed_.shard_ms) + kIdleClockEntryMs;
+      shard_ms >= std::max(context_.state->now_ms(), proposed_.shard_ms) + kIdleClockEntryMs;
   if (!is_first && !is_entry_due_ && !has_jumped && !is_idle) return;
   if (has_proposed_ && std::abs(jump_ms) >= kClockErrorMs && HasExpiringMessages()) {
     log::Warn("the wall clock has jumped; message expiry ignores the jump",
@@ -126,11 +123,12 @@ std::uint64_t MessageClock::ReadWallClock() const {
 
 bool MessageClock::IsEnabled() const {
   // An earlier ClockEntry proves support, even if this node's directory has not caught up yet.
-  return context_.node.format >= life::kLogsClock || shard_->clock().has_value();
+  return context_.node.format >= life::kLogsClock || context_.state->clock().has_value();
 }
 
 bool MessageClock::HasExpiringMessages() const {
-  return shard_->totals().expiring != 0 || shard_->retained().NextDeadlineMs() != kNeverMs;
+  return context_.state->totals().expiring != 0 ||
+         context_.state->retained().NextDeadlineMs() != kNeverMs;
 }
 
 }  // namespace tern::replica

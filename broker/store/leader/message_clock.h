@@ -11,7 +11,6 @@
 
 #include "broker/store/leader/leader_context.h"
 #include "broker/store/leader/proposals.h"
-#include "broker/store/state/shard.h"
 
 namespace tern::replica {
 
@@ -20,8 +19,7 @@ class MessageClock {
   MessageClock(LeaderContext& context, Proposals& proposals)
       : context_(context), proposals_(proposals) {}
 
-  void SetShard(const Shard& shard);
-  // After each applied entry, on every replica.
+  // After each applied entry, and when the state is replaced, on every replica.
   void ObserveLog();
   // The shard has a leader now, and that leader will log its clock.
   void ExpectClockEntry();
@@ -46,7 +44,6 @@ class MessageClock {
 
   LeaderContext& context_;
   Proposals& proposals_;
-  const Shard* shard_ = nullptr;
 
   // Of the leader.
   LoggedClock proposed_;

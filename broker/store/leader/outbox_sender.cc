@@ -52,18 +52,18 @@ OutboxSender::Sending* OutboxSender::Find(std::uint64_t number) {
 
 Source OutboxSender::SourceOf(std::uint64_t number) const {
   // What is trimmed is so on the next leader, too.
-  const auto& items = shard_->outbox().items();
+  const auto& items = context_.state->outbox().items();
   return {id_, number, items.front().number};
 }
 
 const ShardOutbox::Item& OutboxSender::ItemOf(std::uint64_t number) const {
-  const auto& items = shard_->outbox().items();
+  const auto& items = context_.state->outbox().items();
   TERN_CHECK(!items.empty() && number >= items.front().number, "what is sent is not trimmed");
   return items[number - items.front().number];
 }
 
 void OutboxSender::Restore() {
-  last_number_ = shard_->outbox().trimmed_up_to();
+  last_number_ = context_.state->outbox().trimmed_up_to();
   trimmed_up_to_ = last_number_;
 }
 
@@ -75,7 +75,7 @@ void OutboxSender::Abandon() {
 }
 
 void OutboxSender::Flush() {
-  for (; last_number_ < shard_->outbox().last_number(); ++last_number_) {
+  for (; last_number_ < context_.state->outbox().last_number(); ++last_number_) {
     sending_.push_back({last_number_ + 1});
   }
   while (next_ < sending_.size() && Advance(sending_[next_])) ++next_;
@@ -83,7 +83,8 @@ void OutboxSender::Flush() {
 }
 
 void OutboxSender::Trim() {
-  while (!trimming_.empty() && trimming_.front().number <= shard_->outbox().trimmed_up_to()) {
+  while (!trimming_.empty() &&
+         trimming_.front().number <= context_.state->outbox().trimmed_up_to()) {
     const session::Ticket ticket = trimming_.front().ticket;
     trimming_.pop_front();
     if (ticket.number != 0) context_.events.OnPublished(ticket, true);
@@ -129,7 +130,7 @@ bool OutboxSender::Advance(Sending& sending) {
 
 void OutboxSender::Fetch(std::uint64_t number) {
   if (fetching_ != SessionId()) return;
-  const PageWanted wanted = *shard_->OutboxNeedsPage(number);
+  const PageWanted wanted = *context_.state->OutboxNeedsPage(number);
   fetching_ = wanted.session;
   pager_.Fetch(wanted);
 }
@@ -144,7 +145,7 @@ session::MessageRef OutboxSender::GetMessage(const Sending& sending,
 }
 
 void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
-  if (item.expires_at_ms <= message_ms_) {
+  if (item.expires_at_ms <= context_.message_ms) {
     context_.counters.Drop(session::DropReason::kExpired);
     Finish(sending);
     return;
@@ -223,7 +224,8 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
   if (IsPresenceEvent(item)) live.expiry_s = mqtt::kNoExpiry;  // likewise
   if (item.expires_at_ms != kNeverMs) {
     // It may have expired while its pick was logged.
-    const std::uint64_t left_ms = std::max(item.expires_at_ms, message_ms_ + 1) - message_ms_;
+    const std::uint64_t left_ms =
+        std::max(item.expires_at_ms, context_.message_ms + 1) - context_.message_ms;
     live.expiry_s =
         static_cast<std::uint32_t>(std::min<std::uint64_t>(live.expiry_s, (left_ms + 999) / 1000));
   }

@@ -22,7 +22,6 @@
 #include "broker/store/leader/leader_context.h"
 #include "broker/store/leader/proposals.h"
 #include "broker/store/leader/queue_pager.h"
-#include "broker/store/state/shard.h"
 
 namespace tern::replica {
 
@@ -61,9 +60,6 @@ class OutboxSender {
         target_(target),
         id_(context.shard + 1) {}
 
-  void Read(const Shard& shard) { shard_ = &shard; }
-  void SetMessageTime(std::uint64_t message_ms) { message_ms_ = message_ms; }
-
   // What the item with this number, which is not trimmed, is published as.
   [[nodiscard]] Source SourceOf(std::uint64_t number) const;
   [[nodiscard]] const ShardOutbox::Item& ItemOf(std::uint64_t number) const;
@@ -74,7 +70,7 @@ class OutboxSender {
   // Sends what came, and has trimmed what is everywhere. At the end of a turn.
   void Flush();
   [[nodiscard]] bool is_idle() const {
-    return shard_->outbox().items().empty() && sending_.empty() && trimming_.empty();
+    return context_.state->outbox().items().empty() && sending_.empty() && trimming_.empty();
   }
   // An item's retained value is applied, or all shards have its message.
   void OnArrived(std::uint64_t number, const session::RetainedVersion& version);
@@ -126,8 +122,6 @@ class OutboxSender {
   QueuePager& pager_;
   OutboxTarget& target_;
   const SourceId id_;
-  const Shard* shard_ = nullptr;
-  std::uint64_t message_ms_ = 0;
   std::deque<Sending> sending_;      // by number, without gaps; what is not trimmed
   std::deque<Sending> trimming_;     // with RETAIN, until their trim is applied
   std::uint64_t last_number_ = 0;    // that is in sending_

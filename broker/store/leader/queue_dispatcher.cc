@@ -62,7 +62,7 @@ void QueueDispatcher::Open(LedSession& session, std::uint32_t window) {
 }
 
 void QueueDispatcher::Resume(LedSession& session, const request::Resume& request) {
-  const SessionRecord* record = shard_->sessions().FindSession(session.id);
+  const SessionRecord* record = context_.state->sessions().FindSession(session.id);
   Open(session, request.window);
   session.feed.cursor = request.sent_up_to + 1;
   auto unfinished = request.unfinished.begin();
@@ -187,7 +187,7 @@ void QueueDispatcher::Flush() {
     feeding_.swap(touched_);
     for (LedSession* session : feeding_) {
       session->feed.dirty = false;
-      const SessionRecord* record = shard_->sessions().FindSession(session->id);
+      const SessionRecord* record = context_.state->sessions().FindSession(session->id);
       if (record == nullptr) continue;
       if (session->feed.open) {
         SendNext(*session, *record);
@@ -216,7 +216,7 @@ bool QueueDispatcher::AllSent(const LedSession& session, const SessionRecord& re
 
 bool QueueDispatcher::HasUnsent(const LedSession& session) const {
   if (session.enqueues_in_log > 0) return true;
-  const SessionRecord* record = shard_->sessions().FindSession(session.id);
+  const SessionRecord* record = context_.state->sessions().FindSession(session.id);
   return record != nullptr && !AllSent(session, *record);
 }
 
@@ -224,7 +224,7 @@ void QueueDispatcher::SendNext(LedSession& session, const SessionRecord& record)
   Feed& feed = session.feed;
   for (auto at = record.queue.messages().LowerBound(feed.cursor); at; ++at) {
     const bool sent_before = at->sequence <= record.queue.sent_up_to();
-    if (!at->received && !sent_before && at->expires_at_ms <= now_ms_) {
+    if (!at->received && !sent_before && at->expires_at_ms <= context_.message_ms) {
       feed.cursor = at->sequence + 1;
       // It is counted when it is removed, which a full queue may do first.
       if (context_.tracer.on() && at->message) [[unlikely]] {
@@ -265,7 +265,7 @@ void QueueDispatcher::SendNext(LedSession& session, const SessionRecord& record)
 void QueueDispatcher::Fetch(LedSession& session, std::uint64_t from) {
   Feed& feed = session.feed;
   if (feed.fetching) return;
-  std::optional<PageWanted> wanted = shard_->NeedsPage(session.id, from);
+  std::optional<PageWanted> wanted = context_.state->NeedsPage(session.id, from);
   if (!wanted) return;
   if (pager_.short_of_memory()) {
     wanted->messages_max = std::min<std::size_t>(kPageMessages, std::size_t{2} * feed.window);
@@ -349,7 +349,8 @@ void QueueDispatcher::Send(LedSession& session, const SessionRecord& record,
   delivery.retain = queued.retain;
   if (queued.expires_at_ms != kNeverMs) {
     // What was sent in time keeps its place even when its time is over: at least one second.
-    const std::uint64_t left_ms = std::max(queued.expires_at_ms, now_ms_ + 1) - now_ms_;
+    const std::uint64_t left_ms =
+        std::max(queued.expires_at_ms, context_.message_ms + 1) - context_.message_ms;
     delivery.expiry_s = static_cast<std::uint32_t>((left_ms + 999) / 1000);
   }
   delivery.subscription_identifiers = queued.identifiers();
@@ -474,7 +475,7 @@ void QueueDispatcher::AskElsewhere(LedSession& session, const KeptReplay& kept, 
   if (session.feed.live == nullptr) session.feed.live = std::make_unique<LiveTopics>();
   // A bridge replays because its remote broker has lost what it was sent. Values are stored
   // before they are delivered, so the page is no older than those.
-  const bool needs_all = shard_->sessions().FindSession(session.id)->bridge != nullptr;
+  const bool needs_all = context_.state->sessions().FindSession(session.id)->bridge != nullptr;
   session.feed.live->Forget(needs_all ? INT64_MAX : context_.now_ms - kSkewMs);
   context_.output.requests.emplace_back(
       request::ScanRetained{{}, BeginScan(session, kept, spent), count, kept.filter, kept.cursor});
@@ -493,7 +494,7 @@ QueueDispatcher::EndedScan QueueDispatcher::EndScan(std::uint32_t scan) {
   const Asked asked = found->second;
   asked_.erase(found);
   LedSession& session = *asked.session;
-  const auto& replays = shard_->sessions().FindSession(session.id)->replays;
+  const auto& replays = context_.state->sessions().FindSession(session.id)->replays;
   // Those before it in its batch are there until their entries are applied.
   const auto scanned = std::ranges::find(replays, asked.replay, &KeptReplay::number);
   if (scanned == replays.end()) {

@@ -27,7 +27,6 @@
 #include "broker/store/leader/proposals.h"
 #include "broker/store/leader/queue_pager.h"
 #include "broker/store/protocol/request.h"
-#include "broker/store/state/shard.h"
 
 namespace tern::replica {
 
@@ -40,11 +39,6 @@ class QueueDispatcher {
         body_writer_(body_writer),
         pager_(pager),
         live_hold_(context) {}
-
-  // The shard as it is applied; set before anything else.
-  void Read(const Shard& shard) { shard_ = &shard; }
-  // Shard time: what is over is not sent any more.
-  void SetTime(std::uint64_t now_ms) { now_ms_ = now_ms; }
 
   // A connection begins with an empty window, or has ended.
   void Open(LedSession& session, std::uint32_t window);
@@ -145,13 +139,11 @@ class QueueDispatcher {
   BodyWriter& body_writer_;
   QueuePager& pager_;
   LiveHold live_hold_;
-  const Shard* shard_ = nullptr;
   std::map<std::uint32_t, Asked> asked_;  // by scan
   std::uint32_t last_scan_ = 0;
   std::map<std::pair<BodyId, SessionId>, LedSession*> body_readers_;
   // During Flush(): messages with their payloads, by the message without it.
   std::map<const session::StoredMessage*, session::MessageRef> attached_;
-  std::uint64_t now_ms_ = 0;
   std::vector<LedSession*> touched_;
   std::vector<LedSession*> feeding_;
   bool holds_new_replays_ = false;

@@ -25,7 +25,7 @@ class QueuePager {
       : context_(context), fetched_(std::move(fetched)) {}
 
   // The state that pages are for from now on.
-  void Read(Shard& shard) {
+  void SetShard(Shard& shard) {
     shard_ = &shard;
     Abandon();
   }

@@ -30,22 +30,21 @@ void ReplicaComparer::Begin() {
   in_log_ = false;
 }
 
-bool ReplicaComparer::Propose() {
+void ReplicaComparer::Propose(const Shard& shard) {
   const bool round_begins = after_.part == StatePart::kSessions && after_.key.empty();
-  if (in_log_ || (round_begins && !changed_)) return false;
+  if (in_log_ || (round_begins && !changed_)) return;
   if (round_begins) changed_ = false;
   in_log_ = true;
-  Place last = EndOfSlice();
+  Place last = EndOfSlice(shard);
   proposals_.Add(CompareEntry{{after_.part, after_.key}, {last.part, last.key}}, CompareProposal{},
                  Proposals::Urgency::kLazy);
   after_ = last.part == StatePart::kRest ? Place() : std::move(last);
-  return true;
 }
 
-ReplicaComparer::Place ReplicaComparer::EndOfSlice() const {
+ReplicaComparer::Place ReplicaComparer::EndOfSlice(const Shard& shard) const {
   std::size_t weight = 0;
   if (after_.part == StatePart::kSessions) {
-    const auto [begin, end] = Between(shard_->sessions().all(), after_.key, {});
+    const auto [begin, end] = Between(shard.sessions().all(), after_.key, {});
     for (auto at = begin; at != end; ++at) {
       weight += Weight(*at->second);
       if (weight >= kSliceWeight) return {StatePart::kSessions, at->second->client_id};
@@ -53,7 +52,7 @@ ReplicaComparer::Place ReplicaComparer::EndOfSlice() const {
   }
   const bool from_first = after_.part != StatePart::kRetained;
   const auto [begin, end] =
-      Between(shard_->retained().values(), from_first ? std::string_view() : after_.key, {});
+      Between(shard.retained().values(), from_first ? std::string_view() : after_.key, {});
   for (auto at = begin; at != end; ++at) {
     weight += Weight(at->second);
     if (weight >= kSliceWeight) return {StatePart::kRetained, at->first};

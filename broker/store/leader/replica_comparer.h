@@ -18,13 +18,12 @@ class ReplicaComparer {
  public:
   explicit ReplicaComparer(Proposals& proposals) : proposals_(proposals) {}
 
-  void Read(const Shard& shard) { shard_ = &shard; }
   // This node has become the leader.
   void Begin();
   // An entry that can have changed the state was applied.
   void Changed() { changed_ = true; }
-  // Proposes the next slice. False: nothing has changed, or the last one is not applied yet.
-  bool Propose();
+  // Proposes the next slice, unless nothing has changed or the last one is not applied yet.
+  void Propose(const Shard& shard);
   void OnApplied() { in_log_ = false; }
 
  private:
@@ -33,10 +32,9 @@ class ReplicaComparer {
     std::string key;
   };
 
-  [[nodiscard]] Place EndOfSlice() const;
+  [[nodiscard]] Place EndOfSlice(const Shard& shard) const;
 
   Proposals& proposals_;
-  const Shard* shard_ = nullptr;
   Place after_;  // as in CompareEntry
   bool changed_ = true;
   bool in_log_ = false;

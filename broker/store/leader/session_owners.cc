@@ -79,7 +79,7 @@ void SessionOwners::Claim(session::ClaimRequest request) {
 }
 
 void SessionOwners::RefuseBridge(const LedClient& client, net::ConnectionHandle connection) {
-  const SessionRecord* record = shard_->sessions().FindClient(client.id);
+  const SessionRecord* record = context_.state->sessions().FindClient(client.id);
   const bool known = client.open && record != nullptr && record->bridge != nullptr;
   session::ClaimAnswer answer;
   answer.runner_definition = known ? record->bridge->claim().definition : 0;
@@ -87,7 +87,7 @@ void SessionOwners::RefuseBridge(const LedClient& client, net::ConnectionHandle 
 }
 
 void SessionOwners::LogReplacedSession(const LedClient& client, std::string_view new_user) {
-  const SessionRecord* record = shard_->sessions().FindClient(client.id);
+  const SessionRecord* record = context_.state->sessions().FindClient(client.id);
   if (record == nullptr || !record->durable || record->user_name == new_user) return;
   // Messages of shared groups go to other members.
   const auto lost = std::ranges::count_if(record->queue.messages(), [](const QueuedMessage& each) {
@@ -107,7 +107,8 @@ void SessionOwners::Begin(LedClient& client, session::ClaimRequest request) {
     request.identity.reset();
   client.recorded = request.expiry_s > 0 || request.will || request.presence ||
                     client.session != nullptr || client.in_log > 0 ||
-                    shard_->sessions().FindClient(client.id) != nullptr || RetainedWillOf(client);
+                    context_.state->sessions().FindClient(client.id) != nullptr ||
+                    RetainedWillOf(client);
   if (client.recorded) {
     ProposeOpen(client, request);
     return;
@@ -149,7 +150,7 @@ void SessionOwners::OnApplied(const OpenProposal& proposal, const Applied& appli
   if (client.owner != proposal.connection) return;  // It has ended meanwhile.
   client.recorded = applied.session != SessionId(0);
   Opened opened{proposal.connection, {applied.session_present, applied.durable}, proposal.window};
-  if (const SessionRecord* record = shard_->sessions().FindSession(applied.session)) {
+  if (const SessionRecord* record = context_.state->sessions().FindSession(applied.session)) {
     for (const auto& entry : record->received) opened.answer.unreleased.push_back(entry.first);
     if (record->bridge != nullptr) {
       client.session->queues_qos0 = record->bridge->claim().queue.keep_qos0;
@@ -158,9 +159,9 @@ void SessionOwners::OnApplied(const OpenProposal& proposal, const Applied& appli
       }
     }
   }
-  const ShardOutbox& outbox = shard_->outbox();
+  const ShardOutbox& outbox = context_.state->outbox();
   if (has_presence_ && outbox.items().size() > kPresenceBacklogMax) {
-    const SessionRecord* record = shard_->sessions().FindClient(client.id);
+    const SessionRecord* record = context_.state->sessions().FindClient(client.id);
     if (record != nullptr && record->presence != nullptr) {
       behind_events_.emplace_back(outbox.last_number() - kPresenceBacklogMax, std::move(opened));
       context_.store_counters.claims_behind_events.Add(1);
@@ -178,7 +179,7 @@ void SessionOwners::GrantAfterWill(LedClient& client, const Opened& opened) {
 }
 
 std::optional<std::uint64_t> SessionOwners::RetainedWillOf(const LedClient& client) {
-  wills_.Follow(shard_->outbox());
+  wills_.Follow(context_.state->outbox());
   return wills_.Of(client.id.view());
 }
 
@@ -191,7 +192,7 @@ void SessionOwners::Grant(LedClient& client, const Opened& opened) {
 }
 
 void SessionOwners::Flush() {
-  const ShardOutbox& outbox = shard_->outbox();
+  const ShardOutbox& outbox = context_.state->outbox();
   wills_.Follow(outbox);
   while (!behind_events_.empty() && behind_events_.front().first <= outbox.trimmed_up_to()) {
     const Opened opened = std::move(behind_events_.front().second);
@@ -261,7 +262,7 @@ void SessionOwners::GoOn(LedClient& client) {
 }
 
 void SessionOwners::Resume(const request::Resume& request) {
-  const SessionRecord* record = shard_->sessions().FindClient(request.client_id);
+  const SessionRecord* record = context_.state->sessions().FindClient(request.client_id);
   const bool recorded = record != nullptr &&
                         record->connection == ConnectionId(request.connection.raw()) &&
                         record->incarnation == context_.node.nodes.Of(request.connection);
@@ -303,7 +304,7 @@ void SessionOwners::LoseConnectionsOf(LedClient& client, NodeNumber node) {
 }
 
 bool SessionOwners::CloseUnresumed(Slice& slice) {
-  const auto& all = shard_->sessions().all();
+  const auto& all = context_.state->sessions().all();
   const auto first = checked_ ? all.upper_bound(*checked_) : all.begin();
   auto next = first;
   for (; next != all.end() && !slice.spent(); ++next) {
@@ -371,7 +372,7 @@ void SessionOwners::EraseIfIdle(LedClient& client) {
 }
 
 bool SessionOwners::Restore(Slice& slice) {
-  const auto& all = shard_->sessions().all();
+  const auto& all = context_.state->sessions().all();
   if (!restored_) clients_.Reserve(all.size());
   const auto first = restored_ ? all.upper_bound(*restored_) : all.begin();
   auto next = first;

@@ -29,7 +29,6 @@
 #include "broker/store/leader/queue_dispatcher.h"
 #include "broker/store/leader/retained_wills.h"
 #include "broker/store/protocol/request.h"
-#include "broker/store/state/shard.h"
 
 namespace tern::replica {
 
@@ -41,8 +40,6 @@ class SessionOwners {
         proposals_(proposals),
         body_writer_(body_writer),
         dispatcher_(dispatcher) {}
-
-  void Read(const Shard& shard) { shard_ = &shard; }
 
   void Claim(session::ClaimRequest request);
   void End(LedClient& client, const session::EndRequest& request);
@@ -115,7 +112,6 @@ class SessionOwners {
   Proposals& proposals_;
   BodyWriter& body_writer_;
   QueueDispatcher& dispatcher_;
-  const Shard* shard_ = nullptr;
   ClientTable clients_;
   std::optional<std::string> restored_;  // the last client identifier that Restore() has seen
   std::optional<std::string> checked_;   // likewise for CloseUnresumed()

@@ -29,13 +29,8 @@ ShardLeader::ShardLeader(NodeContext& node, std::uint32_t shard) : context_(node
 void ShardLeader::SetState(Shard& state) {
   context_.state = &state;
   body_writer_.SetShard(state);
-  pager_.Read(state);
-  dispatcher_.Read(state);
-  owners_.Read(state);
-  subscribes_.Read(state);
-  outbox_.Read(state);
-  comparer_.Read(state);
-  message_clock_.SetShard(state);
+  pager_.SetShard(state);
+  message_clock_.ObserveLog();
 }
 
 // ---- Role -------------------------------------------------------------------------------------
@@ -188,8 +183,7 @@ void ShardLeader::UpdateTime() {
   const std::uint64_t shard_ms = clock_.now_ms();
   proposals_.SetTime(shard_ms);
   message_clock_.Update(shard_ms);
-  dispatcher_.SetTime(shard_ms + message_clock_.downtime_ms());
-  outbox_.SetMessageTime(shard_ms + message_clock_.downtime_ms());
+  context_.message_ms = shard_ms + message_clock_.downtime_ms();
   clock_.MaybePassTime();
 }
 
@@ -236,7 +230,7 @@ void ShardLeader::MaybeCompareReplicas() {
       kCompareMs * std::max(context_.node.map.shards / kShardsAtFullRate, 1U);
   if (context_.now_ms < compared_ms_ + interval_ms) return;
   compared_ms_ = context_.now_ms;
-  comparer_.Propose();
+  comparer_.Propose(*context_.state);
 }
 
 void ShardLeader::EvictMessages() {

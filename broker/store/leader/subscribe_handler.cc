@@ -120,7 +120,7 @@ void SubscribeHandler::ConfirmRoutes(std::uint64_t barrier) {
 }
 
 bool SubscribeHandler::RestoreFloors(Slice& slice) {
-  const auto& records = shard_->floors().records();
+  const auto& records = context_.state->floors().records();
   auto next = std::ranges::upper_bound(records, restored_floor_, {}, &LoggedFloors::Record::number);
   for (; next != records.end() && !slice.spent(); ++next) {
     restored_floor_ = next->number;
@@ -145,7 +145,7 @@ void SubscribeHandler::Settle(LedClient& client, SessionId id,
                               const std::vector<std::string>& filters) {
   LedSession* session = client.session.get();
   if (session == nullptr || session->id != id) return;
-  const SessionRecord* record = shard_->sessions().FindSession(id);
+  const SessionRecord* record = context_.state->sessions().FindSession(id);
   for (const std::string& filter : filters) {
     LedSubscription* found = session->subscriptions.Find(filter);
     if (found == nullptr || found->in_log == 0) continue;

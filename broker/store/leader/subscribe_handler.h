@@ -16,7 +16,6 @@
 #include "broker/store/leader/queue_dispatcher.h"
 #include "broker/store/leader/session_owners.h"
 #include "broker/store/protocol/slice.h"
-#include "broker/store/state/shard.h"
 
 namespace tern::replica {
 
@@ -25,8 +24,6 @@ class SubscribeHandler {
   SubscribeHandler(LeaderContext& context, Proposals& proposals, SessionOwners& owners,
                    QueueDispatcher& dispatcher)
       : context_(context), proposals_(proposals), owners_(owners), dispatcher_(dispatcher) {}
-
-  void Read(const Shard& shard) { shard_ = &shard; }
 
   void Subscribe(LedSession& session, std::vector<session::Subscription> asked);
   // Gives the subscriptions that were restored from the shard their logged floors. True when done.
@@ -58,7 +55,6 @@ class SubscribeHandler {
   Proposals& proposals_;
   SessionOwners& owners_;
   QueueDispatcher& dispatcher_;
-  const Shard* shard_ = nullptr;
   std::uint64_t restored_floor_ = 0;  // the number of the last record
   std::deque<Committed> committed_;
   std::uint64_t last_barrier_ = 0;
