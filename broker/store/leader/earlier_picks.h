@@ -49,12 +49,9 @@ class EarlierPicks {
   // Of the message that `source` numbers.
   [[nodiscard]] std::vector<routing::Slot> Of(const Source& source, SubscriberLists& lists) const {
     std::vector<routing::Slot> slots;
-    if (groups_.empty()) return slots;
     const auto found = groups_.find({source.id, source.number});
     if (found == groups_.end()) return slots;
-    for (const std::string& group : found->second) {
-      slots.push_back(lists.SlotOf(ParseSubscription(group)));
-    }
+    for (const std::string& group : found->second) slots.push_back(lists.SlotOf(group));
     return slots;
   }
 

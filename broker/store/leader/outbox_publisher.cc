@@ -1,9 +1,10 @@
 #include "broker/store/leader/outbox_publisher.h"
-#include "broker/store/upgrade/shard_upgrade.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
+
+#include "broker/store/upgrade/shard_upgrade.h"
 
 namespace tern::replica {
 
@@ -26,17 +27,16 @@ std::vector<routing::Slot> OutboxPublisher::FindPickedSlots(
     const Source& source, std::span<const ShardOutbox::Item::Pick> picks) {
   std::vector<routing::Slot> had = context_.earlier_picks.Of(source, context_.lists);
   for (const ShardOutbox::Item::Pick& pick : picks) {
-    had.push_back(context_.lists.SlotOf(ParseSubscription("$share/" + pick.group)));
+    had.push_back(context_.lists.SlotOf("$share/" + pick.group));
   }
   return had;
 }
 
 std::vector<ShardOutbox::Item::Pick> OutboxPublisher::PickFor(
-    const Source& source, const session::Publication& publication,
-    const session::Subscription* group, std::span<const ShardOutbox::Item::Pick> before,
-    bool again) {
+    const Source& source, const session::Publication& publication, std::string_view group,
+    std::span<const ShardOutbox::Item::Pick> before, bool again) {
   std::optional<routing::Slot> only;
-  if (group != nullptr) only = context_.lists.SlotOf(*group);
+  if (!group.empty()) only = context_.lists.SlotOf(group);
   std::vector<session::Publisher::Elsewhere> chosen;
   context_.publisher.PickElsewhere(publication, FindPickedSlots(source, before), only, again,
                                    /*ephemeral=*/true, chosen);
@@ -60,19 +60,19 @@ std::vector<ShardOutbox::Item::Pick> OutboxPublisher::PickFor(
 
 void OutboxPublisher::PublishFor(std::uint32_t waiter, const Source& source,
                                  session::Publication& publication, std::string_view client_id,
-                                 const session::Subscription* group,
+                                 std::string_view group,
                                  std::span<const ShardOutbox::Item::Pick> picks) {
   publishes_.Begin(waiter, source, client_id);
   const std::vector<routing::Slot> had = FindPickedSlots(source, picks);
   const session::Ticket ticket = context_.TicketOf(waiter);
   session::Publisher::Outcome outcome;
-  if (group == nullptr) {
+  if (group.empty()) {
     const bool is_repeat = !context_.node.delivered_items.Insert(source);
     const session::Publisher::Reached reached{is_repeat, had, true, true};
     outcome = context_.publisher.Publish(publication, ticket, &reached);
   } else if (had.empty()) {
     const session::Publisher::Reached reached{false, {}, true, true};
-    outcome = context_.publisher.PublishToGroup(publication, context_.lists.SlotOf(*group), ticket,
+    outcome = context_.publisher.PublishToGroup(publication, context_.lists.SlotOf(group), ticket,
                                                 &reached);
   }
   for (const ShardOutbox::Item::Pick& pick : picks) {

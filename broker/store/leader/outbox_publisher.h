@@ -16,7 +16,7 @@
 
 namespace tern::replica {
 
-class OutboxPublisher final : public OutboxTarget, public RequestSink {
+class OutboxPublisher final : public RequestSink {
  public:
   OutboxPublisher(LeaderContext& context, PublishHandler& publishes,
                   RetainedWriter& retained_writer)
@@ -28,16 +28,22 @@ class OutboxPublisher final : public OutboxTarget, public RequestSink {
   // Tickets of an earlier leadership are ignored.
   void Complete(std::uint64_t ticket, const session::RetainedVersion& version = {});
 
+  // Stores the retained value. Its shard has it, and readers see it, when `waiter` completes.
   void RetainFor(std::uint32_t waiter, const Source& source, const mqtt::MessageView& message,
-                 const SharedBytes& shared_payload) override;
+                 const SharedBytes& shared_payload);
+  // Picks the members of shared groups that are ephemeral or in other shards, besides those of
+  // `before`. They must be logged before PublishFor(). `again`: only for groups that have no other
+  // member left. `group`: as in PublishFor().
   std::vector<ShardOutbox::Item::Pick> PickFor(const Source& source,
                                                const session::Publication& publication,
-                                               const session::Subscription* group,
+                                               std::string_view group,
                                                std::span<const ShardOutbox::Item::Pick> before,
-                                               bool again) override;
+                                               bool again);
+  // All shards and nodes with subscribers have the message when `waiter` completes. `client_id`:
+  // its publisher, if known. `group`: if not empty, only one member of this shared group gets it.
   void PublishFor(std::uint32_t waiter, const Source& source, session::Publication& publication,
-                  std::string_view client_id, const session::Subscription* group,
-                  std::span<const ShardOutbox::Item::Pick> picks) override;
+                  std::string_view client_id, std::string_view group,
+                  std::span<const ShardOutbox::Item::Pick> picks);
 
  private:
   [[nodiscard]] std::vector<routing::Slot> FindPickedSlots(

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <memory>
-
 #include <set>
+
+#include "broker/store/leader/outbox_publisher.h"
 #include "broker/store/state/will_owner.h"
 #include "storage/base/check.h"
 #include "storage/base/fields.h"
@@ -166,8 +167,8 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
   }
   sending.step = Step::kRetaining;
   const session::MessageRef message = GetMessage(sending, item);
-  target_.RetainFor(context_.waiters.Begin({{}, this, sending.number}), SourceOf(sending.number),
-                    message->view(), message->shared_payload());
+  publisher_.RetainFor(context_.waiters.Begin({{}, this, sending.number}), SourceOf(sending.number),
+                       message->view(), message->shared_payload());
 }
 
 // The clients of a dead node wait for their wills (RetainedWills): not a commit for each of them.
@@ -195,7 +196,7 @@ void OutboxSender::PickAhead() {
     const session::Publication publication(item.message->view(), {}, GetOrigin(sending, item),
                                            context_.node.frames);
     const auto picks =
-        target_.PickFor(SourceOf(sending.number), publication, nullptr, item.picks, false);
+        publisher_.PickFor(SourceOf(sending.number), publication, {}, item.picks, false);
     sending.picked = picks.empty();
     if (!picks.empty()) LogPicks(sending, picks);
   }
@@ -230,19 +231,17 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
         static_cast<std::uint32_t>(std::min<std::uint64_t>(live.expiry_s, (left_ms + 999) / 1000));
   }
   session::Publication publication(live, message->shared_payload(), origin, context_.node.frames);
-  session::Subscription parsed;
-  if (!item.group.empty()) parsed = ParseSubscription(item.group);
-  const session::Subscription* const group = item.group.empty() ? nullptr : &parsed;
   const Source source = SourceOf(sending.number);
-  const auto picks = target_.PickFor(source, publication, group, item.picks, sending.picked);
+  const auto picks =
+      publisher_.PickFor(source, publication, item.group, item.picks, sending.picked);
   if (!picks.empty()) {
     sending.step = Step::kPicking;
     return LogPicks(sending, picks);
   }
   sending.step = Step::kPublishing;
   sending.body.reset();
-  target_.PublishFor(context_.waiters.Begin({{}, this, sending.number}), source, publication,
-                     item.client_id, group, item.picks);
+  publisher_.PublishFor(context_.waiters.Begin({{}, this, sending.number}), source, publication,
+                        item.client_id, item.group, item.picks);
 }
 
 void OutboxSender::LogPicks(Sending& sending, std::span<const ShardOutbox::Item::Pick> picks) {

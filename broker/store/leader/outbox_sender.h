@@ -25,39 +25,16 @@
 
 namespace tern::replica {
 
-// Where the messages of an outbox go.
-class OutboxTarget {
- public:
-  // Readers see it, and its shard has it, when `waiter` has arrived.
-  virtual void RetainFor(std::uint32_t waiter, const Source& source,
-                         const mqtt::MessageView& message, const SharedBytes& shared_payload) = 0;
-  // Members of shared groups in other shards, or ephemeral ones, that are to get this message,
-  // besides those of `before`. They have to be in the log before PublishFor(). `again`: only where
-  // nobody else is left. `group`: as there.
-  virtual std::vector<ShardOutbox::Item::Pick> PickFor(
-      const Source& source, const session::Publication& publication,
-      const session::Subscription* group, std::span<const ShardOutbox::Item::Pick> before,
-      bool again) = 0;
-  // All shards and nodes that have subscribers of it have it when `waiter` has arrived.
-  // `client_id`: who publishes it; empty: nobody who is known. `group`: for one member of this
-  // shared subscription only.
-  virtual void PublishFor(std::uint32_t waiter, const Source& source,
-                          session::Publication& publication, std::string_view client_id,
-                          const session::Subscription* group,
-                          std::span<const ShardOutbox::Item::Pick> picks) = 0;
-
- protected:
-  ~OutboxTarget() = default;
-};
+class OutboxPublisher;
 
 class OutboxSender {
  public:
   OutboxSender(LeaderContext& context, Proposals& proposals, QueuePager& pager,
-               OutboxTarget& target)
+               OutboxPublisher& publisher)
       : context_(context),
         proposals_(proposals),
         pager_(pager),
-        target_(target),
+        publisher_(publisher),
         id_(context.shard + 1) {}
 
   // What the item with this number, which is not trimmed, is published as.
@@ -120,7 +97,7 @@ class OutboxSender {
   LeaderContext& context_;
   Proposals& proposals_;
   QueuePager& pager_;
-  OutboxTarget& target_;
+  OutboxPublisher& publisher_;
   const SourceId id_;
   std::deque<Sending> sending_;      // by number, without gaps; what is not trimmed
   std::deque<Sending> trimming_;     // with RETAIN, until their trim is applied

@@ -78,7 +78,7 @@ void PublishHandler::MatchAndDeliver(session::Publication& publication,
   std::vector<routing::Slot> groups;
   for (const std::string& name : recipients.groups) {
     std::string text = "$share/" + name;
-    const routing::Slot group = lists.SlotOf(ParseSubscription(text));
+    const routing::Slot group = lists.SlotOf(text);
     if (lists.HasMembers(group)) {
       groups.push_back(group);
     } else if (std::ranges::count(earlier.NamesOf(source_), name) == 0) {
@@ -87,7 +87,7 @@ void PublishHandler::MatchAndDeliver(session::Publication& publication,
   }
   std::vector<routing::Slot> skipped = earlier.Of(source_, lists);
   for (const std::string& name : recipients.skipped) {
-    skipped.push_back(lists.SlotOf(ParseSubscription("$share/" + name)));
+    skipped.push_back(lists.SlotOf("$share/" + name));
   }
   if (is_from_outbox) {
     for (const std::string& name : recipients.groups) earlier.Add(source_, "$share/" + name);

@@ -131,9 +131,10 @@ void SubscriberLists::RefreshScopes() {
   }
 }
 
-routing::Slot SubscriberLists::SlotOf(const session::Subscription& group) {
+routing::Slot SubscriberLists::SlotOf(std::string_view group) {
+  const auto [share_name, filter] = SplitSubscription(group);
   routing::Slot slot = kNoGroup;
-  index_.Look(group.share_name, group.filter,
+  index_.Look(share_name, filter,
               [&slot](const routing::EnumeratedFilter& found) { slot = found.slot; });
   return slot;
 }

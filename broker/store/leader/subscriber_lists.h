@@ -86,8 +86,8 @@ class SubscriberLists {
   [[nodiscard]] bool HasMembers(routing::Slot group) {
     return group != kNoGroup && members_.Counts(group).total != 0;
   }
-  // The slot of a shared group, or one that nothing matches if the group has no members.
-  [[nodiscard]] routing::Slot SlotOf(const session::Subscription& group);
+  // The slot of "$share/name/filter", or one that nothing matches if the group has no members.
+  [[nodiscard]] routing::Slot SlotOf(std::string_view group);
 
  private:
   static constexpr routing::Slot kNoGroup{UINT32_MAX};
