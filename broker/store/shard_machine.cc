@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "broker/store/leader/fatal.h"
 #include "broker/store/shard_replica.h"
 #include "broker/store/state/batch.h"
 #include "storage/base/damage.h"
@@ -44,7 +43,8 @@ std::function<void()> ShardMachine::LoadAside(const table::Engine& engine, table
 
 void ShardMachine::Apply(const raft::Entry& command, group::Tag tag) {
   const BatchReader batch(command.data.bytes());
-  if (batch.size() == 0) EndProcess("cannot apply a shard log entry; exiting", batch.status());
+  if (batch.size() == 0)
+    ExitOnError(ExitCode::kFailure, "cannot apply a shard log entry; exiting", batch.status());
   for (std::size_t i = 0; i < batch.size(); ++i) {
     ApplyEntry(command, batch[i]);
     replica_.leader().Apply(tag, applied_, /*ends_batch=*/i + 1 == batch.size());
@@ -55,7 +55,7 @@ void ShardMachine::Apply(const raft::Entry& command, group::Tag tag) {
 void ShardMachine::ApplyEntry(const raft::Entry& command, std::span<const std::uint8_t> entry) {
   if (const Status status = shard_->Apply(command.data, entry, applied_); !status.ok()) {
     // Going on would make this replica another one than the others are.
-    EndProcess("cannot apply a shard log entry; exiting", status);
+    ExitOnError(ExitCode::kFailure, "cannot apply a shard log entry; exiting", status);
   }
   if (applied_.hash) replica_.ReportHash(command.index, applied_);
   if (const BodyId body = applied_.begun_resident; body != 0) {

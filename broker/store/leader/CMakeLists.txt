@@ -6,7 +6,6 @@ tern_library(tern_leader
     bridge_queue_editor.cc
     client_table.cc
     commit_pacer.cc
-    fatal.cc
     leader_context.cc
     live_hold.cc
     message_clock.cc

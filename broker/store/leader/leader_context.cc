@@ -9,11 +9,6 @@
 namespace tern::replica {
 namespace {
 
-void AnswerWaiter(const Waiter& waiter, session::StoreEvents& events) {
-  if (waiter.outbox == nullptr) return events.OnPublished(waiter.ticket, true);
-  waiter.outbox->OnArrived(waiter.item, waiter.version);
-}
-
 bool IsLockedOut(const auth::Accounts* accounts, const std::string& user_name) {
   if (accounts == nullptr || user_name.empty()) return false;
   const auth::User* const user = accounts->users.Find(user_name);
@@ -84,12 +79,9 @@ std::string LeaderContext::MakeScope(const LedSession& session, std::string_view
 
 void LeaderContext::CountArrival(std::uint32_t waiter) {
   Waiter complete;
-  if (waiters.Arrive(waiter, complete)) AnswerWaiter(complete, events);
-}
-
-void LeaderContext::CloseWaiter(std::uint32_t waiter) {
-  Waiter complete;
-  if (waiters.Close(waiter, complete)) AnswerWaiter(complete, events);
+  if (!waiters.Arrive(waiter, complete)) return;
+  if (complete.outbox == nullptr) return events.OnPublished(complete.ticket, true);
+  complete.outbox->OnArrived(complete.item, complete.version);
 }
 
 }  // namespace tern::replica

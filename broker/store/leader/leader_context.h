@@ -69,9 +69,8 @@ struct LeaderContext {
   LeaderBodies bodies;
   BodyId last_body_id = 0;
 
-  // Waiters::Arrive() and Close(). The last of them answers the client or the outbox that waits.
+  // Waiters::Arrive(). The last one answers the client or the outbox that waits.
   void CountArrival(std::uint32_t waiter);
-  void CloseWaiter(std::uint32_t waiter);
   void ReportRoute(std::string_view share, std::string_view filter, bool is_repeat);
   // See SubscriberLists::MakeScope. Empty, too, if the session's rights are not known here.
   [[nodiscard]] std::string MakeScope(const LedSession& session, std::string_view filter) const;

@@ -20,7 +20,7 @@ void OutboxPublisher::RetainFor(std::uint32_t waiter, const Source& source,
                              context_.TicketOf(waiter),
                              {source.number, source.oldest, source.id}});
   }
-  context_.CloseWaiter(waiter);
+  context_.CountArrival(waiter);
 }
 
 std::vector<routing::Slot> OutboxPublisher::FindPickedSlots(
@@ -81,7 +81,7 @@ void OutboxPublisher::PublishFor(std::uint32_t waiter, const Source& source,
   }
   for (; outcome.awaited > 0; --outcome.awaited) context_.waiters.Await(waiter);
   publishes_.End();
-  context_.CloseWaiter(waiter);
+  context_.CountArrival(waiter);
 }
 
 bool OutboxPublisher::PublishToPick(const ShardOutbox::Item::Pick& pick,

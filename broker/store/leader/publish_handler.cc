@@ -54,7 +54,7 @@ void PublishHandler::Publish(const request::Publish& request, const Source& sour
     MatchAndDeliver(publication, {}, is_from_outbox);
   }
   End();
-  context_.CloseWaiter(waiter);
+  context_.CountArrival(waiter);
 }
 
 // A request that was matched during this leadership has not been with an earlier leader.

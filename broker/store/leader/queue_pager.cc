@@ -1,6 +1,6 @@
 #include "broker/store/leader/queue_pager.h"
 
-#include "broker/store/leader/fatal.h"
+#include "storage/base/damage.h"
 
 namespace tern::replica {
 
@@ -16,12 +16,13 @@ CachedBody QueuePager::FetchBody(BodyId id) {
 }
 
 void QueuePager::TakeBody(const BodyRead& read, const Status& status, const SharedBytes& payload) {
-  if (!status.ok()) EndProcess("cannot read a stored payload; exiting", status);
+  if (!status.ok())
+    ExitOnError(ExitCode::kFailure, "cannot read a stored payload; exiting", status);
   if (payload) {
     context_.bodies.cache.Insert(read.id, payload);
   } else if (shard_->bodies().StillHas(read)) {
-    EndProcess("cannot read a stored payload; exiting",
-               {Status::Kind::kCorrupt, "a chunk of the payload is missing"});
+    ExitOnError(ExitCode::kFailure, "cannot read a stored payload; exiting",
+                {Status::Kind::kCorrupt, "a chunk of the payload is missing"});
   }
   context_.bodies.reading.erase(read.id);
   context_.bodies.finished_reads.push_back(read.id);
@@ -30,13 +31,16 @@ void QueuePager::TakeBody(const BodyRead& read, const Status& status, const Shar
   context_.store_counters.pages.Add();
 }
 
-void QueuePager::TakePage(const Status& status, const MessagePage& page) {
-  if (page.covered.state != state_) return;
-  if (page.covered.body != nullptr) return TakeBody(*page.covered.body, status, page.payload);
+bool QueuePager::TakePage(const Status& status, const MessagePage& page) {
+  if (page.covered.state != state_) return false;
+  if (page.covered.body != nullptr) {
+    TakeBody(*page.covered.body, status, page.payload);
+    return false;
+  }
   const Status taken = status.ok() ? shard_->TakePage(page) : status;
-  if (!taken.ok()) EndProcess("cannot read queued messages; exiting", taken);
+  if (!taken.ok()) ExitOnError(ExitCode::kFailure, "cannot read queued messages; exiting", taken);
   context_.store_counters.pages.Add();
-  fetched_(page.covered);
+  return true;
 }
 
 }  // namespace tern::replica

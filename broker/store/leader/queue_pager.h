@@ -1,14 +1,13 @@
 // Pages the queued messages of one shard in and out of memory, while this node leads it.
 //
 //   a session or the outbox reaches a message that is paged out --Fetch--> the host reads a page
-//   on the I/O pool --TakePage--> the shard has it --Fetched--> the reader continues
+//   on the I/O pool --TakePage--> the shard has it --OnFetched--> the reader continues
 //
 // Each reader requests one page at a time. Messages beyond the memory limit are evicted at the end
 // of a turn, after all deliveries. Home: the worker.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <utility>
 
 #include "broker/store/leader/leader_context.h"
@@ -18,11 +17,7 @@ namespace tern::replica {
 
 class QueuePager {
  public:
-  // A page has come; what it covers is in memory. The session may have ended meanwhile.
-  using Fetched = std::function<void(const PageWanted&)>;
-
-  QueuePager(LeaderContext& context, Fetched fetched)
-      : context_(context), fetched_(std::move(fetched)) {}
+  explicit QueuePager(LeaderContext& context) : context_(context) {}
 
   // The state that pages are for from now on.
   void SetShard(Shard& shard) {
@@ -44,14 +39,14 @@ class QueuePager {
     return static_cast<std::uint64_t>(context_.store_counters.queue_memory.Value()) >=
            context_.queue_memory_limit();
   }
-  void TakePage(const Status& status, const MessagePage& page);
+  // True if queued messages have been paged in. Their session may have ended meanwhile.
+  [[nodiscard]] bool TakePage(const Status& status, const MessagePage& page);
   void EvictMessages(std::uint64_t bytes_max) { shard_->LetGo(bytes_max); }
 
  private:
   void TakeBody(const BodyRead& read, const Status& status, const SharedBytes& payload);
 
   LeaderContext& context_;
-  const Fetched fetched_;
   Shard* shard_ = nullptr;
   std::uint32_t state_ = 0;
 };

@@ -66,9 +66,7 @@ class ShardLeader {
   // The results of a LeaderOutput.
   void ConfirmRoutes(std::uint64_t barrier) { subscribes_.ConfirmRoutes(barrier); }
   void Receive(const Event& response);
-  void TakePage(const tern::Status& status, const MessagePage& page) {
-    pager_.TakePage(status, page);
-  }
+  void TakePage(const tern::Status& status, const MessagePage& page);
   void ConfirmRead(raft::ReadId read) { retained_reader_.queue().Confirm(read); }
 
   // Acts on the inputs so far: sends the outbox, delivers from the queues, evicts messages. On a
@@ -143,7 +141,6 @@ class ShardLeader {
   void Complete(const PickProposal& proposal, const Applied&) { outbox_.OnPicked(proposal.number); }
   static void Complete(const BarrierProposal& proposal, const Applied&) { proposal.on_applied(); }
   static void Complete(const OtherProposal&, const Applied&) {}
-  void OnFetched(const PageWanted& page);
 
   LeaderContext context_;
   Proposals proposals_{context_.node.options.batch_bytes};
@@ -151,7 +148,7 @@ class ShardLeader {
   ShardClock clock_{context_, proposals_, message_clock_};
   BodyWriter body_writer_{context_, proposals_};
   BodyScheduler body_scheduler_{context_, body_writer_};
-  QueuePager pager_{context_, [this](const PageWanted& page) { OnFetched(page); }};
+  QueuePager pager_{context_};
   QueueDispatcher dispatcher_{context_, proposals_, body_writer_, pager_};
   SessionOwners owners_{context_, proposals_, body_writer_, dispatcher_};
   SubscribeHandler subscribes_{context_, proposals_, owners_, dispatcher_};

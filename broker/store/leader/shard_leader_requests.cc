@@ -84,9 +84,11 @@ void ShardLeader::Receive(const Event& response) {
   }
 }
 
-void ShardLeader::OnFetched(const PageWanted& page) {
-  if (LedSession* const session = owners_.Find(page.session)) dispatcher_.OnFetched(*session, page);
-  outbox_.OnFetched(page.session);
+void ShardLeader::TakePage(const tern::Status& status, const MessagePage& page) {
+  if (!pager_.TakePage(status, page)) return;
+  const SessionId id = page.covered.session;
+  if (LedSession* const session = owners_.Find(id)) dispatcher_.OnFetched(*session, page.covered);
+  outbox_.OnFetched(id);
 }
 
 }  // namespace tern::replica

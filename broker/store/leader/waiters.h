@@ -1,7 +1,7 @@
 // Who waits until a message is in the logs of all shards that have durable subscribers of it: a
 // publisher for its answer, or the outbox of a shard to go on.
 //
-//   Begin -> Await (once for each entry) -> Close     then Arrive for each entry; the last one ends
+//   Begin -> Await for each entry -> Arrive for Begin and for each entry; the last one completes it
 //
 // A dense pool: a waiter is named by its number, which is given to another one later. Bounded by
 // the unanswered publishes and the unfinished outbox items. Home: the worker.
@@ -37,7 +37,7 @@ class Waiters {
       number = free_.back();
       free_.pop_back();
     }
-    slots_[number] = {waiter, 1};  // itself, until Close()
+    slots_[number] = {waiter, 1};  // so that it cannot complete while entries are being added
     return number;
   }
   void Await(std::uint32_t number) {
@@ -58,8 +58,6 @@ class Waiters {
     free_.push_back(number);
     return true;
   }
-  // Everything that is awaited has been named.
-  [[nodiscard]] bool Close(std::uint32_t number, Waiter& waiter) { return Arrive(number, waiter); }
 
  private:
   struct Slot {
