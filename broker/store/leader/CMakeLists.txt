@@ -1,7 +1,6 @@
 tern_library(tern_leader
   SOURCES
     body_cache.cc
-    body_scheduler.cc
     body_writer.cc
     bridge_queue_editor.cc
     client_table.cc

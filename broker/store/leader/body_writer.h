@@ -1,7 +1,7 @@
 // Logs the bodies of one shard, and holds back the entries that must wait for a large one.
 //
 //   small body:  Add() -> one chunk -> the entries that refer to it -> unpin
-//   other body:  Add() -> chunks, paced by the store leader -> the held entries -> unpin
+//   other body:  Add() -> chunks, paced by ProposeChunks() -> the held entries -> unpin
 //
 // An entry is also held while an earlier held one has one of its order keys. All others overtake.
 // What is held is as bounded as the requests that wait for it. Home: the worker.
@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/store/leader/chunk_pacer.h"
 #include "broker/store/leader/imported_payload.h"
 #include "broker/store/leader/leader_bodies.h"
 #include "broker/store/leader/leader_context.h"
@@ -100,9 +101,13 @@ class BodyWriter {
   void Await(std::vector<BodyId> bodies, std::vector<OrderKey> keys,
              std::function<void()> on_ready);
 
-  // Proposes one chunk of the large payloads, which take turns. False if none is left.
-  bool ProposeNextChunk();
-  // At the end of a turn: first lets go what need not wait any more, last unpins bodies.
+  // These two run on the store thread only, because all shards share the pace (ChunkPacer).
+  // Proposes as many chunks as may be in flight; large payloads take turns. False if none.
+  bool ProposeChunks();
+  // Returns the bytes that the cache of bodies keeps.
+  std::uint64_t EvictBodies(std::uint64_t bytes_max);
+
+  // At the end of a turn: Release() proposes what need not wait any more, Flush() unpins bodies.
   void Release();
   void Flush();
   [[nodiscard]] bool is_idle() const {
@@ -138,10 +143,12 @@ class BodyWriter {
   void Defer(const Source& source, bool retain);
   void Hold(Held held);
   void ProposeChunk(Upload& upload);
+  void UpdateChunkLoad();
 
   LeaderContext& context_;
   Proposals& proposals_;
   Shard* shard_ = nullptr;
+  ChunkPacer pacer_{context_.node.chunk_load};
   std::map<BodyId, Upload> pinned_;
   std::deque<Upload*> uploading_;
   std::list<Held> held_;

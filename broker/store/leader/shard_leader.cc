@@ -207,11 +207,11 @@ void ShardLeader::Flush() {
     retained_writer_.Flush();
     if (!outbox_.is_idle()) outbox_.Flush();
     if (context_.node.compares_replicas) MaybeCompareReplicas();
-    body_scheduler_.ProposeChunks();
+    body_writer_.ProposeChunks();
     // A delivery may begin the replay of a large retained value.
     do {
       FlushDeliveries();
-    } while (body_scheduler_.ProposeChunks());
+    } while (body_writer_.ProposeChunks());
   }
   EvictMessages();
 }
@@ -235,7 +235,7 @@ void ShardLeader::MaybeCompareReplicas() {
 
 void ShardLeader::EvictMessages() {
   const std::uint64_t limit = context_.queue_memory_limit();
-  const std::uint64_t body_bytes = body_scheduler_.EvictBodies(limit / 2);
+  const std::uint64_t body_bytes = body_writer_.EvictBodies(limit / 2);
   const std::uint64_t& queued_bytes = context_.state->totals().queued_bytes;
   if (body_bytes + queued_bytes > limit) pager_.EvictMessages(limit);
   context_.store_counters.queue_memory.Set(static_cast<std::int64_t>(body_bytes + queued_bytes));

@@ -11,7 +11,6 @@
 #include <optional>
 #include <string>
 
-#include "broker/store/leader/body_scheduler.h"
 #include "broker/store/leader/outbox_publisher.h"
 #include "broker/store/leader/replica_comparer.h"
 #include "broker/store/leader/retained_reader.h"
@@ -147,7 +146,6 @@ class ShardLeader {
   MessageClock message_clock_{context_, proposals_};
   ShardClock clock_{context_, proposals_, message_clock_};
   BodyWriter body_writer_{context_, proposals_};
-  BodyScheduler body_scheduler_{context_, body_writer_};
   QueuePager pager_{context_};
   QueueDispatcher dispatcher_{context_, proposals_, body_writer_, pager_};
   SessionOwners owners_{context_, proposals_, body_writer_, dispatcher_};
