@@ -237,11 +237,10 @@ void BodyWriter::Flush() {
   proposals_.Add(unpin, BarrierProposal{std::move(refresh)}, Urgency::kLazy);
 }
 
-std::optional<std::int64_t> BodyWriter::NextDeadline() const {
-  std::optional<std::int64_t> next;
-  if (!imported_.empty()) next = imported_until_ms_;
+std::int64_t BodyWriter::GetNextDeadline() const {
+  std::int64_t next = imported_.empty() ? INT64_MAX : imported_until_ms_;
   for (const auto& [id, upload] : pinned_) {
-    if (upload.is_idle()) next = std::min(next.value_or(INT64_MAX), upload.keep_until_ms);
+    if (upload.is_idle()) next = std::min(next, upload.keep_until_ms);
   }
   return next;
 }

@@ -12,7 +12,6 @@
 #include <functional>
 #include <list>
 #include <map>
-#include <optional>
 #include <set>
 #include <span>
 #include <string_view>
@@ -113,7 +112,7 @@ class BodyWriter {
   [[nodiscard]] bool is_idle() const {
     return !may_release_ && pinned_.empty() && imported_.empty();
   }
-  [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
+  [[nodiscard]] std::int64_t GetNextDeadline() const;
 
  private:
   static constexpr std::uint64_t kBacklogBytesMax = std::uint64_t{32} << 20U;

@@ -52,9 +52,8 @@ void LiveHold::ReleaseDue() {
   }
 }
 
-std::optional<std::int64_t> LiveHold::NextDeadline() const {
-  if (held_.empty()) return std::nullopt;
-  return held_.begin()->first.first;
+std::int64_t LiveHold::GetNextDeadline() const {
+  return held_.empty() ? INT64_MAX : held_.begin()->first.first;
 }
 
 }  // namespace tern::replica

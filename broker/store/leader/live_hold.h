@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -43,8 +42,8 @@ class LiveHold {
   // Releases every hold that has reached its time limit.
   void ReleaseDue();
   [[nodiscard]] bool empty() const { return held_.empty(); }
-  // In the loop's time.
-  [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
+  // In the loop's time; INT64_MAX if there is none.
+  [[nodiscard]] std::int64_t GetNextDeadline() const;
 
  private:
   struct Message {

@@ -199,7 +199,7 @@ void RetainedWriter::Flush() {
   const bool is_full =
       context_.retained.unlogged() >= kUnloggedMax ||
       unlogged_bytes_ >= kUnloggedBytesMax / context_.node.map.CountRetainedShards();
-  const bool due = context_.now_ms >= NextDeadline() || (is_full && !has_deferred_);
+  const bool due = context_.now_ms >= GetNextDeadline() || (is_full && !has_deferred_);
   if (!due && !context_.node.is_stopping) return;
   unlogged_bytes_ = 0;
   unlogged_since_ms_ = context_.now_ms;
@@ -234,8 +234,8 @@ void RetainedWriter::ReportDeferred() {
   }
 }
 
-std::optional<std::int64_t> RetainedWriter::NextDeadline() const {
-  if (context_.retained.unlogged() == 0) return std::nullopt;
+std::int64_t RetainedWriter::GetNextDeadline() const {
+  if (context_.retained.unlogged() == 0) return INT64_MAX;
   return unlogged_since_ms_ + (has_deferred_ ? kDeferredRetryMs : kUnloggedMs);
 }
 

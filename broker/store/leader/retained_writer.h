@@ -48,7 +48,7 @@ class RetainedWriter {
     answers_.clear();
     behind_entries_.clear();
   }
-  [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
+  [[nodiscard]] std::int64_t GetNextDeadline() const;
   void Count();
 
  private:

@@ -191,9 +191,8 @@ std::int64_t ShardLeader::GetNextDeadline() const {
   if (!context_.leads) return INT64_MAX;
   return std::min(
       {clock_.GetNextDeadline(), message_clock_.GetNextDeadline(),
-       retained_writer_.NextDeadline().value_or(INT64_MAX),
-       dispatcher_.live_hold().NextDeadline().value_or(INT64_MAX),
-       body_writer_.is_idle() ? INT64_MAX : body_writer_.NextDeadline().value_or(INT64_MAX),
+       retained_writer_.GetNextDeadline(), dispatcher_.live_hold().GetNextDeadline(),
+       body_writer_.GetNextDeadline(),
        context_.bodies.pending_bytes == 0 ? INT64_MAX : context_.now_ms + kChunkRetryMs});
 }
 
