@@ -123,15 +123,12 @@ void QueueDispatcher::Finished(LedSession& session, std::uint64_t sequence) {
   if (!InFlight(session, sequence)) return;
   session.feed.inflight.Finish(sequence);
   if (session.feed.inflight.outstanding() == 0) session.feed.body.reset();
-  proposals_.Acknowledge(session.client, session.id, session.client.owner, sequence,
-                         What::kFinished);
-  CountFinished(session);
+  ProposeRemoval(session, session.client.owner, sequence, What::kFinished);
   Touch(session);
 }
 
 void QueueDispatcher::Discard(LedSession& session, std::uint64_t sequence) {
-  proposals_.Acknowledge(session.client, session.id, {}, sequence, What::kFinished);
-  CountFinished(session);
+  ProposeRemoval(session, {}, sequence, What::kFinished);
   Touch(session);
 }
 
@@ -143,7 +140,9 @@ bool QueueDispatcher::HasRoom(const LedSession& session) {
   return feed.inflight.outstanding() + session.finished_in_log < 2 * window;
 }
 
-void QueueDispatcher::CountFinished(LedSession& session) {
+void QueueDispatcher::ProposeRemoval(LedSession& session, net::ConnectionHandle connection,
+                                     std::uint64_t sequence, What what) {
+  proposals_.Acknowledge(session.client, session.id, connection, sequence, what);
   ++session.finished_in_log;
   if (session.finished_in_log >= session.feed.window) proposals_.HurryAcknowledgements();
 }
@@ -231,16 +230,14 @@ void QueueDispatcher::SendNext(LedSession& session, const SessionRecord& record)
         context_.tracer.Tell(session::TraceStep::kDropped, session.client.id, at->message->view(),
                              {.reason = session::ToString(session::DropReason::kExpired)});
       }
-      proposals_.Acknowledge(session.client, session.id, {}, at->sequence, What::kExpired);
-      CountFinished(session);
+      ProposeRemoval(session, {}, at->sequence, What::kExpired);
       continue;
     }
     // QoS 0 is sent at most once. A retained value is repeated, or its subscriber may never see it.
     if (sent_before && at->qos == mqtt::QoS::k0 && !at->retain) {
       feed.cursor = at->sequence + 1;
       context_.counters.Drop(session::DropReason::kOffline);
-      proposals_.Acknowledge(session.client, session.id, {}, at->sequence, What::kFinished);
-      CountFinished(session);
+      ProposeRemoval(session, {}, at->sequence, What::kFinished);
       continue;
     }
     // Owed PUBRELs go out whatever the window: they carry no message [MQTT-3.3.4-7].
@@ -484,7 +481,7 @@ void QueueDispatcher::AskElsewhere(LedSession& session, const KeptReplay& kept, 
 std::uint32_t QueueDispatcher::BeginScan(LedSession& session, const KeptReplay& kept,
                                          std::uint32_t spent) {
   const std::uint32_t scan = ++last_scan_ * kShardsMax + context_.shard;
-  asked_[scan] = {&session, kept.number, kept.pages + 1, spent};
+  asked_[scan] = {&session, kept.number, spent};
   return scan;
 }
 

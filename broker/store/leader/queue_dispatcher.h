@@ -121,7 +121,8 @@ class QueueDispatcher {
   };
   [[nodiscard]] EndedScan EndScan(std::uint32_t scan);
   [[nodiscard]] static bool AllSent(const LedSession& session, const SessionRecord& record);
-  void CountFinished(LedSession& session);
+  void ProposeRemoval(LedSession& session, net::ConnectionHandle connection, std::uint64_t sequence,
+                      AcknowledgeEntry::What what);
   [[nodiscard]] static bool HasRoom(const LedSession& session);
   [[nodiscard]] static bool InFlight(const LedSession& session, std::uint64_t sequence);
 
@@ -129,7 +130,6 @@ class QueueDispatcher {
   struct Asked {
     LedSession* session;
     std::uint64_t replay;
-    std::uint32_t page;
     std::uint32_t spent;  // of its batch's work budget
   };
   static constexpr std::uint32_t kShardsMax = 1024;

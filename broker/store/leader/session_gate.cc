@@ -12,10 +12,6 @@ LedSession* SessionGate::FindSession(net::ConnectionHandle connection) const {
   return is_owner ? client->session.get() : nullptr;
 }
 
-void SessionGate::BecomeLeader() {
-  dispatcher_.HoldNewReplays();
-}
-
 void SessionGate::StepDown() {
   is_open_ = false;
   context_.claims_in_log = 0;

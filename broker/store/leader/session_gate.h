@@ -30,7 +30,7 @@ class SessionGate {
         slice_items_(DivideSlice(context.node.options.slice_items, context.node.map.shards)) {}
 
   // The gate is then closed.
-  void BecomeLeader();
+  void BecomeLeader() { dispatcher_.HoldNewReplays(); }
   void StepDown();
   // While this node leads: all nodes have reported.
   void Open();

@@ -211,12 +211,9 @@ void SessionOwners::Flush() {
 
 void SessionOwners::End(LedClient& client, const session::EndRequest& request) {
   const net::ConnectionHandle connection = request.connection;
-  if (client.waiting != nullptr && client.waiting->connection == connection) {
-    DropWaiting(client);
-    context_.events.OnEnded(connection);
-    return;
-  }
-  if (client.owner != connection) {
+  const bool is_waiting = client.waiting != nullptr && client.waiting->connection == connection;
+  if (is_waiting) DropWaiting(client);
+  if (is_waiting || client.owner != connection) {
     context_.events.OnEnded(connection);
     return;
   }
@@ -327,10 +324,6 @@ bool SessionOwners::CloseUnresumed(Slice& slice) {
   }
   if (next != first) checked_ = std::prev(next)->first;
   return next == all.end();
-}
-
-void SessionOwners::OnApplied(const CloseProposal& proposal) {
-  context_.events.OnEnded(proposal.connection);
 }
 
 void SessionOwners::OnEnded(const Applied& applied) {

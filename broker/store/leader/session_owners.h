@@ -54,7 +54,6 @@ class SessionOwners {
   // all are done; once per leadership.
   [[nodiscard]] bool CloseUnresumed(Slice& slice);
   void OnApplied(const OpenProposal& proposal, const Applied& applied);
-  void OnApplied(const CloseProposal& proposal);
   // Sessions that an entry ended are no more.
   void OnEnded(const Applied& applied);
 

@@ -126,14 +126,22 @@ class ShardLeader {
   void TraceEnqueue(const EnqueueProposal& proposal, const Applied& applied);
   void Complete(const EnqueueProposal& proposal, const Applied& applied);
   void Complete(const AcknowledgeProposal& proposal, const Applied& applied);
-  void Complete(const OpenProposal& proposal, const Applied& applied);
-  void Complete(const CloseProposal& proposal, const Applied& applied);
-  void Complete(const SubscribeProposal& proposal, const Applied& applied);
-  void Complete(const UnsubscribeProposal& proposal, const Applied& applied);
+  void Complete(const OpenProposal& proposal, const Applied& applied) {
+    owners_.OnApplied(proposal, applied);
+  }
+  void Complete(const CloseProposal& proposal, const Applied&) {
+    context_.events.OnEnded(proposal.connection);
+  }
+  void Complete(const SubscribeProposal& proposal, const Applied& applied) {
+    subscribes_.OnApplied(proposal, applied);
+  }
+  void Complete(const UnsubscribeProposal& proposal, const Applied& applied) {
+    subscribes_.OnApplied(proposal, applied);
+  }
   void Complete(const TakeQos2Proposal& proposal, const Applied& applied);
   void Complete(const ReleaseQos2Proposal& proposal, const Applied& applied);
   void Complete(const RetainProposal& proposal, const Applied& applied);
-  void Complete(const ReplayProposal& proposal, const Applied& applied);
+  void Complete(const ReplayProposal& proposal, const Applied&) { dispatcher_.OnApplied(proposal); }
   void Complete(const LoseProposal& proposal, const Applied& applied);
   void Complete(const PassTimeProposal&, const Applied& applied) { clock_.OnApplied(applied); }
   void Complete(const CompareProposal&, const Applied&) { comparer_.OnApplied(); }

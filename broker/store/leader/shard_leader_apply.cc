@@ -27,7 +27,11 @@ void ShardLeader::Apply(group::Tag tag, const Applied& applied, bool ends_batch)
   freed.insert(freed.end(), applied.freed.begin(), applied.freed.end());
   const Proposal proposal = proposals_.Take(tag);
   if (MayChangeState(proposal, applied)) comparer_.Changed();
-  std::visit([this, &applied](const auto& kind) { this->Complete(kind, applied); }, proposal);
+  const auto complete = [this, &applied](const auto& kind) {
+    this->Complete(kind, applied);
+    if constexpr (requires { kind.client; }) owners_.LeaveLog(*kind.client);
+  };
+  std::visit(complete, proposal);
 }
 
 void ShardLeader::Drop(group::Tag tag) {
@@ -88,26 +92,6 @@ void ShardLeader::Complete(const AcknowledgeProposal& proposal, const Applied& /
   }
 }
 
-void ShardLeader::Complete(const OpenProposal& proposal, const Applied& applied) {
-  owners_.OnApplied(proposal, applied);
-  owners_.LeaveLog(*proposal.client);
-}
-
-void ShardLeader::Complete(const CloseProposal& proposal, const Applied& /*applied*/) {
-  owners_.OnApplied(proposal);
-  owners_.LeaveLog(*proposal.client);
-}
-
-void ShardLeader::Complete(const SubscribeProposal& proposal, const Applied& applied) {
-  subscribes_.OnApplied(proposal, applied);
-  owners_.LeaveLog(*proposal.client);
-}
-
-void ShardLeader::Complete(const UnsubscribeProposal& proposal, const Applied& applied) {
-  subscribes_.OnApplied(proposal, applied);
-  owners_.LeaveLog(*proposal.client);
-}
-
 void ShardLeader::Complete(const TakeQos2Proposal& proposal, const Applied& applied) {
   if (applied.outcome == Applied::Outcome::kStale) return;
   outbox_.AnswerWhenSent(applied.outbox_number, proposal.ticket, proposal.origin);
@@ -121,11 +105,6 @@ void ShardLeader::Complete(const ReleaseQos2Proposal& proposal, const Applied& a
 void ShardLeader::Complete(const RetainProposal& proposal, const Applied& applied) {
   retained_writer_.OnApplied(proposal, applied);
   context_.CountArrival(proposal.waiter);
-}
-
-void ShardLeader::Complete(const ReplayProposal& proposal, const Applied& /*applied*/) {
-  dispatcher_.OnApplied(proposal);
-  owners_.LeaveLog(*proposal.client);
 }
 
 void ShardLeader::Complete(const LoseProposal& proposal, const Applied& applied) {

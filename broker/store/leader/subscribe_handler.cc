@@ -74,16 +74,14 @@ void SubscribeHandler::Unsubscribe(LedSession& session, std::vector<std::string>
   LedClient& client = session.client;
   // What was published before the UNSUBSCRIBE comes before its UNSUBACK.
   dispatcher_.live_hold().Release(session);
+  UnsubscribeProposal proposal{&client, session.id, client.owner, std::move(filters)};
   UnsubscribeEntry entry;
   entry.session = session.id;
-  for (const std::string& filter : filters) {
+  for (const std::string& filter : proposal.filters) {
     entry.filters.push_back(filter);
     if (LedSubscription* found = session.subscriptions.Find(filter)) ++found->in_log;
   }
   ++client.in_log;
-  UnsubscribeProposal proposal{&client, session.id, client.owner, std::move(filters)};
-  // The texts have moved with their strings' memory or their strings; name them anew.
-  for (std::size_t i = 0; i < entry.filters.size(); ++i) entry.filters[i] = proposal.filters[i];
   proposals_.Add(entry, std::move(proposal));
 }
 
