@@ -1,6 +1,5 @@
 #include "broker/store/leader/outbox_publisher.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 

@@ -15,8 +15,6 @@
 #include <cstdint>
 #include <deque>
 #include <span>
-#include <string_view>
-#include <vector>
 
 #include "broker/session/publication.h"
 #include "broker/store/leader/leader_context.h"

@@ -1,6 +1,5 @@
 #include "broker/store/leader/proposals.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "storage/base/check.h"

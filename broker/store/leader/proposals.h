@@ -169,8 +169,6 @@ class Proposals {
   // applied or dropped.
   std::size_t Clear();
 
-  // Proposed or about to be, and not applied.
-  [[nodiscard]] std::size_t size() const { return waiting_.size(); }
   // So much waits for room in the log that an entry which nobody waits for should be dropped.
   [[nodiscard]] bool is_backlogged() const { return command_bytes_ > kBacklogBytes; }
 

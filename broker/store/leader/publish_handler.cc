@@ -6,7 +6,6 @@
 
 #include "broker/session/merge_copies.h"
 #include "broker/session/reserved_ids.h"
-#include "broker/store/protocol/shard_map.h"
 #include "storage/base/worker_pool.h"
 
 namespace tern::replica {

@@ -25,9 +25,8 @@ class ReadIndexQueue {
   // Covers all earlier reads too.
   void Confirm(raft::ReadId read) { confirmed_ = read.raw(); }
 
-  [[nodiscard]] bool has_confirmed() const { return removed_ < confirmed_; }
   void RunConfirmed() {
-    while (has_confirmed()) {
+    while (removed_ < confirmed_) {
       const std::function<void()> read = std::move(waiting_.front());
       waiting_.pop_front();
       ++removed_;

@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "storage/base/check.h"
 #include "storage/base/log.h"
 
 namespace tern::replica {

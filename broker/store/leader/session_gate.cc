@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/store/protocol/shard_map.h"
-
 namespace tern::replica {
 
 LedSession* SessionGate::FindSession(net::ConnectionHandle connection) const {

@@ -5,7 +5,6 @@
 #include <iterator>
 #include <utility>
 
-#include "broker/store/protocol/shard_map.h"
 #include "broker/store/state/will_owner.h"
 #include "storage/base/check.h"
 

@@ -2,7 +2,6 @@
 #include "broker/store/leader/shard_leader.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "storage/base/check.h"
 #include "storage/base/worker_pool.h"
