@@ -2,7 +2,6 @@
 //
 // The cache holds the most recently used ones within its budget. A body beyond the budget is still
 // found for as long as somebody holds a CachedBody of it, since evicting it would free nothing.
-// Home: the worker.
 #pragma once
 
 #include <cstdint>

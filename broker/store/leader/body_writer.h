@@ -4,7 +4,7 @@
 //   other body:  Add() -> chunks, paced by ProposeChunks() -> the held entries -> unpin
 //
 // An entry is also held while an earlier held one has one of its order keys. All others overtake.
-// What is held is as bounded as the requests that wait for it. Home: the worker.
+// What is held is as bounded as the requests that wait for it.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 //
 // A chunk is in the Raft log until a checkpoint ends, and during the checkpoint also in a write
 // batch and a memtable. Each checkpoint costs a flush, so their size grows with the traffic: one
-// message takes little memory, and a long flow gets few flushes. Home: the store thread.
+// message takes little memory, and a long flow gets few flushes. Used on the store thread.
 #pragma once
 
 #include <algorithm>

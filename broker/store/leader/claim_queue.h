@@ -1,5 +1,5 @@
 // Claims that wait until a failover has finished, or for the next slice (slice.h) when many clients
-// connect at once. Bounded: one per connection. Home: the worker.
+// connect at once. Bounded: one per connection.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // no second member gets the message (G2).
 //
 // Built from the shard's state when this node becomes leader. Bounded by the messages that were in
-// flight then, and by the unfinished outbox items. Home: the worker.
+// flight then, and by the unfinished outbox items.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The bodies that a shard's leader caches, logs and reads. Home: the worker.
+// The bodies that a shard's leader caches, logs and reads.
 #pragma once
 
 #include <cstddef>

@@ -4,7 +4,7 @@
 //
 // Life: a LedClient is there while it is connected, waits, has a session, or an entry of its is in
 // the log and not applied; a LedSession from the entry that begins the session to the one that ends
-// it. Home: the worker.
+// it.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 //
 // QoS 1 and 2 messages cannot be held: they join the session's replicated queue in the order of the
 // log. The first of them ends the hold, so that it overtakes no older value of its topic (G7).
-// Held messages are not replicated. Home: the worker.
+// Held messages are not replicated.
 #pragma once
 
 #include <cstddef>

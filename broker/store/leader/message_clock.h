@@ -3,7 +3,6 @@
 //
 // Message time is shard time plus the downtime that leaders have logged (ClockEntry). Only a new
 // leader adds downtime, so a wall clock that jumps while it leads expires nothing.
-// Runs on the shard's worker.
 #pragma once
 
 #include <cstdint>

@@ -9,7 +9,7 @@
 // wait. Entries that come of an item carry its number: shards that have it already take it as
 // nothing, so that an item that is sent again after a crash is there once (G2, G6). Whoever has
 // subscribed meanwhile gets it then, so one with RETAIN is answered when its trim is applied: else
-// it could follow a value that was published after its PUBREC (G7). Home: the worker.
+// it could follow a value that was published after its PUBREC (G7).
 #pragma once
 
 #include <cstdint>

@@ -9,7 +9,7 @@
 // Entries come back in their order, so what waits for them is a queue. Small ones are batched
 // into one Raft entry, and share its tag.
 // Refused commands stay and are proposed again at the next Flush(); they are as bounded as the
-// requests of the connections that wait for them. Home: the worker.
+// requests of the connections that wait for them.
 #pragma once
 
 #include <absl/functional/function_ref.h>

@@ -2,7 +2,7 @@
 // session.
 //
 // QoS 0 goes to whoever is connected, from memory and without an entry. With mqtt.queue_qos0 it
-// is queued while the client is offline or has a backlog. Home: the worker.
+// is queued while the client is offline or has a backlog.
 #pragma once
 
 #include <cstdint>

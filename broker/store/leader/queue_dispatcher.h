@@ -8,7 +8,7 @@
 //           --Received--> PUBREL when its entry is applied
 //
 // What was sent on this connection is known here alone; a new connection begins at the front of the
-// queue, with DUP for what was sent before [MQTT-4.4.0-1]. Home: the worker.
+// queue, with DUP for what was sent before [MQTT-4.4.0-1].
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 //   on the I/O pool --TakePage--> the shard has it --OnFetched--> the reader continues
 //
 // Each reader requests one page at a time. Messages beyond the memory limit are evicted at the end
-// of a turn, after all deliveries. Home: the worker.
+// of a turn, after all deliveries.
 #pragma once
 
 #include <cstdint>

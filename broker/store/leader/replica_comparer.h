@@ -4,7 +4,7 @@
 //   round began
 //
 // A slice is as large as can be looked at within a turn. Where the next one begins is known to this
-// leader alone; another one begins anew. Home: the worker.
+// leader alone; another one begins anew.
 #pragma once
 
 #include <string>

@@ -2,7 +2,7 @@
 //
 // Until its trim is applied such a will may still be stored, or be sent again by the next leader.
 // Its client must not come back before: "offline" would follow "online", and stay (G4, G7).
-// Bounded by the outbox. Home: the worker.
+// Bounded by the outbox.
 #pragma once
 
 #include <cstdint>

@@ -3,8 +3,6 @@
 //   QoS 0:  seen at once; logged within a second, only the last value of each topic; from then on
 //           readers have the bytes of the entry, not a copy of their own
 //   QoS > 0, and what an outbox sends: an entry; seen, and answered, when it is applied
-//
-// Home: the worker.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 // next entry takes out again. That works while nobody else can queue anything: for a session that
 // has just begun and has not subscribed yet. Any other one takes messages under new identifiers.
 //
-// Life: one turn's, while whoever imports is the session's connection. Home: the worker.
+// Valid for one turn, while the importer is the session's connection.
 #pragma once
 
 #include <cstdint>

@@ -10,7 +10,7 @@
 //   end:   an entry closes it; the shard publishes, keeps or drops the will and the session
 //
 // Clients of whom the shard keeps nothing (no session, no will, no presence) cost no entry: their
-// claims are granted and ended here. Home: the worker.
+// claims are granted and ended here.
 #pragma once
 
 #include <cstdint>

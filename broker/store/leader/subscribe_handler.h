@@ -2,7 +2,7 @@
 //
 // A subscription enters the lists and the index before its entry is proposed, and leaves them when
 // the entry that ends it is applied (G3). Between the two the lists have more than the log; when
-// the last entry about a subscription is applied, what the shard says is final. Home: the worker.
+// the last entry about a subscription is applied, what the shard says is final.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 //
 // The index knows the shard as one destination, so a message comes over once. A subscription stands
 // here, and in the index, from before its entry is proposed until the entry that ends it is
-// applied: whoever is matched after the SUBACK is found (G3). Home: the worker.
+// applied: whoever is matched after the SUBACK is found (G3).
 #pragma once
 
 #include <cstdint>

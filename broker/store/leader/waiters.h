@@ -4,7 +4,7 @@
 //   Begin -> Await for each entry -> Arrive for Begin and for each entry; the last one completes it
 //
 // A dense pool: a waiter is named by its number, which is given to another one later. Bounded by
-// the unanswered publishes and the unfinished outbox items. Home: the worker.
+// the unanswered publishes and the unfinished outbox items.
 #pragma once
 
 #include <cstdint>
