@@ -1,12 +1,10 @@
 tern_library(tern_leader
   SOURCES
     body_cache.cc
-    body_scheduler.cc
     body_writer.cc
     bridge_queue_editor.cc
     client_table.cc
     commit_pacer.cc
-    fatal.cc
     leader_context.cc
     live_hold.cc
     message_clock.cc

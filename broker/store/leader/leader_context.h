@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,7 +42,8 @@ struct LeaderContext {
   const std::uint32_t shard;
   const Shard* state = nullptr;
   LeaderConditions conditions;
-  std::int64_t now_ms = 0;  // of the loop
+  std::int64_t now_ms = 0;       // of the loop
+  std::uint64_t message_ms = 0;  // see MessageClock; advances only while it leads
   bool leads = false;
   bool is_upgrading = false;  // see ShardUpgrade
 
@@ -68,9 +68,8 @@ struct LeaderContext {
   LeaderBodies bodies;
   BodyId last_body_id = 0;
 
-  // Waiters::Arrive() and Close(). The last of them answers the client or the outbox that waits.
+  // Waiters::Arrive(). The last one answers the client or the outbox that waits.
   void CountArrival(std::uint32_t waiter);
-  void CloseWaiter(std::uint32_t waiter);
   void ReportRoute(std::string_view share, std::string_view filter, bool is_repeat);
   // See SubscriberLists::MakeScope. Empty, too, if the session's rights are not known here.
   [[nodiscard]] std::string MakeScope(const LedSession& session, std::string_view filter) const;

@@ -3,13 +3,12 @@
 //
 // QoS 1 and 2 messages cannot be held: they join the session's replicated queue in the order of the
 // log. The first of them ends the hold, so that it overtakes no older value of its topic (G7).
-// Held messages are not replicated. Home: the worker.
+// Held messages are not replicated.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -43,8 +42,8 @@ class LiveHold {
   // Releases every hold that has reached its time limit.
   void ReleaseDue();
   [[nodiscard]] bool empty() const { return held_.empty(); }
-  // In the loop's time.
-  [[nodiscard]] std::optional<std::int64_t> NextDeadline() const;
+  // In the loop's time; INT64_MAX if there is none.
+  [[nodiscard]] std::int64_t GetNextDeadline() const;
 
  private:
   struct Message {

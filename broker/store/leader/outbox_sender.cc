@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <memory>
-
 #include <set>
+
+#include "broker/store/leader/outbox_publisher.h"
 #include "broker/store/state/will_owner.h"
 #include "storage/base/check.h"
 #include "storage/base/fields.h"
@@ -52,18 +53,18 @@ OutboxSender::Sending* OutboxSender::Find(std::uint64_t number) {
 
 Source OutboxSender::SourceOf(std::uint64_t number) const {
   // What is trimmed is so on the next leader, too.
-  const auto& items = shard_->outbox().items();
+  const auto& items = context_.state->outbox().items();
   return {id_, number, items.front().number};
 }
 
 const ShardOutbox::Item& OutboxSender::ItemOf(std::uint64_t number) const {
-  const auto& items = shard_->outbox().items();
+  const auto& items = context_.state->outbox().items();
   TERN_CHECK(!items.empty() && number >= items.front().number, "what is sent is not trimmed");
   return items[number - items.front().number];
 }
 
 void OutboxSender::Restore() {
-  last_number_ = shard_->outbox().trimmed_up_to();
+  last_number_ = context_.state->outbox().trimmed_up_to();
   trimmed_up_to_ = last_number_;
 }
 
@@ -75,7 +76,7 @@ void OutboxSender::Abandon() {
 }
 
 void OutboxSender::Flush() {
-  for (; last_number_ < shard_->outbox().last_number(); ++last_number_) {
+  for (; last_number_ < context_.state->outbox().last_number(); ++last_number_) {
     sending_.push_back({last_number_ + 1});
   }
   while (next_ < sending_.size() && Advance(sending_[next_])) ++next_;
@@ -83,7 +84,8 @@ void OutboxSender::Flush() {
 }
 
 void OutboxSender::Trim() {
-  while (!trimming_.empty() && trimming_.front().number <= shard_->outbox().trimmed_up_to()) {
+  while (!trimming_.empty() &&
+         trimming_.front().number <= context_.state->outbox().trimmed_up_to()) {
     const session::Ticket ticket = trimming_.front().ticket;
     trimming_.pop_front();
     if (ticket.number != 0) context_.events.OnPublished(ticket, true);
@@ -129,7 +131,7 @@ bool OutboxSender::Advance(Sending& sending) {
 
 void OutboxSender::Fetch(std::uint64_t number) {
   if (fetching_ != SessionId()) return;
-  const PageWanted wanted = *shard_->OutboxNeedsPage(number);
+  const PageWanted wanted = *context_.state->OutboxNeedsPage(number);
   fetching_ = wanted.session;
   pager_.Fetch(wanted);
 }
@@ -144,7 +146,7 @@ session::MessageRef OutboxSender::GetMessage(const Sending& sending,
 }
 
 void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
-  if (item.expires_at_ms <= message_ms_) {
+  if (item.expires_at_ms <= context_.message_ms) {
     context_.counters.Drop(session::DropReason::kExpired);
     Finish(sending);
     return;
@@ -165,8 +167,8 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
   }
   sending.step = Step::kRetaining;
   const session::MessageRef message = GetMessage(sending, item);
-  target_.RetainFor(context_.waiters.Begin({{}, this, sending.number}), SourceOf(sending.number),
-                    message->view(), message->shared_payload());
+  publisher_.RetainFor(context_.waiters.Begin({{}, this, sending.number}), SourceOf(sending.number),
+                       message->view(), message->shared_payload());
 }
 
 // The clients of a dead node wait for their wills (RetainedWills): not a commit for each of them.
@@ -194,7 +196,7 @@ void OutboxSender::PickAhead() {
     const session::Publication publication(item.message->view(), {}, GetOrigin(sending, item),
                                            context_.node.frames);
     const auto picks =
-        target_.PickFor(SourceOf(sending.number), publication, nullptr, item.picks, false);
+        publisher_.PickFor(SourceOf(sending.number), publication, {}, item.picks, false);
     sending.picked = picks.empty();
     if (!picks.empty()) LogPicks(sending, picks);
   }
@@ -223,24 +225,23 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
   if (IsPresenceEvent(item)) live.expiry_s = mqtt::kNoExpiry;  // likewise
   if (item.expires_at_ms != kNeverMs) {
     // It may have expired while its pick was logged.
-    const std::uint64_t left_ms = std::max(item.expires_at_ms, message_ms_ + 1) - message_ms_;
+    const std::uint64_t left_ms =
+        std::max(item.expires_at_ms, context_.message_ms + 1) - context_.message_ms;
     live.expiry_s =
         static_cast<std::uint32_t>(std::min<std::uint64_t>(live.expiry_s, (left_ms + 999) / 1000));
   }
   session::Publication publication(live, message->shared_payload(), origin, context_.node.frames);
-  session::Subscription parsed;
-  if (!item.group.empty()) parsed = ParseSubscription(item.group);
-  const session::Subscription* const group = item.group.empty() ? nullptr : &parsed;
   const Source source = SourceOf(sending.number);
-  const auto picks = target_.PickFor(source, publication, group, item.picks, sending.picked);
+  const auto picks =
+      publisher_.PickFor(source, publication, item.group, item.picks, sending.picked);
   if (!picks.empty()) {
     sending.step = Step::kPicking;
     return LogPicks(sending, picks);
   }
   sending.step = Step::kPublishing;
   sending.body.reset();
-  target_.PublishFor(context_.waiters.Begin({{}, this, sending.number}), source, publication,
-                     item.client_id, group, item.picks);
+  publisher_.PublishFor(context_.waiters.Begin({{}, this, sending.number}), source, publication,
+                        item.client_id, item.group, item.picks);
 }
 
 void OutboxSender::LogPicks(Sending& sending, std::span<const ShardOutbox::Item::Pick> picks) {

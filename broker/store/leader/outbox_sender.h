@@ -9,60 +9,31 @@
 // wait. Entries that come of an item carry its number: shards that have it already take it as
 // nothing, so that an item that is sent again after a crash is there once (G2, G6). Whoever has
 // subscribed meanwhile gets it then, so one with RETAIN is answered when its trim is applied: else
-// it could follow a value that was published after its PUBREC (G7). Home: the worker.
+// it could follow a value that was published after its PUBREC (G7).
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <span>
-#include <string_view>
-#include <vector>
 
 #include "broker/session/publication.h"
 #include "broker/store/leader/leader_context.h"
 #include "broker/store/leader/proposals.h"
 #include "broker/store/leader/queue_pager.h"
-#include "broker/store/state/shard.h"
 
 namespace tern::replica {
 
-// Where the messages of an outbox go.
-class OutboxTarget {
- public:
-  // Readers see it, and its shard has it, when `waiter` has arrived.
-  virtual void RetainFor(std::uint32_t waiter, const Source& source,
-                         const mqtt::MessageView& message, const SharedBytes& shared_payload) = 0;
-  // Members of shared groups in other shards, or ephemeral ones, that are to get this message,
-  // besides those of `before`. They have to be in the log before PublishFor(). `again`: only where
-  // nobody else is left. `group`: as there.
-  virtual std::vector<ShardOutbox::Item::Pick> PickFor(
-      const Source& source, const session::Publication& publication,
-      const session::Subscription* group, std::span<const ShardOutbox::Item::Pick> before,
-      bool again) = 0;
-  // All shards and nodes that have subscribers of it have it when `waiter` has arrived.
-  // `client_id`: who publishes it; empty: nobody who is known. `group`: for one member of this
-  // shared subscription only.
-  virtual void PublishFor(std::uint32_t waiter, const Source& source,
-                          session::Publication& publication, std::string_view client_id,
-                          const session::Subscription* group,
-                          std::span<const ShardOutbox::Item::Pick> picks) = 0;
-
- protected:
-  ~OutboxTarget() = default;
-};
+class OutboxPublisher;
 
 class OutboxSender {
  public:
   OutboxSender(LeaderContext& context, Proposals& proposals, QueuePager& pager,
-               OutboxTarget& target)
+               OutboxPublisher& publisher)
       : context_(context),
         proposals_(proposals),
         pager_(pager),
-        target_(target),
+        publisher_(publisher),
         id_(context.shard + 1) {}
-
-  void Read(const Shard& shard) { shard_ = &shard; }
-  void SetMessageTime(std::uint64_t message_ms) { message_ms_ = message_ms; }
 
   // What the item with this number, which is not trimmed, is published as.
   [[nodiscard]] Source SourceOf(std::uint64_t number) const;
@@ -74,7 +45,7 @@ class OutboxSender {
   // Sends what came, and has trimmed what is everywhere. At the end of a turn.
   void Flush();
   [[nodiscard]] bool is_idle() const {
-    return shard_->outbox().items().empty() && sending_.empty() && trimming_.empty();
+    return context_.state->outbox().items().empty() && sending_.empty() && trimming_.empty();
   }
   // An item's retained value is applied, or all shards have its message.
   void OnArrived(std::uint64_t number, const session::RetainedVersion& version);
@@ -124,10 +95,8 @@ class OutboxSender {
   LeaderContext& context_;
   Proposals& proposals_;
   QueuePager& pager_;
-  OutboxTarget& target_;
+  OutboxPublisher& publisher_;
   const SourceId id_;
-  const Shard* shard_ = nullptr;
-  std::uint64_t message_ms_ = 0;
   std::deque<Sending> sending_;      // by number, without gaps; what is not trimmed
   std::deque<Sending> trimming_;     // with RETAIN, until their trim is applied
   std::uint64_t last_number_ = 0;    // that is in sending_

@@ -6,7 +6,6 @@
 
 #include "broker/session/merge_copies.h"
 #include "broker/session/reserved_ids.h"
-#include "broker/store/protocol/shard_map.h"
 #include "storage/base/worker_pool.h"
 
 namespace tern::replica {
@@ -54,7 +53,7 @@ void PublishHandler::Publish(const request::Publish& request, const Source& sour
     MatchAndDeliver(publication, {}, is_from_outbox);
   }
   End();
-  context_.CloseWaiter(waiter);
+  context_.CountArrival(waiter);
 }
 
 // A request that was matched during this leadership has not been with an earlier leader.
@@ -78,7 +77,7 @@ void PublishHandler::MatchAndDeliver(session::Publication& publication,
   std::vector<routing::Slot> groups;
   for (const std::string& name : recipients.groups) {
     std::string text = "$share/" + name;
-    const routing::Slot group = lists.SlotOf(ParseSubscription(text));
+    const routing::Slot group = lists.SlotOf(text);
     if (lists.HasMembers(group)) {
       groups.push_back(group);
     } else if (std::ranges::count(earlier.NamesOf(source_), name) == 0) {
@@ -87,7 +86,7 @@ void PublishHandler::MatchAndDeliver(session::Publication& publication,
   }
   std::vector<routing::Slot> skipped = earlier.Of(source_, lists);
   for (const std::string& name : recipients.skipped) {
-    skipped.push_back(lists.SlotOf(ParseSubscription("$share/" + name)));
+    skipped.push_back(lists.SlotOf("$share/" + name));
   }
   if (is_from_outbox) {
     for (const std::string& name : recipients.groups) earlier.Add(source_, "$share/" + name);

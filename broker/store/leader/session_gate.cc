@@ -2,18 +2,12 @@
 
 #include <algorithm>
 
-#include "broker/store/protocol/shard_map.h"
-
 namespace tern::replica {
 
 LedSession* SessionGate::FindSession(net::ConnectionHandle connection) const {
   const LedClient* client = context_.owners.Find(connection);
   const bool is_owner = client != nullptr && client->open && client->owner == connection;
   return is_owner ? client->session.get() : nullptr;
-}
-
-void SessionGate::BecomeLeader() {
-  dispatcher_.HoldNewReplays();
 }
 
 void SessionGate::StepDown() {

@@ -10,13 +10,12 @@
 //   end:   an entry closes it; the shard publishes, keeps or drops the will and the session
 //
 // Clients of whom the shard keeps nothing (no session, no will, no presence) cost no entry: their
-// claims are granted and ended here. Home: the worker.
+// claims are granted and ended here.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,7 +28,6 @@
 #include "broker/store/leader/queue_dispatcher.h"
 #include "broker/store/leader/retained_wills.h"
 #include "broker/store/protocol/request.h"
-#include "broker/store/state/shard.h"
 
 namespace tern::replica {
 
@@ -41,8 +39,6 @@ class SessionOwners {
         proposals_(proposals),
         body_writer_(body_writer),
         dispatcher_(dispatcher) {}
-
-  void Read(const Shard& shard) { shard_ = &shard; }
 
   void Claim(session::ClaimRequest request);
   void End(LedClient& client, const session::EndRequest& request);
@@ -57,7 +53,6 @@ class SessionOwners {
   // all are done; once per leadership.
   [[nodiscard]] bool CloseUnresumed(Slice& slice);
   void OnApplied(const OpenProposal& proposal, const Applied& applied);
-  void OnApplied(const CloseProposal& proposal);
   // Sessions that an entry ended are no more.
   void OnEnded(const Applied& applied);
 
@@ -115,7 +110,6 @@ class SessionOwners {
   Proposals& proposals_;
   BodyWriter& body_writer_;
   QueueDispatcher& dispatcher_;
-  const Shard* shard_ = nullptr;
   ClientTable clients_;
   std::optional<std::string> restored_;  // the last client identifier that Restore() has seen
   std::optional<std::string> checked_;   // likewise for CloseUnresumed()

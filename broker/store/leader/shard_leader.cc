@@ -2,7 +2,6 @@
 #include "broker/store/leader/shard_leader.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "storage/base/check.h"
 #include "storage/base/worker_pool.h"
@@ -29,13 +28,8 @@ ShardLeader::ShardLeader(NodeContext& node, std::uint32_t shard) : context_(node
 void ShardLeader::SetState(Shard& state) {
   context_.state = &state;
   body_writer_.SetShard(state);
-  pager_.Read(state);
-  dispatcher_.Read(state);
-  owners_.Read(state);
-  subscribes_.Read(state);
-  outbox_.Read(state);
-  comparer_.Read(state);
-  message_clock_.SetShard(state);
+  pager_.SetShard(state);
+  message_clock_.ObserveLog();
 }
 
 // ---- Role -------------------------------------------------------------------------------------
@@ -190,8 +184,7 @@ void ShardLeader::UpdateTime() {
   const std::uint64_t shard_ms = clock_.now_ms();
   proposals_.SetTime(shard_ms);
   message_clock_.Update(shard_ms);
-  dispatcher_.SetTime(shard_ms + message_clock_.downtime_ms());
-  outbox_.SetMessageTime(shard_ms + message_clock_.downtime_ms());
+  context_.message_ms = shard_ms + message_clock_.downtime_ms();
   clock_.MaybePassTime();
 }
 
@@ -199,9 +192,8 @@ std::int64_t ShardLeader::GetNextDeadline() const {
   if (!context_.leads) return INT64_MAX;
   return std::min(
       {clock_.GetNextDeadline(), message_clock_.GetNextDeadline(),
-       retained_writer_.NextDeadline().value_or(INT64_MAX),
-       dispatcher_.live_hold().NextDeadline().value_or(INT64_MAX),
-       body_writer_.is_idle() ? INT64_MAX : body_writer_.NextDeadline().value_or(INT64_MAX),
+       retained_writer_.GetNextDeadline(), dispatcher_.live_hold().GetNextDeadline(),
+       body_writer_.GetNextDeadline(),
        context_.bodies.pending_bytes == 0 ? INT64_MAX : context_.now_ms + kChunkRetryMs});
 }
 
@@ -216,11 +208,11 @@ void ShardLeader::Flush() {
     MaybeFinishUpgrade();
     if (!outbox_.is_idle()) outbox_.Flush();
     if (context_.node.compares_replicas) MaybeCompareReplicas();
-    body_scheduler_.ProposeChunks();
+    body_writer_.ProposeChunks();
     // A delivery may begin the replay of a large retained value.
     do {
       FlushDeliveries();
-    } while (body_scheduler_.ProposeChunks());
+    } while (body_writer_.ProposeChunks());
   }
   EvictMessages();
 }
@@ -239,12 +231,12 @@ void ShardLeader::MaybeCompareReplicas() {
       kCompareMs * std::max(context_.node.map.shards / kShardsAtFullRate, 1U);
   if (context_.now_ms < compared_ms_ + interval_ms) return;
   compared_ms_ = context_.now_ms;
-  comparer_.Propose();
+  comparer_.Propose(*context_.state);
 }
 
 void ShardLeader::EvictMessages() {
   const std::uint64_t limit = context_.queue_memory_limit();
-  const std::uint64_t body_bytes = body_scheduler_.EvictBodies(limit / 2);
+  const std::uint64_t body_bytes = body_writer_.EvictBodies(limit / 2);
   const std::uint64_t& queued_bytes = context_.state->totals().queued_bytes;
   if (body_bytes + queued_bytes > limit) pager_.EvictMessages(limit);
   context_.store_counters.queue_memory.Set(static_cast<std::int64_t>(body_bytes + queued_bytes));

@@ -11,7 +11,6 @@
 #include <optional>
 #include <string>
 
-#include "broker/store/leader/body_scheduler.h"
 #include "broker/store/leader/outbox_publisher.h"
 #include "broker/store/leader/replica_comparer.h"
 #include "broker/store/leader/retained_reader.h"
@@ -66,9 +65,7 @@ class ShardLeader {
   // The results of a LeaderOutput.
   void ConfirmRoutes(std::uint64_t barrier) { subscribes_.ConfirmRoutes(barrier); }
   void Receive(const Event& response);
-  void TakePage(const tern::Status& status, const MessagePage& page) {
-    pager_.TakePage(status, page);
-  }
+  void TakePage(const tern::Status& status, const MessagePage& page);
   void ConfirmRead(raft::ReadId read) { retained_reader_.queue().Confirm(read); }
 
   // Acts on the inputs so far: sends the outbox, delivers from the queues, evicts messages. On a
@@ -129,29 +126,35 @@ class ShardLeader {
   void TraceEnqueue(const EnqueueProposal& proposal, const Applied& applied);
   void Complete(const EnqueueProposal& proposal, const Applied& applied);
   void Complete(const AcknowledgeProposal& proposal, const Applied& applied);
-  void Complete(const OpenProposal& proposal, const Applied& applied);
-  void Complete(const CloseProposal& proposal, const Applied& applied);
-  void Complete(const SubscribeProposal& proposal, const Applied& applied);
-  void Complete(const UnsubscribeProposal& proposal, const Applied& applied);
+  void Complete(const OpenProposal& proposal, const Applied& applied) {
+    owners_.OnApplied(proposal, applied);
+  }
+  void Complete(const CloseProposal& proposal, const Applied&) {
+    context_.events.OnEnded(proposal.connection);
+  }
+  void Complete(const SubscribeProposal& proposal, const Applied& applied) {
+    subscribes_.OnApplied(proposal, applied);
+  }
+  void Complete(const UnsubscribeProposal& proposal, const Applied& applied) {
+    subscribes_.OnApplied(proposal, applied);
+  }
   void Complete(const TakeQos2Proposal& proposal, const Applied& applied);
   void Complete(const ReleaseQos2Proposal& proposal, const Applied& applied);
   void Complete(const RetainProposal& proposal, const Applied& applied);
-  void Complete(const ReplayProposal& proposal, const Applied& applied);
+  void Complete(const ReplayProposal& proposal, const Applied&) { dispatcher_.OnApplied(proposal); }
   void Complete(const LoseProposal& proposal, const Applied& applied);
   void Complete(const PassTimeProposal&, const Applied& applied) { clock_.OnApplied(applied); }
   void Complete(const CompareProposal&, const Applied&) { comparer_.OnApplied(); }
   void Complete(const PickProposal& proposal, const Applied&) { outbox_.OnPicked(proposal.number); }
   static void Complete(const BarrierProposal& proposal, const Applied&) { proposal.on_applied(); }
   static void Complete(const OtherProposal&, const Applied&) {}
-  void OnFetched(const PageWanted& page);
 
   LeaderContext context_;
   Proposals proposals_{context_.node.options.batch_bytes};
   MessageClock message_clock_{context_, proposals_};
   ShardClock clock_{context_, proposals_, message_clock_};
   BodyWriter body_writer_{context_, proposals_};
-  BodyScheduler body_scheduler_{context_, body_writer_};
-  QueuePager pager_{context_, [this](const PageWanted& page) { OnFetched(page); }};
+  QueuePager pager_{context_};
   QueueDispatcher dispatcher_{context_, proposals_, body_writer_, pager_};
   SessionOwners owners_{context_, proposals_, body_writer_, dispatcher_};
   SubscribeHandler subscribes_{context_, proposals_, owners_, dispatcher_};

@@ -74,16 +74,14 @@ void SubscribeHandler::Unsubscribe(LedSession& session, std::vector<std::string>
   LedClient& client = session.client;
   // What was published before the UNSUBSCRIBE comes before its UNSUBACK.
   dispatcher_.live_hold().Release(session);
+  UnsubscribeProposal proposal{&client, session.id, client.owner, std::move(filters)};
   UnsubscribeEntry entry;
   entry.session = session.id;
-  for (const std::string& filter : filters) {
+  for (const std::string& filter : proposal.filters) {
     entry.filters.push_back(filter);
     if (LedSubscription* found = session.subscriptions.Find(filter)) ++found->in_log;
   }
   ++client.in_log;
-  UnsubscribeProposal proposal{&client, session.id, client.owner, std::move(filters)};
-  // The texts have moved with their strings' memory or their strings; name them anew.
-  for (std::size_t i = 0; i < entry.filters.size(); ++i) entry.filters[i] = proposal.filters[i];
   proposals_.Add(entry, std::move(proposal));
 }
 
@@ -120,7 +118,7 @@ void SubscribeHandler::ConfirmRoutes(std::uint64_t barrier) {
 }
 
 bool SubscribeHandler::RestoreFloors(Slice& slice) {
-  const auto& records = shard_->floors().records();
+  const auto& records = context_.state->floors().records();
   auto next = std::ranges::upper_bound(records, restored_floor_, {}, &LoggedFloors::Record::number);
   for (; next != records.end() && !slice.spent(); ++next) {
     restored_floor_ = next->number;
@@ -145,7 +143,7 @@ void SubscribeHandler::Settle(LedClient& client, SessionId id,
                               const std::vector<std::string>& filters) {
   LedSession* session = client.session.get();
   if (session == nullptr || session->id != id) return;
-  const SessionRecord* record = shard_->sessions().FindSession(id);
+  const SessionRecord* record = context_.state->sessions().FindSession(id);
   for (const std::string& filter : filters) {
     LedSubscription* found = session->subscriptions.Find(filter);
     if (found == nullptr || found->in_log == 0) continue;
