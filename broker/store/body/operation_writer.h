@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/mqtt/frame_builder.h"
 #include "broker/store/body/bodies.h"
 #include "broker/store/body/body_receiver.h"
-#include "broker/store/body/wire_fields.h"
 #include "broker/store/state/message_fields.h"
 
 namespace tern::replica {
@@ -53,6 +53,12 @@ class OperationWriter : public FieldWriter {
   std::size_t inline_bytes_max_ = SIZE_MAX;
   std::vector<SharedBytes> bodies_;
 };
+
+// Large payloads are shared by all who get them.
+[[nodiscard]] inline SharedBytes SharedPayloadOf(const mqtt::MessageView& message) {
+  const bool large = message.payload.size() > mqtt::kInlinePayloadMax;
+  return large ? SharedBytes::Copy(message.payload) : SharedBytes();
+}
 
 // Returns the message's shared payload, which must outlive `message`. `bodies` may be null.
 [[nodiscard]] inline SharedBytes DecodeMessage(FieldReader& in, BodyReceiver* bodies,
