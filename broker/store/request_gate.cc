@@ -13,9 +13,13 @@ bool IsNeverHeld(const Request& request) {
   if (const auto* const publish = std::get_if<request::Publish>(&request)) {
     return publish->to.kind() == routing::Destination::Kind::kNode;
   }
-  return std::holds_alternative<request::Finished>(request) ||
-         std::holds_alternative<request::Received>(request) ||
-         std::holds_alternative<request::ReadRetainedFloor>(request);
+  return std::visit(
+      []<typename Kind>(const Kind&) {
+        return requires {
+          requires Kind::kMayOvertake;
+        };
+      },
+      request);
 }
 
 // Also true for a repeated message without a ticket.

@@ -95,22 +95,47 @@ class EventSink : public session::StoreEvents {
  public:
   virtual void Submit(Event&& event) = 0;
 
-  void OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) final;
-  void OnTakenOver(net::ConnectionHandle connection) final;
-  void OnEnded(net::ConnectionHandle connection) final;
-  void OnSubscribed(net::ConnectionHandle connection, std::span<const mqtt::Reason> codes) final;
-  void OnUnsubscribed(net::ConnectionHandle connection, std::span<const mqtt::Reason> codes) final;
-  void OnPublished(session::Ticket ticket, bool matched) final;
-  void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) final;
-  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) final;
-  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) final;
+  void OnClaimed(net::ConnectionHandle connection, const session::ClaimAnswer& answer) final {
+    Submit({connection, event::Claimed{answer}});
+  }
+  void OnTakenOver(net::ConnectionHandle connection) final {
+    Submit({connection, event::TakenOver{}});
+  }
+  void OnEnded(net::ConnectionHandle connection) final { Submit({connection, event::Ended{}}); }
+  void OnSubscribed(net::ConnectionHandle connection, std::span<const mqtt::Reason> codes) final {
+    Submit({connection, event::Subscribed{{codes.begin(), codes.end()}}});
+  }
+  void OnUnsubscribed(net::ConnectionHandle connection, std::span<const mqtt::Reason> codes) final {
+    Submit({connection, event::Unsubscribed{{codes.begin(), codes.end()}}});
+  }
+  void OnPublished(session::Ticket ticket, bool matched) final {
+    Submit({ticket.connection, event::Published{ticket.number, matched}});
+  }
+  void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) final {
+    Submit({ticket.connection, event::RetainedSet{ticket.number, reason}});
+  }
+  void OnRetainedStored(session::Ticket ticket, const session::RetainedVersion& version) final {
+    Submit({ticket.connection, event::RetainedStored{ticket.number, version}});
+  }
+  void OnRetainedFloor(session::Ticket ticket, const session::RetainedFloor& floor) final {
+    Submit({ticket.connection, event::RetainedFloor{ticket.number, floor}});
+  }
   void OnQos2Released(net::ConnectionHandle connection, std::uint16_t packet_id,
-                      mqtt::Reason reason) final;
-  void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) final;
-  void OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) final;
+                      mqtt::Reason reason) final {
+    Submit({connection, event::Qos2Released{packet_id, reason}});
+  }
+  void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) final {
+    const std::span<const std::uint32_t> identifiers = delivery.subscription_identifiers;
+    Submit({connection, event::Delivery{delivery, {identifiers.begin(), identifiers.end()}}});
+  }
+  void OnRelease(net::ConnectionHandle connection, std::uint64_t sequence) final {
+    Submit({connection, event::Release{sequence}});
+  }
   void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
                       std::span<const session::MessageRef> messages,
-                      const std::optional<std::string>& next) final;
+                      const std::optional<std::string>& next) final {
+    Submit({connection, event::RetainedPage{scan, {messages.begin(), messages.end()}, next}});
+  }
 };
 
 // Submits events to a member function.

@@ -33,7 +33,8 @@ struct Recipients {
   bool plain = true;                      // the subscribers that share nothing
 };
 
-// session::Store documents those that come from a reactor.
+// session::Store documents those that come from a reactor. One with kMayOvertake need not follow
+// the publishes that RequestGate holds.
 namespace request {
 
 struct Claim {
@@ -75,10 +76,12 @@ struct ReleaseQos2 {
   std::uint16_t packet_id = 0;
 };
 struct Finished {
+  static constexpr bool kMayOvertake = true;
   net::ConnectionHandle connection;
   std::uint64_t sequence = 0;
 };
 struct Received {
+  static constexpr bool kMayOvertake = true;
   net::ConnectionHandle connection;
   std::uint64_t sequence = 0;
 };
@@ -98,6 +101,7 @@ struct ScanRetained {
   std::string cursor;
 };
 struct ReadRetainedFloor {
+  static constexpr bool kMayOvertake = true;
   session::Ticket ticket;
   std::vector<std::string> filters;
 };
@@ -145,26 +149,56 @@ class RequestSink : public session::Store {
  public:
   virtual void Submit(Request&& request) = 0;
 
-  void Claim(session::ClaimRequest claim) override;
-  void End(const session::EndRequest& end) override;
+  void Claim(session::ClaimRequest claim) override {
+    request::Claim boxed(std::move(claim));
+    Submit(std::move(boxed));
+  }
+  void End(const session::EndRequest& end) override { Submit(request::End{end}); }
   void Subscribe(net::ConnectionHandle connection,
-                 std::vector<session::Subscription> subscriptions) override;
-  void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override;
+                 std::vector<session::Subscription> subscriptions) override {
+    Submit(request::Subscribe{connection, std::move(subscriptions)});
+  }
+  void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override {
+    Submit(request::Unsubscribe{connection, std::move(filters)});
+  }
   void Publish(routing::Destination to, const mqtt::MessageView& message,
                const SharedBytes& shared_payload, const session::Origin& origin,
                std::span<const session::SlotPick> slots, routing::Stamp stamp,
-               session::Ticket ticket) override;
+               session::Ticket ticket) override {
+    Submit(request::Publish{to,
+                            stamp,
+                            session::MessageRef(message, shared_payload),
+                            origin,
+                            {slots.begin(), slots.end()},
+                            ticket});
+  }
   void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
                    const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                   session::Ticket ticket) override;
-  void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override;
-  void Finished(net::ConnectionHandle connection, std::uint64_t sequence) override;
-  void Received(net::ConnectionHandle connection, std::uint64_t sequence) override;
+                   session::Ticket ticket) override {
+    Submit(request::ReceiveQos2{origin, packet_id, session::MessageRef(message, shared_payload),
+                                ticket});
+  }
+  void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override {
+    Submit(request::ReleaseQos2{connection, packet_id});
+  }
+  void Finished(net::ConnectionHandle connection, std::uint64_t sequence) override {
+    Submit(request::Finished{connection, sequence});
+  }
+  void Received(net::ConnectionHandle connection, std::uint64_t sequence) override {
+    Submit(request::Received{connection, sequence});
+  }
   void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                   session::Ticket ticket) override;
+                   session::Ticket ticket) override {
+    Submit(request::SetRetained{session::MessageRef(message, shared_payload), ticket});
+  }
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
-                    std::string_view cursor, std::uint32_t count) override;
-  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override;
+                    std::string_view cursor, std::uint32_t count) override {
+    Submit(
+        request::ScanRetained{connection, scan, count, std::string(filter), std::string(cursor)});
+  }
+  void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override {
+    Submit(request::ReadRetainedFloor{ticket, {filters.begin(), filters.end()}});
+  }
 };
 
 }  // namespace tern::replica
