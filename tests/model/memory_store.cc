@@ -585,7 +585,8 @@ void MemoryStore::ReleaseQos2(net::ConnectionHandle connection, std::uint16_t pa
 
 void MemoryStore::SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                               session::Ticket ticket) {
-  const Reason reason = retained_.Set(message, shared_payload, now_ms_);
+  const Reason reason = retained_.Show(message, shared_payload, now_ms_);
+  static_cast<void>(retained_.TakeUnlogged());  // This store has no log.
   if (reason != Reason::kSuccess && ticket.number == 0) {
     environment_.counters.Drop(DropReason::kQuota);
   }

@@ -32,7 +32,7 @@
 #include "broker/session/publisher.h"
 #include "broker/session/store.h"
 #include "broker/store/leader/store_counters.h"
-#include "broker/store/retained/retained_store.h"
+#include "broker/store/retained/retained_view.h"
 #include "storage/base/shared_text.h"
 #include "tests/model/durable_session.h"
 
@@ -174,7 +174,7 @@ class MemoryStore final : public session::Store, public session::Subscribers {
   std::set<std::pair<std::int64_t, Client*>> deadlines_;
   routing::LocalSubscribers<Subscriber> subscribers_;
   routing::LocalMembers<Subscriber> members_;
-  RetainedStore retained_;
+  RetainedView retained_;
   std::vector<Copy> copies_;
   const Client* publisher_ = nullptr;  // of what the store publishes itself, while it does
   std::int64_t now_ms_ = 0;

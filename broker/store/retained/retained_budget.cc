@@ -25,11 +25,8 @@ void ReplaceUsage(RetainedUsage& sum, const RetainedUsage& before, const Retaine
 }  // namespace
 
 void RetainedBudget::Configure(const ShardMap& layout, const RetainedLimits& limits) {
-  if (layout != layout_) {
-    *this = {};
-    layout_ = layout;
-    shards_.resize(layout.shards);
-  }
+  layout_ = layout;
+  shards_.resize(layout.shards);
   limits_ = limits;
 }
 

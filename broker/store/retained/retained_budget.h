@@ -3,8 +3,7 @@
 //
 // A write that adds a message or bytes must pass two checks:
 //   - The total stays within the limit. It is exact for the shards that this node leads, and as
-//   last
-//     reported for the others.
+//     last reported for the others.
 //   - This node stays within its shards' share of the limit, plus a margin that topics spread by
 //     hash practically never use up. This bounds a burst that outruns the reports.
 //
@@ -31,7 +30,7 @@ struct RetainedUsage {
 
 class RetainedBudget {
  public:
-  // Forgets all usage if the layout differs from the previous one.
+  // Each shard calls it, with the same layout.
   void Configure(const ShardMap& layout, const RetainedLimits& limits);
   [[nodiscard]] const ShardMap& layout() const { return layout_; }
 

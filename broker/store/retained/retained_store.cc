@@ -13,15 +13,6 @@ constexpr std::int64_t kNever = INT64_MAX;
 
 }  // namespace
 
-mqtt::Reason RetainedStore::Set(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                                std::int64_t now_ms) {
-  while (!message.payload.empty() && !HasRoom(CostOf(message.topic), CostOf(message), {})) {
-    if (!ExpireFirst(now_ms)) return mqtt::Reason::kQuotaExceeded;
-  }
-  Take(message, shared_payload, now_ms);
-  return mqtt::Reason::kSuccess;
-}
-
 void RetainedStore::Take(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                          std::int64_t now_ms) {
   if (message.payload.empty()) {
@@ -116,11 +107,6 @@ RetainedStore::Page RetainedStore::Scan(std::string_view filter, std::string_vie
   });
   if (!at.done) page.next = std::move(at.position);
   return page;
-}
-
-void RetainedStore::Expire(std::int64_t now_ms) {
-  while (ExpireFirst(now_ms)) {
-  }
 }
 
 std::optional<std::string> RetainedStore::ExpireFirst(std::int64_t now_ms) {

@@ -1,7 +1,6 @@
 // Retained messages: one value a topic, bounded by number and bytes.
 //
-// A value that has expired is never shown and never keeps another one out; it takes memory
-// until Expire(), or until its room is wanted. Pure: time is a parameter. Home: the store's thread.
+// An expired value is never returned, but takes memory until ExpireFirst() removes it. Pure.
 #pragma once
 
 #include <cstdint>
@@ -25,12 +24,8 @@ class RetainedStore {
  public:
   explicit RetainedStore(RetainedLimits limits) : limits_(limits) {}
 
-  // Stores the message of its topic; an empty payload removes it [MQTT-3.3.1-6] [MQTT-3.3.1-7].
-  // kQuotaExceeded: there is no room for one more, nothing changed.
-  mqtt::Reason Set(const mqtt::MessageView& message, const SharedBytes& shared_payload,
-                   std::int64_t now_ms);
-
-  // The same without asking for room, for what has been let in elsewhere.
+  // Stores the message of its topic; an empty payload removes it [MQTT-3.3.1-6] [MQTT-3.3.1-7]. The
+  // caller has checked HasRoom().
   void Take(const mqtt::MessageView& message, const SharedBytes& shared_payload,
             std::int64_t now_ms);
   void Put(session::MessageRef message, std::int64_t expires_at_ms);
@@ -61,9 +56,7 @@ class RetainedStore {
 
   // Removes the next values; true when none is left.
   [[nodiscard]] bool Clear(Slice& slice);
-  // Removes values whose time is over.
-  void Expire(std::int64_t now_ms);
-  // Only the first of them; returns its topic, or nothing when there is none.
+  // Removes the value that expired first. Returns its topic, or nothing if none has expired.
   std::optional<std::string> ExpireFirst(std::int64_t now_ms);
 
   [[nodiscard]] std::uint64_t messages() const { return tree_.size(); }

@@ -23,10 +23,10 @@ mqtt::Reason RetainedView::Show(const mqtt::MessageView& message, const SharedBy
   if (!ends && !MakeRoom(message, now_ms)) return mqtt::Reason::kQuotaExceeded;
   store_.Take(message, shared_payload, now_ms);
   ++last_number_;
-  if (RetainedInLog::Topic* in_log = in_log_.Find(message.topic)) {
+  if (InLog* in_log = FindInLog(message.topic)) {
     in_log->seen = last_number_;
     const std::uint64_t cost = ends ? 0 : RetainedStore::CostOf(message);
-    in_log_.SetCosts(*in_log, cost, cost);
+    SetCosts(*in_log, cost, cost);
   }
   MarkUnlogged(std::string(message.topic));
   return mqtt::Reason::kSuccess;
@@ -58,12 +58,12 @@ bool RetainedView::TakeUnlogged(std::string_view topic) {
 }
 
 bool RetainedView::MakeRoom(const mqtt::MessageView& message, std::int64_t now_ms) {
-  const RetainedInLog::Topic* in_log = in_log_.Find(message.topic);
+  const InLog* in_log = FindInLog(message.topic);
   for (;;) {
     const std::uint64_t before =
         in_log != nullptr ? in_log->cost_to_come : store_.CostOf(message.topic);
     const std::uint64_t after = RetainedStore::CostOf(message);
-    if (store_.HasRoom(before, after, in_log_.to_come()) &&
+    if (store_.HasRoom(before, after, to_come_) &&
         (budget_ == nullptr || budget_->HasRoom(before, after))) {
       return true;
     }
@@ -74,26 +74,45 @@ bool RetainedView::MakeRoom(const mqtt::MessageView& message, std::int64_t now_m
 
 void RetainedView::UpdateBudget() {
   if (budget_ == nullptr) return;
-  const RetainedStore::More& more = in_log_.to_come();
-  const RetainedUsage usage{store_.messages() + static_cast<std::uint64_t>(more.messages),
-                            store_.bytes() + static_cast<std::uint64_t>(more.bytes),
+  const RetainedUsage usage{store_.messages() + static_cast<std::uint64_t>(to_come_.messages),
+                            store_.bytes() + static_cast<std::uint64_t>(to_come_.bytes),
                             store_.presence_messages(), store_.presence_bytes()};
   budget_->UpdateLocal(shard_, usage, std::max(store_.largest_bytes(), largest_proposed_bytes_));
+}
+
+RetainedView::InLog* RetainedView::FindInLog(std::string_view topic) {
+  if (in_log_.empty()) return nullptr;
+  const auto found = in_log_.find(std::string(topic));
+  return found != in_log_.end() ? &found->second : nullptr;
+}
+
+void RetainedView::SetCosts(InLog& topic, std::uint64_t cost, std::uint64_t cost_to_come) {
+  const auto count = [this, &topic](int sign) {
+    const int more = (topic.cost_to_come != 0 ? 1 : 0) - (topic.cost != 0 ? 1 : 0);
+    to_come_.messages += std::int64_t{sign} * more;
+    to_come_.bytes += sign * static_cast<std::int64_t>(topic.cost_to_come - topic.cost);
+  };
+  count(-1);
+  topic.cost = cost;
+  topic.cost_to_come = cost_to_come;
+  count(1);
 }
 
 bool RetainedView::ExpireFirst(std::int64_t now_ms) {
   const std::optional<std::string> topic = store_.ExpireFirst(now_ms);
   if (!topic) return false;
-  if (RetainedInLog::Topic* in_log = in_log_.Find(*topic)) {
-    in_log_.SetCosts(*in_log, 0, in_log->cost_to_come);
+  if (InLog* in_log = FindInLog(*topic)) {
+    SetCosts(*in_log, 0, in_log->cost_to_come);
   }
   return true;
 }
 
 std::uint64_t RetainedView::Proposed(const mqtt::MessageView& message) {
-  RetainedInLog::Topic& in_log = in_log_.FindOrMake(message.topic, store_.CostOf(message.topic));
+  const auto [found, is_new] = in_log_.try_emplace(std::string(message.topic));
+  InLog& in_log = found->second;
+  if (is_new) in_log.cost = in_log.cost_to_come = store_.CostOf(message.topic);
   const std::uint64_t cost = message.payload.empty() ? 0 : RetainedStore::CostOf(message);
-  in_log_.SetCosts(in_log, in_log.cost, cost);
+  SetCosts(in_log, in_log.cost, cost);
   ++in_log.entries;
   largest_proposed_bytes_ = std::max(largest_proposed_bytes_, cost);
   UpdateBudget();
@@ -101,18 +120,23 @@ std::uint64_t RetainedView::Proposed(const mqtt::MessageView& message) {
 }
 
 bool RetainedView::Applied(std::string_view topic, std::uint64_t number) {
-  RetainedInLog::Topic* in_log = in_log_.Find(topic);
-  TERN_CHECK(in_log != nullptr, "what is applied was proposed");
-  const bool newest = number > in_log->seen;
-  if (newest) in_log->seen = number;
-  if (in_log->awaited == number) in_log->awaited = 0;
-  in_log_.Applied(topic);
+  const auto found = in_log_.find(std::string(topic));
+  TERN_CHECK(found != in_log_.end(), "what is applied was proposed");
+  InLog& in_log = found->second;
+  const bool newest = number > in_log.seen;
+  if (newest) in_log.seen = number;
+  if (in_log.awaited == number) in_log.awaited = 0;
+  if (--in_log.entries == 0) {
+    SetCosts(in_log, 0, 0);
+    in_log_.erase(found);
+  }
   return newest;
 }
 
 void RetainedView::Forget() {
   for (const std::string& topic : TakeUnlogged()) store_.Erase(topic);
   in_log_.clear();
+  to_come_ = {};
 }
 
 void RetainedView::Put(std::string_view topic, const session::MessageRef& message,
@@ -122,8 +146,8 @@ void RetainedView::Put(std::string_view topic, const session::MessageRef& messag
   } else {
     store_.Erase(topic);
   }
-  if (RetainedInLog::Topic* in_log = in_log_.Find(topic)) {
-    in_log_.SetCosts(*in_log, message ? message->cost() : 0, in_log->cost_to_come);
+  if (InLog* in_log = FindInLog(topic)) {
+    SetCosts(*in_log, message ? message->cost() : 0, in_log->cost_to_come);
   }
 }
 

@@ -9,7 +9,7 @@
 // state after all proposed entries, so no two values get the same room (G9). If other shards hold
 // values too, RetainedBudget must agree.
 //
-// Values share their bytes with the shard's state. Time is the loop's. Home: the worker.
+// Values share their bytes with the shard's state. Time is the loop's.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,6 @@
 #include "broker/mqtt/message.h"
 #include "broker/session/message.h"
 #include "broker/store/retained/retained_budget.h"
-#include "broker/store/retained/retained_in_log.h"
 #include "broker/store/retained/retained_store.h"
 
 namespace tern::replica {
@@ -77,11 +76,11 @@ class RetainedView {
   [[nodiscard]] std::uint64_t Proposed(const mqtt::MessageView& message);
   // Readers see the proposed entry with this number only when it is applied.
   void MarkAwaited(std::string_view topic, std::uint64_t number) {
-    in_log_.Find(topic)->awaited = number;
+    FindInLog(topic)->awaited = number;
   }
   // The last such entry of the topic that is not applied yet; 0: none.
   [[nodiscard]] std::uint64_t FindAwaited(std::string_view topic) {
-    const RetainedInLog::Topic* found = in_log_.Find(topic);
+    const InLog* found = FindInLog(topic);
     return found == nullptr ? 0 : found->awaited;
   }
   // The entry with that number is applied; true if readers have not seen anything later.
@@ -110,17 +109,30 @@ class RetainedView {
   [[nodiscard]] std::uint64_t presence_messages() const { return store_.presence_messages(); }
   // A value of this topic is stored, or being logged.
   [[nodiscard]] bool Has(std::string_view topic) {
-    return store_.CostOf(topic) != 0 || in_log_.Find(topic) != nullptr;
+    return store_.CostOf(topic) != 0 || FindInLog(topic) != nullptr;
   }
   [[nodiscard]] bool HasRoomForPresence() const {
     return store_.HasRoomForPresence() && (budget_ == nullptr || budget_->HasRoomForPresence());
   }
 
  private:
+  // A topic with entries that are proposed and not applied.
+  struct InLog {
+    std::uint32_t entries = 0;
+    std::uint64_t seen = 0;     // entries with older numbers change nothing
+    std::uint64_t awaited = 0;  // the last entry that readers see only when it is applied
+    // What its value costs (0: there is none) for readers now, and when all is applied.
+    std::uint64_t cost = 0;
+    std::uint64_t cost_to_come = 0;
+  };
+
+  [[nodiscard]] InLog* FindInLog(std::string_view topic);
+  void SetCosts(InLog& topic, std::uint64_t cost, std::uint64_t cost_to_come);
   bool ExpireFirst(std::int64_t now_ms);
 
   RetainedStore store_;
-  RetainedInLog in_log_;
+  std::unordered_map<std::string, InLog> in_log_;
+  RetainedStore::More to_come_;  // beyond what readers see, when all entries are applied
   RetainedBudget* budget_ = nullptr;
   std::uint32_t shard_ = 0;
   std::uint64_t largest_proposed_bytes_ = 0;

@@ -1,7 +1,5 @@
 // Retained messages: one value a topic, bounded, expiring, paged (G7, G9).
 
-#include "broker/store/retained/retained_store.h"
-
 #include <gtest/gtest.h>
 
 #include <map>
@@ -9,6 +7,7 @@
 #include <vector>
 
 #include "broker/mqtt/topic.h"
+#include "broker/store/retained/retained_view.h"
 #include "tests/routing/random_topics.h"
 
 namespace tern::replica {
@@ -34,7 +33,7 @@ std::uint64_t Cost(std::string_view topic, std::string_view payload) {
 
 using Values = std::map<std::string, std::pair<std::string, std::uint32_t>>;  // payload, expiry
 
-Values ScanAll(const RetainedStore& store, std::string_view filter, std::uint32_t page,
+Values ScanAll(const RetainedView& store, std::string_view filter, std::uint32_t page,
                std::int64_t now_ms) {
   Values found;
   std::string cursor;
@@ -53,60 +52,60 @@ Values ScanAll(const RetainedStore& store, std::string_view filter, std::uint32_
 }
 
 TEST(RetainedStore, KeepsTheLastValueOfATopic_MQTT_3_3_1_5) {
-  RetainedStore store(kWide);
-  EXPECT_EQ(store.Set(View("t", "old"), {}, 0), Reason::kSuccess);
-  EXPECT_EQ(store.Set(View("t", "new"), {}, 0), Reason::kSuccess);
+  RetainedView store(kWide);
+  EXPECT_EQ(store.Show(View("t", "old"), {}, 0), Reason::kSuccess);
+  EXPECT_EQ(store.Show(View("t", "new"), {}, 0), Reason::kSuccess);
   EXPECT_EQ(store.messages(), 1u);
   EXPECT_EQ(ScanAll(store, "#", 10, 0).at("t").first, "new");
   EXPECT_EQ(store.bytes(), Cost("t", "new"));
 }
 
 TEST(RetainedStore, AnEmptyPayloadRemovesIt_MQTT_3_3_1_6) {
-  RetainedStore store(kWide);
-  store.Set(View("t", "x"), {}, 0);
-  EXPECT_EQ(store.Set(View("t", ""), {}, 0), Reason::kSuccess);
-  EXPECT_EQ(store.Set(View("never/there", ""), {}, 0), Reason::kSuccess);
+  RetainedView store(kWide);
+  store.Show(View("t", "x"), {}, 0);
+  EXPECT_EQ(store.Show(View("t", ""), {}, 0), Reason::kSuccess);
+  EXPECT_EQ(store.Show(View("never/there", ""), {}, 0), Reason::kSuccess);
   EXPECT_EQ(store.messages(), 0u);
   EXPECT_EQ(store.bytes(), 0u);
 }
 
 TEST(RetainedStore, TakesAsManyMessagesAsAllowedAndNotOneMore_G9) {
-  RetainedStore store({2, UINT64_MAX});
-  EXPECT_EQ(store.Set(View("a", "x"), {}, 0), Reason::kSuccess);
-  EXPECT_EQ(store.Set(View("b", "x"), {}, 0), Reason::kSuccess);
-  EXPECT_EQ(store.Set(View("c", "x"), {}, 0), Reason::kQuotaExceeded);
-  EXPECT_EQ(store.Set(View("a", "newer"), {}, 0), Reason::kSuccess)
+  RetainedView store({2, UINT64_MAX});
+  EXPECT_EQ(store.Show(View("a", "x"), {}, 0), Reason::kSuccess);
+  EXPECT_EQ(store.Show(View("b", "x"), {}, 0), Reason::kSuccess);
+  EXPECT_EQ(store.Show(View("c", "x"), {}, 0), Reason::kQuotaExceeded);
+  EXPECT_EQ(store.Show(View("a", "newer"), {}, 0), Reason::kSuccess)
       << "a known topic needs no room";
-  store.Set(View("b", ""), {}, 0);
-  EXPECT_EQ(store.Set(View("c", "x"), {}, 0), Reason::kSuccess);
+  store.Show(View("b", ""), {}, 0);
+  EXPECT_EQ(store.Show(View("c", "x"), {}, 0), Reason::kSuccess);
 }
 
 TEST(RetainedStore, TakesAsManyBytesAsAllowedAndNotOneMore_G9) {
-  RetainedStore store({100, Cost("a", "xxx") + Cost("b", "xxx")});
-  EXPECT_EQ(store.Set(View("a", "xxx"), {}, 0), Reason::kSuccess);
-  EXPECT_EQ(store.Set(View("b", "xxxx"), {}, 0), Reason::kQuotaExceeded);
-  EXPECT_EQ(store.Set(View("b", "xxx"), {}, 0), Reason::kSuccess);
-  EXPECT_EQ(store.Set(View("b", "xxxx"), {}, 0), Reason::kQuotaExceeded);
+  RetainedView store({100, Cost("a", "xxx") + Cost("b", "xxx")});
+  EXPECT_EQ(store.Show(View("a", "xxx"), {}, 0), Reason::kSuccess);
+  EXPECT_EQ(store.Show(View("b", "xxxx"), {}, 0), Reason::kQuotaExceeded);
+  EXPECT_EQ(store.Show(View("b", "xxx"), {}, 0), Reason::kSuccess);
+  EXPECT_EQ(store.Show(View("b", "xxxx"), {}, 0), Reason::kQuotaExceeded);
   EXPECT_EQ(ScanAll(store, "b", 1, 0).at("b").first, "xxx") << "a refused value changes nothing";
 }
 
 TEST(RetainedStore, WhatHasExpiredIsInNobodysWay_G9) {
-  RetainedStore store({2, UINT64_MAX});
-  store.Set(View("a", "x", 5), {}, 0);
-  store.Set(View("b", "x", 2), {}, 0);
-  EXPECT_EQ(store.Set(View("c", "x"), {}, 1'999), Reason::kQuotaExceeded);
-  EXPECT_EQ(store.Set(View("c", "x"), {}, 2'000), Reason::kSuccess);
-  EXPECT_EQ(store.Set(View("d", "x"), {}, 2'000), Reason::kQuotaExceeded) << "a is not over";
+  RetainedView store({2, UINT64_MAX});
+  store.Show(View("a", "x", 5), {}, 0);
+  store.Show(View("b", "x", 2), {}, 0);
+  EXPECT_EQ(store.Show(View("c", "x"), {}, 1'999), Reason::kQuotaExceeded);
+  EXPECT_EQ(store.Show(View("c", "x"), {}, 2'000), Reason::kSuccess);
+  EXPECT_EQ(store.Show(View("d", "x"), {}, 2'000), Reason::kQuotaExceeded) << "a is not over";
 }
 
 TEST(RetainedStore, NothingIsKeptWhenNothingIsAllowed) {
-  RetainedStore store({0, UINT64_MAX});
-  EXPECT_EQ(store.Set(View("a", "x"), {}, 0), Reason::kQuotaExceeded);
+  RetainedView store({0, UINT64_MAX});
+  EXPECT_EQ(store.Show(View("a", "x"), {}, 0), Reason::kQuotaExceeded);
 }
 
 TEST(RetainedStore, ShowsWhatIsLeftOfTheExpiryAndNothingAfterIt_MQTT_3_3_2_6) {
-  RetainedStore store(kWide);
-  store.Set(View("t", "x", 10), {}, 1000);
+  RetainedView store(kWide);
+  store.Show(View("t", "x", 10), {}, 1000);
   EXPECT_EQ(ScanAll(store, "t", 1, 1000).at("t").second, 10u);
   EXPECT_EQ(ScanAll(store, "t", 1, 10'999).at("t").second, 1u);
   EXPECT_TRUE(ScanAll(store, "t", 1, 11'000).empty());
@@ -125,7 +124,7 @@ TEST(RetainedStore, AgreesWithAMapUnderRandomChanges) {
   const std::uint64_t seed = routing::TestSeed();
   routing::RandomTopics random(seed);
   const RetainedLimits limits{60, 60 * 150};
-  RetainedStore store(limits);
+  RetainedView store(limits);
   std::map<std::string, Value> model;
   std::int64_t now_ms = 0;
   for (int step = 0; step < 20'000; ++step) {
@@ -155,7 +154,7 @@ TEST(RetainedStore, AgreesWithAMapUnderRandomChanges) {
     if (!payload.empty() && expected == Reason::kSuccess) {
       model[topic] = {payload, expiry_s == mqtt::kNoExpiry ? INT64_MAX : now_ms + expiry_s * 1000};
     }
-    ASSERT_EQ(store.Set(View(topic, payload, expiry_s), {}, now_ms), expected);
+    ASSERT_EQ(store.Show(View(topic, payload, expiry_s), {}, now_ms), expected);
     ASSERT_GE(store.messages(), model.size());
     ASSERT_LE(store.messages(), limits.messages);
     ASSERT_LE(store.bytes(), limits.bytes);
