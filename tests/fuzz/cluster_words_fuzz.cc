@@ -74,8 +74,8 @@ constexpr std::size_t kBodyBytesMax = 65536;
 void Requests(std::span<const std::uint8_t> bytes) {
   replica::OperationWriter writer;
   const auto encode = [&writer](replica::Request&& request) { EncodeRequest(writer, request); };
-  replica::BodyCounters counters;
-  replica::BodyReceiver bodies(counters, kBodyBytesMax);
+  replica::BodyEnvironment environment;
+  replica::BodyReceiver bodies(environment, kBodyBytesMax);
   const bool whole = replica::DecodeRequests(bytes, encode, &bodies);
   const std::vector<std::uint8_t> written = writer.Take();
   Expect(replica::DecodeRequests(written, encode), "requests that were read can be read again");
@@ -132,8 +132,8 @@ class PeerRecordCopier final : public replica::PeerRecordHandler {
 };
 
 void PeerRecords(std::span<const std::uint8_t> bytes) {
-  replica::BodyCounters counters;
-  replica::BodyReceiver bodies(counters, kBodyBytesMax);
+  replica::BodyEnvironment environment;
+  replica::BodyReceiver bodies(environment, kBodyBytesMax);
   PeerRecordCopier copier;
   static_cast<void>(replica::DecodePeerRecord(bytes, bodies, copier));
   bodies.Clear();

@@ -36,7 +36,8 @@ bool BodyReceiver::ReadOperation(std::uint8_t raw_kind, FieldReader& in) {
       if (in.ok()) attached_.push_back(found->second.buffer->bytes());
       break;
     case BodyKind::kRelease:
-      counters_.incoming_bytes.AddShared(-static_cast<std::int64_t>(found->second.size()));
+      environment_.counters.incoming_bytes.AddShared(
+          -static_cast<std::int64_t>(found->second.size()));
       bodies_.erase(found);
       break;
   }
@@ -49,10 +50,9 @@ void BodyReceiver::ReadBegin(std::uint64_t id, bool is_tagged, FieldReader& in) 
   in.Demand(size != 0 && size <= body_bytes_max_);
   if (!in.ok()) return;
   Body& body = bodies_[id];
-  body.buffer = is_tagged && environment_ != nullptr
-                    ? environment_->pool.Open(tag, size, environment_->limits)
-                    : std::make_shared<BodyBuffer>(tag, size);
-  counters_.incoming_bytes.AddShared(size);
+  body.buffer = is_tagged ? environment_.pool.Open(tag, size, environment_.limits)
+                          : std::make_shared<BodyBuffer>(tag, size);
+  environment_.counters.incoming_bytes.AddShared(size);
   ReadChunk(body, in);
 }
 
@@ -79,7 +79,7 @@ SharedBytes BodyReceiver::TakeAttached() {
 
 void BodyReceiver::Clear() {
   for (const auto& [id, body] : bodies_) {
-    counters_.incoming_bytes.AddShared(-static_cast<std::int64_t>(body.size()));
+    environment_.counters.incoming_bytes.AddShared(-static_cast<std::int64_t>(body.size()));
   }
   bodies_.clear();
   attached_.clear();

@@ -20,12 +20,7 @@ class BodyReceiver {
  public:
   explicit BodyReceiver(BodyEnvironment& environment,
                         std::size_t body_bytes_max = mqtt::kMaxPacketSize)
-      : environment_(&environment),
-        counters_(environment.counters),
-        body_bytes_max_(body_bytes_max) {}
-  // Shares no buffers with other streams.
-  explicit BodyReceiver(BodyCounters& counters, std::size_t body_bytes_max = mqtt::kMaxPacketSize)
-      : counters_(counters), body_bytes_max_(body_bytes_max) {}
+      : environment_(environment), body_bytes_max_(body_bytes_max) {}
   ~BodyReceiver() { Clear(); }
   BodyReceiver(const BodyReceiver&) = delete;
   BodyReceiver& operator=(const BodyReceiver&) = delete;
@@ -52,8 +47,7 @@ class BodyReceiver {
   void ReadBegin(std::uint64_t id, bool is_tagged, FieldReader& in);
   static void ReadChunk(Body& body, FieldReader& in);
 
-  BodyEnvironment* const environment_ = nullptr;
-  BodyCounters& counters_;
+  BodyEnvironment& environment_;
   const std::size_t body_bytes_max_;
   std::unordered_map<std::uint64_t, Body> bodies_;
   std::deque<SharedBytes> attached_;

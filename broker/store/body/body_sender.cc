@@ -34,16 +34,13 @@ void BodySender::OnEvicted(std::uint64_t id) {
 }
 
 void BodySender::Send(Key key, Operation operation) {
-  if (!MustHold(key, operation)) return Write(operation);
+  const auto is_unsent = [this](const SharedBytes& payload) {
+    if (!IsLarge(payload)) return false;
+    const Body* const body = table_->Find(payload);
+    return body == nullptr || !IsSent(*body);
+  };
+  if (!IsHeld(key) && std::ranges::none_of(operation.bodies, is_unsent)) return Write(operation);
   Hold(key, std::move(operation), [this](const Operation& released) { Write(released); });
-}
-
-bool BodySender::MustHold(Key key, const Operation& operation) {
-  return IsHeld(key) || std::ranges::any_of(operation.bodies, [this](const SharedBytes& payload) {
-           if (!IsLarge(payload)) return false;
-           const Body* const body = table_->Find(payload);
-           return body == nullptr || !IsSent(*body);
-         });
 }
 
 void BodySender::Hold(Key key, Operation operation, Release release) {

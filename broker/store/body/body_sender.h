@@ -47,7 +47,6 @@ class BodySender final : private BodyTable::Stream {
 
   // The parts of Send(), for callers that must know when an operation is written.
   [[nodiscard]] bool IsHeld(Key key) const { return held_.contains(key); }
-  [[nodiscard]] bool MustHold(Key key, const Operation& operation);
   // Calls `release` when the operation may be written. It may Send() with another key.
   void Hold(Key key, Operation operation, Release release);
   // Requires that its large bodies have been sent. It goes into the stream's next() record.

@@ -138,10 +138,7 @@ void RouteTable::MarkIncomplete(std::uint32_t shard) {
 }
 
 void RouteTable::UpdateCatchAll(std::uint32_t shard) {
-  SetCatchAll(shard, !shards_[shard].is_complete && !shards_[shard].is_kept);
-}
-
-void RouteTable::SetCatchAll(std::uint32_t shard, bool on) {
+  const bool on = !shards_[shard].is_complete && !shards_[shard].is_kept;
   if (std::exchange(shards_[shard].has_catch_all, on) == on) return;
   catch_all_count_ = on ? catch_all_count_ + 1 : catch_all_count_ - 1;
   if (!on) shards_[shard].known_since = index_.AdvanceStamp();

@@ -81,7 +81,6 @@ class RouteTable {
   void MarkComplete(std::uint32_t shard);
   void MarkIncomplete(std::uint32_t shard);
   void UpdateCatchAll(std::uint32_t shard);
-  void SetCatchAll(std::uint32_t shard, bool on);
   void ApplyRoute(routing::Destination destination, const Route& route);
   // Adds a route that the next sweep removes unless the newest leader advertises it too.
   void AddUnmarkedRoute(std::uint32_t shard, const Route& route);

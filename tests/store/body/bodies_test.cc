@@ -482,8 +482,8 @@ TEST(BodyRecords, InvalidOperationsMakeARecordUnreadable) {
   const std::string attach = encode(BodyKind::kAttach);
   const std::string whole = half + encode(BodyKind::kChunk, 0, "cd");
   const auto is_readable = [](const std::string& record) {
-    BodyCounters counters;
-    BodyReceiver receiver(counters);
+    BodyEnvironment environment;
+    BodyReceiver receiver(environment);
     EventRecorder events;
     EventCaller caller(events);
     return ReadEvents(AsBytes(record), caller, &receiver);
