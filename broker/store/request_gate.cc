@@ -16,7 +16,7 @@ bool IsNeverHeld(const Request& request) {
   return std::visit(
       []<typename Kind>(const Kind&) {
         return requires {
-          requires Kind::kMayOvertake;
+          Kind::kMayOvertake;
         };
       },
       request);
