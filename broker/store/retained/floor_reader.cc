@@ -4,8 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "broker/store/retained/floor_selection.h"
-
 namespace tern::replica {
 namespace {
 
@@ -43,7 +41,6 @@ void FloorReader::Flush(const ShardMap& layout, std::uint64_t now_ms, const Send
   std::map<std::uint32_t, Queries> by_shard;
   for (const std::shared_ptr<Query>& query : std::exchange(unsent_, {})) {
     if (!query->done) continue;
-    query->layout = layout;
     for (const std::uint32_t shard : ListShardsOfFilters(layout, query->filters)) {
       if (overdue_.contains(shard)) {
         query->lacks_shard = true;
@@ -90,7 +87,6 @@ void FloorReader::Finish(Query& query) {
   if (query.lacks_shard) counters_.CountUnordered(session::UnorderedCause::kSubscribe);
   session::RetainedFloor floor = std::move(query.floor);
   std::ranges::sort(floor, {}, &session::RetainedVersion::shard);
-  NarrowFloor(query.layout, query.filters, floor);
   std::exchange(query.done, nullptr)(std::move(floor));
 }
 

@@ -52,7 +52,6 @@ class FloorReader {
     net::ConnectionHandle connection;
     std::vector<std::string> filters;
     Done done;  // empty once it is complete
-    ShardMap layout = {};
     session::RetainedFloor floor = {};
     std::size_t awaited = 0;
     bool lacks_shard = false;

@@ -1,8 +1,6 @@
-// Which subscriptions need a floor, and which part of it (G7). Pure.
+// Which subscriptions need a floor (G7). Pure.
 #pragma once
 
-#include <algorithm>
-#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
@@ -11,7 +9,6 @@
 
 #include "broker/session/retained_version.h"
 #include "broker/session/subscription.h"
-#include "broker/store/protocol/shard_map.h"
 
 namespace tern::replica {
 
@@ -22,18 +19,6 @@ namespace tern::replica {
     if (subscription.wants_replay()) filters.push_back(subscription.filter);
   }
   return filters;
-}
-
-// Removes the shards in which none of the filters can match.
-inline void NarrowFloor(const ShardMap& layout, std::span<const std::string> filters,
-                        session::RetainedFloor& floor) {
-  if (floor.empty() || !std::ranges::all_of(filters, &ShardMap::IsExactFilter)) return;
-  std::vector<bool> wanted(layout.shards);
-  for (const std::string& filter : filters) wanted[layout.ShardOfRetained(filter)] = true;
-  std::erase_if(floor, [&wanted](const session::RetainedVersion& version) {
-    return version.shard >= wanted.size() || !wanted[version.shard];
-  });
-  floor.shrink_to_fit();
 }
 
 inline void AttachFloor(session::RetainedFloor floor,
