@@ -5,7 +5,7 @@
 // others compare. A tag is only a hint, so a transfer whose bytes differ gets its own buffer.
 //
 // A buffer that no transfer uses stays for BodyLimits::cache_ms, because a message is often sent
-// on later: after its retained value or its queue entries are committed. Home: the store thread.
+// on later: after its retained value or its queue entries are committed. Not thread-safe.
 #pragma once
 
 #include <cstddef>

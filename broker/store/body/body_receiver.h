@@ -2,7 +2,7 @@
 // limits bound this side too. Every message that refers to a body shares its buffer, and so do
 // other streams that carry it under the same tag (BodyPool).
 //
-// Home: the store thread.
+// Not thread-safe.
 #pragma once
 
 #include <cstddef>

@@ -5,7 +5,7 @@
 // every later operation with the same *key*; all others overtake it. The receiver therefore never
 // reorders or waits. Bodies are part of the stream: they survive reconnects and end with it.
 //
-// The caller bounds what is held (see GetBacklog()). Home: the store thread.
+// The caller bounds what is held (see GetBacklog()). Not thread-safe.
 #pragma once
 
 #include <absl/functional/any_invocable.h>

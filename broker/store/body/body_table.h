@@ -6,7 +6,7 @@
 // a large one. Bodies of one chunk have a quarter of BodyLimits::GetClassBytes(), the other classes
 // all of it each. A class may exceed its limit with a single body.
 //
-// Home: the store thread.
+// Not thread-safe.
 #pragma once
 
 #include <array>

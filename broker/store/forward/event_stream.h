@@ -1,7 +1,7 @@
 // The stream of events from a store leader to one other node. Events of one connection keep their
 // order, and a message that many deliveries carry is sent once.
 //
-// Home: the store thread.
+// Not thread-safe.
 #pragma once
 
 #include <algorithm>

@@ -8,7 +8,7 @@
 // scan goes straight to its proxy and nothing is kept here.
 //
 // Bounded: one scan per connection or durable session, with one merged page and kShardsInFlightMax
-// requests. Home: the worker.
+// requests. Used on the store thread.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 // others. They feed each node's RetainedBudget.
 //
 // A report may be lost: every second, all shards that are led here are reported again. Nothing is
-// sent while a single shard holds all retained messages. Pure. Home: the worker.
+// sent while a single shard holds all retained messages. Pure.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 // its messages. A process that has exited has no clients, and is not waited for.
 //
 // A message with a large payload waits in the BodySender, with the later messages of its publisher
-// or outbox. Home: the store thread.
+// or outbox. Used on the store thread.
 #pragma once
 
 #include <cstddef>

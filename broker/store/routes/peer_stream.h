@@ -1,6 +1,6 @@
 // The numbered stream to one incarnation of another node, shared by routes and messages.
 //
-// Home: the store thread.
+// Used on the store thread.
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,7 @@
 // index is the only memory of routes: a route is looked up when it is written. So it does not
 // matter in which order threads report changes, or that changes come between the slices.
 //
-// Home: the store thread.
+// Used on the store thread.
 #pragma once
 
 #include <cstddef>

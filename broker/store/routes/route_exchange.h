@@ -6,7 +6,7 @@
 //   publish matched a peer -> MessageForwarder -> stream -> the peer's reactors
 //
 // Records with only messages of QoS 0 are acknowledged in bulk, because an acknowledgement costs
-// both nodes about as much as the record. Home: the store thread.
+// both nodes about as much as the record. Used on the store thread.
 #pragma once
 
 #include <cstddef>

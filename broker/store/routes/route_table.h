@@ -9,7 +9,7 @@
 //   3. A node that steps down turns its own subscriptions into routes, as such additions.
 //   4. A leader repeats a route before a SUBACK, even if it is not new (RouteAdvertiser).
 //
-// Home: the store thread.
+// Used on the store thread.
 #pragma once
 
 #include <cstddef>
