@@ -5,7 +5,7 @@
 // every later operation with the same *key*; all others overtake it. The receiver therefore never
 // reorders or waits. Bodies are part of the stream: they survive reconnects and end with it.
 //
-// The caller bounds what is held (see GetBacklog()). Home: the store thread.
+// The caller bounds what is held (see GetBacklog()). Not thread-safe.
 #pragma once
 
 #include <absl/functional/any_invocable.h>
@@ -47,7 +47,6 @@ class BodySender final : private BodyTable::Stream {
 
   // The parts of Send(), for callers that must know when an operation is written.
   [[nodiscard]] bool IsHeld(Key key) const { return held_.contains(key); }
-  [[nodiscard]] bool MustHold(Key key, const Operation& operation);
   // Calls `release` when the operation may be written. It may Send() with another key.
   void Hold(Key key, Operation operation, Release release);
   // Requires that its large bodies have been sent. It goes into the stream's next() record.
