@@ -163,9 +163,9 @@ struct Node {
   std::unique_ptr<RouteExchange> neighbours;
 };
 
-class NeighboursTest : public testing::Test {
+class RouteExchangeTest : public testing::Test {
  protected:
-  explicit NeighboursTest(std::uint32_t shards = 1) : a_(net_, 0, shards), b_(net_, 1, shards) {
+  explicit RouteExchangeTest(std::uint32_t shards = 1) : a_(net_, 0, shards), b_(net_, 1, shards) {
     a_.channel->SetPeers({{b_.name, b_.name, {}}});
     b_.channel->SetPeers({{a_.name, a_.name, {}}});
     a_.channel->Start();
@@ -197,7 +197,7 @@ class NeighboursTest : public testing::Test {
   std::uint64_t now_ms_ = 1000;
 };
 
-TEST_F(NeighboursTest, ANodeIsToldAllThatThereIsAndEveryChange_G3) {
+TEST_F(RouteExchangeTest, ANodeIsToldAllThatThereIsAndEveryChange_G3) {
   a_.Subscribe("before");
   a_.Subscribe("wild/+/#");
   Meet();
@@ -218,7 +218,7 @@ TEST_F(NeighboursTest, ANodeIsToldAllThatThereIsAndEveryChange_G3) {
   EXPECT_FALSE(b_.Match("after").contains(kA));
 }
 
-TEST_F(NeighboursTest, NobodyIsWaitedForWhoIsGone_G3) {
+TEST_F(RouteExchangeTest, NobodyIsWaitedForWhoIsGone_G3) {
   Meet();
   a_.Subscribe("x");
   bool known = false;
@@ -230,7 +230,7 @@ TEST_F(NeighboursTest, NobodyIsWaitedForWhoIsGone_G3) {
   EXPECT_FALSE(b_.Match("x").contains(kA)) << "what a dead node wanted";
 }
 
-TEST_F(NeighboursTest, AnItemOfAnOutboxReachesClientsOnceWhicheverLeaderSendsIt_G2_G6) {
+TEST_F(RouteExchangeTest, AnItemOfAnOutboxReachesClientsOnceWhicheverLeaderSendsIt_G2_G6) {
   a_.Subscribe("t/#");
   Meet();
   const session::SlotPick slot{};
@@ -250,7 +250,7 @@ TEST_F(NeighboursTest, AnItemOfAnOutboxReachesClientsOnceWhicheverLeaderSendsIt_
   EXPECT_EQ(b_.answers.published, (std::vector<std::uint64_t>{1, 2, 2, 3, 2}));
 }
 
-TEST_F(NeighboursTest, AMessageReachesTheReactorsThereAndIsConfirmed) {
+TEST_F(RouteExchangeTest, AMessageReachesTheReactorsThereAndIsConfirmed) {
   a_.Subscribe("t/#");
   Meet();
   const session::SlotPick slot{};
@@ -262,7 +262,7 @@ TEST_F(NeighboursTest, AMessageReachesTheReactorsThereAndIsConfirmed) {
   EXPECT_EQ(b_.answers.published, std::vector<std::uint64_t>{9});
 }
 
-TEST_F(NeighboursTest, NobodyIsAnsweredOrEndsBeforeTheNodeHasTheMessage_G3_G4) {
+TEST_F(RouteExchangeTest, NobodyIsAnsweredOrEndsBeforeTheNodeHasTheMessage_G3_G4) {
   const net::ConnectionHandle publisher(32, 1, 1);
   const net::ConnectionHandle other(32, 2, 1);
   a_.Subscribe("t");
@@ -289,7 +289,7 @@ TEST_F(NeighboursTest, NobodyIsAnsweredOrEndsBeforeTheNodeHasTheMessage_G3_G4) {
   EXPECT_EQ(a_.reactors.topics.size(), 2U);
 }
 
-TEST_F(NeighboursTest, MessagesOfQos0AreConfirmedManyAtOnceAndWhenSomebodyWaits_G4) {
+TEST_F(RouteExchangeTest, MessagesOfQos0AreConfirmedManyAtOnceAndWhenSomebodyWaits_G4) {
   const net::ConnectionHandle publisher(32, 1, 1);
   const session::SlotPick slot{};
   a_.Subscribe("t");
@@ -335,11 +335,11 @@ TEST_F(NeighboursTest, MessagesOfQos0AreConfirmedManyAtOnceAndWhenSomebodyWaits_
   EXPECT_EQ(told(), before + 3);
 }
 
-class NeighboursLargeTest : public NeighboursTest {
+class RouteExchangeLargeTest : public RouteExchangeTest {
  protected:
   static constexpr net::ConnectionHandle kPublisher{32, 1, 1};
 
-  NeighboursLargeTest() {
+  RouteExchangeLargeTest() {
     a_.Subscribe("#");
     Meet();
   }
@@ -353,7 +353,7 @@ class NeighboursLargeTest : public NeighboursTest {
   }
 };
 
-TEST_F(NeighboursLargeTest, OnlyOtherPublishersOvertakeALargeMessage_G4_G9) {
+TEST_F(RouteExchangeLargeTest, OnlyOtherPublishersOvertakeALargeMessage_G4_G9) {
   Publish("large", 50'000, kPublisher, 1);
   Publish("after", 1, kPublisher, 0);
   Publish("other", 1, {32, 2, 1}, 2);
@@ -367,14 +367,14 @@ TEST_F(NeighboursLargeTest, OnlyOtherPublishersOvertakeALargeMessage_G4_G9) {
   EXPECT_EQ(b_.bodies.counters.outgoing_bytes.Value(), 0);
 }
 
-TEST_F(NeighboursLargeTest, ItemsOfAnOutboxStayInOrder_G2) {
+TEST_F(RouteExchangeLargeTest, ItemsOfAnOutboxStayInOrder_G2) {
   Publish("large", 50'000, kPublisher, 1, {SourceId(1), 1, 1});
   Publish("after", 1, {32, 2, 1}, 2, {SourceId(1), 2, 1});
   Steps();
   EXPECT_EQ(a_.reactors.topics, (std::vector<std::string>{"large", "after"}));
 }
 
-TEST_F(NeighboursLargeTest, NobodyWaitsForATransferToARemovedNode) {
+TEST_F(RouteExchangeLargeTest, NobodyWaitsForATransferToARemovedNode) {
   net_.Cut(b_.name, a_.name);
   Publish("large", 50'000, kPublisher, 1);
   bool ended = false;
@@ -388,7 +388,7 @@ TEST_F(NeighboursLargeTest, NobodyWaitsForATransferToARemovedNode) {
   EXPECT_EQ(b_.bodies.counters.outgoing_bytes.Value(), 0);
 }
 
-TEST_F(NeighboursLargeTest, ADroppedItemOfQos0IsAnswered_G9) {
+TEST_F(RouteExchangeLargeTest, ADroppedItemOfQos0IsAnswered_G9) {
   net_.Cut(b_.name, a_.name);
   b_.bodies.limits.chunk_bytes = 2 * kBacklogMax;
   Publish("large", kBacklogMax + 1, kPublisher, 1);
@@ -396,7 +396,7 @@ TEST_F(NeighboursLargeTest, ADroppedItemOfQos0IsAnswered_G9) {
   EXPECT_EQ(b_.answers.published, std::vector<std::uint64_t>{2});
 }
 
-TEST_F(NeighboursTest, NobodyWaitsForAProcessThatHasEnded) {
+TEST_F(RouteExchangeTest, NobodyWaitsForAProcessThatHasEnded) {
   const net::ConnectionHandle publisher(32, 1, 1);
   a_.Subscribe("t");
   Meet();
@@ -433,7 +433,7 @@ TEST_F(NeighboursTest, NobodyWaitsForAProcessThatHasEnded) {
   EXPECT_EQ(b_.answers.published.size(), 2U);
 }
 
-TEST_F(NeighboursTest, AMessageForAGroupReachesItsMembersOnly) {
+TEST_F(RouteExchangeTest, AMessageForAGroupReachesItsMembersOnly) {
   a_.index.Apply(Change::Shared("g", "t", Destination::Reactor(0), 1, 1));
   a_.neighbours->RouteChanged("g", "t");
   a_.Subscribe("t");
@@ -450,7 +450,7 @@ TEST_F(NeighboursTest, AMessageForAGroupReachesItsMembersOnly) {
   EXPECT_EQ(a_.reactors.topics.size(), 1U) << "for the group, and not for who subscribed it too";
 }
 
-TEST_F(NeighboursTest, UntilTheStoreHasToldItsFiltersEverythingIsForIt_G1) {
+TEST_F(RouteExchangeTest, UntilTheStoreHasToldItsFiltersEverythingIsForIt_G1) {
   Meet();
   EXPECT_TRUE(b_.Match("anything").contains(kCatchAll));
   EXPECT_FALSE(b_.neighbours->KnowsAllShards()) << "its outboxes wait (G2)";
@@ -478,7 +478,7 @@ TEST_F(NeighboursTest, UntilTheStoreHasToldItsFiltersEverythingIsForIt_G1) {
   EXPECT_TRUE(a_.Match("anything").empty());
 }
 
-TEST_F(NeighboursTest, TheCatchAllCoversTheStateTopicsOfBridges_G1) {
+TEST_F(RouteExchangeTest, TheCatchAllCoversTheStateTopicsOfBridges_G1) {
   Meet();
   EXPECT_TRUE(b_.Match("$SYS/broker/connection/edge/state").contains(kCatchAll));
   a_.neighbours->BecomeLeader(0, 5);
@@ -486,7 +486,7 @@ TEST_F(NeighboursTest, TheCatchAllCoversTheStateTopicsOfBridges_G1) {
   EXPECT_TRUE(b_.Match("$SYS/broker/connection/edge/state").empty());
 }
 
-TEST_F(NeighboursTest, TheCatchAllCoversEveryDollarTopic_G1) {
+TEST_F(RouteExchangeTest, TheCatchAllCoversEveryDollarTopic_G1) {
   const auto topics = {"$", "$/", "$aws", "$aws/things/1/shadow", "$events/client/connected"};
   Meet();
   for (const char* topic : topics) {
@@ -497,7 +497,7 @@ TEST_F(NeighboursTest, TheCatchAllCoversEveryDollarTopic_G1) {
   for (const char* topic : topics) EXPECT_TRUE(b_.Match(topic).empty()) << topic;
 }
 
-TEST_F(NeighboursTest, ANodeIsHeardWhenItsLastSliceIsThere_G3) {
+TEST_F(RouteExchangeTest, ANodeIsHeardWhenItsLastSliceIsThere_G3) {
   a_.AddMany(Destination::Reactor(0));
   a_.neighbours->Add(NodeNumber(1), b_.name, 1, true);
   b_.neighbours->Add(NodeNumber(0), a_.name, 1, true);
@@ -516,7 +516,7 @@ TEST_F(NeighboursTest, ANodeIsHeardWhenItsLastSliceIsThere_G3) {
   EXPECT_TRUE(a_.neighbours->IsSynced(NodeNumber(1)));
 }
 
-TEST_F(NeighboursTest, AnOfficeThatEndsBeforeAllIsToldLeavesTheCatchAll_G3) {
+TEST_F(RouteExchangeTest, AnOfficeThatEndsBeforeAllIsToldLeavesTheCatchAll_G3) {
   Meet();
   a_.AddMany(LedHere());
   a_.neighbours->BecomeLeader(0, 5);
@@ -528,7 +528,7 @@ TEST_F(NeighboursTest, AnOfficeThatEndsBeforeAllIsToldLeavesTheCatchAll_G3) {
   EXPECT_TRUE(b_.Match("anything").contains(kCatchAll));
 }
 
-TEST_F(NeighboursTest, TheSweepOfANodesRoutesSparesThoseOfItsNextLife_G3) {
+TEST_F(RouteExchangeTest, TheSweepOfANodesRoutesSparesThoseOfItsNextLife_G3) {
   a_.AddMany(Destination::Reactor(0));
   Meet();
   ASSERT_EQ(b_.CountMany(kA), kMany);
@@ -554,11 +554,11 @@ TEST_F(NeighboursTest, TheSweepOfANodesRoutesSparesThoseOfItsNextLife_G3) {
     EXPECT_EQ(b_.Match(std::to_string(i)).contains(kA), i % 2 == 1) << i;
 }
 
-class ManyShardsTest : public NeighboursTest {
+class ManyShardsTest : public RouteExchangeTest {
  protected:
   static constexpr std::uint32_t kShards = 1024;
 
-  ManyShardsTest() : NeighboursTest(kShards) {}
+  ManyShardsTest() : RouteExchangeTest(kShards) {}
 };
 
 TEST_F(ManyShardsTest, TheyShareOneScanOfTheIndex) {
@@ -577,7 +577,7 @@ TEST_F(ManyShardsTest, TheyShareOneScanOfTheIndex) {
 }
 
 // A leader that hears late of its end drops its own filters when the next one has told its.
-TEST_F(NeighboursTest, AnOfficeThatEndsLateTakesNothingFromTheNextOne_G1) {
+TEST_F(RouteExchangeTest, AnOfficeThatEndsLateTakesNothingFromTheNextOne_G1) {
   Meet();
   a_.index.Apply(Change::Add("durable", LedHere()));
   a_.neighbours->BecomeLeader(0, 5);
