@@ -45,11 +45,16 @@ void RequestRouter::Submit(Request&& request) {
   if (!orphans_.empty() && orphans_.contains(GetPublisher(request))) [[unlikely]] {
     return node_.counters.Drop(session::DropReason::kLeaderChanged);
   }
-  std::visit([this](auto& kind) { Route(kind); }, request);
+  Forward(std::move(request));
+}
+
+void RequestRouter::Forward(Request&& request) {
+  const Target shard = std::visit([this](auto& kind) { return this->Route(kind); }, request);
+  if (shard) SubmitTo(*shard, std::move(request));
 }
 
 void RequestRouter::SubmitFromLeader(std::uint32_t shard, Request&& request) {
-  const auto route = [this, shard](auto& kind) {
+  const auto replace_sender = [this, shard](auto& kind) {
     if constexpr (requires { kind.ticket; }) {
       if (kind.ticket.number != 0) {
         leader_tickets_[++last_ticket_] = {shard, kind.ticket.number};
@@ -58,9 +63,9 @@ void RequestRouter::SubmitFromLeader(std::uint32_t shard, Request&& request) {
     } else if constexpr (requires { kind.scan; }) {
       kind.connection = store_;
     }
-    Route(kind);
   };
-  std::visit(route, request);
+  std::visit(replace_sender, request);
+  Forward(std::move(request));
 }
 
 void RequestRouter::SubmitTo(std::uint32_t shard, Request&& request) {
@@ -86,16 +91,18 @@ void RequestRouter::DropRequests() {
 
 // ---- Connections ------------------------------------------------------------------------------
 
-void RequestRouter::Route(request::Claim& request) {
+RequestRouter::Target RequestRouter::Route(request::Claim& request) {
   const net::ConnectionHandle connection = request.claim->connection;
-  if (!routes_.AwaitsPlaceOf(connection)) return SubmitClaim(std::move(request));
-  routes_.AwaitMessagesOf(connection, [this, request] { SubmitClaim(request); });
+  if (!routes_.AwaitsPlaceOf(connection)) return AddConnection(*request.claim);
+  routes_.AwaitMessagesOf(connection,
+                          [this, request] { SubmitTo(AddConnection(*request.claim), request); });
+  return std::nullopt;
 }
 
-void RequestRouter::SubmitClaim(request::Claim request) {
-  const std::uint32_t shard = node_.map.ShardOfClient(request.claim->client_id);
-  connections_[request.claim->connection] = {static_cast<std::uint16_t>(shard), 0};
-  SubmitTo(shard, std::move(request));
+std::uint32_t RequestRouter::AddConnection(const session::ClaimRequest& claim) {
+  const std::uint32_t shard = node_.map.ShardOfClient(claim.client_id);
+  connections_[claim.connection] = {static_cast<std::uint16_t>(shard), 0};
+  return shard;
 }
 
 std::uint32_t RequestRouter::FindHome(net::ConnectionHandle connection) const {
@@ -116,13 +123,14 @@ bool RequestRouter::NoteWrite(net::ConnectionHandle connection, std::uint32_t sh
 }
 
 // The client's next connection, on any node, must not overtake this one's messages (G4).
-void RequestRouter::Route(request::End& request) {
+RequestRouter::Target RequestRouter::Route(request::End& request) {
   const net::ConnectionHandle connection = request.end.connection;
   scanner_.Cancel(connection);
   floors_.FinishNow(connection);
   routes_.AwaitMessagesOf(
       connection, [this, request] { SubmitTo(FindHome(request.end.connection), request); },
       EndInOtherShards(connection));
+  return std::nullopt;
 }
 
 std::shared_ptr<std::size_t> RequestRouter::EndInOtherShards(net::ConnectionHandle connection) {
@@ -146,47 +154,53 @@ std::shared_ptr<std::size_t> RequestRouter::EndInOtherShards(net::ConnectionHand
 
 // ---- Subscriptions ----------------------------------------------------------------------------
 
-void RequestRouter::Route(request::Subscribe& request) {
+RequestRouter::Target RequestRouter::Route(request::Subscribe& request) {
   const net::ConnectionHandle connection = request.connection;
   floors_.FinishNow(connection);  // Keeps the connection's requests in order.
-  if (!NeedsRetainedFloor()) return SubmitToHome(connection, request);
+  if (!NeedsRetainedFloor()) return FindHome(connection);
   std::vector<std::string> filters = ListReplayedFilters(request.subscriptions);
-  if (filters.empty()) return SubmitToHome(connection, request);
+  if (filters.empty()) return FindHome(connection);
   floors_.Read(
       connection, std::move(filters),
       [this, connection, waiting = std::move(request)](session::RetainedFloor floor) mutable {
         AttachFloor(std::move(floor), waiting.subscriptions);
-        SubmitToHome(connection, waiting);
+        SubmitTo(FindHome(connection), std::move(waiting));
       });
+  return std::nullopt;
 }
 
-void RequestRouter::Route(request::Unsubscribe& request) {
+RequestRouter::Target RequestRouter::Route(request::Unsubscribe& request) {
   floors_.FinishNow(request.connection);
-  SubmitToHome(request.connection, request);
+  return FindHome(request.connection);
 }
 
-void RequestRouter::Route(request::ScanRetained& request) {
+RequestRouter::Target RequestRouter::Route(request::ScanRetained& request) {
   scanner_.Scan(node_.map, request.connection, request.scan, request.filter, request.cursor,
                 request.count);
+  return std::nullopt;
 }
 
-void RequestRouter::Route(request::ReadRetainedFloor& request) {
+RequestRouter::Target RequestRouter::Route(request::ReadRetainedFloor& request) {
   if (request.filters.empty()) request.filters.emplace_back("#");
   floors_.Read(request.ticket.connection, std::move(request.filters),
                [this, ticket = request.ticket](const session::RetainedFloor& floor) {
                  clients_.OnRetainedFloor(ticket, floor);
                });
+  return std::nullopt;
 }
 
 // ---- Messages ---------------------------------------------------------------------------------
 
-void RequestRouter::Route(request::Publish& request) {
-  if (request.to.kind() == routing::Destination::Kind::kNode) return routes_.Publish(request);
+RequestRouter::Target RequestRouter::Route(request::Publish& request) {
+  if (request.to.kind() == routing::Destination::Kind::kNode) {
+    routes_.Publish(request);
+    return std::nullopt;
+  }
   if (session::IsCatchAll(request.to) || !std::ranges::all_of(request.slots, IsForEverybody))
     NameRecipients(request);
   const std::uint32_t shard = session::SectionOf(request.to);
   if (request.ticket.connection != store_) NoteWrite(request.origin.connection, shard);
-  SubmitTo(shard, std::move(request));
+  return shard;
 }
 
 // Slots mean nothing to another node, and the index reuses them.
@@ -203,18 +217,14 @@ void RequestRouter::NameRecipients(request::Publish& publish) const {
   publish.recipients = std::make_shared<const Recipients>(std::move(recipients));
 }
 
-void RequestRouter::Route(request::SetRetained& request) {
+RequestRouter::Target RequestRouter::Route(request::SetRetained& request) {
   const mqtt::MessageView& message = request.message->view();
   const std::uint32_t shard = node_.map.ShardOfRetained(message.topic);
   // The client's will and its next connection may write the same topic (G4, G7).
   const bool is_from_client = NoteWrite(request.ticket.connection, shard);
   request.may_repeat =
       request.ticket.number != 0 && (message.qos != mqtt::QoS::k0 || !is_from_client);
-  SubmitTo(shard, std::move(request));
-}
-
-void RequestRouter::Route(request::ReadPicks& request) {
-  SubmitTo(request.shard, request);
+  return shard;
 }
 
 // ---- Events -----------------------------------------------------------------------------------

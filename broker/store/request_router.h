@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -67,29 +68,33 @@ class RequestRouter final : public RequestSink {
     std::uint64_t number;
   };
 
-  void Route(request::Claim& request);
-  void Route(request::End& request);
-  void Route(request::Subscribe& request);
-  void Route(request::Unsubscribe& request);
-  void Route(request::Publish& request);
-  void Route(request::ReceiveQos2& request) { SubmitToHome(request.origin.connection, request); }
-  void Route(request::SetRetained& request);
-  void Route(request::ScanRetained& request);
-  void Route(request::ReadRetainedFloor& request);
-  void Route(request::ReadPicks& request);
-  void Route(request::Resume& /*request*/) {}  // Only a proxy makes these two.
-  void Route(request::Resumed& /*request*/) {}
+  // The shard that gets the request now; empty if it has gone elsewhere or waits.
+  using Target = std::optional<std::uint32_t>;
+
+  void Forward(Request&& request);
+  [[nodiscard]] Target Route(request::Claim& request);
+  [[nodiscard]] Target Route(request::End& request);
+  [[nodiscard]] Target Route(request::Subscribe& request);
+  [[nodiscard]] Target Route(request::Unsubscribe& request);
+  [[nodiscard]] Target Route(request::Publish& request);
+  [[nodiscard]] Target Route(request::ReceiveQos2& request) const {
+    return FindHome(request.origin.connection);
+  }
+  [[nodiscard]] Target Route(request::SetRetained& request);
+  [[nodiscard]] Target Route(request::ScanRetained& request);
+  [[nodiscard]] Target Route(request::ReadRetainedFloor& request);
+  [[nodiscard]] static Target Route(request::ReadPicks& request) { return request.shard; }
+  // Only a proxy makes these two.
+  [[nodiscard]] static Target Route(request::Resume& /*request*/) { return std::nullopt; }
+  [[nodiscard]] static Target Route(request::Resumed& /*request*/) { return std::nullopt; }
   template <typename Acknowledgement>
-  void Route(Acknowledgement& request) {
-    SubmitToHome(request.connection, request);
+  [[nodiscard]] Target Route(Acknowledgement& request) const {
+    return FindHome(request.connection);
   }
 
-  template <typename Kind>
-  void SubmitToHome(net::ConnectionHandle connection, Kind& request) {
-    SubmitTo(FindHome(connection), std::move(request));
-  }
   void SubmitTo(std::uint32_t shard, Request&& request);
-  void SubmitClaim(request::Claim request);
+  // Returns the shard of its client ID.
+  std::uint32_t AddConnection(const session::ClaimRequest& claim);
   // The connection's end has to follow its writes in this shard. False if it has made no claim.
   bool NoteWrite(net::ConnectionHandle connection, std::uint32_t shard);
   // Returns the number of those shards that have not responded yet, or null if there are none.

@@ -152,7 +152,8 @@ void ShardProxy::Send(Request&& request, const Awaited& awaited) {
     pending.awaited = awaited;
     pending.order = order;
   }
-  by_connection_[awaited.connection].PushBack(std::prev(pending_.end()));
+  by_connection_[awaited.connection].PushBack(
+      {std::prev(pending_.end()), awaited.number, awaited.response});
   unanswered_.Add(1);
   Pass(pending_.back().request);
 }
@@ -165,11 +166,11 @@ bool ShardProxy::Complete(const Awaited& awaited) {
   const auto found = by_connection_.find(awaited.connection);
   if (found == by_connection_.end()) return false;
   auto& requests = found->second;
-  const auto at = std::ranges::find_if(requests, [&awaited](PendingList::iterator each) {
-    return each->awaited.number == awaited.number && each->awaited.response == awaited.response;
+  const auto at = std::ranges::find_if(requests, [&awaited](const PendingRef& each) {
+    return each.number == awaited.number && each.response == awaited.response;
   });
   if (at == requests.end()) return false;
-  Forget(*at);
+  Forget(at->pending);
   requests.Erase(at);
   if (requests.empty()) by_connection_.erase(found);
   return true;
@@ -227,9 +228,10 @@ void ShardProxy::GiveUpMessagesOfEnded() {
   std::vector<Awaited> given_up;
   for (const Pending& end : pending_) {
     if (end.awaited.response != Response::kEnded) continue;
-    for (const PendingList::iterator each : by_connection_.at(end.awaited.connection)) {
-      if (FindMessage(each->request) != nullptr && !IsUnrepeatableWrite(each->request))
-        given_up.push_back(each->awaited);
+    for (const PendingRef& each : by_connection_.at(end.awaited.connection)) {
+      const Request& request = each.pending->request;
+      if (FindMessage(request) != nullptr && !IsUnrepeatableWrite(request))
+        given_up.push_back(each.pending->awaited);
     }
   }
   for (const Awaited& awaited : given_up) Complete(awaited);

@@ -117,6 +117,12 @@ class ShardProxy {
     std::uint64_t order = 0;
   };
   using PendingList = std::list<Pending>;
+  // Repeats what its request waits for, so that a search reads none of the list's nodes.
+  struct PendingRef {
+    PendingList::iterator pending;
+    std::uint64_t number = 0;
+    Response response = Response::kNone;
+  };
   // What most connections never have.
   struct Details {
     std::uint64_t user = 0;  // see request::Resume
@@ -166,7 +172,7 @@ class ShardProxy {
   absl::node_hash_map<net::ConnectionHandle, Connection, ConnectionHash> connections_;
   PendingList pending_;  // in the order of the requests
   PendingList spare_;    // empty nodes, so that keeping a request allocates nothing
-  ConnectionMap<ShortQueue<absl::InlinedVector<PendingList::iterator, 2>>> by_connection_;
+  ConnectionMap<ShortQueue<absl::InlinedVector<PendingRef, 1>>> by_connection_;
   std::uint64_t last_order_ = 0;
   Gauge unanswered_;
 };

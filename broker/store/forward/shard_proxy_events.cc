@@ -56,7 +56,7 @@ struct ShardProxy::EventFilter {
     if (!Complete(Response::kEnded)) return false;
     proxy.connections_.erase(handle);
     if (auto left = proxy.by_connection_.extract(handle)) {
-      for (const PendingList::iterator each : left.mapped()) proxy.Forget(each);
+      for (const PendingRef& each : left.mapped()) proxy.Forget(each.pending);
     }
     return true;
   }
