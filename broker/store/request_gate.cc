@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/store/protocol/backlog.h"
+#include "broker/store/protocol/visit.h"
 #include "storage/base/log.h"
 
 namespace tern::replica {
@@ -13,7 +14,7 @@ bool IsNeverHeld(const Request& request) {
   if (const auto* const publish = std::get_if<request::Publish>(&request)) {
     return publish->to.kind() == routing::Destination::Kind::kNode;
   }
-  return std::visit(
+  return Visit(
       []<typename Kind>(const Kind&) {
         return requires {
           Kind::kMayOvertake;
@@ -69,7 +70,7 @@ bool RequestGate::MustAwaitRoutes(const Request& request) const {
 }
 
 void RequestGate::Hold(Request&& request) {
-  const HeldCost cost = std::visit(MeasureHeld(), request);
+  const HeldCost cost = Visit(MeasureHeld(), request);
   if (cost.may_drop && held_bytes_ > kBacklogMax) {
     return counters_.Drop(session::DropReason::kHandoffFull);
   }

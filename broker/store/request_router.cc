@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/store/protocol/visit.h"
 #include "broker/store/retained/floor_selection.h"
 #include "broker/store/shard_replica.h"
 
@@ -49,8 +50,8 @@ void RequestRouter::Submit(Request&& request) {
 }
 
 void RequestRouter::Forward(Request&& request) {
-  const Target shard = std::visit([this](auto& kind) { return this->Route(kind); }, request);
-  if (shard) SubmitTo(*shard, std::move(request));
+  const Target shard = Visit([this](auto& kind) { return this->Route(kind); }, request);
+  if (shard != kNoShard) SubmitTo(shard, std::move(request));
 }
 
 void RequestRouter::SubmitFromLeader(std::uint32_t shard, Request&& request) {
@@ -64,7 +65,7 @@ void RequestRouter::SubmitFromLeader(std::uint32_t shard, Request&& request) {
       kind.connection = store_;
     }
   };
-  std::visit(replace_sender, request);
+  Visit(replace_sender, request);
   Forward(std::move(request));
 }
 
@@ -96,7 +97,7 @@ RequestRouter::Target RequestRouter::Route(request::Claim& request) {
   if (!routes_.AwaitsPlaceOf(connection)) return AddConnection(*request.claim);
   routes_.AwaitMessagesOf(connection,
                           [this, request] { SubmitTo(AddConnection(*request.claim), request); });
-  return std::nullopt;
+  return kNoShard;
 }
 
 std::uint32_t RequestRouter::AddConnection(const session::ClaimRequest& claim) {
@@ -130,7 +131,7 @@ RequestRouter::Target RequestRouter::Route(request::End& request) {
   routes_.AwaitMessagesOf(
       connection, [this, request] { SubmitTo(FindHome(request.end.connection), request); },
       EndInOtherShards(connection));
-  return std::nullopt;
+  return kNoShard;
 }
 
 std::shared_ptr<std::size_t> RequestRouter::EndInOtherShards(net::ConnectionHandle connection) {
@@ -166,7 +167,7 @@ RequestRouter::Target RequestRouter::Route(request::Subscribe& request) {
         AttachFloor(std::move(floor), waiting.subscriptions);
         SubmitTo(FindHome(connection), std::move(waiting));
       });
-  return std::nullopt;
+  return kNoShard;
 }
 
 RequestRouter::Target RequestRouter::Route(request::Unsubscribe& request) {
@@ -177,7 +178,7 @@ RequestRouter::Target RequestRouter::Route(request::Unsubscribe& request) {
 RequestRouter::Target RequestRouter::Route(request::ScanRetained& request) {
   scanner_.Scan(node_.map, request.connection, request.scan, request.filter, request.cursor,
                 request.count);
-  return std::nullopt;
+  return kNoShard;
 }
 
 RequestRouter::Target RequestRouter::Route(request::ReadRetainedFloor& request) {
@@ -186,7 +187,7 @@ RequestRouter::Target RequestRouter::Route(request::ReadRetainedFloor& request) 
                [this, ticket = request.ticket](const session::RetainedFloor& floor) {
                  clients_.OnRetainedFloor(ticket, floor);
                });
-  return std::nullopt;
+  return kNoShard;
 }
 
 // ---- Messages ---------------------------------------------------------------------------------
@@ -194,7 +195,7 @@ RequestRouter::Target RequestRouter::Route(request::ReadRetainedFloor& request) 
 RequestRouter::Target RequestRouter::Route(request::Publish& request) {
   if (request.to.kind() == routing::Destination::Kind::kNode) {
     routes_.Publish(request);
-    return std::nullopt;
+    return kNoShard;
   }
   if (session::IsCatchAll(request.to) || !std::ranges::all_of(request.slots, IsForEverybody))
     NameRecipients(request);
@@ -267,7 +268,7 @@ bool RequestRouter::Intercept(Event& event, event::RetainedPage& body) {
 }
 
 void RequestRouter::Deliver(Event&& event) {
-  if (!std::visit([&](auto& body) { return this->Intercept(event, body); }, event.body))
+  if (!Visit([&](auto& body) { return this->Intercept(event, body); }, event.body))
     clients_.Submit(std::move(event));
 }
 

@@ -11,7 +11,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -68,8 +67,9 @@ class RequestRouter final : public RequestSink {
     std::uint64_t number;
   };
 
-  // The shard that gets the request now; empty if it has gone elsewhere or waits.
-  using Target = std::optional<std::uint32_t>;
+  // The shard that gets the request now; kNoShard if it has gone elsewhere or waits.
+  using Target = std::uint32_t;
+  static constexpr Target kNoShard = UINT32_MAX;
 
   void Forward(Request&& request);
   [[nodiscard]] Target Route(request::Claim& request);
@@ -85,8 +85,8 @@ class RequestRouter final : public RequestSink {
   [[nodiscard]] Target Route(request::ReadRetainedFloor& request);
   [[nodiscard]] static Target Route(request::ReadPicks& request) { return request.shard; }
   // Only a proxy makes these two.
-  [[nodiscard]] static Target Route(request::Resume& /*request*/) { return std::nullopt; }
-  [[nodiscard]] static Target Route(request::Resumed& /*request*/) { return std::nullopt; }
+  [[nodiscard]] static Target Route(request::Resume& /*request*/) { return kNoShard; }
+  [[nodiscard]] static Target Route(request::Resumed& /*request*/) { return kNoShard; }
   template <typename Acknowledgement>
   [[nodiscard]] Target Route(Acknowledgement& request) const {
     return FindHome(request.connection);
@@ -116,9 +116,9 @@ class RequestRouter final : public RequestSink {
   EventHandler<RequestRouter, &RequestRouter::Deliver> scanned_pages_{*this};
   RetainedScanner scanner_;
   FloorReader floors_;
-  ConnectionMap<Client> connections_;
+  ConnectionTree<Client> connections_;
   std::unordered_map<net::ConnectionHandle, std::set<std::uint32_t>> high_used_;
-  ConnectionMap<Client> orphans_;  // those of the previous incarnation, until they have ended
+  ConnectionTree<Client> orphans_;  // those of the previous incarnation, until they have ended
   ConnectionMap<std::shared_ptr<std::size_t>> ending_;  // see EndInOtherShards()
   // A local leader's request carries a ticket of this node instead of its own.
   absl::flat_hash_map<std::uint64_t, LeaderTicket> leader_tickets_;

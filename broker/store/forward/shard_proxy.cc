@@ -1,12 +1,12 @@
 #include "broker/store/forward/shard_proxy.h"
 
 #include <algorithm>
-#include <functional>
 #include <iterator>
 #include <utility>
 #include <variant>
 
 #include "broker/store/protocol/shard_map.h"
+#include "broker/store/protocol/visit.h"
 
 namespace tern::replica {
 namespace {
@@ -126,7 +126,7 @@ void ShardProxy::Submit(Request&& request) {
     if (from == nullptr || !from->has_presence)
       ending->end.reason = session::DisconnectReason::kUnknown;
   }
-  const Awaited awaited = std::visit(RequestObserver{*this}, std::as_const(request));
+  const Awaited awaited = Visit(RequestObserver{*this}, std::as_const(request));
   if (awaited.is_dropped) return;
   if (leader_ == nullptr || !leader_->MustStage(awaited.connection, request)) {
     return Send(std::move(request), awaited);
@@ -213,8 +213,7 @@ void ShardProxy::SetLeader(Transport* leader) {
     connection.is_resumed = false;
     if (connection.is_granted) unresumed_.push_back(handle);
   }
-  // Abseil's order depends on addresses, and a simulator's seed must replay.
-  std::ranges::sort(unresumed_, std::greater());
+  std::ranges::reverse(unresumed_);  // They are taken from the back.
   ends_.Pause();
   for (const Pending& pending : pending_) Pass(pending.request);
   // Last, because a request also tells that its connection is there.

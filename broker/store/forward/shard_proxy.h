@@ -12,7 +12,6 @@
 #pragma once
 
 #include <absl/container/inlined_vector.h>
-#include <absl/container/node_hash_map.h>
 #include <absl/functional/any_invocable.h>
 
 #include <cstddef>
@@ -168,8 +167,7 @@ class ShardProxy {
   Transport* leader_ = nullptr;
   std::vector<net::ConnectionHandle> unresumed_;
   EndWindow ends_;
-  // In nodes, because a flat table's empty slots would take more than its entries.
-  absl::node_hash_map<net::ConnectionHandle, Connection, ConnectionHash> connections_;
+  ConnectionTree<Connection> connections_;
   PendingList pending_;  // in the order of the requests
   PendingList spare_;    // empty nodes, so that keeping a request allocates nothing
   ConnectionMap<ShortQueue<absl::InlinedVector<PendingRef, 1>>> by_connection_;

@@ -4,6 +4,8 @@
 
 #include "broker/store/forward/shard_proxy.h"
 
+#include "broker/store/protocol/visit.h"
+
 namespace tern::replica {
 
 // Each call returns whether the client still waits for the event.
@@ -91,7 +93,7 @@ struct ShardProxy::EventFilter {
 };
 
 bool ShardProxy::Accept(const Event& event) {
-  return std::visit(EventFilter{*this, event.connection}, event.body);
+  return Visit(EventFilter{*this, event.connection}, event.body);
 }
 
 }  // namespace tern::replica

@@ -1,7 +1,6 @@
 // Which client of a shard a network connection belongs to.
 #pragma once
 
-#include <algorithm>
 #include <vector>
 
 #include "broker/net/connection_handle.h"
@@ -22,18 +21,16 @@ class OwnerTable {
   void Set(net::ConnectionHandle connection, LedClient& client) { clients_[connection] = &client; }
   void Clear(net::ConnectionHandle connection) { clients_.erase(connection); }
 
-  // Sorted, because Abseil's order depends on addresses and a simulator's seed must replay.
   [[nodiscard]] std::vector<net::ConnectionHandle> List(NodeNumber node) const {
     std::vector<net::ConnectionHandle> connections;
     for (const auto& [connection, client] : clients_) {
       if (NodeOf(connection) == node) connections.push_back(connection);
     }
-    std::ranges::sort(connections);
     return connections;
   }
 
  private:
-  ConnectionMap<LedClient*> clients_;
+  ConnectionTree<LedClient*> clients_;
 };
 
 }  // namespace tern::replica

@@ -3,10 +3,12 @@
 
 #include "broker/store/leader/shard_leader.h"
 
+#include "broker/store/protocol/visit.h"
+
 namespace tern::replica {
 
 void ShardLeader::Step(const Request& request) {
-  if (context_.leads) std::visit([this](const auto& kind) { Handle(kind); }, request);
+  if (context_.leads) Visit([this](const auto& kind) { Handle(kind); }, request);
 }
 
 Source ShardLeader::GetSource(const session::Ticket& ticket, const RequestNumber& number) const {

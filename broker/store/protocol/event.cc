@@ -1,5 +1,7 @@
 #include "broker/store/protocol/event.h"
 
+#include "broker/store/protocol/visit.h"
+
 namespace tern::replica {
 namespace {
 
@@ -41,7 +43,7 @@ struct EventDispatcher {
 }  // namespace
 
 void DispatchEvent(Event& event, session::StoreEvents& events) {
-  std::visit(EventDispatcher{event.connection, events}, event.body);
+  Visit(EventDispatcher{event.connection, events}, event.body);
 }
 
 }  // namespace tern::replica
