@@ -1,8 +1,8 @@
 # Default values. values.schema.json rejects unknown keys and wrong types, also below `config`. README.md has examples.
 
 # Number of nodes, from 1 to 32. Three tolerate one failure. Five tolerate two if installed with that number, or with
-# config.cluster.replication_factor: 5. Nodes beyond the replication factor (3) serve clients, and host replicas in place
-# of a node that has been down for config.cluster.replace_after (10m). Read "Scaling" in README.md before you change it.
+# config.cluster.replication_factor: 5. Replicas and leaders are spread over all nodes.
+# Read "Scaling" in README.md before you change it.
 replicaCount: 1
 
 # A Job runs before every upgrade and rollback. If replicaCount is lower than before, it removes the last nodes from the
@@ -62,6 +62,7 @@ ipv6: false
 # Client listeners. Each also accepts:
 #   servicePort: 443      the Service's port, if it differs from the container's
 #   nodePort: 31883       with service.type NodePort or LoadBalancer
+#   internal: true        move it to the ClusterIP Service NAME-internal, so that service.type does not expose it
 #   proxyProtocol: true   require a PROXY header (v1 or v2) from trustedProxies, and reject all other connections
 #   forwardedFor: true    ws and wss: take the client's address from the X-Forwarded-For header of trustedProxies
 #   config: {}            further keys of the broker's listener, such as max_connections or tls.crl
@@ -91,7 +92,8 @@ tls:
     renewBefore: 720h
 
 auth:
-  # There are no default credentials: all clients are rejected until you configure authentication or enable this.
+  # There are no default credentials: all clients are rejected until you run `ternctl user add` in a pod, configure
+  # other authentication, or enable this.
   allowAnonymous: false
   # Secret with a password file. To create one: ternctl passwd --create passwd alice
   #   kubectl create secret generic mqtt-users --from-file=passwd
@@ -121,7 +123,8 @@ admin:
 
 # Additional broker configuration (see ternmq --help-config), for example
 #   mqtt: {max_queued_messages: 100000}
-# Overrides what the chart generates. cluster.listen, advertise, seeds, expect and tls cannot be set here.
+# Overrides what the chart generates. cluster.listen, advertise, seeds, expect and tls cannot be set here, nor can
+# node.role. node.data_dir must be on a volume.
 config: {}
 
 # Names of Secrets that hold the passwords, certificates and keys of the bridges in config.bridges. Each is mounted at
@@ -210,8 +213,7 @@ updateStrategy: {type: RollingUpdate}
 podDisruptionBudget: {enabled: true}
 
 probes:
-  # Passes once the admin port is open, which is the first step of a start. Images up to 0.2.0 open it only after they
-  # have loaded their data and reached a quorum, so this allows one hour.
+  # Passes once the admin port is open, which is the first step of a start.
   startup: {periodSeconds: 5, failureThreshold: 720}
   # Checks the local process only.
   liveness: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}

@@ -39,6 +39,12 @@ INCONSISTENT = [
     ({"listeners": {"mqtt": {"nodePort": 31883}}}, "listeners.mqtt.nodePort needs service.type"),
     ({"listeners": {"mqtt": {"config": {"bind": "1884"}}}}, "listeners.mqtt.config.bind: cannot be set"),
     ({"listeners": {"ws": {"enabled": True, "servicePort": 1883}}}, "listeners.ws.servicePort is 1883"),
+    ({"listeners": {"mqtt": {"internal": True}}}, "listeners: all are internal"),
+    ({"listeners": {"ws": {"enabled": True, "internal": True, "nodePort": 31883}}, "service": {"type": "NodePort"}},
+     "listeners.ws.nodePort would expose an internal listener"),
+    *(({"config": {"node": {"data_dir": path}}, "extraVolumeMounts": [{"name": "a", "mountPath": "/a", "readOnly": True}]},
+       f"config.node.data_dir: {path} is not on a volume")
+      for path in ("/data", "data", "/var/lib/ternmq2", "/var/lib/ternmq/../other", "/a/data")),
     ({"service": {"loadBalancerClass": "a"}}, "service.loadBalancerClass needs service.type LoadBalancer"),
     ({"service": {"ipFamilies": ["IPv6"]}}, "set ipv6: true"),
     ({"ingress": {"ws": {"enabled": True}}}, "ingress.ws.hosts is empty"),
@@ -110,7 +116,7 @@ class Values(unittest.TestCase):
             for section in sections:
                 place = place.setdefault(section[:-2], [{}])[0] if section.endswith("[]") else place.setdefault(section, {})
             place[name] = default
-        del config["cluster"]["expect"], config["node"]["role"]
+        del config["cluster"]["expect"], config["node"]["role"], config["node"]["data_dir"]
         self.assertGreater(len(config["mqtt"]), 20)
         self.assertEqual(render({"config": config})[::2], (0, ""))
 
@@ -217,6 +223,32 @@ class Values(unittest.TestCase):
         self.assertEqual([(port["port"], port.get("nodePort")) for port in service["spec"]["ports"]],
                          [(1883, 31883), (443, None), (8083, None)])
         self.assertIn("release-ternmq.iot.svc.k8s.example.org", find(NINE, "Certificate", "release-ternmq")["spec"]["dnsNames"])
+
+    def test_internal_listeners_are_not_on_the_load_balancer(self):
+        values = SETS["internal listeners"]
+        public, internal = (find(values, "Service", name)["spec"] for name in ("release-ternmq", "release-ternmq-internal"))
+        self.assertEqual((public["type"], [port["name"] for port in public["ports"]]), ("LoadBalancer", ["mqtts"]))
+        self.assertEqual((internal.get("type"), [port["name"] for port in internal["ports"]]), (None, ["mqtt", "ws", "wss"]))
+        self.assertEqual(internal["selector"], SELECTOR)
+        route, = find(values, "Ingress")["spec"]["rules"][0]["http"]["paths"]
+        self.assertEqual(route["backend"]["service"]["name"], "release-ternmq-internal")
+        self.assertIn("release-ternmq-internal.iot.svc", find(values, "Certificate")["spec"]["dnsNames"])
+        self.assertIn("/dev/tcp/release-ternmq-internal/1883", get_pod(values, "Pod")["containers"][0]["command"][-1])
+        self.assertIn("mqtt://release-ternmq-internal.iot.svc:1883", notes(values))
+        self.assertNotIn("release-ternmq-internal", [each["metadata"]["name"] for each in manifests(NINE)])
+
+    def test_the_data_directory_may_be_on_any_writable_volume(self):
+        for path in ("/var/lib/ternmq", "/var/lib/ternmq/node/", "/fast/ternmq"):
+            values = {"config": {"node": {"data_dir": path}}, "extraVolumeMounts": [{"name": "fast", "mountPath": "/fast/"}]}
+            self.assertEqual(yaml.safe_load(get_config_text(values))["node"]["data_dir"], path)
+
+    def test_notes_show_how_to_reach_ternctl_and_the_console(self):
+        plain = notes({"admin": {"port": 9090}})
+        self.assertIn("exec -it release-ternmq-0 -c ternmq -- ternctl --endpoint 127.0.0.1:9090 user add alice", plain)
+        self.assertIn("kubectl -n iot port-forward release-ternmq-0 8080:9090", plain)
+        self.assertIn("--token-file /etc/ternmq/admin/token --ca-file /etc/ternmq/admin-tls/ca.crt "
+                      "--tls-server-name release-ternmq-headless.iot.svc user add", notes(NINE))
+        self.assertIn("https://127.0.0.1:8080/", notes(NINE))
 
     def test_each_ingress_leads_to_ready_pods(self):
         for name, path, port in (("ws", "/mqtt", "ws"), ("console", "/", "admin")):

@@ -95,6 +95,11 @@ SETS = {
         "tls": {"certManager": {"enabled": True, "issuerRef": {"name": "issuer"}}, "clientCa": True},
         "networkPolicy": {"enabled": True}, "serviceMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}},
     "five nodes": {"replicaCount": 5, "auth": USERS, "networkPolicy": {"enabled": True}, "config": {"cluster": {"shards": 64}}},
+    "internal listeners": {
+        "listeners": {"mqtt": {"internal": True}, "mqtts": {"enabled": True}, "ws": {"enabled": True, "internal": True},
+                      "wss": {"enabled": True, "internal": True}},
+        "tls": {"certManager": ISSUER}, "auth": USERS, "service": {"type": "LoadBalancer"},
+        "ingress": {"ws": {"enabled": True, "hosts": ["mqtt.example.org"]}}},
     "two nodes": {"replicaCount": 2, "auth": USERS},
     "nine nodes": {
         "replicaCount": 9, "auth": USERS, "ipv6": True, "clusterDomain": "k8s.example.org", "trustedProxies": ["10.0.0.0/8"],

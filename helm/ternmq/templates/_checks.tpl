@@ -12,6 +12,7 @@
 {{- if hasKey (default dict .Values.config.node) "role" -}}
 {{- fail "config.node.role: cannot be set; it would apply to every pod, and the chart deploys only servers" -}}
 {{- end -}}
+{{- include "ternmq.checkDataDir" . -}}
 {{- $issuer := .Values.cluster.tls.certManager.issuerRef -}}
 {{- if and .Values.cluster.tls.certManager.enabled (not $issuer.name) -}}
 {{- fail "cluster.tls.certManager needs issuerRef.name, the name of your issuer" -}}
@@ -57,6 +58,21 @@
 {{- include "ternmq.checkPod" . -}}
 {{- end -}}
 
+{{- define "ternmq.checkDataDir" -}}
+{{- with (.Values.config.node).data_dir -}}
+{{- $path := printf "%s/" (toString . | clean) -}}
+{{- $mounted := hasPrefix "/var/lib/ternmq/" $path -}}
+{{- range $.Values.extraVolumeMounts -}}
+{{- if and (not .readOnly) (hasPrefix (printf "%s/" (clean .mountPath)) $path) -}}
+{{- $mounted = true -}}
+{{- end -}}
+{{- end -}}
+{{- if not $mounted -}}
+{{- fail (printf "config.node.data_dir: %v is not on a volume, so the data would not outlive the container; use /var/lib/ternmq, a directory below it, or a writable path of extraVolumeMounts" .) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "ternmq.checkNetwork" -}}
 {{- $service := .Values.service -}}
 {{- $ports := list -}}
@@ -72,6 +88,9 @@
 {{- fail (printf "listeners.%s.config.%s: cannot be set; the chart generates it from listeners.%s" $type $key $type) -}}
 {{- end -}}
 {{- end -}}
+{{- if and $listener.nodePort $listener.internal -}}
+{{- fail (printf "listeners.%s.nodePort would expose an internal listener; remove nodePort or internal" $type) -}}
+{{- end -}}
 {{- if and $listener.nodePort (eq $service.type "ClusterIP") -}}
 {{- fail (printf "listeners.%s.nodePort needs service.type NodePort or LoadBalancer" $type) -}}
 {{- end -}}
@@ -81,6 +100,9 @@
 {{- end -}}
 {{- $ports = append $ports $port -}}
 {{- end -}}
+{{- end -}}
+{{- if not (include "ternmq.servicePorts" (list . false)) -}}
+{{- fail "listeners: all are internal, so the Service would have no port; remove internal and use service.type ClusterIP" -}}
 {{- end -}}
 {{- range $key := list "loadBalancerIP" "loadBalancerClass" -}}
 {{- if and (index $service $key) (ne $service.type "LoadBalancer") -}}

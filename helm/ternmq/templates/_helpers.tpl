@@ -56,7 +56,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- default (printf "%s-tls" (include "ternmq.fullname" .)) .Values.tls.secretName -}}
 {{- end -}}
 
-{{- /* Where nodes meet. No value: the founding writes it down for good, and a change would part the nodes. */ -}}
+{{- /* The cluster port. It is not a value, because the bootstrap records it and a change would partition the nodes. */ -}}
 {{- define "ternmq.clusterPort" -}}7883{{- end -}}
 
 {{- /* Not empty where nodes show one another certificates. */ -}}
@@ -231,6 +231,29 @@ exec:
 
 {{- define "ternmq.adminServerName" -}}
 {{- (.Values.admin.tls).serverName | default (printf "%s-headless.%s.svc" (include "ternmq.fullname" .) .Release.Namespace) -}}
+{{- end -}}
+
+{{- /* The Service that carries a listener. Dot: a list of root and the listener's values. */ -}}
+{{- define "ternmq.serviceName" -}}
+{{- include "ternmq.fullname" (index . 0) }}{{ if (index . 1).internal }}-internal{{ end -}}
+{{- end -}}
+
+{{- /* A Service's ports, a YAML list that may be empty. Dot: a list of root and whether it is the internal Service. */ -}}
+{{- define "ternmq.servicePorts" -}}
+{{- $root := index . 0 -}}
+{{- $internal := index . 1 -}}
+{{- range $type := list "mqtt" "mqtts" "ws" "wss" }}
+{{- $listener := index $root.Values.listeners $type }}
+{{- if and $listener.enabled (eq $internal ($listener.internal | default false)) }}
+- name: {{ $type }}
+  port: {{ include "ternmq.servicePort" $listener }}
+  targetPort: {{ $type }}
+  protocol: TCP
+  {{- with $listener.nodePort }}
+  nodePort: {{ . }}
+  {{- end }}
+{{- end }}
+{{- end -}}
 {{- end -}}
 
 {{- /* The Service port of a listener. Dot: its values. */ -}}

@@ -12,7 +12,7 @@ spec:
   duration: {{ $tls.duration }}
   renewBefore: {{ $tls.renewBefore }}
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
-  # Each node is asked, and asks.
+  # Each node is both a TLS server and a TLS client.
   usages: [server auth, client auth, digital signature]
   # For the largest possible cluster, so that new pods need not wait for a new certificate.
   dnsNames: {{- include "ternmq.nodes" (list . 32) | nindent 4 }}

@@ -19,5 +19,9 @@ spec:
     {{- end }}
     - {{ printf "%s.%s.svc" $full .Release.Namespace | quote }}
     - {{ printf "%s.%s.svc.%s" $full .Release.Namespace (include "ternmq.clusterDomain" .) | quote }}
+    {{- if or .Values.listeners.mqtts.internal .Values.listeners.wss.internal }}
+    - {{ printf "%s-internal.%s.svc" $full .Release.Namespace | quote }}
+    - {{ printf "%s-internal.%s.svc.%s" $full .Release.Namespace (include "ternmq.clusterDomain" .) | quote }}
+    {{- end }}
     - {{ printf "*.%s-headless.%s.svc.%s" $full .Release.Namespace (include "ternmq.clusterDomain" .) | quote }}
 {{- end }}

@@ -1,6 +1,6 @@
 {{- $full := include "ternmq.fullname" . }}
 {{- $backends := dict
-  "ws" (dict "service" $full "port" "ws" "path" .Values.listeners.ws.path)
+  "ws" (dict "service" (include "ternmq.serviceName" (list . .Values.listeners.ws)) "port" "ws" "path" .Values.listeners.ws.path)
   "console" (dict "service" (printf "%s-admin" $full) "port" "admin" "path" "/") }}
 {{- range $name, $ingress := .Values.ingress }}
 {{- if $ingress.enabled }}

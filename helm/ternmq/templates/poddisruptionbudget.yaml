@@ -6,7 +6,7 @@ metadata:
   labels: {{- include "ternmq.labels" . | nindent 4 }}
   {{- include "ternmq.annotations" (list . nil) }}
 spec:
-  # Of many nodes three keep the sessions, and two of those are needed; which ones, Kubernetes does not know.
+  # Any two pods may host replicas of the same shard, so evicting two at once could cost it its quorum.
   maxUnavailable: 1
   selector:
     matchLabels: {{- include "ternmq.selectorLabels" . | nindent 6 }}

@@ -1,5 +1,5 @@
 {{- if ((.Values.ingress).console).enabled }}
-# The backend of the console's Ingress. Unlike the headless Service, it leads only to pods that are ready.
+# The backend of the console's Ingress. Unlike the headless Service, it selects only pods that are ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
-# The names of the single pods, and the admin port for monitoring. Also while they are not ready, because nodes find one
-# another before they are.
+# DNS names of the pods, and the admin port for monitoring. It includes pods that are not ready, because nodes must
+# discover each other before they become ready.
 apiVersion: v1
 kind: Service
 metadata:

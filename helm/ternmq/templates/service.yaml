@@ -1,4 +1,4 @@
-# Where clients connect.
+# The Service for MQTT clients.
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,16 +13,4 @@ spec:
   {{- end }}
   {{- end }}
   selector: {{- include "ternmq.selectorLabels" . | nindent 4 }}
-  ports:
-    {{- range $type := list "mqtt" "mqtts" "ws" "wss" }}
-    {{- $listener := index $.Values.listeners $type }}
-    {{- if $listener.enabled }}
-    - name: {{ $type }}
-      port: {{ include "ternmq.servicePort" $listener }}
-      targetPort: {{ $type }}
-      protocol: TCP
-      {{- with $listener.nodePort }}
-      nodePort: {{ . }}
-      {{- end }}
-    {{- end }}
-    {{- end }}
+  ports: {{- include "ternmq.servicePorts" (list . false) | trim | nindent 4 }}

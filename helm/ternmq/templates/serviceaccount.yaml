@@ -5,6 +5,6 @@ metadata:
   name: {{ include "ternmq.serviceAccountName" . }}
   labels: {{- include "ternmq.labels" . | nindent 4 }}
   {{- include "ternmq.annotations" (list . .Values.serviceAccount.annotations) }}
-# The broker asks Kubernetes nothing.
+# The broker does not use the Kubernetes API.
 automountServiceAccountToken: false
 {{- end }}

@@ -21,7 +21,7 @@ spec:
         ca: {secret: {name: {{ include "ternmq.adminTlsSecret" . }}, key: ca.crt}}
       {{- end }}
       relabelings:
-        # The rules look for this name, and call a node by its pod.
+        # The alert rules expect this job name, and identify a node by its pod name.
         - {targetLabel: job, replacement: ternmq}
         - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
 {{- end }}

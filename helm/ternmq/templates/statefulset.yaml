@@ -8,16 +8,16 @@ metadata:
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ include "ternmq.fullname" . }}-headless
-  # Nodes need one another to become ready, so none waits for the one before it.
+  # Pods start in parallel, because a node becomes ready only with a quorum.
   podManagementPolicy: Parallel
   updateStrategy: {{- .Values.updateStrategy | default (dict "type" "RollingUpdate") | toYaml | nindent 4 }}
   {{- if gt (int .Values.replicaCount) 1 }}
-  # One node after the other; each has time to catch up before the next one goes.
+  # Gives a restarted node time to catch up before the next one restarts.
   minReadySeconds: 10
   {{- end }}
   selector:
     matchLabels: {{- include "ternmq.selectorLabels" . | nindent 6 }}
-  # Nothing in here may differ between clusters of different sizes, or scaling would restart every pod.
+  # The template does not depend on the number of replicas, so scaling restarts no pod.
   template:
     metadata:
       labels:
@@ -66,11 +66,11 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [--config, /etc/ternmq/config/ternmq.yaml]
           env:
-            # The stable name of a node is that of its pod.
+            # The node name is the pod name.
             - name: TERNMQ_NODE__NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             {{- if gt (int .Values.replicaCount) 1 }}
-            # A node that has left joins anew with a new pod, not when its container is started again.
+            # A node that has left the cluster rejoins in a new pod, but not after a container restart.
             - name: TERNMQ_NODE__INSTANCE
               valueFrom: {fieldRef: {fieldPath: metadata.uid}}
             - name: TERNMQ_CLUSTER__ADVERTISE

@@ -1,16 +1,16 @@
 {{- /* helm test: says CONNECT and expects a CONNACK, also if it refuses; over TLS or PROXY only that somebody listens. */ -}}
-{{- $port := include "ternmq.servicePort" .Values.listeners.mqtt }}
+{{- $listener := .Values.listeners.mqtt }}
 {{- $plain := and .Values.listeners.mqtt.enabled (not .Values.listeners.mqtt.proxyProtocol) }}
 {{- if not .Values.listeners.mqtt.enabled }}
 {{- range $type := list "wss" "ws" "mqtts" }}
-{{- if (index $.Values.listeners $type).enabled }}{{ $port = include "ternmq.servicePort" (index $.Values.listeners $type) }}{{ end }}
+{{- if (index $.Values.listeners $type).enabled }}{{ $listener = index $.Values.listeners $type }}{{ end }}
 {{- end }}
 {{- end }}
 apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "ternmq.fullname" . }}-test-connect
-  # Not those of the nodes, or services would lead here.
+  # These differ from the brokers' labels, so that no Service selects this pod.
   labels: {{- merge (include "ternmq.hookPodLabels" (list . "test") | fromYaml) (.Values.commonLabels | default dict) | toYaml | nindent 4 }}
   {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
   {{- include "ternmq.annotations" (list . $hook) }}
@@ -25,7 +25,7 @@ spec:
         - bash
         - -euc
         - |
-          exec 3<>/dev/tcp/{{ include "ternmq.fullname" . }}/{{ $port }}
+          exec 3<>/dev/tcp/{{ include "ternmq.serviceName" (list . $listener) }}/{{ include "ternmq.servicePort" $listener }}
           {{- if $plain }}
           printf '\x10\x10\x00\x04MQTT\x04\x02\x00\x3c\x00\x04test' >&3
           answer=$(timeout 10 head -c 2 <&3 | od -An -tx1)
