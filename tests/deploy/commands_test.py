@@ -168,9 +168,9 @@ class Tutorial(PageTest):
 class Install(PageTest):
     def setUp(self):
         super().setUp()
-        blocks = self.take("deploy/docs/install.md", "tools/package", "apt install", "ternctl passwd", "ternctl health",
+        blocks = self.take("deploy/docs/install.md", "tools/package", "apt install", "ternctl user add", "ternctl health",
                            "tools/install-packages", "useradd", "openssl req", "node=", "ternctl cluster members",
-                           "docker build", "mkdir", "deploy/compose/prepare", "ternctl passwd")
+                           "docker build", "docker run", "deploy/compose/prepare", "kubectl create secret")
         self.build, self.install, self.add_user, self.check = blocks[:4]
         self.from_source = blocks[4:6]
         self.certificates, self.configure, self.members = blocks[6:9]
@@ -197,11 +197,12 @@ class Install(PageTest):
             for name in ("nodes-ca.crt", f"{machine.name}.crt", f"{machine.name}.key"):
                 shutil.copy(first.root / "src" / name, machine.root / "src")
         for machine in machines:
-            self.type(machine, self.build, self.install, self.add_user, self.configure, stdin=PASSWORD)
+            self.type(machine, self.build, self.install, self.configure)
         for machine in machines:
             machine.wait_until("ternctl health")
         wait_for(lambda: len(re.findall(r"^tern-\d .* up ", self.type(first, self.members), re.MULTILINE)) == 3,
                  "three nodes that are up")
+        self.type(first, self.add_user, stdin=PASSWORD)
         first.run("mosquitto_pub -u alice -P PASSWORD -q 1 -r -t a -m across")
         self.assert_has_retained(machines[2])
         blocks = self.take("deploy/docs/recovery.md", "ternctl cluster members", "systemctl stop", "runuser", "systemctl stop",
@@ -251,7 +252,7 @@ class Install(PageTest):
         machine.run("ln -s /src/build/release/bin/ternctl /usr/bin/")
         for block in self.containers:
             self.type(machine, block, stdin=PASSWORD)
-        self.assertEqual(machine.run("cut -d: -f1 deploy/compose/secrets/passwd passwd"), "alice\nalice\n")
+        self.assertEqual(machine.run("cut -d: -f1 deploy/compose/secrets/passwd"), "alice\n")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
-"""Links in Markdown lead somewhere inside the repository, README.md lists every page of deploy/docs/, the index of the decision
-records lists every record, and whoever names such a page names one that is there.
+"""Links in Markdown lead somewhere inside the repository, README.md links to the manual's index, that lists every page, the index of
+the decision records lists every record, and whoever names such a page names one that is there.
 
 Usage: pages_test.py SOURCE_DIR
 """
@@ -54,7 +54,9 @@ def main():
                 wrong.append(f"{path}: {link} leads nowhere")
             elif anchor and anchor not in anchors(target.read_text()):
                 wrong.append(f"{path}: {link}: there is no such heading")
-    for index, folder in (("README.md", "deploy/docs"), ("deploy/docs/decisions/README.md", "deploy/docs/decisions")):
+    if "deploy/docs/README.md" not in LINK.findall((top / "README.md").read_text()):
+        wrong.append("README.md does not link to deploy/docs/README.md")
+    for index, folder in (("deploy/docs/README.md", "deploy/docs"), ("deploy/docs/decisions/README.md", "deploy/docs/decisions")):
         listed = {(top / index).parent / link for link in LINK.findall((top / index).read_text())} | {top / index}
         wrong += [f"{index} does not list {page.relative_to(top)}" for page in sorted((top / folder).glob("*.md"))
                   if page not in listed]
