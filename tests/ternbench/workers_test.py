@@ -12,8 +12,8 @@ sys.path[:0] = [str(TOP), str(TOP / "tests")]
 from support.broker_process import BrokerProcess, wait_for  # noqa: E402
 from support.cluster import Cluster, are_leaders_spread  # noqa: E402
 
-from tools.bench_scale.floor import run_floor  # noqa: E402
-from tools.bench_scale.threads import count_store_threads  # noqa: E402
+from tools.benchmarks.harness.floor import run_floor  # noqa: E402
+from tools.benchmarks.harness.process import count_store_threads  # noqa: E402
 
 TERNBENCH = Path(os.environ["TERNBENCH"])
 FORKS = "ternmq_store_parallel_turns_total"

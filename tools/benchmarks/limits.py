@@ -1,22 +1,41 @@
-"""The parts of the benchmark. Each starts its own nodes and reports its rows."""
+"""Measures what wide fan-out, large messages, backlogs, subscriptions and a slow disk cost, and prints a Markdown table.
 
+    tools/bench limits [--scale 0.1] [--only fanout large]
+
+  fanout         1 MB to 20,000 offline sessions on three nodes; then all of them return
+  large          a payload of 200 MB on three nodes, to a durable and an ephemeral subscriber
+  retained       the same with the retain flag, and to a later subscriber
+  backlog        20 times node.memory=256MiB in messages of 10 KB on three nodes, filled and drained
+  subscriptions  memory of 200,000 durable subscriptions on one node
+  slow-disk      each sync of the leader takes 1 s longer
+
+--scale multiplies the sessions of fanout, the payload and the backlog. The subscriptions are never scaled down, because
+fixed costs would hide theirs. Each part gets new nodes in $TMPDIR; the full backlog needs about 25 GB there. Figures per node
+are those of the worst node. A part that fails or reaches its time limit reports a missed target, and the next one starts.
+Exit code: 0 all targets met, 1 a target missed, 2 usage error.
+"""
+
+import argparse
 import concurrent.futures
 import contextlib
+import dataclasses
 import functools
 import itertools
 import math
 import random
 import statistics
-import sys
 import time
+from pathlib import Path
 from typing import Any, Callable
 
 from faulty_disk import FaultyDisk  # type: ignore[import]
 
-from .client import Client
-from .harness import (MIB, Bystander, Node, Options, RunFailed, create_offline_sessions, find_leader, measure_disk, measure_peak,
-                      open_client, poll, reset_peaks, run_nodes, start_bystanders, stop_bystanders, sum_metric)
-from .report import Report, Row, all_of, at_most, duration
+from .harness.client import Client
+from .harness.errors import RunFailed, UsageError, log
+from .harness.nodes import MIB, Node, find_leader, measure_disk, measure_peak, poll, reset_peaks, run_cluster, sum_metric
+from .harness.options import TOP, add_programs, require_programs
+from .harness.report import Part, Report, Row, all_of, at_most, duration, run_parts
+from .harness.traffic import Bystander, create_offline_sessions, open_client, start_bystanders, stop_bystanders
 
 # Figures of memory and disk are taken when the changes have reached the tables.
 FREQUENT_CHECKPOINTS = {"storage.checkpoint_interval": "2s"}
@@ -30,6 +49,21 @@ BACKLOG_MESSAGE_BYTES = 10_000
 MESSAGES_PER_SESSION = 5000  # fits a session's queue
 
 
+@dataclasses.dataclass(frozen=True)
+class Options:
+    ternmq: str
+    faulty_disk: Path
+    scale: float
+    wave: int
+    deadline: float  # of the part, by time.monotonic()
+
+    def seconds_left(self) -> float:
+        return self.deadline - time.monotonic()
+
+    def scale_size(self, size: int) -> int:
+        return max(1, round(size * self.scale))
+
+
 def make_payload(size: int) -> bytes:
     """Incompressible, and the same in every run."""
     generator = random.Random(size)
@@ -39,7 +73,7 @@ def make_payload(size: int) -> bytes:
 def await_checkpoints(nodes: list[Node]) -> None:
     time.sleep(SETTLE_S)
     if not poll(lambda: sum_metric(nodes, "ternmq_young_rows_bytes") < MIB, 15):
-        print("dirty rows remain after 15 s; the next figures may lack a checkpoint", file=sys.stderr)
+        log("dirty rows remain after 15 s; the next figures may lack a checkpoint")
 
 
 def return_wave(nodes: list[Node], names: list[str], payload: bytes) -> tuple[int, int]:
@@ -60,7 +94,7 @@ def return_wave(nodes: list[Node], names: list[str], payload: bytes) -> tuple[in
             except ConnectionError as error:
                 errors.append(error)
         if errors:
-            print(f"{len(errors)} returning clients failed; the first is {errors[0]}", file=sys.stderr)
+            log(f"{len(errors)} returning clients failed; the first is {errors[0]}")
         return passed
 
     with contextlib.ExitStack() as stack:
@@ -72,7 +106,7 @@ def return_wave(nodes: list[Node], names: list[str], payload: bytes) -> tuple[in
 def measure_fanout(options: Options, report: Report) -> None:
     names = [f"device-{number}" for number in range(options.scale_size(20_000))]
     payload = make_payload(1_000_000)
-    with run_nodes(options, 3, FREQUENT_CHECKPOINTS) as nodes, contextlib.ExitStack() as stack:
+    with run_cluster(options.ternmq, 3, FREQUENT_CHECKPOINTS) as nodes, contextlib.ExitStack() as stack:
         create_offline_sessions(nodes, names, lambda name: ["firmware"])
         bystanders = start_bystanders(stack, nodes)
         publisher = open_client(stack, nodes[1], "publisher").await_connack()
@@ -101,7 +135,7 @@ def measure_fanout(options: Options, report: Report) -> None:
 def measure_large_message(options: Options, report: Report, retain: bool) -> None:
     payload = make_payload(min(options.scale_size(200_000_000), LARGEST_PAYLOAD))
     # The stack closes the clients before the pool waits for its readers.
-    with (run_nodes(options, 3, {"mqtt.max_packet_size": "256MiB", **FREQUENT_CHECKPOINTS}) as nodes,
+    with (run_cluster(options.ternmq, 3, {"mqtt.max_packet_size": "256MiB", **FREQUENT_CHECKPOINTS}) as nodes,
           concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack):
         def connect(node: Node, name: str, durable: bool = False) -> Client:
             return open_client(stack, node, name, durable, options.seconds_left()).await_connack()
@@ -154,11 +188,11 @@ def measure_backlog(options: Options, report: Report) -> None:
                 for session in range(len(names)):
                     publishers[session // 10].await_puback()
             except OSError as error:
-                print(f"filling stopped: {error}", file=sys.stderr)
+                log(f"filling stopped: {error}")
                 return round_number
         return rounds
 
-    with run_nodes(options, 3, {"node.memory": BUDGET}) as nodes, contextlib.ExitStack() as stack:
+    with run_cluster(options.ternmq, 3, {"node.memory": BUDGET}) as nodes, contextlib.ExitStack() as stack:
         create_offline_sessions(nodes, names, lambda name: [f"backlog/{name}"])
         bystanders = start_bystanders(stack, nodes)
         # Each has 10 sessions to itself, which keeps their messages in order.
@@ -190,7 +224,7 @@ def measure_backlog(options: Options, report: Report) -> None:
 def measure_subscriptions(options: Options, report: Report) -> None:
     names = [f"s{number}" for number in range(max(4000, options.scale_size(4000)))]
     per_session = 50
-    with run_nodes(options, 1, FREQUENT_CHECKPOINTS) as nodes:
+    with run_cluster(options.ternmq, 1, FREQUENT_CHECKPOINTS) as nodes:
         time.sleep(1)
         before = nodes[0].anonymous_bytes()
         create_offline_sessions(nodes, names, lambda name: [f"site/{name}/channel/{number}" for number in range(per_session)])
@@ -210,7 +244,7 @@ def measure_slow_disk(options: Options, report: Report) -> None:
         disks[node] = FaultyDisk(str(options.faulty_disk), forgets=False)
         disks[node].put_beneath(node)
 
-    with run_nodes(options, 3, {}, attach_disk) as nodes, contextlib.ExitStack() as stack:
+    with run_cluster(options.ternmq, 3, {}, attach_disk) as nodes, contextlib.ExitStack() as stack:
         slow, healthy = nodes[0], nodes[1:]
         bystanders = [Bystander(stack, node, f"bystander-{number}", durable=True) for number, node in enumerate(healthy)]
         time.sleep(2)
@@ -236,3 +270,36 @@ PARTS: dict[str, tuple[Callable[[Options, Report], None], int]] = {
     "fanout": (measure_fanout, 150),
     "backlog": (measure_backlog, 900),
 }
+
+
+def find_faulty_disk(ternmq: Path) -> Path:
+    """Prefers the build directory of the program."""
+    builds = [ternmq.parent.parent, *sorted(TOP.glob("build/*"), key=lambda build: build.name != "release")]
+    libraries = [build / "tests/nemesis/libfaulty_disk.so" for build in builds]
+    return next((library for library in libraries if library.is_file()), libraries[0])
+
+
+def make_part(name: str, options: argparse.Namespace) -> Part:
+    measure, default_deadline_s = PARTS[name]
+    deadline_s = options.deadline or default_deadline_s
+    faulty_disk = (options.faulty_disk or find_faulty_disk(Path(options.ternmq).resolve())).resolve()
+    return name, deadline_s, lambda report: measure(
+        Options(options.ternmq, faulty_disk, options.scale, options.wave, time.monotonic() + deadline_s), report)
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--scale", type=float, default=1, help="1: the sizes above; 0.1: a tenth")
+    parser.add_argument("--only", nargs="+", choices=PARTS, default=list(PARTS), metavar="PART", help="parts to run")
+    parser.add_argument("--wave", type=int, default=1000, help="sessions of fanout that return at once")
+    parser.add_argument("--deadline", type=int, metavar="SECONDS",
+                        help="time limit of each part (default: 60 to 900, by part)")
+    parser.add_argument("--faulty-disk", type=Path, metavar="LIBRARY",
+                        help="libfaulty_disk.so for slow-disk (default: from a build directory)")
+    add_programs(parser, "ternmq")
+
+
+def run(options: argparse.Namespace) -> int:
+    if not 0 < options.scale <= 100 or options.wave < 1 or (options.deadline is not None and options.deadline < 1):
+        raise UsageError("--scale must be above 0 and at most 100, and --wave and --deadline at least 1")
+    require_programs(options, "ternmq")
+    return run_parts(make_part(name, options) for name in options.only)

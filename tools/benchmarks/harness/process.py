@@ -1,7 +1,9 @@
-"""CPU time per thread, from the scheduler's statistics, which count nanoseconds."""
+"""Readings from /proc and /sys: CPU time, wake-ups, memory and disk writes."""
 
 import contextlib
 import dataclasses
+import os
+import re
 from pathlib import Path
 from typing import Iterable
 
@@ -18,6 +20,23 @@ class Shares:
     store_of_all: float  # the same, of all threads
     busiest_of_all: float  # the busiest thread of any kind
     busiest_name: str
+
+
+def read_cpu_seconds(pid: int) -> float:
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def read_memory_mib(pid: int) -> dict[str, float]:
+    """By field of /proc/PID/status, such as VmRSS."""
+    status = Path(f"/proc/{pid}/status").read_text()
+    return {key: int(kib) / 1024 for key, kib in re.findall(r"^(\w+):\s+(\d+) kB", status, re.MULTILINE)}
+
+
+def read_device_writes(path: Path) -> int:
+    """Bytes written to the block device that holds the path, by all processes."""
+    device = path.stat().st_dev
+    return int(Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()[6]) * 512
 
 
 def sample_threads(pids: Iterable[int]) -> CpuSample:

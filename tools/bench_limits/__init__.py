@@ -1,1 +1,0 @@
-"""The modules of tools/bench-limits. tools/bench-scale and tools/bench-small use them too."""

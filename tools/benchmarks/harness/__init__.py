@@ -1,0 +1,1 @@
+"""What the benchmarks share: options, nodes, clients, ternbench, readings of processes, and tables."""
