@@ -17,7 +17,7 @@ endforeach()
 # It takes minutes when nothing is cached. It comes last, because tools/test fills the cache while the other tests run.
 set_tests_properties(lint.clang-tidy PROPERTIES TIMEOUT 1800 COST -1)
 
-foreach(tool lint soak)
+foreach(tool bench lint soak)
   add_test(NAME source.${tool} COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${tool}_test.py)
   set_tests_properties(source.${tool} PROPERTIES LABELS source TIMEOUT 300)
 endforeach()
