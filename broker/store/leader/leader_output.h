@@ -58,6 +58,15 @@ class OutputEvents final : public EventSink {
  public:
   explicit OutputEvents(LeaderOutput& output) : output_(output) {}
   void Submit(Event&& event) override { output_.events.push_back(std::move(event)); }
+  // These two come with every message, so they are made in place.
+  void OnPublished(session::Ticket ticket, bool matched) override {
+    output_.events.emplace_back(ticket.connection, event::Published{ticket.number, matched});
+  }
+  void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override {
+    const std::span<const std::uint32_t> identifiers = delivery.subscription_identifiers;
+    output_.events.emplace_back(
+        connection, event::Delivery{delivery, {identifiers.begin(), identifiers.end()}});
+  }
 
  private:
   LeaderOutput& output_;

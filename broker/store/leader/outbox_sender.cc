@@ -167,7 +167,7 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
   }
   sending.step = Step::kRetaining;
   const session::MessageRef message = GetMessage(sending, item);
-  publisher_.RetainFor(context_.waiters.Begin({{}, this, sending.number}), SourceOf(sending.number),
+  publisher_.RetainFor(context_.waiters.Begin({}, this, sending.number), SourceOf(sending.number),
                        message->view(), message->shared_payload());
 }
 
@@ -240,7 +240,7 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
   }
   sending.step = Step::kPublishing;
   sending.body.reset();
-  publisher_.PublishFor(context_.waiters.Begin({{}, this, sending.number}), source, publication,
+  publisher_.PublishFor(context_.waiters.Begin({}, this, sending.number), source, publication,
                         item.client_id, item.group, item.picks);
 }
 

@@ -39,7 +39,7 @@ void PublishHandler::Publish(const request::Publish& request, const Source& sour
                                    request.origin, context_.node.frames);
   const session::Ticket& ticket = request.ticket;
   const std::uint32_t waiter =
-      ticket.number == 0 ? Waiters::kNobody : context_.waiters.Begin({ticket, nullptr, 0});
+      ticket.number == 0 ? Waiters::kNobody : context_.waiters.Begin(ticket);
   Begin(waiter, source);
   const bool is_from_outbox = request.number.source != SourceId(0);
   CommitPacer* const pacer = context_.node.options.pacer;

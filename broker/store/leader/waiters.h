@@ -29,7 +29,8 @@ class Waiters {
   // Nobody waits.
   static constexpr std::uint32_t kNobody = UINT32_MAX;
 
-  [[nodiscard]] std::uint32_t Begin(const Waiter& waiter) {
+  [[nodiscard]] std::uint32_t Begin(const session::Ticket& ticket, OutboxSender* outbox = nullptr,
+                                    std::uint64_t item = 0) {
     std::uint32_t number = static_cast<std::uint32_t>(slots_.size());
     if (free_.empty()) {
       slots_.emplace_back();
@@ -37,7 +38,13 @@ class Waiters {
       number = free_.back();
       free_.pop_back();
     }
-    slots_[number] = {waiter, 1};  // so that it cannot complete while entries are being added
+    // Field by field: copying a temporary that was just written stalls the CPU.
+    Slot& slot = slots_[number];
+    slot.waiter.ticket = ticket;
+    slot.waiter.outbox = outbox;
+    slot.waiter.item = item;
+    slot.waiter.version = {};
+    slot.awaited = 1;  // so that it cannot complete while entries are being added
     return number;
   }
   void Await(std::uint32_t number) {

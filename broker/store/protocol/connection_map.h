@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <type_traits>
 
 #include "broker/net/connection_handle.h"
 
@@ -22,9 +23,19 @@ struct ConnectionHash {
 template <typename Value>
 using ConnectionMap = absl::flat_hash_map<net::ConnectionHandle, Value, ConnectionHash>;
 
+struct ConnectionLess {
+  // Requests come in runs of one connection, for which the CPU predicts a linear search.
+  // NOLINTNEXTLINE(readability-identifier-naming): Abseil looks for this name.
+  using absl_btree_prefer_linear_node_search = std::true_type;
+
+  bool operator()(net::ConnectionHandle a, net::ConnectionHandle b) const {
+    return a.raw() < b.raw();
+  }
+};
+
 // For entries that every connection has. It takes half the memory of a hash table, never stalls to
 // rehash, and has the same order in every run. Erasing moves other entries.
 template <typename Value>
-using ConnectionTree = absl::btree_map<net::ConnectionHandle, Value>;
+using ConnectionTree = absl::btree_map<net::ConnectionHandle, Value, ConnectionLess>;
 
 }  // namespace tern::replica

@@ -79,6 +79,10 @@ struct RetainedPage {
 }  // namespace event
 
 struct Event {
+  Event() = default;
+  template <typename Body>
+  Event(net::ConnectionHandle to, Body&& kind) : connection(to), body(std::forward<Body>(kind)) {}
+
   net::ConnectionHandle connection;
   std::variant<event::Claimed, event::TakenOver, event::Ended, event::Subscribed,
                event::Unsubscribed, event::Published, event::RetainedSet, event::RetainedStored,
@@ -108,7 +112,7 @@ class EventSink : public session::StoreEvents {
   void OnUnsubscribed(net::ConnectionHandle connection, std::span<const mqtt::Reason> codes) final {
     Submit({connection, event::Unsubscribed{{codes.begin(), codes.end()}}});
   }
-  void OnPublished(session::Ticket ticket, bool matched) final {
+  void OnPublished(session::Ticket ticket, bool matched) override {
     Submit({ticket.connection, event::Published{ticket.number, matched}});
   }
   void OnRetainedSet(session::Ticket ticket, mqtt::Reason reason) final {
@@ -124,7 +128,7 @@ class EventSink : public session::StoreEvents {
                       mqtt::Reason reason) final {
     Submit({connection, event::Qos2Released{packet_id, reason}});
   }
-  void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) final {
+  void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override {
     const std::span<const std::uint32_t> identifiers = delivery.subscription_identifiers;
     Submit({connection, event::Delivery{delivery, {identifiers.begin(), identifiers.end()}}});
   }

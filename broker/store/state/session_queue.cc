@@ -9,7 +9,7 @@ namespace tern::replica {
 
 SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimits& limits,
                                         std::size_t in_flight_max,
-                                        std::optional<std::uint64_t> now_ms) {
+                                        const std::optional<std::uint64_t>& now_ms) {
   message.cost = static_cast<std::uint32_t>(MessageCost(message.message->view()));
   if (message.body != 0) message.cost += young_.bodies.GetSize(message.body);
   const auto is_full = [&] {

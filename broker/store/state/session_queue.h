@@ -50,7 +50,7 @@ class SessionQueue {
   // cost and number are set here. The first `in_flight_max` messages make no room for it.
   // With `now_ms`, a full queue first removes expired messages.
   Pushed Push(QueuedMessage&& message, const QueueLimits& limits, std::size_t in_flight_max,
-              std::optional<std::uint64_t> now_ms);
+              const std::optional<std::uint64_t>& now_ms);
   // Removes the waiting messages behind the first `in_flight_max` that expire at or before
   // `cutoff_ms`, and returns how many. Scans the queue only if there may be any.
   std::uint64_t RemoveExpired(std::uint64_t cutoff_ms, std::size_t in_flight_max);
