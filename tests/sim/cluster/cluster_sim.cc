@@ -13,6 +13,7 @@
 //   a bridge to such runs, and --presence the events of all clients
 //   --chunked: brief runs with chunked bodies and a wide fan-out
 //   --wide: any of these with 3 to 9 nodes and up to 16 shards
+//   --few-shards: at most 4 shards, with which a wide run takes half the time
 //   --upgrading: in mid-run all nodes are killed, and convert the data of an older release
 //   --workers: several store workers; --threads: in runs, on real threads
 //   --slow-disks: longer brief runs with disks that are slow or hang for a while
@@ -41,11 +42,16 @@ bool workers = false;
 bool threads = false;
 Plan (*draw)(std::uint64_t) = &Plan::Draw;
 bool wide = false;
+bool has_few_shards = false;
 bool skips_unreached = false;
 
 Plan PlanOf(std::uint64_t seed, Fault fault) {
   Plan plan = fault >= kFirstBridgeFault ? Plan::DrawBridged(seed) : draw(seed);
   if (wide) plan = Widen(plan);
+  if (has_few_shards && plan.shards > 4) {
+    plan.shards = static_cast<std::uint16_t>(2 + seed % 3);
+    plan.sections = std::min(plan.sections, plan.shards);
+  }
   plan.fault = fault;
   if (workers) plan = AddWorkers(plan, threads);
   return upgrading || fault == Fault::kUpgradePicksUnread ? AddUpgrade(plan) : plan;
@@ -123,6 +129,8 @@ int Main(int argc, char** argv) {
       draw = &Plan::DrawMoving;
     } else if (word == "--wide") {
       wide = true;
+    } else if (word == "--few-shards") {
+      has_few_shards = true;
     } else if (word == "--skip-unreached") {
       skips_unreached = true;
     } else if (word == "--workers" || word == "--threads") {
