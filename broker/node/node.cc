@@ -215,6 +215,7 @@ bool Node::Start(const std::function<bool()>& stopped) {
   disk_watch_->Begin();
   LogResourceLimits();
   if (!peers_->Join(*admin_, stopped)) return false;
+  storage_.NoteConverted();
   if (!settings_.auth.dynamic_security_file.empty()) {
     store_.Start();
     const auto set_phase = [this](std::string phase) { admin_->SetPhase(std::move(phase)); };

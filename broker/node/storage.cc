@@ -180,6 +180,12 @@ replica::Backing Storage::backing() {
   return {*data_, io_, checkpoints, limits};
 }
 
+void Storage::NoteConverted() {
+  const Status status = replica::FreezeDataCopy(files_);
+  if (!status.ok())
+    log::Warn("cannot mark the copy in before-upgrade as final", {{"error", status.sentence()}});
+}
+
 void Storage::KeepLeft() {
   try {
     bootstrap::RecordDeparture(files_, settings_.node.instance);

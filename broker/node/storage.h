@@ -47,6 +47,8 @@ class Storage {
 
   // The next start may begin anew, see bootstrap::RecordDeparture(). A thread of the I/O pool.
   void KeepLeft();
+  // Call when the store serves.
+  void NoteConverted();
 
   // Whether this standalone node had the Raft group of run-time users, roles and bans at its start.
   [[nodiscard]] bool has_account_group() const { return has_account_group_; }

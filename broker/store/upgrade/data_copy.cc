@@ -15,8 +15,9 @@ namespace tern::replica {
 namespace {
 
 constexpr char kUnfinishedCopyFolder[] = "before-upgrade.tmp";
-// Holds the last boot number of this release, so a higher one is an older release's. Outlasts the
-// copy, so that a later start does not take converted data for the original.
+// Holds the last boot number of this release, so a higher one is an older release's; empty once
+// the copy is final. Outlasts the copy, so that a later start does not take converted data for the
+// original.
 constexpr char kUpgradedFile[] = "UPGRADED";
 constexpr std::uint64_t kUpgradedFileBytesMax = 32;
 // A start opens the directory at most so often.
@@ -75,6 +76,9 @@ Status KeepDataCopy(disk::Files& files, const std::filesystem::path& folder) {
 }
 
 Status NoteUpgradedBoot(disk::Files& files, std::uint64_t boot) {
+  std::string marker;
+  if (disk::ReadWhole(files, kUpgradedFile, kUpgradedFileBytesMax, marker).ok() && marker.empty())
+    return {};
   return disk::ReplaceWhole(files, kUpgradedFile, std::to_string(boot));
 }
 

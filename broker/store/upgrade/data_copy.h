@@ -17,7 +17,8 @@ inline constexpr char kDataCopyFolder[] = "before-upgrade";
 Status KeepDataCopy(disk::Files& files, const std::filesystem::path& folder);
 // After KeepDataCopy(), when the directory is open with this boot number.
 Status NoteUpgradedBoot(disk::Files& files, std::uint64_t boot);
-// In place of both, when no rollback is asked for: the next start takes no copy either.
+// When the data has been converted, or no rollback is asked for: no later start takes a copy. An
+// older release raises the boot number even if it then fails on converted data.
 Status FreezeDataCopy(disk::Files& files);
 
 }  // namespace tern::replica

@@ -82,6 +82,19 @@ TEST_F(DataCopyTest, StartsOfThisReleaseAreNotTakenForTheOldOne) {
   EXPECT_EQ(ReadCopy("journal/1.seg"), "old");
 }
 
+TEST_F(DataCopyTest, AFailedStartOfTheOldReleaseOnConvertedDataDoesNotReplaceTheCopy) {
+  WriteData();
+  ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  Write("journal/1.seg", " and new");
+  ASSERT_TRUE(FreezeDataCopy(files_).ok());
+  for (const std::uint64_t boot : {10, 20}) {
+    WriteIdentity(boot);
+    ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+    ASSERT_TRUE(NoteUpgradedBoot(files_, boot + 1).ok());
+    EXPECT_EQ(ReadCopy("journal/1.seg"), "old");
+  }
+}
+
 TEST_F(DataCopyTest, ACopyThatWasInterruptedIsMadeAgain) {
   WriteData();
   Write("before-upgrade.tmp/journal/1.seg", "ol");
