@@ -59,19 +59,21 @@ class BehindNginx(OwnBrokerTest):
 class EarlierNode(unittest.TestCase):
     def test_a_node_without_the_id_parameter_gets_the_name_in_the_path(self):
         targets = []
+        refusals = [b'{"message":"unknown parameter id"}', b'{"message":"there is no parameter id"}']  # 0.7.7, 0.1.0
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_DELETE(self):
                 targets.append(self.path)
                 self.send_response_only(400 if "?" in self.path else 200)
                 self.end_headers()
-                self.wfile.write(b'{"message":"unknown parameter id"}' if "?" in self.path else b"{}")
+                self.wfile.write(refusals.pop() if "?" in self.path else b"{}")
 
         server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Handler))
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
-        self.assertEqual(ternctl("--endpoint", f"127.0.0.1:{server.server_port}", "retained", "delete", "a/b")[0], 0)
-        self.assertEqual(targets, ["/api/v1/retained/-?id=a%2Fb", "/api/v1/retained/a%2Fb"])
+        for _ in range(2):
+            self.assertEqual(ternctl("--endpoint", f"127.0.0.1:{server.server_port}", "retained", "delete", "a/b")[0], 0)
+        self.assertEqual(targets, ["/api/v1/retained/-?id=a%2Fb", "/api/v1/retained/a%2Fb"] * 2)
 
 
 if __name__ == "__main__":

@@ -71,8 +71,11 @@ std::string DescribeFailure(const HttpResult& result, const char* field) {
 bool IsIdUnsupported(const HttpResult& result) {
   if (result.status != 400) return false;
   const std::string message = GetResponseText(result, "message");
+  // Of 0.7.7, then of 0.1.0.
   return message.starts_with("unknown parameter id") ||
-         message.starts_with("send parameters as JSON in the body");
+         message.starts_with("send parameters as JSON in the body") ||
+         message.starts_with("there is no parameter id") ||
+         message.starts_with("parameters belong into the body");
 }
 
 // Another node may do better.
