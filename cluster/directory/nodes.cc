@@ -50,7 +50,8 @@ std::string_view Sentence(NodeRefusal refusal) {
     case NodeRefusal::kTooMany:
       return "the cluster has reached its maximum number of nodes";
     case NodeRefusal::kTooOld:
-      return "this version does not support the cluster's data format; upgrade the node";
+      return "this node does not support the cluster's data format; upgrade it, or raise its "
+             "cluster.formats";
     case NodeRefusal::kUnknown:
       return "unknown node";
     case NodeRefusal::kStale:

@@ -5,8 +5,11 @@
 #pragma once
 
 #include <array>
+#include <chrono>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <string>
 
 #include "cluster/peer/channel.h"
 #include "cluster/peer/doorkeeper.h"
@@ -27,6 +30,15 @@ struct Board {
   void CountRefused(RefusalReason reason) {
     const std::scoped_lock lock(mutex);
     ++refused[static_cast<std::size_t>(reason)];
+  }
+  // A refused peer dials again several times a second, on each lane.
+  [[nodiscard]] bool ShouldLog(const std::string& refusal) {
+    constexpr auto kInterval = std::chrono::seconds(10);
+    constexpr std::size_t kLoggedMax = 64;
+    const auto now = std::chrono::steady_clock::now();
+    const std::scoped_lock lock(mutex);
+    std::erase_if(logged, [&](const auto& entry) { return now >= entry.second + kInterval; });
+    return logged.size() < kLoggedMax && logged.emplace(refusal, now).second;
   }
   void CountRefusedUs(RefusalReason reason) {
     const std::scoped_lock lock(mutex);
@@ -52,6 +64,7 @@ struct Board {
   RefusalCounts refused_us{};
   std::uint64_t garbage = 0;
   std::uint64_t broken = 0;
+  std::map<std::string, std::chrono::steady_clock::time_point> logged;  // recent refusals
 };
 
 }  // namespace tern::peer

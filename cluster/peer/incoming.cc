@@ -107,7 +107,8 @@ void Incoming::Greet(const SharedBytes& message) {
   const auto* refusal = std::get_if<Refusal>(&answer);
   if (refusal != nullptr) {
     board_->CountRefused(refusal->reason);
-    log::Info("rejected a peer", {{"reason", refusal->sentence}});
+    if (board_->ShouldLog(refusal->sentence))
+      log::Info("rejected a peer", {{"reason", refusal->sentence}});
   } else {
     peer_ = std::make_shared<const Identity>(hello->from);
     lane_ = hello->lane;

@@ -28,9 +28,10 @@ using RefusalCounts = std::array<std::uint64_t, kRefusalReasons + 1>;  // by Ref
 
 // For a peer below Peer::version_min.
 inline constexpr std::string_view kOlderReleaseAdvice =
-    "it runs a release before 0.8.0. Those can share a cluster with this node only at cluster "
-    "format 11. Either start all nodes with this release, or first upgrade them one by one to "
-    "0.7.7, without cluster.formats (operations.md in the manual)";
+    "it runs a release before 0.8.0, which cannot work with this cluster's data. Start all nodes "
+    "with this release. Only an old cluster that no quorum of this release has converted can "
+    "instead be upgraded one by one to 0.7.7 first, without cluster.formats (upgrade.md in the "
+    "manual)";
 
 struct Refusal {
   RefusalReason reason = RefusalReason::kMalformed;
