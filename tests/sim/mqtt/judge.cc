@@ -324,9 +324,18 @@ class Court {
     if (delay == 0 || at + 1 == connections.size()) return {1, 1};
     const Connection& next = *connections[at + 1];
     if (!next.connack) return {0, 1};
-    const Micros away = story_[*next.connack].at - gone.at;
+    const Micros away = story_[*next.connack].at - FindEarliestEnd(connection);
     const std::size_t most = away < delay * kSecond / 2 ? 0 : 1;
     return {0, most};
+  }
+
+  // A node that is paused or cut off is declared down, which starts the will delay, while its
+  // clients still consider themselves connected.
+  [[nodiscard]] Micros FindEarliestEnd(const Connection& connection) const {
+    for (Place place = *connection.connack; place < *connection.gone; ++place) {
+      if (story_[place].kind == Kind::kTrouble) return story_[place].at;
+    }
+    return story_[*connection.gone].at;
   }
 
   struct Write {

@@ -15,7 +15,7 @@ class Teller {
   Event& Tell(Kind kind, const std::string& client, std::uint32_t conn = 0,
               std::optional<Message> message = {}) {
     Event event;
-    event.at = story.size() * kMillisecond;
+    event.at = story.size() * kMillisecond + skipped;
     event.kind = kind;
     event.client = client;
     event.conn = conn;
@@ -62,6 +62,7 @@ class Teller {
   }
 
   Story story;
+  Micros skipped = 0;  // added to the time of later events
 
  private:
   std::uint32_t conns_ = 0;
@@ -295,6 +296,19 @@ TEST_F(JudgeWills, DoNotFireAfterAResumeInTime) {
   t_.Opens("m", true, true);
   t_.Gets("s", s_, will_);
   EXPECT_EQ(t_.Found(), Kinds{"will unwanted"});
+}
+
+TEST_F(JudgeWills, HaveTheirDelayCountedFromThePauseOfANode) {
+  for (const Micros paused : {kSecond, 6 * kSecond}) {
+    Teller t = t_;
+    const std::uint32_t m = t.Opens("m", true, false, will_, 5);
+    t.Tell(Kind::kTrouble, "node");
+    t.skipped = paused;
+    t.Gets("s", s_, will_);
+    t.Gone("m", m, false);
+    t.Opens("m", true, true);
+    EXPECT_EQ(t.Found(), paused == kSecond ? Kinds{"will unwanted"} : Kinds());
+  }
 }
 
 class JudgeRetained : public ::testing::Test {
