@@ -48,10 +48,7 @@ bool skips_unreached = false;
 Plan PlanOf(std::uint64_t seed, Fault fault) {
   Plan plan = fault >= kFirstBridgeFault ? Plan::DrawBridged(seed) : draw(seed);
   if (wide) plan = Widen(plan);
-  if (has_few_shards && plan.shards > 4) {
-    plan.shards = static_cast<std::uint16_t>(2 + seed % 3);
-    plan.sections = std::min(plan.sections, plan.shards);
-  }
+  if (has_few_shards) plan = LimitShards(plan);
   plan.fault = fault;
   if (workers) plan = AddWorkers(plan, threads);
   return upgrading || fault == Fault::kUpgradePicksUnread ? AddUpgrade(plan) : plan;

@@ -143,9 +143,7 @@ void Nodes::Turn(std::size_t place) {
   if (host.node->listens() && !host.node->serves()) last_news = now_;
   if (!host.node->serves() && now_ >= host.look_at) {
     host.look_at = now_ + kLookEvery;
-    const life::Admission admission = Ask(place);
-    if (admission.record) host.node->HearOf(*admission.record);
-    if (admission.loss != life::Loss::kNone) {
+    if (!PollSeeds(place)) {
       // The others have given its place away while it was dead.
       host.outside = true;
       End(place);
@@ -215,12 +213,26 @@ void Nodes::End(std::size_t place) {
 }
 
 life::Admission Nodes::Ask(std::size_t place) {
+  return Ask(place, rng_.Below(hosts_.size()));
+}
+
+life::Admission Nodes::Ask(std::size_t place, std::size_t asked) {
   const Host& host = *hosts_[place];
-  const std::size_t asked = rng_.Below(hosts_.size());
   const Host& other = *hosts_[asked];
   if (asked == place || !other.node || other.still_until != 0) return {};
   return other.node->Receive({host.self, options_.shards, life::kUnderstood,
                               host.record ? cluster_ : directory::ClusterId()});
+}
+
+// Like bootstrap::MembershipWatch. A node has an answer only when it is asked for the second time.
+bool Nodes::PollSeeds(std::size_t place) {
+  const std::size_t first = rng_.Below(hosts_.size());
+  for (std::size_t offset = 0; offset < hosts_.size(); ++offset) {
+    const life::Admission admission = Ask(place, (first + offset) % hosts_.size());
+    if (admission.loss != life::Loss::kNone) return false;
+    if (admission.record) hosts_[place]->node->HearOf(*admission.record);
+  }
+  return true;
 }
 
 void Nodes::Empty(std::size_t place) {

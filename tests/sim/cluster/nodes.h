@@ -138,6 +138,9 @@ class Nodes : public mqtt::Play {
   void End(std::size_t place);
   // What a node that lives says to this host.
   [[nodiscard]] life::Admission Ask(std::size_t place);
+  [[nodiscard]] life::Admission Ask(std::size_t place, std::size_t asked);
+  // Asks every node. False if the host is no longer a member.
+  [[nodiscard]] bool PollSeeds(std::size_t place);
   // Its disk has lost its place: it is emptied.
   void Empty(std::size_t place);
 

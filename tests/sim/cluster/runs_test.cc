@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "storage/base/log.h"
+#include "tests/sim/cluster/wide_plan.h"
 #include "tests/sim/sanitized.h"
 #include "tests/support/seed.h"
 
@@ -116,6 +117,16 @@ TEST(ClusterSimulation, ANodeComesBackToALeaderThatItHasNeverHeardOf) {
   const Plan plan = Plan::DrawBrief(30634);
   const auto verdicts = RunPlan(plan);
   ASSERT_TRUE(verdicts.empty()) << verdicts.front().kind << ": " << verdicts.front().text;
+}
+
+// The first: a node returns to a leader that joined in its absence, and has to poll its seeds. The
+// second: a will's delay ends while its client is still connected to a paused node.
+TEST(ClusterSimulation, WideRunsWithRareSchedulesKeepAllPromises) {
+  log::SetLevel(log::Level::kError);
+  for (const std::uint64_t seed : {1'168'758'604U, 2'089'115'593U}) {
+    const auto verdicts = RunPlan(LimitShards(Widen(Plan::DrawBrief(seed))));
+    ASSERT_TRUE(verdicts.empty()) << verdicts.front().kind << ": " << verdicts.front().text;
+  }
 }
 
 TEST(ClusterSimulation, TheSameSeedIsTheSameRun) {

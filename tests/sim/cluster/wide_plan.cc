@@ -29,4 +29,11 @@ Plan Widen(Plan plan) {
   return plan;
 }
 
+Plan LimitShards(Plan plan) {
+  if (plan.shards <= 4) return plan;
+  plan.shards = static_cast<std::uint16_t>(2 + plan.seed % 3);
+  plan.sections = std::min(plan.sections, plan.shards);
+  return plan;
+}
+
 }  // namespace tern::sim::cluster

@@ -13,4 +13,7 @@ inline constexpr std::uint16_t kShardSetsMax = 8;  // at bootstrap
 // 3 to 9 nodes, 3 or 5 replicas, and 2 to 16 shards.
 [[nodiscard]] Plan Widen(Plan plan);
 
+// At most 4 shards, which makes a wide run faster.
+[[nodiscard]] Plan LimitShards(Plan plan);
+
 }  // namespace tern::sim::cluster
