@@ -5,6 +5,7 @@ find_library(ARGON2_LIBRARY argon2 REQUIRED)
 
 tern_library(tern_auth
   SOURCES
+    access_decision.cc
     access_rule.cc
     access_set.cc
     account_provider.cc

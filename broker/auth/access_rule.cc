@@ -131,6 +131,12 @@ void RuleList::Add(AccessRule rule) {
 }
 
 Opinion RuleList::Ask(Action action, std::string_view topic, const Names& names) const {
+  const AccessRule* const rule = Find(action, topic, names);
+  if (rule == nullptr) return Opinion::kSilent;
+  return rule->access == Access::kDeny ? Opinion::kDenied : Opinion::kAllowed;
+}
+
+const AccessRule* RuleList::Find(Action action, std::string_view topic, const Names& names) const {
   for (const AccessRule& rule : rules_) {
     const bool denial = rule.access == Access::kDeny;
     if ((!denial && !Grants(rule.access, action)) || !Fills(rule, names)) continue;
@@ -144,9 +150,9 @@ Opinion RuleList::Ask(Action action, std::string_view topic, const Names& names)
       if (Internal(filter) != Internal(rule.filter)) continue;
       matches = denial ? Covers(filter, topic) : Overlap(filter, topic);
     }
-    if (matches) return denial ? Opinion::kDenied : Opinion::kAllowed;
+    if (matches) return &rule;
   }
-  return Opinion::kSilent;
+  return nullptr;
 }
 
 }  // namespace tern::auth

@@ -53,6 +53,10 @@ class RuleList {
   // delivery is checked by itself; it is denied when a denial covers the whole filter.
   [[nodiscard]] Opinion Ask(Action action, std::string_view topic, const Names& names) const;
 
+  // The rule that decides Ask(); null if the list is silent.
+  [[nodiscard]] const AccessRule* Find(Action action, std::string_view topic,
+                                       const Names& names) const;
+
   [[nodiscard]] bool empty() const noexcept { return rules_.empty(); }
   [[nodiscard]] bool has_grants() const noexcept { return rules_.size() > denials_; }
   [[nodiscard]] std::span<const AccessRule> rules() const noexcept { return rules_; }

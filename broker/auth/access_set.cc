@@ -196,13 +196,6 @@ bool HasFileGrants(const AclFile& file, std::string_view user_name) {
          (section != file.users.end() && section->second.has_grants());
 }
 
-// A deleted user's rules are gone before its connections and its wills are.
-bool IsDeletedUser(const Accounts* accounts, const Identity& identity) {
-  if (accounts == nullptr || !identity.verified) return false;
-  return identity.provider == kAccountProvider ? accounts->users.Find(identity.user_name) == nullptr
-                                               : HasDeletionBan(*accounts, identity.user_name);
-}
-
 bool HasStoredDenial(const AccessSet& set, const Accounts* accounts, FileId acl, Action action,
                      std::string_view topic, const Names& names) {
   const User* const user = FindRestrictedUser(accounts, names.user_name);
@@ -264,6 +257,13 @@ bool AccessSet::HasFileDenial(FileId id, Action action, std::string_view topic,
 LoadedAccess LoadAccess(const config::Auth& settings, std::span<const config::Listener> listeners,
                         const AccessSet* previous) {
   return Loader(settings, previous).Run(listeners);
+}
+
+// A deleted user's rules are gone before its connections and its wills are.
+bool IsDeletedUser(const Accounts* accounts, const Identity& identity) {
+  if (accounts == nullptr || !identity.verified) return false;
+  return identity.provider == kAccountProvider ? accounts->users.Find(identity.user_name) == nullptr
+                                               : HasDeletionBan(*accounts, identity.user_name);
 }
 
 const char* ExplainBlockedBridge(const AccessSet& set, const Accounts* accounts,

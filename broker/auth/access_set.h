@@ -64,6 +64,8 @@ struct LoadedAccess {
                                       std::span<const config::Listener> listeners,
                                       const AccessSet* previous = nullptr);
 
+[[nodiscard]] bool IsDeletedUser(const Accounts* accounts, const Identity& identity);
+
 // Why a bridge with this identity must not run, as a static sentence; null if it may.
 [[nodiscard]] const char* ExplainBlockedBridge(const AccessSet& set, const Accounts* accounts,
                                                const Identity& identity);

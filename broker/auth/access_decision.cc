@@ -1,0 +1,130 @@
+#include "broker/auth/access_decision.h"
+
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "broker/auth/accounts.h"
+#include "broker/mqtt/reserved_topics.h"
+
+namespace tern::auth {
+namespace {
+
+struct RuleSource {
+  std::string name;
+  const RuleList* rules = nullptr;
+  bool may_grant = true;
+};
+
+// A user's section hides the patterns for the topics that it mentions, as in AskAcl().
+void AddAclSources(const AclFile& file, const std::string& file_name, Action action,
+                   std::string_view topic, const Names& names, std::vector<RuleSource>& sources) {
+  const RuleList* section = &file.anonymous;
+  std::string heading = "anonymous clients";
+  if (!names.user_name.empty()) {
+    const auto found = file.users.find(names.user_name);
+    section = found == file.users.end() ? nullptr : &found->second;
+    heading = "user " + std::string(names.user_name);
+  }
+  if (section != nullptr && section->Find(action, topic, names) != nullptr) {
+    sources.push_back({file_name + " (" + heading + ")", section});
+  } else if (file.patterns.Find(action, topic, names) != nullptr) {
+    sources.push_back({file_name + " (patterns)", &file.patterns});
+  } else {
+    sources.push_back({file_name, &file.patterns});
+  }
+}
+
+// In the order in which Allowed() asks them.
+std::vector<RuleSource> ListRuleSources(const Gate& gate, const Identity& identity, Action action,
+                                        std::string_view topic) {
+  const Names names = identity.names();
+  std::vector<RuleSource> sources;
+  if (identity.rules != nullptr) {
+    sources.push_back({"the login (" + std::string(identity.provider) + ")", identity.rules.get()});
+  }
+  const bool has_own_file = identity.files.acl != kCommonFile;
+  if (const User* const user = FindRestrictedUser(gate.accounts(), names.user_name)) {
+    sources.push_back({"user " + user->name, &user->rules, !has_own_file});
+    for (const std::string& role : user->roles) {
+      sources.push_back({"role " + role, &gate.accounts()->roles.Find(role)->rules, !has_own_file});
+    }
+  }
+  const AccessSet& files = *gate.access();
+  if (const auto own = files.listener_acls.find(identity.files.acl);
+      own != files.listener_acls.end()) {
+    AddAclSources(own->second, "the listener's acl_file", action, topic, names, sources);
+  } else if (files.acl) {
+    AddAclSources(*files.acl, "auth.acl_file", action, topic, names, sources);
+  }
+  return sources;
+}
+
+// Empty if the rules decide.
+std::string FindDenialBeforeRules(const Gate& gate, const Identity& identity, Action action,
+                                  std::string_view topic) {
+  if (action == Action::kPublish && mqtt::IsReservedTopic(topic) &&
+      !IsOwnStateTopic(topic, identity.client_id)) {
+    return "the topic is reserved for the broker";
+  }
+  if (IsDeletedUser(gate.accounts(), identity)) return "the user was deleted";
+  if (const char* why = ExplainBlockedBridge(*gate.access(), gate.accounts(), identity)) {
+    return std::string("the bridge is blocked: ") + why;
+  }
+  if (Allowed(*gate.access(), identity, action, topic, gate.accounts())) {
+    return "the topic is the state topic of one of this broker's bridges";
+  }
+  return {};
+}
+
+std::string FormatRule(const AccessRule& rule) {
+  constexpr std::array<std::string_view, 4> kWords = {"deny", "read", "write", "readwrite"};
+  return std::string(kWords[static_cast<std::size_t>(rule.access)]) + " " + rule.filter;
+}
+
+std::string DescribeMissingGrant(const std::vector<RuleSource>& sources, const Names& names) {
+  std::string asked;
+  for (const RuleSource& source : sources) {
+    if (source.may_grant) asked += (asked.empty() ? "" : ", ") + source.name;
+  }
+  std::string text = "denied: no rule allows it";
+  if (!asked.empty()) text += " in " + asked;
+  if (HasWildcardName(names) || names.user_name.find('/') != std::string_view::npos ||
+      names.client_id.find('/') != std::string_view::npos) {
+    text += "; %u and %c grant nothing to a name with +, # or /";
+  }
+  return text;
+}
+
+}  // namespace
+
+AccessDecision ExplainAccess(const Gate& gate, const Identity& identity, Action action,
+                             std::string_view topic) {
+  const bool allowed = gate.Authorize(identity, action, topic);
+  if (!allowed) {
+    const std::string why = FindDenialBeforeRules(gate, identity, action, topic);
+    if (!why.empty()) return {false, {}, {}, "denied: " + why};
+  }
+  const std::vector<RuleSource> sources = ListRuleSources(gate, identity, action, topic);
+  for (const RuleSource& source : sources) {
+    const AccessRule* const rule = source.rules->Find(action, topic, identity.names());
+    if (rule == nullptr) continue;
+    if (rule->access == Access::kDeny ? allowed : !allowed || !source.may_grant) continue;
+    const std::string text = FormatRule(*rule);
+    const std::string verb = allowed ? "allowed" : "denied";
+    return {allowed, source.name, text, verb + " by the rule '" + text + "' of " + source.name};
+  }
+  if (allowed) return {true, {}, {}, "allowed: no access rules apply"};
+  return {false, {}, {}, DescribeMissingGrant(sources, identity.names())};
+}
+
+std::shared_ptr<const Identity> MakeIdentityFromNames(std::string_view user_name,
+                                                      std::string_view client_id) {
+  auto identity = std::make_shared<Identity>();
+  identity->user_name = user_name;
+  identity->client_id = client_id;
+  identity->verified = !user_name.empty();
+  return identity;
+}
+
+}  // namespace tern::auth
