@@ -303,11 +303,22 @@ struct AdminTls {
   bool operator==(const AdminTls&) const = default;
 };
 
+// JWTs as credentials of the admin port.
+struct AdminJwt {
+  AuthJwt token;  // its keys, issuer, audience, user claim and skew
+  std::string role_claim = "role";
+  std::vector<std::string> read_roles{"read"};
+  std::vector<std::string> write_roles{"write"};
+  std::string header;  // in which a login proxy passes the token; empty: Authorization
+};
+
 struct Admin {
   HostPort http{"127.0.0.1", 8080};  // empty = no admin port
   std::string token_file;
   std::vector<std::string> proxy_from;  // empty: those of all listeners
   AdminTls tls;
+  AdminJwt jwt;
+  std::vector<std::string> topic_metrics;  // topic filters whose messages are counted
 };
 
 struct Log {
