@@ -10,19 +10,23 @@ file(MAKE_DIRECTORY ${generated})
 
 # The admin service once more with its comments, which generated code leaves out: the description that
 # the admin port gives of itself is made from them (broker/admin/api/openapi.cc).
+set(admin_protos
+  ternmq/admin/v1/admin.proto
+  ternmq/admin/v1/accounts.proto
+  ternmq/admin/v1/explain.proto
+  ternmq/admin/v1/feed.proto
+  ternmq/admin/v1/overview.proto
+  ternmq/admin/v1/search.proto
+)
 set(described ${generated}/admin_described)
 add_custom_command(OUTPUT ${described}.cc
   COMMAND protobuf::protoc --include_source_info --descriptor_set_out=${described}.bin
-          -I${CMAKE_CURRENT_SOURCE_DIR} ternmq/admin/v1/admin.proto ternmq/admin/v1/accounts.proto
-          ternmq/admin/v1/feed.proto ternmq/admin/v1/overview.proto ternmq/admin/v1/search.proto
+          -I${CMAKE_CURRENT_SOURCE_DIR} ${admin_protos}
   COMMAND ${CMAKE_COMMAND} -DFROM=${described}.bin -DTO=${described}.cc -DNAME=ternmq_admin_described
           -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
-  DEPENDS ternmq/admin/v1/admin.proto ternmq/admin/v1/accounts.proto ternmq/admin/v1/feed.proto
-          ternmq/admin/v1/overview.proto ternmq/admin/v1/search.proto embed.cmake VERBATIM)
+  DEPENDS ${admin_protos} embed.cmake VERBATIM)
 
-add_library(tern_proto STATIC ternmq/admin/v1/accounts.proto ternmq/admin/v1/admin.proto
-  ternmq/admin/v1/feed.proto ternmq/admin/v1/overview.proto ternmq/admin/v1/search.proto
-  ternmq/link/v1/link.proto ${described}.cc)
+add_library(tern_proto STATIC ${admin_protos} ternmq/link/v1/link.proto ${described}.cc)
 protobuf_generate(TARGET tern_proto LANGUAGE cpp PROTOC_OUT_DIR ${generated}
   IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})
 # What protoc writes has the same private names in every file.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/admin/accounts/account_calls.h"
+#include "broker/admin/explain/explain_calls.h"
 #include "broker/admin/handlers/bridge_calls.h"
 #include "broker/admin/handlers/config_calls.h"
 #include "broker/admin/handlers/dynamic_security.h"
@@ -358,6 +359,7 @@ admin::CallTable Node::MakeCalls() {
   admin::AddFileCalls(*calls_, settings_, file_bans_, calls);
   overview_->AddNodeCalls(calls);
   nodes_ = peers_->AddUserCalls({*calls_, accounts_, *overview_}, calls);
+  admin::AddExplainCalls(*calls_, nodes_.get(), settings_.hooks, calls);
   return calls;
 }
 

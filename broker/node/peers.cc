@@ -7,6 +7,7 @@
 
 #include "broker/admin/accounts/account_calls.h"
 #include "broker/admin/accounts/file_calls.h"
+#include "broker/admin/explain/explain_calls.h"
 #include "broker/admin/handlers/quorum_calls.h"
 #include "broker/admin/nodes/cluster_calls.h"
 #include "broker/admin/search/search_calls.h"
@@ -109,7 +110,9 @@ class ClusterPeers final : public Peers {
   [[nodiscard]] std::unique_ptr<admin::Nodes> AddUserCalls(const CallSources& sources,
                                                            admin::CallTable& calls) override {
     auto nodes = std::make_unique<admin::Nodes>(
-        sources.node, admin::WithScanCall(sources.node, calls), cluster_.questions());
+        sources.node,
+        admin::WithExplainSteps(sources.node, admin::WithScanCall(sources.node, calls)),
+        cluster_.questions());
     nodes_ = nodes.get();
     sources.overview.AddPublicCalls(nodes_, calls);
     admin::AddClusterWideCalls(*nodes_, calls);

@@ -7,6 +7,7 @@ tern_library(tern_session
     client_connect.cc
     client_end.cc
     client_facts.cc
+    client_history.cc
     client_hooks.cc
     client_listener.cc
     client_subscribe.cc
@@ -31,5 +32,6 @@ tern_library(tern_session
     rate_limit.cc
     sessions.cc
     sessions_memory.cc
+    topic_counters.cc
     trace.cc
   DEPS tern_base tern_mqtt tern_net tern_admission tern_routing tern_auth tern_config tern_hook)

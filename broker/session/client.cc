@@ -34,6 +34,22 @@ constexpr std::uint32_t kHeardAfterCloseMs = 1000;
 // A packet up to this size has to be complete within the keep alive.
 constexpr std::size_t kSmallPacketBytes = std::size_t{64} << 10;
 
+// For the log. The network layer calls every refusal a protocol error.
+std::string_view NameCause(net::CloseCause cause, Reason reason, bool accepted) {
+  if (cause != net::CloseCause::kProtocol) return net::ToString(cause);
+  switch (reason) {
+    case Reason::kBadUserNameOrPassword:
+    case Reason::kBadAuthenticationMethod:
+      return "authentication";
+    case Reason::kNotAuthorized:
+      return accepted ? "authorization" : "authentication";
+    case Reason::kBanned:
+      return "banned";
+    default:
+      return net::ToString(cause);
+  }
+}
+
 }  // namespace
 
 Client::Client(Sessions& sessions, net::Connection& connection, std::uint16_t listener)
@@ -247,8 +263,10 @@ void Client::OnEnded() {
 
 void Client::OnDelivery(const Delivery& delivery) {
   if (state_ != State::kConnected) return;
-  if (is_parked_bridge()) return sessions_.counters().Drop(DropReason::kOffline);
-  outbound_.Resume(delivery);
+  if (!is_parked_bridge()) return outbound_.Resume(delivery);
+  sessions_.counters().Drop(DropReason::kOffline);
+  sessions_.RecordDrop(handle(), Direction::kToClient, DropReason::kOffline,
+                       delivery.message->view().topic);
 }
 
 void Client::OnRelease(std::uint64_t sequence) {
@@ -358,7 +376,7 @@ void Client::OnClosed(net::Connection& connection, net::CloseCause cause) {
   EndSubscriptions();
   CountUnprocessedPublishes();
   if (claimed_) SendToStoreThatItEnded();
-  outbound_.TraceLost();
+  outbound_.ReportLost();
   for (Outbound::Owed& owed : outbound_.TakeOwed()) {
     sessions_.PickAgain(owed.message, owed.group);
   }
@@ -492,13 +510,26 @@ void Client::LogEnd(net::CloseCause cause) {
   counters.disconnected[static_cast<std::size_t>(ending_->reason)].Add();
   End end{client_id_,         {},           connection_.peer(),
           ending_->reason,    ending_->why, ending_->rule,
-          ending_->by_client, accepted_,    net::ToString(cause)};
+          ending_->by_client, accepted_,    NameCause(cause, ending_->reason, accepted_)};
   if (subject_ != nullptr) {
     end.user_name = subject_->identity().user_name;
   } else if (connecting_ != nullptr) {
     end.user_name = connecting_->user_name;
   }
   sessions_.LogEnd(end);
+  if (client_id().empty() || (!accepted_ && terms_.client_id_assigned)) return;
+  const bool is_verified = subject_ != nullptr && subject_->identity().verified;
+  ConnectionEnd record{
+      sessions_.now_ms(),
+      ending_->sent_disconnect ? DisconnectReason::kDisconnect : ClassifyClose(ending_->reason),
+      end.why,
+      end.rule,
+      std::string(accepted_ && !is_verified ? std::string_view() : end.user_name),
+      end.peer,
+      end.reason,
+      end.by_client};
+  if (accepted_) return sessions_.history().RecordDisconnect(client_id(), std::move(record));
+  sessions_.history().RecordRefusal(client_id(), std::move(record));
 }
 
 }  // namespace tern::session

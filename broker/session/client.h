@@ -131,6 +131,10 @@ class Client final : public net::Handler, private net::TimerOwner {
   // For people; nothing before it has its CONNACK.
   [[nodiscard]] std::optional<ClientFacts> Facts() const;
   [[nodiscard]] std::optional<ClientView> GetView() const;
+  [[nodiscard]] std::shared_ptr<const auth::Identity> GetIdentity() const;
+  [[nodiscard]] Forecast ForecastDelivery(mqtt::QoS qos) const {
+    return outbound_.ForecastDelivery(qos);
+  }
   // Null: it has none, or the store has them.
   [[nodiscard]] EphemeralSubscriptions* subscriptions() noexcept { return subscriptions_.get(); }
   // Ends the connection if the files do not know the client any more.
@@ -329,6 +333,6 @@ class Client final : public net::Handler, private net::TimerOwner {
   bool accepted_ : 1 = false;  // CONNACK with success was sent
 };
 // Most of what an idle connection costs: what few clients need is behind a pointer.
-static_assert(sizeof(Client) == 248);
+static_assert(sizeof(Client) == 280);
 
 }  // namespace tern::session

@@ -53,6 +53,8 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   terms_.version = connect->version;
   terms_.max_packet_size = connect->properties.maximum_packet_size;
   terms_.request_problem_information = connect->properties.request_problem_information;
+  // Before any refusal, so that the log and the history name the client.
+  client_id_ = SharedText(connect->client_id);
   if (const auto refusal = Negotiate(*connect, sessions_.settings(), max_qos(), terms_)) {
     return Refuse(refusal->reason, refusal->why, "protocol");
   }
@@ -164,11 +166,7 @@ const auth::Subject& Client::Who() {
 }
 
 const auth::Subject& Client::EnterAnonymous() {
-  auto identity = std::make_shared<auth::Identity>();
-  identity->client_id = client_id_;
-  identity->files = listener().policy.files;
-  identity->provider = "anonymous";
-  subject_ = sessions_.gate().Enter(std::move(identity));
+  subject_ = sessions_.gate().Enter(GetIdentity());
   return *subject_;
 }
 

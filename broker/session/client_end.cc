@@ -44,6 +44,7 @@ void Client::CountUnprocessedPublishes() {
     if (frame.type() == mqtt::PacketType::kPublish) ++publishes;
   }
   sessions_.counters().Drop(DropReason::kUnprocessed, publishes);
+  sessions_.RecordDrop(handle(), Direction::kFromClient, DropReason::kUnprocessed, {}, publishes);
 }
 
 }  // namespace tern::session

@@ -29,7 +29,18 @@ std::optional<ClientFacts> Client::Facts() const {
   facts.dropped = outbound_.dropped();
   facts.inflight = outbound_.outstanding();
   facts.dropped_slow = outbound_.dropped_slow();
+  facts.received = inbound_.traffic();
+  facts.sent = outbound_.traffic();
   return facts;
+}
+
+std::shared_ptr<const auth::Identity> Client::GetIdentity() const {
+  if (subject_ != nullptr) return subject_->shared_identity();
+  auto identity = std::make_shared<auth::Identity>();
+  identity->client_id = client_id_;
+  identity->files = listener().policy.files;
+  identity->provider = "anonymous";
+  return identity;
 }
 
 std::optional<ClientView> Client::GetView() const {

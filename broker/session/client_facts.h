@@ -1,6 +1,7 @@
 // A connected client as people are shown it: copies, for any thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -9,6 +10,27 @@
 #include "broker/net/address.h"
 
 namespace tern::session {
+
+// PUBLISH packets of one connection in one direction.
+struct Traffic {
+  std::uint64_t messages = 0;
+  std::uint64_t payload_bytes = 0;
+
+  void Add(std::size_t bytes) noexcept {
+    ++messages;
+    payload_bytes += bytes;
+  }
+};
+
+// What would become of a message for a subscriber that may read it.
+enum class Forecast : std::uint8_t {
+  kSent,
+  kQueued,
+  kReplacesOldest,  // queued, in a full queue
+  kQueueFull,
+  kSlowSubscriber,
+  kOffline,
+};
 
 struct ClientFacts {
   std::string client_id;
@@ -29,6 +51,8 @@ struct ClientFacts {
   // Sent and not acknowledged.
   std::uint32_t inflight = 0;
   std::uint64_t dropped_slow = 0;  // QoS 0, at the full output
+  Traffic received;
+  Traffic sent;
 };
 
 // What a search filters and ranks by, without copies. Valid until the reactor does other work.

@@ -39,14 +39,13 @@ std::uint8_t Client::max_qos() const noexcept {
 
 std::optional<Refusal> Client::ChooseClientId(const mqtt::Connect& connect) {
   const ListenerOptions& options = listener();
-  if (!connect.client_id.empty()) {
-    client_id_ = SharedText(connect.client_id);
-  } else if (options.allow_empty_client_id) {
+  if (connect.client_id.empty()) {
+    if (!options.allow_empty_client_id) {
+      return Refusal{mqtt::Reason::kClientIdentifierNotValid,
+                     "this listener requires a client identifier",
+                     "listeners[].allow_empty_client_id"};
+    }
     client_id_ = SharedText(sessions_.MakeClientId(options.assigned_id_prefix));
-  } else {
-    return Refusal{mqtt::Reason::kClientIdentifierNotValid,
-                   "this listener requires a client identifier",
-                   "listeners[].allow_empty_client_id"};
   }
   if (!client_id().starts_with(options.client_id_prefix)) {
     return Refusal{mqtt::Reason::kNotAuthorized,

@@ -1,9 +1,12 @@
 #include "broker/session/inbound.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
+#include "broker/auth/access_decision.h"
 #include "broker/mqtt/topic.h"
+#include "broker/session/client.h"
 #include "broker/session/send.h"
 #include "broker/session/sessions.h"
 #include "broker/session/via_property.h"
@@ -46,6 +49,7 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
   Counters& counters = sessions_.counters();
   counters.received[static_cast<std::size_t>(publish.qos)].Add();
   counters.payload_bytes_received.Add(publish.payload.size());
+  traffic_.Add(publish.payload.size());
   std::string_view topic;
   if (const auto refusal = Check(publish, topic)) return refusal;
   if (sessions_.tracer().on()) [[unlikely]]
@@ -288,8 +292,13 @@ Publisher::Outcome Inbound::Match(const mqtt::MessageView& message,
                                   const RetainedVersion& version) {
   Publication publication(message, shared_payload, {connection_.handle(), client_hash_, version},
                           sessions_.frames());
-  return sessions_.publisher().Publish(publication,
-                                       {connection_.handle(), message.qos == QoS::k0 ? 0 : number});
+  const Publisher::Outcome outcome = sessions_.publisher().Publish(
+      publication, {connection_.handle(), message.qos == QoS::k0 ? 0 : number});
+  if (outcome.has_no_route && !message.retain) {
+    sessions_.RecordDrop(connection_.handle(), Direction::kFromClient, DropReason::kNoSubscriber,
+                         message.topic);
+  }
+  return outcome;
 }
 
 void Inbound::MatchDeferred() {
@@ -345,6 +354,8 @@ void Inbound::OnRetainedSet(std::uint64_t number, Reason reason, const RetainedV
     sessions_.counters().CountUnordered(UnorderedCause::kWrite);
   } else if (mqtt::IsError(reason)) {
     sessions_.counters().Drop(DropReason::kQuota);
+    sessions_.RecordDrop(connection_.handle(), Direction::kFromClient, DropReason::kQuota,
+                         entry->message->view().topic);
   }
   // QoS 0 cannot be refused, so it is delivered even if it is not retained.
   if (mqtt::IsError(reason) && !is_qos0) {
@@ -378,6 +389,8 @@ void Inbound::GiveUpAnswers(Unrouted unrouted) {
         Match(message->view(), message->shared_payload(), number, entry.version);
       } else {
         sessions_.counters().Drop(DropReason::kUnprocessed);
+        sessions_.RecordDrop(connection_.handle(), Direction::kFromClient, DropReason::kUnprocessed,
+                             message->view().topic);
       }
     }
     waiting.PopFront();
@@ -415,8 +428,22 @@ void Inbound::Answer(const UnansweredPublish& entry) {
 
 void Inbound::Drop(DropReason reason, const mqtt::Publish& publish, std::string_view topic) {
   sessions_.counters().Drop(reason);
+  sessions_.RecordDrop(connection_.handle(), Direction::kFromClient, reason, topic);
+  if (reason == DropReason::kNotAuthorized) LogDenial(topic);
   if (sessions_.tracer().on()) [[unlikely]]
     Trace(TraceStep::kDropped, publish, topic, ToString(reason));
+}
+
+void Inbound::LogDenial(std::string_view topic) {
+  const Client* const client = sessions_.Find(connection_.handle());
+  if (client == nullptr) return;
+  const auto explain = [this, client, &topic] {
+    auth::AccessDecision decision = auth::ExplainAccess(sessions_.gate(), *client->GetIdentity(),
+                                                        auth::Action::kPublish, topic);
+    return decision.allowed ? "denied by a hook" : std::move(decision.detail);
+  };
+  sessions_.limit_log().RecordDeniedPublish(client->client_id(), topic, std::cref(explain),
+                                            sessions_.now_ms());
 }
 
 void Inbound::Trace(TraceStep step, const mqtt::Publish& publish, std::string_view topic,

@@ -14,6 +14,7 @@
 #include "broker/mqtt/frame.h"
 #include "broker/mqtt/packets.h"
 #include "broker/net/connection.h"
+#include "broker/session/client_facts.h"
 #include "broker/session/negotiation.h"
 #include "broker/session/packet_id_set.h"
 #include "broker/session/publisher.h"
@@ -64,6 +65,7 @@ class Inbound {
   // Since when the oldest publish waits for an answer, not counting the time that its payload may
   // take to be replicated. So it can be in the future.
   [[nodiscard]] std::optional<std::uint64_t> waiting_since_ms() const;
+  [[nodiscard]] const Traffic& traffic() const noexcept { return traffic_; }
   // No publish waits for an answer.
   [[nodiscard]] bool idle() const noexcept {
     return unanswered() == nullptr || unanswered()->empty();
@@ -156,6 +158,7 @@ class Inbound {
               DropReason drop);
   // Counts a message that is not taken, and tells whoever traces it.
   void Drop(DropReason reason, const mqtt::Publish& publish, std::string_view topic);
+  void LogDenial(std::string_view topic);
   void Trace(TraceStep step, const mqtt::Publish& publish, std::string_view topic,
              std::string_view reason = {});
   // Appends the entry and returns its number.
@@ -191,6 +194,7 @@ class Inbound {
   Sessions& sessions_;
   net::Connection& connection_;
   std::unique_ptr<Kept> kept_;
+  Traffic traffic_;
   std::uint32_t client_hash_ = 0;
   mqtt::Version version_ = mqtt::Version::k311;
   std::uint8_t max_qos_ = 2;

@@ -96,6 +96,18 @@ void LimitLog::RecordRefusedSubscription(std::string_view client_id, std::uint64
       {{"client", client_id}, {"suppressed", admitted->suppressed}});
 }
 
+void LimitLog::RecordDeniedPublish(std::string_view client_id, std::string_view topic,
+                                   const std::function<std::string()>& explain,
+                                   std::uint64_t now_ms) {
+  if (!log::Enabled(log::Level::kInfo)) return;
+  const auto admitted = denial_lines_.Admit(std::chrono::milliseconds(now_ms));
+  if (!admitted) return;
+  log::Info("publish denied", {{"client", client_id},
+                               {"topic", topic},
+                               {"rule", explain()},
+                               {"suppressed", admitted->suppressed}});
+}
+
 void LimitLog::RecordDeniedStateWill(std::string_view client_id, std::uint64_t now_ms) {
   const auto admitted = other_lines_.Admit(std::chrono::milliseconds(now_ms));
   if (!admitted) return;

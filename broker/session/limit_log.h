@@ -6,7 +6,9 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "broker/session/counters.h"
@@ -28,8 +30,8 @@ class LimitLog {
  public:
   // Minimum time between two lines with the same client and reason.
   static constexpr std::uint64_t kIntervalMs = 10'000;
-  // Maximum per loop for full queues, for replaced sessions, and for all other lines that name a
-  // client.
+  // Maximum per loop for full queues, for replaced sessions, for denied publishes, and for all
+  // other lines that name a client.
   static constexpr std::uint32_t kLinesPerSecond = 5;
 
   // Counts and logs messages that `client_id` does not get. Ignores reasons that are not limits of
@@ -37,6 +39,9 @@ class LimitLog {
   void RecordDrop(std::unique_ptr<SubscriberDrops>& drops, DropReason reason, std::uint64_t count,
                   std::string_view client_id, std::uint64_t now_ms);
   void RecordRefusedSubscription(std::string_view client_id, std::uint64_t now_ms);
+  // `explain` names the rule. It is called only if a line is written.
+  void RecordDeniedPublish(std::string_view client_id, std::string_view topic,
+                           const std::function<std::string()>& explain, std::uint64_t now_ms);
   void RecordDeniedStateWill(std::string_view client_id, std::uint64_t now_ms);
   void RecordDeniedWill(std::string_view client_id, std::string_view topic, std::uint64_t now_ms);
   // A client of `new_user` has ended the durable session of `old_user`, with its `lost` messages.
@@ -49,6 +54,7 @@ class LimitLog {
   log::LineLimit queue_lines_{kLinesPerSecond};
   log::LineLimit other_lines_{kLinesPerSecond};
   log::LineLimit session_lines_{kLinesPerSecond};
+  log::LineLimit denial_lines_{kLinesPerSecond};
   std::array<SubscriberDrops::Count, kDropReasons> loop_drops_;
   std::array<SubscriberDrops::Count, kUnorderedCauses.size()> unordered_;
 };

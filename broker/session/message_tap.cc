@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/mqtt/topic.h"
+#include "broker/session/topic_counters.h"
 
 namespace tern::session {
 namespace {
@@ -16,15 +17,18 @@ std::uint64_t RefillAllowance(std::uint64_t left, std::uint64_t per_s, std::uint
 
 }  // namespace
 
-void MessageTaps::Offer(const mqtt::MessageView& message) {
+void MessageTaps::Offer(const mqtt::MessageView& message, net::ConnectionHandle publisher) {
+  if (counters_ != nullptr) counters_->Count(message);
+  const std::string_view client_id =
+      taps_.empty() || !name_publisher_ ? std::string_view() : name_publisher_(publisher);
   for (Tap& tap : taps_) {
-    if (mqtt::Matches(tap.options.filter, message.topic) && !TryCopy(tap, message)) {
+    if (mqtt::Matches(tap.options.filter, message.topic) && !TryCopy(tap, message, client_id)) {
       ++tap.batch.skipped;
     }
   }
 }
 
-bool MessageTaps::TryCopy(Tap& tap, const mqtt::MessageView& message) {
+bool MessageTaps::TryCopy(Tap& tap, const mqtt::MessageView& message, std::string_view publisher) {
   if (tap.messages_left == 0) return false;
   const TapOptions& options = tap.options;
   const bool withheld = options.only_retained_payloads && !message.retain;
@@ -32,7 +36,8 @@ bool MessageTaps::TryCopy(Tap& tap, const mqtt::MessageView& message) {
   const auto payload = message.payload.first(std::min(message.payload.size(), limit));
   const auto properties =
       message.properties.first(message.properties.size() <= limit ? message.properties.size() : 0);
-  const std::size_t bytes = message.topic.size() + payload.size() + properties.size();
+  const std::size_t bytes =
+      message.topic.size() + publisher.size() + payload.size() + properties.size();
   if (bytes > tap.bytes_left) return false;
 
   const std::size_t hash = std::hash<std::string_view>()(message.topic) % kTopicHashes;
@@ -46,6 +51,7 @@ bool MessageTaps::TryCopy(Tap& tap, const mqtt::MessageView& message) {
   TappedMessage& copy = tap.batch.messages.emplace_back();
   copy.time = std::chrono::system_clock::now();
   copy.topic = message.topic;
+  copy.publisher = publisher;
   copy.payload.assign(payload.begin(), payload.end());
   copy.properties.assign(properties.begin(), properties.end());
   copy.payload_bytes = static_cast<std::uint32_t>(message.payload.size());

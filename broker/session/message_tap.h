@@ -11,12 +11,19 @@
 #include <bitset>
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/mqtt/message.h"
+#include "broker/net/connection_handle.h"
 
 namespace tern::session {
+
+class TopicCounters;
 
 struct TapOptions {
   std::string filter;  // a valid topic filter
@@ -32,6 +39,7 @@ struct TapOptions {
 struct TappedMessage {
   std::chrono::system_clock::time_point time;
   std::string topic;
+  std::string publisher;                 // client identifier; empty: the broker or the admin API
   std::string payload;                   // the first TapOptions::max_payload_bytes
   std::vector<std::uint8_t> properties;  // as in mqtt::MessageView; empty if larger than that limit
   std::uint32_t payload_bytes = 0;       // as published
@@ -47,8 +55,15 @@ struct TapBatch {
 
 class MessageTaps {
  public:
-  [[nodiscard]] bool empty() const noexcept { return taps_.empty(); }
-  void Offer(const mqtt::MessageView& message);
+  // Returns the client identifier of the message in hand.
+  using NamePublisher = std::function<std::string_view(net::ConnectionHandle)>;
+
+  [[nodiscard]] bool empty() const noexcept { return taps_.empty() && counters_ == nullptr; }
+  void Offer(const mqtt::MessageView& message, net::ConnectionHandle publisher = {});
+
+  void NamePublishersWith(NamePublisher name) { name_publisher_ = std::move(name); }
+  // They count every message that is offered. Null: none.
+  void UseCounters(std::shared_ptr<TopicCounters> counters) { counters_ = std::move(counters); }
 
   // Returns what the tap has copied since the last call. Opens the tap if it does not exist, or had
   // other options.
@@ -70,9 +85,11 @@ class MessageTaps {
   };
 
   // False: the allowance does not cover the message.
-  static bool TryCopy(Tap& tap, const mqtt::MessageView& message);
+  static bool TryCopy(Tap& tap, const mqtt::MessageView& message, std::string_view publisher);
 
   std::vector<Tap> taps_;
+  std::shared_ptr<TopicCounters> counters_;
+  NamePublisher name_publisher_;
 };
 
 }  // namespace tern::session

@@ -367,6 +367,7 @@ void Outbound::Write(Publication& publication, QoS qos, bool duplicate, bool ret
   }
   sessions_.counters().sent[static_cast<std::size_t>(qos)].Add();
   sessions_.counters().payload_bytes_sent.Add(publication.message().payload.size());
+  traffic_.Add(publication.message().payload.size());
   if (sessions_.tracer().on()) [[unlikely]] {
     mqtt::MessageView message = publication.message();
     message.qos = qos;
@@ -390,6 +391,7 @@ std::uint64_t Outbound::dropped_slow() const noexcept {
 
 void Outbound::Drop(DropReason reason, const mqtt::MessageView& message, std::uint32_t publisher) {
   sessions_.counters().Drop(reason);
+  sessions_.RecordDrop(connection_.handle(), Direction::kToClient, reason, message.topic);
   if (const Client* client = sessions_.Find(connection_.handle())) {
     sessions_.limit_log().RecordDrop(state().drops, reason, 1, client->client_id(),
                                      sessions_.now_ms());
@@ -408,11 +410,30 @@ void Outbound::Trace(TraceStep step, const Queued& queued, std::string_view reas
                       {.publisher = queued.publisher, .reason = reason});
 }
 
-void Outbound::TraceLost() {
-  if (!sessions_.tracer().on() || durable_ || idle()) return;
+void Outbound::ReportLost() {
+  if (durable_ || idle()) return;
   for (const Queued& queued : *state_->queue) {
-    if (!queued.group) Trace(TraceStep::kDropped, queued, ToString(DropReason::kSessionEnded));
+    if (queued.group) continue;
+    sessions_.RecordDrop(connection_.handle(), Direction::kToClient, DropReason::kSessionEnded,
+                         queued.message->view().topic);
+    if (sessions_.tracer().on()) {
+      Trace(TraceStep::kDropped, queued, ToString(DropReason::kSessionEnded));
+    }
   }
+}
+
+Forecast Outbound::ForecastDelivery(QoS qos) const {
+  if (qos == QoS::k0) {
+    if (!blocked() && !qos0_waits()) return Forecast::kSent;
+    return CanQueueQos0() ? Forecast::kQueued : Forecast::kSlowSubscriber;
+  }
+  if (!has_backlog() && WindowHasRoom() && !blocked()) return Forecast::kSent;
+  const config::Mqtt& settings = sessions_.settings();
+  if (settings.max_queued_messages == 0) return Forecast::kQueueFull;
+  // The size of the message is not known, so it is taken to be that of the last one.
+  if (idle() || !IsQueueFull(state_->queue->back().message->cost())) return Forecast::kQueued;
+  return settings.queue_full == config::QueueFull::kRejectNewest ? Forecast::kQueueFull
+                                                                 : Forecast::kReplacesOldest;
 }
 
 void Outbound::Enqueue(Publication& publication, const Grant& grant) {
@@ -501,16 +522,19 @@ void Outbound::RemoveExpired() {
   if (state_->queue->empty()) state_->queue.reset();
 }
 
+bool Outbound::IsQueueFull(std::size_t cost) const {
+  if (idle()) return false;
+  const config::Mqtt& settings = sessions_.settings();
+  const std::size_t messages = queued() - state_->waiting_qos0;
+  const std::uint64_t bytes = state_->queued_bytes - state_->waiting_qos0_bytes;
+  return messages > 0 &&
+         (messages >= settings.max_queued_messages || bytes + cost > settings.max_queued_bytes);
+}
+
 bool Outbound::MakeRoom(std::size_t cost) {
   const config::Mqtt& settings = sessions_.settings();
-  const auto full = [&] {
-    const std::size_t messages = queued() - state_->waiting_qos0;
-    const std::uint64_t bytes = state_->queued_bytes - state_->waiting_qos0_bytes;
-    return messages > 0 &&
-           (messages >= settings.max_queued_messages || bytes + cost > settings.max_queued_bytes);
-  };
-  if (!idle() && full()) RemoveExpired();
-  while (!idle() && full()) {
+  if (IsQueueFull(cost)) RemoveExpired();
+  while (IsQueueFull(cost)) {
     if (settings.queue_full == config::QueueFull::kRejectNewest) return false;
     const Queued oldest = Pop();
     Drop(DropReason::kQueueFull, oldest.message->view(), oldest.publisher);

@@ -17,6 +17,7 @@
 #include "broker/auth/gate.h"
 #include "broker/mqtt/packets.h"
 #include "broker/net/connection.h"
+#include "broker/session/client_facts.h"
 #include "broker/session/counters.h"
 #include "broker/session/inflight.h"
 #include "broker/session/limit_log.h"
@@ -112,8 +113,12 @@ class Outbound {
     routing::Slot group;
   };
   [[nodiscard]] std::vector<Owed> TakeOwed();
-  // The connection of an ephemeral session ends: what is queued is lost, for whoever traces it.
-  void TraceLost();
+  // The connection ends. Tells the history and traces what an ephemeral session had queued.
+  void ReportLost();
+
+  [[nodiscard]] const Traffic& traffic() const noexcept { return traffic_; }
+  // Of a durable session, only for QoS 0; its other messages are the store's to queue.
+  [[nodiscard]] Forecast ForecastDelivery(mqtt::QoS qos) const;
 
  private:
   // See Fanout::PassOn().
@@ -193,6 +198,7 @@ class Outbound {
   void Push(Queued queued, std::size_t ahead_of = 0);
   Queued Pop(std::size_t position = 0);
   void Uncount(const Queued& queued);
+  [[nodiscard]] bool IsQueueFull(std::size_t cost) const;
   [[nodiscard]] bool MakeRoom(std::size_t cost);
   void RemoveExpired();
   void Finish(std::uint64_t sequence, mqtt::Reason reason);
@@ -205,6 +211,7 @@ class Outbound {
   std::unique_ptr<State> state_;  // null until a delivery is numbered or has to wait
   const auth::Subject* subject_ = nullptr;
   std::unique_ptr<OutboundAliases> aliases_;
+  Traffic traffic_;
   std::uint32_t max_packet_size_ = 0;
   std::uint16_t window_ = 0;
   mqtt::Version version_ = mqtt::Version::k311;

@@ -58,12 +58,12 @@ Publisher::Outcome Publisher::Publish(Publication& publication, Ticket ticket,
                                       const Reached* reached) {
   if (tracer_ != nullptr && !tracer_->taps().empty()) [[unlikely]] {
     const bool repeated = reached != nullptr && (reached->reactors || reached->nodes);
-    if (!repeated) tracer_->taps().Offer(publication.message());
+    if (!repeated) tracer_->taps().Offer(publication.message(), publication.origin().connection);
   }
   Match(publication.message().topic);
   if (found_.empty()) {
     Drop(DropReason::kNoSubscriber, publication);
-    return {};
+    return {.has_no_route = true};
   }
   if (tracer_ != nullptr && tracer_->on()) [[unlikely]]
     TellMatched(publication);

@@ -39,6 +39,7 @@ class Publisher {
   struct Outcome {
     std::uint32_t awaited = 0;  // answers that will come for the ticket
     bool matched = false;
+    bool has_no_route = false;  // of Publish(): dropped, because no filter matched
   };
 
   // `self` is the destination that `subscribers` are. All must outlive the publisher.

@@ -69,6 +69,10 @@ void Sessions::Wire(Store& store, std::span<Sessions* const> all) {
   store_ = &store;
   publisher_.Wire(fanout_, store);
   publisher_.TraceWith(tracer_);
+  tracer_.taps().NamePublishersWith([this](net::ConnectionHandle connection) {
+    const Client* const client = Find(connection);
+    return client == nullptr ? std::string_view() : client->client_id();
+  });
   for (Sessions* sessions : all) outbox_.AddReactor(sessions->reactor(), sessions->fanout());
 }
 
@@ -77,6 +81,13 @@ void Sessions::TellTrace(TraceStep step, net::ConnectionHandle client,
   details.connection = client;
   const Client* at = Find(client);
   tracer_.Tell(step, at != nullptr ? at->client_id() : std::string_view(), message, details);
+}
+
+void Sessions::RecordDrop(net::ConnectionHandle connection, Direction direction, DropReason reason,
+                          std::string_view topic, std::uint64_t count) {
+  if (const Client* client = Find(connection)) {
+    history_.RecordDrop(client->client_id(), direction, reason, topic, now_ms(), count);
+  }
 }
 
 std::uint16_t Sessions::AddListener(ListenerOptions options) {

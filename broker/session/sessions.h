@@ -30,6 +30,7 @@
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
 #include "broker/session/bridge_login.h"
+#include "broker/session/client_history.h"
 #include "broker/session/counters.h"
 #include "broker/session/fanout.h"
 #include "broker/session/limit_log.h"
@@ -196,6 +197,10 @@ class Sessions final : public net::HandlerFactory,
   void LogConnect(const Client& client, bool clean_start, bool session_present);
   void LogEnd(const End& end);
   [[nodiscard]] LimitLog& limit_log() noexcept { return limit_log_; }
+  [[nodiscard]] ClientHistory& history() noexcept { return history_; }
+  // Notes dropped messages in the history of the connection's client, if it is still there.
+  void RecordDrop(net::ConnectionHandle connection, Direction direction, DropReason reason,
+                  std::string_view topic, std::uint64_t count = 1);
   // A PUBLISH that came in the turn of `since_ns` (0: this one) is being answered.
   void CountPublishAck(bool durable, std::uint64_t since_ns) noexcept {
     if (since_ns == 0) {
@@ -312,6 +317,7 @@ class Sessions final : public net::HandlerFactory,
   std::vector<net::ConnectionHandle> overload_paused_;
   std::uint64_t random_state_;
   LimitLog limit_log_;
+  ClientHistory history_{2048};
   log::LineLimit connect_lines_;
   log::LineLimit end_lines_;
   net::Timer suppressed_timer_;         // tells what a flood of ends has left untold

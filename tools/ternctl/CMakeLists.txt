@@ -16,7 +16,7 @@ target_link_libraries(ternctl PRIVATE
   tern_options tern_admin_handlers tern_auth tern_config tern_mqtt tern_node
   CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto)
 
-target_sources(ternctl PRIVATE overview_output.cc)
+target_sources(ternctl PRIVATE explain.cc overview_output.cc)
 
 find_library(UNISTRING_LIBRARY unistring REQUIRED)
 target_sources(ternctl PRIVATE scram_entry.cc)

@@ -23,6 +23,7 @@
 #include "tools/ternctl/answer.h"
 #include "tools/ternctl/backup.h"
 #include "tools/ternctl/config_check.h"
+#include "tools/ternctl/explain.h"
 #include "tools/ternctl/health.h"
 #include "tools/ternctl/help.h"
 #include "tools/ternctl/member_commands.h"
@@ -446,9 +447,11 @@ void AddCommands(CLI::App& app, Arguments& arguments) {
   });
   AddAdminCommands(app, arguments);
   AddMemberCommands(app, arguments);
-  ctl::AddAccountCommands(app, [&arguments](const ctl::PortCommand& run) {
+  const auto select = [&arguments](const ctl::PortCommand& run) {
     arguments.command = [&arguments, run] { return run(arguments.port(), arguments.output); };
-  });
+  };
+  ctl::AddAccountCommands(app, select);
+  ctl::AddExplainCommand(app, select);
   AddMessages(app, arguments);
   AddTrace(app, arguments);
   AddBackup(app, arguments);

@@ -53,6 +53,12 @@ void CallTable::Describe(const google::protobuf::FileDescriptor& file) {
   }
 }
 
+void CallTable::DescribeInternal(const google::protobuf::FileDescriptor& file,
+                                 const std::string& service) {
+  const google::protobuf::ServiceDescriptor& methods = *file.FindServiceByName(service);
+  for (int m = 0; m < methods.method_count(); ++m) calls_.emplace_back().method = methods.method(m);
+}
+
 void CallTable::Set(std::string_view method, const google::protobuf::Descriptor& request,
                     const google::protobuf::Descriptor& answer, Run run) {
   const Call* const call = FindMethod(method);

@@ -51,6 +51,9 @@ class CallTable {
   // Every method of the file's services that says `http`.
   void Describe(const google::protobuf::FileDescriptor& file);
 
+  // A service without HTTP routes, for a table that only answers other nodes.
+  void DescribeInternal(const google::protobuf::FileDescriptor& file, const std::string& service);
+
   // What a described method does. A name or a type that is not the method's breaks a promise.
   template <typename Request, typename Answer>
   void Add(std::string_view method,

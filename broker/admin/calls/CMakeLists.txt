@@ -14,6 +14,7 @@ tern_library(tern_admin_calls
     node_calls.cc
     page.cc
     publish_calls.cc
+    queue_calls.cc
     queue_reader.cc
     record_pages.cc
     retained_calls.cc

@@ -48,4 +48,18 @@ auto Ask(net::Loop& loop, Read read) -> std::optional<std::invoke_result_t<Read&
   });
 }
 
+using ScanClock = std::chrono::steady_clock;
+
+// Runs `slice` once per turn of `loop` until it returns true. Returns false on a timeout; the slice
+// may then still run, so it must share ownership of its state.
+template <typename Slice>
+bool RunSlices(net::Loop& loop, ScanClock::time_point deadline, const Slice& slice) {
+  while (ScanClock::now() < deadline) {
+    const std::optional<bool> done = Ask(loop, slice);
+    if (!done) return false;
+    if (*done) return true;
+  }
+  return false;
+}
+
 }  // namespace tern::admin

@@ -91,6 +91,10 @@ void Show(const NodeCalls& node, const ClientFacts& facts, v1::Client& client) {
   client.set_dropped(facts.dropped);
   client.set_dropped_slow(facts.dropped_slow);
   client.set_inflight(facts.inflight);
+  client.set_messages_received(facts.received.messages);
+  client.set_payload_bytes_received(facts.received.payload_bytes);
+  client.set_messages_sent(facts.sent.messages);
+  client.set_payload_bytes_sent(facts.sent.payload_bytes);
   client.set_node(node.name());
 }
 

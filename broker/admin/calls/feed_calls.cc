@@ -47,6 +47,7 @@ void DescribeFeedMessage(const session::TappedMessage& message, v1::FeedMessage&
       std::chrono::duration_cast<std::chrono::microseconds>(message.time.time_since_epoch())
           .count());
   report.set_topic(message.topic);
+  report.set_publisher(message.publisher);
   report.set_qos(static_cast<std::uint32_t>(message.qos));
   report.set_retain(message.retain);
   report.set_payload_bytes(message.payload_bytes);

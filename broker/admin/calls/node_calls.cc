@@ -19,6 +19,7 @@ void NodeCalls::AddTo(CallTable& table) {
   AddClientCalls(*this, table);
   AddClusterCalls(*this, table);
   AddSessionCalls(*this, table);
+  AddQueueCalls(*this, table);
   AddSubscriptionCalls(*this, table);
   AddRetainedCalls(*this, table);
   AddPublishCalls(*this, table);

@@ -106,6 +106,7 @@ Outcome NodeProblem(const std::vector<Outcome>& imported);
 void AddClientCalls(NodeCalls& node, CallTable& table);
 void AddClusterCalls(NodeCalls& node, CallTable& table);
 void AddSessionCalls(NodeCalls& node, CallTable& table);
+void AddQueueCalls(NodeCalls& node, CallTable& table);
 void AddSubscriptionCalls(NodeCalls& node, CallTable& table);
 void AddRetainedCalls(NodeCalls& node, CallTable& table);
 void AddPublishCalls(NodeCalls& node, CallTable& table);

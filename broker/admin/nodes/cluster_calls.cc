@@ -208,6 +208,8 @@ void AddClusterWideCalls(Nodes& nodes, CallTable& table) {
         return RunWhereItIs(nodes, "KickClient", request, answer);
       });
   AddWhereItIsKept<v1::GetSessionRequest, v1::Session>(nodes, "GetSession", table);
+  AddWhereItIsKept<v1::ListQueuedMessagesRequest, v1::ListQueuedMessagesResponse>(
+      nodes, "ListQueuedMessages", table);
   table.Add<v1::DeleteSessionRequest, v1::DeleteSessionResponse>(
       "DeleteSession", [&nodes](const auto& request, auto& answer) {
         return DeleteSession(nodes, request, answer);

@@ -21,20 +21,6 @@ namespace v1 = ternmq::admin::v1;
 constexpr std::size_t kScannedRowsPerTurn = 1000;
 constexpr std::size_t kDetailedRowsPerTurn = 200;
 
-using ScanClock = std::chrono::steady_clock;
-
-// Runs `slice` once per turn of `loop` until it returns true. Returns false on a timeout; the slice
-// may then still run, so it must share ownership of its state.
-template <typename Slice>
-bool RunSlices(net::Loop& loop, ScanClock::time_point deadline, const Slice& slice) {
-  while (ScanClock::now() < deadline) {
-    const std::optional<bool> done = Ask(loop, slice);
-    if (!done) return false;
-    if (*done) return true;
-  }
-  return false;
-}
-
 void WriteTopRows(const TopRows& top, v1::ScanResponse& response) {
   for (const TopRows::Row& row : top.rows()) {
     v1::ScanRow& message = *response.add_rows();

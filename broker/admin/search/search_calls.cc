@@ -73,11 +73,7 @@ void AddListFilters(NodeCalls& node, Nodes* nodes, const char* method, CallTable
 }  // namespace
 
 CallTable WithScanCall(NodeCalls& node, CallTable table) {
-  // It has no HTTP route, so Describe() would skip it.
-  table.calls().emplace_back().method = v1::ScanRequest::descriptor()
-                                            ->file()
-                                            ->FindServiceByName("NodeScan")
-                                            ->FindMethodByName(kScanMethod);
+  table.DescribeInternal(*v1::ScanRequest::descriptor()->file(), "NodeScan");
   table.Add<v1::ScanRequest, v1::ScanResponse>(kScanMethod,
                                                [&node](const auto& request, auto& response) {
                                                  return RunScanStep(node, request, response);

@@ -1,6 +1,7 @@
 #include "broker/store/leader/leader_context.h"
 
 #include <functional>
+#include "broker/auth/access_decision.h"
 #include "broker/auth/accounts.h"
 #include "broker/auth/read_rules.h"
 #include "broker/store/leader/outbox_sender.h"
@@ -22,11 +23,7 @@ std::string EncodeReadRules(const auth::Gate& gate, const SessionRecord& record,
   if (record.identity != nullptr) {
     if (!DecodeOwner(AsBytes(*record.identity), record.client_id, identity).ok()) return {};
   } else if (gate.restricted() && gate.DecidesByName()) {
-    auto by_name = std::make_shared<auth::Identity>();
-    by_name->user_name = record.user_name;
-    by_name->client_id = record.client_id;
-    by_name->verified = !record.user_name.empty();
-    identity = std::move(by_name);
+    identity = auth::MakeIdentityFromNames(record.user_name, record.client_id);
   } else {
     return {};
   }
@@ -41,6 +38,7 @@ LeaderContext::LeaderContext(NodeContext& node_context, std::uint32_t number)
       settings(node.settings),
       counters(node.counters),
       shard(number),
+      history(std::max<std::size_t>(256, 4096 / node.map.shards)),
       lists(node.index, session::DestinationOf(shard, session::SectionName::kSelf),
             {std::bind_front(&LeaderContext::MakeScope, this),
              [this](std::string_view share, std::string_view filter) {
@@ -64,6 +62,19 @@ LeaderContext::LeaderContext(NodeContext& node_context, std::uint32_t number)
 void LeaderContext::ReportRoute(std::string_view share, std::string_view filter, bool is_repeat) {
   if (!leads || !node.nodes.has_peers()) return;
   output.route_changes.push_back({std::string(share), std::string(filter), is_repeat});
+}
+
+void LeaderContext::RecordDrop(std::string_view client_id, session::DropReason reason,
+                               std::string_view topic, std::uint64_t count) {
+  history.RecordDrop(client_id, session::Direction::kToClient, reason, topic,
+                     static_cast<std::uint64_t>(now_ms), count);
+}
+
+void LeaderContext::RecordDisconnect(std::string_view client_id, session::DisconnectReason cause) {
+  const bool is_lost = cause == session::DisconnectReason::kNodeLost;
+  history.RecordDisconnect(client_id,
+                           {static_cast<std::uint64_t>(now_ms), cause,
+                            is_lost ? "its node was declared down" : "its node was shut down"});
 }
 
 std::string LeaderContext::MakeScope(const LedSession& session, std::string_view filter) const {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/session/client_history.h"
 #include "broker/session/limit_log.h"
 #include "broker/session/publisher.h"
 #include "broker/session/trace.h"
@@ -51,6 +52,7 @@ struct LeaderContext {
   OutputEvents events{output};
   StoreCounters store_counters;
   session::LimitLog limit_log;
+  session::ClientHistory history;  // outlasts a leadership
   session::Tracer tracer;
 
   OwnerTable owners;              // waiting claims included
@@ -70,6 +72,11 @@ struct LeaderContext {
 
   // Waiters::Arrive(). The last one answers the client or the outbox that waits.
   void CountArrival(std::uint32_t waiter);
+  // For the history. An empty `topic` is not known.
+  void RecordDrop(std::string_view client_id, session::DropReason reason, std::string_view topic,
+                  std::uint64_t count = 1);
+  // For a connection whose own node will not be able to report its end.
+  void RecordDisconnect(std::string_view client_id, session::DisconnectReason cause);
   void ReportRoute(std::string_view share, std::string_view filter, bool is_repeat);
   // See SubscriberLists::MakeScope. Empty, too, if the session's rights are not known here.
   [[nodiscard]] std::string MakeScope(const LedSession& session, std::string_view filter) const;

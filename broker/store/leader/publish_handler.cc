@@ -223,10 +223,10 @@ void PublishHandler::DeliverCopy(session::Publication& publication, Copy&& copy)
     // Nothing slows a publisher of QoS 0 down, so what waits for the log needs a bound.
     if (message.qos == QoS::k0 &&
         (proposals_.is_backlogged() || body_writer_.IsBacklogged(message.payload.size()))) {
-      return context_.counters.Drop(DropReason::kHandoffFull);
+      return DropCopy(client, DropReason::kHandoffFull, publication);
     }
     if (message.qos == QoS::k0 && context_.node.is_disk_full) {
-      return context_.counters.Drop(DropReason::kDiskFull);
+      return DropCopy(client, DropReason::kDiskFull, publication);
     }
     if (is_deletion || copy.session->queues_qos0) qos = QoS::k1;
   }
@@ -240,21 +240,24 @@ void PublishHandler::DeliverCopy(session::Publication& publication, Copy&& copy)
     targets_.push_back({copy.session->id, qos, retain, copy.group, std::move(copy.identifiers)});
     return;
   }
-  if (!client.open) {
-    context_.counters.Drop(DropReason::kOffline);
-    if (context_.tracer.on()) [[unlikely]] {
-      context_.tracer.Tell(session::TraceStep::kDropped, client.id, message,
-                           {.publisher = publication.origin().client_hash,
-                            .reason = session::ToString(DropReason::kOffline)});
-    }
-    return;
-  }
+  if (!client.open) return DropCopy(client, DropReason::kOffline, publication);
   session::Delivery delivery;
   delivery.retain = retain;
   delivery.expiry_s = message.expiry_s;
   delivery.subscription_identifiers = copy.identifiers;
   delivery.message = publication.stored();
   hold.Deliver(*copy.session, delivery);
+}
+
+void PublishHandler::DropCopy(const LedClient& client, DropReason reason,
+                              const session::Publication& publication) {
+  context_.counters.Drop(reason);
+  context_.RecordDrop(client.id.view(), reason, publication.message().topic);
+  if (!context_.tracer.on()) [[likely]]
+    return;
+  context_.tracer.Tell(
+      session::TraceStep::kDropped, client.id, publication.message(),
+      {.publisher = publication.origin().client_hash, .reason = session::ToString(reason)});
 }
 
 void PublishHandler::Propose(session::Publication& publication) {

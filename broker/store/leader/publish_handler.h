@@ -27,7 +27,9 @@ class PublishHandler final : public session::Subscribers {
       : context_(context),
         proposals_(proposals),
         body_writer_(body_writer),
-        dispatcher_(dispatcher) {}
+        dispatcher_(dispatcher) {
+    context.tracer.taps().NamePublishersWith([this](net::ConnectionHandle) { return publisher_; });
+  }
 
   // All subscriptions of the shard are in the index from now on.
   void BecomeLeader() { complete_since_ = context_.node.index.AdvanceStamp(); }
@@ -71,6 +73,8 @@ class PublishHandler final : public session::Subscribers {
                        routing::Stamp stamp);
   [[nodiscard]] bool MustQueueQos0(const LedSession& session) const;
   void DeliverCopy(session::Publication& publication, Copy&& copy);
+  void DropCopy(const LedClient& client, session::DropReason reason,
+                const session::Publication& publication);
   void Propose(session::Publication& publication);
   void ProposePart(const EnqueueEntry& entry, session::Publication& publication);
 

@@ -225,6 +225,8 @@ void QueueDispatcher::SendNext(LedSession& session, const SessionRecord& record)
     const bool sent_before = at->sequence <= record.queue.sent_up_to();
     if (!at->received && !sent_before && at->expires_at_ms <= context_.message_ms) {
       feed.cursor = at->sequence + 1;
+      context_.RecordDrop(session.client.id.view(), session::DropReason::kExpired,
+                          at->message ? at->message->view().topic : std::string_view());
       // It is counted when it is removed, which a full queue may do first.
       if (context_.tracer.on() && at->message) [[unlikely]] {
         context_.tracer.Tell(session::TraceStep::kDropped, session.client.id, at->message->view(),

@@ -219,6 +219,9 @@ void SessionOwners::End(LedClient& client, const session::EndRequest& request) {
   // It was never accepted [MQTT-3.1.2-8]. With a will for each try that gives up, a fleet would
   // keep the outbox as long as it is.
   const bool gave_up = !client.open && RetainedWillOf(client);
+  if (request.reason == session::DisconnectReason::kServerShutdown) {
+    context_.RecordDisconnect(client.id.view(), request.reason);
+  }
   Disconnect(client);
   if (client.recorded) {
     CloseEntry close;
@@ -295,6 +298,7 @@ void SessionOwners::LoseIncarnation(Incarnation incarnation) {
 void SessionOwners::LoseConnectionsOf(LedClient& client, NodeNumber node) {
   if (client.waiting != nullptr && NodeOf(client.waiting->connection) == node) DropWaiting(client);
   if (!client.owner || NodeOf(client.owner) != node) return;
+  context_.RecordDisconnect(client.id.view(), session::DisconnectReason::kNodeLost);
   Disconnect(client);
   GoOn(client);
 }

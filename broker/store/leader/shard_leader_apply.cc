@@ -48,9 +48,17 @@ void ShardLeader::CountDrops(const Applied& applied) {
   for (const Applied::Overflow& overflow : applied.overflows) {
     LedSession* const session = owners_.Find(overflow.session);
     if (session == nullptr) continue;
+    const std::string_view client_id = session->client.id.view();
+    context_.RecordDrop(client_id, DropReason::kExpired, {}, overflow.expired);
+    if (overflow.dropped == 0) continue;
+    context_.RecordDrop(client_id, DropReason::kQueueFull,
+                        overflow.message ? overflow.message->view().topic : std::string_view(),
+                        overflow.dropped);
     context_.limit_log.RecordDrop(session->drops, DropReason::kQueueFull, overflow.dropped,
-                                  session->client.id.view(),
-                                  static_cast<std::uint64_t>(context_.now_ms));
+                                  client_id, static_cast<std::uint64_t>(context_.now_ms));
+  }
+  for (const EndedSession& ended : applied.ended) {
+    context_.RecordDrop(ended.client_id, DropReason::kSessionEnded, {}, ended.lost);
   }
 }
 
@@ -108,6 +116,11 @@ void ShardLeader::Complete(const RetainProposal& proposal, const Applied& applie
 }
 
 void ShardLeader::Complete(const LoseProposal& proposal, const Applied& applied) {
+  for (const SessionId id : applied.lost) {
+    const LedSession* const session = owners_.Find(id);
+    if (session == nullptr) continue;
+    context_.RecordDisconnect(session->client.id.view(), session::DisconnectReason::kNodeLost);
+  }
   if (applied.dealt_with == kItemsPerEntryMax) owners_.LoseIncarnation(proposal.incarnation);
 }
 

@@ -17,6 +17,10 @@ const StoreCounters& ShardView::counters() const {
   return context_->store_counters;
 }
 
+const session::ClientHistory& ShardView::history() const {
+  return context_->history;
+}
+
 std::int64_t ShardView::now_ms() const {
   return context_->now_ms;
 }

@@ -10,6 +10,10 @@
 #include "broker/store/leader/store_counters.h"
 #include "broker/store/state/shard.h"
 
+namespace tern::session {
+class ClientHistory;
+}  // namespace tern::session
+
 namespace tern::replica {
 
 class SessionOwners;
@@ -24,6 +28,8 @@ class ShardView {
   [[nodiscard]] const Shard& state() const;
   [[nodiscard]] bool leads() const;
   [[nodiscard]] const StoreCounters& counters() const;
+  // Of the times when this node led the shard.
+  [[nodiscard]] const session::ClientHistory& history() const;
   // Of the loop.
   [[nodiscard]] std::int64_t now_ms() const;
   // See ShardClock.

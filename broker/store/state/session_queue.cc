@@ -12,17 +12,16 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
                                         const std::optional<std::uint64_t>& now_ms) {
   message.cost = static_cast<std::uint32_t>(MessageCost(message.message->view()));
   if (message.body != 0) message.cost += young_.bodies.GetSize(message.body);
-  const auto is_full = [&] {
-    return waiting_ >= limits.messages ||
-           (waiting_ > 0 && waiting_bytes_ + message.cost > limits.bytes);
-  };
+  const auto is_full = [&] { return IsFull(limits, message.cost); };
   Pushed result{0, 0, 0};
   if (is_full() && now_ms) {
     result.expired =
         RemoveExpired(session::GetSweepCutoffMs(*now_ms, messages_.size()), in_flight_max);
   }
   while (is_full()) {
-    if (limits.when_full == config::QueueFull::kRejectNewest || !DropOldest(in_flight_max)) {
+    if (limits.when_full == config::QueueFull::kRejectNewest ||
+        !DropOldest(in_flight_max, result.last_dropped)) {
+      result.last_dropped = message.message;
       return result;
     }
     ++result.dropped;
@@ -156,9 +155,11 @@ void SessionQueue::Uncount(const QueuedMessage& message) {
   waiting_bytes_ -= message.cost;
 }
 
-bool SessionQueue::DropOldest(std::size_t in_flight_max) {
+bool SessionQueue::DropOldest(std::size_t in_flight_max, session::MessageRef& dropped) {
   for (auto at = messages_.At(in_flight_max); at; ++at) {
-    if (Waits(*at)) return Finish(at->sequence);
+    if (!Waits(*at)) continue;
+    dropped = at->message;
+    return Finish(at->sequence);
   }
   return false;
 }

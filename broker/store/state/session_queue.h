@@ -41,9 +41,10 @@ class SessionQueue {
   SessionQueue& operator=(const SessionQueue&) = delete;
 
   struct Pushed {
-    std::uint64_t sequence;  // 0: rejected
-    std::uint64_t dropped;   // older messages that made room for it
-    std::uint64_t expired;   // the same, of messages that had expired
+    std::uint64_t sequence;                 // 0: rejected
+    std::uint64_t dropped;                  // older messages that made room for it
+    std::uint64_t expired;                  // the same, of messages that had expired
+    session::MessageRef last_dropped = {};  // rejected or made room; empty if it was paged out
   };
 
   // Gives the message the next sequence number and appends it, unless the limits say otherwise. Its
@@ -54,6 +55,10 @@ class SessionQueue {
   // Removes the waiting messages behind the first `in_flight_max` that expire at or before
   // `cutoff_ms`, and returns how many. Scans the queue only if there may be any.
   std::uint64_t RemoveExpired(std::uint64_t cutoff_ms, std::size_t in_flight_max);
+  // Whether a message of this cost would meet the limits.
+  [[nodiscard]] bool IsFull(const QueueLimits& limits, std::uint64_t cost) const {
+    return waiting_ >= limits.messages || (waiting_ > 0 && waiting_bytes_ + cost > limits.bytes);
+  }
   void CountDropped(std::uint64_t messages) { dropped_ += messages; }
   // Each false when there is no such message (any more).
   bool Finish(std::uint64_t sequence);
@@ -117,7 +122,7 @@ class SessionQueue {
   // Its message is let go, or never was; `given` ones leave a row.
   void Forget(QueuedMessage& message);
   void Uncount(const QueuedMessage& message);
-  bool DropOldest(std::size_t in_flight_max);
+  bool DropOldest(std::size_t in_flight_max, session::MessageRef& dropped);
 
   YoungRows& young_;
   MessageList messages_;

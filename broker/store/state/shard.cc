@@ -109,11 +109,12 @@ void Shard::SessionEnded(SessionRecord& record) {
   if (clock_ && std::ranges::any_of(record.queue.messages(), &QueuedMessage::grouped)) {
     applied_->expired += record.queue.RemoveExpired(message_ms(), 0);
   }
+  std::uint64_t lost = 0;
   for (const QueuedMessage& queued : record.queue.messages()) {
     if (queued.received) continue;
     const std::uint64_t expires_at_ms = clock_ ? queued.expires_at_ms : kNeverMs;
     if (!queued.grouped) {
-      ++applied_->session_ended;
+      ++lost;
     } else if (queued.away()) {
       outbox_.Push({.from = {record.id, queued.sequence},
                     .body = queued.body,
@@ -125,7 +126,8 @@ void Shard::SessionEnded(SessionRecord& record) {
                     .expires_at_ms = expires_at_ms});
     }
   }
-  applied_->ended.push_back({record.id, record.client_id, std::move(record.subscriptions)});
+  applied_->session_ended += lost;
+  applied_->ended.push_back({record.id, record.client_id, std::move(record.subscriptions), lost});
 }
 
 // ---- Subscriptions ----------------------------------------------------------------------------
@@ -309,13 +311,15 @@ void Shard::Do(const ReplayEntry& replay) {
   }
 }
 
+QueueLimits Shard::GetQueueLimits(const SessionRecord& record) const {
+  if (record.bridge != nullptr) return record.bridge->limits();
+  return logged_limits_ ? logged_limits_->queue : limits_.queue;
+}
+
 void Shard::Push(SessionRecord& record, QueuedMessage&& message) {
   BridgeRecord* const bridge = record.bridge.get();
-  const QueueLimits limits = bridge != nullptr ? bridge->limits()
-                             : logged_limits_  ? logged_limits_->queue
-                                               : limits_.queue;
-  const SessionQueue::Pushed pushed =
-      record.queue.Push(std::move(message), limits, record.in_flight_max(),
+  SessionQueue::Pushed pushed =
+      record.queue.Push(std::move(message), GetQueueLimits(record), record.in_flight_max(),
                         clock_ ? std::optional(message_ms()) : std::nullopt);
   applied_->expired += pushed.expired;
   sessions_.Touch(record, Part::kQueue);
@@ -326,9 +330,10 @@ void Shard::Push(SessionRecord& record, QueuedMessage&& message) {
   applied_->sequences.push_back(pushed.sequence);
   applied_->queued += pushed.sequence != 0 ? 1 : 0;
   const std::uint64_t dropped = pushed.dropped + (pushed.sequence != 0 ? 0 : 1);
-  if (dropped == 0) return;
+  if (dropped == 0 && pushed.expired == 0) return;
   applied_->queue_full += dropped;
-  applied_->overflows.push_back({record.id, dropped});
+  applied_->overflows.push_back(
+      {record.id, dropped, pushed.expired, std::move(pushed.last_dropped)});
   // The count is stored and hashed. A LimitsEntry proves that every replica does the same.
   if (logged_limits_) record.queue.CountDropped(dropped);
 }

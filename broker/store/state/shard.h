@@ -50,6 +50,7 @@ struct EndedSession {
   SessionId session;
   std::string client_id;
   KeptSubscriptions subscriptions;
+  std::uint64_t lost = 0;  // queued messages
 };
 
 // What became of an entry: for whoever proposed it. Given again to the next Apply() its lists keep
@@ -63,6 +64,8 @@ struct Applied {
   struct Overflow {
     SessionId session;
     std::uint64_t dropped = 0;
+    std::uint64_t expired = 0;         // removed to make room
+    session::MessageRef message = {};  // the last dropped one; empty if it was paged out
   };
   static constexpr std::uint64_t kHadBefore = UINT64_MAX;
 
@@ -80,7 +83,7 @@ struct Applied {
   std::vector<std::uint64_t> sequences;
   std::vector<EndedSession> ended;  // open, close, pass time, lose connections
   std::vector<SessionId> lost;      // lose connections: whose they were
-  std::vector<Overflow> overflows;  // enqueue, replay: the sessions behind `queue_full`
+  std::vector<Overflow> overflows;  // enqueue, replay: the sessions whose queues were full
   std::vector<BodyId> freed;        // bodies that the entry deleted
   BodyId begun_resident = 0;        // chunk: the first of several of a resident body
   std::uint64_t queued = 0;         // enqueue, replay: queues that it entered
@@ -174,6 +177,7 @@ class Shard {
   // Of the last ClockEntry; empty if there has been none.
   [[nodiscard]] const std::optional<LoggedClock>& clock() const { return clock_; }
   // Of the last LimitsEntry; empty if there has been none.
+  [[nodiscard]] QueueLimits GetQueueLimits(const SessionRecord& record) const;
   [[nodiscard]] const std::optional<SessionLimits>& logged_limits() const { return logged_limits_; }
   // Of the last SealEntry; 0: there was none.
   [[nodiscard]] std::uint32_t sealed_attempt() const { return sealed_attempt_; }

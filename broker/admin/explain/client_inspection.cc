@@ -1,0 +1,236 @@
+#include "broker/admin/explain/client_inspection.h"
+
+#include <google/protobuf/util/time_util.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/row_writers.h"
+#include "broker/admin/explain/match_result.h"
+#include "broker/auth/accounts.h"
+#include "broker/session/client.h"
+#include "broker/session/client_history.h"
+#include "broker/store/state/will_owner.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+using google::protobuf::util::TimeUtil;
+
+constexpr int kReportedDropsMax = 20;
+
+google::protobuf::Timestamp ToTimestamp(std::uint64_t loop_ms, const net::Loop& loop) {
+  const auto age = std::chrono::milliseconds(loop.now_ms() - std::min(loop_ms, loop.now_ms()));
+  const auto time = (std::chrono::system_clock::now() - age).time_since_epoch();
+  return TimeUtil::MillisecondsToTimestamp(
+      std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
+}
+
+// `node`: empty unless the connection was on this node.
+void WriteConnectionEnd(const session::ConnectionEnd& end, const net::Loop& loop,
+                        const std::string& node, v1::ConnectionEnd& message) {
+  *message.mutable_time() = ToTimestamp(end.at_ms, loop);
+  message.set_cause(std::string(session::GetReasonName(end.cause)));
+  message.set_detail(std::string(end.why));
+  if (end.reason != mqtt::Reason::kUnspecifiedError) {
+    message.set_reason_code(std::string(mqtt::Name(end.reason)));
+  }
+  message.set_setting(std::string(end.rule));
+  message.set_by_client(end.by_client);
+  message.set_node(node);
+  if (!node.empty()) message.set_address(end.peer.ToString());
+  message.set_user_name(end.user_name);
+}
+
+void WriteHistory(const session::ClientHistory::Record& record, const net::Loop& loop,
+                  const std::string& node, v1::ClientReport& report) {
+  if (record.disconnect) {
+    WriteConnectionEnd(*record.disconnect, loop, node, *report.mutable_last_disconnect());
+  }
+  if (record.refusal) {
+    WriteConnectionEnd(*record.refusal, loop, node, *report.mutable_last_refusal());
+    report.mutable_last_refusal()->set_cause("refused");
+  }
+  for (const session::DroppedMessages& dropped : record.drops) {
+    v1::DroppedMessages& row = *report.add_drops();
+    *row.mutable_time() = ToTimestamp(dropped.at_ms, loop);
+    row.set_direction(dropped.direction == session::Direction::kToClient ? "to_client"
+                                                                         : "from_client");
+    row.set_reason(std::string(ToString(dropped.reason)));
+    row.set_topic(dropped.topic);
+    row.set_count(dropped.count);
+  }
+}
+
+void WriteRights(const auth::Gate& gate, const auth::Identity& identity, const std::string& topic,
+                 v1::ClientReport& report) {
+  if (topic.empty()) return;
+  WriteAccessDecision(auth::ExplainAccess(gate, identity, auth::Action::kPublish, topic),
+                      *report.mutable_may_publish());
+  WriteAccessDecision(auth::ExplainAccess(gate, identity, auth::Action::kReceive, topic),
+                      *report.mutable_may_read());
+}
+
+void DenyAccess(const std::string& why, v1::AccessDecision& decision) {
+  decision.Clear();
+  decision.set_detail("denied: " + why);
+}
+
+// For a client that is not connected, and so would have to log in first.
+void DenyIfLockedOut(const auth::Gate& gate, const auth::Names& names, v1::ClientReport& report) {
+  if (gate.accounts() == nullptr || !report.has_may_publish()) return;
+  auto denial = auth::FindDenial(*gate.accounts(), names, {});
+  if (!denial) denial = auth::FindBindingDenial(*gate.accounts(), names);
+  if (!denial) return;
+  const std::string why = std::string("it cannot connect: ") + denial->why;
+  DenyAccess(why, *report.mutable_may_publish());
+  DenyAccess(why, *report.mutable_may_read());
+}
+
+struct StoreInspection {
+  v1::InspectClientResponse response;
+  net::ConnectionHandle connection;
+};
+
+// On the store's loop.
+StoreInspection InspectSession(NodeCalls& node, const v1::InspectClientRequest& request) {
+  replica::ShardLoop& store = node.store();
+  const replica::ShardView& shard = store.view().OfClient(request.client_id());
+  StoreInspection found{{}, store.ConnectionOf(request.client_id())};
+  found.response.set_leads(shard.leads());
+  v1::ClientReport& report = *found.response.mutable_report();
+  WriteHistory(shard.history().Find(request.client_id()), store.loop(), {}, report);
+  const replica::SessionRecord* const record =
+      shard.leads() ? shard.FindSession(request.client_id()) : nullptr;
+  if (record == nullptr) return found;
+  WriteSessionRow(store.view(), *record, *report.mutable_session());
+  if (record->bridge != nullptr) return found;
+  const auto identity = GetSessionIdentity(*record);
+  WriteRights(store.gate(), *identity, request.topic(), report);
+  if (!record->connected()) DenyIfLockedOut(store.gate(), identity->names(), report);
+  return found;
+}
+
+// On the reactor.
+v1::ClientReport InspectConnection(const NodeCalls& node, session::Sessions& sessions,
+                                   net::ConnectionHandle connection,
+                                   const v1::InspectClientRequest& request) {
+  v1::ClientReport report;
+  WriteHistory(sessions.history().Find(request.client_id()), sessions.reactor(), node.name(),
+               report);
+  const session::Client* const client = connection ? sessions.Find(connection) : nullptr;
+  const std::optional<session::ClientFacts> facts =
+      client != nullptr ? client->Facts() : std::nullopt;
+  if (!facts) return report;
+  WriteClientRow(node, *facts, *report.mutable_connection());
+  WriteRights(sessions.gate(), *client->GetIdentity(), request.topic(), report);
+  if (report.may_publish().allowed() && request.qos() != 0 && sessions.disk_full()) {
+    DenyAccess("the disk of its node is full, so only QoS 0 is accepted",
+               *report.mutable_may_publish());
+  }
+  return report;
+}
+
+// A shard's leader records some ends a moment after the client's own node, and knows less.
+std::int64_t RankConnectionEnd(const v1::ConnectionEnd& end) {
+  constexpr std::int64_t kDetailBonusMs = 1500;
+  return TimeUtil::TimestampToMilliseconds(end.time()) + (end.node().empty() ? 0 : kDetailBonusMs);
+}
+
+}  // namespace
+
+std::shared_ptr<const auth::Identity> GetSessionIdentity(const replica::SessionRecord& record) {
+  std::shared_ptr<const auth::Identity> identity;
+  if (record.identity != nullptr &&
+      replica::DecodeOwner(AsBytes(*record.identity), record.client_id, identity).ok()) {
+    return identity;
+  }
+  return auth::MakeIdentityFromNames(record.user_name, record.client_id);
+}
+
+void MergeClientReport(const v1::ClientReport& part, v1::ClientReport& report) {
+  if (part.has_may_publish() && (part.has_connection() || !report.has_connection())) {
+    *report.mutable_may_publish() = part.may_publish();
+    *report.mutable_may_read() = part.may_read();
+  }
+  if (part.has_connection()) *report.mutable_connection() = part.connection();
+  if (part.has_session()) *report.mutable_session() = part.session();
+  if (part.has_last_disconnect() &&
+      RankConnectionEnd(part.last_disconnect()) > RankConnectionEnd(report.last_disconnect())) {
+    *report.mutable_last_disconnect() = part.last_disconnect();
+  }
+  if (part.has_last_refusal() && part.last_refusal().time() > report.last_refusal().time()) {
+    *report.mutable_last_refusal() = part.last_refusal();
+  }
+  auto& drops = *report.mutable_drops();
+  for (const v1::DroppedMessages& row : part.drops()) {
+    const auto same = std::find_if(drops.begin(), drops.end(), [&row](const auto& other) {
+      return other.direction() == row.direction() && other.reason() == row.reason() &&
+             other.topic() == row.topic();
+    });
+    if (same == drops.end()) {
+      *drops.Add() = row;
+      continue;
+    }
+    same->set_count(same->count() + row.count());
+    if (row.time() > same->time()) *same->mutable_time() = row.time();
+  }
+  std::stable_sort(drops.pointer_begin(), drops.pointer_end(),
+                   [](const auto* a, const auto* b) { return a->time() > b->time(); });
+  while (drops.size() > kReportedDropsMax) drops.RemoveLast();
+}
+
+Outcome InspectClient(NodeCalls& node, const v1::InspectClientRequest& request,
+                      v1::InspectClientResponse& response) {
+  const auto stored =
+      Ask(node.store().loop(), [&node, request] { return InspectSession(node, request); });
+  if (!stored) return TooSlow();
+  response.set_leads(stored->response.leads());
+  MergeClientReport(stored->response.report(), *response.mutable_report());
+  const std::optional<std::uint32_t> home = node.ReactorOf(stored->connection);
+  for (std::uint32_t number = 0; number < node.reactors().size(); ++number) {
+    session::Sessions& sessions = *node.reactors()[number];
+    const auto connection = home == number ? stored->connection : net::ConnectionHandle();
+    const auto part = Ask(sessions.reactor(), [&node, &sessions, connection, request] {
+      return InspectConnection(node, sessions, connection, request);
+    });
+    if (!part) return TooSlow();
+    MergeClientReport(*part, *response.mutable_report());
+  }
+  return {};
+}
+
+Outcome JudgeByNames(NodeCalls& node, const std::string& topic, v1::ClientReport& report,
+                     std::vector<std::string>& notes) {
+  auto judged = Ask(node.store().loop(), [&gate = node.store().gate(), topic, report]() mutable {
+    const std::string& name = report.user_name();
+    const auth::User* const user =
+        gate.accounts() == nullptr ? nullptr : gate.accounts()->users.Find(name);
+    const bool takes_bound_id = report.client_id().empty() && user != nullptr;
+    const auto identity =
+        auth::MakeIdentityFromNames(name, takes_bound_id ? user->client_id : report.client_id());
+    WriteRights(gate, *identity, topic, report);
+    DenyIfLockedOut(gate, identity->names(), report);
+    std::vector<std::string> doubts;
+    if (!gate.DecidesByName()) {
+      doubts.emplace_back(
+          "rules from a token, a service or a listener's own ACL file were not applied: they are "
+          "known only for a connection or a durable session");
+    } else if (!name.empty() && user == nullptr && !gate.access()->ListsUser(name)) {
+      doubts.push_back("user " + name + " is neither a run-time user nor in a password file");
+    }
+    if (identity->client_id.empty() && !report.may_publish().allowed()) {
+      doubts.emplace_back("rules with %c were not applied, because no publisher was named");
+    }
+    return std::pair(std::move(report), std::move(doubts));
+  });
+  if (!judged) return TooSlow();
+  report = std::move(judged->first);
+  notes.insert(notes.end(), judged->second.begin(), judged->second.end());
+  return {};
+}
+
+}  // namespace tern::admin

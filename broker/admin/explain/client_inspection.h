@@ -1,0 +1,29 @@
+// What one node knows about a client: its connection, its session, its rights and its history.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/admin/calls/node_calls.h"
+#include "ternmq/admin/v1/explain.pb.h"
+
+namespace tern::admin {
+
+Outcome InspectClient(NodeCalls& node, const ternmq::admin::v1::InspectClientRequest& request,
+                      ternmq::admin::v1::InspectClientResponse& response);
+
+// Adds the report of another node or loop. Rights of a connection win over those of a session.
+void MergeClientReport(const ternmq::admin::v1::ClientReport& part,
+                       ternmq::admin::v1::ClientReport& report);
+
+// Sets the rights of `report` from its client identifier and user name alone, and appends what that
+// may miss to `notes`.
+Outcome JudgeByNames(NodeCalls& node, const std::string& topic,
+                     ternmq::admin::v1::ClientReport& report, std::vector<std::string>& notes);
+
+// Of the session's last client.
+[[nodiscard]] std::shared_ptr<const auth::Identity> GetSessionIdentity(
+    const replica::SessionRecord& record);
+
+}  // namespace tern::admin

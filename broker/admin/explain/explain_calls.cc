@@ -1,0 +1,265 @@
+#include "broker/admin/explain/explain_calls.h"
+
+#include <google/protobuf/util/time_util.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/page.h"
+#include "broker/admin/explain/client_inspection.h"
+#include "broker/admin/explain/match_result.h"
+#include "broker/admin/explain/summary.h"
+#include "broker/admin/explain/topic_match.h"
+#include "broker/mqtt/topic.h"
+#include "broker/session/reserved_ids.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+using MissingNodes = google::protobuf::RepeatedPtrField<v1::MissingNode>;
+
+constexpr std::uint32_t kUsualRecipients = 20;
+constexpr auto kStepPatience = std::chrono::seconds(3);
+
+// The nodes that take part in one explanation. One that fails a step is not asked again.
+class Participants {
+ public:
+  Participants(NodeCalls& node, Nodes* nodes, MissingNodes& missing)
+      : node_(node), nodes_(nodes), missing_(missing) {}
+
+  Outcome Find() {
+    if (nodes_ == nullptr) {
+      names_ = {node_.name()};
+      return {};
+    }
+    const auto up = nodes_->Up();
+    if (!up) return TooSlow();
+    for (const Nodes::Place& each : *up) names_.push_back(each.name);
+    return {};
+  }
+
+  // `run_here` is the method's handler, for a standalone node.
+  template <typename Request, typename Response>
+  std::vector<Response> Run(const char* method, const Request& request,
+                            Outcome (*run_here)(NodeCalls&, const Request&, Response&)) {
+    std::vector<Nodes::Errand<Request, Response>> calls;
+    for (std::string& name : std::exchange(names_, {})) calls.push_back({std::move(name), request});
+    if (nodes_ != nullptr) nodes_->Run(method, calls, kStepPatience);
+    std::vector<Response> responses;
+    for (auto& call : calls) {
+      if (nodes_ == nullptr) call.outcome = run_here(node_, request, call.answer);
+      if (call.outcome.done()) {
+        names_.push_back(call.node);
+        responses.push_back(std::move(call.answer));
+      } else {
+        ReportMissing(call.node, call.outcome.sentence());
+      }
+    }
+    return responses;
+  }
+
+  void ReportMissing(const std::string& node, const std::string& reason) {
+    v1::MissingNode& entry = *missing_.Add();
+    entry.set_node(node);
+    entry.set_reason(reason);
+  }
+
+ private:
+  NodeCalls& node_;
+  Nodes* const nodes_;
+  MissingNodes& missing_;
+  std::vector<std::string> names_;
+};
+
+// The history is in memory, but a session's expiry tells when its client left.
+void InferLastDisconnect(v1::ClientReport& report) {
+  using google::protobuf::util::TimeUtil;
+  const v1::Session& session = report.session();
+  if (report.has_last_disconnect() || !session.has_expires_in_s()) return;
+  const std::int64_t offline_s = std::int64_t{session.session_expiry_s()} - session.expires_in_s();
+  v1::ConnectionEnd& end = *report.mutable_last_disconnect();
+  end.mutable_time()->set_seconds(TimeUtil::GetCurrentTime().seconds() - offline_s);
+  end.set_cause("unknown");
+  end.set_detail("the cause is no longer on record");
+  end.set_user_name(session.user_name());
+}
+
+v1::ClientReport CollectClientReport(Participants& participants, const std::string& client_id,
+                                     const std::string& topic, std::uint32_t qos) {
+  v1::InspectClientRequest request;
+  request.set_client_id(client_id);
+  request.set_topic(topic);
+  request.set_qos(qos);
+  v1::ClientReport report;
+  report.set_client_id(client_id);
+  bool has_leader = false;
+  for (const auto& part : participants.Run("InspectClient", request, &InspectClient)) {
+    MergeClientReport(part.report(), report);
+    has_leader = has_leader || part.leads();
+  }
+  if (!has_leader) {
+    participants.ReportMissing({}, "the shard of " + client_id + " has no responding leader");
+  }
+  InferLastDisconnect(report);
+  if (report.has_connection()) {
+    report.set_state("connected");
+    report.set_user_name(report.connection().user_name());
+  } else if (report.has_session()) {
+    report.set_state(report.session().connected() ? "connected" : "offline");
+    report.set_user_name(report.session().user_name());
+  } else {
+    report.set_state("absent");
+    report.set_user_name(report.last_disconnect().user_name());
+  }
+  if (report.has_connection() && report.has_session()) {
+    const v1::Session& session = report.session();
+    v1::Client& connection = *report.mutable_connection();
+    connection.set_subscriptions(session.subscriptions());
+    connection.set_queued(session.queued() - std::min(session.queued(), connection.inflight()));
+    connection.set_dropped(session.dropped());
+  }
+  return report;
+}
+
+Outcome ExplainClient(NodeCalls& node, Nodes* nodes, const v1::ExplainClientRequest& request,
+                      v1::ExplainClientResponse& response) {
+  Participants participants(node, nodes, *response.mutable_missing());
+  if (Outcome found = participants.Find(); !found.done()) return found;
+  *response.mutable_client() = CollectClientReport(participants, request.client_id(), {}, 0);
+  response.set_summary(SummarizeClient(response));
+  return {};
+}
+
+// Sets the defaults too.
+Outcome CheckMessageQuery(const config::Mqtt& settings, v1::ExplainMessageRequest& query) {
+  if (const char* rule = mqtt::TopicNameRule(query.topic())) {
+    return {Outcome::Kind::kInvalid, std::string("topic: ") + rule};
+  }
+  if (mqtt::LevelCount(query.topic()) > settings.max_topic_levels) {
+    return {Outcome::Kind::kInvalid,
+            "topic: more levels than mqtt.max_topic_levels; its publisher would be disconnected"};
+  }
+  if (!query.has_qos()) query.set_qos(std::min<std::uint32_t>(1, settings.max_qos));
+  if (query.qos() > settings.max_qos) {
+    return {Outcome::Kind::kInvalid,
+            "qos: expected at most " + std::to_string(settings.max_qos) + " (mqtt.max_qos)"};
+  }
+  query.set_limit(query.limit() == 0 ? kUsualRecipients : std::min(query.limit(), Page::kRowsMax));
+  return {};
+}
+
+Outcome ExplainPublisher(NodeCalls& node, Participants& participants,
+                         const v1::ExplainMessageRequest& query, v1::ClientReport& report,
+                         std::vector<std::string>& notes) {
+  if (!query.from().empty()) {
+    report = CollectClientReport(participants, query.from(), query.topic(), query.qos());
+  }
+  if (!query.user().empty() && (query.user() != report.user_name() || !report.has_may_publish())) {
+    report.set_user_name(query.user());
+  } else if (report.has_may_publish()) {
+    return {};
+  } else if (query.from().starts_with(session::kBridgeSessionPrefix)) {
+    notes.push_back("no node runs " + query.from() + ", so its rights were not checked");
+    return {};
+  } else if (!report.has_last_disconnect()) {
+    notes.push_back(query.from() +
+                    " is not known, so its rights are those of an anonymous client; name its user "
+                    "to check that user's");
+  }
+  return JudgeByNames(node, query.topic(), report, notes);
+}
+
+void MatchOnAllNodes(Participants& participants, const v1::ExplainMessageRequest& query,
+                     v1::ExplainMessageResponse& response) {
+  MatchResult result(query);
+  v1::MatchTopicRequest request;
+  *request.mutable_query() = query;
+  for (const auto& part : participants.Run("MatchTopic", request, &MatchTopic)) {
+    result.Merge(part);
+    request.mutable_connections()->MergeFrom(part.connections());
+  }
+  request.set_sessions(true);
+  std::uint32_t shards = 0;
+  std::map<std::uint32_t, int> leaders;
+  for (const auto& part : participants.Run("MatchTopic", request, &MatchTopic)) {
+    result.Merge(part);
+    shards = std::max(shards, part.shards());
+    for (const std::uint32_t shard : part.led_shards()) ++leaders[shard];
+  }
+  const auto complete =
+      std::ranges::count_if(leaders, [](const auto& entry) { return entry.second == 1; });
+  if (std::cmp_less(complete, shards)) {
+    participants.ReportMissing(
+        {}, CountNoun(shards - static_cast<std::uint32_t>(complete), "shard") +
+                " had no responding leader, or changed it; durable sessions may be missing");
+  }
+  result.WriteWhole(response);
+}
+
+// Asking a hook would be sending the message.
+void NoteHooks(std::span<const config::Hook> hooks, const std::string& topic,
+               std::vector<std::string>& notes) {
+  const auto matches = [&topic](const std::string& filter) { return mqtt::Matches(filter, topic); };
+  for (const config::Hook& hook : hooks) {
+    if (std::ranges::any_of(hook.intercept.topics, matches)) {
+      notes.push_back(
+          "hook " + hook.name +
+          " intercepts this topic and was not asked: it may change or drop the message");
+    } else if (std::ranges::any_of(hook.authorize.publish, matches)) {
+      notes.push_back("hook " + hook.name +
+                      " authorizes this topic and was not asked: it may deny the message");
+    }
+  }
+}
+
+Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, std::span<const config::Hook> hooks,
+                       v1::ExplainMessageRequest query, v1::ExplainMessageResponse& response) {
+  if (Outcome checked = CheckMessageQuery(node.settings(), query); !checked.done()) return checked;
+  response.set_qos(query.qos());
+  Participants participants(node, nodes, *response.mutable_missing());
+  if (Outcome found = participants.Find(); !found.done()) return found;
+  std::vector<std::string> notes;
+  if (!query.from().empty() || !query.user().empty()) {
+    Outcome judged =
+        ExplainPublisher(node, participants, query, *response.mutable_publisher(), notes);
+    if (!judged.done()) return judged;
+  }
+  if (!query.to().empty()) {
+    *response.mutable_subscriber() =
+        CollectClientReport(participants, query.to(), query.topic(), query.qos());
+  }
+  MatchOnAllNodes(participants, query, response);
+  NoteHooks(hooks, query.topic(), notes);
+  for (std::string& note : notes) response.add_notes(std::move(note));
+  response.set_summary(SummarizeMessage(response));
+  return {};
+}
+
+}  // namespace
+
+CallTable WithExplainSteps(NodeCalls& node, CallTable table) {
+  table.DescribeInternal(*v1::ClientReport::descriptor()->file(), "NodeExplain");
+  table.Add<v1::InspectClientRequest, v1::InspectClientResponse>(
+      "InspectClient", std::bind_front(&InspectClient, std::ref(node)));
+  table.Add<v1::MatchTopicRequest, v1::MatchTopicResponse>(
+      "MatchTopic", std::bind_front(&MatchTopic, std::ref(node)));
+  return table;
+}
+
+void AddExplainCalls(NodeCalls& node, Nodes* nodes, std::span<const config::Hook> hooks,
+                     CallTable& table) {
+  table.Describe(*v1::ClientReport::descriptor()->file());
+  table.Add<v1::ExplainMessageRequest, v1::ExplainMessageResponse>(
+      "ExplainMessage", std::bind_front(&ExplainMessage, std::ref(node), nodes, hooks));
+  table.Add<v1::ExplainClientRequest, v1::ExplainClientResponse>(
+      "ExplainClient", std::bind_front(&ExplainClient, std::ref(node), nodes));
+}
+
+}  // namespace tern::admin

@@ -1,0 +1,20 @@
+// The calls of explain.proto. The queried node asks every node for its part and merges the results.
+#pragma once
+
+#include <span>
+
+#include "broker/admin/api/call_table.h"
+#include "broker/admin/calls/node_calls.h"
+#include "broker/admin/nodes/nodes.h"
+#include "broker/config/hook_settings.h"
+
+namespace tern::admin {
+
+// Returns `table` with the calls that a node answers for the queried one.
+[[nodiscard]] CallTable WithExplainSteps(NodeCalls& node, CallTable table);
+
+// `nodes` is null on a standalone node. All arguments outlive the table.
+void AddExplainCalls(NodeCalls& node, Nodes* nodes, std::span<const config::Hook> hooks,
+                     CallTable& table);
+
+}  // namespace tern::admin

@@ -1,0 +1,150 @@
+#include "broker/admin/explain/summary.h"
+
+#include <google/protobuf/util/time_util.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "broker/mqtt/topic.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+using google::protobuf::util::TimeUtil;
+
+constexpr std::string_view kPartialAnswer =
+    " The answer is partial, because not all nodes responded.";
+
+std::string FormatSeconds(const google::protobuf::Timestamp& time) {
+  return TimeUtil::ToString(TimeUtil::SecondsToTimestamp(time.seconds()));
+}
+
+// Empty, or sentences with a leading blank.
+std::string DescribeLastEnds(const v1::ClientReport& client) {
+  std::string text;
+  if (client.has_last_disconnect()) {
+    const v1::ConnectionEnd& end = client.last_disconnect();
+    text += " It last left at " + FormatSeconds(end.time()) + ": " + end.detail() + ".";
+  }
+  const v1::ConnectionEnd& refusal = client.last_refusal();
+  if (client.has_last_refusal()) {
+    text += " It was last refused at " + FormatSeconds(refusal.time()) + ": " + refusal.detail();
+    text += refusal.setting().empty() ? "." : " (" + refusal.setting() + ").";
+  }
+  return text;
+}
+
+std::string DescribeNearestMiss(const v1::ExplainMessageResponse& response) {
+  if (response.near_misses().empty()) return {};
+  const v1::NearMiss& miss = response.near_misses(0);
+  const std::string whose = response.has_subscriber() ? "" : " of " + miss.client_id();
+  return " The nearest filter is " + miss.filter() + whose + ": " + miss.difference() + ".";
+}
+
+std::string DescribeUnmatchedSubscriber(const v1::ExplainMessageResponse& response) {
+  const v1::ClientReport& client = response.subscriber();
+  std::string text = client.client_id() + " would not get it: ";
+  if (client.state() == "absent") {
+    return text + "it is not connected and has no durable session." + DescribeLastEnds(client);
+  }
+  text += response.near_misses().empty()
+              ? "it has no subscription."
+              : "none of its subscriptions matches." + DescribeNearestMiss(response);
+  if (!client.has_may_read() || client.may_read().allowed()) return text;
+  return text + " It may not read the topic either, which may be why a subscription was refused: " +
+         client.may_read().detail() + ".";
+}
+
+std::string DescribeSubscriber(const v1::ExplainMessageResponse& response) {
+  if (response.recipients().empty()) return DescribeUnmatchedSubscriber(response);
+  // A copy of its own settles the question, unless that is dropped.
+  const auto rank = [](const v1::Recipient& row) {
+    return std::pair(row.outcome() != "dropped", !mqtt::IsShared(row.filters(0)));
+  };
+  const v1::Recipient& row =
+      *std::max_element(response.recipients().begin(), response.recipients().end(),
+                        [&rank](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  if (row.outcome() == "dropped") {
+    return row.client_id() + " would not get it: " + row.detail() + ".";
+  }
+  const std::string qos = " with QoS " + std::to_string(row.qos());
+  const std::string text =
+      row.outcome() == "sent"
+          ? "It would be sent to " + row.client_id() + qos + "."
+          : "It would be queued for " + row.client_id() + qos + ": " + row.detail() + ".";
+  if (!mqtt::IsShared(row.filters(0))) return text;
+  return text + " But its subscription " + row.filters(0) +
+         " is shared, so another member may get the message instead.";
+}
+
+std::string DescribeAllSubscribers(const v1::ExplainMessageResponse& response) {
+  std::vector<std::string> parts;
+  const auto add = [&parts](std::uint32_t count, const char* what) {
+    if (count != 0) parts.push_back(what + CountNoun(count, "subscriber"));
+  };
+  add(response.sent(), "sent to ");
+  add(response.queued(), "queued for ");
+  add(response.dropped(), "dropped for ");
+  if (!response.groups().empty()) {
+    parts.push_back((response.more_groups() ? "offered to more than " : "offered to ") +
+                    CountNoun(static_cast<std::uint64_t>(response.groups_size()), "shared group"));
+  }
+  if (parts.empty()) return "No subscription matches the topic." + DescribeNearestMiss(response);
+  std::string text = "It would be " + parts.front();
+  for (std::size_t i = 1; i < parts.size(); ++i) {
+    text += (i + 1 == parts.size() ? " and " : ", ") + parts[i];
+  }
+  return text + ".";
+}
+
+}  // namespace
+
+std::string CountNoun(std::uint64_t count, std::string_view noun) {
+  return std::to_string(count) + " " + std::string(noun) + (count == 1 ? "" : "s");
+}
+
+std::string SummarizeMessage(const v1::ExplainMessageResponse& response) {
+  const v1::ClientReport& publisher = response.publisher();
+  std::string text;
+  if (publisher.has_may_publish() && !publisher.may_publish().allowed()) {
+    const std::string who =
+        publisher.client_id().empty() ? "user " + publisher.user_name() : publisher.client_id();
+    text = "Nobody would get it, because " + who +
+           " may not publish it: " + publisher.may_publish().detail() + ".";
+  } else {
+    text =
+        response.has_subscriber() ? DescribeSubscriber(response) : DescribeAllSubscribers(response);
+  }
+  if (!response.missing().empty()) text += kPartialAnswer;
+  return text;
+}
+
+std::string SummarizeClient(const v1::ExplainClientResponse& response) {
+  const v1::ClientReport& client = response.client();
+  std::string text = client.client_id();
+  if (client.has_connection()) {
+    text += " is connected to " + client.connection().node() + " since " +
+            FormatSeconds(client.connection().connected_at()) + ".";
+  } else if (client.state() == "connected") {
+    text += " is connected to a node that did not respond.";
+  } else if (client.has_session()) {
+    text += " is offline, and its session has " +
+            CountNoun(client.session().queued(), "queued message") + ".";
+  } else {
+    text += " is not connected and has no durable session.";
+  }
+  const std::string ends = DescribeLastEnds(client);
+  text += ends.empty() ? " No disconnect or refusal is on record." : ends;
+  if (!client.drops().empty()) {
+    const v1::DroppedMessages& last = client.drops(0);
+    text += std::string(" The last dropped message ") +
+            (last.direction() == "to_client" ? "for" : "from") + " it" +
+            (last.topic().empty() ? "" : " had the topic " + last.topic() + " and") +
+            " was dropped at " + FormatSeconds(last.time()) + " (" + last.reason() + ").";
+  }
+  if (!response.missing().empty()) text += kPartialAnswer;
+  return text;
+}
+
+}  // namespace tern::admin

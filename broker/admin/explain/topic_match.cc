@@ -1,0 +1,267 @@
+#include "broker/admin/explain/topic_match.h"
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "broker/admin/calls/ask.h"
+#include "broker/admin/explain/client_inspection.h"
+#include "broker/admin/explain/match_result.h"
+#include "broker/session/client.h"
+#include "broker/store/protocol/shard_map.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+using session::Forecast;
+
+// Clients and subscriptions in one turn. A client is never split, so its limit bounds the excess.
+constexpr std::size_t kMatchStepsPerTurn = 1000;
+// Of slow durable clients, per node. Further ones are reported as if they kept up.
+constexpr int kSlowConnectionsMax = 1000;
+
+class ConnectedSubscriber final : public MatchedSubscriber {
+ public:
+  ConnectedSubscriber(const session::Client& client, const auth::Gate& gate, std::string_view topic)
+      : client_(client), gate_(gate), topic_(topic) {}
+
+  [[nodiscard]] Facts GetFacts() const override {
+    return {client_.GetView().value_or(session::ClientView()).user_name, true, false};
+  }
+  [[nodiscard]] bool MayRead() const override {
+    return gate_.Authorize(*client_.GetIdentity(), auth::Action::kReceive, topic_);
+  }
+  void ExplainReadAccess(v1::Recipient& row) const override {
+    WriteAccessDecision(
+        auth::ExplainAccess(gate_, *client_.GetIdentity(), auth::Action::kReceive, topic_),
+        *row.mutable_may_read());
+  }
+  [[nodiscard]] session::Forecast Forecast(mqtt::QoS qos) const override {
+    return client_.ForecastDelivery(qos);
+  }
+
+ private:
+  const session::Client& client_;
+  const auth::Gate& gate_;
+  const std::string_view topic_;
+};
+
+class ConnectionMatch {
+ public:
+  explicit ConnectionMatch(const v1::ExplainMessageRequest& query) : result_(query) {}
+
+  // On the reactor. Returns true at its last client; the next call starts on another reactor.
+  bool MatchSlice(session::Sessions& sessions) {
+    const auto clients = sessions.clients();
+    for (std::size_t steps = 0; slot_ < clients.size(); ++slot_) {
+      if (++steps > kMatchStepsPerTurn) return false;
+      if (clients[slot_] != nullptr) steps += Visit(*clients[slot_], sessions.gate());
+    }
+    slot_ = 0;
+    return true;
+  }
+
+  void WriteResult(v1::MatchTopicResponse& response) {
+    result_.WritePart(response);
+    response.mutable_connections()->Swap(&durable_);
+  }
+
+ private:
+  // Returns the number of subscriptions that it compared.
+  std::size_t Visit(session::Client& client, const auth::Gate& gate) {
+    const v1::ExplainMessageRequest& query = result_.query();
+    if (!query.to().empty() && client.client_id() != query.to()) return 0;
+    const std::optional<session::ClientView> view = client.GetView();
+    if (!view) return 0;
+    if (view->durable) ReportDurable(client, gate);
+    session::EphemeralSubscriptions* const subscriptions = client.subscriptions();
+    if (subscriptions == nullptr) return 0;
+    for (std::uint32_t place = 0; place < subscriptions->places(); ++place) {
+      if (const auto each = subscriptions->At(place)) {
+        result_.AddSubscription(view->client_id, each->text, each->subscriber.qos(),
+                                each->subscriber.no_local());
+      }
+    }
+    if (result_.has_matches()) {
+      result_.EndClient(view->client_id, ConnectedSubscriber(client, gate, query.topic()));
+    }
+    return subscriptions->places();
+  }
+
+  void ReportDurable(const session::Client& client, const auth::Gate& gate) {
+    const bool drops_qos0 = client.ForecastDelivery(mqtt::QoS::k0) == Forecast::kSlowSubscriber;
+    if (!client.is_own_bridge() && (!drops_qos0 || durable_.size() >= kSlowConnectionsMax)) return;
+    v1::ConnectionFacts& facts = *durable_.Add();
+    facts.set_client_id(std::string(client.client_id()));
+    facts.set_drops_qos0(drops_qos0);
+    if (!client.is_own_bridge()) return;
+    WriteAccessDecision(auth::ExplainAccess(gate, *client.GetIdentity(), auth::Action::kReceive,
+                                            result_.query().topic()),
+                        *facts.mutable_may_read());
+  }
+
+  MatchResult result_;
+  google::protobuf::RepeatedPtrField<v1::ConnectionFacts> durable_;
+  std::size_t slot_ = 0;
+};
+
+// Follows PublishHandler::DeliverCopy() and Shard::Push().
+class StoredSubscriber final : public MatchedSubscriber {
+ public:
+  struct Sources {
+    const replica::Shard& shard;
+    const auth::Gate& gate;
+    const config::Mqtt& settings;
+    std::string_view topic;
+    const v1::ConnectionFacts& connection;
+  };
+  StoredSubscriber(const replica::SessionRecord& record, const Sources& sources)
+      : record_(record), sources_(sources) {}
+
+  [[nodiscard]] Facts GetFacts() const override { return {record_.user_name, is_served(), true}; }
+
+  [[nodiscard]] bool MayRead() const override {
+    if (record_.bridge != nullptr) {
+      return !sources_.connection.has_may_read() || sources_.connection.may_read().allowed();
+    }
+    if (!sources_.gate.restricted() && record_.identity == nullptr) return true;
+    return sources_.gate.Authorize(*GetSessionIdentity(record_), auth::Action::kReceive,
+                                   sources_.topic);
+  }
+
+  void ExplainReadAccess(v1::Recipient& row) const override {
+    if (record_.bridge == nullptr) {
+      WriteAccessDecision(auth::ExplainAccess(sources_.gate, *GetSessionIdentity(record_),
+                                              auth::Action::kReceive, sources_.topic),
+                          *row.mutable_may_read());
+    } else if (sources_.connection.has_may_read()) {
+      *row.mutable_may_read() = sources_.connection.may_read();
+    }
+  }
+
+  [[nodiscard]] session::Forecast Forecast(mqtt::QoS qos) const override {
+    const replica::MessageList& messages = record_.queue.messages();
+    if (qos == mqtt::QoS::k0 && !QueuesQos0()) {
+      if (!is_served()) return Forecast::kOffline;
+      return sources_.connection.drops_qos0() ? Forecast::kSlowSubscriber : Forecast::kSent;
+    }
+    // The size of the message is not known, so it is taken to be the average of the queue.
+    const std::uint64_t cost =
+        messages.empty() ? 0 : record_.queue.waiting_bytes() / messages.size();
+    const replica::QueueLimits limits = sources_.shard.GetQueueLimits(record_);
+    if (record_.queue.IsFull(limits, cost)) {
+      return limits.when_full == config::QueueFull::kRejectNewest ? Forecast::kQueueFull
+                                                                  : Forecast::kReplacesOldest;
+    }
+    return is_served() && messages.size() < record_.window ? Forecast::kSent : Forecast::kQueued;
+  }
+
+ private:
+  // A bridge holds its session without a window while the remote broker is away.
+  [[nodiscard]] bool is_served() const { return record_.connected() && record_.window != 0; }
+
+  [[nodiscard]] bool QueuesQos0() const {
+    if (record_.bridge != nullptr) return record_.bridge->claim().queue.keep_qos0;
+    return sources_.settings.queue_qos0 &&
+           (!record_.connected() || record_.queue.messages().size() > record_.window);
+  }
+
+  const replica::SessionRecord& record_;
+  const Sources sources_;
+};
+
+class SessionMatch {
+ public:
+  SessionMatch(NodeCalls& node, const v1::MatchTopicRequest& request)
+      : node_(node), result_(request.query()) {
+    for (const v1::ConnectionFacts& facts : request.connections()) {
+      connections_[facts.client_id()].MergeFrom(facts);
+    }
+  }
+
+  // On the store's loop. Returns true after the last shard.
+  bool MatchSlice() {
+    const replica::StoreView& store = node_.store().view();
+    std::size_t steps = 0;
+    for (; shard_ < store.shards(); ++shard_, resume_at_.clear()) {
+      // A follower may lag, or be about to delete its replica.
+      if (!store.OfShard(shard_).leads()) continue;
+      if (!MatchShard(store.shard(shard_), steps)) return false;
+      led_shards_.insert(shard_);
+    }
+    return true;
+  }
+
+  void WriteResult(v1::MatchTopicResponse& response) const {
+    result_.WritePart(response);
+    response.set_shards(shard_);
+    response.mutable_led_shards()->Add(led_shards_.begin(), led_shards_.end());
+  }
+
+ private:
+  // Returns false if the turn's work is done first.
+  bool MatchShard(const replica::Shard& shard, std::size_t& steps) {
+    if (const std::string& only = result_.query().to(); !only.empty()) {
+      if (const auto* record = shard.sessions().FindClient(only)) Visit(shard, *record);
+      return true;
+    }
+    const auto& all = shard.sessions().all();
+    for (auto at = all.lower_bound(resume_at_); at != all.end(); ++at) {
+      if (steps > kMatchStepsPerTurn) {
+        resume_at_ = at->first;
+        return false;
+      }
+      steps += 1 + at->second->subscriptions.size();
+      Visit(shard, *at->second);
+    }
+    return true;
+  }
+
+  void Visit(const replica::Shard& shard, const replica::SessionRecord& record) {
+    for (const auto& [text, kept] : record.subscriptions) {
+      result_.AddSubscription(record.client_id, text, kept.options.qos, kept.options.no_local);
+    }
+    if (!result_.has_matches()) return;
+    const auto found = connections_.find(record.client_id);
+    const v1::ConnectionFacts& connection =
+        found == connections_.end() ? v1::ConnectionFacts::default_instance() : found->second;
+    result_.EndClient(record.client_id,
+                      StoredSubscriber(record, {shard, node_.store().gate(), node_.settings(),
+                                                result_.query().topic(), connection}));
+  }
+
+  NodeCalls& node_;
+  MatchResult result_;
+  std::map<std::string, v1::ConnectionFacts> connections_;
+  std::set<std::uint32_t> led_shards_;
+  std::uint32_t shard_ = 0;
+  std::string resume_at_;
+};
+
+}  // namespace
+
+Outcome MatchTopic(NodeCalls& node, const v1::MatchTopicRequest& request,
+                   v1::MatchTopicResponse& response) {
+  if (request.query().limit() == 0 || request.query().qos() > 2) {
+    return {Outcome::Kind::kInvalid, "the query lacks a limit or a valid QoS"};
+  }
+  const auto deadline = ScanClock::now() + kPatience;
+  if (request.sessions()) {
+    const auto match = std::make_shared<SessionMatch>(node, request);
+    const auto slice = [match] { return match->MatchSlice(); };
+    if (!RunSlices(node.store().loop(), deadline, slice)) return TooSlow();
+    match->WriteResult(response);
+    return {};
+  }
+  const auto match = std::make_shared<ConnectionMatch>(request.query());
+  for (const auto& sessions : node.reactors()) {
+    const auto slice = [match, of = sessions.get()] { return match->MatchSlice(*of); };
+    if (!RunSlices(sessions->reactor(), deadline, slice)) return TooSlow();
+  }
+  match->WriteResult(response);
+  return {};
+}
+
+}  // namespace tern::admin
