@@ -53,9 +53,8 @@ std::string FormatClientHeading(const std::string& role, const Json& client) {
   std::string state = client.value("state", "");
   if (state == "absent") state = "not connected, no durable session";
   if (client.contains("connection")) state += " to " + client["connection"].value("node", "");
-  return "\n" + role + " " +
-         Printable(id + " (" + (user.empty() ? "anonymous" : "user " + user) + "; " + state + ")") +
-         "\n";
+  if (!user.empty()) state = "user " + user + "; " + state;
+  return "\n" + role + " " + Printable(id + " (" + state + ")") + "\n";
 }
 
 std::string FormatClientReport(const std::string& role, const Json& client) {

@@ -50,11 +50,11 @@ void DescribeGroup(const v1::GroupTally& tally, v1::MatchedGroup& group) {
     return;
   }
   std::string detail = connected != 0 ? "" : "no member that may read it is connected; ";
-  detail += "it goes to " + std::string(count == 1 ? "the " : "one of ") +
-            CountNoun(count, connected != 0 ? "connected member" : "offline member");
+  const std::string noun = connected != 0 ? "connected member" : "offline member";
+  detail += "it goes to " + (count == 1 ? "the only " + noun : "one of " + CountNoun(count, noun));
   if (candidates.dropped() != 0) {
-    detail += ", of which " + std::to_string(candidates.dropped()) + " would drop it (" +
-              candidates.reason() + ")";
+    detail += count == 1 ? ", which" : ", of which " + std::to_string(candidates.dropped());
+    detail += " would drop it (" + candidates.reason() + ")";
   }
   group.set_detail(detail);
   if (candidates.dropped() == count) group.set_reason(candidates.reason());
@@ -146,6 +146,9 @@ void MatchResult::EndClient(std::string_view client_id, const MatchedSubscriber&
     if (!match.is_shared && &match != best) row->add_filters(std::string(match.text));
   }
   matches_.clear();
+  // Its other filters are no mistakes.
+  std::erase_if(near_misses_,
+                [client_id](const auto& miss) { return miss.client_id() == client_id; });
 }
 
 v1::Recipient* MatchResult::AddRecipient(std::string_view client_id,
@@ -168,7 +171,7 @@ v1::Recipient* MatchResult::AddRecipient(std::string_view client_id,
   row.set_detail(std::string(verdict.detail));
   subscriber.ExplainReadAccess(row);
   if (!match.is_own && row.has_may_read() && !row.may_read().allowed()) {
-    row.mutable_detail()->append(": " + row.may_read().detail());
+    row.set_detail("reading is " + row.may_read().detail());
   }
   return &row;
 }
@@ -261,7 +264,6 @@ void MatchResult::WritePart(v1::MatchTopicResponse& response) const {
 
 void MatchResult::WriteWhole(v1::ExplainMessageResponse& response) const {
   WriteRows(response);
-  if (!query_.to().empty() && !response.recipients().empty()) response.clear_near_misses();
   for (const auto& [text, tally] : groups_) {
     v1::MatchedGroup& group = *response.add_groups();
     group.set_filter(text);

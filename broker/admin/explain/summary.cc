@@ -52,7 +52,7 @@ std::string DescribeUnmatchedSubscriber(const v1::ExplainMessageResponse& respon
               ? "it has no subscription."
               : "none of its subscriptions matches." + DescribeNearestMiss(response);
   if (!client.has_may_read() || client.may_read().allowed()) return text;
-  return text + " It may not read the topic either, which may be why a subscription was refused: " +
+  return text + " A subscription may have been refused, because reading is " +
          client.may_read().detail() + ".";
 }
 
@@ -110,8 +110,8 @@ std::string SummarizeMessage(const v1::ExplainMessageResponse& response) {
   if (publisher.has_may_publish() && !publisher.may_publish().allowed()) {
     const std::string who =
         publisher.client_id().empty() ? "user " + publisher.user_name() : publisher.client_id();
-    text = "Nobody would get it, because " + who +
-           " may not publish it: " + publisher.may_publish().detail() + ".";
+    text = "Nobody would get it, because publishing as " + who + " is " +
+           publisher.may_publish().detail() + ".";
   } else {
     text =
         response.has_subscriber() ? DescribeSubscriber(response) : DescribeAllSubscribers(response);
@@ -138,10 +138,9 @@ std::string SummarizeClient(const v1::ExplainClientResponse& response) {
   text += ends.empty() ? " No disconnect or refusal is on record." : ends;
   if (!client.drops().empty()) {
     const v1::DroppedMessages& last = client.drops(0);
-    text += std::string(" The last dropped message ") +
-            (last.direction() == "to_client" ? "for" : "from") + " it" +
-            (last.topic().empty() ? "" : " had the topic " + last.topic() + " and") +
-            " was dropped at " + FormatSeconds(last.time()) + " (" + last.reason() + ").";
+    text += last.direction() == "to_client" ? " A message for it" : " A message from it";
+    if (!last.topic().empty()) text += " with the topic " + last.topic();
+    text += " was last dropped at " + FormatSeconds(last.time()) + " (" + last.reason() + ").";
   }
   if (!response.missing().empty()) text += kPartialAnswer;
   return text;
