@@ -2,13 +2,14 @@ add_library(fake_calls STATIC fake_calls.cc)
 target_link_libraries(fake_calls PUBLIC tern_options tern_admin_api)
 
 tern_test(admin
-  LIBS tern_admin tern_admin_calls tern_admin_nodes tern_admin_overview tern_admin_search fake_calls
+  LIBS tern_admin tern_admin_calls tern_admin_explain tern_admin_nodes tern_admin_overview tern_admin_search fake_calls
   SOURCES
     api_test.cc
     audit_text_test.cc
     bridge_merge_test.cc
     errand_test.cc
     escape_test.cc
+    explain_test.cc
     local_request_test.cc
     metrics_test.cc
     openapi_test.cc

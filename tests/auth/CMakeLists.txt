@@ -2,6 +2,7 @@ tern_test(auth
   LIBS tern_auth
   LABELS tsan
   SOURCES
+    access_decision_test.cc
     acl_file_test.cc
     base64_test.cc
     gate_test.cc

@@ -8,6 +8,7 @@ tern_test(session
     access_matrix_test.cc
     access_test.cc
     bridge_client_test.cc
+    client_history_test.cc
     connection_end_test.cc
     delivery_test.cc
     group_commit_test.cc
