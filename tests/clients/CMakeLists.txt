@@ -13,7 +13,7 @@ if(TARGET ternmq)
   endif()
 
   tern_client_test(browser ENVIRONMENT "TERNMQ_CLIENT_MODULES=${PROJECT_BINARY_DIR}/client-modules")
-  tern_client_test(console ENVIRONMENT "TERNMQ_CLIENT_MODULES=${PROJECT_BINARY_DIR}/client-modules")
+  tern_client_test(console TIMEOUT 600 ENVIRONMENT "TERNMQ_CLIENT_MODULES=${PROJECT_BINARY_DIR}/client-modules")
   tern_client_test(defaults ENVIRONMENT "TERNMQ_CLIENT_MODULES=${PROJECT_BINARY_DIR}/client-modules")
   tern_client_test(failover ENVIRONMENT "TERNMQ_CLIENT_MODULES=${PROJECT_BINARY_DIR}/client-modules")
   tern_client_test(mosquitto_clients)

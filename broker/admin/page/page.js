@@ -9,6 +9,7 @@ import { showBans } from './views/bans.js'
 import { showBridge, showBridges } from './views/bridges.js'
 import { showClient } from './views/client.js'
 import { showClients } from './views/clients.js'
+import { showExplain } from './views/explain.js'
 import { showFiles } from './views/files.js'
 import { showHealth } from './views/health.js'
 import { showHooks } from './views/hooks.js'
@@ -16,6 +17,7 @@ import { showNodes } from './views/nodes.js'
 import { showOverview } from './views/overview.js'
 import { showPublish } from './views/publish.js'
 import { showRoles } from './views/roles.js'
+import { showSubscriptions } from './views/subscriptions.js'
 import { showTopics } from './views/topics.js'
 import { showTrace } from './views/trace.js'
 import { showUsers } from './views/users.js'
@@ -25,8 +27,11 @@ const VIEWS = new Map([
   ['overview', [showOverview]],
   ['nodes', [showNodes]],
   ['clients', [showClients, showClient]],
+  ['subscriptions', [showSubscriptions]],
+  ['groups', [showSubscriptions]],
   ['topics', [showTopics]],
   ['publish', [showPublish]],
+  ['explain', [showExplain]],
   ['trace', [showTrace]],
   ['bridges', [showBridges, showBridge]],
   ['hooks', [showHooks]],

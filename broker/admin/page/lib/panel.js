@@ -33,7 +33,7 @@ export function clusterPanel ({ cluster, signal }, render) {
 }
 
 // A livePanel for one page of a list. `load(cursor, signal)` returns a response with `next`; restart() returns to the first page.
-export function pagedPanel ({ signal, load, render }) {
+export function pagedPanel ({ signal, intervalMs, load, render }) {
   let cursors = [''] // of the pages up to this one
   function turnTo (next) {
     cursors = next
@@ -47,6 +47,7 @@ export function pagedPanel ({ signal, load, render }) {
   }
   const panel = livePanel({
     signal,
+    intervalMs,
     load: async (attempt) => ({ trail: cursors, page: await load(cursors.at(-1), attempt) }),
     render: renderPage
   })

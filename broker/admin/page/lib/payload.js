@@ -16,6 +16,8 @@ export function decodeBase64 (base64, max = Infinity) {
   return Uint8Array.from(atob(base64.slice(0, Math.ceil(max / 3) * 4)).slice(0, max), (character) => character.charCodeAt(0))
 }
 
+export const countBase64Bytes = (base64) => base64 ? (base64.length / 4 - 1) * 3 + decodeBase64(base64.slice(-4)).length : 0
+
 export function parseHex (text) {
   const digits = text.replace(/\s/g, '')
   if (/[^0-9a-f]/i.test(digits) || digits.length % 2) {

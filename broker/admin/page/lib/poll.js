@@ -4,7 +4,7 @@ const SLOW_MS = 5000
 
 // Calls onChange({ data, updatedAt, error }) after every attempt. With `error`, `data` is the last good result, if any.
 // Returns refresh(), which loads at once; refresh({ discard: true }) does not fall back to the last result.
-export function poll ({ signal, intervalMs, load, onChange }) {
+export function poll ({ signal, intervalMs, retryMs = Math.min(intervalMs, 2000), load, onChange }) {
   let state = {}
   let attempt = new AbortController()
   let timer
@@ -40,7 +40,7 @@ export function poll ({ signal, intervalMs, load, onChange }) {
     }
     if (own.aborted) return
     stop()
-    timer = setTimeout(refresh, next.error ? Math.min(intervalMs, 2000) : intervalMs)
+    timer = setTimeout(refresh, next.error ? retryMs : intervalMs)
     report(next)
   }
 

@@ -9,11 +9,13 @@ function headerCell (column, sorting) {
     column.sort ? button(column.title, () => sorting.onSort(column.sort)) : column.title)
 }
 
-// A column is { title, cell(row), numeric, sort }; one without a title holds buttons. `sorting` is { by, onSort(sort) }.
+// A column is { title, cell(row), numeric, wide, sort }; one without a title holds buttons, and a `wide` one has a line
+// of its own on a phone. `sorting` is { by, onSort(sort) }.
 export function table (columns, rows, { empty, sorting } = {}) {
   if (rows.length === 0) return emptyState(empty)
   const cell = (column, row) => h('td',
-    { class: column.title ? column.numeric && 'numeric' : 'row-actions', 'data-title': column.title }, figure(column.cell(row)))
+    { class: column.title ? column.numeric && 'numeric' : 'row-actions', 'data-title': column.title, 'data-wide': column.wide },
+    figure(column.cell(row)))
   return h('div', { class: 'table' }, h('table', {},
     h('thead', {}, h('tr', {}, columns.map((column) => headerCell(column, sorting)))),
     h('tbody', {}, rows.map((row) => h('tr', {}, columns.map((column) => cell(column, row)))))))

@@ -1,6 +1,6 @@
 // Fills a TopicTree from the live feed and from the retained messages.
 import { canWrite, find, get, getRows, path } from './api.js'
-import { decodeBase64 } from './payload.js'
+import { countBase64Bytes } from './payload.js'
 import { poll } from './poll.js'
 
 export const RETAINED_TOPICS_MAX = 5000
@@ -16,9 +16,7 @@ const FEED_ID = `console-${crypto.getRandomValues(new Uint32Array(2)).join('-')}
 // Returns it in the shape of a feed's message, or undefined.
 export async function loadRetained (topic, signal) {
   const message = await find(path`/retained/${topic}`, signal)
-  if (!message) return undefined
-  const padding = 3 - decodeBase64(message.payload.slice(-4)).length
-  return { ...message, retain: true, payload_bytes: Math.max(0, message.payload.length / 4 * 3 - padding) }
+  return message && { ...message, retain: true, payload_bytes: countBase64Bytes(message.payload) }
 }
 
 // Copies the beginning; a slice would keep the whole string alive.

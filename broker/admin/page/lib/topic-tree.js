@@ -10,7 +10,7 @@ const collator = new Intl.Collator('en', { numeric: true })
 function estimateSize (message) {
   if (!message) return 0
   const texts = [message.topic, message.payload ?? '', message.content_type, message.response_topic, message.correlation_data,
-    ...message.user_properties.flatMap(({ name, value }) => [name, value])]
+    message.publisher, ...message.user_properties.flatMap(({ name, value }) => [name, value])]
   return texts.reduce((sum, text) => sum + text.length + 16, 0)
 }
 

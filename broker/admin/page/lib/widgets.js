@@ -15,11 +15,19 @@ export const figure = (text) => text === UNKNOWN ? h('span', { class: 'unknown' 
 // An identifier, topic or other name that a client chose.
 export const name = (text, max = 80) => h('bdi', { class: 'name', dir: 'ltr' }, escapeName(shorten(text, max)))
 export const fullName = (text) => h('div', { class: 'full-name' }, name(text, Infinity))
-export const clientLink = (id) => h('a', { href: linkToItem('clients', id) }, name(id))
+export const address = (text) => h('span', { class: 'address' }, name(text))
 export const topicLink = (topic) => h('a', { href: linkTo('topics', { filter: topic, topic }) }, name(topic))
 
-// An error or reason from the node, which may quote a client.
-export const reasonText = (text) => shorten(text, 600)
+// The bridge whose queue is the session with this identifier, or undefined.
+export const parseBridgeName = (id) => /^\$bridge\/(.+)$/s.exec(id)?.[1]
+
+export function clientLink (id) {
+  const bridge = parseBridgeName(id)
+  return h('a', { href: bridge ? linkToItem('bridges', bridge) : linkToItem('clients', id) }, name(id))
+}
+
+// An error or reason from the node, which may quote a client. Long names are cut first, so that the sentence survives.
+export const reasonText = (text) => shorten(text.replace(/\S+/g, (word) => shorten(word, 200)), 1000)
 
 export function pageHeader (title, ...actions) {
   return h('div', { class: 'page-header' }, h('h1', {}, title), h('div', { class: 'actions' }, actions))
@@ -39,6 +47,12 @@ export function actionButton (label, onclick, attributes) {
 export function segmented (label, options, current, onSelect) {
   return h('div', { class: 'segmented', role: 'group', 'aria-label': label },
     options.map(([value, text]) => button(text, () => onSelect(value), { 'aria-pressed': String(value === current) })))
+}
+
+// `links`: [label, href, current].
+export function tabs (label, links) {
+  return h('nav', { class: 'tabs', 'aria-label': label },
+    links.map(([text, href, current]) => h('a', { href, 'aria-current': current && 'page' }, text)))
 }
 
 // `rows`: [label, value]; rows that are false or have no value are left out.

@@ -2,7 +2,7 @@
 import { h } from '../lib/dom.js'
 import { textArea } from '../lib/form.js'
 import { linkTo } from '../lib/route.js'
-import { muted, name } from '../lib/widgets.js'
+import { muted, name, tabs } from '../lib/widgets.js'
 
 const RULES_SHOWN = 8
 const TABS = [
@@ -14,8 +14,7 @@ const TABS = [
 ]
 
 export function accessTabs (current) {
-  return h('nav', { class: 'tabs', 'aria-label': 'Users and rules' }, TABS.map(([label, section, list]) =>
-    h('a', { href: linkTo(section, { list }), 'aria-current': label === current && 'page' }, label)))
+  return tabs('Users and rules', TABS.map(([label, section, list]) => [label, linkTo(section, { list }), label === current]))
 }
 
 export const accessLabel = (access) => h('span', { class: access === 'deny' ? 'access bad' : 'access' }, access)

@@ -6,8 +6,10 @@ import { UNKNOWN, formatBytes, formatCount, formatDateTime, formatDuration, form
 import { livePanel } from '../lib/panel.js'
 import { linkTo, linkToItem } from '../lib/route.js'
 import { table } from '../lib/table.js'
-import { actionButton, badge, card, emptyState, facts, fullName, missingNotice, muted, name, notice, pageHeader, reasonText }
-  from '../lib/widgets.js'
+import {
+  actionButton, address, badge, card, emptyState, facts, fullName, missingNotice, muted, name, notice, pageHeader, reasonText
+} from '../lib/widgets.js'
+import { createQueuePanel } from './queue.js'
 
 const TONES = { connected: 'good', connecting: 'warn', disconnected: 'bad', blocked: 'bad', standby: 'warn' }
 
@@ -19,8 +21,8 @@ export function showBridges ({ signal }) {
     table([
       { title: 'Bridge', cell: (bridge) => h('a', { href: linkToItem('bridges', bridge.name) }, name(bridge.name)) },
       { title: 'State', cell: (bridge) => [stateBadge(bridge, stale), h('small', {}, reasonText(bridge.last_error))] },
+      { title: 'Remote broker', wide: true, cell: (bridge) => address(bridge.address) },
       { title: 'Node', cell: (bridge) => bridge.node || muted('–') },
-      { title: 'Remote broker', cell: (bridge) => name(bridge.address) },
       { title: 'Queued', numeric: true, cell: (bridge) => formatCount(bridge.queue?.messages) },
       { title: 'Oldest', numeric: true, cell: ({ queue }) => queue?.messages === 0 ? muted('–') : formatDuration(queue?.age_s) },
       { title: 'Sent', numeric: true, cell: (bridge) => formatCount(bridge.outgoing?.messages) },
@@ -95,11 +97,13 @@ function renderActions (bridge, refresh) {
 }
 
 export function showBridge ({ name: bridgeName, signal }) {
+  const queue = createQueuePanel(`$bridge/${bridgeName}`, signal)
+  const refresh = () => [panel, queue].forEach((each) => each.refresh())
   function render ({ bridge, missing }, stale) {
     if (!bridge) return emptyState('There is no bridge named ', name(bridgeName), '.')
     return [
       h('div', { class: 'page-header' },
-        h('div', { class: 'subject' }, fullName(bridge.name), stateBadge(bridge, stale)), renderActions(bridge, panel.refresh)),
+        h('div', { class: 'subject' }, fullName(bridge.name), stateBadge(bridge, stale)), renderActions(bridge, refresh)),
       missingNotice(missing),
       bridge.last_error && notice('bad', reasonText(bridge.last_error)),
       bridge.differs_on.length > 0 && notice('warn', `The definition differs on ${bridge.differs_on.join(', ')}.`),
@@ -108,5 +112,5 @@ export function showBridge ({ name: bridgeName, signal }) {
     ]
   }
   const panel = livePanel({ signal, load: async (attempt) => await find(path`/bridges/${bridgeName}`, attempt) ?? {}, render })
-  return [pageHeader('Bridge', h('a', { href: linkTo('bridges') }, 'All bridges')), panel.element]
+  return [pageHeader('Bridge', h('a', { href: linkTo('bridges') }, 'All bridges')), panel.element, queue.element]
 }

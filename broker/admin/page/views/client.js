@@ -1,14 +1,18 @@
-// One client: its connection, session and subscriptions, and the actions on it.
-import { find, getRows, path, remove } from '../lib/api.js'
+// One client: its connection, session, history, subscriptions and queue, and the actions on it.
+import { find, get, getRows, path, remove } from '../lib/api.js'
 import { confirmAction } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
-import { formatCount, formatDateTime, formatDuration, formatExpiry, pluralize } from '../lib/format.js'
+import { UNKNOWN, formatBytes, formatCount, formatDateTime, formatDuration, formatExpiry, pluralize } from '../lib/format.js'
 import { livePanel } from '../lib/panel.js'
 import { linkTo } from '../lib/route.js'
 import { table } from '../lib/table.js'
-import { actionButton, badge, card, emptyState, facts, fullName, missingNotice, muted, name, notice, pageHeader, reasonText }
+import { actionButton, badge, card, facts, fullName, missingNotice, muted, name, notice, pageHeader, parseBridgeName, reasonText }
   from '../lib/widgets.js'
 import { openBanDialog } from './bans.js'
+import { showBridge } from './bridges.js'
+import { listLastEnds, renderDrops } from './client-history.js'
+import { createQueuePanel } from './queue.js'
+import { SUBSCRIPTION_COLUMNS } from './subscriptions.js'
 
 const SUBSCRIPTIONS_MAX = 500
 
@@ -18,28 +22,44 @@ async function loadClient (id, signal) {
   const [connection, session] =
     await Promise.all([attempt(find(path`/clients/${id}`, signal)), attempt(find(path`/sessions/${id}`, signal))])
   if (connection.error && session.error) throw connection.error
-  const subscriptions = connection.value || session.value
-    ? await attempt(getRows('/subscriptions', { client_id: id }, 'subscriptions', SUBSCRIPTIONS_MAX, signal))
-    : {}
-  return { connection, session, subscriptions }
+  const [history, subscriptions] = await Promise.all([
+    attempt(get(path`/explain/clients/${id}`, {}, signal)),
+    connection.value || session.value
+      ? attempt(getRows('/subscriptions', { client_id: id }, 'subscriptions', SUBSCRIPTIONS_MAX, signal))
+      : {}
+  ])
+  return { connection, session, history, subscriptions }
 }
 
-function renderPart ({ value, error }, absent, render) {
-  if (error) return notice('warn', h('strong', {}, 'Unknown: '), reasonText(error.message))
-  return value ? render(value) : emptyState(absent)
+// No card for a part that does not exist.
+function renderCard (title, { value, error }, render) {
+  if (error) return card(title, notice('warn', h('strong', {}, 'Unknown: '), reasonText(error.message)))
+  return value && card(title, render(value))
+}
+
+function renderHistory ({ client, missing }) {
+  return [missingNotice(missing), facts(listLastEnds(client)),
+    client.state === 'absent' && missing.length === 0 && muted('The client is not connected and has no durable session.')]
 }
 
 const renderUser = (user) => user ? h('a', { href: linkTo('clients', { user }) }, name(user)) : muted('anonymous')
 
-function renderConnection (client) {
+const describeTraffic = (messages, bytes) =>
+  messages === undefined ? UNKNOWN : `${pluralize(messages, 'message')}, ${formatBytes(bytes)}`
+
+// `counters` is the connection as the explanation has it. A node of 0.7 is absent there, whereas `client` would say 0.
+function renderConnection (client, counters = {}) {
   return facts([
     ['Node', client.node],
     ['Address', client.address],
     ['User', renderUser(client.user_name)],
+    ['Session', client.durable ? 'durable' : 'ephemeral'],
     ['Protocol', [`MQTT ${client.protocol}`, client.listener, client.tls].filter(Boolean).join(', ')],
     ['Connected since', formatDateTime(client.connected_at)],
     ['Last activity', `${formatDuration(client.idle_s)} ago`],
     ['Keep alive', client.keep_alive_s ? formatDuration(client.keep_alive_s) : 'none'],
+    ['Received from it', describeTraffic(counters.messages_received, counters.payload_bytes_received)],
+    ['Sent to it', describeTraffic(counters.messages_sent, counters.payload_bytes_sent)],
     ['In flight', formatCount(client.inflight)],
     !client.durable && ['Queued', formatCount(client.queued)],
     !client.durable && ['Dropped, queue full', formatCount(client.dropped)],
@@ -60,22 +80,11 @@ function renderSession (session) {
   ])
 }
 
-function renderSubscriptions ({ rows, more, missing }) {
-  const listOptions = (row) => [
-    row.no_local && 'no local',
-    row.retain_as_published && 'retain as published',
-    row.subscription_identifier && `identifier ${row.subscription_identifier}`
-  ].filter(Boolean).join(', ')
-  const filterLink = ({ filter }) =>
-    h('a', { href: linkTo('topics', { filter: filter.replace(/^\$share\/[^/]+\//, '') }) }, name(filter, 200))
+function renderSubscriptions (id, { rows, more, missing }) {
   return [
     missingNotice(missing),
-    table([
-      { title: 'Topic filter', cell: filterLink },
-      { title: 'QoS', cell: (row) => row.qos },
-      { title: 'Options', cell: (row) => listOptions(row) || muted('–') }
-    ], rows, { empty: 'No subscriptions.' }),
-    more && muted(`Showing the first ${SUBSCRIPTIONS_MAX}.`)
+    table(SUBSCRIPTION_COLUMNS, rows, { empty: 'No subscriptions.' }),
+    more && muted(`Showing the first ${SUBSCRIPTIONS_MAX}. `, h('a', { href: linkTo('subscriptions', { client_id: id }) }, 'All'))
   ]
 }
 
@@ -103,6 +112,7 @@ function renderActions (id, client, session, refresh) {
   })
   const thenRefresh = (act) => async () => { if (await act()) refresh() }
   return h('div', { class: 'actions' },
+    h('a', { class: 'button', href: linkTo('explain', { to: id }) }, 'Explain'),
     h('a', { class: 'button', href: linkTo('trace', { client_id: id }) }, 'Trace'),
     actionButton('Disconnect', thenRefresh(disconnect), { class: 'danger', disabled: !client }),
     actionButton('Ban', thenRefresh(ban), { class: 'danger' }),
@@ -112,23 +122,31 @@ function renderActions (id, client, session, refresh) {
 function renderState ({ connection, session }, stale) {
   if (stale || (connection.error && !session.value) || (session.error && !connection.value)) return badge('plain', 'unknown')
   if (connection.value || session.value?.connected) return badge('good', 'connected')
-  return badge('plain', session.value ? 'offline' : 'not found')
+  return badge('plain', session.value ? 'offline' : 'not connected')
+}
+
+function renderColumns (connection, session, history) {
+  const left = renderCard('Connection', connection, (client) => renderConnection(client, history.value?.client.connection))
+  const others = [renderCard('Durable session', session, renderSession), renderCard('History', history, renderHistory)]
+  return h('div', { class: 'columns' }, left ? [left, h('div', { class: 'stack' }, others)] : others)
 }
 
 export function showClient ({ name: id, signal }) {
+  if (parseBridgeName(id)) return showBridge({ name: parseBridgeName(id), signal })
+  const queue = createQueuePanel(id, signal)
+  const refresh = () => [panel, queue].forEach((each) => each.refresh())
   const panel = livePanel({
     signal,
     intervalMs: 3000,
     load: (attempt) => loadClient(id, attempt),
-    render: ({ connection, session, subscriptions }, stale) => [
+    render: ({ connection, session, history, subscriptions }, stale) => [
       h('div', { class: 'page-header' },
         h('div', { class: 'subject' }, fullName(id), renderState({ connection, session }, stale)),
-        renderActions(id, connection.value, session.value, panel.refresh)),
-      h('div', { class: 'columns' },
-        card('Connection', renderPart(connection, 'The client is not connected.', renderConnection)),
-        card('Durable session', renderPart(session, 'The client has no durable session.', renderSession))),
-      card('Subscriptions', renderPart(subscriptions, 'No subscriptions.', renderSubscriptions))
+        renderActions(id, connection.value, session.value, refresh)),
+      renderColumns(connection, session, history),
+      history.value?.client.drops.length > 0 && card('Latest dropped messages', renderDrops(history.value.client)),
+      renderCard('Subscriptions', subscriptions, (list) => renderSubscriptions(id, list))
     ]
   })
-  return [pageHeader('Client', h('a', { href: linkTo('clients') }, 'All clients')), panel.element]
+  return [pageHeader('Client', h('a', { href: linkTo('clients') }, 'All clients')), panel.element, queue.element]
 }

@@ -5,17 +5,21 @@ import { readForm, searchForm, selectField, textField } from '../lib/form.js'
 import { UNKNOWN, formatCount, pluralize } from '../lib/format.js'
 import { pagedPanel } from '../lib/panel.js'
 import { table } from '../lib/table.js'
-import { badge, card, clientLink, missingNotice, muted, name, pageHeader } from '../lib/widgets.js'
+import { badge, card, clientLink, missingNotice, muted, name, pageHeader, parseBridgeName } from '../lib/widgets.js'
 
 const PAGE_ROWS = 50
 
+// A bridge's session is connected while a node runs the bridge, whatever the state of its link.
+const ofClient = (cell, ofBridge = () => muted('–')) => (row) => parseBridgeName(row.client_id) ? ofBridge() : cell(row)
+const renderState = (row) => row.connected ? badge('good', 'connected') : badge('plain', 'offline')
+
 const COLUMNS = [
   { title: 'Client', sort: 'client_id', cell: (row) => clientLink(row.client_id) },
-  { title: 'State', cell: (row) => row.connected ? badge('good', 'connected') : badge('plain', 'offline') },
+  { title: 'State', cell: ofClient(renderState, () => badge('accent', 'bridge queue')) },
   { title: 'Session', cell: (row) => row.durable ? 'durable' : 'ephemeral' },
-  { title: 'User', cell: (row) => row.user_name ? name(row.user_name, 40) : muted('anonymous') },
+  { title: 'User', cell: ofClient((row) => row.user_name ? name(row.user_name, 40) : muted('anonymous')) },
   { title: 'Node', cell: (row) => row.connected ? row.node || UNKNOWN : muted('–') },
-  { title: 'Address', cell: (row) => row.connected ? row.address || UNKNOWN : muted('–') },
+  { title: 'Address', cell: ofClient((row) => row.connected ? row.address || UNKNOWN : muted('–')) },
   { title: 'Subscriptions', numeric: true, cell: (row) => formatCount(row.subscriptions) },
   { title: 'Queued', numeric: true, sort: 'queued', cell: (row) => formatCount(row.queued) },
   {

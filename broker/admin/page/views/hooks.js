@@ -4,7 +4,7 @@ import { h } from '../lib/dom.js'
 import { UNKNOWN, formatBytes, formatCount, formatDateTime } from '../lib/format.js'
 import { livePanel } from '../lib/panel.js'
 import { table } from '../lib/table.js'
-import { badge, card, missingNotice, muted, name, pageHeader, reasonText } from '../lib/widgets.js'
+import { address, badge, card, missingNotice, muted, pageHeader, reasonText } from '../lib/widgets.js'
 
 const TONES = { ok: 'good', failing: 'warn', unavailable: 'bad' }
 
@@ -16,7 +16,7 @@ export function showHooks ({ signal }) {
   const render = (page, stale) => [
     missingNotice(page.missing),
     table([
-      { title: 'Hook', cell: (hook) => [h('strong', {}, hook.name), h('small', {}, name(hook.address))] },
+      { title: 'Hook', cell: (hook) => [h('strong', {}, hook.name), h('small', {}, address(hook.address))] },
       { title: 'Node', cell: (hook) => hook.node },
       { title: 'State', cell: (hook) => stale ? badge('plain', UNKNOWN) : badge(TONES[hook.state] ?? 'plain', hook.state) },
       { title: 'Calls', cell: (hook) => hook.calls.join(', ') },
@@ -24,7 +24,7 @@ export function showHooks ({ signal }) {
       { title: 'Failures', numeric: true, cell: (hook) => formatCount(hook.failures) },
       { title: 'Queued', numeric: true, cell: (hook) => formatBytes(hook.queued_bytes) },
       { title: 'Events dropped', numeric: true, cell: (hook) => formatCount(hook.events_dropped) },
-      { title: 'Last failure', cell: renderFailure }
+      { title: 'Last failure', wide: true, cell: renderFailure }
     ], page.hooks, { empty: ['No hooks. They are defined under ', h('code', {}, 'hooks'), ' in the configuration file.'] })
   ]
   return [pageHeader('Hooks'), card('', livePanel({ signal, load: (attempt) => get('/hooks', {}, attempt), render }).element)]

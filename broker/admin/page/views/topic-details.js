@@ -10,7 +10,7 @@ import { poll } from '../lib/poll.js'
 import { linkTo } from '../lib/route.js'
 import { escapeName, shorten } from '../lib/text.js'
 import { loadRetained, truncateForPreview } from '../lib/topic-feed.js'
-import { actionButton, button, emptyState, facts, fullName, muted, name, notice, segmented } from '../lib/widgets.js'
+import { actionButton, button, clientLink, emptyState, facts, fullName, muted, name, notice, segmented } from '../lib/widgets.js'
 
 const MESSAGES_KEPT = 20
 const POINTS_MAX = 2000
@@ -25,7 +25,7 @@ function renderProperties (message) {
     ['Content type', message.content_type && name(message.content_type)],
     ['Response topic', message.response_topic && name(message.response_topic)],
     ['Correlation data', shorten(toHex(decodeBase64(message.correlation_data)), 200)],
-    ['Publisher', message.publisher && name(message.publisher)],
+    ['Publisher', message.publisher && clientLink(message.publisher)],
     message.expires_in_s !== undefined && ['Expires in', formatDuration(message.expires_in_s)],
     ...message.user_properties.slice(0, 50).map((property) => [name(property.name, 40), name(property.value, 200)])
   ])
@@ -109,14 +109,18 @@ export function createTopicDetails ({ tree, filter, signal }) {
   function renderHead (node, retained) {
     const { topic } = current
     const narrower = node?.children.size ? `${topic}/#` : topic
+    const isLevel = node && !node.isTopic
     return [
       fullName(topic),
       h('div', { class: 'actions' },
-        segmented('Payload format', FORMATS, format, (value) => change(() => { format = value })),
         narrower !== filter &&
           h('a', { class: 'button small', href: linkTo('topics', { filter: narrower, topic }) }, 'Watch only this'),
+        h('a', { class: 'button small', href: linkTo('subscriptions', isLevel ? { filter: narrower } : { topic }) },
+          'Subscribers'),
+        !isLevel && h('a', { class: 'button small', href: linkTo('explain', { topic }) }, 'Explain'),
         h('a', { class: 'button small', href: linkTo('trace', { filter: narrower }) }, 'Trace'),
-        retained && actionButton('Delete retained', deleteRetained, { class: 'small danger' }))
+        retained && actionButton('Delete retained', deleteRetained, { class: 'small danger' })),
+      h('div', {}, segmented('Payload format', FORMATS, format, (value) => change(() => { format = value })))
     ]
   }
 

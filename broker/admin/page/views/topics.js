@@ -28,6 +28,12 @@ function renderNotices (tree, { feed, retained }) {
   ]
 }
 
+function renderReservedHint () {
+  const link = (filter) => h('a', { href: linkTo('topics', { filter }) }, filter)
+  return h('small', { class: 'reserved' }, 'Unlike the overview, this filter leaves out topics that begin with $. Watch ',
+    link('$SYS/#'), ' or ', link('$events/#'), '.')
+}
+
 export function showTopics ({ query, signal }) {
   const filter = query.filter || '#'
   const tree = new TopicTree()
@@ -54,7 +60,8 @@ export function showTopics ({ query, signal }) {
   textField('Topic filter', 'filter', { value: filter }),
   h('button', {}, 'Watch'),
   textField('Find in tree', 'find', { type: 'search', oninput: (event) => rows.find(event.target.value) }))
-  const split = h('div', { class: 'split' }, card('', form, summary, rows.element), details.element)
+  const split = h('div', { class: 'split' },
+    card('', form, summary, /^[#+]/.test(filter) && renderReservedHint(), rows.element), details.element)
 
   function toggleFrozen () {
     frozen = !frozen

@@ -25,15 +25,27 @@ function diffUser (user, values, roles) {
   }
 }
 
+// Whether the node has an ACL file, which then decides what a user that is not restricted may do.
+async function hasAclFile (signal) {
+  const { settings } = await get('/config', {}, signal)
+  return settings.some(({ key, value }) => key.endsWith('.acl_file') && !['', '""'].includes(value))
+}
+
+function renderAccess (user, aclFile) {
+  if (user.restricted) return 'restricted'
+  return aclFile ? h('a', { href: linkTo('files', { list: 'rules' }) }, 'ACL file') : badge('warn', 'all topics')
+}
+
 // Without `existing` it creates a user.
 async function editUser (existing) {
   const user = existing ?? NEW_USER
-  let offered
+  let offered, aclFile
   try {
+    aclFile = await hasAclFile()
     const { rows } = await getRows('/roles', {}, 'roles', ROLES_OFFERED_MAX)
     offered = [...new Set([...user.roles, ...rows.map((role) => role.name)])]
   } catch (error) {
-    showToast(`Cannot list the roles: ${reasonText(error.message)}`)
+    showToast(`Cannot open the form: ${reasonText(error.message)}`)
     return false
   }
   return openDialog({
@@ -49,7 +61,9 @@ async function editUser (existing) {
       offered.length > 0 && h('fieldset', {}, h('legend', {}, 'Roles'),
         offered.map((role) => checkbox(name(role), 'role', user.roles.includes(role), role))),
       rulesField(user.rules),
-      checkbox('Restricted: may do only what rules allow. Adding a rule or a role turns this on.', 'restricted', user.restricted),
+      checkbox(['Restricted: may do only what rules allow. Adding a rule or a role turns this on.',
+        h('small', {}, aclFile ? 'Otherwise the ACL file decides.' : 'Otherwise the user may use all topics.')],
+      'restricted', user.restricted),
       checkbox('Disabled: cannot connect', 'disabled', user.disabled)
     ],
     action: existing ? 'Save' : 'Add user',
@@ -71,9 +85,13 @@ const deleteUser = (user) => confirmAction({
 })
 
 export function showUsers (context) {
+  let aclFile
   const list = prefixList(context, {
     label: 'Name starts with',
-    load: (parameters, signal) => get('/users', parameters, signal),
+    async load (parameters, signal) {
+      aclFile = aclFile ?? await hasAclFile(signal)
+      return get('/users', parameters, signal)
+    },
     field: 'users',
     empty: 'No run-time users. Users from files are in the other tabs.',
     columns: [
@@ -84,7 +102,7 @@ export function showUsers (context) {
         cell: ({ has_password: hasPassword, client_id: id }) =>
           [hasPassword ? 'password' : 'external', id && h('small', {}, 'as ', name(id))]
       },
-      { title: 'Access', cell: (user) => user.restricted ? 'restricted' : 'default' },
+      { title: 'Access', cell: (user) => renderAccess(user, aclFile) },
       { title: 'Roles', cell: (user) => user.roles.length > 0 ? user.roles.map((role) => h('div', {}, name(role))) : muted('–') },
       { title: 'Own rules', cell: (user) => renderRules(user.rules) },
       {
