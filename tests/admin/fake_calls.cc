@@ -59,6 +59,8 @@ CallTable FakeCalls::Table() {
   AddMissing<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>("GetClusterStatus", table);
   AddMissing<v1::ListSessionsRequest, v1::ListSessionsResponse>("ListSessions", table);
   AddMissing<v1::GetSessionRequest, v1::Session>("GetSession", table);
+  AddMissing<v1::ListQueuedMessagesRequest, v1::ListQueuedMessagesResponse>("ListQueuedMessages",
+                                                                            table);
   AddMissing<v1::DeleteSessionRequest, v1::DeleteSessionResponse>("DeleteSession", table);
   AddMissing<v1::ListSubscriptionsRequest, v1::ListSubscriptionsResponse>("ListSubscriptions",
                                                                           table);
