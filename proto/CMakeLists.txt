@@ -17,6 +17,7 @@ set(admin_protos
   ternmq/admin/v1/feed.proto
   ternmq/admin/v1/overview.proto
   ternmq/admin/v1/search.proto
+  ternmq/admin/v1/topic_metrics.proto
 )
 set(described ${generated}/admin_described)
 add_custom_command(OUTPUT ${described}.cc

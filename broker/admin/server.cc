@@ -123,6 +123,7 @@ class Server::Impl {
     request.content_type = head.GetHeader("Content-Type");
     request.host = head.GetHeader("Host");
     request.origin = head.GetHeader("Origin");
+    request.get_header = [&head](std::string_view name) { return head.GetHeader(name); };
     request.from = connection.peer().ToString();
     request.proxied_from_elsewhere =
         (connection.has_proxy_header() && !connection.peer().is_loopback()) ||

@@ -36,7 +36,9 @@ class Loader {
     }
     if (previous_ != nullptr) KeepDenialsOfBlankFiles(listeners);
     if (!settings_.dynamic_security_file.empty()) LoadDynamicSecurity();
-    if (settings_.jwt.enabled()) Jwt();
+    if (settings_.jwt.enabled()) {
+      set_.jwt = LoadJwtKeys("auth.jwt", settings_.jwt, loaded_.problems, loaded_.warnings);
+    }
     CheckHttpCaFile();
     if (loaded_.problems.empty()) loaded_.set = std::make_shared<AccessSet>(std::move(set_));
     return std::move(loaded_);
@@ -142,22 +144,6 @@ class Loader {
       if (rule.access != Access::kDeny) continue;
       for (auto& entry : set_.listener_acls) entry.second.anonymous.Add(rule);
     }
-  }
-
-  void Jwt() {
-    set_.jwt.emplace();
-    const auto add = [&](std::string_view key, const std::string& path, auto&& read) {
-      if (path.empty()) return;
-      const auto text = Read(key, path);
-      if (!text) return;
-      std::vector<std::string> skipped;
-      const std::string problem = read(*text, *set_.jwt, skipped);
-      const std::string where = path + ": " + std::string(key) + ": ";
-      if (!problem.empty()) loaded_.problems.push_back(where + problem);
-      for (const std::string& warning : skipped) loaded_.warnings.push_back(where + warning);
-    };
-    add("auth.jwt.key_file", settings_.jwt.key_file, ReadKeyFile);
-    add("auth.jwt.jwks_file", settings_.jwt.jwks_file, ReadJwks);
   }
 
   // libcurl reads the file for each connection; a bad one would lock all clients out.

@@ -121,6 +121,35 @@ bool IsFor(const Json& claims, const std::string& audience) {
   return false;
 }
 
+// A name may contain dots itself, as a URL does, so the longest name wins at each level.
+const Json* FindNestedClaim(const Json& claims, std::string_view path) {
+  const Json* parent = &claims;
+  std::size_t end = path.size();
+  while (end != 0 && end != std::string_view::npos) {
+    const auto found = parent->find(std::string(path.substr(0, end)));
+    if (found == parent->end()) {
+      end = path.rfind('.', end - 1);
+      continue;
+    }
+    if (end == path.size()) return &*found;
+    parent = &*found;
+    path.remove_prefix(end + 1);
+    end = path.size();
+  }
+  return nullptr;
+}
+
+// The claim is a string or a list of strings. Anything else names no role.
+std::vector<std::string> ReadRoles(const Json& claims, std::string_view path) {
+  std::vector<std::string> roles;
+  const Json* claim = FindNestedClaim(claims, path);
+  if (claim == nullptr || claim->is_object()) return roles;
+  for (const Json& role : *claim) {  // a scalar iterates over itself
+    if (role.is_string()) roles.push_back(role.get<std::string>());
+  }
+  return roles;
+}
+
 CheckedToken No(std::string_view why) {
   return {std::nullopt, why};
 }
@@ -198,7 +227,7 @@ bool LooksLikeToken(std::string_view text) {
 }
 
 CheckedToken CheckToken(std::string_view text, const JwtKeys& keys, const config::AuthJwt& settings,
-                        std::int64_t now_s) {
+                        std::int64_t now_s, std::string_view role_claim) {
   if (text.size() > kTokenBytesMax) return No("the token is too large");
   if (!LooksLikeToken(text)) return No("malformed token");
   const std::size_t first = text.find('.');
@@ -228,7 +257,9 @@ CheckedToken CheckToken(std::string_view text, const JwtKeys& keys, const config
   if (!good) return No("the token's signature is invalid");
   const Json claims = ReadPart(text.substr(first + 1, second - first - 1));
   if (claims.is_discarded()) return No("the token's claims are not a JSON object");
-  return ReadClaims(claims, settings, now_s);
+  CheckedToken checked = ReadClaims(claims, settings, now_s);
+  if (checked.token) checked.token->roles = ReadRoles(claims, role_claim);
+  return checked;
 }
 
 }  // namespace tern::auth

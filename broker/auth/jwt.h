@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/auth/access_rule.h"
 #include "broker/auth/jwt_keys.h"
@@ -25,6 +26,7 @@ struct Token {
   std::string user_name;
   std::optional<std::string> client_id;   // from auth.jwt.client_id_claim
   std::shared_ptr<const RuleList> rules;  // from auth.jwt.acl_claim
+  std::vector<std::string> roles;         // from the role claim, if one was named
   std::int64_t expires_at_s = 0;          // Unix time, skew included
   bool audience_unchecked = false;        // it has an aud claim, and auth.jwt.audience is not set
 };
@@ -37,7 +39,9 @@ struct CheckedToken {
 // Three parts of which the first begins like a JSON object: somebody means it to be a token.
 [[nodiscard]] bool LooksLikeToken(std::string_view text);
 
+// `role_claim` is the name of a claim, or a path of names joined by dots; empty: none is read.
 [[nodiscard]] CheckedToken CheckToken(std::string_view text, const JwtKeys& keys,
-                                      const config::AuthJwt& settings, std::int64_t now_s);
+                                      const config::AuthJwt& settings, std::int64_t now_s,
+                                      std::string_view role_claim = {});
 
 }  // namespace tern::auth

@@ -243,4 +243,21 @@ std::string ReadKeyFile(std::string_view text, JwtKeys& keys, std::vector<std::s
   return problem;
 }
 
+JwtKeys LoadJwtKeys(std::string_view section, const config::AuthJwt& settings,
+                    std::vector<std::string>& problems, std::vector<std::string>& warnings) {
+  JwtKeys keys;
+  const auto add = [&](const char* key, const std::string& path, auto&& read) {
+    if (path.empty()) return;
+    std::string problem;
+    std::vector<std::string> skipped;
+    if (const auto text = ReadWholeFile(path, problem)) problem = read(*text, keys, skipped);
+    const std::string where = path + ": " + std::string(section) + "." + key + ": ";
+    if (!problem.empty()) problems.push_back(where + problem);
+    for (const std::string& warning : skipped) warnings.push_back(where + warning);
+  };
+  add("key_file", settings.key_file, ReadKeyFile);
+  add("jwks_file", settings.jwks_file, ReadJwks);
+  return keys;
+}
+
 }  // namespace tern::auth

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/auth/jwt_keys.h"
+#include "broker/config/settings.h"
 
 namespace tern::auth {
 
@@ -18,5 +19,11 @@ namespace tern::auth {
 // that are not used are described in `skipped`.
 [[nodiscard]] std::string ReadKeyFile(std::string_view text, JwtKeys& keys,
                                       std::vector<std::string>& skipped);
+
+// Reads the key file and the JWKS file of `settings`. Messages name them as keys of `section`, such
+// as "auth.jwt". The result is incomplete if a problem was added.
+[[nodiscard]] JwtKeys LoadJwtKeys(std::string_view section, const config::AuthJwt& settings,
+                                  std::vector<std::string>& problems,
+                                  std::vector<std::string>& warnings);
 
 }  // namespace tern::auth

@@ -11,6 +11,7 @@
 #include "broker/config/assignment.h"
 #include "broker/config/derived_limits.h"
 #include "broker/config/field.h"
+#include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
 
 namespace tern::config {
@@ -18,6 +19,8 @@ namespace {
 
 // Reactors of a node of several; their numbers share a row (store/protocol/live_nodes.h).
 constexpr std::uint32_t kClusterThreadsMax = 32;
+// Every message is matched against each of them.
+constexpr std::size_t kTopicMetricsMax = 64;
 
 std::string ListenerKeyOf(std::size_t index, std::string_view key) {
   return "listeners[" + std::to_string(index) + "]." + std::string(key);
@@ -43,6 +46,7 @@ class Checker {
     CheckAuth();
     CheckMqtt();
     CheckAdmin();
+    CheckTopicMetrics();
     CheckCluster();
     CheckBans();
     CheckPorts();
@@ -377,12 +381,55 @@ class Checker {
     }
   }
 
+  void CheckAdminJwt(const AdminJwt& jwt) {
+    const AuthJwt& token = jwt.token;
+    if (!token.enabled()) {
+      // Otherwise the port would stay open to a login proxy on this machine.
+      if (!token.audience.empty() || !token.issuer.empty() || !jwt.header.empty()) {
+        Add("admin.jwt.key_file",
+            "this or admin.jwt.jwks_file is required when other admin.jwt keys are set");
+      }
+      return;
+    }
+    if (token.audience.empty()) {
+      Add("admin.jwt.audience",
+          "is required, so that tokens issued for devices or other services are refused");
+    } else if (token.audience == settings_.auth.jwt.audience) {
+      Add("admin.jwt.audience",
+          "must differ from auth.jwt.audience, so that the tokens of MQTT clients are refused");
+    }
+    if (token.user_claim.empty()) Add("admin.jwt.user_claim", "expected the name of a claim");
+    if (jwt.role_claim.empty()) Add("admin.jwt.role_claim", "expected the name of a claim");
+  }
+
+  void CheckTopicMetrics() {
+    const std::string key = "admin.topic_metrics";
+    const std::vector<std::string>& filters = settings_.admin.topic_metrics;
+    if (filters.size() > kTopicMetricsMax) {
+      Add(key, "expected at most " + std::to_string(kTopicMetricsMax) + " topic filters");
+      return;
+    }
+    for (auto filter = filters.begin(); filter != filters.end(); ++filter) {
+      const std::string entry = "entry " + std::to_string(filter - filters.begin() + 1) + ": ";
+      if (const char* violation = mqtt::TopicFilterRule(*filter)) {
+        Add(key, entry + violation);
+      } else if (mqtt::IsShared(*filter)) {
+        Add(key, entry + "must not be a shared subscription filter");
+      } else if (*filter == "$SYS" || filter->starts_with("$SYS/")) {
+        Add(key, entry + "$SYS topics are not counted");
+      } else if (std::find(filters.begin(), filter, *filter) != filter) {
+        Add(key, entry + "duplicate filter");
+      }
+    }
+  }
+
   void CheckAdmin() {
     const Admin& admin = settings_.admin;
     if (admin.http.empty()) return;
     CheckAdminTls(admin.tls);
+    CheckAdminJwt(admin.jwt);
     if (admin.token_file.empty()) {
-      if (!IsLoopback(admin.http.host)) {
+      if (!IsLoopback(admin.http.host) && !admin.jwt.token.enabled()) {
         Add("admin.http", FormatHostPort(admin.http) +
                               " is reachable from other machines and needs admin.token_file");
       }

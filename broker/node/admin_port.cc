@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "broker/admin/api/jwt_authenticator.h"
 #include "broker/admin/handlers/quorum_watch.h"
+#include "broker/auth/jwt_key_file.h"
 #include "broker/metrics/node_metrics.h"
 #include "broker/node/listeners.h"
 #include "broker/node/tls_of.h"
@@ -41,6 +43,9 @@ void AdminPort::Open() {
     }
     api_.UseTokens(std::make_shared<const admission::AdminTokens>(std::move(parsed.tokens)));
   }
+  if (const auto problems = ConfigureJwt(settings_.jwt, api_); !problems.empty()) {
+    throw admin::StartError(problems.front());
+  }
   if (!settings_.tls.cert.empty()) LoadCertificates();
   const auto ready = [this] { return admin::Health{false, DescribeStart()}; };
   server_ = std::make_unique<admin::Server>(
@@ -55,6 +60,16 @@ void AdminPort::Open() {
   certificate_files_->Add(BindText(settings_.http), *tls_);
   certificate_files_->Start();
   log::Info("admin port open", {{"http", address}, {"tls", "on"}});
+}
+
+std::vector<std::string> AdminPort::ConfigureJwt(const config::AdminJwt& jwt, admin::Api& api) {
+  std::vector<std::string> problems;
+  if (!jwt.token.enabled()) return problems;
+  std::vector<std::string> warnings;
+  auth::JwtKeys keys = auth::LoadJwtKeys("admin.jwt", jwt.token, problems, warnings);
+  if (problems.empty()) jwt_keys_ = std::move(keys);
+  api.UseJwt(std::make_shared<const admin::JwtAuthenticator>(jwt, jwt_keys_));
+  return problems;
 }
 
 void AdminPort::LoadCertificates() {

@@ -12,6 +12,7 @@
 
 #include "broker/admin/handlers/quorum_watch.h"
 #include "broker/admin/server.h"
+#include "broker/auth/jwt_keys.h"
 #include "broker/config/settings.h"
 #include "broker/node/certificate_files.h"
 
@@ -34,6 +35,9 @@ class AdminPort {
   void Close();
   // Reloads the TLS files in the background. They are also reloaded when they change.
   void ReloadCertificates();
+  // Makes `api` accept JWTs, if `jwt` has keys. Returns the problems of the key files, in which
+  // case the previous keys stay in force.
+  [[nodiscard]] std::vector<std::string> ConfigureJwt(const config::AdminJwt& jwt, admin::Api& api);
   // Requires Open(). This object must outlive the readers of `metrics`.
   void RegisterMetrics(admin::Metrics& metrics) const;
 
@@ -56,6 +60,7 @@ class AdminPort {
   const std::vector<net::Network> proxy_from_;
   std::unique_ptr<tls::TlsLayer> tls_;  // null without TLS
   std::unique_ptr<CertificateFiles> certificate_files_;
+  auth::JwtKeys jwt_keys_;
   mutable std::mutex mutex_;  // of the next two
   std::string phase_ = "opening storage";
   const admin::QuorumWatch* quorum_ = nullptr;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/auth/jwt_key_file.h"
 #include "broker/config/assignment.h"
 #include "broker/config/field.h"
 #include "broker/node/tls_of.h"
@@ -75,7 +76,11 @@ std::shared_ptr<const auth::AccessSet> LoadConfiguredFiles(config::Loaded& loade
   CheckTlsFiles(loaded);
   auth::LoadedAccess access = auth::LoadAccess(loaded.settings.auth, loaded.settings.listeners);
   loaded.warnings.insert(loaded.warnings.end(), access.warnings.begin(), access.warnings.end());
-  if (access.set != nullptr) {
+  if (const config::Admin& admin = loaded.settings.admin; !admin.http.empty()) {
+    static_cast<void>(
+        auth::LoadJwtKeys("admin.jwt", admin.jwt.token, access.problems, loaded.warnings));
+  }
+  if (access.problems.empty()) {
     WarnOfUnreachableUserRules(*access.set, loaded);
     return std::move(access.set);
   }

@@ -12,6 +12,7 @@
 #include "broker/admin/handlers/config_calls.h"
 #include "broker/admin/handlers/dynamic_security.h"
 #include "broker/admin/handlers/hook_calls.h"
+#include "broker/admin/handlers/topic_metrics_calls.h"
 #include "broker/admission/allocator.h"
 #include "broker/admission/code_pages.h"
 #include "broker/admission/process_limits.h"
@@ -190,6 +191,7 @@ bool Node::Start(const std::function<bool()>& stopped) {
   // The reactors have their descriptors by now. Without room, the store would fail less clearly.
   RequireRoomForClients(file_budget_);
   ProtectStateTopics(settings_.bridges);
+  admin::CountTopics(settings_.admin.topic_metrics, *calls_, topic_metrics_);
   store_.Open();
   store_open_ = true;
   std::vector<net::Reactor*> reactors;
@@ -253,6 +255,7 @@ void Node::LogResourceLimits() const {
 
 void Node::SampleOverview() {
   overview_->Poll();
+  topic_metrics_.Sample(admin::TopicMetrics::Clock::now());
 }
 
 void Node::UpdateScheduling() {
@@ -304,6 +307,7 @@ std::vector<std::string> Node::BindPorts() {
   metrics::AddNodeMetrics(metrics_, GetMetricSources());
   listeners_.RegisterMetrics(metrics_);
   accounts_.RegisterMetrics(metrics_);
+  topic_metrics_.RegisterMetrics(metrics_);
   // Other nodes ask this one also where it has no port for people.
   admin::CallTable calls = MakeCalls();
   if (!settings_.admin.http.empty()) OpenAdminPort(std::move(calls));
@@ -358,8 +362,10 @@ admin::CallTable Node::MakeCalls() {
   admin::AddAccountCalls(accounts_, peers_->environment() == nullptr, calls);
   admin::AddFileCalls(*calls_, settings_, file_bans_, calls);
   overview_->AddNodeCalls(calls);
+  admin::AddTopicMetricsCall(topic_metrics_, calls);
   nodes_ = peers_->AddUserCalls({*calls_, accounts_, *overview_}, calls);
   admin::AddExplainCalls(*calls_, nodes_.get(), settings_.hooks, calls);
+  if (nodes_ != nullptr) admin::AddClusterWideTopicMetrics(*nodes_, calls);
   return calls;
 }
 
@@ -368,6 +374,8 @@ void Node::OpenAdminPort(admin::CallTable calls) {
   std::vector<std::string> problems;
   ReadAdminTokens(problems);
   if (!problems.empty()) throw admin::StartError("admin.token_file: " + problems.front());
+  problems = admin_->ConfigureJwt(settings_.admin.jwt, *api_);
+  if (!problems.empty()) throw admin::StartError(problems.front());
   admin_->Open();
   admin_->RegisterMetrics(metrics_);
   admin::Probes probes;

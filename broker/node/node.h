@@ -23,6 +23,7 @@
 #include "broker/admin/api/api.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/handlers/status_calls.h"
+#include "broker/admin/handlers/topic_metrics.h"
 #include "broker/admin/metrics.h"
 #include "broker/admin/nodes/nodes.h"
 #include "broker/admin/server.h"
@@ -136,6 +137,7 @@ class Node {
   [[nodiscard]] metrics::NodeSources GetMetricSources();
   void ReadBans(const std::string& file, std::vector<std::string>& problems);
   void ReadAdminTokens(std::vector<std::string>& problems);
+  void ReloadAdminJwt(const config::AdminJwt& jwt, std::vector<std::string>& problems);
   // What can be called over the admin port.
   [[nodiscard]] admin::CallTable MakeCalls();
   void OpenAdminPort(admin::CallTable calls);
@@ -182,6 +184,7 @@ class Node {
           ? settings_.node.batch_scheduling_rate
           : 0,
       admission::BatchScheduling::Clock::now(), admission::SetBatchPolicy};
+  admin::TopicMetrics topic_metrics_;
   admin::Metrics metrics_;
   std::unique_ptr<admin::NodeCalls> calls_;
   std::unique_ptr<admin::Nodes> nodes_;  // null: a cluster of one

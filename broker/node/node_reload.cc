@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/admin/handlers/topic_metrics_calls.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/node.h"
 #include "storage/base/log.h"
@@ -21,6 +22,15 @@ void Node::ReadAdminTokens(std::vector<std::string>& problems) {
   }
   if (!parsed.problems.empty()) return;
   api_->UseTokens(std::make_shared<const admission::AdminTokens>(std::move(parsed.tokens)));
+}
+
+void Node::ReloadAdminJwt(const config::AdminJwt& jwt, std::vector<std::string>& problems) {
+  if (api_ == nullptr) return;
+  for (const std::string& problem : admin_->ConfigureJwt(jwt, *api_)) {
+    log::Error("failed to reload admin JWT keys; keeping the previous ones",
+               {{"problem", problem}});
+    problems.push_back(problem);
+  }
 }
 
 // A file with problems changes nothing; no file bans nobody.
@@ -64,6 +74,8 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
   bridges_->Apply(now.bridges);
   ReadBans(now.limits.ban_file, problems);
   ReadAdminTokens(problems);
+  ReloadAdminJwt(now.admin.jwt, problems);
+  admin::CountTopics(now.admin.topic_metrics, *calls_, topic_metrics_);
   const std::shared_ptr<const auth::AccessSet> access =
       authority_.Reload(settings_.listeners, problems);
   if (access == nullptr) return;

@@ -1,11 +1,12 @@
 // Counts the messages that one loop publishes to each of the declared topic filters.
 //
-// One loop writes, any thread reads. The filters never change; a reload makes new counters.
+// One loop writes, any thread reads the rows. The filters never change: a reload makes new
+// counters, which share the rows of the filters that stay.
 #pragma once
 
-#include <cstddef>
-#include <span>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/mqtt/message.h"
@@ -15,20 +16,19 @@ namespace tern::session {
 
 class TopicCounters {
  public:
-  struct Row {
-    std::string filter;
+  // Aligned, so that the rows of two loops share no cache line.
+  struct alignas(64) Row {
+    std::string filter;  // valid and not shared
     Counter messages;
     Counter payload_bytes;
   };
 
-  // The filters are valid and not shared.
-  explicit TopicCounters(std::span<const std::string> filters);
+  explicit TopicCounters(std::vector<std::shared_ptr<Row>> rows) : rows_(std::move(rows)) {}
 
   void Count(const mqtt::MessageView& message);
-  [[nodiscard]] std::span<const Row> rows() const { return rows_; }
 
  private:
-  std::vector<Row> rows_;
+  std::vector<std::shared_ptr<Row>> rows_;
 };
 
 }  // namespace tern::session

@@ -2,7 +2,7 @@ add_library(fake_calls STATIC fake_calls.cc)
 target_link_libraries(fake_calls PUBLIC tern_options tern_admin_api)
 
 tern_test(admin
-  LIBS tern_admin tern_admin_calls tern_admin_explain tern_admin_nodes tern_admin_overview tern_admin_search fake_calls
+  LIBS tern_admin tern_admin_calls tern_admin_explain tern_admin_handlers tern_admin_nodes tern_admin_overview tern_admin_search fake_calls
   SOURCES
     api_test.cc
     audit_text_test.cc
@@ -10,6 +10,7 @@ tern_test(admin
     errand_test.cc
     escape_test.cc
     explain_test.cc
+    jwt_authenticator_test.cc
     local_request_test.cc
     metrics_test.cc
     openapi_test.cc
@@ -19,6 +20,7 @@ tern_test(admin
     server_test.cc
     subscription_query_test.cc
     sys_topics_test.cc
+    topic_metrics_test.cc
   LABELS tsan)
 
 if(TARGET ternmq)

@@ -14,6 +14,7 @@ if(TARGET ternmq)
 
   tern_client_test(browser ENVIRONMENT "TERNMQ_CLIENT_MODULES=${PROJECT_BINARY_DIR}/client-modules")
   tern_client_test(console TIMEOUT 600 ENVIRONMENT "TERNMQ_CLIENT_MODULES=${PROJECT_BINARY_DIR}/client-modules")
+  tern_client_test(console_login ENVIRONMENT "TERNMQ_CLIENT_MODULES=${PROJECT_BINARY_DIR}/client-modules")
   tern_client_test(defaults ENVIRONMENT "TERNMQ_CLIENT_MODULES=${PROJECT_BINARY_DIR}/client-modules")
   tern_client_test(failover ENVIRONMENT "TERNMQ_CLIENT_MODULES=${PROJECT_BINARY_DIR}/client-modules")
   tern_client_test(mosquitto_clients)

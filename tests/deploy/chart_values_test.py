@@ -50,6 +50,7 @@ INCONSISTENT = [
     ({"ingress": {"ws": {"enabled": True}}}, "ingress.ws.hosts is empty"),
     ({"ingress": {"ws": {"enabled": True, "hosts": ["a"]}}}, "ingress.ws needs listeners.ws.enabled"),
     ({"ingress": {"console": {"enabled": True, "hosts": ["a"]}}}, "ingress.console needs admin.tokenSecret.name"),
+    ({"config": {"admin": {"jwt": {"jwks_file": "/a"}}}}, "config.admin.jwt needs admin.tokenSecret.name"),
     ({"admin": {"tls": {"secretName": "a"}}}, "admin.tls needs admin.tokenSecret.name"),
     ({"admin": {**TOKEN, "tls": {"certManager": {"enabled": True}}}}, "admin.tls.certManager needs issuerRef.name"),
     ({"config": {"admin": {"tls": {"cert": "a"}}}}, "config.admin.tls.cert: cannot be set"),

@@ -59,6 +59,8 @@ def live_metrics(program):
             settings["bridges"] = [{"name": "b", "addresses": [f"127.0.0.1:{free_port()}"], "topics": [{"filter": "t"}]}]
         if "`hooks[]" in configuration(program):
             settings["hooks"] = [{"name": "h", "grpc": "unix:hook.sock", "intercept": {"topics": ["hooked"]}}]
+        if "`admin.topic_metrics`" in configuration(program):
+            settings["admin.topic_metrics"] = ["t"]
         with Cluster(2, settings, program=program, listener={"type": "mqtts", "tls": {"cert": cert, "key": key}}) as nodes:
             whole = wait_for(lambda: [node for node in nodes if "bridges" not in settings
                                       or node.metric("ternmq_bridge_queue_max_bytes")], "the bridge's queue")

@@ -20,7 +20,7 @@ def ask(broker, verb, path, body=None, headers=None, token=None):
         sent["Authorization"] = f"Bearer {token}"
     data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
     try:
-        connection.request(verb, "/api/v1" + path, data, sent)
+        connection.request(verb, getattr(broker, "path_prefix", "") + "/api/v1" + path, data, sent)
         answer = connection.getresponse()
         text = answer.read().decode()
         return answer.status, json.loads(text) if text else None, dict(answer.getheaders())

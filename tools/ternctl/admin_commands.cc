@@ -1,6 +1,7 @@
 #include "tools/ternctl/admin_commands.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <iostream>
 #include <utility>
@@ -51,6 +52,11 @@ std::string ShownCopies(const Json& copies) {
             (details.empty() ? "" : " (" + details + ")");
   }
   return text;
+}
+
+std::string FormatRate(const Json& rate) {
+  const auto tenths = std::llround(rate.get<double>() * 10);
+  return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10);
 }
 
 const std::vector<AdminCommand> kCommands = {
@@ -224,6 +230,19 @@ const std::vector<AdminCommand> kCommands = {
      .rows = "subscriptions",
      .columns =
          {{"CLIENT", "client_id"}, {"FILTER", "filter"}, {"QOS", "qos"}, {"DURABLE", "durable"}}},
+    {.group = "topics",
+     .name = "rates",
+     .help = "List the message rates and counts of the filters in admin.topic_metrics",
+     .verb = "GET",
+     .path = "/topic-metrics",
+     .parameters = {},
+     .rows = "filters",
+     .columns = {{"FILTER", "filter"},
+                 {"MESSAGES/S", "messages_per_s", &FormatRate},
+                 {"BYTES/S", "payload_bytes_per_s", &FormatRate},
+                 {"MESSAGES", "messages"},
+                 {"BYTES", "payload_bytes"},
+                 {"UNDECLARED_ON", "undeclared_on", &FormatNodeNames}}},
     {.group = "retained",
      .name = "list",
      .help = "List topics that have a retained message",

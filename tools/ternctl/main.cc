@@ -120,6 +120,7 @@ const char* DescribeGroup(std::string_view name) {
   if (name == "cluster") return "Inspect the cluster; drain, resume and remove nodes";
   if (name == "sessions") return "List, inspect and delete durable sessions";
   if (name == "subscriptions") return "List subscriptions";
+  if (name == "topics") return "Show the message rates of declared topic filters";
   if (name == "retained") return "List, read and delete retained messages";
   if (name == "hook") return "Inspect hooks, the calls to plugins";
   if (name == "bridge") return "Inspect bridges; skip a message or delete a queue";

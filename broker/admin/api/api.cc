@@ -5,12 +5,16 @@
 
 #include <algorithm>
 #include <cctype>
+#include <ctime>
 #include <utility>
 
 #include "broker/admin/api/audit_text.h"
+#include "broker/admin/api/jwt_authenticator.h"
 #include "broker/admin/api/local_request.h"
 #include "broker/admin/api/openapi.h"
 #include "broker/admin/api/request.h"
+#include "broker/admin/api/uri.h"
+#include "broker/auth/jwt.h"
 #include "storage/base/check.h"
 #include "storage/base/log.h"
 #include "storage/base/text_file.h"
@@ -53,6 +57,40 @@ std::string_view ParseBearerToken(std::string_view authorization) {
 bool IsJson(std::string_view content_type) {
   return EqualsIgnoringCase(Trim(content_type.substr(0, content_type.find(';'))),
                             "application/json");
+}
+
+Outcome RequireLocalRequest(const HttpRequest& request) {
+  if (request.proxied_from_elsewhere) {
+    return {Kind::kForbidden,
+            "admin.token_file is not set, so requests that a proxy forwards from other machines "
+            "are refused; set it and send a token"};
+  }
+  if (IsLocalHost(request.host)) return {};
+  return {Kind::kForbidden,
+          "admin.token_file is not set, so only requests for 127.0.0.1 or localhost are accepted"};
+}
+
+// Empty if there is none. The proxy's header comes first, because it may pass on any Authorization.
+std::string_view FindJwt(const HttpRequest& request, const std::string& header) {
+  const std::string_view value = header.empty() ? std::string_view() : request.get_header(header);
+  if (const std::string_view bearer = ParseBearerToken(value); !bearer.empty()) return bearer;
+  if (!value.empty()) return value;
+  const std::string_view token = ParseBearerToken(request.authorization);
+  return auth::LooksLikeToken(token) ? token : std::string_view();
+}
+
+// A login proxy adds the JWT to every request that has its cookie, whichever page caused it.
+// Browsers name that page's site only over HTTPS and on loopback. Elsewhere the JSON type protects:
+// like DELETE, it needs a CORS preflight, which this port never grants.
+Outcome RefuseCrossSiteRequest(const HttpRequest& request) {
+  const std::string_view site = request.get_header("Sec-Fetch-Site");
+  if (!site.empty() && site != "same-origin" && site != "none") {
+    return {Kind::kForbidden, "a JWT is not accepted in a request that another site has caused"};
+  }
+  if (request.verb == "POST" && !IsJson(request.content_type)) {
+    return {Kind::kInvalid, "Content-Type must be application/json"};
+  }
+  return {};
 }
 
 Outcome WrongMethod(const std::vector<std::string>& allowed, std::string& header) {
@@ -113,6 +151,11 @@ void Api::UseTokens(std::shared_ptr<const admission::AdminTokens> tokens) {
   tokens_ = std::move(tokens);
 }
 
+void Api::UseJwt(std::shared_ptr<const JwtAuthenticator> jwt) {
+  const std::lock_guard lock(mutex_);
+  jwt_ = std::move(jwt);
+}
+
 void Api::Close() {
   std::unique_lock lock(mutex_);
   closed_ = true;
@@ -120,7 +163,7 @@ void Api::Close() {
 }
 
 HttpAnswer Api::Answer(const HttpRequest& request) {
-  AdminTokens::Owner caller;
+  Caller caller;
   if (const Outcome known = Identify(request, caller); !known.done()) {
     TellRefused(request, known);
     return Refusal(known);
@@ -159,32 +202,38 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
   // The console enables its actions by this header.
   answer.headers =
       caller.role == AdminRole::kWrite ? "TernMQ-Role: write\r\n" : "TernMQ-Role: read\r\n";
+  if (caller.has_jwt) answer.headers += "TernMQ-User: " + EncodePercent(caller.name) + "\r\n";
   return outcome.done() ? answer : Refusal(outcome);
 }
 
-Outcome Api::Identify(const HttpRequest& request, AdminTokens::Owner& caller) const {
-  const std::lock_guard lock(mutex_);
-  if (tokens_ == nullptr) {
-    caller = {"local", AdminRole::kWrite};
-    if (request.proxied_from_elsewhere) {
-      return {Kind::kForbidden,
-              "admin.token_file is not set, so requests that a proxy forwards from other machines "
-              "are refused; set it and send a token"};
-    }
-    if (IsLocalHost(request.host)) return {};
-    return {
-        Kind::kForbidden,
-        "admin.token_file is not set, so only requests for 127.0.0.1 or localhost are accepted"};
+Outcome Api::Identify(const HttpRequest& request, Caller& caller) const {
+  std::unique_lock lock(mutex_);
+  const std::shared_ptr<const AdminTokens> tokens = tokens_;
+  const std::shared_ptr<const JwtAuthenticator> jwt = jwt_;
+  lock.unlock();
+  if (tokens == nullptr && jwt == nullptr) {
+    caller = {{"local", AdminRole::kWrite}};
+    return RequireLocalRequest(request);
   }
   const std::string_view token = ParseBearerToken(request.authorization);
-  const AdminTokens::Owner* known = token.empty() ? nullptr : tokens_->Find(token);
-  if (known == nullptr) {
+  if (const AdminTokens::Owner* known = tokens == nullptr ? nullptr : tokens->Find(token)) {
+    caller = {*known};
+    return {};
+  }
+  if (jwt == nullptr) {
     return {Kind::kUnauthenticated, request.authorization.empty()
                                         ? "missing bearer token; send one from admin.token_file"
                                         : "invalid token: it is not in admin.token_file"};
   }
-  caller = *known;
-  return {};
+  const std::string_view signed_token = FindJwt(request, jwt->header());
+  if (signed_token.empty()) {
+    return {Kind::kUnauthenticated,
+            std::string(request.authorization.empty() ? "missing bearer token" : "invalid token") +
+                (tokens == nullptr ? "; send a JWT" : "; send a JWT or one from admin.token_file")};
+  }
+  caller.has_jwt = true;
+  const Outcome outcome = jwt->Authenticate(signed_token, std::time(nullptr), caller);
+  return outcome.done() ? RefuseCrossSiteRequest(request) : outcome;
 }
 
 Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request,
@@ -212,14 +261,16 @@ Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request,
 }
 
 // Whatever log.level says: who changed what must be found later.
-void Api::Audit(const Call& call, const AdminTokens::Owner& caller, const HttpRequest& request,
+void Api::Audit(const Call& call, const Caller& caller, const HttpRequest& request,
                 const google::protobuf::Message& question, const Outcome& outcome) {
   // A JSON parser's message quotes the body, which may hold a password or a payload.
   std::string_view why = outcome.sentence();
   if (why.starts_with("invalid JSON body")) why = "invalid JSON body";
+  // The prefix keeps a user from passing for a token of the same name.
+  const std::string who = (caller.has_jwt ? "jwt:" : "") + caller.name;
   const std::vector<std::string> parts = SplitForLog(FormatArguments(question));
   log::Write(log::Level::kInfo, "admin call",
-             {{"who", caller.name},
+             {{"who", who},
               {"from", request.from},
               {"call", call.method->name()},
               {"with", parts.front()},
@@ -227,7 +278,7 @@ void Api::Audit(const Call& call, const AdminTokens::Owner& caller, const HttpRe
               {"why", why}});
   for (std::size_t i = 1; i < parts.size(); ++i) {
     log::Write(log::Level::kInfo, "admin arguments continued",
-               {{"who", caller.name},
+               {{"who", who},
                 {"from", request.from},
                 {"part", std::to_string(i + 1) + "/" + std::to_string(parts.size())},
                 {"with", parts[i]}});

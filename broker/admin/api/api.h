@@ -3,10 +3,10 @@
 //
 //   request -> token -> call -> role -> body -> message -> run -> JSON
 //
-// Nothing of a request is looked at before its token is. Without tokens (admin.token_file is not
-// set, and the port is a loopback address) everybody on this machine may do everything; web pages
-// may not: a body must say that it is JSON, and the request must be for an address of this machine,
-// which no page from elsewhere can have a browser do.
+// Nothing of a request is looked at before its token is. Without tokens (neither admin.token_file
+// nor admin.jwt is set, and the port is a loopback address) everybody on this machine may do
+// everything; web pages may not: a body must say that it is JSON, and the request must be for an
+// address of this machine, which no page from elsewhere can have a browser do.
 //
 // Life: made by the composition root with a complete table; Close() while everything that calls ask
 // still answers. Any thread: Answer() runs on that of the request, kCallsMax at once.
@@ -27,6 +27,8 @@
 
 namespace tern::admin {
 
+class JwtAuthenticator;
+
 struct HttpRequest {
   std::string_view verb;  // "GET"
   std::string_view path;  // below /api/v1, as it came: "/clients/a%2Fb"
@@ -36,7 +38,8 @@ struct HttpRequest {
   std::string_view content_type;
   std::string_view host;
   std::string_view origin;
-  std::string from;                     // who asks: "10.0.0.5:4242"
+  std::function<std::string_view(std::string_view name)> get_header;  // any other
+  std::string from;                                                   // who asks: "10.0.0.5:4242"
   bool proxied_from_elsewhere = false;  // by its PROXY header or its HTTP headers
   // Called once at most.
   std::function<Outcome(std::size_t bytes_max, std::string& body)> read_body;
@@ -65,19 +68,22 @@ class Api {
 
   // In force from the next request on.
   void UseTokens(std::shared_ptr<const admission::AdminTokens> tokens);
+  void UseJwt(std::shared_ptr<const JwtAuthenticator> jwt);
   // Refuses further calls and returns when those under way have ended.
   void Close();
 
  private:
   class Turn;
 
-  [[nodiscard]] Outcome Identify(const HttpRequest& request,
-                                 admission::AdminTokens::Owner& caller) const;
+  struct Caller : admission::AdminTokens::Owner {
+    bool has_jwt = false;
+  };
+
+  [[nodiscard]] Outcome Identify(const HttpRequest& request, Caller& caller) const;
   [[nodiscard]] Outcome Run(const CallTable::Found& found, const HttpRequest& request,
                             google::protobuf::Message& question, std::string& json);
-  void Audit(const Call& call, const admission::AdminTokens::Owner& caller,
-             const HttpRequest& request, const google::protobuf::Message& question,
-             const Outcome& outcome);
+  void Audit(const Call& call, const Caller& caller, const HttpRequest& request,
+             const google::protobuf::Message& question, const Outcome& outcome);
   void TellRefused(const HttpRequest& request, const Outcome& outcome);
 
   const std::function<std::string()> why_unavailable_;
@@ -86,6 +92,7 @@ class Api {
   mutable std::mutex mutex_;       // of what follows; held for a few moves
   std::condition_variable ended_;
   std::shared_ptr<const admission::AdminTokens> tokens_;
+  std::shared_ptr<const JwtAuthenticator> jwt_;
   log::LineLimit refused_lines_;
   std::uint32_t calls_ = 0;  // under way
   bool closed_ = false;

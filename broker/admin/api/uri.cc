@@ -25,6 +25,20 @@ std::optional<std::string> DecodePercent(std::string_view text) {
   return decoded;
 }
 
+std::string EncodePercent(std::string_view text) {
+  constexpr std::string_view kDigits = "0123456789ABCDEF";
+  std::string encoded;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte > ' ' && byte <= '~' && c != '%') {
+      encoded += c;
+    } else {
+      encoded += {'%', kDigits[byte / 16U], kDigits[byte % 16U]};
+    }
+  }
+  return encoded;
+}
+
 std::vector<std::string_view> SplitPath(std::string_view path) {
   std::vector<std::string_view> segments;
   while (!path.empty()) {

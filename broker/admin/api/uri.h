@@ -12,6 +12,9 @@ namespace tern::admin {
 // "a%2Fb" is "a/b". Nothing where a "%" is not followed by two hexadecimal digits.
 [[nodiscard]] std::optional<std::string> DecodePercent(std::string_view text);
 
+// The reverse, for every byte that is not printable ASCII and for "%".
+[[nodiscard]] std::string EncodePercent(std::string_view text);
+
 // The segments of "/clients/a%2Fb", still encoded: "clients", "a%2Fb". A path begins with a slash;
 // segments may be empty.
 [[nodiscard]] std::vector<std::string_view> SplitPath(std::string_view path);

@@ -66,6 +66,7 @@ class NodeCalls {
   [[nodiscard]] StoreClient& client() { return client_; }
   [[nodiscard]] Traces& traces() { return traces_; }
   [[nodiscard]] Feeds& feeds() { return feeds_; }
+  [[nodiscard]] std::vector<Feeds::Source> ListFeedSources();
   [[nodiscard]] const config::Mqtt& settings() const { return settings_; }
   [[nodiscard]] std::uint32_t max_packet_size() const {
     return reactors_.front()->settings().max_packet_size;
@@ -74,7 +75,6 @@ class NodeCalls {
 
  private:
   void UseTraces(const Traces::Set& running);
-  [[nodiscard]] std::vector<Feeds::Source> ListFeedSources();
 
   const std::string name_;
   const std::span<const std::unique_ptr<session::Sessions>> reactors_;

@@ -1,8 +1,9 @@
 // Starts the console: logs in, watches the cluster, and shows the view that the URL names.
-import { canWrite, hasToken, session, setToken } from './lib/api.js'
+import { canWrite, getUser, hasToken, session, setToken } from './lib/api.js'
 import { watchCluster } from './lib/cluster.js'
 import { h } from './lib/dom.js'
 import { parseRoute } from './lib/route.js'
+import { escapeName, escapeText } from './lib/text.js'
 import { setUpThemeButton } from './lib/theme.js'
 import { notice, pageHeader } from './lib/widgets.js'
 import { showBans } from './views/bans.js'
@@ -70,7 +71,8 @@ function closeDialogs () {
   for (const dialog of document.querySelectorAll('dialog')) dialog.close()
 }
 
-function showLogin (error = '') {
+// Only a page load lets a login proxy show its own login, so `viaProxy` offers that instead of the token field.
+function showLogin (error = '', viaProxy = false) {
   login.abort()
   view.abort()
   setToken('')
@@ -79,9 +81,23 @@ function showLogin (error = '') {
   document.title = 'TernMQ'
   byId('console').hidden = true
   byId('login').hidden = false
-  byId('login-error').textContent = error
+  byId('login-error').textContent = escapeText(error)
   byId('login-error').hidden = !error
-  byId('token').focus()
+  for (const element of [byId('token').closest('label'), byId('submit-token')]) element.hidden = viaProxy
+  byId('reload').hidden = !viaProxy
+  byId(viaProxy ? 'reload' : 'token').focus()
+}
+
+function handleRejection ({ detail }) {
+  if (login.signal.aborted) return // an earlier request has already reported it
+  if (hasToken()) showLogin(detail || 'The token is not valid.')
+  else if (getUser()) showLogin(`Your session has ended${detail ? ` (${detail})` : ''}.`, true)
+  else showLogin(detail, Boolean(detail))
+}
+
+function showUser () {
+  byId('user').hidden = !getUser()
+  byId('user').textContent = `${escapeName(getUser())} (${canWrite() ? 'write' : 'read'})`
 }
 
 function start () {
@@ -92,6 +108,7 @@ function start () {
   cluster.subscribe(login.signal, (state) => {
     if (!state.data && !state.error) return
     showHealth(state)
+    showUser()
     if (shownForWriter === canWrite()) return
     shownForWriter = canWrite()
     byId('login').hidden = true
@@ -101,7 +118,8 @@ function start () {
   })
 }
 
-session.addEventListener('unauthenticated', () => showLogin(hasToken() ? 'The token is not valid.' : ''))
+session.addEventListener('unauthenticated', handleRejection)
+byId('reload').addEventListener('click', () => location.reload())
 byId('logout').addEventListener('click', () => showLogin())
 byId('skip').addEventListener('click', () => main.focus())
 byId('login').addEventListener('submit', (event) => {

@@ -127,6 +127,9 @@
 {{- if ((.Values.ingress).console).enabled -}}
 {{- fail "ingress.console needs admin.tokenSecret.name: without a token the admin port is reachable only inside the pod" -}}
 {{- end -}}
+{{- if ((.Values.config).admin).jwt -}}
+{{- fail "config.admin.jwt needs admin.tokenSecret.name: without a token the admin port is reachable only inside the pod" -}}
+{{- end -}}
 {{- if include "ternmq.hasAdminTls" . -}}
 {{- fail "admin.tls needs admin.tokenSecret.name: without a token the admin port is reachable only inside the pod" -}}
 {{- end -}}

@@ -5,8 +5,10 @@ const TIMEOUT_MS = 15000
 const BUSY_RETRIES = 4
 
 let role = 'read'
+let user = '' // of a JWT
 
-// Emits 'unauthenticated' when the node asks for a token or rejects it.
+// Emits 'unauthenticated' when the node or a login proxy asks for a login or rejects it. Its `detail` is the node's reason
+// for rejecting a JWT, or else empty.
 export const session = new EventTarget()
 
 export class ApiError extends Error {
@@ -18,10 +20,12 @@ export class ApiError extends Error {
 }
 
 export const canWrite = () => role === 'write'
+export const getUser = () => user
 export const hasToken = () => sessionStorage.getItem(TOKEN_KEY) !== null
 
 export function setToken (token) {
   role = 'read'
+  user = ''
   if (token) sessionStorage.setItem(TOKEN_KEY, token)
   else sessionStorage.removeItem(TOKEN_KEY)
 }
@@ -41,7 +45,8 @@ export function queryString (parameters) {
 }
 
 async function fetchJson (method, url, body, signal) {
-  const headers = {}
+  // These make login proxies respond with 401 instead of their login page.
+  const headers = { Accept: 'application/json', 'X-Requested-With': 'XMLHttpRequest' }
   if (hasToken()) headers.Authorization = `Bearer ${sessionStorage.getItem(TOKEN_KEY)}`
   if (body) headers['Content-Type'] = 'application/json'
   try {
@@ -50,6 +55,7 @@ async function fetchJson (method, url, body, signal) {
       method,
       headers,
       body: body && JSON.stringify(body),
+      redirect: 'manual', // the node never redirects, but a login proxy may
       keepalive: method === 'DELETE', // completes even while the page closes
       signal: AbortSignal.any([AbortSignal.timeout(TIMEOUT_MS), ...signal ? [signal] : []])
     })
@@ -65,6 +71,7 @@ async function request (method, url, body, signal) {
     const { response, json } = await fetchJson(method, url, body, signal)
     if (response.ok) {
       role = response.headers.get('TernMQ-Role') ?? role
+      user = decodeURIComponent(response.headers.get('TernMQ-User') ?? '')
       return json
     }
     // A call that was refused for this reason has not run.
@@ -72,7 +79,10 @@ async function request (method, url, body, signal) {
       await new Promise((resolve) => setTimeout(resolve, 100 * 2 ** attempt))
       continue
     }
-    if (response.status === 401) session.dispatchEvent(new Event('unauthenticated'))
+    const detail = /^(invalid JWT|no admin role):/.test(json.message) ? json.message : ''
+    if (detail || response.status === 401 || response.type === 'opaqueredirect') {
+      session.dispatchEvent(new CustomEvent('unauthenticated', { detail }))
+    }
     throw new ApiError(response.status, json.message ?? `the node returned HTTP status ${response.status}`)
   }
 }

@@ -10,6 +10,7 @@ import { TopicTree } from '../lib/topic-tree.js'
 import { actionButton, button, card, missingNotice, muted, notice, pageHeader } from '../lib/widgets.js'
 import { openPublishDialog } from './publish.js'
 import { createTopicDetails } from './topic-details.js'
+import { topicRatesCard } from './topic-rates.js'
 import { createTopicRows } from './topic-rows.js'
 
 function renderNotices (tree, { feed, retained }) {
@@ -99,6 +100,7 @@ export function showTopics ({ query, signal }) {
     notices,
     split,
     !canWrite() &&
-      h('p', { class: 'muted' }, 'With a read token, messages that are not retained show their size instead of their payload.')
+      h('p', { class: 'muted' }, 'With a read token, messages that are not retained show their size instead of their payload.'),
+    topicRatesCard(signal)
   ]
 }
