@@ -56,7 +56,6 @@ Client::Client(Sessions& sessions, net::Connection& connection, std::uint16_t li
     : sessions_(sessions),
       connection_(connection),
       timer_(*this),
-      inbound_(sessions, connection),
       outbound_(sessions, connection),
       made_s_(static_cast<std::uint32_t>(sessions.now_ms() / 1000)),
       listener_(listener) {
@@ -88,9 +87,10 @@ net::InputResult Client::OnBytes(net::Connection& connection, std::span<const st
   const bool small_rest =
       result.consumed < bytes.size() && result.next_unit_bytes <= kSmallPacketBytes;
   if (!small_rest) {
-    unfinished_since_ms_ = 0;
-  } else if (result.consumed > 0 || unfinished_since_ms_ == 0) {
-    unfinished_since_ms_ = connection.last_read_ms();
+    has_unfinished_ = false;
+  } else if (result.consumed > 0 || !has_unfinished_) {
+    has_unfinished_ = true;
+    unfinished_since_ms_ = static_cast<std::uint32_t>(connection.last_read_ms());
   }
   return result;
 }
@@ -479,7 +479,11 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
 }
 
 std::uint64_t Client::LastPacketMs() const {
-  return unfinished_since_ms_ != 0 ? unfinished_since_ms_ : connection_.last_read_ms();
+  const std::uint64_t read_ms = connection_.last_read_ms();
+  if (!has_unfinished_) return read_ms;
+  // Modulo 49 days, which is far longer than any keep alive.
+  const std::uint32_t age_ms = static_cast<std::uint32_t>(read_ms) - unfinished_since_ms_;
+  return read_ms - age_ms;
 }
 
 void Client::ArmTimer(std::uint64_t now_ms) {

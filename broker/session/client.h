@@ -10,6 +10,7 @@
 // Life: made when the connection is accepted, destroyed in OnClosed. Home: the reactor.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -154,6 +155,8 @@ class Client final : public net::Handler, private net::TimerOwner {
   void Drop(std::string_view why);
 
  private:
+  friend class Inbound;
+
   enum class State : std::uint8_t {
     kNew,
     kExchanging,  // enhanced authentication: AUTH packets go to and fro
@@ -320,19 +323,37 @@ class Client final : public net::Handler, private net::TimerOwner {
   Terms terms_;
   Inbound inbound_;
   Outbound outbound_;
-  std::uint64_t unfinished_since_ms_ = 0;  // a packet has begun and is not complete; 0: none
+  std::uint32_t unfinished_since_ms_ = 0;  // the low bits of the time; see `has_unfinished_`
   std::uint32_t merge_place_ = 0;
   const std::uint32_t made_s_;    // of the loop's time: when the connection was made
   const std::uint16_t listener_;  // for Sessions::listener()
   State state_ = State::kNew;
-  bool claimed_ = false;  // the store knows this connection
-  bool durable_ = false;
-  bool has_will_ = false;
-  bool publish_will_ = true;  // until a DISCONNECT says otherwise
+  bool claimed_ : 1 = false;  // the store knows this connection
+  bool durable_ : 1 = false;
+  bool has_will_ : 1 = false;
+  bool publish_will_ : 1 = true;  // until a DISCONNECT says otherwise
   bool end_sent_ : 1 = false;
-  bool accepted_ : 1 = false;  // CONNACK with success was sent
+  bool accepted_ : 1 = false;        // CONNACK with success was sent
+  bool has_unfinished_ : 1 = false;  // a packet has begun and is not complete
 };
 // Most of what an idle connection costs: what few clients need is behind a pointer.
-static_assert(sizeof(Client) == 280);
+// The allocator's next size class is 320 bytes.
+static_assert(sizeof(Client) == 256);
+
+inline const Client& Inbound::owner() const noexcept {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Winvalid-offsetof"  // supported without virtual base classes
+  constexpr std::size_t kOffset = offsetof(Client, inbound_);
+#pragma GCC diagnostic pop
+  return *reinterpret_cast<const Client*>(reinterpret_cast<const char*>(this) - kOffset);
+}
+
+inline Sessions& Inbound::sessions() const noexcept {
+  return owner().sessions_;
+}
+
+inline net::Connection& Inbound::connection() const noexcept {
+  return owner().connection_;
+}
 
 }  // namespace tern::session

@@ -32,9 +32,6 @@ bool AwaitsVersion(const UnansweredPublish& entry) {
 
 }  // namespace
 
-Inbound::Inbound(Sessions& sessions, net::Connection& connection)
-    : sessions_(sessions), connection_(connection) {}
-
 void Inbound::Begin(const Terms& terms, const ClaimAnswer& claim, std::uint8_t max_qos,
                     std::uint32_t client_hash) {
   version_ = terms.version;
@@ -46,18 +43,18 @@ void Inbound::Begin(const Terms& terms, const ClaimAnswer& claim, std::uint8_t m
 
 std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
                                           const auth::Subject& subject) {
-  Counters& counters = sessions_.counters();
+  Counters& counters = sessions().counters();
   counters.received[static_cast<std::size_t>(publish.qos)].Add();
   counters.payload_bytes_received.Add(publish.payload.size());
   traffic_.Add(publish.payload.size());
   std::string_view topic;
   if (const auto refusal = Check(publish, topic)) return refusal;
-  if (sessions_.tracer().on()) [[unlikely]]
+  if (sessions().tracer().on()) [[unlikely]]
     Trace(TraceStep::kReceived, publish, topic);
 
   if (IsQos2Repeat(publish)) {
     AnswerQos2Repeat(publish.packet_id);
-  } else if (sessions_.hooks() != nullptr) [[unlikely]] {
+  } else if (sessions().hooks() != nullptr) [[unlikely]] {
     return OnPublishWithHooks(publish, topic, subject);
   } else if (const auto rejection = Screen(publish, topic, subject)) {
     if (const auto refusal = Reject(publish, topic, *rejection)) return refusal;
@@ -72,20 +69,20 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
                                                   std::string_view topic,
                                                   const auth::Subject& subject) {
   if (HasTooManyUserProperties(publish.properties.user_properties,
-                               sessions_.settings().max_user_properties) &&
+                               sessions().settings().max_user_properties) &&
       !serves_bridge()) {
     return Rejection{Reason::kQuotaExceeded, DropReason::kQuota, nullptr};
   }
-  if (sessions_.settings().ExceedsPayloadLimit(publish.payload.size())) {
+  if (sessions().settings().ExceedsPayloadLimit(publish.payload.size())) {
     return Rejection{Reason::kImplementationSpecificError, DropReason::kTooLarge, nullptr};
   }
-  if (!sessions_.gate().Authorize(subject, auth::Action::kPublish, topic)) {
-    const bool closes = sessions_.closes_denied() &&
-                        !sessions_.gate().IsStateTopic(topic, subject.identity().client_id);
+  if (!sessions().gate().Authorize(subject, auth::Action::kPublish, topic)) {
+    const bool closes = sessions().closes_denied() &&
+                        !sessions().gate().IsStateTopic(topic, subject.identity().client_id);
     return Rejection{Reason::kNotAuthorized, DropReason::kNotAuthorized,
                      closes ? "the client may not publish to the topic" : nullptr};
   }
-  if (publish.qos != QoS::k0 && sessions_.disk_full()) {
+  if (publish.qos != QoS::k0 && sessions().disk_full()) {
     return Rejection{Reason::kQuotaExceeded, DropReason::kDiskFull,
                      "cannot store the message: the disk is full"};
   }
@@ -136,8 +133,8 @@ void Inbound::ReceiveDurableQos2(mqtt::PacketId packet_id, const mqtt::MessageVi
   entry.payload_bytes = static_cast<std::uint32_t>(message.payload.size());
   entry.awaited = 1;
   entry.durable = true;
-  const Ticket ticket{connection_.handle(), Remember(std::move(entry))};
-  sessions_.store().ReceiveQos2(origin(), packet_id, message, shared_payload, ticket);
+  const Ticket ticket{connection().handle(), Remember(std::move(entry))};
+  sessions().store().ReceiveQos2(origin(), packet_id, message, shared_payload, ticket);
 }
 
 void Inbound::AnswerInOrder(UnansweredPublish entry) {
@@ -147,7 +144,7 @@ void Inbound::AnswerInOrder(UnansweredPublish entry) {
 }
 
 std::optional<Refusal> Inbound::Check(const mqtt::Publish& publish, std::string_view& topic) {
-  const config::Mqtt& settings = sessions_.settings();
+  const config::Mqtt& settings = sessions().settings();
   topic = publish.topic;
   if (publish.topic_alias != 0) {
     if (publish.topic_alias > settings.topic_alias_maximum) {
@@ -192,7 +189,7 @@ mqtt::MessageView Inbound::MakeMessage(const mqtt::Publish& publish, std::string
   if (version_ == mqtt::Version::k5) {
     if (publish.properties.message_expiry_s)
       message.expiry_s = *publish.properties.message_expiry_s;
-    message.properties = sessions_.EncodeForwarded(publish.properties);
+    message.properties = sessions().EncodeForwarded(publish.properties);
   }
   return message;
 }
@@ -200,10 +197,10 @@ mqtt::MessageView Inbound::MakeMessage(const mqtt::Publish& publish, std::string
 void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& message,
                      const auth::Subject& subject) {
   const SharedBytes shared_payload = publish.payload.size() > mqtt::kInlinePayloadMax
-                                         ? connection_.ShareInput(publish.payload)
+                                         ? connection().ShareInput(publish.payload)
                                          : SharedBytes();
   mqtt::MessageView retained = message;  // for the store that retains it
-  if (publish.retain) retained.publisher = sessions_.gate().PublisherOf(subject);
+  if (publish.retain) retained.publisher = sessions().gate().PublisherOf(subject);
   UnansweredPublish entry;
   entry.qos = publish.qos;
   entry.packet_id = publish.packet_id;
@@ -217,12 +214,12 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
     entry.state = State::kStoring;
     entry.durable = true;
     entry.message = MessageRef(message, shared_payload);
-    const Ticket ticket{connection_.handle(), Remember(std::move(entry))};
-    sessions_.store().SetRetained(retained, shared_payload, ticket);
+    const Ticket ticket{connection().handle(), Remember(std::move(entry))};
+    sessions().store().SetRetained(retained, shared_payload, ticket);
     return;
   }
   if (publish.retain) {
-    sessions_.store().SetRetained(retained, shared_payload, {connection_.handle(), 0});
+    sessions().store().SetRetained(retained, shared_payload, {connection().handle(), 0});
   }
   if (unanswered() != nullptr && unanswered()->unmatched()) {
     entry.state = State::kDeferred;
@@ -246,7 +243,7 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
 
 bool Inbound::BeginAwaitingVersion() {
   if (kept().overdue_versions != 0) {
-    sessions_.counters().CountUnordered(UnorderedCause::kWrite);
+    sessions().counters().CountUnordered(UnorderedCause::kWrite);
     return false;
   }
   ++kept_->awaited_versions;
@@ -272,7 +269,7 @@ void Inbound::StopAwaitingVersions() {
   while (UnansweredPublish* entry = waiting.Find(number++)) {
     if (AwaitsVersion(*entry)) entry->state = State::kDeferred;
   }
-  sessions_.counters().CountUnordered(UnorderedCause::kWrite, kept_->awaited_versions);
+  sessions().counters().CountUnordered(UnorderedCause::kWrite, kept_->awaited_versions);
   kept_->overdue_versions += std::exchange(kept_->awaited_versions, 0);
   MatchDeferred();
 }
@@ -283,20 +280,20 @@ void Inbound::PublishRetained(const mqtt::MessageView& message) {
   entry.qos = QoS::k0;
   entry.state = State::kStoring;
   entry.message = MessageRef(message);
-  const Ticket ticket{connection_.handle(), Remember(std::move(entry))};
-  sessions_.store().SetRetained(message, {}, ticket);
+  const Ticket ticket{connection().handle(), Remember(std::move(entry))};
+  sessions().store().SetRetained(message, {}, ticket);
 }
 
 Publisher::Outcome Inbound::Match(const mqtt::MessageView& message,
                                   const SharedBytes& shared_payload, std::uint64_t number,
                                   const RetainedVersion& version) {
-  Publication publication(message, shared_payload, {connection_.handle(), client_hash_, version},
-                          sessions_.frames());
-  const Publisher::Outcome outcome = sessions_.publisher().Publish(
-      publication, {connection_.handle(), message.qos == QoS::k0 ? 0 : number});
+  Publication publication(message, shared_payload, {connection().handle(), client_hash_, version},
+                          sessions().frames());
+  const Publisher::Outcome outcome = sessions().publisher().Publish(
+      publication, {connection().handle(), message.qos == QoS::k0 ? 0 : number});
   if (outcome.has_no_route && !message.retain) {
-    sessions_.RecordDrop(connection_.handle(), Direction::kFromClient, DropReason::kNoSubscriber,
-                         message.topic);
+    sessions().RecordDrop(connection().handle(), Direction::kFromClient, DropReason::kNoSubscriber,
+                          message.topic);
   }
   return outcome;
 }
@@ -320,16 +317,16 @@ void Inbound::OnPubrel(const mqtt::Ack& ack) {
     // Forgotten now: the store sees a publish that is pipelined behind this PUBREL as a new one.
     if (kept_ != nullptr) kept_->unreleased.Erase(ack.packet_id);
     ForgetReceived(ack.packet_id);
-    sessions_.store().ReleaseQos2(connection_.handle(), ack.packet_id);
+    sessions().store().ReleaseQos2(connection().handle(), ack.packet_id);
     return;
   }
   const bool known = ForgetReceived(ack.packet_id);
-  SendAck(connection_, version_, PacketType::kPubcomp, ack.packet_id,
+  SendAck(connection(), version_, PacketType::kPubcomp, ack.packet_id,
           known ? Reason::kSuccess : Reason::kPacketIdentifierNotFound);
 }
 
 void Inbound::OnReleased(mqtt::PacketId packet_id, Reason reason) {
-  SendAck(connection_, version_, PacketType::kPubcomp, packet_id, reason);
+  SendAck(connection(), version_, PacketType::kPubcomp, packet_id, reason);
 }
 
 void Inbound::OnPublished(std::uint64_t number, bool matched) {
@@ -351,11 +348,11 @@ void Inbound::OnRetainedSet(std::uint64_t number, Reason reason, const RetainedV
   if (is_qos0) --kept_->awaited_versions;
   entry->version = version;
   if (reason == Reason::kServerUnavailable) {
-    sessions_.counters().CountUnordered(UnorderedCause::kWrite);
+    sessions().counters().CountUnordered(UnorderedCause::kWrite);
   } else if (mqtt::IsError(reason)) {
-    sessions_.counters().Drop(DropReason::kQuota);
-    sessions_.RecordDrop(connection_.handle(), Direction::kFromClient, DropReason::kQuota,
-                         entry->message->view().topic);
+    sessions().counters().Drop(DropReason::kQuota);
+    sessions().RecordDrop(connection().handle(), Direction::kFromClient, DropReason::kQuota,
+                          entry->message->view().topic);
   }
   // QoS 0 cannot be refused, so it is delivered even if it is not retained.
   if (mqtt::IsError(reason) && !is_qos0) {
@@ -384,13 +381,13 @@ void Inbound::GiveUpAnswers(Unrouted unrouted) {
       const MessageRef message = waiting.TakeMessage(entry);
       if (unrouted == Unrouted::kRoute) {
         if (entry.state == State::kStoring) {
-          sessions_.counters().CountUnordered(UnorderedCause::kWrite);
+          sessions().counters().CountUnordered(UnorderedCause::kWrite);
         }
         Match(message->view(), message->shared_payload(), number, entry.version);
       } else {
-        sessions_.counters().Drop(DropReason::kUnprocessed);
-        sessions_.RecordDrop(connection_.handle(), Direction::kFromClient, DropReason::kUnprocessed,
-                             message->view().topic);
+        sessions().counters().Drop(DropReason::kUnprocessed);
+        sessions().RecordDrop(connection().handle(), Direction::kFromClient,
+                              DropReason::kUnprocessed, message->view().topic);
       }
     }
     waiting.PopFront();
@@ -412,38 +409,38 @@ void Inbound::AnswerDone() {
 void Inbound::Answer(const UnansweredPublish& entry) {
   Reason reason = entry.reason;
   if (reason == Reason::kSuccess && !entry.matched) reason = Reason::kNoMatchingSubscribers;
-  sessions_.CountPublishAck(entry.durable, entry.since_ns);
-  if (sessions_.tracer().on()) [[unlikely]] {
-    sessions_.tracer().TellAnswer(TraceStep::kAnswered, connection_.handle(), entry.packet_id,
-                                  mqtt::Name(reason));
+  sessions().CountPublishAck(entry.durable, entry.since_ns);
+  if (sessions().tracer().on()) [[unlikely]] {
+    sessions().tracer().TellAnswer(TraceStep::kAnswered, connection().handle(), entry.packet_id,
+                                   mqtt::Name(reason));
   }
   if (entry.qos == QoS::k1) {
-    SendAck(connection_, version_, PacketType::kPuback, entry.packet_id, reason);
+    SendAck(connection(), version_, PacketType::kPuback, entry.packet_id, reason);
     return;
   }
   // A refused identifier is free again [MQTT-4.3.3-9].
   if (mqtt::IsError(reason)) ForgetReceived(entry.packet_id);
-  SendAck(connection_, version_, PacketType::kPubrec, entry.packet_id, reason);
+  SendAck(connection(), version_, PacketType::kPubrec, entry.packet_id, reason);
 }
 
 void Inbound::Drop(DropReason reason, const mqtt::Publish& publish, std::string_view topic) {
-  sessions_.counters().Drop(reason);
-  sessions_.RecordDrop(connection_.handle(), Direction::kFromClient, reason, topic);
+  sessions().counters().Drop(reason);
+  sessions().RecordDrop(connection().handle(), Direction::kFromClient, reason, topic);
   if (reason == DropReason::kNotAuthorized) LogDenial(topic);
-  if (sessions_.tracer().on()) [[unlikely]]
+  if (sessions().tracer().on()) [[unlikely]]
     Trace(TraceStep::kDropped, publish, topic, ToString(reason));
 }
 
 void Inbound::LogDenial(std::string_view topic) {
-  const Client* const client = sessions_.Find(connection_.handle());
+  const Client* const client = sessions().Find(connection().handle());
   if (client == nullptr) return;
   const auto explain = [this, client, &topic] {
-    auth::AccessDecision decision = auth::ExplainAccess(sessions_.gate(), *client->GetIdentity(),
+    auth::AccessDecision decision = auth::ExplainAccess(sessions().gate(), *client->GetIdentity(),
                                                         auth::Action::kPublish, topic);
     return decision.allowed ? "denied by a hook" : std::move(decision.detail);
   };
-  sessions_.limit_log().RecordDeniedPublish(client->client_id(), topic, std::cref(explain),
-                                            sessions_.now_ms());
+  sessions().limit_log().RecordDeniedPublish(client->client_id(), topic, std::cref(explain),
+                                             sessions().now_ms());
 }
 
 void Inbound::Trace(TraceStep step, const mqtt::Publish& publish, std::string_view topic,
@@ -453,8 +450,9 @@ void Inbound::Trace(TraceStep step, const mqtt::Publish& publish, std::string_vi
   message.payload = publish.payload;
   message.qos = publish.qos;
   message.retain = publish.retain;
-  sessions_.TellTrace(step, connection_.handle(), message,
-                      {.reason = reason, .packet_id = publish.packet_id, .duplicate = publish.dup});
+  sessions().TellTrace(
+      step, connection().handle(), message,
+      {.reason = reason, .packet_id = publish.packet_id, .duplicate = publish.dup});
 }
 
 void Inbound::Refuse(const mqtt::Publish& publish, std::string_view topic, Reason reason,
@@ -476,11 +474,11 @@ void Inbound::Refuse(const mqtt::Publish& publish, std::string_view topic, Reaso
 
 std::uint64_t Inbound::Remember(UnansweredPublish entry) {
   if (kept().unanswered == nullptr) {
-    kept_->unanswered = std::make_unique<Unanswered>(sessions_.unanswered_bytes());
+    kept_->unanswered = std::make_unique<Unanswered>(sessions().unanswered_bytes());
   }
   const std::uint64_t number = unanswered()->next_number();
   if (entry.qos == QoS::k1) ++kept_->open_qos1;
-  entry.since_ns = sessions_.now_ns();
+  entry.since_ns = sessions().now_ns();
   unanswered()->Push(std::move(entry));
   return number;
 }
@@ -491,7 +489,7 @@ std::uint64_t Inbound::NextNumber() const {
 
 RateLimit& Inbound::rate_limit() {
   std::unique_ptr<RateLimit>& limit = kept().rate_limit;
-  if (limit == nullptr) limit = std::make_unique<RateLimit>(sessions_.rates(), connection_);
+  if (limit == nullptr) limit = std::make_unique<RateLimit>(sessions().rates(), connection());
   return *limit;
 }
 
@@ -509,25 +507,25 @@ bool Inbound::PauseUntilIdle() {
 void Inbound::LimitReading() {
   const Unanswered* waiting = unanswered();
   if (waiting == nullptr && (kept_ == nullptr || kept_->held == nullptr)) return;
-  const config::Mqtt& settings = sessions_.settings();
+  const config::Mqtt& settings = sessions().settings();
   const std::uint16_t window = serves_bridge()
                                    ? kept_->bridge_window
                                    : std::min(settings.receive_maximum, settings.publish_window);
   // Beyond the reactor's limit each client has a window of two, so its own answers resume it.
   const bool too_large =
       waiting != nullptr && waiting->size() > 1 &&
-      (waiting->payload_bytes() > kUnansweredBytesMax || sessions_.ExceedsPublishBytes());
+      (waiting->payload_bytes() > kUnansweredBytesMax || sessions().ExceedsPublishBytes());
   kept_->awaits_idle = kept_->awaits_idle && !idle();
   const bool full = too_large || kept_->awaits_idle ||
                     (waiting != nullptr && (waiting->size() >= window ||
                                             waiting->deferred_bytes() > kDeferredBytesMax)) ||
                     (kept_->held != nullptr && HeldPausesReading(window));
   if (full && !kept_->paused) {
-    connection_.PauseReading(net::PauseCause::kUnanswered);
+    connection().PauseReading(net::PauseCause::kUnanswered);
     kept_->paused = true;
   } else if (kept_->paused && !full) {
     kept_->paused = false;
-    connection_.ResumeReading(net::PauseCause::kUnanswered);
+    connection().ResumeReading(net::PauseCause::kUnanswered);
   }
 }
 
@@ -536,7 +534,7 @@ std::size_t Inbound::open_publishes() const {
 }
 
 Origin Inbound::origin() const {
-  return {connection_.handle(), client_hash_};
+  return {connection().handle(), client_hash_};
 }
 
 }  // namespace tern::session

@@ -28,11 +28,11 @@ struct HeldPublish;
 
 namespace tern::session {
 
+class Client;
 class Sessions;
 
 class Inbound {
  public:
-  Inbound(Sessions& sessions, net::Connection& connection);
   Inbound(const Inbound&) = delete;
   Inbound& operator=(const Inbound&) = delete;
 
@@ -93,6 +93,13 @@ class Inbound {
   [[nodiscard]] std::optional<Refusal> ReleaseDecided(const auth::Subject& subject);
 
  private:
+  // It exists only as Client::inbound_, and uses that client's references (defined in client.h).
+  friend class Client;
+  Inbound() = default;
+  [[nodiscard]] inline const Client& owner() const noexcept;
+  [[nodiscard]] inline Sessions& sessions() const noexcept;
+  [[nodiscard]] inline net::Connection& connection() const noexcept;
+
   struct Held;
   // What outlives a packet. Most clients need none of it: their publishes are answered at once.
   struct Kept {
@@ -191,8 +198,6 @@ class Inbound {
   void AcknowledgeDropped(const mqtt::Publish& publish);
   void DiscardHeld();
 
-  Sessions& sessions_;
-  net::Connection& connection_;
   std::unique_ptr<Kept> kept_;
   Traffic traffic_;
   std::uint32_t client_hash_ = 0;

@@ -47,7 +47,8 @@ struct Inbound::Held {
 
 Inbound::Held& Inbound::held() {
   if (kept().held == nullptr) {
-    kept_->held = std::make_shared<Held>(*sessions_.hooks(), *sessions_.Find(connection_.handle()));
+    kept_->held =
+        std::make_shared<Held>(*sessions().hooks(), *sessions().Find(connection().handle()));
   }
   return *kept_->held;
 }
@@ -65,7 +66,7 @@ bool Inbound::HeldPausesReading(std::uint16_t window) const noexcept {
   const Held& state = *kept_->held;
   const std::size_t open = state.open + (idle() ? 0 : unanswered()->size());
   const std::uint16_t open_max =
-      std::max(window, std::min(sessions_.settings().receive_maximum, kHeldWindow));
+      std::max(window, std::min(sessions().settings().receive_maximum, kHeldWindow));
   return state.blocks_packet || state.queue.full() || open >= open_max;
 }
 
@@ -110,7 +111,7 @@ std::optional<Refusal> Inbound::OnPublishWithHooks(const mqtt::Publish& publish,
   if (const std::uint32_t rate = subject.identity().max_publish_rate; rate != 0) {
     rate_limit().PublishedAtOwnRate(rate);
   }
-  if (holds() || (!rejection && sessions_.hooks()->WantsPublish(topic))) {
+  if (holds() || (!rejection && sessions().hooks()->WantsPublish(topic))) {
     Hold(publish, topic, rejection);
   } else if (!rejection) {
     AcceptAndReport(publish, MakeMessage(publish, topic), subject);
@@ -139,12 +140,12 @@ void Inbound::Hold(const mqtt::Publish& publish, std::string_view topic,
 
 void Inbound::AcceptAndReport(const mqtt::Publish& publish, const mqtt::MessageView& message,
                               const auth::Subject& subject) {
-  if (sessions_.hooks()->Observes(hook::Event::Kind::kPublished)) {
+  if (sessions().hooks()->Observes(hook::Event::Kind::kPublished)) {
     hook::Event event;
     event.kind = hook::Event::Kind::kPublished;
     event.client = held().queue.client();
     event.message = hook::CopyMessage(message);
-    sessions_.hooks()->Emit(std::move(event));
+    sessions().hooks()->Emit(std::move(event));
   }
   Accept(publish, message, subject);
 }
@@ -170,8 +171,9 @@ std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
   using Outcome = hook::HeldPublish::Outcome;
   const mqtt::Publish publish = ViewHeldPublish(item);
   const auto refuse = [&](mqtt::Reason reason, DropReason drop) {
-    const bool closes = sessions_.closes_denied() &&
-                        !sessions_.gate().IsStateTopic(publish.topic, subject.identity().client_id);
+    const bool closes =
+        sessions().closes_denied() &&
+        !sessions().gate().IsStateTopic(publish.topic, subject.identity().client_id);
     // A bridge would fetch the message again after any other reason.
     return Reject(publish, publish.topic,
                   {serves_bridge() ? mqtt::Reason::kNotAuthorized : reason, drop,
@@ -204,11 +206,11 @@ std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
     }
   }
   // The hook's answer was validated against the size that applies after an upgrade.
-  if (item.replaced && hook::CountBytes(item.message) > sessions_.settings().max_packet_size) {
+  if (item.replaced && hook::CountBytes(item.message) > sessions().settings().max_packet_size) {
     return RejectUnacknowledged(publish, {mqtt::Reason::kUnspecifiedError, DropReason::kHookFailed,
                                           "a hook made a message too large for older nodes"});
   }
-  if (item.needs_rules && !sessions_.gate().HasRules(subject.identity())) return deny();
+  if (item.needs_rules && !sessions().gate().HasRules(subject.identity())) return deny();
   // The topic may be another, and so may the rules and the state of the disk.
   if (const auto rejection = Screen(publish, publish.topic, subject)) {
     if (item.topic_changed && rejection->drop == DropReason::kNotAuthorized) return deny();
@@ -222,7 +224,7 @@ std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
 std::optional<Refusal> Inbound::RejectUnacknowledged(const mqtt::Publish& publish,
                                                      const Rejection& rejection) {
   const bool sends_again = serves_bridge() ? rejection.reason != mqtt::Reason::kNotAuthorized
-                                           : durable_ && connection_.output_ended();
+                                           : durable_ && connection().output_ended();
   if (publish.qos == mqtt::QoS::k0 || (version_ == mqtt::Version::k5 && !sends_again)) {
     Refuse(publish, publish.topic, rejection.reason, rejection.drop);
     return std::nullopt;
