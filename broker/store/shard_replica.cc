@@ -92,6 +92,7 @@ void ShardReplica::Tick(std::int64_t now_ms) {
     events->shrink_to_fit();
   output_.requests.shrink_to_fit();
   queued_requests_.shrink_to_fit();
+  proxy_.ShrinkToFit();
 }
 
 // A deposed leader writes to the route table when a subscription ends.

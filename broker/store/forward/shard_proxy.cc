@@ -186,6 +186,11 @@ void ShardProxy::Forget(PendingList::iterator pending) {
   }
 }
 
+void ShardProxy::ShrinkToFit() {
+  spare_.clear();
+  if (by_connection_.empty()) by_connection_.rehash(0);
+}
+
 bool ShardProxy::IsBacklogFull(const SharedBytes& payload) const {
   return leader_ != nullptr && ends_.bytes() + leader_->GetBacklog(payload) > backlog_max_;
 }

@@ -77,6 +77,8 @@ class ShardProxy {
   [[nodiscard]] bool CanContinueResume() const;
   // This node's incarnation has ended, and with it all connections.
   void Clear();
+  // Frees the memory that a burst of requests has left behind.
+  void ShrinkToFit();
 
   // The transport has had all of the connection's requests, and none awaits a response.
   [[nodiscard]] bool HasSentAll(net::ConnectionHandle connection) const {

@@ -151,6 +151,19 @@ class ShardProxyTest : public testing::Test {
   EventHandler<ShardProxyTest, &ShardProxyTest::Accept> responses_{*this};
 };
 
+TEST_F(ShardProxyTest, ShrinkingKeepsUnansweredRequests) {
+  Claim();
+  proxy_.ShrinkToFit();
+  Publish(mqtt::QoS::k1, 1);
+  Publish(mqtt::QoS::k1, 2);
+  responses_.OnPublished({kClient, 1}, true);
+  proxy_.ShrinkToFit();
+  EXPECT_EQ(proxy_.unanswered().Value(), 1);
+  responses_.OnPublished({kClient, 2}, true);
+  EXPECT_THAT(DeliverEvents(), ElementsAre("claimed", "published", "published"));
+  EXPECT_TRUE(proxy_.HasSentAll(kClient));
+}
+
 // The repeat would overwrite a later write of the same client, which the log knows as taken.
 TEST_F(ShardProxyTest, RetainedQos0IsAnsweredAndNotRepeatedWhenTheLeaderChanges_G7) {
   Claim();
