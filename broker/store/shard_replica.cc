@@ -14,6 +14,17 @@ namespace {
 // The buffers of a burst are given back after this time.
 constexpr std::int64_t kTrimIntervalMs = 1000;
 
+// The last field repeats the shard under the name that release 0.7 gave it.
+void LogLeadership(std::string_view event, std::uint32_t shard, std::string_view leader,
+                   std::uint64_t stream_term) {
+  const std::uint64_t term = stream_term & ~kOwnElectionsTermBit;
+  if (leader.empty()) {
+    log::Info(event, {{"shard", shard}, {"term", term}, {"section", shard}});
+  } else {
+    log::Info(event, {{"shard", shard}, {"node", leader}, {"term", term}, {"section", shard}});
+  }
+}
+
 }  // namespace
 
 ShardReplica::ShardReplica(const Environment& environment, std::uint32_t shard)
@@ -240,8 +251,7 @@ void ShardReplica::Announce() {
   term_ = term;
   if (remote_ != nullptr) return;
   is_announced_ = true;
-  if (!nodes_.is_standalone())
-    log::Info("became store leader", {{"section", shard_}, {"term", term_}});
+  if (!nodes_.is_standalone()) LogLeadership("became store leader", shard_, {}, term_);
   environment_.routes.BecomeLeader(shard_, term_);
 }
 
@@ -267,7 +277,7 @@ void ShardReplica::ServeNodes() {
 
 void ShardReplica::Resign() {
   if (!std::exchange(is_announced_, false)) return;
-  log::Info("lost store leadership", {{"section", shard_}, {"term", term_}});
+  LogLeadership("lost store leadership", shard_, {}, term_);
   is_serving_ = is_failover_finished_ = false;
   // The next leader may be known before the Raft group has heard of it.
   if (remote_ == nullptr) proxy_.SetLeader(nullptr);
@@ -287,7 +297,7 @@ void ShardReplica::Follow(const std::string& node, std::uint64_t term) {
   remote_ = std::make_unique<RemoteLeader>(streams_, node, term);
   proxy_.SetLeader(remote_.get());
   MarkDue();
-  log::Info("following a new store leader", {{"section", shard_}, {"node", node}, {"term", term}});
+  LogLeadership("following a new store leader", shard_, node, term);
 }
 
 void ShardReplica::LeaveRemoteLeader() {

@@ -69,9 +69,10 @@ std::vector<PlannedChange> Rebalancer::Plan(std::span<const Candidate> candidate
 void Rebalancer::LogProposed(const PlannedChange& planned) const {
   const SectionChange& change = planned.change;
   log::Info(change.keeps ? "adding a replica" : "removing a replica",
-            {{"shard_set", change.section.number},
+            {{"shard", change.section.number},
              {"node", directory_.nodes().Find(change.node)->name},
-             {"why", DescribeReason(planned.reason)}});
+             {"why", DescribeReason(planned.reason)},
+             {"shard_set", change.section.number}});  // the name in release 0.7
 }
 
 void Rebalancer::LogObstacle(std::span<const Candidate> candidates) const {

@@ -1,5 +1,6 @@
 """Every shard has its own leader: in a new cluster, after a restore and after an offline recovery."""
 
+import json
 import os
 import tempfile
 import unittest
@@ -19,7 +20,8 @@ SHARDS = 16
 class Layout(unittest.TestCase):
     def assert_one_leader_per_shard(self, nodes):
         wait_for(lambda: are_leaders_spread(nodes), "each node to lead its share of the shards", DEADLINE_S)
-        self.assertEqual([node.metric("ternmq_shard_sets") for node in nodes], [SHARDS] * 3)
+        for name in ("ternmq_shards", "ternmq_shard_sets"):
+            self.assertEqual([node.metric(name) for node in nodes], [SHARDS] * 3)
         shards = ask(nodes[0], "GET", "/cluster/shards")[1]["shards"]
         self.assertEqual(len({shard["leader"] for shard in shards}), 3)
 
@@ -35,6 +37,17 @@ class Layout(unittest.TestCase):
 
             wait_for(has_two_replicas_of_each, "two replicas of each shard", DEADLINE_S, 0.1)
             self.assert_one_leader_per_shard(nodes)
+
+    def test_the_log_of_a_new_cluster_names_shards_and_their_raft_terms(self):
+        with Cluster(2, {"cluster.shards": 2, "log.format": "json"}) as nodes:
+            def find_leaders():
+                lines = [json.loads(line) for node in nodes for line in node.log().split("\n")[:-1] if "store leader" in line]
+                return {line["shard"] for line in lines if "node" in line} == {0, 1} and lines
+
+            for line in wait_for(find_leaders, "both shards to have a follower", DEADLINE_S):
+                self.assertEqual(line["section"], line["shard"])
+                self.assertIn(line["term"], range(1, 1000))
+            self.assertNotIn("one leader per shard", "".join(node.log() for node in nodes))
 
     def test_restore_and_offline_recovery_keep_the_data_and_the_layout(self):
         with Cluster(3) as nodes, tempfile.TemporaryDirectory() as folder:
