@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -45,7 +46,13 @@ struct Message {
 };
 
 struct Failure {
-  enum class Kind : std::uint8_t { kUnreachable, kTimeout, kServiceError, kInvalidResponse };
+  enum class Kind : std::uint8_t {
+    kUnreachable,
+    kTimeout,
+    kServiceError,
+    kInvalidResponse,
+    kServiceUnavailable  // its own answer: reported as kServiceError, handled as kUnreachable
+  };
 
   Kind kind = Kind::kUnreachable;
   std::string detail;  // for the log and the admin API; at most 256 bytes, no secrets
@@ -178,6 +185,7 @@ struct Event {
   ConnackChoices connack = {};               // kConnected
   std::vector<TopicAccess> refused = {};     // kSubscribed: the other filters of the packet
   FilterProperties properties = {};          // kSubscribed
+  std::string_view cause = {};               // kDisconnected: a presence reason; static text
 };
 
 struct Received {};

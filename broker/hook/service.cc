@@ -48,12 +48,18 @@ std::chrono::milliseconds ToLineTime(std::uint64_t now_ns) {
 }
 
 FailureCause CauseOf(const Failure& failure) {
+  if (failure.kind == Failure::Kind::kServiceUnavailable) return FailureCause::kServiceError;
   return static_cast<FailureCause>(std::min(failure.kind, Failure::Kind::kInvalidResponse));
 }
 
-// A service that answers, even with an error, is up. So one client's input cannot open the breaker.
+bool MeansUnavailable(const Failure& failure) {
+  return failure.kind == Failure::Kind::kUnreachable ||
+         failure.kind == Failure::Kind::kServiceUnavailable;
+}
+
+// A service that answers with another error is up. So one client's input cannot open the breaker.
 bool MeansNoResponse(const Failure& failure) {
-  return failure.kind == Failure::Kind::kUnreachable || failure.kind == Failure::Kind::kTimeout;
+  return MeansUnavailable(failure) || failure.kind == Failure::Kind::kTimeout;
 }
 
 ItemResult ClassifyResult(const LoginResult& result) {
@@ -432,7 +438,7 @@ void Service::FinishEvents(const std::vector<Event>& events, std::uint64_t since
     ReportFailure(observes_, CauseOf(*failure), failure->detail, now_ns);
   }
   // Events that a service has got and failed on are not repeated: they would block all later ones.
-  events_stalled_ = failure != nullptr && failure->kind == Failure::Kind::kUnreachable;
+  events_stalled_ = failure != nullptr && MeansUnavailable(*failure);
   if (events_stalled_) {
     events_.insert(events_.begin(), events.begin(), events.end());
   } else {

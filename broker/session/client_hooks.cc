@@ -11,6 +11,7 @@
 #include "broker/hook/unsubscribe_check.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/client.h"
+#include "broker/session/presence.h"
 #include "broker/session/sessions.h"
 
 namespace tern::session {
@@ -276,6 +277,8 @@ void Client::EmitConnectionEvent(bool connected) {
     event.connack.client_id_assigned = terms_.client_id_assigned;
   } else {
     event.reason = ending_->why;
+    event.cause = GetReasonName(ending_->sent_disconnect ? DisconnectReason::kDisconnect
+                                                         : ClassifyClose(ending_->reason));
     if (ending_->session_expiry_s == 0U) event.durable = false;
   }
   sessions_.hooks()->Emit(std::move(event));

@@ -198,6 +198,17 @@ class Calls(BrokerTest):
         self.assertEqual(numbers, list(range(1, len(numbers) + 1)))
         self.assertEqual({request["node"] for request in requests}, {"test-node"})
 
+    def test_a_disconnection_has_a_cause_as_in_presence_events(self):
+        clients = {cause: self.connect() for cause in ("disconnect", "connection_lost", "taken_over", "protocol_error")}
+        clients["disconnect"].disconnect()
+        clients["connection_lost"].close()
+        self.connect(client_id=clients["taken_over"].client_id)
+        clients["protocol_error"].send(b"\x00\x00")
+        for cause, client in clients.items():
+            connected, ended = wait_for(lambda: (events := get_events(self.service, client.client_id))[1:] and events[:2], cause)
+            self.assertEqual((connected.get("cause"), ended["cause"]), (None, cause))
+        self.assertEqual(get_events(self.service, clients["disconnect"].client_id)[1]["reason"], "the client disconnected")
+
 
 class Outages(OwnBrokerTest):
     def start_with(self, service, timeout="25s", **keys):
@@ -228,6 +239,19 @@ class Outages(OwnBrokerTest):
         self.assertLess(clients[0].publish_acked("free").reason, 0x80)
         service.start()
         wait_for(lambda: clients[0].publish_acked("i/pass").reason < 0x80, "a publish", 20, 0.05)
+        broker.stop()
+
+    def test_a_service_that_answers_unavailable_is_not_called_unreachable(self):
+        service = self.enterContext(HookService()).start()
+        broker = self.start_with(service, events=["connected"])
+        await_success(broker, "i/pass")
+        self.assertEqual({publish(broker, "i/unavailable") for _ in range(5)}, {0x80})
+        hook = get_hook(broker, "h")
+        self.assertEqual((hook["state"], hook["last_error"]),
+                         ("unavailable", "intercept: service_error: UNAVAILABLE: the database is down"))
+        self.assertEqual(broker.metric("ternmq_hook_failures_total", call="intercept", cause="service_error"), 5)
+        RawClient(broker.port, client_id="unavailable").disconnect()
+        wait_for(lambda: len(get_events(service, "unavailable")) > 1, "the event to be sent again", 20, 0.1)
         broker.stop()
 
     def test_a_paused_service_times_out_and_does_not_block_the_stop(self):

@@ -1,7 +1,7 @@
 """A hook service whose answers the client chooses; hook_service.py starts it. It prints each request as a line of JSON.
 
 The instruction is the user name of a login, the second level of a topic, or the client identifier of an event. Besides those of
-each method, all methods know: empty, garbage, error, and hold-NAME, which waits until the file release-NAME exists.
+each method, all methods know: empty, garbage, error, unavailable, and hold-NAME, which waits until the file release-NAME exists.
 """
 
 import argparse
@@ -30,6 +30,8 @@ def misbehave(instructions, context):
             time.sleep(0.01)
         if instruction == "error":
             context.abort(grpc.StatusCode.INTERNAL, "scripted\x1b[2J " + "é" * 300)
+        if instruction == "unavailable":
+            context.abort(grpc.StatusCode.UNAVAILABLE, "the database is down")
         if instruction in ("empty", "garbage"):
             return b"" if instruction == "empty" else b"\x0a\x07\x08\x02\x12\x03\x0a\x01\xff\xff"
     return None

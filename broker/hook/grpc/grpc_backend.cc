@@ -153,11 +153,16 @@ class GrpcCall {
     Cancel();
   }
 
-  void OnCompletion(Step step, bool ok) {
+  void OnCompletion(Step step, bool ok, grpc::Channel& channel) {
     --operations_;
     if (step == Step::kFinish) {
       if (unary_ != nullptr && status_.ok() && response_.Valid()) return CompleteWithResponse();
-      return Complete(DescribeGrpcStatus(status_.error_code(), status_.error_message()));
+      Failure failure = DescribeGrpcStatus(status_.error_code(), status_.error_message());
+      // gRPC has one status for a failed connection and for a service that says it is unavailable.
+      if (unreachable() && channel.GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY) {
+        failure.kind = Failure::Kind::kServiceUnavailable;
+      }
+      return Complete(failure);
     }
     if (step != Step::kRead) writing_ = false;
     if (!ok) closing_ = true;
@@ -352,7 +357,7 @@ class GrpcBackend final : public Backend {
     if (status != grpc::CompletionQueue::GOT_EVENT) return false;
     if (tag == this) return true;
     const auto [call, step] = *static_cast<GrpcCall::Tag*>(tag);
-    call->OnCompletion(step, ok);
+    call->OnCompletion(step, ok, *connection_->channel);
     if (!call->ended()) return false;
     if (call->unreachable()) ReconnectSoon();
     connection_->calls.remove_if([](const GrpcCall& any) { return any.ended(); });

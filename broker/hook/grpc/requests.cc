@@ -129,6 +129,7 @@ std::string EncodeObserveRequest(std::string_view node, std::span<const Event> e
     if (event.client != nullptr) WriteClient(*event.client, *out.mutable_client());
     out.set_durable(event.durable);
     out.set_reason(EscapeInvalidUtf8(event.reason));
+    out.set_cause(std::string(event.cause));
     out.set_count(event.count);
     WriteTopics(event.topics, *out.mutable_topics());
   }
