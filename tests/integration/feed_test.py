@@ -116,6 +116,9 @@ class Feed(unittest.TestCase):
         answers = [ask(self.nodes[0], "GET", f"/feeds/idle-{number}", token=READER) for number in range(9)]
         self.assertEqual(answers[-1][0], 409)
         self.assertIn("8 live feeds are already open", answers[-1][1]["message"])
+        # A read token has not used up the feeds of write tokens, which have the same limit.
+        statuses = [ask(self.nodes[0], "GET", f"/export/feeds/idle-{number}", token=WRITER)[0] for number in range(9)]
+        self.assertEqual((statuses[0], statuses[-1]), (200, 409))
         for node in self.nodes:
             wait_for(lambda: node.metric("ternmq_admin_feeds") == 0, "the feeds close", 40, 0.5)
         self.open("#")

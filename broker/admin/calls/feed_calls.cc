@@ -94,7 +94,7 @@ Outcome ReadFeed(NodeCalls& node, const v1::ReadFeedRequest& request, bool all_p
   options.only_retained_payloads = !all_payloads;
   options.messages_per_s = kFeedMessagesPerSecond;
   options.bytes_per_s = kFeedBytesPerSecond;
-  // The prefix keeps a read token from restarting the feed of a write token.
+  // The prefix keeps a read token from restarting or using up the feeds of write tokens.
   const std::string id = (all_payloads ? "export/" : "read/") + request.feed_id();
 
   const auto deadline = std::chrono::steady_clock::now() + kPatience;
@@ -104,8 +104,8 @@ Outcome ReadFeed(NodeCalls& node, const v1::ReadFeedRequest& request, bool all_p
   if (!batches) return TooSlow();
   if (batches->empty()) {
     return {Outcome::Kind::kConflict,
-            "8 live feeds are already open, which is the limit; a feed closes 15 seconds after its "
-            "last read"};
+            "8 live feeds are already open on this route, which is the limit; a feed closes 15 "
+            "seconds after its last read"};
   }
   session::TapBatch all;
   for (std::future<session::TapBatch>& pending : *batches) {

@@ -28,7 +28,11 @@ Feeds::Feeds(net::Loop& loop, std::vector<Source> sources)
 std::vector<std::future<session::TapBatch>> Feeds::Read(const std::string& id,
                                                         const session::TapOptions& options) {
   if (!deadlines_ms_.contains(id)) {
-    if (deadlines_ms_.size() >= kOpenMax) return {};
+    // Each prefix has its own limit, so that read tokens cannot use up the feeds of write tokens.
+    const std::string prefix = id.substr(0, id.find('/') + 1);
+    const auto open = std::ranges::count_if(
+        deadlines_ms_, [&prefix](const auto& feed) { return feed.first.starts_with(prefix); });
+    if (std::cmp_greater_equal(open, kOpenMax)) return {};
     log::Info("live feed opened",
               {{"filter", options.filter},
                {"payloads", options.only_retained_payloads ? "retained" : "all"}});
