@@ -83,6 +83,7 @@ class RuleTest(BridgeCase):
                 self.publish(source, allowed, b"allowed", qos=qos)
                 self.assertEqual(subscriber.read_until(b"allowed"), [])
         self.assertEqual(len(self.await_log(local, CONNECTED)), 1)
+        self.await_log(local, "bridge dropped a message", direction="in", topic="in/secret")
 
 
 @needs_mosquitto

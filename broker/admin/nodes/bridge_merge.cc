@@ -3,12 +3,18 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <string>
 #include <string_view>
+#include <utility>
 
 namespace tern::admin {
 namespace {
 
 namespace v1 = ternmq::admin::v1;
+
+// As Node::WhyBridgesAreBlocked() words them, in every release.
+constexpr std::string_view kBlockedByDrain = "this node is drained";
+constexpr std::string_view kBlockedAsArbiter = "this node is an arbiter";
 
 // A state that only a newer node knows ranks highest.
 std::ptrdiff_t RankBridgeState(std::string_view state) {
@@ -49,6 +55,9 @@ void MergeBridge(const v1::Bridge& report, v1::Bridge& merged) {
     merged.set_state_topic(report.state_topic());
     *merged.mutable_rules() = report.rules();
   }
+  if (report.state() == "blocked" && merged.last_error() == kBlockedAsArbiter) {
+    merged.set_last_error(report.last_error());
+  }
   if (report.has_queue()) *merged.mutable_queue() = report.queue();
   if (report.has_first_message()) *merged.mutable_first_message() = report.first_message();
   AddBridgeTraffic(report.outgoing(), *merged.mutable_outgoing());
@@ -57,6 +66,14 @@ void MergeBridge(const v1::Bridge& report, v1::Bridge& merged) {
   merged.set_failures(merged.failures() + report.failures());
   merged.mutable_configured_on()->MergeFrom(report.configured_on());
   merged.mutable_differs_on()->MergeFrom(report.differs_on());
+}
+
+void DescribeClusterBlockage(std::size_t nodes, v1::Bridge& merged) {
+  const std::string subject = std::cmp_equal(merged.configured_on_size(), nodes)
+                                  ? "all nodes"
+                                  : "all nodes with this bridge";
+  if (merged.last_error() == kBlockedByDrain) merged.set_last_error(subject + " are drained");
+  if (merged.last_error() == kBlockedAsArbiter) merged.set_last_error(subject + " are arbiters");
 }
 
 }  // namespace tern::admin

@@ -27,7 +27,10 @@ Outcome ListClusterBridges(Nodes& nodes, v1::ListBridgesResponse& response) {
       MergeBridge(report, bridges[report.name()]);
     }
   }
-  for (auto& [name, bridge] : bridges) response.add_bridges()->Swap(&bridge);
+  for (auto& [name, bridge] : bridges) {
+    DescribeClusterBlockage(calls.size(), bridge);
+    response.add_bridges()->Swap(&bridge);
+  }
   return {};
 }
 
@@ -46,7 +49,10 @@ Outcome GetClusterBridge(Nodes& nodes, const std::string& name, v1::GetBridgeRes
       AddMissing(call.node, call.outcome, response);
     }
   }
-  if (response.has_bridge()) return {};
+  if (response.has_bridge()) {
+    DescribeClusterBlockage(calls.size(), *response.mutable_bridge());
+    return {};
+  }
   if (response.missing().empty()) return ReportUnknownBridge(name);
   const v1::MissingNode& missing = response.missing(0);
   return {Outcome::Kind::kUnavailable, "bridge " + name + " was not found, but node " +
