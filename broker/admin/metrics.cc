@@ -28,6 +28,28 @@ using ReadHistogram = std::function<HistogramSnapshot()>;
 // Makes the sum of a gauge unknown, so that its series is left out.
 constexpr double kUnknownValue = std::numeric_limits<double>::quiet_NaN();
 
+// Metrics that are also exposed under the name that earlier releases gave them.
+constexpr std::pair<std::string_view, std::string_view> kFormerMetricNames[] = {
+    {"ternmq_auth_http_breaker_open", "ternmq_auth_http_broken"},
+    {"ternmq_clients_rejected_total", "ternmq_clients_turned_away_total"},
+    {"ternmq_connections_rejected_total", "ternmq_connections_turned_away_total"},
+    {"ternmq_dirty_bytes", "ternmq_young_rows_bytes"},
+    {"ternmq_replica_divergences_total", "ternmq_replicas_differ_total"},
+    {"ternmq_replicas_resyncing", "ternmq_replicas_mending"},
+    {"ternmq_shards", "ternmq_shard_sets"},
+};
+
+void AddFormerNames(std::vector<MetricFamily>& families) {
+  for (const auto& [name, former_name] : kFormerMetricNames) {
+    const auto family = std::ranges::find(families, name, &MetricFamily::name);
+    if (family == families.end()) continue;
+    MetricFamily alias = *family;
+    alias.name = former_name;
+    alias.help = std::string("Alias of ").append(name).append(".");
+    families.push_back(std::move(alias));
+  }
+}
+
 // All registrations of one name and one set of labels; their values are added up.
 struct Series {
   std::vector<ReadValue> values;
@@ -131,6 +153,7 @@ class Metrics::Exposition : public prometheus::Collectable {
         }
       }
     }
+    AddFormerNames(result);
     return result;
   }
 

@@ -158,7 +158,7 @@ void AddClusterMetrics(Metrics& metrics, const replica::ClusterEnvironment& node
       "ternmq_cluster_reads_waiting",
       "Lease renewals and retained reads waiting for a quorum to confirm leadership (read index).",
       {}, controller.metrics().pending_reads);
-  metrics.AddGauge("ternmq_shard_sets", "Shards of the cluster, each with its own leader.", {},
+  metrics.AddGauge("ternmq_shards", "Shards of the cluster, each with its own leader.", {},
                    [count = store.shards()] { return static_cast<double>(count); });
   metrics.AddGauge("ternmq_store_leader", "Shards that this node leads.", {}, store.leads());
   metrics.AddGauge(
@@ -172,13 +172,13 @@ void AddClusterMetrics(Metrics& metrics, const replica::ClusterEnvironment& node
                    "Requests from this node's clients that are waiting for the session store.", {},
                    [&store] { return static_cast<double>(store.store().CountUnanswered()); });
   const snapshot::ComparisonCounters& compared = store.transfers().compared();
-  constexpr std::string_view kDiffer = "ternmq_replicas_differ_total";
+  constexpr std::string_view kDiffer = "ternmq_replica_divergences_total";
   constexpr std::string_view kDifferHelp =
       "Replica divergences detected on this node. wrong=this: it resyncs from the majority. "
       "wrong=unknown: no majority agrees.";
   metrics.AddCounter(kDiffer, kDifferHelp, {{"wrong", "this"}}, compared.wrong);
   metrics.AddCounter(kDiffer, kDifferHelp, {{"wrong", "unknown"}}, compared.undecided);
-  metrics.AddGauge("ternmq_replicas_mending",
+  metrics.AddGauge("ternmq_replicas_resyncing",
                    "Diverged replicas on this node that are waiting to resync.", {},
                    compared.mending);
   AddChannel(metrics, node.channel);

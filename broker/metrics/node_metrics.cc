@@ -139,7 +139,7 @@ void AddAuthority(Metrics& metrics, const auth::Authority& authority) {
   metrics.AddGauge("ternmq_auth_http_active",
                    "Requests in flight to the HTTP authentication service.", {},
                    http.counters().active);
-  metrics.AddGauge("ternmq_auth_http_broken",
+  metrics.AddGauge("ternmq_auth_http_breaker_open",
                    "1 while the circuit breaker of the HTTP authentication service is open.", {},
                    http.counters().open);
   metrics.AddGauge("ternmq_auth_http_queue", "Requests queued for the HTTP authentication service.",
@@ -264,12 +264,12 @@ void AddAdmission(Metrics& metrics, const admission::Entrance& entrance,
                   const admission::Guard& guard, const admission::MemoryWatch& memory) {
   for (std::size_t i = 1; i < net::kEntries; ++i) {
     const auto entry = static_cast<net::Entry>(i);
-    metrics.AddCounter("ternmq_connections_turned_away_total",
+    metrics.AddCounter("ternmq_connections_rejected_total",
                        "Connections rejected by admission control, by reason.",
                        {{"reason", std::string(admission::ToString(entry))}},
                        entrance.refused(entry));
   }
-  constexpr std::string_view kClients = "ternmq_clients_turned_away_total";
+  constexpr std::string_view kClients = "ternmq_clients_rejected_total";
   constexpr std::string_view kHelp =
       "CONNECTs rejected because the client is banned or flapping, by reason.";
   metrics.AddCounter(kClients, kHelp, {{"reason", "banned"}}, guard.banned());

@@ -66,7 +66,7 @@ void AddGroupMetrics(Metrics& metrics, replica::ShardGroups& groups) {
   metrics.AddGauge("ternmq_journal_slow",
                    "1 while journal writes persistently take more than 200 ms, or one hangs.", {},
                    host.journal_slow());
-  metrics.AddGauge("ternmq_young_rows_bytes",
+  metrics.AddGauge("ternmq_dirty_bytes",
                    "Bytes of dirty rows: changes in memory that are not yet checkpointed.", {},
                    host.young_bytes());
   metrics.AddCounter("ternmq_write_stalls_total",

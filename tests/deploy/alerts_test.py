@@ -30,14 +30,16 @@ CASES = {
                             ("ternmq_auth_total", 'provider="password",result="accepted"', "0+900x30", "0+900x30")], 20,
                            {"result": "refused"}),
     "TernmqAuthUnavailable": ([("ternmq_auth_total", 'provider="http",result="busy"', "0+1x30", "0x30")], 10, {}),
-    "TernmqAuthServiceLeftAlone": ([("ternmq_auth_http_broken", "", "1x10", "0x10")], 5, {}),
+    "TernmqAuthServiceLeftAlone": ([("ternmq_auth_http_broken", "", "1x10", "0x10")], 5,
+                                   {"alias": "TernmqAuthCircuitBreakerOpen"}),
     "TernmqReloadRefused": ([("ternmq_auth_reloads_total", 'result="failed"', "0x3 1x20", "1x23"),
                              ("ternmq_auth_reloads_total", 'result="done"', "0x3 1x20", "0x3 1x20")], 5, {"result": "failed"}),
     "TernmqReconnectStorm": ([("ternmq_connects_total", 'result="accepted"', "0+2000x30", "0+2000x30"),
                               ("ternmq_connections", "", "5000x30", "50000x30")], 15, {}),
     "TernmqSessionsTakenOver": ([("ternmq_sessions_taken_over_total", "", "0+120x30", "0+30x30")], 20, {}),
     "TernmqClientsTurnedAway": ([("ternmq_connections_refused_total", 'reason="max_connections"', "0+60x30", "0+6x30"),
-                                 ("ternmq_connections_turned_away_total", 'reason="rate"', "0+60x30", "0+6x30")], 15, {}),
+                                 ("ternmq_connections_turned_away_total", 'reason="rate"', "0+60x30", "0+6x30")], 15,
+                                {"alias": "TernmqConnectionsRejected"}),
     "TernmqCertificateExpires": ([("ternmq_tls_certificate_not_after_seconds", 'listener="l"', "1200000x20", "1300000x20")], 15,
                                  {"listener": "l"}),
     "TernmqCertificateExpiresNow": ([("ternmq_tls_certificate_not_after_seconds", 'listener="l"', "170000x20", "180000x20")], 15,
@@ -66,7 +68,8 @@ CASES = {
     "TernmqDiskStalling": ([("ternmq_journal_slow", "", "1x10", "0x4 1 0x5")], 5, {}),
     "TernmqSlowDiskDemoted": ([("ternmq_slow_disk_demoted", "", "0x23", "0x23"),
                                ("ternmq_slow_disk_demotions_total", "", "0x3 1x20", "1x23")], 8, {}),
-    "TernmqReplicasDiffer": ([("ternmq_replicas_differ_total", 'wrong="this"', "0x3 1x20", "1x23")], 8, {"wrong": "this"}),
+    "TernmqReplicasDiffer": ([("ternmq_replicas_differ_total", 'wrong="this"', "0x3 1x20", "1x23")], 8,
+                             {"wrong": "this", "alias": "TernmqReplicasDiverged"}),
     "TernmqHookFailing": ([("ternmq_hook_failures_total", 'hook="h",call="intercept",cause="timeout"', "0+1x30", "0x7 9x20")], 10,
                           {"hook": "h"}),
     "TernmqBridgeDefinitionsDiffer": ([("ternmq_bridge_definition_differs", 'bridge="b"', "1x30", "0x10 1x10 0x10")], 20,
@@ -163,7 +166,7 @@ def group(name, case, severity):
 
 def severities(rules):
     """alert -> severity, read without a YAML library: the file is ours and regular."""
-    return dict(re.findall(r"- alert: (\w+)\n(?:.*\n)*?\s+labels: \{severity: (\w+)\}", rules))
+    return dict(re.findall(r"- alert: (\w+)\n(?:.*\n)*?\s+labels: \{severity: (\w+)[,}]", rules))
 
 
 def main():

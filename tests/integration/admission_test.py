@@ -112,8 +112,9 @@ class Bans(OwnBrokerTest):
             self.assertEqual(attempt(broker.port, client_id="bad"), BANNED)
             self.assertEqual(attempt(broker.port, client_id="good"), 0)
             self.assertEqual(attempt(broker.port, source="127.0.0.66"), BANNED)
-            self.assertEqual(broker.metric("ternmq_clients_turned_away_total", reason="banned"), 1)
-            self.assertEqual(broker.metric("ternmq_connections_turned_away_total", reason="banned_network"), 1)
+            for name in ("rejected", "turned_away"):
+                self.assertEqual(broker.metric(f"ternmq_clients_{name}_total", reason="banned"), 1)
+                self.assertEqual(broker.metric(f"ternmq_connections_{name}_total", reason="banned_network"), 1)
             broker.await_lines("banned")
             # Who is connected stays; a file with a mistake changes nothing.
             connected = RawClient(broker.port, 5, "later")

@@ -220,7 +220,7 @@ class HttpService(Folder):
         before = time.monotonic()
         with_password = pub(broker, "-u", "u", "-P", "p")[1]
         self.assertIn("unavailable", with_password.lower())
-        self.assertEqual(broker.metric("ternmq_auth_http_broken"), 1)
+        self.assertEqual([broker.metric(f"ternmq_auth_http_{name}") for name in ("breaker_open", "broken")], [1, 1])
         self.assertLess(time.monotonic() - before, 15, "the broker waited for the service's own time")
         asked = len(self.service.questions)
         self.assertIn("unavailable", pub(broker, "-u", "u", "-P", "p")[1].lower())

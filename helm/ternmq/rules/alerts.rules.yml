@@ -1,5 +1,7 @@
 # Each alert has a page in deploy/docs/runbooks.md under its own name. `critical` wakes somebody up,
 # `warning` waits until morning. Numbers that depend on a fleet's size are meant to be changed.
+# The label `alias` is a second name for routes and silences; a second rule would fire twice.
+# Where a metric has two names, the rules use the older one, which nodes of every release have.
 groups:
   - name: ternmq
     rules:
@@ -91,7 +93,7 @@ groups:
       - alert: TernmqAuthServiceLeftAlone
         expr: ternmq_auth_http_broken == 1
         for: 2m
-        labels: {severity: critical}
+        labels: {severity: critical, alias: TernmqAuthCircuitBreakerOpen}
         annotations:
           summary: "Authentication circuit breaker is open on {{ $labels.instance }}"
           description: "The HTTP authentication service failed repeatedly. Clients that depend on it are rejected until a trial request succeeds."
@@ -127,7 +129,7 @@ groups:
           sum by (instance) (rate(ternmq_connections_refused_total[5m]))
             + sum by (instance) (rate(ternmq_connections_turned_away_total[5m])) > 1
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, alias: TernmqConnectionsRejected}
         annotations:
           summary: "{{ $labels.instance }} is rejecting connections"
           description: "{{ $value | humanize }} per second, because of a ban or a limit on connections, connection rate, memory or open files."
@@ -247,7 +249,7 @@ groups:
 
       - alert: TernmqReplicasDiffer
         expr: increase(ternmq_replicas_differ_total[15m]) > 0
-        labels: {severity: warning}
+        labels: {severity: warning, alias: TernmqReplicasDiverged}
         annotations:
           summary: "A replica on {{ $labels.instance }} has diverged"
           description: "wrong={{ $labels.wrong }}. With wrong=this, the node resyncs from the majority automatically. With wrong=unknown, no majority agrees and an operator must act."
