@@ -11,6 +11,7 @@
 #include "broker/config/bridge_address.h"
 #include "broker/config/bridge_table.h"
 #include "broker/config/hook_table.h"
+#include "broker/config/key_aliases.h"
 #include "broker/config/known_keys.h"
 #include "broker/config/nearest_key.h"
 #include "broker/config/setting_table.h"
@@ -81,6 +82,8 @@ class Source {
       ReplaceEntries(assignment, kHookList, loaded_.settings.hooks);
     } else if (const auto hook = ParseHookKey(assignment.key)) {
       ApplyToHook(assignment, *hook);
+    } else if (const std::string_view other = FindOtherName(assignment.key); !other.empty()) {
+      ApplyToAliasedRow(assignment, other);
     } else {
       ApplyToRow(assignment, assignment.key, NodeSettings(), loaded_.settings);
     }
@@ -99,6 +102,18 @@ class Source {
       if (refused_.contains(key.substr(0, end))) return true;
     }
     return false;
+  }
+
+  // One source may give both names, as EffectiveYaml() does, if the values agree.
+  void ApplyToAliasedRow(const Assignment& assignment, std::string_view other_name) {
+    const Settings before = loaded_.settings;
+    ApplyToRow(assignment, assignment.key, NodeSettings(), loaded_.settings);
+    aliased_.insert(assignment.key);
+    if (aliased_.contains(other_name) && !Changes(before, loaded_.settings).empty()) {
+      Refuse(assignment, std::string("is the same setting as ")
+                             .append(other_name)
+                             .append(", which has another value; remove one of them"));
+    }
   }
 
   void ReplaceListeners(const Assignment& assignment) {
@@ -237,7 +252,7 @@ class Source {
       return;
     }
     target = std::move(changed);
-    loaded_.origins[assignment.key] = assignment.where;
+    SetOrigin(loaded_, assignment.key, assignment.where);
   }
 
   // Returns the problem, if there is one.
@@ -314,6 +329,7 @@ class Source {
 
   Loaded& loaded_;
   std::set<std::string, std::less<>> refused_;
+  std::set<std::string, std::less<>> aliased_;  // the given keys that have another name
 };
 
 }  // namespace

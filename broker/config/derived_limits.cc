@@ -5,6 +5,7 @@
 
 #include "broker/admission/memory_plan.h"
 #include "broker/admission/memory_watch.h"
+#include "broker/config/key_aliases.h"
 
 namespace tern::config {
 namespace {
@@ -26,13 +27,13 @@ void DeriveStorageBuffers(Loaded& loaded) {
       oversized.append(oversized.empty() ? "" : ", ").append(key);
     } else if (value > share) {
       value = share;
-      loaded.origins[key] = "for node.memory";
+      SetOrigin(loaded, key, "for node.memory");
     }
     total += value;
   };
   Storage& storage = loaded.settings.storage;
   fit("storage.journal_bytes", storage.journal_bytes, plan.journal_bytes);
-  fit("storage.young_bytes", storage.young_bytes, plan.young_bytes);
+  fit("storage.dirty_bytes", storage.young_bytes, plan.young_bytes);
   fit("storage.table_memory", storage.table_memory, plan.table_memory);
   fit("storage.queue_memory", storage.queue_memory, plan.queue_memory);
   if (oversized.empty() || total <= budget / 2) return;
