@@ -1,7 +1,8 @@
-# The image's default configuration. Replace this file, or override keys with environment variables:
+# The image's default configuration. There are no default credentials, so add a user to the running broker:
+#   docker exec -it CONTAINER ternctl user add alice
+# Replace this file, or override keys with environment variables:
 #   TERNMQ_AUTH__PASSWORD_FILE=/etc/ternmq/passwd       password file, created with ternctl passwd
 #   TERNMQ_AUTH__ALLOW_ANONYMOUS=true                   anonymous access
-# Without one of them every client is rejected: there are no default credentials.
 node:
   data_dir: /var/lib/ternmq
 listeners:

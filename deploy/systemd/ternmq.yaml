@@ -7,7 +7,8 @@ listeners:
   # With certificates in /etc/ternmq, readable for the group ternmq:
   # - {type: mqtts, bind: "0.0.0.0:8883", tls: {cert: tls.crt, key: tls.key}}
 auth:
-  # To add a user: ternctl passwd /etc/ternmq/passwd alice; systemctl reload ternmq
+  # To add a user, on all nodes at once: ternctl user add alice
+  # Or in this node's password file: ternctl passwd /etc/ternmq/passwd alice; systemctl reload ternmq
   password_file: passwd
 mqtt:
   # Overlapping subscriptions get a copy each if they have identifiers. Node-RED loses messages otherwise.
