@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/peer/board.h"
+
 namespace tern::peer {
 namespace {
 
@@ -38,6 +40,22 @@ TEST_F(DoorkeeperTest, APeerIsWelcomeAndToldItsCredit) {
   EXPECT_EQ(welcome.from, NodeNamed("tern-1"));
   EXPECT_EQ(welcome.credit.frames, limits_.Of(LaneClass::kAppend).window_frames);
   EXPECT_EQ(welcome.frame_bytes_max, limits_.frame_bytes);
+}
+
+TEST(RefusalLog, LogsEachRefusalOncePerIntervalAndRemembersABoundedNumber) {
+  ChannelOptions options;
+  options.self = NodeNamed("tern-1");
+  Board board(std::move(options), nullptr);
+  const auto now = std::chrono::steady_clock::now();
+  for (int number = 0; number < 64; ++number) {
+    const std::string refusal = std::to_string(number);
+    ASSERT_TRUE(board.ShouldLog(refusal));
+    board.logged.at(refusal) = now + std::chrono::hours(1);  // however slow the test is
+    EXPECT_FALSE(board.ShouldLog(refusal));
+  }
+  EXPECT_FALSE(board.ShouldLog("one too many"));
+  board.logged.at("0") = now - std::chrono::seconds(10);
+  EXPECT_TRUE(board.ShouldLog("0"));
 }
 
 TEST_F(DoorkeeperTest, RefusalsNameBothSides) {
