@@ -125,7 +125,8 @@ class OneNode(UsersCase):
         self.assertFalse(self.may_publish(ann, "out/1"))
         self.ctl(broker, "user", "add-rule", "ann", "write", "out/+")
         self.assertTrue(self.may_publish(ann, "out/1", retain=True))
-        self.assertRegex(self.ctl(broker, "user", "show", "ann"), r"roles +device\nrule +write out/\+\n")
+        self.assertRegex(self.ctl(broker, "user", "show", "ann"),
+                         r"roles +device\nrule +write out/\+\nrole_rule +device: read in/%u\n$")
         self.assertIn("assigned to 1 users", self.ctl(broker, "role", "delete", "device", code=1))
 
         self.ctl(broker, "user", "remove-rule", "ann", "write", "out/+")
@@ -272,9 +273,9 @@ class OneNode(UsersCase):
         self.ctl(broker, "ban", "add", "client", "c", "--duration", "1h", "--reason", "test")
 
         backup = os.path.join(self.folder, "backup")
-        self.assertIn("1103 users, roles and bans", self.ctl(broker, "backup", backup))
+        self.assertIn(", 1101 users, 1 role, 1 ban\n", self.ctl(broker, "backup", backup))
         restored = self.start(CLOSED)
-        self.ctl(restored, "restore", backup)
+        self.assertIn(", 1101 users, 1 role, 1 ban\n", self.ctl(restored, "restore", backup))
         for kind, count in [("user", 1101), ("role", 1), ("ban", 1)]:
             rows = [json.loads(self.ctl(each, "--output", "json", kind, "list"))[kind + "s"] for each in (broker, restored)]
             self.assertEqual((rows[0], len(rows[0])), (rows[1], count))
@@ -285,7 +286,7 @@ class OneNode(UsersCase):
         path = os.path.join(self.folder, "dynamic-security.json")
         run(["mosquitto_ctrl", "dynsec", "init", path, "admin", "admin-secret"])
         broker = self.start(CLOSED)
-        self.assertIn("would import 1 users", self.ctl(broker, "user", "import", "--dynsec", path, "--dry-run"))
+        self.assertIn("would import 1 user and", self.ctl(broker, "user", "import", "--dynsec", path, "--dry-run"))
         self.assertEqual(self.log_in(broker, "admin"), BAD_LOGIN)
         self.ctl(broker, "user", "import", "--dynsec", path)
         admin = self.connect(broker, "admin")

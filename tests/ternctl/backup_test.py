@@ -366,7 +366,7 @@ class Backup(OwnBrokerTest):
             # Whoever is asked finds the node that has to do it.
             for node in nodes:
                 self.ctl(node, "restore", "--replace", self.file)
-                self.assertEqual(self.ctl(node, "backup", self.file), "saved 1 sessions with 20 queued messages, 1 retained messages, 0 wills\n")
+                self.assertEqual(self.ctl(node, "backup", self.file), "saved 1 session with 20 queued messages, 1 retained message, 0 wills\n")
             self.assertEqual(self.received(nodes[1], "s", 20), [f"s/{number}" for number in range(20)])
             self.assertEqual(self.ctl(nodes[2], "retained", "get", "kept", "--raw"), "one")
 
@@ -375,7 +375,7 @@ class Backup(OwnBrokerTest):
         self.queue(old, "s", 2)
         self.ctl(old, "publish", "kept", "-m", "one", "-r", "-q", "1")
         with Leaderless(old) as port:
-            self.assertEqual(self.ctl(port, "backup", self.file), "saved 1 sessions with 2 queued messages, 1 retained messages, 0 wills\n")
+            self.assertEqual(self.ctl(port, "backup", self.file), "saved 1 session with 2 queued messages, 1 retained message, 0 wills\n")
         with Leaderless(new) as port:
             self.ctl(port, "restore", self.file)
         self.assertEqual(self.received(new, "s", 2), ["s/0", "s/1"])
@@ -524,7 +524,7 @@ class Backup(OwnBrokerTest):
         broker = self.start()
         # As ternctl wrote it when wills and open exchanges were not saved yet.
         saved = self.ctl(broker, "restore", os.path.join(HERE, "version_1.jsonl"))
-        self.assertEqual(saved, "restored 1 sessions with 3 queued messages, 1 retained messages, 0 wills\n")
+        self.assertEqual(saved, "restored 1 session with 3 queued messages, 1 retained message, 0 wills\n")
         self.assertEqual(self.ctl(broker, "retained", "get", "plant/name", "--raw"), "Süd")
         self.assertEqual(self.received(broker, "press", 3), [f"plant/{number}/state" for number in range(3)])
         # Its subscriptions work on.

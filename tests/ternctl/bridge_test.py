@@ -247,7 +247,7 @@ class Restore(BridgeTest):
         self.await_queueing(source)
         self.publish(source, *self.NAMES, payload=b"x" * 50_000)
         file = os.path.join(self.folder, "backup")
-        self.assertIn("1 sessions with 60 queued messages, 1 retained messages, 0 wills", self.ctl(source, "backup", file))
+        self.assertIn("1 session with 60 queued messages, 1 retained message, 0 wills", self.ctl(source, "backup", file))
         source.stop()
         return file
 
@@ -348,6 +348,16 @@ class ThreeNodes(BridgeTest):
             self.await_stopped(first)
             self.assertIn("2 queued messages", self.ctl(first, "bridge", "delete", "up"))
             self.assertEqual(ask(second, "GET", "/bridges")[1], {"bridges": [], "missing": []})
+
+    def test_a_bridge_that_no_node_runs_speaks_of_all_nodes(self):
+        with Cluster(2, {"bridges": [define_bridge(free_port())], "cluster.shards": 1}) as nodes:
+            for name in ("tern-0", "tern-1"):
+                wait_for(lambda: ask(nodes[0], "POST", f"/cluster/members/{name}/drain", {"force": True})[0] == 200, "a drain")
+            self.await_bridge(nodes[0], "the reason", lambda bridge: bridge["last_error"] == "all nodes are drained")
+            self.assertRegex(self.ctl(nodes[1], "bridge", "list"), r"\nup +blocked .* all nodes are drained\n")
+            self.reconfigure(nodes[0], [])
+            self.await_bridge(nodes[0], "the narrower reason",
+                              lambda bridge: bridge["last_error"] == "all nodes with this bridge are drained")
 
 
 if __name__ == "__main__":

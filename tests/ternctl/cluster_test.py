@@ -191,6 +191,26 @@ class Tables(unittest.TestCase):
         self.assertEqual(self.list_clients("a", "x" * 100, "b"), ["a       f", "x" * 100 + "  f", "b       f"])
         self.assertEqual(self.list_clients("y" * 60, "x" * 61), ["y" * 60 + "   f", "x" * 61 + "  f"])
 
+    def test_standard_headings_follow_those_that_scripts_read(self):
+        member = {"name": "a", "address": "h:1", "state": "up", "duty": "full", "keeps": True, "incarnation": 2, "leads": False,
+                  "role": "server", "zone": "z"}
+        copies = [{"node": "a", "votes": True}, {"node": "b", "votes": False}, {"node": "c", "votes": True}]
+        node = FakeNode(self, {"/cluster/members": (200, {"members": [member, {**member, "duty": "draining", "leads": True}]}),
+                               "/cluster/shards": (200, {"shards": [{"shard": 0, "copies": copies, "log_bytes": "7"}]}),
+                               "/overview": (200, {"nodes": [{"node": "a", "state": "up", "report": {"led_shards": [1, 4]}}]})})
+
+        def show(command):
+            return [" ".join(line.split()) for line in ternctl("--endpoint", node.endpoint, "cluster", command)[1].splitlines()]
+
+        self.assertEqual(show("members"), ["NODE ADDRESS STATE DUTY KEEPS INCARNATION LEADS ROLE ZONE MODE REPLICAS LEADER",
+                                           "a h:1 up full yes 2 no server z active yes no",
+                                           "a h:1 up draining yes 2 yes server z draining yes yes"])
+        self.assertEqual(show("shards"), ["SHARD GROUP LEADER COPIES SESSIONS QUEUED RETAINED LOG_BYTES VOTERS",
+                                          "0 a, b (learner), c 7 2"])
+        self.assertEqual(show("overview")[-2:],
+                         ["NODE STATE VERSION CLIENTS REPLICAS LEADS CPU MEMORY_MIB DISK_FREE_GIB SHARDS_LED",
+                          "a up unknown unknown unknown 2 unknown unknown unknown 2"])
+
 
 class Standalone(BrokerTest):
     def test_it_is_its_only_member(self):

@@ -256,7 +256,7 @@ class MosquittoImport(OwnBrokerTest):
         old.stop()
         new = self.start()
         command = ("--endpoint", f"127.0.0.1:{new.admin_port}", "import", "--mosquitto-db", self.file)
-        counts = "1 sessions with 1 subscriptions and 2 queued messages, 1 retained messages, 0 messages for bridges\n"
+        counts = "1 session with 1 subscription and 2 queued messages, 1 retained message, 0 messages for bridges\n"
         self.assertEqual(ternctl(*command, "--dry-run")[:2], (0, "would import " + counts))
         self.assert_empty(new)
         self.assertEqual(ternctl(*command)[:2], (0, "imported " + counts))

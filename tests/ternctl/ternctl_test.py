@@ -100,7 +100,7 @@ class Descriptions(unittest.TestCase):
                 self.assertIn(option, out)
         code, out, _ = ternctl("--help")
         for command in {path.split()[0] for path in self.commands}:
-            self.assertIn(f"\n  {command} ", out)
+            self.assertRegex(out, rf"\n  {command}(, \w+)? ")
 
     def test_the_help_command_shows_the_same_without_type_names(self):
         for path in ("", "cluster", *self.commands):
@@ -443,6 +443,18 @@ class AdminCommands(BrokerTest):
         self.assertEqual(self.done("--output", "json", "clients", "list"), '{"clients":[]}\n')
         self.assertEqual(self.ctl("clients", "kick", "nobody"), (1, "", "ternctl: no client nobody is connected\n"))
 
+    def test_groups_of_commands_have_a_singular_and_a_plural(self):
+        self.done("bans", "add", "client", "user")
+        self.assertRegex(self.done("ban", "list"), r"\nclient +user ")
+        self.done("bans", "delete", "client", "user")
+        for name in ("client", "session", "subscription", "user", "role", "ban", "bridge", "hook"):
+            with self.subTest(name):
+                self.assertEqual(*(self.done(word, "list").splitlines()[0].split() for word in (name, f"{name}s")))
+                self.assertEqual(self.done("help", name), self.done("help", f"{name}s"))
+                self.assertEqual(next_words(name), next_words(f"{name}s"))
+        self.assertEqual(self.done("file", "users"), self.done("files", "users"))
+        self.assertIn("unknown command lst; did you mean list?", self.ctl("users", "lst")[2])
+
     def test_sessions_and_subscriptions(self):
         client = self.connect("s", expiry_s=100)
         client.subscribe("t/+", "t/#", qos=1)
@@ -515,6 +527,26 @@ class AdminCommands(BrokerTest):
                          "mqtt.max_queued_bytes     64MiB  default\n")
         self.assertEqual(self.done("config", "reload"), "reloaded; no setting has changed\n")
         self.assertEqual(self.ctl("config", "show", "mqt."), (1, "", "ternctl: no key begins with mqt.\n"))
+
+
+class Aliases(OwnBrokerTest):
+    NAMES = ("storage.dirty_bytes", "storage.young_bytes")
+
+    def test_either_name_sets_both_and_the_memory_budget_does_not_lower_it(self):
+        for given in self.NAMES:
+            broker = self.start({given: "20MiB", "node.memory": "256MiB"})
+            out = ternctl("--endpoint", f"127.0.0.1:{broker.admin_port}", "-o", "json", "config", "show", "storage.")[1]
+            rows = {row["key"]: (row["value"], row["origin"]) for row in json.loads(out)["settings"]}
+            self.assertEqual(rows[self.NAMES[0]], rows[self.NAMES[1]])
+            self.assertEqual(rows[given][0], "20MiB")
+
+    def test_one_source_may_give_both_names_only_the_same_value(self):
+        new, old = (f"--set={name}=" for name in self.NAMES)
+        self.assertEqual(ternctl("config", "check", f"{new}4MiB", f"{old}4MiB")[0], 0)
+        self.assertEqual(ternctl("config", "check", f"{new}4MiB", env={"TERNMQ_STORAGE__YOUNG_BYTES": "8MiB"})[0], 0)
+        code, _, err = ternctl("config", "check", f"{new}4MiB", f"{old}8MiB")
+        self.assertEqual(code, 1)
+        self.assertIn("storage.young_bytes: is the same setting as storage.dirty_bytes", err)
 
 
 class AdminAccess(OwnBrokerTest):

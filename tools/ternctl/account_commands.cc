@@ -13,6 +13,7 @@
 #include "tools/ternctl/account_transfer.h"
 #include "tools/ternctl/admin_commands.h"
 #include "tools/ternctl/passwords.h"
+#include "tools/ternctl/plural.h"
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
@@ -51,16 +52,27 @@ std::string CountItems(const Json& items) {
   return std::to_string(items.size());
 }
 
-// One row per field, and one per rule.
-std::string FormatAccount(const Json& account) {
+std::string FormatAccessRule(const Json& rule) {
+  return rule.value("access", "") + " " + rule.value("filter", "");
+}
+
+// One row per field, one per rule, and for a user one per rule of its roles.
+Answer ShowAccount(const AdminPort& port, const char* path, const std::string& name,
+                   Output output) {
+  const Json account = port.Ask("GET", path, {{"name", name}});
+  if (output == Output::kJson) return {0, ShowObject(account, output), {}};
   TextTable table({"FIELD", "VALUE"});
   for (const auto& [field, value] : account.items()) {
     if (field != "rules") table.Add({field, value.is_array() ? JoinNames(value) : Shown(value)});
   }
-  for (const Json& rule : account.at("rules")) {
-    table.Add({"rule", rule.value("access", "") + " " + rule.value("filter", "")});
+  for (const Json& rule : account.at("rules")) table.Add({"rule", FormatAccessRule(rule)});
+  for (const Json& role_name : account.value("roles", Json::array())) {
+    const Json role = port.Ask("GET", "/roles/{name}", {{"name", Shown(role_name)}});
+    for (const Json& rule : role.at("rules")) {
+      table.Add({"role_rule", Shown(role_name).append(": ").append(FormatAccessRule(rule))});
+    }
   }
-  return table.Take();
+  return {0, table.Take(), {}};
 }
 
 Json ConvertRules(const std::vector<auth::AccessRule>& rules) {
@@ -135,8 +147,8 @@ Answer ImportUsers(const AdminPort& port, const AccountArguments& arguments, Out
       output == Output::kJson
           ? Json{{"users", plan.users.size()}, {"roles", plan.roles.size()}}.dump() + "\n"
           : (arguments.dry_run ? "would import " : "imported ") +
-                std::to_string(plan.users.size()) + " users and " +
-                std::to_string(plan.roles.size()) + " roles\n";
+                FormatCount(plan.users.size(), "user") + " and " +
+                FormatCount(plan.roles.size(), "role") + "\n";
   return answer;
 }
 
@@ -166,7 +178,9 @@ class AccountCommandBuilder {
              {"CLIENT", "client_id"},
              {"RULES", "rules", &CountItems},
              {"ROLES", "roles", &JoinNames}});
-    AddShow("/users/{name}", "Show a user with its roles and rules");
+    AddShow("/users/{name}",
+            "Show a user with its own rules and those of its roles.\n"
+            "To test a topic: ternctl explain --topic TOPIC --user USER");
     AddUserUpdates();
     AddRuleCommands("/users/{name}");
     AddNamedChange("delete", "Delete a user and its sessions, and disconnect its clients", "DELETE",
@@ -275,10 +289,9 @@ class AccountCommandBuilder {
   }
 
   void AddShow(const char* path, const char* help) {
-    const AdminCommand show{"", "", "", "GET", path, {}, nullptr, {}, nullptr, &FormatAccount};
     AddName(
-        AddCommand("show", help, [show](const AdminPort& port, const auto& given, Output output) {
-          return ctl::Run(show, port, {{"name", given.name}}, output);
+        AddCommand("show", help, [path](const AdminPort& port, const auto& given, Output output) {
+          return ShowAccount(port, path, given.name, output);
         }));
   }
 

@@ -59,6 +59,12 @@ std::string FormatRate(const Json& rate) {
   return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10);
 }
 
+std::string CountVoters(const Json& copies) {
+  return std::to_string(std::count_if(copies.begin(), copies.end(),
+                                      [](const Json& copy) { return copy.value("votes", true); }));
+}
+
+// Scripts may read a column by its title or its position, so new columns go last.
 const std::vector<AdminCommand> kCommands = {
     {.group = "clients",
      .name = "list",
@@ -117,7 +123,9 @@ const std::vector<AdminCommand> kCommands = {
      .done = "disconnected "},
     {.group = "cluster",
      .name = "members",
-     .help = "List the cluster's nodes, as seen by the queried node",
+     .help = "List the cluster's nodes, as seen by the queried node.\n"
+             "MODE: active, draining or leaving. REPLICAS: hosts voting replicas.\n"
+             "LEADER: leads the cluster directory. DUTY, KEEPS and LEADS are their former names",
      .verb = "GET",
      .path = "/cluster/members",
      .parameters = {},
@@ -130,7 +138,13 @@ const std::vector<AdminCommand> kCommands = {
                  {"INCARNATION", "incarnation"},
                  {"LEADS", "leads"},
                  {"ROLE", "role"},
-                 {"ZONE", "zone"}},
+                 {"ZONE", "zone"},
+                 {"MODE", "duty",
+                  [](const Json& mode) {
+                    return mode == "full" ? std::string("active") : Shown(mode);
+                  }},
+                 {"REPLICAS", "keeps"},
+                 {"LEADER", "leads"}},
      .fetch = &ListMembers},
     {.group = "cluster",
      .name = "resume",
@@ -160,10 +174,11 @@ const std::vector<AdminCommand> kCommands = {
                  {"SESSIONS", "sessions"},
                  {"QUEUED", "queued"},
                  {"RETAINED", "retained"},
-                 {"LOG_BYTES", "log_bytes"}}},
+                 {"LOG_BYTES", "log_bytes"},
+                 {"VOTERS", "copies", &CountVoters}}},
     {.group = "cluster",
      .name = "status",
-     .help = "Show each node's leadership, readiness and client count",
+     .help = "Show each node's readiness and client count, and whether it leads a shard",
      .verb = "GET",
      .path = "/cluster/status",
      .parameters = {},

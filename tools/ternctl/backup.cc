@@ -24,6 +24,7 @@
 #include "tools/ternctl/account_transfer.h"
 #include "tools/ternctl/backup_file.h"
 #include "tools/ternctl/connection_ends.h"
+#include "tools/ternctl/plural.h"
 #include "tools/ternctl/progress.h"
 #include "tools/ternctl/request_size.h"
 #include "tools/ternctl/text_table.h"
@@ -46,17 +47,34 @@ std::runtime_error FileProblem(const std::string& file) {
   return std::runtime_error(file + ": " + std::strerror(errno));
 }
 
-std::string Sentence(const char* done, const BackupCounts& counts) {
-  return std::string(done) + " " + std::to_string(counts.sessions) + " sessions with " +
-         std::to_string(counts.queued) + " queued messages, " + std::to_string(counts.retained) +
-         " retained messages, " + std::to_string(counts.wills) + " wills" +
-         (counts.accounts > 0 ? ", " + std::to_string(counts.accounts) + " users, roles and bans\n"
-                              : "\n");
+// Run-time users, roles and bans.
+struct AccountCounts {
+  std::uint64_t users = 0;
+  std::uint64_t roles = 0;
+  std::uint64_t bans = 0;
+
+  void Add(std::string_view kind) {
+    if (kind == "user") ++users;
+    if (kind == "role") ++roles;
+    if (kind == "ban") ++bans;
+  }
+};
+
+std::string Sentence(const char* done, const BackupCounts& counts, const AccountCounts& accounts) {
+  std::string text = std::string(done) + " " + FormatCount(counts.sessions, "session") + " with " +
+                     FormatCount(counts.queued, "queued message") + ", " +
+                     FormatCount(counts.retained, "retained message") + ", " +
+                     FormatCount(counts.wills, "will");
+  if (counts.accounts > 0) {
+    text += ", " + FormatCount(accounts.users, "user") + ", " +
+            FormatCount(accounts.roles, "role") + ", " + FormatCount(accounts.bans, "ban");
+  }
+  return text + "\n";
 }
 
-Answer Done(const char* done, const BackupCounts& counts, const std::string& problems,
-            Output output) {
-  std::string text = Sentence(done, counts);
+Answer Done(const char* done, const BackupCounts& counts, const AccountCounts& accounts,
+            const std::string& problems, Output output) {
+  std::string text = Sentence(done, counts, accounts);
   if (output == Output::kJson) {
     Json json = {{"sessions", counts.sessions},
                  {"queued", counts.queued},
@@ -69,9 +87,9 @@ Answer Done(const char* done, const BackupCounts& counts, const std::string& pro
 }
 
 std::string FormatProgress(const std::string& activity, const BackupCounts& counts) {
-  return activity + ": " + std::to_string(counts.sessions) + " sessions, " +
-         std::to_string(counts.queued) + " queued messages, " + std::to_string(counts.retained) +
-         " retained messages";
+  return activity + ": " + FormatCount(counts.sessions, "session") + ", " +
+         FormatCount(counts.queued, "queued message") + ", " +
+         FormatCount(counts.retained, "retained message");
 }
 
 // " 42%"; empty for a pipe, whose size is unknown.
@@ -484,8 +502,13 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
   std::ostream& out = to_stdout ? std::cout : file;
   const bool has_accounts = HasAccounts(BindPort(port));
   BackupWriter writer(out, arguments.sealed);
-  if (has_accounts)
-    ExportAccounts(BindPort(port), std::bind_front(&BackupWriter::Account, &writer));
+  AccountCounts account_counts;
+  if (has_accounts) {
+    ExportAccounts(BindPort(port), [&](const char* kind, const Json& record) {
+      writer.Account(kind, record);
+      account_counts.Add(kind);
+    });
+  }
   // Records on stdout may reach the same terminal, also through a pipe.
   Exporter exporter(port, writer, !to_stdout);
   exporter.Run();
@@ -494,7 +517,7 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
   file.close();
   if (!file || ::fsync(fd) != 0 || std::rename(part.c_str(), arguments.file.c_str()) != 0)
     throw FileProblem(part);
-  return Done("saved", writer.counts(), {}, output);
+  return Done("saved", writer.counts(), account_counts, {}, output);
 }
 
 Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output output) {
@@ -523,6 +546,7 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   if (arguments.sealed && !arguments.replace) DemandEmpty(port, bridges);
   Importer importer(port, elapsed_s, bridges.state_topics, ends);
   AccountUploader accounts(BindPort(port), arguments.replace || !arguments.sealed);
+  AccountCounts account_counts;
   Progress progress;
   const auto describe = [&] {
     return FormatProgress("restoring" + FormatPercentRead(file, arguments.file), importer.counts());
@@ -531,6 +555,7 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   ReadBackup(from_stdin ? std::cin : file, arguments.sealed,
              [&](const std::string& kind, Json& content) {
                progress.Update(describe);
+               account_counts.Add(kind);
                if (IsAccountRecord(kind)) return accounts.Add(kind, std::move(content));
                accounts.Flush();  // wills are checked against them
                if (kind == "session") is_watcher = ends.AddSession(content);
@@ -555,7 +580,7 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   importer.Finish();
   BackupCounts counts = importer.counts();
   counts.accounts = accounts.sent();
-  return Done("restored", counts, importer.problems(), output);
+  return Done("restored", counts, account_counts, importer.problems(), output);
 }
 
 }  // namespace tern::ctl

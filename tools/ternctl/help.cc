@@ -63,7 +63,7 @@ Answer ShowHelp(const CLI::App& app, const std::vector<std::string>& words) {
   std::string path = app.get_name();
   for (const std::string& word : words) {
     const auto found = command->get_subcommands(
-        [&word](const CLI::App* candidate) { return candidate->get_name() == word; });
+        [&word](const CLI::App* candidate) { return candidate->check_name(word); });
     if (found.empty()) {
       const std::string wrong = WrongWord(app, words);
       return {kUsage,
@@ -72,7 +72,7 @@ Answer ShowHelp(const CLI::App& app, const std::vector<std::string>& words) {
                   "\nTry ternctl --help.\n"};
     }
     command = found.front();
-    path += " " + word;
+    path += " " + command->get_name();
   }
   return {0, app.get_formatter()->make_help(command, path, CLI::AppFormatMode::Normal), {}};
 }

@@ -484,6 +484,7 @@ Answer Run(int argc, char** argv) {
                            std::string(tern::GetCommit()) + ")",
                        "Print the version and the commit, and exit");
   AddCommands(app, arguments);
+  ctl::AddCommandAliases(app);
   if (!words.empty() && words.front() == "complete") return Complete(app, words);
   try {
     app.parse(argc, argv);

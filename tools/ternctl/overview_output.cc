@@ -37,19 +37,22 @@ std::vector<std::string> FormatNodeRow(const Json& node) {
   constexpr double kGibBytes = 1 << 30;
   const Json report = node.value("report", Json::object());
   const std::string version = node.value("version", "");
+  const std::string shards_led = report.contains("led_shards")
+                                     ? std::to_string(report.at("led_shards").size())
+                                     : kUnknownFigure;
   return {
       node.value("node", ""),
       node.value("state", ""),
       version.empty() ? kUnknownFigure : version,
       FormatFigure(report.value("share", Json::object()), "connections"),
       FormatFigure(node, "replicas"),
-      report.contains("led_shards") ? std::to_string(report.at("led_shards").size())
-                                    : kUnknownFigure,
+      shards_led,
       report.contains("cpu")
           ? FormatDecimal(report.at("cpu").get<double>(), 2) + "/" + FormatFigure(report, "cpus")
           : kUnknownFigure,
       FormatBytesOf(report, "memory_bytes", "memory_budget_bytes", kMibBytes, 0),
       FormatBytesOf(report, "disk_free_bytes", "disk_total_bytes", kGibBytes, 1),
+      shards_led,
   };
 }
 
@@ -66,7 +69,7 @@ std::string FormatOverview(const Json& overview) {
     figures.Add({field, FormatFigure(overview, field)});
   }
   TextTable nodes({"NODE", "STATE", "VERSION", "CLIENTS", "REPLICAS", "LEADS", "CPU", "MEMORY_MIB",
-                   "DISK_FREE_GIB"});
+                   "DISK_FREE_GIB", "SHARDS_LED"});
   for (const Json& node : overview.at("nodes")) nodes.Add(FormatNodeRow(node));
   std::string text = figures.Take() + "\n" + nodes.Take();
   if (const std::string problem = overview.value("quorum_problem", ""); !problem.empty()) {

@@ -46,7 +46,7 @@ Place Follow(const CLI::App& app, std::span<const std::string> words) {
     }
     if (!HasCommands(*place.app)) continue;  // an argument
     const auto next = place.app->get_subcommands(
-        [&word](const CLI::App* command) { return command->get_name() == word; });
+        [&word](const CLI::App* command) { return command->check_name(word); });
     if (next.empty()) {
       place.unknown = word;
       return place;
@@ -73,6 +73,15 @@ void AddOptions(const CLI::App* app, std::vector<std::string>& words) {
 }
 
 }  // namespace
+
+void AddCommandAliases(CLI::App& app) {
+  for (const std::string singular : {"client", "session", "subscription", "topic", "file"}) {
+    app.get_subcommand(singular + "s")->alias(singular);
+  }
+  for (const std::string singular : {"user", "role", "ban", "bridge", "hook"}) {
+    app.get_subcommand(singular)->alias(singular + "s");
+  }
+}
 
 std::vector<std::string> NextWords(const CLI::App& app, std::span<const std::string> words) {
   const Place place = Follow(app, words);

@@ -13,6 +13,9 @@ class App;
 
 namespace tern::ctl {
 
+// Accepts each group of commands in the singular and in the plural: "client list", "users list".
+void AddCommandAliases(CLI::App& app);
+
 // The commands and options, or the values, that may follow these words; none where anything may.
 [[nodiscard]] std::vector<std::string> NextWords(const CLI::App& app,
                                                  std::span<const std::string> words);

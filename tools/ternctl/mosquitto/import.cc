@@ -17,6 +17,7 @@
 #include "tools/ternctl/admin_port.h"
 #include "tools/ternctl/mosquitto/read_target.h"
 #include "tools/ternctl/mosquitto/send_plan.h"
+#include "tools/ternctl/plural.h"
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl::mosquitto {
@@ -99,10 +100,11 @@ Json CountPlan(const Plan& plan) {
 std::string FormatCounts(const Json& counts, bool imported) {
   const auto get = [&counts](const char* key) { return counts.at(key).get<std::uint64_t>(); };
   std::string text = fmt::format(
-      "{} {} sessions with {} subscriptions and {} queued messages, {} retained messages, {} "
-      "messages for bridges\n",
-      imported ? "imported" : "would import", get("sessions"), get("subscriptions"), get("queued"),
-      get("retained"), get("bridge_queued"));
+      "{} {} with {} and {}, {}, {} for bridges\n", imported ? "imported" : "would import",
+      FormatCount(get("sessions"), "session"), FormatCount(get("subscriptions"), "subscription"),
+      FormatCount(get("queued"), "queued message"),
+      FormatCount(get("retained"), "retained message"),
+      FormatCount(get("bridge_queued"), "message"));
   constexpr std::pair<const char*, const char*> kLabels[] = {
       {"expired_sessions", "expired sessions"},
       {"expired_messages", "expired messages"},
