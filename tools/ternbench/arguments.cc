@@ -28,6 +28,9 @@ void AddHosts(CLI::App& app, Settings& settings) {
   app.add_option("--key", settings.tls.key, "Client private key file")->needs("--tls");
   app.add_option("--server-name", settings.tls.server_name, "TLS server name (SNI)")
       ->needs("--tls");
+  app.add_option("--tls-groups", settings.tls.groups,
+                 "Key exchange groups to offer, such as X25519:P-256")
+      ->needs("--tls");
   app.add_option("--tls-version", settings.tls.version, "Use only this TLS version: 12 or 13")
       ->needs("--tls")
       ->check(CLI::IsMember({12, 13}));

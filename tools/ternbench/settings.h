@@ -32,6 +32,7 @@ struct TlsSettings {
   std::string cert;
   std::string key;
   std::string server_name;  // asked for by SNI
+  std::string groups;       // for the key exchange; empty: as OpenSSL is configured
   unsigned version = 0;     // 12 or 13 only; 0: what both sides like best
 };
 

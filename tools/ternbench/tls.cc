@@ -35,6 +35,10 @@ TlsContext::TlsContext(const TlsSettings& settings)
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   if (settings.version == 12) SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION);
   if (settings.version == 13) SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+  if (!settings.groups.empty()) {
+    Check(SSL_CTX_set1_groups_list(context, settings.groups.c_str()) == 1,
+          "--tls-groups " + settings.groups);
+  }
   if (!settings.ca.empty()) {
     Check(SSL_CTX_load_verify_file(context, settings.ca.c_str()) == 1, "--ca " + settings.ca);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
