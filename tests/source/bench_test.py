@@ -1,12 +1,13 @@
-"""The command line of tools/bench. No case starts a broker."""
+"""The command line of tools/bench, and how `all` rewrites the manual. No case starts a broker."""
 
 import contextlib
 import importlib
 import io
 import pathlib
-import shlex
+import shutil
 import subprocess
 import sys
+import tempfile
 import unittest
 from unittest import mock
 
@@ -14,7 +15,9 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(TOP / folder) for folder in (".", "tests", "tests/integration", "tests/nemesis")]
 sys.dont_write_bytecode = True
 
-from tools.benchmarks import BENCHMARKS, command  # noqa: E402
+from tools.benchmarks import BENCHMARKS, all as bench_all, command  # noqa: E402
+from tools.benchmarks.harness import page  # noqa: E402
+from support.broker_process import wait_for  # noqa: E402
 
 OLD_NAMES = "backup bridge cluster compare durable hook limits scale search small start storm users".split()
 
@@ -26,7 +29,7 @@ def run_tool(name, *arguments):
 class Bench(unittest.TestCase):
     def test_help_lists_every_module(self):
         modules = {path.stem for path in (TOP / "tools/benchmarks").glob("*.py")} - {"__init__", "command"}
-        self.assertEqual(modules, {*BENCHMARKS, "all"})
+        self.assertEqual(modules, set(BENCHMARKS))
         text = run_tool("bench", "--help").stdout
         for name in modules:
             self.assertRegex(text, rf"\n  {name} +\w")
@@ -38,7 +41,7 @@ class Bench(unittest.TestCase):
             self.assertIn("usage: tools/bench NAME", done.stderr)
 
     def test_every_benchmark_has_help(self):
-        for name in (*BENCHMARKS, "all"):
+        for name in BENCHMARKS:
             done = run_tool("bench", name, "--help")
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertIn(f"usage: tools/bench {name} ", done.stdout)
@@ -53,17 +56,115 @@ class Bench(unittest.TestCase):
         self.assertIn("bench-hook: error: ternmq is not at /nowhere", done.stderr)
 
     def test_every_run_of_all_has_valid_options(self):
-        lines = run_tool("bench", "all", "--list", "--old", sys.executable, "--rabbitmq", sys.executable).stdout.splitlines()
-        self.assertEqual({line.split()[1] for line in lines}, set(BENCHMARKS))
-        for argv in map(shlex.split, lines):
+        *lines, total = run_tool("bench", "all", "--list").stdout.splitlines()
+        self.assertEqual([line.split()[0] for line in lines], list(bench_all.RUNS))
+        self.assertLess(int(total.split()[2]), 0.85 * 17 * 60)
+        for argv in (line.split()[3:] for line in lines):
             with mock.patch.object(importlib.import_module(f"tools.benchmarks.{argv[1]}"), "run", return_value=0):
                 self.assertEqual(command.main(argv), 0)
 
-    def test_all_goes_on_after_a_failed_run(self):
-        with (mock.patch("tools.benchmarks.all.run_command", side_effect=[(1, "first"), (0, "second")]),
-              contextlib.redirect_stdout(io.StringIO()) as report):
-            self.assertEqual(command.main(["tools/bench", "all", "--only", "hook", "users"]), 1)
-        self.assertRegex(report.getvalue(), r"(?s)Commit: .*Date: .*Machine: .*first.*second.*hook` \| FAILED.*users` \| ok")
+    def test_the_manual_quotes_the_tables_of_the_page(self):
+        tables, quoted = (TOP / page.PAGE).read_text(), set()
+        for path in page.QUOTING_PAGES:
+            text = (TOP / path).read_text()
+            self.assertEqual(page.quote_figures(text, tables), text, path)
+            quoted |= set(page.QUOTE.findall(text))
+        self.assertEqual(quoted, set(page.FIGURES))
+
+
+MESSAGES = """| case | one node per s | three nodes CPU | three nodes per s |
+|---|---:|---:|---:|
+| QoS 0 | 2,345,678 | 1.28 | failed |
+--- a log between the rows
+| Durable QoS 1 | 394,000 | 12.0 | 135,100 |
+"""
+OTHER = "A heading\n\n| case | s |\n|---|---:|\n| first | 1 |\n\n| empty | table |\n|---|---:|\n"
+
+
+class All(unittest.TestCase):
+    def setUp(self):
+        self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.top / page.PAGE).parent.mkdir(parents=True)
+        for path in (page.PAGE, *page.QUOTING_PAGES):
+            shutil.copy(TOP / path, self.top / path)
+        self.enterContext(mock.patch.multiple(bench_all, TOP=self.top, require_build=mock.Mock(), log=mock.Mock(),
+                                              describe_setup=mock.Mock(return_value="the setup")))
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+
+    def run_all(self, outcomes, *arguments):
+        with mock.patch.object(bench_all, "run_command", side_effect=outcomes):
+            return command.main(["tools/bench", "all", *arguments])
+
+    def fill_page(self):
+        outcomes = [bench_all.Outcome(0, MESSAGES if name == "messages" else OTHER, "progress") for name in bench_all.RUNS]
+        self.assertEqual(self.run_all(outcomes), 0)
+
+    def read(self, path):
+        return (self.top / path).read_text()
+
+    def read_section(self, name):
+        return page.find_section(self.read(page.PAGE), name)[1]
+
+    def test_a_run_writes_tables_quotes_and_a_report(self):
+        self.fill_page()
+        self.assertRegex(self.read_section("run"), r"^\nMeasured: the setup, in \d+\.\d minutes\.\n\n$")
+        self.assertEqual(self.read_section("hook"),
+                         "\n    tools/bench hook --seconds 5\n\n| case | s |\n|---|---:|\n| first | 1 |\n\n")
+        self.assertNotIn(page.NOT_MEASURED, self.read(page.PAGE))
+        self.assertIn("<!--qos0.rate1-->2,300,000<!--/--> | <!--qos0.rate3-->(not measured)<!--/-->", self.read("README.md"))
+        for quote in ("<!--qos0.cpu3-->1.3 us<", "<!--durable.cpu3-->12 us<", "<!--capacity.3-->250,000<"):
+            self.assertIn(quote, self.read("deploy/docs/sizing.md"))
+        (report,) = (self.top / "build/bench").iterdir()
+        self.assertRegex(report.read_text(), r"(?s)the setup.*a log between the rows.*progress")
+
+    def test_a_bad_run_keeps_its_rows_and_the_other_tables(self):
+        self.fill_page()
+        others = [self.read_section(name) for name in ("run", "fleet")]
+        outcomes = [bench_all.Outcome(1, "Traceback", ""), bench_all.Outcome(1, OTHER, "FAILED Target missed: too slow\n"),
+                    bench_all.Outcome(None, OTHER, "")]
+        self.assertEqual(self.run_all(outcomes, "--only", "messages", "hook", "start"), 1)
+        self.assertIn("Not measured.\n\nThe run failed.\n\nRun separately: the setup.", self.read_section("messages"))
+        self.assertNotIn("2,300,000", self.read("README.md"))
+        self.assertIn("| first | 1 |\n\nTarget missed: too slow.", self.read_section("hook"))
+        self.assertIn("| first | 1 |\n\nThe run reached its deadline.", self.read_section("start"))
+        self.assertEqual([self.read_section(name) for name in ("run", "fleet")], others)
+
+    def test_an_interrupted_run_leaves_no_old_figure(self):
+        self.fill_page()
+        with self.assertRaises(KeyboardInterrupt):
+            self.run_all([bench_all.Outcome(0, MESSAGES, ""), KeyboardInterrupt])
+        self.assertEqual(self.read(page.PAGE).count(page.NOT_MEASURED), len(bench_all.RUNS) - 1)
+
+    def test_runs_that_all_hang_stay_within_the_limit(self):
+        deadlines = []
+
+        def hang(_, deadline_s):
+            deadlines.append(deadline_s)
+            return bench_all.Outcome(None, "", "")
+
+        with mock.patch("time.monotonic", lambda: sum(deadlines) + bench_all.STOP_S * len(deadlines)):
+            self.assertEqual(self.run_all(hang), 1)
+        self.assertLessEqual(sum(deadlines) + bench_all.STOP_S * len(deadlines), 17 * 60)
+        for deadline_s, run in zip(deadlines, bench_all.RUNS.values(), strict=True):
+            self.assertGreater(deadline_s, 0.7 * run.estimate_s)
+
+    def test_a_command_leaves_no_process_or_file(self):
+        outcome = bench_all.run_command(["sh", "-c", 'sleep 600 & touch "$0"; echo $! "$0"; exit 3', "FOLDER"], 60)
+        self.assertEqual(outcome.code, 3)
+        child, file = outcome.output.split()
+        self.assertFalse(pathlib.Path(file).parent.exists())
+
+        def has_ended():
+            try:
+                return ") Z " in pathlib.Path(f"/proc/{child}/stat").read_text()
+            except OSError:
+                return True
+
+        wait_for(has_ended, "the child to end")
+
+    def test_a_command_that_ignores_its_deadline_is_killed(self):
+        with mock.patch.object(bench_all, "STOP_S", 0.1):
+            self.assertIsNone(bench_all.run_command(["sh", "-c", "trap '' TERM; sleep 600"], 0.2).code)
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ import tempfile
 import unittest
 
 import running
+from support.broker_process import free_port
 
 SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools", "bench-compare")
 
@@ -46,6 +47,17 @@ class Compare(unittest.TestCase):
         self.assertIn("| mosquitto: CPU us | old: CPU us |", done.stdout)
         self.assertRegex(done.stdout, r"64 B \| [\d.]+ \| [\d.]+ \|")
         self.assertIn("old is not at /nowhere", compare("--brokers", "mosquitto", "--old", "/nowhere").stderr)
+
+    def test_tls_with_rsa_and_a_named_group(self):
+        done = compare("--brokers", "mosquitto", "--only", "rsa", "--only", "idle", "--skip", "idle", "--seconds", "0.5",
+                       "--warmup", "0.1", "--repetitions", "1")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("| TLS with RSA 2048: CONNECT + close |", done.stdout)
+        self.assertNotIn("idle", done.stdout)
+        done = subprocess.run([running.TERNBENCH, "connect", "-H", f"127.0.0.1:{free_port()}", "--tls", "--tls-groups", "nothing"],
+                              capture_output=True, text=True, timeout=100, check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("--tls-groups nothing", done.stderr)
 
     def test_wrong_arguments_are_refused(self):
         self.assertEqual(compare("--brokers", "other").returncode, 2)

@@ -1,5 +1,6 @@
 """Measures backup and restore: duration, memory and CPU time of the broker and of ternctl, and the latency between two
-clients meanwhile (QoS 1, 50 messages per second). Also measures a /metrics scrape with that many sessions.
+clients meanwhile (QoS 1, 50 messages per second). Prints a Markdown table, and the details and the time of a /metrics scrape
+to stderr.
 
     tools/bench backup FOLDER [--fill 100000 10] [--retained N] [--set KEY=VALUE]...
 
@@ -18,9 +19,10 @@ from typing import IO
 from attack_test import Pair  # type: ignore[import]
 from support.broker_process import BrokerProcess  # type: ignore[import]
 
-from .harness.errors import RunFailed
+from .harness.errors import RunFailed, log
 from .harness.nodes import Node, run_broker
 from .harness.options import add_data_dir, add_programs, prepare_data_dir, require_programs
+from .harness.report import print_header, print_row
 
 DEADLINE_S = 600
 QUIET_S = 5
@@ -46,7 +48,7 @@ def import_retained(ternctl: str, broker: Node, count: int) -> None:
             message = {"topic": f"kept/{number % 1000}/{number}", "payload": "eHh4" * 16, "qos": 1}
             print(json.dumps({"retained": message}), file=lines)
         lines.seek(0)
-        print(run_ternctl(ternctl, broker, "import", "-", stdin=lines)[0], flush=True)
+        log(run_ternctl(ternctl, broker, "import", "-", stdin=lines)[0])
 
 
 def measure_scrape(broker: Node) -> None:
@@ -56,10 +58,10 @@ def measure_scrape(broker: Node) -> None:
         broker.metrics()
         times.append((time.monotonic() - start) * 1000)
     times.sort()
-    print(f"a scrape of /metrics: {times[SCRAPES // 2]:.1f} ms, at most {times[-1]:.1f} ms", flush=True)
+    log(f"a scrape of /metrics: {times[SCRAPES // 2]:.1f} ms, at most {times[-1]:.1f} ms")
 
 
-def measure_command(ternctl: str, broker: Node, *arguments: str) -> None:
+def measure_command(ternctl: str, broker: Node, command: str, file: str) -> None:
     """Runs ternctl while a pair of clients exchanges messages."""
     pair = Pair(broker.port)
     try:
@@ -67,18 +69,17 @@ def measure_command(ternctl: str, broker: Node, *arguments: str) -> None:
         before = pair.mark()
         broker.reset_peak_rss()
         before_rss, before_cpu, start = broker.rss_bytes(), broker.cpu_seconds(), time.monotonic()
-        output, usage = run_ternctl(ternctl, broker, *arguments)
+        output, usage = run_ternctl(ternctl, broker, command, file)
         took_s = time.monotonic() - start
         during = pair.mark()
         pair.stop()
     except BaseException:
         pair.kill()
         raise
-    print(f"{output}\n  {took_s:.1f} s\n"
-          f"  ternctl: {usage.ru_utime + usage.ru_stime:.1f} s of CPU, at most {usage.ru_maxrss >> 10} MiB\n"
-          f"  broker: {broker.cpu_seconds() - before_cpu:.1f} s of CPU, {before_rss >> 20} MiB before, "
-          f"at most {broker.peak_rss_bytes() >> 20} MiB\n"
-          f"  the pair, p50 / p99: {during[0]:.1f} / {during[1]:.1f} ms, before {before[0]:.1f} / {before[1]:.1f} ms", flush=True)
+    log(f"{output}\n  ternctl: {usage.ru_utime + usage.ru_stime:.1f} s of CPU, at most {usage.ru_maxrss >> 10} MiB\n"
+        f"  broker: {before_rss >> 20} MiB before, at most {broker.peak_rss_bytes() >> 20} MiB")
+    print_row(f"{command}, {os.path.getsize(file) >> 20} MiB", f"{took_s:.1f}", f"{broker.cpu_seconds() - before_cpu:.1f}",
+              *(f"{latency[0]:.1f} / {latency[1]:.1f}" for latency in (before, during)))
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -90,13 +91,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(options: argparse.Namespace) -> int:
     require_programs(options, "ternmq", "ternctl")
     settings = prepare_data_dir(options)
+    print_header("command", "s", "broker CPU, s", "latency before, ms", "latency during, ms")
     with tempfile.TemporaryDirectory() as folder, BrokerProcess(settings, program=options.ternmq) as target:
         file = os.path.join(folder, "backup")
         with run_broker(BrokerProcess(settings, data_dir=options.folder, program=options.ternmq), DEADLINE_S) as source:
             import_retained(options.ternctl, source, options.retained)
             measure_scrape(source)
             measure_command(options.ternctl, source, "backup", file)
-            print(f"  {os.path.getsize(file) >> 20} MiB")
         measure_command(options.ternctl, target, "restore", file)
         measure_scrape(target)
     return 0

@@ -10,16 +10,13 @@ from pathlib import Path
 from . import BENCHMARKS
 from .harness.errors import RUN_ERRORS, UsageError, print_failures
 
-SUMMARIES = {**{name: entry[0] for name, entry in BENCHMARKS.items()},
-             "all": "Every run that deploy/docs/performance.md needs, as one Markdown report"}
-
 
 def select_benchmark(arguments: list[str]) -> str:
     parser = argparse.ArgumentParser(
         prog="tools/bench", usage="%(prog)s NAME [OPTION]...", formatter_class=argparse.RawDescriptionHelpFormatter,
         description="Runs a benchmark on this machine. `tools/bench NAME --help` lists its options.\n\n"
-        + "\n".join(f"  {name:8} {summary}" for name, summary in SUMMARIES.items()))
-    parser.add_argument("name", choices=SUMMARIES, metavar="NAME", help="one of the names above")
+        + "\n".join(f"  {name:8} {summary}" for name, summary in BENCHMARKS.items()))
+    parser.add_argument("name", choices=BENCHMARKS, metavar="NAME", help="one of the names above")
     return str(parser.parse_args(arguments[:1]).name)
 
 

@@ -11,7 +11,8 @@ within every repetition, so that background load affects both equally; the table
   intended send time to the delivery;
 - CONNECT + close: broker CPU microseconds, and connections per second;
 - broker memory per idle connection (a new process for each measurement);
-- the same over TLS, WebSocket and both (--only tls, --only ws), with one P-256 certificate for both brokers.
+- the same over TLS, WebSocket and both (--only tls, --only ws), with one P-256 certificate for both brokers;
+- CONNECT + close over TLS with an RSA 2048 certificate (--only rsa). All key exchanges use X25519.
 
 The generator shares the CPUs with the broker, which limits throughput, so compare CPU time
 per delivery first. Exit code 1 if a run fails, for example by losing a QoS 1 or 2 message.
@@ -41,6 +42,9 @@ MOSQUITTO_CONFIG = """listener {port} 127.0.0.1
 listener {mqtts} 127.0.0.1
 certfile {cert}
 keyfile {key}
+listener {rsa} 127.0.0.1
+certfile {rsa_cert}
+keyfile {rsa_key}
 listener {ws} 127.0.0.1
 protocol websockets
 listener {wss} 127.0.0.1
@@ -59,6 +63,7 @@ auth: {allow_anonymous: true}
 listeners:
   - {type: mqtt, bind: "127.0.0.1:{port}"}
   - {type: mqtts, bind: "127.0.0.1:{mqtts}", tls: {cert: "{cert}", key: "{key}"}}
+  - {type: mqtts, bind: "127.0.0.1:{rsa}", tls: {cert: "{rsa_cert}", key: "{rsa_key}"}}
   - {type: ws, bind: "127.0.0.1:{ws}"}
   - {type: wss, bind: "127.0.0.1:{wss}", tls: {cert: "{cert}", key: "{key}"}}
 mqtt: {max_inflight: 100, receive_maximum: 100}
@@ -67,9 +72,10 @@ log: {level: warn}
 """
 
 IDLE_CONNECTIONS = 15000
+TLS = "--tls --tls-groups X25519"  # a system's OpenSSL configuration may prefer a far slower group
 # By listener type: its title, ternbench's flags, and the number of idle connections.
-TRANSPORTS = {"mqtts": ("TLS", "--tls", 4000), "ws": ("WebSocket", "--ws", IDLE_CONNECTIONS),
-              "wss": ("WebSocket over TLS", "--tls --ws", 4000)}
+TRANSPORTS = {"mqtts": ("TLS", TLS, 4000), "ws": ("WebSocket", "--ws", IDLE_CONNECTIONS),
+              "wss": ("WebSocket over TLS", f"{TLS} --ws", 4000)}
 RATE_ATTEMPTS = 4
 
 Runs = dict[str, list[Result]]  # by broker, the repetitions that passed
@@ -112,6 +118,7 @@ def list_cases() -> Iterator[Case]:
     for listener, (title, flags, idle) in TRANSPORTS.items():
         for case in (*messages, connect, Case("idle", f"{idle} idle connections", f"idle -c {idle}")):
             yield Case(f"{listener}-{case.name}", f"{title}: {case.title}", f"{case.workload} {flags}", case.copies, listener)
+    yield Case("rsa-connect", f"TLS with RSA 2048: {connect.title}", f"{connect.workload} {TLS}", listener="rsa")
 
 
 def is_listening(port: int) -> bool:
@@ -160,13 +167,15 @@ class Comparison:
         self._stack = stack
         self._running: dict[str, Node] = {}
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="bench-compare-"))
-        self._cert, self._key = Authority(folder).issue("server", "localhost")
+        authority = Authority(folder)
+        self._files = dict(zip(("cert", "key", "rsa_cert", "rsa_key"),
+                               (*authority.issue("server", "localhost"), *authority.issue("rsa", "localhost", rsa=True))))
 
     @contextlib.contextmanager
     def _start_broker(self, name: str) -> Iterator[Node]:
-        ports = {listener: free_port() for listener in TRANSPORTS}
+        ports = {listener: free_port() for listener in (*TRANSPORTS, "rsa")}
         text = MOSQUITTO_CONFIG if name == "mosquitto" else TERNMQ_CONFIG
-        for word, value in {**ports, "cert": self._cert, "key": self._key}.items():
+        for word, value in {**ports, **self._files}.items():
             text = text.replace(f"{{{word}}}", str(value))
         with run_broker(BrokerProcess(program=getattr(self._options, name), config_text=text)) as broker:
             broker.ports = {**ports, "mqtt": broker.port}
@@ -260,6 +269,7 @@ def print_report(options: argparse.Namespace, results: list[Result], rows: dict[
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_cases(parser, "mosquitto,ternmq")
+    parser.add_argument("--skip", action="append", default=[], metavar="WORD", help="leave out cases whose name contains WORD")
     add_seconds(parser, 3)
     parser.add_argument("--warmup", type=float, default=1, help="warm-up seconds before each run (default 1)")
     parser.add_argument("--repetitions", type=int, default=3, help="runs of each case and broker (default 3)")
@@ -280,7 +290,8 @@ def run(options: argparse.Namespace) -> int:
     require_programs(options, "ternbench", *(name for name in options.brokers if name != "mosquitto"))
     if "mosquitto" in options.brokers:
         require_mosquitto()
-    cases = [case for case in list_cases() if is_selected(options, case.name)]
+    cases = [case for case in list_cases()
+             if is_selected(options, case.name) and not any(word in case.name for word in options.skip)]
     if options.list:
         print("\n".join(f"{case.name:24} {case.title}" for case in cases))
         return 0
@@ -289,11 +300,13 @@ def run(options: argparse.Namespace) -> int:
     rows: dict[str, list[list[str]]] = {}
     with contextlib.ExitStack() as stack:
         comparison = Comparison(options, stack)
-        for number, case in enumerate(cases, 1):
-            log(f"[{number}/{len(cases)}] {case.title}")
-            table, cells = comparison.measure_case(case)
-            rows.setdefault(table, []).append([case.title, *cells])
-            log("    " + " | ".join(cells))
-    print_report(options, comparison.results, rows)
+        try:
+            for number, case in enumerate(cases, 1):
+                log(f"[{number}/{len(cases)}] {case.title}")
+                table, cells = comparison.measure_case(case)
+                rows.setdefault(table, []).append([case.title, *cells])
+                log("    " + " | ".join(cells))
+        finally:  # an interrupted run keeps its rows
+            print_report(options, comparison.results, rows)
     write_json(options, comparison.results)
     return print_failures(comparison.failures)

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from support.broker_process import BrokerProcess  # type: ignore[import]
 from support.hook_service import HookService  # type: ignore[import]
 
-from .harness.errors import RunFailed
+from .harness.errors import TARGET_MISSED, RunFailed
 from .harness.options import add_payload, add_programs, add_seconds, require_programs
 from .harness.report import print_header, print_row
 from .harness.ternbench import run_ternbench
@@ -67,5 +67,5 @@ def run(options: argparse.Namespace) -> int:
         print_row(name, f"{result.per_second:,.0f}", f"{result.cpu_us:.2f}", f"{result.cpu_us - costs[0]:.2f}",
                   f"{result.batch:.0f}")
     if max(costs) - costs[0] > options.max_extra_us:
-        raise RunFailed(f"a hook added {max(costs) - costs[0]:.2f} µs per message; the limit is {options.max_extra_us:g}")
+        raise RunFailed(f"{TARGET_MISSED}a hook added more than {options.max_extra_us:g} µs per message")
     return 0

@@ -1,4 +1,4 @@
-"""Starts ternmq on a data directory and reports the time until /readyz returns 200, the CPU time and the memory used.
+"""Starts ternmq on a data directory and prints the time until /readyz returns 200, the CPU time and the memory used.
 
     tools/bench start FOLDER [--fill 1000000 5] [--clients N] [--kill] [--set KEY=VALUE]...
 
@@ -15,13 +15,14 @@ from support.broker_process import BrokerProcess  # type: ignore[import]
 
 from .harness.nodes import Node, run_broker
 from .harness.options import add_data_dir, add_programs, prepare_data_dir, require_programs
+from .harness.report import print_header, print_row
 
 DEADLINE_S = 600
 
 
 def print_usage(broker: Node, start: float, phase: str) -> None:
-    print(f"{phase}: {time.monotonic() - start:.1f} s, {broker.cpu_seconds():.1f} s of CPU, "
-          f"{broker.rss_bytes() >> 20} MiB, at most {broker.peak_rss_bytes() >> 20} MiB", flush=True)
+    print_row(phase, f"{time.monotonic() - start:.1f}", f"{broker.cpu_seconds():.1f}", f"{broker.rss_bytes() >> 20:,}",
+              f"{broker.peak_rss_bytes() >> 20:,}")
 
 
 def resume_session(broker: Node, number: int) -> bool:
@@ -42,12 +43,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(options: argparse.Namespace) -> int:
     require_programs(options, "ternmq")
     broker = BrokerProcess(prepare_data_dir(options), data_dir=options.folder, program=options.ternmq)
+    print_header("phase", "s", "CPU so far, s", "memory, MiB", "peak, MiB")
     start = time.monotonic()
     with run_broker(broker, DEADLINE_S):
-        print_usage(broker, start, "ready")
+        print_usage(broker, start, "Start until ready")
         start = time.monotonic()
         served = sum(resume_session(broker, number) for number in range(options.clients))
-        print_usage(broker, start, f"{served} of {options.clients} clients were given what they are owed")
+        print_usage(broker, start, f"{served:,} of {options.clients:,} clients resume and read, one at a time")
         if not options.kill:
-            print(f"ended in {broker.stop(deadline_s=DEADLINE_S):.1f} s")
+            print_row("Shutdown", f"{broker.stop(deadline_s=DEADLINE_S):.1f}", "", "", "")
     return 0 if served == options.clients else 1

@@ -3,6 +3,8 @@
 import sys
 from typing import Sequence
 
+TARGET_MISSED = "Target missed: "  # begins the message of a RunFailed whose figures are complete
+
 
 class UsageError(Exception):
     """The options are invalid. Exit code 2."""

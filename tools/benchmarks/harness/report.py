@@ -10,6 +10,11 @@ from typing import Callable, Iterable
 from .errors import RUN_ERRORS, RunFailed, log
 
 
+def format_number(value: float, digits: int = 3) -> str:
+    """Rounds to this many significant digits."""
+    return f"{float(f'{value:.{digits}g}'):,.12g}"
+
+
 def print_row(*cells: object) -> None:
     print("| " + " | ".join(str(cell).replace("|", "\\|") for cell in cells) + " |", flush=True)
 

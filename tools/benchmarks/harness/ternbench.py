@@ -5,7 +5,7 @@ import subprocess
 from typing import Any, Sequence
 
 from .errors import RunFailed
-from .nodes import Node, list_pids
+from .nodes import Node, list_pids, list_shards
 
 Result = dict[str, Any]  # ternbench's JSON report
 
@@ -30,3 +30,12 @@ def run_ternbench(program: str, nodes: Sequence[Node], workload: str, *arguments
         reason = f"{result['errors'] or result['faults']}\n" if result else ""
         raise TernbenchFailed(f"ternbench {workload}: exit code {done.returncode}: {reason}{done.stderr[-600:].strip()}", result)
     return result
+
+
+def create_sessions(program: str, nodes: Sequence[Node], count: int) -> int:
+    """Leaves at least `count` offline durable sessions with one subscription each. Returns their number."""
+    run_ternbench(program, nodes, f"connect -c 500 --durable --subscribe --warmup 0 -n {count} -s 3000 --stall 30 --drain 30")
+    sessions = sum(int(shard.get("sessions", 0)) for shard in list_shards(nodes[0]))
+    if sessions < count:
+        raise RunFailed(f"only {sessions} of {count} sessions were created")
+    return sessions

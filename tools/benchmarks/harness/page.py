@@ -1,0 +1,110 @@
+"""Rewrites the generated sections of performance.md, and the figures that other pages quote from its tables.
+
+A section lies between `<!-- NAME: written by tools/bench all -->` and `<!-- end -->`, and a quoted figure between
+`<!--KEY-->` and `<!--/-->`. A figure must not begin a line, where Markdown would start an HTML block.
+"""
+
+import itertools
+import math
+import re
+from pathlib import Path
+from typing import Callable, NamedTuple
+
+from .errors import RunFailed
+
+PAGE = "deploy/docs/performance.md"
+QUOTING_PAGES = ("README.md", "deploy/docs/sizing.md")
+NOT_MEASURED = "Not measured."
+QUOTE = re.compile(r"<!--([\w.]+)-->[^<\n]*<!--/-->")
+
+
+class Figure(NamedTuple):
+    section: str
+    row: str  # its first cell
+    column: str
+    unit: str = ""
+    convert: Callable[[float], float] = float
+
+
+def to_thousands(value: float) -> float:
+    return value / 1000
+
+
+def calculate_capacity(busiest_share: float) -> Figure:
+    return Figure("messages", "Durable QoS 1", "three nodes CPU", "", lambda us: 1e6 / us / busiest_share)
+
+
+FIGURES = {
+    **{f"{key}{nodes}": Figure(section, row, f"{setup} {column}", "us" if column == "CPU" else "")
+       for nodes, setup in ((1, "one node"), (3, "three nodes"))
+       for key, section, row, column in (
+           ("qos0.rate", "messages", "QoS 0", "per s"), ("qos1.rate", "messages", "QoS 1", "per s"),
+           ("durable.rate", "messages", "Durable QoS 1", "per s"),
+           ("qos0.cpu", "messages", "QoS 0", "CPU"), ("durable.cpu", "messages", "Durable QoS 1", "CPU"),
+           ("fleet.qos0.cpu", "fleet", "QoS 0", "CPU"), ("fleet.durable.cpu", "fleet", "Durable QoS 1", "CPU"))},
+    "connect.tcp": Figure("connect", "CONNECT + close", "ternmq: CPU us", "us"),
+    "connect.p256": Figure("connect", "TLS: CONNECT + close", "ternmq: CPU us", "us"),
+    "connect.rsa": Figure("connect", "TLS with RSA 2048: CONNECT + close", "ternmq: CPU us", "us"),
+    "idle.tcp": Figure("idle", "15000 idle connections", "ternmq", "KB", to_thousands),
+    "idle.tls": Figure("idle", "TLS: 4000 idle connections", "ternmq", "KB", to_thousands),
+    "memory.session": Figure("memory", "Durable session with one subscription", "bytes", "KB", to_thousands),
+    "memory.subscription": Figure("memory", "Further durable subscription", "bytes", "KB", to_thousands),
+    "memory.retained": Figure("memory", "Retained message of 64 B", "bytes", "KB", to_thousands),
+    "memory.node": Figure("memory", "Empty node", "bytes", "MB", lambda size: size / 1e6),
+    "failover.publish": Figure("failover", "kill -9", "PUBACK, median", "s"),
+    "failover.session": Figure("failover", "kill -9", "session, median", "s"),
+    "capacity.3": calculate_capacity(1 / 3),
+    "capacity.16": calculate_capacity(1 / 16),
+    "capacity.20": calculate_capacity(1 / 20),
+}
+
+
+def split_tables(text: str) -> list[list[str]]:
+    """The lines of each Markdown table that has a row. All other lines are skipped, also between rows."""
+    lines = [line for line in text.splitlines() if line.startswith("|") and line.endswith("|")]
+    starts = [number - 1 for number, line in enumerate(lines) if line.startswith("|---")]
+    return [lines[start:end] for start, end in itertools.pairwise([*starts, len(lines)]) if end - start > 2]
+
+
+def extract_tables(output: str) -> str:
+    return "\n\n".join("\n".join(table) for table in split_tables(output))
+
+
+def find_section(page: str, name: str) -> re.Match[str]:
+    """Group 1 is the content."""
+    section = re.search(rf"^<!-- {name}: [^\n]*-->\n(.*?)^<!-- end -->", page, re.MULTILINE | re.DOTALL)
+    if not section:
+        raise RunFailed(f"{PAGE} has no section {name}")
+    return section
+
+
+def read_cell(page: str, figure: Figure) -> str:
+    for table in split_tables(find_section(page, figure.section)[1]):
+        header, _, *rows = ([cell.strip() for cell in line.split("|")[1:-1]] for line in table)
+        for row in rows:
+            if row[0] == figure.row:
+                return dict(zip(header, row)).get(figure.column, "")
+    return ""
+
+
+def format_figure(page: str, figure: Figure) -> str:
+    """Rounds to two significant digits."""
+    cell = read_cell(page, figure).replace(",", "")
+    if not re.fullmatch(r"\d+(\.\d+)?", cell) or not float(cell):
+        return "(not measured)"
+    value = float(f"{figure.convert(float(cell)):.2g}")
+    return f"{value:,.{max(0, 1 - math.floor(math.log10(value)))}f} {figure.unit}".strip()
+
+
+def quote_figures(text: str, page: str) -> str:
+    return QUOTE.sub(lambda quote: f"<!--{quote[1]}-->{format_figure(page, FIGURES[quote[1]])}<!--/-->", text)
+
+
+def write_sections(top: Path, sections: dict[str, str]) -> None:
+    page = (top / PAGE).read_text()
+    for name, content in sections.items():
+        start, end = find_section(page, name).span(1)
+        page = f"{page[:start]}\n{content}\n\n{page[end:]}"
+    (top / PAGE).write_text(page)
+    for path in QUOTING_PAGES:
+        (top / path).write_text(quote_figures((top / path).read_text(), page))
