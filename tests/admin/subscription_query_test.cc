@@ -70,6 +70,9 @@ TEST(SubscriptionQuery, AShareNameWantsItsGroup) {
   EXPECT_FALSE(Covers("$share/g/a/#", "$share/h/a/b"));
   EXPECT_FALSE(Covers("$share/g/a/#", "a/b"));
   EXPECT_TRUE(Covers("a/#", "$share/g/a/b"));
+  EXPECT_FALSE(SubscriptionQuery::Problem("$share/#", ""));
+  EXPECT_TRUE(Covers("$share/#", "$share/g/$SYS/#"));
+  EXPECT_FALSE(Covers("$share/#", "a/b"));
 }
 
 TEST(SubscriptionQuery, ProblemsNameTheParameter) {

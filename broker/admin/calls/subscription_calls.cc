@@ -37,6 +37,7 @@ struct Place {
 struct SubscriptionSlice {
   std::vector<v1::Subscription> found;
   Place next;
+  bool ends_page = false;
 };
 
 v1::Subscription& AddTo(SubscriptionSlice& slice, std::string_view client_id,
@@ -120,6 +121,8 @@ SubscriptionSlice ReadDurable(const replica::StoreView& leader, const Subscripti
     }
   }
   slice.next.home = from.home + 1;
+  // The next leader is asked for the rest. A search for few rows would otherwise scan it twice.
+  slice.ends_page = slice.next.home < leader.shards() && !leader.OfShard(slice.next.home).leads();
   return slice;
 }
 
@@ -180,6 +183,7 @@ class Lister {
       page.Took(slice->found.size());
       for (v1::Subscription& row : slice->found) answer.add_subscriptions()->Swap(&row);
       place = std::move(slice->next);
+      if (slice->ends_page) break;
     }
     if (place.home < end) answer.set_next(TextOf(place));
     return {};

@@ -5,6 +5,8 @@
 namespace tern::admin {
 namespace {
 
+constexpr std::string_view kAllGroups = "$share/#";
+
 // Everything that `narrow` matches is matched by `wide`, too.
 bool Covers(std::string_view wide, std::string_view narrow) {
   if (narrow.ends_with('#')) {
@@ -19,7 +21,7 @@ bool Covers(std::string_view wide, std::string_view narrow) {
 
 std::optional<std::string> SubscriptionQuery::Problem(std::string_view filter,
                                                       std::string_view topic) {
-  if (!filter.empty()) {
+  if (!filter.empty() && filter != kAllGroups) {
     if (const char* rule = mqtt::TopicFilterRule(filter)) return std::string("filter: ") + rule;
   }
   if (!topic.empty()) {
@@ -33,6 +35,7 @@ bool SubscriptionQuery::Wants(std::string_view text) const {
   const std::string_view filter = shared ? shared->filter : text;
   if (!topic_.empty() && !mqtt::Matches(filter, topic_)) return false;
   if (filter_.empty()) return true;
+  if (filter_ == kAllGroups) return shared.has_value();
   const auto wanted = mqtt::ParseShared(filter_);
   if (!wanted) return Covers(filter_, filter);
   return shared && shared->share_name == wanted->share_name && Covers(wanted->filter, filter);

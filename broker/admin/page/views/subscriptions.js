@@ -99,6 +99,7 @@ function createGroupList (readSearch, signal) {
     running.abort()
     running = new AbortController()
     const search = readSearch()
+    search.filter ||= '$share/#'
     const scan = { groups: new Map(), searched: 0, full: false, missing: [], next: '' }
     async function load (attempt) {
       const { rows, missing, next } = await loadRows(search, scan.next, SCAN_ROWS, attempt)
