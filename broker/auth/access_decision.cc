@@ -105,6 +105,9 @@ AccessDecision ExplainAccess(const Gate& gate, const Identity& identity, Action 
     const std::string why = FindDenialBeforeRules(gate, identity, action, topic);
     if (!why.empty()) return {false, {}, {}, "denied: " + why};
   }
+  if (allowed && identity.provider == kBridgeProvider && identity.rules != nullptr) {
+    return {true, {}, {}, "allowed: no access rules apply to a bridge without local_user"};
+  }
   const std::vector<RuleSource> sources = ListRuleSources(gate, identity, action, topic);
   for (const RuleSource& source : sources) {
     const AccessRule* const rule = source.rules->Find(action, topic, identity.names());

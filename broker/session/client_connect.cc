@@ -55,6 +55,8 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   terms_.request_problem_information = connect->properties.request_problem_information;
   // Before any refusal, so that the log and the history name the client.
   client_id_ = SharedText(connect->client_id);
+  connecting_ = std::make_unique<PendingConnect>();
+  connecting_->user_name = connect->user_name.value_or(std::string_view());
   if (const auto refusal = Negotiate(*connect, sessions_.settings(), max_qos(), terms_)) {
     return Refuse(refusal->reason, refusal->why, "protocol");
   }
@@ -68,8 +70,6 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   if (const auto refusal = FindAccountRefusal(std::nullopt)) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }
-  connecting_ = std::make_unique<PendingConnect>();
-  connecting_->user_name = connect->user_name.value_or(std::string_view());
   if (connect->will) {
     connecting_->will = MakeWill(*connect->will, sessions_);
     has_will_ = true;

@@ -285,6 +285,11 @@ class ExplainCases:
                          ["wrong password", "auth.password_file", "ann"])
         self.assertEqual((client["state"], client["last_disconnect"]["cause"]), ("connected", "taken_over"))
         wait_for(lambda: any("cause=authentication" in node.log() for node in self.nodes), "the log line")
+        self.post("/bans", {"kind": "client", "value": self.name("banned")})
+        with self.assertRaises(AssertionError):
+            self.connect("banned", **BOB)
+        refusal = self.await_client("banned", lambda client: "last_refusal" in client)["last_refusal"]
+        self.assertEqual((refusal["reason_code"], refusal["user_name"]), ("banned", "bob"))
 
     def test_ternctl_keeps_text_as_text_and_names_bad_input(self):
         hostile = "e\x1b[2J\u202e%2F?"
