@@ -16,6 +16,7 @@ set(admin_protos
   ternmq/admin/v1/explain.proto
   ternmq/admin/v1/feed.proto
   ternmq/admin/v1/overview.proto
+  ternmq/admin/v1/problems.proto
   ternmq/admin/v1/search.proto
   ternmq/admin/v1/topic_metrics.proto
 )

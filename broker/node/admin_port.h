@@ -49,6 +49,8 @@ class AdminPort {
 
   // 0 while closed.
   [[nodiscard]] std::uint16_t port() const { return server_ ? server_->port() : 0; }
+  // Null without TLS. After Open(), any thread.
+  [[nodiscard]] const tls::TlsLayer* tls_layer() const { return tls_.get(); }
 
  private:
   void LoadCertificates();

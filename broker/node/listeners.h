@@ -34,6 +34,10 @@ class Listeners {
       std::span<net::HandlerFactory* const> factories) const;
 
   void RegisterMetrics(admin::Metrics& metrics) const;
+  // Null without TLS.
+  [[nodiscard]] const tls::TlsLayer* tls_layer(std::size_t listener) const {
+    return tls_[listener].get();
+  }
 
   // Around the time in which there are connections: certificates are watched and reloaded.
   void Start() { certificate_files_.Start(); }

@@ -272,6 +272,19 @@ admin::StatusSources Node::GetStatusSources() {
   return {*calls_, *groups_, peers_->lease(), [this] { return Ready(); }};
 }
 
+void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
+  const auto add_certificate = [&facts](const config::HostPort& bind, const tls::TlsLayer* tls) {
+    if (tls != nullptr)
+      facts.certificates.push_back({BindText(bind), tls->not_after(), tls->stale()});
+  };
+  for (std::size_t i = 0; i < settings_.listeners.size() && !is_arbiter(); ++i) {
+    add_certificate(settings_.listeners[i].bind, listeners_.tls_layer(i));
+  }
+  add_certificate(settings_.admin.http, admin_->tls_layer());
+  facts.hooks = admin::DescribeHooks(settings_.hooks, hooks_);
+  facts.bridges = admin::DescribeBridges(calls_->name(), *bridges_);
+}
+
 metrics::NodeSources Node::GetMetricSources() {
   return {reactors_,        sessions_,
           handshakers_,     *acceptor_,
@@ -290,7 +303,7 @@ std::vector<std::string> Node::BindPorts() {
   std::vector<std::string> addresses;
   for (const config::Listener& listener : settings_.listeners) {
     factories_.push_back(std::make_unique<HomeFactory>(
-        sessions_, session::MakeListenerOptions(listener, settings_.auth)));
+        sessions_, session::MakeListenerOptions(listener, settings_.auth), *peers_));
   }
   std::vector<net::HandlerFactory*> factories;
   for (const auto& factory : factories_) factories.push_back(factory.get());
@@ -302,8 +315,9 @@ std::vector<std::string> Node::BindPorts() {
   }
   RequireRoomForClients(file_budget_);
   overview_ = std::make_unique<admin::OverviewService>(
-      admin::NodeReporter(GetStatusSources(), settings_.node, *memory_watch_), peers_->quorum(),
-      settings_.mqtt.sys_interval);
+      admin::NodeReporter(GetStatusSources(), settings_.node, *memory_watch_,
+                          [this](admin::NodeFacts& facts) { ReadServiceFacts(facts); }),
+      peers_->quorum(), settings_.mqtt.sys_interval);
   metrics::AddNodeMetrics(metrics_, GetMetricSources());
   listeners_.RegisterMetrics(metrics_);
   accounts_.RegisterMetrics(metrics_);

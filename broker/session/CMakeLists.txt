@@ -15,6 +15,7 @@ tern_library(tern_session
     ephemeral_subscriptions.cc
     fanout.cc
     floor_table.cc
+    full_queues.cc
     handoff.cc
     inbound.cc
     inbound_hooks.cc

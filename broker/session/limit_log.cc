@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 
+#include "broker/session/full_queues.h"
 #include "broker/session/reserved_ids.h"
 #include "storage/base/log.h"
 
@@ -81,6 +82,9 @@ void LimitLog::RecordDrop(std::unique_ptr<SubscriberDrops>& drops, DropReason re
   log::LineLimit& lines = reason == DropReason::kQueueFull ? queue_lines_ : other_lines_;
   const auto admitted = lines.Admit(std::chrono::milliseconds(now_ms));
   if (!admitted) return;
+  if (reason == DropReason::kQueueFull && !client_id.starts_with(kBridgeSessionPrefix)) {
+    FullQueues::OfProcess().Note(client_id, now_ms);
+  }
   log::Warn(text, {{"client", client_id},
                    {"reason", ToString(reason)},
                    {"dropped", TakeUnloggedDrops(of_reason, now_ms)},

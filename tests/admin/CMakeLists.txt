@@ -15,6 +15,7 @@ tern_test(admin
     metrics_test.cc
     openapi_test.cc
     overview_test.cc
+    problems_test.cc
     request_parser_test.cc
     search_test.cc
     server_test.cc

@@ -371,7 +371,8 @@ class Health(OwnBrokerTest):
         self.assertEqual(ternctl("--endpoint", endpoint, "health"), (0, "CHECK  STATE  REASON\nlive   ok\nready  ok\n", ""))
         self.assertEqual(ternctl("--endpoint", endpoint, "health", "--live"), (0, "CHECK  STATE  REASON\nlive   ok\n", ""))
         self.assertEqual(ternctl("--endpoint", endpoint, "--output", "json", "health"),
-                         (0, '{"endpoint":"%s","live":{"ok":true},"ready":{"ok":true}}\n' % endpoint, ""))
+                         (0, '{"endpoint":"%s","live":{"ok":true},"ready":{"ok":true},'
+                             '"problems":[],"resolved_problems":[],"unchecked_nodes":[]}\n' % endpoint, ""))
 
     def test_nobody_there(self):
         endpoint = f"127.0.0.1:{free_port()}"

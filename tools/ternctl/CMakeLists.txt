@@ -22,7 +22,7 @@ find_library(UNISTRING_LIBRARY unistring REQUIRED)
 target_sources(ternctl PRIVATE scram_entry.cc)
 target_link_libraries(ternctl PRIVATE ${UNISTRING_LIBRARY})
 
-target_sources(ternctl PRIVATE connection_ends.cc fault_tolerance.cc help.cc http_client.cc member_commands.cc progress.cc)
+target_sources(ternctl PRIVATE connection_ends.cc fault_tolerance.cc help.cc http_client.cc member_commands.cc problems.cc progress.cc)
 
 # Without I/O and JSON, for the unit tests and the fuzzer.
 add_library(ternctl_mosquitto STATIC

@@ -48,6 +48,9 @@ class AdminPort {
   // The value of a metric without labels; nothing if the node does not have it.
   [[nodiscard]] std::optional<double> ReadMetric(const std::string& name) const;
 
+  // Empty without a token file.
+  [[nodiscard]] const std::string& token() const { return token_; }
+
  private:
   // Returns a complete response and who sent it, or throws std::runtime_error.
   [[nodiscard]] std::pair<const Endpoint*, HttpResult> Send(const HttpCall& call) const;

@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/ternctl/problems.h"
+#include "tools/ternctl/progress.h"
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
@@ -50,13 +52,15 @@ Check AskReadiness(HttpClient& client, Endpoint& endpoint) {
   return {ready.name, healthy.ok, healthy.reason};
 }
 
-std::string AsJson(const std::string& endpoint, const std::vector<Check>& checks) {
+std::string AsJson(const std::string& endpoint, const std::vector<Check>& checks,
+                   const Json& problems) {
   nlohmann::ordered_json json;
   json["endpoint"] = endpoint;
   for (const Check& check : checks) {
     json[check.name]["ok"] = check.ok;
     if (!check.ok) json[check.name]["reason"] = check.reason;
   }
+  json.update(problems);
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
 
@@ -71,10 +75,16 @@ Answer Health(const ConnectionOptions& options, bool live_only, Output output) {
   HttpClient client(options);
   TextTable table(make_row("ENDPOINT", {"CHECK", "STATE", "REASON"}));
   Answer answer;
+  Json shown = Json::object();  // Every node lists the whole cluster's problems.
   for (Endpoint& endpoint : endpoints) {
     std::vector<Check> checks{Ask(client, endpoint, "/livez", "live")};
     if (!live_only) checks.push_back(AskReadiness(client, endpoint));
-    if (output == Output::kJson) answer.output += AsJson(endpoint.name, checks);
+    const bool wants_problems =
+        !live_only && checks.front().ok && (output == Output::kJson || !shown.contains("problems"));
+    if (wants_problems) shown = FetchProblems(options, client, endpoint);
+    if (output == Output::kJson) {
+      answer.output += AsJson(endpoint.name, checks, wants_problems ? shown : Json::object());
+    }
     for (const Check& check : checks) {
       table.Add(make_row(endpoint.name, {check.name, check.ok ? "ok" : "no", check.reason}));
       if (check.ok) continue;
@@ -83,7 +93,13 @@ Answer Health(const ConnectionOptions& options, bool live_only, Output output) {
                         Printable(check.reason) + "\n";
     }
   }
-  if (output == Output::kTable) answer.output = table.Take();
+  if (output == Output::kJson) return answer;
+  answer.output = table.Take() + FormatProblems(shown);
+  // A probe without a token has not asked for the list.
+  if (shown.contains("problems_error") && (!options.token_file.empty() || Progress::IsTerminal())) {
+    answer.problem +=
+        "ternctl: cannot list problems: " + Printable(shown.value("problems_error", "")) + "\n";
+  }
   return answer;
 }
 

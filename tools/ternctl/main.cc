@@ -202,6 +202,7 @@ void AddMemberCommands(CLI::App& app, Arguments& arguments) {
   };
   CLI::App* drain =
       add("drain", "Move clients and leadership off a node until it is resumed", &ctl::DrainMember);
+  drain->add_flag("--force", member.force, "Drain the node even if no other one serves clients");
   CLI::Option* wait = drain->add_flag_callback(
       "--wait", [&member] { member.wait = true; },
       "Wait until the node is drained, for up to 60 s; the default on a terminal");
@@ -439,7 +440,8 @@ void AddCommands(CLI::App& app, Arguments& arguments) {
   help->add_option("COMMAND", arguments.help_words, "A command, such as: clients list");
   help->callback(
       [&] { arguments.command = [&] { return ctl::ShowHelp(app, arguments.help_words); }; });
-  CLI::App* health = app.add_subcommand("health", "Check a node's liveness and readiness");
+  CLI::App* health =
+      app.add_subcommand("health", "Check a node's liveness and readiness, and list problems");
   health->add_flag("--live", arguments.live_only, "Check liveness only");
   health->callback([&] {
     arguments.command = [&] {

@@ -18,10 +18,23 @@ constexpr auto kDrainTimeout = std::chrono::seconds(60);
 constexpr auto kDrainPollInterval = std::chrono::milliseconds(500);
 
 std::string ChangeNodeMode(const AdminPort& port, const std::string& node, const char* action,
-                           const char* confirmation, Output output) {
+                           const char* confirmation, Output output, const Json& body = nullptr) {
   const Json answer =
-      port.Ask("POST", std::string("/cluster/members/{name}/") + action, {{"name", node}});
+      port.Ask("POST", std::string("/cluster/members/{name}/") + action, {{"name", node}}, body);
   return (output == Output::kJson ? answer.dump() : confirmation + Printable(node)) + "\n";
+}
+
+// Nodes before 0.8.0 refuse the field `force`, and drain any node without it.
+std::string StartDrain(const AdminPort& port, const MemberArguments& arguments, Output output) {
+  constexpr long kInvalidStatus = 400;
+  try {
+    if (arguments.force) {
+      return ChangeNodeMode(port, arguments.node, "drain", "draining ", output, {{"force", true}});
+    }
+  } catch (const Refusal& refusal) {
+    if (refusal.status() != kInvalidStatus) throw;
+  }
+  return ChangeNodeMode(port, arguments.node, "drain", "draining ", output);
 }
 
 // The factor in force may differ from the configured one. Nodes before 0.4.0 have no such metric.
@@ -101,7 +114,7 @@ Json ListMembers(const AdminPort& port) {
 }
 
 Answer DrainMember(const AdminPort& port, const MemberArguments& arguments, Output output) {
-  std::cout << ChangeNodeMode(port, arguments.node, "drain", "draining ", output) << std::flush;
+  std::cout << StartDrain(port, arguments, output) << std::flush;
   if (!arguments.wait.value_or(Progress::IsTerminal())) return {};
   const std::string left = AwaitDrain(port, arguments.node);
   const std::string name = Printable(arguments.node);

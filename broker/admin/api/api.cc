@@ -286,6 +286,8 @@ void Api::Audit(const Call& call, const Caller& caller, const HttpRequest& reque
 }
 
 void Api::TellRefused(const HttpRequest& request, const Outcome& outcome) {
+  // ternctl health tries this, and containers run it every few seconds.
+  if (request.path == "/problems" && request.authorization.empty()) return;
   const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::steady_clock::now().time_since_epoch());
   std::optional<log::LineLimit::Admitted> admitted;

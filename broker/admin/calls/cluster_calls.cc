@@ -1,4 +1,5 @@
 // The cluster as this node knows it: on the store's loop, which is where its directory is.
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <thread>
@@ -6,6 +7,7 @@
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/node_calls.h"
+#include "cluster/life/duties.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -53,11 +55,33 @@ bool HasDuty(const life::Member& self, const std::string& name, Duty duty) {
   return node == nullptr || node->duty == duty;
 }
 
+bool ServesClients(const directory::Node& node) {
+  return node.life == directory::Node::Life::kUp && node.duty == Duty::kFull &&
+         !node.profile.arbiter;
+}
+
+// False if the drain is refused anyway, so that nobody is told to force it in vain.
+bool IsLastServingNode(const directory::Directory& directory, const std::string& name) {
+  const directory::Node* const node = directory.nodes().FindName(name);
+  if (node == nullptr || !ServesClients(*node)) return false;
+  const auto serving = std::ranges::count_if(
+      directory.nodes().all(), [](const auto& entry) { return ServesClients(entry.second); });
+  return serving == 1 && life::WhyNot(directory, node->id, Duty::kDraining).empty();
+}
+
 // Answers when the directory has it, so that whoever asks next, anybody, is told the same.
-Outcome Change(NodeCalls& node, const std::string& name, Duty duty) {
+Outcome Change(NodeCalls& node, const std::string& name, Duty duty, bool force = false) {
   replica::ClusterMembership* cluster = node.store().cluster();
   if (cluster == nullptr) return Alone();
-  const auto ask = [cluster, name, duty] { return cluster->Ask(name, duty); };
+  const auto ask = [cluster, name, duty, force] {
+    if (duty == Duty::kDraining && !force &&
+        IsLastServingNode(cluster->member().directory(), name)) {
+      return "node " + name +
+             " is the last one that serves clients, so a drain would stop all clients and bridges; "
+             "resume or start another node first, or pass --force (in the API: force)";
+    }
+    return cluster->Ask(name, duty);
+  };
   const auto has_it = [cluster, name, duty] { return HasDuty(cluster->member(), name, duty); };
   for (const auto end = std::chrono::steady_clock::now() + kPatience;
        std::chrono::steady_clock::now() < end;) {
@@ -81,8 +105,10 @@ void AddChange(NodeCalls& node, CallTable& table, const char* name, Duty duty) {
 }  // namespace
 
 void AddClusterCalls(NodeCalls& node, CallTable& table) {
-  AddChange<v1::DrainMemberRequest, v1::DrainMemberResponse>(node, table, "DrainMember",
-                                                             Duty::kDraining);
+  table.Add<v1::DrainMemberRequest, v1::DrainMemberResponse>(
+      "DrainMember", [&node](const auto& request, auto&) {
+        return Change(node, request.name(), Duty::kDraining, request.force());
+      });
   AddChange<v1::ResumeMemberRequest, v1::ResumeMemberResponse>(node, table, "ResumeMember",
                                                                Duty::kFull);
   AddChange<v1::RemoveMemberRequest, v1::RemoveMemberResponse>(node, table, "RemoveMember",

@@ -7,6 +7,7 @@ tern_library(tern_admin_handlers
     node_reporter.cc
     overview_sampling.cc
     overview_service.cc
+    problem_service.cc
     quorum_calls.cc
     quorum_watch.cc
     shard_calls.cc

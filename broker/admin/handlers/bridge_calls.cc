@@ -155,6 +155,14 @@ class BridgeCalls {
 
 }  // namespace
 
+std::vector<v1::Bridge> DescribeBridges(const std::string& node, const bridge::Bridges& bridges) {
+  std::vector<v1::Bridge> reports;
+  for (const bridge::Bridges::Entry& entry : bridges.List()) {
+    DescribeBridge(node, entry, reports.emplace_back());
+  }
+  return reports;
+}
+
 void AddBridgeCalls(NodeCalls& node, const bridge::Bridges& bridges, CallTable& table) {
   const BridgeCalls calls(node, bridges);
   table.Add<v1::ListBridgesRequest, v1::ListBridgesResponse>(

@@ -48,15 +48,22 @@ void DescribeHook(const config::Hook& settings, const hook::Status& status, v1::
 
 }  // namespace
 
+std::vector<v1::Hook> DescribeHooks(const std::vector<config::Hook>& settings,
+                                    const hook::Hooks& hooks) {
+  const std::vector<hook::Status> statuses = hooks.GetStatus();
+  std::vector<v1::Hook> reports(statuses.size());
+  for (std::size_t i = 0; i < statuses.size(); ++i)
+    DescribeHook(settings[i], statuses[i], reports[i]);
+  return reports;
+}
+
 void AddHookCalls(std::string node, const std::vector<config::Hook>& settings,
                   const hook::Hooks& hooks, CallTable& table) {
   table.Add<v1::ListHooksRequest, v1::ListHooksResponse>(
       "ListHooks", [node = std::move(node), &settings, &hooks](const auto&, auto& response) {
-        const std::vector<hook::Status> statuses = hooks.GetStatus();
-        for (std::size_t i = 0; i < statuses.size(); ++i) {
-          v1::Hook& report = *response.add_hooks();
+        for (v1::Hook& report : DescribeHooks(settings, hooks)) {
           report.set_node(node);
-          DescribeHook(settings[i], statuses[i], report);
+          *response.add_hooks() = std::move(report);
         }
         return Outcome();
       });

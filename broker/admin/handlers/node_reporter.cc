@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <array>
+#include <ctime>
 #include <filesystem>
 #include <system_error>
 #include <utility>
 #include <vector>
 
 #include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/bridge_queues.h"
 #include "broker/admission/process_limits.h"
+#include "broker/session/full_queues.h"
 #include "broker/store/membership/cluster_membership.h"
 
 namespace tern::admin {
@@ -99,10 +102,12 @@ std::vector<v1::OverviewNode> ListDirectoryNodes(const life::Member& member) {
 }  // namespace
 
 NodeReporter::NodeReporter(StatusSources sources, const config::Node& settings,
-                           const admission::MemoryWatch& memory)
+                           const admission::MemoryWatch& memory,
+                           std::function<void(NodeFacts&)> read_services)
     : sources_(std::move(sources)),
       settings_(settings),
       memory_(memory),
+      read_services_(std::move(read_services)),
       cpus_(static_cast<std::uint32_t>(admission::ReadProcessLimits().cpus)) {}
 
 bool NodeReporter::HasLease() const {
@@ -111,9 +116,16 @@ bool NodeReporter::HasLease() const {
 
 bool NodeReporter::ReadReport(v1::NodeReport& report) const {
   replica::ShardLoop& store = sources_.calls.store();
-  auto led = Ask(store.loop(), [&store] { return ReadLedShards(store.view()); });
+  auto led = Ask(store.loop(), [&store] {
+    return std::pair(ReadLedShards(store.view()), ReadBridgeQueues(store.view()));
+  });
   if (!led) return false;
-  report = std::move(*led);
+  report = std::move(led->first);
+  std::vector<NodeFacts::BridgeQueue> bridge_queues;
+  bridge_queues.reserve(led->second.size());
+  for (const BridgeQueueState& state : led->second)
+    bridge_queues.push_back({state.name, state.queue});
+  *report.mutable_findings() = FindProblems(std::move(bridge_queues));
   ReadSessionCounters(sources_.calls, report);
   ReadResources(report);
   if (const Health health = sources_.ready(); !health.ok) {
@@ -126,6 +138,31 @@ bool NodeReporter::ReadReport(v1::NodeReport& report) const {
     report.clear_share();
   }
   return true;
+}
+
+v1::NodeFindings NodeReporter::FindProblems(
+    std::vector<NodeFacts::BridgeQueue> bridge_queues) const {
+  const auto steady_now = std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::steady_clock::now().time_since_epoch());
+  session::FullQueues::List full =
+      session::FullQueues::OfProcess().Read(static_cast<std::uint64_t>(steady_now.count()));
+  NodeFacts facts;
+  facts.node = name();
+  facts.now_s = std::time(nullptr);
+  facts.is_disk_full = sources_.calls.disk_full();
+  facts.memory_bytes = ReadUnsigned(memory_.used_bytes());
+  facts.memory_budget_bytes = memory_.budget_bytes();
+  facts.bridge_queues = std::move(bridge_queues);
+  facts.full_queues = std::move(full.client_ids);
+  facts.has_more_full_queues = full.has_more;
+  read_services_(facts);
+  return FindNodeProblems(facts);
+}
+
+std::uint64_t NodeReporter::CountUnderReplicatedShards() const {
+  const replica::ClusterMembership* const cluster = sources_.calls.store().cluster();
+  if (cluster == nullptr) return 0;
+  return ReadUnsigned(cluster->control().controller().placement().under_replicated());
 }
 
 void NodeReporter::ReadResources(v1::NodeReport& report) const {

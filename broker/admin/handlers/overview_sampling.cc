@@ -63,12 +63,19 @@ void OverviewService::Poll() {
   if (!is_new_step && now < next_sample_) return;
   Overview overview;
   const bool is_sampled = reporter_.HasLease() && CollectOverview(kSamplePatience, overview).done();
-  if (!is_sampled) overview.Clear();
+  if (is_sampled) {
+    problems_.CheckSample(overview);
+  } else {
+    problems_.CheckLocalView();
+    overview.Clear();
+  }
   next_sample_ =
       now + (is_sampled && !overview.partial() ? sample_interval_ : kSampleRetryInterval);
   StoreTotals(overview, now);
   if (is_new_step) RecordStep(std::move(overview), step_s, now);
-  if (is_sampled && nodes_ != nullptr && history_copy_attempts_left_ > 0) CopyHistoryFromPeers();
+  if (!is_sampled || nodes_ == nullptr) return;
+  if (history_copy_attempts_left_ > 0) CopyHistoryFromPeers();
+  problems_.MaybeCopyFromPeers(*nodes_, kSamplePatience);
 }
 
 void OverviewService::StoreTotals(const Overview& overview, Clock::time_point taken) {

@@ -59,6 +59,7 @@ void OverviewService::AddNodeCalls(CallTable& table) const {
         ReadOwnHistory(request.duration_s(), response);
         return Outcome();
       });
+  problems_.AddCall(table);
 }
 
 void OverviewService::AddPublicCalls(Nodes* nodes, CallTable& table) {

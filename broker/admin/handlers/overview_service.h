@@ -1,5 +1,5 @@
 // Cluster-wide figures on every node: the overview calls, and periodic samples of the same overview
-// for the history, $SYS and the ternmq_clusterwide_* metrics.
+// for the history, the problems, $SYS and the ternmq_clusterwide_* metrics.
 //
 // Each node records the whole cluster's history, so a node's past outlives it. A node that starts
 // copies the history from the others.
@@ -17,6 +17,7 @@
 
 #include "broker/admin/api/call_table.h"
 #include "broker/admin/handlers/node_reporter.h"
+#include "broker/admin/handlers/problem_service.h"
 #include "broker/admin/handlers/quorum_watch.h"
 #include "broker/admin/metrics.h"
 #include "broker/admin/nodes/nodes.h"
@@ -65,6 +66,7 @@ class OverviewService {
   const QuorumWatch* const quorum_;
   const std::chrono::seconds sample_interval_;
   Nodes* nodes_ = nullptr;
+  ProblemService problems_{reporter_, quorum_};
 
   mutable std::mutex totals_mutex_;  // of the next four; a reactor takes it for $SYS
   Totals totals_;

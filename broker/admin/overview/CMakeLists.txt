@@ -1,3 +1,3 @@
 tern_library(tern_admin_overview
-  SOURCES history.cc history_point.cc totals.cc
+  SOURCES history.cc history_point.cc node_problems.cc problem_detector.cc problem_log.cc totals.cc
   LIBS tern_proto)

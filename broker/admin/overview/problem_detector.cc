@@ -1,0 +1,128 @@
+#include "broker/admin/overview/problem_detector.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/admin/overview/problem_kinds.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+void AddNodeFindings(const v1::NodeFindings& findings, ProblemCheck& check) {
+  for (const v1::ProblemItem& item : findings.items()) {
+    const bool may_be_transient = item.kind() == problem::kBridgeDisconnected.name ||
+                                  item.kind() == problem::kMemoryHigh.name ||
+                                  item.kind() == problem::kTlsFilesInvalid.name;
+    check.findings.push_back({item, may_be_transient ? ProblemDetector::kTransientSeconds : 0});
+  }
+}
+
+v1::ProblemItem DescribeUnreachableNode(const std::string& node, const std::string& observer) {
+  return MakeProblem(problem::kNodeUnreachable, node,
+                     "node " + node + " does not respond to node " + observer);
+}
+
+v1::ProblemItem DescribeCutOffNode(const std::string& node) {
+  return MakeProblem(problem::kNodeCutOff, node,
+                     "node " + node + " has no serving lease, and serves no clients");
+}
+
+void CheckMember(const v1::OverviewNode& row, const std::string& observer, bool was_running,
+                 ProblemCheck& check) {
+  const std::string& node = row.node();
+  const std::int64_t start_grace_s = was_running ? 0 : ProblemDetector::kStartSeconds;
+  if (row.state() == "down") {
+    const bool is_drained = row.duty() == "draining";
+    check.findings.push_back(
+        {MakeProblem(is_drained ? problem::kDrainedNodeDown : problem::kNodeDown, node,
+                     "node " + node + (is_drained ? " is drained and down" : " is down")),
+         start_grace_s});
+  } else if (row.state() == "joining") {
+    check.findings.push_back(
+        {MakeProblem(problem::kNodeDown, node, "node " + node + " is still starting"),
+         ProblemDetector::kStartSeconds});
+  } else if (!row.has_report()) {
+    check.findings.push_back({DescribeUnreachableNode(node, observer),
+                              std::max(start_grace_s, ProblemDetector::kTransientSeconds)});
+  } else if (!row.report().serving()) {
+    check.findings.push_back({DescribeCutOffNode(node), ProblemDetector::kTransientSeconds});
+  }
+}
+
+void CheckService(const v1::GetOverviewResponse& overview, ProblemCheck& check) {
+  if (!overview.quorum_problem().empty()) {
+    check.findings.push_back({MakeProblem(problem::kQuorumLost, {}, overview.quorum_problem()),
+                              ProblemDetector::kTransientSeconds});
+  }
+  if (std::none_of(overview.nodes().begin(), overview.nodes().end(), [](const auto& row) {
+        return row.role() != "arbiter" && row.duty() == "full" && row.state() != "down";
+      })) {
+    check.findings.push_back({MakeProblem(problem::kNoServingNode, {},
+                                          "no node serves clients: all are drained or down")});
+  }
+}
+
+}  // namespace
+
+ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overview,
+                                           std::uint64_t under_replicated_shards) {
+  ProblemCheck check;
+  const std::set<std::string> was_running = std::exchange(seen_running_, {});
+  down_.clear();
+  std::set<std::string> silent;
+  std::int64_t replica_grace_s = kReplicaMoveSeconds;
+  for (const v1::OverviewNode& row : overview.nodes()) {
+    const bool has_run = row.has_report() || was_running.contains(row.node());
+    if (has_run) seen_running_.insert(row.node());
+    if (row.state() == "down") down_.insert(row.node());
+    AddNodeFindings(row.report().findings(), check);
+    // It is meant to go, whether or not it still runs.
+    if (row.duty() == "leaving") continue;
+    if (!row.report().has_findings()) silent.insert(row.node());
+    CheckMember(row, overview.node(), has_run, check);
+    if (row.state() == "down" && row.replicas() != 0) {
+      replica_grace_s = std::min(replica_grace_s, has_run ? 0 : kStartSeconds);
+    }
+  }
+  CheckService(overview, check);
+  const auto add_shards = [&](const ProblemKind& kind, std::uint64_t count, const char* text,
+                              std::int64_t grace_s) {
+    if (count == 0) return;
+    const std::string shards = std::to_string(count) + " of " + std::to_string(overview.shards());
+    check.findings.push_back({MakeProblem(kind, {}, shards + text), grace_s});
+  };
+  add_shards(problem::kShardsWithoutLeader, overview.shards_without_leader(),
+             " shards have no leader, so their sessions are unavailable", kTransientSeconds);
+  add_shards(problem::kUnderReplicated, under_replicated_shards,
+             " shards lack a replica, so fewer further failures are tolerated", replica_grace_s);
+  const bool knows_leaders = overview.has_shards_without_leader();
+  check.is_unchecked = [silent = std::move(silent), knows_leaders](const v1::ProblemItem& item) {
+    return silent.contains(item.node()) ||
+           (!knows_leaders && item.kind() == problem::kShardsWithoutLeader.name);
+  };
+  return check;
+}
+
+ProblemCheck ProblemDetector::CheckLocalView(const LocalView& view) const {
+  ProblemCheck check;
+  AddNodeFindings(view.findings, check);
+  if (!view.lost_quorum.empty()) {
+    check.findings.push_back({MakeProblem(problem::kQuorumLost, {}, view.lost_quorum)});
+    for (const std::string& node : view.unreachable) {
+      if (down_.contains(node)) continue;
+      check.findings.push_back({DescribeUnreachableNode(node, view.node)});
+    }
+  } else if (!view.has_lease) {
+    check.findings.push_back({DescribeCutOffNode(view.node), kTransientSeconds});
+  }
+  check.is_unchecked = [node = view.node](const v1::ProblemItem& item) {
+    return item.node() != node && item.kind() != problem::kQuorumLost.name &&
+           item.kind() != problem::kNodeUnreachable.name &&
+           item.kind() != problem::kNodeCutOff.name;
+  };
+  return check;
+}
+
+}  // namespace tern::admin

@@ -1,0 +1,65 @@
+// The kinds of problems, each with its section of deploy/docs/runbooks.md.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "ternmq/admin/v1/problems.pb.h"
+
+namespace tern::admin {
+
+struct ProblemKind {
+  std::string_view name;
+  std::string_view severity;
+  std::string_view subject_type;
+  std::string_view runbook;
+};
+
+namespace problem {
+
+inline constexpr std::string_view kCritical = "critical";
+inline constexpr std::string_view kWarning = "warning";
+
+// clang-format off
+inline constexpr ProblemKind
+    kQuorumLost{"quorum_lost", kCritical, "cluster", "#ternmqquorumlost"},
+    kNoServingNode{"no_serving_node", kCritical, "cluster", "#no-serving-node"},
+    kShardsWithoutLeader{"shards_without_leader", kCritical, "cluster", "#shards-without-a-leader"},
+    kUnderReplicated{"under_replicated", kWarning, "cluster", "#ternmqshardsunderreplicated"},
+    kNodeDown{"node_down", kCritical, "node", "#ternmqnodedown"},
+    kDrainedNodeDown{"node_down", kWarning, "node", "#ternmqnodedown"},
+    kNodeUnreachable{"node_unreachable", kCritical, "node", "#ternmqnodedown"},
+    kNodeCutOff{"node_cut_off", kCritical, "node", "#ternmqnodecutoff"},
+    kDiskFull{"disk_full", kCritical, "node", "#ternmqdiskfull"},
+    kMemoryHigh{"memory_high", kWarning, "node", "#ternmqmemoryhigh"},
+    kMemoryFull{"memory_full", kCritical, "node", "#ternmqmemoryfull"},
+    kQueueFull{"queue_full", kWarning, "client", "#ternmqmessagesdropped"},
+    kMoreQueuesFull{"queue_full", kWarning, "node", "#ternmqmessagesdropped"},
+    kBridgeDisconnected{"bridge_disconnected", kWarning, "bridge", "#ternmqbridgedisconnected"},
+    kBridgeQueueFull{"bridge_queue_full", kCritical, "bridge", "#ternmqbridgequeuenearlyfull"},
+    kBridgeQueueOld{"bridge_queue_old", kWarning, "bridge", "#ternmqbridgequeueold"},
+    kHookFailing{"hook_failing", kWarning, "hook", "#ternmqhookfailing"},
+    kCertificateExpires{"certificate_expiring", kWarning, "listener", "#ternmqcertificateexpires"},
+    kCertificateExpiresNow{"certificate_expiring", kCritical, "listener", "#ternmqcertificateexpiresnow"},
+    kTlsFilesInvalid{"tls_files_invalid", kWarning, "listener", "#ternmqtlsfilesrefused"};
+// clang-format on
+
+}  // namespace problem
+
+[[nodiscard]] inline ternmq::admin::v1::ProblemItem MakeProblem(const ProblemKind& kind,
+                                                                std::string subject,
+                                                                std::string message,
+                                                                std::string node = {}) {
+  ternmq::admin::v1::ProblemItem item;
+  item.set_kind(std::string(kind.name));
+  item.set_severity(std::string(kind.severity));
+  item.set_subject_type(std::string(kind.subject_type));
+  item.set_subject(std::move(subject));
+  item.set_node(std::move(node));
+  item.set_message(std::move(message));
+  item.set_runbook(std::string("runbooks.md").append(kind.runbook));
+  return item;
+}
+
+}  // namespace tern::admin

@@ -1,0 +1,310 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "broker/admin/overview/node_problems.h"
+#include "broker/admin/overview/problem_detector.h"
+#include "broker/admin/overview/problem_kinds.h"
+#include "broker/admin/overview/problem_log.h"
+#include "broker/session/full_queues.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+constexpr std::int64_t kProblemEpoch = 1'800'000'000;
+
+std::vector<std::string> NameProblems(
+    const google::protobuf::RepeatedPtrField<v1::ProblemItem>& items) {
+  std::vector<std::string> names;
+  for (const v1::ProblemItem& item : items) {
+    names.push_back(item.severity() + " " + item.kind() + " " + item.subject());
+  }
+  return names;
+}
+
+class NodeProblems : public ::testing::Test {
+ protected:
+  NodeProblems() {
+    facts_.node = "a";
+    facts_.now_s = kProblemEpoch;
+  }
+  [[nodiscard]] std::vector<std::string> Find() const {
+    return NameProblems(FindNodeProblems(facts_).items());
+  }
+  void AddBridge(const std::string& state, const std::string& error) {
+    v1::Bridge& bridge = facts_.bridges.emplace_back();
+    bridge.set_name(state);
+    bridge.set_state(state);
+    bridge.set_last_error(error);
+  }
+
+  NodeFacts facts_;
+};
+
+TEST_F(NodeProblems, MemoryAndDisk) {
+  facts_.memory_budget_bytes = 100;
+  facts_.memory_bytes = 80;
+  EXPECT_THAT(Find(), IsEmpty());
+  facts_.memory_bytes = 95;
+  EXPECT_THAT(Find(), ElementsAre("warning memory_high a"));
+  facts_.memory_bytes = 96;
+  facts_.is_disk_full = true;
+  EXPECT_THAT(Find(), ElementsAre("critical disk_full a", "critical memory_full a"));
+}
+
+TEST_F(NodeProblems, Certificates) {
+  constexpr std::int64_t kDay = 86'400;
+  facts_.certificates = {{"psk", 0},
+                         {"fresh", kProblemEpoch + 14 * kDay},
+                         {"soon", kProblemEpoch + 2 * kDay},
+                         {"past", kProblemEpoch - 1, true}};
+  EXPECT_THAT(Find(),
+              ElementsAre("warning certificate_expiring soon", "warning tls_files_invalid past",
+                          "critical certificate_expiring past"));
+  EXPECT_THAT(FindNodeProblems(facts_).items(2).message(), HasSubstr("expired at 2027-01-15T"));
+}
+
+TEST_F(NodeProblems, ABridgeThatIsLeftToOtherNodesIsNoProblem) {
+  AddBridge("connected", "an earlier error");
+  AddBridge("standby", "");
+  AddBridge("blocked", "this node is drained");
+  EXPECT_THAT(Find(), IsEmpty());
+  AddBridge("blocked", "its user is disabled");
+  AddBridge("connecting", "");
+  EXPECT_THAT(Find(), ElementsAre("warning bridge_disconnected blocked",
+                                  "warning bridge_disconnected connecting"));
+}
+
+TEST_F(NodeProblems, BridgeQueues) {
+  facts_.bridge_queues.push_back({"up", {}});
+  v1::BridgeQueue& queue = facts_.bridge_queues.back().queue;
+  queue.set_max_bytes(100);
+  queue.set_bytes(80);
+  queue.set_age_s(900);
+  EXPECT_THAT(Find(), IsEmpty());
+  queue.set_bytes(81);
+  queue.set_age_s(901);
+  EXPECT_THAT(Find(), ElementsAre("critical bridge_queue_full up", "warning bridge_queue_old up"));
+}
+
+TEST(FullQueueList, IsBoundedKeepsItsClientsAndForgetsThem) {
+  using session::FullQueues;
+  FullQueues queues;
+  const std::string start(FullQueues::kIdBytesMax - 1, 'a');
+  queues.Note(start + "\xC3\xA4", 0);
+  EXPECT_THAT(queues.Read(0).client_ids, ElementsAre(start));
+  for (int i = 0; i < 100; ++i) queues.Note(std::to_string(i), 0);
+  EXPECT_EQ(queues.Read(0).client_ids.size(), FullQueues::kClientsMax);
+  EXPECT_TRUE(queues.Read(0).has_more);
+  queues.Note("0", 1);
+  EXPECT_THAT(queues.Read(FullQueues::kMemoryMs).client_ids, ElementsAre("0"));
+  EXPECT_FALSE(queues.Read(FullQueues::kMemoryMs).has_more);
+}
+
+// Three healthy nodes, as node a sees them.
+class ClusterProblems : public ::testing::Test {
+ protected:
+  ClusterProblems() {
+    overview_.set_node("a");
+    overview_.set_shards(4);
+    overview_.set_shards_without_leader(0);
+    for (const char* const name : {"a", "b", "c"}) {
+      v1::OverviewNode& row = *overview_.add_nodes();
+      row.set_node(name);
+      row.set_duty("full");
+      row.set_replicas(4);
+      SetState(overview_.nodes_size() - 1, "up");
+    }
+  }
+  v1::OverviewNode& Row(int node) { return *overview_.mutable_nodes(node); }
+  void SetState(int node, const std::string& state) {
+    Row(node).set_state(state);
+    Row(node).clear_report();
+    if (state != "up") return;
+    Row(node).mutable_report()->set_serving(true);
+    Row(node).mutable_report()->mutable_findings();
+  }
+  void Report(int node, const ProblemKind& kind, const std::string& subject) {
+    *Row(node).mutable_report()->mutable_findings()->add_items() =
+        MakeProblem(kind, subject, "text", Row(node).node());
+  }
+  std::vector<std::string> CheckAfter(std::int64_t seconds) {
+    log_.Update(detector_.CheckCluster(overview_, under_replicated_), now_s_ += seconds);
+    return NameProblems(Read().problems());
+  }
+  [[nodiscard]] v1::ListProblemsResponse Read() const {
+    v1::ListProblemsResponse response;
+    log_.Read(response);
+    return response;
+  }
+  // Returns what the node knew before.
+  v1::ListProblemsResponse Restart() {
+    v1::ListProblemsResponse before = Read();
+    log_ = {};
+    detector_ = {};
+    return before;
+  }
+
+  v1::GetOverviewResponse overview_;
+  std::uint64_t under_replicated_ = 0;
+  std::int64_t now_s_ = kProblemEpoch;
+  ProblemDetector detector_;
+  ProblemLog log_;
+};
+
+TEST_F(ClusterProblems, ANodeIsDownUntilItServesAgainAndIsRememberedForADay) {
+  EXPECT_THAT(CheckAfter(0), IsEmpty());
+  SetState(2, "down");
+  under_replicated_ = 4;
+  EXPECT_THAT(CheckAfter(5), ElementsAre("critical node_down c", "warning under_replicated "));
+  SetState(2, "joining");
+  EXPECT_EQ(CheckAfter(5).size(), 2U);
+  SetState(2, "up");
+  under_replicated_ = 0;
+  EXPECT_THAT(CheckAfter(5), IsEmpty());
+  ASSERT_EQ(Read().resolved_size(), 2);
+  EXPECT_EQ(Read().resolved(0).since().seconds(), kProblemEpoch + 5);
+  EXPECT_EQ(Read().resolved(0).until().seconds(), kProblemEpoch + 15);
+  CheckAfter(ProblemLog::kSpanSeconds - 1);
+  EXPECT_EQ(Read().resolved_size(), 2);
+  CheckAfter(1);
+  EXPECT_EQ(Read().resolved_size(), 0);
+}
+
+TEST_F(ClusterProblems, NodesGetAMinuteToStart) {
+  SetState(1, "joining");
+  SetState(2, "down");
+  under_replicated_ = 4;
+  EXPECT_THAT(CheckAfter(0), IsEmpty());
+  EXPECT_THAT(CheckAfter(59), IsEmpty());
+  SetState(1, "up");
+  EXPECT_THAT(CheckAfter(1), ElementsAre("critical node_down c", "warning under_replicated "));
+  EXPECT_EQ(Read().problems(0).since().seconds(), kProblemEpoch);
+  EXPECT_EQ(Read().resolved_size(), 0);
+}
+
+TEST_F(ClusterProblems, ADrainAndALeaveAreNoProblems) {
+  CheckAfter(0);
+  Row(1).set_duty("draining");
+  Row(2).set_duty("leaving");
+  overview_.set_shards_without_leader(1);
+  under_replicated_ = 4;
+  CheckAfter(1);
+  overview_.set_shards_without_leader(0);
+  SetState(2, "down");
+  EXPECT_THAT(CheckAfter(600), IsEmpty());
+  overview_.mutable_nodes()->RemoveLast();
+  under_replicated_ = 0;
+  EXPECT_THAT(CheckAfter(600), IsEmpty());
+  EXPECT_EQ(Read().resolved_size(), 0);
+}
+
+TEST_F(ClusterProblems, AnArbiterServesNobody) {
+  CheckAfter(0);
+  Row(0).set_role("arbiter");
+  Row(1).set_duty("draining");
+  Row(2).set_duty("draining");
+  SetState(2, "down");
+  EXPECT_THAT(CheckAfter(1), ElementsAre("critical no_serving_node ", "warning node_down c"));
+}
+
+TEST_F(ClusterProblems, TransientStatesCountOnlyIfTheyLast) {
+  CheckAfter(0);
+  SetState(1, "unreachable");
+  Row(2).mutable_report()->set_serving(false);
+  overview_.set_shards_without_leader(2);
+  EXPECT_THAT(CheckAfter(1), IsEmpty());
+  EXPECT_THAT(CheckAfter(ProblemDetector::kTransientSeconds),
+              ElementsAre("critical node_cut_off c", "critical node_unreachable b",
+                          "critical shards_without_leader "));
+}
+
+TEST_F(ClusterProblems, AnOlderNodeIsNoProblem) {
+  Row(1).mutable_report()->clear_findings();
+  CheckAfter(0);
+  EXPECT_THAT(CheckAfter(3600), IsEmpty());
+}
+
+TEST_F(ClusterProblems, TheProblemsOfADownNodeStayUntilItLeaves) {
+  Report(2, problem::kDiskFull, "c");
+  CheckAfter(0);
+  SetState(2, "down");
+  EXPECT_THAT(CheckAfter(5), ElementsAre("critical disk_full c", "critical node_down c"));
+  overview_.mutable_nodes()->RemoveLast();
+  EXPECT_THAT(CheckAfter(5), IsEmpty());
+}
+
+TEST_F(ClusterProblems, WithoutAQuorumOnlyWhatIsKnownChanges) {
+  Report(0, problem::kHookFailing, "own");
+  Report(1, problem::kHookFailing, "other");
+  CheckAfter(0);
+  SetState(2, "down");
+  CheckAfter(5);
+  log_.Update(detector_.CheckLocalView({"a", false, "quorum is lost", {"b", "c"}, {}}), ++now_s_);
+  EXPECT_THAT(NameProblems(Read().problems()),
+              ElementsAre("critical node_down c", "critical node_unreachable b",
+                          "critical quorum_lost ", "warning hook_failing other"));
+}
+
+TEST_F(ClusterProblems, FlappingIsOneEntry) {
+  CheckAfter(0);
+  for (int i = 0; i < 3; ++i) {
+    SetState(2, "down");
+    CheckAfter(ProblemLog::kFlapSeconds);
+    SetState(2, "up");
+    CheckAfter(5);
+  }
+  ASSERT_EQ(Read().resolved_size(), 1);
+  EXPECT_EQ(Read().resolved(0).occurrences(), 3U);
+  SetState(2, "down");
+  CheckAfter(ProblemLog::kFlapSeconds + 1);
+  EXPECT_EQ(Read().problems(0).since().seconds(), now_s_);
+  EXPECT_EQ(Read().resolved_size(), 1);
+}
+
+TEST_F(ClusterProblems, AFloodOfOneKindEvictsNoOther) {
+  Report(0, problem::kDiskFull, "a");
+  for (int i = 0; i < 200; ++i) {
+    CheckAfter(1);
+    SetState(0, "up");
+    Report(0, problem::kQueueFull, std::to_string(i));
+  }
+  ASSERT_EQ(Read().resolved_size(), ProblemLog::kResolvedPerKindMax + 1);
+  EXPECT_EQ(Read().resolved(0).subject(), "197");
+  EXPECT_EQ(Read().resolved().rbegin()->kind(), "disk_full");
+}
+
+TEST_F(ClusterProblems, ARestartedNodeTakesThePastFromOthersAndJudgesThePresentItself) {
+  Report(2, problem::kDiskFull, "c");
+  CheckAfter(0);
+  SetState(1, "down");
+  SetState(2, "down");
+  CheckAfter(5);
+  const v1::ListProblemsResponse other = Restart();
+  SetState(1, "up");
+  EXPECT_THAT(CheckAfter(1000), IsEmpty());
+  log_.Import(other, now_s_);
+  log_.Import(other, now_s_);
+  EXPECT_THAT(CheckAfter(5), ElementsAre("critical disk_full c", "critical node_down c"));
+  EXPECT_EQ(Read().problems(1).since().seconds(), kProblemEpoch + 5);
+  EXPECT_EQ(Read().problems(1).occurrences(), 1U);
+  EXPECT_THAT(NameProblems(Read().resolved()), ElementsAre("critical node_down b"));
+}
+
+TEST_F(ClusterProblems, AClockThatIsSetBackDuplicatesNothing) {
+  Report(0, problem::kDiskFull, "a");
+  CheckAfter(0);
+  EXPECT_THAT(CheckAfter(-3600), ElementsAre("critical disk_full a"));
+  EXPECT_EQ(Read().problems(0).since().seconds(), now_s_);
+}
+
+}  // namespace
+}  // namespace tern::admin
