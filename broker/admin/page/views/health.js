@@ -8,8 +8,11 @@ import { badge, notice, reasonText } from '../lib/widgets.js'
 function summarize ({ data, error }) {
   if (error) return badge('warn', 'State unknown')
   if (data.quorum_problem) return badge('bad', 'Quorum lost')
-  const ready = data.nodes.filter((node) => describeNodeState(node, data).label === 'ready').length
-  return badge(ready === data.nodes.length ? 'good' : 'warn', `${ready} of ${data.nodes.length} ready`)
+  const ready = data.nodes.filter((node) => describeNodeState(node, data).label === 'ready')
+  // A ready arbiter serves nobody.
+  const serves = ready.some((node) => node.role !== 'arbiter')
+  const tone = ready.length === data.nodes.length ? 'good' : serves ? 'warn' : 'bad'
+  return badge(tone, `${ready.length} of ${data.nodes.length} ready`)
 }
 
 function describeProblem ({ data, error, updatedAt }) {

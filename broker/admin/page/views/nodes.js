@@ -1,13 +1,14 @@
 // The nodes with their resources, and the placement of the shards on them.
 import { get, path, post } from '../lib/api.js'
 import { describeNodeState } from '../lib/cluster.js'
-import { confirmAction } from '../lib/dialog.js'
+import { confirmAction, openDialog } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
+import { checkbox } from '../lib/form.js'
 import { UNKNOWN, formatBytes, formatCount, formatDuration } from '../lib/format.js'
 import { clusterPanel, livePanel } from '../lib/panel.js'
 import { linkTo } from '../lib/route.js'
 import { table } from '../lib/table.js'
-import { actionButton, badge, card, meter, muted, pageHeader } from '../lib/widgets.js'
+import { actionButton, badge, card, meter, muted, notice, pageHeader } from '../lib/widgets.js'
 
 function renderState (node, overview, stale) {
   const { label, tone, reason } = describeNodeState(node, overview)
@@ -50,13 +51,37 @@ export function nodeTable (overview, stale, moreColumns = []) {
   ], overview.nodes)
 }
 
+function isLastServing (name, { nodes }) {
+  const serving = nodes.filter(({ state, duty, role }) => state === 'up' && duty === 'full' && role !== 'arbiter')
+  return serving.length === 1 && serving[0].node === name
+}
+
+function confirmForcedDrain (node) {
+  return openDialog({
+    title: 'Drain the last serving node?',
+    content: [
+      notice('bad', `No other node serves clients. Draining ${node} stops all clients and bridges until a node is resumed.`),
+      checkbox('Force the drain', 'force', false)
+    ],
+    action: 'Drain',
+    danger: true,
+    submit ({ force }) {
+      if (!force) throw new Error('Select "Force the drain" to go on.')
+      return post(path`/cluster/members/${node}/drain`, { force: true })
+    }
+  })
+}
+
 function modeButton ({ node, duty, state }, cluster) {
   const [action, text] = duty === 'draining'
     ? ['Resume', `${node} accepts clients and leads shards again.`]
     : ['Drain', `${node} transfers its leadership and disconnects its clients within 30 seconds. It keeps its replicas.`]
   return actionButton(action, async () => {
     const run = () => post(path`/cluster/members/${node}/${action.toLowerCase()}`)
-    if (await confirmAction({ title: `${action} this node?`, text, action, run })) cluster.refresh()
+    const isDone = isLastServing(node, cluster.latest())
+      ? await confirmForcedDrain(node)
+      : await confirmAction({ title: `${action} this node?`, text, action, run })
+    if (isDone) cluster.refresh()
   }, { class: 'small', disabled: state !== 'up' || duty === 'leaving' })
 }
 

@@ -1,4 +1,4 @@
-// The cluster's totals, charts of the last hour, and its nodes.
+// The cluster's problems, its totals, charts of the last hour, and its nodes.
 import { get } from '../lib/api.js'
 import { createChart } from '../lib/chart.js'
 import { h, update } from '../lib/dom.js'
@@ -8,6 +8,7 @@ import { poll } from '../lib/poll.js'
 import { linkTo, saveQuery } from '../lib/route.js'
 import { card, figure, missingNotice, notice, pageHeader, segmented } from '../lib/widgets.js'
 import { nodeTable } from './nodes.js'
+import { problemsPanel } from './problems.js'
 
 const HOUR_S = 3600
 const RANGES = [['300', '5 min'], ['900', '15 min'], ['3600', '1 hour']]
@@ -142,6 +143,6 @@ export function showOverview (context) {
     }
   })
   render()
-  return [pageHeader('Overview', rangeChoice), totals, historyNotice, grid, legend,
+  return [pageHeader('Overview', rangeChoice), problemsPanel(context), totals, historyNotice, grid, legend,
     card('Nodes', clusterPanel(context, nodeTable))]
 }
