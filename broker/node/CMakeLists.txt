@@ -9,7 +9,6 @@ tern_library(tern_node
     configuration.cc
     configured_files.cc
     damaged_data.cc
-    drain_refusal.cc
     file_budget.cc
     force_new_cluster.cc
     hook_setup.cc

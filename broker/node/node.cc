@@ -303,7 +303,7 @@ std::vector<std::string> Node::BindPorts() {
   std::vector<std::string> addresses;
   for (const config::Listener& listener : settings_.listeners) {
     factories_.push_back(std::make_unique<HomeFactory>(
-        sessions_, session::MakeListenerOptions(listener, settings_.auth), *peers_));
+        sessions_, session::MakeListenerOptions(listener, settings_.auth)));
   }
   std::vector<net::HandlerFactory*> factories;
   for (const auto& factory : factories_) factories.push_back(factory.get());

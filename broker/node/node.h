@@ -46,7 +46,6 @@
 #include "broker/net/reactor.h"
 #include "broker/node/admin_port.h"
 #include "broker/node/configuration.h"
-#include "broker/node/drain_refusal.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/listeners.h"
 #include "broker/node/peers.h"
@@ -65,20 +64,17 @@ namespace tern::node {
 class HomeFactory final : public net::HandlerFactory {
  public:
   HomeFactory(std::span<const std::unique_ptr<session::Sessions>> by_reactor,
-              const session::ListenerOptions& options, const Peers& peers)
-      : by_reactor_(by_reactor), peers_(peers) {
+              const session::ListenerOptions& options)
+      : by_reactor_(by_reactor) {
     for (const auto& sessions : by_reactor) listener_ = sessions->AddListener(options);
   }
   net::Handler* MakeHandler(net::Connection& connection) override {
     const std::uint32_t first = by_reactor_.front()->reactor().id();
-    session::Sessions& sessions = *by_reactor_[connection.reactor().id() - first];
-    if (peers_.is_drained()) return MakeDrainRefusal(sessions, connection);
-    return sessions.MakeClient(connection, listener_);
+    return by_reactor_[connection.reactor().id() - first]->MakeClient(connection, listener_);
   }
 
  private:
   const std::span<const std::unique_ptr<session::Sessions>> by_reactor_;
-  const Peers& peers_;
   std::uint16_t listener_ = 0;  // the same on every reactor
 };
 

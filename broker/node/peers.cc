@@ -86,6 +86,7 @@ class ClusterPeers final : public Peers {
     auto link =
         std::make_unique<replica::RouteLink>(environment.reactor, store_->loop(), membership);
     environment.routes = link.get();
+    environment.is_drained = [this] { return is_drained(); };
     environment.cluster_format = &membership.member().gauges().formats;
     return link;
   }

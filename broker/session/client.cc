@@ -45,6 +45,8 @@ std::string_view NameCause(net::CloseCause cause, Reason reason, bool accepted) 
       return accepted ? "authorization" : "authentication";
     case Reason::kBanned:
       return "banned";
+    case Reason::kUseAnotherServer:
+      return net::ToString(net::CloseCause::kShutdown);
     default:
       return net::ToString(cause);
   }

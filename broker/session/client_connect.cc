@@ -60,6 +60,9 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   if (const auto refusal = Negotiate(*connect, sessions_.settings(), max_qos(), terms_)) {
     return Refuse(refusal->reason, refusal->why, "protocol");
   }
+  if (sessions_.is_drained()) {
+    return Refuse(Reason::kUseAnotherServer, "this node is drained; connect to another node");
+  }
   if (const auto refusal = Unwelcome()) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }

@@ -95,6 +95,7 @@ class Sessions final : public net::HandlerFactory,
     std::uint64_t publish_bytes_max = UINT64_MAX;  // of publishes that wait for the store
     std::size_t resumed_clients_max = 16;          // admitted while memory is full
     bool protect_sessions = false;                 // auth.protect_sessions
+    std::function<bool()> is_drained = nullptr;    // null on a single node
   };
 
   explicit Sessions(const Environment& environment);
@@ -119,6 +120,9 @@ class Sessions final : public net::HandlerFactory,
   }
   [[nodiscard]] bool drops_denied_wills() const noexcept { return environment_.drop_denied_wills; }
 
+  [[nodiscard]] bool is_drained() const {
+    return environment_.is_drained && environment_.is_drained();
+  }
   [[nodiscard]] bool protects_sessions() const noexcept { return environment_.protect_sessions; }
   // Whether every node supports life::kKnowsClientRights.
   [[nodiscard]] bool SharesClientRights() const noexcept {

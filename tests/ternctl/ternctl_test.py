@@ -438,7 +438,7 @@ class AdminCommands(BrokerTest):
         self.assertRegex(row, rf"^meter 1\\x1b\[2J +\S+ +127\.0\.0\.1:{port} +mqtt +5\.0 +\S+Z +1 +0 +0 +0 +0$")
         shown = json.loads(self.done("--output", "json", "clients", "list"))
         self.assertEqual([row["client_id"] for row in shown["clients"]], ["meter 1\x1b[2J"])
-        self.assertIn("\nprotocol          5.0\n", self.done("clients", "show", "meter 1\x1b[2J"))
+        self.assertIn("\nprotocol                5.0\n", self.done("clients", "show", "meter 1\x1b[2J"))
         self.assertEqual(self.done("clients", "kick", "meter 1\x1b[2J"), "disconnected meter 1\\x1b[2J\n")
         client.expect_closed(0x98)
         self.assertEqual(self.done("--output", "json", "clients", "list"), '{"clients":[]}\n')
