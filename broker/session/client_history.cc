@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "broker/mqtt/utf8.h"
 #include "broker/routing/keyed_hash.h"
 
 namespace tern::session {
@@ -60,10 +61,7 @@ struct RecentDrops {
 };
 
 std::string_view CutText(std::string_view text) {
-  if (text.size() <= ClientHistory::kTextBytesMax) return text;
-  std::size_t end = ClientHistory::kTextBytesMax;
-  while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U) --end;
-  return text.substr(0, end);
+  return mqtt::TruncateUtf8(text, ClientHistory::kTextBytesMax);
 }
 
 void StoreEnd(ConnectionEnd end, ConnectionEnd& slot) {

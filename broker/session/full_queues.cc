@@ -10,8 +10,7 @@ FullQueues& FullQueues::OfProcess() {
 }
 
 void FullQueues::Note(std::string_view client_id, std::uint64_t now_ms) {
-  client_id = client_id.substr(0, kIdBytesMax);
-  while (!mqtt::ValidUtf8(client_id)) client_id.remove_suffix(1);
+  client_id = mqtt::TruncateUtf8(client_id, kIdBytesMax);
   const std::scoped_lock lock(mutex_);
   std::erase_if(until_ms_, [now_ms](const auto& entry) { return entry.second <= now_ms; });
   const bool has_place = until_ms_.size() < kClientsMax || until_ms_.contains(client_id);

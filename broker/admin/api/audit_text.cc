@@ -9,6 +9,7 @@
 #include <cstdint>
 
 #include "broker/admin/api/escape.h"
+#include "broker/mqtt/utf8.h"
 #include "storage/base/log_line.h"
 
 namespace tern::admin {
@@ -20,14 +21,6 @@ using google::protobuf::Message;
 constexpr std::size_t kAuditStringBytesMax = 512;
 // Each list of a request has this budget for itself, so a long one cannot hide other arguments.
 constexpr std::size_t kAuditListBytes = 8192;
-
-// The longest prefix of at most `bytes_max` bytes that does not end within a UTF-8 character.
-std::string_view TruncateUtf8(std::string_view text, std::size_t bytes_max) {
-  if (text.size() <= bytes_max) return text;
-  std::size_t end = bytes_max;
-  while (end > bytes_max - 3 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U) --end;
-  return text.substr(0, end);
-}
 
 // By name, so that a new field is covered without a change here.
 bool IsCredential(const FieldDescriptor& field) {
@@ -45,7 +38,7 @@ std::string FormatAuditString(const FieldDescriptor& field, std::string_view val
   if (value.empty()) return "\"\"";
   if (IsCredential(field)) return "<redacted>";
   if (IsMessageContent(field)) return "<" + std::to_string(value.size()) + " bytes>";
-  const std::string_view shown = TruncateUtf8(value, kAuditStringBytesMax);
+  const std::string_view shown = mqtt::TruncateUtf8(value, kAuditStringBytesMax);
   std::string text;
   for (const char c : shown) {
     if (c == '"' || c == '\\') text += '\\';
