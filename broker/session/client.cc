@@ -528,7 +528,7 @@ void Client::LogEnd(net::CloseCause cause) {
   ConnectionEnd record{
       sessions_.now_ms(),
       ending_->sent_disconnect ? DisconnectReason::kDisconnect : ClassifyClose(ending_->reason),
-      end.why,
+      std::string(end.why),
       end.rule,
       std::string(accepted_ && !is_verified ? std::string_view() : end.user_name),
       end.peer,

@@ -65,9 +65,10 @@ std::string_view CutText(std::string_view text) {
 }
 
 void StoreEnd(ConnectionEnd end, ConnectionEnd& slot) {
-  const std::string user_name = std::exchange(end.user_name, {});
+  end.why = std::string(CutText(end.why));
+  end.user_name = std::string(CutText(end.user_name));
+  end.user_name.shrink_to_fit();
   slot = std::move(end);
-  slot.user_name = CutText(user_name);
 }
 
 }  // namespace

@@ -24,7 +24,7 @@ namespace tern::session {
 struct ConnectionEnd {
   std::uint64_t at_ms = 0;  // loop time
   DisconnectReason cause = DisconnectReason::kUnknown;
-  std::string_view why;        // static
+  std::string why;
   std::string_view rule = {};  // static; the setting that refused the client
   std::string user_name = {};  // verified, or of a refusal as claimed
   net::PeerAddress peer = {};

@@ -5,6 +5,8 @@ import hashlib
 import json
 import os
 import signal
+import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -16,8 +18,9 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "integration"))
 
 from harness import BrokerProcess, free_port, main, wait_for  # noqa: E402
-from raw_client import RawClient, unique  # noqa: E402
+from raw_client import RawClient, connect_packet, unique  # noqa: E402
 from support.admin_port import ask, part  # noqa: E402
+from support.certificates import secure_listener  # noqa: E402
 from support.cluster import Cluster  # noqa: E402
 
 DURABLE = {"session_expiry_interval": 1000}
@@ -348,6 +351,22 @@ class ThreeNodes(ExplainCases, unittest.TestCase):
     def setUpClass(cls):
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
         cls.nodes = cls.enterClassContext(Cluster(3, write_settings(folder)))
+
+
+class Tls(unittest.TestCase):
+    def test_the_reason_of_a_tls_error_outlives_its_connection(self):
+        with BrokerProcess(listener=secure_listener(type(self), "mqtts")) as node:
+            context = ssl.create_default_context()
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            for name in ("first", "second", "third"):
+                with context.wrap_socket(socket.create_connection(("127.0.0.1", node.port), 30)) as client:
+                    client.sendall(connect_packet(name))
+                    client.recv(1)
+                    os.write(client.fileno(), b"\x17\x03\x03\x00\x20" + bytes(32))
+                    node.await_lines(f"client disconnected client={name} ")
+            detail = find_client_report(node, "first")["last_disconnect"]["detail"]
+            self.assertIn("TLS", detail)
+            self.assertIn(f'why="{detail}"', node.log())
 
 
 class LostHistory(unittest.TestCase):

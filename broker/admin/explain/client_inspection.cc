@@ -34,7 +34,7 @@ void WriteConnectionEnd(const session::ConnectionEnd& end, const net::Loop& loop
                         const std::string& node, v1::ConnectionEnd& message) {
   *message.mutable_time() = ToTimestamp(end.at_ms, loop);
   message.set_cause(std::string(session::GetReasonName(end.cause)));
-  message.set_detail(std::string(end.why));
+  message.set_detail(end.why);
   if (end.reason != mqtt::Reason::kUnspecifiedError) {
     message.set_reason_code(std::string(mqtt::Name(end.reason)));
   }
