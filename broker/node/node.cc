@@ -66,8 +66,16 @@ std::int64_t ReadWallOffsetMs() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(offset).count();
 }
 
+// The reactors' histories may take a 128th of the memory budget, and so may the shards'.
+std::size_t CountHistoryClients(const config::Node& settings) {
+  return admission::BudgetOf(settings.memory) / 128 / session::ClientHistory::kBytesPerClient;
+}
+
 replica::StoreOptions MakeStoreOptions(const config::Settings& settings) {
-  return {.leader = {.seed = RandomSeed(), .wall_offset_ms = &ReadWallOffsetMs},
+  return {.leader = {.seed = RandomSeed(),
+                     .wall_offset_ms = &ReadWallOffsetMs,
+                     .history_clients = std::min(replica::LeaderOptions().history_clients,
+                                                 CountHistoryClients(settings.node))},
           .queue_memory = settings.storage.queue_memory,
           .workers = {CountStoreWorkers(settings.node), settings.node.worker_batch}};
 }
@@ -135,6 +143,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     environment.publish_bytes_max = memory.publish_bytes / count;
     environment.resumed_clients_max =
         std::max<std::size_t>(environment.resumed_clients_max, memory.resumed_clients / count);
+    environment.history_clients = std::clamp<std::size_t>(
+        CountHistoryClients(settings.node) / count, 16, environment.history_clients);
     environment.disk = &disk_;
     environment.presence = &settings.presence;
     environment.hooks = &hooks_;

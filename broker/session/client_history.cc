@@ -78,7 +78,7 @@ struct ClientHistory::Tables {
       : disconnects(clients * kDisconnectsFactor),
         refusals(clients),
         drops(clients),
-        unmatched(clients) {}
+        routine_drops(clients) {}
 
   // Keyed, so that no client can choose an identifier that shares another's history.
   [[nodiscard]] std::uint64_t Hash(std::string_view client_id) const {
@@ -89,7 +89,8 @@ struct ClientHistory::Tables {
   RecentClients<ConnectionEnd> disconnects;
   RecentClients<ConnectionEnd> refusals;
   RecentClients<RecentDrops> drops;
-  RecentClients<RecentDrops> unmatched;  // publishing without subscribers is often intended
+  RecentClients<RecentDrops>
+      routine_drops;  // no subscriber, or QoS 0 while offline: often intended
 };
 
 ClientHistory::ClientHistory(std::size_t clients) : tables_(std::make_unique<Tables>(clients)) {}
@@ -107,7 +108,8 @@ void ClientHistory::RecordRefusal(std::string_view client_id, ConnectionEnd end)
 void ClientHistory::RecordDrop(std::string_view client_id, Direction direction, DropReason reason,
                                std::string_view topic, std::uint64_t now_ms, std::uint64_t count) {
   if (count == 0) return;
-  auto& table = reason == DropReason::kNoSubscriber ? tables_->unmatched : tables_->drops;
+  const bool is_routine = reason == DropReason::kNoSubscriber || reason == DropReason::kOffline;
+  auto& table = is_routine ? tables_->routine_drops : tables_->drops;
   const auto touched = table.Touch(tables_->Hash(client_id));
   RecentDrops& drops = touched.value;
   if (touched.is_reused) drops.used = 0;
@@ -138,7 +140,7 @@ ClientHistory::Record ClientHistory::Find(std::string_view client_id) const {
   Record record;
   if (const ConnectionEnd* end = tables_->disconnects.Find(key)) record.disconnect = *end;
   if (const ConnectionEnd* end = tables_->refusals.Find(key)) record.refusal = *end;
-  for (const RecentDrops* drops : {tables_->drops.Find(key), tables_->unmatched.Find(key)}) {
+  for (const RecentDrops* drops : {tables_->drops.Find(key), tables_->routine_drops.Find(key)}) {
     if (drops == nullptr) continue;
     std::ranges::copy(std::span(drops->rows).first(drops->used), std::back_inserter(record.drops));
   }

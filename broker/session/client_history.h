@@ -51,6 +51,9 @@ class ClientHistory {
   // The table of disconnects is this many times as large as the others.
   static constexpr std::size_t kDisconnectsFactor = 8;
 
+  // The most memory that all tables together take for each of `clients`.
+  static constexpr std::size_t kBytesPerClient = 8192;
+
   // `clients`: the size of a table.
   explicit ClientHistory(std::size_t clients);
   ~ClientHistory();

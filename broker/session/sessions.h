@@ -96,6 +96,7 @@ class Sessions final : public net::HandlerFactory,
     std::size_t resumed_clients_max = 16;          // admitted while memory is full
     bool protect_sessions = false;                 // auth.protect_sessions
     std::function<bool()> is_drained = nullptr;    // null on a single node
+    std::size_t history_clients = 2048;
   };
 
   explicit Sessions(const Environment& environment);
@@ -321,7 +322,7 @@ class Sessions final : public net::HandlerFactory,
   std::vector<net::ConnectionHandle> overload_paused_;
   std::uint64_t random_state_;
   LimitLog limit_log_;
-  ClientHistory history_{2048};
+  ClientHistory history_{environment_.history_clients};
   log::LineLimit connect_lines_;
   log::LineLimit end_lines_;
   net::Timer suppressed_timer_;         // tells what a flood of ends has left untold

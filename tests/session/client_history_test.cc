@@ -43,6 +43,7 @@ TEST(ClientHistory, AFloodOfOneKindEvictsNoOther) {
     const std::string stranger = std::to_string(i);
     history.RecordRefusal(stranger, {2, DisconnectReason::kNotAuthorized, "wrong password"});
     history.RecordDrop(stranger, Direction::kFromClient, DropReason::kNoSubscriber, "t", 2);
+    history.RecordDrop(stranger, Direction::kToClient, DropReason::kOffline, "t", 2);
   }
   const ClientHistory::Record record = history.Find("c");
   EXPECT_EQ(record.disconnect.value_or(ConnectionEnd()).cause, DisconnectReason::kKicked);

@@ -38,7 +38,7 @@ LeaderContext::LeaderContext(NodeContext& node_context, std::uint32_t number)
       settings(node.settings),
       counters(node.counters),
       shard(number),
-      history(std::max<std::size_t>(256, 4096 / node.map.shards)),
+      history(std::max<std::size_t>(16, node.options.history_clients / node.map.shards)),
       lists(node.index, session::DestinationOf(shard, session::SectionName::kSelf),
             {std::bind_front(&LeaderContext::MakeScope, this),
              [this](std::string_view share, std::string_view filter) {
@@ -72,9 +72,9 @@ void LeaderContext::RecordDrop(std::string_view client_id, session::DropReason r
 
 void LeaderContext::RecordDisconnect(std::string_view client_id, session::DisconnectReason cause) {
   const bool is_lost = cause == session::DisconnectReason::kNodeLost;
-  history.RecordDisconnect(client_id,
-                           {static_cast<std::uint64_t>(now_ms), cause,
-                            is_lost ? "its node was declared down" : "its node was shut down"});
+  history.RecordDisconnect(
+      client_id, {static_cast<std::uint64_t>(now_ms), cause,
+                  is_lost ? "its node was declared down" : "its node was shut down or drained"});
 }
 
 std::string LeaderContext::MakeScope(const LedSession& session, std::string_view filter) const {

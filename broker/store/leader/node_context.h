@@ -38,6 +38,7 @@ struct LeaderOptions {
   CommitPacer* pacer = nullptr;         // null: no publish waits for others
   WallOffset wall_offset_ms = nullptr;  // null: there is no wall clock
   BodyOptions bodies = {};
+  std::size_t history_clients = 4096;  // of all shards; see session::ClientHistory
 };
 
 struct NodeContext {

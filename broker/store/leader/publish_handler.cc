@@ -102,6 +102,7 @@ void PublishHandler::MatchAndDeliver(session::Publication& publication,
 void PublishHandler::Deliver(session::Publication& publication,
                              std::span<const session::SlotPick> slots, routing::Stamp stamp) {
   ++depth_;
+  dropped_copies_ = 0;
   copies_.clear();
   ++mark_;
   const session::RetainedVersion& version = publication.origin().version;
@@ -252,7 +253,11 @@ void PublishHandler::DeliverCopy(session::Publication& publication, Copy&& copy)
 void PublishHandler::DropCopy(const LedClient& client, DropReason reason,
                               const session::Publication& publication) {
   context_.counters.Drop(reason);
-  context_.RecordDrop(client.id.view(), reason, publication.message().topic);
+  // A broadcast to a sleeping fleet would only churn the history.
+  constexpr std::uint32_t kRecordedDropsMax = 32;
+  if (++dropped_copies_ <= kRecordedDropsMax) {
+    context_.RecordDrop(client.id.view(), reason, publication.message().topic);
+  }
   if (!context_.tracer.on()) [[likely]]
     return;
   context_.tracer.Tell(

@@ -93,6 +93,7 @@ class PublishHandler final : public session::Subscribers {
   std::deque<std::string> left_over_;          // texts that stay where they are
   EnqueueEntry entry_;                         // in the making; its lists keep their memory
   std::uint32_t mark_ = 0;
+  std::uint32_t dropped_copies_ = 0;  // of the message in hand
   std::uint32_t depth_ = 0;  // of Deliver(): a group that nobody took comes back through it
 };
 

@@ -176,8 +176,8 @@ class Shard {
   [[nodiscard]] std::uint64_t downtime_ms() const { return clock_ ? clock_->downtime_ms : 0; }
   // Of the last ClockEntry; empty if there has been none.
   [[nodiscard]] const std::optional<LoggedClock>& clock() const { return clock_; }
-  // Of the last LimitsEntry; empty if there has been none.
   [[nodiscard]] QueueLimits GetQueueLimits(const SessionRecord& record) const;
+  // Of the last LimitsEntry; empty if there has been none.
   [[nodiscard]] const std::optional<SessionLimits>& logged_limits() const { return logged_limits_; }
   // Of the last SealEntry; 0: there was none.
   [[nodiscard]] std::uint32_t sealed_attempt() const { return sealed_attempt_; }
