@@ -83,7 +83,7 @@ class MatchOfTwoNodes : public ::testing::Test {
     for (const std::string& filter : filters) {
       result.AddSubscription(client_id, filter, mqtt::QoS::k2, false);
     }
-    if (!result.has_matches()) return;
+    if (!result.EndSubscriptions(client_id)) return;
     result.EndClient(client_id, FakeSubscriber(forecast, is_connected, may_read));
   }
 
@@ -138,8 +138,8 @@ TEST_F(MatchOfTwoNodes, AListedGroupHasTheMembersOfAllNodes) {
 TEST_F(MatchOfTwoNodes, NearMissesAreTheLikelyMistakesOfClientsThatGetNothing) {
   for (int i = 0; i < 20; ++i) Add(0, "short" + std::to_string(i), {"a"}, Forecast::kSent);
   Add(0, "other", {"a/c"}, Forecast::kSent);
-  Add(1, "served", {"A/b", "a/b"}, Forecast::kSent);
   Add(1, "slash", {"/a/b"}, Forecast::kSent);
+  Add(1, "served", {"A/b", "a/B", "A/B", "A/+", "A/#", "a/b"}, Forecast::kSent);
   const v1::ExplainMessageResponse response = Merge();
   ASSERT_EQ(response.near_misses_size(), 5);
   EXPECT_EQ(response.near_misses(0).client_id(), "slash");

@@ -118,8 +118,12 @@ class ExplainCases:
 
     def ternctl(self, *arguments, expect=0):
         node = self.pick()
-        done = subprocess.run([os.environ["TERNCTL"], "--endpoint", f"127.0.0.1:{node.admin_port}", "--token-file",
-                               node.settings["admin.token_file"], *arguments], capture_output=True, text=True, timeout=60)
+
+        def run():
+            done = subprocess.run([os.environ["TERNCTL"], "--endpoint", f"127.0.0.1:{node.admin_port}", "--token-file",
+                                   node.settings["admin.token_file"], *arguments], capture_output=True, text=True, timeout=60)
+            return None if "leader" in done.stderr else done
+        done = wait_for(run, "an answer of all leaders", DEADLINE_S)
         self.assertEqual(done.returncode, expect, done.stderr)
         return done.stdout + done.stderr
 
@@ -351,6 +355,23 @@ class ThreeNodes(ExplainCases, unittest.TestCase):
     def setUpClass(cls):
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
         cls.nodes = cls.enterClassContext(Cluster(3, write_settings(folder)))
+
+
+class UnknownRights(unittest.TestCase):
+    def test_an_imported_session_is_not_judged_by_a_file_that_may_not_be_its_listeners(self):
+        with tempfile.NamedTemporaryFile("w") as acl:
+            acl.write("topic readwrite own\n")
+            acl.flush()
+            with BrokerProcess(listener={"acl_file": acl.name}) as node:
+                session = {"client_id": "imported", "session_expiry_s": 1000, "subscriptions": [{"filter": "#", "qos": 1}]}
+                self.assertEqual(ask(node, "POST", "/import/sessions", {"sessions": [{"session": session}]})[0], 200)
+                with RawClient(node.port, client_id="known", props=DURABLE) as client:
+                    client.subscribe("#", qos=1)
+                    client.disconnect()
+                known, imported = ask(node, "GET", "/explain/message?topic=other")[1]["recipients"]
+                self.assertEqual(known["detail"], "reading is denied: no rule allows it in the listener's acl_file")
+                self.assertNotIn("may_read", imported)
+                self.assertIn("known only at delivery", imported["detail"])
 
 
 class Tls(unittest.TestCase):

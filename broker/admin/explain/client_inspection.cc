@@ -108,7 +108,8 @@ StoreInspection InspectSession(NodeCalls& node, const v1::InspectClientRequest& 
   if (record == nullptr) return found;
   WriteSessionRow(store.view(), *record, *report.mutable_session());
   if (record->bridge != nullptr) return found;
-  const auto identity = GetSessionIdentity(*record);
+  const auto identity = GetSessionIdentity(store.gate(), *record);
+  if (identity == nullptr) return found;
   WriteRights(store.gate(), *identity, request.topic(), report);
   if (!record->connected()) DenyIfLockedOut(store.gate(), identity->names(), report);
   return found;
@@ -142,12 +143,14 @@ std::int64_t RankConnectionEnd(const v1::ConnectionEnd& end) {
 
 }  // namespace
 
-std::shared_ptr<const auth::Identity> GetSessionIdentity(const replica::SessionRecord& record) {
+std::shared_ptr<const auth::Identity> GetSessionIdentity(const auth::Gate& gate,
+                                                         const replica::SessionRecord& record) {
   std::shared_ptr<const auth::Identity> identity;
   if (record.identity != nullptr &&
       replica::DecodeOwner(AsBytes(*record.identity), record.client_id, identity).ok()) {
     return identity;
   }
+  if (!gate.DecidesByName()) return nullptr;
   return auth::MakeIdentityFromNames(record.user_name, record.client_id);
 }
 

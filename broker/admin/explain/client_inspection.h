@@ -22,8 +22,9 @@ void MergeClientReport(const ternmq::admin::v1::ClientReport& part,
 Outcome JudgeByNames(NodeCalls& node, const std::string& topic,
                      ternmq::admin::v1::ClientReport& report, std::vector<std::string>& notes);
 
-// Of the session's last client.
+// Of the session's last client. Null if its rights may depend on a login that was not stored, as
+// after an import or before cluster format 12.
 [[nodiscard]] std::shared_ptr<const auth::Identity> GetSessionIdentity(
-    const replica::SessionRecord& record);
+    const auth::Gate& gate, const replica::SessionRecord& record);
 
 }  // namespace tern::admin

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "broker/admin/explain/near_miss.h"
 #include "broker/admin/explain/summary.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/counters.h"
@@ -121,13 +120,22 @@ void MatchResult::AddSubscription(std::string_view client_id, std::string_view t
   }
   const FilterDifference difference(filter, query_.topic());
   if (query_.to().empty() && !difference.is_likely_mistake()) return;
-  if (!WantsNearMiss(difference.distance())) return;
-  v1::NearMiss miss;
-  miss.set_client_id(std::string(client_id));
-  miss.set_filter(std::string(text));
-  miss.set_difference(difference.Describe());
-  miss.set_distance(difference.distance());
-  AddNearMiss(std::move(miss));
+  if (WantsNearMiss(difference.distance())) differences_.emplace_back(text, difference);
+}
+
+bool MatchResult::EndSubscriptions(std::string_view client_id) {
+  // If the client gets the message, its other filters are no mistakes.
+  for (const auto& [text, difference] : differences_) {
+    if (!matches_.empty() || !WantsNearMiss(difference.distance())) continue;
+    v1::NearMiss miss;
+    miss.set_client_id(std::string(client_id));
+    miss.set_filter(std::string(text));
+    miss.set_difference(difference.Describe());
+    miss.set_distance(difference.distance());
+    AddNearMiss(std::move(miss));
+  }
+  differences_.clear();
+  return !matches_.empty();
 }
 
 void MatchResult::EndClient(std::string_view client_id, const MatchedSubscriber& subscriber) {
@@ -146,9 +154,6 @@ void MatchResult::EndClient(std::string_view client_id, const MatchedSubscriber&
     if (!match.is_shared && &match != best) row->add_filters(std::string(match.text));
   }
   matches_.clear();
-  // Its other filters are no mistakes.
-  std::erase_if(near_misses_,
-                [client_id](const auto& miss) { return miss.client_id() == client_id; });
 }
 
 v1::Recipient* MatchResult::AddRecipient(std::string_view client_id,
@@ -170,6 +175,8 @@ v1::Recipient* MatchResult::AddRecipient(std::string_view client_id,
   row.set_reason(std::string(verdict.reason));
   row.set_detail(std::string(verdict.detail));
   subscriber.ExplainReadAccess(row);
+  if (!row.has_may_read())
+    row.mutable_detail()->append("; its right to read is known only at delivery");
   if (!match.is_own && row.has_may_read() && !row.may_read().allowed()) {
     row.set_detail("reading is " + row.may_read().detail());
   }

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/admin/explain/near_miss.h"
 #include "broker/auth/access_decision.h"
 #include "broker/mqtt/protocol.h"
 #include "broker/session/client_facts.h"
@@ -48,11 +49,11 @@ class MatchResult {
 
   [[nodiscard]] const ternmq::admin::v1::ExplainMessageRequest& query() const { return query_; }
 
-  // For each client: all its subscriptions, then EndClient(). The texts stay valid until then.
+  // For each client: all its subscriptions, EndSubscriptions(), and EndClient() if that returns
+  // true. The texts stay valid until then.
   void AddSubscription(std::string_view client_id, std::string_view text, mqtt::QoS qos,
                        bool no_local);
-  // Whether EndClient() has to be called.
-  [[nodiscard]] bool has_matches() const { return !matches_.empty(); }
+  [[nodiscard]] bool EndSubscriptions(std::string_view client_id);
   void EndClient(std::string_view client_id, const MatchedSubscriber& subscriber);
 
   // Adds another result for the same query.
@@ -86,7 +87,8 @@ class MatchResult {
   void WriteRows(ternmq::admin::v1::ExplainMessageResponse& response) const;
 
   const ternmq::admin::v1::ExplainMessageRequest query_;
-  std::vector<Match> matches_;  // of the current client
+  std::vector<Match> matches_;                                              // of the current client
+  std::vector<std::pair<std::string_view, FilterDifference>> differences_;  // likewise
   // Both by outcome: dropped, queued, sent.
   std::array<std::uint32_t, 3> counts_{};
   std::array<std::vector<ternmq::admin::v1::Recipient>, 3> recipients_;

@@ -14,7 +14,7 @@ namespace v1 = ternmq::admin::v1;
 using google::protobuf::util::TimeUtil;
 
 constexpr std::string_view kPartialAnswer =
-    " The answer is partial, because not all nodes responded.";
+    " The answer is partial: a node or a shard's leader did not respond.";
 
 std::string FormatSeconds(const google::protobuf::Timestamp& time) {
   return TimeUtil::ToString(TimeUtil::SecondsToTimestamp(time.seconds()));

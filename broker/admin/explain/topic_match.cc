@@ -84,7 +84,7 @@ class ConnectionMatch {
                                 each->subscriber.no_local());
       }
     }
-    if (result_.has_matches()) {
+    if (result_.EndSubscriptions(view->client_id)) {
       result_.EndClient(view->client_id, ConnectedSubscriber(client, gate, query.topic()));
     }
     return subscriptions->places();
@@ -127,15 +127,18 @@ class StoredSubscriber final : public MatchedSubscriber {
       return !sources_.connection.has_may_read() || sources_.connection.may_read().allowed();
     }
     if (!sources_.gate.restricted() && record_.identity == nullptr) return true;
-    return sources_.gate.Authorize(*GetSessionIdentity(record_), auth::Action::kReceive,
-                                   sources_.topic);
+    const auto identity = GetSessionIdentity(sources_.gate, record_);
+    return identity == nullptr ||
+           sources_.gate.Authorize(*identity, auth::Action::kReceive, sources_.topic);
   }
 
   void ExplainReadAccess(v1::Recipient& row) const override {
     if (record_.bridge == nullptr) {
-      WriteAccessDecision(auth::ExplainAccess(sources_.gate, *GetSessionIdentity(record_),
-                                              auth::Action::kReceive, sources_.topic),
-                          *row.mutable_may_read());
+      const auto identity = GetSessionIdentity(sources_.gate, record_);
+      if (identity == nullptr) return;
+      WriteAccessDecision(
+          auth::ExplainAccess(sources_.gate, *identity, auth::Action::kReceive, sources_.topic),
+          *row.mutable_may_read());
     } else if (sources_.connection.has_may_read()) {
       *row.mutable_may_read() = sources_.connection.may_read();
     }
@@ -223,7 +226,7 @@ class SessionMatch {
     for (const auto& [text, kept] : record.subscriptions) {
       result_.AddSubscription(record.client_id, text, kept.options.qos, kept.options.no_local);
     }
-    if (!result_.has_matches()) return;
+    if (!result_.EndSubscriptions(record.client_id)) return;
     const auto found = connections_.find(record.client_id);
     const v1::ConnectionFacts& connection =
         found == connections_.end() ? v1::ConnectionFacts::default_instance() : found->second;
