@@ -338,6 +338,11 @@ class Standalone(ExplainCases, unittest.TestCase):
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
         cls.nodes = [cls.enterClassContext(BrokerProcess(write_settings(folder)))]
 
+    def test_a_queue_lists_the_size_of_a_payload_that_is_stored_apart(self):
+        self.connect("offline", self.name("large"), props=DURABLE).disconnect()
+        self.connect("publisher").publish_acked(self.name("large"), bytes(3_000_000))
+        self.assertIn(" 3000000", self.ternctl("sessions", "queue", self.name("offline")))
+
     def test_a_scan_of_several_turns_counts_every_session(self):
         topic = self.name("all")
         for first in range(0, 2500, 500):

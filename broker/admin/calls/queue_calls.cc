@@ -24,19 +24,19 @@ std::optional<QueueExtent> FindQueueExtent(const replica::StoreView& store,
                                            const std::string& client_id) {
   const replica::SessionRecord* const record = store.FindSession(client_id);
   if (record == nullptr) return std::nullopt;
-  return QueueExtent{
-      {replica::ShardOf(client_id, store.shards()), record->id, 1, record->queue.last_sequence()},
-      record->queue.messages().size()};
+  return QueueExtent{{replica::ShardOf(client_id, store.shards()), record->id, 1,
+                      record->queue.last_sequence(), /*skips_bodies=*/true},
+                     record->queue.messages().size()};
 }
 
 void DescribeQueuedMessage(const QueueSlice& slice, std::size_t index, v1::QueuedMessage& row) {
   const v1::StoredMessage& message = slice.messages[index];
-  const bool has_body = index < slice.payloads.size() && slice.payloads[index];
+  const auto body = slice.body_bytes.find(index);
   row.set_topic(message.topic());
   row.set_qos(message.qos());
   row.set_retain(message.retain());
-  row.set_payload_bytes(static_cast<std::uint32_t>(has_body ? slice.payloads[index].size()
-                                                            : message.payload().size()));
+  row.set_payload_bytes(static_cast<std::uint32_t>(
+      body != slice.body_bytes.end() ? body->second : message.payload().size()));
   if (message.has_expires_in_s()) row.set_expires_in_s(message.expires_in_s());
   row.set_group(message.group());
 }

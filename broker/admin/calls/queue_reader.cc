@@ -26,6 +26,7 @@ struct PartialSlice : QueueSlice {
   };
   std::vector<Missing> missing;
   std::uint64_t last_sent = 0;  // FindLastSent()
+  bool skips_bodies = false;
 };
 
 // Reads the missing payloads, last to first, and is gone when it has kept the promise.
@@ -127,7 +128,11 @@ void Add(const replica::StoreView& leader, std::uint32_t shard,
     if (left_ms <= 0 && queued.sequence > record.queue.sent_up_to()) return;
     left_ms = std::max<std::int64_t>(left_ms, 1);
   }
-  if (queued.body != 0) slice.missing.push_back({slice.messages.size(), queued.sequence});
+  if (queued.body != 0 && slice.skips_bodies) {
+    slice.body_bytes[slice.messages.size()] = leader.shard(shard).bodies().GetSize(queued.body);
+  } else if (queued.body != 0) {
+    slice.missing.push_back({slice.messages.size(), queued.sequence});
+  }
   ternmq::admin::v1::StoredMessage& shown = slice.messages.emplace_back();
   ShowStored(message.message->view(), shown);
   shown.clear_expires_in_s();
@@ -144,19 +149,23 @@ void Add(const replica::StoreView& leader, std::uint32_t shard,
 // Waits for one page and is gone with it.
 class PageOfQueue final : public replica::PageTaker {
  public:
-  static void Read(replica::ShardLoop& store, std::uint32_t shard,
+  static void Read(replica::ShardLoop& store, const QueuePlace& place,
                    const replica::PageWanted& wanted, std::promise<QueueSlice> promise) {
-    auto reader = std::make_shared<PageOfQueue>(store, shard, std::move(promise));
+    auto reader = std::make_shared<PageOfQueue>(store, place, std::move(promise));
     reader->self_ = reader;
-    store.ReadPage(shard, wanted, *reader);
+    store.ReadPage(place.shard, wanted, *reader);
   }
-  PageOfQueue(replica::ShardLoop& store, std::uint32_t shard, std::promise<QueueSlice> promise)
-      : store_(store), shard_(shard), promise_(std::move(promise)) {}
+  PageOfQueue(replica::ShardLoop& store, const QueuePlace& place, std::promise<QueueSlice> promise)
+      : store_(store),
+        shard_(place.shard),
+        skips_bodies_(place.skips_bodies),
+        promise_(std::move(promise)) {}
 
   void TakePage(const Status& status, const replica::MessagePage& page) override {
     const auto self = std::move(self_);
     const replica::StoreView& leader = store_.view();
     PartialSlice slice;
+    slice.skips_bodies = skips_bodies_;
     slice.readable = status.ok();
     slice.next = page.covered.last + 1;
     const replica::SessionRecord* record =
@@ -198,6 +207,7 @@ class PageOfQueue final : public replica::PageTaker {
 
   replica::ShardLoop& store_;
   const std::uint32_t shard_;
+  const bool skips_bodies_;
   std::promise<QueueSlice> promise_;
   std::shared_ptr<PageOfQueue> self_;
 };
@@ -211,6 +221,7 @@ void ReadQueue(replica::ShardLoop& store, const QueuePlace& place,
   const replica::SessionRecord* record = shard.sessions().FindSession(place.session);
   if (record == nullptr) return promise.set_value({{}, place.last + 1});
   PartialSlice slice;
+  slice.skips_bodies = place.skips_bodies;
   slice.next = place.last + 1;
   slice.last_sent = FindLastSent(*record);
   std::size_t bytes = 0;
@@ -218,7 +229,7 @@ void ReadQueue(replica::ShardLoop& store, const QueuePlace& place,
        ++at) {
     if (at->away() && slice.messages.empty()) {
       const auto wanted = shard.NeedsPage(place.session, at->sequence);
-      return PageOfQueue::Read(store, place.shard, *wanted, std::move(promise));
+      return PageOfQueue::Read(store, place, *wanted, std::move(promise));
     }
     if (at->away() || slice.messages.size() == kSliceMessages || bytes > kSliceBytes) {
       slice.next = at->sequence;

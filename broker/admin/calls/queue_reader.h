@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <future>
+#include <map>
 #include <vector>
 
 #include "broker/store/loop/shard_loop.h"
@@ -18,6 +19,7 @@ struct QueuePlace {
   replica::SessionId session;
   std::uint64_t next = 0;
   std::uint64_t last = 0;
+  bool skips_bodies = false;  // large payloads are not read; see QueueSlice::body_bytes
 };
 
 struct QueueSlice {
@@ -26,6 +28,8 @@ struct QueueSlice {
   bool readable = true;    // false: the tables could not be read
   // Empty, or for each message the payload that it still lacks; see AttachPayloads().
   std::vector<SharedBytes> payloads = {};
+  // With QueuePlace::skips_bodies, the size of each payload that a message lacks, by its index.
+  std::map<std::size_t, std::uint32_t> body_bytes = {};
 };
 
 // Completes the messages. Not on the store's loop, since the copies may be large.
