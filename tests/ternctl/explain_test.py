@@ -381,7 +381,7 @@ class UnknownRights(unittest.TestCase):
 
 class Tls(unittest.TestCase):
     def test_the_reason_of_a_tls_error_outlives_its_connection(self):
-        with BrokerProcess(listener=secure_listener(type(self), "mqtts")) as node:
+        with BrokerProcess(listener=secure_listener(type(self), "mqtts")[0]) as node:
             context = ssl.create_default_context()
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
             for name in ("first", "second", "third"):
@@ -391,7 +391,7 @@ class Tls(unittest.TestCase):
                     os.write(client.fileno(), b"\x17\x03\x03\x00\x20" + bytes(32))
                     node.await_lines(f"client disconnected client={name} ")
             detail = find_client_report(node, "first")["last_disconnect"]["detail"]
-            self.assertIn("TLS", detail)
+            self.assertIn("tls: ", detail)
             self.assertIn(f'why="{detail}"', node.log())
 
 
