@@ -242,6 +242,16 @@ TEST_F(ClusterProblems, TheProblemsOfADownNodeStayUntilItLeaves) {
   EXPECT_THAT(CheckAfter(5), IsEmpty());
 }
 
+TEST_F(ClusterProblems, ABridgesProblemOutlastsASampleThatItsNodeMisses) {
+  *Row(2).mutable_report()->mutable_findings()->add_items() =
+      MakeProblem(problem::kBridgeQueueFull, "up", "text");
+  CheckAfter(0);
+  SetState(2, "unreachable");
+  EXPECT_THAT(CheckAfter(5), ElementsAre("critical bridge_queue_full up"));
+  SetState(2, "up");
+  EXPECT_THAT(CheckAfter(5), IsEmpty());
+}
+
 TEST_F(ClusterProblems, WithoutAQuorumOnlyWhatIsKnownChanges) {
   Report(0, problem::kHookFailing, "own");
   Report(1, problem::kHookFailing, "other");

@@ -98,8 +98,14 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
   add_shards(problem::kUnderReplicated, under_replicated_shards,
              " shards lack a replica, so fewer further failures are tolerated", replica_grace_s);
   const bool knows_leaders = overview.has_shards_without_leader();
-  check.is_unchecked = [silent = std::move(silent), knows_leaders](const v1::ProblemItem& item) {
-    return silent.contains(item.node()) ||
+  const bool has_silent_owner =
+      std::any_of(overview.nodes().begin(), overview.nodes().end(),
+                  [](const auto& row) { return row.state() != "down" && !row.has_report(); });
+  check.is_unchecked = [silent = std::move(silent), knows_leaders,
+                        has_silent_owner](const v1::ProblemItem& item) {
+    // A bridge or a queue may be the silent node's.
+    const bool may_be_theirs = item.subject_type() == "bridge" || item.subject_type() == "client";
+    return silent.contains(item.node()) || (may_be_theirs && has_silent_owner) ||
            (!knows_leaders && item.kind() == problem::kShardsWithoutLeader.name);
   };
   return check;
