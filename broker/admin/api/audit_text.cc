@@ -109,7 +109,7 @@ std::string FormatArguments(const Message& request) {
 std::vector<std::string> SplitForLog(std::string_view text) {
   std::vector<std::string> parts;
   do {
-    parts.emplace_back(TruncateUtf8(text, log::kValueBytesMax));
+    parts.emplace_back(mqtt::TruncateUtf8(text, log::kValueBytesMax));
     text.remove_prefix(parts.back().size());
   } while (!text.empty());
   return parts;
