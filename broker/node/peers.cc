@@ -10,6 +10,7 @@
 #include "broker/admin/explain/explain_calls.h"
 #include "broker/admin/handlers/quorum_calls.h"
 #include "broker/admin/nodes/cluster_calls.h"
+#include "broker/admin/nodes/cluster_drain.h"
 #include "broker/admin/search/search_calls.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/cluster_node.h"
@@ -117,6 +118,7 @@ class ClusterPeers final : public Peers {
     nodes_ = nodes.get();
     sources.overview.AddPublicCalls(nodes_, calls);
     admin::AddClusterWideCalls(*nodes_, calls);
+    admin::AddClusterWideDrain(sources.node, *nodes_, calls);
     admin::AddClusterWideAccountCalls(sources.accounts, *nodes_, calls);
     admin::AddClusterWideFileCalls(*nodes_, calls);
     admin::AddSearchCalls(sources.node, nodes_, calls);

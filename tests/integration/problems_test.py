@@ -1,6 +1,7 @@
 """The list of problems in the API and in `ternctl health`, and the drain of the last serving node."""
 
 import json
+import concurrent.futures
 import os
 import pathlib
 import re
@@ -168,6 +169,16 @@ class ThreeNodes(unittest.TestCase):
             for node in nodes[1:]:
                 node.process.send_signal(signal.SIGCONT)
             await_problems(nodes[0], (), lost)
+
+    def test_simultaneous_drains_leave_one_node_serving(self):
+        with Cluster(3, {"cluster.shards": 3}) as nodes, concurrent.futures.ThreadPoolExecutor(3) as pool:
+            await_complete_check(nodes[0])
+            drains = [pool.submit(ask, nodes[number], "POST", f"/cluster/members/tern-{number}/drain") for number in range(3)]
+            statuses = [drain.result()[0] for drain in drains]
+            self.assertEqual(sorted(statuses), [200, 200, 409])
+            last = f"tern-{statuses.index(409)}"
+            done = run_ternctl(nodes[0], "cluster", "drain", last, "--force", "--wait")
+            self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_the_last_serving_node_is_drained_only_by_force(self):
         cluster = Cluster(3, {"cluster.shards": 3})

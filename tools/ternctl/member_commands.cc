@@ -1,5 +1,6 @@
 #include "tools/ternctl/member_commands.h"
 
+#include <algorithm>
 #include <chrono>
 #include <iostream>
 #include <thread>
@@ -74,7 +75,13 @@ std::string DescribeDrain(const AdminPort& port, const std::string& name) {
     if (node.value("node", "") != name) continue;
     if (node.value("state", "") != "up") return {};
     const std::uint32_t clients = node.value("connections", 0U);
-    const bool leads = node.value("leads", false);
+    // The last serving node has nobody to hand its leadership to.
+    const bool leads = node.value("leads", false) &&
+                       std::ranges::any_of(status.at("nodes"), [&name](const Json& other) {
+                         return other.value("node", "") != name &&
+                                other.value("state", "") == "up" &&
+                                other.value("not_ready", "").empty();
+                       });
     if (clients == 0 && !leads) return {};
     return std::to_string(clients) + (clients == 1 ? " client left" : " clients left") +
            (leads ? ", still a leader" : "");

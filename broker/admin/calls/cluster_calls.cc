@@ -1,11 +1,14 @@
 // The cluster as this node knows it: on the store's loop, which is where its directory is.
 #include <algorithm>
 #include <chrono>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/cluster_calls.h"
 #include "broker/admin/calls/node_calls.h"
 #include "cluster/life/duties.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -69,19 +72,17 @@ bool IsLastServingNode(const directory::Directory& directory, const std::string&
   return serving == 1 && life::WhyNot(directory, node->id, Duty::kDraining).empty();
 }
 
+std::string DescribeLastServingNode(const std::string& name) {
+  return "node " + name +
+         " is the last one that serves clients, so a drain would stop all clients and bridges; "
+         "resume or start another node first, or pass --force (in the API: force)";
+}
+
 // Answers when the directory has it, so that whoever asks next, anybody, is told the same.
-Outcome Change(NodeCalls& node, const std::string& name, Duty duty, bool force = false) {
+Outcome Change(NodeCalls& node, const std::string& name, Duty duty) {
   replica::ClusterMembership* cluster = node.store().cluster();
   if (cluster == nullptr) return Alone();
-  const auto ask = [cluster, name, duty, force] {
-    if (duty == Duty::kDraining && !force &&
-        IsLastServingNode(cluster->member().directory(), name)) {
-      return "node " + name +
-             " is the last one that serves clients, so a drain would stop all clients and bridges; "
-             "resume or start another node first, or pass --force (in the API: force)";
-    }
-    return cluster->Ask(name, duty);
-  };
+  const auto ask = [cluster, name, duty] { return cluster->Ask(name, duty); };
   const auto has_it = [cluster, name, duty] { return HasDuty(cluster->member(), name, duty); };
   for (const auto end = std::chrono::steady_clock::now() + kPatience;
        std::chrono::steady_clock::now() < end;) {
@@ -104,10 +105,23 @@ void AddChange(NodeCalls& node, CallTable& table, const char* name, Duty duty) {
 
 }  // namespace
 
+Outcome RefuseLastServingNode(NodeCalls& node, const std::string& name) {
+  const replica::ClusterMembership* const cluster = node.store().cluster();
+  if (cluster == nullptr) return Alone();
+  const auto is_last = Ask(node.store().loop(), [cluster, name] {
+    return IsLastServingNode(cluster->member().directory(), name);
+  });
+  if (!is_last) return TooSlow();
+  return *is_last ? Outcome(Outcome::Kind::kConflict, DescribeLastServingNode(name)) : Outcome();
+}
+
 void AddClusterCalls(NodeCalls& node, CallTable& table) {
   table.Add<v1::DrainMemberRequest, v1::DrainMemberResponse>(
-      "DrainMember", [&node](const auto& request, auto&) {
-        return Change(node, request.name(), Duty::kDraining, request.force());
+      "DrainMember", [&node, turn = std::make_shared<std::mutex>()](const auto& request, auto&) {
+        // One at a time, so that each check sees the drains before it.
+        const std::scoped_lock lock(*turn);
+        Outcome allowed = request.force() ? Outcome() : RefuseLastServingNode(node, request.name());
+        return allowed.done() ? Change(node, request.name(), Duty::kDraining) : allowed;
       });
   AddChange<v1::ResumeMemberRequest, v1::ResumeMemberResponse>(node, table, "ResumeMember",
                                                                Duty::kFull);

@@ -3,6 +3,7 @@ tern_library(tern_admin_nodes
     bridge_merge.cc
     cluster_bridges.cc
     cluster_calls.cc
+    cluster_drain.cc
     cluster_feeds.cc
     cluster_hooks.cc
     cluster_lists.cc

@@ -1,0 +1,11 @@
+// The drain of a node, as users call it.
+#pragma once
+
+#include "broker/admin/nodes/nodes.h"
+
+namespace tern::admin {
+
+// `table` has the node's own DrainMember.
+void AddClusterWideDrain(NodeCalls& node, Nodes& nodes, CallTable& table);
+
+}  // namespace tern::admin
