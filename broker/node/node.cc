@@ -291,6 +291,9 @@ void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
     add_certificate(settings_.listeners[i].bind, listeners_.tls_layer(i));
   }
   add_certificate(settings_.admin.http, admin_->tls_layer());
+  facts.is_auth_breaker_open =
+      authority_.http() != nullptr && authority_.http()->counters().open.Value() != 0;
+  facts.failed_reloads = authority_.counters().failed_reloads.Value();
   facts.hooks = admin::DescribeHooks(settings_.hooks, hooks_);
   facts.bridges = admin::DescribeBridges(calls_->name(), *bridges_);
 }

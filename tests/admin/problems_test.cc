@@ -60,6 +60,39 @@ TEST_F(NodeProblems, MemoryAndDisk) {
   EXPECT_THAT(Find(), ElementsAre("critical disk_full a", "critical memory_full a"));
 }
 
+TEST_F(NodeProblems, AGrowingCounterIsListedForAMinute) {
+  CounterProblems counters;
+  const auto check_after = [&](std::int64_t seconds) {
+    facts_.now_s += seconds;
+    v1::NodeFindings findings;
+    counters.Check(facts_, findings);
+    return NameProblems(findings.items());
+  };
+  AddBridge("connected", "");
+  v1::BridgeTraffic::Drop& drop = *facts_.bridges[0].mutable_outgoing()->add_drops();
+  drop.set_reason("loop");
+  drop.set_count(1);
+  facts_.drops = {{"no_subscriber", 5}, {"offline_qos0", 5}};
+  EXPECT_THAT(check_after(0), IsEmpty());
+  drop.set_reason("refused");
+  facts_.drops["slow_subscriber"] = 1;
+  facts_.failed_reloads = 1;
+  EXPECT_THAT(check_after(5), ElementsAre("warning messages_dropped a", "warning reload_refused a",
+                                          "warning bridge_dropping connected"));
+  drop.set_count(2);
+  EXPECT_EQ(check_after(CounterProblems::kListedSeconds - 1).size(), 3U);
+  EXPECT_THAT(check_after(1), ElementsAre("warning bridge_dropping connected"));
+  EXPECT_THAT(check_after(CounterProblems::kListedSeconds), IsEmpty());
+}
+
+TEST_F(NodeProblems, AnOpenBreakerAndADifferingBridge) {
+  facts_.is_auth_breaker_open = true;
+  AddBridge("standby", "");
+  facts_.bridges[0].add_differs_on("a");
+  EXPECT_THAT(Find(), ElementsAre("critical auth_unavailable a",
+                                  "warning bridge_definitions_differ standby"));
+}
+
 TEST_F(NodeProblems, Certificates) {
   constexpr std::int64_t kDay = 86'400;
   facts_.certificates = {{"psk", 0},
@@ -177,6 +210,16 @@ TEST_F(ClusterProblems, ANodeIsDownUntilItServesAgainAndIsRememberedForADay) {
   EXPECT_EQ(Read().resolved_size(), 2);
   CheckAfter(1);
   EXPECT_EQ(Read().resolved_size(), 0);
+}
+
+TEST_F(ClusterProblems, ARestartBetweenTwoSamplesIsRemembered) {
+  Row(2).mutable_report()->set_uptime_s(100);
+  EXPECT_THAT(CheckAfter(0), IsEmpty());
+  Row(2).mutable_report()->set_uptime_s(2);
+  CheckAfter(5);
+  Row(2).mutable_report()->set_uptime_s(7);
+  EXPECT_THAT(CheckAfter(5), IsEmpty());
+  EXPECT_THAT(NameProblems(Read().resolved()), ElementsAre("critical node_down c"));
 }
 
 TEST_F(ClusterProblems, NodesGetAMinuteToStart) {

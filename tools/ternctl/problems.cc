@@ -58,7 +58,10 @@ std::string FormatProblemTable(const Json& items, std::size_t rows_max,
     const std::string subject = GetProblemText(item, "subject");
     cells.push_back(GetProblemText(item, "subject_type") + (subject.empty() ? "" : " " + subject));
     cells.push_back(GetProblemText(item, "runbook"));
-    cells.push_back(GetProblemText(item, "message"));
+    const auto times = item.find("occurrences");
+    const bool has_recurred = times != item.end() && times->is_number() && *times > 1;
+    cells.push_back(GetProblemText(item, "message") +
+                    (has_recurred ? " (" + times->dump() + " times)" : ""));
     table.Add(std::move(cells));
   }
   std::string text = "\n" + table.Take();

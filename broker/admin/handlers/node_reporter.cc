@@ -155,8 +155,16 @@ v1::NodeFindings NodeReporter::FindProblems(
   facts.bridge_queues = std::move(bridge_queues);
   facts.full_queues = std::move(full.client_ids);
   facts.has_more_full_queues = full.has_more;
+  // From before the counters are read, so that they never seem to shrink and grow again.
+  const std::scoped_lock lock(counters_->mutex);
   read_services_(facts);
-  return FindNodeProblems(facts);
+  v1::NodeReport counted;
+  ReadSessionCounters(sources_.calls, counted);
+  for (const v1::NodeStatus::Drop& drop : counted.drops())
+    facts.drops[drop.reason()] = drop.count();
+  v1::NodeFindings findings = FindNodeProblems(facts);
+  counters_->problems.Check(facts, findings);
+  return findings;
 }
 
 std::uint64_t NodeReporter::CountUnderReplicatedShards() const {

@@ -7,6 +7,8 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -21,7 +23,7 @@ namespace tern::admin {
 class NodeReporter {
  public:
   // `settings`, `memory` and what `sources` refers to must outlive the reporter.
-  // `read_services` sets the certificates, hooks and bridges, on any thread and without waiting.
+  // `read_services` sets the facts about certificates, logins, hooks and bridges, without waiting.
   NodeReporter(StatusSources sources, const config::Node& settings,
                const admission::MemoryWatch& memory, std::function<void(NodeFacts&)> read_services);
 
@@ -46,6 +48,11 @@ class NodeReporter {
   const config::Node& settings_;
   const admission::MemoryWatch& memory_;
   const std::function<void(NodeFacts&)> read_services_;
+  struct GuardedCounters {
+    std::mutex mutex;
+    CounterProblems problems;
+  };
+  const std::shared_ptr<GuardedCounters> counters_ = std::make_shared<GuardedCounters>();
   const std::uint32_t cpus_;
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
 };

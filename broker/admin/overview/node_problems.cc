@@ -1,6 +1,7 @@
 #include "broker/admin/overview/node_problems.h"
 
 #include <google/protobuf/util/time_util.h>
+#include <utility>
 
 #include "broker/admin/overview/problem_kinds.h"
 
@@ -32,6 +33,10 @@ void CheckResources(const NodeFacts& facts, v1::NodeFindings& findings) {
   };
   if (facts.is_disk_full) {
     add(problem::kDiskFull, " has a full disk, and rejects QoS 1 and 2 publishes");
+  }
+  if (facts.is_auth_breaker_open) {
+    add(problem::kAuthUnavailable,
+        " cannot reach auth.http.url, and refuses the logins that need it");
   }
   if (ExceedsRatio(facts.memory_bytes, facts.memory_budget_bytes, kMemoryFullRatio)) {
     add(problem::kMemoryFull, " has exhausted its memory budget, and rejects new sessions");
@@ -73,6 +78,13 @@ void CheckHooks(const NodeFacts& facts, v1::NodeFindings& findings) {
 
 void CheckBridges(const NodeFacts& facts, v1::NodeFindings& findings) {
   for (const v1::Bridge& bridge : facts.bridges) {
+    if (!bridge.differs_on().empty()) {
+      *findings.add_items() =
+          MakeProblem(problem::kBridgeDiffers, bridge.name(),
+                      "bridge " + bridge.name() + " has another definition on node " + facts.node +
+                          " than where it runs",
+                      facts.node);
+    }
     const bool is_blocked = bridge.state() == "blocked";
     if (bridge.state() == "connected" || bridge.state() == "standby") continue;
     // An arbiter or a drained node leaves its bridges to the others.
@@ -113,6 +125,48 @@ void CheckQueues(const NodeFacts& facts, v1::NodeFindings& findings) {
 }
 
 }  // namespace
+
+void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) {
+  // Rebuilt, so that a removed bridge leaves nothing behind.
+  std::map<std::string, Seen> before = std::exchange(seen_, {});
+  const auto has_grown = [&](const std::string& name, std::uint64_t count) {
+    Seen seen = before[name];
+    if (count > std::exchange(seen.count, count)) seen.until_s = facts.now_s + kListedSeconds;
+    seen_[name] = seen;
+    return facts.now_s < seen.until_s;
+  };
+  const auto add_reason = [](const std::string& reason, std::string& reasons) {
+    reasons += (reasons.empty() ? "" : ", ") + reason;
+  };
+  std::string reasons;
+  for (const char* const reason : {"slow_subscriber", "handoff_full", "quota", "too_large"}) {
+    const auto found = facts.drops.find(reason);
+    if (found != facts.drops.end() && has_grown(reason, found->second)) add_reason(reason, reasons);
+  }
+  if (!reasons.empty()) {
+    *findings.add_items() =
+        MakeProblem(problem::kMessagesDropped, facts.node,
+                    "node " + facts.node + " drops messages at a limit: " + reasons, facts.node);
+  }
+  if (has_grown("reloads", facts.failed_reloads)) {
+    *findings.add_items() = MakeProblem(
+        problem::kReloadRefused, facts.node,
+        "node " + facts.node + " refused new access files; the previous ones stay in force",
+        facts.node);
+  }
+  for (const v1::Bridge& bridge : facts.bridges) {
+    reasons.clear();
+    for (const v1::BridgeTraffic::Drop& drop : bridge.outgoing().drops()) {
+      if (drop.reason() == "loop" || drop.reason() == "no_rule") continue;
+      if (has_grown(bridge.name() + "/" + drop.reason(), drop.count()))
+        add_reason(drop.reason(), reasons);
+    }
+    if (reasons.empty()) continue;
+    *findings.add_items() =
+        MakeProblem(problem::kBridgeDropping, bridge.name(),
+                    "bridge " + bridge.name() + " drops outgoing messages: " + reasons);
+  }
+}
 
 v1::NodeFindings FindNodeProblems(const NodeFacts& facts) {
   v1::NodeFindings findings;

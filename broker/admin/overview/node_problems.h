@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,25 @@ struct NodeFacts {
   std::vector<BridgeQueue> bridge_queues;  // in the shards that the node leads
   std::vector<std::string> full_queues;    // client identifiers
   bool has_more_full_queues = false;
+  bool is_auth_breaker_open = false;
+  // These count from the node's start.
+  std::map<std::string, std::uint64_t> drops;  // by reason
+  std::uint64_t failed_reloads = 0;
+};
+
+// Finds the problems that show as a growing counter. Each stays listed for a minute.
+class CounterProblems {
+ public:
+  static constexpr std::int64_t kListedSeconds = 60;
+
+  void Check(const NodeFacts& facts, ternmq::admin::v1::NodeFindings& findings);
+
+ private:
+  struct Seen {
+    std::uint64_t count = 0;
+    std::int64_t until_s = 0;
+  };
+  std::map<std::string, Seen> seen_;
 };
 
 [[nodiscard]] ternmq::admin::v1::NodeFindings FindNodeProblems(const NodeFacts& facts);

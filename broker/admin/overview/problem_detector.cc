@@ -15,7 +15,9 @@ void AddNodeFindings(const v1::NodeFindings& findings, ProblemCheck& check) {
     const bool may_be_transient = item.kind() == problem::kBridgeDisconnected.name ||
                                   item.kind() == problem::kMemoryHigh.name ||
                                   item.kind() == problem::kTlsFilesInvalid.name;
-    check.findings.push_back({item, may_be_transient ? ProblemDetector::kTransientSeconds : 0});
+    std::int64_t grace_s = may_be_transient ? ProblemDetector::kTransientSeconds : 0;
+    if (item.kind() == problem::kBridgeDiffers.name) grace_s = ProblemDetector::kRolloutSeconds;
+    check.findings.push_back({item, grace_s});
   }
 }
 
@@ -70,6 +72,7 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
                                            std::uint64_t under_replicated_shards) {
   ProblemCheck check;
   const std::set<std::string> was_running = std::exchange(seen_running_, {});
+  const std::map<std::string, double> uptimes_before = std::exchange(uptimes_, {});
   down_.clear();
   std::set<std::string> silent;
   std::int64_t replica_grace_s = kReplicaMoveSeconds;
@@ -82,6 +85,15 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
     if (row.duty() == "leaving") continue;
     if (!row.report().has_findings()) silent.insert(row.node());
     CheckMember(row, overview.node(), has_run, check);
+    // A crash and a quick start may both fall between two samples.
+    const auto uptime = uptimes_before.find(row.node());
+    if (row.has_report()) uptimes_[row.node()] = row.report().uptime_s();
+    if (row.has_report() && uptime != uptimes_before.end() &&
+        row.report().uptime_s() < uptime->second) {
+      check.findings.push_back(
+          {MakeProblem(row.duty() == "draining" ? problem::kDrainedNodeDown : problem::kNodeDown,
+                       row.node(), "node " + row.node() + " was down, and has started again")});
+    }
     if (row.state() == "down" && row.replicas() != 0) {
       replica_grace_s = std::min(replica_grace_s, has_run ? 0 : kStartSeconds);
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,6 +21,8 @@ class ProblemDetector {
   static constexpr std::int64_t kStartSeconds = 60;
   // For replicas that move while all nodes are up, as in TernmqShardsUnderReplicated.
   static constexpr std::int64_t kReplicaMoveSeconds = 1200;
+  // For a change that reaches the nodes one by one, as in TernmqBridgeDefinitionsDiffer.
+  static constexpr std::int64_t kRolloutSeconds = 900;
 
   [[nodiscard]] ProblemCheck CheckCluster(const ternmq::admin::v1::GetOverviewResponse& overview,
                                           std::uint64_t under_replicated_shards);
@@ -38,6 +41,7 @@ class ProblemDetector {
   // Of the latest sample's members.
   std::set<std::string> seen_running_;
   std::set<std::string> down_;
+  std::map<std::string, double> uptimes_;
 };
 
 }  // namespace tern::admin
