@@ -432,6 +432,7 @@ Forecast Outbound::ForecastDelivery(QoS qos) const {
   if (settings.max_queued_messages == 0) return Forecast::kQueueFull;
   // The size of the message is not known, so it is taken to be that of the last one.
   if (idle() || !IsQueueFull(state_->queue->back().message->cost())) return Forecast::kQueued;
+  if (state_->queue->front().expires_at_ms <= sessions_.now_ms()) return Forecast::kQueued;
   return settings.queue_full == config::QueueFull::kRejectNewest ? Forecast::kQueueFull
                                                                  : Forecast::kReplacesOldest;
 }

@@ -36,6 +36,7 @@ TEST(FilterDifference, NamesTheMistakeAndRanksIt) {
       {"plant/heat", "plant/7/heat", "lacks the topic's level 2, '7'"},
       {"site/plant/+/heat", "plant/7/heat", "the topic lacks the filter's level 1, 'site'"},
       {"plant/8/#", "plant/7/heat", "level 2 is '8' in the filter and '7' in the topic", false},
+      {"plant/+", "a", "later levels differ too", false},
       {"plant/8/cold", "plant/7/heat", "later levels differ too", false},
       {"plant/7/heat/a/b", "plant/7", "level 3 is 'heat' in the filter and missing", false},
   };

@@ -140,6 +140,7 @@ class ExplainCases:
             "live": ("sent", ""), "stored": ("sent", ""), "away": ("queued", ""), "away0": ("dropped", "offline_qos0"),
             "denied": ("dropped", "not_authorized"), "denied-away": ("dropped", "not_authorized"),
             "self": ("dropped", "no_local")})
+        self.assertIn("takes room in the queue", self.explain(topic, to="denied-away")["summary"])
         self.assertEqual(live.ping(), [], "explaining sends nothing")
 
         publisher.publish_acked(topic, b"12345")
@@ -178,10 +179,22 @@ class ExplainCases:
         self.assertNotIn("payload", queue["messages"][1])
         self.assertLessEqual(queue["messages"][1]["expires_in_s"], 500)
         self.assertEqual(self.ternctl("sessions", "queue", self.name("offline")).count(topic), QUEUE_MAX)
-        self.assertIn("no session found", self.ternctl("sessions", "queue", self.name("ephemeral"), expect=1))
+        self.assertIn("no durable session", self.ternctl("sessions", "queue", self.name("ephemeral"), expect=1))
 
         self.connect("offline")  # a clean start discards the queue
         self.await_client("offline", lambda client: ("to_client", "session_ended", "", QUEUE_MAX) in list_drops(client))
+
+    def test_expired_messages_do_not_make_a_queue_full(self):
+        topic = self.name("q")
+        self.connect("offline", topic, props=DURABLE).disconnect()
+        publisher = self.connect("publisher")
+        for _ in range(QUEUE_MAX):
+            publisher.publish_acked(topic, props={"message_expiry_interval": 1})
+        wait_for(lambda: self.forecast(topic)["offline"] == ("queued", ""), "the expiry", DEADLINE_S, 0.1)
+        publisher.publish_acked(topic, b"fresh")
+        client = self.connect("offline", clean=False, props=DURABLE)
+        while client.expect_publish().payload != b"fresh":
+            pass
 
     def test_a_slow_reader_is_forecast_to_lose_qos_0(self):
         topic = self.name("flood")
@@ -257,6 +270,9 @@ class ExplainCases:
             return rows and "may_read" in rows[0] and (rows[0]["client_id"], rows[0]["outcome"], rows[0]["detail"])
         self.assertEqual(wait_for(lambda: find_bridge("out/x"), "the bridge", DEADLINE_S),
                          ("$bridge/up", "queued", "the bridge is not connected"))
+        self.assertIn("bridge up has a rule for this topic and is", self.explain("out/x")["notes"][0])
+        self.assertEqual(self.explain("in/x")["notes"], [])
+        self.assertIn("is the session of a bridge", self.ternctl("explain", "--client", "$bridge/up"))
         self.assertIn("keep_qos0", wait_for(lambda: find_bridge("out/x", qos=0), "the bridge", DEADLINE_S)[2])
         self.assertIn("'deny out/secret'", wait_for(lambda: find_bridge("out/secret"), "the bridge", DEADLINE_S)[2])
 
@@ -297,6 +313,10 @@ class ExplainCases:
             self.connect("banned", **BOB)
         refusal = self.await_client("banned", lambda client: "last_refusal" in client)["last_refusal"]
         self.assertEqual((refusal["reason_code"], refusal["user_name"]), ("banned", "bob"))
+        with self.assertRaises(AssertionError):
+            self.connect("wrong", username="ann", password="wrong")
+        self.await_client("wrong", lambda client: "last_refusal" in client)
+        self.assertIn("was refused when it last tried to connect", self.explain(self.name("x"), "wrong")["summary"])
 
     def test_ternctl_keeps_text_as_text_and_names_bad_input(self):
         hostile = "e\x1b[2J\u202e%2F?"

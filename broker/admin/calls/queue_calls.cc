@@ -49,7 +49,7 @@ Outcome ListQueuedMessages(replica::ShardLoop& store, const v1::ListQueuedMessag
   if (!found) return TooSlow();
   const std::optional<QueueExtent>& extent = *found;
   if (!extent) {
-    return {Outcome::Kind::kNotFound, "no session found for client " + request.client_id()};
+    return {Outcome::Kind::kNotFound, "no durable session found for client " + request.client_id()};
   }
   response.set_queued(static_cast<std::uint32_t>(extent->messages));
   Page page(request.limit());

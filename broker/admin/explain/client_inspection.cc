@@ -29,12 +29,24 @@ google::protobuf::Timestamp ToTimestamp(std::uint64_t loop_ms, const net::Loop& 
       std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
 }
 
+// The network layer names its causes by the codes of the log.
+std::string DescribeEnd(const std::string& why) {
+  if (why == ToString(net::CloseCause::kPeerClosed))
+    return "the client closed the connection without DISCONNECT";
+  if (why == ToString(net::CloseCause::kPeerReset))
+    return "the connection was reset by the client or the network";
+  if (why == ToString(net::CloseCause::kIoError)) return "the connection failed";
+  if (why == ToString(net::CloseCause::kSlowConsumer))
+    return "its output exceeded mqtt.max_output_bytes";
+  return why;
+}
+
 // `node`: empty unless the connection was on this node.
 void WriteConnectionEnd(const session::ConnectionEnd& end, const net::Loop& loop,
                         const std::string& node, v1::ConnectionEnd& message) {
   *message.mutable_time() = ToTimestamp(end.at_ms, loop);
   message.set_cause(std::string(session::GetReasonName(end.cause)));
-  message.set_detail(end.why);
+  message.set_detail(DescribeEnd(end.why));
   if (end.reason != mqtt::Reason::kUnspecifiedError) {
     message.set_reason_code(std::string(mqtt::Name(end.reason)));
   }
@@ -222,7 +234,8 @@ Outcome JudgeByNames(NodeCalls& node, const std::string& topic, v1::ClientReport
       doubts.emplace_back(
           "rules from a token, a service or a listener's own ACL file were not applied: they are "
           "known only for a connection or a durable session");
-    } else if (!name.empty() && user == nullptr && !gate.access()->ListsUser(name)) {
+    }
+    if (!name.empty() && user == nullptr && !gate.access()->ListsUser(name)) {
       doubts.push_back("user " + name + " is neither a run-time user nor in a password file");
     }
     if (identity->client_id.empty() && !report.may_publish().allowed()) {

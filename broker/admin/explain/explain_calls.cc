@@ -146,7 +146,10 @@ Outcome CheckMessageQuery(const config::Mqtt& settings, v1::ExplainMessageReques
     return {Outcome::Kind::kInvalid,
             "topic: more levels than mqtt.max_topic_levels; its publisher would be disconnected"};
   }
-  if (!query.has_qos()) query.set_qos(std::min<std::uint32_t>(1, settings.max_qos));
+  // The broker publishes its statistics with QoS 0.
+  const bool is_statistic = query.topic().starts_with("$SYS/") && query.from().empty();
+  if (!query.has_qos())
+    query.set_qos(is_statistic ? 0 : std::min<std::uint32_t>(1, settings.max_qos));
   if (query.qos() > settings.max_qos) {
     return {Outcome::Kind::kInvalid,
             "qos: expected at most " + std::to_string(settings.max_qos) + " (mqtt.max_qos)"};
@@ -219,7 +222,47 @@ void NoteHooks(std::span<const config::Hook> hooks, const std::string& topic,
   }
 }
 
-Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, std::span<const config::Hook> hooks,
+struct ExplainSources {
+  std::span<const config::Hook> hooks;
+  // The calls as users make them.
+  decltype(Call::run) list_bridges;
+  decltype(Call::run) get_bridge;
+};
+
+bool SendsTopic(const v1::Bridge& bridge, const std::string& topic) {
+  return std::any_of(bridge.rules().begin(), bridge.rules().end(), [&topic](const auto& rule) {
+    const auto shared = mqtt::ParseShared(rule.filter());
+    const std::string filter(shared ? shared->filter : rule.filter());
+    return rule.direction() != "in" && mqtt::Matches(rule.local_prefix() + filter, topic);
+  });
+}
+
+// A bridge that has never run has no subscription yet, and only its own node knows what the remote
+// broker refuses.
+void NoteBridges(const ExplainSources& sources, const std::string& topic,
+                 std::vector<std::string>& notes) {
+  v1::ListBridgesResponse list;
+  if (!sources.list_bridges(v1::ListBridgesRequest(), list).done()) return;
+  for (const v1::Bridge& bridge : list.bridges()) {
+    std::uint64_t refused = 0;
+    for (const v1::BridgeTraffic::Drop& drop : bridge.outgoing().drops()) {
+      if (drop.reason() == "refused") refused = drop.count();
+    }
+    if (bridge.state() == "connected" && refused == 0) continue;
+    v1::GetBridgeRequest request;
+    request.set_name(bridge.name());
+    v1::GetBridgeResponse details;
+    if (!sources.get_bridge(request, details).done() || !SendsTopic(details.bridge(), topic))
+      continue;
+    std::string note =
+        "bridge " + bridge.name() + " has a rule for this topic and is " + bridge.state();
+    if (!bridge.last_error().empty()) note += " (" + bridge.last_error() + ")";
+    if (refused != 0) note += "; the remote broker has refused " + CountNoun(refused, "message");
+    notes.push_back(std::move(note));
+  }
+}
+
+Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sources,
                        v1::ExplainMessageRequest query, v1::ExplainMessageResponse& response) {
   if (Outcome checked = CheckMessageQuery(node.settings(), query); !checked.done()) return checked;
   response.set_qos(query.qos());
@@ -236,7 +279,9 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, std::span<const config::Ho
         CollectClientReport(participants, query.to(), query.topic(), query.qos());
   }
   MatchOnAllNodes(participants, query, response);
-  NoteHooks(hooks, query.topic(), notes);
+  NoteHooks(sources.hooks, query.topic(), notes);
+  // A silent node would delay the answer once more for each bridge.
+  if (response.missing().empty()) NoteBridges(sources, query.topic(), notes);
   for (std::string& note : notes) response.add_notes(std::move(note));
   response.set_summary(SummarizeMessage(response));
   return {};
@@ -256,8 +301,10 @@ CallTable WithExplainSteps(NodeCalls& node, CallTable table) {
 void AddExplainCalls(NodeCalls& node, Nodes* nodes, std::span<const config::Hook> hooks,
                      CallTable& table) {
   table.Describe(*v1::ClientReport::descriptor()->file());
+  const ExplainSources sources{hooks, table.FindMethod("ListBridges")->run,
+                               table.FindMethod("GetBridge")->run};
   table.Add<v1::ExplainMessageRequest, v1::ExplainMessageResponse>(
-      "ExplainMessage", std::bind_front(&ExplainMessage, std::ref(node), nodes, hooks));
+      "ExplainMessage", std::bind_front(&ExplainMessage, std::ref(node), nodes, sources));
   table.Add<v1::ExplainClientRequest, v1::ExplainClientResponse>(
       "ExplainClient", std::bind_front(&ExplainClient, std::ref(node), nodes));
 }

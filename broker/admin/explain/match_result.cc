@@ -101,8 +101,8 @@ MatchResult::Verdict MatchResult::Judge(const MatchedSubscriber& subscriber, con
               "it reads too slowly, and QoS 0 does not wait; publish and subscribe with QoS 1"};
     case session::Forecast::kOffline:
       return {kDroppedIndex, ToString(DropReason::kOffline),
-              is_bridge ? "the bridge is not connected, and queues no QoS 0; use QoS 1, or set "
-                          "queue.keep_qos0"
+              is_bridge ? "the bridge is not connected, and queues no QoS 0; publish with QoS 1 "
+                          "and give its rule qos 1, or set queue.keep_qos0"
                         : "it is offline, and QoS 0 is not queued; publish and subscribe with QoS "
                           "1, or set mqtt.queue_qos0"};
   }
@@ -179,6 +179,12 @@ v1::Recipient* MatchResult::AddRecipient(std::string_view client_id,
     row.mutable_detail()->append("; its right to read is known only at delivery");
   if (!match.is_own && row.has_may_read() && !row.may_read().allowed()) {
     row.set_detail("reading is " + row.may_read().detail());
+    const session::Forecast unchecked = subscriber.Forecast(match.qos);
+    if (facts.durable && (unchecked == session::Forecast::kQueued ||
+                          unchecked == session::Forecast::kReplacesOldest)) {
+      row.mutable_detail()->append(
+          "; it takes room in the queue until its delivery, when the rules decide");
+    }
   }
   return &row;
 }

@@ -25,6 +25,15 @@ bool RestMatches(LevelCursor filter, LevelCursor topic) {
   return MatchIgnoringCase(filter, topic, common_levels);
 }
 
+bool HaveCommonLevel(std::string_view filter, std::string_view topic) {
+  for (LevelCursor wanted(filter); wanted.valid(); wanted.Next()) {
+    for (LevelCursor given(topic); given.valid(); given.Next()) {
+      if (EqualsIgnoringCase(*wanted, *given)) return true;
+    }
+  }
+  return false;
+}
+
 LevelCursor SkipLevel(LevelCursor cursor) {
   cursor.Next();
   return cursor;
@@ -61,9 +70,10 @@ FilterDifference::Kind FilterDifference::Classify(std::string_view filter, std::
   if (filter_level_ == "*" && given.valid() && (others_match || wanted.last())) return Kind::kStar;
   // A # behind the level would match any rest, so it proves no missing or extra level.
   const LevelCursor next = SkipLevel(wanted);
-  const bool is_vague = next.valid() && *next == "#" && !filter_level_.empty();
-  if (!is_vague && RestMatches(next, given)) {
-    return filter_level_.empty() ? Kind::kFilterEmptyLevel : Kind::kExtraLevel;
+  const bool is_vague = next.valid() && *next == "#";
+  if (RestMatches(next, given)) {
+    if (filter_level_.empty()) return Kind::kFilterEmptyLevel;
+    if (!is_vague && HaveCommonLevel(filter, topic)) return Kind::kExtraLevel;
   }
   if (given.valid() && RestMatches(wanted, SkipLevel(given))) {
     return topic_level_.empty() ? Kind::kTopicEmptyLevel : Kind::kMissingLevel;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/mqtt/topic.h"
+#include "broker/session/reserved_ids.h"
 
 namespace tern::admin {
 namespace {
@@ -35,6 +36,23 @@ std::string DescribeLastEnds(const v1::ClientReport& client) {
   return text;
 }
 
+std::string DescribeAbsence(bool is_partial) {
+  return is_partial ? "was not found on the nodes that responded."
+                    : "is not connected and has no durable session.";
+}
+
+// Empty if the publisher is connected, or nothing speaks against its next login.
+std::string DescribeLoginDoubt(const v1::ClientReport& publisher) {
+  if (publisher.client_id().empty() || publisher.state() == "connected") return {};
+  const v1::ConnectionEnd& refusal = publisher.last_refusal();
+  if (publisher.has_last_refusal() && refusal.time() > publisher.last_disconnect().time()) {
+    return publisher.client_id() +
+           " was refused when it last tried to connect: " + refusal.detail() + ". ";
+  }
+  if (publisher.has_session() || publisher.has_last_disconnect()) return {};
+  return "No client " + publisher.client_id() + " is known. ";
+}
+
 std::string DescribeNearestMiss(const v1::ExplainMessageResponse& response) {
   if (response.near_misses().empty()) return {};
   const v1::NearMiss& miss = response.near_misses(0);
@@ -46,7 +64,9 @@ std::string DescribeUnmatchedSubscriber(const v1::ExplainMessageResponse& respon
   const v1::ClientReport& client = response.subscriber();
   std::string text = client.client_id() + " would not get it: ";
   if (client.state() == "absent") {
-    return text + "it is not connected and has no durable session." + DescribeLastEnds(client);
+    const bool is_partial = !response.missing().empty();
+    return (is_partial ? client.client_id() + " " : text + "it ") + DescribeAbsence(is_partial) +
+           DescribeLastEnds(client);
   }
   text += response.near_misses().empty()
               ? "it has no subscription."
@@ -113,8 +133,9 @@ std::string SummarizeMessage(const v1::ExplainMessageResponse& response) {
     text = "Nobody would get it, because publishing as " + who + " is " +
            publisher.may_publish().detail() + ".";
   } else {
-    text =
-        response.has_subscriber() ? DescribeSubscriber(response) : DescribeAllSubscribers(response);
+    text = DescribeLoginDoubt(publisher) + (response.has_subscriber()
+                                                ? DescribeSubscriber(response)
+                                                : DescribeAllSubscribers(response));
   }
   if (!response.missing().empty()) text += kPartialAnswer;
   return text;
@@ -123,7 +144,11 @@ std::string SummarizeMessage(const v1::ExplainMessageResponse& response) {
 std::string SummarizeClient(const v1::ExplainClientResponse& response) {
   const v1::ClientReport& client = response.client();
   std::string text = client.client_id();
-  if (client.has_connection()) {
+  if (text.starts_with(session::kBridgeSessionPrefix) && client.has_session()) {
+    text += " is the session of a bridge, with " +
+            CountNoun(client.session().queued(), "queued message") +
+            ". Its connection, and what the remote broker refused, are in the list of bridges.";
+  } else if (client.has_connection()) {
     text += " is connected to " + client.connection().node() + " since " +
             FormatSeconds(client.connection().connected_at()) + ".";
   } else if (client.state() == "connected") {
@@ -132,10 +157,12 @@ std::string SummarizeClient(const v1::ExplainClientResponse& response) {
     text += " is offline, and its session has " +
             CountNoun(client.session().queued(), "queued message") + ".";
   } else {
-    text += " is not connected and has no durable session.";
+    text += " " + DescribeAbsence(!response.missing().empty());
   }
   const std::string ends = DescribeLastEnds(client);
-  text += ends.empty() ? " No disconnect or refusal is on record." : ends;
+  if (!client.client_id().starts_with(session::kBridgeSessionPrefix)) {
+    text += ends.empty() ? " No disconnect or refusal is on record." : ends;
+  }
   if (!client.drops().empty()) {
     const v1::DroppedMessages& last = client.drops(0);
     text += last.direction() == "to_client" ? " A message for it" : " A message from it";

@@ -111,11 +111,12 @@ class ConnectionMatch {
 class StoredSubscriber final : public MatchedSubscriber {
  public:
   struct Sources {
-    const replica::Shard& shard;
+    const replica::ShardView& shard;
     const auth::Gate& gate;
     const config::Mqtt& settings;
     std::string_view topic;
     const v1::ConnectionFacts& connection;
+    std::int64_t now_ms;  // of the store's loop
   };
   StoredSubscriber(const replica::SessionRecord& record, const Sources& sources)
       : record_(record), sources_(sources) {}
@@ -153,8 +154,8 @@ class StoredSubscriber final : public MatchedSubscriber {
     // The size of the message is not known, so it is taken to be the average of the queue.
     const std::uint64_t cost =
         messages.empty() ? 0 : record_.queue.waiting_bytes() / messages.size();
-    const replica::QueueLimits limits = sources_.shard.GetQueueLimits(record_);
-    if (record_.queue.IsFull(limits, cost)) {
+    const replica::QueueLimits limits = sources_.shard.state().GetQueueLimits(record_);
+    if (record_.queue.IsFull(limits, cost) && !HasExpiredHead()) {
       return limits.when_full == config::QueueFull::kRejectNewest ? Forecast::kQueueFull
                                                                   : Forecast::kReplacesOldest;
     }
@@ -164,6 +165,14 @@ class StoredSubscriber final : public MatchedSubscriber {
  private:
   // A bridge holds its session without a window while the remote broker is away.
   [[nodiscard]] bool is_served() const { return record_.connected() && record_.window != 0; }
+
+  // A full queue first removes expired messages. Only the oldest waiting one is looked at.
+  [[nodiscard]] bool HasExpiredHead() const {
+    const auto oldest = record_.queue.messages().At(record_.in_flight_max());
+    return oldest && oldest->expires_at_ms != replica::kNeverMs &&
+           oldest->sequence > record_.queue.sent_up_to() &&
+           sources_.shard.MessageLoopTime(oldest->expires_at_ms) <= sources_.now_ms;
+  }
 
   [[nodiscard]] bool QueuesQos0() const {
     if (record_.bridge != nullptr) return record_.bridge->claim().queue.keep_qos0;
@@ -191,7 +200,7 @@ class SessionMatch {
     for (; shard_ < store.shards(); ++shard_, resume_at_.clear()) {
       // A follower may lag, or be about to delete its replica.
       if (!store.OfShard(shard_).leads()) continue;
-      if (!MatchShard(store.shard(shard_), steps)) return false;
+      if (!MatchShard(store.OfShard(shard_), steps)) return false;
       led_shards_.insert(shard_);
     }
     return true;
@@ -205,12 +214,12 @@ class SessionMatch {
 
  private:
   // Returns false if the turn's work is done first.
-  bool MatchShard(const replica::Shard& shard, std::size_t& steps) {
+  bool MatchShard(const replica::ShardView& shard, std::size_t& steps) {
     if (const std::string& only = result_.query().to(); !only.empty()) {
-      if (const auto* record = shard.sessions().FindClient(only)) Visit(shard, *record);
+      if (const auto* record = shard.state().sessions().FindClient(only)) Visit(shard, *record);
       return true;
     }
-    const auto& all = shard.sessions().all();
+    const auto& all = shard.state().sessions().all();
     for (auto at = all.lower_bound(resume_at_); at != all.end(); ++at) {
       if (steps > kMatchStepsPerTurn) {
         resume_at_ = at->first;
@@ -222,7 +231,7 @@ class SessionMatch {
     return true;
   }
 
-  void Visit(const replica::Shard& shard, const replica::SessionRecord& record) {
+  void Visit(const replica::ShardView& shard, const replica::SessionRecord& record) {
     for (const auto& [text, kept] : record.subscriptions) {
       result_.AddSubscription(record.client_id, text, kept.options.qos, kept.options.no_local);
     }
@@ -230,9 +239,11 @@ class SessionMatch {
     const auto found = connections_.find(record.client_id);
     const v1::ConnectionFacts& connection =
         found == connections_.end() ? v1::ConnectionFacts::default_instance() : found->second;
-    result_.EndClient(record.client_id,
-                      StoredSubscriber(record, {shard, node_.store().gate(), node_.settings(),
-                                                result_.query().topic(), connection}));
+    result_.EndClient(
+        record.client_id,
+        StoredSubscriber(record,
+                         {shard, node_.store().gate(), node_.settings(), result_.query().topic(),
+                          connection, static_cast<std::int64_t>(node_.store().loop().now_ms())}));
   }
 
   NodeCalls& node_;

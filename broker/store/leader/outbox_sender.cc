@@ -155,6 +155,9 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
   if (item.is_will() && !IsPresenceEvent(item)) {
     if (!MayPublish(item)) {
       context_.counters.Drop(session::DropReason::kNotAuthorized);
+      context_.history.RecordDrop(item.client_id, session::Direction::kFromClient,
+                                  session::DropReason::kNotAuthorized, item.message->view().topic,
+                                  static_cast<std::uint64_t>(context_.now_ms));
       Finish(sending);
       return;
     }
