@@ -23,9 +23,10 @@ void AddClusterWideDrain(NodeCalls& node, Nodes& nodes, CallTable& table) {
         // A leader before 0.8.0 does not check.
         Outcome outcome = RefuseLastServingNode(node, request.name());
         if (outcome.done()) outcome = nodes.RunOn(leader->name, "DrainMember", request, response);
-        if (!outcome.done()) return outcome;
-        // Returns when this node's directory has it too.
-        request.set_force(true);
+        if (outcome.kind() == Outcome::Kind::kConflict) return outcome;
+        // Returns when this node's directory has it too. If the leader has failed, this node checks
+        // by itself and waits for the next one.
+        request.set_force(outcome.done());
         return drain_here(request, response);
       });
 }
