@@ -106,6 +106,7 @@ admin:
   # Secret with the admin API token:
   #   kubectl create secret generic ternmq-admin --from-literal=token="$(openssl rand -hex 16)"
   # Without it the admin port binds to loopback: probes run ternctl in the pod, and /metrics cannot be scraped.
+  # JWTs from a login proxy (config.admin.jwt) need it too.
   tokenSecret: {name: "", key: token}
   # HTTPS for the console, the API and /metrics. Requires tokenSecret.
   tls:

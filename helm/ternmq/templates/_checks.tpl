@@ -127,7 +127,7 @@
 {{- if ((.Values.ingress).console).enabled -}}
 {{- fail "ingress.console needs admin.tokenSecret.name: without a token the admin port is reachable only inside the pod" -}}
 {{- end -}}
-{{- if ((.Values.config).admin).jwt -}}
+{{- if or (((.Values.config).admin).jwt).key_file (((.Values.config).admin).jwt).jwks_file -}}
 {{- fail "config.admin.jwt needs admin.tokenSecret.name: without a token the admin port is reachable only inside the pod" -}}
 {{- end -}}
 {{- if include "ternmq.hasAdminTls" . -}}
