@@ -155,7 +155,7 @@ class ThreeNodes(unittest.TestCase):
             self.assertRegex(done.stdout, r"critical .* runbooks.md#ternmqnodedown +node tern-2 is down\n")
 
             nodes[2].start_again().await_ready(60)
-            wait_for(lambda: await_problems(nodes[2], (), outage)["node_down"]["since"] == since, "the past of both peers", 60, 0.2)
+            wait_for(lambda: await_problems(nodes[2], (), outage)["node_down"]["since"] == since, "both peers' lists", 60, 0.2)
             await_problems(nodes[0], (), outage)
 
             nodes[1].pause()

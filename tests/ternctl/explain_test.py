@@ -394,7 +394,7 @@ class UnknownRights(unittest.TestCase):
                     client.subscribe("#", qos=1)
                     client.disconnect()
                 known, imported = ask(node, "GET", "/explain/message?topic=other")[1]["recipients"]
-                self.assertEqual(known["detail"], "reading is denied: no rule allows it in the listener's acl_file")
+                self.assertEqual(known["may_read"]["detail"], "denied: no rule allows it in the listener's acl_file")
                 self.assertNotIn("may_read", imported)
                 self.assertIn("known only at delivery", imported["detail"])
 
@@ -430,6 +430,7 @@ class LostHistory(unittest.TestCase):
                     client.close()
                 # The cause is not recorded by a leader that hands its shard over just then.
                 self.assertEqual(causes - {"unknown"}, {"node_lost"})
+                self.assertIn("tern-2 is down", ask(nodes[0], "GET", "/explain/clients/c0")[1]["summary"])
                 # Without a quorum nobody declares the next one down.
                 nodes[1].kill()
                 answer = ask(nodes[0], "GET", "/explain/message?topic=a")[1]

@@ -39,9 +39,9 @@ class Participants {
       names_ = {node_.name()};
       return {};
     }
-    const auto up = nodes_->Up();
-    if (!up) return TooSlow();
-    for (const Nodes::Place& each : *up) names_.push_back(each.name);
+    const auto all = nodes_->All();
+    if (!all) return TooSlow();
+    for (const Nodes::Place& each : *all) (each.up ? names_ : down_).push_back(each.name);
     return {};
   }
 
@@ -65,6 +65,8 @@ class Participants {
     return responses;
   }
 
+  [[nodiscard]] const std::vector<std::string>& down() const { return down_; }
+
   void ReportMissing(const std::string& node, const std::string& reason) {
     v1::MissingNode& entry = *missing_.Add();
     entry.set_node(node);
@@ -76,6 +78,7 @@ class Participants {
   Nodes* const nodes_;
   MissingNodes& missing_;
   std::vector<std::string> names_;
+  std::vector<std::string> down_;
 };
 
 // The history is in memory, but a session's expiry tells when its client left.
@@ -105,7 +108,7 @@ v1::ClientReport CollectClientReport(Participants& participants, const std::stri
     has_leader = has_leader || part.leads();
   }
   if (!has_leader) {
-    participants.ReportMissing({}, "the shard of " + client_id + " has no responding leader");
+    participants.ReportMissing({}, "no leader answered for the shard of " + client_id);
   }
   InferLastDisconnect(report);
   if (report.has_connection()) {
@@ -134,6 +137,10 @@ Outcome ExplainClient(NodeCalls& node, Nodes* nodes, const v1::ExplainClientRequ
   if (Outcome found = participants.Find(); !found.done()) return found;
   *response.mutable_client() = CollectClientReport(participants, request.client_id(), {}, 0);
   response.set_summary(SummarizeClient(response));
+  for (const std::string& name : participants.down()) {
+    response.mutable_summary()->append(" Node " + name +
+                                       " is down, so its part of the history is missing.");
+  }
   return {};
 }
 
@@ -201,7 +208,7 @@ void MatchOnAllNodes(Participants& participants, const v1::ExplainMessageRequest
   if (std::cmp_less(complete, shards)) {
     participants.ReportMissing(
         {}, CountNoun(shards - static_cast<std::uint32_t>(complete), "shard") +
-                " had no responding leader, or changed it; durable sessions may be missing");
+                " got no answer from a leader, or changed it; durable sessions may be missing");
   }
   result.WriteWhole(response);
 }

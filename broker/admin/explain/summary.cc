@@ -133,9 +133,9 @@ std::string SummarizeMessage(const v1::ExplainMessageResponse& response) {
     text = "Nobody would get it, because publishing as " + who + " is " +
            publisher.may_publish().detail() + ".";
   } else {
-    text = DescribeLoginDoubt(publisher) + (response.has_subscriber()
-                                                ? DescribeSubscriber(response)
-                                                : DescribeAllSubscribers(response));
+    text = (response.missing().empty() ? DescribeLoginDoubt(publisher) : "") +
+           (response.has_subscriber() ? DescribeSubscriber(response)
+                                      : DescribeAllSubscribers(response));
   }
   if (!response.missing().empty()) text += kPartialAnswer;
   return text;

@@ -27,13 +27,15 @@ function renderDecision (decision) {
 }
 
 // `right` is a row of facts(). A publisher that was given only by its user has no identifier, and so no history.
-function renderClient (title, report, right) {
+function renderClient (title, report, missing, right) {
   const { client_id: id, state, user_name: user, drops } = report
-  const stateBadge = badge(state === 'connected' ? 'good' : 'plain', state === 'absent' ? 'not connected' : state)
+  const absence = missing.length > 0 ? 'unknown' : 'not connected'
+  const stateBadge = badge(state === 'connected' ? 'good' : 'plain', state === 'absent' ? absence : state)
+  const isStranger = state === 'absent' && !report.last_disconnect
   return card(title,
     facts([
       id && ['Client', [clientLink(id), ' ', stateBadge]],
-      ['User', user ? name(user) : muted('anonymous')],
+      ['User', user ? name(user) : muted(isStranger ? 'not known' : 'anonymous')],
       right,
       ...id ? listLastEnds(report) : []
     ]),
@@ -87,8 +89,8 @@ function renderMessageAnswer (answer, topic) {
     missingNotice(answer.missing),
     answer.notes.map((note) => notice('plain', h('strong', {}, 'Note: '), `${reasonText(note)}.`)),
     h('div', { class: 'columns' },
-      publisher && renderClient('Publisher', publisher, ['May publish', renderDecision(publisher.may_publish)]),
-      subscriber && renderClient('Subscriber', subscriber, ['May read', renderDecision(subscriber.may_read)])),
+      publisher && renderClient('Publisher', publisher, answer.missing, ['May publish', renderDecision(publisher.may_publish)]),
+      subscriber && renderClient('Subscriber', subscriber, answer.missing, ['May read', renderDecision(subscriber.may_read)])),
     answer.recipients.length > 0 && renderRecipients(answer, topic),
     answer.groups.length > 0 && renderGroups(answer, topic),
     answer.near_misses.length > 0 && renderNearMisses(answer.near_misses)
@@ -101,7 +103,7 @@ function renderClientAnswers (answers) {
       'Enter only a client to see why it left.')
   }
   return answers.map(({ summary, missing, client }) =>
-    [renderSummary('plain', summary), missingNotice(missing), renderClient('', client)])
+    [renderSummary('plain', summary), missingNotice(missing), renderClient('', client, missing)])
 }
 
 async function loadAnswer (question, signal) {

@@ -32,7 +32,7 @@ function renderNotices (tree, { feed, retained }) {
 function renderReservedHint () {
   const link = (filter) => h('a', { href: linkTo('topics', { filter }) }, filter)
   return h('small', { class: 'reserved' }, 'Unlike the overview, this filter leaves out topics that begin with $. Watch ',
-    link('$SYS/#'), ' or ', link('$events/#'), '.')
+    link('$SYS/#'), ' or ', link('$events/#'), '. In a cluster, only MQTT clients get the $SYS statistics.')
 }
 
 export function showTopics ({ query, signal }) {
