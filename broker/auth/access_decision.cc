@@ -114,8 +114,9 @@ AccessDecision ExplainAccess(const Gate& gate, const Identity& identity, Action 
     if (rule == nullptr) continue;
     if (rule->access == Access::kDeny ? allowed : !allowed || !source.may_grant) continue;
     const std::string text = FormatRule(*rule);
-    const std::string verb = allowed ? "allowed" : "denied";
-    return {allowed, source.name, text, verb + " by the rule '" + text + "' of " + source.name};
+    std::string detail = allowed ? "allowed" : "denied";
+    detail.append(" by the rule '").append(text).append("' of ").append(source.name);
+    return {allowed, source.name, text, std::move(detail)};
   }
   if (allowed) return {true, {}, {}, "allowed: no access rules apply"};
   return {false, {}, {}, DescribeMissingGrant(sources, identity.names())};

@@ -89,10 +89,9 @@ std::string DescribeSubscriber(const v1::ExplainMessageResponse& response) {
     return row.client_id() + " would not get it: " + row.detail() + ".";
   }
   const std::string qos = " with QoS " + std::to_string(row.qos());
-  const std::string text =
-      row.outcome() == "sent"
-          ? "It would be sent to " + row.client_id() + qos + "."
-          : "It would be queued for " + row.client_id() + qos + ": " + row.detail() + ".";
+  std::string text = row.outcome() == "sent" ? "It would be sent to " + row.client_id() + qos + "."
+                                             : "It would be queued for " + row.client_id() + qos +
+                                                   ": " + row.detail() + ".";
   if (!mqtt::IsShared(row.filters(0))) return text;
   return text + " But its subscription " + row.filters(0) +
          " is shared, so another member may get the message instead.";
