@@ -61,7 +61,8 @@ std::vector<HealthyNode> ListHealthyNodes(const AdminPort& port) {
 }
 
 // What is left on the node; empty once there is nothing to wait for.
-std::string DescribeDrain(const AdminPort& port, const std::string& name) {
+std::string DescribeDrain(const AdminPort& port, const MemberArguments& arguments) {
+  const std::string& name = arguments.node;
   Json status;
   try {
     status = port.Ask("GET", "/cluster/status", {});
@@ -75,13 +76,13 @@ std::string DescribeDrain(const AdminPort& port, const std::string& name) {
     if (node.value("node", "") != name) continue;
     if (node.value("state", "") != "up") return {};
     const std::uint32_t clients = node.value("connections", 0U);
+    const auto can_lead = [&name](const Json& other) {
+      return other.value("node", "") != name && other.value("state", "") == "up" &&
+             other.value("not_ready", "").empty();
+    };
     // The last serving node has nobody to hand its leadership to.
-    const bool leads = node.value("leads", false) &&
-                       std::ranges::any_of(status.at("nodes"), [&name](const Json& other) {
-                         return other.value("node", "") != name &&
-                                other.value("state", "") == "up" &&
-                                other.value("not_ready", "").empty();
-                       });
+    const bool is_last = arguments.force && std::ranges::none_of(status.at("nodes"), can_lead);
+    const bool leads = node.value("leads", false) && !is_last;
     if (clients == 0 && !leads) return {};
     return std::to_string(clients) + (clients == 1 ? " client left" : " clients left") +
            (leads ? ", still a leader" : "");
@@ -90,13 +91,14 @@ std::string DescribeDrain(const AdminPort& port, const std::string& name) {
 }
 
 // Returns what is left at the timeout.
-std::string AwaitDrain(const AdminPort& port, const std::string& name) {
+std::string AwaitDrain(const AdminPort& port, const MemberArguments& arguments) {
   Progress progress;
   const auto deadline = std::chrono::steady_clock::now() + kDrainTimeout;
   for (;; std::this_thread::sleep_for(kDrainPollInterval)) {
-    std::string left = DescribeDrain(port, name);
+    std::string left = DescribeDrain(port, arguments);
     if (left.empty() || std::chrono::steady_clock::now() > deadline) return left;
-    progress.Update([&] { return Printable(name) + ": " + left + " (Ctrl-C stops waiting)"; });
+    progress.Update(
+        [&] { return Printable(arguments.node) + ": " + left + " (Ctrl-C stops waiting)"; });
   }
 }
 
@@ -123,7 +125,7 @@ Json ListMembers(const AdminPort& port) {
 Answer DrainMember(const AdminPort& port, const MemberArguments& arguments, Output output) {
   std::cout << StartDrain(port, arguments, output) << std::flush;
   if (!arguments.wait.value_or(Progress::IsTerminal())) return {};
-  const std::string left = AwaitDrain(port, arguments.node);
+  const std::string left = AwaitDrain(port, arguments);
   const std::string name = Printable(arguments.node);
   if (left.empty()) return {0, {}, Progress::IsTerminal() ? name + " is drained\n" : ""};
   // Without --wait, the exit code only tells that the drain has started.
