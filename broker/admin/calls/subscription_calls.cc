@@ -22,7 +22,7 @@ constexpr std::string_view kDurable = "durable";
 constexpr std::string_view kEphemeral = "ephemeral";
 
 // Subscriptions, or clients without any, that one slice looks at.
-constexpr std::uint32_t kSliceSteps = 1000;
+constexpr std::uint32_t kSliceSteps = 400;
 
 // Where a list goes on. Shards come before reactors: they are the same on every node, so another
 // one can go on with them.

@@ -18,7 +18,7 @@ namespace v1 = ternmq::admin::v1;
 using session::Forecast;
 
 // Clients and subscriptions in one turn. A client is never split, so its limit bounds the excess.
-constexpr std::size_t kMatchStepsPerTurn = 1000;
+constexpr std::size_t kMatchStepsPerTurn = 400;
 // Of slow durable clients, per node. Further ones are reported as if they kept up.
 constexpr int kSlowConnectionsMax = 1000;
 

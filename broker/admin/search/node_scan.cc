@@ -17,9 +17,9 @@ namespace {
 
 namespace v1 = ternmq::admin::v1;
 
-// Work budgets of one turn, each well below a millisecond.
-constexpr std::size_t kScannedRowsPerTurn = 1000;
-constexpr std::size_t kDetailedRowsPerTurn = 200;
+// Work budgets of one turn, about 0.1 ms each. A durable message waits for several turns.
+constexpr std::size_t kScannedRowsPerTurn = 200;
+constexpr std::size_t kDetailedRowsPerTurn = 50;
 
 void WriteTopRows(const TopRows& top, v1::ScanResponse& response) {
   for (const TopRows::Row& row : top.rows()) {
