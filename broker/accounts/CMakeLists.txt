@@ -7,4 +7,5 @@ tern_library(tern_accounts
     import_plan.cc
     replica.cc
     validation.cc
-  DEPS tern_base tern_table tern_raft tern_group tern_directory tern_life tern_mqtt tern_auth)
+  DEPS tern_base tern_table tern_raft tern_group tern_directory tern_life tern_mqtt tern_auth tern_streams
+       tern_stream_definitions)

@@ -3,9 +3,11 @@
 #include <utility>
 
 #include "broker/accounts/encoding.h"
+#include "broker/streams/definitions/encoding.h"
 #include "cluster/directory/placement.h"
 #include "cluster/life/directory_machine.h"
 #include "storage/base/damage.h"
+#include "storage/base/fields.h"
 
 namespace tern::accounts {
 namespace {
@@ -31,6 +33,21 @@ std::shared_ptr<const auth::Accounts> LoadAccounts(const table::Engine& engine,
   return accounts;
 }
 
+streams::Definitions LoadDefinitions(const table::Engine& engine, table::ShardId shard,
+                                     const table::ShardState& state) {
+  if (state.applied_index == 0) return {};
+  std::string value;
+  Status status = engine.Get(shard, table::Table::kShard, streams::kDefinitionsRowKey, value);
+  if (status.kind() == Status::Kind::kNotFound) return {};
+  streams::Definitions definitions;
+  if (status.ok()) status = streams::DecodeDefinitions(AsBytes(value), definitions);
+  if (!status.ok()) {
+    ExitOnError(ExitCode::kDataDirectory, "cannot load the definitions of streams; exiting",
+                status);
+  }
+  return definitions;
+}
+
 }  // namespace
 
 class Replica::Machine final : public group::Machine {
@@ -49,14 +66,19 @@ class Replica::Machine final : public group::Machine {
   std::function<void()> LoadAside(const table::Engine& engine, table::ShardId shard,
                                   const table::ShardState& state) override {
     return [this, accounts = LoadAccounts(engine, shard, state),
+            definitions = LoadDefinitions(engine, shard, state),
             install_directory = directory_->LoadAside(engine, shard, state)] {
       replica_.Install(accounts);
+      replica_.InstallDefinitions(definitions);
       install_directory();
     };
   }
 
   void Apply(const raft::Entry& command, group::Tag tag) override {
     if (IsAccountEntry(command.data.bytes())) return replica_.Apply(command, tag);
+    if (streams::IsDefinitionsEntry(command.data.bytes())) {
+      return replica_.ApplyDefinitions(command, tag);
+    }
     directory_->Apply(command, tag);
   }
 
@@ -150,11 +172,34 @@ void Replica::Apply(const raft::Entry& entry, group::Tag tag) {
   Respond(tag, result);
 }
 
+void Replica::InstallDefinitions(const streams::Definitions& definitions) {
+  if (definitions == definitions_) return;
+  definitions_ = definitions;
+  publish_definitions_(definitions_);
+}
+
+void Replica::ApplyDefinitions(const raft::Entry& entry, group::Tag tag) {
+  const std::uint64_t before = definitions_.revision;
+  const Status status = streams::ApplyDefinitionsEntry(entry.data.bytes(), definitions_);
+  if (!status.ok()) {
+    ExitOnError(ExitCode::kFailure, "cannot apply a change of streams or queues; exiting", status);
+  }
+  if (definitions_.revision == before) {
+    return Respond(tag, {Result::Code::kConflict,
+                         "another change of streams or queues came first; repeat this one"});
+  }
+  dirty_keys_.emplace(streams::kDefinitionsRowKey);
+  publish_definitions_(definitions_);
+  Respond(tag, {Result::Code::kOk, {}, definitions_.revision});
+}
+
 void Replica::WriteCheckpoint(table::Batch& batch) {
   checkpoint_keys_ = std::exchange(dirty_keys_, {});
   const std::shared_ptr<const auth::Accounts> accounts = source_.Get();
   for (const std::string& key : checkpoint_keys_) {
-    if (const std::optional<std::string> value = EncodeRow(*accounts, key)) {
+    if (key == streams::kDefinitionsRowKey) {
+      batch.Put(table::Table::kShard, key, AsText(streams::EncodeDefinitions(definitions_)));
+    } else if (const std::optional<std::string> value = EncodeRow(*accounts, key)) {
       batch.Put(table::Table::kShard, key, *value);
     } else {
       batch.Delete(table::Table::kShard, key);

@@ -1,4 +1,5 @@
-// This node's replica of the accounts: a second state machine in the directory's Raft group.
+// This node's replica of the accounts and of the definitions of streams: a second state machine in
+// the directory's Raft group.
 //
 // Life: outlives the host of the groups. Home: the host's thread.
 #pragma once
@@ -12,6 +13,7 @@
 
 #include "broker/accounts/change.h"
 #include "broker/auth/account_source.h"
+#include "broker/streams/catalog.h"
 #include "cluster/group/host.h"
 
 namespace tern::accounts {
@@ -24,6 +26,11 @@ class Replica {
   Replica(auth::AccountSource& source, std::function<void()> on_change)
       : source_(source), on_change_(std::move(on_change)) {}
 
+  // Before MakeMachine(). `publish` gets each new revision of the streams and queues.
+  void WatchDefinitions(std::function<void(const streams::Definitions&)> publish) {
+    publish_definitions_ = std::move(publish);
+  }
+
   // Returns the machine for group 0 of `host`, which passes all other entries to `directory`. A
   // standalone node passes null; its group holds a directory that has not been bootstrapped.
   [[nodiscard]] std::unique_ptr<group::Machine> MakeMachine(
@@ -32,7 +39,8 @@ class Replica {
   // If so, everything that earlier leaders committed is applied.
   [[nodiscard]] bool is_leader() const { return is_leader_; }
 
-  // `entry` comes from EncodeChange(). Calls `done` once, at the latest when leadership is lost.
+  // `entry` comes from EncodeChange() or streams::EncodeDefinitions(). Calls `done` once, at the
+  // latest when leadership is lost.
   void Propose(const SharedBytes& entry, Done done);
 
  private:
@@ -40,6 +48,8 @@ class Replica {
 
   void Install(std::shared_ptr<const auth::Accounts> accounts);
   void Apply(const raft::Entry& entry, group::Tag tag);
+  void InstallDefinitions(const streams::Definitions& definitions);
+  void ApplyDefinitions(const raft::Entry& entry, group::Tag tag);
   void WriteCheckpoint(table::Batch& batch);
   void FinishCheckpoint(bool durable);
   void Respond(group::Tag tag, const Result& result);
@@ -50,6 +60,8 @@ class Replica {
   bool is_leader_ = false;
   std::set<std::string> dirty_keys_;       // changed since the last checkpoint began
   std::set<std::string> checkpoint_keys_;  // in the checkpoint that is being written
+  streams::Definitions definitions_;
+  std::function<void(const streams::Definitions&)> publish_definitions_ = [](const auto&) {};
   std::map<group::Tag, Done> proposals_;
   group::Tag last_tag_{std::uint64_t{1} << 32U};  // far above the directory's own
 };

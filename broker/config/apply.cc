@@ -15,6 +15,8 @@
 #include "broker/config/known_keys.h"
 #include "broker/config/nearest_key.h"
 #include "broker/config/setting_table.h"
+#include "broker/config/stream_table.h"
+#include "broker/streams/definitions/validation.h"
 
 namespace tern::config {
 namespace {
@@ -62,6 +64,9 @@ constexpr EntryList kRuleList{"rule", kMaxBridgeRules,
                               R"({filter: "sensors/#", direction: out, qos: 1})"};
 constexpr EntryList kHookList{"hook", kMaxHooks,
                               R"({name: policy, grpc: "unix:hook.sock", authenticate: true})"};
+constexpr EntryList kStreamList{"stream", streams::kStreamsMax,
+                                R"({name: telemetry, filters: ["sensors/#"]})"};
+constexpr EntryList kQueueList{"queue", streams::kStreamsMax, R"({name: jobs, filter: "jobs/#"})"};
 
 // The part of Apply() that is about one source.
 class Source {
@@ -81,7 +86,15 @@ class Source {
     } else if (assignment.key == "hooks") {
       ReplaceEntries(assignment, kHookList, loaded_.settings.hooks);
     } else if (const auto hook = ParseHookKey(assignment.key)) {
-      ApplyToHook(assignment, *hook);
+      ApplyToList(assignment, kHookList, *hook, HookSettings(), loaded_.settings.hooks);
+    } else if (assignment.key == "streams") {
+      ReplaceEntries(assignment, kStreamList, loaded_.settings.streams);
+    } else if (const auto stream = ParseEntryKey("streams", assignment.key)) {
+      ApplyToList(assignment, kStreamList, *stream, StreamSettings(), loaded_.settings.streams);
+    } else if (assignment.key == "queues") {
+      ReplaceEntries(assignment, kQueueList, loaded_.settings.queues);
+    } else if (const auto queue = ParseEntryKey("queues", assignment.key)) {
+      ApplyToList(assignment, kQueueList, *queue, QueueSettings(), loaded_.settings.queues);
     } else if (const std::string_view other = FindOtherName(assignment.key); !other.empty()) {
       ApplyToAliasedRow(assignment, other);
     } else {
@@ -164,9 +177,12 @@ class Source {
     }
   }
 
-  void ApplyToHook(const Assignment& assignment, const EntryKey& key) {
-    Hook* hook = FindOrAddEntry(assignment, kHookList, "hooks", key.index, loaded_.settings.hooks);
-    if (hook != nullptr) ApplyToEntry(assignment, kHookList, key.key, HookSettings(), *hook);
+  template <typename Entry>
+  void ApplyToList(const Assignment& assignment, const EntryList& list, const EntryKey& key,
+                   std::span<const Setting<Entry>> rows, std::vector<Entry>& entries) {
+    Entry* entry =
+        FindOrAddEntry(assignment, list, std::string(list.noun) + 's', key.index, entries);
+    if (entry != nullptr) ApplyToEntry(assignment, list, key.key, rows, *entry);
   }
 
   // Empties the list; its new entries follow as assignments of their own. A key without a value is

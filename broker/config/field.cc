@@ -81,6 +81,14 @@ constexpr std::array kNodeRoles{Word<NodeRole>{"server", NodeRole::kServer},
                                 Word<NodeRole>{"arbiter", NodeRole::kArbiter}};
 constexpr std::array kHookOnFailures{Word<HookOnFailure>{"refuse", HookOnFailure::kRefuse},
                                      Word<HookOnFailure>{"pass", HookOnFailure::kPass}};
+constexpr std::array kWhenFulls{
+    Word<streams::WhenFull>{"drop_oldest", streams::WhenFull::kDropOldest},
+    Word<streams::WhenFull>{"refuse", streams::WhenFull::kRefuse}};
+constexpr std::array kQueueStarts{
+    Word<streams::QueueStart>{"earliest", streams::QueueStart::kEarliest},
+    Word<streams::QueueStart>{"latest", streams::QueueStart::kLatest}};
+constexpr std::array kQueueOrders{Word<streams::QueueOrder>{"none", streams::QueueOrder::kNone},
+                                  Word<streams::QueueOrder>{"topic", streams::QueueOrder::kTopic}};
 
 constexpr const auto& Words(const ListenerType*) {
   return kListenerTypes;
@@ -120,6 +128,15 @@ constexpr const auto& Words(const NodeRole*) {
 }
 constexpr const auto& Words(const HookOnFailure*) {
   return kHookOnFailures;
+}
+constexpr const auto& Words(const streams::WhenFull*) {
+  return kWhenFulls;
+}
+constexpr const auto& Words(const streams::QueueStart*) {
+  return kQueueStarts;
+}
+constexpr const auto& Words(const streams::QueueOrder*) {
+  return kQueueOrders;
 }
 
 template <typename T>
@@ -336,6 +353,9 @@ bool Parse(std::string_view text, Form form, Range range, T* out) {
       if (*value > std::numeric_limits<T>::max()) return false;
     }
     *out = static_cast<T>(*value);
+    if constexpr (std::is_same_v<T, std::chrono::milliseconds>) {
+      if (never) *out = T::max();
+    }
     return true;
   } else {
     const auto& words = Words(out);
@@ -387,6 +407,9 @@ std::string Format(Form form, const Sync* value) {
 }
 template <typename T>
 std::string Format(Form form, const T* value) {
+  if constexpr (kIsDuration<T>) {
+    if (*value == T::max()) return "never";
+  }
   if constexpr (kIsNumber<T> || kIsDuration<T>) {
     return FormatNumber(ToNumber(*value), form, value);
   } else {

@@ -21,14 +21,15 @@ using Field =
                  std::vector<HostPort>*, std::vector<std::string>*, ListenerType*, AllowAnonymous*,
                  Denied*, TlsVersion*, TlsUserName*, QueueFull*, SharedStrategy*, Sync*,
                  log::Level*, log::Format*, std::vector<BridgeAddress>*, BridgeVersion*,
-                 BridgeDirection*, HookOnFailure*, NodeRole*>;
+                 BridgeDirection*, HookOnFailure*, NodeRole*, streams::WhenFull*,
+                 streams::QueueStart*, streams::QueueOrder*>;
 
 // What the C++ type alone does not say about a value.
 enum class Form : std::uint8_t {
   kPlain,
   kSecret,     // text that is never shown
   kBytes,      // a number of bytes: "1MiB"
-  kOrNever,    // a duration, or "never" for the maximum of its range
+  kOrNever,    // a duration, or "never" for the maximum of its range (milliseconds: of the type)
   kName,       // text of letters, digits, '.', '_' and '-', at most 64
   kLabel,      // the same, or empty
   kPath,       // a file or folder, relative to the folder of the configuration file

@@ -7,6 +7,7 @@
 #include "broker/config/bridge_table.h"
 #include "broker/config/hook_table.h"
 #include "broker/config/setting_table.h"
+#include "broker/config/stream_table.h"
 
 namespace tern::config {
 namespace {
@@ -36,6 +37,10 @@ KeyShape FindShape(std::string_view key) {
                         : FindShape(BridgeSettings(), bridge->key);
   }
   if (const auto hook = ParseHookKey(key)) return FindShape(HookSettings(), hook->key);
+  if (const auto stream = ParseEntryKey("streams", key))
+    return FindShape(StreamSettings(), stream->key);
+  if (const auto queue = ParseEntryKey("queues", key))
+    return FindShape(QueueSettings(), queue->key);
   return FindShape(NodeSettings(), key);
 }
 
@@ -61,6 +66,8 @@ void AppendKeysAndSections(std::span<const Setting<Struct>> rows, const std::str
   }
 }
 
+}  // namespace
+
 std::optional<EntryKey> ParseEntryKey(std::string_view list, std::string_view key) {
   if (!key.starts_with(list)) return std::nullopt;
   key.remove_prefix(list.size());
@@ -76,7 +83,9 @@ std::optional<EntryKey> ParseEntryKey(std::string_view list, std::string_view ke
   return result;
 }
 
-}  // namespace
+std::string FormatEntryKey(std::string_view list, std::size_t index) {
+  return std::string(list).append("[").append(std::to_string(index)).append("]");
+}
 
 std::optional<EntryKey> ParseListenerKey(std::string_view key) {
   return ParseEntryKey(kListeners, key);
@@ -112,6 +121,10 @@ bool IsSection(std::string_view key) {
   }
   if (const auto hook = ParseHookKey(key)) {
     return hook->key.empty() || HasKeysBelow(HookSettings(), hook->key);
+  }
+  if (const auto stream = ParseEntryKey("streams", key)) return stream->key.empty();
+  if (const auto queue = ParseEntryKey("queues", key)) {
+    return queue->key.empty() || HasKeysBelow(QueueSettings(), queue->key);
   }
   return HasKeysBelow(NodeSettings(), key);
 }
@@ -152,10 +165,18 @@ std::vector<std::string> Candidates(std::string_view key) {
     AppendKeysAndSections(BridgeSettings(), prefix, candidates);
   } else if (const auto hook = ParseHookKey(key)) {
     AppendKeysAndSections(HookSettings(), FormatHookKey(hook->index) + '.', candidates);
+  } else if (const auto stream = ParseEntryKey("streams", key)) {
+    AppendKeysAndSections(StreamSettings(), FormatEntryKey("streams", stream->index) + '.',
+                          candidates);
+  } else if (const auto queue = ParseEntryKey("queues", key)) {
+    AppendKeysAndSections(QueueSettings(), FormatEntryKey("queues", queue->index) + '.',
+                          candidates);
   } else {
     AppendKeysAndSections(NodeSettings(), "", candidates);
     candidates.emplace_back("bridges");
     candidates.emplace_back("hooks");
+    candidates.emplace_back("streams");
+    candidates.emplace_back("queues");
     candidates.emplace_back(kListeners);
   }
   return candidates;

@@ -14,6 +14,8 @@ struct EntryKey {
   std::size_t index = 0;
   std::string_view key;  // points into what was parsed
 };
+[[nodiscard]] std::optional<EntryKey> ParseEntryKey(std::string_view list, std::string_view key);
+[[nodiscard]] std::string FormatEntryKey(std::string_view list, std::size_t index);
 [[nodiscard]] std::optional<EntryKey> ParseListenerKey(std::string_view key);
 [[nodiscard]] std::optional<EntryKey> ParseHookKey(std::string_view key);
 

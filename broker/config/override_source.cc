@@ -114,8 +114,8 @@ void ReadEnvironment(const Variables& environment, std::vector<Assignment>& assi
   for (const auto& [name, value] : environment) {
     if (!name.starts_with(kPrefix)) continue;
     const std::string rest = name.substr(kPrefix.size());
-    if (rest == "LISTENERS" || rest == "BRIDGES" || rest == "HOOKS" ||
-        rest.find("__") != std::string::npos) {
+    if (rest == "LISTENERS" || rest == "BRIDGES" || rest == "HOOKS" || rest == "STREAMS" ||
+        rest == "QUEUES" || rest.find("__") != std::string::npos) {
       ours.emplace_back(name, value);
     } else {
       CheckForeignVariable(name, problems);

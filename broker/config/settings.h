@@ -14,6 +14,7 @@
 
 #include "broker/config/bridge_settings.h"
 #include "broker/config/hook_settings.h"
+#include "broker/streams/definitions/spec.h"
 #include "storage/base/log.h"
 
 namespace tern::config {
@@ -338,6 +339,8 @@ struct Settings {
   Log log;
   std::vector<Bridge> bridges;
   std::vector<Hook> hooks;
+  std::vector<tern::streams::StreamSpec> streams;
+  std::vector<tern::streams::QueueSpec> queues;
   Presence presence;
 };
 

@@ -3,9 +3,11 @@
 
 #include "broker/config/bridge_table.h"
 #include "broker/config/hook_table.h"
+#include "broker/config/known_keys.h"
 #include "broker/config/load.h"
 #include "broker/config/redact.h"
 #include "broker/config/setting_table.h"
+#include "broker/config/stream_table.h"
 #include "broker/config/yaml_text.h"
 
 namespace tern::config {
@@ -106,16 +108,23 @@ std::string FormatBridgesYaml(const Loaded& loaded) {
   return text;
 }
 
-std::string FormatHooksYaml(const Loaded& loaded) {
-  const std::vector<Hook>& hooks = loaded.settings.hooks;
-  if (hooks.empty()) return Line(0, "hooks", "[]", OriginOf(loaded, "hooks"));
-  std::string text = "hooks:\n";
-  for (std::size_t i = 0; i < hooks.size(); ++i) {
-    Hook hook = hooks[i];
-    std::erase(hook.intercept.topics, "");  // derived, and not valid as input
-    text += FormatEntryYaml(loaded, 1, FormatHookKey(i), HookSettings(), hook);
+template <typename Struct>
+std::string FormatListYaml(const Loaded& loaded, const std::string& list,
+                           std::span<const Setting<Struct>> rows,
+                           const std::vector<Struct>& entries) {
+  if (entries.empty()) return Line(0, list, "[]", OriginOf(loaded, list));
+  std::string text = list + ":\n";
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    text += FormatEntryYaml(loaded, 1, FormatEntryKey(list, i), rows, entries[i]);
   }
   return text;
+}
+
+std::string FormatHooksYaml(const Loaded& loaded) {
+  std::vector<Hook> hooks = loaded.settings.hooks;
+  for (Hook& hook : hooks)
+    std::erase(hook.intercept.topics, "");  // derived, and not valid as input
+  return FormatListYaml(loaded, "hooks", HookSettings(), hooks);
 }
 
 template <typename Struct>
@@ -141,9 +150,10 @@ void Compare(const std::string& key, const std::string& before, const std::strin
       {key, RedactUrlAndQuery(before), RedactUrlAndQuery(after), reload == Reload::kRunning});
 }
 
-std::string JoinBridgeNames(const std::vector<Bridge>& bridges) {
+template <typename Struct>
+std::string JoinEntryNames(const std::vector<Struct>& entries) {
   std::string names;
-  for (const Bridge& bridge : bridges) names.append(names.empty() ? "" : ",").append(bridge.name);
+  for (const Struct& entry : entries) names.append(names.empty() ? "" : ",").append(entry.name);
   return names;
 }
 
@@ -175,10 +185,26 @@ void CompareBridge(std::size_t index, const Bridge& before, const Bridge& after,
 // removed bridges appear as one change of `bridges`, whose value is the list of names.
 void CompareBridges(const std::vector<Bridge>& before, const std::vector<Bridge>& after,
                     std::vector<Change>& changes) {
-  Compare("bridges", JoinBridgeNames(before), JoinBridgeNames(after), Reload::kRunning, changes);
+  Compare("bridges", JoinEntryNames(before), JoinEntryNames(after), Reload::kRunning, changes);
   for (std::size_t i = 0; i < after.size(); ++i) {
     const auto old = std::ranges::find(before, after[i].name, &Bridge::name);
     if (old != before.end() && *old != after[i]) CompareBridge(i, *old, after[i], changes);
+  }
+}
+
+// Streams and queues are matched like bridges.
+template <typename Spec>
+void CompareSpecs(const std::string& list, std::span<const Setting<Spec>> rows,
+                  const std::vector<Spec>& before, const std::vector<Spec>& after,
+                  std::vector<Change>& changes) {
+  Compare(list, JoinEntryNames(before), JoinEntryNames(after), Reload::kRunning, changes);
+  for (std::size_t i = 0; i < after.size(); ++i) {
+    const auto old = std::ranges::find(before, after[i].name, &Spec::name);
+    if (old == before.end()) continue;
+    for (const Setting<Spec>& setting : rows) {
+      Compare(FormatEntryKey(list, i).append(".").append(setting.key), ValueOf(setting, *old),
+              ValueOf(setting, after[i]), setting.reload, changes);
+    }
   }
 }
 
@@ -218,6 +244,8 @@ std::string EffectiveYaml(const Loaded& loaded) {
     text += Line(depth, rest, Yaml(setting, loaded.settings),
                  OriginOf(loaded, std::string(setting.key)));
   }
+  text += FormatListYaml(loaded, "streams", StreamSettings(), loaded.settings.streams);
+  text += FormatListYaml(loaded, "queues", QueueSettings(), loaded.settings.queues);
   return text + FormatHooksYaml(loaded) + FormatBridgesYaml(loaded);
 }
 
@@ -241,11 +269,16 @@ std::vector<Effective> EffectiveSettings(const Loaded& loaded) {
     section = SectionOf(setting.key);
     add(std::string(setting.key), setting, loaded.settings);
   }
-  for (std::size_t i = 0; i < loaded.settings.hooks.size(); ++i) {
-    for (const Setting<Hook>& setting : HookSettings()) {
-      add(FormatHookKey(i).append(".").append(setting.key), setting, loaded.settings.hooks[i]);
+  const auto add_list = [&](std::string_view list, const auto& rows, const auto& entries) {
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      for (const auto& setting : rows) {
+        add(FormatEntryKey(list, i).append(".").append(setting.key), setting, entries[i]);
+      }
     }
-  }
+  };
+  add_list("streams", StreamSettings(), loaded.settings.streams);
+  add_list("queues", QueueSettings(), loaded.settings.queues);
+  add_list("hooks", HookSettings(), loaded.settings.hooks);
   for (std::size_t i = 0; i < loaded.settings.bridges.size(); ++i) {
     const Bridge& bridge = loaded.settings.bridges[i];
     for (const Setting<Bridge>& setting : BridgeSettings()) {
@@ -275,6 +308,8 @@ std::string Reference() {
     section = SectionOf(setting.key);
     text += ReferenceRow(setting, "", defaults);
   }
+  for (const auto& setting : StreamSettings()) text += ReferenceRow(setting, "streams[].");
+  for (const auto& setting : QueueSettings()) text += ReferenceRow(setting, "queues[].");
   for (const Setting<Hook>& setting : HookSettings()) text += ReferenceRow(setting, "hooks[].");
   for (const Setting<Bridge>& setting : BridgeSettings())
     text += ReferenceRow(setting, "bridges[].");
@@ -300,6 +335,8 @@ std::vector<Change> Changes(const Settings& before, const Settings& after) {
               value(after), setting.reload, changes);
     }
   }
+  CompareSpecs("streams", StreamSettings(), before.streams, after.streams, changes);
+  CompareSpecs("queues", QueueSettings(), before.queues, after.queues, changes);
   CompareHooks(before.hooks, after.hooks, changes);
   CompareBridges(before.bridges, after.bridges, changes);
   return changes;
@@ -313,6 +350,8 @@ void TakeOver(const Settings& loaded, Settings& running) {
     std::visit([&](auto* to) { *to = *std::get<decltype(to)>(source); }, setting.field(running));
   }
   running.bridges = loaded.bridges;
+  running.streams = loaded.streams;
+  running.queues = loaded.queues;
 }
 
 }  // namespace tern::config

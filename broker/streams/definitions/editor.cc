@@ -1,0 +1,328 @@
+#include "broker/streams/definitions/editor.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "broker/mqtt/filter_overlap.h"
+#include "broker/streams/definitions/encoding.h"
+
+namespace tern::streams {
+namespace {
+
+constexpr std::size_t kConsumersMax = 64;
+constexpr std::uint64_t kPartitionBytesMin = 1024;
+constexpr std::uint64_t kMebibyte = 1U << 20U;
+
+template <typename Row>
+const Row* FindNamed(const std::map<Id, Row>& rows, const std::string& name) {
+  for (const auto& [id, row] : rows) {
+    if (row.name == name) return &row;
+  }
+  return nullptr;
+}
+
+template <typename Row>
+bool HasRow(const std::map<Id, Row>& rows, const Row& row) {
+  const auto found = rows.find(row.id);
+  return found != rows.end() && found->second == row;
+}
+
+std::string QuoteName(bool is_queue, const std::string& name) {
+  return (is_queue ? "queue \"" : "stream \"") + name + '"';
+}
+
+Rejection MakeConflict(const char* key, std::string message) {
+  return {Rejection::Code::kConflict, key, std::move(message)};
+}
+
+Rejection RejectFixedKey(const char* key) {
+  return MakeConflict(key, "is fixed at creation; use another name, or delete and create it again");
+}
+
+std::uint64_t CountMs(std::chrono::milliseconds duration) {
+  return duration == kNoMaxAge ? kNever : static_cast<std::uint64_t>(duration.count());
+}
+
+std::chrono::milliseconds MakeDuration(std::uint64_t ms) {
+  return ms == kNever ? kNoMaxAge : std::chrono::milliseconds(ms);
+}
+
+std::uint64_t SumMaxBytes(const Definitions& definitions) {
+  std::uint64_t bytes = 0;
+  for (const auto& [id, stream] : definitions.streams) bytes += stream.retention.max_bytes;
+  return bytes;
+}
+
+bool OverlapsAny(const std::vector<std::string>& filters, const std::string& filter) {
+  return std::ranges::any_of(
+      filters, [&](const std::string& other) { return mqtt::FiltersOverlap(other, filter); });
+}
+
+// Returns the start of the run of shards that has the fewest partitions.
+std::uint32_t ChooseFirstShard(const Definitions& definitions, std::uint32_t partitions,
+                               std::uint32_t shards) {
+  std::vector<std::uint32_t> load(shards);
+  for (const auto& [id, stream] : definitions.streams) {
+    if (stream.role == Stream::Role::kDeadLetters) continue;
+    for (std::uint32_t p = 0; p < stream.partitions; ++p) ++load[stream.ShardOf(p, shards)];
+  }
+  std::vector<std::uint32_t> sums(shards);
+  for (std::uint32_t first = 0; first < shards; ++first) {
+    for (std::uint32_t p = 0; p < partitions; ++p) sums[first] += load[(first + p) % shards];
+  }
+  return static_cast<std::uint32_t>(std::ranges::min_element(sums) - sums.begin());
+}
+
+MaybeRejection CheckFixedKeys(const QueueSpec& old, const QueueSpec& spec) {
+  if (old.filter != spec.filter) return RejectFixedKey("filter");
+  if (old.stream != spec.stream) return RejectFixedKey("stream");
+  if (old.partitions != spec.partitions) return RejectFixedKey("partitions");
+  if (old.start != spec.start) return RejectFixedKey("start");
+  if (old.order != spec.order) return RejectFixedKey("order");
+  return std::nullopt;
+}
+
+// For a new queue.
+MaybeRejection CheckSourceStream(const Definitions& definitions, const QueueSpec& spec) {
+  if (spec.stream.empty()) return std::nullopt;
+  const Stream* const stream = FindNamed(definitions.streams, spec.stream);
+  const std::string subject = QuoteName(false, spec.stream);
+  if (stream == nullptr) {
+    return Rejection{Rejection::Code::kNotFound, "stream", subject + " does not exist"};
+  }
+  if (stream->role != Stream::Role::kPlain) {
+    return MakeConflict("stream", subject + " belongs to a queue, and cannot feed another one");
+  }
+  if (!OverlapsAny(stream->filters, spec.filter)) {
+    return Rejection{Rejection::Code::kInvalid, "filter", "matches no topic of " + subject};
+  }
+  const auto reads_it = [&](const auto& row) { return row.second.stream == stream->id; };
+  if (std::cmp_less(std::ranges::count_if(definitions.queues, reads_it), kConsumersMax)) {
+    return std::nullopt;
+  }
+  return MakeConflict("stream", subject + " has reached the limit of 64 consumers");
+}
+
+}  // namespace
+
+StreamSpec MakeSpec(const Stream& stream) {
+  return {.name = stream.name,
+          .filters = stream.filters,
+          .partitions = stream.partitions,
+          .max_age = MakeDuration(stream.retention.max_age_ms),
+          .max_bytes = stream.retention.max_bytes,
+          .full = stream.refuses_when_full ? WhenFull::kRefuse : WhenFull::kDropOldest,
+          .keep_qos0 = stream.keeps_qos0};
+}
+
+QueueSpec MakeSpec(const Definitions& definitions, const Queue& queue) {
+  const Retention& dead = definitions.streams.at(queue.dead_letters()).retention;
+  QueueSpec spec{.name = queue.name,
+                 .filter = queue.filter,
+                 .start = queue.starts_at_latest ? QueueStart::kLatest : QueueStart::kEarliest,
+                 .order = queue.orders_by_topic ? QueueOrder::kTopic : QueueOrder::kNone,
+                 .ack_timeout = MakeDuration(queue.ack_timeout_ms),
+                 .attempts = queue.attempts,
+                 .retry_min = MakeDuration(queue.retry_min_ms),
+                 .retry_max = MakeDuration(queue.retry_max_ms),
+                 .dead_max_age = MakeDuration(dead.max_age_ms),
+                 .dead_max_bytes = dead.max_bytes};
+  const StreamSpec stream = MakeSpec(definitions.streams.at(queue.stream));
+  if (queue.stream == queue.id) {
+    spec.partitions = stream.partitions;
+    spec.max_bytes = stream.max_bytes;
+    spec.full = stream.full;
+  } else {
+    spec.stream = stream.name;
+  }
+  return spec;
+}
+
+MaybeRejection Editor::Get(StreamSpec& spec) const {
+  if (auto rejection = CheckMode(spec.name, false, Mode::kUpdate)) return rejection;
+  spec = MakeSpec(*FindNamed(definitions_.streams, spec.name));
+  return std::nullopt;
+}
+
+MaybeRejection Editor::Get(QueueSpec& spec) const {
+  if (auto rejection = CheckMode(spec.name, true, Mode::kUpdate)) return rejection;
+  spec = MakeSpec(definitions_, *FindNamed(definitions_.queues, spec.name));
+  return std::nullopt;
+}
+
+MaybeRejection Editor::Put(const StreamSpec& spec, Mode mode) {
+  if (auto rejection = Validate(spec)) return rejection;
+  if (auto rejection = CheckMode(spec.name, false, mode)) return rejection;
+  const Stream* const old = FindNamed(definitions_.streams, spec.name);
+  if (old != nullptr && old->partitions != spec.partitions) return RejectFixedKey("partitions");
+  const Id id = old != nullptr ? old->id : definitions_.last_id + 1;
+  for (const auto& [queue_id, queue] : definitions_.queues) {
+    if (queue.stream != id || OverlapsAny(spec.filters, queue.filter)) continue;
+    return MakeConflict("filters", "would match no topic of " + QuoteName(true, queue.name) +
+                                       "; delete that queue first");
+  }
+  return Store({MakeStream(id, Stream::Role::kPlain, spec, mode)}, nullptr);
+}
+
+MaybeRejection Editor::Put(const QueueSpec& spec, Mode mode) {
+  if (auto rejection = Validate(spec)) return rejection;
+  if (auto rejection = CheckMode(spec.name, true, mode)) return rejection;
+  const Queue* const old = FindNamed(definitions_.queues, spec.name);
+  if (auto rejection = old != nullptr ? CheckFixedKeys(MakeSpec(definitions_, *old), spec)
+                                      : CheckSourceStream(definitions_, spec)) {
+    return rejection;
+  }
+  const Id id = old != nullptr ? old->id : definitions_.last_id + 1;
+  const StreamSpec own{spec.name, {spec.filter},  spec.partitions,
+                       kNoMaxAge, spec.max_bytes, spec.full};
+  const Stream stream = spec.stream.empty() ? MakeStream(id, Stream::Role::kOfQueue, own, mode)
+                                            : *FindNamed(definitions_.streams, spec.stream);
+  const Queue queue{.id = id,
+                    .name = spec.name,
+                    .stream = stream.id,
+                    .filter = spec.filter,
+                    .starts_at_latest = spec.start == QueueStart::kLatest,
+                    .orders_by_topic = spec.order == QueueOrder::kTopic,
+                    .ack_timeout_ms = CountMs(spec.ack_timeout),
+                    .attempts = spec.attempts,
+                    .retry_min_ms = CountMs(spec.retry_min),
+                    .retry_max_ms = CountMs(spec.retry_max),
+                    .is_from_file = mode == Mode::kFile};
+  const StreamSpec dead_spec{.name = spec.name + std::string(kDeadSuffix),
+                             .partitions = stream.partitions,
+                             .max_age = spec.dead_max_age,
+                             .max_bytes = spec.dead_max_bytes};
+  Stream dead = MakeStream(queue.dead_letters(), Stream::Role::kDeadLetters, dead_spec, mode);
+  dead.first_shard = stream.first_shard;
+  return Store({stream, dead}, &queue);
+}
+
+MaybeRejection Editor::DeleteStream(const std::string& name) {
+  if (auto rejection = CheckMode(name, false, Mode::kUpdate)) return rejection;
+  const Id id = FindNamed(definitions_.streams, name)->id;
+  for (const auto& [queue_id, queue] : definitions_.queues) {
+    if (queue.stream != id) continue;
+    return MakeConflict("", QuoteName(false, name) + " feeds " + QuoteName(true, queue.name) +
+                                "; delete its queues first");
+  }
+  definitions_.streams.erase(id);
+  return std::nullopt;
+}
+
+MaybeRejection Editor::DeleteQueue(const std::string& name) {
+  if (auto rejection = CheckMode(name, true, Mode::kUpdate)) return rejection;
+  const Queue queue = *FindNamed(definitions_.queues, name);
+  definitions_.streams.erase(queue.id);
+  definitions_.streams.erase(queue.dead_letters());
+  definitions_.queues.erase(queue.id);
+  return std::nullopt;
+}
+
+void Editor::ReleaseFromFile(const std::string& name) {
+  const std::string dead_name = name + std::string(kDeadSuffix);
+  for (auto& [id, stream] : definitions_.streams) {
+    if (stream.name == name || stream.name == dead_name) stream.is_from_file = false;
+  }
+  for (auto& [id, queue] : definitions_.queues) {
+    if (queue.name == name) queue.is_from_file = false;
+  }
+}
+
+MaybeRejection Editor::CheckMode(const std::string& name, bool is_queue, Mode mode) const {
+  const Queue* const queue = FindNamed(definitions_.queues, name);
+  const Stream* const stream = FindNamed(definitions_.streams, name);
+  const Rejection missing{Rejection::Code::kNotFound, "",
+                          QuoteName(is_queue, name) + " does not exist"};
+  if (queue == nullptr && stream == nullptr) {
+    return mode == Mode::kUpdate ? MaybeRejection(missing) : std::nullopt;
+  }
+  const std::string subject = QuoteName(queue != nullptr, name);
+  const bool is_other_kind = is_queue != (queue != nullptr);
+  if (mode != Mode::kUpdate && is_other_kind) {
+    return MakeConflict("", subject + " already exists, and streams and queues share their names");
+  }
+  if (mode == Mode::kCreate) return MakeConflict("", subject + " already exists");
+  if (!is_queue && stream != nullptr && stream->role != Stream::Role::kPlain) {
+    return MakeConflict("",
+                        QuoteName(false, name) + " belongs to a queue; change or delete the queue");
+  }
+  if (is_other_kind) return missing;
+  if (mode == Mode::kUpdate && (queue != nullptr ? queue->is_from_file : stream->is_from_file)) {
+    return MakeConflict("", subject +
+                                " is defined in the configuration file; change it there, or remove "
+                                "it from every node's file and reload first");
+  }
+  return std::nullopt;
+}
+
+Stream Editor::MakeStream(Id id, Stream::Role role, const StreamSpec& spec, Mode mode) {
+  Stream stream{id, spec.name, role, spec.partitions};
+  if (const auto old = definitions_.streams.find(id); old != definitions_.streams.end()) {
+    stream = old->second;
+  } else {
+    stream.first_shard = ChooseFirstShard(definitions_, spec.partitions, environment_.shards);
+    stream.uid = random_();
+    // The default size leaves room for further streams.
+    const std::uint64_t room =
+        GetDiskBudget() - std::min(GetDiskBudget(), SumMaxBytes(definitions_));
+    const std::uint64_t mebibytes = std::min<std::uint64_t>(1024, room / 4 / kMebibyte) /
+                                    (role == Stream::Role::kDeadLetters ? 16 : 1);
+    stream.retention.max_bytes = std::max<std::uint64_t>(mebibytes, 1) * kMebibyte;
+  }
+  stream.filters = spec.filters;
+  stream.retention.max_age_ms = CountMs(spec.max_age);
+  if (spec.max_bytes != 0) stream.retention.max_bytes = spec.max_bytes;
+  stream.refuses_when_full = spec.full == WhenFull::kRefuse;
+  stream.keeps_qos0 = spec.keep_qos0;
+  stream.is_from_file = mode == Mode::kFile;
+  return stream;
+}
+
+MaybeRejection Editor::Store(const std::vector<Stream>& streams, const Queue* queue) {
+  const auto is_stored = [&](const Stream& stream) { return HasRow(definitions_.streams, stream); };
+  if (std::ranges::all_of(streams, is_stored) &&
+      (queue == nullptr || HasRow(definitions_.queues, *queue))) {
+    return std::nullopt;
+  }
+  Definitions next = definitions_;
+  for (const Stream& stream : streams) {
+    if (stream.retention.max_bytes < stream.partitions * kPartitionBytesMin) {
+      const bool is_dead = stream.role == Stream::Role::kDeadLetters;
+      return Rejection{Rejection::Code::kInvalid, is_dead ? "dead_letters.max_bytes" : "max_bytes",
+                       "expected at least 1KiB for each partition"};
+    }
+    next.streams[stream.id] = stream;
+    next.last_id = std::max(next.last_id, stream.id);
+  }
+  if (queue != nullptr) next.queues[queue->id] = *queue;
+  if (auto rejection = CheckLimits(next)) return rejection;
+  definitions_ = std::move(next);
+  return std::nullopt;
+}
+
+MaybeRejection Editor::CheckLimits(const Definitions& next) const {
+  if (next.streams.size() - next.queues.size() > kStreamsMax) {
+    return MakeConflict("", "the limit of 1000 streams, including those of queues, is reached");
+  }
+  std::size_t partitions = 0;
+  for (const auto& [id, stream] : next.streams) partitions += stream.partitions;
+  if (partitions > kPartitionsMax) {
+    return MakeConflict(
+        "partitions",
+        "all streams and dead letters together would exceed the limit of 4096 partitions");
+  }
+  if (EncodeDefinitions(next).size() > kMebibyte) {
+    return MakeConflict("", "all definitions together would exceed 1 MiB; use shorter filters");
+  }
+  // After a node with a smaller disk has joined, changes that need no more room still succeed.
+  const std::uint64_t bytes = SumMaxBytes(next);
+  if (bytes <= std::max(GetDiskBudget(), SumMaxBytes(definitions_))) return std::nullopt;
+  return MakeConflict("max_bytes", "all streams, queues and dead letters together could take " +
+                                       std::to_string((bytes + kMebibyte - 1) / kMebibyte) +
+                                       " MiB, but 70 % of the disk of node " +
+                                       environment_.disk_node + " is " +
+                                       std::to_string(GetDiskBudget() / kMebibyte) +
+                                       " MiB; lower a max_bytes or enlarge the disk");
+}
+
+}  // namespace tern::streams

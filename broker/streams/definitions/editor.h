@@ -1,0 +1,68 @@
+// Creates, changes and deletes streams and queues in a copy of the definitions. Only the proposer
+// runs this; the log carries the result (FORMAT.md). Deterministic, without I/O.
+
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <random>
+#include <string>
+#include <utility>
+
+#include "broker/streams/catalog.h"
+#include "broker/streams/definitions/validation.h"
+
+namespace tern::streams {
+
+[[nodiscard]] StreamSpec MakeSpec(const Stream& stream);
+[[nodiscard]] QueueSpec MakeSpec(const Definitions& definitions, const Queue& queue);
+
+// A rejected edit changes nothing, and no edit changes the revision.
+class Editor {
+ public:
+  struct Environment {
+    std::uint32_t shards = 1;
+    std::uint64_t seed = 0;             // of Stream::uid
+    std::uint64_t disk_bytes = kNever;  // the capacity of the smallest disk
+    std::string disk_node = {};         // the node that has it
+  };
+
+  enum class Mode : std::uint8_t {
+    kCreate,
+    kUpdate,
+    kFile,  // creates or updates, and makes the definition read-only for the other modes
+  };
+
+  Editor(Definitions definitions, Environment environment)
+      : definitions_(std::move(definitions)),
+        environment_(std::move(environment)),
+        random_(environment_.seed) {}
+
+  [[nodiscard]] const Definitions& definitions() const { return definitions_; }
+
+  // Reads the definition named `spec.name`, if Mode::kUpdate may change it.
+  [[nodiscard]] MaybeRejection Get(StreamSpec& spec) const;
+  [[nodiscard]] MaybeRejection Get(QueueSpec& spec) const;
+  [[nodiscard]] MaybeRejection Put(const StreamSpec& spec, Mode mode = Mode::kCreate);
+  [[nodiscard]] MaybeRejection Put(const QueueSpec& spec, Mode mode = Mode::kCreate);
+  [[nodiscard]] MaybeRejection DeleteStream(const std::string& name);
+  // Also deletes its dead letters, and the stream that it owns.
+  [[nodiscard]] MaybeRejection DeleteQueue(const std::string& name);
+  // Undoes the effect of Mode::kFile on who may change a stream or queue.
+  void ReleaseFromFile(const std::string& name);
+
+ private:
+  [[nodiscard]] MaybeRejection CheckMode(const std::string& name, bool is_queue, Mode mode) const;
+  // Keeps the fixed fields of the stream `id`, if that exists.
+  [[nodiscard]] Stream MakeStream(Id id, Stream::Role role, const StreamSpec& spec, Mode mode);
+  // Stores all of them if the result is within the limits. `queue` may be null.
+  [[nodiscard]] MaybeRejection Store(const std::vector<Stream>& streams, const Queue* queue);
+  [[nodiscard]] MaybeRejection CheckLimits(const Definitions& next) const;
+  [[nodiscard]] std::uint64_t GetDiskBudget() const { return environment_.disk_bytes / 10 * 7; }
+
+  Definitions definitions_;
+  const Environment environment_;
+  std::mt19937_64 random_;
+};
+
+}  // namespace tern::streams
