@@ -10,6 +10,7 @@ tern_library(tern_session
     client_history.cc
     client_hooks.cc
     client_listener.cc
+    client_streams.cc
     client_subscribe.cc
     counters.cc
     ephemeral_subscriptions.cc
@@ -27,12 +28,18 @@ tern_library(tern_session
     negotiation.cc
     outbound.cc
     outbound_replay.cc
+    outbound_streams.cc
     outbox.cc
     presence.cc
     publisher.cc
     rate_limit.cc
     sessions.cc
     sessions_memory.cc
+    stream_deliveries.cc
+    stream_feed.cc
+    stream_router.cc
+    stream_subscriptions.cc
     topic_counters.cc
     trace.cc
-  DEPS tern_base tern_mqtt tern_net tern_admission tern_routing tern_auth tern_config tern_hook)
+  DEPS tern_base tern_mqtt tern_net tern_admission tern_routing tern_auth tern_config tern_hook tern_streams
+  LIBS absl::btree)

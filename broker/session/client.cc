@@ -83,6 +83,7 @@ net::InputResult Client::OnBytes(net::Connection& connection, std::span<const st
       OnFrame(frame);
     }
   }
+  if (outbound_.streams() != nullptr) PumpStreams();
   if (state_ == State::kClosed || state_ == State::kEnding) result.consumed = bytes.size();
   // Keep alive counts whole packets, so that bytes that drip do not hold a connection open. A large
   // packet may take its time: whoever sends one cannot send a PINGREQ meanwhile.
@@ -280,6 +281,7 @@ void Client::OnDrained(net::Connection& connection) {
   if (state_ != State::kConnected) return;
   outbound_.OnDrained();
   ContinueReplay();
+  PumpStreams();
 }
 
 void Client::Check(const std::optional<Refusal>& refusal) {
@@ -404,6 +406,11 @@ void Client::SendToStoreThatItEnded() {
   request.sent_up_to = outbound_.sent_up_to();
   request.reason =
       ending_->sent_disconnect ? DisconnectReason::kDisconnect : ClassifyClose(ending_->reason);
+  if (outbound_.streams() != nullptr) {
+    outbound_.streams()->End(!ending_->sent_disconnect &&
+                             request.reason != DisconnectReason::kServerShutdown &&
+                             ending_->reason != Reason::kServerUnavailable);
+  }
   sessions_.store().End(request);
 }
 

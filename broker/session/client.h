@@ -119,6 +119,12 @@ class Client final : public net::Handler, private net::TimerOwner {
   void OnRelease(std::uint64_t sequence);
   void OnRetainedPage(std::uint32_t scan, std::span<const MessageRef> messages,
                       const std::optional<std::string>& next);
+  void OnStreamReply(const std::shared_ptr<const streams::Reply>& reply);
+  // The catalog of streams has changed.
+  void RefreshStreams();
+  [[nodiscard]] auth::Names GetNames() const {
+    return {subject_ != nullptr ? subject_->identity().names().user_name : "", client_id()};
+  }
   [[nodiscard]] Inbound& inbound() noexcept { return inbound_; }
 
   // What hooks are told about this client.
@@ -156,6 +162,7 @@ class Client final : public net::Handler, private net::TimerOwner {
 
  private:
   friend class Inbound;
+  friend class StreamSubscriptions;
 
   enum class State : std::uint8_t {
     kNew,
@@ -236,6 +243,21 @@ class Client final : public net::Handler, private net::TimerOwner {
   void StopHoldingLive();
   void FinishEphemeralSubscribe();
 
+  // Streams and queues (client_streams.cc)
+  // Checks a subscription that may name one, and limits its options.
+  [[nodiscard]] mqtt::Reason PrepareStreamSubscription(const mqtt::Subscribe& packet,
+                                                       Subscription& subscription);
+  // Logs a refusal. `new_feeds`: of the same SUBSCRIBE.
+  [[nodiscard]] std::optional<Refusal> CheckStreamTarget(const streams::Target& target,
+                                                         std::string_view text, mqtt::QoS qos,
+                                                         std::size_t new_feeds = 0);
+  [[nodiscard]] bool MayUseStream(std::string_view text);
+  // False if the SUBACK has to wait.
+  [[nodiscard]] bool StartStreams(std::span<const mqtt::Reason> codes);
+  void ResumeStreams(std::span<const StreamSubscription> subscriptions);
+  void PumpStreams();
+  [[nodiscard]] bool TakesRecords() const;
+
   // Only if hooks are configured (client_hooks.cc)
   void AddHookCredentials(const mqtt::Connect& connect, auth::Credentials& credentials) const;
   [[nodiscard]] std::optional<Refusal> ApplyOverrides(const auth::ConnectOverrides& overrides);
@@ -294,6 +316,15 @@ class Client final : public net::Handler, private net::TimerOwner {
     std::vector<std::string> floor_filters;
     std::vector<routing::Slot> floor_slots;
     std::shared_ptr<hook::Requester> check;  // while hooks are asked
+    struct Stream {
+      StreamSubscription subscription;
+      std::uint64_t start_us;
+      std::size_t code;  // its position in `asked`
+    };
+    std::vector<Stream> streams;
+    std::size_t new_feeds = 0;
+    bool awaits_streams = false;
+    const char* why = nullptr;  // one of them was refused
   };
   // What a CONNECT asks for, until it is answered.
   struct PendingConnect {

@@ -177,6 +177,7 @@ void Client::AccessChanged() {
   const bool watched = sessions_.gate().Watches(subject_.get());
   outbound_.Watch(watched ? &Who() : nullptr);
   if (subscriptions_ != nullptr) subscriptions_->RefreshScopes();
+  RefreshStreams();
 }
 
 void Client::CheckStillKnown() {
@@ -309,6 +310,7 @@ void Client::BeginServing(const ClaimAnswer& answer) {
   if (!durable_) sessions_.counters().ephemeral.Add();
   inbound_.Begin(terms_, answer, max_qos(), Sessions::HashClientId(client_id_));
   outbound_.Begin(terms_, durable_);
+  if (answer.streams != nullptr) ResumeStreams(*answer.streams);
   ArmTimer(sessions_.now_ms());
   AnswerCame();
 }

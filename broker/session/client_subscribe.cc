@@ -59,9 +59,13 @@ void Client::Subscribe(const mqtt::Subscribe& subscribe, std::span<const Reason>
   for (const mqtt::Subscription& wanted : subscribe.subscriptions) {
     Reason refused = refusals.empty() ? Reason::kSuccess : refusals[pending_ack_->codes.size()];
     if (refused == Reason::kSuccess) refused = CheckSubscription(wanted);
+    Subscription subscription =
+        MakeSubscription(wanted, subscribe.subscription_id, max_qos(), terms_.bridge);
+    if (refused == Reason::kSuccess && streams::MayNameStream(wanted.filter)) {
+      refused = PrepareStreamSubscription(subscribe, subscription);
+    }
     if (refused == Reason::kSuccess) {
-      accepted.push_back(
-          MakeSubscription(wanted, subscribe.subscription_id, max_qos(), terms_.bridge));
+      accepted.push_back(std::move(subscription));
       pending_ack_->asked.push_back(pending_ack_->codes.size());
     }
     pending_ack_->codes.push_back(mqtt::SubackCode(terms_.version, refused));
@@ -110,7 +114,7 @@ void Client::OnRetainedFloor(const RetainedFloor& floor) {
 void Client::FinishEphemeralSubscribe() {
   const std::vector<Reason> codes = std::move(pending_ack_->granted);
   FinishSubscribe(codes);
-  AnswerCame();
+  if (pending_ack_ == nullptr) AnswerCame();
   ContinueReplay();
 }
 
@@ -119,6 +123,9 @@ Reason Client::CheckSubscription(const mqtt::Subscription& wanted) {
   const auto shared = mqtt::ParseShared(wanted.filter);
   const std::string_view filter = shared ? shared->filter : wanted.filter;
   if (mqtt::LevelCount(filter) > settings.max_topic_levels) return Reason::kTopicFilterInvalid;
+  if (streams::IsReservedTopic(filter) && !sessions_.publisher().GetCatalog()->empty()) {
+    return Reason::kSuccess;  // See PrepareStreamSubscription().
+  }
   if (!sessions_.gate().Authorize(Who(), auth::Action::kSubscribe, filter)) {
     return Reason::kNotAuthorized;
   }
@@ -168,19 +175,24 @@ Reason Client::SubscribeEphemeral(const Subscription& subscription) {
 void Client::OnSubscribed(std::span<const Reason> codes) {
   if (state_ != State::kConnected || pending_ack_ == nullptr) return;
   FinishSubscribe(codes);
-  AnswerCame();
+  if (pending_ack_ == nullptr) AnswerCame();
 }
 
 void Client::FinishSubscribe(std::span<const Reason> codes) {
+  if (!pending_ack_->streams.empty() && !StartStreams(codes)) return;
   for (std::size_t i = 0; i < codes.size(); ++i) {
     pending_ack_->codes[pending_ack_->asked[i]] = mqtt::SubackCode(terms_.version, codes[i]);
   }
   mqtt::Suback suback;
   suback.packet_id = pending_ack_->packet_id;
   suback.codes = pending_ack_->codes;
+  if (pending_ack_->why != nullptr && terms_.request_problem_information) {
+    suback.properties.reason_string = pending_ack_->why;
+  }
   Send(connection_, terms_, suback);
   if (pending_ack_->event != nullptr) EmitFilterEvent(pending_ack_->codes);
   pending_ack_.reset();
+  PumpStreams();
 }
 
 void Client::OnUnsubscribe(const mqtt::Frame& frame) {
@@ -200,6 +212,9 @@ void Client::Unsubscribe(const mqtt::Unsubscribe& unsubscribe, std::size_t code_
   pending_ack_->packet_id = unsubscribe.packet_id;
   pending_ack_->code_count = code_count;
   if (sessions_.hooks() != nullptr) PrepareFilterEvent(unsubscribe);
+  if (outbound_.streams() != nullptr) {
+    for (const std::string_view filter : unsubscribe.filters) outbound_.streams()->Remove(filter);
+  }
   if (durable_) {
     std::vector<std::string> filters;
     for (const std::string_view filter : unsubscribe.filters) filters.emplace_back(filter);

@@ -36,6 +36,8 @@ std::string_view ToString(DropReason reason) noexcept {
       return "hook_refused";
     case DropReason::kHookFailed:
       return "hook_failed";
+    case DropReason::kStreamFull:
+      return "stream_full";
   }
   return "unknown";
 }

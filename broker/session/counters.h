@@ -29,8 +29,9 @@ enum class DropReason : std::uint8_t {
   kHookDropped,     // an interceptor dropped it
   kHookRefused,     // an interceptor refused it
   kHookFailed,      // refused, because a hook failed
+  kStreamFull,      // refused, or not kept, by a stream with `full: refuse`
 };
-inline constexpr std::size_t kDropReasons = 16;
+inline constexpr std::size_t kDropReasons = 17;
 [[nodiscard]] std::string_view ToString(DropReason reason) noexcept;
 
 // Why a new subscription may get a live copy that is older than its retained replay (G7).

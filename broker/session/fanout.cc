@@ -153,4 +153,9 @@ void Fanout::DeliverMerged(Publication& publication, std::span<const SlotPick> s
   }
 }
 
+auth::Names Fanout::NamePublisher(const Origin& origin) {
+  const Client* const client = sessions_.Find(origin.connection);
+  return client == nullptr ? auth::Names() : client->GetNames();
+}
+
 }  // namespace tern::session

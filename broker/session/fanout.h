@@ -59,6 +59,7 @@ class Fanout final : public Subscribers, public HandoffReceiver {
 
   void Deliver(Publication& publication, std::span<const SlotPick> slots,
                routing::Stamp stamp) override;
+  [[nodiscard]] auth::Names NamePublisher(const Origin& origin) override;
   void Receive(const HandoffBatch& batch) override;
 
   [[nodiscard]] routing::LocalSubscribers<Subscriber>& subscribers() { return subscribers_; }

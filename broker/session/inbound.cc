@@ -86,6 +86,10 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
     return Rejection{Reason::kQuotaExceeded, DropReason::kDiskFull,
                      "cannot store the message: the disk is full"};
   }
+  if (const auto drop = sessions().publisher().CheckStreams(topic, publish.qos)) [[unlikely]] {
+    if (drop != DropReason::kStreamFull) return Rejection{Reason::kNotAuthorized, *drop, nullptr};
+    return Rejection{Reason::kQuotaExceeded, *drop, "cannot store the message: a stream is full"};
+  }
   return std::nullopt;
 }
 
@@ -434,7 +438,10 @@ void Inbound::Drop(DropReason reason, const mqtt::Publish& publish, std::string_
 void Inbound::LogDenial(std::string_view topic) {
   const Client* const client = sessions().Find(connection().handle());
   if (client == nullptr) return;
-  const auto explain = [this, client, &topic] {
+  const auto explain = [this, client, &topic]() -> std::string {
+    if (sessions().publisher().CheckStreams(topic, QoS::k0)) {
+      return "denied: $stream and $queue are reserved while a stream or queue is defined";
+    }
     auth::AccessDecision decision = auth::ExplainAccess(sessions().gate(), *client->GetIdentity(),
                                                         auth::Action::kPublish, topic);
     return decision.allowed ? "denied by a hook" : std::move(decision.detail);

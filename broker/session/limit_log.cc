@@ -100,6 +100,16 @@ void LimitLog::RecordRefusedSubscription(std::string_view client_id, std::uint64
       {{"client", client_id}, {"suppressed", admitted->suppressed}});
 }
 
+void LimitLog::RecordRefusedStream(std::string_view client_id, std::string_view filter,
+                                   std::string_view why, std::uint64_t now_ms) {
+  const auto admitted = other_lines_.Admit(std::chrono::milliseconds(now_ms));
+  if (!admitted) return;
+  log::Warn("subscription to a stream or queue refused", {{"client", client_id},
+                                                          {"filter", filter},
+                                                          {"why", why},
+                                                          {"suppressed", admitted->suppressed}});
+}
+
 void LimitLog::RecordDeniedPublish(std::string_view client_id, std::string_view topic,
                                    const std::function<std::string()>& explain,
                                    std::uint64_t now_ms) {

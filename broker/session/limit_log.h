@@ -39,6 +39,8 @@ class LimitLog {
   void RecordDrop(std::unique_ptr<SubscriberDrops>& drops, DropReason reason, std::uint64_t count,
                   std::string_view client_id, std::uint64_t now_ms);
   void RecordRefusedSubscription(std::string_view client_id, std::uint64_t now_ms);
+  void RecordRefusedStream(std::string_view client_id, std::string_view filter,
+                           std::string_view why, std::uint64_t now_ms);
   // `explain` names the rule. It is called only if a line is written.
   void RecordDeniedPublish(std::string_view client_id, std::string_view topic,
                            const std::function<std::string()>& explain, std::uint64_t now_ms);

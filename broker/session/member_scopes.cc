@@ -11,6 +11,17 @@ namespace {
 // In front of the rules.
 constexpr char kLockedOut = 2;
 
+bool IsScopeValid(std::span<const std::uint8_t> scope) {
+  FieldReader in(scope.subspan(AsText(scope).starts_with(kLockedOut) ? 1 : 0));
+  do {
+    in.Demand(in.Get<std::uint8_t>() <= 1);
+    in.Demand(!in.GetBytes().empty());
+  } while (in.left() > 0);
+  return in.Complete();
+}
+
+}  // namespace
+
 bool ScopeAllows(std::string_view scope, std::string_view topic, Readers readers) {
   if (scope.starts_with(kLockedOut)) {
     if (readers == Readers::kActive) return false;
@@ -23,17 +34,6 @@ bool ScopeAllows(std::string_view scope, std::string_view topic, Readers readers
   }
   return false;
 }
-
-bool IsScopeValid(std::span<const std::uint8_t> scope) {
-  FieldReader in(scope.subspan(AsText(scope).starts_with(kLockedOut) ? 1 : 0));
-  do {
-    in.Demand(in.Get<std::uint8_t>() <= 1);
-    in.Demand(!in.GetBytes().empty());
-  } while (in.left() > 0);
-  return in.Complete();
-}
-
-}  // namespace
 
 std::string EncodeScope(std::span<const auth::ReadRule> rules) {
   FieldWriter out;

@@ -24,6 +24,9 @@ namespace tern::session {
 enum class Readers : std::uint8_t { kActive, kLockedOutToo };
 
 [[nodiscard]] std::string EncodeScope(std::span<const auth::ReadRule> rules);
+// `scope` is not empty.
+[[nodiscard]] bool ScopeAllows(std::string_view scope, std::string_view topic,
+                               Readers readers = Readers::kActive);
 // `scope` is the result of EncodeScope() for a group with that filter.
 [[nodiscard]] std::string MarkLockedOut(std::string_view scope, std::string_view filter);
 

@@ -67,10 +67,11 @@ void Outbound::Begin(const Terms& terms, bool durable) {
   if (terms.alias_maximum > 0) aliases_ = std::make_unique<OutboundAliases>(terms.alias_maximum);
 }
 
-// Another delivery of an ephemeral session may be numbered and sent.
+// The store keeps a durable session within its window, but does not know of records.
 bool Outbound::WindowHasRoom() const noexcept {
-  return state_ == nullptr ||
-         (state_->inflight.outstanding() < window_ && state_->inflight.Fits(state_->next_sequence));
+  if (state_ == nullptr) return true;
+  if (durable_) return state_->records_in_flight == 0 || outstanding() < window_;
+  return outstanding() < window_ && state_->inflight.Fits(state_->next_sequence);
 }
 
 DropReason Outbound::WhyQos0IsDropped() const noexcept {
@@ -133,9 +134,10 @@ void Outbound::Resume(const Delivery& delivery) {
     }
     return;
   }
-  const bool waits = blocked() || !idle();
+  const bool lacks_room = delivery.qos != QoS::k0 && !WindowHasRoom();
+  const bool waits = blocked() || !idle() || lacks_room;
   const bool live_qos0 = delivery.qos == QoS::k0 && delivery.sequence == 0;
-  if (delivery.retain && !live_qos0) state().replay_backlog = true;
+  if ((delivery.retain && !live_qos0) || lacks_room) state().replay_backlog = true;
   if (waits && live_qos0 && !CanQueueQos0()) {
     Drop(WhyQos0IsDropped(), view);
     return;
@@ -172,6 +174,16 @@ void Outbound::WriteDurable(Publication& publication, std::uint64_t sequence, Qo
 }
 
 void Outbound::Release(std::uint64_t sequence) {
+  if (idle() || sequence <= sent_up_to()) return WriteRelease(sequence);
+  // It enters the window after the earlier deliveries.
+  Queued queued;
+  queued.message = state_->queue->back().message;
+  queued.sequence = sequence;
+  queued.is_release = true;
+  Push(std::move(queued));
+}
+
+void Outbound::WriteRelease(std::uint64_t sequence) {
   State& state = this->state();
   const mqtt::PacketId packet_id = state.inflight.PacketId(sequence);
   if (!state.inflight.Find(packet_id)) {
@@ -188,6 +200,7 @@ void Outbound::Release(std::uint64_t sequence) {
 
 std::optional<Refusal> Outbound::OnPuback(const mqtt::Ack& ack) {
   const auto sequence = FindInflight(ack.packet_id);
+  if (!sequence && streams() != nullptr) streams()->TakePuback(ack);
   if (!sequence) return std::nullopt;  // Late or repeated: there is nothing to do any more.
   if (state_->inflight.StateOf(*sequence) != Awaits::kAwaitsPuback) return WrongAck();
   Finish(*sequence, ack.reason);
@@ -234,10 +247,14 @@ std::optional<Refusal> Outbound::OnPubcomp(const mqtt::Ack& ack) {
 void Outbound::Pump() {
   while (has_backlog()) {
     if (blocked()) return;
-    const bool window_full = state_->queue->front().qos != QoS::k0 && !durable_ && !WindowHasRoom();
+    const bool window_full = state_->queue->front().qos != QoS::k0 && !WindowHasRoom();
     const std::optional<std::size_t> next = window_full ? FindWaitingQos0() : 0;
     if (!next) return;
     Queued queued = Pop(*next);
+    if (queued.is_release) {
+      WriteRelease(queued.sequence);
+      continue;
+    }
     if (queued.expires_at_ms <= sessions_.now_ms()) {
       Drop(DropReason::kExpired, queued.message->view(), queued.publisher);
       continue;
@@ -256,7 +273,8 @@ void Outbound::Pump() {
 }
 
 std::optional<std::uint64_t> Outbound::waiting_since_ms() const noexcept {
-  if (outstanding() == 0) return std::nullopt;
+  // A queue has its own timeout, and a reader holds nothing back.
+  if (state_ == nullptr || state_->inflight.outstanding() == 0) return std::nullopt;
   return state_->progress_ms;
 }
 
@@ -471,7 +489,7 @@ void Outbound::Push(Queued queued, std::size_t ahead_of) {
   sessions_.counters().queued.Add(1);
   sessions_.counters().queued_bytes.Add(static_cast<std::int64_t>(cost));
   if (state_->queue == nullptr) state_->queue = std::make_unique<std::deque<Queued>>();
-  if (sessions_.tracer().on()) [[unlikely]]
+  if (sessions_.tracer().on() && !queued.is_release) [[unlikely]]
     Trace(TraceStep::kQueued, queued);
   auto& queue = *state_->queue;
   if (ahead_of == 0) return queue.push_back(std::move(queued));

@@ -24,6 +24,7 @@
 #include "broker/session/message.h"
 #include "broker/session/negotiation.h"
 #include "broker/session/publication.h"
+#include "broker/session/stream_subscriptions.h"
 #include "broker/session/topic_aliases.h"
 #include "broker/session/trace.h"
 
@@ -96,7 +97,7 @@ class Outbound {
   }
   // Sent and not acknowledged; and what waits in front of that.
   [[nodiscard]] std::uint32_t outstanding() const noexcept {
-    return state_ == nullptr ? 0 : state_->inflight.outstanding();
+    return state_ == nullptr ? 0 : state_->inflight.outstanding() + state_->records_in_flight;
   }
   [[nodiscard]] std::size_t queued() const noexcept { return idle() ? 0 : state_->queue->size(); }
   // Messages that an ephemeral session has lost to its full queue.
@@ -119,6 +120,24 @@ class Outbound {
   [[nodiscard]] const Traffic& traffic() const noexcept { return traffic_; }
   // Of a durable session, only for QoS 0; its other messages are the store's to queue.
   [[nodiscard]] Forecast ForecastDelivery(mqtt::QoS qos) const;
+  // Counts a message that comes to nothing, and tells whoever traces it.
+  void Drop(DropReason reason, const mqtt::MessageView& message, std::uint32_t publisher = 0);
+
+  // Records of streams and queues (outbound_streams.cc). Null: no subscription could name one.
+  [[nodiscard]] StreamSubscriptions* streams() const noexcept {
+    return state_ == nullptr ? nullptr : state_->streams.get();
+  }
+  [[nodiscard]] StreamSubscriptions& EditStreams(Client& client);
+  // Other messages go first.
+  [[nodiscard]] bool HasRoomForRecord(mqtt::QoS qos) const noexcept {
+    return !blocked() && (qos == mqtt::QoS::k0 || (!has_backlog() && outstanding() < window_));
+  }
+  // `packet_id` and `identifier` may be 0. Returns why the client cannot have the record.
+  [[nodiscard]] std::optional<DropReason> WriteRecord(const mqtt::MessageView& message,
+                                                      const SharedBytes& shared_payload,
+                                                      mqtt::PacketId packet_id,
+                                                      std::uint32_t identifier);
+  void FinishRecord();
 
  private:
   // See Fanout::PassOn().
@@ -134,7 +153,8 @@ class Outbound {
     mqtt::QoS qos = mqtt::QoS::k0;
     bool retain = false;
     bool duplicate = false;
-    bool live_qos0 = false;  // counts against kWaitingQos0BytesMax, not the queue's limits
+    bool live_qos0 = false;   // counts against kWaitingQos0BytesMax, not the queue's limits
+    bool is_release = false;  // no message, but a PUBREL that is owed from an earlier connection
   };
   struct InflightOwed {
     std::uint64_t sequence;
@@ -149,6 +169,7 @@ class Outbound {
     std::unique_ptr<std::deque<Queued>> queue;  // null while nothing waits
     std::vector<InflightOwed> owed;
     std::unique_ptr<SubscriberDrops> drops;
+    std::unique_ptr<StreamSubscriptions> streams;
     std::uint64_t queued_bytes = 0;
     std::uint64_t next_sequence = 0;  // of an ephemeral session
     std::uint64_t sent_up_to = 0;
@@ -158,6 +179,7 @@ class Outbound {
     std::uint32_t held_bytes = 0;
     std::uint32_t waiting_qos0 = 0;  // messages with live_qos0
     std::uint32_t waiting_qos0_bytes = 0;
+    std::uint32_t records_in_flight = 0;
     // Retained messages, or one above the high water mark, were sent since the output last drained.
     bool replay_backlog = false;
   };
@@ -188,6 +210,7 @@ class Outbound {
                           std::span<const std::uint32_t> identifiers);
   void Send(Publication& publication, mqtt::QoS qos, bool retain,
             std::span<const std::uint32_t> identifiers, std::optional<routing::Slot> group);
+  void WriteRelease(std::uint64_t sequence);
   void SendQueued(Queued& queued);
   void WriteDurable(Publication& publication, std::uint64_t sequence, mqtt::QoS qos, bool duplicate,
                     bool retain, std::span<const std::uint32_t> identifiers);
@@ -202,8 +225,6 @@ class Outbound {
   [[nodiscard]] bool MakeRoom(std::size_t cost);
   void RemoveExpired();
   void Finish(std::uint64_t sequence, mqtt::Reason reason);
-  // Counts a message that comes to nothing, and tells whoever traces it.
-  void Drop(DropReason reason, const mqtt::MessageView& message, std::uint32_t publisher = 0);
   void Trace(TraceStep step, const Queued& queued, std::string_view reason = {});
 
   Sessions& sessions_;

@@ -6,6 +6,7 @@
 
 #include "broker/mqtt/frame_builder.h"
 #include "broker/session/member_scopes.h"
+#include "broker/streams/subscription.h"
 #include "storage/base/check.h"
 
 namespace tern::session {
@@ -60,8 +61,15 @@ Publisher::Outcome Publisher::Publish(Publication& publication, Ticket ticket,
     const bool repeated = reached != nullptr && (reached->reactors || reached->nodes);
     if (!repeated) tracer_->taps().Offer(publication.message(), publication.origin().connection);
   }
-  Match(publication.message().topic);
-  if (found_.empty()) {
+  const mqtt::MessageView& message = publication.message();
+  const bool has_streams = !GetCatalog()->empty();
+  if (has_streams && streams::IsReservedTopic(message.topic)) {  // such as a will
+    Drop(DropReason::kNotAuthorized, publication);
+    return {};
+  }
+  const bool is_kept = has_streams && streams_.Match(message.topic, message.qos);
+  Match(message.topic);
+  if (found_.empty() && !is_kept) {
     Drop(DropReason::kNoSubscriber, publication);
     return {.has_no_route = true};
   }
@@ -69,9 +77,18 @@ Publisher::Outcome Publisher::Publish(Publication& publication, Ticket ticket,
     TellMatched(publication);
   used_ = 0;
   for (const routing::MatchedSlot& matched : found_.slots()) {
+    if (is_kept && matched.shared() && streams_.ReplacesGroup(matched.slot(), stamp_)) continue;
     Collect(matched, publication, reached);
   }
-  return HandOver(publication, ticket);
+  Outcome outcome = HandOver(publication, ticket);
+  if (!is_kept) return outcome;
+  // Of a shard's own messages, only those of QoS 2 can have a publisher that waits.
+  const bool is_of_shard = self_.kind() == routing::Destination::Kind::kShard;
+  const bool is_accepted = message.qos >= (is_of_shard ? mqtt::QoS::k2 : mqtt::QoS::k1);
+  // Last, because a shard takes a message's append after its enqueues.
+  outcome.awaited += streams_.Append(publication, subscribers_->NamePublisher(publication.origin()),
+                                     ticket, is_accepted);
+  return outcome;
 }
 
 Publisher::Outcome Publisher::PublishShare(Publication& publication, const Share& share,
@@ -178,10 +195,14 @@ bool Publisher::HasReader(routing::Slot group, std::string_view topic) {
 void Publisher::PickElsewhere(const Publication& publication, std::span<const routing::Slot> had,
                               std::optional<routing::Slot> only, bool if_nobody, bool ephemeral,
                               std::vector<Elsewhere>& picks) {
-  Match(publication.message().topic);
+  const mqtt::MessageView& message = publication.message();
+  const bool is_kept =
+      !only && !GetCatalog()->empty() && streams_.Match(message.topic, message.qos);
+  Match(message.topic);
   for (const routing::MatchedSlot& matched : found_.slots()) {
     if (!matched.shared() || std::ranges::count(had, matched.slot()) != 0) continue;
     if (only && *only != matched.slot()) continue;
+    if (is_kept && streams_.ReplacesGroup(matched.slot(), stamp_)) continue;
     const auto is_here = [this, ephemeral](routing::Destination destination) {
       return Reaches(destination) && !IsPickedAhead(destination, ephemeral);
     };

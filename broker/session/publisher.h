@@ -19,6 +19,7 @@
 #include "broker/session/outbox.h"
 #include "broker/session/publication.h"
 #include "broker/session/store.h"
+#include "broker/session/stream_router.h"
 #include "broker/session/trace.h"
 
 namespace tern::session {
@@ -29,6 +30,8 @@ class Subscribers {
   // Hands the message to the subscribers of these slots. `stamp`: when they were matched.
   virtual void Deliver(Publication& publication, std::span<const SlotPick> slots,
                        routing::Stamp stamp) = 0;
+  // Of a message that is being published here, for its streams.
+  [[nodiscard]] virtual auth::Names NamePublisher(const Origin& /*origin*/) { return {}; }
 
  protected:
   ~Subscribers() = default;
@@ -51,9 +54,19 @@ class Publisher {
   void Wire(Subscribers& subscribers, Store& store) {
     subscribers_ = &subscribers;
     store_ = &store;
+    streams_.Wire(store);
   }
   // Of the same loop; it hears of every message while it is on().
   void TraceWith(Tracer& tracer) { tracer_ = &tracer; }
+
+  // The newest revision.
+  [[nodiscard]] const std::shared_ptr<const streams::Catalog>& GetCatalog() {
+    return streams_.GetCatalog();
+  }
+  // Why a publish must be refused: its topic is reserved for streams, or one of them is full.
+  [[nodiscard]] std::optional<DropReason> CheckStreams(std::string_view topic, mqtt::QoS qos) {
+    return GetCatalog()->empty() ? std::nullopt : streams_.Check(topic, qos);
+  }
 
   // Who has a message already that is published again.
   struct Reached {
@@ -145,6 +158,7 @@ class Publisher {
   routing::SharedPicker picker_;
   // For PickElsewhere(). With one picker, two picks per message would starve some members.
   routing::SharedPicker ahead_picker_;
+  StreamRouter streams_{index_, counters_};
   Subscribers* subscribers_ = nullptr;
   Store* store_ = nullptr;
   Tracer* tracer_ = nullptr;

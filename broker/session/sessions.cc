@@ -228,6 +228,22 @@ void Sessions::OnRetainedPage(net::ConnectionHandle connection, std::uint32_t sc
   if (Client* client = Find(connection)) client->OnRetainedPage(scan, messages, next);
 }
 
+void Sessions::OnStreamReply(net::ConnectionHandle connection,
+                             const std::shared_ptr<const streams::Reply>& reply) {
+  if (Client* client = Find(connection)) client->OnStreamReply(reply);
+}
+
+bool Sessions::ContinueRefreshingStreams() {
+  if (catalog_ != publisher_.GetCatalog()) {
+    catalog_ = publisher_.GetCatalog();
+    unrefreshed_ = clients_.size();
+  }
+  for (std::size_t left = kStillKnownPerTurn; left > 0 && unrefreshed_ > 0; --left) {
+    if (const auto& client = clients_[--unrefreshed_]) client->RefreshStreams();
+  }
+  return unrefreshed_ > 0;
+}
+
 std::span<const std::uint8_t> Sessions::EncodeForwarded(const mqtt::MessageProperties& properties) {
   const std::size_t size = mqtt::ForwardedSize(properties);
   if (size == 0) return {};
@@ -339,12 +355,13 @@ bool Sessions::OnTurn(std::uint64_t now) {
   outbox_.Flush();
   const bool more_to_check = still_known_ != SIZE_MAX && CheckSomeStillKnown();
   const bool more_to_enforce = on_enforced_ != nullptr && ContinueEnforcingAccounts();
+  const bool more_to_refresh = ContinueRefreshingStreams();
   overloaded_ = outbox_.over_limit();
   FeelPressure();
   if (!overloaded() && !overload_paused_.empty()) ResumeOverloaded();
   reader_.Quiet();
   // While another loop is behind, nobody wakes this one when it has caught up.
-  return overloaded_ || more_to_check || more_to_enforce || picks_again;
+  return overloaded_ || more_to_check || more_to_enforce || more_to_refresh || picks_again;
 }
 
 void Sessions::AfterTurn(std::uint64_t turn_ns) {

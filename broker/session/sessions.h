@@ -150,6 +150,8 @@ class Sessions final : public net::HandlerFactory,
   void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
                       std::span<const MessageRef> messages,
                       const std::optional<std::string>& next) override;
+  void OnStreamReply(net::ConnectionHandle connection,
+                     const std::shared_ptr<const streams::Reply>& reply) override;
 
   // The other nodes know what this connection has subscribed (RouteFeed::Await).
   void OnRoutesKnown(net::ConnectionHandle connection);
@@ -296,6 +298,8 @@ class Sessions final : public net::HandlerFactory,
   void PickAgainNow();
   void ResumeOverloaded();
   [[nodiscard]] bool CheckSomeStillKnown();
+  // Shows some clients a new catalog. Returns whether clients are left.
+  [[nodiscard]] bool ContinueRefreshingStreams();
   void StopBlockedBridges();
   // Returns whether clients are left.
   [[nodiscard]] bool ContinueEnforcingAccounts();
@@ -330,6 +334,8 @@ class Sessions final : public net::HandlerFactory,
   std::size_t still_known_ = SIZE_MAX;  // clients from here on are to be asked about after a reload
   std::size_t next_to_enforce_ = 0;     // slot of the next client; see EnforceAccounts()
   std::function<void()> on_enforced_;   // null: no client is left
+  std::shared_ptr<const streams::Catalog> catalog_;
+  std::size_t unrefreshed_ = 0;  // The clients in lower slots have not seen `catalog_`.
   Tracer tracer_;
   bool overloaded_ = false;
   bool pressed_ = false;       // the node is short of memory

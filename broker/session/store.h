@@ -30,6 +30,7 @@
 #include "broker/session/presence.h"
 #include "broker/session/retained_version.h"
 #include "broker/session/subscription.h"
+#include "broker/streams/calls.h"
 #include "storage/base/shared_bytes.h"
 #include "storage/base/shared_text.h"
 
@@ -104,6 +105,13 @@ struct ClaimRequest {
   std::shared_ptr<const auth::Identity> identity = {};
 };
 
+// A subscription of a durable session that may read a stream or join a queue.
+struct StreamSubscription {
+  std::string text;
+  SubscriptionOptions options;
+  std::vector<std::uint64_t> times_us = {};  // see streams::call::SavePositions
+};
+
 struct ClaimAnswer {
   bool session_present = false;
   bool durable = false;
@@ -120,6 +128,8 @@ struct ClaimAnswer {
   std::optional<std::uint64_t> runner_definition = {};
 
   bool belongs_to_other_user = false;  // refused; see ClaimRequest::protects_sessions
+  // Null if there are none. Boxed, or it would enlarge every event.
+  std::shared_ptr<const std::vector<StreamSubscription>> streams = {};
 };
 
 struct EndRequest {
@@ -180,6 +190,8 @@ class StoreEvents {
   virtual void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
                               std::span<const MessageRef> messages,
                               const std::optional<std::string>& next) = 0;
+  virtual void OnStreamReply(net::ConnectionHandle /*connection*/,
+                             const std::shared_ptr<const streams::Reply>& /*reply*/) {}
 };
 
 class Store {
@@ -237,6 +249,15 @@ class Store {
   // Answered with a floor that covers every write which these filters match (none: any write) and
   // which was stored before the request. Shards that do not answer in time are left out.
   virtual void ReadRetainedFloor(Ticket /*ticket*/, std::span<const std::string> /*filters*/) {}
+
+  // Null if this store keeps no streams. Any thread.
+  [[nodiscard]] virtual const streams::CatalogSource* GetCatalog() const { return nullptr; }
+  // Appends a message to partitions of one shard. Answered like Publish().
+  virtual void Append(std::uint32_t /*shard*/, std::span<const streams::PartitionKey> /*targets*/,
+                      const mqtt::MessageView& /*message*/, const SharedBytes& /*shared_payload*/,
+                      Ticket /*ticket*/) {}
+  // See broker/streams/calls.h. The connection needs no claim, and must cancel what it leaves open.
+  virtual void CallStream(net::ConnectionHandle /*connection*/, streams::Call&& /*call*/) {}
 };
 
 }  // namespace tern::session

@@ -33,6 +33,9 @@ class RequestGate final : public RequestSink {
   void Submit(Request&& request) override;
   [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
   void AnnounceRetainedWrite() override { store_.AnnounceRetainedWrite(); }
+  [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
+    return store_.GetCatalog();
+  }
 
   // Once per turn: passes on `items` more requests than have been queued since the last call.
   void Release(std::size_t items, std::uint64_t now_ms);

@@ -16,6 +16,8 @@ namespace {
 net::ConnectionHandle GetPublisher(const Request& request) {
   if (const auto* const publish = std::get_if<request::Publish>(&request))
     return publish->origin.connection;
+  if (const auto* const append = std::get_if<request::Append>(&request))
+    return append->ticket.connection;
   const auto* const write = std::get_if<request::SetRetained>(&request);
   return write == nullptr ? net::ConnectionHandle() : write->ticket.connection;
 }
@@ -74,6 +76,7 @@ void RequestRouter::SubmitTo(std::uint32_t shard, Request&& request) {
 }
 
 void RequestRouter::Flush(std::uint64_t now_ms) {
+  full_streams_.Follow(node_.catalog);
   floors_.Expire(now_ms);
   if (!floors_.has_unsent()) return;
   floors_.Flush(node_.map, now_ms, [this](std::uint32_t shard, std::uint64_t number) {
@@ -88,6 +91,7 @@ void RequestRouter::DropRequests() {
   high_used_.clear();
   scanner_.Clear();
   floors_.Clear();
+  full_streams_.Clear();
 }
 
 // ---- Connections ------------------------------------------------------------------------------
@@ -228,6 +232,17 @@ RequestRouter::Target RequestRouter::Route(request::SetRetained& request) {
   return shard;
 }
 
+RequestRouter::Target RequestRouter::Route(request::Append& request) {
+  NoteWrite(request.ticket.connection, request.shard);
+  return request.shard;
+}
+
+RequestRouter::Target RequestRouter::Route(request::StreamCall& request) const {
+  const bool is_of_session =
+      std::holds_alternative<streams::call::SavePositions>(request.call->body);
+  return is_of_session ? FindHome(request.connection) : request.call->shard;
+}
+
 // ---- Events -----------------------------------------------------------------------------------
 
 template <typename Body>
@@ -264,6 +279,12 @@ bool RequestRouter::Intercept(Event& event, event::RetainedPage& body) {
   if (event.connection != store_) return false;
   body.UnshareMessages();  // The two shards may run on different workers.
   shards_[QueueDispatcher::ShardOf(body.scan)]->Receive(event);
+  return true;
+}
+
+bool RequestRouter::Intercept(Event& event, event::StreamReply& body) {
+  if (event.connection != store_) return false;
+  full_streams_.TakeReply(*body.reply);
   return true;
 }
 

@@ -16,6 +16,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "broker/store/full_streams.h"
 #include "broker/store/leader/node_context.h"
 #include "broker/store/protocol/connection_map.h"
 #include "broker/store/protocol/event.h"
@@ -53,6 +54,9 @@ class RequestRouter final : public RequestSink {
     return !node_.nodes.is_standalone() || node_.has_versioned_writes.Value() != 0;
   }
   void AnnounceRetainedWrite() override { node_.NoteVersionedWrite(); }
+  [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
+    return &node_.catalog_source;
+  }
 
  private:
   // A connection from its claim until it has ended.
@@ -84,6 +88,8 @@ class RequestRouter final : public RequestSink {
   [[nodiscard]] Target Route(request::ScanRetained& request);
   [[nodiscard]] Target Route(request::ReadRetainedFloor& request);
   [[nodiscard]] static Target Route(request::ReadPicks& request) { return request.shard; }
+  [[nodiscard]] Target Route(request::Append& request);
+  [[nodiscard]] Target Route(request::StreamCall& request) const;
   // Only a proxy makes these two.
   [[nodiscard]] static Target Route(request::Resume& /*request*/) { return kNoShard; }
   [[nodiscard]] static Target Route(request::Resumed& /*request*/) { return kNoShard; }
@@ -105,6 +111,7 @@ class RequestRouter final : public RequestSink {
   bool Intercept(Event& event, event::Ended& body);
   bool Intercept(Event& event, event::RetainedFloor& body);
   bool Intercept(Event& event, event::RetainedPage& body);
+  bool Intercept(Event& event, event::StreamReply& body);
   template <typename Body>
   bool Intercept(Event& event, Body& body);
 
@@ -116,6 +123,7 @@ class RequestRouter final : public RequestSink {
   EventHandler<RequestRouter, &RequestRouter::Deliver> scanned_pages_{*this};
   RetainedScanner scanner_;
   FloorReader floors_;
+  FullStreams full_streams_{*this, store_};
   ConnectionTree<Client> connections_;
   std::unordered_map<net::ConnectionHandle, std::set<std::uint32_t>> high_used_;
   ConnectionTree<Client> orphans_;  // those of the previous incarnation, until they have ended

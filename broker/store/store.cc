@@ -79,6 +79,9 @@ void Store::Tick(std::uint64_t now_ms) {
 
 void Store::Run(std::uint64_t now_ms) {
   membership_.Poll();
+  if (node_.catalog_source.Refresh(node_.catalog)) {
+    for (const auto& shard : shards_) shard->MarkDue();
+  }
   gate_.Release(node_.options.slice_items, now_ms);
   scheduler_.BeginTurn(now_ms);
   if (scheduler_.is_sweep()) ShareQueueMemory();

@@ -98,6 +98,8 @@ class Store {
   [[nodiscard]] const StoreView& view() const { return view_; }
   [[nodiscard]] const ShardReplicas& shards() const { return shards_; }
   [[nodiscard]] NodeContext& node() { return node_; }
+  // Any thread. The store acts on a new revision in its next turn.
+  [[nodiscard]] streams::CatalogSource& catalog() { return node_.catalog_source; }
   [[nodiscard]] BodyEnvironment& bodies() { return bodies_; }
   [[nodiscard]] RouteExchange& routes() { return routes_; }
   [[nodiscard]] ShardExecutor& executor() { return executor_; }

@@ -26,6 +26,8 @@ inline constexpr directory::FormatVersion kUnderstood(12);
 // Claims, sessions and routes carry what a client may read and whose session it is; shards deliver
 // a node's statistics to that node's clients only.
 inline constexpr directory::FormatVersion kKnowsClientRights(12);
+// Shards keep streams and queues, and group 0 their definitions.
+inline constexpr directory::FormatVersion kKeepsStreams(12);
 // Nodes tell a member with doubtful data whether they can do without it (survey.h).
 inline constexpr directory::FormatVersion kAnswersSurveys(12);
 // Message expiry counts downtime, and expired messages make room in a full queue.

@@ -127,7 +127,7 @@ class Engine {
 
   [[nodiscard]] Batch NewBatch(ShardId shard) const;
   Status Commit(Batch batch);
-  // Everything committed before is durable.
+  // Everything committed before is durable. Also frees the disk space of deleted stream blocks.
   Status Flush();
 
   // kNotFound if there is no such row.
@@ -140,7 +140,9 @@ class Engine {
   // All rows of a table in the order of their keys, as they are now; `visit` gets key and value,
   // good during the call, and ends the walk with anything but ok, which is returned then.
   using Visit = std::function<Status(std::string_view, std::string_view)>;
-  Status Scan(ShardId shard, Table table, const Visit& visit) const;
+  // `from` and `before` are as in a PageRequest.
+  Status Scan(ShardId shard, Table table, const Visit& visit, std::string_view from = {},
+              std::string_view before = {}) const;
 
   // The shard with all its rows.
   Status DropShard(ShardId shard);

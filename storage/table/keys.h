@@ -27,6 +27,8 @@ enum class Table : std::uint8_t {
   kQueueIndex = 9,
   kReplays = 10,
   kShard = 11,
+  kStreamHeads = 12,
+  kStreamBlocks = 13,
 };
 
 // Numbers in keys sort as numbers.

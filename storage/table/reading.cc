@@ -41,9 +41,11 @@ Status Engine::ReadPage(ShardId shard, const PageRequest& request, std::vector<R
   return parts_->Translate(it->status(), "cannot be read");
 }
 
-Status Engine::Scan(ShardId shard, Table table, const Visit& visit) const {
-  const std::string begin = RowKey(shard, parts_->GenerationOf(shard), table, {});
-  const std::string end = AfterPrefix(begin);
+Status Engine::Scan(ShardId shard, Table table, const Visit& visit, std::string_view from,
+                    std::string_view before) const {
+  const std::string prefix = RowKey(shard, parts_->GenerationOf(shard), table, {});
+  const std::string begin = prefix + std::string(from);
+  const std::string end = before.empty() ? AfterPrefix(prefix) : prefix + std::string(before);
   const rocksdb::Slice end_slice(end);
   rocksdb::ReadOptions read;
   read.iterate_upper_bound = &end_slice;

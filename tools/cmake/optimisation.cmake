@@ -2,7 +2,7 @@
 
 # A message passes hundreds of small functions in these libraries, so inlining them is worth the build time.
 # Their loops are short, and vectorising them only adds code.
-set(hot_libraries journal raft group wire mqtt net session shard
+set(hot_libraries journal raft group wire mqtt net streams session shard
   store_protocol retained leader body forward routes store membership store_loop)
 foreach(library IN LISTS hot_libraries)
   target_compile_options(tern_${library} PRIVATE -O3 -fno-tree-vectorize -fPIE -fno-plt

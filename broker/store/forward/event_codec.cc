@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "broker/store/forward/field_codec.h"
+#include "broker/streams/fields.h"
 
 namespace tern::replica {
 namespace {
@@ -16,7 +17,7 @@ using EventsByKind =
     std::tuple<event::Claimed, event::TakenOver, event::Ended, event::Subscribed,
                event::Unsubscribed, event::Published, event::RetainedSet, event::Qos2Released,
                event::Delivery, event::Release, event::RetainedPage, event::RetainedStored,
-               event::RetainedFloor, event::Picks>;
+               event::RetainedFloor, event::Picks, event::Appended, event::StreamReply>;
 
 template <typename Body, std::size_t Position = 0>
 constexpr std::uint8_t GetKind() {
@@ -27,17 +28,38 @@ constexpr std::uint8_t GetKind() {
   }
 }
 
+using StreamSubscriptions = std::vector<session::StreamSubscription>;
+
+void VisitStreams(FieldEncoder& out, const std::shared_ptr<const StreamSubscriptions>& list) {
+  out.List(*list, 11, [&out](const session::StreamSubscription& each) {
+    out(each.text, PackOptions(each.options), each.options.identifier);
+    streams::PutField(out.writer(), each.times_us);
+  });
+}
+
+void VisitStreams(FieldDecoder& in, std::shared_ptr<const StreamSubscriptions>& list) {
+  StreamSubscriptions decoded;
+  in.List(decoded, 11, [&in](session::StreamSubscription& each) {
+    in(each.text);
+    UnpackOptions(in, in.Get<std::uint8_t>(), each.options);
+    streams::GetFields(in, each.options.identifier, each.times_us);
+  });
+  list = std::make_shared<const StreamSubscriptions>(std::move(decoded));
+}
+
 void VisitFields(auto& io, MaybeConst<event::Claimed> auto& e) {
   auto& answer = e.answer;
   bool has_unreleased = !answer.unreleased.empty();
   bool has_filters = !answer.filters.empty();
   bool runs_elsewhere = answer.runner_definition.has_value();
+  bool has_streams = answer.streams != nullptr;
   io.Flags(answer.session_present, answer.durable, has_unreleased, has_filters, runs_elsewhere,
-           answer.belongs_to_other_user);
+           answer.belongs_to_other_user, has_streams);
   if (has_unreleased) io.List(answer.unreleased, 2, [&io](auto& packet_id) { io(packet_id); });
   if (has_filters) io.List(answer.filters, 2 + 1, [&io](auto& each) { io(each.text, each.qos); });
   io.Demand(has_unreleased != answer.unreleased.empty() && has_filters != answer.filters.empty());
   if (runs_elsewhere) io(io.Value(answer.runner_definition));
+  if (has_streams) VisitStreams(io, answer.streams);
 }
 
 void VisitFields(auto& /*io*/, MaybeConst<event::TakenOver> auto& /*e*/) {}
@@ -92,6 +114,18 @@ void VisitFields(auto& io, MaybeConst<event::Picks> auto& e) {
     io(pick.item, pick.group);
     io.Demand(pick.group.find('/') != std::string::npos);
   });
+}
+
+void VisitFields(auto& io, MaybeConst<event::Appended> auto& e) {
+  io(e.ticket);
+}
+
+void VisitFields(FieldEncoder& out, const event::StreamReply& e) {
+  streams::WriteReply(out.writer(), *e.reply);
+}
+
+void VisitFields(FieldDecoder& in, event::StreamReply& e) {
+  e.reply = std::make_shared<const streams::Reply>(streams::ReadReply(in));
 }
 
 // Only a delivery refers to the message of the one before.

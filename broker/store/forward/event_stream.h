@@ -65,6 +65,7 @@ class EventStream final : public EventSink {
 
   static bool AnswersTicket(const Event& event) {
     return std::holds_alternative<event::Published>(event.body) ||
+           std::holds_alternative<event::Appended>(event.body) ||
            std::holds_alternative<event::RetainedSet>(event.body) ||
            std::holds_alternative<event::RetainedStored>(event.body) ||
            std::holds_alternative<event::RetainedFloor>(event.body);

@@ -36,6 +36,8 @@ enum class RequestKind : std::uint8_t {
   kReadFloor = 18,
   kSubscribeWithFloor = 19,
   kReadPicks = 20,
+  kAppend = 21,
+  kStreamCall = 22,
 };
 
 // The number and the ticket that a message comes with.
@@ -132,6 +134,14 @@ void VisitFields(auto& io, MaybeConst<request::Resumed> auto& r) {
   io.Kind(RequestKind::kResumed);
   io(r.node);
   io.Demand(r.node.raw() < kNodesMax);
+}
+
+void VisitFields(auto& io, MaybeConst<request::Append> auto& r) {
+  io.Kind(RequestKind::kAppend);
+  io(r.number.source, r.number.number, r.number.oldest, r.ticket);
+  io.Demand(r.number.oldest <= r.number.number && (r.number.oldest == 0) == (r.number.number == 0));
+  io.List(r.targets, 8 + 4, [&io](auto& target) { io(target.id, target.partition); });
+  io(r.message);
 }
 
 // ---- Requests whose values differ from their fields on the wire -------------------------------
@@ -280,6 +290,17 @@ void VisitFields(FieldDecoder& in, request::ReadPicks& r) {
   in.Demand(r.ticket.number != 0);
 }
 
+void VisitFields(FieldEncoder& out, const request::StreamCall& r) {
+  out.Kind(RequestKind::kStreamCall);
+  out(r.connection);
+  streams::WriteCall(out.writer(), *r.call);
+}
+
+void VisitFields(FieldDecoder& in, request::StreamCall& r) {
+  in(r.connection);
+  r.call = std::make_shared<const streams::Call>(streams::ReadCall(in));
+}
+
 template <typename Kind>
 void DecodeAs(FieldDecoder& in, RequestHandler handle, auto... form) {
   Kind request{};
@@ -333,6 +354,10 @@ void DecodeRequest(RequestKind kind, FieldDecoder& in, RequestHandler handle) {
       return DecodeAs<request::ReadRetainedFloor>(in, handle);
     case RequestKind::kReadPicks:
       return DecodeAs<request::ReadPicks>(in, handle);
+    case RequestKind::kAppend:
+      return DecodeAs<request::Append>(in, handle);
+    case RequestKind::kStreamCall:
+      return DecodeAs<request::StreamCall>(in, handle);
   }
   in.Demand(false);
 }

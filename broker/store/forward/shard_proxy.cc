@@ -19,6 +19,7 @@ constexpr std::size_t kSpareNodesMax = 256;
 // Null unless the request takes effect once only by its number.
 RequestNumber* FindNumber(Request& request) {
   if (auto* const publish = std::get_if<request::Publish>(&request)) return &publish->number;
+  if (auto* const append = std::get_if<request::Append>(&request)) return &append->number;
   auto* const write = std::get_if<request::SetRetained>(&request);
   return write != nullptr && write->may_repeat ? &write->number : nullptr;
 }
@@ -80,6 +81,22 @@ struct ShardProxy::RequestObserver {
     return {.connection = r.origin.connection, .is_dropped = is_dropped};
   }
 
+  Awaited operator()(const request::Append& r) const {
+    const bool is_dropped =
+        r.ticket.number == 0 &&
+        (proxy.leader_ == nullptr || proxy.IsBacklogFull(r.message->shared_payload()));
+    if (!is_dropped) return Await(r.ticket, Response::kAppended);
+    proxy.counters_.Drop(session::DropReason::kHandoffFull);
+    return {.connection = {}, .is_dropped = true};
+  }
+
+  // It is passed on here, because it must not be staged: a new leader gets only the open calls.
+  Awaited operator()(const request::StreamCall& r) const {
+    proxy.stream_calls_.Add(r, /*is_sent=*/proxy.leader_ != nullptr);
+    proxy.Pass(r);
+    return {.connection = {}, .is_dropped = true};
+  }
+
   Awaited operator()(const request::SetRetained& r) const {
     if (r.may_repeat) return Await(r.ticket, Response::kRetained);
     // Its publisher does not wait for long, so nothing else bounds it. A deletion has no payload.
@@ -138,7 +155,9 @@ void ShardProxy::Submit(Request&& request) {
 void ShardProxy::Send(Request&& request, const Awaited& awaited) {
   if (awaited.response == Response::kNone) return Pass(request);
   // A repeated request, such as a PUBREL, replaces the first one. A publish is never repeated.
-  if (awaited.response != Response::kPublished) Complete(awaited);
+  if (awaited.response != Response::kPublished && awaited.response != Response::kAppended) {
+    Complete(awaited);
+  }
   const std::uint64_t order = ++last_order_;
   if (RequestNumber* const number = FindNumber(request); number != nullptr && number->number == 0) {
     *number = {order, pending_.empty() ? order : pending_.front().order};
@@ -220,6 +239,7 @@ void ShardProxy::SetLeader(Transport* leader) {
   }
   std::ranges::reverse(unresumed_);  // They are taken from the back.
   ends_.Pause();
+  for (request::StreamCall& call : stream_calls_.TakeRepeats()) Pass(std::move(call));
   for (const Pending& pending : pending_) Pass(pending.request);
   // Last, because a request also tells that its connection is there.
   Pass(request::Resumed{self_});
@@ -283,6 +303,7 @@ void ShardProxy::SendResumeSlice() {
 }
 
 void ShardProxy::Clear() {
+  stream_calls_.Clear();
   connections_.clear();
   unresumed_.clear();
   pending_.clear();

@@ -23,6 +23,7 @@
 
 #include "broker/session/counters.h"
 #include "broker/store/forward/end_window.h"
+#include "broker/store/forward/open_calls.h"
 #include "broker/store/forward/short_queue.h"
 #include "broker/store/protocol/backlog.h"
 #include "broker/store/protocol/connection_map.h"
@@ -104,6 +105,7 @@ class ShardProxy {
     kPage,
     kFloor,
     kPicks,
+    kAppended,
   };
   // The response that a request waits for.
   struct Awaited {
@@ -169,6 +171,7 @@ class ShardProxy {
   Transport* leader_ = nullptr;
   std::vector<net::ConnectionHandle> unresumed_;
   EndWindow ends_;
+  OpenCalls stream_calls_;
   ConnectionTree<Connection> connections_;
   PendingList pending_;  // in the order of the requests
   PendingList spare_;    // empty nodes, so that keeping a request allocates nothing

@@ -21,6 +21,12 @@ struct ShardProxy::EventFilter {
   bool operator()(const event::Published& e) const {
     return Complete(Response::kPublished, e.ticket);
   }
+  bool operator()(const event::Appended& e) const {
+    return Complete(Response::kAppended, e.ticket);
+  }
+  bool operator()(const event::StreamReply& e) const {
+    return proxy.stream_calls_.Accept(handle, *e.reply);
+  }
   bool operator()(const event::RetainedSet& e) const {
     return Complete(Response::kRetained, e.ticket);
   }

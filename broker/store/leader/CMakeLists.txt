@@ -5,6 +5,7 @@ tern_library(tern_leader
     bridge_queue_editor.cc
     client_table.cc
     commit_pacer.cc
+    job_table.cc
     leader_context.cc
     live_hold.cc
     message_clock.cc
@@ -27,7 +28,14 @@ tern_library(tern_leader
     shard_leader_apply.cc
     shard_leader_requests.cc
     shard_view.cc
+    stream_appender.cc
+    stream_handler.cc
+    stream_handler_admin.cc
+    stream_pager.cc
+    stream_trimmer.cc
     subscribe_handler.cc
     subscriber_lists.cc
+    work_queue.cc
+    work_queue_members.cc
   DEPS tern_auth tern_config tern_group tern_life tern_raft tern_retained tern_store_protocol tern_table
   LIBS absl::flat_hash_set)

@@ -28,7 +28,7 @@
 
 namespace tern::replica {
 
-enum class OrderBy : std::uint8_t { kTopic, kPublisher, kRetainedTopic, kQos2Session };
+enum class OrderBy : std::uint8_t { kTopic, kPublisher, kRetainedTopic, kQos2Session, kAppend };
 using OrderKey = std::pair<OrderBy, std::uint64_t>;
 
 [[nodiscard]] inline OrderKey MakeOrderKey(OrderBy by, std::string_view topic) {
@@ -81,7 +81,7 @@ class BodyWriter {
                Urgency urgency = Urgency::kNow) {
     if (!MustWait({&body, 1}, keys)) return proposals_.Add(entry, std::move(proposal), urgency);
     SourceId source;
-    if constexpr (std::is_same_v<Fields, EnqueueEntry> || std::is_same_v<Fields, RetainEntry>) {
+    if constexpr (requires { entry.source; }) {
       Defer(entry.source, std::is_same_v<Fields, RetainEntry>);
       if (entry.source.number != 0) source = entry.source.id;
     }

@@ -22,6 +22,7 @@
 #include "broker/store/protocol/shard_map.h"
 #include "broker/store/protocol/slice.h"
 #include "broker/store/retained/retained_budget.h"
+#include "broker/streams/catalog.h"
 #include "cluster/life/admission.h"
 
 namespace tern::replica {
@@ -39,6 +40,8 @@ struct LeaderOptions {
   WallOffset wall_offset_ms = nullptr;  // null: there is no wall clock
   BodyOptions bodies = {};
   std::size_t history_clients = 4096;  // of all shards; see session::ClientHistory
+  // Unix microseconds for records of streams; called on any worker. Null: loop time is used.
+  std::uint64_t (*read_wall_us)() = nullptr;
 };
 
 struct NodeContext {
@@ -58,6 +61,8 @@ struct NodeContext {
   bool is_disk_full = false;
   bool is_stopping = false;  // nothing waits to be logged any more
   const auth::Gate* gate = nullptr;
+  streams::CatalogSource catalog_source{map.shards};
+  std::shared_ptr<const streams::Catalog> catalog = catalog_source.Get();  // of this turn
   // Called before a subscription leaves the index. Unlike a LeaderOutput this cannot wait, because
   // reactors match meanwhile (RouteTable, rule 3).
   std::function<void(std::uint32_t shard, std::string_view share, std::string_view filter)>

@@ -108,7 +108,20 @@ bool OutboxPublisher::PublishToPick(const ShardOutbox::Item::Pick& pick,
   return true;
 }
 
+// This shard takes the outbox's numbers in order, so its own appends must not take a detour.
+void OutboxPublisher::SubmitAppend(request::Append&& append) {
+  const auto number = static_cast<std::uint32_t>(append.ticket.number);
+  const Waiter& waiter = context_.waiters.Get(number);
+  const Source source = waiter.outbox->SourceOf(waiter.item);
+  if (append.shard == context_.shard) return appender_.AppendFor(number, append, source);
+  append.number = {source.number, source.oldest, source.id};
+  context_.output.requests.emplace_back(std::move(append));
+}
+
 void OutboxPublisher::Submit(Request&& request) {
+  if (auto* const append = std::get_if<request::Append>(&request)) {
+    return SubmitAppend(std::move(*append));
+  }
   auto& publish = std::get<request::Publish>(request);
   const Waiter waiter =
       publish.ticket.number == 0

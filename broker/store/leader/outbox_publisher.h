@@ -12,17 +12,24 @@
 #include "broker/store/leader/outbox_sender.h"
 #include "broker/store/leader/publish_handler.h"
 #include "broker/store/leader/retained_writer.h"
+#include "broker/store/leader/stream_appender.h"
 
 namespace tern::replica {
 
 class OutboxPublisher final : public RequestSink {
  public:
   OutboxPublisher(LeaderContext& context, PublishHandler& publishes,
-                  RetainedWriter& retained_writer)
-      : context_(context), publishes_(publishes), retained_writer_(retained_writer) {}
+                  RetainedWriter& retained_writer, StreamAppender& appender)
+      : context_(context),
+        publishes_(publishes),
+        retained_writer_(retained_writer),
+        appender_(appender) {}
 
   // From the shard's Publisher: a message for another shard or node.
   void Submit(Request&& request) override;
+  [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
+    return &context_.node.catalog_source;
+  }
   // The receiver has the message of this LeaderContext::TicketOf(). `version`: of a retained write.
   // Tickets of an earlier leadership are ignored.
   void Complete(std::uint64_t ticket, const session::RetainedVersion& version = {});
@@ -45,6 +52,7 @@ class OutboxPublisher final : public RequestSink {
                   std::span<const ShardOutbox::Item::Pick> picks);
 
  private:
+  void SubmitAppend(request::Append&& append);
   [[nodiscard]] std::vector<routing::Slot> FindPickedSlots(
       const Source& source, std::span<const ShardOutbox::Item::Pick> picks);
   // False if the picked node has ended, and its members with it.
@@ -54,6 +62,7 @@ class OutboxPublisher final : public RequestSink {
   LeaderContext& context_;
   PublishHandler& publishes_;
   RetainedWriter& retained_writer_;
+  StreamAppender& appender_;
 };
 
 }  // namespace tern::replica

@@ -73,6 +73,10 @@ struct EnqueueProposal {
   std::vector<SessionId> more;           // besides
   std::unique_ptr<const Traced> traced;  // null while nobody traces messages
 };
+struct AppendProposal {
+  session::Ticket ticket;
+  std::uint32_t waiter = Waiters::kNobody;
+};
 struct AcknowledgeProposal {
   struct Item {
     LedClient* client;
@@ -119,7 +123,7 @@ using Proposal =
     std::variant<OtherProposal, EnqueueProposal, AcknowledgeProposal, OpenProposal, CloseProposal,
                  SubscribeProposal, UnsubscribeProposal, TakeQos2Proposal, ReleaseQos2Proposal,
                  RetainProposal, ReplayProposal, PassTimeProposal, LoseProposal, CompareProposal,
-                 PickProposal, BarrierProposal>;
+                 PickProposal, BarrierProposal, AppendProposal>;
 
 class Proposals {
  public:

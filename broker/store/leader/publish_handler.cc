@@ -135,6 +135,11 @@ void PublishHandler::Deliver(session::Publication& publication,
   if (--depth_ == 0) Propose(publication);
 }
 
+auth::Names PublishHandler::NamePublisher(const session::Origin& /*origin*/) {
+  const SessionRecord* const record = context_.state->sessions().FindClient(publisher_);
+  return {record != nullptr ? std::string_view(record->user_name) : std::string_view(), publisher_};
+}
+
 void PublishHandler::LeaveOver(const session::Publication& publication, std::string group) {
   const QoS qos = publication.message().qos;
   if (qos == QoS::k0) return context_.counters.Drop(DropReason::kSessionEnded);

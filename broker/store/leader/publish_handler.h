@@ -47,6 +47,7 @@ class PublishHandler final : public session::Subscribers {
 
   void Deliver(session::Publication& publication, std::span<const session::SlotPick> slots,
                routing::Stamp stamp) override;
+  [[nodiscard]] auth::Names NamePublisher(const session::Origin& origin) override;
 
  private:
   struct Copy {  // for one session that several filters matched

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/store/state/will_owner.h"
+#include "broker/streams/subscription.h"
 #include "storage/base/check.h"
 
 namespace tern::replica {
@@ -32,6 +33,21 @@ template <typename Iterator>
   }
   for (; first != last; ++first) first->second->subscriptions.PrefetchFirst();
   return last;
+}
+
+// Null if there are none.
+auto ListStreamSubscriptions(const Shard& shard, const SessionRecord& record) {
+  std::shared_ptr<std::vector<session::StreamSubscription>> list;
+  const auto& all = record.subscriptions;
+  for (auto each = all.UpperBound("$"); each != all.end(); ++each) {
+    const auto [text, kept] = *each;
+    if (!text.starts_with('$')) break;
+    if (!streams::MayNameStream(text)) continue;
+    if (list == nullptr) list = std::make_shared<std::vector<session::StreamSubscription>>();
+    list->push_back(
+        {std::string(text), kept.options, shard.streams().FindPositions(record.id, text)});
+  }
+  return list;
 }
 
 // The session of an anonymous client is nobody's.
@@ -156,6 +172,8 @@ void SessionOwners::OnApplied(const OpenProposal& proposal, const Applied& appli
       for (const auto& [text, kept] : record->subscriptions) {
         opened.answer.filters.push_back({std::string(text), kept.options.qos});
       }
+    } else if (context_.node.format >= life::kKeepsStreams) {
+      opened.answer.streams = ListStreamSubscriptions(*context_.state, *record);
     }
   }
   const ShardOutbox& outbox = context_.state->outbox();

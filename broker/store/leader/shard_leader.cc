@@ -112,6 +112,7 @@ void ShardLeader::StepDown() {
   retained_reader_.queue().Clear();
   retained_writer_.StepDown();
   gate_.StepDown();
+  streams_.StepDown();
   context_.waiters = Waiters();
   context_.bodies = LeaderBodies();
   context_.earlier_picks.Forget();
@@ -122,17 +123,21 @@ void ShardLeader::StepDown() {
 }
 
 void ShardLeader::FinishFailover() {
-  if (context_.leads) gate_.Open();
+  if (!context_.leads) return;
+  gate_.Open();
+  streams_.FinishFailover();
 }
 
 void ShardLeader::LoseNode(NodeNumber node, Incarnation incarnation) {
-  if (context_.leads) gate_.LoseNode(node, incarnation);
+  if (!context_.leads) return;
+  gate_.LoseNode(node, incarnation);
+  streams_.LoseNode(node);
 }
 
 ShardLeader::Status ShardLeader::GetStatus() const {
   const bool is_changing = role_ != (is_elected_ ? Role::kLeader : Role::kFollower);
   const bool awaits_log = role_ == Role::kFollower && stale_commands_ != 0;
-  return {context_.leads, (is_changing && !awaits_log) || gate_.busy(),
+  return {context_.leads, (is_changing && !awaits_log) || gate_.busy() || streams_.is_busy(),
           !is_changing && stale_commands_ == 0 && !context_.tracer.on()};
 }
 
@@ -181,6 +186,7 @@ void ShardLeader::Tick(std::int64_t now_ms) {
 }
 
 void ShardLeader::UpdateTime() {
+  appender_.EndTurn();
   const std::uint64_t shard_ms = clock_.now_ms();
   proposals_.SetTime(shard_ms);
   message_clock_.Update(shard_ms);
@@ -193,7 +199,7 @@ std::int64_t ShardLeader::GetNextDeadline() const {
   return std::min(
       {clock_.GetNextDeadline(), message_clock_.GetNextDeadline(),
        retained_writer_.GetNextDeadline(), dispatcher_.live_hold().GetNextDeadline(),
-       body_writer_.GetNextDeadline(),
+       body_writer_.GetNextDeadline(), streams_.GetNextDeadline(),
        context_.bodies.pending_bytes == 0 ? INT64_MAX : context_.now_ms + kChunkRetryMs});
 }
 
@@ -222,6 +228,8 @@ void ShardLeader::FlushDeliveries() {
   if (!owners_.is_idle() || !context_.state->outbox().items().empty()) owners_.Flush();
   if (!body_writer_.is_idle()) body_writer_.Release();
   if (!dispatcher_.is_idle()) dispatcher_.Flush();
+  if (!streams_.is_idle()) streams_.Flush();
+  appender_.EndTurn();
   if (!body_writer_.is_idle()) body_writer_.Flush();
   context_.bodies.finished_reads.clear();
 }

@@ -18,6 +18,7 @@
 #include "broker/store/leader/shard_clock.h"
 #include "broker/store/leader/shard_editor.h"
 #include "broker/store/leader/shard_view.h"
+#include "broker/store/leader/stream_handler.h"
 #include "broker/store/upgrade/shard_upgrade.h"
 
 namespace tern::replica {
@@ -81,7 +82,7 @@ class ShardLeader {
   [[nodiscard]] std::int64_t GetNextDeadline() const;
   [[nodiscard]] Status GetStatus() const;
 
-  [[nodiscard]] ShardView view() const { return {context_, clock_, owners_}; }
+  [[nodiscard]] ShardView view() const { return {context_, clock_, owners_, streams_}; }
   [[nodiscard]] ShardEditor Edit() {
     return {context_, proposals_, body_writer_, dispatcher_, owners_, gate_};
   }
@@ -120,11 +121,16 @@ class ShardLeader {
   void Handle(const request::Resume& request) { owners_.Resume(request); }
   void Handle(const request::Resumed& /*request*/) { message_clock_.RequestEntry(); }
   void Handle(const request::ReadPicks& request);
+  void Handle(const request::Append& request) {
+    appender_.Append(request, GetSource(request.ticket, request.number));
+  }
+  void Handle(const request::StreamCall& request) { streams_.Handle(request); }
   [[nodiscard]] Source GetSource(const session::Ticket& ticket, const RequestNumber& number) const;
 
   void CountDrops(const Applied& applied);
   void TraceEnqueue(const EnqueueProposal& proposal, const Applied& applied);
   void Complete(const EnqueueProposal& proposal, const Applied& applied);
+  void Complete(const AppendProposal& proposal, const Applied& applied);
   void Complete(const AcknowledgeProposal& proposal, const Applied& applied);
   void Complete(const OpenProposal& proposal, const Applied& applied) {
     owners_.OnApplied(proposal, applied);
@@ -162,7 +168,9 @@ class ShardLeader {
   PublishHandler publishes_{context_, proposals_, body_writer_, dispatcher_};
   RetainedWriter retained_writer_{context_, proposals_, body_writer_, clock_};
   RetainedReader retained_reader_{context_, retained_writer_};
-  OutboxPublisher outbox_publisher_{context_, publishes_, retained_writer_};
+  StreamAppender appender_{context_, proposals_, body_writer_};
+  StreamHandler streams_{context_, proposals_, appender_, gate_, clock_};
+  OutboxPublisher outbox_publisher_{context_, publishes_, retained_writer_, appender_};
   OutboxSender outbox_{context_, proposals_, pager_, outbox_publisher_};
   ReplicaComparer comparer_{proposals_};
   std::optional<ShardUpgrade> upgrade_;  // until its entries are proposed

@@ -93,6 +93,12 @@ void ShardLeader::TraceEnqueue(const EnqueueProposal& proposal, const Applied& a
   }
 }
 
+void ShardLeader::Complete(const AppendProposal& proposal, const Applied& /*applied*/) {
+  if (proposal.ticket.number == 0) return context_.CountArrival(proposal.waiter);
+  context_.output.events.emplace_back(proposal.ticket.connection,
+                                      event::Appended{proposal.ticket.number});
+}
+
 void ShardLeader::Complete(const AcknowledgeProposal& proposal, const Applied& /*applied*/) {
   for (const AcknowledgeProposal::Item& item : proposal.items) {
     dispatcher_.OnApplied(item);

@@ -73,6 +73,8 @@ void ShardLeader::Receive(const Event& response) {
   if (!context_.leads) return;
   if (const auto* const published = std::get_if<event::Published>(&response.body)) {
     outbox_publisher_.Complete(published->ticket);
+  } else if (const auto* const appended = std::get_if<event::Appended>(&response.body)) {
+    outbox_publisher_.Complete(appended->ticket);
   } else if (const auto* const written = std::get_if<event::RetainedSet>(&response.body)) {
     outbox_publisher_.Complete(written->ticket);
   } else if (const auto* const stored = std::get_if<event::RetainedStored>(&response.body)) {
@@ -87,6 +89,7 @@ void ShardLeader::Receive(const Event& response) {
 }
 
 void ShardLeader::TakePage(const tern::Status& status, const MessagePage& page) {
+  if (page.covered.stream != nullptr) return streams_.TakePage(status, page);
   if (!pager_.TakePage(status, page)) return;
   const SessionId id = page.covered.session;
   if (LedSession* const session = owners_.Find(id)) dispatcher_.OnFetched(*session, page.covered);

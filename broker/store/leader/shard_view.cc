@@ -2,6 +2,7 @@
 
 #include "broker/store/leader/session_owners.h"
 #include "broker/store/leader/shard_clock.h"
+#include "broker/store/leader/stream_handler.h"
 
 namespace tern::replica {
 
@@ -48,6 +49,10 @@ std::uint64_t ShardView::CountBacklogBytes() const {
   return static_cast<std::uint64_t>(counters().queue_memory.Value()) +
          (totals.queued - totals.packed) * sizeof(QueuedMessage) +
          totals.packed * kPackedEntryBytes;
+}
+
+streams::Reply ShardView::DescribeStreams() const {
+  return streams_->Describe({});
 }
 
 }  // namespace tern::replica

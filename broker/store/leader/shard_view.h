@@ -9,6 +9,7 @@
 #include "broker/net/connection_handle.h"
 #include "broker/store/leader/store_counters.h"
 #include "broker/store/state/shard.h"
+#include "broker/streams/calls.h"
 
 namespace tern::session {
 class ClientHistory;
@@ -18,12 +19,14 @@ namespace tern::replica {
 
 class SessionOwners;
 class ShardClock;
+class StreamHandler;
 struct LeaderContext;
 
 class ShardView {
  public:
-  ShardView(const LeaderContext& context, const ShardClock& clock, const SessionOwners& owners)
-      : context_(&context), clock_(&clock), owners_(&owners) {}
+  ShardView(const LeaderContext& context, const ShardClock& clock, const SessionOwners& owners,
+            const StreamHandler& streams)
+      : context_(&context), clock_(&clock), owners_(&owners), streams_(&streams) {}
 
   [[nodiscard]] const Shard& state() const;
   [[nodiscard]] bool leads() const;
@@ -42,11 +45,14 @@ class ShardView {
   [[nodiscard]] const SessionRecord* FindSession(std::string_view client_id) const;
   // Memory of the queued messages, with the index of those that are paged out.
   [[nodiscard]] std::uint64_t CountBacklogBytes() const;
+  // The reply to a streams::call::Describe of all streams; empty unless it leads.
+  [[nodiscard]] streams::Reply DescribeStreams() const;
 
  private:
   const LeaderContext* context_;
   const ShardClock* clock_;
   const SessionOwners* owners_;
+  const StreamHandler* streams_;
 };
 
 }  // namespace tern::replica

@@ -45,6 +45,7 @@ inline void PrefetchMessage(const Request& request) {
     publish->message.Prefetch();
   if (const auto* const qos2 = std::get_if<request::ReceiveQos2>(&request))
     qos2->message.Prefetch();
+  if (const auto* const append = std::get_if<request::Append>(&request)) append->message.Prefetch();
 }
 
 inline void PrefetchMessage(const Event& event) {

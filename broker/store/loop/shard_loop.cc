@@ -148,6 +148,7 @@ bool ShardLoop::OnTurn(std::uint64_t now_ms) {
   // Messages before events: what a publisher's acknowledgement promises is sent first.
   outbox_.Flush();
   events_.Flush();
+  if (store_.catalog().Refresh(catalog_)) events_.WakeReactors();
   limit_log_.ReportLoopDrops(counters_, now_ms);
   reader_.Quiet();
 

@@ -127,6 +127,7 @@ class ShardLoop final : private net::TurnHook, private net::TimerOwner {
   const std::unique_ptr<Membership> membership_;
   const std::unique_ptr<ShardHosting> hosting_;
   Store store_;
+  std::shared_ptr<const streams::Catalog> catalog_ = store_.catalog().Get();  // as reactors know it
   accounts::Replica* accounts_ = nullptr;
   admission::PressureGauge* memory_ = nullptr;  // null: resources are unlimited
   const admission::DiskGauge* disk_ = nullptr;

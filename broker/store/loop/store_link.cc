@@ -48,6 +48,9 @@ void StoreLink::FinishedWithSlack(net::ConnectionHandle connection, std::uint64_
 
 void StoreLink::Submit(Request&& request) {
   if (const auto* const publish = std::get_if<request::Publish>(&request)) CountSporadic(*publish);
+  if (const auto* const append = std::get_if<request::Append>(&request)) {
+    if (filter_ && filter_->IsSporadic(append->ticket, reactor_.now_ns())) ++delayable_.publishes;
+  }
   if (const auto* const write = std::get_if<request::SetRetained>(&request)) {
     if (write->ticket.number != 0) store_.AnnounceRetainedWrite();
     const mqtt::MessageView& message = write->message->view();
@@ -100,6 +103,10 @@ void EventLink::Flush() {
       VisitBatch(batch, [events](Event& event) { DispatchEvent(event, *events); });
     });
   }
+}
+
+void EventLink::WakeReactors() {
+  for (Peer& peer : peers_) peer.loop->PostCall([] {});
 }
 
 void EventLink::Submit(Event&& event) {

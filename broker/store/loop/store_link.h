@@ -37,6 +37,9 @@ class StoreLink : public RequestSink, private net::TurnHook {
   void FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
                          std::uint32_t slack) override;
   [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
+  [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
+    return store_.GetCatalog();
+  }
 
  private:
   void BeforeInbox() override { Post(); }
@@ -63,6 +66,8 @@ class EventLink final : public EventSink {
   void AddReactor(net::Loop& loop, session::StoreEvents& events);
   // Posts what has gathered; at the end of the worker's turn.
   void Flush();
+  // Gives each reactor a turn.
+  void WakeReactors();
 
   void Submit(Event&& event) override;
 

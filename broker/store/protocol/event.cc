@@ -15,6 +15,8 @@ struct EventDispatcher {
   void operator()(event::Published& e) const {
     events.OnPublished({connection, e.ticket}, e.matched);
   }
+  void operator()(event::Appended& e) const { events.OnPublished({connection, e.ticket}, true); }
+  void operator()(event::StreamReply& e) const { events.OnStreamReply(connection, e.reply); }
   void operator()(event::RetainedSet& e) const {
     events.OnRetainedSet({connection, e.ticket}, e.reason);
   }

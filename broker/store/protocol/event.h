@@ -34,6 +34,13 @@ struct Published {
   std::uint64_t ticket = 0;
   bool matched = false;
 };
+// Becomes OnPublished() too. A message may have both requests in one shard, with the same ticket.
+struct Appended {
+  std::uint64_t ticket = 0;
+};
+struct StreamReply {
+  std::shared_ptr<const streams::Reply> reply;
+};
 struct RetainedSet {
   std::uint64_t ticket = 0;
   mqtt::Reason reason = mqtt::Reason::kSuccess;
@@ -87,7 +94,7 @@ struct Event {
   std::variant<event::Claimed, event::TakenOver, event::Ended, event::Subscribed,
                event::Unsubscribed, event::Published, event::RetainedSet, event::RetainedStored,
                event::RetainedFloor, event::Qos2Released, event::Delivery, event::Release,
-               event::RetainedPage, event::Picks>
+               event::RetainedPage, event::Picks, event::Appended, event::StreamReply>
       body;
 };
 
@@ -139,6 +146,10 @@ class EventSink : public session::StoreEvents {
                       std::span<const session::MessageRef> messages,
                       const std::optional<std::string>& next) final {
     Submit({connection, event::RetainedPage{scan, {messages.begin(), messages.end()}, next}});
+  }
+  void OnStreamReply(net::ConnectionHandle connection,
+                     const std::shared_ptr<const streams::Reply>& reply) final {
+    Submit({connection, event::StreamReply{reply}});
   }
 };
 

@@ -7,6 +7,7 @@ namespace tern::replica {
 const session::MessageRef* FindMessage(const Request& request) {
   if (const auto* const publish = std::get_if<request::Publish>(&request)) return &publish->message;
   if (const auto* const qos2 = std::get_if<request::ReceiveQos2>(&request)) return &qos2->message;
+  if (const auto* const append = std::get_if<request::Append>(&request)) return &append->message;
   const auto* const write = std::get_if<request::SetRetained>(&request);
   return write == nullptr ? nullptr : &write->message;
 }

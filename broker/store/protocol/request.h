@@ -131,6 +131,18 @@ struct ReadPicks {
   std::uint32_t asker = 0;
   std::uint32_t shard = 0;  // that is asked; valid on the asker's node only
 };
+struct Append {
+  std::uint32_t shard = 0;  // valid on the publisher's node only
+  absl::InlinedVector<streams::PartitionKey, 2> targets;
+  session::MessageRef message;
+  session::Ticket ticket;
+  RequestNumber number = {};
+};
+struct StreamCall {
+  static constexpr bool kMayOvertake = true;
+  net::ConnectionHandle connection;
+  std::shared_ptr<const streams::Call> call;
+};
 
 }  // namespace request
 
@@ -138,7 +150,8 @@ using Request =
     std::variant<request::Claim, request::End, request::Subscribe, request::Unsubscribe,
                  request::Publish, request::ReceiveQos2, request::ReleaseQos2, request::Finished,
                  request::Received, request::SetRetained, request::ScanRetained,
-                 request::ReadRetainedFloor, request::Resume, request::Resumed, request::ReadPicks>;
+                 request::ReadRetainedFloor, request::Resume, request::Resumed, request::ReadPicks,
+                 request::Append, request::StreamCall>;
 
 // Null if the request carries none. A claim's will does not count.
 [[nodiscard]] const session::MessageRef* FindMessage(const Request& request);
@@ -198,6 +211,17 @@ class RequestSink : public session::Store {
   }
   void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override {
     Submit(request::ReadRetainedFloor{ticket, {filters.begin(), filters.end()}});
+  }
+  void Append(std::uint32_t shard, std::span<const streams::PartitionKey> targets,
+              const mqtt::MessageView& message, const SharedBytes& shared_payload,
+              session::Ticket ticket) override {
+    Submit(request::Append{shard,
+                           {targets.begin(), targets.end()},
+                           session::MessageRef(message, shared_payload),
+                           ticket});
+  }
+  void CallStream(net::ConnectionHandle connection, streams::Call&& call) override {
+    Submit(request::StreamCall{connection, std::make_shared<const streams::Call>(std::move(call))});
   }
 };
 

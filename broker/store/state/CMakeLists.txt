@@ -19,5 +19,10 @@ tern_library(tern_shard
     shard.cc
     shard_hash.cc
     shard_rows.cc
+    stream_entries.cc
+    stream_log.cc
+    stream_rows.cc
+    stream_scan.cc
+    stream_state.cc
     will_owner.cc
   DEPS tern_base tern_table tern_auth tern_config tern_mqtt tern_session)

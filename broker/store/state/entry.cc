@@ -601,6 +601,12 @@ template void EncodeFields(std::uint64_t, const UnpinEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const DeferEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const SealEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const ClockEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const AppendEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const TrimStreamEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const DropStreamEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const StartQueueEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const SettleEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const PositionsEntry&, FieldWriter&);
 
 Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms,
                             Fields& fields) {

@@ -10,6 +10,9 @@ Status ReadMessagePage(const table::Engine& engine, table::ShardId shard, const 
                        MessagePage& page) {
   page.covered = wanted;
   if (wanted.body != nullptr) return ReadBody(engine, shard, *wanted.body, page.payload);
+  if (wanted.stream != nullptr) {
+    return ReadStoredBlocks(engine, shard, wanted.last + 1, *wanted.stream);
+  }
   const table::SessionNumber session(wanted.session.raw());
   table::PageRequest request;
   request.table = table::Table::kQueues;

@@ -13,6 +13,7 @@
 
 #include "broker/store/state/bodies.h"
 #include "broker/store/state/entry.h"
+#include "broker/store/state/stream_scan.h"
 #include "storage/base/status.h"
 #include "storage/table/engine.h"
 
@@ -31,6 +32,7 @@ struct PageWanted {
   std::size_t bytes_max = kPageBytes;
   std::uint32_t state = 0;                    // the asker's own, comes back with the page
   std::shared_ptr<const BodyRead> body = {};  // if set, this is read instead of a queue
+  std::shared_ptr<StreamScan> stream = {};    // likewise, up to the offset `last`
 };
 
 struct MessagePage {

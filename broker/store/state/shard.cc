@@ -106,6 +106,7 @@ std::vector<Incarnation> Shard::Lives() const {
 }
 
 void Shard::SessionEnded(SessionRecord& record) {
+  streams_.ErasePositions(record.id);
   if (clock_ && std::ranges::any_of(record.queue.messages(), &QueuedMessage::grouped)) {
     applied_->expired += record.queue.RemoveExpired(message_ms(), 0);
   }
@@ -195,6 +196,7 @@ void Shard::Do(const UnsubscribeEntry& unsubscribe) {
                       table::SubscriptionKey(table::SessionNumber(record->id.raw()), filter));
       }
       record->subscriptions.Erase(filter);
+      streams_.ErasePositions(record->id, filter);
       --young_.totals.subscriptions;
     }
     sessions_.CancelReplay(*record, filter);
@@ -438,6 +440,30 @@ void Shard::PublishWill(const SessionRecord& record, KeptWill will) {
   outbox_.Push({.message = std::move(will.message),
                 .client_id = record.client_id,
                 .owner = std::move(will.owner)});
+}
+
+// ---- Streams ----------------------------------------------------------------------------------
+
+void Shard::Do(const AppendEntry& append) {
+  if (!CheckBody(append.body)) return;
+  if (const Source& source = append.source; source.number != 0) {
+    Taken& taken = taken_[source.id];
+    if (!Take(taken.enqueued, taken.deferred_enqueues, source.number)) return;
+  }
+  mqtt::MessageView message = append.message;
+  if (const Bodies::Body* const body = young_.bodies.Find(append.body)) {
+    message.payload = body->payload.bytes();
+  }
+  if (!streams_.Append(append, message, now_ms_, message_ms())) {
+    applied_->outcome = Applied::Outcome::kStale;
+  }
+}
+
+void Shard::Do(const PositionsEntry& positions) {
+  const SessionRecord* const record = Session(positions.session);
+  if (record != nullptr && record->subscriptions.contains(positions.subscription)) {
+    streams_.Apply(positions);
+  }
 }
 
 // ---- Bodies -----------------------------------------------------------------------------------

@@ -29,6 +29,7 @@
 #include "broker/store/state/rows.h"
 #include "broker/store/state/session_records.h"
 #include "broker/store/state/shard_outbox.h"
+#include "broker/store/state/stream_state.h"
 #include "broker/store/state/young_rows.h"
 #include "storage/base/shared_bytes.h"
 #include "storage/base/status.h"
@@ -120,7 +121,7 @@ class Shard {
   void Checkpoint(table::Batch& batch);
   void CheckpointDone(bool durable);
   // Bytes of such rows, about.
-  [[nodiscard]] std::uint64_t YoungBytes() const { return young_.bytes(); }
+  [[nodiscard]] std::uint64_t YoungBytes() const { return young_.bytes() + streams_.dirty_bytes(); }
 
   // The state as the tables have it, into a shard that is new; with everything, or with all queued
   // messages away. kCorrupt, kNotSupported: the node must not go on with it.
@@ -169,6 +170,7 @@ class Shard {
   [[nodiscard]] const RetainedValues& retained() const { return retained_; }
   [[nodiscard]] const ShardOutbox& outbox() const { return outbox_; }
   [[nodiscard]] const Bodies& bodies() const { return young_.bodies; }
+  [[nodiscard]] const StreamState& streams() const { return streams_; }
   [[nodiscard]] const ShardTotals& totals() const { return young_.totals; }
   [[nodiscard]] std::uint64_t now_ms() const { return now_ms_; }
   // The time by which queued and retained messages expire.
@@ -206,6 +208,12 @@ class Shard {
   void Do(const DeferEntry& defer);
   void Do(const SealEntry& seal);
   void Do(const ClockEntry& clock);
+  void Do(const AppendEntry& append);
+  void Do(const TrimStreamEntry& entry) { streams_.Apply(entry); }
+  void Do(const DropStreamEntry& entry) { streams_.Apply(entry); }
+  void Do(const StartQueueEntry& entry) { streams_.Apply(entry); }
+  void Do(const SettleEntry& entry) { streams_.Apply(entry); }
+  void Do(const PositionsEntry& positions);
 
   // What is no session and no retained message; of the outbox so many items.
   void AddRest(StateHash& hash, std::size_t outbox_items) const;
@@ -240,6 +248,7 @@ class Shard {
   ShardOutbox outbox_;
   RetainedSequence retained_sequence_;
   LoggedFloors floors_{young_};
+  StreamState streams_{young_};
   std::map<SourceId, Taken> taken_;
   std::uint64_t now_ms_ = 0;
   std::optional<LoggedClock> clock_;

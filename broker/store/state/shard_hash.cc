@@ -52,6 +52,7 @@ void Shard::AddRest(StateHash& hash, std::size_t outbox_items) const {
     for (const std::uint64_t number : taken.deferred_retains) hash.Add(number);
   }
   young_.bodies.AddTo(hash);
+  streams_.AddTo(hash);
   if (sealed_attempt_ != 0) hash.Add(sealed_attempt_);
   if (retained_sequence_.last() != 0) hash.Add(retained_sequence_.last());
   if (clock_) {

@@ -18,6 +18,7 @@ void Shard::Checkpoint(table::Batch& batch) {
   outbox_.Give(batch, out);
   retained_sequence_.WriteCheckpoint(batch);
   floors_.WriteCheckpoint(batch);
+  streams_.WriteCheckpoint(batch);
   young_.bodies.WriteCheckpoint(batch, out);
   if (clock_) batch.Put(Table::kShard, kClockRowKey, EncodeRow(out, *clock_));
   batch.Put(Table::kShard, {},
@@ -31,6 +32,7 @@ void Shard::CheckpointDone(bool durable) {
   retained_.Done(durable);
   outbox_.Done(durable);
   floors_.FinishCheckpoint(durable);
+  streams_.FinishCheckpoint(durable);
   young_.bodies.FinishCheckpoint(durable);
 }
 
@@ -46,6 +48,7 @@ Status Shard::Load(const table::Engine& engine, table::ShardId shard, bool with_
   if (status.ok()) status = young_.bodies.Load(engine, shard);
   if (status.ok()) status = sessions_.Load(engine, shard, counts.last_session);
   if (status.ok()) status = retained_.Load(engine, shard);
+  if (status.ok()) status = streams_.Load(engine, shard);
   if (status.ok()) status = outbox_.Load(engine, shard, counts.last_outbox);
   if (status.ok()) status = young_.bodies.CheckReferences();
   if (status.ok() && with_messages) status = BringAll(engine, shard);

@@ -125,10 +125,11 @@ Status Engine::ReadPage(ShardId shard, const PageRequest& request, std::vector<R
   return {};
 }
 
-Status Engine::Scan(ShardId shard, Table table, const Visit& visit) const {
+Status Engine::Scan(ShardId shard, Table table, const Visit& visit, std::string_view from,
+                    std::string_view before) const {
   const Rows& all = parts_->shards[shard].rows;
-  const auto end = all.lower_bound(EndOf(table, {}));
-  for (auto at = all.lower_bound(KeyOf(table, {})); at != end; ++at) {
+  const auto end = all.lower_bound(EndOf(table, before));
+  for (auto at = all.lower_bound(KeyOf(table, from)); at != end; ++at) {
     Status status = visit(std::string_view(at->first).substr(1), at->second);
     if (!status.ok()) return status;
   }

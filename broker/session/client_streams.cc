@@ -1,0 +1,125 @@
+// A client's subscriptions to streams and queues: their checks, and the SUBACK that waits for them.
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/auth/access_decision.h"
+#include "broker/session/client.h"
+#include "broker/session/sessions.h"
+#include "broker/session/stream_subscriptions.h"
+
+namespace tern::session {
+
+std::optional<Refusal> Client::CheckStreamTarget(const streams::Target& target,
+                                                 std::string_view text, mqtt::QoS qos,
+                                                 std::size_t new_feeds) {
+  using mqtt::Reason;
+  std::optional<Refusal> refusal;
+  const StreamSubscriptions* const existing = outbound_.streams();
+  if (!MayUseStream(text)) {
+    refusal = {Reason::kNotAuthorized,
+               "the client needs read access to $stream/NAME or $queue/NAME"};
+  } else if (target.error != nullptr) {
+    refusal = {Reason::kTopicFilterInvalid, target.error};
+  } else if (target.queue != nullptr && qos == mqtt::QoS::k0) {
+    refusal = {Reason::kImplementationSpecificError, "a member of a queue needs QoS 1"};
+  } else if (new_feeds + (existing == nullptr ? 0 : existing->CountOtherFeeds(text)) >=
+             StreamSubscriptions::kFeedsMax) {
+    refusal = {Reason::kQuotaExceeded, "a client may subscribe to at most 16 streams and queues"};
+  }
+  if (refusal) {
+    sessions_.limit_log().RecordRefusedStream(client_id(), text, refusal->why, sessions_.now_ms());
+  }
+  return refusal;
+}
+
+bool Client::MayUseStream(std::string_view text) {
+  const auth::Gate& gate = sessions_.gate();
+  if (!gate.Watches(subject_.get())) return true;
+  // The workers of a shared group need no new rule when a queue takes its place.
+  if (const auto shared = mqtt::ParseShared(text)) {
+    const std::string topic = std::string(streams::kQueuePrefix).append(shared->share_name);
+    const auth::AccessDecision decision =
+        auth::ExplainAccess(gate, Who().identity(), auth::Action::kReceive, topic);
+    return decision.allowed || decision.rule.empty();
+  }
+  const std::string_view topic = text.substr(0, text.find_first_of("@/", text.find('/') + 1));
+  return gate.Authorize(Who().identity(), auth::Action::kReceive, topic);
+}
+
+mqtt::Reason Client::PrepareStreamSubscription(const mqtt::Subscribe& packet,
+                                               Subscription& subscription) {
+  const std::shared_ptr<const streams::Catalog> catalog = sessions_.publisher().GetCatalog();
+  streams::Target target = streams::ResolveSubscription(*catalog, subscription.text);
+  std::optional<std::uint64_t> start_us = streams::kLatest;
+  for (const mqtt::UserProperty& property : packet.user_properties) {
+    if (property.key != "stream-offset" || target.stream == nullptr || target.queue != nullptr) {
+      continue;
+    }
+    start_us = streams::ParseStart(property.value, ReadWallTimeUs());
+    if (!start_us) target.error = streams::kStartRule;
+  }
+  SubscriptionOptions& options = subscription.options;
+  if (target.stream != nullptr || target.error != nullptr) {
+    if (const auto refusal =
+            CheckStreamTarget(target, subscription.text, options.qos, pending_ack_->new_feeds)) {
+      if (refusal->reason == mqtt::Reason::kNotAuthorized) {
+        sessions_.gate().counters().denied_subscriptions.Add();
+      }
+      pending_ack_->why = refusal->why;
+      return refusal->reason;
+    }
+    const StreamSubscriptions* const existing = outbound_.streams();
+    if (existing == nullptr || !existing->Has(subscription.text)) ++pending_ack_->new_feeds;
+    options.qos = std::min(options.qos, mqtt::QoS::k1);
+    options.retain_handling = RetainHandling::kDoNotSend;
+  }
+  pending_ack_->streams.push_back(
+      {{subscription.text, options}, start_us.value_or(0), pending_ack_->asked.size()});
+  return mqtt::Reason::kSuccess;
+}
+
+// SUBACK promises a reader everything that is published after it, so it waits for the start.
+bool Client::StartStreams(std::span<const mqtt::Reason> codes) {
+  StreamSubscriptions& subscriptions = outbound_.EditStreams(*this);
+  for (const PendingAck::Stream& stream : std::exchange(pending_ack_->streams, {})) {
+    if (!mqtt::IsError(codes[stream.code])) subscriptions.Add(stream.subscription, stream.start_us);
+  }
+  pending_ack_->awaits_streams = true;
+  subscriptions.Pump();
+  if (subscriptions.HasStarted()) return true;
+  pending_ack_->granted.assign(codes.begin(), codes.end());
+  WaitForAnswer();
+  return false;
+}
+
+void Client::ResumeStreams(std::span<const StreamSubscription> subscriptions) {
+  for (const StreamSubscription& each : subscriptions) outbound_.EditStreams(*this).Add(each);
+  PumpStreams();
+}
+
+void Client::RefreshStreams() {
+  if (outbound_.streams() != nullptr) outbound_.streams()->Refresh();
+}
+
+void Client::OnStreamReply(const std::shared_ptr<const streams::Reply>& reply) {
+  if (outbound_.streams() == nullptr) return;
+  outbound_.streams()->TakeReply(reply);
+  PumpStreams();
+}
+
+void Client::PumpStreams() {
+  StreamSubscriptions* const subscriptions = outbound_.streams();
+  if (subscriptions == nullptr || state_ != State::kConnected) return;
+  subscriptions->Pump();
+  if (pending_ack_ != nullptr && pending_ack_->awaits_streams && subscriptions->HasStarted()) {
+    FinishEphemeralSubscribe();
+  }
+}
+
+bool Client::TakesRecords() const {
+  return !connection_.closing() && !connection_.output_ended() && !connection_.congested() &&
+         (pending_ack_ == nullptr || !pending_ack_->awaits_streams);
+}
+
+}  // namespace tern::session

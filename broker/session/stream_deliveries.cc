@@ -1,0 +1,170 @@
+// How StreamSubscriptions writes records to its client, and takes the acknowledgements.
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+#include "broker/auth/publisher.h"
+#include "broker/session/client.h"
+#include "broker/session/sessions.h"
+#include "broker/session/stream_subscriptions.h"
+
+namespace tern::session {
+namespace {
+
+// What a durable reader may get again if its node fails.
+constexpr std::uint64_t kSavePositionsMs = 200;
+
+void AppendStreamProperty(std::string& properties, std::string_view name, std::string_view value) {
+  constexpr char kUserProperty = 0x26;
+  properties += kUserProperty;
+  for (const std::string_view text : {name, value}) {
+    properties += static_cast<char>(text.size() >> 8U);
+    properties += static_cast<char>(text.size());
+    properties += text;
+  }
+}
+
+void AppendStreamProperties(std::string& properties, const StreamFeed::Item& item, bool is_job) {
+  constexpr std::size_t kDigitsMax = 20;
+  std::array<char, 2 * kDigitsMax + 1> buffer{};
+  char* const text = buffer.data();
+  const auto format = [](char* to, std::uint64_t number) {
+    return std::to_chars(to, to + kDigitsMax, number).ptr;
+  };
+  AppendStreamProperty(properties, "ts", {text, format(text, item.record.position.time_us)});
+  char* const colon = format(text, item.partition);
+  *colon = ':';
+  AppendStreamProperty(properties, "ternmq-offset",
+                       {text, format(colon + 1, item.record.position.offset)});
+  if (is_job) {
+    AppendStreamProperty(properties, "ternmq-attempt", {text, format(text, item.job.failures + 1)});
+  }
+  if (!item.record.reason.empty()) {
+    AppendStreamProperty(properties, "ternmq-reason", item.record.reason);
+  }
+}
+
+// The entry after `key`, or the first one.
+auto FindNextInTurn(auto& map, std::uint32_t key) {
+  const auto next = map.upper_bound(key);
+  return next == map.end() ? map.begin() : next;
+}
+
+}  // namespace
+
+void StreamSubscriptions::Pump() {
+  if (feeds_.empty()) return;
+  const bool takes_records = client_.TakesRecords();
+  if (takes_records) WriteRecords();
+
+  std::uint32_t room = takes_records ? std::min(client_.terms_.send_window, packet_ids_.count) : 0;
+  for (auto& [number, active] : feeds_) {
+    room -= std::min(room, active.feed.claimed());
+    if (!active.is_saved && active.save_call == 0) SavePositions(number, active);
+    for (StreamFeed::Item item; active.subscription == nullptr && active.feed.Next(item);) {
+      active.feed.Settle(item.partition, item.job, streams::Outcome::kDenied);
+    }
+  }
+  std::uint32_t number = last_pulled_;
+  for (std::size_t left = feeds_.size(); left > 0; --left) {
+    const auto active = FindNextInTurn(feeds_, number);
+    number = active->first;
+    const std::uint32_t room_before = room;
+    std::uint32_t none = 0;
+    active->second.feed.Pull(active->second.subscription != nullptr ? room : none);
+    if (room != room_before) last_pulled_ = number;
+  }
+  if (client_.durable_ && !save_timer_.armed()) {
+    client_.sessions().Arm(save_timer_, client_.sessions().now_ms() + kSavePositionsMs);
+  }
+}
+
+// The feeds take turns.
+void StreamSubscriptions::WriteRecords() {
+  StreamFeed::Item item;
+  for (std::size_t passed = 0; passed++ < feeds_.size();) {
+    const auto next = FindNextInTurn(feeds_, last_written_);
+    last_written_ = next->first;
+    Active& active = next->second;
+    if (active.subscription == nullptr || in_flight_.size() == packet_ids_.count ||
+        !client_.outbound_.HasRoomForRecord(active.subscription->options.qos) ||
+        !active.feed.Next(item)) {
+      continue;
+    }
+    Write(next->first, active, item);
+    passed = 0;
+  }
+}
+
+void StreamSubscriptions::Write(std::uint32_t number, Active& active,
+                                const StreamFeed::Item& item) {
+  const SubscriptionOptions& options = active.subscription->options;
+  const bool is_job = active.feed.is_member();
+  mqtt::MessageView message = item.record.message;
+  const std::string_view publisher = std::exchange(message.publisher, {});
+  if (options.no_local && !is_job &&
+      auth::ReadPublisher(publisher).client_id == client_.client_id()) {
+    return;
+  }
+  message.expiry_s = item.record.GetSecondsLeft(item.page->message_ms);
+  message.qos = std::min(options.qos, mqtt::QoS::k1);
+  message.retain = message.retain && options.retain_as_published;
+  if (client_.terms_.version == mqtt::Version::k5) {
+    properties_ = AsText(message.properties);
+    AppendStreamProperties(properties_, item, is_job);
+    message.properties = AsBytes(properties_);
+  }
+  SharedBytes payload;
+  if (const SharedBytes& page = item.page->records;
+      message.payload.size() > mqtt::kInlinePayloadMax) {
+    payload = page.Slice(static_cast<std::size_t>(message.payload.data() - page.bytes().data()),
+                         message.payload.size());
+  }
+
+  const mqtt::PacketId packet_id = message.qos == mqtt::QoS::k0 ? 0 : TakePacketId();
+  const std::optional<DropReason> refusal =
+      client_.outbound_.WriteRecord(message, payload, packet_id, options.identifier);
+  if (refusal && is_job) {
+    active.feed.Settle(
+        item.partition, item.job,
+        refusal == DropReason::kTooLarge ? streams::Outcome::kTooLarge : streams::Outcome::kDenied);
+  } else if (refusal) {
+    client_.outbound_.Drop(*refusal, message);
+  } else if (packet_id != 0) {
+    in_flight_.emplace_hint(in_flight_.end(), packet_id,
+                            Sent{number, item.partition, item.job, item.record.position.time_us});
+    ++active.in_flight;
+  }
+}
+
+mqtt::PacketId StreamSubscriptions::TakePacketId() {
+  for (;;) {
+    const auto id =
+        static_cast<mqtt::PacketId>(packet_ids_.first + ++packet_count_ % packet_ids_.count);
+    if (!in_flight_.contains(id)) return id;
+  }
+}
+
+void StreamSubscriptions::TakePuback(const mqtt::Ack& ack) {
+  const auto found = in_flight_.find(ack.packet_id);
+  if (found == in_flight_.end()) return;
+  const Sent sent = found->second;
+  in_flight_.erase(found);
+  client_.outbound_.FinishRecord();
+  const auto feed = feeds_.find(sent.feed);
+  if (feed == feeds_.end()) return;
+  Active& active = feed->second;
+  --active.in_flight;
+  if (!active.feed.is_member()) return;
+  streams::Outcome outcome = streams::Outcome::kFinished;
+  if (mqtt::IsError(ack.reason)) {
+    // A shared subscription must not pass a refused message to another member [MQTT-4.8.2-6].
+    const bool is_final = active.is_shared || ack.reason == mqtt::Reason::kPayloadFormatInvalid;
+    outcome = is_final ? streams::Outcome::kRejected : streams::Outcome::kFailed;
+  }
+  active.feed.Settle(sent.partition, sent.job, outcome);
+  if (active.subscription == nullptr) Detach(feed);
+}
+
+}  // namespace tern::session

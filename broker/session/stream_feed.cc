@@ -1,0 +1,142 @@
+#include "broker/session/stream_feed.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace tern::session {
+namespace {
+
+// Of a reader's pages together, and the bounds of one.
+constexpr std::size_t kReaderBytes = std::size_t{256} << 10U;
+constexpr std::size_t kReaderPageBytesMin = std::size_t{4} << 10U;
+constexpr std::size_t kReaderPageBytesMax = std::size_t{128} << 10U;
+
+}  // namespace
+
+StreamFeed::StreamFeed(Setup setup, const streams::Target& target,
+                       std::span<const std::uint64_t> times_us)
+    : setup_(std::move(setup)),
+      id_(target.queue != nullptr ? target.queue->id : target.stream->id),
+      is_member_(target.queue != nullptr),
+      filter_(target.filter),
+      partitions_(target.stream->partitions) {
+  for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
+    partitions_[number].shard = target.stream->ShardOf(number, setup_.shards);
+    if (!is_member_) partitions_[number].next.time_us = times_us[number];
+  }
+}
+
+void StreamFeed::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
+  const auto number = static_cast<std::uint32_t>(reply->id);
+  Partition& partition = partitions_.at(number);
+  if (reply->is_wakeup) {
+    partition.may_have_jobs = partition.must_call = true;
+    return;
+  }
+  if (is_member_) {
+    claimed_ = claimed_ - partition.asked + static_cast<std::uint32_t>(reply->jobs.size());
+    partition.may_have_jobs = reply->has_more;
+  }
+  partition.asked = 0;
+  partition.page = reply;
+  partition.rest = reply->records.bytes();
+  partition.taken = 0;
+  partition.next = reply->next;
+  if (!partition.rest.empty()) with_records_.push_back(number);
+}
+
+bool StreamFeed::Next(Item& item) {
+  if (with_records_.empty()) return false;
+  item.partition = with_records_.front();
+  Partition& partition = partitions_[item.partition];
+  const bool is_valid = streams::TakeRecord(partition.rest, item.record);
+  TERN_CHECK(is_valid, "a reply holds whole records");
+  item.page = partition.page.get();
+  if (is_member_) item.job = partition.page->jobs.at(partition.taken++);
+  if (partition.rest.empty()) with_records_.pop_front();
+  return true;
+}
+
+void StreamFeed::Pull(std::uint32_t& room) {
+  auto askable =
+      static_cast<std::uint32_t>(std::ranges::count_if(partitions_, &Partition::may_ask));
+  const auto count = static_cast<std::uint32_t>(partitions_.size());
+  // In turn, because the room may not suffice for all.
+  for (std::uint32_t step = 0, first = last_asked_ + 1; step < count; ++step) {
+    const std::uint32_t number = (first + step) % count;
+    Partition& partition = partitions_[number];
+    if (partition.rest.empty()) partition.page.reset();
+    if (!is_member_) {
+      if (partition.may_ask()) AskForPage(number);
+    } else if (partition.may_ask() && room != 0 && askable != 0) {
+      AskForJobs(number, (room + askable - 1) / askable);
+      room -= partition.asked;
+      --askable;
+      last_asked_ = number;
+    } else if (partition.must_call) {
+      AskForJobs(number, 0);
+    }
+  }
+}
+
+void StreamFeed::AskForPage(std::uint32_t number) {
+  Partition& partition = partitions_[number];
+  const bool is_latest = partition.next.time_us == streams::kLatest;
+  const std::size_t bytes =
+      std::clamp(kReaderBytes / partitions_.size(), kReaderPageBytesMin, kReaderPageBytesMax);
+  partition.asked = 1;
+  Call(number,
+       streams::call::Read{.key = {id_, number},
+                           .from = is_latest ? streams::Position{streams::kNever} : partition.next,
+                           .filter = filter_,
+                           .bytes_max = static_cast<std::uint32_t>(bytes),
+                           .waits = !is_latest});
+}
+
+void StreamFeed::AskForJobs(std::uint32_t number, std::uint32_t room) {
+  Partition& partition = partitions_[number];
+  partition.must_call = false;
+  partition.asked += room;
+  claimed_ += room;
+  Call(number,
+       streams::call::Work{
+           {id_, number}, setup_.client_id, scope_, room, std::exchange(partition.results, {})});
+}
+
+void StreamFeed::Close() {
+  for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
+    if (!partitions_[number].results.empty()) AskForJobs(number, 0);
+    Call(number, streams::call::Cancel());
+  }
+}
+
+void StreamFeed::Call(std::uint32_t partition, decltype(streams::Call::body) body) {
+  setup_.store.CallStream(setup_.connection, {std::uint64_t{setup_.number} << 32U | partition,
+                                              partitions_[partition].shard, std::move(body)});
+}
+
+std::vector<std::uint64_t> StreamFeed::ListTimes() const {
+  std::vector<std::uint64_t> times_us;
+  times_us.reserve(partitions_.size());
+  for (const Partition& partition : partitions_) {
+    streams::Record first;
+    auto rest = partition.rest;
+    times_us.push_back(
+        (streams::TakeRecord(rest, first) ? first.position : partition.next).time_us);
+  }
+  return times_us;
+}
+
+void StreamFeed::Settle(std::uint32_t partition, streams::Job job, streams::Outcome outcome) {
+  --claimed_;
+  partitions_[partition].results.push_back({job, outcome});
+  partitions_[partition].must_call = true;
+}
+
+void StreamFeed::SetScope(std::string scope) {
+  if (scope == scope_) return;
+  scope_ = std::move(scope);
+  for (Partition& partition : partitions_) partition.must_call = true;
+}
+
+}  // namespace tern::session

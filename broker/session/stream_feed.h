@@ -1,0 +1,97 @@
+// One subscription's reading of a stream, or its membership of a queue: pulls a page at a time from
+// each partition. StreamSubscriptions writes the records to the client.
+
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "broker/session/store.h"
+#include "broker/streams/calls.h"
+#include "broker/streams/subscription.h"
+
+namespace tern::session {
+
+class StreamFeed {
+ public:
+  struct Setup {
+    Store& store;
+    net::ConnectionHandle connection;
+    std::uint32_t number;  // of the feed, on its connection
+    std::uint32_t shards;
+    std::string client_id;
+  };
+  // Valid until the next Pull().
+  struct Item {
+    streams::Record record;
+    std::uint32_t partition = 0;
+    streams::Job job;
+    const streams::Reply* page = nullptr;
+  };
+
+  // `times_us`: where a reader starts in each partition; each may be streams::kLatest.
+  StreamFeed(Setup setup, const streams::Target& target, std::span<const std::uint64_t> times_us);
+
+  // The IDs of a feed's calls have its number in the upper half, and the partition in the lower.
+  [[nodiscard]] static std::uint32_t GetNumber(std::uint64_t call) {
+    return static_cast<std::uint32_t>(call >> 32U);
+  }
+  void TakeReply(const std::shared_ptr<const streams::Reply>& reply);
+  // False if it has no record.
+  [[nodiscard]] bool Next(Item& item);
+  // Asks for further pages, and reports the outcomes. A member takes its jobs off `room`.
+  void Pull(std::uint32_t& room);
+  // Reports the outcomes, and cancels its calls.
+  void Close();
+
+  // Of the stream or queue.
+  [[nodiscard]] streams::Id id() const { return id_; }
+  [[nodiscard]] bool is_member() const { return is_member_; }
+
+  // Of a reader. For each partition, a time that only the records from Next() on reach; or
+  // streams::kLatest while the start is not known.
+  [[nodiscard]] std::vector<std::uint64_t> ListTimes() const;
+
+  // Of a member. Each job from Next() needs an outcome.
+  void Settle(std::uint32_t partition, streams::Job job, streams::Outcome outcome);
+  void SetScope(std::string scope);
+  // The jobs that it has asked for or got, and not settled.
+  [[nodiscard]] std::uint32_t claimed() const { return claimed_; }
+
+ private:
+  struct Partition {
+    std::uint32_t shard = 0;
+    std::shared_ptr<const streams::Reply> page = {};
+    std::span<const std::uint8_t> rest = {};  // of the page
+    std::uint32_t asked = 0;                  // not 0 while a reply is awaited
+    // Of a reader.
+    streams::Position next = {};  // after the page
+    // Of a member.
+    std::size_t taken = 0;  // of the page
+    bool may_have_jobs = true;
+    bool must_call = true;
+    std::vector<streams::call::Work::Result> results = {};
+
+    [[nodiscard]] bool may_ask() const { return asked == 0 && rest.empty() && may_have_jobs; }
+  };
+
+  void AskForPage(std::uint32_t number);
+  void AskForJobs(std::uint32_t number, std::uint32_t room);
+  void Call(std::uint32_t partition, decltype(streams::Call::body) body);
+
+  const Setup setup_;
+  const streams::Id id_;
+  const bool is_member_;
+  const std::string filter_;
+  std::string scope_;
+  std::vector<Partition> partitions_;
+  std::deque<std::uint32_t> with_records_;  // partitions, in the order of their replies
+  std::uint32_t last_asked_ = 0;
+  std::uint32_t claimed_ = 0;
+};
+
+}  // namespace tern::session

@@ -1,0 +1,156 @@
+#include "broker/session/stream_subscriptions.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "broker/session/client.h"
+#include "broker/session/sessions.h"
+
+namespace tern::session {
+
+std::uint64_t ReadWallTimeUs() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<std::uint64_t>(now / std::chrono::microseconds(1));
+}
+
+// A client may acknowledge a delivery of its previous connection, so each begins elsewhere among
+// the packet identifiers.
+StreamSubscriptions::StreamSubscriptions(Client& client)
+    : client_(client),
+      packet_ids_(client.durable_ ? kConnectionNumbered : kQueueNumbered),
+      packet_count_(static_cast<std::uint32_t>(
+          (client.handle().raw() + client.sessions().now_ms()) * 0x9E3779B97F4A7C15U >> 40U)) {}
+
+void StreamSubscriptions::Add(const StreamSubscription& subscription, std::uint64_t start_us) {
+  StreamSubscription& kept =
+      subscriptions_.try_emplace(subscription.text, subscription).first->second;
+  kept.options = subscription.options;
+  Update(kept, start_us);
+}
+
+void StreamSubscriptions::Remove(std::string_view text) {
+  const auto found = subscriptions_.find(text);
+  if (found == subscriptions_.end()) return;
+  if (const auto active = FindFeed(found->second); active != feeds_.end()) Detach(active);
+  subscriptions_.erase(found);
+}
+
+void StreamSubscriptions::Refresh() {
+  for (auto& [text, subscription] : subscriptions_) Update(subscription, 0);
+  client_.sessions().Arm(pump_timer_, client_.sessions().now_ms());
+}
+
+void StreamSubscriptions::Update(StreamSubscription& subscription, std::uint64_t start_us) {
+  Sessions& sessions = client_.sessions();
+  const std::shared_ptr<const streams::Catalog> catalog = sessions.publisher().GetCatalog();
+  const streams::Target target = streams::ResolveSubscription(*catalog, subscription.text);
+  streams::Id id = 0;
+  if (target.stream != nullptr &&
+      !client_.CheckStreamTarget(target, subscription.text, subscription.options.qos)) {
+    id = target.queue != nullptr ? target.queue->id : target.stream->id;
+  }
+  auto active = FindFeed(subscription);
+  if (active != feeds_.end() && active->second.feed.id() != id) {
+    Detach(std::exchange(active, feeds_.end()));
+  }
+  if (id == 0) return;
+  if (active == feeds_.end()) {
+    std::vector<std::uint64_t> times_us = subscription.times_us;
+    const bool is_saved = times_us.size() == target.stream->partitions;
+    if (times_us.empty() && !target.start.empty()) {
+      start_us = streams::ParseStart(target.start, ReadWallTimeUs()).value_or(0);
+    }
+    if (!is_saved) times_us.assign(target.stream->partitions, start_us);
+    StreamFeed feed({sessions.store(), client_.handle(), ++last_number_, catalog->shards(),
+                     std::string(client_.client_id())},
+                    target, times_us);
+    active = feeds_.emplace_hint(
+        feeds_.end(), last_number_,
+        Active{std::move(feed), &subscription, mqtt::IsShared(subscription.text), is_saved});
+  }
+  if (target.queue != nullptr) active->second.feed.SetScope(client_.MakeScope(target.filter));
+}
+
+StreamSubscriptions::Feeds::iterator StreamSubscriptions::FindFeed(
+    const StreamSubscription& subscription) {
+  return std::ranges::find_if(
+      feeds_, [&](const auto& each) { return each.second.subscription == &subscription; });
+}
+
+std::size_t StreamSubscriptions::CountOtherFeeds(std::string_view text) const {
+  return static_cast<std::size_t>(std::ranges::count_if(feeds_, [text](const auto& each) {
+    return each.second.subscription == nullptr || each.second.subscription->text != text;
+  }));
+}
+
+void StreamSubscriptions::Detach(Feeds::iterator active) {
+  SavePositions(active->first, active->second);
+  active->second.subscription = nullptr;
+  // A worker that unsubscribes may still finish its jobs.
+  if (active->second.feed.is_member() && active->second.in_flight != 0) return;
+  active->second.feed.Close();
+  feeds_.erase(active);
+}
+
+void StreamSubscriptions::End(bool is_failure) {
+  for (const auto& [packet_id, sent] : in_flight_) {
+    const auto active = feeds_.find(sent.feed);
+    if (!is_failure || active == feeds_.end() || !active->second.feed.is_member()) continue;
+    active->second.feed.Settle(sent.partition, sent.job, streams::Outcome::kConnectionLost);
+  }
+  for (auto& [number, active] : feeds_) {
+    SavePositions(number, active);
+    active.feed.Close();
+  }
+  feeds_.clear();
+  subscriptions_.clear();
+}
+
+void StreamSubscriptions::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
+  if (const auto active = feeds_.find(StreamFeed::GetNumber(reply->id)); active != feeds_.end()) {
+    return active->second.feed.TakeReply(reply);
+  }
+  for (auto& [number, active] : feeds_) {
+    if (active.save_call != reply->id) continue;
+    active.save_call = 0;
+    active.is_saved = true;
+  }
+}
+
+// ---- Positions --------------------------------------------------------------------------------
+
+bool StreamSubscriptions::HasStarted() const {
+  return std::ranges::all_of(feeds_, [](const auto& each) {
+    return each.second.feed.is_member() || each.second.is_saved;
+  });
+}
+
+void StreamSubscriptions::SavePositions(std::uint32_t number, Active& active) {
+  if (active.feed.is_member()) return;
+  std::vector<std::uint64_t> times_us = active.feed.ListTimes();
+  if (std::ranges::count(times_us, streams::kLatest) != 0) return;
+  for (const auto& [packet_id, sent] : in_flight_) {
+    if (sent.feed != number) continue;
+    times_us[sent.partition] = std::min(times_us[sent.partition], sent.time_us);
+  }
+  if (std::exchange(active.subscription->times_us, times_us) == times_us) return;
+  if (!client_.durable_) {
+    active.is_saved = true;
+    return;
+  }
+  active.save_call = ++last_number_;
+  client_.sessions().store().CallStream(
+      client_.handle(),
+      {active.save_call, 0,
+       streams::call::SavePositions{active.subscription->text, std::move(times_us)}});
+}
+
+void StreamSubscriptions::OnTimer(net::Timer& timer, std::uint64_t /*now_ms*/) {
+  if (&timer == &pump_timer_) return client_.PumpStreams();
+  for (auto& [number, active] : feeds_) {
+    if (active.save_call == 0) SavePositions(number, active);
+  }
+}
+
+}  // namespace tern::session

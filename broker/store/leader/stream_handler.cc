@@ -1,0 +1,157 @@
+#include "broker/store/leader/stream_handler.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace tern::replica {
+namespace {
+
+// Scanned by one shard in a turn.
+constexpr std::int64_t kStreamBytesPerTurn = std::int64_t{512} << 10U;
+
+}  // namespace
+
+void StreamHandler::Handle(const request::StreamCall& request) {
+  UpdateQueues();
+  const CallKey call{request.connection.raw(), request.call->id};
+  std::visit([this, call](const auto& body) { this->Serve(call, body); }, request.call->body);
+}
+
+void StreamHandler::LoseNode(NodeNumber node) {
+  const auto cancel_all = [this, node](const auto& calls) {
+    for (auto next = calls.begin(); next != calls.end();) {
+      const CallKey call = (next++)->first;
+      if (NodeOf(call.handle()) == node) this->Serve(call, streams::call::Cancel());
+    }
+  };
+  cancel_all(reads_);
+  cancel_all(members_);
+  cancel_all(watches_);
+}
+
+void StreamHandler::StepDown() {
+  pager_.Clear();
+  trimmer_.Clear();
+  catalog_.reset();
+  queues_.clear();
+  reads_.clear();
+  members_.clear();
+  watches_.clear();
+  tails_.clear();
+  has_all_members_ = false;
+  deadline_ms_ = INT64_MAX;
+}
+
+void StreamHandler::Flush() {
+  UpdateQueues();
+  std::erase_if(tails_, [this](const auto& tail) {
+    if (GetLog(tail.first).end().offset == tail.second.end_offset) return tail.second.reads.empty();
+    for (const CallKey call : tail.second.reads) ContinueRead(call);
+    return true;
+  });
+  // Without a lease the catalog may be outdated, and another leader may give out the same jobs.
+  const bool is_current = context_.conditions.knows_routes;
+  std::int64_t budget = kStreamBytesPerTurn;
+  do {
+    pager_.Run(budget);
+    deadline_ms_ = INT64_MAX;
+    if (!is_current) return;
+    deadline_ms_ = trimmer_.Run(clock_.now_ms());
+    for (auto& [key, queue] : queues_) {
+      deadline_ms_ = std::min(deadline_ms_, queue.Run(has_all_members_));
+    }
+  } while (pager_.is_busy() && budget > 0);
+  std::erase_if(watches_, [this](const auto& watch) {
+    if (watch.second.known == trimmer_.full()) return false;
+    SendStreamReply(context_, watch.first, {.full = trimmer_.full()});
+    return true;
+  });
+}
+
+void StreamHandler::Serve(CallKey call, const streams::call::Cancel& /*cancel*/) {
+  if (const auto read = reads_.extract(call)) tails_[read.mapped()->key].reads.erase(call);
+  if (const auto member = members_.extract(call)) {
+    const auto queue = queues_.find(member.mapped());
+    if (queue != queues_.end()) queue->second.RemoveMember(call);
+  }
+  watches_.erase(call);
+}
+
+// ---- Readers ----------------------------------------------------------------------------------
+
+void StreamHandler::Serve(CallKey call, const streams::call::Read& read) {
+  auto& open = reads_[call] = std::make_shared<streams::call::Read>(read);
+  if (read.from.offset == streams::kNever) open->from = GetLog(read.key).end();
+  ContinueRead(call);
+}
+
+void StreamHandler::ContinueRead(CallKey call) {
+  const auto open = reads_.find(call);
+  if (open == reads_.end()) return;
+  pager_.Read(*open->second, [this, call, weak = std::weak_ptr(open->second)](const auto& scan) {
+    const std::shared_ptr<streams::call::Read> read = weak.lock();
+    if (read == nullptr) return;  // cancelled
+    streams::Position next = scan.next();
+    next.offset = scan.from().offset;
+    next.time_us = std::max(next.time_us, read->from.time_us);
+    const std::uint64_t end = GetLog(read->key).end().offset;
+    if (read->waits && scan.records().empty() && next.offset >= end) {
+      read->from = next;
+      tails_[read->key].end_offset = end;
+      tails_[read->key].reads.insert(call);
+      return;
+    }
+    SendStreamReply(context_, call,
+                    {.records = SharedBytes::Copy(scan.records()),
+                     .next = next,
+                     .has_more = next.offset < std::min(end, read->before_offset)});
+    reads_.erase(call);
+  });
+}
+
+void StreamHandler::Serve(CallKey call, const streams::call::SavePositions& save) {
+  const LedSession* const session = gate_.FindSession(call.handle());
+  if (session == nullptr) return SendStreamReply(context_, call);
+  proposals_.Add(PositionsEntry{session->id, save.subscription, save.times_us},
+                 BarrierProposal{[this, call] { SendStreamReply(context_, call); }});
+}
+
+// ---- Queues -----------------------------------------------------------------------------------
+
+void StreamHandler::Serve(CallKey call, const streams::call::Work& work) {
+  // The member's node learns of the deletion by itself.
+  if (work.key.id <= catalog_->definitions().last_id && !queues_.contains(work.key)) return;
+  members_[call] = work.key;
+  GetQueue(work.key).Work(call, work);
+}
+
+void StreamHandler::UpdateQueues() {
+  if (catalog_ == context_.node.catalog) return;
+  catalog_ = context_.node.catalog;
+  std::erase_if(queues_, [this](const auto& queue) {
+    return queue.first.id <= catalog_->definitions().last_id &&
+           catalog_->FindQueue(queue.first.id) == nullptr;
+  });
+  for (const auto& [id, queue] : catalog_->definitions().queues) {
+    for (const std::uint32_t partition : ListPartitions(*catalog_->FindStream(queue.stream))) {
+      GetQueue({id, partition}).Define(queue);
+    }
+  }
+}
+
+WorkQueue& StreamHandler::GetQueue(streams::PartitionKey key) {
+  return queues_.try_emplace(key, context_, proposals_, appender_, pager_, key).first->second;
+}
+
+std::vector<std::uint32_t> StreamHandler::ListPartitions(const streams::Stream& stream) const {
+  std::vector<std::uint32_t> partitions;
+  for (std::uint32_t partition = 0; partition < stream.partitions; ++partition) {
+    if (stream.ShardOf(partition, context_.node.map.shards) == context_.shard) {
+      partitions.push_back(partition);
+    }
+  }
+  return partitions;
+}
+
+}  // namespace tern::replica

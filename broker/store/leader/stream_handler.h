@@ -1,0 +1,92 @@
+// Serves the calls for a shard's streams (broker/streams/calls.h), and runs their queues and their
+// trimming.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "broker/store/leader/session_gate.h"
+#include "broker/store/leader/shard_clock.h"
+#include "broker/store/leader/stream_appender.h"
+#include "broker/store/leader/stream_pager.h"
+#include "broker/store/leader/stream_trimmer.h"
+#include "broker/store/leader/work_queue.h"
+
+namespace tern::replica {
+
+class StreamHandler {
+ public:
+  StreamHandler(LeaderContext& context, Proposals& proposals, StreamAppender& appender,
+                const SessionGate& gate, const ShardClock& clock)
+      : context_(context), proposals_(proposals), appender_(appender), gate_(gate), clock_(clock) {}
+
+  void Handle(const request::StreamCall& request);
+  void TakePage(const Status& status, const MessagePage& page) {
+    pager_.TakePage(status, page.covered.stream);
+  }
+  // See ShardLeader.
+  void FinishFailover() { has_all_members_ = true; }
+  void LoseNode(NodeNumber node);
+  void StepDown();
+  void Flush();
+
+  // Flush() has nothing to do, as in a cluster that never had a stream.
+  [[nodiscard]] bool is_idle() const {
+    return context_.node.catalog->definitions().last_id == 0 && !pager_.is_busy();
+  }
+  [[nodiscard]] bool is_busy() const { return pager_.is_busy(); }
+  [[nodiscard]] std::int64_t GetNextDeadline() const { return deadline_ms_; }
+  [[nodiscard]] streams::Reply Describe(const streams::call::Describe& describe) const;
+
+ private:
+  // The reads that have reached the end of a partition.
+  struct Tail {
+    std::uint64_t end_offset = 0;
+    std::set<CallKey> reads;
+  };
+
+  void Serve(CallKey call, const streams::call::Cancel& cancel);
+  void Serve(CallKey call, const streams::call::Read& read);
+  void Serve(CallKey call, const streams::call::Work& work);
+  void Serve(CallKey call, const streams::call::SavePositions& save);
+  void Serve(CallKey call, const streams::call::WatchFull& watch) { watches_[call] = watch; }
+  // Those of the admin API (stream_handler_admin.cc).
+  void Serve(CallKey call, const streams::call::Describe& describe);
+  void Serve(CallKey call, const streams::call::Purge& purge);
+  void Serve(CallKey call, const streams::call::Retry& retry);
+  void Serve(CallKey call, const streams::call::Import& import);
+  void Serve(CallKey call, const streams::call::SetQueue& set);
+
+  void ContinueRead(CallKey call);
+  void UpdateQueues();
+  WorkQueue& GetQueue(streams::PartitionKey key);
+  // Null unless its start is logged.
+  [[nodiscard]] WorkQueue* FindStartedQueue(streams::PartitionKey key);
+  [[nodiscard]] const StreamLog& GetLog(streams::PartitionKey key) const {
+    return context_.state->streams().GetLog(key);
+  }
+  // The partitions of the stream that are in this shard.
+  [[nodiscard]] std::vector<std::uint32_t> ListPartitions(const streams::Stream& stream) const;
+
+  LeaderContext& context_;
+  Proposals& proposals_;
+  StreamAppender& appender_;
+  const SessionGate& gate_;
+  const ShardClock& clock_;
+  StreamPager pager_{context_};
+  StreamTrimmer trimmer_{context_, proposals_, pager_};
+  std::shared_ptr<const streams::Catalog> catalog_;  // that `queues_` follows
+  std::map<streams::PartitionKey, WorkQueue> queues_;
+  // The open calls.
+  std::map<CallKey, std::shared_ptr<streams::call::Read>> reads_;
+  std::map<CallKey, streams::PartitionKey> members_;
+  std::map<CallKey, streams::call::WatchFull> watches_;
+  std::map<streams::PartitionKey, Tail> tails_;
+  bool has_all_members_ = false;
+  std::int64_t deadline_ms_ = INT64_MAX;
+};
+
+}  // namespace tern::replica

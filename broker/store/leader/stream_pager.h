@@ -1,0 +1,54 @@
+// Runs a leader's scans of its partitions: in memory with a work budget, and in the tables on the
+// I/O pool. Each reader, member and queue has a bounded number of scans under way.
+
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "broker/store/leader/leader_context.h"
+#include "broker/store/state/stream_scan.h"
+
+namespace tern::replica {
+
+// Names a streams::Call among those of all connections.
+struct CallKey {
+  std::uint64_t connection = 0;  // raw
+  std::uint64_t id = 0;
+
+  [[nodiscard]] net::ConnectionHandle handle() const {
+    return net::ConnectionHandle::FromRaw(connection);
+  }
+  auto operator<=>(const CallKey&) const = default;
+};
+
+// Sets the reply's ID and message time.
+void SendStreamReply(LeaderContext& context, CallKey call, streams::Reply reply = {});
+
+class StreamPager {
+ public:
+  using Done = std::function<void(const StreamScan& scan)>;
+
+  explicit StreamPager(LeaderContext& context) : context_(context) {}
+
+  // Calls `done` from a later Run(), when the scan has reached a limit or the partition's end.
+  void Read(streams::call::Read read, Done done, std::vector<std::uint64_t> offsets = {});
+  // Takes the bytes that it scans off `budget`.
+  void Run(std::int64_t& budget);
+  void TakePage(const Status& status, const std::shared_ptr<StreamScan>& scan);
+  // No `done` is called any more.
+  void Clear();
+
+  [[nodiscard]] bool is_busy() const { return !runnable_.empty(); }
+
+ private:
+  LeaderContext& context_;
+  std::deque<std::pair<std::shared_ptr<StreamScan>, Done>> runnable_;
+  std::map<std::shared_ptr<StreamScan>, Done> in_tables_;
+};
+
+}  // namespace tern::replica

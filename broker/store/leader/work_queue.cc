@@ -1,0 +1,276 @@
+#include "broker/store/leader/work_queue.h"
+
+#include <algorithm>
+
+#include "storage/base/log.h"
+
+namespace tern::replica {
+namespace {
+
+// More are opened only for a member that gets none of them.
+constexpr std::size_t kReadyJobsMin = 256;
+constexpr std::size_t kJobsPerPageMax = 512;
+// A denial means that the member's scope was outdated, and the new one is on its way.
+constexpr std::int64_t kDeniedPauseMs = 50;
+constexpr std::int64_t kQueueWarningIntervalMs = 60'000;
+
+// For the user property ternmq-reason.
+std::string_view NameFailure(streams::Outcome outcome) {
+  switch (outcome) {
+    case streams::Outcome::kRejected:
+      return "rejected";
+    case streams::Outcome::kTooLarge:
+      return "too_large";
+    case streams::Outcome::kTimedOut:
+      return "ack_timeout";
+    case streams::Outcome::kConnectionLost:
+      return "connection_lost";
+    default:
+      return "failed";
+  }
+}
+
+std::int64_t GetRetryPauseMs(const streams::Queue& queue, std::uint32_t failures) {
+  std::uint64_t pause_ms = queue.retry_min_ms;
+  for (; failures > 1 && pause_ms != 0 && pause_ms < queue.retry_max_ms; --failures) pause_ms *= 2;
+  return static_cast<std::int64_t>(std::min(pause_ms, queue.retry_max_ms));
+}
+
+// The first keys of a map.
+std::vector<std::uint64_t> ListPageOfOffsets(auto first, auto end) {
+  std::vector<std::uint64_t> offsets;
+  for (; first != end && offsets.size() < kJobsPerPageMax; ++first) offsets.push_back(first->first);
+  return offsets;
+}
+
+}  // namespace
+
+void WorkQueue::Define(const streams::Queue& definition) {
+  const bool is_new = !is_defined() && context_.state->streams().FindQueue(key_) == nullptr;
+  definition_ = definition;
+  if (is_new) Restart(definition.starts_at_latest ? streams::kNever : 0, {}, [] {});
+}
+
+void WorkQueue::Restart(std::uint64_t next_offset, std::vector<streams::Job> jobs,
+                        std::function<void()> done) {
+  jobs_.EraseBefore(streams::kNever);
+  progress_ = Progress();
+  progress_.is_restarting = true;
+  auto resume = Guard(progress_.alive, [this] { progress_.is_restarting = false; });
+  proposals_.Add(StartQueueEntry{key_, definition_.stream, next_offset, std::move(jobs)},
+                 BarrierProposal{[resume, done = std::move(done)] {
+                   resume();
+                   done();
+                 }});
+}
+
+std::int64_t WorkQueue::Run(bool has_all_members) {
+  const QueuePosition* const position = context_.state->streams().FindQueue(key_);
+  if (!is_defined() || position == nullptr || progress_.is_restarting) return INT64_MAX;
+  if (!progress_.is_serving) {
+    if (!Recover(*position) || !has_all_members) return INT64_MAX;
+    progress_.is_serving = true;
+    for (const auto& [call, work] : std::exchange(early_calls_, {})) {
+      work ? Work(call, *work) : RemoveMember(call);
+    }
+  }
+  const std::pair range(log().first().offset, log().end().offset);
+  if (std::exchange(seen_range_, range) == range && context_.now_ms < deadline_ms_) {
+    return deadline_ms_;
+  }
+  deadline_ms_ = INT64_MAX;
+  jobs_.EraseBefore(range.first);
+  HandleDueJobs();
+  ServeMembers();
+  const bool has_idle_member =
+      std::ranges::count(members_, Member::State::kWaiting, &Member::state) != 0;
+  if (jobs_.ready().size() < kReadyJobsMin || has_idle_member) OpenJobs();
+  ProposeSettled();
+  ProposeDeadLetters();
+  if (const Job* const due = jobs_.FindFirstDue())
+    deadline_ms_ = std::min(deadline_ms_, due->due_ms);
+  return deadline_ms_;
+}
+
+// ---- Reading ----------------------------------------------------------------------------------
+
+bool WorkQueue::Recover(const QueuePosition& position) {
+  if (progress_.is_reading) return false;
+  std::vector<std::uint64_t> offsets =
+      ListPageOfOffsets(position.jobs.lower_bound(progress_.next_offset), position.jobs.end());
+  if (!offsets.empty()) {
+    const auto add_jobs = [this](const StreamScan& scan) {
+      const auto& logged = context_.state->streams().FindQueue(key_)->jobs;
+      streams::Record record;
+      for (auto rest = scan.records(); streams::TakeRecord(rest, record);) {
+        const auto job = logged.find(record.position.offset);
+        if (job != logged.end()) jobs_.Add(record, job->second, definition_.orders_by_topic);
+      }
+      progress_.next_offset = scan.next().offset;
+      progress_.is_reading = false;
+    };
+    progress_.is_reading = true;
+    pager_.Read({.key = log_key(), .includes_hidden = true}, Guard(progress_.alive, add_jobs),
+                std::move(offsets));
+    return false;
+  }
+  // The previous leader gave jobs out before their opening was committed.
+  progress_.next_offset = std::max(progress_.next_offset, position.next_offset);
+  for (const auto& [call, work] : early_calls_) {
+    if (work && !work->held.empty() && work->held.back().offset >= progress_.next_offset)
+      OpenJobs();
+  }
+  return !progress_.is_reading;
+}
+
+void WorkQueue::OpenJobs() {
+  if (progress_.is_reading || progress_.next_offset >= log().end().offset) return;
+  const auto room = static_cast<std::uint32_t>(std::min(jobs_.GetRoom(), kJobsPerPageMax));
+  if (room == 0) {
+    if (context_.now_ms < next_warning_ms_) return;
+    next_warning_ms_ = context_.now_ms + kQueueWarningIntervalMs;
+    return log::Warn(
+        "a queue is blocked: too many messages are in flight, retrying, or waiting for their topic "
+        "or for a member that may read them; see 'ternctl queue show'",
+        {{"queue", definition_.name}, {"partition", key_.partition}});
+  }
+  const auto add_jobs = [this](const StreamScan& scan) {
+    SettleEntry entry{key_, scan.next().offset};
+    streams::Record record;
+    for (auto rest = scan.records(); streams::TakeRecord(rest, record);) {
+      if (record.only_for != 0 && record.only_for != key_.id) continue;
+      jobs_.Add(record, 0, definition_.orders_by_topic);
+      entry.opened.push_back(record.position.offset);
+    }
+    // A full stream may be waiting for the queue to pass the records of others.
+    const bool is_awaited = entry.opened.empty() && context_.node.catalog->IsFull(log_key());
+    proposals_.Add(entry, OtherProposal{},
+                   is_awaited ? Proposals::Urgency::kNow : Proposals::Urgency::kLazy);
+    progress_.next_offset = entry.next_offset;
+    progress_.is_reading = false;
+  };
+  progress_.is_reading = true;
+  pager_.Read({.key = log_key(),
+               .from = {progress_.next_offset},
+               .filter = definition_.filter,
+               .records_max = room,
+               .includes_hidden = true},
+              Guard(progress_.alive, add_jobs));
+}
+
+// ---- Ends of jobs -----------------------------------------------------------------------------
+
+void WorkQueue::HandleDueJobs() {
+  for (Job* job; (job = jobs_.FindFirstDue()) != nullptr && job->due_ms <= context_.now_ms;) {
+    if (job->stage == Stage::kHeld) {
+      Settle(*job, streams::Outcome::kTimedOut);
+    } else {
+      jobs_.Move(*job, Stage::kReady);
+    }
+  }
+  // Also without members, or expired messages would keep the queue full.
+  while (!jobs_.ready().empty()) {
+    Job& first = jobs_.Get(*jobs_.ready().begin());
+    if (first.expires_at_ms == streams::kNever) return;
+    if (first.expires_at_ms > context_.message_ms) {
+      deadline_ms_ =
+          context_.now_ms + static_cast<std::int64_t>(first.expires_at_ms - context_.message_ms);
+      return;
+    }
+    Bury(first, "expired");
+  }
+}
+
+void WorkQueue::Settle(Job& job, streams::Outcome outcome) {
+  using streams::Outcome;
+  if (outcome == Outcome::kFinished) {
+    progress_.settled.finished.push_back(job.offset);
+    return jobs_.Move(job, Stage::kClosing);
+  }
+  if (outcome == Outcome::kDenied) {
+    return jobs_.Move(job, Stage::kPaused, context_.now_ms + kDeniedPauseMs);
+  }
+  if (outcome == Outcome::kRejected || ++job.failures >= definition_.attempts) {
+    return Bury(job, NameFailure(outcome));
+  }
+  progress_.settled.failed.push_back({job.offset, job.failures});
+  const bool pauses = outcome != Outcome::kConnectionLost;
+  jobs_.Move(job, Stage::kFailing,
+             context_.now_ms + (pauses ? GetRetryPauseMs(definition_, job.failures) : 0));
+}
+
+void WorkQueue::Bury(Job& job, std::string_view reason) {
+  progress_.buried[job.offset] = reason;
+  jobs_.Move(job, Stage::kClosing);
+}
+
+// One entry at a time, so that a busy queue settles many jobs with each.
+void WorkQueue::ProposeSettled() {
+  SettleEntry& entry = progress_.settled;
+  if (progress_.is_settling || (entry.finished.empty() && entry.failed.empty())) return;
+  progress_.is_settling = true;
+  entry.key = key_;
+  proposals_.Add(entry, BarrierProposal{Guard(progress_.alive, [this, entry] {
+                   progress_.is_settling = false;
+                   for (const std::uint64_t offset : entry.finished) jobs_.Erase(offset);
+                   for (const streams::Job& failed : entry.failed) {
+                     Job* const job = jobs_.Find(failed.offset);
+                     if (job == nullptr || job->stage != Stage::kFailing) continue;
+                     jobs_.Move(*job, Stage::kPaused, job->due_ms);
+                   }
+                 })});
+  entry.finished.clear();
+  entry.failed.clear();
+}
+
+void WorkQueue::ProposeDeadLetters() {
+  if (progress_.is_burying || progress_.buried.empty()) return;
+  const auto move_records = [this](const StreamScan& scan) {
+    auto& buried = progress_.buried;
+    std::vector<std::uint64_t> moved;
+    streams::Record record;
+    for (auto rest = scan.records(); streams::TakeRecord(rest, record);) {
+      const std::string_view reason = buried.extract(record.position.offset).mapped();
+      appender_.Move(record, {.targets = {{definition_.dead_letters(), key_.partition}},
+                              .cause = AppendEntry::Cause::kDeadLetter,
+                              .moved_from = key_.id,
+                              .reason = reason});
+      moved.push_back(record.position.offset);
+      if (context_.now_ms < next_warning_ms_) continue;
+      next_warning_ms_ = context_.now_ms + kQueueWarningIntervalMs;
+      log::Warn("a message became a dead letter; see 'ternctl queue show'",
+                {{"queue", definition_.name}, {"topic", record.message.topic}, {"reason", reason}});
+    }
+    buried.erase(buried.begin(), buried.lower_bound(log().first().offset));
+    appender_.Await(Guard(progress_.alive, [this, moved] {
+      progress_.is_burying = false;
+      for (const std::uint64_t offset : moved) jobs_.Erase(offset);
+    }));
+  };
+  progress_.is_burying = true;
+  pager_.Read({.key = log_key(), .includes_hidden = true}, Guard(progress_.alive, move_records),
+              ListPageOfOffsets(progress_.buried.begin(), progress_.buried.end()));
+}
+
+streams::QueueStatus WorkQueue::Describe() const {
+  const QueuePosition& position = *context_.state->streams().FindQueue(key_);
+  const std::uint64_t end = log().end().offset;
+  streams::QueueStatus status{.key = key_,
+                              .next_offset = position.next_offset,
+                              .lag = position.jobs.size() + end - position.next_offset,
+                              .retrying = jobs_.paused(),
+                              .is_blocked = jobs_.GetRoom() == 0,
+                              .finished = position.finished,
+                              .lost = position.lost,
+                              .dead_letters = position.dead_letters};
+  if (progress_.is_serving) {
+    status.lag = jobs_.all().size() + end - std::max(progress_.next_offset, position.next_offset);
+  }
+  if (!jobs_.all().empty()) status.oldest_time_us = jobs_.all().begin()->second.time_us;
+  for (const Member& member : members_) {
+    status.members.push_back({member.client_id, static_cast<std::uint32_t>(member.held.size())});
+  }
+  return status;
+}
+
+}  // namespace tern::replica

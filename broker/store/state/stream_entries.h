@@ -1,0 +1,87 @@
+// The log entries of streams and queues (FORMAT.md). They exist since cluster format 12.
+
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "broker/store/state/body_id.h"
+#include "broker/store/state/source.h"
+#include "broker/streams/calls.h"
+#include "storage/base/fields.h"
+
+namespace tern::replica {
+
+struct AppendEntry {
+  // All but a publish have one target, and do nothing if they are applied a second time.
+  enum class Cause : std::uint8_t {
+    kPublish = 0,
+    kImport = 1,      // only if `time_us` is later than that of the last import
+    kDeadLetter = 2,  // finishes the job that ends at `moved_end`, in the queue `moved_from`
+    kRetry = 3,       // trims the dead letters `moved_from` up to `moved_end`
+    kLast = kRetry,
+  };
+
+  mqtt::MessageView message = {};
+  std::vector<streams::PartitionKey> targets = {};
+  Source source = {};
+  BodyId body = 0;            // a resident one with the payload, which `message` then lacks
+  std::uint64_t time_us = 0;  // the leader's; applying makes it unique
+  Cause cause = Cause::kPublish;
+  streams::Id moved_from = 0;
+  streams::Position moved_end = {};
+  streams::Id only_for = 0;
+  std::string_view reason = {};
+};
+
+// Deletes the records before `first`, also from the partition's queues.
+struct TrimStreamEntry {
+  streams::PartitionKey key;
+  streams::Position first = {};
+  bool is_purge = false;  // The queues count no loss.
+};
+
+// Deletes the partitions and the queue with this ID.
+struct DropStreamEntry {
+  streams::Id id = 0;
+};
+
+// Creates or replaces a queue's position.
+struct StartQueueEntry {
+  streams::PartitionKey key;
+  streams::Id stream = 0;
+  std::uint64_t next_offset = 0;  // limited to the partition's records
+  std::vector<streams::Job> jobs = {};
+};
+
+struct SettleEntry {
+  streams::PartitionKey key;
+  std::uint64_t next_offset = 0;           // never lowers it
+  std::vector<std::uint64_t> opened = {};  // the queue's records among those that this passes
+  std::vector<streams::Job> failed = {};
+  std::vector<std::uint64_t> finished = {};
+};
+
+// See streams::call::SavePositions.
+struct PositionsEntry {
+  SessionId session;
+  std::string_view subscription = {};
+  std::vector<std::uint64_t> times_us = {};
+};
+
+// Without the source and the body, which entry.cc handles for all kinds.
+void Write(FieldWriter& out, const AppendEntry& entry);
+void Read(FieldReader& in, AppendEntry& entry);
+void Write(FieldWriter& out, const TrimStreamEntry& entry);
+void Read(FieldReader& in, TrimStreamEntry& entry);
+void Write(FieldWriter& out, const DropStreamEntry& entry);
+void Read(FieldReader& in, DropStreamEntry& entry);
+void Write(FieldWriter& out, const StartQueueEntry& entry);
+void Read(FieldReader& in, StartQueueEntry& entry);
+void Write(FieldWriter& out, const SettleEntry& entry);
+void Read(FieldReader& in, SettleEntry& entry);
+void Write(FieldWriter& out, const PositionsEntry& entry);
+void Read(FieldReader& in, PositionsEntry& entry);
+
+}  // namespace tern::replica

@@ -1,0 +1,124 @@
+// The rows of a StreamState, and its hash.
+
+#include "broker/store/state/stream_state.h"
+#include "broker/streams/fields.h"
+
+namespace tern::replica {
+namespace {
+
+constexpr std::uint8_t kStreamRowVersion = 1;
+// The first byte of a key.
+constexpr char kLogRow = 'l';
+constexpr char kQueueRow = 'q';
+constexpr char kReaderRow = 'r';
+
+std::string MakePartitionRowKey(char kind, streams::PartitionKey key) {
+  return kind + table::NumberKey(key.id) + table::NumberKey(key.partition);
+}
+
+std::string_view EncodeStreamRow(FieldWriter& out, const auto&... fields) {
+  out.Clear();
+  streams::PutFields(out, kStreamRowVersion, fields...);
+  return out.text();
+}
+
+std::string_view EncodeLogRow(FieldWriter& out, const LogHead& head) {
+  return EncodeStreamRow(out, head.first, head.end, head.checksum, head.imported_us);
+}
+
+}  // namespace
+
+std::string MakeReaderRowKey(SessionId session, std::string_view subscription) {
+  return (kReaderRow + table::NumberKey(session.raw())).append(subscription);
+}
+
+void StreamState::WriteCheckpoint(table::Batch& batch) {
+  constexpr table::Table kTable = table::Table::kStreamHeads;
+  dropped_in_checkpoint_ = dropped_.size();
+  for (const streams::Id id : dropped_) {
+    const std::string from = table::NumberKey(id);
+    batch.DeleteRange(table::Table::kStreamBlocks, from, table::AfterPrefix(from));
+    for (const char kind : {kLogRow, kQueueRow}) {
+      batch.DeleteRange(kTable, kind + from, table::AfterPrefix(kind + from));
+    }
+  }
+  FieldWriter out;
+  for (auto& [key, log] : logs_) {
+    batch.Put(kTable, MakePartitionRowKey(kLogRow, key), EncodeLogRow(out, log.head()));
+    log.WriteBlocks(key, batch);
+  }
+  for (auto& [key, queue] : queues_) {
+    if (!std::exchange(queue.is_dirty, false)) continue;
+    batch.Put(kTable, MakePartitionRowKey(kQueueRow, key),
+              EncodeStreamRow(out, queue.stream, queue.next_offset, queue.ListJobs(),
+                              queue.finished, queue.lost, queue.dead_letters));
+  }
+  for (auto& [key, reader] : readers_) {
+    if (!std::exchange(reader.is_dirty, false)) continue;
+    batch.Put(kTable, MakeReaderRowKey(key.first, key.second),
+              EncodeStreamRow(out, reader.times_us));
+  }
+}
+
+void StreamState::FinishCheckpoint(bool durable) {
+  for (auto& [key, log] : logs_) dirty_bytes_ -= log.FinishCheckpoint(durable);
+  const auto dropped = static_cast<std::ptrdiff_t>(std::exchange(dropped_in_checkpoint_, 0));
+  if (durable) {
+    dropped_.erase(dropped_.begin(), dropped_.begin() + dropped);
+    return;
+  }
+  for (auto& [key, queue] : queues_) queue.is_dirty = true;
+  for (auto& [key, reader] : readers_) reader.is_dirty = true;
+}
+
+Status StreamState::Load(const table::Engine& engine, table::ShardId shard) {
+  return engine.Scan(shard, table::Table::kStreamHeads,
+                     std::bind_front(&StreamState::LoadRow, this));
+}
+
+Status StreamState::LoadRow(std::string_view key, std::string_view value) {
+  FieldReader in(AsBytes(value));
+  const auto version = in.Get<std::uint8_t>();
+  if (version > kStreamRowVersion) {
+    return {Status::Kind::kNotSupported,
+            "a row of a stream was written by a newer version of TernMQ; upgrade this node"};
+  }
+  const streams::PartitionKey partition{
+      table::BigAt(key, 1).value_or(0),
+      static_cast<std::uint32_t>(table::BigAt(key, 9).value_or(0))};
+  if (key == MakePartitionRowKey(kLogRow, partition)) {
+    LogHead head;
+    streams::GetFields(in, head.first, head.end, head.checksum, head.imported_us);
+    in.Demand(head.first.offset <= head.end.offset);
+    logs_.emplace(partition, head);
+  } else if (key == MakePartitionRowKey(kQueueRow, partition)) {
+    QueuePosition& queue = queues_[partition];
+    std::vector<streams::Job> jobs;
+    streams::GetFields(in, queue.stream, queue.next_offset, jobs, queue.finished, queue.lost,
+                       queue.dead_letters);
+    for (const streams::Job& job : jobs) queue.jobs[job.offset] = job.failures;
+  } else if (key.starts_with(kReaderRow) && key.size() > 9) {
+    streams::GetField(in, readers_[{SessionId(partition.id), std::string(key.substr(9))}].times_us);
+  } else {
+    in.Demand(false);
+  }
+  if (version != 0 && in.Complete()) return {};
+  return {Status::Kind::kCorrupt, "a row of a stream is corrupted"};
+}
+
+// One turn does this, so jobs and readers are only counted.
+void StreamState::AddTo(StateHash& hash) const {
+  FieldWriter out;
+  for (const auto& [key, log] : logs_) {
+    hash.Add(EncodeStreamRow(out, key));
+    hash.Add(EncodeLogRow(out, log.head()));
+  }
+  for (const auto& [key, queue] : queues_) {
+    hash.Add(EncodeStreamRow(out, key, queue.stream, queue.next_offset, queue.jobs.size(),
+                             queue.GetOldestNeeded(), queue.finished, queue.lost,
+                             queue.dead_letters));
+  }
+  if (!readers_.empty()) hash.Add(readers_.size());
+}
+
+}  // namespace tern::replica

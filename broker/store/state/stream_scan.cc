@@ -1,0 +1,61 @@
+#include "broker/store/state/stream_scan.h"
+
+#include <algorithm>
+
+#include "broker/mqtt/topic.h"
+
+namespace tern::replica {
+namespace {
+
+// Bounds the work for a filter that matches little.
+constexpr std::size_t kScannedBytesMax = std::size_t{512} << 10U;
+
+}  // namespace
+
+StreamScan::StreamScan(streams::call::Read read, std::vector<std::uint64_t> offsets,
+                       std::uint64_t message_ms)
+    : read_(std::move(read)), offsets_(std::move(offsets)), message_ms_(message_ms) {
+  if (!offsets_.empty()) read_.from.offset = offsets_.front();
+}
+
+void StreamScan::SkipTo(const streams::Position& position) {
+  if (position.offset >= next_.offset) next_ = position;
+  read_.from.offset = std::max(read_.from.offset, position.offset);
+  if (offsets_.empty()) return;
+  while (next_listed_ < offsets_.size() && offsets_[next_listed_] < position.offset) ++next_listed_;
+  is_done_ = next_listed_ == offsets_.size();
+  if (!is_done_) read_.from.offset = offsets_[next_listed_];
+}
+
+bool StreamScan::Wants(const streams::Record& record) const {
+  const bool is_hidden = record.only_for != 0 || record.expires_at_ms <= message_ms_;
+  return (read_.includes_hidden || !is_hidden) &&
+         (read_.filter.empty() || mqtt::Matches(read_.filter, record.message.topic));
+}
+
+bool StreamScan::AddBlock(std::span<const std::uint8_t> block) {
+  streams::Record record;
+  streams::SkipRecords(block, read_.from.offset);
+  do {
+    if (!streams::TakeRecord(block, record) || record.position.offset != read_.from.offset) {
+      return false;
+    }
+    is_searching_ = !StopsAt(record.position);
+    if (!is_searching_) {
+      next_ = record.position;
+      is_done_ = record.position.offset >= read_.before_offset || count_ == read_.records_max ||
+                 records_.size() >= read_.bytes_max || scanned_bytes_ >= kScannedBytesMax;
+      if (is_done_) break;
+      scanned_bytes_ += record.encoded.size();
+      if (Wants(record)) {
+        records_.insert(records_.end(), record.encoded.begin(), record.encoded.end());
+        ++count_;
+      }
+    }
+    SkipTo(record.GetEnd());
+    streams::SkipRecords(block, read_.from.offset);
+  } while (!block.empty() && !is_done_);
+  return true;
+}
+
+}  // namespace tern::replica

@@ -1,0 +1,100 @@
+// The streams in one shard: partitions, the positions of queues in them, and those of durable
+// readers whose sessions are here.
+//
+// It knows no definitions. The leader reads them and logs what follows from them (rule 7).
+
+#pragma once
+
+#include <absl/container/btree_map.h>
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/store/state/state_hash.h"
+#include "broker/store/state/stream_entries.h"
+#include "broker/store/state/stream_log.h"
+#include "broker/store/state/young_rows.h"
+
+namespace tern::replica {
+
+// A queue in one partition.
+struct QueuePosition {
+  streams::Id stream = 0;
+  std::uint64_t next_offset = 0;
+  // The unfinished records before that, and their failed attempts.
+  absl::btree_map<std::uint64_t, std::uint32_t> jobs = {};
+  std::uint64_t finished = 0;
+  std::uint64_t lost = 0;
+  std::uint64_t dead_letters = 0;
+  bool is_dirty = true;
+
+  [[nodiscard]] std::uint64_t GetOldestNeeded() const {
+    return jobs.empty() ? next_offset : jobs.begin()->first;
+  }
+  [[nodiscard]] std::vector<streams::Job> ListJobs() const;
+};
+
+class StreamState {
+ public:
+  explicit StreamState(YoungRows& young) : young_(young) {}
+
+  // `message` is the entry's, with its payload. False if the entry is stale.
+  [[nodiscard]] bool Append(const AppendEntry& entry, const mqtt::MessageView& message,
+                            std::uint64_t shard_ms, std::uint64_t message_ms);
+  void Apply(const TrimStreamEntry& entry);
+  void Apply(const DropStreamEntry& entry);
+  void Apply(const StartQueueEntry& entry);
+  void Apply(const SettleEntry& entry);
+  void Apply(const PositionsEntry& entry);
+  // Of one subscription, or of all if it is empty.
+  void ErasePositions(SessionId session, std::string_view subscription = {});
+
+  // An empty one if nothing was ever appended.
+  [[nodiscard]] const StreamLog& GetLog(streams::PartitionKey key) const;
+  // Null before its start is logged.
+  [[nodiscard]] const QueuePosition* FindQueue(streams::PartitionKey key) const;
+  // Empty if none were saved.
+  [[nodiscard]] std::vector<std::uint64_t> FindPositions(SessionId session,
+                                                         std::string_view subscription) const;
+  [[nodiscard]] const std::map<streams::PartitionKey, StreamLog>& logs() const { return logs_; }
+  [[nodiscard]] const std::map<streams::PartitionKey, QueuePosition>& queues() const {
+    return queues_;
+  }
+  // Of the blocks in memory.
+  [[nodiscard]] std::uint64_t dirty_bytes() const { return dirty_bytes_; }
+
+  // As the functions of Shard (stream_rows.cc).
+  void WriteCheckpoint(table::Batch& batch);
+  void FinishCheckpoint(bool durable);
+  Status Load(const table::Engine& engine, table::ShardId shard);
+  // Adds nothing if there are no streams, as in the formats that have none.
+  void AddTo(StateHash& hash) const;
+
+ private:
+  using ReaderKey = std::pair<SessionId, std::string>;
+  struct Reader {
+    std::vector<std::uint64_t> times_us;
+    bool is_dirty = true;
+  };
+
+  [[nodiscard]] bool TakeMoved(const AppendEntry& entry);
+  Status LoadRow(std::string_view key, std::string_view value);
+
+  YoungRows& young_;
+  std::map<streams::PartitionKey, StreamLog> logs_;
+  std::map<streams::PartitionKey, QueuePosition> queues_;
+  std::map<ReaderKey, Reader> readers_;
+  const StreamLog empty_log_;
+  std::vector<streams::Id> dropped_;  // whose rows the tables may still have
+  std::size_t dropped_in_checkpoint_ = 0;
+  std::uint64_t dirty_bytes_ = 0;
+  FieldWriter scratch_;
+};
+
+[[nodiscard]] std::string MakeReaderRowKey(SessionId session, std::string_view subscription);
+
+}  // namespace tern::replica

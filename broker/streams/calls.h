@@ -1,0 +1,184 @@
+// What readers, queue members and the admin API ask of a shard's leader, and its replies.
+//
+// session::Store::CallStream() takes a call to the leader, on any node, and repeats it to each new
+// leader until it has its reply or is cancelled. The reply comes through
+// StoreEvents::OnStreamReply(). A partition that does not exist counts as empty.
+
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "broker/streams/catalog.h"
+#include "broker/streams/record.h"
+#include "storage/base/shared_bytes.h"
+
+namespace tern::streams {
+
+// Records of one partition that a queue has in flight, retrying or waiting.
+inline constexpr std::size_t kOpenJobsMax = 65'536;
+
+// A record that a queue has not finished.
+struct Job {
+  std::uint64_t offset = 0;
+  std::uint32_t failures = 0;  // attempts before the current one
+
+  auto operator<=>(const Job&) const = default;
+};
+
+// How a delivery to a member has ended. The values are part of the format.
+enum class Outcome : std::uint8_t {
+  kFinished = 0,
+  kRejected = 1,        // becomes a dead letter
+  kFailed = 2,          // retried after a pause
+  kTooLarge = 3,        // likewise
+  kTimedOut = 4,        // likewise
+  kConnectionLost = 5,  // retried at once
+  kDenied = 6,          // costs no attempt
+  kLast = kDenied,
+};
+
+namespace call {
+
+// Reply: `records`, `message_ms`, `next` and `has_more`. A read scans a bounded number of bytes, so
+// there may be more although no record has matched.
+struct Read {
+  PartitionKey key;
+  Position from = {};  // the first record that reaches it; offset kNever: the present end
+  std::uint64_t before_offset = kNever;
+  std::string filter = {};  // empty: all topics
+  std::uint32_t records_max = UINT32_MAX;
+  std::uint32_t bytes_max = 128U << 10U;  // The last record may exceed it.
+  bool waits = false;                     // for a record, if there is none up to the end
+  bool includes_hidden = false;           // expired records, and those for a single queue
+};
+
+// From a queue's member, which uses one call ID for a partition until it cancels that. A call with
+// `room` gets a reply with `records`, `jobs` and `message_ms`. Unless that `has_more`, the member
+// waits for a reply that `is_wakeup`, and answers it with a call, even if it has no room.
+struct Work {
+  struct Result {
+    Job job;
+    Outcome outcome = Outcome::kFinished;
+  };
+
+  PartitionKey key;
+  std::string client_id = {};
+  std::string scope = {};  // what the member may read; see session::EncodeScope()
+  std::uint32_t room = 0;
+  std::vector<Result> results = {};
+  std::vector<Job> held = {};  // from an earlier leader; the proxy sets it
+};
+
+// Ends the call with the same ID, and has no reply. A member's jobs go to others.
+struct Cancel {};
+
+// Logs where a subscription of the connection's durable session resumes. It goes to the session's
+// shard, whatever Call::shard says.
+struct SavePositions {
+  std::string subscription;
+  std::vector<std::uint64_t> times_us;  // by partition
+};
+
+// Reply: `partitions` and `queues` of the shard. A queue is missing until its start is logged.
+struct Describe {
+  Id stream = 0;  // 0: all
+  bool lists_jobs = false;
+};
+
+// Reply: `full`, as soon as that differs from `known`.
+struct WatchFull {
+  std::vector<PartitionKey> known;
+};
+
+// Deletes all records of a partition, or finishes all of them for a queue. Reply: `count`.
+struct Purge {
+  PartitionKey key;
+  bool is_queue = false;
+};
+
+// Moves a page of a queue's oldest dead letters back into it. Reply: `count` and `has_more`.
+struct Retry {
+  PartitionKey key;                 // of the queue
+  std::uint64_t before_offset = 0;  // in its dead letters
+};
+
+// Appends records with their time, message, `only_for` and reason. Reply: `count`, and as `next`
+// the partition's end.
+struct Import {
+  PartitionKey key;
+  SharedBytes records;
+  // Skips the records that are not newer than the last imported one, so a repeat is harmless.
+  bool skips_older = true;
+};
+
+// Replaces a queue's position, for a restore. Reply: `count` is 0 if the queue is not known.
+struct SetQueue {
+  PartitionKey key;
+  std::uint64_t next_offset = 0;
+  std::vector<Job> jobs = {};  // below `next_offset`
+};
+
+}  // namespace call
+
+struct Call {
+  std::uint64_t id = 0;  // unique among the connection's open calls
+  std::uint32_t shard = 0;
+  // The order is part of the format.
+  std::variant<call::Cancel, call::Read, call::Work, call::SavePositions, call::Describe,
+               call::WatchFull, call::Purge, call::Retry, call::Import, call::SetQueue>
+      body = {};
+};
+
+struct PartitionStatus {
+  PartitionKey key;
+  Position first = {};  // equals `end` if it is empty
+  Position end = {};    // Record::GetEnd() of the last record
+  bool is_full = false;
+};
+
+struct QueueStatus {
+  struct Member {
+    std::string client_id;
+    std::uint32_t in_flight = 0;
+  };
+
+  PartitionKey key;
+  // All records from this one on are unfinished, and so are `jobs`.
+  std::uint64_t next_offset = 0;
+  std::vector<Job> jobs = {};  // only with Describe::lists_jobs
+  // Unfinished records. This and `lost` include those that were not matched against the filter yet.
+  std::uint64_t lag = 0;
+  std::uint64_t oldest_time_us = 0;  // of those; 0 if there is none
+  std::uint32_t retrying = 0;
+  bool is_blocked = false;  // at kOpenJobsMax
+  std::vector<Member> members = {};
+  // Replicated totals since the queue was created.
+  std::uint64_t finished = 0;
+  std::uint64_t lost = 0;
+  std::uint64_t dead_letters = 0;
+};
+
+struct Reply {
+  std::uint64_t id = 0;
+  SharedBytes records = {};      // for TakeRecord()
+  std::uint64_t message_ms = 0;  // the shard's message time
+  Position next = {};            // where the next read begins
+  bool has_more = false;
+  bool is_wakeup = false;
+  std::uint64_t count = 0;
+  std::vector<Job> jobs = {};  // one for each record
+  std::vector<PartitionKey> full = {};
+  std::vector<PartitionStatus> partitions = {};
+  std::vector<QueueStatus> queues = {};
+};
+
+// Without Call::shard.
+void WriteCall(FieldWriter& out, const Call& call);
+[[nodiscard]] Call ReadCall(FieldReader& in);
+void WriteReply(FieldWriter& out, const Reply& reply);
+[[nodiscard]] Reply ReadReply(FieldReader& in);
+
+}  // namespace tern::streams

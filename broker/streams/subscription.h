@@ -1,0 +1,44 @@
+// Parses the topic filters that read a stream or join a queue, and start positions.
+
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "broker/streams/catalog.h"
+
+namespace tern::streams {
+
+inline constexpr std::string_view kStreamPrefix = "$stream/";
+inline constexpr std::string_view kQueuePrefix = "$queue/";
+inline constexpr std::uint64_t kLatest = kNever;
+inline constexpr const char* kStartRule =
+    "the start must be earliest, latest, Unix microseconds, an RFC 3339 time or an age such as -1h";
+
+// Nobody may publish there while a stream or queue is defined.
+[[nodiscard]] constexpr bool IsReservedTopic(std::string_view topic) {
+  return topic.starts_with(kStreamPrefix) || topic.starts_with(kQueuePrefix);
+}
+
+// Whether some catalog would make this subscription a reader or a member.
+[[nodiscard]] constexpr bool MayNameStream(std::string_view subscription) {
+  return IsReservedTopic(subscription) || subscription.starts_with("$share/");
+}
+
+// Returns Unix microseconds: 0 for "earliest", and kLatest for "latest". Empty if it is malformed.
+[[nodiscard]] std::optional<std::uint64_t> ParseStart(std::string_view text, std::uint64_t now_us);
+
+// Points into the catalog and the subscription.
+struct Target {
+  const char* error = nullptr;     // why the subscription is invalid
+  const Stream* stream = nullptr;  // null for an ordinary or invalid subscription
+  const Queue* queue = nullptr;    // null for a reader
+  std::string_view filter = {};    // empty: all topics
+  std::string_view start = {};     // valid, or empty
+};
+
+// `subscription` is a valid topic filter.
+[[nodiscard]] Target ResolveSubscription(const Catalog& catalog, std::string_view subscription);
+
+}  // namespace tern::streams
