@@ -131,6 +131,7 @@ rocksdb::Options MakeOptions(const Options& options, std::shared_ptr<rocksdb::Ca
   const bool lz4 =
       std::find(supported.begin(), supported.end(), rocksdb::kLZ4Compression) != supported.end();
   rocks.compression = lz4 ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
+  SeparateBlockFiles(options, rocks);
   return rocks;
 }
 
@@ -249,6 +250,7 @@ Status Engine::Parts::Write(rocksdb::WriteBatch& batch) {
   if (Status status = HasRoom(); !status.ok()) return status;
   rocksdb::WriteOptions write;
   write.disableWAL = true;
+  const std::scoped_lock lock(write_mutex);
   rocksdb::Status written = db->Write(write, &batch);
   if (written.IsNoSpace() && db->Resume().ok()) written = db->Write(write, &batch);
   return Translate(written, "cannot be written");
@@ -368,11 +370,17 @@ Status Engine::Commit(Batch batch) {
     const std::scoped_lock lock(parts_->mutex);
     parts_->shards[parts.shard] = {parts.generation, std::move(*parts.state)};
   }
+  for (const auto& [from, before] : parts.deleted_blocks) {
+    const std::scoped_lock lock(parts_->write_mutex);
+    parts_->deleted_blocks[from] = before;
+  }
   return {};
 }
 
 Status Engine::Flush() {
-  return parts_->FlushNow();
+  Status status = parts_->FlushNow();
+  if (status.ok()) parts_->ReclaimBlocks();
+  return status;
 }
 
 Status Engine::DropShard(ShardId shard) {
@@ -430,6 +438,7 @@ void Batch::DeleteRange(Table table, std::string_view from, std::string_view bef
                               ? AfterPrefix(RowKey(parts_->shard, parts_->generation, table, {}))
                               : RowKey(parts_->shard, parts_->generation, table, before);
   parts_->batch->DeleteRange(begin, end);
+  if (table == Table::kStreamBlocks) parts_->deleted_blocks[begin] = end;
 }
 
 void Batch::SetState(const ShardState& state) {

@@ -16,7 +16,7 @@ namespace rocksdb {
 class Cache;
 class DB;
 class Iterator;
-class Snapshot;
+struct Options;
 class Status;
 class WriteBatch;
 }  // namespace rocksdb
@@ -45,6 +45,12 @@ inline constexpr std::size_t kRowPrefixBytes = 10;
 [[nodiscard]] std::string EncodeShard(const KnownShard& shard);
 [[nodiscard]] bool DecodeShard(std::string_view value, KnownShard& shard);
 
+// From the first key of each range to the key after it.
+using KeyRanges = std::map<std::string, std::string>;
+
+// Gives stream blocks files of their own, which ReclaimBlocks() can delete whole.
+void SeparateBlockFiles(const Options& options, rocksdb::Options& rocks);
+
 struct Engine::Parts {
   Parts();
   ~Parts();
@@ -61,12 +67,20 @@ struct Engine::Parts {
   // Rows of generations that no shard uses.
   Status DropLeftovers();
   [[nodiscard]] std::uint32_t GenerationOf(ShardId shard) const;
+  // After a flush: frees the disk space of deleted stream blocks. A failure is only logged.
+  void ReclaimBlocks();
+  // Whether deleted blocks take this share of all files.
+  [[nodiscard]] bool HasGarbage(std::uint64_t percent);
+  Status DeleteBlockFiles();
+  Status CompactDeletedBlocks();
 
   Options options;
   std::shared_ptr<rocksdb::Cache> cache;
   std::unique_ptr<rocksdb::DB> db;
   mutable std::mutex mutex;
   std::map<ShardId, KnownShard> shards;  // under mutex; as committed last
+  std::mutex write_mutex;                // No row changes while it is held.
+  KeyRanges deleted_blocks;              // under write_mutex; those that may still take space
 };
 
 struct Batch::Parts {
@@ -83,6 +97,7 @@ struct Batch::Parts {
   std::string row_key;  // begins with the RowPrefix()
   std::unique_ptr<rocksdb::WriteBatch> batch;
   std::optional<ShardState> state;
+  KeyRanges deleted_blocks;
 };
 
 }  // namespace tern::table

@@ -25,17 +25,8 @@ Status NotNext(const std::string& what) {
 }  // namespace
 
 struct Export::Parts {
-  explicit Parts(Engine::Parts& engine_parts)
-      : engine(engine_parts), snapshot(engine.db->GetSnapshot()) {}
-  ~Parts() {
-    it.reset();
-    engine.db->ReleaseSnapshot(snapshot);
-  }
-  Parts(const Parts&) = delete;
-  Parts& operator=(const Parts&) = delete;
-
+  explicit Parts(Engine::Parts& engine_parts) : engine(engine_parts) {}
   Engine::Parts& engine;
-  const rocksdb::Snapshot* snapshot;
   KnownShard shard;
   std::string end;
   rocksdb::Slice end_slice;
@@ -43,11 +34,12 @@ struct Export::Parts {
   std::uint64_t next_chunk = 0;
 };
 
-// The state comes out of the same snapshot as the rows, so that both are of one moment.
+// The lock makes state and rows of one moment, and the iterator holds its files. A RocksDB snapshot
+// would not protect them from ReclaimBlocks(), and would make compactions copy deleted blocks.
 std::unique_ptr<Export> Engine::NewExport(ShardId shard) const {
   auto parts = std::make_unique<Export::Parts>(*parts_);
   rocksdb::ReadOptions read;
-  read.snapshot = parts->snapshot;
+  const std::scoped_lock lock(parts_->write_mutex);
   std::string value;
   const rocksdb::Status got = parts_->db->Get(read, ShardKey(shard), &value);
   if (got.ok()) {
