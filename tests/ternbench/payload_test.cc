@@ -39,6 +39,15 @@ TEST(Payload, AnyChangedByteOutsideTheTimeIsFound) {
   }
 }
 
+TEST(Payload, AVaryingFillerBelongsToItsStamp) {
+  const Payload payload(64, 42, true);
+  const std::vector<std::uint8_t> first = Stamped(payload, {3, 99, 5});
+  std::vector<std::uint8_t> second = Stamped(payload, {3, 100, 5});
+  EXPECT_TRUE(Payload(64, 42, true).Read(second));
+  std::memcpy(second.data(), first.data(), Payload::kMinBytes);
+  EXPECT_FALSE(payload.Read(second));
+}
+
 TEST(Payload, AWrongSizeIsFound) {
   const Payload payload(64, 42);
   std::vector<std::uint8_t> bytes = Stamped(payload, {3, 99, 5});

@@ -91,6 +91,8 @@ void AddMessages(CLI::App& app, Settings& settings) {
   app.add_option("--qos", settings.qos, "QoS of the messages")->capture_default_str();
   app.add_option("-b,--payload", settings.payload_bytes, "Payload size in bytes, at least 24")
       ->capture_default_str();
+  app.add_flag("--incompressible", settings.incompressible,
+               "Give each message different filler bytes");
   app.add_option("--topics", settings.topics, "Topics per publisher, used round robin")
       ->capture_default_str();
   app.add_flag("--retain", settings.retain, "Publish retained messages (cleared at the end)");
@@ -105,6 +107,11 @@ void AddSubscribers(CLI::App& app, Settings& settings) {
   app.add_flag("--wildcard", settings.wildcard,
                "Subscribe with a + wildcard instead of to each topic");
   app.add_flag("--shared", settings.shared, "Use one shared subscription per group");
+  app.add_option("--replay", settings.replay,
+                 "Publish nothing: read what a run with the same --seed, --count and publishers "
+                 "has published, through this subscription, such as $stream/NAME@earliest")
+      ->needs("--seed")
+      ->needs("--count");
   app.add_option("--subscribe-host", settings.subscribe_hosts, "Brokers for the subscribers")
       ->delimiter(',');
   app.add_flag("--cross", settings.cross,
@@ -184,6 +191,7 @@ void SetScenarioDefaults(Settings& settings, const CLI::App& sub) {
     settings.subscribers = 1000;
   }
   if (Delivers(settings) && !given("--subscriber-qos")) settings.subscriber_qos = settings.qos;
+  if (!settings.replay.empty()) settings.warmup_s = 0;
   if (!given("--seed")) settings.seed = std::random_device{}();
 }
 

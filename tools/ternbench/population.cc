@@ -49,6 +49,7 @@ std::vector<std::string> PublisherTopics(const Settings& settings, std::uint64_t
 }
 
 std::vector<std::string> FlowFilters(const Settings& settings, std::uint64_t flow) {
+  if (!settings.replay.empty()) return {settings.replay};
   std::vector<std::string> filters;
   if (settings.wildcard) {
     filters.push_back(FlowTopic(settings, flow) + "/+/+");

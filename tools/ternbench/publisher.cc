@@ -62,6 +62,11 @@ void Publisher::Send(std::uint64_t intended_ns) {
   }
 }
 
+void Publisher::AssumeSent() {
+  for (; sent_ < Budget(); ++sent_) ++streams_[sent_ % streams_.size()].sequence;
+  SetBudget(0);
+}
+
 void Publisher::OnPacket(const Packet& packet) {
   const auto type = static_cast<PacketType>(packet.Type());
   if (type == kPingresp) {

@@ -27,6 +27,9 @@ class Publisher final : public Sender {
     WantPump();
   }
 
+  // Counts its budget as sent by an earlier run.
+  void AssumeSent();
+
   [[nodiscard]] bool Settled() const noexcept override;
   void LookForStall(std::uint64_t now_ns) override;
 

@@ -45,7 +45,8 @@ class Conductor {
   Conductor(const Settings& settings, const std::atomic<bool>& stop)
       : settings_(settings),
         stop_(stop),
-        payload_(std::max<std::size_t>(settings.payload_bytes, Payload::kMinBytes), settings.seed),
+        payload_(std::max<std::size_t>(settings.payload_bytes, Payload::kMinBytes), settings.seed,
+                 settings.incompressible),
         places_(settings),
         sources_(SourceAddressCount(settings)),
         progress_(settings) {

@@ -63,6 +63,8 @@ struct Settings {
   bool wildcard = false;  // subscribe with one + filter instead of every topic
   bool shared = false;    // all subscribers of a flow in one shared subscription
   std::string prefix = "tb";
+  bool incompressible = false;
+  std::string replay;  // a subscription that delivers the messages of an earlier run
 
   unsigned window = 1;  // closed loop: messages in flight per publisher (requests per client)
   double rate = 0;      // open loop: messages (requests) a second of the whole run; 0: closed

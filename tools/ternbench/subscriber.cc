@@ -29,6 +29,14 @@ Subscriber::Subscriber(Scene& scene, const Endpoint& endpoint, ConnectOptions op
 }
 
 void Subscriber::OnConnected() {
+  if (scene_.settings.replay.empty()) {
+    Subscribe();
+  } else {
+    MarkReady();
+  }
+}
+
+void Subscriber::Subscribe() {
   const std::span<const std::string> all = filters_;
   std::uint16_t packet_id = 0;
   for (std::size_t at = 0; at < all.size(); at += kFiltersPerPacket) {
@@ -76,7 +84,7 @@ void Subscriber::OnSuback(const Packet& packet) {
       scene_.control.Note("SUBSCRIBE granted QoS " + std::to_string(packet.body[at]) + " only");
     }
   }
-  if (--subacks_awaited_ == 0) MarkReady();
+  if (--subacks_awaited_ == 0 && !Ready()) MarkReady();
 }
 
 void Subscriber::OnPublish(const Packet& packet) {
@@ -116,7 +124,7 @@ void Subscriber::Check(const Stamp& stamp) {
       break;
   }
   if (shared_checks_ != nullptr) CheckMember(index, stamp.sequence);
-  scene_.RecordLatency(stamp.intended_ns);
+  if (scene_.settings.replay.empty()) scene_.RecordLatency(stamp.intended_ns);
 }
 
 void Subscriber::CheckMember(std::size_t index, std::uint64_t sequence) {

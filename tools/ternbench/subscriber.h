@@ -18,6 +18,9 @@ class Subscriber final : public Connection {
   Subscriber(Scene& scene, const Endpoint& endpoint, ConnectOptions options,
              std::vector<std::string> filters, Flow& flow);
 
+  // Follows CONNACK by itself, except with --replay.
+  void Subscribe();
+
   // One for each stream of the flow; empty for a member of a shared subscription.
   [[nodiscard]] const std::vector<SequenceCheck>& Checks() const noexcept { return checks_; }
   // Of a member of a shared subscription: messages of a stream that came after later ones.

@@ -112,6 +112,11 @@ void Worker::BeginMeasuring() {
     sender->SetBudget(share + (number < settings_.count % senders ? 1 : 0));
     sender->Start();
   }
+  if (settings_.replay.empty()) return;
+  for (const auto& flow : population_.flows) {
+    for (const auto& publisher : flow->Publishers()) publisher->AssumeSent();
+    for (const auto& subscriber : flow->Subscribers()) subscriber->Subscribe();
+  }
 }
 
 void Worker::SendUntilDrain() {
