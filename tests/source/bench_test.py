@@ -58,7 +58,7 @@ class Bench(unittest.TestCase):
     def test_every_run_of_all_has_valid_options(self):
         *lines, total = run_tool("bench", "all", "--list").stdout.splitlines()
         self.assertEqual([line.split()[0] for line in lines], list(bench_all.RUNS))
-        self.assertLess(int(total.split()[2]), 0.85 * 17 * 60)
+        self.assertLess(int(total.split()[2]), 0.85 * 24 * 60)
         for argv in (line.split()[3:] for line in lines):
             with mock.patch.object(importlib.import_module(f"tools.benchmarks.{argv[1]}"), "run", return_value=0):
                 self.assertEqual(command.main(argv), 0)
@@ -144,7 +144,7 @@ class All(unittest.TestCase):
 
         with mock.patch("time.monotonic", lambda: sum(deadlines) + bench_all.STOP_S * len(deadlines)):
             self.assertEqual(self.run_all(hang), 1)
-        self.assertLessEqual(sum(deadlines) + bench_all.STOP_S * len(deadlines), 17 * 60)
+        self.assertLessEqual(sum(deadlines) + bench_all.STOP_S * len(deadlines), 24 * 60)
         for deadline_s, run in zip(deadlines, bench_all.RUNS.values(), strict=True):
             self.assertGreater(deadline_s, 0.7 * run.estimate_s)
 

@@ -21,6 +21,7 @@ BENCHMARKS = {
     "limits": "Wide fan-out, large messages, backlogs, subscriptions and a slow disk",
     "small": "Memory and disk writes on a small machine",
     "search": "Searches and explanations with many sessions, and the latency of MQTT clients meanwhile",
+    "streams": "Streams and work queues: append and replay against JetStream, redelivery, disk and memory",
     "storm": "Recovery after all nodes are killed under 200,000 clients",
     "backup": "Backup and restore, and the latency of MQTT clients meanwhile",
 }

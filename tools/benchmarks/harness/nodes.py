@@ -79,9 +79,9 @@ def poll(condition: Callable[[], object], deadline_s: float) -> bool:
     return True
 
 
-def measure_disk(node: Node) -> int:
+def measure_disk(node: Node, folder: str = "") -> int:
     total = 0
-    for path in Path(node.data_dir).rglob("*"):
+    for path in Path(node.data_dir, folder).rglob("*"):
         with contextlib.suppress(FileNotFoundError):
             total += path.stat().st_blocks * 512
     return total

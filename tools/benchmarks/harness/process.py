@@ -39,6 +39,19 @@ def read_device_writes(path: Path) -> int:
     return int(Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()[6]) * 512
 
 
+def count_written_bytes(pid: int, thread_prefix: str) -> int:
+    """Bytes that the threads of this name have passed to write calls."""
+    return sum(int(Path(f"/proc/{pid}/task/{thread}/io").read_text().split()[3])
+               for thread, name in sample_threads([pid]) if name.startswith(thread_prefix))
+
+
+def evict_from_page_cache(folder: Path) -> None:
+    for path in filter(Path.is_file, folder.rglob("*")):
+        with contextlib.suppress(FileNotFoundError), path.open("rb") as file:
+            os.fdatasync(file.fileno())
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def sample_threads(pids: Iterable[int]) -> CpuSample:
     sample = {}
     for pid in pids:
