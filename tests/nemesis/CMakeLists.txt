@@ -1,7 +1,8 @@
 # Faults against the real program. nemesis.py is run by hand for as long as one likes; what ctest runs is short.
 add_test(NAME nemesis.checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checker_test.py)
 add_test(NAME nemesis.bridge_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_bridge_test.py)
-set_tests_properties(nemesis.checker nemesis.bridge_checker PROPERTIES
+add_test(NAME nemesis.stream_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_streams_test.py)
+set_tests_properties(nemesis.checker nemesis.bridge_checker nemesis.stream_checker PROPERTIES
   ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1" LABELS "unit" TIMEOUT 60)
 
 # Preloaded into the broker, it is the disk beneath it. Not below a sanitizer, which wants to be first.
@@ -26,7 +27,8 @@ if(TARGET ternmq)
   tern_nemesis_test(undisturbed --kills 0 --seconds 5 --seed 1)
   tern_nemesis_test(hook --hook --load 0.3 --pace 3 --kills 100 --seconds 10 --seed 1)
   add_test(NAME nemesis.bridge COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/bridge_nemesis.py --kills 6 --seed 1)
-  set_tests_properties(nemesis.bridge PROPERTIES
+  add_test(NAME nemesis.streams COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/stream_nemesis.py --kills 3 --seed 1)
+  set_tests_properties(nemesis.bridge nemesis.streams PROPERTIES
     ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;PYTHONDONTWRITEBYTECODE=1" LABELS "integration" TIMEOUT 300)
   tern_nemesis_test(cluster --cluster 3 --load 0.3 --fault kill,leader,pause,join,leave --kills 15 --seconds 40 --seed 1)
   # A minute where there is a free core.

@@ -11,31 +11,25 @@ Exit code: 0 passed, 1 violations, 2 the run did not finish.
 
 import argparse
 import collections
-import json
 import math
 import os
-import random
-import shutil
 import statistics
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
-from world import Link, Stuck, World  # noqa: E402  (makes the test support importable)
+from world import Link  # noqa: E402  (makes the test support importable)
 from actors import Publisher, Subscriber  # noqa: E402
 from checks_bridge import check, measure_takeovers  # noqa: E402
 from cluster import Cluster  # noqa: E402
-from nemesis import PATIENCE_S, SETTINGS, show, write  # noqa: E402
 from nodes import Node  # noqa: E402
+from scripted_run import BROKER_SETTINGS, ScriptedRun  # noqa: E402
 from support.bridge_log import CONNECTED, BridgeLog  # noqa: E402
 from support.broker_process import SLOWNESS  # noqa: E402
 from support.seed import SEED  # noqa: E402
 
-DEADLINE_S = 60
 DRAIN_DEADLINE_S = 600
 MESSAGES_PER_S = 100  # of each of the four publishers
-# Frequent checkpoints keep restarts short, however long the run is.
-BROKER_SETTINGS = {**SETTINGS, "log.format": "json", "cluster.shards": 4, "storage.checkpoint_interval": "1s"}
 # Shuffled and played in full, again and again. "runner" stays down until another node has taken over; "restart" does not.
 FAULTS = ("runner", "runner", "restart", "remote", "remote", "both")
 
@@ -57,13 +51,9 @@ class Side:
             return None
 
 
-class BridgeRun:
+class BridgeRun(ScriptedRun):
     def __init__(self, options):
-        self.options = options
-        self.world = World(options.seed)
-        self.world.patience_s = PATIENCE_S * SLOWNESS
-        self.random = random.Random(options.seed)  # separate from the clients', whose draws depend on timing
-        self.faults = collections.Counter()
+        super().__init__(options)
         self.runner = None  # the node whose bridge is connected
         self.logs = {}
         self.remote = Node(self.world, "remote", BROKER_SETTINGS)
@@ -152,20 +142,6 @@ class BridgeRun:
                 self.world.tell("bridged", node.name)
                 self.runner = node
 
-    def _run_for(self, seconds):
-        end = self.world.now() + seconds
-        self._run_round()
-        while self.world.now() < end:
-            self._run_round()
-
-    def _run_until(self, condition, what, poll_s=0.0, deadline_s=DEADLINE_S):
-        end = self.world.now() + deadline_s * SLOWNESS
-        while not condition():
-            if self.world.now() > end:
-                self.world.tell("fault", "run", text=f"timed out waiting for {what}")
-                raise Stuck(what)
-            self._run_for(poll_s)
-
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -174,26 +150,7 @@ def main():
     parser.add_argument("--mqtt", choices=("5.0", "3.1.1"), default="5.0", help="the bridge's protocol version")
     parser.add_argument("--logs", metavar="FOLDER", help="save the brokers' logs and the history in this directory")
     options = parser.parse_args()
-    run, stuck = BridgeRun(options), False
-    try:
-        try:
-            run.play()
-        except (Stuck, KeyboardInterrupt):
-            stuck = True
-        violations = check(run.world.history)
-        show(violations, run.world.history)
-        for node in run.world.nodes if violations else ():
-            print(f"--- the log of {node.name} ends with\n{node.process.log_tail(30)}\n---")
-        print(json.dumps(run.summarize(violations), indent=2))
-        if options.logs:
-            os.makedirs(options.logs, exist_ok=True)
-            write(os.path.join(options.logs, "history"), run.world.history)
-            for node in run.world.nodes:
-                shutil.copy(node.process.log_path, os.path.join(options.logs, f"{node.name}.log"))
-    finally:
-        for node in run.world.nodes:
-            node.process.cleanup()
-    return 2 if stuck else 1 if violations else 0
+    return BridgeRun(options).execute(check)
 
 
 if __name__ == "__main__":

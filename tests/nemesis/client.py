@@ -56,6 +56,7 @@ class Client:
         self.state, self.link = AWAY, None
         self.clean_start = not durable
         self.window = 20  # less than the broker's receive maximum
+        self.connect_properties = {}
         self.filters = {}  # filter -> QoS: what it wants to be subscribed to
         self.subscribed = set()
         self.ack_delay_s = 0.0
@@ -219,7 +220,7 @@ class Client:
             if self.version == 5 and delay_s:
                 options["will"]["props"] = {"will_delay_interval": delay_s}
         if self.version == 5:
-            options["props"] = {"session_expiry_interval": self.expiry_s if self.durable else 0}
+            options["props"] = {"session_expiry_interval": self.expiry_s if self.durable else 0, **self.connect_properties}
         link.send(connect_packet(self.name, self.version, clean=clean, keepalive=0, **options))
 
     def _connack(self, got):
