@@ -18,6 +18,8 @@ set(admin_protos
   ternmq/admin/v1/overview.proto
   ternmq/admin/v1/problems.proto
   ternmq/admin/v1/search.proto
+  ternmq/admin/v1/streams.proto
+  ternmq/admin/v1/stream_backup.proto
   ternmq/admin/v1/topic_metrics.proto
 )
 set(described ${generated}/admin_described)
@@ -28,7 +30,7 @@ add_custom_command(OUTPUT ${described}.cc
           -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
   DEPENDS ${admin_protos} embed.cmake VERBATIM)
 
-add_library(tern_proto STATIC ${admin_protos} ternmq/link/v1/link.proto ${described}.cc)
+add_library(tern_proto STATIC ${admin_protos} ternmq/admin/v1/definitions.proto ternmq/link/v1/link.proto ${described}.cc)
 protobuf_generate(TARGET tern_proto LANGUAGE cpp PROTOC_OUT_DIR ${generated}
   IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})
 # What protoc writes has the same private names in every file.

@@ -19,6 +19,7 @@ tern_test(admin
     request_parser_test.cc
     search_test.cc
     server_test.cc
+    stream_problems_test.cc
     subscription_query_test.cc
     sys_topics_test.cc
     topic_metrics_test.cc

@@ -198,7 +198,10 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
   } else {
     outcome = Run(found, request, *question, answer.body);
   }
-  if (found.call->changes() || forbidden) Audit(*found.call, caller, request, *question, outcome);
+  const auto is_audited = found.call->is_audited;
+  if (found.call->changes() || forbidden || (is_audited != nullptr && is_audited(*question))) {
+    Audit(*found.call, caller, request, *question, outcome);
+  }
   // The console enables its actions by this header.
   answer.headers =
       caller.role == AdminRole::kWrite ? "TernMQ-Role: write\r\n" : "TernMQ-Role: read\r\n";

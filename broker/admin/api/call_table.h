@@ -39,6 +39,8 @@ struct Call {
                         google::protobuf::Message& answer)>
       run;
   std::size_t body_bytes_max = kBodyBytesMax;
+  // Of a call that changes nothing: whether the audit log has this request. Null: it has none.
+  bool (*is_audited)(const google::protobuf::Message& request) = nullptr;
 
   // The log tells of it.
   [[nodiscard]] bool changes() const { return verb != "GET"; }

@@ -8,6 +8,7 @@
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/node_calls.h"
+#include "broker/admin/calls/stored_message.h"
 #include "broker/mqtt/topic.h"
 #include "ternmq/admin/v1/feed.pb.h"
 
@@ -53,18 +54,7 @@ void DescribeFeedMessage(const session::TappedMessage& message, v1::FeedMessage&
   report.set_payload_bytes(message.payload_bytes);
   if (message.withheld) return;
   report.set_payload(message.payload);
-  const auto properties = mqtt::DecodeForwarded(message.properties);
-  if (!properties) return;
-  report.set_content_type(std::string(properties->content_type.value_or("")));
-  report.set_response_topic(std::string(properties->response_topic.value_or("")));
-  if (const auto& data = properties->correlation_data) {
-    report.set_correlation_data(std::string(data->begin(), data->end()));
-  }
-  for (const mqtt::UserProperty& property : properties->user_properties) {
-    v1::UserProperty& added = *report.add_user_properties();
-    added.set_name(std::string(property.key));
-    added.set_value(std::string(property.value));
-  }
+  ShowProperties(message.properties, report);
 }
 
 void FillFeedResponse(const std::string& node, session::TapBatch batch,

@@ -112,6 +112,13 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
         if (!begun) reply->set_value({mqtt::Reason::kServerBusy, false});
       });
   if (!published) return TooSlow();
+  if (published->refusal == session::DropReason::kNotAuthorized) {
+    return {Kind::kInvalid,
+            "topic: $stream/ and $queue/ are reserved while a stream or queue exists"};
+  }
+  if (published->refusal) {
+    return {Kind::kUnavailable, "cannot store the message: a matching stream is full"};
+  }
   if (mqtt::IsError(published->reason)) {
     return {Kind::kUnavailable,
             "the broker rejected the request: " + std::string(mqtt::Name(published->reason))};

@@ -4,6 +4,7 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/retained.h"
+#include "broker/admin/calls/stored_message.h"
 #include "broker/auth/publisher.h"
 #include "broker/mqtt/topic.h"
 #include "storage/base/fields.h"
@@ -92,18 +93,7 @@ Found ReadValue(const StoreClient::RetainedPage& page) {
   ShowHead(view, found.shown);
   found.payload = message->shared_payload();
   if (!found.payload) found.shown.set_payload(AsString(view.payload));
-  const auto properties = mqtt::DecodeForwarded(view.properties);
-  if (!properties) return found;
-  found.shown.set_content_type(std::string(properties->content_type.value_or("")));
-  found.shown.set_response_topic(std::string(properties->response_topic.value_or("")));
-  if (properties->correlation_data) {
-    found.shown.set_correlation_data(AsString(*properties->correlation_data));
-  }
-  for (const mqtt::UserProperty& user : properties->user_properties) {
-    v1::UserProperty& shown = *found.shown.add_user_properties();
-    shown.set_name(std::string(user.key));
-    shown.set_value(std::string(user.value));
-  }
+  ShowProperties(view.properties, found.shown);
   return found;
 }
 

@@ -179,6 +179,9 @@ void StoreClient::OnSubscribed(net::ConnectionHandle connection,
   Request* request = Find(connection);
   if (request == nullptr || request->import == nullptr) return;
   if (std::ranges::any_of(codes, mqtt::IsError)) request->import_outcome = Imported::kRefused;
+  for (std::uint64_t id = 0; streams::call::SavePositions & position : request->import->positions) {
+    store_.CallStream(connection, {++id, 0, std::move(position)});
+  }
   FinishImport(connection, *request);
 }
 
@@ -227,6 +230,15 @@ bool StoreClient::Publish(session::MessageRef message, std::function<void(Publis
   request->message = std::move(message);
   const mqtt::MessageView& view = request->message->view();
   if (tracer_.on()) tracer_.Tell(session::TraceStep::kReceived, {}, view, {});
+  if (const auto refusal = publisher_.CheckStreams(view.topic, view.qos)) {
+    counters_.Drop(*refusal);
+    if (tracer_.on()) {
+      tracer_.Tell(session::TraceStep::kDropped, {}, view, {.reason = ToString(*refusal)});
+    }
+    request->outcome.refusal = refusal;
+    FinishIfPublished(ticket.connection, *request);
+    return true;
+  }
   if (view.retain) {
     // Matched when the value is stored: a subscriber that comes now finds one or the other (G7).
     store_.SetRetained(view, request->message->shared_payload(), ticket);
@@ -279,6 +291,38 @@ void StoreClient::OnPublished(session::Ticket ticket, bool matched) {
 void StoreClient::FinishIfPublished(net::ConnectionHandle handle, const Request& request) {
   if (request.awaited > 0) return;
   request.published(request.outcome);
+  Finish(handle);
+}
+
+// ---- Streams ----------------------------------------------------------------------------------
+
+net::ConnectionHandle StoreClient::BeginStreamCalls(std::vector<streams::Call> calls,
+                                                    StreamReplyHandler on_reply) {
+  net::ConnectionHandle handle;
+  Request* request = Begin(handle);
+  if (request == nullptr) return {};
+  request->on_stream_reply = std::move(on_reply);
+  for (std::uint64_t id = 0; streams::Call & call : calls) {
+    call.id = ++id;
+    request->open_calls[id] = call.shard;
+    store_.CallStream(handle, std::move(call));
+  }
+  return handle;
+}
+
+void StoreClient::OnStreamReply(net::ConnectionHandle connection,
+                                const std::shared_ptr<const streams::Reply>& reply) {
+  Request* request = Find(connection);
+  if (request == nullptr || request->open_calls.erase(reply->id) == 0) return;
+  request->on_stream_reply(reply);
+}
+
+void StoreClient::EndStreamCalls(net::ConnectionHandle handle) {
+  const Request* request = Find(handle);
+  if (request == nullptr) return;
+  for (const auto& [id, shard] : request->open_calls) {
+    store_.CallStream(handle, {id, shard, streams::call::Cancel()});
+  }
   Finish(handle);
 }
 

@@ -89,6 +89,7 @@ class StoreClient final : public session::StoreEvents,
     std::vector<Queued> queued;
     std::vector<std::uint16_t> received;  // packet identifiers
     std::vector<session::Subscription> subscriptions;
+    std::vector<streams::call::SavePositions> positions;
   };
   enum class Imported : std::uint8_t {
     kDone,
@@ -100,8 +101,16 @@ class StoreClient final : public session::StoreEvents,
   struct Published {
     mqtt::Reason reason = mqtt::Reason::kSuccess;
     bool matched = false;
+    std::optional<session::DropReason> refusal = {};  // see session::Publisher::CheckStreams()
   };
   [[nodiscard]] bool Publish(session::MessageRef message, std::function<void(Published)> done);
+  // Runs `calls` at once, and numbers them from 1. `on_reply` gets each reply until
+  // EndStreamCalls(), which must follow. Returns no handle if too much is under way.
+  using StreamReplyHandler = std::function<void(const std::shared_ptr<const streams::Reply>&)>;
+  [[nodiscard]] net::ConnectionHandle BeginStreamCalls(std::vector<streams::Call> calls,
+                                                       StreamReplyHandler on_reply);
+  // Cancels the calls that have no reply yet.
+  void EndStreamCalls(net::ConnectionHandle handle);
 
  private:
   // Requests whose answers are awaited.
@@ -125,6 +134,9 @@ class StoreClient final : public session::StoreEvents,
     session::Origin origin;
     Published outcome;
     std::uint32_t awaited = 0;
+
+    StreamReplyHandler on_stream_reply;
+    std::unordered_map<std::uint64_t, std::uint32_t> open_calls;  // their shards, by ID
   };
 
   // A request is a connection to the store. Null: there are too many.
@@ -151,6 +163,8 @@ class StoreClient final : public session::StoreEvents,
   void OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
                       std::span<const session::MessageRef> messages,
                       const std::optional<std::string>& next) override;
+  void OnStreamReply(net::ConnectionHandle connection,
+                     const std::shared_ptr<const streams::Reply>& reply) override;
   // Nothing here asks for these.
   void OnUnsubscribed(net::ConnectionHandle, std::span<const mqtt::Reason>) override {}
   void OnQos2Released(net::ConnectionHandle, std::uint16_t, mqtt::Reason) override {}

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 
 #include "broker/mqtt/message.h"
@@ -15,6 +16,23 @@ inline constexpr std::size_t kExportBytes = std::size_t{512} << 10;
 
 // Everything but what a queue says of it.
 void ShowStored(const mqtt::MessageView& message, ternmq::admin::v1::StoredMessage& shown);
+
+// `shown` is any API message with the fields of the MQTT 5.0 properties.
+template <typename Shown>
+void ShowProperties(std::span<const std::uint8_t> encoded, Shown& shown) {
+  const auto properties = mqtt::DecodeForwarded(encoded);
+  if (!properties) return;
+  shown.set_content_type(std::string(properties->content_type.value_or("")));
+  shown.set_response_topic(std::string(properties->response_topic.value_or("")));
+  if (const auto& data = properties->correlation_data) {
+    shown.set_correlation_data(std::string(data->begin(), data->end()));
+  }
+  for (const mqtt::UserProperty& property : properties->user_properties) {
+    ternmq::admin::v1::UserProperty& added = *shown.add_user_properties();
+    added.set_name(std::string(property.key));
+    added.set_value(std::string(property.value));
+  }
+}
 
 // The sentence for the first field that no message could have.
 [[nodiscard]] std::string ProblemOf(const ternmq::admin::v1::StoredMessage& message);

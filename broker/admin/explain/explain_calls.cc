@@ -14,8 +14,10 @@
 #include "broker/admin/calls/page.h"
 #include "broker/admin/explain/client_inspection.h"
 #include "broker/admin/explain/match_result.h"
+#include "broker/admin/explain/stream_match.h"
 #include "broker/admin/explain/summary.h"
 #include "broker/admin/explain/topic_match.h"
+#include "broker/admin/streams/shard_rpc.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/reserved_ids.h"
 
@@ -286,6 +288,7 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
         CollectClientReport(participants, query.to(), query.topic(), query.qos());
   }
   MatchOnAllNodes(participants, query, response);
+  ExplainStreams(*GetCatalog(node), query, response);
   NoteHooks(sources.hooks, query.topic(), notes);
   // A silent node would delay the answer once more for each bridge.
   if (response.missing().empty()) NoteBridges(sources, query.topic(), notes);

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <tuple>
 
+#include "broker/admin/explain/stream_match.h"
 #include "broker/admin/explain/summary.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/counters.h"
 #include "broker/session/reserved_ids.h"
+#include "broker/streams/subscription.h"
 
 namespace tern::admin {
 namespace {
@@ -84,6 +86,12 @@ MatchResult::Verdict MatchResult::Judge(const MatchedSubscriber& subscriber, con
   if (!subscriber.MayRead()) {
     return {kDroppedIndex, ToString(DropReason::kNotAuthorized), "it may not read the topic"};
   }
+  if (match.is_pulled) {
+    return {kQueuedIndex,
+            {},
+            match.is_shared ? "it waits in the work queue until a member has room"
+                            : "it reads the stream at its own pace"};
+  }
   switch (subscriber.Forecast(match.qos)) {
     case session::Forecast::kSent:
       break;
@@ -109,8 +117,19 @@ MatchResult::Verdict MatchResult::Judge(const MatchedSubscriber& subscriber, con
   return {kSentIndex, {}, is_bridge ? "the bridge is connected" : "it is connected"};
 }
 
+bool MatchResult::AddStreamSubscription(std::string_view text, mqtt::QoS qos) {
+  if (catalog_ == nullptr) return false;
+  const streams::Target target = streams::ResolveSubscription(*catalog_, text);
+  if (target.stream == nullptr || !WouldKeep(*target.stream, query_)) return false;
+  if (!target.filter.empty() && !mqtt::Matches(target.filter, query_.topic())) return false;
+  matches_.push_back({text, std::min(qos, mqtt::QoS::k1), target.queue != nullptr, /*is_own=*/false,
+                      /*is_pulled=*/true});
+  return true;
+}
+
 void MatchResult::AddSubscription(std::string_view client_id, std::string_view text, mqtt::QoS qos,
                                   bool no_local) {
+  if (AddStreamSubscription(text, qos)) return;
   const auto shared = mqtt::ParseShared(text);
   const std::string_view filter = shared ? shared->filter : text;
   if (mqtt::Matches(filter, query_.topic())) {
@@ -143,6 +162,8 @@ void MatchResult::EndClient(std::string_view client_id, const MatchedSubscriber&
   for (const Match& match : matches_) {
     if (match.is_shared) {
       AddMember(client_id, subscriber, match);
+    } else if (match.is_pulled) {
+      AddRecipient(client_id, subscriber, match);
     } else if (best == nullptr ||
                std::pair(!match.is_own, match.qos) > std::pair(!best->is_own, best->qos)) {
       best = &match;
@@ -151,7 +172,8 @@ void MatchResult::EndClient(std::string_view client_id, const MatchedSubscriber&
   v1::Recipient* const row = best == nullptr ? nullptr : AddRecipient(client_id, subscriber, *best);
   for (const Match& match : matches_) {
     if (row == nullptr || row->filters_size() == kFiltersPerRecipient) break;
-    if (!match.is_shared && &match != best) row->add_filters(std::string(match.text));
+    if (!match.is_shared && !match.is_pulled && &match != best)
+      row->add_filters(std::string(match.text));
   }
   matches_.clear();
 }
@@ -180,8 +202,9 @@ v1::Recipient* MatchResult::AddRecipient(std::string_view client_id,
   if (!match.is_own && row.has_may_read() && !row.may_read().allowed()) {
     row.set_detail("reading is " + row.may_read().detail());
     const session::Forecast unchecked = subscriber.Forecast(match.qos);
-    if (facts.durable && (unchecked == session::Forecast::kQueued ||
-                          unchecked == session::Forecast::kReplacesOldest)) {
+    if (facts.durable && !match.is_pulled &&
+        (unchecked == session::Forecast::kQueued ||
+         unchecked == session::Forecast::kReplacesOldest)) {
       row.mutable_detail()->append(
           "; it takes room in the queue until its delivery, when the rules decide");
     }
@@ -195,6 +218,7 @@ void MatchResult::AddMember(std::string_view client_id, const MatchedSubscriber&
     AddRecipient(client_id, subscriber, match);
     return;
   }
+  if (match.is_pulled) return;  // The queue is listed instead of a group.
   v1::GroupTally* const group = FindOrAddGroup(match.text);
   if (group == nullptr) return;
   const Verdict verdict = Judge(subscriber, match, false);

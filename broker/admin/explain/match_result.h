@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include "broker/auth/access_decision.h"
 #include "broker/mqtt/protocol.h"
 #include "broker/session/client_facts.h"
+#include "broker/streams/catalog.h"
 #include "ternmq/admin/v1/explain.pb.h"
 
 namespace tern::admin {
@@ -44,8 +46,10 @@ class MatchedSubscriber {
 
 class MatchResult {
  public:
-  // `query` has its QoS and its limit set.
-  explicit MatchResult(ternmq::admin::v1::ExplainMessageRequest query) : query_(std::move(query)) {}
+  // `query` has its QoS and its limit set. Without `catalog`, no subscription reads a stream.
+  explicit MatchResult(ternmq::admin::v1::ExplainMessageRequest query,
+                       std::shared_ptr<const streams::Catalog> catalog = nullptr)
+      : query_(std::move(query)), catalog_(std::move(catalog)) {}
 
   [[nodiscard]] const ternmq::admin::v1::ExplainMessageRequest& query() const { return query_; }
 
@@ -68,12 +72,15 @@ class MatchResult {
     std::string_view text;
     mqtt::QoS qos;
     bool is_shared;
-    bool is_own;  // No Local applies
+    bool is_own;             // No Local applies
+    bool is_pulled = false;  // from a stream, or if shared from a work queue
   };
   struct Verdict;
 
   [[nodiscard]] static Verdict Judge(const MatchedSubscriber& subscriber, const Match& match,
                                      bool is_bridge);
+  // Returns false if the subscription is an ordinary one for this message.
+  bool AddStreamSubscription(std::string_view text, mqtt::QoS qos);
   // Null: the row would not be listed.
   ternmq::admin::v1::Recipient* AddRecipient(std::string_view client_id,
                                              const MatchedSubscriber& subscriber,
@@ -87,6 +94,7 @@ class MatchResult {
   void WriteRows(ternmq::admin::v1::ExplainMessageResponse& response) const;
 
   const ternmq::admin::v1::ExplainMessageRequest query_;
+  const std::shared_ptr<const streams::Catalog> catalog_;
   std::vector<Match> matches_;                                              // of the current client
   std::vector<std::pair<std::string_view, FilterDifference>> differences_;  // likewise
   // Both by outcome: dropped, queued, sent.

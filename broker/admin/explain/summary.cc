@@ -109,6 +109,13 @@ std::string DescribeAllSubscribers(const v1::ExplainMessageResponse& response) {
     parts.push_back((response.more_groups() ? "offered to more than " : "offered to ") +
                     CountNoun(static_cast<std::uint64_t>(response.groups_size()), "shared group"));
   }
+  for (const char* const kind : {"stream", "queue"}) {
+    const auto count = std::count_if(
+        response.streams().begin(), response.streams().end(),
+        [kind](const auto& row) { return row.kind() == kind && row.outcome() == "kept"; });
+    if (count != 0)
+      parts.push_back("kept in " + CountNoun(static_cast<std::uint64_t>(count), kind));
+  }
   if (parts.empty()) return "No subscription matches the topic." + DescribeNearestMiss(response);
   std::string text = "It would be " + parts.front();
   for (std::size_t i = 1; i < parts.size(); ++i) {
@@ -131,6 +138,8 @@ std::string SummarizeMessage(const v1::ExplainMessageResponse& response) {
         publisher.client_id().empty() ? "user " + publisher.user_name() : publisher.client_id();
     text = "Nobody would get it, because publishing as " + who + " is " +
            publisher.may_publish().detail() + ".";
+  } else if (!response.refusal().empty()) {
+    text = "Nobody would get it, because " + response.refusal() + ".";
   } else {
     text = (response.missing().empty() ? DescribeLoginDoubt(publisher) : "") +
            (response.has_subscriber() ? DescribeSubscriber(response)

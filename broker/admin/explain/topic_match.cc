@@ -8,6 +8,7 @@
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/explain/client_inspection.h"
 #include "broker/admin/explain/match_result.h"
+#include "broker/admin/streams/shard_rpc.h"
 #include "broker/session/client.h"
 #include "broker/store/protocol/shard_map.h"
 
@@ -50,7 +51,8 @@ class ConnectedSubscriber final : public MatchedSubscriber {
 
 class ConnectionMatch {
  public:
-  explicit ConnectionMatch(const v1::ExplainMessageRequest& query) : result_(query) {}
+  ConnectionMatch(NodeCalls& node, const v1::ExplainMessageRequest& query)
+      : result_(query, GetCatalog(node)) {}
 
   // On the reactor. Returns true at its last client; the next call starts on another reactor.
   bool MatchSlice(session::Sessions& sessions) {
@@ -187,7 +189,7 @@ class StoredSubscriber final : public MatchedSubscriber {
 class SessionMatch {
  public:
   SessionMatch(NodeCalls& node, const v1::MatchTopicRequest& request)
-      : node_(node), result_(request.query()) {
+      : node_(node), result_(request.query(), GetCatalog(node)) {
     for (const v1::ConnectionFacts& facts : request.connections()) {
       connections_[facts.client_id()].MergeFrom(facts);
     }
@@ -269,7 +271,7 @@ Outcome MatchTopic(NodeCalls& node, const v1::MatchTopicRequest& request,
     match->WriteResult(response);
     return {};
   }
-  const auto match = std::make_shared<ConnectionMatch>(request.query());
+  const auto match = std::make_shared<ConnectionMatch>(node, request.query());
   for (const auto& sessions : node.reactors()) {
     const auto slice = [match, of = sessions.get()] { return match->MatchSlice(*of); };
     if (!RunSlices(sessions->reactor(), deadline, slice)) return TooSlow();

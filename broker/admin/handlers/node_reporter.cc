@@ -5,11 +5,13 @@
 #include <ctime>
 #include <filesystem>
 #include <system_error>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/bridge_queues.h"
+#include "broker/admin/streams/stream_status.h"
 #include "broker/admission/process_limits.h"
 #include "broker/session/full_queues.h"
 #include "broker/store/membership/cluster_membership.h"
@@ -117,15 +119,20 @@ bool NodeReporter::HasLease() const {
 bool NodeReporter::ReadReport(v1::NodeReport& report) const {
   replica::ShardLoop& store = sources_.calls.store();
   auto led = Ask(store.loop(), [&store] {
-    return std::pair(ReadLedShards(store.view()), ReadBridgeQueues(store.view()));
+    return std::tuple(ReadLedShards(store.view()), ReadBridgeQueues(store.view()),
+                      ReadLedStreams(store));
   });
   if (!led) return false;
-  report = std::move(led->first);
+  auto& [shards, bridges, stream_status] = *led;
+  report = std::move(shards);
   std::vector<NodeFacts::BridgeQueue> bridge_queues;
-  bridge_queues.reserve(led->second.size());
-  for (const BridgeQueueState& state : led->second)
-    bridge_queues.push_back({state.name, state.queue});
+  bridge_queues.reserve(bridges.size());
+  for (const BridgeQueueState& state : bridges) bridge_queues.push_back({state.name, state.queue});
   *report.mutable_findings() = FindProblems(std::move(bridge_queues));
+  {
+    const std::scoped_lock lock(counters_->mutex);
+    counters_->stream_problems.Check(stream_status, *report.mutable_findings());
+  }
   ReadSessionCounters(sources_.calls, report);
   ReadResources(report);
   if (const Health health = sources_.ready(); !health.ok) {

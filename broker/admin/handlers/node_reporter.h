@@ -14,6 +14,7 @@
 
 #include "broker/admin/handlers/status_calls.h"
 #include "broker/admin/overview/node_problems.h"
+#include "broker/admin/streams/stream_problems.h"
 #include "broker/admission/memory_watch.h"
 #include "broker/config/settings.h"
 #include "ternmq/admin/v1/overview.pb.h"
@@ -51,6 +52,7 @@ class NodeReporter {
   struct GuardedCounters {
     std::mutex mutex;
     CounterProblems problems;
+    StreamProblems stream_problems;
   };
   const std::shared_ptr<GuardedCounters> counters_ = std::make_shared<GuardedCounters>();
   const std::uint32_t cpus_;

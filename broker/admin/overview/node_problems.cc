@@ -175,6 +175,12 @@ v1::NodeFindings FindNodeProblems(const NodeFacts& facts) {
   CheckHooks(facts, findings);
   CheckBridges(facts, findings);
   CheckQueues(facts, findings);
+  for (const auto& [name, reason] : facts.unapplied_definitions) {
+    const std::string text = "the definition of " + name + " in the configuration of node " +
+                             facts.node + " is not in effect";
+    *findings.add_items() =
+        MakeProblem(problem::kDefinitionNotApplied, name, AppendCause(text, reason), facts.node);
+  }
   return findings;
 }
 

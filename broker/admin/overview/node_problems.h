@@ -35,6 +35,7 @@ struct NodeFacts {
   std::vector<std::string> full_queues;    // client identifiers
   bool has_more_full_queues = false;
   bool is_auth_breaker_open = false;
+  std::map<std::string, std::string> unapplied_definitions;  // why, by stream or queue
   // These count from the node's start.
   std::map<std::string, std::uint64_t> drops;  // by reason
   std::uint64_t failed_reloads = 0;

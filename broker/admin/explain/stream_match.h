@@ -1,0 +1,18 @@
+// What streams and work queues would do with a message. Pure.
+#pragma once
+
+#include "broker/streams/catalog.h"
+#include "ternmq/admin/v1/explain.pb.h"
+
+namespace tern::admin {
+
+// Whether the stream would append the message, if it is accepted.
+[[nodiscard]] bool WouldKeep(const streams::Stream& stream,
+                             const ternmq::admin::v1::ExplainMessageRequest& query);
+
+// Sets `streams` and `refusal`.
+void ExplainStreams(const streams::Catalog& catalog,
+                    const ternmq::admin::v1::ExplainMessageRequest& query,
+                    ternmq::admin::v1::ExplainMessageResponse& response);
+
+}  // namespace tern::admin

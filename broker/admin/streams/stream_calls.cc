@@ -1,0 +1,164 @@
+#include "broker/admin/streams/stream_calls.h"
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/admin/streams/merged_page.h"
+#include "broker/admin/streams/stream_status.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+// The console polls the status, and only four calls may run at once.
+constexpr auto kStreamStatusTimeout = std::chrono::seconds(2);
+constexpr auto kRetryTimeMax = std::chrono::seconds(3);
+
+Outcome ReportUnknownName(const char* kind, const std::string& name) {
+  return {Outcome::Kind::kNotFound, std::string("there is no ") + kind + " named " + name};
+}
+
+template <typename Info>
+void SortByDefinedName(google::protobuf::RepeatedPtrField<Info>& rows) {
+  std::sort(rows.pointer_begin(), rows.pointer_end(), [](const Info* a, const Info* b) {
+    return a->definition().name() < b->definition().name();
+  });
+}
+
+Outcome ListStreams(NodeCalls& node, const v1::ListStreamsRequest& /*request*/,
+                    v1::ListStreamsResponse& response) {
+  const StreamStatus status =
+      FetchStreamStatus(node, GetCatalog(node), nullptr, kStreamStatusTimeout);
+  for (const auto& [id, stream] : status.catalog->definitions().streams) {
+    v1::StreamInfo& info = *response.add_streams();
+    info = ShowStream(status, stream);
+    info.clear_partitions();
+  }
+  SortByDefinedName(*response.mutable_streams());
+  return {};
+}
+
+Outcome ListWorkQueues(NodeCalls& node, const v1::ListStreamsRequest& /*request*/,
+                       v1::ListQueuesResponse& response) {
+  const StreamStatus status =
+      FetchStreamStatus(node, GetCatalog(node), nullptr, kStreamStatusTimeout);
+  for (const auto& [id, queue] : status.catalog->definitions().queues) {
+    v1::QueueInfo& info = *response.add_queues();
+    info = ShowQueue(status, queue);
+    info.clear_partitions();
+    info.clear_members();
+  }
+  SortByDefinedName(*response.mutable_queues());
+  return {};
+}
+
+Outcome GetStream(NodeCalls& node, const v1::StreamName& request, v1::StreamInfo& response) {
+  const auto catalog = GetCatalog(node);
+  const streams::Stream* const stream = catalog->FindStream(request.name());
+  if (stream == nullptr) return ReportUnknownName("stream", request.name());
+  response = ShowStream(FetchStreamStatus(node, catalog, stream, kStreamStatusTimeout), *stream);
+  return {};
+}
+
+Outcome GetWorkQueue(NodeCalls& node, const v1::StreamName& request, v1::QueueInfo& response) {
+  const auto catalog = GetCatalog(node);
+  const streams::Queue* const queue = catalog->FindQueue(request.name());
+  if (queue == nullptr) return ReportUnknownName("queue", request.name());
+  const streams::Stream* const stream = catalog->FindStream(queue->stream);
+  response = ShowQueue(FetchStreamStatus(node, catalog, stream, kStreamStatusTimeout), *queue);
+  return {};
+}
+
+Outcome ReadStream(NodeCalls& node, const v1::ReadStreamRequest& request,
+                   v1::ReadStreamResponse& response) {
+  const auto catalog = GetCatalog(node);
+  const streams::Stream* const stream = catalog->FindStream(request.name());
+  if (stream == nullptr) return ReportUnknownName("stream", request.name());
+  return ReadMergedPage(node, catalog, *stream, request, response);
+}
+
+Outcome PurgePartitions(NodeCalls& node, bool is_queue, const v1::StreamName& request,
+                        v1::PurgeResponse& response) {
+  const auto catalog = GetCatalog(node);
+  const streams::Queue* const queue = catalog->FindQueue(request.name());
+  if (is_queue && queue == nullptr) return ReportUnknownName("queue", request.name());
+  const streams::Stream* const stream =
+      is_queue ? catalog->FindStream(queue->stream) : catalog->FindStream(request.name());
+  if (stream == nullptr) return ReportUnknownName("stream", request.name());
+  std::vector<streams::Call> calls;
+  for (std::uint32_t partition = 0; partition < stream->partitions; ++partition) {
+    calls.push_back(
+        {0, stream->ShardOf(partition, catalog->shards()),
+         streams::call::Purge{{is_queue ? queue->id : stream->id, partition}, is_queue}});
+  }
+  for (const StreamReply& reply : CallShards(node, std::move(calls))) {
+    if (reply == nullptr) return TooSlow();
+    response.set_purged(response.purged() + reply->count);
+  }
+  return {};
+}
+
+// Only the dead letters that exist now are retried, because one that fails again comes back.
+Outcome RetryDeadLetters(NodeCalls& node, const v1::StreamName& request,
+                         v1::RetryQueueResponse& response) {
+  const auto catalog = GetCatalog(node);
+  const streams::Queue* const queue = catalog->FindQueue(request.name());
+  if (queue == nullptr) return ReportUnknownName("queue", request.name());
+  if (node.disk_full()) return {Outcome::Kind::kUnavailable, "cannot retry: the disk is full"};
+  const streams::Stream& dead = *catalog->FindStream(queue->dead_letters());
+  const v1::StreamInfo before = ShowStream(FetchStreamStatus(node, catalog, &dead), dead);
+  if (before.partial()) return TooSlow();
+  std::vector<streams::Call> calls;
+  for (const v1::StreamPartition& part : before.partitions()) {
+    if (part.messages() == 0) continue;
+    calls.push_back(
+        {0, part.shard(), streams::call::Retry{{queue->id, part.partition()}, part.next_offset()}});
+  }
+  const auto deadline = ScanClock::now() + kRetryTimeMax;
+  while (!calls.empty() && ScanClock::now() < deadline) {
+    const std::vector<streams::Call> sent = std::exchange(calls, {});
+    const std::vector<StreamReply> replies = CallShards(node, sent);
+    for (std::size_t i = 0; i < sent.size(); ++i) {
+      if (replies[i] == nullptr) return TooSlow();
+      response.set_retried(response.retried() + replies[i]->count);
+      if (replies[i]->has_more) calls.push_back(sent[i]);
+    }
+  }
+  if (!calls.empty()) response.set_remaining(before.messages() - response.retried());
+  return {};
+}
+
+}  // namespace
+
+void AddStreamCalls(NodeCalls& node, CallTable& table) {
+  using std::bind_front;
+  const auto here = std::ref(node);
+  table.Describe(*v1::StreamName::descriptor()->file());
+  table.Add<v1::ListStreamsRequest, v1::ListStreamsResponse>("ListStreams",
+                                                             bind_front(&ListStreams, here));
+  table.Add<v1::ListStreamsRequest, v1::ListQueuesResponse>("ListQueues",
+                                                            bind_front(&ListWorkQueues, here));
+  table.Add<v1::StreamName, v1::StreamInfo>("GetStream", bind_front(&GetStream, here));
+  table.Add<v1::StreamName, v1::QueueInfo>("GetQueue", bind_front(&GetWorkQueue, here));
+  table.Add<v1::StreamName, v1::PurgeResponse>(
+      "PurgeStream", bind_front(&PurgePartitions, here, /*is_queue=*/false));
+  table.Add<v1::StreamName, v1::PurgeResponse>(
+      "PurgeQueue", bind_front(&PurgePartitions, here, /*is_queue=*/true));
+  table.Add<v1::StreamName, v1::RetryQueueResponse>("RetryQueue",
+                                                    bind_front(&RetryDeadLetters, here));
+  table.Add<v1::ReadStreamRequest, v1::ReadStreamResponse>("ReadStream",
+                                                           bind_front(&ReadStream, here));
+  for (Call& call : table.calls()) {
+    if (call.method->name() != "ReadStream") continue;
+    // Only the first page, because a reader that follows asks several times a second.
+    call.is_audited = [](const google::protobuf::Message& request) {
+      return static_cast<const v1::ReadStreamRequest&>(request).cursor().empty();
+    };
+  }
+}
+
+}  // namespace tern::admin

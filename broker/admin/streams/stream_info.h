@@ -1,0 +1,44 @@
+// Streams and queues as the API shows them. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "broker/streams/calls.h"
+#include "ternmq/admin/v1/streams.pb.h"
+
+namespace tern::admin {
+
+// What the leaders of some shards have reported.
+struct StreamStatus {
+  std::shared_ptr<const streams::Catalog> catalog;
+  std::uint64_t now_us = 0;
+  std::set<std::uint32_t> shards = {};
+  std::map<streams::PartitionKey, streams::PartitionStatus> partitions = {};
+  std::map<streams::PartitionKey, streams::QueueStatus> queues = {};
+
+  // `reply` is to a call::Describe.
+  void Add(std::uint32_t shard, const streams::Reply& reply);
+  // Null if the shard has not reported. A partition that it does not have yet is empty.
+  [[nodiscard]] const streams::PartitionStatus* Find(const streams::Stream& stream,
+                                                     std::uint32_t partition) const;
+  [[nodiscard]] const streams::QueueStatus* Find(const streams::Queue& queue,
+                                                 std::uint32_t partition) const;
+  [[nodiscard]] double GetLagSeconds(const streams::QueueStatus& queue) const;
+};
+
+// With all defaults, in the form that creates it again.
+[[nodiscard]] ternmq::admin::v1::StreamDefinition ShowDefinition(const streams::Stream& stream);
+[[nodiscard]] ternmq::admin::v1::QueueDefinition ShowDefinition(const streams::Catalog& catalog,
+                                                                const streams::Queue& queue);
+
+[[nodiscard]] ternmq::admin::v1::StreamInfo ShowStream(const StreamStatus& status,
+                                                       const streams::Stream& stream);
+[[nodiscard]] ternmq::admin::v1::QueueInfo ShowQueue(const StreamStatus& status,
+                                                     const streams::Queue& queue);
+
+[[nodiscard]] google::protobuf::Timestamp ShowRecordTime(std::uint64_t time_us);
+
+}  // namespace tern::admin

@@ -1,0 +1,80 @@
+#include "broker/admin/streams/stream_problems.h"
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "broker/admin/overview/problem_kinds.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+constexpr double kUnattendedSeconds = 60;
+// These two are also in deploy/prometheus/alerts.rules.yml.
+constexpr double kLaggingSeconds = 900;
+constexpr std::uint64_t kRecentEventUs = 900'000'000;
+
+}  // namespace
+
+bool StreamProblems::TrackLosses(const StreamStatus& status, const streams::Queue& queue,
+                                 const Losses& before) {
+  bool is_recent = false;
+  for (auto at = status.queues.lower_bound({queue.id, 0});
+       at != status.queues.end() && at->first.id == queue.id; ++at) {
+    const auto& [key, part] = *at;
+    // The count is replicated, so what a new leader finds there is no news, except in a new queue.
+    Loss loss{queue.id > last_id_ ? 0 : part.lost};
+    if (const auto known = before.find(key); known != before.end()) loss = known->second;
+    if (part.lost > loss.count) loss = {part.lost, status.now_us + kRecentEventUs};
+    losses_[key] = loss;
+    is_recent = is_recent || status.now_us < loss.listed_until_us;
+  }
+  return is_recent;
+}
+
+void StreamProblems::Check(const StreamStatus& status, v1::NodeFindings& findings) {
+  const streams::Definitions& definitions = status.catalog->definitions();
+  const auto add = [&findings](const ProblemKind& kind, const std::string& name, const char* text) {
+    *findings.add_items() =
+        MakeProblem(kind, name, std::string(kind.subject_type) + " " + name + text);
+  };
+  std::set<streams::Id> full;
+  std::set<streams::Id> recently_appended;
+  for (const auto& [key, part] : status.partitions) {
+    if (part.is_full) full.insert(key.id);
+    if (part.first.offset != part.end.offset && part.end.time_us + kRecentEventUs > status.now_us) {
+      recently_appended.insert(key.id);
+    }
+  }
+  for (const auto& [id, stream] : definitions.streams) {
+    if (full.contains(id))
+      add(problem::kStreamFull, stream.name, " is full, and refuses publishes");
+  }
+  const Losses before = std::exchange(losses_, {});
+  for (const auto& [id, queue] : definitions.queues) {
+    const v1::QueueInfo info = ShowQueue(status, queue);
+    if (info.blocked()) {
+      add(problem::kConsumerBlocked, queue.name,
+          " is blocked by too many messages that are in flight, retrying or waiting for their "
+          "topic");
+    }
+    if (info.member_count() == 0 && info.lag_s() > kUnattendedSeconds) {
+      add(problem::kConsumerWithoutMembers, queue.name, " has a backlog and no connected member");
+    } else if (info.lag_s() > kLaggingSeconds) {
+      add(problem::kConsumerLagging, queue.name,
+          " has an unfinished message older than 15 minutes");
+    }
+    if (TrackLosses(status, queue, before)) {
+      add(problem::kConsumerLosing, queue.name,
+          " has lost messages: its stream deleted them before they were finished");
+    }
+    if (recently_appended.contains(queue.dead_letters())) {
+      add(problem::kDeadLetters, queue.name, " has new dead letters");
+    }
+  }
+  last_id_ = definitions.last_id;
+}
+
+}  // namespace tern::admin

@@ -1,0 +1,44 @@
+#include "broker/admin/streams/stream_status.h"
+
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace tern::admin {
+
+std::uint64_t ReadUnixMicros() {
+  return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                    std::chrono::microseconds(1));
+}
+
+StreamStatus FetchStreamStatus(NodeCalls& node, std::shared_ptr<const streams::Catalog> catalog,
+                               const streams::Stream* only, std::chrono::milliseconds timeout) {
+  std::set<std::uint32_t> shards;
+  for (const auto& [id, stream] : catalog->definitions().streams) {
+    if (only != nullptr && only != &stream) continue;
+    for (std::uint32_t partition = 0; partition < stream.partitions; ++partition) {
+      shards.insert(stream.ShardOf(partition, catalog->shards()));
+    }
+  }
+  std::vector<streams::Call> calls;
+  calls.reserve(shards.size());
+  for (const std::uint32_t shard : shards) calls.push_back({0, shard, streams::call::Describe()});
+  const std::vector<StreamReply> replies = CallShards(node, calls, timeout);
+  StreamStatus status{std::move(catalog), ReadUnixMicros()};
+  for (std::size_t i = 0; i < calls.size(); ++i) {
+    if (replies[i] != nullptr) status.Add(calls[i].shard, *replies[i]);
+  }
+  return status;
+}
+
+StreamStatus ReadLedStreams(replica::ShardLoop& store) {
+  StreamStatus status{store.store().catalog().Get(), ReadUnixMicros()};
+  if (status.catalog->empty()) return status;
+  for (std::uint32_t shard = 0; shard < store.view().shards(); ++shard) {
+    const replica::ShardView& view = store.view().OfShard(shard);
+    if (view.leads()) status.Add(shard, view.DescribeStreams());
+  }
+  return status;
+}
+
+}  // namespace tern::admin

@@ -1,0 +1,24 @@
+// Collects the status of streams and queues from the shards.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+
+#include "broker/admin/streams/shard_rpc.h"
+#include "broker/admin/streams/stream_info.h"
+
+namespace tern::admin {
+
+[[nodiscard]] std::uint64_t ReadUnixMicros();
+
+// Asks the leaders of the shards that hold `only`, or any stream if that is null. Blocks.
+[[nodiscard]] StreamStatus FetchStreamStatus(NodeCalls& node,
+                                             std::shared_ptr<const streams::Catalog> catalog,
+                                             const streams::Stream* only,
+                                             std::chrono::milliseconds timeout = kPatience);
+
+// Of the shards that this node leads. On the store's loop.
+[[nodiscard]] StreamStatus ReadLedStreams(replica::ShardLoop& store);
+
+}  // namespace tern::admin
