@@ -1,60 +1,15 @@
 #include "broker/metrics/bridge_metrics.h"
 
-#include <chrono>
-#include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/admin/calls/bridge_queues.h"
+#include "broker/metrics/store_sampler.h"
 
 namespace tern::metrics {
 namespace {
-
-// Reads the queues on the store's loop. While that loop stalls, scrapes get the previous values.
-class BridgeQueueSampler : public std::enable_shared_from_this<BridgeQueueSampler> {
- public:
-  explicit BridgeQueueSampler(replica::ShardLoop& store) : store_(store) {}
-
-  std::vector<admin::BridgeQueueState> Sample() {
-    std::unique_lock lock(mutex_);
-    if (!std::exchange(pending_, true)) {
-      deadline_ = std::chrono::steady_clock::now() + kWait;
-      lock.unlock();
-      store_.loop().PostCall([self = shared_from_this()] { self->Refresh(); });
-      lock.lock();
-    }
-    const auto deadline = deadline_;
-    refreshed_.wait_until(lock, deadline, [this] { return !pending_; });
-    return queues_;
-  }
-
- private:
-  static constexpr auto kWait = std::chrono::milliseconds(100);
-
-  void Refresh() {
-    std::vector<admin::BridgeQueueState> queues = admin::ReadBridgeQueues(store_.view());
-    const std::scoped_lock lock(mutex_);
-    queues_.swap(queues);
-    pending_ = false;
-    refreshed_.notify_all();
-  }
-
-  replica::ShardLoop& store_;
-  std::mutex mutex_;
-  std::condition_variable refreshed_;
-  bool pending_ = false;
-  std::chrono::steady_clock::time_point deadline_;  // of the pending refresh
-  std::vector<admin::BridgeQueueState> queues_;
-};
-
-// Values are copied, because a reload may remove a bridge during the scrape.
-template <typename Number>
-auto MakeConstantReader(Number value) {
-  return [value] { return static_cast<double>(value); };
-}
 
 void AddBridgeFlowMetrics(admin::Metrics& metrics, const std::string& name, const char* direction,
                           const bridge::FlowCounters& flow) {
@@ -121,15 +76,16 @@ void AddBridgeQueueMetrics(admin::Metrics& metrics, const admin::BridgeQueueStat
 
 void AddBridgeMetrics(admin::Metrics& metrics, const bridge::Bridges& bridges,
                       replica::ShardLoop& store) {
-  metrics.AddCollector(
-      [&bridges, sampler = std::make_shared<BridgeQueueSampler>(store)](admin::Metrics& scrape) {
-        for (const bridge::Bridges::Entry& entry : bridges.List()) {
-          AddBridgeMonitorMetrics(scrape, *entry.monitor);
-        }
-        for (const admin::BridgeQueueState& state : sampler->Sample()) {
-          AddBridgeQueueMetrics(scrape, state);
-        }
-      });
+  const auto sampler = std::make_shared<StoreSampler<std::vector<admin::BridgeQueueState>>>(
+      store.loop(), [&store] { return admin::ReadBridgeQueues(store.view()); });
+  metrics.AddCollector([&bridges, sampler](admin::Metrics& scrape) {
+    for (const bridge::Bridges::Entry& entry : bridges.List()) {
+      AddBridgeMonitorMetrics(scrape, *entry.monitor);
+    }
+    for (const admin::BridgeQueueState& state : sampler->Sample()) {
+      AddBridgeQueueMetrics(scrape, state);
+    }
+  });
 }
 
 }  // namespace tern::metrics

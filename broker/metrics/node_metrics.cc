@@ -14,6 +14,7 @@
 #include "broker/metrics/cluster_metrics.h"
 #include "broker/metrics/hook_metrics.h"
 #include "broker/metrics/storage_metrics.h"
+#include "broker/metrics/stream_metrics.h"
 
 namespace tern::metrics {
 
@@ -393,6 +394,7 @@ void AddNodeMetrics(Metrics& metrics, const NodeSources& node) {
   if (node.cluster != nullptr)
     AddClusterMetrics(metrics, *node.cluster, *node.store.cluster(), *node.quorum);
   AddBridgeMetrics(metrics, node.bridges, node.store);
+  AddStreamMetrics(metrics, node.store);
   if (node.cluster != nullptr) {
     HideUnknownStoreGauges(metrics, *node.store.cluster(), *node.quorum);
     node.overview.AddClusterMetrics(metrics);

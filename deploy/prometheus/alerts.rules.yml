@@ -297,6 +297,52 @@ groups:
           summary: "{{ $labels.instance }} has a different definition of bridge {{ $labels.bridge }}"
           description: "The bridge's rules or settings would change if this node took it over."
 
+      # A partition's series moves with its leader, so the next five alerts name no node.
+      - alert: TernmqStreamFull
+        expr: max by (job, namespace, stream) (ternmq_stream_full) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Stream {{ $labels.stream }} is full"
+          description: "Matching QoS 1 and 2 publishes are refused, and reach no subscriber."
+
+      - alert: TernmqConsumerLagging
+        expr: max by (job, namespace, consumer) (ternmq_consumer_lag_seconds) > 900
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Consumer {{ $labels.consumer }} is falling behind"
+          description: "Its oldest unfinished message is {{ $value | humanizeDuration }} old."
+
+      - alert: TernmqConsumerBlocked
+        expr: max by (job, namespace, consumer) (ternmq_consumer_blocked) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Consumer {{ $labels.consumer }} is blocked"
+          description: "65,536 messages of a partition are in flight, retrying or waiting for their topic, so later ones are not delivered."
+
+      - alert: TernmqConsumerLosing
+        # A new leader continues the count in a new series, so increase() would miss what a failover adds.
+        expr: |
+          sum by (job, namespace, consumer) (
+            max by (job, namespace, consumer, partition) (ternmq_consumer_lost_total)
+              - min by (job, namespace, consumer, partition) (min_over_time(ternmq_consumer_lost_total[15m]))) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Consumer {{ $labels.consumer }} is losing messages"
+          description: "In the last 15 minutes, its stream deleted {{ $value | humanize }} messages that it had not finished."
+
+      - alert: TernmqDeadLetters
+        expr: |
+          sum by (job, namespace, consumer) (
+            max by (job, namespace, consumer, partition) (ternmq_dead_letters_total)
+              - min by (job, namespace, consumer, partition) (min_over_time(ternmq_dead_letters_total[15m]))) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Consumer {{ $labels.consumer }} has new dead letters"
+          description: "{{ $value | humanize }} messages became dead letters in the last 15 minutes."
+
       - alert: TernmqLogLinesDropped
         expr: increase(ternmq_log_lines_dropped_total[15m]) > 0
         labels: {severity: warning}

@@ -112,6 +112,32 @@ VANISHED_CASES = {
 }
 
 
+def make_gauge_cases(metric, label, bad, good):
+    """A partition moves from node a to node b, which must not delay the alert."""
+    def move(value):
+        return [("a", metric, f'{label},partition="0"', f"{value}x9 stale"), ("b", metric, f'{label},partition="0"', f"_x10 {value}"),
+                ("b", metric, f'{label},partition="1"', "0x12")]
+    return [(move(bad), label), (move(good), None)]
+
+
+def make_counter_cases(metric):
+    """A replicated total that moves, or starts again in a recreated queue, has not grown."""
+    def move(on_a, on_b):
+        return [("a", metric, 'consumer="q",partition="0"', on_a), ("b", metric, 'consumer="q",partition="0"', on_b),
+                ("b", metric, 'consumer="q",partition="1"', "3x12")]
+    return [(move("7x4 stale", "_x5 8x7"), 'consumer="q"'), (move("0x4 1x7", "_x12"), 'consumer="q"'),
+            (move("7x4 stale", "_x5 7x7"), None), (move("7x4 stale", "_x5 0x7"), None)]
+
+
+VANISHED_CASES |= {
+    "TernmqStreamFull": make_gauge_cases("ternmq_stream_full", 'stream="s"', 1, 0),
+    "TernmqConsumerLagging": make_gauge_cases("ternmq_consumer_lag_seconds", 'consumer="q"', 901, 899),
+    "TernmqConsumerBlocked": make_gauge_cases("ternmq_consumer_blocked", 'consumer="q"', 1, 0),
+    "TernmqConsumerLosing": make_counter_cases("ternmq_consumer_lost_total"),
+    "TernmqDeadLetters": make_counter_cases("ternmq_dead_letters_total"),
+}
+
+
 def vanished_group(name, case, severity):
     inputs, labels = case
     firing = f'alertname="{name}",alertstate="firing"'

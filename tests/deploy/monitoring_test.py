@@ -81,11 +81,13 @@ class Monitoring(OwnBrokerTest):
         def start(i):
             return self.start({"node.name": f"tern-{i}", "cluster.listen": seeds[i], "cluster.seeds": seeds, "cluster.expect": 2,
                                "auth.http.url": "http://127.0.0.1:9/", "auth.password_file": passwords, "bridges": [bridge],
+                               "queues": [{"name": "q", "filter": "q", "partitions": 16}],
                                "hooks": [{"name": "h", "grpc": "unix:hook.sock", "intercept": {"topics": ["hooked"]}}]},
                               ready=False, listener={"type": "mqtts", "tls": {"cert": cert, "key": key}})
 
         nodes = [node.await_ready() for node in [start(0), start(1)]]
-        return wait_for(lambda: [node for node in nodes if node.metric("ternmq_bridge_queue_max_bytes")], "the bridge's queue")[0]
+        return wait_for(lambda: [node for node in nodes if node.metric("ternmq_bridge_queue_max_bytes")
+                                 and node.metric("ternmq_stream_bytes") is not None], "the bridge's queue and a partition")[0]
 
     def test_every_metric_and_label_exists(self):
         broker = self.start_whole()

@@ -61,7 +61,10 @@ def live_metrics(program):
             settings["hooks"] = [{"name": "h", "grpc": "unix:hook.sock", "intercept": {"topics": ["hooked"]}}]
         if "`admin.topic_metrics`" in configuration(program):
             settings["admin.topic_metrics"] = ["t"]
+        if "`queues[]" in configuration(program):
+            settings["queues"] = [{"name": "q", "filter": "q", "partitions": 16}]
         with Cluster(2, settings, program=program, listener={"type": "mqtts", "tls": {"cert": cert, "key": key}}) as nodes:
+            wait_for(lambda: "queues" not in settings or all(node.get("/api/v1/queues/q")[0] == 200 for node in nodes), "the queue")
             whole = wait_for(lambda: [node for node in nodes if "bridges" not in settings
                                       or node.metric("ternmq_bridge_queue_max_bytes")], "the bridge's queue")
             status, body = whole[0].get("/metrics")

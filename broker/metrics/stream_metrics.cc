@@ -1,0 +1,71 @@
+#include "broker/metrics/stream_metrics.h"
+
+#include <memory>
+#include <string>
+
+#include "broker/admin/streams/stream_status.h"
+#include "broker/metrics/store_sampler.h"
+
+namespace tern::metrics {
+namespace {
+
+void AddStreamSeries(admin::Metrics& metrics, const admin::StreamStatus& status,
+                     const streams::Stream& stream) {
+  for (std::uint32_t partition = 0; partition < stream.partitions; ++partition) {
+    const streams::PartitionStatus* const part = status.Find(stream, partition);
+    if (part == nullptr) continue;
+    const admin::Labels labels{{"stream", stream.name}, {"partition", std::to_string(partition)}};
+    metrics.AddGauge("ternmq_stream_bytes",
+                     "Size of a stream's partition, as counted against max_bytes.", labels,
+                     MakeConstantReader(part->end.bytes - part->first.bytes));
+    metrics.AddGauge("ternmq_stream_full",
+                     "1 if a stream's partition is full and refuses publishes.", labels,
+                     MakeConstantReader(part->is_full));
+  }
+}
+
+void AddConsumerSeries(admin::Metrics& metrics, const admin::StreamStatus& status,
+                       const streams::Queue& queue) {
+  const streams::Stream& stream = *status.catalog->FindStream(queue.stream);
+  for (std::uint32_t partition = 0; partition < stream.partitions; ++partition) {
+    const streams::QueueStatus* const part = status.Find(queue, partition);
+    if (part == nullptr) continue;
+    const admin::Labels labels{{"consumer", queue.name},
+                               {"stream", stream.name},
+                               {"partition", std::to_string(partition)}};
+    metrics.AddGauge("ternmq_consumer_lag_messages",
+                     "Messages that a consumer, such as a work queue, has not finished.", labels,
+                     MakeConstantReader(part->lag));
+    metrics.AddGauge("ternmq_consumer_lag_seconds",
+                     "Age of a consumer's oldest unfinished message; 0 if there is none.", labels,
+                     MakeConstantReader(status.GetLagSeconds(*part)));
+    metrics.AddGauge("ternmq_consumer_blocked",
+                     "1 if a consumer has 65,536 messages of a partition in flight, retrying or "
+                     "waiting for their topic.",
+                     labels, MakeConstantReader(part->is_blocked));
+    metrics.AddCounter("ternmq_consumer_lost_total",
+                       "Messages that a stream deleted before a consumer finished them, since the "
+                       "consumer was created.",
+                       labels, MakeConstantReader(part->lost));
+    metrics.AddCounter("ternmq_dead_letters_total",
+                       "Messages that became dead letters, since the consumer was created.", labels,
+                       MakeConstantReader(part->dead_letters));
+  }
+}
+
+}  // namespace
+
+void AddStreamMetrics(admin::Metrics& metrics, replica::ShardLoop& store) {
+  const auto sampler = std::make_shared<StoreSampler<admin::StreamStatus>>(
+      store.loop(), [&store] { return admin::ReadLedStreams(store); });
+  metrics.AddCollector([&store, sampler](admin::Metrics& scrape) {
+    if (store.store().catalog().Get()->empty()) return;
+    const admin::StreamStatus status = sampler->Sample();
+    if (status.shards.empty()) return;
+    const streams::Definitions& definitions = status.catalog->definitions();
+    for (const auto& [id, stream] : definitions.streams) AddStreamSeries(scrape, status, stream);
+    for (const auto& [id, queue] : definitions.queues) AddConsumerSeries(scrape, status, queue);
+  });
+}
+
+}  // namespace tern::metrics

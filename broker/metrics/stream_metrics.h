@@ -1,0 +1,15 @@
+// The metrics of streams and their consumers. Each node reports the partitions that it leads.
+//
+// The counters are replicated totals. A sum over a node's partitions would jump whenever leadership
+// moves, so each partition has its own series, which the next leader continues.
+#pragma once
+
+#include "broker/admin/metrics.h"
+#include "broker/store/loop/shard_loop.h"
+
+namespace tern::metrics {
+
+// `store` must outlive the admin server.
+void AddStreamMetrics(admin::Metrics& metrics, replica::ShardLoop& store);
+
+}  // namespace tern::metrics
