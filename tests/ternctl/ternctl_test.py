@@ -117,7 +117,7 @@ class Descriptions(unittest.TestCase):
         for line in command_lines:
             path = max((path for path in self.commands if (line + " ").startswith(path + " ")), key=len, default=None)
             self.assertIsNotNone(path, f"there is no command {line}")
-            found[path] = set(re.findall(r"--[a-z-]+", line))
+            found[path] = set(re.findall(r"--[a-z0-9-]+", line))
         self.assertEqual(found.keys(), self.commands.keys())
         general = next_words()[1]
         for path, options in self.commands.items():

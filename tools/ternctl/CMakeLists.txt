@@ -16,13 +16,14 @@ target_link_libraries(ternctl PRIVATE
   tern_options tern_admin_handlers tern_auth tern_config tern_mqtt tern_node
   CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto)
 
-target_sources(ternctl PRIVATE explain.cc overview_output.cc)
+target_sources(ternctl PRIVATE explain.cc overview_output.cc stream_commands.cc stream_output.cc stream_read.cc)
 
 find_library(UNISTRING_LIBRARY unistring REQUIRED)
 target_sources(ternctl PRIVATE scram_entry.cc)
 target_link_libraries(ternctl PRIVATE ${UNISTRING_LIBRARY})
 
 target_sources(ternctl PRIVATE connection_ends.cc fault_tolerance.cc help.cc http_client.cc member_commands.cc problems.cc progress.cc)
+target_sources(ternctl PRIVATE stream_export.cc stream_import.cc)
 
 # Without I/O and JSON, for the unit tests and the fuzzer.
 add_library(ternctl_mosquitto STATIC

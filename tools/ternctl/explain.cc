@@ -113,6 +113,11 @@ std::vector<std::string> GetGroupCells(const Json& group) {
           group.value("outcome", ""), group.value("detail", "")};
 }
 
+std::vector<std::string> GetMatchedStreamCells(const Json& row) {
+  return {row.value("name", ""), row.value("kind", ""), Shown(row.at("partition")),
+          row.value("outcome", ""), row.value("detail", "")};
+}
+
 std::vector<std::string> GetNearMissCells(const Json& miss) {
   return {miss.value("client_id", ""), miss.value("filter", ""), miss.value("difference", "")};
 }
@@ -126,11 +131,12 @@ std::string FormatClientExplanation(const Json& answer) {
 
 std::string FormatMessageExplanation(const Json& answer) {
   std::string text;
-  bool is_refused = false;
+  bool is_refused = !answer.value("refusal", "").empty();
   if (answer.contains("publisher")) {
     const Json& publisher = answer["publisher"];
     text += FormatClientReport("Publisher", publisher);
-    is_refused = !publisher.value("may_publish", Json::object()).value("allowed", true);
+    is_refused =
+        is_refused || !publisher.value("may_publish", Json::object()).value("allowed", true);
   }
   if (answer.contains("subscriber")) text += FormatClientReport("Subscriber", answer["subscriber"]);
   const std::string condition = is_refused ? ", if it were accepted" : "";
@@ -147,6 +153,9 @@ std::string FormatMessageExplanation(const Json& answer) {
                         {"GROUP", "MEMBERS", "DENIED", "OUTCOME", "WHY"}, answer.at("groups"),
                         &GetGroupCells);
   if (answer.value("more_groups", false)) text += "and more; use --to or --limit\n";
+  text += FormatSection("Matching streams and queues" + condition,
+                        {"NAME", "KIND", "PARTITION", "OUTCOME", "WHY"},
+                        answer.value("streams", Json::array()), &GetMatchedStreamCells);
   text += FormatSection("Nearest filters that do not match", {"CLIENT", "FILTER", "DIFFERENCE"},
                         answer.at("near_misses"), &GetNearMissCells);
   if (!answer.at("notes").empty()) text += "\n";

@@ -31,6 +31,7 @@
 #include "tools/ternctl/mosquitto/import.h"
 #include "tools/ternctl/passwords.h"
 #include "tools/ternctl/reload.h"
+#include "tools/ternctl/stream_commands.h"
 #include "tools/ternctl/trace.h"
 #include "tools/ternctl/words.h"
 
@@ -368,6 +369,11 @@ void AddBackup(CLI::App& app, Arguments& arguments) {
   const auto add = [&](const char* name, const char* help, const char* file, bool sealed, Do run) {
     CLI::App* command = app.add_subcommand(name, help);
     command->add_option("FILE", arguments.backup.file, file)->required();
+    if (run == &ctl::Backup) {
+      command->add_flag(
+          "--history", arguments.backup.history,
+          "Include all records of streams, not only unfinished ones and dead letters");
+    }
     command->callback([&arguments, sealed, run] {
       arguments.backup.sealed = sealed;
       arguments.command = [&arguments, run] {
@@ -376,7 +382,7 @@ void AddBackup(CLI::App& app, Arguments& arguments) {
     });
     return command;
   };
-  add("backup", "Back up durable sessions, queued messages, retained messages, wills and users",
+  add("backup", "Back up durable sessions, retained messages, wills, users, streams and queues",
       "Output file; it appears only once the backup is complete", true, &ctl::Backup);
   add("restore", "Restore a backup into a broker without sessions or retained messages",
       "Backup file", true, &ctl::Restore)
@@ -455,6 +461,7 @@ void AddCommands(CLI::App& app, Arguments& arguments) {
   };
   ctl::AddAccountCommands(app, select);
   ctl::AddExplainCommand(app, select);
+  ctl::AddStreamCommands(app, select);
   AddMessages(app, arguments);
   AddTrace(app, arguments);
   AddBackup(app, arguments);

@@ -1,0 +1,189 @@
+#include "tools/ternctl/stream_commands.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/ternctl/plural.h"
+#include "tools/ternctl/stream_output.h"
+#include "tools/ternctl/stream_read.h"
+#include "tools/ternctl/text_table.h"
+
+namespace tern::ctl {
+namespace {
+
+// Builds one of the two groups, which have most commands in common.
+class StreamGroupBuilder {
+ public:
+  using Format = std::function<std::string(const Json& response)>;
+
+  StreamGroupBuilder(CLI::App& app, const std::string& noun, const char* help,
+                     std::function<void(const PortCommand&)> select)
+      : group_(*app.add_subcommand(noun, help)->require_subcommand(1)),
+        select_(std::move(select)) {}
+
+  // `path` is below /streams or /queues.
+  CLI::App& AddCall(const char* name, const char* help, const std::string& verb,
+                    const std::string& path, const Format& format) {
+    CLI::App& command = *group_.add_subcommand(name, help);
+    const std::string target = "/" + group_.get_name() + "s" + path;
+    const PortCommand run = [=, body = body_](const AdminPort& port, Output output) {
+      const Json response =
+          port.Ask(verb, target, {{"name", path.empty() ? "" : body->value("name", "")}},
+                   verb == "POST" ? *body : Json());
+      Answer answer = CheckStreamResponse(response);
+      answer.output = output == Output::kJson ? response.dump() + "\n" : format(response);
+      return answer;
+    };
+    command.callback([&command, body = body_, select = select_, run] {
+      if (command.get_name() == "set" && body->size() == 1) {
+        throw CLI::RequiredError("an option that says what to change");
+      }
+      select(run);
+    });
+    if (verb != "GET" || !path.empty()) {
+      AddField<std::string>(command, "NAME", "name", "Name of the " + group_.get_name())
+          ->required();
+    }
+    return command;
+  }
+
+  CLI::App& AddChange(const char* name, const char* help, const char* verb, const char* path,
+                      const std::string& done) {
+    return AddCall(name, help, verb, path,
+                   [text = done + " " + group_.get_name() + " ", body = body_](const Json&) {
+                     return text + Printable(body->value("name", "")) + "\n";
+                   });
+  }
+
+  // `key` is a JSON pointer into the request, without its first slash.
+  template <typename Value>
+  CLI::Option* AddField(CLI::App& command, const std::string& name, const std::string& key,
+                        const std::string& help) {
+    return command.add_option_function<Value>(
+        name,
+        [body = body_, key](const Value& value) { (*body)[Json::json_pointer("/" + key)] = value; },
+        help);
+  }
+
+  // The option is named after its key: retry/min is --retry-min. The node validates the value.
+  template <typename Value = std::string>
+  void AddKey(CLI::App& command, const std::string& key, const char* type, const char* help) {
+    std::string name = "--" + key;
+    std::ranges::replace_if(
+        name, [](char c) { return c == '_' || c == '/'; }, '-');
+    AddField<Value>(command, name, key, help)->type_name(type);
+  }
+
+ private:
+  CLI::App& group_;
+  const std::function<void(const PortCommand&)> select_;
+  const std::shared_ptr<Json> body_ = std::make_shared<Json>(Json::object());
+};
+
+StreamGroupBuilder::Format MakeCountFormat(const std::string& field, const char* noun) {
+  return [field, noun](const Json& response) {
+    return field + " " + FormatCount(std::stoull(response.value(field, "0")), noun) + "\n";
+  };
+}
+
+void BuildStreamGroup(StreamGroupBuilder group) {
+  using Filters = std::vector<std::string>;
+  group.AddCall("list", "List streams, including those of queues and their dead letters", "GET", "",
+                &FormatStreamList);
+  CLI::App& add = group.AddChange("add", "Create a stream, which keeps all matching messages",
+                                  "POST", "", "added");
+  group.AddField<Filters>(add, "FILTER", "filters", "Topic filters, up to 16")->required();
+  group.AddKey<std::uint32_t>(add, "partitions", "N", "Number of partitions; default: 1");
+  group.AddCall("show", "Show a stream with its partitions and consumers", "GET", "/{name}",
+                &FormatStreamDetails);
+  CLI::App& set =
+      group.AddChange("set", "Change the given settings of a stream", "POST", "/{name}", "changed");
+  group.AddField<Filters>(set, "--filter", "filters", "Replace all topic filters; may be repeated")
+      ->allow_extra_args(false);
+  for (CLI::App* const command : {&add, &set}) {
+    group.AddKey(*command, "max_age", "DURATION", "Delete older messages, or never; initially 7d");
+    group.AddKey(*command, "max_bytes", "SIZE",
+                 "Size limit; initially 1GiB, or less on a small disk");
+    group.AddKey(*command, "full", "POLICY",
+                 "At the size limit: drop_oldest (initially) or refuse");
+    group.AddKey<bool>(*command, "keep_qos0", "BOOL",
+                       "Also keep QoS 0 messages: true (initially) or false");
+  }
+  group.AddCall("purge",
+                "Delete all messages of a stream, even those that a queue has not finished", "POST",
+                "/{name}/purge", MakeCountFormat("purged", "message"));
+  group.AddChange("delete", "Delete a stream and its messages", "DELETE", "/{name}", "deleted");
+}
+
+void BuildQueueGroup(StreamGroupBuilder group) {
+  group.AddCall("list", "List work queues", "GET", "", &FormatQueueList);
+  CLI::App& add = group.AddChange(
+      "add", "Create a work queue, which gives each message to one member", "POST", "", "added");
+  group.AddField<std::string>(add, "FILTER", "filter", "Topic filter")->required();
+  group.AddKey(add, "stream", "NAME", "Consume this stream instead of owning one");
+  group.AddKey(add, "start", "START", "With --stream: earliest (default) or latest");
+  group.AddKey(add, "order", "ORDER",
+               "none (default), or topic: one message of a topic in flight at a time");
+  group.AddKey<std::uint32_t>(add, "partitions", "N", "Partitions of its own stream; default: 1");
+  group.AddCall("show", "Show a queue with its partitions and members", "GET", "/{name}",
+                &FormatQueueDetails);
+  CLI::App& set =
+      group.AddChange("set", "Change the given settings of a queue", "POST", "/{name}", "changed");
+  for (CLI::App* const command : {&add, &set}) {
+    group.AddKey(*command, "ack_timeout", "DURATION",
+                 "Retry a message that is unacknowledged for this long; initially 30s");
+    group.AddKey<std::uint32_t>(*command, "retry/attempts", "N",
+                                "Failed deliveries that make a dead letter; initially 5");
+    group.AddKey(*command, "retry/min", "DURATION",
+                 "First pause before a retry, which doubles; initially 1s");
+    group.AddKey(*command, "retry/max", "DURATION", "Longest pause before a retry; initially 1m");
+    group.AddKey(*command, "dead_letters/max_age", "DURATION",
+                 "Delete older dead letters, or never; initially 14d");
+    group.AddKey(*command, "dead_letters/max_bytes", "SIZE",
+                 "Size limit of the dead letters; initially up to 64MiB");
+    group.AddKey(*command, "max_bytes", "SIZE",
+                 "Size limit of its own stream; initially up to 1GiB");
+    group.AddKey(*command, "full", "POLICY", "At that limit: refuse (initially) or drop_oldest");
+  }
+  group.AddCall("purge", "Discard a queue's unfinished messages, but not its dead letters", "POST",
+                "/{name}/purge", MakeCountFormat("purged", "message"));
+  group.AddChange("delete", "Delete a queue, its dead letters, and its stream if it owns one",
+                  "DELETE", "/{name}", "deleted");
+  group.AddCall("retry", "Offer a queue's dead letters again, to this queue only", "POST",
+                "/{name}/retry", MakeCountFormat("retried", "dead letter"));
+}
+
+}  // namespace
+
+void AddStreamCommands(CLI::App& app, const std::function<void(const PortCommand&)>& select) {
+  BuildStreamGroup({app, "stream",
+                    "Create, inspect and read streams, which keep the history of topics", select});
+  BuildQueueGroup(
+      {app, "queue", "Create and inspect work queues; retry their dead letters", select});
+
+  const auto arguments = std::make_shared<StreamReadArguments>();
+  CLI::App& read = *app.get_subcommand("stream")->add_subcommand(
+      "read", "Print a stream's messages, oldest first");
+  read.add_option("NAME", arguments->name, "Name of the stream; QUEUE.dead for dead letters")
+      ->required();
+  read.add_option("FILTER", arguments->filter, "Only topics that match this filter");
+  read.add_option(
+          "--from", arguments->from,
+          "earliest (default), latest, Unix microseconds, an RFC 3339 time or an age such as -1h")
+      ->type_name("START");
+  read.add_option("--to", arguments->to, "Only messages before this time, in the same forms")
+      ->type_name("END");
+  read.add_flag("-f,--follow", arguments->follows,
+                "Wait for new messages, until END or an interrupt");
+  read.callback([arguments, select] {
+    select([arguments](const AdminPort& port, Output output) {
+      return PrintStream(port, *arguments, output);
+    });
+  });
+}
+
+}  // namespace tern::ctl

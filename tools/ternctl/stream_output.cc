@@ -1,0 +1,131 @@
+#include "tools/ternctl/stream_output.h"
+
+#include <cmath>
+#include <utility>
+#include <vector>
+
+#include "tools/ternctl/admin_commands.h"
+#include "tools/ternctl/text_table.h"
+
+namespace tern::ctl {
+namespace {
+
+std::string FormatStreamCell(const Json& value) {
+  if (value.is_number_float()) return std::to_string(std::llround(value.get<double>()));
+  if (!value.is_array()) return Shown(value);
+  std::string text;
+  for (const Json& item : value) text += (text.empty() ? "" : ", ") + Shown(item);
+  return text;
+}
+
+// The definition, then the figures, without nesting. `state` replaces the flags.
+Json FlattenStreamInfo(const Json& info) {
+  Json flat = Json::object();
+  const Json definition = info.value("definition", Json::object());
+  for (const auto& [key, value] : definition.items()) {
+    if (!value.is_object()) flat[key] = FormatStreamCell(value);
+  }
+  for (const auto& [key, value] : definition.items()) {
+    if (!value.is_object()) continue;
+    for (const auto& inner : value.items()) flat[key + "." + inner.key()] = Shown(inner.value());
+  }
+  Json state = Json::array();
+  for (const auto& [key, value] : info.items()) {
+    if (value.is_boolean()) {
+      if (value.get<bool>()) state.push_back(key);
+    } else if (value.is_primitive()) {
+      flat[key] = FormatStreamCell(value);
+    }
+  }
+  flat["state"] = state.empty() ? "ok" : FormatStreamCell(state);
+  return flat;
+}
+
+std::string FormatStreamRows(const Json& rows, const std::vector<Column>& columns) {
+  std::vector<std::string> cells;
+  cells.reserve(columns.size());
+  for (const Column& column : columns) cells.emplace_back(column.title);
+  TextTable table(cells);
+  for (const Json& row : rows) {
+    const Json flat = FlattenStreamInfo(row);
+    for (std::size_t i = 0; i < cells.size(); ++i) cells[i] = flat.value(columns[i].field, "-");
+    table.Add(cells);
+  }
+  return table.Take();
+}
+
+std::string FormatStreamSection(const Json& rows, const std::vector<Column>& columns) {
+  return rows.empty() ? "" : "\n" + FormatStreamRows(rows, columns);
+}
+
+}  // namespace
+
+Answer CheckStreamResponse(const Json& response) {
+  for (const Json& info :
+       response.value("streams", response.value("queues", Json::array({response})))) {
+    if (info.value("partial", false))
+      return Failure("the figures are incomplete: a shard's leader did not respond");
+  }
+  if (const std::string remaining = response.value("remaining", "0"); remaining != "0") {
+    return Failure("dead letters that were not retried yet: " + remaining + "; repeat the command");
+  }
+  Answer answer;
+  for (const Json& warning : response.value("warnings", Json::array())) {
+    answer.problem += "ternctl: warning: " + Printable(Shown(warning)) + "\n";
+  }
+  return answer;
+}
+
+std::string FormatStreamList(const Json& response) {
+  return FormatStreamRows(response.at("streams"), {{"NAME", "name"},
+                                                   {"KIND", "kind"},
+                                                   {"STATE", "state"},
+                                                   {"PARTITIONS", "partitions"},
+                                                   {"MESSAGES", "messages"},
+                                                   {"BYTES", "bytes"},
+                                                   {"MAX_BYTES", "max_bytes"},
+                                                   {"MAX_AGE", "max_age"},
+                                                   {"OLDEST", "oldest"},
+                                                   {"FILTERS", "filters"}});
+}
+
+std::string FormatStreamDetails(const Json& stream) {
+  std::string text = ShowObject(FlattenStreamInfo(stream), Output::kTable);
+  text += FormatStreamSection(stream.at("partitions"), {{"PARTITION", "partition"},
+                                                        {"SHARD", "shard"},
+                                                        {"STATE", "state"},
+                                                        {"MESSAGES", "messages"},
+                                                        {"BYTES", "bytes"},
+                                                        {"NEXT_OFFSET", "next_offset"},
+                                                        {"OLDEST", "oldest"}});
+  return text +
+         FormatStreamSection(
+             stream.at("consumers"),
+             {{"CONSUMER", "name"}, {"LAG", "lag_messages"}, {"LAG_S", "lag_s"}, {"LOST", "lost"}});
+}
+
+std::string FormatQueueList(const Json& response) {
+  return FormatStreamRows(response.at("queues"), {{"NAME", "name"},
+                                                  {"STATE", "state"},
+                                                  {"MEMBERS", "member_count"},
+                                                  {"LAG", "lag_messages"},
+                                                  {"LAG_S", "lag_s"},
+                                                  {"IN_FLIGHT", "in_flight"},
+                                                  {"RETRYING", "retrying"},
+                                                  {"DEAD_LETTERS", "dead_letters"},
+                                                  {"LOST", "lost"},
+                                                  {"FILTER", "filter"}});
+}
+
+std::string FormatQueueDetails(const Json& queue) {
+  std::string text = ShowObject(FlattenStreamInfo(queue), Output::kTable);
+  text += FormatStreamSection(queue.at("partitions"), {{"PARTITION", "partition"},
+                                                       {"SHARD", "shard"},
+                                                       {"STATE", "state"},
+                                                       {"LAG", "lag_messages"},
+                                                       {"LAG_S", "lag_s"}});
+  return text + FormatStreamSection(queue.at("members"),
+                                    {{"MEMBER", "client_id"}, {"IN_FLIGHT", "in_flight"}});
+}
+
+}  // namespace tern::ctl
