@@ -28,6 +28,8 @@ tern_test(session
     retained_floor_test.cc
     shared_group_test.cc
     shared_rights_test.cc
+    stream_queue_test.cc
+    stream_reader_test.cc
     trace_test.cc
     will_test.cc
     hook_access_test.cc

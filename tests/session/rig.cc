@@ -143,6 +143,9 @@ std::vector<Received> Peer::TakePublishes() {
       received.subscription_ids.push_back(id);
     }
     std::sort(received.subscription_ids.begin(), received.subscription_ids.end());
+    for (const mqtt::UserProperty& property : publish->properties.user_properties) {
+      received.user_properties.emplace_back(property.key, property.value);
+    }
     all.push_back(std::move(received));
   }
   return all;

@@ -42,6 +42,7 @@ struct Received {
   std::optional<std::uint32_t> expiry_s;
   std::uint16_t topic_alias = 0;
   std::vector<std::uint32_t> subscription_ids;
+  std::vector<std::pair<std::string, std::string>> user_properties;
 };
 
 // One client's end of a connection. All calls turn the rig until nothing moves any more.

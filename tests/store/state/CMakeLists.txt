@@ -15,5 +15,6 @@ tern_test(shard
     shard_model_test.cc
     shard_test.cc
     slices_test.cc
+    stream_state_test.cc
     table_rig.cc
     will_owner_test.cc)

@@ -194,6 +194,28 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
     case 21:
       entry.fields = ClockEntry{Below(2) * Below(kWallTimeMsMax), Below(kDowntimeMsMax)};
       break;
+    case 22:
+      entry.fields = AppendEntry{Message(),   {{random_(), 3}},
+                                 AnySource(), 0,
+                                 random_(),   static_cast<AppendEntry::Cause>(Below(4)),
+                                 random_(),   {random_(), 1, 2, 3},
+                                 random_(),   Text()};
+      break;
+    case 23:
+      entry.fields = TrimStreamEntry{{random_(), 1}, {random_(), 1, 2, 3}, Below(2) == 0};
+      break;
+    case 24:
+      entry.fields = DropStreamEntry{random_()};
+      break;
+    case 25:
+      entry.fields = StartQueueEntry{{random_(), 1}, random_(), random_(), {{random_(), 2}}};
+      break;
+    case 26:
+      entry.fields = SettleEntry{{random_(), 1}, random_(), {1, 2}, {{random_(), 2}}, {random_()}};
+      break;
+    case 27:
+      entry.fields = PositionsEntry{Session(), Text(1), {random_(), random_()}};
+      break;
     default: {
       PickEntry pick;
       pick.number = random_();

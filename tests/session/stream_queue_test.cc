@@ -1,0 +1,206 @@
+// Work queues and their members (G11).
+
+#include "tests/session/stream_rig.h"
+
+namespace tern::session {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+using testing::SizeIs;
+using testing::UnorderedElementsAreArray;
+
+class QueueMember : public StreamRig {
+ protected:
+  // Answers the member's only delivery with an error.
+  static void Fail(Peer& member, const char* attempt,
+                   mqtt::Reason reason = mqtt::Reason::kUnspecifiedError) {
+    const std::vector<Received> got = member.TakePublishes();
+    ASSERT_THAT(List(got, "ternmq-attempt"), ElementsAre(attempt));
+    member.Ack(mqtt::PacketType::kPuback, got[0].packet_id, reason);
+  }
+  void ShareTheStream() {
+    defined.streams.erase(2);
+    queue().stream = 1;
+    queue().filter = "s/0";
+  }
+};
+
+TEST_F(QueueMember, AStalledOneKeepsOnlyItsWindowUntilTheTimeout) {
+  Define(4);
+  const Texts all = PublishNumbers("q/", 40, 10);
+  Peer& stalled = Join("stalled", "$queue/q", 3);
+  const std::vector<Received> held = stalled.TakePublishes();
+  ASSERT_THAT(held, SizeIs(3));
+  Peer& worker = Join("worker", "$queue/q/q/#", 1);
+  Texts done = Drain(worker);
+  EXPECT_THAT(done, SizeIs(37));
+  Pass(30'500);
+  stalled.Acknowledge({held[0]});  // late, but it counts
+  stalled.Close();
+  done.push_back(held[0].payload);
+  Pass(1000);
+  for (const std::string& retried : Drain(worker)) done.push_back(retried);
+  EXPECT_THAT(done, UnorderedElementsAreArray(all));
+  Pass(2000);
+  EXPECT_THAT(ReadAll("q"), IsEmpty());
+}
+
+TEST_F(QueueMember, IdleOnesShareTheWork) {
+  Define();
+  Peer& a = Join("a", "$queue/q");
+  Peer& b = Join("b", "$queue/q");
+  PublishNumbers("q/", 4);
+  rig.HoldStore();
+  for (int i = 0; i < 10; ++i) source.Publish("q/burst", "x");
+  rig.GoOn();
+  EXPECT_THAT(Drain(a), SizeIs(7));
+  EXPECT_THAT(Drain(b), SizeIs(7));
+}
+
+TEST_F(QueueMember, RetriesPauseLongerAndEndInADeadLetter) {
+  Define();
+  Peer& a = Join("a", "$queue/q");
+  PublishNumbers("q/", 1);
+  Peer& b = Join("b", "$queue/q");
+  Fail(a, "1");
+  Pass(1100);
+  Fail(b, "2");
+  Pass(1900);
+  EXPECT_THAT(Drain(a), IsEmpty());
+  Pass(200);
+  Fail(a, "3");
+  EXPECT_THAT(ReadAll("q.dead", "ternmq-reason"), ElementsAre("failed"));
+}
+
+TEST_F(QueueMember, BadMessagesBecomeDeadLettersAndTheRestGoesOn) {
+  queue().orders_by_topic = true;
+  Define();
+  Publish("q/a", "old", 1);
+  Pass(1100);
+  EXPECT_THAT(ReadAll("q.dead"), ElementsAre("old"));
+  for (const std::string& payload : Texts{"bad", std::string(300, 'x'), "good"})
+    Publish("q/a", payload);
+  packet_size_max = 200;
+  Peer& member = Join("m", "$queue/q");
+  Fail(member, "1", mqtt::Reason::kPayloadFormatInvalid);
+  Pass(5000);
+  EXPECT_THAT(Drain(member), ElementsAre("good"));
+  packet_size_max = 1000;
+  EXPECT_THAT(ReadAll("q.dead", "ternmq-reason"), ElementsAre("expired", "rejected", "too_large"));
+}
+
+TEST_F(QueueMember, OnlyALostConnectionCostsAnAttempt) {
+  Define();
+  PublishNumbers("q/", 1);
+  Join("polite", "$queue/q").Send(mqtt::Disconnect());
+  Peer& killed = Join("killed", "$queue/q", 10, /*durable=*/true);
+  EXPECT_THAT(List(killed.TakePublishes(), "ternmq-attempt"), ElementsAre("1"));
+  Peer& other = Join("other", "$queue/q");
+  killed.Close();
+  rig.Settle();
+  EXPECT_THAT(Drain(other, "ternmq-attempt"), ElementsAre("2"));
+  EXPECT_THAT(Drain(Connect("killed", 10, true)), IsEmpty());
+}
+
+TEST_F(QueueMember, FinishesItsJobsAfterUnsubscribing) {
+  Define();
+  PublishNumbers("q/", 2);
+  Peer& leaving = Join("leaving", "$queue/q", 1);
+  const std::vector<Received> held = leaving.TakePublishes();
+  Unsubscribe(leaving, "$queue/q");
+  leaving.Acknowledge(held);
+  EXPECT_THAT(Drain(leaving), IsEmpty());
+  EXPECT_THAT(Drain(Join("other", "$queue/q")), ElementsAre("1"));
+}
+
+TEST_F(QueueMember, AnOrderedTopicHasOneMessageInFlight) {
+  queue().orders_by_topic = true;
+  Define();
+  PublishNumbers("q/", 6, 2);
+  Peer& member = Join("m", "$queue/q");
+  const std::vector<Received> got = member.TakePublishes();
+  ASSERT_THAT(List(got), ElementsAre("0", "1"));
+  member.Ack(mqtt::PacketType::kPuback, got[0].packet_id, mqtt::Reason::kUnspecifiedError);
+  member.Acknowledge({got[1]});
+  EXPECT_THAT(Drain(member), ElementsAre("3", "5"));
+  Pass(1100);
+  EXPECT_THAT(Drain(member), ElementsAre("0", "2", "4"));
+}
+
+TEST_F(QueueMember, GetsOnlyWhatItMayReadAndADenialCostsNoAttempt) {
+  Define();
+  UseAcl("topic read $queue/q\npattern read q/%c\n");
+  rig.HoldStore();
+  for (int i = 0; i < 600; ++i) source.Publish("q/us", "x");
+  rig.GoOn();
+  Publish("q/eu", "mine");
+  Peer& member = Join("eu", "$queue/q");
+  EXPECT_THAT(Drain(member), ElementsAre("mine"));
+  UseAcl("topic read $queue/q\ntopic read q/#\n");
+  EXPECT_EQ(List(member.TakePublishes(), "ternmq-attempt"), Texts(600, "1"));
+}
+
+TEST_F(QueueMember, ASharedGroupMovesOverAndBack) {
+  UseAcl("topic read #\n");
+  Join("offline", "$share/q/q/#", 10, true).Close();
+  Peer& online = Join("online", "$share/q/q/#", 1);
+  Peer& other_group = Join("other", "$share/other/q/#");
+  Define();
+  const Texts all = PublishNumbers("q/", 4);
+  EXPECT_EQ(Drain(other_group), all);
+  Peer& back = Connect("offline", 10, true);
+  EXPECT_THAT(Drain(back), ElementsAre("1", "2", "3"));
+  Fail(online, "1");
+  EXPECT_EQ(state().FindQueue({2})->dead_letters, 1U);
+  UseAcl("topic read #\ntopic deny $queue/q\n");
+  EXPECT_EQ(TrySubscribe(Connect("denied"), "$share/q/q/#"), 0x87);
+  defined = {.last_id = 3};
+  Define();
+  PublishNumbers("q/", 2);
+  EXPECT_EQ(Drain(back).size() + Drain(online).size(), 2U);
+}
+
+TEST_F(QueueMember, AFullQueueRefusesBeforeAnybodyReceives) {
+  defined.streams[2].retention.max_bytes = 100;
+  Define();
+  Peer& ordinary = Join("ordinary", "q/#");
+  PublishNumbers("q/", 2);
+  EXPECT_EQ(Publish("q/0", "refused"), mqtt::Reason::kQuotaExceeded);
+  source.Publish("q/0", "not kept");
+  EXPECT_EQ(rig.Dropped(DropReason::kStreamFull), 2U);
+  EXPECT_THAT(Drain(ordinary), ElementsAre("0", "1", "not kept"));
+  EXPECT_THAT(Drain(Join("m", "$queue/q")), ElementsAre("0", "1"));
+  EXPECT_EQ(Publish("q/0", "taken"), mqtt::Reason::kSuccess);
+}
+
+TEST_F(QueueMember, AgeSparesWhatItNeedsButSizeDoesNot) {
+  ShareTheStream();
+  stream().retention = {1000, 200};
+  Define();
+  PublishNumbers("s/", 3);
+  Pass(3000);
+  EXPECT_THAT(ReadAll("s"), SizeIs(3));
+  PublishNumbers("s/", 1);
+  EXPECT_EQ(state().FindQueue({2})->lost, 2U);
+  EXPECT_THAT(Drain(Join("m", "$queue/q")), ElementsAre("2", "3"));
+  Pass(3000);
+  EXPECT_THAT(ReadAll("s"), IsEmpty());
+}
+
+TEST_F(QueueMember, TakesItsPartOfAStreamFromItsStart) {
+  ShareTheStream();
+  queue().starts_at_latest = true;
+  const streams::Definitions with_queue = defined;
+  defined = {0, 1, {{1, stream()}}};
+  Define();
+  PublishNumbers("s/", 2, 2);
+  defined = with_queue;
+  Define();
+  PublishNumbers("s/", 4, 2);
+  EXPECT_THAT(Drain(Join("m", "$queue/q")), ElementsAre("2", "4"));
+  EXPECT_THAT(ReadAll("s"), SizeIs(6));
+}
+
+}  // namespace
+}  // namespace tern::session
