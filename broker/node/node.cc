@@ -13,12 +13,16 @@
 #include "broker/admin/handlers/dynamic_security.h"
 #include "broker/admin/handlers/hook_calls.h"
 #include "broker/admin/handlers/topic_metrics_calls.h"
+#include "broker/admin/streams/backup_calls.h"
+#include "broker/admin/streams/definition_calls.h"
+#include "broker/admin/streams/stream_calls.h"
 #include "broker/admission/allocator.h"
 #include "broker/admission/code_pages.h"
 #include "broker/admission/process_limits.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/cluster_settings.h"
 #include "broker/node/hook_setup.h"
+#include "broker/session/stream_subscriptions.h"
 #include "storage/base/log.h"
 
 namespace tern::node {
@@ -75,7 +79,8 @@ replica::StoreOptions MakeStoreOptions(const config::Settings& settings) {
   return {.leader = {.seed = RandomSeed(),
                      .wall_offset_ms = &ReadWallOffsetMs,
                      .history_clients = std::min(replica::LeaderOptions().history_clients,
-                                                 CountHistoryClients(settings.node))},
+                                                 CountHistoryClients(settings.node)),
+                     .read_wall_us = &session::ReadWallTimeUs},
           .queue_memory = settings.storage.queue_memory,
           .workers = {CountStoreWorkers(settings.node), settings.node.worker_batch}};
 }
@@ -172,6 +177,9 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
   accounts_.Attach({calls_.get(), peers_->lease(), storage.has_account_group(),
                     [this] { return storage_.RecordAccountGroup(); },
                     [this](const std::string& user_name) { return HasOtherLogin(user_name); }});
+  definitions_ =
+      std::make_unique<admin::DefinitionService>(*calls_, accounts_, settings.node.data_dir);
+  file_definitions_ = std::make_unique<admin::FileDefinitions>(*definitions_, settings);
   std::vector<std::string> problems;  // in the log
   ReadBans(settings.limits.ban_file, problems);
 }
@@ -295,6 +303,7 @@ void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
       authority_.http() != nullptr && authority_.http()->counters().open.Value() != 0;
   facts.failed_reloads = authority_.counters().failed_reloads.Value();
   facts.hooks = admin::DescribeHooks(settings_.hooks, hooks_);
+  facts.unapplied_definitions = file_definitions_->ListProblems();
   facts.bridges = admin::DescribeBridges(calls_->name(), *bridges_);
 }
 
@@ -359,6 +368,7 @@ void Node::OpenListeners() {
     reactor->Start();
   }
   peers_->SetAnswering(true);
+  file_definitions_->Start();
   for (const auto& handshaker : handshakers_) handshaker->Start();
   listeners_.Start();
   acceptor_->Start();
@@ -390,7 +400,11 @@ admin::CallTable Node::MakeCalls() {
   admin::AddFileCalls(*calls_, settings_, file_bans_, calls);
   overview_->AddNodeCalls(calls);
   admin::AddTopicMetricsCall(topic_metrics_, calls);
-  nodes_ = peers_->AddUserCalls({*calls_, accounts_, *overview_}, calls);
+  admin::AddStreamCalls(*calls_, calls);
+  admin::AddStreamBackupCalls(*calls_, calls);
+  admin::AddDefinitionCalls(*definitions_, calls);
+  nodes_ = peers_->AddUserCalls({*calls_, accounts_, *overview_, *definitions_}, calls);
+  definitions_->Attach(nodes_.get(), calls);
   admin::AddExplainCalls(*calls_, nodes_.get(), settings_.hooks, calls);
   if (nodes_ != nullptr) admin::AddClusterWideTopicMetrics(*nodes_, calls);
   return calls;
@@ -438,6 +452,7 @@ void Node::Stop() {
   // While everybody still answers; but this thread reloads nothing any more.
   if (configuration_ != nullptr) configuration_->Stop();
   if (api_ != nullptr) api_->Close();
+  file_definitions_->Stop();
   peers_->SetAnswering(false);
   calls_->Stop();
   for (const auto& reactor : reactors_) reactor->RequestStop();

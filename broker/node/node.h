@@ -27,6 +27,7 @@
 #include "broker/admin/metrics.h"
 #include "broker/admin/nodes/nodes.h"
 #include "broker/admin/server.h"
+#include "broker/admin/streams/definition_files.h"
 #include "broker/admission/batch_scheduling.h"
 #include "broker/admission/disk_gauge.h"
 #include "broker/admission/disk_watch.h"
@@ -109,6 +110,7 @@ class Node {
   // The main thread, about once a second after Start().
   void SampleOverview();
   void UpdateScheduling();
+  void PollDefinitions() { file_definitions_->Poll(); }
   // Stops accepting, tells the clients, waits for what they are still sent, ends all threads.
   void Stop();
   // The thread of main, between the two: takes over limits and the memory budget from `now`, and
@@ -190,6 +192,8 @@ class Node {
   admin::Metrics metrics_;
   std::unique_ptr<admin::NodeCalls> calls_;
   std::unique_ptr<admin::Nodes> nodes_;  // null: a cluster of one
+  std::unique_ptr<admin::DefinitionService> definitions_;
+  std::unique_ptr<admin::FileDefinitions> file_definitions_;
   std::unique_ptr<admin::OverviewService> overview_;
   std::unique_ptr<admin::Api> api_;
   const std::unique_ptr<AdminPort> admin_;

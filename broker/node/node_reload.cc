@@ -70,6 +70,7 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
   admin_->ReloadCertificates();
   UseLimits(now);
   hooks_.ClearCaches();
+  file_definitions_->Reload(now);
   ProtectStateTopics(now.bridges);
   bridges_->Apply(now.bridges);
   ReadBans(now.limits.ban_file, problems);

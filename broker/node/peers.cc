@@ -113,7 +113,8 @@ class ClusterPeers final : public Peers {
                                                            admin::CallTable& calls) override {
     auto nodes = std::make_unique<admin::Nodes>(
         sources.node,
-        admin::WithExplainSteps(sources.node, admin::WithScanCall(sources.node, calls)),
+        sources.definitions.WithNodeCalls(
+            admin::WithExplainSteps(sources.node, admin::WithScanCall(sources.node, calls))),
         cluster_.questions());
     nodes_ = nodes.get();
     sources.overview.AddPublicCalls(nodes_, calls);

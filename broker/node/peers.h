@@ -16,6 +16,7 @@
 #include "broker/admin/handlers/overview_service.h"
 #include "broker/admin/handlers/quorum_watch.h"
 #include "broker/admin/nodes/nodes.h"
+#include "broker/admin/streams/definition_service.h"
 #include "broker/config/settings.h"
 #include "broker/net/licence.h"
 #include "broker/node/admin_port.h"
@@ -38,6 +39,7 @@ class Peers {
     admin::NodeCalls& node;
     admin::AccountService& accounts;
     admin::OverviewService& overview;
+    admin::DefinitionService& definitions;
   };
 
   virtual ~Peers() = default;

@@ -79,6 +79,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
         } else {
           node.UpdateScheduling();
           node.LookForPlace();
+          node.PollDefinitions();
           node.SampleOverview();
           code_pages.Poll();
         }

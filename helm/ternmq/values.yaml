@@ -124,8 +124,11 @@ admin:
 
 # Additional broker configuration (see ternmq --help-config), for example
 #   mqtt: {max_queued_messages: 100000}
+#   streams: [{name: telemetry, filters: ["sensors/#"], max_age: 7d, max_bytes: 1GiB}]
+#   queues: [{name: jobs, filter: "jobs/#"}]
 # Overrides what the chart generates. cluster.listen, advertise, seeds, expect and tls cannot be set here, nor can
 # node.role. node.data_dir must be on a volume.
+# A stream or queue takes effect when all running pods have it. Together they may take 70 % of the data volume.
 config: {}
 
 # Names of Secrets that hold the passwords, certificates and keys of the bridges in config.bridges. Each is mounted at

@@ -63,10 +63,14 @@ Outcome AccountService::Commit(const accounts::Change& change, std::uint64_t& re
   if (Outcome outcome = MaybeAddGroup(); !outcome.done()) return outcome;
   const accounts::Change complete =
       accounts::AddDeletionBans(change, *source_.Get(), environment_.has_other_login);
+  return CommitEntry(accounts::EncodeChange(complete), revision);
+}
+
+Outcome AccountService::CommitEntry(std::span<const std::uint8_t> bytes, std::uint64_t& revision) {
   using Promise = std::promise<accounts::Result>;
   const auto result = Await<accounts::Result>(
       environment_.node->store().accounts_loop(),
-      [this, entry = SharedBytes::Copy(accounts::EncodeChange(complete))](Promise promise) {
+      [this, entry = SharedBytes::Copy(bytes)](Promise promise) {
         replica_.Propose(entry, [shared = std::make_shared<Promise>(std::move(promise))](
                                     const accounts::Result& done) { shared->set_value(done); });
       });

@@ -38,6 +38,7 @@ class AccountService {
   void RegisterMetrics(Metrics& metrics) const;
 
   [[nodiscard]] const auth::AccountSource& source() const { return source_; }
+  [[nodiscard]] accounts::Replica& replica() { return replica_; }
 
   // The following are for threads that may wait.
 
@@ -45,6 +46,8 @@ class AccountService {
   Outcome CheckLease() const;
   // Commits a validated change. kUnavailable: nothing was proposed, because another node leads.
   Outcome Commit(const accounts::Change& change, std::uint64_t& revision);
+  // The same for any entry of accounts::Replica, after MaybeAddGroup().
+  Outcome CommitEntry(std::span<const std::uint8_t> bytes, std::uint64_t& revision);
   // Waits up to a second until every reactor has applied `revision` to all of its clients. Returns
   // the revision for which that holds.
   [[nodiscard]] std::uint64_t AwaitEnforced(std::uint64_t revision) const;

@@ -14,8 +14,6 @@
 
 namespace tern::streams {
 
-// The cluster format that all nodes must support before an entry is proposed.
-inline constexpr std::uint8_t kDefinitionsFormat = 12;
 inline constexpr std::string_view kDefinitionsRowKey = "streams";
 
 [[nodiscard]] bool IsDefinitionsEntry(std::span<const std::uint8_t> entry);

@@ -1,0 +1,237 @@
+#include "broker/admin/streams/definition_service.h"
+
+#include <filesystem>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "broker/admin/accounts/account_service.h"
+#include "broker/admin/accounts/cluster_change.h"
+#include "broker/admin/streams/stream_status.h"
+#include "broker/streams/definitions/encoding.h"
+#include "cluster/life/admission.h"
+#include "storage/base/fields.h"
+#include "storage/base/log.h"
+#include "ternmq/admin/v1/definitions.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+constexpr auto kDefinitionPollPause = std::chrono::milliseconds(10);
+
+Outcome ConvertRejection(const streams::Rejection& rejection) {
+  using Code = streams::Rejection::Code;
+  if (rejection.code == Code::kInvalid) return {Outcome::Kind::kInvalid, rejection.ToText()};
+  return {rejection.code == Code::kNotFound ? Outcome::Kind::kNotFound : Outcome::Kind::kConflict,
+          rejection.ToText()};
+}
+
+bool HasQueueStarted(const StreamStatus& status, const streams::Queue& queue) {
+  for (std::uint32_t p = 0; p < status.catalog->FindStream(queue.stream)->partitions; ++p) {
+    if (!status.queues.contains({queue.id, p})) return false;
+  }
+  return true;
+}
+
+// Whether a list call has an item for `filter`. Nothing: that could not be found out in time.
+template <typename Request, typename Response>
+std::optional<bool> HasListedItem(const Call& list, const std::string& filter,
+                                  int (Response::*count)() const) {
+  Request request;
+  request.set_filter(filter);
+  request.set_limit(1);
+  for (const auto end = ScanClock::now() + std::chrono::seconds(2); ScanClock::now() < end;) {
+    Response page;
+    if (!list.run(request, page).done()) break;
+    if ((page.*count)() > 0) return true;
+    if (page.next().empty()) return false;
+    request.set_cursor(page.next());
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+DefinitionService::DefinitionService(NodeCalls& node, AccountService& accounts,
+                                     std::string data_dir)
+    : node_(node), accounts_(accounts), data_dir_(std::move(data_dir)) {
+  accounts.replica().WatchDefinitions([&store = node.store()](const streams::Definitions& next) {
+    store.store().catalog().Publish(next);
+    store.loop().PostCall([] {});
+  });
+}
+
+CallTable DefinitionService::WithNodeCalls(CallTable table) {
+  table.DescribeInternal(*v1::DefinitionStatus::descriptor()->file(), "NodeDefinitions");
+  table.Add<v1::DefinitionStatusRequest, v1::DefinitionStatus>(
+      "GetDefinitionStatus", [this](const auto&, auto& status) { return ReadNodeStatus(status); });
+  table.Add<v1::DefinitionEntry, v1::DefinitionStatus>(
+      "CommitDefinitions", [this](const auto& request, auto&) { return CommitHere(request); });
+  return table;
+}
+
+void DefinitionService::Attach(Nodes* nodes, const CallTable& calls) {
+  nodes_ = nodes;
+  list_subscriptions_ = *calls.FindMethod("ListSubscriptions");
+  list_retained_ = *calls.FindMethod("ListRetained");
+}
+
+void DefinitionService::SetFileEntries(FileEntries entries) {
+  const std::lock_guard lock(mutex_);
+  file_entries_ = std::move(entries);
+}
+
+std::shared_ptr<const streams::Catalog> DefinitionService::ReadCatalog() const {
+  return GetCatalog(node_);
+}
+
+Outcome DefinitionService::Change(const Edit& edit, std::chrono::seconds patience,
+                                  Changed& changed) {
+  std::shared_ptr<const streams::Catalog> before;
+  streams::Definitions after;
+  for (const auto end = ScanClock::now() + patience;;
+       std::this_thread::sleep_for(kDefinitionPollPause)) {
+    before = ReadCatalog();
+    Outcome outcome = TryCommit(edit, *before, after);
+    if (outcome.done()) break;
+    if (outcome.kind() != Outcome::Kind::kUnavailable || ScanClock::now() >= end) return outcome;
+  }
+  changed.revision = after.revision;
+  if (after.revision == before->definitions().revision) return {};
+  if (nodes_ != nullptr) {
+    Outcome outcome = cluster_change::AwaitEverywhere<v1::DefinitionStatus>(
+        *nodes_, "GetDefinitionStatus", v1::DefinitionStatusRequest(), after.revision,
+        [this] { return ReadCatalog()->definitions().revision; });
+    if (!outcome.done()) return outcome;
+  }
+  if (before->empty()) changed.warnings = FindReservedTopicUse();
+  for (const std::string& warning : changed.warnings) log::Warn(warning);
+  return AwaitQueueStarts(before->definitions().last_id, after.last_id);
+}
+
+Outcome DefinitionService::CheckFormat() const {
+  replica::ShardLoop& store = node_.store();
+  const auto format = Ask(store.loop(), [&store] { return store.store().node().format; });
+  if (!format) return TooSlow();
+  if (*format >= life::kKeepsStreams) return {};
+  return {Outcome::Kind::kConflict,
+          "streams and queues need data format 12, but the cluster writes format " +
+              std::to_string(format->raw()) + "; upgrade every node and remove cluster.formats"};
+}
+
+Outcome DefinitionService::TryCommit(const Edit& edit, const streams::Catalog& before,
+                                     streams::Definitions& after) {
+  if (!accounts_.CheckLease().done()) {
+    return {Outcome::Kind::kUnavailable, "nothing was changed: this node has no serving lease"};
+  }
+  if (Outcome outcome = CheckFormat(); !outcome.done()) return outcome;
+  std::random_device random;
+  streams::Editor::Environment environment{before.shards(),
+                                           std::uint64_t{random()} << 32U | random()};
+  Files files;
+  if (Outcome outcome = SurveyNodes(environment, files); !outcome.done()) return outcome;
+  streams::Editor editor(before.definitions(), std::move(environment));
+  if (const auto rejection = edit(editor, files)) return ConvertRejection(*rejection);
+  after = editor.definitions();
+  if (after == before.definitions()) return {};
+  ++after.revision;
+  v1::DefinitionEntry request;
+  request.set_entry(std::string(AsText(streams::EncodeDefinitions(after))));
+  v1::DefinitionStatus response;
+  Outcome outcome = nodes_ == nullptr ? CommitHere(request)
+                                      : cluster_change::CommitOnLeader(*nodes_, "CommitDefinitions",
+                                                                       request, response);
+  if (outcome.kind() != Outcome::Kind::kConflict) return outcome;
+  return {Outcome::Kind::kUnavailable, outcome.sentence()};
+}
+
+Outcome DefinitionService::SurveyNodes(streams::Editor::Environment& environment, Files& files) {
+  std::vector<Nodes::Errand<v1::DefinitionStatusRequest, v1::DefinitionStatus>> calls;
+  if (nodes_ == nullptr) {
+    calls.push_back({node_.name(), {}});
+    calls.front().outcome = ReadNodeStatus(calls.front().answer);
+  } else {
+    const auto live = nodes_->Up();
+    if (!live) return TooSlow();
+    for (const Nodes::Place& node : *live) calls.push_back({node.name, {}});
+    nodes_->Run("GetDefinitionStatus", calls, cluster_change::kConfirmationTimeout);
+  }
+  for (const auto& call : calls) {
+    if (!call.outcome.done()) {
+      return {Outcome::Kind::kUnavailable,
+              "nothing was changed: cannot check the disk and configuration of node " + call.node +
+                  ": " + call.outcome.sentence()};
+    }
+    FileEntries& entries = files[call.node];
+    for (const auto& entry : call.answer.file_entries()) entries[entry.first] = entry.second;
+    if (call.answer.disk_bytes() == 0 || call.answer.disk_bytes() >= environment.disk_bytes)
+      continue;
+    environment.disk_bytes = call.answer.disk_bytes();
+    environment.disk_node = call.node;
+  }
+  return {};
+}
+
+Outcome DefinitionService::AwaitQueueStarts(streams::Id after_id, streams::Id last_id) {
+  const auto end = ScanClock::now() + kPatience;
+  StreamStatus status{ReadCatalog()};
+  for (streams::Id id = after_id + 1; id <= last_id;) {
+    const streams::Queue* const queue = status.catalog->FindQueue(id);
+    if (queue == nullptr || HasQueueStarted(status, *queue)) {
+      ++id;
+    } else if (ScanClock::now() > end) {
+      return {Outcome::Kind::kTimeout, "queue \"" + queue->name +
+                                           "\" is created, but has not started in all of its "
+                                           "shards yet; check ternctl cluster status"};
+    } else {
+      std::this_thread::sleep_for(kDefinitionPollPause);
+      status = FetchStreamStatus(node_, ReadCatalog(), nullptr);
+    }
+  }
+  return {};
+}
+
+std::vector<std::string> DefinitionService::FindReservedTopicUse() const {
+  std::vector<std::string> warnings;
+  for (const std::string filter : {"$stream/#", "$queue/#"}) {
+    const auto warn = [&](std::optional<bool> exists, const char* items, const char* effect) {
+      if (!exists.value_or(true)) return;
+      warnings.push_back(filter.substr(0, filter.size() - 1) + " is now reserved, and " +
+                         (exists ? "has " : "may have ") + items + "; they are kept, but " +
+                         effect);
+    };
+    warn(HasListedItem<v1::ListSubscriptionsRequest>(
+             list_subscriptions_, filter, &v1::ListSubscriptionsResponse::subscriptions_size),
+         "subscriptions", "clients can no longer publish there");
+    warn(HasListedItem<v1::ListRetainedRequest>(list_retained_, filter,
+                                                &v1::ListRetainedResponse::topics_size),
+         "retained messages", "clients can no longer read or replace them");
+  }
+  return warnings;
+}
+
+Outcome DefinitionService::ReadNodeStatus(v1::DefinitionStatus& status) const {
+  status.set_revision(ReadCatalog()->definitions().revision);
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(data_dir_, error);
+  if (!error) status.set_disk_bytes(space.capacity);
+  const std::lock_guard lock(mutex_);
+  status.mutable_file_entries()->insert(file_entries_.begin(), file_entries_.end());
+  return {};
+}
+
+Outcome DefinitionService::CommitHere(const v1::DefinitionEntry& request) {
+  // An entry that cannot be applied would stop every node.
+  streams::Definitions next;
+  if (const Status status = streams::DecodeDefinitions(AsBytes(request.entry()), next);
+      !status.ok()) {
+    return {Outcome::Kind::kInvalid, status.sentence()};
+  }
+  if (Outcome outcome = CheckFormat(); !outcome.done()) return outcome;
+  if (Outcome outcome = accounts_.MaybeAddGroup(); !outcome.done()) return outcome;
+  return accounts_.CommitEntry(AsBytes(request.entry()), next.revision);
+}
+
+}  // namespace tern::admin
