@@ -102,6 +102,7 @@ add_cases(${name} ${TERN_PYTHON} \"${CMAKE_CURRENT_SOURCE_DIR}/${file}\" \"${ste
 endfunction()
 
 add_subdirectory(accounts)
+add_subdirectory(definitions)
 add_subdirectory(admin)
 add_subdirectory(admission)
 add_subdirectory(auth)

@@ -1,0 +1,172 @@
+// Editing and encoding the definitions of streams and queues.
+#include "broker/streams/definitions/editor.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "broker/streams/definitions/encoding.h"
+
+namespace tern::streams {
+namespace {
+
+using testing::HasSubstr;
+using testing::StartsWith;
+using Mode = Editor::Mode;
+
+constexpr std::uint64_t kMiB = 1U << 20U;
+
+std::string ToText(const MaybeRejection& rejection) {
+  return rejection ? rejection->ToText() : "";
+}
+
+template <typename Spec>
+std::string Put(Editor& editor, const Spec& spec, Mode mode = Mode::kCreate) {
+  const Definitions before = editor.definitions();
+  const MaybeRejection rejection = editor.Put(spec, mode);
+  EXPECT_TRUE(!rejection || editor.definitions() == before);
+  return ToText(rejection);
+}
+
+// IDs: log 1, own 2, own.dead 3, part 4, part.dead 5.
+Editor MakeExample() {
+  Editor editor({}, {.shards = 8, .seed = 1});
+  EXPECT_EQ(Put(editor, StreamSpec{"log", {"a/#", "b/+"}, 3}), "");
+  EXPECT_EQ(Put(editor, QueueSpec{"own", "c/#", "", 2}), "");
+  EXPECT_EQ(Put(editor, QueueSpec{"part", "+/1", "log"}), "");
+  return editor;
+}
+
+// Returns copies of one stream, which is quicker than as many edits.
+Definitions RepeatStream(const StreamSpec& spec, Id count) {
+  Editor editor({}, {});
+  EXPECT_EQ(Put(editor, spec), "");
+  Definitions definitions{.last_id = count};
+  Stream stream = editor.definitions().streams.at(1);
+  for (stream.id = 1; stream.id <= count; ++stream.id) {
+    stream.name = std::to_string(stream.id);
+    definitions.streams[stream.id] = stream;
+  }
+  return definitions;
+}
+
+TEST(DefinitionEditor, QueuesGetTheirStreamsAndPartitionsAreSpread) {
+  const Catalog catalog(MakeExample().definitions(), 8);
+  const Stream& own = *catalog.FindStream("own");
+  EXPECT_EQ(MakeSpec(own),
+            (StreamSpec{"own", {"c/#"}, 2, kNoMaxAge, 1024 * kMiB, WhenFull::kRefuse}));
+  EXPECT_EQ(own.first_shard, 3U);
+  EXPECT_EQ(catalog.FindStream("own.dead")->first_shard, 3U);
+  EXPECT_NE(catalog.FindStream("own.dead")->uid, own.uid);
+  EXPECT_EQ(catalog.FindStream("part"), nullptr);
+  EXPECT_EQ(MakeSpec(*catalog.FindStream(catalog.FindQueue("part")->dead_letters())),
+            (StreamSpec{"part.dead", {}, 3, std::chrono::days(14), 64 * kMiB}));
+}
+
+TEST(DefinitionEditor, StreamsAndQueuesShareTheirNames) {
+  Editor editor = MakeExample();
+  for (const char* name : {"log", "own", "part"}) {
+    EXPECT_THAT(Put(editor, StreamSpec{name, {"x"}}), HasSubstr("already exists"));
+    EXPECT_THAT(Put(editor, QueueSpec{name, "x"}), HasSubstr("already exists"));
+  }
+  EXPECT_THAT(Put(editor, StreamSpec{"own", {"c/#"}, 2}, Mode::kFile), HasSubstr("already exists"));
+  EXPECT_THAT(ToText(editor.DeleteStream("own")), HasSubstr("belongs to a queue"));
+  EXPECT_THAT(ToText(editor.DeleteStream("own.dead")), HasSubstr("belongs to a queue"));
+  EXPECT_THAT(ToText(editor.DeleteStream("part")), HasSubstr("does not exist"));
+  EXPECT_THAT(ToText(editor.DeleteQueue("log")), HasSubstr("does not exist"));
+}
+
+TEST(DefinitionEditor, AQueueHoldsOnToItsStreamAndIdsAreNotReused) {
+  Editor editor = MakeExample();
+  EXPECT_THAT(Put(editor, StreamSpec{"log", {"a/2"}, 3}, Mode::kUpdate), StartsWith("filters: "));
+  EXPECT_THAT(ToText(editor.DeleteStream("log")), HasSubstr("feeds queue \"part\""));
+  EXPECT_FALSE(editor.DeleteQueue("part") || editor.DeleteQueue("own") ||
+               editor.DeleteStream("log"));
+  EXPECT_TRUE(editor.definitions() == Definitions{.last_id = 5});
+  EXPECT_EQ(Put(editor, StreamSpec{"log", {"a"}}), "");
+  EXPECT_TRUE(editor.definitions().streams.contains(6));
+}
+
+TEST(DefinitionEditor, FixedKeysCannotChange) {
+  Editor editor = MakeExample();
+  EXPECT_THAT(Put(editor, StreamSpec{"log", {"#"}}, Mode::kUpdate),
+              StartsWith("partitions: is fixed"));
+  const std::pair<QueueSpec, std::string> cases[] = {
+      {{"own", "d/#", "", 2}, "filter"},
+      {{"own", "c/#", "", 1}, "partitions"},
+      {{"part", "+/1"}, "stream"},
+      {{.name = "part", .filter = "+/1", .stream = "log", .start = QueueStart::kLatest}, "start"},
+      {{.name = "part", .filter = "+/1", .stream = "log", .order = QueueOrder::kTopic}, "order"}};
+  for (const auto& [spec, key] : cases) {
+    EXPECT_THAT(Put(editor, spec, Mode::kUpdate), StartsWith(key + ": is fixed"));
+  }
+}
+
+TEST(DefinitionEditor, AFileAdoptsADefinitionUntilItIsReleased) {
+  Editor editor = MakeExample();
+  const Definitions before = editor.definitions();
+  const QueueSpec spec{"own", "c/#", "", 2};
+  EXPECT_EQ(Put(editor, spec, Mode::kFile), "");
+  EXPECT_THAT(Put(editor, spec, Mode::kUpdate), HasSubstr("configuration file"));
+  EXPECT_THAT(ToText(editor.DeleteQueue("own")), HasSubstr("configuration file"));
+  editor.ReleaseFromFile("own");
+  EXPECT_TRUE(editor.definitions() == before);
+}
+
+TEST(DefinitionEditor, SizesFitTheSmallestDisk) {
+  Editor editor({}, {.disk_bytes = 100 * kMiB, .disk_node = "small"});
+  EXPECT_EQ(Put(editor, QueueSpec{"q", "q"}), "");  // 17 MiB, and 1 MiB of dead letters
+  StreamSpec spec{.name = "s", .filters = {"s"}, .max_bytes = 52 * kMiB + 1};
+  EXPECT_THAT(Put(editor, spec), HasSubstr("70 % of the disk of node small is 70 MiB"));
+  --spec.max_bytes;
+  EXPECT_EQ(Put(editor, spec), "");
+  Editor smaller(editor.definitions(), {.disk_bytes = 10 * kMiB});
+  --spec.max_bytes;
+  EXPECT_EQ(Put(smaller, spec, Mode::kUpdate), "");
+}
+
+TEST(DefinitionEditor, TotalsAreBounded) {
+  const std::tuple<StreamSpec, Id, const char*> cases[] = {
+      {{"last", {"a"}}, 1000, "1000 streams"},
+      {{"last", {"a"}, 256}, 16, "4096 partitions"},
+      {{"last", std::vector(16, std::string(1024, 'a'))}, 63, "1 MiB"}};
+  for (auto [spec, count, limit] : cases) {
+    Editor editor(RepeatStream(spec, count - 1), {});
+    EXPECT_EQ(Put(editor, spec), "");
+    spec.name = "extra";
+    EXPECT_THAT(Put(editor, spec), HasSubstr(limit));
+  }
+  Editor editor = MakeExample();
+  for (int i = 1; i < 64; ++i) EXPECT_EQ(Put(editor, QueueSpec{std::to_string(i), "#", "log"}), "");
+  EXPECT_THAT(Put(editor, QueueSpec{"extra", "#", "log"}), HasSubstr("64 consumers"));
+}
+
+TEST(DefinitionEncoding, OnlyTheNextRevisionTakesEffect) {
+  Editor editor = MakeExample();
+  EXPECT_EQ(Put(editor, StreamSpec{"short", std::vector<std::string>(16, "a")}), "");
+  Definitions first = editor.definitions();
+  first.revision = 1;
+  Definitions current;
+  for (const Definitions& entry : {first, Definitions{1}, Definitions{3}}) {
+    ASSERT_TRUE(ApplyDefinitionsEntry(EncodeDefinitions(entry), current).ok());
+    EXPECT_TRUE(current == first);
+  }
+}
+
+TEST(DefinitionEncoding, DamageAndNewerVersionsAreDetected) {
+  const Definitions good = MakeExample().definitions();
+  std::vector<std::uint8_t> bytes = EncodeDefinitions(good);
+  Definitions decoded;
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_EQ(DecodeDefinitions({bytes.data(), size}, decoded).kind(), Status::Kind::kCorrupt);
+  }
+  for (const auto& [id, stream] : good.streams) {
+    Definitions incomplete = good;
+    incomplete.streams.erase(id);
+    EXPECT_FALSE(DecodeDefinitions(EncodeDefinitions(incomplete), decoded).ok());
+  }
+  ++bytes[0];
+  EXPECT_EQ(DecodeDefinitions(bytes, decoded).kind(), Status::Kind::kNotSupported);
+}
+
+}  // namespace
+}  // namespace tern::streams
