@@ -18,6 +18,7 @@ import { showNodes } from './views/nodes.js'
 import { showOverview } from './views/overview.js'
 import { showPublish } from './views/publish.js'
 import { showRoles } from './views/roles.js'
+import { showQueue, showStream, showStreams } from './views/streams.js'
 import { showSubscriptions } from './views/subscriptions.js'
 import { showTopics } from './views/topics.js'
 import { showTrace } from './views/trace.js'
@@ -31,6 +32,8 @@ const VIEWS = new Map([
   ['subscriptions', [showSubscriptions]],
   ['groups', [showSubscriptions]],
   ['topics', [showTopics]],
+  ['streams', [showStreams, showStream]],
+  ['queues', [showStreams, showQueue]],
   ['publish', [showPublish]],
   ['explain', [showExplain]],
   ['trace', [showTrace]],

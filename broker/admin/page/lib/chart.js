@@ -1,19 +1,26 @@
 // Time series charts, drawn by uPlot. A null value is a gap.
 import UPlot from '../vendor/uplot/uPlot.esm.js'
 import { h } from './dom.js'
-import { formatTime } from './format.js'
+import { formatDateTime, formatTime } from './format.js'
 
 const HEIGHT = 150
 const FONT = '11px Inter, system-ui, sans-serif'
 const GRID = { stroke: '#8a94a626', width: 1 }
 const SHADE = '#d9962126'
-const TICK_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 86400, 604800]
+const DAY_S = 86400
+const TICK_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 43200,
+  ...[1, 2, 7, 14, 30, 90, 365].map((days) => days * DAY_S)]
 // Legible on both themes.
 const COLORS = ['#2f7de1', '#12a594', '#d98218', '#9a6be0', '#e0527a', '#7d9a1e', '#1fa3cf', '#8a94a6']
 
 function formatTimeTicks (plot, ticks, axis, space, step) {
-  return ticks.map((seconds) => formatTime(seconds * 1000).slice(0, step < 60 ? 8 : 5))
+  return ticks.map((seconds) => {
+    const [day, time] = formatDateTime(seconds * 1000).split(' ')
+    return step >= DAY_S || time === '00:00:00' ? day.slice(5) : time.slice(0, step < 60 ? 8 : 5)
+  })
 }
+
+const formatCursorTime = (seconds) => (Date.now() / 1000 - seconds < DAY_S ? formatTime : formatDateTime)(seconds * 1000)
 
 // `format` writes a value in the legend, and `formatTick` on the axis. `fromZero`: the axis starts at 0. `whole`: of counts.
 export function createChart ({ signal, title, format, formatTick = format, fromZero = true, whole = false }) {
@@ -72,7 +79,7 @@ export function createChart ({ signal, title, format, formatTick = format, fromZ
           values: (self, ticks) => ticks.map((tick) => whole && !Number.isInteger(tick) ? '' : formatTick(tick))
         }
       ],
-      series: [{ label: 'Time', value: (self, time) => time === null ? '' : formatTime(time * 1000) },
+      series: [{ label: 'Time', value: (self, time) => time === null ? '' : formatCursorTime(time) },
         ...shown.series.map(describeSeries)],
       hooks: { drawClear: [shadeIntervals] }
     }

@@ -16,7 +16,7 @@ export function parseRoute (hash) {
 }
 
 export const linkTo = (section, query = {}) => `#/${section}${queryString(query)}`
-export const linkToItem = (section, name) => `#/${section}/${encodeURIComponent(name)}`
+export const linkToItem = (section, name, query) => linkTo(`${section}/${encodeURIComponent(name)}`, query)
 
 // Records a view's state in the URL, without a new history entry and without restarting the view.
 export function saveQuery (query) {

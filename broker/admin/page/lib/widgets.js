@@ -17,6 +17,8 @@ export const name = (text, max = 80) => h('bdi', { class: 'name', dir: 'ltr' }, 
 export const fullName = (text) => h('div', { class: 'full-name' }, name(text, Infinity))
 export const address = (text) => h('span', { class: 'address' }, name(text))
 export const topicLink = (topic) => h('a', { href: linkTo('topics', { filter: topic, topic }) }, name(topic))
+export const streamLink = (stream, query) => h('a', { href: linkToItem('streams', stream, query) }, name(stream))
+export const queueLink = (queue) => h('a', { href: linkToItem('queues', queue) }, name(queue))
 
 // The bridge whose queue is the session with this identifier, or undefined.
 export const parseBridgeName = (id) => /^\$bridge\/(.+)$/s.exec(id)?.[1]

@@ -6,12 +6,13 @@ import { formatCount, formatReason } from '../lib/format.js'
 import { livePanel } from '../lib/panel.js'
 import { linkTo, saveQuery } from '../lib/route.js'
 import { table } from '../lib/table.js'
-import { badge, card, clientLink, emptyState, facts, missingNotice, muted, name, notice, pageHeader, reasonText }
-  from '../lib/widgets.js'
+import {
+  badge, card, clientLink, emptyState, facts, missingNotice, muted, name, notice, pageHeader, queueLink, reasonText, streamLink
+} from '../lib/widgets.js'
 import { listLastEnds, renderDrops } from './client-history.js'
 
 const ROWS_MAX = 50
-const OUTCOME_TONES = { sent: 'good', queued: 'warn', dropped: 'bad' }
+const OUTCOME_TONES = { sent: 'good', queued: 'warn', dropped: 'bad', kept: 'good', refused: 'bad' }
 
 const renderSummary = (tone, text) => h('p', { class: `notice summary ${tone}`, role: 'status' }, reasonText(text))
 
@@ -42,9 +43,12 @@ function renderClient (title, report, missing, right) {
     drops.length > 0 && [h('h3', {}, 'Latest dropped messages'), renderDrops(report)])
 }
 
-function renderRecipients ({ recipients, sent, queued, dropped, publisher }, topic) {
+const isRefused = ({ publisher, refusal }) => Boolean(refusal) || publisher?.may_publish?.allowed === false
+
+function renderRecipients (answer, topic) {
+  const { recipients, sent, queued, dropped } = answer
   const total = sent + queued + dropped
-  return card(publisher?.may_publish?.allowed === false ? 'Recipients, if it were accepted' : 'Recipients',
+  return card(isRefused(answer) ? 'Recipients, if it were accepted' : 'Recipients',
     table([
       { title: 'Client', cell: (row) => [clientLink(row.client_id), row.user_name && h('small', {}, name(row.user_name, 40))] },
       { title: 'Outcome', cell: (row) => [renderOutcome(row), h('small', {}, reasonText(row.detail))] },
@@ -67,6 +71,14 @@ function renderGroups ({ groups, more_groups: more }, topic) {
     more && muted('More groups match. ', h('a', { href: linkTo('groups', { topic }) }, 'All groups')))
 }
 
+function renderStreams (streams) {
+  return card('Streams and work queues', table([
+    { title: 'Name', cell: (row) => [(row.kind === 'queue' ? queueLink : streamLink)(row.name), h('small', {}, row.kind)] },
+    { title: 'Outcome', cell: (row) => [renderOutcome(row), h('small', {}, reasonText(row.detail))] },
+    { title: 'Partition', numeric: true, cell: (row) => row.partition }
+  ], streams))
+}
+
 function renderNearMisses (misses) {
   return card('Filters that nearly match', table([
     { title: 'Topic filter', cell: (miss) => name(miss.filter) },
@@ -75,10 +87,11 @@ function renderNearMisses (misses) {
   ], misses))
 }
 
-function chooseTone ({ publisher, sent, queued, dropped, groups, missing }) {
-  const outcomes = new Set(groups.map((group) => group.outcome))
-  const arrives = sent + queued > 0 || outcomes.has('sent') || outcomes.has('queued')
-  if (publisher?.may_publish?.allowed === false || !arrives) return 'bad'
+function chooseTone (answer) {
+  const { subscriber, sent, queued, dropped, groups, streams, missing } = answer
+  const outcomes = new Set([...groups, ...streams].map(({ outcome }) => outcome))
+  const arrives = sent + queued > 0 || outcomes.has('sent') || outcomes.has('queued') || (outcomes.has('kept') && !subscriber)
+  if (isRefused(answer) || !arrives) return 'bad'
   return queued + dropped + missing.length > 0 || outcomes.has('queued') || outcomes.has('dropped') ? 'warn' : 'good'
 }
 
@@ -93,6 +106,7 @@ function renderMessageAnswer (answer, topic) {
       subscriber && renderClient('Subscriber', subscriber, answer.missing, ['May read', renderDecision(subscriber.may_read)])),
     answer.recipients.length > 0 && renderRecipients(answer, topic),
     answer.groups.length > 0 && renderGroups(answer, topic),
+    answer.streams.length > 0 && renderStreams(answer.streams),
     answer.near_misses.length > 0 && renderNearMisses(answer.near_misses)
   ]
 }

@@ -11,6 +11,8 @@ const LINKS = new Map([
   ['cluster', () => linkTo('nodes')],
   ['node', () => linkTo('nodes')],
   ['bridge', (bridge) => linkToItem('bridges', bridge)],
+  ['stream', (stream) => linkToItem('streams', stream)],
+  ['queue', (queue) => linkToItem('queues', queue)],
   ['hook', () => linkTo('hooks')]
 ])
 

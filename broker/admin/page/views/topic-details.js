@@ -11,6 +11,7 @@ import { linkTo } from '../lib/route.js'
 import { escapeName, shorten } from '../lib/text.js'
 import { loadRetained, truncateForPreview } from '../lib/topic-feed.js'
 import { actionButton, button, clientLink, emptyState, facts, fullName, muted, name, notice, segmented } from '../lib/widgets.js'
+import { createTopicHistory } from './topic-history.js'
 
 const MESSAGES_KEPT = 20
 const POINTS_MAX = 2000
@@ -63,7 +64,7 @@ export function createTopicDetails ({ tree, filter, signal }) {
   const element = h('section', { class: 'card details', 'aria-label': 'Selected topic' }, head, plot, body)
   let format = 'auto'
   let frozen = false
-  let current // { topic, messages, points, field, pinned, retained, refreshRetained, shown, watching }
+  let current // { topic, messages, points, history, field, pinned, retained, refreshRetained, shown, watching }
 
   function record (message) {
     current.messages = [message, ...current.messages.slice(0, MESSAGES_KEPT - 1)]
@@ -78,17 +79,18 @@ export function createTopicDetails ({ tree, filter, signal }) {
   }
 
   function renderPlot () {
-    plot.hidden = !current?.points.length
+    const points = current?.history.prependTo(current.points, current.points.length < POINTS_MAX) ?? []
+    plot.hidden = points.length === 0
     if (plot.hidden) return
-    const fields = [...new Set([...current.field ? [current.field] : [], ...current.points.at(-1).numbers.keys()])]
-    if (!current.points.some(({ numbers }) => numbers.has(current.field))) {
+    const fields = [...new Set([...current.field ? [current.field] : [], ...points.at(-1).numbers.keys()])]
+    if (!points.some(({ numbers }) => numbers.has(current.field))) {
       current.field = fields.find((field) => field !== current.field)
     }
     const label = (field) => escapeName(shorten(field, 24))
     const choose = (field) => change(() => { current.field = field })
     update(fieldChoice, fields.length > 1 &&
       segmented('Field to plot', fields.sort().map((field) => [field, label(field)]), current.field, choose))
-    const { times, values } = listPoints(current.points, current.field)
+    const { times, values } = listPoints(points, current.field)
     const range = [Math.min(times[0], times.at(-1) - 10), times.at(-1)]
     chart.draw({ times, series: [{ label: label(current.field), values }], range })
   }
@@ -143,7 +145,7 @@ export function createTopicDetails ({ tree, filter, signal }) {
       (live.payload === retained?.payload || performance.now() - live.receivedAt < 2 * RETAINED_POLL_MS)
     const nothing =
       node?.children.size ? `${pluralize(node.topics, 'topic')} below this level.` : 'No message since this page was opened.'
-    update(head, renderHead(node, retained ?? oversized))
+    update(head, renderHead(node, retained ?? oversized), current.history.render())
     update(body,
       live && renderMessage(current.pinned ? 'Selected message' : 'Latest message', live, format),
       current.pinned &&
@@ -156,7 +158,7 @@ export function createTopicDetails ({ tree, filter, signal }) {
   }
 
   // The feed does not tell of retained messages that expire or are deleted through the API.
-  function watchRetained (selection) {
+  function watchRetained (selection, until) {
     async function load (attempt) {
       const { topic } = selection
       const askedAt = performance.now()
@@ -172,7 +174,6 @@ export function createTopicDetails ({ tree, filter, signal }) {
       if (!frozen || !selection.shown) render()
       selection.shown = true
     }
-    const until = AbortSignal.any([signal, selection.watching.signal])
     selection.refreshRetained = poll({ signal: until, intervalMs: RETAINED_POLL_MS, load, onChange })
   }
 
@@ -185,7 +186,9 @@ export function createTopicDetails ({ tree, filter, signal }) {
       const logged = tree.log.filter((message) => message.topic === topic).slice(-POINTS_MAX)
       const latest = tree.nodes.get(topic)?.latest
       for (const message of logged.length === 0 && latest ? [latest] : logged) record(message)
-      watchRetained(current)
+      const until = AbortSignal.any([signal, current.watching.signal])
+      current.history = createTopicHistory({ topic, signal: until, onChange: render })
+      watchRetained(current, until)
       render()
     },
     addMessages (messages) {

@@ -1,0 +1,35 @@
+// Pages through the messages of a stream, which may be a queue's dead letters.
+import { canWrite, get, path } from '../lib/api.js'
+import { h } from '../lib/dom.js'
+import { readForm, searchForm, textField } from '../lib/form.js'
+import { formatDateTime, formatReason } from '../lib/format.js'
+import { pagedPanel } from '../lib/panel.js'
+import { previewPayload } from '../lib/payload.js'
+import { table } from '../lib/table.js'
+import { badge, card, clientLink, emptyState, muted, name, topicLink } from '../lib/widgets.js'
+
+const PAGE = { limit: 20, max_payload_bytes: 128 }
+
+function renderPage ({ messages, next }) {
+  return table([
+    { title: 'Topic', cell: (message) => topicLink(message.topic) },
+    { title: 'Time', cell: (message) => formatDateTime(message.time) },
+    messages[0]?.reason && { title: 'Reason', cell: (message) => badge('bad', formatReason(message.reason)) },
+    { title: 'Publisher', cell: (message) => message.publisher ? clientLink(message.publisher) : muted('–') },
+    { title: 'Payload', wide: true, cell: (message) => h('code', { class: 'preview' }, name(previewPayload(message), Infinity)) }
+  ].filter(Boolean), messages, { empty: next ? 'No match in this part of the stream.' : 'No messages.' })
+}
+
+// Returns { element, restart() }.
+export function createMessagesCard (title, stream, { query, signal }) {
+  if (!canWrite()) {
+    return { element: card(title, emptyState('Reading messages requires a token with the write role.')), restart () {} }
+  }
+  const form = searchForm(signal, [
+    textField('Topic filter', 'filter', { type: 'search', value: query.filter, placeholder: 'all topics' }),
+    textField('From', 'from', { value: query.from, placeholder: 'earliest, or -1h, or an RFC 3339 time' })
+  ], () => panel.restart())
+  const load = (cursor, attempt) => get(path`/export/streams/${stream}`, { ...readForm(form), ...PAGE, cursor }, attempt)
+  const panel = pagedPanel({ signal, intervalMs: 10000, load, render: renderPage })
+  return { element: card([title, ' ', muted('oldest first')], form, panel.element), restart: panel.restart }
+}
