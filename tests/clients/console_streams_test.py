@@ -1,0 +1,173 @@
+"""Streams, work queues and the history of a topic in the console, in headless Chromium."""
+
+import base64
+import json
+import pathlib
+import re
+import tempfile
+import time
+
+from browser_driver import Browser
+from harness import main
+from raw_client import PUBACK, RawClient
+from streams_test import StreamsTest, numbers
+from support.admin_port import part
+
+import console_test
+from console_test import HOSTILE, HOSTILE_SHOWN, LONG, READER, WRITER
+
+MESSAGES = "main > .card tbody"
+
+
+class Streams(StreamsTest):
+    token = WRITER
+    go = console_test.Console.go
+    confirm = console_test.Console.confirm
+    check_page = console_test.Console.check_page
+    enter_token = console_test.Console.enter_token
+    screenshot = console_test.Console.screenshot
+
+    @classmethod
+    def setUpClass(cls):
+        cls.browser = cls.enterClassContext(Browser())
+        tokens = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()), "tokens")
+        tokens.write_text(f"{WRITER} write alice\n{READER} read bob\n")
+        cls.settings = {"admin.token_file": str(tokens)}
+        super().setUpClass()
+        cls.browser.call("emulate", *console_test.DESKTOP)
+        cls.browser.call("open", f"http://127.0.0.1:{cls.broker.admin_port}/")
+
+    def tearDown(self):
+        self.browser.evaluate("document.getElementById('toasts').replaceChildren()")  # They may cover a button.
+        self.assertEqual(self.browser.call("takeProblems"), [])
+
+    def log_in(self, token):
+        self.enter_token(token)
+        self.browser.wait_for_text("#served-by", "test-node")
+        self.addCleanup(self.browser.click, "#logout")
+
+    def test_a_queue_shows_members_and_dead_letters_and_is_retried_and_purged(self):
+        browser = self.browser
+        self.add_queue("jobs", ack_timeout="1h")
+        self.publish(f"jobs/{HOSTILE}", [HOSTILE + LONG, *numbers(5)], client_id=HOSTILE)
+        member = self.enterContext(RawClient(self.port, client_id=HOSTILE, keepalive=0, props={"receive_maximum": 2}))
+        member.subscribe("$queue/jobs", qos=1)
+        member.ack(PUBACK, member.expect_publish().packet_id, 0x99)
+        self.wait_for_queue("jobs", dead_letters=1, in_flight=2)
+
+        self.log_in(WRITER)
+        browser.click("header nav a", "Streams")
+        browser.wait_until("tbody tr", lambda rows: any(re.fullmatch("jobs jobs/# 5 .* 1 2 1", row) for row in rows),
+                           "has the lag, members, messages in flight and dead letters")
+        browser.click("tbody a", "jobs")
+        browser.wait_for_texts("main > .panel tbody td", [HOSTILE_SHOWN, "2"])
+        browser.wait_for_texts(f"{MESSAGES} :is(a, .badge)", [f"jobs/{HOSTILE_SHOWN}", "rejected", HOSTILE_SHOWN])
+        browser.wait_for_text(f"{MESSAGES} .preview", HOSTILE_SHOWN)
+        self.check_page("queue")
+
+        browser.click("main button", "Retry dead letters")
+        self.confirm("Retry")
+        browser.wait_for_text(".facts", "Lag 6 messages")
+        browser.wait_for_texts("main > .card .empty", ["No messages."])
+        browser.click("main button", "Purge")
+        self.confirm("Purge")
+        self.wait_for_queue("jobs", lag_messages=0, dead_letters=0)
+        self.call("DELETE", "/queues/jobs")
+        browser.wait_for_texts(".empty", ["There is no work queue named jobs."])
+
+    def test_a_stream_shows_its_size_consumers_and_messages_and_is_purged(self):
+        browser = self.browser
+        self.add_stream("plant.v2", filters=["plant/#", HOSTILE], partitions=2)
+        self.add_queue("billing", filter="plant/#", stream="plant.v2")
+        self.publish("plant/a", numbers(24))
+        self.publish(f"plant/{LONG}", ["last"])
+        self.log_in(WRITER)
+        self.go("streams")
+        browser.wait_for_text("tbody tr", f"plant.v2 plant/# {HOSTILE_SHOWN}")
+        browser.wait_for_text("tbody tr", "billing no members plant/# 25")
+        self.check_page("streams")
+
+        browser.click("tbody a", "plant.v2")
+        browser.wait_for_text(".facts", "KiB of 4 MiB Oldest message 2")
+        browser.wait_for_text("tbody tr", "billing 25")
+        browser.wait_for_texts(f"{MESSAGES} .preview", numbers(20))
+        browser.click(".pager button", "Next")
+        browser.wait_for_texts(f"{MESSAGES} .preview", [*numbers(20, 24), "last"])
+        self.check_page("stream")
+        browser.fill("main", filter="plant/b")
+        browser.wait_for_texts("main > .card .empty", ["No messages."])
+        browser.fill("main", **{"from": "x"})
+        browser.wait_for_text("main .notice", "RFC 3339")
+
+        browser.click("main button", "Purge")
+        self.confirm("Purge")
+        browser.wait_for_text(".facts", "Messages 0 Size 0 B")
+
+    def test_topics_plots_the_history_and_continues_with_live_messages(self):
+        browser = self.browser
+        self.add_stream("heat", filters=["heat/+"])
+        topic = f"heat/{HOSTILE}"
+        records = []
+        for hours in range(100, 0, -1):
+            payload = json.dumps({"celsius": 13 + abs(hours % 24 - 12), HOSTILE: hours}).encode()
+            records.append({"time_us": int((time.time() - (hours - 0.5) * 3600) * 1e6),
+                            "message": {"topic": topic, "payload": base64.b64encode(payload).decode()}})
+        self.call("POST", "/import/records", {"stream": "heat", "records": records})
+        self.publish("heat/plain", ["1.5", "no number", "2.5"])
+        self.log_in(WRITER)
+        self.go(f"topics?topic={part(topic)}")
+        browser.wait_for_text(".history", "History in heat: 1 message")
+        for period, count in (("24 h", 24), ("7 d", 100)):
+            browser.click(".history button", period)
+            browser.wait_for_text(".history", f": {count} messages")
+        browser.wait_for_text(".details .u-legend", "celsius24")
+        self.check_page("history")
+        browser.click(".segmented button", "<img")
+        browser.wait_for_text(".details .u-legend", "&b1")
+
+        self.go("topics?topic=heat%2Fplain")
+        browser.wait_for_text(".details .u-legend", "value2.5")
+        browser.wait_for_text(".tree-summary", "live message")
+        self.publish("heat/plain", ["7"])
+        browser.wait_for_text(".details .u-legend", "value7")
+        browser.click(".history button", "All")
+        browser.wait_for_text(".history", "4 messages")
+        browser.click(".history a")
+        browser.wait_for_texts(f"{MESSAGES} .preview", ["1.5", "no number", "2.5", "7"])
+
+    def test_explain_and_the_problem_list_name_a_full_queue(self):
+        browser = self.browser
+        self.add_queue("small", max_bytes="1KiB")
+        self.log_in(WRITER)
+        self.go("explain?topic=small%2Fa&to=nobody")
+        browser.wait_for_text(".summary.bad", "nobody")
+        self.go("explain?topic=small%2Fa")
+        browser.wait_for_text("tbody tr", "small queue kept")
+        self.assertEqual(len(browser.texts(".summary.good")), 1)
+        self.publish("small/a", ["x" * 2000])
+        self.wait_for_queue("small", full=True)
+        browser.click("main button", "Explain")
+        browser.wait_for_text("tbody .badge", "refused")
+        browser.wait_for_text(".summary.bad", "full")
+        self.check_page("explain-full")
+        self.go("overview")
+        browser.click("#problems [data-kind=stream_full] a")
+        browser.wait_for_texts(".subject", ["small full"])
+
+    def test_a_read_token_sees_figures_but_no_payloads_and_changes_nothing(self):
+        self.add_stream("secret")
+        self.add_queue("audit", filter="secret/#", stream="secret")
+        self.publish("secret/a", ["4711"])
+        self.log_in(READER)
+        for route, figure, buttons in (("streams/secret", "Messages 1", ["Purge"]),
+                                       ("queues/audit", "Lag 1 message", ["Retry dead letters", "Purge"])):
+            self.go(route)
+            self.browser.wait_for_text(".facts", figure)
+            self.assertEqual(self.browser.texts("main button:disabled"), buttons)
+            self.browser.wait_for_text(".empty", "requires a token with the write role")
+        self.go("topics?topic=secret%2Fa")
+        self.browser.wait_for_texts(".history", ["History in secret: requires a token with the write role"])
+
+
+if __name__ == "__main__":
+    main()
