@@ -1,5 +1,5 @@
-"""Runs the `sh` blocks of the README, the tutorial, the install page and the recovery runbook as typed, on scratch machines. A
-`text` block that follows one directly is its exact output. A block that no test takes fails the test.
+"""Runs the `sh` blocks of the README, the tutorial, the guide to streams, the install page and the recovery runbook as typed, on
+scratch machines. A `text` block that follows one directly is its exact output. A block that no test takes fails the test.
 
 Not run, or not by the real program:
 
@@ -151,6 +151,17 @@ class Readme(PageTest):
         terminal = self.serve(machine, public)
         self.assertEqual(machine.run("mosquitto_sub -h machine.example.org -C 1 -v -t '#'"), hello.output)
         self.press_ctrl_c(machine, terminal)
+
+    def test_the_guide_to_streams_continues_the_quick_start(self):
+        machine = self.boot()
+        machine.run("ln -s /src/build/release/bin/{ternmq,ternctl} /usr/bin/")
+        terminal = self.serve(machine, read_blocks("README.md")[0])
+        page = "deploy/docs/streams.md"
+        self.type(machine, *self.take(page, "ternctl stream add", "mosquitto_sub", "ternctl queue add", "mosquitto_sub",
+                                      "ternctl queue show"))
+        self.press_ctrl_c(machine, terminal)
+        definitions, = re.findall(r"^```yaml\n(.*?)^```", (TOP / page).read_text(), re.MULTILINE | re.DOTALL)
+        machine.run("cat > streams.yaml; ternmq --check --config streams.yaml", definitions)
 
 
 class Tutorial(PageTest):
