@@ -115,7 +115,8 @@ VANISHED_CASES = {
 def make_gauge_cases(metric, label, bad, good):
     """A partition moves from node a to node b, which must not delay the alert."""
     def move(value):
-        return [("a", metric, f'{label},partition="0"', f"{value}x9 stale"), ("b", metric, f'{label},partition="0"', f"_x10 {value}"),
+        return [("a", metric, f'{label},partition="0"', f"{value}x9 stale"),
+                ("b", metric, f'{label},partition="0"', f"_x10 {value}"),
                 ("b", metric, f'{label},partition="1"', "0x12")]
     return [(move(bad), label), (move(good), None)]
 

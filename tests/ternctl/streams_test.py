@@ -59,13 +59,15 @@ class StreamCase(unittest.TestCase):
         return wait_for(fetch, f"{expected} in {path}", DEADLINE_S, 0.05)
 
     def await_metric(self, name, value, **labels):
-        wait_for(lambda: sum(node.metric(name, **labels) or 0 for node in self.nodes) == value, f"{name} = {value}", DEADLINE_S, 0.05)
+        wait_for(lambda: sum(node.metric(name, **labels) or 0 for node in self.nodes) == value, f"{name} = {value}",
+                 DEADLINE_S, 0.05)
 
     def connect(self, *filters, **options):
         client = RawClient(self.pick().port, keepalive=0, deadline_s=DEADLINE_S, **options)
         self.addCleanup(client.close)
         if filters:
-            self.assertEqual(client.subscribe(*(text.replace("@", self.name) for text in filters), qos=1).reasons, [1] * len(filters))
+            suback = client.subscribe(*(text.replace("@", self.name) for text in filters), qos=1)
+            self.assertEqual(suback.reasons, [1] * len(filters))
         return client
 
     def publish(self, numbers, size=0):
@@ -95,7 +97,8 @@ class CommonCases:
         self.assertEqual((info["oldest"], info["newest"]), (messages[0]["time"], messages[-1]["time"]))
         self.await_metric("ternmq_stream_bytes", int(info["bytes"]), stream=self.name)
         self.assertRegex(self.ctl("streams list"), r"\n@ +stream +ok +4 +20 +\d+ +2MiB +36h +20\S+ +@/#, x/@\n")
-        self.assertEqual(self.ctl("stream set @ --filter a/@ --filter b/@ --max-age never --keep-qos0 false"), "changed stream @\n")
+        self.assertEqual(self.ctl("stream set @ --filter a/@ --filter b/@ --max-age never --keep-qos0 false"),
+                         "changed stream @\n")
         self.assertEqual(json.loads(self.ctl("stream show @ -o json"))["definition"],
                          {"name": "@", "filters": ["a/@", "b/@"], "partitions": 4, "max_age": "never", "max_bytes": "2MiB",
                           "full": "drop_oldest", "keep_qos0": False})
@@ -117,15 +120,16 @@ class CommonCases:
         self.assertEqual(self.read("@ @/3 --from -1h"), sent[3::10])
         self.assertEqual(self.read(f"@ --from {messages[11]['time']} --to {messages[47]['time']} --follow"), sent[11:47])
         self.assertEqual(self.read("@ --to -1h") + self.read("@ other/#"), [])
-        at_end, in_future = (self.call("GET", "/export/streams/@", **{"from": start}) for start in ("latest", "2999-01-01T00:00:00Z"))
+        at_end, in_future = (self.call("GET", "/export/streams/@", **{"from": start})
+                             for start in ("latest", "2999-01-01T00:00:00Z"))
         self.assertEqual(at_end["messages"] + in_future["messages"], [])
         later = self.publish(range(60, 70))
         for page, expected in ((pages[-1], later), (at_end, later), (in_future, [])):
             self.assertEqual(decode_payloads(self.read_pages(cursor=page["resume"])[0]), expected)
 
     def test_a_queue_shows_its_members_and_retries_dead_letters(self):
-        self.ctl("queue add @ @/# --partitions 2 --max-bytes 1MiB --dead-letters-max-bytes 1MiB --retry-min 250ms --ack-timeout 1h")
-        self.ctl("queue set @ --retry-attempts 9")
+        self.ctl("queue add @ @/# --partitions 2 --max-bytes 1MiB --dead-letters-max-bytes 1MiB --retry-min 250ms")
+        self.ctl("queue set @ --retry-attempts 9 --ack-timeout 1h")
         self.publish(range(10))
         info = self.await_info("/queues/@", lag_messages="10", member_count=0)
         self.assertEqual(info["definition"]["retry"], {"attempts": 9, "min": "250ms", "max": "1m"})
@@ -214,9 +218,11 @@ class OneNode(CommonCases, StreamCase):
     def test_bad_input_names_its_cause(self):
         self.ctl("stream add @ @ --max-bytes 1MiB")
         for line, code, cause in (("stream read @ a/#/b", 1, "filter: "), ("stream read @ --from yesterday", 1, "from: expected"),
-                                  ("stream read @ --to 1h", 1, "to: expected"), ("stream read @ --from -1h --to -2h", 1, "before from"),
+                                  ("stream read @ --to 1h", 1, "to: expected"),
+                                  ("stream read @ --from -1h --to -2h", 1, "before from"),
                                   ("stream read none --follow", 1, "no stream named none"), ("stream purge none", 1, "no stream"),
-                                  ("queue show @", 1, "no queue named @"), ("queue purge @", 1, "no queue"), ("queue retry @", 1, "no queue"),
+                                  ("queue show @", 1, "no queue named @"), ("queue purge @", 1, "no queue"),
+                                  ("queue retry @", 1, "no queue"),
                                   ("stream set @ --max-bytes lots", 1, "max_bytes"), ("queue add q q --order fifo", 1, "order"),
                                   ("stream add x", 2, "FILTER"), ("stream add x x --partitions -1", 2, "--partitions"),
                                   ("stream set @ --keep-qos0 maybe", 2, "--keep-qos0"), ("stream set @", 2, "what to change")):
