@@ -111,11 +111,11 @@ class ClusterPeers final : public Peers {
 
   [[nodiscard]] std::unique_ptr<admin::Nodes> AddUserCalls(const CallSources& sources,
                                                            admin::CallTable& calls) override {
-    auto nodes = std::make_unique<admin::Nodes>(
-        sources.node,
-        sources.definitions.WithNodeCalls(
-            admin::WithExplainSteps(sources.node, admin::WithScanCall(sources.node, calls))),
-        cluster_.questions());
+    auto nodes =
+        std::make_unique<admin::Nodes>(sources.node,
+                                       sources.definitions.WithNodeCalls(admin::WithExplainSteps(
+                                           sources.node, admin::WithScanCall(sources.node, calls))),
+                                       cluster_.questions());
     nodes_ = nodes.get();
     sources.overview.AddPublicCalls(nodes_, calls);
     admin::AddClusterWideCalls(*nodes_, calls);

@@ -7,7 +7,7 @@
 namespace tern::config {
 namespace {
 
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
 using testing::Contains;
 using testing::ElementsAre;
 using testing::HasSubstr;
@@ -37,7 +37,8 @@ queues:
       loaded.settings.queues,
       ElementsAre(
           QueueSpec{"q", "c/#", "", 2, 4096, WhenFull::kDropOldest, QueueStart::kEarliest,
-                    streams::QueueOrder::kTopic, 2s, 3, 5ms, 4s, 1h, 2048},
+                    streams::QueueOrder::kTopic, milliseconds(2000), 3, milliseconds(5),
+                    milliseconds(4000), std::chrono::hours(1), 2048},
           QueueSpec{.name = "r", .filter = "b", .stream = "s", .start = QueueStart::kLatest}));
   const Loaded again = LoadText(EffectiveYaml(loaded));
   EXPECT_THAT(again.problems, IsEmpty());

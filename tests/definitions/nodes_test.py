@@ -82,7 +82,11 @@ class OneNode(DefinitionsCase):
             retained, subscriptions = self.call(node, "POST", "/streams", LOG)["warnings"]
             self.assertIn("$stream/ is now reserved, and has retained messages", retained)
             self.assertIn("$queue/ is now reserved, and has subscriptions", subscriptions)
+            client.subscribe("$share/jobs/a/+", qos=1)
+            client.subscribe("$share/jobs/a/1", "$share/z/z", qos=0)
             self.assertEqual(self.call(node, "POST", "/queues", JOBS)["warnings"], [])
+            members, = self.call(node, "POST", "/queues", {"name": "z", "filter": "z"})["warnings"]
+            self.assertIn("$share/z/z is now a queue, and has members with QoS 0", members)
         before = self.show(node, "/streams")
         for case in [("POST", "/streams", {}, 400, "name: is required"),
                      ("POST", "/streams", {"name": "s", "filters": ["x" * 70000]}, 400, "filters: "),
@@ -106,18 +110,18 @@ class OneNode(DefinitionsCase):
 
         # Entries that cannot take effect keep neither the node nor other entries from starting.
         node.stop()
-        node.settings["streams"] = [{**LOG, "partitions": 3}, {**LOG, "name": "huge", "max_bytes": "1024TiB"}, {**LOG, "name": "ok"}]
+        node.settings["streams"] = [{**LOG, "partitions": 3}, {**LOG, "name": "huge", "max_bytes": "1024TiB"},
+                                    {**LOG, "name": "ok"}]
         node.start()
         self.publish(node)
         self.assertEqual(self.list_names(node), ["jobs.dead", "log", "ok"])
         node.await_lines("70 % of the disk")
-        wait_for(lambda: "partitions: is fixed" in self.list_problems(node), "the problem", 30, 0.1)
+        node.await_lines("partitions: is fixed")
 
         self.reload(node, streams=[{**LOG, "max_age": "never"}], queues=[])
         wait_for(lambda: self.show(node)["definition"]["max_age"] == "never", "the change")
         self.assertEqual(int(self.show(node, "/queues/jobs")["lag_messages"]), 2)
         self.call(node, "DELETE", "/queues/jobs")
-        wait_for(lambda: "not in effect" not in self.list_problems(node), "the end of the problem", 30, 0.1)
 
 
 class SeveralNodes(DefinitionsCase):
@@ -140,19 +144,21 @@ class SeveralNodes(DefinitionsCase):
             self.assertEqual(self.list_names(leader), ["jobs", "jobs.dead", "s1", "s2", "s3", "s4", "s5"])
 
     def test_an_entry_takes_effect_when_all_live_nodes_have_it(self):
-        with Cluster(3, {**SHARDS, "streams": [LOG], "queues": [JOBS]}) as nodes:
+        with Cluster(3, {**SHARDS, "mqtt.sys_interval": 1, "streams": [LOG], "queues": [JOBS]}) as nodes:
             for node in nodes:
                 self.publish(node)
             self.assertEqual(int(self.show(nodes[0], "/queues/jobs")["lag_messages"]), 3)
             for node in nodes[:2]:
                 self.reload(node, streams=[{**LOG, "max_age": "1h"}], queues=[])
             nodes[1].await_lines("differs or is missing in the configuration of tern-2")
+            wait_for(lambda: "configuration of tern-2" in self.list_problems(nodes[1]), "the problem", 30, 0.1)
             self.assertEqual(self.show(nodes[1])["definition"]["max_age"], "7d")
             self.assert_rejected(nodes[1], "DELETE", "/queues/jobs", None, 409, "configuration file")
 
             nodes[2].stop()
             wait_for(lambda: self.show(nodes[1])["definition"]["max_age"] == "1h", "the change", 30, 0.1)
             self.assertEqual(self.show(nodes[1], "/queues/jobs")["source"], "api")
+            wait_for(lambda: "not in effect" not in self.list_problems(nodes[1]), "the end of the problem", 30, 0.1)
             nodes[2].start_again().await_ready().await_lines("in the configuration of tern-0, tern-1")
             self.assertEqual(self.show(nodes[2])["definition"]["max_age"], "1h")
 

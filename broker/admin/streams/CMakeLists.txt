@@ -4,6 +4,7 @@ tern_library(tern_admin_streams
     definition_calls.cc
     definition_files.cc
     definition_service.cc
+    definition_warnings.cc
     merged_page.cc
     shard_rpc.cc
     stream_calls.cc

@@ -7,6 +7,7 @@
 
 #include "broker/admin/accounts/account_service.h"
 #include "broker/admin/accounts/cluster_change.h"
+#include "broker/admin/streams/definition_warnings.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/streams/definitions/encoding.h"
 #include "cluster/life/admission.h"
@@ -35,23 +36,6 @@ bool HasQueueStarted(const StreamStatus& status, const streams::Queue& queue) {
   return true;
 }
 
-// Whether a list call has an item for `filter`. Nothing: that could not be found out in time.
-template <typename Request, typename Response>
-std::optional<bool> HasListedItem(const Call& list, const std::string& filter,
-                                  int (Response::*count)() const) {
-  Request request;
-  request.set_filter(filter);
-  request.set_limit(1);
-  for (const auto end = ScanClock::now() + std::chrono::seconds(2); ScanClock::now() < end;) {
-    Response page;
-    if (!list.run(request, page).done()) break;
-    if ((page.*count)() > 0) return true;
-    if (page.next().empty()) return false;
-    request.set_cursor(page.next());
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 DefinitionService::DefinitionService(NodeCalls& node, AccountService& accounts,
@@ -74,8 +58,7 @@ CallTable DefinitionService::WithNodeCalls(CallTable table) {
 
 void DefinitionService::Attach(Nodes* nodes, const CallTable& calls) {
   nodes_ = nodes;
-  list_subscriptions_ = *calls.FindMethod("ListSubscriptions");
-  list_retained_ = *calls.FindMethod("ListRetained");
+  user_calls_ = calls;
 }
 
 void DefinitionService::SetFileEntries(FileEntries entries) {
@@ -106,7 +89,7 @@ Outcome DefinitionService::Change(const Edit& edit, std::chrono::seconds patienc
         [this] { return ReadCatalog()->definitions().revision; });
     if (!outcome.done()) return outcome;
   }
-  if (before->empty()) changed.warnings = FindReservedTopicUse();
+  changed.warnings = FindDefinitionWarnings(user_calls_, before->definitions(), after);
   for (const std::string& warning : changed.warnings) log::Warn(warning);
   return AwaitQueueStarts(before->definitions().last_id, after.last_id);
 }
@@ -191,25 +174,6 @@ Outcome DefinitionService::AwaitQueueStarts(streams::Id after_id, streams::Id la
     }
   }
   return {};
-}
-
-std::vector<std::string> DefinitionService::FindReservedTopicUse() const {
-  std::vector<std::string> warnings;
-  for (const std::string filter : {"$stream/#", "$queue/#"}) {
-    const auto warn = [&](std::optional<bool> exists, const char* items, const char* effect) {
-      if (!exists.value_or(true)) return;
-      warnings.push_back(filter.substr(0, filter.size() - 1) + " is now reserved, and " +
-                         (exists ? "has " : "may have ") + items + "; they are kept, but " +
-                         effect);
-    };
-    warn(HasListedItem<v1::ListSubscriptionsRequest>(
-             list_subscriptions_, filter, &v1::ListSubscriptionsResponse::subscriptions_size),
-         "subscriptions", "clients can no longer publish there");
-    warn(HasListedItem<v1::ListRetainedRequest>(list_retained_, filter,
-                                                &v1::ListRetainedResponse::topics_size),
-         "retained messages", "clients can no longer read or replace them");
-  }
-  return warnings;
 }
 
 Outcome DefinitionService::ReadNodeStatus(v1::DefinitionStatus& status) const {

@@ -60,7 +60,6 @@ class DefinitionService {
   Outcome TryCommit(const Edit& edit, const streams::Catalog& before, streams::Definitions& after);
   Outcome SurveyNodes(streams::Editor::Environment& environment, Files& files);
   Outcome AwaitQueueStarts(streams::Id after_id, streams::Id last_id);
-  [[nodiscard]] std::vector<std::string> FindReservedTopicUse() const;
 
   Outcome ReadNodeStatus(ternmq::admin::v1::DefinitionStatus& status) const;
   Outcome CommitHere(const ternmq::admin::v1::DefinitionEntry& request);
@@ -69,8 +68,7 @@ class DefinitionService {
   AccountService& accounts_;
   const std::string data_dir_;
   Nodes* nodes_ = nullptr;
-  Call list_subscriptions_;
-  Call list_retained_;
+  CallTable user_calls_;
   mutable std::mutex mutex_;  // of the next
   FileEntries file_entries_;
 };

@@ -1,0 +1,66 @@
+#include "broker/admin/streams/definition_warnings.h"
+
+#include <algorithm>
+
+#include "broker/admin/calls/ask.h"
+#include "ternmq/admin/v1/admin.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+// Returns the verb of the warning, or null if no page of the list is affected.
+template <typename Request, typename Response>
+const char* ProbeList(const Call& list, const std::string& filter, ScanClock::time_point deadline,
+                      const auto& is_affected) {
+  Request request;
+  request.set_filter(filter);
+  while (ScanClock::now() < deadline) {
+    Response page;
+    if (!list.run(request, page).done()) break;
+    if (is_affected(page)) return "has";
+    if (page.next().empty()) return nullptr;
+    request.set_cursor(page.next());
+  }
+  return "may have";
+}
+
+}  // namespace
+
+std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
+                                                const streams::Definitions& before,
+                                                const streams::Definitions& after) {
+  const auto deadline = ScanClock::now() + kPatience;
+  const auto probe_subscriptions = [&](const std::string& filter, const auto& is_affected) {
+    return ProbeList<v1::ListSubscriptionsRequest, v1::ListSubscriptionsResponse>(
+        *calls.FindMethod("ListSubscriptions"), filter, deadline, [&](const auto& page) {
+          return std::any_of(page.subscriptions().begin(), page.subscriptions().end(), is_affected);
+        });
+  };
+  std::vector<std::string> warnings;
+  const auto warn = [&](const std::string& subject, const char* verb, const char* rest) {
+    if (verb != nullptr) warnings.push_back(subject + verb + rest);
+  };
+  for (const std::string prefix : {"$stream/", "$queue/"}) {
+    if (!before.streams.empty()) break;
+    const std::string subject = prefix + " is now reserved, and ";
+    warn(subject, probe_subscriptions(prefix + '#', [](const auto&) { return true; }),
+         " subscriptions; they are kept, but clients can no longer publish there");
+    warn(subject,
+         ProbeList<v1::ListRetainedRequest, v1::ListRetainedResponse>(
+             *calls.FindMethod("ListRetained"), prefix + '#', deadline,
+             [](const auto& page) { return !page.topics().empty(); }),
+         " retained messages; they are kept, but clients can no longer read or replace them");
+  }
+  for (const auto& [id, queue] : after.queues) {
+    if (id <= before.last_id) continue;
+    const std::string group = "$share/" + queue.name + '/' + queue.filter;
+    const auto has_qos0 = [&](const auto& one) { return one.filter() == group && one.qos() == 0; };
+    warn(group + " is now a queue, and ", probe_subscriptions(group, has_qos0),
+         " members with QoS 0; they receive nothing until they subscribe with QoS 1");
+  }
+  return warnings;
+}
+
+}  // namespace tern::admin

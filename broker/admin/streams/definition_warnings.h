@@ -1,0 +1,18 @@
+// Finds the subscriptions and retained messages that new streams or queues put out of use.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "broker/admin/api/call_table.h"
+#include "broker/streams/catalog.h"
+
+namespace tern::admin {
+
+// `calls` has the cluster-wide lists. Blocks; what it cannot rule out in a few seconds is a warning
+// too.
+[[nodiscard]] std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
+                                                              const streams::Definitions& before,
+                                                              const streams::Definitions& after);
+
+}  // namespace tern::admin
