@@ -283,6 +283,10 @@ bool RequestRouter::Intercept(Event& event, event::RetainedPage& body) {
 }
 
 bool RequestRouter::Intercept(Event& event, event::StreamReply& body) {
+  if (event.connection == SinksOf(node_.nodes.self())) {
+    node_.on_sink_reply(body.reply);
+    return true;
+  }
   if (event.connection != store_) return false;
   full_streams_.TakeReply(*body.reply);
   return true;

@@ -21,8 +21,13 @@ auto ListFields(Is<Describe> auto& v) { return std::tie(v.stream, v.lists_jobs);
 auto ListFields(Is<WatchFull> auto& v) { return std::tie(v.known); }
 auto ListFields(Is<Purge> auto& v) { return std::tie(v.key, v.is_queue); }
 auto ListFields(Is<Retry> auto& v) { return std::tie(v.key, v.before_offset); }
-auto ListFields(Is<Import> auto& v) { return std::tie(v.key, v.records, v.skips_older); }
+auto ListFields(Is<Import> auto& v) { return std::tie(v.key, v.records); }
 auto ListFields(Is<SetQueue> auto& v) { return std::tie(v.key, v.next_offset, v.jobs); }
+auto ListFields(Is<FollowSink> auto& v) { return std::tie(v.key, v.generation); }
+auto ListFields(Is<AdvanceSink> auto& v) {
+  return std::tie(v.key, v.generation, v.next_offset, v.written);
+}
+auto ListFields(Is<BuryForSink> auto& v) { return std::tie(v.key, v.generation, v.records); }
 
 }  // namespace call
 
@@ -30,7 +35,7 @@ auto ListFields(Is<PartitionStatus> auto& v) { return std::tie(v.key, v.first, v
 auto ListFields(Is<QueueStatus::Member> auto& v) { return std::tie(v.client_id, v.in_flight); }
 auto ListFields(Is<QueueStatus> auto& v) {
   return std::tie(v.key, v.next_offset, v.jobs, v.lag, v.oldest_time_us, v.retrying, v.is_blocked,
-                  v.members, v.finished, v.lost, v.dead_letters);
+                  v.members, v.finished, v.lost, v.dead_letters, v.sink);
 }
 auto ListFields(Is<Reply> auto& v) {
   return std::tie(v.id, v.records, v.message_ms, v.next, v.has_more, v.is_wakeup, v.count, v.jobs,

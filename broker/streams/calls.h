@@ -106,19 +106,41 @@ struct Retry {
 };
 
 // Appends records with their time, message, `only_for` and reason. Reply: `count`, and as `next`
-// the partition's end.
+// the partition's end. Skips those that are not newer than the last imported one, so a repeat is
+// harmless.
 struct Import {
   PartitionKey key;
   SharedBytes records;
-  // Skips the records that are not newer than the last imported one, so a repeat is harmless.
-  bool skips_older = true;
 };
 
-// Replaces a queue's position, for a restore. Reply: `count` is 0 if the queue is not known.
+// Replaces a queue's position, for a restore or a sink's seek. Reply: `count` is 0 if the queue is
+// not known.
 struct SetQueue {
   PartitionKey key;
   std::uint64_t next_offset = 0;
   std::vector<Job> jobs = {};  // below `next_offset`
+};
+
+// Reply: the sink as the only one of `queues`, as soon as it has another generation.
+struct FollowSink {
+  PartitionKey key;
+  std::uint32_t generation = 0;
+};
+
+// Logs how far a sink's target has the partition, which may be less than before. This and the next
+// call do nothing in another generation.
+struct AdvanceSink {
+  PartitionKey key;
+  std::uint32_t generation = 0;
+  std::uint64_t next_offset = 0;
+  std::uint64_t written = 0;  // records since the last call
+};
+
+// Appends records of the partition, with their reasons, to a sink's dead letters.
+struct BuryForSink {
+  PartitionKey key;
+  std::uint32_t generation = 0;
+  SharedBytes records;
 };
 
 }  // namespace call
@@ -128,7 +150,8 @@ struct Call {
   std::uint32_t shard = 0;
   // The order is part of the format.
   std::variant<call::Cancel, call::Read, call::Work, call::SavePositions, call::Describe,
-               call::WatchFull, call::Purge, call::Retry, call::Import, call::SetQueue>
+               call::WatchFull, call::Purge, call::Retry, call::Import, call::SetQueue,
+               call::FollowSink, call::AdvanceSink, call::BuryForSink>
       body = {};
 };
 
@@ -137,6 +160,14 @@ struct PartitionStatus {
   Position first = {};  // equals `end` if it is empty
   Position end = {};    // Record::GetEnd() of the last record
   bool is_full = false;
+};
+
+// What a sink has in a partition besides a queue's next offset.
+struct SinkPosition {
+  std::uint32_t generation = 0;     // from 1; each seek begins a new one
+  std::uint64_t start_offset = 0;   // of this generation
+  std::uint64_t passed_offset = 0;  // the furthest of the earlier ones
+  std::uint64_t buried_offset = 0;  // after the last dead letter
 };
 
 struct QueueStatus {
@@ -159,6 +190,7 @@ struct QueueStatus {
   std::uint64_t finished = 0;
   std::uint64_t lost = 0;
   std::uint64_t dead_letters = 0;
+  SinkPosition sink = {};
 };
 
 struct Reply {

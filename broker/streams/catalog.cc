@@ -88,7 +88,7 @@ const Queue* Catalog::FindQueue(std::string_view name) const {
 
 const Queue* Catalog::FindGroupQueue(std::string_view name, std::string_view filter) const {
   const Queue* const queue = FindQueue(name);
-  return queue != nullptr && queue->filter == filter ? queue : nullptr;
+  return queue != nullptr && !queue->is_sink && queue->filter == filter ? queue : nullptr;
 }
 
 void Catalog::Match(std::string_view topic, std::vector<const Stream*>& found) const {

@@ -79,6 +79,10 @@ struct Queue {
   std::uint64_t retry_max_ms = 60'000;
   bool is_from_file = false;
 
+  // A sink has a queue's position and dead letters, but no members. Its filter may be empty.
+  bool is_sink = false;  // fixed at creation
+  bool is_paused = false;
+
   [[nodiscard]] Id dead_letters() const { return id + 1; }
 
   bool operator==(const Queue&) const = default;

@@ -7,12 +7,12 @@ namespace {
 
 constexpr unsigned kQosBits = 3;
 constexpr unsigned kRetainFlag = 4;
-// The record has an expiry, a queue or a reason.
+// The record has an expiry, a queue, a reason or an original time.
 constexpr unsigned kExtendedFlag = 8;
 
 // Position, flags and the lengths of topic, publisher, properties and payload.
 constexpr std::size_t kFixedBytes = 32 + 1 + 2 + 4 + 4 + 4;
-constexpr std::size_t kExtendedBytes = 4 + 8 + 8 + 2;
+constexpr std::size_t kExtendedBytes = 4 + 8 + 8 + 8 + 2;
 
 }  // namespace
 
@@ -24,8 +24,8 @@ std::uint32_t Record::GetSecondsLeft(std::uint64_t message_ms) const {
 
 [[gnu::flatten]] void WriteRecord(FieldWriter& out, const Record& record) {
   const mqtt::MessageView& message = record.message;
-  const bool is_extended =
-      message.expiry_s != mqtt::kNoExpiry || record.only_for != 0 || !record.reason.empty();
+  const bool is_extended = message.expiry_s != mqtt::kNoExpiry || record.only_for != 0 ||
+                           !record.reason.empty() || record.original_time_us != 0;
   out.Put(static_cast<std::uint32_t>(kFixedBytes + message.topic.size() + message.publisher.size() +
                                      message.properties.size() + message.payload.size() +
                                      (is_extended ? kExtendedBytes + record.reason.size() : 0)));
@@ -37,6 +37,7 @@ std::uint32_t Record::GetSecondsLeft(std::uint64_t message_ms) const {
     out.Put(message.expiry_s);
     out.Put(record.expires_at_ms);
     out.Put(record.only_for);
+    out.Put(record.original_time_us);
     out.PutText(record.reason);
   }
   out.PutText(message.topic);
@@ -58,6 +59,7 @@ std::uint32_t Record::GetSecondsLeft(std::uint64_t message_ms) const {
   message.expiry_s = is_extended ? in.Get<std::uint32_t>() : mqtt::kNoExpiry;
   record.expires_at_ms = is_extended ? in.Get<std::uint64_t>() : kNever;
   record.only_for = is_extended ? in.Get<Id>() : 0;
+  record.original_time_us = is_extended ? in.Get<std::uint64_t>() : 0;
   record.reason = is_extended ? in.GetText() : std::string_view();
   message.topic = in.GetText();
   message.publisher = AsText(in.GetBytes());

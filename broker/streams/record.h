@@ -39,7 +39,11 @@ struct Record {
   Id only_for = 0;                       // not 0: a retried dead letter, for this queue alone
   std::string_view reason = {};          // of a dead letter
   std::span<const std::uint8_t> encoded = {};
+  std::uint64_t original_time_us = 0;  // not 0: of the record that this is a copy of
 
+  [[nodiscard]] std::uint64_t GetOriginalTimeUs() const {
+    return original_time_us != 0 ? original_time_us : position.time_us;
+  }
   // The lowest position that the next record can have.
   [[nodiscard]] Position GetEnd() const {
     return {position.offset + 1, position.bytes + encoded.size(), position.time_us + 1,

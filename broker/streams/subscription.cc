@@ -75,7 +75,7 @@ Target ResolveSubscription(const Catalog& catalog, std::string_view subscription
   }
   if (subscription.starts_with(kQueuePrefix)) {
     const Queue* const queue = catalog.FindQueue(name);
-    if (queue == nullptr) return {"there is no queue with this name"};
+    if (queue == nullptr || queue->is_sink) return {"there is no queue with this name"};
     if (!filter.empty() && filter != queue->filter) return {"the filter is not the queue's filter"};
     return join(*queue);
   }

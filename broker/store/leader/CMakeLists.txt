@@ -31,6 +31,7 @@ tern_library(tern_leader
     stream_appender.cc
     stream_handler.cc
     stream_handler_admin.cc
+    stream_handler_sinks.cc
     stream_pager.cc
     stream_trimmer.cc
     subscribe_handler.cc

@@ -22,6 +22,7 @@
 #include "broker/store/protocol/shard_map.h"
 #include "broker/store/protocol/slice.h"
 #include "broker/store/retained/retained_budget.h"
+#include "broker/streams/calls.h"
 #include "broker/streams/catalog.h"
 #include "cluster/life/admission.h"
 
@@ -67,6 +68,8 @@ struct NodeContext {
   // reactors match meanwhile (RouteTable, rule 3).
   std::function<void(std::uint32_t shard, std::string_view share, std::string_view filter)>
       before_route_removal = {};
+  // Takes the replies for SinksOf() this node.
+  std::function<void(const std::shared_ptr<const streams::Reply>&)> on_sink_reply = {};
 
   // The leaders write to these.
   mqtt::FrameBuilder frames = {};

@@ -16,6 +16,7 @@ bool MayChangeState(const Proposal& proposal, const Applied& applied) {
 
 void ShardLeader::Apply(group::Tag tag, const Applied& applied, bool ends_batch) {
   if (ends_batch) message_clock_.ObserveLog();
+  context_.output.wants_checkpoint |= applied.frees_disk;
   if (tag == group::Tag(0)) return;
   if (!proposals_.Knows(tag)) {
     if (ends_batch) --stale_commands_;

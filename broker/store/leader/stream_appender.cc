@@ -49,17 +49,18 @@ void StreamAppender::Move(const streams::Record& record, AppendEntry entry) {
   entry.message.expiry_s = mqtt::kNoExpiry;
   entry.time_us = GetTimeUs();
   entry.moved_end = record.GetEnd();
+  entry.original_time_us = record.GetOriginalTimeUs();
   Propose(entry, {}, OtherProposal{});
 }
 
 void StreamAppender::Import(const streams::Record& record, const streams::call::Import& call) {
-  AppendEntry entry{
-      .message = record.message,
-      .targets = {call.key},
-      .time_us = record.position.time_us,
-      .cause = call.skips_older ? AppendEntry::Cause::kImport : AppendEntry::Cause::kPublish,
-      .only_for = record.only_for,
-      .reason = record.reason};
+  AppendEntry entry{.message = record.message,
+                    .targets = {call.key},
+                    .time_us = record.position.time_us,
+                    .cause = AppendEntry::Cause::kImport,
+                    .only_for = record.only_for,
+                    .reason = record.reason,
+                    .original_time_us = record.original_time_us};
   Propose(entry, {}, OtherProposal{});
 }
 

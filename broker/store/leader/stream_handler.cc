@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 #include <variant>
+#include "storage/base/log.h"
 
 namespace tern::replica {
 namespace {
 
 // Scanned by one shard in a turn.
 constexpr std::int64_t kStreamBytesPerTurn = std::int64_t{512} << 10U;
+constexpr std::int64_t kOvertakenWarningIntervalMs = 10'000;
 
 }  // namespace
 
@@ -28,6 +30,7 @@ void StreamHandler::LoseNode(NodeNumber node) {
   cancel_all(reads_);
   cancel_all(members_);
   cancel_all(watches_);
+  cancel_all(sinks_);
 }
 
 void StreamHandler::StepDown() {
@@ -38,6 +41,7 @@ void StreamHandler::StepDown() {
   reads_.clear();
   members_.clear();
   watches_.clear();
+  sinks_.clear();
   tails_.clear();
   has_all_members_ = false;
   deadline_ms_ = INT64_MAX;
@@ -45,6 +49,7 @@ void StreamHandler::StepDown() {
 
 void StreamHandler::Flush() {
   UpdateQueues();
+  AnswerSinks();
   std::erase_if(tails_, [this](const auto& tail) {
     if (GetLog(tail.first).end().offset == tail.second.end_offset) return tail.second.reads.empty();
     for (const CallKey call : tail.second.reads) ContinueRead(call);
@@ -76,11 +81,22 @@ void StreamHandler::Serve(CallKey call, const streams::call::Cancel& /*cancel*/)
     if (queue != queues_.end()) queue->second.RemoveMember(call);
   }
   watches_.erase(call);
+  sinks_.erase(call);
 }
 
 // ---- Readers ----------------------------------------------------------------------------------
 
 void StreamHandler::Serve(CallKey call, const streams::call::Read& read) {
+  const std::uint64_t first = GetLog(read.key).first().offset;
+  const streams::Stream* const stream = catalog_->FindStream(read.key.id);
+  if (read.waits && read.from.offset != 0 && read.from.offset < first && stream != nullptr &&
+      context_.now_ms >= next_warning_ms_) {
+    next_warning_ms_ = context_.now_ms + kOvertakenWarningIntervalMs;
+    log::Warn("a reader skips messages that its stream has deleted; raise max_bytes or max_age",
+              {{"stream", stream->name},
+               {"partition", read.key.partition},
+               {"skipped", first - read.from.offset}});
+  }
   auto& open = reads_[call] = std::make_shared<streams::call::Read>(read);
   if (read.from.offset == streams::kNever) open->from = GetLog(read.key).end();
   ContinueRead(call);

@@ -59,6 +59,11 @@ class StreamHandler {
   void Serve(CallKey call, const streams::call::Retry& retry);
   void Serve(CallKey call, const streams::call::Import& import);
   void Serve(CallKey call, const streams::call::SetQueue& set);
+  // Those of sinks (stream_handler_sinks.cc).
+  void Serve(CallKey call, const streams::call::FollowSink& follow) { sinks_[call] = follow; }
+  void Serve(CallKey call, const streams::call::AdvanceSink& advance);
+  void Serve(CallKey call, const streams::call::BuryForSink& bury);
+  void AnswerSinks();
 
   void ContinueRead(CallKey call);
   void UpdateQueues();
@@ -84,9 +89,11 @@ class StreamHandler {
   std::map<CallKey, std::shared_ptr<streams::call::Read>> reads_;
   std::map<CallKey, streams::PartitionKey> members_;
   std::map<CallKey, streams::call::WatchFull> watches_;
+  std::map<CallKey, streams::call::FollowSink> sinks_;
   std::map<streams::PartitionKey, Tail> tails_;
   bool has_all_members_ = false;
   std::int64_t deadline_ms_ = INT64_MAX;
+  std::int64_t next_warning_ms_ = 0;
 };
 
 }  // namespace tern::replica

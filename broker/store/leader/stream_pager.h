@@ -1,5 +1,5 @@
 // Runs a leader's scans of its partitions: in memory with a work budget, and in the tables on the
-// I/O pool. Each reader, member and queue has a bounded number of scans under way.
+// I/O pool. Each reader, member and queue has a bounded number of scans in progress.
 
 #pragma once
 

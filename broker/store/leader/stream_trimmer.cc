@@ -59,7 +59,9 @@ void StreamTrimmer::Check(const streams::Stream& stream, streams::PartitionKey k
   const bool has_finished = needed != streams::kNever && needed > first.offset;
   if (is_over && stream.refuses_when_full && (!has_finished || partition.is_pinned)) {
     full_.push_back(key);
-    Warn(partition, "a stream is full and refuses publishes; add workers, or raise its max_bytes",
+    Warn(partition,
+         "a stream is full and refuses publishes; check its queues and sinks, or raise its "
+         "max_bytes",
          stream, key);
   }
   if (partition.is_trimming) return;
@@ -73,7 +75,8 @@ void StreamTrimmer::Check(const streams::Stream& stream, streams::PartitionKey k
   if (is_over && kept != streams::kNever && kept > first.offset) {
     if (needed <= first.offset) {
       Warn(partition,
-           "a full stream drops messages that a queue needs; add workers, or raise its max_bytes",
+           "a full stream drops messages that a queue or sink needs; check them, or raise its "
+           "max_bytes",
            stream, key);
     }
     return Trim(key, {.bytes = log.end().bytes - bytes_max / 16 * 15}, kept, bytes_max);

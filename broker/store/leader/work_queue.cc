@@ -10,7 +10,7 @@ namespace {
 // More are opened only for a member that gets none of them.
 constexpr std::size_t kReadyJobsMin = 256;
 constexpr std::size_t kJobsPerPageMax = 512;
-// A denial means that the member's scope was outdated, and the new one is on its way.
+// A denial means that the member's scope was outdated, and the new one is in flight.
 constexpr std::int64_t kDeniedPauseMs = 50;
 constexpr std::int64_t kQueueWarningIntervalMs = 60'000;
 
@@ -67,6 +67,10 @@ void WorkQueue::Restart(std::uint64_t next_offset, std::vector<streams::Job> job
 std::int64_t WorkQueue::Run(bool has_all_members) {
   const QueuePosition* const position = context_.state->streams().FindQueue(key_);
   if (!is_defined() || position == nullptr || progress_.is_restarting) return INT64_MAX;
+  if (definition_.is_sink) {
+    FindSinkRecord(position->next_offset);
+    return INT64_MAX;
+  }
   if (!progress_.is_serving) {
     if (!Recover(*position) || !has_all_members) return INT64_MAX;
     progress_.is_serving = true;
@@ -121,6 +125,17 @@ bool WorkQueue::Recover(const QueuePosition& position) {
       OpenJobs();
   }
   return !progress_.is_reading;
+}
+
+void WorkQueue::FindSinkRecord(std::uint64_t offset) {
+  std::optional<streams::Position>& known = progress_.sink_record;
+  if (offset == log().end().offset) return known.reset();
+  if ((known && known->offset == offset) || std::exchange(progress_.is_reading, true)) return;
+  pager_.Read({.key = log_key(), .from = {offset}, .records_max = 0},
+              Guard(progress_.alive, [this](const StreamScan& scan) {
+                progress_.sink_record = scan.next();
+                progress_.is_reading = false;
+              }));
 }
 
 void WorkQueue::OpenJobs() {
@@ -262,7 +277,9 @@ streams::QueueStatus WorkQueue::Describe() const {
                               .is_blocked = jobs_.GetRoom() == 0,
                               .finished = position.finished,
                               .lost = position.lost,
-                              .dead_letters = position.dead_letters};
+                              .dead_letters = position.dead_letters,
+                              .sink = position.sink};
+  if (progress_.sink_record) status.oldest_time_us = progress_.sink_record->time_us;
   if (progress_.is_serving) {
     status.lag = jobs_.all().size() + end - std::max(progress_.next_offset, position.next_offset);
   }

@@ -84,6 +84,8 @@ class WorkQueue {
   [[nodiscard]] const StreamLog& log() const { return context_.state->streams().GetLog(log_key()); }
   // True when it has all jobs that members may hold.
   [[nodiscard]] bool Recover(const QueuePosition& position);
+  // A sink has no jobs to tell the age of its backlog.
+  void FindSinkRecord(std::uint64_t offset);
   void OpenJobs();
   void HandleDueJobs();
   void Settle(Job& job, streams::Outcome outcome);
@@ -117,6 +119,7 @@ class WorkQueue {
     std::uint64_t next_offset = 0;                          // The jobs before it are in the table.
     SettleEntry settled = {};                               // not proposed yet
     std::map<std::uint64_t, std::string_view> buried = {};  // likewise, with their reasons
+    std::optional<streams::Position> sink_record = {};      // the next one
     bool is_restarting = false;
     bool is_serving = false;
     bool is_reading = false;

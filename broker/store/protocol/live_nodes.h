@@ -43,6 +43,10 @@ inline constexpr std::size_t kNodesMax = net::ConnectionHandle::kReactorsMax / k
 [[nodiscard]] constexpr net::ConnectionHandle StatisticsOf(NodeNumber node) {
   return {FirstReactorOf(node), net::ConnectionHandle::kSlotsMax - 2, UINT32_MAX};
 }
+// The sender of the calls of a node's sinks.
+[[nodiscard]] constexpr net::ConnectionHandle SinksOf(NodeNumber node) {
+  return {FirstReactorOf(node), net::ConnectionHandle::kSlotsMax - 3, UINT32_MAX};
+}
 
 class LiveNodes {
  public:

@@ -228,7 +228,7 @@ using EntryFields =
                  TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
                  LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry, ClockEntry,
                  AppendEntry, TrimStreamEntry, DropStreamEntry, StartQueueEntry, SettleEntry,
-                 PositionsEntry>;
+                 PositionsEntry, AdvanceSinkEntry>;
 
 struct ShardEntry {
   std::uint64_t time_ms = 0;
@@ -256,7 +256,7 @@ class EntryDecoder {
       const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*, const LimitsEntry*,
       const ChunkEntry*, const UnpinEntry*, const DeferEntry*, const SealEntry*, const ClockEntry*,
       const AppendEntry*, const TrimStreamEntry*, const DropStreamEntry*, const StartQueueEntry*,
-      const SettleEntry*, const PositionsEntry*>;
+      const SettleEntry*, const PositionsEntry*, const AdvanceSinkEntry*>;
 
   // As DecodeEntry().
   Status Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms, Fields& fields);
@@ -266,7 +266,8 @@ class EntryDecoder {
              AcknowledgeEntry, TakeQos2Entry, ReleaseQos2Entry, RetainEntry, PassTimeEntry,
              TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
              LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry, ClockEntry, AppendEntry,
-             TrimStreamEntry, DropStreamEntry, StartQueueEntry, SettleEntry, PositionsEntry>
+             TrimStreamEntry, DropStreamEntry, StartQueueEntry, SettleEntry, PositionsEntry,
+             AdvanceSinkEntry>
       kinds_;
 };
 

@@ -22,7 +22,7 @@ void Applied::Clear() {
   freed.clear();
   outcome = Outcome::kDone;
   session = {};
-  session_present = durable = fresh = false;
+  session_present = durable = fresh = frees_disk = false;
   previous = {};
   outbox_number = queued = queue_full = session_ended = expired = 0;
   dealt_with = 0;
@@ -457,6 +457,16 @@ void Shard::Do(const AppendEntry& append) {
   if (!streams_.Append(append, message, now_ms_, message_ms())) {
     applied_->outcome = Applied::Outcome::kStale;
   }
+}
+
+void Shard::Do(const TrimStreamEntry& trim) {
+  streams_.Apply(trim);
+  applied_->frees_disk = trim.is_purge;
+}
+
+void Shard::Do(const DropStreamEntry& drop) {
+  streams_.Apply(drop);
+  applied_->frees_disk = true;
 }
 
 void Shard::Do(const PositionsEntry& positions) {

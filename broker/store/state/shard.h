@@ -76,6 +76,7 @@ struct Applied {
   bool durable = false;                 // open
   ConnectionId previous;                // open: the connection that it replaced
   bool fresh = false;                   // take QoS 2: not a repeat
+  bool frees_disk = false;              // purge, drop: at the next checkpoint
   std::uint64_t outbox_number = 0;      // take QoS 2: what everybody has who has it, fresh or not
   std::uint64_t retained_sequence = 0;  // versioned retain: its number, or the original's
   std::size_t floors_evicted = 0;       // subscribe
@@ -209,10 +210,11 @@ class Shard {
   void Do(const SealEntry& seal);
   void Do(const ClockEntry& clock);
   void Do(const AppendEntry& append);
-  void Do(const TrimStreamEntry& entry) { streams_.Apply(entry); }
-  void Do(const DropStreamEntry& entry) { streams_.Apply(entry); }
+  void Do(const TrimStreamEntry& trim);
+  void Do(const DropStreamEntry& drop);
   void Do(const StartQueueEntry& entry) { streams_.Apply(entry); }
   void Do(const SettleEntry& entry) { streams_.Apply(entry); }
+  void Do(const AdvanceSinkEntry& entry) { streams_.Apply(entry); }
   void Do(const PositionsEntry& positions);
 
   // What is no session and no retained message; of the outbox so many items.

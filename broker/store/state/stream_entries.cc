@@ -10,17 +10,21 @@ using streams::PutFields;
 
 void Write(FieldWriter& out, const AppendEntry& entry) {
   Write(out, entry.message);
-  PutFields(out, entry.targets, entry.time_us, entry.only_for, entry.cause);
+  PutFields(out, entry.targets, entry.time_us, entry.cause);
+  if (entry.cause == AppendEntry::Cause::kPublish) return;
+  PutFields(out, entry.moved_from, entry.moved_end, entry.only_for, entry.generation,
+            entry.original_time_us);
   out.PutText(entry.reason);
-  if (entry.cause > AppendEntry::Cause::kImport) PutFields(out, entry.moved_from, entry.moved_end);
 }
 
 void Read(FieldReader& in, AppendEntry& entry) {
   Read(in, entry.message);
-  GetFields(in, entry.targets, entry.time_us, entry.only_for, entry.cause);
+  GetFields(in, entry.targets, entry.time_us, entry.cause);
+  if (entry.cause == AppendEntry::Cause::kPublish) return;
+  GetFields(in, entry.moved_from, entry.moved_end, entry.only_for, entry.generation,
+            entry.original_time_us);
   entry.reason = in.GetText();
-  if (entry.cause > AppendEntry::Cause::kImport) GetFields(in, entry.moved_from, entry.moved_end);
-  in.Demand(entry.cause == AppendEntry::Cause::kPublish || entry.targets.size() == 1);
+  in.Demand(entry.targets.size() == 1);
 }
 
 void Write(FieldWriter& out, const TrimStreamEntry& entry) {
@@ -62,6 +66,14 @@ void Write(FieldWriter& out, const PositionsEntry& entry) {
 void Read(FieldReader& in, PositionsEntry& entry) {
   entry.session = SessionId(in.Get<std::uint64_t>());
   GetFields(in, entry.subscription, entry.times_us);
+}
+
+void Write(FieldWriter& out, const AdvanceSinkEntry& entry) {
+  PutFields(out, entry.key, entry.generation, entry.next_offset, entry.written);
+}
+
+void Read(FieldReader& in, AdvanceSinkEntry& entry) {
+  GetFields(in, entry.key, entry.generation, entry.next_offset, entry.written);
 }
 
 }  // namespace tern::replica

@@ -14,13 +14,15 @@
 namespace tern::replica {
 
 struct AppendEntry {
-  // All but a publish have one target, and do nothing if they are applied a second time.
+  // A publish has none of the fields after `cause`. The others have one target, and do nothing if
+  // they are applied a second time.
   enum class Cause : std::uint8_t {
     kPublish = 0,
-    kImport = 1,      // only if `time_us` is later than that of the last import
-    kDeadLetter = 2,  // finishes the job that ends at `moved_end`, in the queue `moved_from`
-    kRetry = 3,       // trims the dead letters `moved_from` up to `moved_end`
-    kLast = kRetry,
+    kImport = 1,          // only if `time_us` is later than that of the last import
+    kDeadLetter = 2,      // finishes the job that ends at `moved_end`, in the queue `moved_from`
+    kRetry = 3,           // trims the dead letters `moved_from` up to `moved_end`
+    kSinkDeadLetter = 4,  // as kDeadLetter, for a sink in its `generation`
+    kLast = kSinkDeadLetter,
   };
 
   mqtt::MessageView message = {};
@@ -33,6 +35,8 @@ struct AppendEntry {
   streams::Position moved_end = {};
   streams::Id only_for = 0;
   std::string_view reason = {};
+  std::uint32_t generation = 0;
+  std::uint64_t original_time_us = 0;
 };
 
 // Deletes the records before `first`, also from the partition's queues.
@@ -70,6 +74,8 @@ struct PositionsEntry {
   std::vector<std::uint64_t> times_us = {};
 };
 
+struct AdvanceSinkEntry : streams::call::AdvanceSink {};
+
 // Without the source and the body, which entry.cc handles for all kinds.
 void Write(FieldWriter& out, const AppendEntry& entry);
 void Read(FieldReader& in, AppendEntry& entry);
@@ -83,5 +89,7 @@ void Write(FieldWriter& out, const SettleEntry& entry);
 void Read(FieldReader& in, SettleEntry& entry);
 void Write(FieldWriter& out, const PositionsEntry& entry);
 void Read(FieldReader& in, PositionsEntry& entry);
+void Write(FieldWriter& out, const AdvanceSinkEntry& entry);
+void Read(FieldReader& in, AdvanceSinkEntry& entry);
 
 }  // namespace tern::replica

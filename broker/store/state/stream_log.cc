@@ -134,13 +134,16 @@ void StreamLog::WriteBlocks(streams::PartitionKey key, table::Batch& batch) {
     batch.DeleteRange(table::Table::kStreamBlocks, MakeBlockKey(key, 0),
                       MakeBlockKey(key, head_.first.offset));
   }
-  std::string row;
+  FieldWriter row;
   for (const Block& block : dirty_) {
     std::uint16_t part = 0;
     for (std::size_t at = 0; at < block.bytes.size(); at += kBlockRowBytesMax) {
-      row = at + kBlockRowBytesMax < block.bytes.size() ? kInnerRowHeader : kLastRowHeader;
-      row.append(block.bytes, at, kBlockRowBytesMax);
-      batch.Put(table::Table::kStreamBlocks, MakeBlockKey(key, block.last.offset, part++), row);
+      const std::string_view rest = std::string_view(block.bytes).substr(at);
+      row.Clear();
+      row.Append(AsBytes(rest.size() > kBlockRowBytesMax ? kInnerRowHeader : kLastRowHeader));
+      row.Append(AsBytes(rest.substr(0, kBlockRowBytesMax)));
+      batch.Put(table::Table::kStreamBlocks, MakeBlockKey(key, block.last.offset, part++),
+                row.text());
     }
   }
 }

@@ -51,7 +51,7 @@ void StreamState::WriteCheckpoint(table::Batch& batch) {
     if (!std::exchange(queue.is_dirty, false)) continue;
     batch.Put(kTable, MakePartitionRowKey(kQueueRow, key),
               EncodeStreamRow(out, queue.stream, queue.next_offset, queue.ListJobs(),
-                              queue.finished, queue.lost, queue.dead_letters));
+                              queue.finished, queue.lost, queue.dead_letters, queue.sink));
   }
   for (auto& [key, reader] : readers_) {
     if (!std::exchange(reader.is_dirty, false)) continue;
@@ -95,7 +95,7 @@ Status StreamState::LoadRow(std::string_view key, std::string_view value) {
     QueuePosition& queue = queues_[partition];
     std::vector<streams::Job> jobs;
     streams::GetFields(in, queue.stream, queue.next_offset, jobs, queue.finished, queue.lost,
-                       queue.dead_letters);
+                       queue.dead_letters, queue.sink);
     for (const streams::Job& job : jobs) queue.jobs[job.offset] = job.failures;
   } else if (key.starts_with(kReaderRow) && key.size() > 9) {
     streams::GetField(in, readers_[{SessionId(partition.id), std::string(key.substr(9))}].times_us);
@@ -116,7 +116,7 @@ void StreamState::AddTo(StateHash& hash) const {
   for (const auto& [key, queue] : queues_) {
     hash.Add(EncodeStreamRow(out, key, queue.stream, queue.next_offset, queue.jobs.size(),
                              queue.GetOldestNeeded(), queue.finished, queue.lost,
-                             queue.dead_letters));
+                             queue.dead_letters, queue.sink));
   }
   if (!readers_.empty()) hash.Add(readers_.size());
 }

@@ -15,12 +15,15 @@ std::vector<streams::Job> QueuePosition::ListJobs() const {
 
 bool StreamState::Append(const AppendEntry& entry, const mqtt::MessageView& message,
                          std::uint64_t shard_ms, std::uint64_t message_ms) {
-  if (entry.cause != AppendEntry::Cause::kPublish && !TakeMoved(entry)) return false;
-  const streams::Record record{{.time_us = entry.time_us, .shard_ms = shard_ms},
-                               message,
-                               SecondsAfter(message_ms, message.expiry_s, mqtt::kNoExpiry),
-                               entry.only_for,
-                               entry.reason};
+  streams::Record record{{.time_us = entry.time_us, .shard_ms = shard_ms},
+                         message,
+                         SecondsAfter(message_ms, message.expiry_s, mqtt::kNoExpiry)};
+  if (entry.cause != AppendEntry::Cause::kPublish) {
+    if (!TakeMoved(entry)) return false;
+    record.only_for = entry.only_for;
+    record.reason = entry.reason;
+    record.original_time_us = entry.original_time_us;
+  }
   for (const streams::PartitionKey key : entry.targets) {
     dirty_bytes_ += logs_[key].Append(record, scratch_);
   }
@@ -41,7 +44,13 @@ bool StreamState::TakeMoved(const AppendEntry& entry) {
     return true;
   }
   const auto queue = queues_.find(from);
-  if (queue == queues_.end() || queue->second.jobs.erase(entry.moved_end.offset - 1) == 0) {
+  if (queue == queues_.end()) return false;
+  if (entry.cause == AppendEntry::Cause::kSinkDeadLetter) {
+    streams::SinkPosition& sink = queue->second.sink;
+    if (entry.generation != sink.generation || entry.moved_end.offset <= sink.buried_offset)
+      return false;
+    sink.buried_offset = entry.moved_end.offset;
+  } else if (queue->second.jobs.erase(entry.moved_end.offset - 1) == 0) {
     return false;
   }
   ++queue->second.dead_letters;
@@ -83,7 +92,10 @@ void StreamState::Apply(const StartQueueEntry& entry) {
   const StreamLog& log = GetLog({entry.stream, entry.key.partition});
   QueuePosition& queue = queues_[entry.key];
   queue.stream = entry.stream;
-  queue.next_offset = std::clamp(entry.next_offset, log.first().offset, log.end().offset);
+  const std::uint64_t start = std::clamp(entry.next_offset, log.first().offset, log.end().offset);
+  queue.sink = {queue.sink.generation + 1, start,
+                std::max(queue.sink.passed_offset, queue.next_offset)};
+  queue.next_offset = start;
   queue.jobs.clear();
   for (const streams::Job& job : entry.jobs) {
     if (job.offset >= log.first().offset && job.offset < queue.next_offset) {
@@ -106,6 +118,19 @@ void StreamState::Apply(const SettleEntry& entry) {
     if (job != queue.jobs.end()) job->second = failed.failures;
   }
   for (const std::uint64_t offset : entry.finished) queue.finished += queue.jobs.erase(offset);
+  queue.is_dirty = true;
+}
+
+void StreamState::Apply(const AdvanceSinkEntry& entry) {
+  const auto found = queues_.find(entry.key);
+  if (found == queues_.end() || found->second.sink.generation != entry.generation) return;
+  QueuePosition& queue = found->second;
+  const StreamLog& log = GetLog({queue.stream, entry.key.partition});
+  const std::uint64_t next = std::clamp(entry.next_offset, log.first().offset, log.end().offset);
+  // The target is refilled, and may reject other records this time.
+  if (next < queue.next_offset) queue.sink.buried_offset = 0;
+  queue.next_offset = next;
+  queue.finished += entry.written;
   queue.is_dirty = true;
 }
 

@@ -21,7 +21,7 @@
 
 namespace tern::replica {
 
-// A queue in one partition.
+// A queue or sink in one partition.
 struct QueuePosition {
   streams::Id stream = 0;
   std::uint64_t next_offset = 0;
@@ -30,6 +30,7 @@ struct QueuePosition {
   std::uint64_t finished = 0;
   std::uint64_t lost = 0;
   std::uint64_t dead_letters = 0;
+  streams::SinkPosition sink = {};
   bool is_dirty = true;
 
   [[nodiscard]] std::uint64_t GetOldestNeeded() const {
@@ -49,6 +50,7 @@ class StreamState {
   void Apply(const DropStreamEntry& entry);
   void Apply(const StartQueueEntry& entry);
   void Apply(const SettleEntry& entry);
+  void Apply(const AdvanceSinkEntry& entry);
   void Apply(const PositionsEntry& entry);
   // Of one subscription, or of all if it is empty.
   void ErasePositions(SessionId session, std::string_view subscription = {});

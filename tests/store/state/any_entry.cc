@@ -197,7 +197,7 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
     case 22:
       entry.fields = AppendEntry{Message(),   {{random_(), 3}},
                                  AnySource(), 0,
-                                 random_(),   static_cast<AppendEntry::Cause>(Below(4)),
+                                 random_(),   static_cast<AppendEntry::Cause>(Below(5)),
                                  random_(),   {random_(), 1, 2, 3},
                                  random_(),   Text()};
       break;
@@ -215,6 +215,9 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       break;
     case 27:
       entry.fields = PositionsEntry{Session(), Text(1), {random_(), random_()}};
+      break;
+    case 28:
+      entry.fields = AdvanceSinkEntry{{{random_(), 1}, 2, random_(), random_()}};
       break;
     default: {
       PickEntry pick;

@@ -1,0 +1,76 @@
+#include "broker/sink/sinks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/store/loop/shard_loop.h"
+
+namespace tern::sink {
+namespace {
+
+constexpr std::uint64_t kCallIdsPerThread = std::uint64_t{1} << 44U;
+
+}  // namespace
+
+Sinks::Sinks(replica::ShardLoop& store) : store_(store), led_(store.view().shards()) {
+  store.loop().AddTurnHook(*this);
+  store.store().node().on_sink_reply = [this](const std::shared_ptr<const streams::Reply>& reply) {
+    const auto thread = served_.find(reply->id - reply->id % kCallIdsPerThread);
+    if (thread != served_.end()) thread->second->TakeReply(reply);
+  };
+}
+
+void Sinks::Configure(std::span<const config::Sink> sinks) {
+  Threads threads;
+  for (const auto& [first_id, thread] : configured_) {
+    if (std::ranges::count(sinks, thread->settings()) != 0) {
+      threads[first_id] = thread;
+    } else {
+      thread->Stop();
+    }
+  }
+  const auto call = [&store = store_](streams::Call&& made) {
+    store.loop().PostCall([&store, made = std::move(made)]() mutable {
+      store.requests().CallStream(replica::SinksOf(store.store().node().nodes.self()),
+                                  std::move(made));
+    });
+  };
+  for (const config::Sink& settings : sinks) {
+    const auto runs = [&settings](const auto& each) { return each.second->settings() == settings; };
+    if (std::ranges::any_of(threads, runs)) continue;
+    last_first_id_ += kCallIdsPerThread;
+    threads[last_first_id_] = std::make_shared<SinkThread>(settings, call, last_first_id_);
+  }
+  if (threads == configured_) return;
+  store_.loop().PostCall([this, threads] {
+    served_ = threads;
+    catalog_.reset();
+  });
+  const std::lock_guard lock(mutex_);
+  configured_.swap(threads);
+}
+
+std::vector<std::shared_ptr<SinkThread>> Sinks::List() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::shared_ptr<SinkThread>> threads;
+  threads.reserve(configured_.size());
+  for (const auto& [first_id, thread] : configured_) threads.push_back(thread);
+  return threads;
+}
+
+bool Sinks::OnTurn(std::uint64_t /*now_ms*/) {
+  if (served_.empty()) return false;
+  replica::Store& store = store_.store();
+  bool has_changed = store.catalog().Refresh(catalog_);
+  const bool has_lease = store.shard_environment().membership.HasLease();
+  for (std::size_t shard = 0; shard < led_.size(); ++shard) {
+    const bool leads = has_lease && store.shards()[shard]->is_local();
+    has_changed = has_changed || led_[shard] != leads;
+    led_[shard] = leads;
+  }
+  if (!has_changed) return false;
+  for (const auto& [first_id, thread] : served_) thread->Assign(catalog_, led_);
+  return false;
+}
+
+}  // namespace tern::sink

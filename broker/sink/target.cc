@@ -1,0 +1,28 @@
+#include "broker/sink/target.h"
+
+namespace tern::sink {
+
+std::string_view NameTarget(const config::Sink& settings) {
+  if (!settings.postgresql.url.empty()) return "postgresql";
+  if (!settings.http.url.empty()) return "http";
+  return settings.influxdb.url.empty() ? "kafka" : "influxdb";
+}
+
+std::unique_ptr<Target> MakeTarget(const config::Sink& settings,
+                                   const std::atomic<bool>& cancelled) {
+  const std::string_view name = NameTarget(settings);
+  if (name == "postgresql") return MakePostgresqlTarget(settings, cancelled);
+  if (name == "http") return MakeHttpTarget(settings, cancelled);
+  if (name == "influxdb") return MakeInfluxdbTarget(settings, cancelled);
+  return MakeKafkaTarget(settings, cancelled);
+}
+
+std::optional<std::string> CheckTargetSettings(const config::Sink& settings) {
+  const std::string_view name = NameTarget(settings);
+  if (name == "postgresql") return CheckPostgresqlSettings(settings.postgresql);
+  if (name == "http") return CheckHttpSettings(settings.http);
+  if (name == "influxdb") return CheckInfluxdbSettings(settings.influxdb);
+  return CheckKafkaSettings(settings.kafka);
+}
+
+}  // namespace tern::sink

@@ -1,0 +1,143 @@
+// How a Writer reads its partitions, and logs its position in them.
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/mqtt/topic.h"
+#include "broker/sink/writer.h"
+
+namespace tern::sink {
+namespace {
+
+// Of all partitions of a sink on this node. Each may exceed its part by a page.
+constexpr std::size_t kSinkBufferBytes = std::size_t{16} << 20U;
+constexpr std::size_t kSinkPageBytes = std::size_t{512} << 10U;
+
+}  // namespace
+
+void Writer::Assign(const streams::Catalog& catalog, const std::vector<bool>& led) {
+  const streams::Queue* definition = catalog.FindQueue(settings().source.name);
+  if (definition != nullptr && !definition->is_sink) definition = nullptr;
+  const auto leads = [&led](std::uint32_t shard) { return shard < led.size() && led[shard]; };
+  const bool is_same = definition != nullptr && definition->id == definition_.id &&
+                       definition->filter == definition_.filter;
+  for (auto next = partitions_.begin(); next != partitions_.end();) {
+    const auto each = next++;
+    if (is_same && leads(each->second.shard)) continue;
+    CancelAll(each->second);
+    partitions_.erase(each);
+  }
+  if (definition == nullptr) return;
+
+  const bool resumes = definition_.is_paused && !definition->is_paused;
+  definition_ = *definition;
+  const streams::Stream& stream = *catalog.FindStream(definition_.stream);
+  stream_id_ = std::to_string(stream.uid);
+  for (std::uint32_t number = 0; number < stream.partitions; ++number) {
+    const std::uint32_t shard = stream.ShardOf(number, catalog.shards());
+    if (!leads(shard)) continue;
+    Partition& partition =
+        partitions_.try_emplace(number, Partition{{number}, shard}).first->second;
+    if (resumes) partition.retry_ms = 0;
+  }
+  // The table may have been altered during the pause.
+  if (resumes) is_open_ = false;
+}
+
+void Writer::Call(const Partition& partition, std::uint64_t& id,
+                  decltype(streams::Call::body) body) {
+  id = next_call_id_++;
+  environment_.call({id, partition.shard, std::move(body)});
+}
+
+void Writer::Cancel(const Partition& partition, std::uint64_t& id) {
+  if (id != 0) environment_.call({std::exchange(id, 0), partition.shard, streams::call::Cancel()});
+}
+
+void Writer::CancelAll(Partition& partition) {
+  for (std::uint64_t* const id : {&partition.follow_call, &partition.read_call,
+                                  &partition.bury_call, &partition.advance_call}) {
+    Cancel(partition, *id);
+  }
+}
+
+void Writer::MakeCalls(Partition& partition) {
+  const streams::PartitionKey key{definition_.id, partition.state.partition};
+  const std::uint32_t generation = partition.position.generation;
+  if (partition.follow_call == 0) {
+    Call(partition, partition.follow_call, streams::call::FollowSink{key, generation});
+  }
+  if (partition.advance_call == 0 && partition.logged_offset != partition.target_offset) {
+    partition.logged_offset = partition.target_offset;
+    Call(partition, partition.advance_call,
+         streams::call::AdvanceSink{key, generation, partition.logged_offset,
+                                    std::exchange(partition.unlogged_records, 0)});
+  }
+  if (partition.read_call != 0 || generation == 0 || IsBufferFull(partition)) return;
+  // Without the filter, because the position has to pass the other records too.
+  const std::size_t bytes = std::min(kSinkPageBytes, kSinkBufferBytes / partitions_.size());
+  Call(partition, partition.read_call,
+       streams::call::Read{.key = {definition_.stream, key.partition},
+                           .from = {partition.read_offset},
+                           .bytes_max = static_cast<std::uint32_t>(bytes),
+                           .waits = true,
+                           .includes_hidden = true});
+}
+
+bool Writer::IsBufferFull(const Partition& partition) const {
+  return partition.pending.size() / 2 >= settings().batch_messages ||
+         partition.pending_bytes / 2 >= settings().batch_bytes ||
+         partition.pending_bytes >= kSinkBufferBytes / partitions_.size();
+}
+
+void Writer::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
+  const auto answers = [&reply](std::uint64_t& call) {
+    return call == reply->id && std::exchange(call, 0) != 0;
+  };
+  for (auto& [number, partition] : partitions_) {
+    if (answers(partition.read_call)) return TakePage(partition, *reply);
+    if (answers(partition.bury_call) || answers(partition.advance_call)) return;
+    if (!answers(partition.follow_call)) continue;
+    CancelAll(partition);
+    const streams::QueueStatus& status = reply->queues.at(0);
+    partition = {partition.state, partition.shard, status.sink};
+    partition.logged_offset = status.next_offset;
+    return ReadFrom(partition, status.next_offset);
+  }
+}
+
+void Writer::TakePage(Partition& partition, const streams::Reply& reply) {
+  const std::size_t count = partition.pending.size();
+  const std::int64_t read_ms = now_ms();
+  streams::Record record;
+  for (auto rest = reply.records.bytes(); streams::TakeRecord(rest, record);) {
+    // After a seek, the original of a retried dead letter takes the place of its copy.
+    const bool is_for_sink =
+        record.only_for == 0 || (record.only_for == definition_.id &&
+                                 record.position.offset >= partition.position.passed_offset);
+    if (is_for_sink &&
+        (definition_.filter.empty() || mqtt::Matches(definition_.filter, record.message.topic))) {
+      partition.pending.push_back({record, read_ms});
+    }
+  }
+  partition.read_offset = reply.next.offset;
+  if (partition.pending.size() == count) return;
+  partition.pending.back().page = reply.records;
+  partition.pending_bytes += reply.records.size();
+}
+
+void Writer::ReadFrom(Partition& partition, std::uint64_t offset) {
+  Cancel(partition, partition.read_call);
+  PopRecords(partition, partition.pending.size());
+  partition.target_offset = partition.read_offset = offset;
+}
+
+void Writer::PopRecords(Partition& partition, std::size_t count) {
+  partition.suspects -= std::min(partition.suspects, count);
+  for (; count > 0; --count) {
+    partition.pending_bytes -= partition.pending.front().page.size();
+    partition.pending.pop_front();
+  }
+}
+
+}  // namespace tern::sink
