@@ -27,6 +27,7 @@
 #include "tools/ternctl/plural.h"
 #include "tools/ternctl/progress.h"
 #include "tools/ternctl/request_size.h"
+#include "tools/ternctl/stream_import.h"
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
@@ -69,6 +70,11 @@ std::string Sentence(const char* done, const BackupCounts& counts, const Account
     text += ", " + FormatCount(accounts.users, "user") + ", " +
             FormatCount(accounts.roles, "role") + ", " + FormatCount(accounts.bans, "ban");
   }
+  if (counts.streams != StreamCounts()) {
+    text += ", " + FormatCount(counts.streams.streams, "stream") + " and " +
+            FormatCount(counts.streams.queues, "queue") + " with " +
+            FormatCount(counts.streams.records, "record");
+  }
   return text + "\n";
 }
 
@@ -81,6 +87,7 @@ Answer Done(const char* done, const BackupCounts& counts, const AccountCounts& a
                  {"retained", counts.retained},
                  {"wills", counts.wills}};
     if (counts.accounts > 0) json["accounts"] = counts.accounts;
+    counts.streams.WriteTo(json);
     text = json.dump() + "\n";
   }
   return {problems.empty() ? 0 : kFailed, std::move(text), problems};
@@ -89,7 +96,8 @@ Answer Done(const char* done, const BackupCounts& counts, const AccountCounts& a
 std::string FormatProgress(const std::string& activity, const BackupCounts& counts) {
   return activity + ": " + FormatCount(counts.sessions, "session") + ", " +
          FormatCount(counts.queued, "queued message") + ", " +
-         FormatCount(counts.retained, "retained message");
+         FormatCount(counts.retained, "retained message") +
+         (counts.streams.records == 0 ? "" : ", " + FormatCount(counts.streams.records, "record"));
 }
 
 // " 42%"; empty for a pipe, whose size is unknown.
@@ -112,7 +120,12 @@ class Exporter {
   Exporter(const AdminPort& port, BackupWriter& writer, bool show_progress)
       : port_(port), writer_(writer), progress_(show_progress) {}
 
-  void Run() {
+  void Run(const StreamDefinitions& streams, bool history) {
+    // First, so that nothing that a restore publishes is appended before them.
+    ExportStreams(port_, streams, history, [this](const std::string& kind, const Json& content) {
+      writer_.WriteStreamLine(kind, content);
+      progress_.Update([this] { return FormatProgress("saving", writer_.counts()); });
+    });
     ForEachPage("/export/retained", {{"cursor", ""}}, [this](const Json& page) {
       for (const Json& message : page.at("messages")) writer_.Retained(message);
     });
@@ -501,7 +514,8 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
   }
   std::ostream& out = to_stdout ? std::cout : file;
   const bool has_accounts = HasAccounts(BindPort(port));
-  BackupWriter writer(out, arguments.sealed);
+  const StreamDefinitions streams = ReadStreamDefinitions(port);
+  BackupWriter writer(out, arguments.sealed, !streams.empty());
   AccountCounts account_counts;
   if (has_accounts) {
     ExportAccounts(BindPort(port), [&](const char* kind, const Json& record) {
@@ -511,7 +525,7 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
   }
   // Records on stdout may reach the same terminal, also through a pipe.
   Exporter exporter(port, writer, !to_stdout);
-  exporter.Run();
+  exporter.Run(streams, arguments.history);
   writer.End();
   if (to_stdout) return {};
   file.close();
@@ -530,10 +544,12 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   }
   std::int64_t elapsed_s = 0;
   ConnectionEnds ends;
+  StreamImporter streams(port);
   if (arguments.sealed) {
     Progress verification;
     const BackupRead read = ReadBackup(file, true, [&](const std::string& kind, Json& content) {
       if (arguments.replace) ends.Add(kind, content);
+      if (kind == "stream" || kind == "queue") streams.CheckDefinition(kind, content);
       verification.Update([&] { return "verifying" + FormatPercentRead(file, arguments.file); });
     });
     const auto elapsed = std::chrono::system_clock::now() - read.time;
@@ -558,11 +574,14 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
                account_counts.Add(kind);
                if (IsAccountRecord(kind)) return accounts.Add(kind, std::move(content));
                accounts.Flush();  // wills are checked against them
+               if (IsStreamLine(kind)) return streams.Add(kind, std::move(content), elapsed_s);
+               streams.Flush();
                if (kind == "session") is_watcher = ends.AddSession(content);
                if (ends.empty() || kind == "retained" || (is_watcher && !IsConnectionEnd(kind)))
                  importer.Take(kind, content);
              });
   accounts.Flush();
+  streams.Flush();
   if (!ends.empty()) {
     // The sessions that subscribe to wills and presence events are in place. Now the others.
     importer.FlushSessions();
@@ -570,7 +589,7 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
     file.seekg(0);
     ReadBackup(file, true, [&](const std::string& kind, Json& content) {
       progress.Update(describe);
-      if (IsAccountRecord(kind) || kind == "retained") return;
+      if (IsAccountRecord(kind) || IsStreamLine(kind) || kind == "retained") return;
       if (kind == "session") is_watcher = ends.AddSession(content);
       if (IsConnectionEnd(kind)) importer.FlushSessions();
       if (IsConnectionEnd(kind) ? ends.MustPublish(content) : !is_watcher)
@@ -580,7 +599,11 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   importer.Finish();
   BackupCounts counts = importer.counts();
   counts.accounts = accounts.sent();
-  return Done("restored", counts, account_counts, importer.problems(), output);
+  counts.streams = streams.counts();
+  Answer answer = Done("restored", counts, account_counts,
+                       importer.problems() + streams.FormatProblems(), output);
+  answer.problem += streams.FormatWarnings();
+  return answer;
 }
 
 }  // namespace tern::ctl

@@ -13,6 +13,7 @@ struct BackupArguments {
   std::string file;      // "-": stdout or stdin, where that is allowed
   bool sealed = true;    // with a version, a sum and an end; false: the lines alone
   bool replace = false;  // restore, even where there are sessions or retained messages already
+  bool history = false;  // save all records of streams
 };
 
 // A file appears under its name when it is whole.

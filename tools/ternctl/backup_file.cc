@@ -13,7 +13,8 @@
 namespace tern::ctl {
 namespace {
 
-constexpr int kVersion = 4;
+constexpr int kVersion = 5;
+constexpr int kVersionWithoutStreams = 4;
 // In Base64. A shorter payload is repeated.
 constexpr std::size_t kSharedPayloadBytesMin = 256;
 // Of one generation; about 8 MiB.
@@ -43,6 +44,7 @@ Json ToJson(const BackupCounts& counts) {
                {"queued", counts.queued},
                {"wills", counts.wills}};
   if (counts.accounts > 0) json["accounts"] = counts.accounts;
+  counts.streams.WriteTo(json);
   return json;
 }
 
@@ -102,6 +104,17 @@ class PayloadResolver {
 
 }  // namespace
 
+void StreamCounts::Add(std::string_view kind) {
+  if (kind == "stream") ++streams;
+  if (kind == "queue") ++queues;
+  if (kind == "record") ++records;
+}
+
+void StreamCounts::WriteTo(Json& counts) const {
+  if (*this == StreamCounts()) return;
+  counts.update({{"streams", streams}, {"queues", queues}, {"records", records}});
+}
+
 // ---- Sum --------------------------------------------------------------------------------------
 
 Sha256::Sha256() : context_(EVP_MD_CTX_new(), &EVP_MD_CTX_free) {
@@ -126,9 +139,10 @@ std::string Sha256::Take() {
 
 // ---- Writing ----------------------------------------------------------------------------------
 
-BackupWriter::BackupWriter(std::ostream& out, bool sealed) : out_(out), sealed_(sealed) {
+BackupWriter::BackupWriter(std::ostream& out, bool sealed, bool has_streams)
+    : out_(out), sealed_(sealed) {
   if (!sealed_) return;
-  WriteLine({{"ternmq_backup", kVersion},
+  WriteLine({{"ternmq_backup", has_streams ? kVersion : kVersionWithoutStreams},
              {"program", config::Version()},
              {"time", TimeText(std::chrono::system_clock::now())}});
 }
@@ -166,6 +180,11 @@ void BackupWriter::WriteMessage(const char* kind, const Json& message) {
 void BackupWriter::Account(const char* kind, const Json& record) {
   Write(kind, record);
   ++counts_.accounts;
+}
+
+void BackupWriter::WriteStreamLine(const std::string& kind, const Json& content) {
+  Write(kind.c_str(), content);
+  counts_.streams.Add(kind);
 }
 
 void BackupWriter::Retained(const Json& message) {
@@ -229,6 +248,8 @@ BackupRead ReadBackup(std::istream& in, bool sealed, const TakeLine& take) {
         ++read.counts.sessions;
       } else if (IsAccountRecord(kind)) {
         ++read.counts.accounts;
+      } else if (IsStreamLine(kind) && object[kind].is_object()) {
+        read.counts.streams.Add(kind);
       } else if (kind == "will") {
         ++read.counts.wills;
       } else if (kind == "queued" && read.counts.sessions > 0) {

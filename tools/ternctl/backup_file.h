@@ -17,12 +17,29 @@
 
 namespace tern::ctl {
 
+[[nodiscard]] inline bool IsStreamLine(std::string_view kind) {
+  return kind == "stream" || kind == "queue" || kind == "record";
+}
+
+struct StreamCounts {
+  std::uint64_t streams = 0;
+  std::uint64_t queues = 0;
+  std::uint64_t records = 0;
+
+  void Add(std::string_view kind);
+  // Adds nothing if all are 0.
+  void WriteTo(Json& counts) const;
+
+  friend bool operator==(const StreamCounts&, const StreamCounts&) = default;
+};
+
 struct BackupCounts {
   std::uint64_t retained = 0;
   std::uint64_t sessions = 0;
   std::uint64_t queued = 0;
   std::uint64_t wills = 0;
   std::uint64_t accounts = 0;  // run-time users, roles and bans
+  StreamCounts streams;
 
   friend bool operator==(const BackupCounts&, const BackupCounts&) = default;
 };
@@ -42,9 +59,10 @@ class BackupWriter {
  public:
   // `sealed`: with the first and the last line. `out` outlives it; whoever owns it sees whether it
   // could be written to. Only a sealed file refers to earlier payloads.
-  BackupWriter(std::ostream& out, bool sealed);
+  BackupWriter(std::ostream& out, bool sealed, bool has_streams);
 
   void Account(const char* kind, const Json& record);
+  void WriteStreamLine(const std::string& kind, const Json& content);
   void Retained(const Json& message);
   void Session(const Json& session);
   void Queued(const Json& message);  // of the last session
@@ -68,8 +86,8 @@ class BackupWriter {
   std::map<std::string, std::uint64_t> older_payloads_;
 };
 
-// Calls `take` for each line between the first and the last: "retained", "session", "queued",
-// "connection", "will", "role", "user" or "ban", and what it has. Throws std::runtime_error, which
+// Calls `take` for each line between the first and the last: its kind, such as "retained", and
+// what it has. Throws std::runtime_error, which
 // names the line, if the file is not good; what stood before it has been taken. A sealed file must
 // be seekable.
 struct BackupRead {

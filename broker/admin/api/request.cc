@@ -51,14 +51,21 @@ Outcome SetField(const std::string& name, const std::string& value, Message& req
       if (!mqtt::ValidUtf8(value)) return {Kind::kInvalid, name + ": not valid UTF-8"};
       set.SetString(&request, field, value);
       return {};
-    case FieldDescriptor::CPPTYPE_UINT32: {
-      std::uint32_t number = 0;
+    case FieldDescriptor::CPPTYPE_UINT32:
+    case FieldDescriptor::CPPTYPE_UINT64: {
+      const bool is_wide = field->cpp_type() == FieldDescriptor::CPPTYPE_UINT64;
+      const std::uint64_t max = is_wide ? UINT64_MAX : UINT32_MAX;
+      std::uint64_t number = 0;
       const char* const end = value.data() + value.size();
       const auto parsed = std::from_chars(value.data(), end, number);
-      if (value.empty() || parsed.ec != std::errc() || parsed.ptr != end) {
-        return {Kind::kInvalid, name + ": expected a number from 0 to 4294967295"};
+      if (value.empty() || parsed.ec != std::errc() || parsed.ptr != end || number > max) {
+        return {Kind::kInvalid, name + ": expected a number from 0 to " + std::to_string(max)};
       }
-      set.SetUInt32(&request, field, number);
+      if (is_wide) {
+        set.SetUInt64(&request, field, number);
+      } else {
+        set.SetUInt32(&request, field, static_cast<std::uint32_t>(number));
+      }
       return {};
     }
     case FieldDescriptor::CPPTYPE_BOOL:

@@ -29,7 +29,8 @@ constexpr std::uint32_t kExportSliceMessages = 16;
 // with this character, which no topic has.
 constexpr char kSecondScan = '#';
 
-void ShowSession(const replica::SessionRecord& record, v1::StoredSession& session) {
+void ShowSession(const replica::Shard& shard, const replica::SessionRecord& record,
+                 v1::StoredSession& session) {
   session.set_client_id(record.client_id);
   session.set_user_name(record.user_name);
   session.set_session_expiry_s(record.expiry_s);
@@ -41,6 +42,9 @@ void ShowSession(const replica::SessionRecord& record, v1::StoredSession& sessio
     subscription.set_retain_as_published(kept.options.retain_as_published);
     subscription.set_subscription_identifier(kept.options.identifier);
     subscription.set_durable(true);
+    for (const std::uint64_t time_us : shard.streams().FindPositions(record.id, text)) {
+      subscription.mutable_position()->add_times_us(time_us);
+    }
   }
   for (const auto& [packet_id, received] : record.received) {
     session.add_received_packet_ids(packet_id);
@@ -65,7 +69,7 @@ std::optional<Begun> Begin(const replica::StoreView& leader, const std::string& 
   const replica::SessionRecord* record = leader.FindSession(client_id);
   if (record == nullptr) return std::nullopt;
   Begun begun;
-  ShowSession(*record, begun.session);
+  ShowSession(leader.OfClient(client_id).state(), *record, begun.session);
   begun.place = {replica::ShardOf(client_id, leader.shards()), record->id, 1,
                  record->queue.last_sequence()};
   return begun;

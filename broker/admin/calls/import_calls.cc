@@ -14,6 +14,8 @@
 #include "broker/mqtt/topic.h"
 #include "broker/session/inflight.h"
 #include "broker/store/leader/subscriber_lists.h"
+#include "broker/streams/definitions/validation.h"
+#include "broker/streams/subscription.h"
 #include "cluster/life/admission.h"
 #include "storage/base/log.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -47,6 +49,13 @@ Outcome ReadSubscriptions(const v1::StoredSession& session, StoreClient::Import&
     subscription.options.retain_handling = session::RetainHandling::kDoNotSend;
     subscription.options.identifier = kept.subscription_identifier();
     import.subscriptions.push_back(std::move(subscription));
+    const auto& times_us = kept.position().times_us();
+    if (times_us.empty()) continue;
+    if (!streams::MayNameStream(kept.filter()) ||
+        std::cmp_greater(times_us.size(), streams::kStreamPartitionsMax)) {
+      return Problem("position: expected one time for each partition of a stream");
+    }
+    import.positions.push_back({kept.filter(), { times_us.begin(), times_us.end() }});
   }
   return {};
 }
