@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <optional>
+#include <random>
 #include <utility>
 #include <vector>
 
 #include "broker/accounts/encoding.h"
 #include "broker/store/state/rows.h"
+#include "broker/streams/definitions/encoding.h"
 #include "cluster/life/directory_machine.h"
 #include "cluster/raft/membership.h"
 #include "storage/base/fields.h"
@@ -80,7 +82,19 @@ class Rebuilder {
         batch.Delete(table::Table::kShard, key);
       }
     }
+    if (report_.last_stream_id != 0) RenewStreams(old.definitions, batch);
     return CommitGroup(0, end, std::move(batch));
+  }
+
+  void RenewStreams(streams::Definitions& definitions, table::Batch& batch) const {
+    const home::Id& cluster = target_.identity().cluster;
+    std::seed_seq seed(cluster.begin(), cluster.end());
+    std::mt19937_64 random(seed);
+    for (auto& [id, stream] : definitions.streams) stream.uid = random();
+    definitions.last_id = report_.last_stream_id;
+    ++definitions.revision;
+    batch.Put(table::Table::kShard, streams::kDefinitionsRowKey,
+              AsText(streams::EncodeDefinitions(definitions)));
   }
 
   Status RebuildShard(std::uint32_t number) {

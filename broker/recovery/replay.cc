@@ -7,6 +7,7 @@
 
 #include "broker/accounts/encoding.h"
 #include "broker/store/state/batch.h"
+#include "broker/streams/definitions/encoding.h"
 #include "cluster/life/directory_machine.h"
 #include "cluster/raft/entry.h"
 #include "storage/base/fields.h"
@@ -54,12 +55,18 @@ Status LoadMetadata(const table::Engine& tables, Metadata& metadata) {
   const Status status = tables.Scan(
       table::ShardId(0), table::Table::kShard, [&](std::string_view key, std::string_view value) {
         if (key == life::kDirectoryRowKey) return metadata.directory.Decode(AsBytes(value));
+        if (key == streams::kDefinitionsRowKey) {
+          return streams::DecodeDefinitions(AsBytes(value), metadata.definitions);
+        }
         return accounts::IsAccountKey(key) ? loader.Add(key, value) : Status();
       });
   return status.ok() ? loader.Finish(metadata.accounts) : status;
 }
 
 Status ApplyMetadataEntry(std::span<const std::uint8_t> entry, Metadata& metadata) {
+  if (streams::IsDefinitionsEntry(entry)) {
+    return streams::ApplyDefinitionsEntry(entry, metadata.definitions);
+  }
   if (!accounts::IsAccountEntry(entry)) {
     directory::Applied applied;
     return metadata.directory.Apply(entry, applied);

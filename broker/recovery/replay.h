@@ -9,6 +9,7 @@
 
 #include "broker/auth/accounts.h"
 #include "broker/store/state/shard.h"
+#include "broker/streams/catalog.h"
 #include "cluster/directory/directory.h"
 #include "storage/base/status.h"
 #include "storage/journal/replay.h"
@@ -34,6 +35,7 @@ struct Metadata {
   directory::Directory directory;
   std::shared_ptr<const auth::Accounts> accounts;
   std::set<std::string> changed_account_keys;  // since the checkpoint
+  streams::Definitions definitions;
 };
 
 Status ReplayMetadata(const StoredGroups& stored, Metadata& metadata, LogEnd& end);

@@ -39,6 +39,8 @@ Status MakeReport(const StoredGroups& stored, const home::Identity& identity,
     report.other_members.push_back(node.name + " (" + node.address + ")");
   }
   report.users = metadata.accounts->users.size();
+  report.stream_count = metadata.definitions.streams.size();
+  report.last_stream_id = metadata.definitions.last_id;
   report.log_position = end.index;
   report.uncommitted = end.uncommitted;
   for (std::uint32_t number = 0; number < identity.shards; ++number) {
@@ -50,6 +52,12 @@ Status MakeReport(const StoredGroups& stored, const home::Identity& identity,
       report.outdated_shards.push_back(number);
     }
     report.last_outbox.push_back(shard.outbox().last_number());
+    for (const auto& [key, stream_log] : shard.streams().logs()) {
+      report.last_stream_id = std::max(report.last_stream_id, key.id);
+    }
+    for (const auto& [key, position] : shard.streams().queues()) {
+      report.last_stream_id = std::max(report.last_stream_id, key.id + 1);  // its dead letters
+    }
     report.sessions += shard.totals().sessions;
     report.queued += shard.totals().queued;
     report.retained += shard.retained().values().size();
@@ -71,6 +79,7 @@ std::string FormatReport(const home::Identity& identity, const Report& report) {
       << "  queued messages: " << report.queued << "\n"
       << "  retained messages: " << report.retained << "\n"
       << "  run-time users: " << report.users << "\n"
+      << "  streams, with those of queues and dead letters: " << report.stream_count << "\n"
       << "  log entries not known to be committed: " << report.uncommitted
       << " (applied: clients may have their acknowledgement)\n"
       << "\nLost, or possibly lost:\n"

@@ -19,6 +19,8 @@ struct Report {
   std::uint64_t queued = 0;
   std::uint64_t retained = 0;
   std::uint64_t users = 0;
+  std::uint64_t stream_count = 0;
+  streams::Id last_stream_id = 0;  // the highest that group 0 or any shard knows
   std::uint64_t log_position = 0;  // the sum of the groups' last indexes
   std::uint64_t uncommitted = 0;
 };
