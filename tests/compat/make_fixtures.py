@@ -6,6 +6,8 @@ Usage: make_fixtures.py CHECKOUT [FOLDER]
   FOLDER    instead of VERSION, for a new stored format under an unchanged version
        make_fixtures.py --killed TERNMQ
   writes data directories of nodes that were killed under load to tests/compat/killed/VERSION
+       make_fixtures.py --streams TERNMQ
+  writes data directories and a backup with streams and queues to tests/compat/streams/VERSION; ternctl is beside TERNMQ
 
   NAME.tar.xz    the data directory of each node, and manifest.json with their settings
   backup.tar.xz  backup.jsonl from `ternctl backup`, and manifest.json
@@ -25,6 +27,7 @@ sys.path[:0] = [str(HERE.parent), str(HERE.parent / "integration")]
 
 from contents import DEADLINE_S, SETTINGS, WRITER_SETTINGS, Writer, await_leaders, make_bridge  # noqa: E402
 from interface import list_interface, read_output  # noqa: E402
+from stream_contents import StreamContents  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.broker_process import BrokerProcess, free_port, wait_for  # noqa: E402
 from under_load import Load  # noqa: E402
@@ -95,23 +98,25 @@ def write_archive(folder, manifest, path):
             archive.add(child, child.name, filter=remove_owner)
 
 
-def write_layout(name, ternmq, ternctl, scratch, output):
+def write_layout(name, ternmq, ternctl, scratch, output, has_streams=False):
+    make_writer = StreamContents if has_streams else Writer
     folder = scratch / name
     manifest = {"nodes": make_settings(*LAYOUTS[name])}
     with run_nodes(ternmq, folder, manifest["nodes"], "1s", make_writer_settings("tables")) as nodes:
-        writer = Writer(nodes)
+        writer = make_writer(nodes)
         manifest["tables"] = writer.write_stage("tables")
         await_replication(nodes)
         wait_for(lambda: all(count_checkpoints(node) and not node.metric("ternmq_log_bytes") for node in nodes),
                  "a checkpoint of everything", DEADLINE_S)
     with run_nodes(ternmq, folder, manifest["nodes"], "1d", make_writer_settings("journal")) as nodes:
         before = list(map(count_checkpoints, nodes))
-        writer = Writer(nodes)
+        writer = make_writer(nodes)
         manifest["journal"] = writer.write_stage("journal")
         await_replication(nodes)
         if len(nodes) == 1:
             (scratch / "backup").mkdir()
-            read_output(ternctl, "--endpoint", f"127.0.0.1:{nodes[0].admin_port}", "backup", scratch / "backup/backup.jsonl")
+            read_output(ternctl, "--endpoint", f"127.0.0.1:{nodes[0].admin_port}", "backup", scratch / "backup/backup.jsonl",
+                        *(["--history"] if has_streams else []))
             write_archive(scratch / "backup", manifest, output / "backup.tar.xz")
         if before != list(map(count_checkpoints, nodes)):
             sys.exit(f"{name}: a checkpoint ran during the second stage, so its data is not only in the journal")
@@ -150,7 +155,15 @@ def write_all_killed(ternmq):
             write_killed(name, ternmq, scratch, output)
 
 
+def write_all_streams(ternmq):
+    with write_folder(HERE / "streams" / read_version(ternmq)) as (scratch, output):
+        for name in ("one-node", "three-nodes-leader-per-shard"):
+            write_layout(name, str(ternmq), ternmq.with_name("ternctl"), scratch, output, has_streams=True)
+
+
 def main():
+    if len(sys.argv) == 3 and sys.argv[1] == "--streams":
+        return write_all_streams(pathlib.Path(sys.argv[2]).resolve())
     if len(sys.argv) == 3 and sys.argv[1] == "--killed":
         return write_all_killed(str(pathlib.Path(sys.argv[2]).resolve()))
     if len(sys.argv) not in (2, 3) or not pathlib.Path(sys.argv[1], "build/release/bin/ternctl").exists():

@@ -1,6 +1,6 @@
 """Every release in releases/ stays usable: what it stored opens whole, and the names that it offered still exist.
 
-Each folder there becomes one test class, such as Release_0_1_0, and so does each archive in killed/.
+Each folder there becomes one test class, such as Release_0_1_0, and so does each archive in killed/ and folder in streams/.
 """
 
 import json
@@ -15,8 +15,9 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "integration"))
 
 from harness import OwnBrokerTest, broker_program, free_port, main, run  # noqa: E402
-from contents import DEADLINE_S, SETTINGS, Checker, await_leaders  # noqa: E402
+from contents import DEADLINE_S, SETTINGS, STAGES, Checker, await_leaders  # noqa: E402
 from interface import list_interface  # noqa: E402
+from stream_contents import StreamContents  # noqa: E402
 from under_load import LoadChecker  # noqa: E402
 
 TOP = HERE.parents[1]
@@ -53,6 +54,12 @@ class Fixture:
             self.addCleanup(nodes[-1].kill)
         return [node.await_ready(DEADLINE_S) if ready else node for node in nodes]
 
+    def restore_backup(self):
+        self.unpack("backup")
+        node = self.start(SETTINGS)
+        run([TERNCTL, "--endpoint", f"127.0.0.1:{node.admin_port}", "restore", str(self.folder / "backup.jsonl")], DEADLINE_S)
+        return node
+
 
 class ReleaseCases(Fixture):
     def check_cluster(self, name):
@@ -78,10 +85,7 @@ class ReleaseCases(Fixture):
         self.check_cluster("three-nodes-three-leaders")
 
     def test_the_backup_restores_whole(self):
-        self.unpack("backup")
-        node = self.start(SETTINGS)
-        run([TERNCTL, "--endpoint", f"127.0.0.1:{node.admin_port}", "restore", str(self.folder / "backup.jsonl")], DEADLINE_S)
-        Checker(self, [node]).check_all(self.manifest, restored=True)
+        Checker(self, [self.restore_backup()]).check_all(self.manifest, restored=True)
 
 
 class LeaderPerShardCases(ReleaseCases):
@@ -99,6 +103,25 @@ class KilledCases(Fixture):
             await_leaders(nodes, 16)
         LoadChecker(self, nodes).check_all(self.manifest["received"])
         self.assertFalse([node for node in nodes if node.metric("ternmq_replicas_differ_total")])
+
+
+class StreamCases(Fixture):
+    def check(self, nodes, has_new_id=False):
+        for stage in STAGES:
+            StreamContents(nodes).check(self, stage, self.manifest[stage], has_new_id)
+
+    def test_one_node_opens_whole(self):
+        self.unpack("one-node")
+        self.check(self.start_nodes())
+
+    def test_three_nodes_open_whole(self):
+        self.unpack("three-nodes-leader-per-shard")
+        nodes = self.start_nodes()
+        await_leaders(nodes, 16)
+        self.check(nodes)
+
+    def test_the_backup_restores_whole(self):
+        self.check([self.restore_backup()], has_new_id=True)
 
 
 class Conversion(Fixture, OwnBrokerTest):
@@ -142,6 +165,8 @@ def add_class(name, cases, **attributes):
 for folder in sorted((HERE / "releases").iterdir()):
     cases = LeaderPerShardCases if (folder / "three-nodes-leader-per-shard.tar.xz").exists() else ReleaseCases
     add_class(f"Release_{folder.name}", cases, release=folder)
+for folder in sorted(HERE.glob("streams/*")):
+    add_class(f"Streams_{folder.name}", StreamCases, release=folder)
 for path in sorted(HERE.glob("killed/*/*.tar.xz")):
     layout = path.name.removesuffix(".tar.xz")
     add_class(f"Killed_{path.parent.name}_{layout}", KilledCases, release=path.parent, layout=layout)
