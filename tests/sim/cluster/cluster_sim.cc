@@ -13,6 +13,7 @@
 //   a bridge to such runs, and --presence the events of all clients
 //   --chunked: brief runs with chunked bodies and a wide fan-out
 //   --wide: any of these with 3 to 9 nodes and up to 16 shards
+//   --streams: any of these with a stream, queues and their consumers; not with --upgrading
 //   --few-shards: at most 4 shards, which makes a wide run faster
 //   --upgrading: in mid-run all nodes are killed, and convert the data of an older release
 //   --workers: several store workers; --threads: in runs, on real threads
@@ -30,6 +31,7 @@
 #include "storage/base/log.h"
 #include "tests/sim/cluster/run.h"
 #include "tests/sim/cluster/scenario.h"
+#include "tests/sim/cluster/stream_plan.h"
 #include "tests/sim/cluster/wide_plan.h"
 #include "tests/sim/cluster/work_count.h"
 #include "tests/sim/mqtt/search.h"
@@ -42,6 +44,7 @@ bool workers = false;
 bool threads = false;
 Plan (*draw)(std::uint64_t) = &Plan::Draw;
 bool wide = false;
+bool has_streams = false;
 bool has_few_shards = false;
 bool skips_unreached = false;
 
@@ -51,6 +54,7 @@ Plan PlanOf(std::uint64_t seed, Fault fault) {
   if (has_few_shards) plan = LimitShards(plan);
   plan.fault = fault;
   if (workers) plan = AddWorkers(plan, threads);
+  if (has_streams || IsStreamFault(fault)) return AddStreams(plan);
   return upgrading || fault == Fault::kUpgradePicksUnread ? AddUpgrade(plan) : plan;
 }
 
@@ -120,12 +124,15 @@ int Main(int argc, char** argv) {
   };
   for (int i = 1; i < argc; ++i) {
     const std::string_view word = argv[i];
+    if (has_streams && upgrading) return Usage();
     if (word == "--trace") {
       trace = true;
     } else if (word == "--moving") {
       draw = &Plan::DrawMoving;
     } else if (word == "--wide") {
       wide = true;
+    } else if (word == "--streams") {
+      has_streams = true;
     } else if (word == "--few-shards") {
       has_few_shards = true;
     } else if (word == "--skip-unreached") {

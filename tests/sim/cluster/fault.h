@@ -39,6 +39,22 @@ enum class Fault : std::uint8_t {
   kPeerDisksLookFast,  // nor that they are as slow as its own
   // The conversion of an older release's data.
   kUpgradePicksUnread,  // a shard does not learn which groups have had its outbox items
+  // Streams and queues.
+  kAppendDropped,      // some appends are acknowledged and not stored
+  kWillsUnappended,    // streams do not get wills
+  kAppendUnnumbered,   // a new leader does not recognise a repeated append
+  kAppendsSwapped,     // an append overtakes the one before it
+  kReadSkips,          // a page begins one record late
+  kReadRepeats,        // or one record early
+  kReadMisdirected,    // a reader gets the records of another stream
+  kPositionsAhead,     // a durable reader's position passes unacknowledged records
+  kFailureFinishes,    // a failed job counts as finished
+  kFailureRejects,     // or becomes a dead letter at once
+  kDeadJobKept,        // a dead letter does not end its job in the log
+  kFailuresUnlogged,   // only the leader counts attempts
+  kExtraAttempt,       // a job gets one attempt too many
+  kAckTimeoutEarly,    // a job is taken from its member before the timeout
+  kTopicOrderIgnored,  // a queue gives out several jobs of a topic
   // Bridges.
   kBridgePlainClaim,     // a bridge's claim takes the session over from any node
   kBridgeAcksEarly,      // an inbound QoS 1 message is acknowledged before it is committed
@@ -71,7 +87,7 @@ enum class Fault : std::uint8_t {
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 43> kFaultNames = {
+inline constexpr std::array<std::string_view, 58> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -95,6 +111,21 @@ inline constexpr std::array<std::string_view, 43> kFaultNames = {
     "peer-disks-look-slow",
     "peer-disks-look-fast",
     "upgrade-picks-unread",
+    "append-dropped",
+    "wills-unappended",
+    "append-unnumbered",
+    "appends-swapped",
+    "read-skips",
+    "read-repeats",
+    "read-misdirected",
+    "positions-ahead",
+    "failure-finishes",
+    "failure-rejects",
+    "dead-job-kept",
+    "failures-unlogged",
+    "extra-attempt",
+    "ack-timeout-early",
+    "topic-order-ignored",
     "bridge-plain-claim",
     "bridge-acks-early",
     "bridge-clean-start",
@@ -116,6 +147,10 @@ inline constexpr std::array<std::string_view, 43> kFaultNames = {
     "stall-unannounced",
     "closes-without-lease",
 };
+
+[[nodiscard]] constexpr bool IsStreamFault(Fault fault) {
+  return fault >= Fault::kAppendDropped && fault < kFirstBridgeFault;
+}
 
 [[nodiscard]] constexpr std::string_view Name(Fault fault) {
   return kFaultNames[static_cast<std::size_t>(fault)];

@@ -12,6 +12,7 @@
 #include "cluster/raft/describe.h"
 #include "storage/base/check.h"
 #include "storage/base/log.h"
+#include "tests/sim/cluster/stream_faults.h"
 #include "tests/sim/mqtt/sockets.h"
 #include "tests/sim/mqtt/virtual_time.h"
 
@@ -21,8 +22,11 @@ namespace {
 using mqtt::SetVirtualTime;
 using mqtt::VirtualTime;
 
-// Small: a crash copies all segments.
-constexpr std::uint64_t kSegmentBytes = 128U << 10U;
+// Small: a crash copies all segments. A sixth must hold the entries of a turn, which streams
+// multiply.
+std::uint64_t GetSegmentBytes(const NodeOptions& options) {
+  return (options.streams.revision == 0 ? 128U : 768U) << 10U;
+}
 
 // What happens while a process stands still that has just read its clock.
 std::function<void()> at_next_look;
@@ -40,18 +44,18 @@ std::uint64_t ClockOfTurn() noexcept {
   return turn_began_ms;
 }
 
-home::Options DirectoryOptions(const Disk& disk, const node::Membership& membership, Fault fault,
-                               Rng& rng) {
+home::Options DirectoryOptions(const Disk& disk, const node::Membership& membership,
+                               const NodeOptions& node, Rng& rng) {
   home::Options options;
   options.folder = disk.folder;
   options.node = membership.self.name;
   options.shards = membership.record.shards;
   options.membership = {membership.self.disk, membership.record.cluster};
-  options.journal.segment_bytes = kSegmentBytes;
+  options.journal.segment_bytes = GetSegmentBytes(node);
   options.journal.on_fatal = [](const Status&) {};  // of a process that is gone
   options.journal.random_seed = rng.Next() | 1U;
   options.journal.by_hand = true;
-  if (fault == Fault::kAnswerBeforeSync) {
+  if (node.fault == Fault::kAnswerBeforeSync) {
     options.journal.sync = journal::SyncMode::kInterval;
     options.journal.interval = std::chrono::hours(1);
   }
@@ -140,7 +144,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
       io_(0),
       endless_lease_(&FreshClock) {
   const Status opened = home::DataDirectory::Open(
-      disk_.files, DirectoryOptions(disk, membership, options.fault, rng_), data_);
+      disk_.files, DirectoryOptions(disk, membership, options, rng_), data_);
   if (!opened.ok()) log::Error(opened.sentence());
   TERN_CHECK(opened.ok(), "what a crash leaves can be opened");
   const journal::Boot& boot = data_->journal().boot();
@@ -184,6 +188,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   if (Lacks(Fault::kRoutesDropped)) store_->store().node().before_route_removal = nullptr;
   if (Lacks(Fault::kOnlyNewRoutesSent))
     store_->store().shard_environment().edit_output = &DropRepeatedRoutes;
+  if (options_.streams.revision != 0) store_->store().catalog().Publish(options_.streams);
   store_->Guard(authority_.GateOn(store_->loop()));
   for (std::uint32_t number = 0; number < options_.reactors; ++number) AddReactor(number);
   std::vector<session::Sessions*> all;
@@ -220,11 +225,13 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
   group::CheckpointOptions checkpoints;
   checkpoints.interval_ms = options_.checkpoint_ms;
   raft::Limits limits;
-  limits.proposed_bytes = limits.unstored_bytes = limits.append_bytes = kSegmentBytes / 6;
+  limits.proposed_bytes = limits.unstored_bytes = limits.append_bytes =
+      GetSegmentBytes(options_) / 6;
   const replica::Backing backing{*data_, io_, checkpoints, limits};
   const replica::GroupPeers seats{*transport, cluster_->environment().record, cluster_->id()};
   auto groups = Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLeadersTime) ||
-                        Lacks(Fault::kLocalLimits) || Lacks(Fault::kStatesUncompared)
+                        Lacks(Fault::kLocalLimits) || Lacks(Fault::kStatesUncompared) ||
+                        IsStreamFault(options_.fault)
                     ? std::make_unique<CarelessGroups>(loop, backing, seats, options_.fault)
                     : std::unique_ptr<replica::ShardGroups>(std::make_unique<RewritingGroups>(
                           loop, backing, seats, options_.old_release, options_.fault));
@@ -252,6 +259,9 @@ void Node::AddReactor(std::uint32_t number) {
   } else if (Lacks(Fault::kRetainedUnordered)) {
     links_.push_back(
         std::make_unique<UnorderedStoreLink>(reactor, store_->loop(), store_->requests()));
+  } else if (IsStreamFault(options_.fault)) {
+    links_.push_back(std::make_unique<FaultyStreamLink>(reactor, store_->loop(), store_->requests(),
+                                                        options_.fault));
   } else if (options_.bridge != nullptr) {
     auto link = std::make_unique<BridgeStoreLink>(reactor, store_->loop(), store_->requests(),
                                                   *options_.bridge, name_, options_.fault);

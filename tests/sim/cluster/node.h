@@ -68,6 +68,7 @@ enum class UpgradeStep : std::uint8_t {
 struct NodeOptions {
   config::Mqtt settings;
   config::Presence presence;
+  streams::Definitions streams;
   std::uint32_t reactors = 1;
   std::uint8_t replication_factor = 0;  // 0: the number of nodes in its bootstrap record
   std::uint64_t queue_memory = 0;
@@ -135,6 +136,9 @@ class Node {
   }
   [[nodiscard]] bool LeadsShard(std::uint32_t shard) const {
     return store_->view().OfShard(shard).leads();
+  }
+  [[nodiscard]] streams::Reply DescribeStreams(std::uint32_t shard) const {
+    return store_->view().OfShard(shard).DescribeStreams();
   }
   [[nodiscard]] bool leads_directory() const { return store_->cluster()->member().leads(); }
   [[nodiscard]] UpgradeStep GetUpgradeStep() const;

@@ -4,6 +4,9 @@
 
 #include "tests/sim/cluster/bridge_traffic.h"
 #include "tests/sim/cluster/nodes.h"
+#include "tests/sim/cluster/stream_checker.h"
+#include "tests/sim/cluster/stream_faults.h"
+#include "tests/sim/cluster/stream_plan.h"
 
 namespace tern::sim::cluster {
 namespace {
@@ -27,6 +30,8 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.step_max = plan.step_max;
   options.bridge = plan.bridge;
   options.each.presence = plan.presence;
+  options.each.streams = plan.streams;
+  PlantStreamFault(plan.fault, options.each.streams);
   options.each.workers = plan.workers;
   options.each.reactors = plan.reactors;
   options.each.queue_memory = plan.queue_memory;
@@ -54,6 +59,7 @@ class World final : public Nodes {
     Rng cast = chance_.Fork();
     clients_ = MakeCast(*this, cast, plan.cast, plan.pace);
     AddFanOut(*this, cast, plan.fan_out, plan.pace, clients_);
+    AddConsumers(*this, cast, plan, stream_history_, clients_);
     for (std::size_t joiner = 0; joiner < plan.joiners; ++joiner) Join(plan.nodes + joiner);
     next_trouble_ = plan.first_trouble + chance_.Below(plan.calm_max);
     if (plan.later != 0) next_change_ = plan.first_trouble + chance_.Below(kChangeMax);
@@ -76,6 +82,7 @@ class World final : public Nodes {
     SettleBridge();
     Drain(kQuiet);
     SettlePresence();
+    if (plan_.streams.revision != 0) DescribeStreams();
   }
 
   // What the clients saw, and what the nodes found out about each other.
@@ -91,6 +98,10 @@ class World final : public Nodes {
       if (compared.wrong.Value() + compared.undecided.Value() == 0) continue;
       verdicts.push_back({"G1", "replicas differ", NameOf(place) + " has found out"});
     }
+    if (plan_.streams.revision == 0) return verdicts;
+    for (mqtt::Verdict& verdict : CheckStreams(plan_.streams, story, stream_history_, statuses_)) {
+      verdicts.push_back(std::move(verdict));
+    }
     return verdicts;
   }
 
@@ -99,6 +110,18 @@ class World final : public Nodes {
   [[nodiscard]] Micros patience() const override { return 5 * kSecond; }
 
  private:
+  // A shard may be between two leaders even now.
+  void DescribeStreams() {
+    for (const Micros end = now_ + kQuiet; now_ < end; Step()) {
+      for (std::size_t place = 0; place < count(); ++place) {
+        const auto shard = static_cast<std::uint32_t>(statuses_.size());
+        if (shard == plan_.shards) return;
+        if (At(place) == nullptr || !At(place)->LeadsShard(shard)) continue;
+        statuses_.push_back(At(place)->DescribeStreams(shard));
+      }
+    }
+  }
+
   // One joins, or one of all that are there leaves if more are than at the start.
   void ChangeMembers() {
     next_change_ = now_ + chance_.Below(kChangeMax);
@@ -177,6 +200,8 @@ class World final : public Nodes {
   const Plan plan_;
   Rng chance_;
   std::optional<BridgeTraffic> bridge_traffic_;
+  StreamHistory stream_history_;
+  std::vector<streams::Reply> statuses_;  // by shard, at the end
   Micros upgrade_at_ = plan_.upgrade_at.value_or(UINT64_MAX);
   Micros next_trouble_ = 0;
   Micros next_slow_disk_ = 2 * kSecond;
@@ -324,6 +349,10 @@ std::string Describe(const Plan& plan) {
   if (plan.sections > 1 && !plan.spreads_retained) out += ", retained messages in the first set";
   if (plan.upgrade_at)
     out += ", upgrade at " + std::to_string(*plan.upgrade_at / kMillisecond) + " ms";
+  for (const auto& [id, queue] : plan.streams.queues) {
+    out += ", queue " + queue.name + ": " + std::to_string(queue.attempts) + " attempts of " +
+           std::to_string(queue.ack_timeout_ms) + (queue.orders_by_topic ? " ms in order" : " ms");
+  }
   out += ", cast:";
   for (int kind = 0; kind < mqtt::kCastKinds; ++kind) {
     if ((plan.cast >> kind & 1U) != 0) out += " " + std::string(mqtt::CastKindName(kind));

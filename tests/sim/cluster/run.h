@@ -15,6 +15,7 @@
 #include "broker/store/leader/leader_bodies.h"
 #include "broker/store/protocol/slice.h"
 #include "broker/store/shard_executor.h"
+#include "broker/streams/catalog.h"
 #include "tests/sim/cluster/fault.h"
 #include "tests/sim/mqtt/cast.h"
 #include "tests/sim/mqtt/judge.h"
@@ -65,6 +66,7 @@ struct Plan {
   mqtt::Pace pace;
   std::optional<config::BridgeVersion> bridge;
   config::Presence presence;
+  streams::Definitions streams;  // see AddStreams()
   Fault fault = Fault::kNone;
 
   static Plan Draw(std::uint64_t seed);

@@ -15,6 +15,7 @@
 #include "cluster/wire/group_transport.h"
 #include "cluster/wire/stream_port.h"
 #include "storage/base/fields.h"
+#include "tests/sim/cluster/stream_faults.h"
 
 namespace tern::sim::cluster {
 namespace {
@@ -167,6 +168,7 @@ SharedBytes RewriteEntries(const SharedBytes& command,
 raft::Refusal CarelessGroups::Propose(std::uint32_t shard, std::span<const SharedBytes> commands,
                                       group::Tag first_tag, group::Urgency urgency) {
   const auto change = [&](replica::ShardEntry& entry) {
+    PlantStreamFault(fault_, entry);
     auto* const enqueue = std::get_if<replica::EnqueueEntry>(&entry.fields);
     if (fault_ == Fault::kOutboxUnnumbered && enqueue != nullptr) enqueue->source = {};
     if (fault_ == Fault::kLeadersTime) entry.time_ms = clock_.now_ms();

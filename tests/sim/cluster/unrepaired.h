@@ -64,8 +64,8 @@ class UnorderedStoreLink final : public replica::StoreLink {
 [[nodiscard]] SharedBytes RewriteEntries(const SharedBytes& command,
                                          const std::function<void(replica::ShardEntry&)>& change);
 
-// Changes what is proposed: Fault::kOutboxUnnumbered, kLeadersTime, kLocalLimits or
-// kStatesUncompared.
+// Changes what is proposed: Fault::kOutboxUnnumbered, kLeadersTime, kLocalLimits,
+// kStatesUncompared, or a fault of streams.
 class CarelessGroups final : public replica::ShardGroups {
  public:
   CarelessGroups(net::Loop& loop, const replica::Backing& backing, const replica::GroupPeers& seats,

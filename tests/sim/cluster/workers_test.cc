@@ -3,6 +3,7 @@
 
 #include "storage/base/log.h"
 #include "tests/sim/cluster/run.h"
+#include "tests/sim/cluster/stream_plan.h"
 
 namespace tern::sim::cluster {
 namespace {
@@ -25,6 +26,10 @@ TEST(StoreWorkers, ShareNothingWithChunkedBodies) {
 
 TEST(StoreWorkers, ShareNothingWithPresence) {
   RunOnThreads(Plan::DrawWithPresence(4));
+}
+
+TEST(StoreWorkers, ShareNothingWithStreams) {
+  RunOnThreads(AddStreams(Plan::DrawBrief(5)));
 }
 
 }  // namespace

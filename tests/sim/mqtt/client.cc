@@ -112,6 +112,7 @@ bool Client::Replace() {
 
 void Client::SendConnect(const std::optional<WillToGive>& will) {
   state_ = State::kConnecting;
+  connect_sent_at_ = stage_.now();
   Event& event = Tell(Kind::kConnect, *wire_);
   event.clean = clean_;
   event.durable = durable_;
@@ -120,6 +121,7 @@ void Client::SendConnect(const std::optional<WillToGive>& will) {
   connect.clean_start = clean_;
   connect.client_id = name_;
   connect.properties.session_expiry_s = durable_ ? expiry_s_ : 0;
+  connect.properties.receive_maximum = receive_maximum_;
   std::string payload;
   if (will) {
     event.message = will->message;

@@ -89,6 +89,7 @@ class Client {
   };
 
   virtual void Act() = 0;
+  virtual void Take(Wire& wire, const tern::mqtt::Frame& frame);
   virtual void OnUp() {}
   virtual void OnGot() {}
   virtual void OnFinished(const Outgoing& out) { (void)out; }
@@ -121,6 +122,8 @@ class Client {
   std::uint32_t expiry_s_ = 3600;
   State state_ = State::kAway;
   std::size_t window_ = 8;
+  std::uint16_t receive_maximum_ = UINT16_MAX;
+  Micros connect_sent_at_ = 0;
   Micros ack_delay_ = 0;
   std::uint16_t packet_ids_ = 40;       // few, so that they are used again soon
   std::map<std::string, int> filters_;  // wanted
@@ -142,7 +145,6 @@ class Client {
   };
 
   void Read(Wire& wire);
-  void Take(Wire& wire, const tern::mqtt::Frame& frame);
   void TakeConnack(const tern::mqtt::Frame& frame);
   void TakeUp(bool present);
   void TakePublish(Wire& wire, const tern::mqtt::Frame& frame);

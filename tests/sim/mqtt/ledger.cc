@@ -65,6 +65,8 @@ Ledger::Ledger(const Story& told) : story(told) {
       case Kind::kFinished:
       case Kind::kOverheard:
       case Kind::kRead:
+      case Kind::kRecord:
+      case Kind::kConsumer:
       case Kind::kTrouble:
       case Kind::kFault:
         break;

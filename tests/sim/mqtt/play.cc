@@ -67,6 +67,7 @@ void Play::Count(Tallies& tallies) const {
   for (const Event& event : story.events()) {
     if (event.kind == Kind::kSend) ++tallies.sent;
     if (event.kind == Kind::kRead) ++tallies.reads;
+    if (event.kind == Kind::kRecord) ++tallies.records;
     if (event.kind == Kind::kOverheard) ++tallies.takeovers;
     if (event.kind != Kind::kGot) continue;
     ++tallies.got;
@@ -86,6 +87,7 @@ void Print(const Tallies& tallies) {
   line("heard by replaced clients", tallies.takeovers);
   line("retained values read", tallies.reads);
   line("pages of queued messages", tallies.pages);
+  line("records and jobs delivered", tallies.records);
 }
 
 }  // namespace tern::sim::mqtt

@@ -35,6 +35,10 @@ std::string_view Name(Kind kind) {
       return "overheard";
     case Kind::kRead:
       return "read";
+    case Kind::kRecord:
+      return "record";
+    case Kind::kConsumer:
+      return "consumer";
     case Kind::kCrash:
       return "crash";
     case Kind::kLeads:

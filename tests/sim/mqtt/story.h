@@ -42,6 +42,8 @@ enum class Kind : std::uint8_t {
   kGot,          // a PUBLISH that the application is given
   kOverheard,    // a PUBLISH on a connection that its client has given up for a newer one
   kRead,         // a reader of the retained value of `filter` has finished
+  kRecord,       // a PUBLISH from a stream or queue; `filter` has its properties
+  kConsumer,     // any other step of its consumer, in words: `filter`
   kCrash,        // of the broker
   kLeads,        // another node leads the store now
   kTrouble,      // what the run does to the brokers, beside crashes, in words: `filter`

@@ -7,7 +7,7 @@ namespace tern::sim::mqtt {
 
 struct Tallies {
   std::uint64_t runs = 0, steps = 0, crashes = 0, events = 0, sent = 0, got = 0, wills = 0,
-                reads = 0, takeovers = 0, pages = 0;
+                reads = 0, takeovers = 0, pages = 0, records = 0;
 };
 
 // A line for each.

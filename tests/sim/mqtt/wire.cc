@@ -19,6 +19,7 @@ template void Wire::Send(const tern::mqtt::Unsubscribe&, tern::mqtt::Version);
 template void Wire::Send(const tern::mqtt::Disconnect&, tern::mqtt::Version);
 template void Wire::Send(const tern::mqtt::Connack&, tern::mqtt::Version);
 template void Wire::Send(const tern::mqtt::Suback&, tern::mqtt::Version);
+template void Wire::Send(const tern::mqtt::Pingreq&, tern::mqtt::Version);
 template void Wire::Send(const tern::mqtt::Pingresp&, tern::mqtt::Version);
 
 void Wire::Pump() {
