@@ -140,6 +140,9 @@ void InRelay::Block(std::string_view topic, mqtt::Reason reason) {
         context_.sessions.disk_full()
             ? "the disk is full"
             : "the retained store is full; raise mqtt.retain_max_messages or mqtt.retain_max_bytes";
+    if (context_.sessions.publisher().CheckStreams(topic, mqtt::QoS::k1)) {
+      cause = "a stream is full; see 'ternctl stream list'";
+    }
   }
   blockage_ = "cannot store a message on " + QuoteText(topic) +
               ", which stays at the remote broker: " + cause;

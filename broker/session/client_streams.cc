@@ -94,7 +94,11 @@ bool Client::StartStreams(std::span<const mqtt::Reason> codes) {
 }
 
 void Client::ResumeStreams(std::span<const StreamSubscription> subscriptions) {
-  for (const StreamSubscription& each : subscriptions) outbound_.EditStreams(*this).Add(each);
+  for (const StreamSubscription& each : subscriptions) {
+    // A reader without a position has had no SUBACK, so its next SUBSCRIBE says where it starts.
+    if (each.times_us.empty() && each.text.starts_with(streams::kStreamPrefix)) continue;
+    outbound_.EditStreams(*this).Add(each);
+  }
   PumpStreams();
 }
 

@@ -58,7 +58,11 @@ void StreamSubscriptions::Pump() {
   const bool takes_records = client_.TakesRecords();
   if (takes_records) WriteRecords();
 
-  std::uint32_t room = takes_records ? std::min(client_.terms_.send_window, packet_ids_.count) : 0;
+  // A job must not time out behind other messages. With the records of readers it takes turns.
+  const Outbound& outbound = client_.outbound_;
+  std::uint32_t room = std::min(client_.terms_.send_window, packet_ids_.count);
+  room -= std::min(room, outbound.outstanding() - static_cast<std::uint32_t>(in_flight_.size()));
+  if (!takes_records || outbound.has_backlog()) room = 0;
   for (auto& [number, active] : feeds_) {
     room -= std::min(room, active.feed.claimed());
     if (!active.is_saved && active.save_call == 0) SavePositions(number, active);

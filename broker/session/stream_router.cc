@@ -42,17 +42,18 @@ bool StreamRouter::Match(std::string_view topic, mqtt::QoS qos) {
 }
 
 bool StreamRouter::ReplacesGroup(routing::Slot group, routing::Stamp stamp) {
-  if (std::exchange(group_stamp_, stamp) != stamp) group_streams_.clear();
-  const auto [known, is_new] = group_streams_.try_emplace(group, 0);
+  if (std::exchange(group_stamp_, stamp) != stamp) group_queues_.clear();
+  const auto [known, is_new] = group_queues_.try_emplace(group, nullptr);
   if (is_new) {
     const std::string name = index_.GroupAt(group, stamp);
     const std::size_t slash = name.find('/');
-    const streams::Queue* const queue =
-        catalog_->FindGroupQueue(name.substr(0, slash), name.substr(slash + 1));
-    if (queue != nullptr) known->second = queue->stream;
+    known->second = catalog_->FindGroupQueue(name.substr(0, slash), name.substr(slash + 1));
   }
-  return std::ranges::any_of(
-      targets_, [id = known->second](const Target& target) { return target.key.id == id; });
+  const streams::Queue* const queue = known->second;
+  return queue != nullptr && std::ranges::any_of(targets_, [this, queue](const Target& target) {
+           return target.key.id == queue->stream &&
+                  catalog_->HasStarted(*queue, target.key.partition);
+         });
 }
 
 std::uint32_t StreamRouter::Append(Publication& publication, const auth::Names& publisher,

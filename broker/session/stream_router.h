@@ -28,7 +28,7 @@ class StreamRouter {
   [[nodiscard]] const std::shared_ptr<const streams::Catalog>& GetCatalog() {
     if (source_->Refresh(catalog_)) [[unlikely]] {
       topic_.clear();
-      group_streams_.clear();
+      group_queues_.clear();
     }
     return catalog_;
   }
@@ -61,8 +61,8 @@ class StreamRouter {
   std::string topic_;
   mqtt::QoS qos_ = mqtt::QoS::k0;
   std::vector<Target> targets_;  // sorted
-  // The stream of each group's queue, or 0. Slots keep their meaning while the stamp stays.
-  std::unordered_map<routing::Slot, streams::Id> group_streams_;
+  // Each group's queue, or null. Slots keep their meaning while the stamp stays.
+  std::unordered_map<routing::Slot, const streams::Queue*> group_queues_;
   routing::Stamp group_stamp_;
   // These keep their memory.
   std::vector<const streams::Stream*> streams_;

@@ -98,7 +98,8 @@ void Writer::LoadCursor(Partition& partition) {
     if (const Result result = environment_.target.LoadCursor(cursor); !result.ok()) {
       return Fail(partition, result);
     }
-    if (cursor.offset < partition.target_offset) {
+    if (cursor.offset < partition.logged_offset) {
+      partition.is_rewinding = true;
       log::Warn(
           "a sink's database is behind its position, and is refilled from the stream",
           {{"sink", definition_.name}, {"partition", cursor.partition}, {"offset", cursor.offset}});

@@ -76,10 +76,12 @@ class Writer {
   struct Partition {
     PartitionState state;
     std::uint32_t shard = 0;
-    streams::SinkPosition position = {};  // when its generation was learned; 0: not yet
+    streams::SinkPosition position = {};  // generation 0: not known yet
     std::uint64_t target_offset = 0;      // of the target's cursor
     std::uint64_t logged_offset = 0;      // as last sent to the shard
     std::uint64_t read_offset = 0;
+    bool is_rewinding = false;                     // It reads on when the shard has logged that.
+    std::optional<std::uint64_t> rewound_us = {};  // the time at `position.rewound_offset`
     std::uint64_t unlogged_records = 0;
     std::deque<Pending> pending = {};
     std::size_t pending_bytes = 0;  // of their pages

@@ -74,6 +74,13 @@ void Writer::MakeCalls(Partition& partition) {
                                     std::exchange(partition.unlogged_records, 0)});
   }
   if (partition.read_call != 0 || generation == 0 || IsBufferFull(partition)) return;
+  if (partition.is_rewinding) return;
+  if (!partition.rewound_us) {
+    return Call(partition, partition.read_call,
+                streams::call::Read{.key = {definition_.stream, key.partition},
+                                    .from = {partition.position.rewound_offset},
+                                    .records_max = 0});
+  }
   // Without the filter, because the position has to pass the other records too.
   const std::size_t bytes = std::min(kSinkPageBytes, kSinkBufferBytes / partitions_.size());
   Call(partition, partition.read_call,
@@ -96,7 +103,14 @@ void Writer::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
   };
   for (auto& [number, partition] : partitions_) {
     if (answers(partition.read_call)) return TakePage(partition, *reply);
-    if (answers(partition.bury_call) || answers(partition.advance_call)) return;
+    if (answers(partition.bury_call)) return;
+    if (answers(partition.advance_call) && partition.is_rewinding &&
+        partition.logged_offset == partition.target_offset && !reply->queues.empty() &&
+        reply->queues[0].sink.generation == partition.position.generation) {
+      partition.position = reply->queues[0].sink;
+      partition.is_rewinding = false;
+      partition.rewound_us.reset();
+    }
     if (!answers(partition.follow_call)) continue;
     CancelAll(partition);
     const streams::QueueStatus& status = reply->queues.at(0);
@@ -107,15 +121,21 @@ void Writer::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
 }
 
 void Writer::TakePage(Partition& partition, const streams::Reply& reply) {
+  if (!partition.rewound_us) {
+    partition.rewound_us = reply.next.time_us;
+    return;
+  }
   const std::size_t count = partition.pending.size();
   const std::int64_t read_ms = now_ms();
   streams::Record record;
   for (auto rest = reply.records.bytes(); streams::TakeRecord(rest, record);) {
-    // After a seek, the original of a retried dead letter takes the place of its copy.
+    const std::uint64_t offset = record.position.offset;
+    // A retried dead letter is left out if its original has been read again.
+    const bool is_second_copy =
+        offset < partition.position.rewound_end && record.original_time_us >= *partition.rewound_us;
     const bool is_for_sink =
-        record.only_for == 0 || (record.only_for == definition_.id &&
-                                 record.position.offset >= partition.position.passed_offset);
-    if (is_for_sink &&
+        record.only_for == 0 || (record.only_for == definition_.id && !is_second_copy);
+    if (is_for_sink && offset >= partition.position.buried_offset &&
         (definition_.filter.empty() || mqtt::Matches(definition_.filter, record.message.topic))) {
       partition.pending.push_back({record, read_ms});
     }

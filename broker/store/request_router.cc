@@ -76,7 +76,7 @@ void RequestRouter::SubmitTo(std::uint32_t shard, Request&& request) {
 }
 
 void RequestRouter::Flush(std::uint64_t now_ms) {
-  full_streams_.Follow(node_.catalog);
+  partition_flags_.Follow(node_.catalog);
   floors_.Expire(now_ms);
   if (!floors_.has_unsent()) return;
   floors_.Flush(node_.map, now_ms, [this](std::uint32_t shard, std::uint64_t number) {
@@ -91,7 +91,7 @@ void RequestRouter::DropRequests() {
   high_used_.clear();
   scanner_.Clear();
   floors_.Clear();
-  full_streams_.Clear();
+  partition_flags_.Clear();
 }
 
 // ---- Connections ------------------------------------------------------------------------------
@@ -288,7 +288,7 @@ bool RequestRouter::Intercept(Event& event, event::StreamReply& body) {
     return true;
   }
   if (event.connection != store_) return false;
-  full_streams_.TakeReply(*body.reply);
+  partition_flags_.TakeReply(*body.reply);
   return true;
 }
 

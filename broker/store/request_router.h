@@ -16,8 +16,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "broker/store/full_streams.h"
 #include "broker/store/leader/node_context.h"
+#include "broker/store/partition_flags.h"
 #include "broker/store/protocol/connection_map.h"
 #include "broker/store/protocol/event.h"
 #include "broker/store/protocol/request.h"
@@ -123,7 +123,7 @@ class RequestRouter final : public RequestSink {
   EventHandler<RequestRouter, &RequestRouter::Deliver> scanned_pages_{*this};
   RetainedScanner scanner_;
   FloorReader floors_;
-  FullStreams full_streams_{*this, store_};
+  PartitionFlags partition_flags_{*this, store_};
   ConnectionTree<Client> connections_;
   std::unordered_map<net::ConnectionHandle, std::set<std::uint32_t>> high_used_;
   ConnectionTree<Client> orphans_;  // those of the previous incarnation, until they have ended

@@ -18,7 +18,7 @@ auto ListFields(Is<Work> auto& v) {
 }
 auto ListFields(Is<SavePositions> auto& v) { return std::tie(v.subscription, v.times_us); }
 auto ListFields(Is<Describe> auto& v) { return std::tie(v.stream, v.lists_jobs); }
-auto ListFields(Is<WatchFull> auto& v) { return std::tie(v.known); }
+auto ListFields(Is<WatchFlags> auto& v) { return std::tie(v.known); }
 auto ListFields(Is<Purge> auto& v) { return std::tie(v.key, v.is_queue); }
 auto ListFields(Is<Retry> auto& v) { return std::tie(v.key, v.before_offset); }
 auto ListFields(Is<Import> auto& v) { return std::tie(v.key, v.records); }
@@ -39,7 +39,7 @@ auto ListFields(Is<QueueStatus> auto& v) {
 }
 auto ListFields(Is<Reply> auto& v) {
   return std::tie(v.id, v.records, v.message_ms, v.next, v.has_more, v.is_wakeup, v.count, v.jobs,
-                  v.full, v.partitions, v.queues);
+                  v.flagged, v.partitions, v.queues);
 }
 // clang-format on
 

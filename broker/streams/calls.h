@@ -88,8 +88,8 @@ struct Describe {
   bool lists_jobs = false;
 };
 
-// Reply: `full`, as soon as that differs from `known`.
-struct WatchFull {
+// Reply: `flagged` (see Catalog::Flag), as soon as that differs from `known`.
+struct WatchFlags {
   std::vector<PartitionKey> known;
 };
 
@@ -127,8 +127,9 @@ struct FollowSink {
   std::uint32_t generation = 0;
 };
 
-// Logs how far a sink's target has the partition, which may be less than before. This and the next
-// call do nothing in another generation.
+// Logs how far a sink's target has the partition, which may be less than before. Reply: the sink as
+// the only one of `queues`, if it is logged. This and the next call do nothing in another
+// generation.
 struct AdvanceSink {
   PartitionKey key;
   std::uint32_t generation = 0;
@@ -150,7 +151,7 @@ struct Call {
   std::uint32_t shard = 0;
   // The order is part of the format.
   std::variant<call::Cancel, call::Read, call::Work, call::SavePositions, call::Describe,
-               call::WatchFull, call::Purge, call::Retry, call::Import, call::SetQueue,
+               call::WatchFlags, call::Purge, call::Retry, call::Import, call::SetQueue,
                call::FollowSink, call::AdvanceSink, call::BuryForSink>
       body = {};
 };
@@ -164,9 +165,11 @@ struct PartitionStatus {
 
 // What a sink has in a partition besides a queue's next offset.
 struct SinkPosition {
-  std::uint32_t generation = 0;     // from 1; each seek begins a new one
-  std::uint64_t start_offset = 0;   // of this generation
-  std::uint64_t passed_offset = 0;  // the furthest of the earlier ones
+  std::uint32_t generation = 0;    // from 1; each seek begins a new one
+  std::uint64_t start_offset = 0;  // of this generation
+  // The last seek or refill went to this offset, when the partition had this end.
+  std::uint64_t rewound_offset = 0;
+  std::uint64_t rewound_end = 0;
   std::uint64_t buried_offset = 0;  // after the last dead letter
 };
 
@@ -202,7 +205,7 @@ struct Reply {
   bool is_wakeup = false;
   std::uint64_t count = 0;
   std::vector<Job> jobs = {};  // one for each record
-  std::vector<PartitionKey> full = {};
+  std::vector<PartitionKey> flagged = {};
   std::vector<PartitionStatus> partitions = {};
   std::vector<QueueStatus> queues = {};
 };

@@ -48,6 +48,7 @@ Catalog::Catalog(Definitions definitions, std::uint32_t shards)
   for (const auto& [id, queue] : definitions_.queues) {
     ids_[queue.name] = id;
     consumers_[queue.stream].push_back(id);
+    if (queue.starts_at_latest) AddFlags(id, *FindStream(queue.stream));
   }
   for (const auto& [id, stream] : definitions_.streams) {
     ids_[stream.name] = id;
@@ -61,10 +62,7 @@ Catalog::Catalog(Definitions definitions, std::uint32_t shards)
       }
       level->streams.push_back(&stream);
     }
-    if (!stream.refuses_when_full) continue;
-    for (std::uint32_t partition = 0; partition < stream.partitions; ++partition) {
-      full_[{id, partition}] = false;
-    }
+    if (stream.refuses_when_full) AddFlags(id, stream);
   }
 }
 
@@ -98,14 +96,15 @@ void Catalog::Match(std::string_view topic, std::vector<const Stream*>& found) c
   found.erase(std::unique(found.begin(), found.end()), found.end());
 }
 
-bool Catalog::IsFull(PartitionKey key) const {
-  const std::atomic<bool>* const is_full = FindValue(full_, key);
-  return is_full != nullptr && is_full->load(std::memory_order_relaxed);
+void Catalog::AddFlags(Id id, const Stream& stream) {
+  for (std::uint32_t partition = 0; partition < stream.partitions; ++partition) {
+    flags_[{id, partition}].shard = stream.ShardOf(partition, shards_);
+  }
 }
 
-void Catalog::SetFull(PartitionKey key, bool is_full) const {
-  const auto found = full_.find(key);
-  if (found != full_.end()) found->second.store(is_full, std::memory_order_relaxed);
+bool Catalog::IsFlagged(PartitionKey key) const {
+  const Flag* const flag = FindValue(flags_, key);
+  return flag != nullptr && flag->is_set.load(std::memory_order_relaxed);
 }
 
 CatalogSource::CatalogSource(std::uint32_t shards)
@@ -114,7 +113,7 @@ CatalogSource::CatalogSource(std::uint32_t shards)
 void CatalogSource::Publish(Definitions definitions) {
   auto catalog = std::make_shared<const Catalog>(std::move(definitions), Get()->shards());
   const std::lock_guard lock(mutex_);
-  for (const auto& [key, is_full] : current_->full_) catalog->SetFull(key, is_full);
+  for (const auto& [key, flag] : catalog->flags()) flag.is_set = current_->IsFlagged(key);
   current_.swap(catalog);
   address_.store(current_.get(), std::memory_order_release);
 }

@@ -120,9 +120,17 @@ class Catalog {
   // Fills `found` with the streams that have a matching filter, each once and by rising ID.
   void Match(std::string_view topic, std::vector<const Stream*>& found) const;
 
-  // Whether the partition refuses publishes, as its leader has last told this node.
-  [[nodiscard]] bool IsFull(PartitionKey key) const;
-  void SetFull(PartitionKey key, bool is_full) const;
+  // What the leaders have last told this node. A stream's partition is flagged while it refuses
+  // publishes, and a queue that starts at the latest record once that start is logged.
+  [[nodiscard]] bool IsFull(PartitionKey key) const { return IsFlagged(key); }
+  [[nodiscard]] bool HasStarted(const Queue& queue, std::uint32_t partition) const {
+    return !queue.starts_at_latest || IsFlagged({queue.id, partition});
+  }
+  struct Flag {
+    std::uint32_t shard = 0;
+    mutable std::atomic<bool> is_set = false;
+  };
+  [[nodiscard]] const std::map<PartitionKey, Flag>& flags() const { return flags_; }
 
  private:
   friend class CatalogSource;
@@ -133,12 +141,15 @@ class Catalog {
     std::vector<const Stream*> streams;
   };
 
+  [[nodiscard]] bool IsFlagged(PartitionKey key) const;
+  void AddFlags(Id id, const Stream& stream);
+
   const Definitions definitions_;
   const std::uint32_t shards_;
   std::map<std::string_view, Id> ids_;
   std::map<Id, std::vector<Id>> consumers_;
   Level root_;
-  mutable std::map<PartitionKey, std::atomic<bool>> full_;  // The keys never change.
+  std::map<PartitionKey, Flag> flags_;
 };
 
 // A node's current catalog. Any thread. A revision applies to every message that is matched after

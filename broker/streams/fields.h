@@ -23,7 +23,7 @@ auto ListFields(Is<PartitionKey> auto& v) { return std::tie(v.id, v.partition); 
 auto ListFields(Is<Position> auto& v) { return std::tie(v.offset, v.bytes, v.time_us, v.shard_ms); }
 auto ListFields(Is<Job> auto& v) { return std::tie(v.offset, v.failures); }
 auto ListFields(Is<SinkPosition> auto& v) {
-  return std::tie(v.generation, v.start_offset, v.passed_offset, v.buried_offset);
+  return std::tie(v.generation, v.start_offset, v.rewound_offset, v.rewound_end, v.buried_offset);
 }
 // clang-format on
 

@@ -103,6 +103,28 @@ TEST_F(QueueMember, OnlyALostConnectionCostsAnAttempt) {
   EXPECT_THAT(Drain(Connect("killed", 10, true)), IsEmpty());
 }
 
+TEST_F(QueueMember, TakesNoJobWhileOtherMessagesFillItsWindow) {
+  Define();
+  Join("busy", "other", 1).Subscribe("$queue/q", mqtt::QoS::k1);
+  Publish("other", "x");
+  PublishNumbers("q/", 1);
+  EXPECT_THAT(Drain(Join("idle", "$queue/q")), ElementsAre("0"));
+}
+
+TEST_F(QueueMember, AGroupLosesNothingBeforeItsQueueHasStarted) {
+  ShareTheStream();
+  queue().starts_at_latest = true;
+  Peer& member = Join("m", "$share/q/s/0");
+  rig.HoldStore();
+  Define();
+  source.Publish("s/0", "early");
+  rig.GoOn();
+  source.Publish("s/0", "late");
+  const std::vector<Received> got = member.TakePublishes();
+  EXPECT_THAT(List(got), ElementsAre("early", "late"));
+  EXPECT_THAT(List(got, "ternmq-offset"), ElementsAre("0:1"));
+}
+
 TEST_F(QueueMember, FinishesItsJobsAfterUnsubscribing) {
   Define();
   PublishNumbers("q/", 2);

@@ -173,6 +173,18 @@ TEST_F(SinkWriter, PausesLongerAfterEachFailureUntilTheRecordIsSkipped) {
   EXPECT_EQ(writer->ListStates().at(0).kind, PartitionState::Kind::kRunning);
 }
 
+TEST_F(SinkWriter, TheNextLeaderDoesNotWriteADeadLetter) {
+  Publish("s/0", "!");
+  RunFor(50);
+  ASSERT_EQ(position().dead_letters, 1U);
+  ASSERT_EQ(position().next_offset, 0U);
+  target.rejected = 'x';
+  Restart();
+  RunFor(600);
+  EXPECT_THAT(target.data.rows, IsEmpty());
+  EXPECT_EQ(position().next_offset, 1U);
+}
+
 TEST_F(SinkWriter, RefillsARestoredDatabase) {
   PublishNumbers("s/", 1);
   RunFor(50);
@@ -186,7 +198,7 @@ TEST_F(SinkWriter, RefillsARestoredDatabase) {
   }
 }
 
-TEST_F(SinkWriter, ARetriedRecordKeepsItsTimeAndASeekWritesItOnce) {
+TEST_F(SinkWriter, ARetriedRecordKeepsItsTimeAndIsWrittenOnceAfterARefillOrSeek) {
   for (const char* payload : {"!", "a"}) Publish("s/0", payload);
   RunFor(50);
   target.rejected = 'x';
@@ -194,6 +206,9 @@ TEST_F(SinkWriter, ARetriedRecordKeepsItsTimeAndASeekWritesItOnce) {
   RunFor(50);
   ASSERT_THAT(target.data.rows, ElementsAre("a", "!"));
   EXPECT_LT(target.data.times_us[1], target.data.times_us[0]);
+  target.data = {};
+  RunFor(12'000, 1000);
+  EXPECT_THAT(target.data.rows, ElementsAre("!", "a"));
 
   queue().is_paused = true;
   Define();

@@ -53,9 +53,9 @@ void StreamAppender::Move(const streams::Record& record, AppendEntry entry) {
   Propose(entry, {}, OtherProposal{});
 }
 
-void StreamAppender::Import(const streams::Record& record, const streams::call::Import& call) {
+void StreamAppender::Import(const streams::Record& record, streams::PartitionKey key) {
   AppendEntry entry{.message = record.message,
-                    .targets = {call.key},
+                    .targets = {key},
                     .time_us = record.position.time_us,
                     .cause = AppendEntry::Cause::kImport,
                     .only_for = record.only_for,

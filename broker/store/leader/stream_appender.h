@@ -23,7 +23,7 @@ class StreamAppender {
   // Appends a copy of a record to the entry's target. The copy does not expire.
   void Move(const streams::Record& record, AppendEntry entry);
   // Appends a record with its own time.
-  void Import(const streams::Record& record, const streams::call::Import& call);
+  void Import(const streams::Record& record, streams::PartitionKey key);
   // Calls `done` when everything above is applied.
   void Await(std::function<void()> done);
 

@@ -67,9 +67,20 @@ void StreamHandler::Flush() {
       deadline_ms_ = std::min(deadline_ms_, queue.Run(has_all_members_));
     }
   } while (pager_.is_busy() && budget > 0);
-  std::erase_if(watches_, [this](const auto& watch) {
-    if (watch.second.known == trimmer_.full()) return false;
-    SendStreamReply(context_, watch.first, {.full = trimmer_.full()});
+  AnswerWatches();
+}
+
+void StreamHandler::AnswerWatches() {
+  if (watches_.empty()) return;
+  std::vector<streams::PartitionKey> flagged = trimmer_.full();
+  for (const auto& [key, position] : context_.state->streams().queues()) {
+    const streams::Queue* const queue = catalog_->FindQueue(key.id);
+    if (queue != nullptr && queue->starts_at_latest) flagged.push_back(key);
+  }
+  std::ranges::sort(flagged);
+  std::erase_if(watches_, [this, &flagged](const auto& watch) {
+    if (watch.second.known == flagged) return false;
+    SendStreamReply(context_, watch.first, {.flagged = flagged});
     return true;
   });
 }

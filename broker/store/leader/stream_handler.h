@@ -52,7 +52,7 @@ class StreamHandler {
   void Serve(CallKey call, const streams::call::Read& read);
   void Serve(CallKey call, const streams::call::Work& work);
   void Serve(CallKey call, const streams::call::SavePositions& save);
-  void Serve(CallKey call, const streams::call::WatchFull& watch) { watches_[call] = watch; }
+  void Serve(CallKey call, const streams::call::WatchFlags& watch) { watches_[call] = watch; }
   // Those of the admin API (stream_handler_admin.cc).
   void Serve(CallKey call, const streams::call::Describe& describe);
   void Serve(CallKey call, const streams::call::Purge& purge);
@@ -65,6 +65,7 @@ class StreamHandler {
   void Serve(CallKey call, const streams::call::BuryForSink& bury);
   void AnswerSinks();
 
+  void AnswerWatches();
   void ContinueRead(CallKey call);
   void UpdateQueues();
   WorkQueue& GetQueue(streams::PartitionKey key);
@@ -88,7 +89,7 @@ class StreamHandler {
   // The open calls.
   std::map<CallKey, std::shared_ptr<streams::call::Read>> reads_;
   std::map<CallKey, streams::PartitionKey> members_;
-  std::map<CallKey, streams::call::WatchFull> watches_;
+  std::map<CallKey, streams::call::WatchFlags> watches_;
   std::map<CallKey, streams::call::FollowSink> sinks_;
   std::map<streams::PartitionKey, Tail> tails_;
   bool has_all_members_ = false;

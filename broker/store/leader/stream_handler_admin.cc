@@ -82,7 +82,7 @@ void StreamHandler::Serve(CallKey call, const streams::call::Import& import) {
   appender_.Await([this, first, key = import.key] { *first = GetLog(key).end().offset; });
   streams::Record record;
   for (auto rest = import.records.bytes(); streams::TakeRecord(rest, record);) {
-    appender_.Import(record, import);
+    appender_.Import(record, import.key);
   }
   appender_.Await([this, call, first, key = import.key] {
     const streams::Position& end = GetLog(key).end();

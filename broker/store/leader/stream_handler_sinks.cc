@@ -22,8 +22,12 @@ void StreamHandler::Serve(CallKey call, const streams::call::AdvanceSink& advanc
   if (context_.node.nodes.GetNode(call.handle()) != context_.node.nodes.self()) {
     return SendStreamReply(context_, call);
   }
-  proposals_.Add(AdvanceSinkEntry{advance},
-                 BarrierProposal{[this, call] { SendStreamReply(context_, call); }});
+  proposals_.Add(AdvanceSinkEntry{advance}, BarrierProposal{[this, call, key = advance.key] {
+                   streams::Reply reply;
+                   if (const WorkQueue* const queue = FindStartedQueue(key))
+                     reply.queues = {queue->Describe()};
+                   SendStreamReply(context_, call, std::move(reply));
+                 }});
 }
 
 void StreamHandler::Serve(CallKey call, const streams::call::BuryForSink& bury) {

@@ -93,8 +93,7 @@ void StreamState::Apply(const StartQueueEntry& entry) {
   QueuePosition& queue = queues_[entry.key];
   queue.stream = entry.stream;
   const std::uint64_t start = std::clamp(entry.next_offset, log.first().offset, log.end().offset);
-  queue.sink = {queue.sink.generation + 1, start,
-                std::max(queue.sink.passed_offset, queue.next_offset)};
+  queue.sink = {queue.sink.generation + 1, start, start, log.end().offset};
   queue.next_offset = start;
   queue.jobs.clear();
   for (const streams::Job& job : entry.jobs) {
@@ -128,7 +127,9 @@ void StreamState::Apply(const AdvanceSinkEntry& entry) {
   const StreamLog& log = GetLog({queue.stream, entry.key.partition});
   const std::uint64_t next = std::clamp(entry.next_offset, log.first().offset, log.end().offset);
   // The target is refilled, and may reject other records this time.
-  if (next < queue.next_offset) queue.sink.buried_offset = 0;
+  if (next < queue.next_offset) {
+    queue.sink = {entry.generation, queue.sink.start_offset, next, log.end().offset};
+  }
   queue.next_offset = next;
   queue.finished += entry.written;
   queue.is_dirty = true;

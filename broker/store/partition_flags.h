@@ -1,0 +1,56 @@
+// Keeps the flags in this node's catalog as the shards' leaders have them, so that a reactor can
+// refuse a publish to a full stream before anybody receives it.
+
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "broker/session/store.h"
+#include "broker/streams/calls.h"
+
+namespace tern::replica {
+
+class PartitionFlags {
+ public:
+  // Makes its calls in the name of `self`.
+  PartitionFlags(session::Store& store, net::ConnectionHandle self) : store_(store), self_(self) {}
+
+  // In each turn.
+  void Follow(const std::shared_ptr<const streams::Catalog>& catalog) {
+    if (catalog_ == catalog) return;
+    catalog_ = catalog;
+    for (const auto& [key, flag] : catalog->flags()) {
+      if (!flagged_.contains(flag.shard)) Watch(flag.shard, {});
+      flag.is_set = std::ranges::binary_search(flagged_[flag.shard], key);
+    }
+  }
+
+  void TakeReply(const streams::Reply& reply) {
+    Watch(static_cast<std::uint32_t>(reply.id), reply.flagged);
+    Follow(std::exchange(catalog_, nullptr));
+  }
+
+  // The proxies have forgotten the calls.
+  void Clear() {
+    catalog_.reset();
+    flagged_.clear();
+  }
+
+ private:
+  void Watch(std::uint32_t shard, const std::vector<streams::PartitionKey>& flagged) {
+    flagged_[shard] = flagged;
+    store_.CallStream(self_, {shard, shard, streams::call::WatchFlags{flagged}});
+  }
+
+  session::Store& store_;
+  const net::ConnectionHandle self_;
+  std::shared_ptr<const streams::Catalog> catalog_;
+  std::map<std::uint32_t, std::vector<streams::PartitionKey>> flagged_;  // of the watched shards
+};
+
+}  // namespace tern::replica
