@@ -61,18 +61,23 @@ void SinkThread::Run(std::function<void(streams::Call&&)> call, std::uint64_t fi
   ::pthread_setname_np(::pthread_self(), "sink");
   const std::unique_ptr<Target> target = MakeTarget(settings_, shared_.cancelled);
   Writer writer({settings_, *target, shared_, std::move(call), &ReadSteadyClockUs, first_call_id});
+  const auto show_states = [this, &writer] {
+    std::vector<PartitionState> states = writer.ListStates();
+    const std::lock_guard lock(mutex_);
+    states_.swap(states);
+  };
   while (!is_stopping_) {
     const std::int64_t due_ms = writer.Step();
     const std::chrono::milliseconds sleep(
         std::min(due_ms - ReadSteadyClockUs() / 1000, kSinkSleepMsMax));
-    std::vector<PartitionState> states = writer.ListStates();
+    show_states();
     std::unique_lock lock(mutex_);
-    states_.swap(states);
     if (sleep.count() > 0) has_tasks_.wait_for(lock, sleep, [this] { return !tasks_.empty(); });
     const std::vector<Task> tasks = std::exchange(tasks_, {});
     shared_.cancelled = false;
     lock.unlock();
     for (const Task& task : tasks) task(writer);
+    if (!tasks.empty()) show_states();
   }
   writer.Assign(streams::Catalog({}, 1), {});
 }
