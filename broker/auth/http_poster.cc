@@ -43,6 +43,7 @@ struct HttpPoster::Transfer {
   HttpResponse TakeResponse(CURLcode code) {
     using Error = HttpResponse::Error;
     if (code == CURLE_OPERATION_TIMEDOUT) return {Error::kTimeout, "no response in time"};
+    if (code == CURLE_WRITE_ERROR && post.truncates_response) code = CURLE_OK;
     if (code == CURLE_WRITE_ERROR) return {Error::kTooLarge, "the response is too large"};
     if (code != CURLE_OK) return {Error::kUnreachable, curl_easy_strerror(code)};
     HttpResponse response;
@@ -52,6 +53,9 @@ struct HttpPoster::Transfer {
     if (curl_easy_header(easy, "cache-control", 0, CURLH_HEADER, -1, &header) == CURLHE_OK) {
       response.cache_control = header->value;
     }
+    curl_off_t retry_after_s = 0;
+    curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &retry_after_s);
+    response.retry_after_s = retry_after_s;
     return response;
   }
 
@@ -165,9 +169,11 @@ void HttpPoster::StartWaitingPosts() {
 void HttpPoster::StartTransfer(HttpPost post, std::chrono::milliseconds timeout) {
   auto transfer = std::make_unique<Transfer>(multi_, std::move(post));
   CURL* const easy = transfer->easy;
+  for (const std::string& header : transfer->post.other_headers) {
+    transfer->headers = curl_slist_append(transfer->headers, header.c_str());
+  }
   // Without the empty Expect, large bodies wait for a "100 Continue" that some servers never send.
-  for (const char* header : {"Content-Type: application/json",
-                             "Expect:", transfer->post.header.c_str(), host_header_.c_str()}) {
+  for (const char* header : {"Expect:", transfer->post.header.c_str(), host_header_.c_str()}) {
     if (*header != '\0') transfer->headers = curl_slist_append(transfer->headers, header);
   }
   curl_easy_setopt(easy, CURLOPT_URL, options_.url.c_str());
@@ -175,6 +181,7 @@ void HttpPoster::StartTransfer(HttpPost post, std::chrono::milliseconds timeout)
   if (!options_.allow_http2) {
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   }
+  if (transfer->post.only_connects) curl_easy_setopt(easy, CURLOPT_CONNECT_ONLY, 1L);
   curl_easy_setopt(easy, CURLOPT_PROXY, "");
   curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
   // A transfer that times out does not wait for its name lookup.

@@ -1,5 +1,5 @@
-// Sends JSON to one URL, on a thread of its own, over a bounded pool of connections. It serves
-// auth.http and VerneMQ's webhooks.
+// Posts to one URL, on a thread of its own, over a bounded pool of connections. It serves
+// auth.http, VerneMQ's webhooks and sinks.
 #pragma once
 
 #include <chrono>
@@ -24,6 +24,7 @@ struct HttpResponse {
   long status = 0;                   // 0 after an error
   std::string body = {};
   std::string cache_control = {};
+  std::int64_t retry_after_s = 0;
 };
 
 struct HttpPost {
@@ -32,6 +33,9 @@ struct HttpPost {
   std::size_t response_bytes_max = 0;
   std::chrono::steady_clock::time_point deadline;
   std::function<void(const HttpResponse&)> done;
+  std::vector<std::string> other_headers = {"Content-Type: application/json"};
+  bool truncates_response = false;  // instead of failing with kTooLarge
+  bool only_connects = false;       // and sends no request
 };
 
 class HttpPoster {
