@@ -1,4 +1,4 @@
-# Three nodes that are one broker, HAProxy in front of them, Prometheus and Grafana, all on this machine:
+# Three nodes that are one broker, HAProxy in front of them, PostgreSQL, Prometheus and Grafana, all on this machine:
 #
 #   deploy/compose/prepare alice             makes secrets/, asks for alice's password
 #   docker compose -f deploy/compose/compose.yaml up --build --detach
@@ -19,7 +19,7 @@ x-node: &node
   ulimits: {nofile: 1048576}
   # SIGTERM lets the clients go and hands over to another node.
   stop_grace_period: 60s
-  secrets: [admin-token, passwd]
+  secrets: [admin-token, passwd, postgres-writer]
 
 services:
   tern-0:
@@ -44,6 +44,16 @@ services:
     volumes:
       - ../proxy/haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro
 
+  # The sink in ternmq.yaml writes here. The nodes need not wait for it.
+  postgres:
+    image: postgres:15
+    restart: on-failure
+    environment: {POSTGRES_PASSWORD_FILE: /run/secrets/postgres-admin}
+    secrets: [postgres-admin, postgres-writer, postgres-reader]
+    volumes:
+      - ./readings/schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro
+      - postgres:/var/lib/postgresql/data
+
   prometheus:
     image: prom/prometheus:v2.53.2
     restart: on-failure
@@ -59,11 +69,14 @@ services:
     restart: on-failure
     ports: ["127.0.0.1:3000:3000"]
     environment: {GF_SECURITY_ADMIN_PASSWORD__FILE: /run/secrets/grafana}
-    secrets: [grafana]
+    secrets: [grafana, postgres-reader]
     volumes:
       - ../grafana/provisioning/prometheus.yaml:/etc/grafana/provisioning/datasources/prometheus.yaml:ro
       - ../grafana/provisioning/ternmq.yaml:/etc/grafana/provisioning/dashboards/ternmq.yaml:ro
       - ../grafana/dashboards:/var/lib/grafana/dashboards/ternmq:ro
+      - ./readings/datasource.yaml:/etc/grafana/provisioning/datasources/readings.yaml:ro
+      - ./readings/provider.yaml:/etc/grafana/provisioning/dashboards/readings.yaml:ro
+      - ./readings/dashboard.json:/etc/grafana/readings/dashboard.json:ro
       - grafana:/var/lib/grafana
 
 # Made by `prepare`; without them nothing starts. There is no secret that everybody knows.
@@ -71,8 +84,11 @@ secrets:
   admin-token: {file: secrets/admin-token}
   passwd: {file: secrets/passwd}
   grafana: {file: secrets/grafana}
+  postgres-admin: {file: secrets/postgres-admin}
+  postgres-writer: {file: secrets/postgres-writer}
+  postgres-reader: {file: secrets/postgres-reader}
 
-volumes: {tern-0: {}, tern-1: {}, tern-2: {}, prometheus: {}, grafana: {}}
+volumes: {tern-0: {}, tern-1: {}, tern-2: {}, postgres: {}, prometheus: {}, grafana: {}}
 
 # ternmq.yaml lets this network, where HAProxy is, say whom a connection comes from.
 networks:

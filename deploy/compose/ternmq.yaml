@@ -13,5 +13,13 @@ auth:
 admin:
   http: "0.0.0.0:8080"
   token_file: /run/secrets/admin-token
+sinks:
+  - name: readings
+    filter: "sensors/+/climate"
+    postgresql:
+      url: "postgresql://writer@postgres:5432/postgres"
+      password_file: /run/secrets/postgres-writer
+      table: readings
+      columns: {time: "{time}", device: "{2}", celsius: "{payload/temp}"}
 log:
   format: json

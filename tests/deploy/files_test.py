@@ -13,12 +13,15 @@ import tempfile
 import time
 import unittest
 
+import yaml
+
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "integration"))
 
 from harness import Program, broker_program, free_port, main, needs, run, wait_for  # noqa: E402
 from loopback_nodes import Node, free_addresses  # noqa: E402
 from support.certificates import Authority  # noqa: E402
+from support.postgresql import Postgresql  # noqa: E402
 
 DEPLOY = HERE.parents[1] / "deploy"
 TERNCTL = os.environ.get("TERNCTL", str(HERE.parents[1] / "build/release/bin/ternctl"))
@@ -84,7 +87,8 @@ class Configurations(FolderTest):
         for name, environment in nodes.items():
             self.assertEqual(environment, {"TERNMQ_NODE__NAME": name, "TERNMQ_CLUSTER__ADVERTISE": f"{name}:7883"})
             said = self.check(DEPLOY / "compose/ternmq.yaml", ("/run/secrets/passwd", passwd),
-                              ("/run/secrets/admin-token", token), environment=environment)
+                              ("/run/secrets/admin-token", token), ("/run/secrets/postgres-writer", token),
+                              environment=environment)
             self.assertRegex(said, r"^warning: cluster\.tls is not set: anyone who can reach .*\nthe configuration is valid\n$")
 
     @needs("promtool")
@@ -106,7 +110,7 @@ class Configurations(FolderTest):
     def test_compose_is_understood(self):
         home = self.folder / "deploy"
         shutil.copytree(DEPLOY, home)
-        for name in ("admin-token", "passwd", "grafana"):
+        for name in ("admin-token", "passwd", "grafana", "postgres-admin", "postgres-writer", "postgres-reader"):
             (home / "compose/secrets").mkdir(exist_ok=True)
             (home / "compose/secrets" / name).write_text("x\n")
         # Debian's docker-compose is version 1, which knows all of the file but its name.
@@ -148,10 +152,12 @@ class Compose(FolderTest):
         super().setUp()
         names = compose_nodes()
         self.hosts = dict(zip(names, free_addresses(len(names))))
-        run([TERNCTL, "passwd", "--create", str(self.folder / "passwd"), "alice"], stdin_bytes=b"geheim\n")
-        self.write("admin-token", "token-token-token\n")
+        run([shutil.copy(DEPLOY / "compose/prepare", self.folder), "alice"], stdin_bytes=b"geheim\n", env={"TERNCTL": TERNCTL})
+        self.secrets = self.folder / "secrets"
+        self.database = self.enterContext(Postgresql())
         config = (DEPLOY / "compose/ternmq.yaml").read_text()
-        places = {"/run/secrets": self.folder, "172.30.83.0/24": "127.0.0.0/8"}
+        places = {"/run/secrets": self.secrets, "172.30.83.0/24": "127.0.0.0/8",
+                  "postgres:5432": f"127.0.0.1:{self.database.port}"}
         self.nodes = [Node(name, self.folder, config, variables, self.hosts, places) for name, variables in names.items()]
         for node in self.nodes:
             self.addCleanup(node.kill)
@@ -168,6 +174,36 @@ class Compose(FolderTest):
         config = self.write("haproxy.cfg", text)
         run([HAPROXY, "-c", "-q", "-f", config])
         return Program([HAPROXY, "-db", "-f", config])
+
+    def test_the_panel_shows_readings_from_before_the_database_was_set_up(self):
+        def read(name):
+            return (DEPLOY / "compose/readings" / name).read_text().replace("/run/secrets", str(self.secrets))
+
+        compose = yaml.safe_load((DEPLOY / "compose/compose.yaml").read_text())
+        self.assertCountEqual(compose["secrets"], os.listdir(self.secrets))
+        for node in self.nodes:
+            wait_for(node.answers, f"{node.name} to be ready", 40)
+        port = free_port()
+        publish = ["mosquitto_pub", "-h", "127.0.0.1", "-p", str(port), "-u", "alice", "-P", "geheim", "-q", "1",
+                   "-m", '{"temp": 21.5}']
+        with self.balancer(port):
+            wait_for(lambda: subprocess.call([*publish, "-t", "a"], stderr=subprocess.DEVNULL) == 0, "HAProxy", 20)
+            for name in self.hosts:
+                run([*publish, "-t", f"sensors/{name}/climate"])
+        self.database.query(read("schema.sql"))
+
+        (source,) = yaml.safe_load(read("datasource.yaml"))["datasources"]
+        (panel,) = json.loads(read("dashboard.json"))["panels"]
+        self.assertEqual(panel["datasource"]["uid"], source["uid"])
+        password = pathlib.Path(re.fullmatch(r"\$__file\{(.*)\}", source["secureJsonData"]["password"])[1]).read_text().strip()
+        url = f"postgresql://{source['user']}:{password}@127.0.0.1:{self.database.port}/{source['jsonData']['database']}"
+        psql = [self.database.psql[0], "-XAt", url, "-c"]
+        sql = panel["targets"][0]["rawSql"].replace("$__timeFilter(time)", "time > now() - interval '15 min'")
+        sql = sql.replace("$__timeGroupAlias(time, $__interval)", 'floor(extract(epoch from time)) AS "time"')
+        wait_for(lambda: len(run([*psql, sql]).split()) >= 3, "the rows", 60, 0.1)
+        self.assertCountEqual([row.split("|")[1:] for row in run([*psql, sql]).decode().split()],
+                              [[name, "21.5"] for name in self.hosts])
+        run([*psql, "DELETE FROM readings"], expect=1)
 
     def test_clients_of_a_dead_node_find_everything_on_another(self):
         port = free_port()
