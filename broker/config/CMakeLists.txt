@@ -7,7 +7,7 @@ tern_library(tern_config
   SOURCES apply.cc bridge_address.cc bridge_check.cc bridge_rules.cc bridge_table.cc
           derived_limits.cc entry_checker.cc hook_check.cc hook_table.cc stream_check.cc stream_table.cc
           check.cc command_line.cc field.cc known_keys.cc load.cc nearest_key.cc
-          override_source.cc quantity.cc setting_table.cc show.cc version.cc yaml_source.cc
+          override_source.cc quantity.cc setting_table.cc show.cc sink_check.cc sink_table.cc version.cc yaml_source.cc
           convert.cc mosquitto_bridges.cc mosquitto_file.cc mosquitto_globals.cc mosquitto_host.cc
           mosquitto_keys.cc mosquitto_listeners.cc mosquitto_plugins.cc mosquitto_source.cc
           mosquitto_translator.cc)

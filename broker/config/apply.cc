@@ -15,6 +15,7 @@
 #include "broker/config/known_keys.h"
 #include "broker/config/nearest_key.h"
 #include "broker/config/setting_table.h"
+#include "broker/config/sink_table.h"
 #include "broker/config/stream_table.h"
 #include "broker/streams/definitions/validation.h"
 
@@ -67,6 +68,9 @@ constexpr EntryList kHookList{"hook", kMaxHooks,
 constexpr EntryList kStreamList{"stream", streams::kStreamsMax,
                                 R"({name: telemetry, filters: ["sensors/#"]})"};
 constexpr EntryList kQueueList{"queue", streams::kStreamsMax, R"({name: jobs, filter: "jobs/#"})"};
+constexpr EntryList kSinkList{
+    "sink", kMaxSinks,
+    R"({name: app, filter: "sensors/#", http: {url: "https://app.example.org/ingest"}})"};
 
 // The part of Apply() that is about one source.
 class Source {
@@ -95,6 +99,10 @@ class Source {
       ReplaceEntries(assignment, kQueueList, loaded_.settings.queues);
     } else if (const auto queue = ParseEntryKey("queues", assignment.key)) {
       ApplyToList(assignment, kQueueList, *queue, QueueSettings(), loaded_.settings.queues);
+    } else if (assignment.key == "sinks") {
+      ReplaceEntries(assignment, kSinkList, loaded_.settings.sinks);
+    } else if (const auto sink = ParseEntryKey("sinks", assignment.key)) {
+      ApplyToSink(assignment, *sink);
     } else if (const std::string_view other = FindOtherName(assignment.key); !other.empty()) {
       ApplyToAliasedRow(assignment, other);
     } else {
@@ -175,6 +183,27 @@ class Source {
     } else {
       ApplyToEntry(assignment, kBridgeList, key.key, BridgeSettings(), *bridge);
     }
+  }
+
+  void ApplyToSink(const Assignment& assignment, const EntryKey& key) {
+    Sink* sink = FindOrAddEntry(assignment, kSinkList, "sinks", key.index, loaded_.settings.sinks);
+    if (sink == nullptr) return;
+    const Setting<Sink>* const row = FindMappingAbove(key.key);
+    if (row == nullptr) return ApplyToEntry(assignment, kSinkList, key.key, SinkSettings(), *sink);
+    std::string value;
+    if (const auto problem = Write(assignment, *row, &value)) return Refuse(assignment, *problem);
+    SinkMapping& mapping = *std::get<SinkMapping*>(row->field(*sink));
+    const std::string_view name = key.key.substr(row->key.size() + 1);
+    const auto entry = std::ranges::find(mapping, name, &SinkMapping::value_type::first);
+    if (entry != mapping.end()) {
+      entry->second = value;
+    } else if (mapping.size() < kMaxSinkMappingEntries) {
+      mapping.emplace_back(name, value);
+    } else {
+      Refuse(assignment, "exceeds the limit of 256 entries");
+      refused_.insert(FormatEntryKey("sinks", key.index).append(".").append(row->key));
+    }
+    loaded_.origins[assignment.key] = assignment.where;
   }
 
   template <typename Entry>
@@ -277,12 +306,18 @@ class Source {
                                    const Field& field) {
     const std::string expected = "expected " + DescribeValues(setting.form, setting.range, field);
     if (assignment.kind == Kind::kNothing) return "has no value; " + expected;
-    if (assignment.kind == Kind::kSection) return "must not have nested keys; " + expected;
+    if (assignment.kind == Kind::kSection) {
+      auto* mapping = std::get_if<SinkMapping*>(&field);
+      if (mapping == nullptr) return "must not have nested keys; " + expected;
+      (*mapping)->clear();  // Its entries follow.
+      return std::nullopt;
+    }
     auto* texts = std::get_if<std::vector<std::string>*>(&field);
     auto* addresses = std::get_if<std::vector<HostPort>*>(&field);
     auto* urls = std::get_if<std::vector<BridgeAddress>*>(&field);
     const auto quote = [&](const std::string& value) {
-      if (setting.form == Form::kSecret) return std::string("the value");
+      if (setting.form == Form::kSecret || setting.form == Form::kUrl)
+        return std::string("the value");
       return Quoted(urls != nullptr ? RedactCredentials(value) : value);
     };
     const bool is_list = assignment.kind == Kind::kList;

@@ -9,6 +9,7 @@
 
 #include "broker/config/bridge_address.h"
 #include "broker/config/quantity.h"
+#include "broker/config/yaml_text.h"
 #include "broker/net/network.h"
 #include "storage/base/text_file.h"
 
@@ -89,6 +90,8 @@ constexpr std::array kQueueStarts{
     Word<streams::QueueStart>{"latest", streams::QueueStart::kLatest}};
 constexpr std::array kQueueOrders{Word<streams::QueueOrder>{"none", streams::QueueOrder::kNone},
                                   Word<streams::QueueOrder>{"topic", streams::QueueOrder::kTopic}};
+constexpr std::array kSinkHttpFormats{Word<SinkHttpFormat>{"ndjson", SinkHttpFormat::kNdjson},
+                                      Word<SinkHttpFormat>{"raw", SinkHttpFormat::kRaw}};
 
 constexpr const auto& Words(const ListenerType*) {
   return kListenerTypes;
@@ -137,6 +140,9 @@ constexpr const auto& Words(const streams::QueueStart*) {
 }
 constexpr const auto& Words(const streams::QueueOrder*) {
   return kQueueOrders;
+}
+constexpr const auto& Words(const SinkHttpFormat*) {
+  return kSinkHttpFormats;
 }
 
 template <typename T>
@@ -330,6 +336,11 @@ bool Parse(std::string_view text, Form form, Range, std::vector<std::string>* ou
   return true;
 }
 
+// Each entry of a mapping is a key of its own.
+bool Parse(std::string_view, Form, Range, SinkMapping*) {
+  return false;
+}
+
 bool Parse(std::string_view text, Form, Range range, Sync* out) {
   constexpr std::string_view kInterval = "interval:";
   if (EqualsIgnoringCase(text, "always")) {
@@ -401,6 +412,14 @@ std::string Format(Form, const std::vector<BridgeAddress>* value) {
   }
   return text;
 }
+std::string Format(Form, const SinkMapping* value) {
+  std::string text = "{";
+  for (const auto& [name, content] : *value) {
+    if (text.size() > 1) text += ", ";
+    text += YamlString(name) + ": " + YamlString(content);
+  }
+  return text + '}';
+}
 std::string Format(Form form, const Sync* value) {
   if (value->always()) return "always";
   return "interval:" + FormatNumber(ToNumber(value->interval), form, &value->interval);
@@ -428,6 +447,10 @@ std::string Describe(Form form, Range, const std::string*) {
     case Form::kName:
     case Form::kLabel:
       return "up to 64 letters, digits, '.', '_' and '-'";
+    case Form::kUrl:
+      return "a URL";
+    case Form::kTemplate:
+      return R"(a template in quotes, for example "{topic}")";
     case Form::kUrlPath:
       return "a path that begins with '/'";
     case Form::kPath:
@@ -466,6 +489,9 @@ std::string Describe(Form, Range, const std::vector<HostPort>*) {
 std::string Describe(Form, Range, const std::vector<BridgeAddress>*) {
   return "a URL or a list of URLs, for example mqtts://broker.example.org:8883";
 }
+std::string Describe(Form, Range, const SinkMapping*) {
+  return R"(names with templates, for example {device: "{2}"})";
+}
 std::string Describe(Form form, Range range, const Sync* value) {
   return "always or interval:T with T from " + FormatNumber(range.min, form, &value->interval) +
          " to " + FormatNumber(range.max, form, &value->interval);
@@ -492,7 +518,7 @@ std::optional<std::string> ParseValue(std::string_view text, Form form, Range ra
   const auto parse = [&]<typename T>(T* out) -> std::optional<std::string> {
     // Blanks are data in paths and free text. Elsewhere they are left over from "a, b" or from the
     // line ending of a variable's value.
-    const bool verbatim = form == Form::kPath || form == Form::kSecret ||
+    const bool verbatim = form == Form::kPath || form == Form::kSecret || form == Form::kTemplate ||
                           text.starts_with("unix:") ||
                           (std::is_same_v<T, std::string> && form == Form::kPlain);
     if (!verbatim) text = Trim(text);

@@ -22,7 +22,7 @@ using Field =
                  Denied*, TlsVersion*, TlsUserName*, QueueFull*, SharedStrategy*, Sync*,
                  log::Level*, log::Format*, std::vector<BridgeAddress>*, BridgeVersion*,
                  BridgeDirection*, HookOnFailure*, NodeRole*, streams::WhenFull*,
-                 streams::QueueStart*, streams::QueueOrder*>;
+                 streams::QueueStart*, streams::QueueOrder*, SinkHttpFormat*, SinkMapping*>;
 
 // What the C++ type alone does not say about a value.
 enum class Form : std::uint8_t {
@@ -33,6 +33,8 @@ enum class Form : std::uint8_t {
   kName,       // text of letters, digits, '.', '_' and '-', at most 64
   kLabel,      // the same, or empty
   kPath,       // a file or folder, relative to the folder of the configuration file
+  kUrl,        // its user, password and query are never shown
+  kTemplate,   // text with placeholders: "{topic}"
   kUrlPath,    // begins with '/'
   kBind,       // a numeric address (or localhost) of this machine, and a port; or a Unix socket
   kBindOrOff,  // an address and a port, or "off"

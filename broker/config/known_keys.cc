@@ -7,6 +7,7 @@
 #include "broker/config/bridge_table.h"
 #include "broker/config/hook_table.h"
 #include "broker/config/setting_table.h"
+#include "broker/config/sink_table.h"
 #include "broker/config/stream_table.h"
 
 namespace tern::config {
@@ -20,12 +21,14 @@ bool IsListSetting(const Setting<Struct>& setting) {
   return IsList(setting.field(scratch));
 }
 
-enum class KeyShape : std::uint8_t { kUnknown, kScalar, kList };
+enum class KeyShape : std::uint8_t { kUnknown, kScalar, kList, kMapping };
 
 template <typename Struct>
 KeyShape FindShape(std::span<const Setting<Struct>> rows, std::string_view key) {
   const auto row = std::ranges::find(rows, key, &Setting<Struct>::key);
   if (row == rows.end()) return KeyShape::kUnknown;
+  if (Struct scratch; std::holds_alternative<SinkMapping*>(row->field(scratch)))
+    return KeyShape::kMapping;
   return IsListSetting(*row) ? KeyShape::kList : KeyShape::kScalar;
 }
 
@@ -41,6 +44,10 @@ KeyShape FindShape(std::string_view key) {
     return FindShape(StreamSettings(), stream->key);
   if (const auto queue = ParseEntryKey("queues", key))
     return FindShape(QueueSettings(), queue->key);
+  if (const auto sink = ParseEntryKey("sinks", key)) {
+    return FindMappingAbove(sink->key) != nullptr ? KeyShape::kScalar
+                                                  : FindShape(SinkSettings(), sink->key);
+  }
   return FindShape(NodeSettings(), key);
 }
 
@@ -126,6 +133,9 @@ bool IsSection(std::string_view key) {
   if (const auto queue = ParseEntryKey("queues", key)) {
     return queue->key.empty() || HasKeysBelow(QueueSettings(), queue->key);
   }
+  if (const auto sink = ParseEntryKey("sinks", key)) {
+    return sink->key.empty() || HasKeysBelow(SinkSettings(), sink->key);
+  }
   return HasKeysBelow(NodeSettings(), key);
 }
 
@@ -171,12 +181,15 @@ std::vector<std::string> Candidates(std::string_view key) {
   } else if (const auto queue = ParseEntryKey("queues", key)) {
     AppendKeysAndSections(QueueSettings(), FormatEntryKey("queues", queue->index) + '.',
                           candidates);
+  } else if (const auto sink = ParseEntryKey("sinks", key)) {
+    AppendKeysAndSections(SinkSettings(), FormatEntryKey("sinks", sink->index) + '.', candidates);
   } else {
     AppendKeysAndSections(NodeSettings(), "", candidates);
     candidates.emplace_back("bridges");
     candidates.emplace_back("hooks");
     candidates.emplace_back("streams");
     candidates.emplace_back("queues");
+    candidates.emplace_back("sinks");
     candidates.emplace_back(kListeners);
   }
   return candidates;

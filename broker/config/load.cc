@@ -12,6 +12,7 @@
 #include "broker/config/hook_check.h"
 #include "broker/config/mosquitto_file.h"
 #include "broker/config/mosquitto_source.h"
+#include "broker/config/sink_check.h"
 #include "broker/config/stream_check.h"
 
 namespace tern::config {
@@ -91,6 +92,7 @@ Loaded Load(const Sources& sources) {
   FinishAndCheckHooks(loaded);  // first: it finds out whether a hook authenticates
   FinishAndCheck(loaded, sources.file.has_value());
   FinishAndCheckBridges(loaded);
+  CheckSinks(loaded);
   CheckStreams(loaded);
   MakeOneLineEach(loaded.problems);
   MakeOneLineEach(loaded.warnings);

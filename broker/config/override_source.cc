@@ -115,7 +115,7 @@ void ReadEnvironment(const Variables& environment, std::vector<Assignment>& assi
     if (!name.starts_with(kPrefix)) continue;
     const std::string rest = name.substr(kPrefix.size());
     if (rest == "LISTENERS" || rest == "BRIDGES" || rest == "HOOKS" || rest == "STREAMS" ||
-        rest == "QUEUES" || rest.find("__") != std::string::npos) {
+        rest == "QUEUES" || rest == "SINKS" || rest.find("__") != std::string::npos) {
       ours.emplace_back(name, value);
     } else {
       CheckForeignVariable(name, problems);

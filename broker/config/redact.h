@@ -1,6 +1,7 @@
 // Removes credentials from the value of a setting before it is printed, logged or served.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 
@@ -20,6 +21,10 @@ namespace tern::config {
 // from the first query on, which may hold a token: "wss://host/mqtt?***".
 [[nodiscard]] inline std::string RedactUrlAndQuery(const std::string& value) {
   std::string shown = RedactUrl(value);
+  // In "https://host?key=a@b", what looks like the host is the end of the query.
+  if (std::ranges::count(shown, '?') != std::ranges::count(value, '?')) {
+    return value.substr(0, value.find("://")) + "://***";
+  }
   const std::size_t query = shown.find('?', shown.find("://"));
   if (query != std::string::npos) shown.replace(query + 1, std::string::npos, "***");
   return shown;

@@ -14,6 +14,7 @@
 
 #include "broker/config/bridge_settings.h"
 #include "broker/config/hook_settings.h"
+#include "broker/config/sink_settings.h"
 #include "broker/streams/definitions/spec.h"
 #include "storage/base/log.h"
 
@@ -341,6 +342,7 @@ struct Settings {
   std::vector<Hook> hooks;
   std::vector<tern::streams::StreamSpec> streams;
   std::vector<tern::streams::QueueSpec> queues;
+  std::vector<Sink> sinks;
   Presence presence;
 };
 

@@ -7,6 +7,7 @@
 #include "broker/config/load.h"
 #include "broker/config/redact.h"
 #include "broker/config/setting_table.h"
+#include "broker/config/sink_table.h"
 #include "broker/config/stream_table.h"
 #include "broker/config/yaml_text.h"
 
@@ -37,6 +38,16 @@ bool HoldsList(const Setting<Struct>& setting) {
   return IsList(setting.field(scratch));
 }
 
+// Of a sink, only its own target is shown.
+template <typename Struct>
+bool IsShown(const Setting<Struct>& /*setting*/, const Struct& /*entry*/) {
+  return true;
+}
+
+bool IsShown(const Setting<Sink>& setting, const Sink& sink) {
+  return !IsOfUnusedTarget(sink, setting.key);
+}
+
 // As a YAML scalar. Numbers, words, sizes and durations need no quotes.
 template <typename Struct>
 std::string Yaml(const Setting<Struct>& setting, const Struct& from) {
@@ -50,6 +61,7 @@ std::string Yaml(const Setting<Struct>& setting, const Struct& from) {
     return FormatYamlList(**urls, &BridgeAddress::url);
   }
   if (HoldsList(setting)) return '[' + value + ']';
+  if (setting.form == Form::kUrl) return YamlString(RedactUrlAndQuery(value));
   return HoldsText(setting) ? YamlString(RedactUrl(value)) : value;
 }
 
@@ -86,6 +98,7 @@ std::string FormatEntryYaml(const Loaded& loaded, std::size_t depth, const std::
                             std::span<const Setting<Struct>> rows, const Struct& entry) {
   std::string text;
   for (const Setting<Struct>& setting : rows) {
+    if (!IsShown(setting, entry)) continue;
     const std::string key(setting.key);
     text += Line(depth, (text.empty() ? "- " : "  ") + key, Yaml(setting, entry),
                  OriginOf(loaded, std::string(entry_key).append(".").append(key)));
@@ -134,7 +147,7 @@ std::string ReferenceRow(const Setting<Struct>& setting, const std::string& pref
   std::string row = "| `" + prefix + std::string(setting.key) + "` | ";
   row += DescribeValues(setting.form, setting.range, field) + " | ";
   const std::string value = ValueOf(setting, defaults);
-  row += value.empty() ? "" : '`' + value + '`';
+  row += value.empty() || value == "{}" ? "" : '`' + value + '`';
   row += setting.reload == Reload::kRunning ? " | yes | " : " | | ";
   return row.append(setting.help).append(" |\n");
 }
@@ -151,9 +164,20 @@ void Compare(const std::string& key, const std::string& before, const std::strin
 }
 
 template <typename Struct>
+const std::string& GetEntryName(const Struct& entry) {
+  return entry.name;
+}
+
+template <>
+const std::string& GetEntryName(const Sink& entry) {
+  return entry.source.name;
+}
+
+template <typename Struct>
 std::string JoinEntryNames(const std::vector<Struct>& entries) {
   std::string names;
-  for (const Struct& entry : entries) names.append(names.empty() ? "" : ",").append(entry.name);
+  for (const Struct& entry : entries)
+    names.append(names.empty() ? "" : ",").append(GetEntryName(entry));
   return names;
 }
 
@@ -192,14 +216,14 @@ void CompareBridges(const std::vector<Bridge>& before, const std::vector<Bridge>
   }
 }
 
-// Streams and queues are matched like bridges.
+// Streams, queues and sinks are matched like bridges.
 template <typename Spec>
 void CompareSpecs(const std::string& list, std::span<const Setting<Spec>> rows,
                   const std::vector<Spec>& before, const std::vector<Spec>& after,
                   std::vector<Change>& changes) {
   Compare(list, JoinEntryNames(before), JoinEntryNames(after), Reload::kRunning, changes);
   for (std::size_t i = 0; i < after.size(); ++i) {
-    const auto old = std::ranges::find(before, after[i].name, &Spec::name);
+    const auto old = std::ranges::find(before, GetEntryName(after[i]), &GetEntryName<Spec>);
     if (old == before.end()) continue;
     for (const Setting<Spec>& setting : rows) {
       Compare(FormatEntryKey(list, i).append(".").append(setting.key), ValueOf(setting, *old),
@@ -246,6 +270,7 @@ std::string EffectiveYaml(const Loaded& loaded) {
   }
   text += FormatListYaml(loaded, "streams", StreamSettings(), loaded.settings.streams);
   text += FormatListYaml(loaded, "queues", QueueSettings(), loaded.settings.queues);
+  text += FormatListYaml(loaded, "sinks", SinkSettings(), loaded.settings.sinks);
   return text + FormatHooksYaml(loaded) + FormatBridgesYaml(loaded);
 }
 
@@ -272,12 +297,14 @@ std::vector<Effective> EffectiveSettings(const Loaded& loaded) {
   const auto add_list = [&](std::string_view list, const auto& rows, const auto& entries) {
     for (std::size_t i = 0; i < entries.size(); ++i) {
       for (const auto& setting : rows) {
+        if (!IsShown(setting, entries[i])) continue;
         add(FormatEntryKey(list, i).append(".").append(setting.key), setting, entries[i]);
       }
     }
   };
   add_list("streams", StreamSettings(), loaded.settings.streams);
   add_list("queues", QueueSettings(), loaded.settings.queues);
+  add_list("sinks", SinkSettings(), loaded.settings.sinks);
   add_list("hooks", HookSettings(), loaded.settings.hooks);
   for (std::size_t i = 0; i < loaded.settings.bridges.size(); ++i) {
     const Bridge& bridge = loaded.settings.bridges[i];
@@ -310,6 +337,7 @@ std::string Reference() {
   }
   for (const auto& setting : StreamSettings()) text += ReferenceRow(setting, "streams[].");
   for (const auto& setting : QueueSettings()) text += ReferenceRow(setting, "queues[].");
+  for (const auto& setting : SinkSettings()) text += ReferenceRow(setting, "sinks[].");
   for (const Setting<Hook>& setting : HookSettings()) text += ReferenceRow(setting, "hooks[].");
   for (const Setting<Bridge>& setting : BridgeSettings())
     text += ReferenceRow(setting, "bridges[].");
@@ -337,6 +365,7 @@ std::vector<Change> Changes(const Settings& before, const Settings& after) {
   }
   CompareSpecs("streams", StreamSettings(), before.streams, after.streams, changes);
   CompareSpecs("queues", QueueSettings(), before.queues, after.queues, changes);
+  CompareSpecs("sinks", SinkSettings(), before.sinks, after.sinks, changes);
   CompareHooks(before.hooks, after.hooks, changes);
   CompareBridges(before.bridges, after.bridges, changes);
   return changes;
@@ -352,6 +381,7 @@ void TakeOver(const Settings& loaded, Settings& running) {
   running.bridges = loaded.bridges;
   running.streams = loaded.streams;
   running.queues = loaded.queues;
+  running.sinks = loaded.sinks;
 }
 
 }  // namespace tern::config

@@ -64,8 +64,9 @@ struct SinkInfluxdb {
 };
 
 struct Sink {
-  // What the cluster replicates: name, filter, stream, start, dead letters, and a stream of its own.
-  streams::QueueSpec source;
+  // What the cluster replicates: name, filter, stream, start, dead letters, and a stream of its
+  // own.
+  streams::QueueSpec source{.is_sink = true};
 
   std::uint32_t batch_messages = 1000;
   std::uint64_t batch_bytes = 1U << 20U;

@@ -21,7 +21,7 @@ class StreamChecker : EntryChecker {
       const std::string key = FormatEntryKey(list, i);
       if (WasRejected(key)) continue;
       if (!specs[i].name.empty() && !names_.insert(specs[i].name).second) {
-        Report(key + ".name", "another stream or queue has this name");
+        Report(key + ".name", "another stream, queue or sink has this name");
       } else if (const auto rejection = editor_.Put(specs[i])) {
         ReportRejection(rejection->key.empty() ? key : key + '.' + rejection->key, *rejection);
       }
@@ -34,7 +34,7 @@ class StreamChecker : EntryChecker {
       return Report(key, rejection.message);
     loaded().warnings.push_back(
         Problem(FindOrigin(key), key,
-                rejection.message + " in the configuration; the queue takes effect only if that "
+                rejection.message + " in the configuration; the entry takes effect only if that "
                                     "stream is created at run time"));
   }
 
@@ -49,6 +49,10 @@ void CheckStreams(Loaded& loaded) {
   StreamChecker checker(loaded, parse_problems);
   checker.CheckList("streams", loaded.settings.streams);
   checker.CheckList("queues", loaded.settings.queues);
+  std::vector<streams::QueueSpec> sources;
+  sources.reserve(loaded.settings.sinks.size());
+  for (const Sink& sink : loaded.settings.sinks) sources.push_back(sink.source);
+  checker.CheckList("sinks", sources);
 }
 
 }  // namespace tern::config

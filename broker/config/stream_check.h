@@ -1,4 +1,5 @@
-// Checks `streams` and `queues` by the rules that the cluster applies, except for its disks.
+// Checks `streams`, `queues` and `sinks` by the rules that the cluster applies, except for its
+// disks.
 #pragma once
 
 #include "broker/config/load.h"

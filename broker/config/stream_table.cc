@@ -16,13 +16,13 @@ constexpr Range kQueuePauseRange{1, streams::kPauseMsMax};
 // clang-format off
 constexpr Setting<StreamSpec> kStreamSettings[] = {
   {"name", [](StreamSpec& s) -> Field { return &s.name; }, Form::kName, {}, Reload::kRunning,
-   "Name of the stream, unique among streams and queues; required. An entry takes effect once all live nodes have the same one. Removing it deletes nothing."},
+   "Name of the stream, unique among streams, queues and sinks; required. An entry takes effect once all live nodes have the same one. Removing it deletes nothing."},
   {"filters", [](StreamSpec& s) -> Field { return &s.filters; }, Form::kPlain, {}, Reload::kRunning,
    "Up to 16 topic filters; required. The stream keeps every matching message."},
   {"partitions", [](StreamSpec& s) -> Field { return &s.partitions; }, Form::kPlain, kPartitionRange, Reload::kRunning,
    "Number of partitions, over which topics are spread by a hash. Fixed at creation."},
   {"max_age", [](StreamSpec& s) -> Field { return &s.max_age; }, Form::kOrNever, kRecordAgeRange, Reload::kRunning,
-   "Older messages are deleted, unless a queue still needs them."},
+   "Older messages are deleted, unless a queue or sink still needs them."},
   {"max_bytes", [](StreamSpec& s) -> Field { return &s.max_bytes; }, Form::kBytes, kStreamSizeRange, Reload::kRunning,
    "Size limit, split evenly among the partitions. All streams, queues and dead letters together may take 70 % of the smallest disk. 0: chosen at creation: 1GiB, or less on a small disk."},
   {"full", [](StreamSpec& s) -> Field { return &s.full; }, Form::kPlain, {}, Reload::kRunning,
@@ -33,7 +33,7 @@ constexpr Setting<StreamSpec> kStreamSettings[] = {
 
 constexpr Setting<QueueSpec> kQueueSettings[] = {
   {"name", [](QueueSpec& s) -> Field { return &s.name; }, Form::kName, {}, Reload::kRunning,
-   "Name of the work queue, unique among streams and queues; required. An entry takes effect once all live nodes have the same one. Removing it deletes nothing."},
+   "Name of the work queue, unique among streams, queues and sinks; required. An entry takes effect once all live nodes have the same one. Removing it deletes nothing."},
   {"filter", [](QueueSpec& s) -> Field { return &s.filter; }, Form::kPlain, {}, Reload::kRunning,
    "Topic filter of the queue's messages; required. Fixed at creation."},
   {"stream", [](QueueSpec& s) -> Field { return &s.stream; }, Form::kLabel, {}, Reload::kRunning,

@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "broker/node/configured_files.h"
 #include "broker/node/node.h"
 #include "broker/node/tls_of.h"
 #include "storage/base/log.h"
@@ -37,6 +38,7 @@ void Configuration::Reload(Node& node) {
 Configuration::Reloaded Configuration::ReadAgain() {
   config::Loaded loaded = config::Load(sources_);
   if (loaded.ok()) CheckBridgeFiles(loaded);
+  if (loaded.ok()) CheckSinkTargets(loaded);
   if (!loaded.ok()) {
     for (const std::string& problem : loaded.problems) log::Error(problem);
     log::Error("failed to reload the configuration; keeping the previous one");

@@ -9,7 +9,9 @@
 #include "broker/auth/jwt_key_file.h"
 #include "broker/config/assignment.h"
 #include "broker/config/field.h"
+#include "broker/config/known_keys.h"
 #include "broker/node/tls_of.h"
+#include "broker/sink/target.h"
 
 namespace tern::node {
 namespace {
@@ -74,6 +76,7 @@ std::string PrefixSettingOrigin(const std::vector<config::Effective>& settings,
 
 std::shared_ptr<const auth::AccessSet> LoadConfiguredFiles(config::Loaded& loaded) {
   CheckTlsFiles(loaded);
+  CheckSinkTargets(loaded);
   auth::LoadedAccess access = auth::LoadAccess(loaded.settings.auth, loaded.settings.listeners);
   loaded.warnings.insert(loaded.warnings.end(), access.warnings.begin(), access.warnings.end());
   if (const config::Admin& admin = loaded.settings.admin; !admin.http.empty()) {
@@ -89,6 +92,19 @@ std::shared_ptr<const auth::AccessSet> LoadConfiguredFiles(config::Loaded& loade
     loaded.problems.push_back(PrefixSettingOrigin(settings, problem));
   }
   return nullptr;
+}
+
+void CheckSinkTargets(config::Loaded& loaded) {
+  for (std::size_t i = 0; i < loaded.settings.sinks.size(); ++i) {
+    const auto problem = sink::CheckTargetSettings(loaded.settings.sinks[i]);
+    if (!problem) continue;
+    const std::string entry = config::FormatEntryKey("sinks", i);
+    const std::string sentence = entry + '.' + *problem;
+    const std::string key = sentence.substr(0, sentence.find(": "));
+    loaded.problems.push_back(
+        config::Problem(loaded.origins[loaded.origins.contains(key) ? key : entry], "", sentence));
+    config::MakeOneLineEach(loaded.problems);
+  }
 }
 
 }  // namespace tern::node

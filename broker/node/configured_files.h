@@ -12,4 +12,7 @@ namespace tern::node {
 // must have no problems yet. Returns null if the access files have problems.
 [[nodiscard]] std::shared_ptr<const auth::AccessSet> LoadConfiguredFiles(config::Loaded& loaded);
 
+// Adds what the target of each sink finds wrong with its URL, templates or files to the problems.
+void CheckSinkTargets(config::Loaded& loaded);
+
 }  // namespace tern::node

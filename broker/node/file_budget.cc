@@ -30,6 +30,10 @@ constexpr std::uint32_t kAdminPortFiles = 80;
 constexpr std::uint32_t kBridgeFiles = 8;
 // A gRPC connection, the one that it replaces, a name lookup, TLS files and gRPC's own descriptors.
 constexpr std::uint32_t kGrpcHookFiles = 8;
+// A connection with its name lookup, wake-ups and secret files, and the same for `sink test`.
+constexpr std::uint32_t kSinkFiles = 16;
+// librdkafka has a socket and a pipe for each Kafka broker.
+constexpr std::uint32_t kKafkaSinkFiles = 64;
 // One connection for each of five lane classes in both directions, in the largest cluster, and 64
 // for handshakes and name lookups.
 constexpr auto kPeerFiles = static_cast<std::uint32_t>(directory::kNodesMax * 10 + 64);
@@ -50,6 +54,9 @@ FileBudget PlanFileBudget(const config::Settings& settings, std::uint32_t limit)
   }
   for (const config::Hook& hook : settings.hooks) {
     budget.wanted_reserve += hook.grpc.empty() ? 2 * hook.max_calls + 2 : kGrpcHookFiles;
+  }
+  for (const config::Sink& sink : settings.sinks) {
+    budget.wanted_reserve += sink.kafka.topic.empty() ? kSinkFiles : kKafkaSinkFiles;
   }
   budget.reserve =
       std::min({budget.wanted_reserve, limit / 2, limit - std::min(limit, kUnreservedMin)});

@@ -13,6 +13,7 @@
 #include "broker/admin/handlers/dynamic_security.h"
 #include "broker/admin/handlers/hook_calls.h"
 #include "broker/admin/handlers/topic_metrics_calls.h"
+#include "broker/admin/sinks/sink_calls.h"
 #include "broker/admin/streams/backup_calls.h"
 #include "broker/admin/streams/definition_calls.h"
 #include "broker/admin/streams/stream_calls.h"
@@ -189,6 +190,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
 Node::~Node() {
   admin_->Close();
   hooks_.Stop({});
+  sinks_.Configure({});
   if (store_open_) {
     store_.RequestStop();
     store_.Join();
@@ -308,17 +310,29 @@ void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
 }
 
 metrics::NodeSources Node::GetMetricSources() {
-  return {reactors_,        sessions_,
-          handshakers_,     *acceptor_,
-          authority_,       hooks_,
-          *bridges_,        store_,
-          *groups_,         storage_.data(),
-          storage_.io(),    entrance_,
-          guard_,           *memory_watch_,
-          *disk_watch_,     disk_,
-          scheduling_,      *calls_,
-          *overview_,       peers_->environment(),
-          peers_->quorum(), file_budget_.reserve};
+  return {reactors_,
+          sessions_,
+          handshakers_,
+          *acceptor_,
+          authority_,
+          hooks_,
+          *bridges_,
+          store_,
+          *groups_,
+          storage_.data(),
+          storage_.io(),
+          entrance_,
+          guard_,
+          *memory_watch_,
+          *disk_watch_,
+          disk_,
+          scheduling_,
+          *calls_,
+          *overview_,
+          peers_->environment(),
+          peers_->quorum(),
+          file_budget_.reserve,
+          sinks_};
 }
 
 std::vector<std::string> Node::BindPorts() {
@@ -337,7 +351,7 @@ std::vector<std::string> Node::BindPorts() {
   }
   RequireRoomForClients(file_budget_);
   overview_ = std::make_unique<admin::OverviewService>(
-      admin::NodeReporter(GetStatusSources(), settings_.node, *memory_watch_,
+      admin::NodeReporter(GetStatusSources(), settings_.node, *memory_watch_, sinks_,
                           [this](admin::NodeFacts& facts) { ReadServiceFacts(facts); }),
       peers_->quorum(), settings_.mqtt.sys_interval);
   metrics::AddNodeMetrics(metrics_, GetMetricSources());
@@ -369,6 +383,7 @@ void Node::OpenListeners() {
   }
   peers_->SetAnswering(true);
   file_definitions_->Start();
+  sinks_.Configure(settings_.sinks);
   for (const auto& handshaker : handshakers_) handshaker->Start();
   listeners_.Start();
   acceptor_->Start();
@@ -403,8 +418,9 @@ admin::CallTable Node::MakeCalls() {
   admin::AddStreamCalls(*calls_, calls);
   admin::AddStreamBackupCalls(*calls_, calls);
   admin::AddDefinitionCalls(*definitions_, calls);
-  nodes_ = peers_->AddUserCalls({*calls_, accounts_, *overview_, *definitions_}, calls);
+  nodes_ = peers_->AddUserCalls({*calls_, accounts_, *overview_, *definitions_, sinks_}, calls);
   definitions_->Attach(nodes_.get(), calls);
+  admin::AddSinkCalls(*calls_, nodes_.get(), sinks_, *definitions_, calls);
   admin::AddExplainCalls(*calls_, nodes_.get(), settings_.hooks, calls);
   if (nodes_ != nullptr) admin::AddClusterWideTopicMetrics(*nodes_, calls);
   return calls;
@@ -459,6 +475,7 @@ void Node::Stop() {
   for (const auto& reactor : reactors_) reactor->Join();
   hooks_.Stop();
   authority_.Stop();
+  sinks_.Configure({});
   peers_->Leave();
   store_.RequestStop();
   store_.Join();

@@ -54,6 +54,7 @@
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
 #include "broker/session/sessions.h"
+#include "broker/sink/sinks.h"
 #include "broker/store/loop/shard_groups.h"
 #include "broker/store/loop/shard_loop.h"
 #include "broker/store/loop/store_link.h"
@@ -170,6 +171,7 @@ class Node {
   const std::unique_ptr<Peers> peers_;
   replica::ShardGroups* groups_ = nullptr;  // the store's
   replica::ShardLoop store_;
+  sink::Sinks sinks_{store_};
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<session::Sessions>> sessions_;
   std::vector<std::unique_ptr<replica::StoreLink>> links_;

@@ -71,6 +71,7 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
   UseLimits(now);
   hooks_.ClearCaches();
   file_definitions_->Reload(now);
+  sinks_.Configure(now.sinks);
   ProtectStateTopics(now.bridges);
   bridges_->Apply(now.bridges);
   ReadBans(now.limits.ban_file, problems);

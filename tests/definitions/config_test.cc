@@ -1,4 +1,4 @@
-// `streams` and `queues` in the configuration.
+// `streams`, `queues` and `sinks` in the configuration.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -12,6 +12,7 @@ using testing::Contains;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
+using testing::Not;
 
 class StreamConfig : public ConfigFiles {
  protected:
@@ -93,6 +94,89 @@ TEST_F(StreamConfig, OverridesAreReloadableChanges) {
               ElementsAre(testing::FieldsAre("streams[0].max_age", "7d", "never", true)));
   TakeOver(next, running);
   EXPECT_EQ(running.streams, next.streams);
+}
+
+TEST_F(StreamConfig, SinksAreReadAndShown) {
+  const std::string secret = Write("secret", "x").string();
+  const Loaded loaded = LoadLists(R"(
+streams: [{name: s, filters: a/#}]
+sinks:
+  - {name: p, filter: b, partitions: 2, batch: {messages: 5, bytes: 2KiB, wait: 0}, retry: {max: 2s},
+     postgresql: {url: "postgresql://h/d", password_file: secret, table: t, columns: {z: " {1}", 'a.b"': "{2}"}}}
+  - {name: h, stream: s, start: latest, http: {url: "https://h/", format: raw, tls: {ca: secret}}})");
+  ASSERT_THAT(loaded.problems, IsEmpty());
+  std::vector<Sink> expected(2);
+  expected[0].source = {.name = "p", .filter = "b", .partitions = 2, .is_sink = true};
+  expected[0].batch_messages = 5;
+  expected[0].batch_bytes = 2048;
+  expected[0].batch_wait = {};
+  expected[0].retry_max = milliseconds(2000);
+  expected[0].postgresql = {
+      "postgresql://h/d", secret, "t", "ternmq_offsets", {{"z", " {1}"}, {"a.b\"", "{2}"}}};
+  expected[1].source = {
+      .name = "h", .stream = "s", .start = streams::QueueStart::kLatest, .is_sink = true};
+  expected[1].http = {"https://h/", SinkHttpFormat::kRaw, "", {secret, "", ""}};
+  EXPECT_TRUE(loaded.settings.sinks == expected);
+  EXPECT_THAT(EffectiveYaml(loaded), Not(HasSubstr("kafka")));
+  const Loaded again = LoadText(EffectiveYaml(loaded));
+  EXPECT_THAT(again.problems, IsEmpty());
+  EXPECT_TRUE(again.settings.sinks == expected);
+}
+
+TEST_F(StreamConfig, EachMistakeInASinkIsOneProblem) {
+  std::string columns;
+  for (int i = 0; i < 260; ++i) columns += std::to_string(i) + ": x, ";
+  std::string sinks = "filter: a, http: {url: u}";
+  for (int i = 0; i < 70; ++i)
+    sinks.append("}, {filter: a, http: {url: u}, name: ").append(std::to_string(i));
+  const std::pair<std::string, const char*> cases[] = {
+      {"filter: a", "sinks[0]: expected exactly one of"},
+      {"filter: a, http: {url: u}, postgresql: {table: t}", "sinks[0]: expected exactly one of"},
+      {"filter: a, postgres: {url: u}", "did you mean sinks[0].postgresql?"},
+      {"filter: a, postgresql: {table: t}", "sinks[0].postgresql.url: is required"},
+      {"filter: a, postgresql: {columns: {t: {time}}}", "expected a template in quotes"},
+      {"filter: a, postgresql: {columns: [t]}", "expected names with templates"},
+      {"filter: a, postgresql: {columns: {" + columns + "}}", "columns.256: exceeds the limit"},
+      {"filter: a, http: {url: u, headers_file: none}", "none cannot be read"},
+      {"filter: a, http: {url: u}, retry: {min: 1h}", "sinks[0].retry.min: must not exceed"},
+      {"http: {url: u}", "sinks[0].filter: is required without stream"},
+      {"http: {url: u}, stream: s, max_bytes: 1MiB", "sinks[0].max_bytes: cannot be combined"},
+      {"http: {url: u}, filter: a}, {name: s, http: {url: u}", "sinks[1].name: another"},
+      {sinks, "sinks[64]: exceeds the limit of 64 sinks"}};
+  for (const auto& [text, problem] : cases) {
+    EXPECT_THAT(
+        LoadLists("streams: [{name: s, filters: a}]\nsinks: [{name: k, " + text + "}]").problems,
+        ElementsAre(HasSubstr(problem)))
+        << text;
+  }
+}
+
+TEST_F(StreamConfig, OverridesReplaceAMappingOrOneOfItsEntries) {
+  const Loaded loaded = Load(
+      {.sets = {"sinks[0].influxdb.tags={c: d}", "sinks[0].influxdb.fields.a={1}"},
+       .environment = {
+           {"TERNMQ_SINKS",
+            "[{name: k, filter: a, influxdb: {url: u, tags: {a: b}, fields: {a: b, c: d}}}]"}}});
+  ASSERT_THAT(loaded.problems, IsEmpty());
+  EXPECT_EQ(loaded.settings.sinks[0].influxdb.tags, (SinkMapping{{"c", "d"}}));
+  EXPECT_EQ(loaded.settings.sinks[0].influxdb.fields, (SinkMapping{{"a", "{1}"}, {"c", "d"}}));
+}
+
+TEST_F(StreamConfig, CredentialsInTheUrlOfASinkAreNeverShown) {
+  const auto load = [this](const std::string& url) {
+    return LoadLists("sinks: [{name: k, filter: a, http: {url: '" + url + "'}}]");
+  };
+  for (const char* url :
+       {"http://hunter2:hunter2@h/?a", "http://h/?p=hunter2", "http://h?p=@hunter2"}) {
+    const Loaded loaded = load(url);
+    EXPECT_THAT(EffectiveYaml(loaded), Not(HasSubstr("hunter2")));
+    for (const Effective& each : EffectiveSettings(loaded)) {
+      EXPECT_THAT(each.value, Not(HasSubstr("hunter2")));
+    }
+    EXPECT_THAT(Changes(load("http://h/?a").settings, loaded.settings),
+                ElementsAre(testing::FieldsAre("sinks[0].http.url", "http://h/?***",
+                                               Not(HasSubstr("hunter2")), true)));
+  }
 }
 
 }  // namespace

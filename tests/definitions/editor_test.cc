@@ -140,6 +140,35 @@ TEST(DefinitionEditor, TotalsAreBounded) {
   EXPECT_THAT(Put(editor, QueueSpec{"extra", "#", "log"}), HasSubstr("64 consumers"));
 }
 
+TEST(SinkDefinition, ItsFilterMayChangeAndItStaysPaused) {
+  Editor editor = MakeExample();
+  QueueSpec spec{.name = "db", .filter = "a/1", .stream = "log", .is_sink = true};
+  EXPECT_EQ(Put(editor, spec, Mode::kFile), "");
+  EXPECT_EQ(ToText(editor.SetSinkPaused("db", true)), "");
+  spec.filter = "z";
+  EXPECT_THAT(Put(editor, spec, Mode::kFile), StartsWith("filter: matches no topic"));
+  spec.filter.clear();
+  EXPECT_EQ(Put(editor, spec, Mode::kFile), "");
+  EXPECT_TRUE(editor.definitions().queues.at(6).is_paused);
+  Definitions decoded;
+  ASSERT_TRUE(DecodeDefinitions(EncodeDefinitions(editor.definitions()), decoded).ok());
+  EXPECT_TRUE(decoded == editor.definitions());
+}
+
+TEST(SinkDefinition, ItIsNoQueueAndIsDeletedOnlyWithoutAFile) {
+  Editor editor = MakeExample();
+  EXPECT_EQ(Put(editor, QueueSpec{.name = "db", .filter = "d", .is_sink = true}, Mode::kFile), "");
+  EXPECT_THAT(Put(editor, QueueSpec{"db", "d"}, Mode::kFile), StartsWith("sink \"db\" already"));
+  EXPECT_THAT(ToText(editor.DeleteStream("db.dead")), HasSubstr("belongs to a sink"));
+  EXPECT_EQ(ToText(editor.SetSinkPaused("own", true)), "sink \"own\" does not exist");
+  EXPECT_EQ(ToText(editor.DeleteSink("own")), "sink \"own\" does not exist");
+  EXPECT_THAT(ToText(editor.DeleteSink("db")), StartsWith("sink \"db\" is defined in the"));
+  editor.ReleaseFromFile("db");
+  EXPECT_EQ(ToText(editor.DeleteQueue("db")), "queue \"db\" does not exist");
+  EXPECT_EQ(ToText(editor.DeleteSink("db")), "");
+  EXPECT_TRUE(editor.definitions().streams == MakeExample().definitions().streams);
+}
+
 TEST(DefinitionEncoding, OnlyTheNextRevisionTakesEffect) {
   Editor editor = MakeExample();
   EXPECT_EQ(Put(editor, StreamSpec{"short", std::vector<std::string>(16, "a")}), "");

@@ -1,15 +1,21 @@
-"""Defining streams and queues through the API and in files, on one node and on a cluster."""
+"""Defining streams, queues and sinks through the API and in files, on one node and on a cluster."""
 
 import concurrent.futures
+import contextlib
 import os
+import pathlib
+import re
+import subprocess
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
 
-from harness import OwnBrokerTest, main, wait_for  # noqa: E402
+from harness import OwnBrokerTest, broker_program, main, wait_for  # noqa: E402
 from raw_client import RawClient  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.cluster import Cluster, cluster_settings, leading, newcomer_settings  # noqa: E402
+from support.http_service import HttpService  # noqa: E402
 
 SHARDS = {"cluster.shards": 2}
 LOG = {"name": "log", "filters": ["a/#"], "partitions": 2, "max_bytes": "1MiB"}
@@ -122,6 +128,70 @@ class OneNode(DefinitionsCase):
         wait_for(lambda: self.show(node)["definition"]["max_age"] == "never", "the change")
         self.assertEqual(int(self.show(node, "/queues/jobs")["lag_messages"]), 2)
         self.call(node, "DELETE", "/queues/jobs")
+
+
+class Sinks(DefinitionsCase):
+    def await_threads(self, node, count):
+        """Returns the IDs of the sinks' threads."""
+        found = set()
+
+        def has_count():
+            found.clear()
+            for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():
+                with contextlib.suppress(OSError):
+                    if (task / "comm").read_text() == "sink\n":
+                        found.add(task.name)
+            return len(found) == count
+
+        wait_for(has_count, f"{count} sink threads")
+        return found
+
+    def test_a_reload_restarts_only_changed_sinks(self):
+        service = self.enterContext(HttpService())
+
+        def make_sink(name, path):
+            return {"name": name, "stream": "log", "start": "latest", "http": {"url": f"{service.url}/{path}?key=hunter2"}}
+
+        def assert_written(*paths):
+            service.accepted.clear()
+            self.publish(node)
+            wait_for(lambda: not any(int(sink["lag_messages"]) for sink in self.show(node, "/sinks")["sinks"]), "no lag")
+            self.assertCountEqual([request.path for request in service.accepted], [f"/ingest/{path}?key=hunter2" for path in paths])
+
+        def reload(*sinks):
+            self.reload(node, sinks=sinks)
+            wait_for(lambda: [sink["state"] for sink in self.show(node, "/sinks")["sinks"]].count("running") == len(sinks), "sinks")
+            return self.await_threads(node, len(sinks))
+
+        node = self.start({**SHARDS, "streams": [LOG]})
+        self.await_threads(node, 0)
+        kept = reload(make_sink("a", "a"))
+        before = reload(make_sink("a", "a"), make_sink("b", "old"))
+        assert_written("a", "old")
+        after = reload(make_sink("b", "new"), make_sink("a", "a"))
+        self.assertEqual(before & after, kept)
+
+        self.reload(node, sinks=[{**make_sink("a", "a"), "http": {"url": "user:hunter2@nowhere"}}])
+        self.assertRegex(node.await_lines("ERROR")[0], r"yaml:\d+: sinks\[0\].http.url: expected")
+        self.assertEqual(self.await_threads(node, 2), after)
+        assert_written("a", "new")
+        reload()
+        self.assertEqual(self.list_names(node), ["a.dead", "b.dead", "log"])
+        self.assertNotIn("hunter2", node.log())
+
+    def test_the_examples_of_the_manual_are_valid(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, text in {"db.password": "x", "influx.token": "x", "app.headers": "Authorization: Bearer x",
+                           "kafka.properties": "bootstrap.servers=127.0.0.1:9092"}.items():
+            (folder / name).write_text(f"{text}\n")
+        page = (pathlib.Path(__file__).resolve().parents[2] / "deploy/docs/sinks.md").read_text()
+        examples = re.findall(r"^```yaml\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
+        self.assertGreaterEqual(len(examples), 4)
+        for example in examples:
+            (folder / "ternmq.yaml").write_text(f"{example}admin: {{http: 'off'}}\nlisteners: [{{bind: '127.0.0.1:0'}}]\n")
+            done = subprocess.run([broker_program(), "--check", "--config", "ternmq.yaml"], cwd=folder, capture_output=True,
+                                  text=True, check=False)
+            self.assertEqual(done.returncode, 0, done.stderr)
 
 
 class SeveralNodes(DefinitionsCase):

@@ -78,8 +78,9 @@ std::map<std::string, std::string> FileDefinitions::ListProblems() const {
 
 void FileDefinitions::TakeEntries(const config::Settings& settings) {
   Entries entries{settings.streams, settings.queues};
+  for (const config::Sink& sink : settings.sinks) entries.queue_specs.push_back(sink.source);
   for (const auto& spec : settings.streams) entries.checksums[spec.name] = ComputeChecksum(spec);
-  for (const auto& spec : settings.queues) entries.checksums[spec.name] = ComputeChecksum(spec);
+  for (const auto& spec : entries.queue_specs) entries.checksums[spec.name] = ComputeChecksum(spec);
   service_.SetFileEntries(entries.checksums);
   entries_ = std::make_shared<const Entries>(std::move(entries));
 }
@@ -106,7 +107,7 @@ void FileDefinitions::Synchronize(const std::shared_ptr<const Entries>& entries,
                   ? "configured definition is in effect"
                   : "definition was removed from the configuration; it stays until it is deleted "
                     "with ternctl",
-              {{difference.is_queue ? "queue" : "stream", difference.name}});
+              {{difference.kind, difference.name}});
   }
   std::erase_if(differences, [](const Difference& one) { return one.reason.empty(); });
   SetProblems(differences);
@@ -116,20 +117,21 @@ std::vector<FileDefinitions::Difference> FileDefinitions::ListDifferences(
     const Entries& entries, const streams::Catalog& catalog) {
   std::vector<Difference> differences;
   for (const streams::StreamSpec& spec : entries.stream_specs) {
-    if (!IsInEffect(catalog, spec)) differences.push_back({spec.name, false});
+    if (!IsInEffect(catalog, spec)) differences.push_back({spec.name, "stream"});
   }
   for (const streams::QueueSpec& spec : entries.queue_specs) {
-    if (!IsInEffect(catalog, spec)) differences.push_back({spec.name, true});
+    if (!IsInEffect(catalog, spec))
+      differences.push_back({spec.name, spec.is_sink ? "sink" : "queue"});
   }
   const auto was_removed = [&](const auto& row) {
     return row.is_from_file && !entries.checksums.contains(row.name);
   };
   for (const auto& [id, stream] : catalog.definitions().streams) {
     if (stream.role == streams::Stream::Role::kPlain && was_removed(stream))
-      differences.push_back({stream.name, false});
+      differences.push_back({stream.name, "stream"});
   }
   for (const auto& [id, queue] : catalog.definitions().queues) {
-    if (was_removed(queue)) differences.push_back({queue.name, true});
+    if (was_removed(queue)) differences.push_back({queue.name, queue.is_sink ? "sink" : "queue"});
   }
   return differences;
 }
@@ -148,7 +150,8 @@ std::string FileDefinitions::Resolve(const Entries& entries, const Difference& d
   const auto put = [&]<typename Spec>(const std::vector<Spec>& specs) {
     return editor.Put(*std::ranges::find(specs, name, &Spec::name), streams::Editor::Mode::kFile);
   };
-  const auto rejection = difference.is_queue ? put(entries.queue_specs) : put(entries.stream_specs);
+  const auto rejection =
+      difference.kind != "stream" ? put(entries.queue_specs) : put(entries.stream_specs);
   return rejection ? rejection->ToText() : "";
 }
 
@@ -159,7 +162,7 @@ void FileDefinitions::SetProblems(const std::vector<Difference>& problems) {
     problems_[problem.name] = problem.reason;
     if (logged[problem.name] == problem.reason) continue;
     log::Warn("configured definition is not in effect",
-              {{problem.is_queue ? "queue" : "stream", problem.name}, {"reason", problem.reason}});
+              {{problem.kind, problem.name}, {"reason", problem.reason}});
   }
 }
 

@@ -1,4 +1,4 @@
-// Puts the `streams` and `queues` of the configuration into effect.
+// Puts the `streams`, `queues` and `sinks` of the configuration into effect.
 //
 // Each node compares its own entries with the catalog. While they differ, it asks all live nodes
 // for theirs once a second, and commits those on which all agree. The main thread calls everything
@@ -11,6 +11,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/admin/streams/definition_service.h"
@@ -41,13 +42,13 @@ class FileDefinitions {
   // An entry that is not in effect, or that was removed and is still read-only.
   struct Difference {
     std::string name;
-    bool is_queue = false;
+    std::string_view kind;  // "stream", "queue" or "sink"
     std::string reason = {};
   };
 
   struct Entries {
     std::vector<streams::StreamSpec> stream_specs;
-    std::vector<streams::QueueSpec> queue_specs;
+    std::vector<streams::QueueSpec> queue_specs;  // also those of sinks
     DefinitionService::FileEntries checksums = {};
   };
 

@@ -165,7 +165,7 @@ Outcome DefinitionService::AwaitQueueStarts(streams::Id after_id, streams::Id la
     if (queue == nullptr || HasQueueStarted(status, *queue)) {
       ++id;
     } else if (ScanClock::now() > end) {
-      return {Outcome::Kind::kTimeout, "queue \"" + queue->name +
+      return {Outcome::Kind::kTimeout, (queue->is_sink ? "sink \"" : "queue \"") + queue->name +
                                            "\" is created, but has not started in all of its "
                                            "shards yet; check ternctl cluster status"};
     } else {

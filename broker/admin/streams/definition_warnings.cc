@@ -54,7 +54,7 @@ std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
          " retained messages; they are kept, but clients can no longer read or replace them");
   }
   for (const auto& [id, queue] : after.queues) {
-    if (id <= before.last_id) continue;
+    if (id <= before.last_id || queue.is_sink) continue;
     const std::string group = "$share/" + queue.name + '/' + queue.filter;
     const auto has_qos0 = [&](const auto& one) { return one.filter() == group && one.qos() == 0; };
     warn(group + " is now a queue, and ", probe_subscriptions(group, has_qos0),

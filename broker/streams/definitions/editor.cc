@@ -27,8 +27,22 @@ bool HasRow(const std::map<Id, Row>& rows, const Row& row) {
   return found != rows.end() && found->second == row;
 }
 
-std::string QuoteName(bool is_queue, const std::string& name) {
-  return (is_queue ? "queue \"" : "stream \"") + name + '"';
+// Of a Queue or QueueSpec.
+std::string NameKind(const auto& consumer) {
+  return consumer.is_sink ? "sink" : "queue";
+}
+
+std::string NameOwnerKind(const Definitions& definitions, const Stream& stream) {
+  const bool is_dead = stream.role == Stream::Role::kDeadLetters;
+  return NameKind(definitions.queues.at(is_dead ? stream.id - 1 : stream.id));
+}
+
+std::string QuoteName(const std::string& kind, const std::string& name) {
+  return kind + " \"" + name + '"';
+}
+
+Rejection RejectMissing(const std::string& kind, const std::string& name) {
+  return {Rejection::Code::kNotFound, "", QuoteName(kind, name) + " does not exist"};
 }
 
 Rejection MakeConflict(const char* key, std::string message) {
@@ -54,6 +68,7 @@ std::uint64_t SumMaxBytes(const Definitions& definitions) {
 }
 
 bool OverlapsAny(const std::vector<std::string>& filters, const std::string& filter) {
+  if (filter.empty()) return true;
   return std::ranges::any_of(
       filters, [&](const std::string& other) { return mqtt::FiltersOverlap(other, filter); });
 }
@@ -74,29 +89,31 @@ std::uint32_t ChooseFirstShard(const Definitions& definitions, std::uint32_t par
 }
 
 MaybeRejection CheckFixedKeys(const QueueSpec& old, const QueueSpec& spec) {
-  if (old.filter != spec.filter) return RejectFixedKey("filter");
+  if (old.filter != spec.filter && !spec.is_sink) return RejectFixedKey("filter");
   if (old.stream != spec.stream) return RejectFixedKey("stream");
   if (old.partitions != spec.partitions) return RejectFixedKey("partitions");
-  if (old.start != spec.start) return RejectFixedKey("start");
+  if (old.start != spec.start && !spec.is_sink) return RejectFixedKey("start");
   if (old.order != spec.order) return RejectFixedKey("order");
   return std::nullopt;
 }
 
-// For a new queue.
 MaybeRejection CheckSourceStream(const Definitions& definitions, const QueueSpec& spec) {
   if (spec.stream.empty()) return std::nullopt;
   const Stream* const stream = FindNamed(definitions.streams, spec.stream);
-  const std::string subject = QuoteName(false, spec.stream);
+  const std::string subject = QuoteName("stream", spec.stream);
   if (stream == nullptr) {
     return Rejection{Rejection::Code::kNotFound, "stream", subject + " does not exist"};
   }
   if (stream->role != Stream::Role::kPlain) {
-    return MakeConflict("stream", subject + " belongs to a queue, and cannot feed another one");
+    return MakeConflict("stream", subject + " belongs to a " + NameOwnerKind(definitions, *stream) +
+                                      ", and cannot feed another consumer");
   }
   if (!OverlapsAny(stream->filters, spec.filter)) {
     return Rejection{Rejection::Code::kInvalid, "filter", "matches no topic of " + subject};
   }
-  const auto reads_it = [&](const auto& row) { return row.second.stream == stream->id; };
+  const auto reads_it = [&](const auto& row) {
+    return row.second.stream == stream->id && row.second.name != spec.name;
+  };
   if (std::cmp_less(std::ranges::count_if(definitions.queues, reads_it), kConsumersMax)) {
     return std::nullopt;
   }
@@ -126,7 +143,8 @@ QueueSpec MakeSpec(const Definitions& definitions, const Queue& queue) {
                  .retry_min = MakeDuration(queue.retry_min_ms),
                  .retry_max = MakeDuration(queue.retry_max_ms),
                  .dead_max_age = MakeDuration(dead.max_age_ms),
-                 .dead_max_bytes = dead.max_bytes};
+                 .dead_max_bytes = dead.max_bytes,
+                 .is_sink = queue.is_sink};
   const StreamSpec stream = MakeSpec(definitions.streams.at(queue.stream));
   if (queue.stream == queue.id) {
     spec.partitions = stream.partitions;
@@ -139,39 +157,40 @@ QueueSpec MakeSpec(const Definitions& definitions, const Queue& queue) {
 }
 
 MaybeRejection Editor::Get(StreamSpec& spec) const {
-  if (auto rejection = CheckMode(spec.name, false, Mode::kUpdate)) return rejection;
+  if (auto rejection = CheckMode(spec.name, "stream", Mode::kUpdate)) return rejection;
   spec = MakeSpec(*FindNamed(definitions_.streams, spec.name));
   return std::nullopt;
 }
 
 MaybeRejection Editor::Get(QueueSpec& spec) const {
-  if (auto rejection = CheckMode(spec.name, true, Mode::kUpdate)) return rejection;
+  if (auto rejection = CheckMode(spec.name, NameKind(spec), Mode::kUpdate)) return rejection;
   spec = MakeSpec(definitions_, *FindNamed(definitions_.queues, spec.name));
   return std::nullopt;
 }
 
 MaybeRejection Editor::Put(const StreamSpec& spec, Mode mode) {
   if (auto rejection = Validate(spec)) return rejection;
-  if (auto rejection = CheckMode(spec.name, false, mode)) return rejection;
+  if (auto rejection = CheckMode(spec.name, "stream", mode)) return rejection;
   const Stream* const old = FindNamed(definitions_.streams, spec.name);
   if (old != nullptr && old->partitions != spec.partitions) return RejectFixedKey("partitions");
   const Id id = old != nullptr ? old->id : definitions_.last_id + 1;
   for (const auto& [queue_id, queue] : definitions_.queues) {
     if (queue.stream != id || OverlapsAny(spec.filters, queue.filter)) continue;
-    return MakeConflict("filters", "would match no topic of " + QuoteName(true, queue.name) +
-                                       "; delete that queue first");
+    return MakeConflict("filters", "would match no topic of " +
+                                       QuoteName(NameKind(queue), queue.name) + "; delete that " +
+                                       NameKind(queue) + " first");
   }
   return Store({MakeStream(id, Stream::Role::kPlain, spec, mode)}, nullptr);
 }
 
 MaybeRejection Editor::Put(const QueueSpec& spec, Mode mode) {
   if (auto rejection = Validate(spec)) return rejection;
-  if (auto rejection = CheckMode(spec.name, true, mode)) return rejection;
+  if (auto rejection = CheckMode(spec.name, NameKind(spec), mode)) return rejection;
   const Queue* const old = FindNamed(definitions_.queues, spec.name);
-  if (auto rejection = old != nullptr ? CheckFixedKeys(MakeSpec(definitions_, *old), spec)
-                                      : CheckSourceStream(definitions_, spec)) {
-    return rejection;
+  if (old != nullptr) {
+    if (auto rejection = CheckFixedKeys(MakeSpec(definitions_, *old), spec)) return rejection;
   }
+  if (auto rejection = CheckSourceStream(definitions_, spec)) return rejection;
   const Id id = old != nullptr ? old->id : definitions_.last_id + 1;
   const StreamSpec own{spec.name, {spec.filter},  spec.partitions,
                        kNoMaxAge, spec.max_bytes, spec.full};
@@ -187,7 +206,9 @@ MaybeRejection Editor::Put(const QueueSpec& spec, Mode mode) {
                     .attempts = spec.attempts,
                     .retry_min_ms = CountMs(spec.retry_min),
                     .retry_max_ms = CountMs(spec.retry_max),
-                    .is_from_file = mode == Mode::kFile};
+                    .is_from_file = mode == Mode::kFile,
+                    .is_sink = spec.is_sink,
+                    .is_paused = old != nullptr && old->is_paused};
   const StreamSpec dead_spec{.name = spec.name + std::string(kDeadSuffix),
                              .partitions = stream.partitions,
                              .max_age = spec.dead_max_age,
@@ -198,19 +219,35 @@ MaybeRejection Editor::Put(const QueueSpec& spec, Mode mode) {
 }
 
 MaybeRejection Editor::DeleteStream(const std::string& name) {
-  if (auto rejection = CheckMode(name, false, Mode::kUpdate)) return rejection;
+  if (auto rejection = CheckMode(name, "stream", Mode::kUpdate)) return rejection;
   const Id id = FindNamed(definitions_.streams, name)->id;
   for (const auto& [queue_id, queue] : definitions_.queues) {
     if (queue.stream != id) continue;
-    return MakeConflict("", QuoteName(false, name) + " feeds " + QuoteName(true, queue.name) +
-                                "; delete its queues first");
+    return MakeConflict("", QuoteName("stream", name) + " feeds " +
+                                QuoteName(NameKind(queue), queue.name) + "; delete its " +
+                                NameKind(queue) + "s first");
   }
   definitions_.streams.erase(id);
   return std::nullopt;
 }
 
 MaybeRejection Editor::DeleteQueue(const std::string& name) {
-  if (auto rejection = CheckMode(name, true, Mode::kUpdate)) return rejection;
+  return DeleteConsumer(name, "queue");
+}
+
+MaybeRejection Editor::DeleteSink(const std::string& name) {
+  return DeleteConsumer(name, "sink");
+}
+
+MaybeRejection Editor::SetSinkPaused(const std::string& name, bool is_paused) {
+  const Queue* const sink = FindNamed(definitions_.queues, name);
+  if (sink == nullptr || !sink->is_sink) return RejectMissing("sink", name);
+  definitions_.queues.at(sink->id).is_paused = is_paused;
+  return std::nullopt;
+}
+
+MaybeRejection Editor::DeleteConsumer(const std::string& name, const std::string& kind) {
+  if (auto rejection = CheckMode(name, kind, Mode::kUpdate)) return rejection;
   const Queue queue = *FindNamed(definitions_.queues, name);
   definitions_.streams.erase(queue.id);
   definitions_.streams.erase(queue.dead_letters());
@@ -228,23 +265,26 @@ void Editor::ReleaseFromFile(const std::string& name) {
   }
 }
 
-MaybeRejection Editor::CheckMode(const std::string& name, bool is_queue, Mode mode) const {
+MaybeRejection Editor::CheckMode(const std::string& name, const std::string& kind,
+                                 Mode mode) const {
   const Queue* const queue = FindNamed(definitions_.queues, name);
   const Stream* const stream = FindNamed(definitions_.streams, name);
-  const Rejection missing{Rejection::Code::kNotFound, "",
-                          QuoteName(is_queue, name) + " does not exist"};
+  const Rejection missing = RejectMissing(kind, name);
   if (queue == nullptr && stream == nullptr) {
     return mode == Mode::kUpdate ? MaybeRejection(missing) : std::nullopt;
   }
-  const std::string subject = QuoteName(queue != nullptr, name);
-  const bool is_other_kind = is_queue != (queue != nullptr);
+  const std::string present_kind = queue != nullptr ? NameKind(*queue) : "stream";
+  const std::string subject = QuoteName(present_kind, name);
+  const bool is_other_kind = kind != present_kind;
   if (mode != Mode::kUpdate && is_other_kind) {
-    return MakeConflict("", subject + " already exists, and streams and queues share their names");
+    return MakeConflict(
+        "", subject + " already exists, and streams, queues and sinks share their names");
   }
   if (mode == Mode::kCreate) return MakeConflict("", subject + " already exists");
-  if (!is_queue && stream != nullptr && stream->role != Stream::Role::kPlain) {
-    return MakeConflict("",
-                        QuoteName(false, name) + " belongs to a queue; change or delete the queue");
+  if (kind == "stream" && stream != nullptr && stream->role != Stream::Role::kPlain) {
+    const std::string owner = NameOwnerKind(definitions_, *stream);
+    return MakeConflict("", QuoteName("stream", name) + " belongs to a " + owner +
+                                "; change or delete the " + owner);
   }
   if (is_other_kind) return missing;
   if (mode == Mode::kUpdate && (queue != nullptr ? queue->is_from_file : stream->is_from_file)) {

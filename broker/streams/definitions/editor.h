@@ -1,5 +1,5 @@
-// Creates, changes and deletes streams and queues in a copy of the definitions. Only the proposer
-// runs this; the log carries the result (FORMAT.md). Deterministic, without I/O.
+// Creates, changes and deletes streams, queues and sinks in a copy of the definitions. Only the
+// proposer runs this; the log carries the result (FORMAT.md). Deterministic, without I/O.
 
 #pragma once
 
@@ -48,11 +48,17 @@ class Editor {
   [[nodiscard]] MaybeRejection DeleteStream(const std::string& name);
   // Also deletes its dead letters, and the stream that it owns.
   [[nodiscard]] MaybeRejection DeleteQueue(const std::string& name);
+  // The same for a sink that no file has any more.
+  [[nodiscard]] MaybeRejection DeleteSink(const std::string& name);
+  [[nodiscard]] MaybeRejection SetSinkPaused(const std::string& name, bool is_paused);
   // Undoes the effect of Mode::kFile on who may change a stream or queue.
   void ReleaseFromFile(const std::string& name);
 
  private:
-  [[nodiscard]] MaybeRejection CheckMode(const std::string& name, bool is_queue, Mode mode) const;
+  // `kind` is "stream", "queue" or "sink".
+  [[nodiscard]] MaybeRejection DeleteConsumer(const std::string& name, const std::string& kind);
+  [[nodiscard]] MaybeRejection CheckMode(const std::string& name, const std::string& kind,
+                                         Mode mode) const;
   // Keeps the fixed fields of the stream `id`, if that exists.
   [[nodiscard]] Stream MakeStream(Id id, Stream::Role role, const StreamSpec& spec, Mode mode);
   // Stores all of them if the result is within the limits. `queue` may be null.

@@ -25,7 +25,7 @@ void VisitStreamFields(auto& stream, auto visit) {
 void VisitQueueFields(auto& queue, auto visit) {
   visit(queue.id, queue.name, queue.stream, queue.filter, queue.starts_at_latest,
         queue.orders_by_topic, queue.ack_timeout_ms, queue.attempts, queue.retry_min_ms,
-        queue.retry_max_ms, queue.is_from_file);
+        queue.retry_max_ms, queue.is_from_file, queue.is_sink, queue.is_paused);
 }
 
 template <typename Row>
@@ -51,7 +51,8 @@ bool AreConsistent(const Definitions& definitions) {
     return stream != definitions.streams.end() && dead != definitions.streams.end() &&
            dead->second.partitions == stream->second.partitions &&
            dead->second.first_shard == stream->second.first_shard &&
-           FindFilterProblem(row.second.filter) == nullptr;
+           (row.second.filter.empty() ? row.second.is_sink
+                                      : FindFilterProblem(row.second.filter) == nullptr);
   });
 }
 
@@ -130,7 +131,7 @@ std::uint32_t ComputeChecksum(const QueueSpec& spec) {
   return ChecksumFields(spec.filter, spec.stream, spec.partitions, spec.max_bytes, spec.full,
                         spec.start, spec.order, ToField(spec.ack_timeout), spec.attempts,
                         ToField(spec.retry_min), ToField(spec.retry_max),
-                        ToField(spec.dead_max_age), spec.dead_max_bytes);
+                        ToField(spec.dead_max_age), spec.dead_max_bytes, spec.is_sink);
 }
 
 }  // namespace tern::streams

@@ -1,4 +1,4 @@
-// A stream or queue as users describe it, in the configuration or through the API.
+// A stream, queue or sink as users describe it, in the configuration or through the API.
 
 #pragma once
 
@@ -43,6 +43,7 @@ struct QueueSpec {
   std::chrono::milliseconds retry_max = std::chrono::minutes(1);
   std::chrono::milliseconds dead_max_age = std::chrono::days(14);
   std::uint64_t dead_max_bytes = 0;
+  bool is_sink = false;  // If so, an empty filter is all of `stream`.
 
   bool operator==(const QueueSpec&) const = default;
 };

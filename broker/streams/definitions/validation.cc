@@ -92,17 +92,20 @@ MaybeRejection Validate(const StreamSpec& spec) {
 MaybeRejection Validate(const QueueSpec& spec) {
   const QueueSpec defaults;
   const bool owns_stream = spec.stream.empty();
+  const bool has_filter = !spec.filter.empty();
   constexpr const char* kOfStream =
       "cannot be combined with stream; it is a setting of that stream";
   return PickFirst({
       ValidateName(spec.name),
-      Require(!spec.filter.empty(), "filter", "is required, for example jobs/#"),
-      ValidateFilter("filter", spec.filter),
+      Require(has_filter || spec.is_sink, "filter", "is required, for example jobs/#"),
+      Require(has_filter || !owns_stream, "filter",
+              "is required without stream, for example sensors/#"),
+      has_filter ? ValidateFilter("filter", spec.filter) : std::nullopt,
       Require(owns_stream || spec.partitions == defaults.partitions, "partitions", kOfStream),
       Require(owns_stream || spec.max_bytes == defaults.max_bytes, "max_bytes", kOfStream),
       Require(owns_stream || spec.full == defaults.full, "full", kOfStream),
       Require(!owns_stream || spec.start == defaults.start, "start",
-              "requires stream; a queue without one starts empty"),
+              "requires stream; a queue or sink without one starts empty"),
       ValidateCount("partitions", spec.partitions, kStreamPartitionsMax),
       ValidateSize("max_bytes", spec.max_bytes),
       ValidatePause("ack_timeout", spec.ack_timeout),
