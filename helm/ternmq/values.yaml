@@ -128,7 +128,7 @@ admin:
 #   queues: [{name: jobs, filter: "jobs/#"}]
 # Overrides what the chart generates. cluster.listen, advertise, seeds, expect and tls cannot be set here, nor can
 # node.role. node.data_dir must be on a volume.
-# A stream or queue takes effect when all running pods have it. Together they may take 70 % of the data volume.
+# A stream, queue or sink takes effect when all running pods have it. Together they may take 70 % of the data volume.
 config: {}
 
 # Names of Secrets that hold the passwords, certificates and keys of the bridges in config.bridges. Each is mounted at
@@ -152,6 +152,15 @@ bridgeSecrets: []
 #         tls: {ca: /etc/ternmq/hooks/policy/ca.crt}
 #         authenticate: true
 hookSecrets: []
+
+# Names of Secrets that hold the files of the sinks in config.sinks. Each is mounted at /etc/ternmq/sinks/NAME. For example:
+#   sinkSecrets: [db]
+#   config:
+#     sinks:
+#       - name: db
+#         filter: "sensors/#"
+#         postgresql: {url: "postgresql://ternmq@postgres/plant", password_file: /etc/ternmq/sinks/db/password, table: readings}
+sinkSecrets: []
 
 # Additional environment variables for the container, as a list of Kubernetes EnvVar objects.
 extraEnv: []

@@ -86,6 +86,10 @@ SETS = {
     "with a hook": {"hookSecrets": ["policy"], "auth": USERS, "config": {"hooks": [{
         "name": "policy", "grpc": "policy.example.org:50051", "authenticate": True,
         "tls": {"ca": "/etc/ternmq/hooks/policy/ca.crt"}}]}},
+    "with a sink": {"sinkSecrets": ["db"], "auth": USERS, "config": {"sinks": [{
+        "name": "db", "filter": "sensors/#", "postgresql": {
+            "url": "postgresql://ternmq@postgres/plant", "password_file": "/etc/ternmq/sinks/db/password", "table": "readings",
+            "columns": {"time": "{time}", "celsius": "{payload/temp}"}}}]}},
     "zones": {"replicaCount": 5, "auth": USERS, "cluster": {"zoneFromPodLabel": True},
               "config": {"cluster": {"replication_factor": 5, "replace_after": "30m"}}},
     "three nodes": {"replicaCount": 3, "auth": {"allowAnonymous": True}, "admin": TOKEN,
@@ -154,6 +158,7 @@ BAD = [
     ({"tls": {"requireClientCert": True}}, "tls.requireClientCert needs tls.clientCa"),
     ({"serviceMonitor": {"enabled": True}}, "serviceMonitor needs admin.tokenSecret.name"),
     ({"hookSecrets": ["../tls"]}, "at '/hookSecrets/0': '../tls' does not match pattern"),
+    ({"sinkSecrets": ["../tls"]}, "at '/sinkSecrets/0': '../tls' does not match pattern"),
     ({"bridgeSecrets": ["../tls"]}, "at '/bridgeSecrets/0': '../tls' does not match pattern"),
     ({"preStopSeconds": 60}, "terminationGracePeriodSeconds must be longer than preStopSeconds"),
 ]
@@ -310,7 +315,7 @@ class Rendered(unittest.TestCase):
                       "/etc/ternmq/nodes/tls.key": "tls.key",
                       "/etc/ternmq/admin-tls/tls.crt": "tls.crt", "/etc/ternmq/admin-tls/tls.key": "tls.key",
                       "/etc/ternmq/bridges/central/password": "token", "/etc/ternmq/bridges/central.tls/ca.crt": "tls-ca.crt",
-                      "/etc/ternmq/hooks/policy/ca.crt": "tls-ca.crt"}
+                      "/etc/ternmq/hooks/policy/ca.crt": "tls-ca.crt", "/etc/ternmq/sinks/db/password": "token"}
             for name, values in SETS.items():
                 objects = manifests(values)
                 text = of_kind(objects, "ConfigMap")[0]["data"]["ternmq.yaml"]

@@ -140,6 +140,9 @@ spec:
             {{- range $i, $name := .Values.hookSecrets }}
             - {name: hook-{{ $i }}, mountPath: /etc/ternmq/hooks/{{ $name }}, readOnly: true}
             {{- end }}
+            {{- range $i, $name := .Values.sinkSecrets }}
+            - {name: sink-{{ $i }}, mountPath: /etc/ternmq/sinks/{{ $name }}, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -179,6 +182,10 @@ spec:
         {{- end }}
         {{- range $i, $name := .Values.hookSecrets }}
         - name: hook-{{ $i }}
+          secret: {secretName: {{ $name | quote }}, defaultMode: 0440}
+        {{- end }}
+        {{- range $i, $name := .Values.sinkSecrets }}
+        - name: sink-{{ $i }}
           secret: {secretName: {{ $name | quote }}, defaultMode: 0440}
         {{- end }}
         {{- if not .Values.persistence.enabled }}
