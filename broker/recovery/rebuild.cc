@@ -107,6 +107,14 @@ class Rebuilder {
       const std::vector<std::uint8_t> entry = replica::EncodeEntry({shard.now_ms(), lose});
       if (Status status = shard.Apply(std::span(entry), applied); !status.ok()) return status;
     }
+    // PostgreSQL has no position for a stream's new ID, so a sink begins at the start of its
+    // generation. For a queue this changes nothing.
+    for (const auto& [key, queue] : shard.streams().queues()) {
+      const std::uint64_t next = std::max(queue.next_offset, queue.sink.buried_offset);
+      const replica::StartQueueEntry start{key, queue.stream, next, queue.ListJobs()};
+      const std::vector<std::uint8_t> entry = replica::EncodeEntry({shard.now_ms(), start});
+      if (Status status = shard.Apply(std::span(entry), applied); !status.ok()) return status;
+    }
     shard.ForgetRetainedOrder();
     table::Batch batch = target_.tables().NewBatch(table::ShardId(number + 1));
     shard.Checkpoint(batch);

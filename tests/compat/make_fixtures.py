@@ -7,7 +7,7 @@ Usage: make_fixtures.py CHECKOUT [FOLDER]
        make_fixtures.py --killed TERNMQ
   writes data directories of nodes that were killed under load to tests/compat/killed/VERSION
        make_fixtures.py --streams TERNMQ
-  writes data directories and a backup with streams and queues to tests/compat/streams/VERSION; ternctl is beside TERNMQ
+  writes data directories and a backup with streams, queues and sinks to tests/compat/streams/VERSION; ternctl is beside TERNMQ
 
   NAME.tar.xz    the data directory of each node, and manifest.json with their settings
   backup.tar.xz  backup.jsonl from `ternctl backup`, and manifest.json
@@ -27,9 +27,10 @@ sys.path[:0] = [str(HERE.parent), str(HERE.parent / "integration")]
 
 from contents import DEADLINE_S, SETTINGS, WRITER_SETTINGS, Writer, await_leaders, make_bridge  # noqa: E402
 from interface import list_interface, read_output  # noqa: E402
-from stream_contents import StreamContents  # noqa: E402
+from sink_contents import SinkContents, make_sinks  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.broker_process import BrokerProcess, free_port, wait_for  # noqa: E402
+from support.http_service import HttpService  # noqa: E402
 from under_load import Load  # noqa: E402
 
 # name: (nodes, store leaders)
@@ -55,8 +56,8 @@ def has_leader_per_shard(ternmq):
     return tuple(map(int, read_version(ternmq).split("."))) >= (0, 5)
 
 
-def make_writer_settings(stage):
-    return {**WRITER_SETTINGS, "bridges": [make_bridge(stage, free_port())]}
+def make_writer_settings(stage, service):
+    return {**WRITER_SETTINGS, "bridges": [make_bridge(stage, free_port())], **(make_sinks(service, [stage]) if service else {})}
 
 
 @contextlib.contextmanager
@@ -98,25 +99,29 @@ def write_archive(folder, manifest, path):
             archive.add(child, child.name, filter=remove_owner)
 
 
-def write_layout(name, ternmq, ternctl, scratch, output, has_streams=False):
-    make_writer = StreamContents if has_streams else Writer
+def write_layout(name, ternmq, ternctl, scratch, output, service=None):
+    """With an HTTP service, it writes streams, queues and sinks instead of sessions."""
+    def write_stage(writer, stage):
+        return {**writer.write_stage(stage), **({"sink": writer.write_sink(stage, service)} if service else {})}
+
+    make_writer = SinkContents if service else Writer
     folder = scratch / name
     manifest = {"nodes": make_settings(*LAYOUTS[name])}
-    with run_nodes(ternmq, folder, manifest["nodes"], "1s", make_writer_settings("tables")) as nodes:
+    with run_nodes(ternmq, folder, manifest["nodes"], "1s", make_writer_settings("tables", service)) as nodes:
         writer = make_writer(nodes)
-        manifest["tables"] = writer.write_stage("tables")
+        manifest["tables"] = write_stage(writer, "tables")
         await_replication(nodes)
         wait_for(lambda: all(count_checkpoints(node) and not node.metric("ternmq_log_bytes") for node in nodes),
                  "a checkpoint of everything", DEADLINE_S)
-    with run_nodes(ternmq, folder, manifest["nodes"], "1d", make_writer_settings("journal")) as nodes:
+    with run_nodes(ternmq, folder, manifest["nodes"], "1d", make_writer_settings("journal", service)) as nodes:
         before = list(map(count_checkpoints, nodes))
         writer = make_writer(nodes)
-        manifest["journal"] = writer.write_stage("journal")
+        manifest["journal"] = write_stage(writer, "journal")
         await_replication(nodes)
         if len(nodes) == 1:
             (scratch / "backup").mkdir()
             read_output(ternctl, "--endpoint", f"127.0.0.1:{nodes[0].admin_port}", "backup", scratch / "backup/backup.jsonl",
-                        *(["--history"] if has_streams else []))
+                        *(["--history"] if service else []))
             write_archive(scratch / "backup", manifest, output / "backup.tar.xz")
         if before != list(map(count_checkpoints, nodes)):
             sys.exit(f"{name}: a checkpoint ran during the second stage, so its data is not only in the journal")
@@ -156,9 +161,9 @@ def write_all_killed(ternmq):
 
 
 def write_all_streams(ternmq):
-    with write_folder(HERE / "streams" / read_version(ternmq)) as (scratch, output):
+    with write_folder(HERE / "streams" / read_version(ternmq)) as (scratch, output), HttpService() as service:
         for name in ("one-node", "three-nodes-leader-per-shard"):
-            write_layout(name, str(ternmq), ternmq.with_name("ternctl"), scratch, output, has_streams=True)
+            write_layout(name, str(ternmq), ternmq.with_name("ternctl"), scratch, output, service)
 
 
 def main():

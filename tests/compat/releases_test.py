@@ -17,7 +17,8 @@ sys.path.insert(0, str(HERE.parent / "integration"))
 from harness import OwnBrokerTest, broker_program, free_port, main, run  # noqa: E402
 from contents import DEADLINE_S, SETTINGS, STAGES, Checker, await_leaders  # noqa: E402
 from interface import list_interface  # noqa: E402
-from stream_contents import StreamContents  # noqa: E402
+from sink_contents import SinkContents, make_sinks  # noqa: E402
+from support.http_service import HttpService  # noqa: E402
 from under_load import LoadChecker  # noqa: E402
 
 TOP = HERE.parents[1]
@@ -26,6 +27,7 @@ TERNCTL = os.environ.get("TERNCTL", str(TOP / "build/release/bin/ternctl"))
 
 class Fixture:
     release = None  # its folder
+    extra_settings = {}
 
     def unpack(self, name):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq-compat-")))
@@ -50,13 +52,13 @@ class Fixture:
                 settings.update({"cluster.listen": address, "cluster.advertise": address, "cluster.seeds": seeds})
         nodes = []
         for settings in all_settings:
-            nodes.append(self.start(settings, ready=False, data_dir=str(self.folder / settings["node.name"])))
+            nodes.append(self.start(settings | self.extra_settings, ready=False, data_dir=str(self.folder / settings["node.name"])))
             self.addCleanup(nodes[-1].kill)
         return [node.await_ready(DEADLINE_S) if ready else node for node in nodes]
 
     def restore_backup(self):
         self.unpack("backup")
-        node = self.start(SETTINGS)
+        node = self.start(SETTINGS | self.extra_settings)
         run([TERNCTL, "--endpoint", f"127.0.0.1:{node.admin_port}", "restore", str(self.folder / "backup.jsonl")], DEADLINE_S)
         return node
 
@@ -106,9 +108,15 @@ class KilledCases(Fixture):
 
 
 class StreamCases(Fixture):
+    def setUp(self):
+        super().setUp()
+        self.service = self.enterContext(HttpService())
+        self.extra_settings = make_sinks(self.service, STAGES)
+
     def check(self, nodes, has_new_id=False):
         for stage in STAGES:
-            StreamContents(nodes).check(self, stage, self.manifest[stage], has_new_id)
+            SinkContents(nodes).check(self, stage, self.manifest[stage], has_new_id)
+            SinkContents(nodes).check_sink(self, stage, self.manifest[stage]["sink"], self.service)
 
     def test_one_node_opens_whole(self):
         self.unpack("one-node")

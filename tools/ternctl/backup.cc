@@ -71,6 +71,7 @@ std::string Sentence(const char* done, const BackupCounts& counts, const Account
             FormatCount(accounts.roles, "role") + ", " + FormatCount(accounts.bans, "ban");
   }
   if (counts.streams != StreamCounts()) {
+    if (counts.streams.sinks > 0) text += ", " + FormatCount(counts.streams.sinks, "sink");
     text += ", " + FormatCount(counts.streams.streams, "stream") + " and " +
             FormatCount(counts.streams.queues, "queue") + " with " +
             FormatCount(counts.streams.records, "record");
@@ -549,7 +550,7 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
     Progress verification;
     const BackupRead read = ReadBackup(file, true, [&](const std::string& kind, Json& content) {
       if (arguments.replace) ends.Add(kind, content);
-      if (kind == "stream" || kind == "queue") streams.CheckDefinition(kind, content);
+      if (IsStreamLine(kind) && kind != "record") streams.CheckDefinition(kind, content);
       verification.Update([&] { return "verifying" + FormatPercentRead(file, arguments.file); });
     });
     const auto elapsed = std::chrono::system_clock::now() - read.time;
@@ -581,7 +582,7 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
                  importer.Take(kind, content);
              });
   accounts.Flush();
-  streams.Flush();
+  streams.Finish();
   if (!ends.empty()) {
     // The sessions that subscribe to wills and presence events are in place. Now the others.
     importer.FlushSessions();

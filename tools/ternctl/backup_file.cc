@@ -107,12 +107,14 @@ class PayloadResolver {
 void StreamCounts::Add(std::string_view kind) {
   if (kind == "stream") ++streams;
   if (kind == "queue") ++queues;
+  if (kind == "sink") ++sinks;
   if (kind == "record") ++records;
 }
 
 void StreamCounts::WriteTo(Json& counts) const {
   if (*this == StreamCounts()) return;
   counts.update({{"streams", streams}, {"queues", queues}, {"records", records}});
+  if (sinks > 0) counts["sinks"] = sinks;
 }
 
 // ---- Sum --------------------------------------------------------------------------------------

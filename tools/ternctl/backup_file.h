@@ -18,12 +18,13 @@
 namespace tern::ctl {
 
 [[nodiscard]] inline bool IsStreamLine(std::string_view kind) {
-  return kind == "stream" || kind == "queue" || kind == "record";
+  return kind == "stream" || kind == "queue" || kind == "sink" || kind == "record";
 }
 
 struct StreamCounts {
   std::uint64_t streams = 0;
   std::uint64_t queues = 0;
+  std::uint64_t sinks = 0;
   std::uint64_t records = 0;
 
   void Add(std::string_view kind);

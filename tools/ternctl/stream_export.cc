@@ -26,7 +26,7 @@ std::uint64_t ParseOffset(const Json& text) {
   return std::stoull(text.get<std::string>());
 }
 
-// A queue's position in one partition.
+// A queue's or sink's position in one partition.
 class ExportedPosition {
  public:
   explicit ExportedPosition(const Json& stored)
@@ -48,7 +48,8 @@ class ExportedPosition {
   bool Annotate(std::uint64_t offset, Json& record) const {
     if (record.value("only_for", queue_) != queue_) return false;
     if (offset >= next_offset_) {
-      return mqtt::Matches(filter_, record.at("message").at("topic").get<std::string>());
+      return filter_.empty() ||
+             mqtt::Matches(filter_, record.at("message").at("topic").get<std::string>());
     }
     const auto job = failures_.find(offset);
     if (job == failures_.end()) {
@@ -123,12 +124,19 @@ struct StreamExporter {
 
 }  // namespace
 
+std::string StreamDefinitions::GetKind(const std::string& name) const {
+  if (queues.contains(name)) return sinks.contains(name) ? "sink" : "queue";
+  return streams.contains(name) ? "stream" : "";
+}
+
 StreamDefinitions ReadStreamDefinitions(const AdminPort& port) {
   StreamDefinitions found;
   const Json streams = GetIfExists(port, "/streams");
   if (streams.is_null() || streams.at("streams").empty()) return found;
+  std::map<std::string, Json> partitions;
   for (const Json& stream : streams.at("streams")) {
     const Json& definition = stream.at("definition");
+    partitions[definition.at("name")] = definition.at("partitions");
     if (stream.at("kind") == "stream") found.streams[definition.at("name")] = definition;
   }
   const Json queues = AskUntilItIsDone(port, "GET", "/queues", {});
@@ -138,13 +146,27 @@ StreamDefinitions ReadStreamDefinitions(const AdminPort& port) {
     if (definition.contains("stream") && !found.streams.contains(definition["stream"])) continue;
     found.queues[definition.at("name")] = definition;
   }
+  const Json sinks = AskUntilItIsDone(port, "GET", "/sinks", {});
+  for (const Json& sink : sinks.at("sinks")) {
+    const std::string name = sink.at("name");
+    const std::string stream = sink.at("stream");
+    if (!partitions.contains(name + std::string(streams::kDeadSuffix))) continue;  // It is newer.
+    Json& definition = found.queues[name] = {
+        {"name", name}, {"filter", sink.at("filter")}, {"paused", sink.at("paused")}};
+    if (stream == name) {
+      definition["partitions"] = partitions[stream];
+    } else {
+      definition["stream"] = stream;
+    }
+    found.sinks.insert(name);
+  }
   return found;
 }
 
 void ExportStreams(const AdminPort& port, const StreamDefinitions& definitions, bool history,
                    const RecordSink& take) {
   for (const auto& [name, stream] : definitions.streams) take("stream", stream);
-  for (const auto& [name, queue] : definitions.queues) take("queue", queue);
+  for (const auto& [name, queue] : definitions.queues) take(definitions.GetKind(name), queue);
   StreamExporter exporter{port, definitions, take};
   for (const auto& [name, stream] : definitions.streams) {
     exporter.ExportStream(name, stream.at("partitions"), history);

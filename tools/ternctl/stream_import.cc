@@ -1,7 +1,9 @@
 #include "tools/ternctl/stream_import.h"
 
 #include <algorithm>
+#include <chrono>
 #include <stdexcept>
+#include <thread>
 #include <utility>
 
 #include "broker/streams/catalog.h"
@@ -10,6 +12,17 @@
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
+namespace {
+
+bool IsSinkConfigured(const AdminPort& port, const std::string& name) {
+  const Json config = AskUntilItIsDone(port, "GET", "/config", {});
+  return std::ranges::any_of(config.at("settings"), [&name](const Json& setting) {
+    const std::string key = setting.at("key");
+    return key.starts_with("sinks[") && key.ends_with("].name") && setting.at("value") == name;
+  });
+}
+
+}  // namespace
 
 bool StreamImporter::CheckDefinition(const std::string& kind, const Json& definition) {
   if (!existing_) existing_ = ReadStreamDefinitions(port_);
@@ -18,22 +31,29 @@ bool StreamImporter::CheckDefinition(const std::string& kind, const Json& defini
     return std::runtime_error("cannot restore " + kind + " " + Printable(name) + ": " + why +
                               "; delete it, or define it as in the backup");
   };
-  const bool is_queue = kind == "queue";
-  if ((is_queue ? existing_->streams : existing_->queues).contains(name)) {
-    throw conflict(is_queue ? "a stream has that name" : "a queue has that name");
+  const std::string existing_kind = existing_->GetKind(name);
+  if (existing_kind.empty()) {
+    if (kind != "sink" || IsSinkConfigured(port_, name)) return false;
+    Json entry = definition;
+    entry.erase("paused");
+    throw std::runtime_error(
+        Printable("cannot restore sink " + name + ": the broker's configuration lacks it; add " +
+                  entry.dump() + " with a target to the sinks of every node, and reload"));
   }
-  const auto& same_kind = is_queue ? existing_->queues : existing_->streams;
-  const auto found = same_kind.find(name);
-  if (found == same_kind.end()) return false;
+  if (existing_kind != kind) throw conflict("a " + existing_kind + " has that name");
+  const Json& existing = (kind == "stream" ? existing_->streams : existing_->queues).at(name);
   for (const std::string key : {"stream", "filter", "partitions"}) {
-    const Json has = found->second.value(key, Json());
+    const Json has = existing.value(key, Json());
     const Json wanted = definition.value(key, Json());
     if (has != wanted) {
       throw conflict(
           Printable("it exists with " + key + " " + has.dump() + ", not " + wanted.dump()));
     }
   }
-  if (found->second != definition) {
+  if (kind == "sink") {
+    // Its limits are not in the backup.
+    differing_.insert({name, name + std::string(streams::kDeadSuffix)});
+  } else if (existing != definition) {
     differing_.insert({name, name + std::string(streams::kDeadSuffix)});
     warnings_.insert(kind + " " + name + " keeps its settings, which differ from the backup's");
   }
@@ -43,6 +63,7 @@ bool StreamImporter::CheckDefinition(const std::string& kind, const Json& defini
 void StreamImporter::Add(const std::string& kind, Json content, std::int64_t elapsed_s) {
   if (kind != "record") {
     counts_.Add(kind);
+    if (kind == "sink") return PauseSink(content);
     if (CheckDefinition(kind, content)) return;
     const Json change =
         AskUntilItIsDone(port_, "POST", kind == "queue" ? "/queues" : "/streams", {}, content);
@@ -70,6 +91,38 @@ void StreamImporter::Add(const std::string& kind, Json content, std::int64_t ela
 void StreamImporter::Flush() {
   if (!batch_.empty()) Send(std::exchange(batch_, Json::array()));
   batch_bytes_ = 0;
+}
+
+void StreamImporter::Finish() {
+  Flush();
+  for (const std::string& name : sinks_to_resume_) {
+    AskUntilItIsDone(port_, "POST", "/sinks/{name}/resume", {{"name", name}}, Json::object());
+  }
+}
+
+// A running sink would write finished records before its position has passed them.
+void StreamImporter::PauseSink(const Json& definition) {
+  const std::string name = definition.value("name", "");
+  // If the restore has just created its stream, the sink takes effect within seconds.
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  while (!CheckDefinition("sink", definition)) {
+    if (std::chrono::steady_clock::now() > deadline) {
+      throw std::runtime_error("cannot restore sink " + Printable(name) +
+                               ": it is configured, but not in effect; ternctl health says why");
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    existing_.reset();
+  }
+  AskUntilItIsDone(port_, "POST", "/sinks/{name}/pause", {{"name", name}}, Json::object());
+  if (definition.value("paused", false) || existing_.value().queues.at(name).at("paused")) {
+    WarnOfPause(name);
+  } else {
+    sinks_to_resume_.insert(name);
+  }
+}
+
+void StreamImporter::WarnOfPause(const std::string& sink) {
+  warnings_.insert("sink " + sink + " stays paused until ternctl sink resume " + sink);
 }
 
 void StreamImporter::Send(const Json& records) {
@@ -106,8 +159,16 @@ void StreamImporter::Send(const Json& records) {
                      " now exceeds its max_bytes, and may drop its oldest records");
   }
   for (const Json& queue : response.at("unmoved")) {
-    warnings_.insert("queue " + queue.get<std::string>() +
-                     " already had a long backlog, so it treats all restored records as new");
+    const std::string name = queue;
+    warnings_.insert(
+        existing_ && existing_->sinks.contains(name)
+            ? "sink " + name +
+                  " already had unwritten messages, so it also writes restored ones that it had "
+                  "written"
+            : "queue " + name +
+                  " already had a long backlog, so it treats all restored records as new");
+    // Whether to accept the repeats is the operator's decision.
+    if (sinks_to_resume_.erase(name) != 0) WarnOfPause(name);
   }
 }
 

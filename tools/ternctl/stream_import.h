@@ -1,5 +1,5 @@
-// Writes the lines "stream", "queue" and "record" (FORMAT.md) to a broker. It deletes nothing
-// there, and leaves existing definitions as they are.
+// Writes the lines "stream", "queue", "sink" and "record" (FORMAT.md) to a broker. It deletes
+// nothing there, and leaves existing definitions as they are.
 #pragma once
 
 #include <cstdint>
@@ -17,12 +17,15 @@ class StreamImporter {
  public:
   explicit StreamImporter(const AdminPort& port) : port_(port) {}
 
-  // Returns whether the broker has a stream or queue of this name. Throws std::runtime_error if
-  // that cannot take the backup's records.
+  // Returns whether the broker has a definition of this name. Throws std::runtime_error if
+  // that cannot take the backup's records, or if it is a sink that the broker's file lacks.
   bool CheckDefinition(const std::string& kind, const Json& definition);
   // `elapsed_s`: since the backup was made.
   void Add(const std::string& kind, Json content, std::int64_t elapsed_s);
   void Flush();
+  // Also resumes the sinks. After a failure they stay paused, because their positions may be
+  // behind.
+  void Finish();
 
   [[nodiscard]] const StreamCounts& counts() const { return counts_; }
   // Lines for stderr: what may be lost, and what else differs from the backup.
@@ -30,6 +33,8 @@ class StreamImporter {
   [[nodiscard]] std::string FormatWarnings() const;
 
  private:
+  void PauseSink(const Json& definition);
+  void WarnOfPause(const std::string& sink);
   void Send(const Json& records);
 
   const AdminPort& port_;
@@ -40,6 +45,7 @@ class StreamImporter {
   Json partition_;
   Json batch_ = Json::array();
   std::size_t batch_bytes_ = 0;
+  std::set<std::string> sinks_to_resume_;
   StreamCounts counts_;
   std::uint64_t skipped_ = 0;
   std::set<std::string> problems_;

@@ -18,7 +18,7 @@ namespace v1 = ternmq::admin::v1;
 using Kind = Outcome::Kind;
 
 constexpr std::uint64_t kYear9999Us = 253'370'764'800'000'000;
-constexpr std::size_t kImportedReasonBytesMax = 32;
+constexpr std::size_t kImportedReasonBytesMax = 1024;
 constexpr std::size_t kImportedPublisherBytesMax = std::size_t{3} * mqtt::kMaxStringSize;
 
 // Not a timeout: all of these calls may be repeated.
@@ -72,6 +72,8 @@ struct RemotePartition {
                                             &streams::QueueStatus::key);
       if (status == reply->queues.end()) return std::nullopt;
       state.queues[id] = *status;
+      // A sink's position passes its last dead letter only with the next batch.
+      state.queues[id].next_offset = std::max(status->next_offset, status->sink.buried_offset);
     }
     return state;
   }
@@ -118,6 +120,7 @@ Outcome ExportRecords(const RemotePartition& partition, const v1::ExportRecordsR
     stored.mutable_message()->set_retain(record.message.retain);
     if (only_for != nullptr) stored.set_only_for(only_for->name);
     if (!record.reason.empty()) stored.set_reason(std::string(record.reason));
+    if (record.original_time_us != 0) stored.set_original_time_us(record.original_time_us);
   }
   return {};
 }
@@ -128,6 +131,8 @@ std::string CheckImportedRecord(const RemotePartition& partition, const v1::Stor
   if (record.time_us() <= previous_us || record.time_us() >= kYear9999Us) {
     return "time_us: expected Unix microseconds that rise from record to record";
   }
+  if (record.original_time_us() >= kYear9999Us)
+    return "original_time_us: expected Unix microseconds";
   if (std::string problem = ProblemOf(record.message()); !problem.empty()) return problem;
   if (record.message().publisher().size() > kImportedPublisherBytesMax)
     return "publisher: too long";
@@ -135,8 +140,8 @@ std::string CheckImportedRecord(const RemotePartition& partition, const v1::Stor
     return "topic: belongs to another partition";
   }
   if (record.reason().size() > kImportedReasonBytesMax ||
-      record.reason().find_first_not_of("abcdefghijklmnopqrstuvwxyz_") != std::string::npos) {
-    return "reason: expected a word such as rejected";
+      !std::ranges::all_of(record.reason(), [](char c) { return c >= ' ' && c <= '~'; })) {
+    return "reason: expected up to 1024 printable ASCII characters";
   }
   const auto is_consumer = [&](const std::string& name) {
     const streams::Queue* const queue = partition.catalog.FindQueue(name);
@@ -197,6 +202,9 @@ class RecordImport {
       record.message.retain = stored->message().retain();
       record.only_for = GetOnlyFor(*stored);
       record.reason = stored->reason();
+      record.original_time_us = stored->original_time_us();
+      // The record gets a later time, but sinks still write this one.
+      if (time_us < before.end.time_us) record.original_time_us = record.GetOriginalTimeUs();
       streams::WriteRecord(out, record);
     }
     const StreamReply reply =
@@ -242,17 +250,18 @@ class RecordImport {
     for (const streams::Job& job : status.jobs) {
       if (job.offset < from) keep_unless_finished(job);
     }
+    const std::size_t jobs_max = queue.is_sink ? 0 : streams::kOpenJobsMax;
     const auto pass = [&](const streams::Record& record) {
       if (record.only_for == 0 || record.only_for == queue.id)
         keep_unless_finished({record.position.offset});
-      return moved.jobs.size() <= streams::kOpenJobsMax;
+      return moved.jobs.size() <= jobs_max;
     };
     if (from < moved.next_offset &&
         !partition_.Scan({partition_.key, {.offset = from}, moved.next_offset, queue.filter},
                          pass)) {
       return false;
     }
-    if (moved.jobs.size() > streams::kOpenJobsMax) {
+    if (moved.jobs.size() > jobs_max) {
       response_.add_unmoved(queue.name);
       moved.next_offset = from;
       std::erase_if(moved.jobs, [from](const streams::Job& job) { return job.offset >= from; });
