@@ -35,7 +35,7 @@ struct RelayHistory {
 };
 
 struct RelayContext {
-  const session::Sessions& sessions;
+  session::Sessions& sessions;
   const TopicMap& topics;
   Endpoint& local;
   Endpoint& remote;

@@ -15,34 +15,40 @@ namespace {
 // What a durable reader may get again if its node fails.
 constexpr std::uint64_t kSavePositionsMs = 200;
 
-void AppendStreamProperty(std::string& properties, std::string_view name, std::string_view value) {
+// Writes a user property up to its value, and returns where that begins.
+char* BeginUserProperty(char* to, std::string_view name, std::size_t value_bytes = 0) {
   constexpr char kUserProperty = 0x26;
-  properties += kUserProperty;
-  for (const std::string_view text : {name, value}) {
-    properties += static_cast<char>(text.size() >> 8U);
-    properties += static_cast<char>(text.size());
-    properties += text;
+  *to++ = kUserProperty;
+  *to++ = 0;
+  *to++ = static_cast<char>(name.size());
+  to += name.copy(to, name.size());
+  *to++ = static_cast<char>(value_bytes >> 8U);
+  *to++ = static_cast<char>(value_bytes);
+  return to;
+}
+
+// Its value is the numbers, with colons between them.
+char* WriteNumberProperty(char* to, std::string_view name,
+                          std::initializer_list<std::uint64_t> numbers) {
+  constexpr std::size_t kDigitsMax = 20;
+  char* const value = to = BeginUserProperty(to, name);
+  for (const std::uint64_t number : numbers) {
+    if (to != value) *to++ = ':';
+    to = std::to_chars(to, to + kDigitsMax, number).ptr;
   }
+  value[-1] = static_cast<char>(to - value);
+  return to;
 }
 
 void AppendStreamProperties(std::string& properties, const StreamFeed::Item& item, bool is_job) {
-  constexpr std::size_t kDigitsMax = 20;
-  std::array<char, 2 * kDigitsMax + 1> buffer{};
-  char* const text = buffer.data();
-  const auto format = [](char* to, std::uint64_t number) {
-    return std::to_chars(to, to + kDigitsMax, number).ptr;
-  };
-  AppendStreamProperty(properties, "ts", {text, format(text, item.record.position.time_us)});
-  char* const colon = format(text, item.partition);
-  *colon = ':';
-  AppendStreamProperty(properties, "ternmq-offset",
-                       {text, format(colon + 1, item.record.position.offset)});
-  if (is_job) {
-    AppendStreamProperty(properties, "ternmq-attempt", {text, format(text, item.job.failures + 1)});
-  }
-  if (!item.record.reason.empty()) {
-    AppendStreamProperty(properties, "ternmq-reason", item.record.reason);
-  }
+  const streams::Record& record = item.record;
+  std::array<char, 160> buffer;
+  char* end = WriteNumberProperty(buffer.data(), "ts", {record.position.time_us});
+  end = WriteNumberProperty(end, "ternmq-offset", {item.partition, record.position.offset});
+  if (is_job) end = WriteNumberProperty(end, "ternmq-attempt", {item.job.failures + 1ULL});
+  if (!record.reason.empty()) end = BeginUserProperty(end, "ternmq-reason", record.reason.size());
+  properties.append(buffer.data(), static_cast<std::size_t>(end - buffer.data()));
+  if (!record.reason.empty()) properties += record.reason;
 }
 
 // The entry after `key`, or the first one.

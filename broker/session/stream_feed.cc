@@ -7,9 +7,9 @@ namespace tern::session {
 namespace {
 
 // Of a reader's pages together, and the bounds of one.
-constexpr std::size_t kReaderBytes = std::size_t{256} << 10U;
+constexpr std::size_t kReaderBytes = std::size_t{512} << 10U;
 constexpr std::size_t kReaderPageBytesMin = std::size_t{4} << 10U;
-constexpr std::size_t kReaderPageBytesMax = std::size_t{128} << 10U;
+constexpr std::size_t kReaderPageBytesMax = std::size_t{256} << 10U;
 
 }  // namespace
 

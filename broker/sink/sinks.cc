@@ -1,5 +1,7 @@
 #include "broker/sink/sinks.h"
 
+#include <curl/curl.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -38,6 +40,8 @@ void Sinks::Configure(std::span<const config::Sink> sinks) {
   for (const config::Sink& settings : sinks) {
     const auto runs = [&settings](const auto& each) { return each.second->settings() == settings; };
     if (std::ranges::any_of(threads, runs)) continue;
+    // Before libcurl 7.84 the first call is not thread-safe.
+    [[maybe_unused]] static const CURLcode kCurlInitialized = curl_global_init(CURL_GLOBAL_DEFAULT);
     last_first_id_ += kCallIdsPerThread;
     threads[last_first_id_] = std::make_shared<SinkThread>(settings, call, last_first_id_);
   }

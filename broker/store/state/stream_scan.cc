@@ -36,6 +36,10 @@ bool StreamScan::Wants(const streams::Record& record) const {
 bool StreamScan::AddBlock(std::span<const std::uint8_t> block) {
   streams::Record record;
   streams::SkipRecords(block, read_.from.offset);
+  // A page that goes on into a second block probably gets full.
+  if (!records_.empty() && offsets_.empty()) {
+    records_.reserve(std::min<std::size_t>(read_.bytes_max, kScannedBytesMax) / 8 * 9);
+  }
   do {
     if (!streams::TakeRecord(block, record) || record.position.offset != read_.from.offset) {
       return false;
