@@ -74,6 +74,7 @@ tern_fuzz(cluster_words LIBS tern_store_loop SOURCES cluster_words_fuzz.cc)
 tern_fuzz(admin_request LIBS tern_admin_api SOURCES admin_request_fuzz.cc RUNS 2000)
 tern_fuzz(accounts LIBS ternctl_account_import SOURCES accounts_fuzz.cc RUNS 2000)
 tern_fuzz(streams LIBS tern_stream_definitions SOURCES streams_fuzz.cc)
+tern_fuzz(sink_templates LIBS tern_sink SOURCES sink_templates_fuzz.cc)
 tern_fuzz(ban_file LIBS tern_admission SOURCES ban_file_fuzz.cc)
 tern_fuzz(decode_packets LIBS tern_mqtt tern_mqtt_testing SOURCES decode_packets_fuzz.cc)
 # One run reads a whole configuration twice: some ten thousand times as much work as a packet.

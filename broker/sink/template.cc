@@ -1,0 +1,188 @@
+#include "broker/sink/template.h"
+
+#include <charconv>
+#include <chrono>
+#include <utility>
+
+#include "storage/base/text_file.h"
+
+namespace tern::sink {
+namespace {
+
+constexpr std::string_view kPayloadPrefix = "payload/";
+constexpr std::string_view kPropertyPrefix = "property/";
+
+Value FindTopicLevel(std::string_view topic, std::size_t number) {
+  for (; number > 1; --number) {
+    const std::size_t slash = topic.find('/');
+    if (slash == std::string_view::npos) return {};
+    topic.remove_prefix(slash + 1);
+  }
+  return {Value::Kind::kText, topic.substr(0, topic.find('/'))};
+}
+
+Value FindUserProperty(const Item& item, std::string_view name) {
+  const auto properties = mqtt::DecodeForwarded(item.message.properties);
+  if (!properties) return {};
+  for (const mqtt::UserProperty& property : properties->user_properties) {
+    if (property.key == name) return {Value::Kind::kText, property.value};
+  }
+  return {};
+}
+
+std::string_view ViewItemPayload(const Item& item) {
+  return {reinterpret_cast<const char*>(item.message.payload.data()), item.message.payload.size()};
+}
+
+}  // namespace
+
+std::optional<std::string> Templates::Add(std::string_view text) {
+  std::vector<Part> parts;
+  while (!text.empty()) {
+    const bool is_escape = text.starts_with("{{") || text.starts_with("}}");
+    if (is_escape || (text[0] != '{' && text[0] != '}')) {
+      if (parts.empty() || parts.back().source != Source::kLiteral) parts.emplace_back();
+      parts.back().text += text[0];
+      text.remove_prefix(is_escape ? 2 : 1);
+      continue;
+    }
+    const std::size_t end = text.find('}');
+    if (end == 0 || end == std::string_view::npos) {
+      return "unmatched brace; write {{ or }} for a literal one";
+    }
+    std::optional<Part> part = ParsePlaceholder(text.substr(1, end - 1));
+    if (!part) {
+      return "unknown placeholder " + std::string(text.substr(0, end + 1)) +
+             "; expected {topic}, a topic level from {1}, {payload}, {payload/JSON_POINTER}, "
+             "{time}, {client_id}, {user}, {qos}, {retain}, {property/NAME} or {id}";
+    }
+    parts.push_back(std::move(*part));
+    text.remove_prefix(end + 1);
+  }
+  templates_.push_back({std::move(parts), {}});
+  return std::nullopt;
+}
+
+std::optional<Templates::Part> Templates::ParsePlaceholder(std::string_view name) {
+  static constexpr std::pair<std::string_view, Source> kNames[] = {
+      {"topic", Source::kTopic},   {"payload", Source::kPayload},
+      {"time", Source::kTime},     {"client_id", Source::kClientId},
+      {"user", Source::kUser},     {"qos", Source::kQos},
+      {"retain", Source::kRetain}, {"id", Source::kId}};
+  const bool is_optional = name.ends_with('?');
+  if (is_optional) name.remove_suffix(1);
+  const auto make = [&](Source source, std::size_t index = 0) {
+    return Part{source, std::string(name), index, is_optional};
+  };
+  for (const auto& [known, source] : kNames) {
+    if (name == known) return make(source);
+  }
+  if (name.starts_with(kPropertyPrefix) && name != kPropertyPrefix) return make(Source::kProperty);
+  if (name.starts_with(kPayloadPrefix)) {
+    const auto index = picker_.Add(name.substr(kPayloadPrefix.size() - 1));
+    if (index) return make(Source::kPointer, *index);
+  }
+  std::uint16_t level = 0;
+  const char* end = name.data() + name.size();
+  if (std::from_chars(name.data(), end, level).ptr != end || level == 0) return std::nullopt;
+  return make(Source::kLevel, level);
+}
+
+std::optional<std::string> Templates::Render(const Item& item) {
+  if (!picker_.empty()) {
+    if (auto problem = picker_.Parse(ViewItemPayload(item))) return problem;
+  }
+  values_.clear();
+  for (auto& [parts, buffer] : templates_) {
+    Value whole{Value::Kind::kText, ""};
+    buffer.clear();
+    for (Part& part : parts) {
+      const Value value = Evaluate(part, item);
+      if (value.kind == Value::Kind::kMissing && !part.is_optional) {
+        return "{" + part.text + "} has no value";
+      }
+      if (parts.size() == 1 || value.kind == Value::Kind::kBytes) whole = value;
+      if (parts.size() > 1) whole.text = buffer += value.text;
+    }
+    values_.push_back(whole);
+  }
+  return std::nullopt;
+}
+
+Value Templates::Evaluate(Part& part, const Item& item) const {
+  using Kind = Value::Kind;
+  part.buffer.clear();
+  switch (part.source) {
+    case Source::kLiteral:
+      return {Kind::kText, part.text};
+    case Source::kTopic:
+      return {Kind::kText, item.message.topic};
+    case Source::kLevel:
+      return FindTopicLevel(item.message.topic, part.index);
+    case Source::kPayload:
+      return {Kind::kBytes, ViewItemPayload(item)};
+    case Source::kPointer:
+      return picker_.Get(part.index);
+    case Source::kTime:
+      AppendRfc3339(part.buffer, item.time_us);
+      return {Kind::kTime, part.buffer};
+    case Source::kClientId:
+      return {Kind::kText, item.client_id};
+    case Source::kUser:
+      return {item.user.empty() ? Kind::kMissing : Kind::kText, item.user};
+    case Source::kQos:
+      part.buffer = std::to_string(static_cast<int>(item.message.qos));
+      return {Kind::kNumber, part.buffer};
+    case Source::kRetain:
+      return {Kind::kBool, item.message.retain ? "true" : "false"};
+    case Source::kProperty:
+      return FindUserProperty(item, std::string_view(part.text).substr(kPropertyPrefix.size()));
+    case Source::kId:
+      AppendId(part.buffer, item);
+      return {Kind::kText, part.buffer};
+  }
+  return {};
+}
+
+void AppendRfc3339(std::string& out, std::uint64_t time_us) {
+  char text[sizeof "2027-01-01T12:00:00.000001Z" - 1];
+  char* field = text;
+  const auto put = [&](std::uint64_t number, int digits, char separator) {
+    for (int i = digits - 1; i >= 0; --i, number /= 10)
+      field[i] = static_cast<char>('0' + number % 10);
+    field[digits] = separator;
+    field += digits + 1;
+  };
+  const std::uint64_t seconds = time_us / 1'000'000;
+  const std::chrono::year_month_day date{
+      std::chrono::sys_days(std::chrono::days(seconds / 86'400))};
+  put(static_cast<int>(date.year()), 4, '-');
+  put(static_cast<unsigned>(date.month()), 2, '-');
+  put(static_cast<unsigned>(date.day()), 2, 'T');
+  put(seconds / 3600 % 24, 2, ':');
+  put(seconds / 60 % 60, 2, ':');
+  put(seconds % 60, 2, '.');
+  put(time_us % 1'000'000, 6, 'Z');
+  out.append(text, sizeof text);
+}
+
+void AppendId(std::string& out, const Item& item) {
+  out.append(item.stream_id) += ':';
+  out.append(std::to_string(item.partition)) += ':';
+  out.append(std::to_string(item.offset));
+}
+
+std::optional<std::string> ReadSecretFile(const std::string& path, std::string& secret) {
+  std::string problem;
+  const std::optional<std::string> bytes = ReadWholeFile(path, problem);
+  if (!bytes) return path + ": " + problem;
+  const std::string text = DecodeText(*bytes);
+  std::string_view rest = text;
+  secret = TakeLine(rest);
+  if (secret.empty() || secret.find('\0') != std::string::npos || !Trim(rest).empty()) {
+    return path + ": expected exactly one line of text";
+  }
+  return std::nullopt;
+}
+
+}  // namespace tern::sink

@@ -1,0 +1,222 @@
+"""Sinks into a real PostgreSQL server."""
+
+import hashlib
+import json
+import random
+import subprocess
+import tempfile
+from pathlib import Path
+
+from target_case import SECRET, TargetCase, main, wait_for
+from support.certificates import Authority
+from support.postgresql import Postgresql
+from support.programs import Program
+
+NUMBERS = "CREATE TABLE readings (n int, place serial);"
+DEADLINE_S = 30
+
+
+def make_trigger(body):
+    """It runs during the commit."""
+    return f"""CREATE FUNCTION react() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN {body}; RETURN NULL; END$$;
+               CREATE CONSTRAINT TRIGGER react AFTER INSERT ON readings INITIALLY DEFERRED
+               FOR EACH ROW EXECUTE FUNCTION react();"""
+
+
+class PostgresqlSink(TargetCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.authority = Authority(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="ternmq-sink-")))
+        cls.database = cls.enterClassContext(Postgresql(cls.authority.issue("server", "localhost"), synchronous_commit="off"))
+
+    def prepare(self, schema, columns=(("n", "{payload}"),), timeout="60s", **target):
+        self.database.query(f"DROP SCHEMA public CASCADE; CREATE SCHEMA public; {schema}")
+        target = {"url": self.database.url, "table": "readings", **({"columns": dict(columns)} if columns else {}), **target}
+        self.start(timeout=timeout, postgresql=target)
+
+    def count(self, figure):
+        return int(self.call("GET", "")[figure])
+
+    def await_session(self, condition):
+        wait_for(lambda: self.database.query(f"SELECT 1 FROM pg_stat_activity WHERE {condition}"), condition, DEADLINE_S)
+
+    def assert_rows(self, sql, expected):
+        wait_for(lambda: not self.count("lag_messages") and len(self.database.select(sql)) >= len(expected), sql, DEADLINE_S)
+        self.assertEqual(self.database.select(sql), expected)
+
+    def assert_numbers(self, numbers):
+        self.assert_rows("SELECT n FROM readings ORDER BY place", [(number,) for number in numbers])
+
+    def assert_dead_letters(self, *expected):
+        """Each is a payload and a part of its reason."""
+        for (payload, words), letter in zip(expected, self.read_dead_letters(len(expected))):
+            self.assertEqual(letter[0], payload)
+            self.assertIn(words, letter[1])
+        self.assertEqual(self.count("dead_letters"), len(expected))
+
+    def test_default_columns_take_any_bytes(self):
+        self.prepare("CREATE DOMAIN blob AS bytea;"
+                     "CREATE TABLE readings (time timestamptz, topic text, client_id text, payload blob)", columns=None)
+        payloads = [b"", bytes(range(256)) * 3000]
+        self.publish([each.decode(errors="surrogateescape") for each in payloads])
+        self.assert_rows("SELECT time BETWEEN now() - interval '1h' AND now(), topic, client_id, md5(payload) FROM readings"
+                         " ORDER BY time", [(True, "in/a", "publisher", hashlib.md5(each).hexdigest()) for each in payloads])
+
+    def test_values_suit_the_column_types(self):
+        self.prepare("CREATE TABLE readings (at timestamptz, us bigint, n numeric, ok bool, gone int,"
+                     " name jsonb, list json, raw jsonb)",
+                     {"at": "{time}", "us": "{time}", "n": "{payload/n}", "ok": "{retain}", "gone": "{payload/x?}",
+                      "name": "{payload/a/0}", "list": "{payload/a}", "raw": "{payload}"})
+        payload = '{"n": 0.10000000000000000001,\n"a": ["\\"x", 2]}'
+        self.publish([payload])
+        self.assert_rows("SELECT extract(epoch FROM at) * 1000000 = us, n::text, ok, gone, name, list, raw FROM readings",
+                         [(True, "0.10000000000000000001", False, None, '"x', ['"x', 2], json.loads(payload))])
+
+    def test_text_stays_data(self):
+        table, topic = '"My Plant"."it\'s ""a\\ table"', "in/'); DROP TABLE x; --\\"
+        self.prepare(f'CREATE SCHEMA "My Plant"; CREATE TABLE {table} ("Se""lect" text, "from" text, place serial)',
+                     {'Se"lect': "{payload}", "from": "{topic}"}, table='My Plant.it\'s "a\\ table',
+                     offsets_table="My Plant.Order")
+        texts = ["\\N", "\\.", "a\tb\r\n\\.\nc", "", "\\", "{topic} %s $1 \x1b é 🐦"]
+        self.publish([(topic, text) for text in ("a\0b", *texts, "\udcc3")])
+        self.assert_rows(f'SELECT "Se""lect", "from" FROM {table} ORDER BY place', [(text, topic) for text in texts])
+        self.assert_dead_letters(("a\0b", "NUL"), ("\udcc3", "UTF-8"))
+
+    def test_one_bad_record_in_a_thousand(self):
+        self.prepare("CREATE TABLE readings (n int CHECK (n % 1000 <> 617), place serial)")
+        self.call("POST", "/pause", {})
+        payloads = [f"{number:200}" for number in range(2000)]
+        self.publish([*payloads, "warm"])
+        self.call("POST", "/resume", {})
+        self.assert_numbers(number for number in range(2000) if number % 1000 != 617)
+        self.assert_dead_letters((payloads[617], "23514"), (payloads[1617], "23514"), ("warm", "column n"))
+
+    def test_other_errors_that_a_row_causes(self):
+        self.prepare("CREATE TABLE readings (n text UNIQUE, words tsvector, place serial);"
+                     + make_trigger("RAISE WARNING 'chatter'; IF NEW.n = 'veto' THEN RAISE 'not this one'; END IF"),
+                     {"n": "{payload}", "words": "{payload}"})
+        too_long_for_index = random.Random(1).randbytes(8000).hex(" ", 20)
+        self.publish(["a", too_long_for_index, "'open", "veto", "b"])
+        self.assert_numbers("ab")
+        self.assert_dead_letters((too_long_for_index, "54000"), ("'open", "42601"), ("veto", "not this one"))
+        self.assertNotIn("chatter", self.broker.log())
+
+    def test_faults_of_the_table_cost_only_time(self):
+        self.prepare("")
+        self.publish(["1", "2"])
+        self.wait_for_error('relation "readings" does not exist')
+        self.database.query("CREATE TABLE readings (place smallserial); SELECT setval('readings_place_seq', 32767)")
+        self.wait_for_error('has no column "n"')
+        self.database.query("ALTER TABLE readings ADD n int")
+        self.wait_for_error("2200H")
+        self.database.query("SELECT setval('readings_place_seq', 1)")
+        self.assert_numbers([1, 2])
+
+    def test_tls_scram_and_the_least_rights(self):
+        password, ca = Path(self.folder, "password"), Path(self.folder, "trusted.crt")
+        password.write_text(f"wrong {SECRET}\n")
+        ca.write_text(Path(Authority(self.folder, "stranger").cert).read_text())
+        self.prepare(NUMBERS + f"CREATE USER guest PASSWORD '{SECRET}'; GRANT USAGE ON SCHEMA public TO guest",
+                     url=f"{self.database.url.replace('ternmq', 'guest')}?sslmode=verify-full&channel_binding=require"
+                     f"&sslrootcert={ca}", password_file=str(password))
+        self.publish(["1"])
+        self.wait_for_error("certificate verify failed")
+        ca.write_text(Path(self.authority.cert).read_text())
+        self.wait_for_error("password authentication failed")
+        password.write_text(f"{SECRET}\r\n")
+        self.wait_for_error("cannot create the offsets table")
+        self.assertIn("cannot create the offsets table", self.try_message("in/a", "1")["target_error"])
+        self.database.query("CREATE TABLE ternmq_offsets (sink text, stream_id text, partition integer, generation bigint,"
+                            " next_offset bigint, PRIMARY KEY (sink, stream_id, partition));"
+                            "GRANT SELECT, INSERT, UPDATE ON ternmq_offsets TO guest")
+        self.wait_for_error("permission denied for table readings")
+        self.assertIn("permission denied for table readings", self.try_message("in/a", "1")["target_error"])
+        self.database.query("GRANT INSERT ON readings TO guest; GRANT USAGE ON readings_place_seq TO guest")
+        trial = self.try_message("in/a", "7")
+        self.assertEqual((trial["target_error"], trial["record"].strip()), ("", "n: 7"))
+        self.assert_numbers([1])
+
+    def test_another_session_creates_the_offsets_table(self):
+        self.prepare(NUMBERS)
+        self.publish(["1"])
+        self.assert_numbers([1])
+        self.broker.stop()
+        self.database.query("ALTER TABLE ternmq_offsets RENAME TO model; TRUNCATE readings")
+        with Program(self.database.psql, stdin=subprocess.PIPE) as rival, rival.process.stdin as commands:
+            commands.write(b"BEGIN; CREATE TABLE ternmq_offsets (LIKE model INCLUDING ALL); SELECT 'created';\n")
+            commands.flush()
+            rival.wait_line("created")
+            self.broker.start_again().await_ready()
+            self.await_session("wait_event_type = 'Lock'")
+            commands.write(b"COMMIT;\n")
+            commands.flush()
+            self.assert_numbers([1])
+        self.assertNotIn("cannot write", self.broker.log())
+
+    def test_a_crash_and_a_hang_lose_nothing(self):
+        self.prepare(NUMBERS + "ALTER TABLE readings ADD CHECK (current_setting('synchronous_commit') = 'on')", timeout="1s")
+        self.publish(["1"])
+        self.assert_numbers([1])
+        self.database.crash()
+        self.publish(["2"])
+        self.wait_for_error("Connection refused")
+        self.database.start()
+        self.assert_numbers([1, 2])
+        self.database.pause()
+        self.addCleanup(self.database.resume)
+        self.publish(["3"])
+        self.wait_for_error("did not respond within 1000 ms")
+        self.database.resume()
+        self.assert_numbers([1, 2, 3])
+
+    def test_a_commit_that_outlives_the_broker_is_not_repeated(self):
+        self.prepare(NUMBERS + "CREATE TABLE gate ();"
+                     + make_trigger("WHILE NOT EXISTS (TABLE gate) LOOP PERFORM pg_sleep(0.02); END LOOP"))
+        self.publish(["1"])
+        self.await_session("wait_event = 'PgSleep'")
+        self.broker.stop()
+        self.broker.start_again().await_ready()
+        self.publish(["2"])
+        self.await_session("wait_event_type = 'Lock'")
+        self.database.query("INSERT INTO gate DEFAULT VALUES")
+        self.assert_rows("SELECT n, place FROM readings ORDER BY place", [(1, 1), (2, 2)])
+
+    def test_a_writer_that_froze_during_copy_is_ended(self):
+        self.prepare(NUMBERS, timeout="1s")
+        self.publish(["1"])
+        self.assert_numbers([1])
+        batch = "SET LOCAL statement_timeout = 1000; UPDATE ternmq_offsets SET next_offset = 2; COPY readings FROM STDIN"
+        with Program([*self.database.psql, "-c", batch], stdin=subprocess.PIPE) as frozen, frozen.process.stdin:
+            self.await_session("application_name = 'psql' AND backend_xid IS NOT NULL")
+            self.publish(["2"])
+            self.assert_numbers([1, 2])
+        self.assertIn("terminating connection due to administrator command", self.database.log())
+
+    def test_a_restore_and_a_seek_refill_the_table(self):
+        self.prepare(NUMBERS)
+        self.publish(["1", "2"])
+        self.assert_numbers([1, 2])
+        for number, restore in enumerate(("DELETE FROM readings WHERE n > 1; UPDATE ternmq_offsets SET next_offset = 1",
+                                          "TRUNCATE readings; DROP TABLE ternmq_offsets"), 3):
+            self.database.query(restore)
+            self.publish([str(number)])
+            self.assert_numbers(range(1, number + 1))
+        self.call("POST", "/pause", {})
+        self.database.query("TRUNCATE readings")
+        self.call("POST", "/seek", {"start": "earliest"})
+        self.call("POST", "/resume", {})
+        self.assert_numbers([1, 2, 3, 4])
+
+    def test_a_retried_dead_letter_keeps_its_time(self):
+        self.prepare("CREATE TABLE readings (n int CONSTRAINT odd CHECK (n <> 2), at timestamptz, place serial)",
+                     {"n": "{payload}", "at": "{time}"})
+        self.publish(["1", "2", "3"])
+        self.assert_numbers([1, 3])
+        self.database.query("ALTER TABLE readings DROP CONSTRAINT odd")
+        self.call("POST", "/retry", {})
+        self.assert_numbers([1, 3, 2])
+        self.assert_rows("SELECT n FROM readings ORDER BY at", [(1,), (2,), (3,)])
+
+
+if __name__ == "__main__":
+    main()

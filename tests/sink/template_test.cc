@@ -1,0 +1,152 @@
+#include "broker/sink/template.h"
+
+#include <gtest/gtest.h>
+
+#include "broker/sink/postgresql_rows.h"
+
+namespace tern::sink {
+namespace {
+
+class SinkTemplate : public ::testing::Test {
+ protected:
+  using Kind = Value::Kind;
+
+  static std::span<const std::uint8_t> View(std::string_view text) {
+    return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
+  }
+
+  static Item MakeItem(std::string_view payload) {
+    static constexpr char kProperties[] = "\x26\0\1k\0\1x\x26\0\1k\0\1y";
+    Item item{.client_id = "c1",
+              .time_us = 1'709'251'198'000'042,
+              .stream_id = "77",
+              .partition = 3,
+              .offset = 9};
+    item.message.topic = "a//c";
+    item.message.payload = View(payload);
+    item.message.properties = View({kProperties, sizeof kProperties - 1});
+    item.message.qos = mqtt::QoS::k2;
+    return item;
+  }
+
+  // Empty if there is none.
+  static std::string FindProblem(std::string_view text, std::string_view payload = "{}") {
+    Templates templates;
+    if (auto problem = templates.Add(text)) return *problem;
+    return templates.Render(MakeItem(payload)).value_or("");
+  }
+};
+
+TEST_F(SinkTemplate, RendersEachPlaceholderWithItsKind) {
+  constexpr std::string_view kPayload =
+      R"({"n": 0.10000000000000000001, "big": 123456789012345678901,
+      "a": [-1, {"b": "\"\u00e9\n", "c": [null, []]}, true], "~/": null, "d": {"x": 1}, "d": {}})";
+  const struct {
+    std::string_view text;
+    Kind kind;
+    std::string_view value;
+  } cases[] = {
+      {"", Kind::kText, ""},
+      {"{topic}", Kind::kText, "a//c"},
+      {"{2}", Kind::kText, ""},
+      {"{4?}", Kind::kMissing, ""},
+      {"{{{1}}}{4?}{qos}{3}", Kind::kText, "{a}2c"},
+      {"{time}", Kind::kTime, "2024-02-29T23:59:58.000042Z"},
+      {"{client_id}", Kind::kText, "c1"},
+      {"{user?}", Kind::kMissing, ""},
+      {"{qos}", Kind::kNumber, "2"},
+      {"{retain}", Kind::kBool, "false"},
+      {"{property/k}", Kind::kText, "x"},
+      {"{id}", Kind::kText, "77:3:9"},
+      {"{payload}", Kind::kBytes, kPayload},
+      {"{payload}{2}", Kind::kBytes, kPayload},
+      {"{payload/n}", Kind::kNumber, "0.10000000000000000001"},
+      {"{payload/big}", Kind::kNumber, "123456789012345678901"},
+      {"{payload/a}", Kind::kJson, R"([-1,{"b":"\"é\u000a","c":[null,[]]},true])"},
+      {"{payload/a/1/b}", Kind::kText, "\"é\n"},
+      {"{payload/a/1/c/1}", Kind::kJson, "[]"},
+      {"{payload/a/2}", Kind::kBool, "true"},
+      {"{payload/a/02?}", Kind::kMissing, ""},
+      {"{payload/b?}", Kind::kMissing, ""},
+      {"{payload/~0~1}", Kind::kNull, ""},
+      {"{payload/d/x?}", Kind::kMissing, ""},
+  };
+  Templates templates;
+  for (const auto& each : cases) ASSERT_FALSE(templates.Add(each.text)) << each.text;
+  EXPECT_TRUE(templates.Render(MakeItem(R"({"b": "of an earlier item", "a": [[)")));
+  ASSERT_FALSE(templates.Render(MakeItem(kPayload)));
+  for (std::size_t i = 0; i < std::size(cases); ++i) {
+    EXPECT_EQ(templates.values().at(i).kind, cases[i].kind) << cases[i].text;
+    EXPECT_EQ(templates.values().at(i).text, cases[i].value) << cases[i].text;
+  }
+}
+
+TEST_F(SinkTemplate, RejectsMalformedTemplates) {
+  for (const char* text : {"{", "}", "a{topic", "{topic}}"}) {
+    EXPECT_TRUE(FindProblem(text).starts_with("unmatched brace")) << text;
+  }
+  for (const std::string text : {"{}", "{?}", "{0}", "{-1}", "{1x}", "{65537}", "{Topic}",
+                                 "{property/}", "{payload.a}", "{payload/~}", "{payload/~2}"}) {
+    EXPECT_TRUE(FindProblem(text).starts_with("unknown placeholder " + text)) << text;
+  }
+}
+
+TEST_F(SinkTemplate, NamesTheMissingValue) {
+  for (const std::string text : {"{4}", "{user}", "{property/z}", "{payload/a}"}) {
+    EXPECT_EQ(FindProblem("x" + text), text + " has no value");
+  }
+}
+
+TEST_F(SinkTemplate, ParsesJsonOnlyOnDemandAndWithinLimits) {
+  const auto nest = [](std::size_t levels) {
+    return std::string(levels, '[') + std::string(levels, ']');
+  };
+  const std::string largest = "[1]" + std::string(JsonPicker::kBytesMax - 3, ' ');
+  EXPECT_EQ(FindProblem("{payload/0}", nest(64)), "");
+  EXPECT_EQ(FindProblem("{payload/0}", largest), "");
+  const std::string payloads[] = {
+      "", "[1", "[1]x", {"[1]\0x", 5}, "[\"\xff\"]", R"(["\ud800"])", nest(65), largest + ' '};
+  for (const std::string& payload : payloads) {
+    EXPECT_TRUE(FindProblem("{payload/0?}", payload).starts_with("the payload")) << payload.size();
+    EXPECT_EQ(FindProblem("{payload}", payload), "");
+  }
+}
+
+TEST_F(SinkTemplate, ARefusedRowLeavesTheBatchUnchanged) {
+  PostgresqlRows rows;
+  ASSERT_FALSE(rows.Configure({{"a", "{1}"}, {"b", "{4?}"}, {"c", "{payload}"}}));
+  rows.columns()[0].type = PostgresqlRows::Type::kBytea;
+  EXPECT_FALSE(rows.Add(MakeItem("x\ty")));
+  EXPECT_TRUE(rows.Add(MakeItem("\xff")));
+  EXPECT_EQ(rows.data(), "\\\\x61\t\\N\tx\\ty\n");
+  EXPECT_EQ(rows.DescribeFirstRow(), "a: \\x61\nb: NULL\nc: x\\ty\n");
+}
+
+TEST(SinkPostgresqlSettings, ProblemsNameTheKeyAndNoPassword) {
+  using Settings = config::SinkPostgresql;
+  Settings good;
+  good.url = "postgresql://user@127.0.0.1:1/db?sslmode=verify-full";
+  good.table = "schema.table";
+  EXPECT_FALSE(CheckPostgresqlSettings(good));
+  const auto expect_problem = [&](const std::string& key, auto field, const auto& value) {
+    Settings bad = good;
+    bad.*field = value;
+    const std::string problem = CheckPostgresqlSettings(bad).value_or("");
+    EXPECT_TRUE(problem.starts_with("postgresql." + key + ": ")) << key << ": " << problem;
+    EXPECT_EQ(problem.find("sesame"), std::string::npos);
+  };
+  for (const char* url :
+       {"postgresql://u:sesame@h/d", "postgresql://u:sesame/x@h/d", "postgresql://u:sesame%@h/d",
+        "postgresql://h/d?password=sesame", "password=sesame", "mysql://sesame"}) {
+    expect_problem("url", &Settings::url, url);
+  }
+  for (const char* name : {"", "a.", ".a", "a.b.c", "{1}"}) {
+    expect_problem("table", &Settings::table, name);
+    expect_problem("offsets_table", &Settings::offsets_table, name);
+  }
+  expect_problem("password_file", &Settings::password_file, "/dev/null");
+  expect_problem("columns.a", &Settings::columns, config::SinkMapping{{"a", "{x}"}});
+}
+
+}  // namespace
+}  // namespace tern::sink
