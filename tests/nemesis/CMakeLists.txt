@@ -28,7 +28,8 @@ if(TARGET ternmq)
   tern_nemesis_test(hook --hook --load 0.3 --pace 3 --kills 100 --seconds 10 --seed 1)
   add_test(NAME nemesis.bridge COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/bridge_nemesis.py --kills 6 --seed 1)
   add_test(NAME nemesis.streams COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/stream_nemesis.py --kills 3 --seed 1)
-  set_tests_properties(nemesis.bridge nemesis.streams PROPERTIES
+  add_test(NAME nemesis.sinks COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sink_nemesis.py --faults 5 --seed 1)
+  set_tests_properties(nemesis.bridge nemesis.streams nemesis.sinks PROPERTIES
     ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;PYTHONDONTWRITEBYTECODE=1" LABELS "integration" TIMEOUT 300)
   tern_nemesis_test(cluster --cluster 3 --load 0.3 --fault kill,leader,pause,join,leave --kills 15 --seconds 40 --seed 1)
   # A minute where there is a free core.

@@ -1,7 +1,8 @@
-"""The checker of stream runs notices each fault that is planted in a history."""
+"""The checkers of stream and sink runs notice each fault that is planted in a history."""
 
 import unittest
 
+import checks_sinks
 from checker_test import Story, message
 from checks_streams import FAILED, FINISHED, REJECTED, check
 
@@ -117,6 +118,30 @@ class Queues(HistoryCase):
         self.assert_found()
         self.work(3, FINISHED)
         self.assert_found("attempt fell")
+
+
+class Sinks(unittest.TestCase):
+    def test_planted_faults(self):
+        bad = checks_sinks.BAD_EVERY
+        for rows, dead, offsets, kinds in (
+                ([1, 2], [bad], [0, 1, 2], []),
+                ([1], [bad], [0, 2], ["lost"]),
+                ([1, 2], [], [0, 1], ["lost"]),
+                ([1, 2, 2], [bad], [0, 1, 1, 2], ["written again", "appended twice"]),
+                ([1, 2], [bad, bad], [0, 1, 2, 3], ["appended twice"]),
+                ([2, 1], [bad], [0, 1, 2], ["overtaken"]),
+                ([1], [2, bad], [0, 1, 2], ["misplaced"])):
+            with self.subTest(rows=rows, dead=dead):
+                story = Story()
+                story.tell("defined", "s", filter="n/#")
+                publisher = story.opens("p")
+                for number in (1, 2, bad):
+                    story.publishes(publisher, message(number))
+                for place, (number, offset) in enumerate(zip(rows + dead, offsets)):
+                    kind, source = ("row", "s") if place < len(rows) else ("record", "s.dead")
+                    story.tell(kind, "reader", 0, message(number), source=source, address=(0, offset))
+                story.drained()
+                self.assertEqual([violation.kind for violation in checks_sinks.check(story.history)], kinds)
 
 
 if __name__ == "__main__":
