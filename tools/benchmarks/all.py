@@ -2,7 +2,8 @@
 
     tools/bench all [--only NAME...]
 
-It needs an idle machine, Mosquitto, nats-server, and ternmq, ternctl, ternbench and shard_start_bench in build/release.
+It needs an idle machine, Mosquitto, nats-server, PostgreSQL, kcat, and ternmq, ternctl, ternbench and
+shard_start_bench in build/release.
 Each run is a process of its own. Beyond its estimate it may use half of the spare --minutes, so a run that hangs leaves the
 later ones their time. A failed run keeps the rows that it has printed; without any, its table says "Not measured".
 With --only, the other tables stay, and each new one gets its own date. All output is kept in build/bench/.
@@ -54,6 +55,7 @@ RUNS = {
     "storm": Run("storm --clients 50000", 30),
     "backup": Run("backup FOLDER --fill 10000 10 --retained 10000", 35),
     "start": Run("start FOLDER --fill 500000 5", 35),
+    "sinks": Run("sinks", 200),
     "streams": Run("streams", 400),
 }
 
@@ -67,7 +69,7 @@ class Outcome(NamedTuple):
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--only", nargs="+", choices=RUNS, metavar="NAME", help="runs to repeat; --list has their names")
     parser.add_argument("--list", action="store_true", help="list the runs with their estimated durations, and exit")
-    parser.add_argument("--minutes", type=float, default=24, help="time limit of all runs together (default 24)")
+    parser.add_argument("--minutes", type=float, default=28, help="time limit of all runs together (default 28)")
 
 
 def require_build(names: list[str]) -> None:
