@@ -18,6 +18,7 @@ set(admin_protos
   ternmq/admin/v1/overview.proto
   ternmq/admin/v1/problems.proto
   ternmq/admin/v1/search.proto
+  ternmq/admin/v1/sinks.proto
   ternmq/admin/v1/streams.proto
   ternmq/admin/v1/stream_backup.proto
   ternmq/admin/v1/topic_metrics.proto

@@ -394,7 +394,7 @@ void AddNodeMetrics(Metrics& metrics, const NodeSources& node) {
   if (node.cluster != nullptr)
     AddClusterMetrics(metrics, *node.cluster, *node.store.cluster(), *node.quorum);
   AddBridgeMetrics(metrics, node.bridges, node.store);
-  AddStreamMetrics(metrics, node.store);
+  AddStreamMetrics(metrics, node.store, node.sinks);
   if (node.cluster != nullptr) {
     HideUnknownStoreGauges(metrics, *node.store.cluster(), *node.quorum);
     node.overview.AddClusterMetrics(metrics);

@@ -26,6 +26,7 @@
 #include "broker/net/reactor.h"
 #include "broker/net/tls/tls_layer.h"
 #include "broker/session/sessions.h"
+#include "broker/sink/sinks.h"
 #include "broker/store/loop/shard_groups.h"
 #include "broker/store/loop/shard_loop.h"
 #include "broker/store/membership/cluster_membership.h"
@@ -62,6 +63,7 @@ struct NodeSources {
   const replica::ClusterEnvironment* cluster;  // null on a standalone node
   const admin::QuorumWatch* quorum;            // likewise
   std::uint64_t reserved_fds;
+  const sink::Sinks& sinks;
 };
 
 void AddNodeMetrics(admin::Metrics& metrics, const NodeSources& node);

@@ -3,6 +3,8 @@
 #include <memory>
 #include <string>
 
+#include "broker/admin/sinks/sink_info.h"
+#include "broker/admin/sinks/sink_report.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/metrics/store_sampler.h"
 
@@ -53,18 +55,45 @@ void AddConsumerSeries(admin::Metrics& metrics, const admin::StreamStatus& statu
   }
 }
 
+void AddSinkCounters(admin::Metrics& metrics, const sink::SinkThread& thread) {
+  const admin::Labels labels{{"sink", thread.settings().source.name}};
+  metrics.AddCounter("ternmq_sink_written_total",
+                     "Messages that this node has written to a sink's target.", labels,
+                     MakeConstantReader(thread.counters().written.Value()));
+  metrics.AddHistogram(
+      "ternmq_sink_batch_seconds",
+      "Time to encode and write a batch that a sink's target accepted.", labels,
+      [snapshot = thread.counters().batch_seconds.Snapshot()] { return snapshot; });
+}
+
+void AddSinkStates(admin::Metrics& metrics, const admin::StreamStatus& status,
+                   const sink::Sinks& sinks) {
+  const admin::SinkReports reports{{"", admin::MakeSinkReport(sinks, status.shards)}};
+  for (const auto& [id, queue] : status.catalog->definitions().queues) {
+    if (!queue.is_sink) continue;
+    const std::string state = admin::ShowSink(status, reports, queue).state();
+    metrics.AddGauge(
+        "ternmq_sink_up",
+        "0 if a sink is retrying or blocked in a partition that this node leads, otherwise 1.",
+        {{"sink", queue.name}}, MakeConstantReader(state != "retrying" && state != "blocked"));
+  }
+}
+
 }  // namespace
 
-void AddStreamMetrics(admin::Metrics& metrics, replica::ShardLoop& store) {
+void AddStreamMetrics(admin::Metrics& metrics, replica::ShardLoop& store,
+                      const sink::Sinks& sinks) {
   const auto sampler = std::make_shared<StoreSampler<admin::StreamStatus>>(
       store.loop(), [&store] { return admin::ReadLedStreams(store); });
-  metrics.AddCollector([&store, sampler](admin::Metrics& scrape) {
+  metrics.AddCollector([&store, &sinks, sampler](admin::Metrics& scrape) {
+    for (const auto& thread : sinks.List()) AddSinkCounters(scrape, *thread);
     if (store.store().catalog().Get()->empty()) return;
     const admin::StreamStatus status = sampler->Sample();
     if (status.shards.empty()) return;
     const streams::Definitions& definitions = status.catalog->definitions();
     for (const auto& [id, stream] : definitions.streams) AddStreamSeries(scrape, status, stream);
     for (const auto& [id, queue] : definitions.queues) AddConsumerSeries(scrape, status, queue);
+    AddSinkStates(scrape, status, sinks);
   });
 }
 

@@ -12,6 +12,7 @@
 #include "broker/admin/nodes/cluster_calls.h"
 #include "broker/admin/nodes/cluster_drain.h"
 #include "broker/admin/search/search_calls.h"
+#include "broker/admin/sinks/sink_report.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/cluster_node.h"
 #include "cluster/bootstrap/membership_watch.h"
@@ -111,11 +112,11 @@ class ClusterPeers final : public Peers {
 
   [[nodiscard]] std::unique_ptr<admin::Nodes> AddUserCalls(const CallSources& sources,
                                                            admin::CallTable& calls) override {
-    auto nodes =
-        std::make_unique<admin::Nodes>(sources.node,
-                                       sources.definitions.WithNodeCalls(admin::WithExplainSteps(
-                                           sources.node, admin::WithScanCall(sources.node, calls))),
-                                       cluster_.questions());
+    admin::CallTable own = admin::WithScanCall(sources.node, calls);
+    own = admin::WithExplainSteps(sources.node, std::move(own));
+    own = admin::WithNodeSinkCalls(sources.node, sources.sinks, std::move(own));
+    own = sources.definitions.WithNodeCalls(std::move(own));
+    auto nodes = std::make_unique<admin::Nodes>(sources.node, std::move(own), cluster_.questions());
     nodes_ = nodes.get();
     sources.overview.AddPublicCalls(nodes_, calls);
     admin::AddClusterWideCalls(*nodes_, calls);

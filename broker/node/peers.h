@@ -22,6 +22,7 @@
 #include "broker/node/admin_port.h"
 #include "broker/node/storage.h"
 #include "broker/session/sessions.h"
+#include "broker/sink/sinks.h"
 #include "broker/store/loop/shard_groups.h"
 #include "broker/store/loop/shard_loop.h"
 #include "broker/store/membership/route_link.h"
@@ -40,6 +41,7 @@ class Peers {
     admin::AccountService& accounts;
     admin::OverviewService& overview;
     admin::DefinitionService& definitions;
+    const sink::Sinks& sinks;
   };
 
   virtual ~Peers() = default;

@@ -6,6 +6,7 @@
 #include "broker/auth/access_decision.h"
 #include "broker/session/client.h"
 #include "broker/session/sessions.h"
+#include "broker/session/stream_access.h"
 #include "broker/session/stream_subscriptions.h"
 
 namespace tern::session {
@@ -35,16 +36,20 @@ std::optional<Refusal> Client::CheckStreamTarget(const streams::Target& target,
 
 bool Client::MayUseStream(std::string_view text) {
   const auth::Gate& gate = sessions_.gate();
-  if (!gate.Watches(subject_.get())) return true;
+  return !gate.Watches(subject_.get()) || HasStreamAccess(gate, Who().identity(), text);
+}
+
+bool HasStreamAccess(const auth::Gate& gate, const auth::Identity& identity,
+                     std::string_view text) {
   // The workers of a shared group need no new rule when a queue takes its place.
   if (const auto shared = mqtt::ParseShared(text)) {
     const std::string topic = std::string(streams::kQueuePrefix).append(shared->share_name);
     const auth::AccessDecision decision =
-        auth::ExplainAccess(gate, Who().identity(), auth::Action::kReceive, topic);
+        auth::ExplainAccess(gate, identity, auth::Action::kReceive, topic);
     return decision.allowed || decision.rule.empty();
   }
   const std::string_view topic = text.substr(0, text.find_first_of("@/", text.find('/') + 1));
-  return gate.Authorize(Who().identity(), auth::Action::kReceive, topic);
+  return gate.Authorize(identity, auth::Action::kReceive, topic);
 }
 
 mqtt::Reason Client::PrepareStreamSubscription(const mqtt::Subscribe& packet,

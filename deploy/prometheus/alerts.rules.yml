@@ -343,6 +343,14 @@ groups:
           summary: "Consumer {{ $labels.consumer }} has new dead letters"
           description: "{{ $value | humanize }} messages became dead letters in the last 15 minutes."
 
+      - alert: TernmqSinkDown
+        expr: min by (job, namespace, sink) (ternmq_sink_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sink {{ $labels.sink }} cannot write"
+          description: "Its target fails, or a node's configuration lacks it. Messages wait in its stream until that is full."
+
       - alert: TernmqLogLinesDropped
         expr: increase(ternmq_log_lines_dropped_total[15m]) > 0
         labels: {severity: warning}

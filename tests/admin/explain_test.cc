@@ -59,6 +59,7 @@ class FakeSubscriber final : public MatchedSubscriber {
 
   [[nodiscard]] Facts GetFacts() const override { return {"user", is_connected_, true}; }
   [[nodiscard]] bool MayRead() const override { return may_read_; }
+  [[nodiscard]] bool MayUseStream(std::string_view /*subscription*/) const override { return true; }
   void ExplainReadAccess(v1::Recipient& /*row*/) const override {}
   [[nodiscard]] session::Forecast Forecast(mqtt::QoS /*qos*/) const override { return forecast_; }
 

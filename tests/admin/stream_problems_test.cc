@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/admin/overview/node_problems.h"
+#include "broker/admin/sinks/sink_info.h"
 
 namespace tern::admin {
 namespace {
@@ -16,11 +17,12 @@ using ::testing::IsEmpty;
 
 class WorkQueueProblems : public ::testing::Test {
  protected:
-  void DefineQueue() {
+  void DefineQueue(bool is_sink = false, bool is_paused = false) {
     streams::Definitions definitions{.revision = 1, .last_id = 2};
-    definitions.streams[1] = {.id = 1, .name = "q"};
+    definitions.streams[1] = {.id = 1, .name = "q", .retention = {.max_bytes = 10'000}};
     definitions.streams[2] = {.id = 2, .name = "q.dead"};
-    definitions.queues[1] = {.id = 1, .name = "q", .stream = 1};
+    definitions.queues[1] = {
+        .id = 1, .name = "q", .stream = 1, .is_sink = is_sink, .is_paused = is_paused};
     status_.catalog = std::make_shared<streams::Catalog>(definitions, 1);
   }
 
@@ -30,6 +32,7 @@ class WorkQueueProblems : public ::testing::Test {
     status_.now_us += seconds * 1'000'000;
     ternmq::admin::v1::NodeFindings findings;
     problems_.Check(status_, findings);
+    FindSinkProblems(status_, "a", report_, findings);
     std::vector<std::string> kinds;
     for (const auto& item : findings.items()) kinds.push_back(item.kind());
     return kinds;
@@ -37,6 +40,7 @@ class WorkQueueProblems : public ::testing::Test {
 
   StreamStatus status_{std::make_shared<streams::Catalog>(streams::Definitions(), 1), 1, {0}};
   StreamProblems problems_;
+  ternmq::admin::v1::SinkReport report_;
 };
 
 TEST_F(WorkQueueProblems, ABacklogIsListedSoonerWithoutMembers) {
@@ -48,6 +52,31 @@ TEST_F(WorkQueueProblems, ABacklogIsListedSoonerWithoutMembers) {
   EXPECT_THAT(CheckAfter(839), IsEmpty());
   queue().is_blocked = true;
   EXPECT_THAT(CheckAfter(1), ElementsAre("consumer_blocked", "consumer_lagging"));
+}
+
+TEST_F(WorkQueueProblems, ASinkNeedsNoMembersAndAPauseExplainsItsLag) {
+  DefineQueue(/*is_sink=*/true);
+  report_.add_led_shards(0);
+  queue().oldest_time_us = status_.now_us;
+  EXPECT_THAT(CheckAfter(61), ElementsAre("sink_blocked"));
+  report_.add_sinks()->set_name("q");
+  EXPECT_THAT(CheckAfter(1), IsEmpty());
+  EXPECT_THAT(CheckAfter(900), ElementsAre("consumer_lagging"));
+  DefineQueue(/*is_sink=*/true, /*is_paused=*/true);
+  EXPECT_THAT(CheckAfter(1), ElementsAre("sink_paused"));
+  queue().oldest_time_us = 0;
+  EXPECT_THAT(CheckAfter(1), IsEmpty());
+}
+
+TEST_F(WorkQueueProblems, OnlyUnwrittenMessagesFillASinksStream) {
+  DefineQueue(/*is_sink=*/true);
+  const streams::Queue& sink = *status_.catalog->FindQueue("q");
+  status_.partitions[{1, 0}].end = {.offset = 100, .bytes = 10'000};
+  EXPECT_FALSE(ShowSink(status_, {}, sink).has_full_in_s());
+  queue().lag = 20;
+  queue().oldest_time_us = status_.now_us;
+  status_.now_us += 10'000'000;
+  EXPECT_DOUBLE_EQ(ShowSink(status_, {}, sink).full_in_s(), 40);
 }
 
 TEST_F(WorkQueueProblems, ANewLeaderListsOnlyNewLosses) {

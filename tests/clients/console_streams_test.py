@@ -1,4 +1,4 @@
-"""Streams, work queues and the history of a topic in the console, in headless Chromium."""
+"""Streams, work queues, sinks and the history of a topic in the console, in headless Chromium."""
 
 import base64
 import json
@@ -12,9 +12,10 @@ from harness import main
 from raw_client import PUBACK, RawClient
 from streams_test import StreamsTest, numbers
 from support.admin_port import part
+from support.http_service import HttpService, accept
 
 import console_test
-from console_test import HOSTILE, HOSTILE_SHOWN, LONG, READER, WRITER
+from console_test import HOSTILE, HOSTILE_SHOWN, LONG, MARKUP, READER, WRITER
 
 MESSAGES = "main > .card tbody"
 
@@ -32,7 +33,9 @@ class Streams(StreamsTest):
         cls.browser = cls.enterClassContext(Browser())
         tokens = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()), "tokens")
         tokens.write_text(f"{WRITER} write alice\n{READER} read bob\n")
-        cls.settings = {"admin.token_file": str(tokens)}
+        cls.service = cls.enterClassContext(HttpService())
+        sink = {"name": "app", "filter": "app/#", "max_bytes": "4MiB", "retry": {"max": "100ms"}, "http": {"url": cls.service.url}}
+        cls.settings = {"admin.token_file": str(tokens), "sinks": [sink]}
         super().setUpClass()
         cls.browser.call("emulate", *console_test.DESKTOP)
         cls.browser.call("open", f"http://127.0.0.1:{cls.broker.admin_port}/")
@@ -45,6 +48,32 @@ class Streams(StreamsTest):
         self.enter_token(token)
         self.browser.wait_for_text("#served-by", "test-node")
         self.addCleanup(self.browser.click, "#logout")
+
+    def test_a_sink_shows_errors_as_text_and_is_paused_and_retried(self):
+        browser = self.browser
+        self.log_in(WRITER)
+        browser.click("header nav a", "Sinks")
+        browser.wait_for_texts("tbody .badge", ["running"])
+        self.service.answer = lambda request: (400 if b"invalid" in request.body else 503, {}, (MARKUP + LONG).encode())
+        self.publish("app/a", ["invalid"])
+        browser.wait_for_text("tbody", "running 0 – – 1 HTTP 400")
+        self.publish("app/a", numbers(5))
+        browser.wait_for_texts("tbody .badge", ["retrying"])
+        browser.wait_for_text("[aria-label='Lag in messages'] .u-legend", "5")
+        self.check_page("sinks")
+
+        browser.click("tbody a", "app")
+        browser.wait_for_text("main .notice", MARKUP)
+        browser.wait_for_text(MESSAGES, MARKUP)
+        browser.wait_until(".facts", lambda texts: re.search(r"Full in \d", " ".join(texts)), "has the time until it is full")
+        browser.wait_for_text("[aria-label='Messages written'] .u-legend", "0/s")
+        self.check_page("sink")
+        self.service.answer = accept
+        for label, action, text in (("Pause", "Pause", "paused"), ("Retry dead letters", "Retry", "Dead letters 0"),
+                                    ("Resume", "Resume", "Written 6")):
+            browser.click("main button", label)
+            self.confirm(action)
+            browser.wait_for_text(".facts", text)
 
     def test_a_queue_shows_members_and_dead_letters_and_is_retried_and_purged(self):
         browser = self.browser

@@ -134,6 +134,7 @@ VANISHED_CASES |= {
     "TernmqStreamFull": make_gauge_cases("ternmq_stream_full", 'stream="s"', 1, 0),
     "TernmqConsumerLagging": make_gauge_cases("ternmq_consumer_lag_seconds", 'consumer="q"', 901, 899),
     "TernmqConsumerBlocked": make_gauge_cases("ternmq_consumer_blocked", 'consumer="q"', 1, 0),
+    "TernmqSinkDown": make_gauge_cases("ternmq_sink_up", 'sink="s"', 0, 1),
     "TernmqConsumerLosing": make_counter_cases("ternmq_consumer_lost_total"),
     "TernmqDeadLetters": make_counter_cases("ternmq_dead_letters_total"),
 }

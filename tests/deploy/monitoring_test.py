@@ -77,11 +77,13 @@ class Monitoring(OwnBrokerTest):
         seeds = [f"127.0.0.1:{free_port()}" for _ in range(2)]
 
         bridge = {"name": "b", "addresses": [f"127.0.0.1:{free_port()}"], "topics": [{"filter": "t"}]}
+        sink = {"name": "s", "filter": "s", "http": {"url": f"http://127.0.0.1:{free_port()}/"}}
 
         def start(i):
             return self.start({"node.name": f"tern-{i}", "cluster.listen": seeds[i], "cluster.seeds": seeds, "cluster.expect": 2,
                                "auth.http.url": "http://127.0.0.1:9/", "auth.password_file": passwords, "bridges": [bridge],
                                "queues": [{"name": "q", "filter": "q", "partitions": 16}],
+                               "sinks": [sink],
                                "hooks": [{"name": "h", "grpc": "unix:hook.sock", "intercept": {"topics": ["hooked"]}}]},
                               ready=False, listener={"type": "mqtts", "tls": {"cert": cert, "key": key}})
 

@@ -63,6 +63,8 @@ def live_metrics(program):
             settings["admin.topic_metrics"] = ["t"]
         if "`queues[]" in configuration(program):
             settings["queues"] = [{"name": "q", "filter": "q", "partitions": 16}]
+        if "`sinks[]" in configuration(program):
+            settings["sinks"] = [{"name": "s", "filter": "s", "http": {"url": f"http://127.0.0.1:{free_port()}/"}}]
         with Cluster(2, settings, program=program, listener={"type": "mqtts", "tls": {"cert": cert, "key": key}}) as nodes:
             wait_for(lambda: "queues" not in settings or all(node.get("/api/v1/queues/q")[0] == 200 for node in nodes), "the queue")
             whole = wait_for(lambda: [node for node in nodes if "bridges" not in settings

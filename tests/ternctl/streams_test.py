@@ -255,6 +255,25 @@ class ThreeNodes(CommonCases, StreamCase):
         wait_for(lambda: are_leaders_spread(cls.nodes), "spread leaders", DEADLINE_S, 0.05)
 
 
+class Access(StreamCase):
+    def test_explain_names_a_missing_right_to_a_stream_or_queue(self):
+        acl = self.enterContext(tempfile.NamedTemporaryFile("w"))
+        print("topic readwrite a/#\ntopic read $stream/s\ntopic read $queue/q", file=acl, flush=True)
+        self.nodes = [self.enterContext(BrokerProcess({"auth.acl_file": acl.name}))]
+        self.ctl("stream add s a/# --max-bytes 1MiB")
+        self.ctl("queue add q a/# --stream s")
+        self.connect("$stream/s", client_id="reader")
+        self.connect("$queue/q", client_id="worker", props={"session_expiry_interval": 600})
+        self.connect(client_id="idle")
+        cases = {"reader": "$stream/NAME", "worker": "$queue/NAME", "idle": "$stream/s, $queue/q"}
+        for client in cases:
+            self.assertNotIn("lacks", self.ctl(f"explain --topic a/1 --to {client}"))
+        print("topic deny $stream/s\ntopic deny $queue/q", file=acl, flush=True)
+        self.ctl("config reload")
+        for client, missing in cases.items():
+            self.assertIn(f"lacks read access to {missing}", self.ctl(f"explain --topic a/1 --to {client}"))
+
+
 class Failures(StreamCase):
     def test_operation_through_the_loss_of_nodes(self):
         self.nodes = list(self.enterContext(Cluster(3)).nodes)

@@ -153,7 +153,7 @@ std::string FormatMessageExplanation(const Json& answer) {
                         {"GROUP", "MEMBERS", "DENIED", "OUTCOME", "WHY"}, answer.at("groups"),
                         &GetGroupCells);
   if (answer.value("more_groups", false)) text += "and more; use --to or --limit\n";
-  text += FormatSection("Matching streams and queues" + condition,
+  text += FormatSection("Matching streams, queues and sinks" + condition,
                         {"NAME", "KIND", "PARTITION", "OUTCOME", "WHY"},
                         answer.value("streams", Json::array()), &GetMatchedStreamCells);
   text += FormatSection("Nearest filters that do not match", {"CLIENT", "FILTER", "DIFFERENCE"},

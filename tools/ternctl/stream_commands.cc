@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/auth/base64.h"
+#include "storage/base/fields.h"
 #include "tools/ternctl/plural.h"
 #include "tools/ternctl/stream_output.h"
 #include "tools/ternctl/stream_read.h"
@@ -15,7 +17,7 @@
 namespace tern::ctl {
 namespace {
 
-// Builds one of the two groups, which have most commands in common.
+// Builds one of the groups, which have many commands in common.
 class StreamGroupBuilder {
  public:
   using Format = std::function<std::string(const Json& response)>;
@@ -25,7 +27,7 @@ class StreamGroupBuilder {
       : group_(*app.add_subcommand(noun, help)->require_subcommand(1)),
         select_(std::move(select)) {}
 
-  // `path` is below /streams or /queues.
+  // `path` is below /streams, /queues or /sinks.
   CLI::App& AddCall(const char* name, const char* help, const std::string& verb,
                     const std::string& path, const Format& format) {
     CLI::App& command = *group_.add_subcommand(name, help);
@@ -78,6 +80,8 @@ class StreamGroupBuilder {
     AddField<Value>(command, name, key, help)->type_name(type);
   }
 
+  [[nodiscard]] const std::shared_ptr<Json>& body() const { return body_; }
+
  private:
   CLI::App& group_;
   const std::function<void(const PortCommand&)> select_;
@@ -92,8 +96,8 @@ StreamGroupBuilder::Format MakeCountFormat(const std::string& field, const char*
 
 void BuildStreamGroup(StreamGroupBuilder group) {
   using Filters = std::vector<std::string>;
-  group.AddCall("list", "List streams, including those of queues and their dead letters", "GET", "",
-                &FormatStreamList);
+  group.AddCall("list", "List streams, including those of queues and sinks, and dead letters",
+                "GET", "", &FormatStreamList);
   CLI::App& add = group.AddChange("add", "Create a stream, which keeps all matching messages",
                                   "POST", "", "added");
   group.AddField<Filters>(add, "FILTER", "filters", "Topic filters, up to 16")->required();
@@ -157,6 +161,61 @@ void BuildQueueGroup(StreamGroupBuilder group) {
                 "/{name}/retry", MakeCountFormat("retried", "dead letter"));
 }
 
+void AddSinkTest(StreamGroupBuilder& group) {
+  CLI::App& test = group.AddCall(
+      "test",
+      "Connect to a sink's target, and show a message as it would be written; write nothing",
+      "POST", "/{name}/test", &FormatSinkTest);
+  const auto set_payload = [body = group.body()](const std::string& text) {
+    (*body)["payload"] = auth::EncodeBase64(AsBytes(text));
+  };
+  const auto set_properties = [body = group.body()](const std::vector<std::string>& properties) {
+    for (const std::string& text : properties) {
+      const std::size_t equals = text.find('=');
+      if (equals == std::string::npos)
+        throw CLI::ValidationError("--property", "expected NAME=VALUE");
+      (*body)["user_properties"].push_back(
+          {{"name", text.substr(0, equals)}, {"value", text.substr(equals + 1)}});
+    }
+  };
+  group.AddField<std::string>(test, "--topic", "topic", "Topic name")
+      ->type_name("TOPIC")
+      ->required();
+  test.add_option_function<std::string>("-m,--message", set_payload, "Payload");
+  group.AddKey(test, "client_id", "ID", "Client identifier of its publisher");
+  group.AddField<std::string>(test, "--user", "user_name", "User name of its publisher")
+      ->type_name("USER");
+  test.add_option_function<std::vector<std::string>>("--property", set_properties,
+                                                     "User property; may be repeated")
+      ->type_name("NAME=VALUE")
+      ->allow_extra_args(false);
+}
+
+void BuildSinkGroup(StreamGroupBuilder group) {
+  group.AddCall("list", "List sinks", "GET", "", &FormatSinkList);
+  group.AddCall("show", "Show a sink with the node, state, lag and last error of each partition",
+                "GET", "/{name}", &FormatSinkDetails);
+  AddSinkTest(group);
+  group.AddChange("pause", "Stop a sink, and wait for its batches in flight", "POST",
+                  "/{name}/pause", "paused");
+  group.AddChange("resume", "Let a paused sink write again", "POST", "/{name}/resume", "resumed");
+  group.AddCall("skip", "Make a dead letter of the first message of each stuck partition", "POST",
+                "/{name}/skip", &FormatSinkSkip);
+  group.AddCall("retry", "Send a sink's dead letters again, out of order", "POST", "/{name}/retry",
+                MakeCountFormat("retried", "dead letter"));
+  CLI::App& seek = group.AddCall("seek", "Rewind or advance a paused sink", "POST", "/{name}/seek",
+                                 &FormatSinkSeek);
+  group
+      .AddField<std::string>(
+          seek, "START", "start",
+          "earliest, latest, Unix microseconds, an RFC 3339 time or an age such as -1h")
+      ->required();
+  group.AddChange(
+      "delete",
+      "Forget a sink that is no longer configured, its dead letters, and its stream if it owns one",
+      "DELETE", "/{name}", "deleted");
+}
+
 }  // namespace
 
 void AddStreamCommands(CLI::App& app, const std::function<void(const PortCommand&)>& select) {
@@ -164,11 +223,15 @@ void AddStreamCommands(CLI::App& app, const std::function<void(const PortCommand
                     "Create, inspect and read streams, which keep the history of topics", select});
   BuildQueueGroup(
       {app, "queue", "Create and inspect work queues; retry their dead letters", select});
+  BuildSinkGroup({app, "sink",
+                  "Inspect, test, pause and rewind sinks, which write streams to other systems",
+                  select});
 
   const auto arguments = std::make_shared<StreamReadArguments>();
   CLI::App& read = *app.get_subcommand("stream")->add_subcommand(
       "read", "Print a stream's messages, oldest first");
-  read.add_option("NAME", arguments->name, "Name of the stream; QUEUE.dead for dead letters")
+  read.add_option("NAME", arguments->name,
+                  "Name of the stream; NAME.dead for the dead letters of a queue or sink")
       ->required();
   read.add_option("FILTER", arguments->filter, "Only topics that match this filter");
   read.add_option(

@@ -1,4 +1,4 @@
-// The commands `stream` and `queue`.
+// The commands `stream`, `queue` and `sink`.
 #pragma once
 
 #include <functional>

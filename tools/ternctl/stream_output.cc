@@ -1,10 +1,12 @@
 #include "tools/ternctl/stream_output.h"
 
 #include <cmath>
+#include <sstream>
 #include <utility>
 #include <vector>
 
 #include "tools/ternctl/admin_commands.h"
+#include "tools/ternctl/plural.h"
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
@@ -18,7 +20,8 @@ std::string FormatStreamCell(const Json& value) {
   return text;
 }
 
-// The definition, then the figures, without nesting. `state` replaces the flags.
+// The definition, then the figures, without nesting. Unless there is a `state`, the flags become
+// one.
 Json FlattenStreamInfo(const Json& info) {
   Json flat = Json::object();
   const Json definition = info.value("definition", Json::object());
@@ -31,13 +34,13 @@ Json FlattenStreamInfo(const Json& info) {
   }
   Json state = Json::array();
   for (const auto& [key, value] : info.items()) {
-    if (value.is_boolean()) {
+    if (value.is_boolean() && !info.contains("state")) {
       if (value.get<bool>()) state.push_back(key);
     } else if (value.is_primitive()) {
       flat[key] = FormatStreamCell(value);
     }
   }
-  flat["state"] = state.empty() ? "ok" : FormatStreamCell(state);
+  if (!info.contains("state")) flat["state"] = state.empty() ? "ok" : FormatStreamCell(state);
   return flat;
 }
 
@@ -61,13 +64,21 @@ std::string FormatStreamSection(const Json& rows, const std::vector<Column>& col
 }  // namespace
 
 Answer CheckStreamResponse(const Json& response) {
-  for (const Json& info :
-       response.value("streams", response.value("queues", Json::array({response})))) {
+  Json rows = Json::array({response});
+  for (const char* const list : {"streams", "queues", "sinks"}) rows = response.value(list, rows);
+  for (const Json& info : rows) {
     if (info.value("partial", false))
       return Failure("the figures are incomplete: a shard's leader did not respond");
   }
   if (const std::string remaining = response.value("remaining", "0"); remaining != "0") {
     return Failure("dead letters that were not retried yet: " + remaining + "; repeat the command");
+  }
+  if (const std::string error = response.value("target_error", ""); !error.empty()) {
+    return Failure("node " + Shown(response.at("node")) +
+                   " cannot write to the target: " + Printable(error));
+  }
+  if (const std::string error = response.value("record_error", ""); !error.empty()) {
+    return Failure("the message would be a dead letter: " + Printable(error));
   }
   Answer answer;
   for (const Json& warning : response.value("warnings", Json::array())) {
@@ -98,10 +109,11 @@ std::string FormatStreamDetails(const Json& stream) {
                                                         {"BYTES", "bytes"},
                                                         {"NEXT_OFFSET", "next_offset"},
                                                         {"OLDEST", "oldest"}});
-  return text +
-         FormatStreamSection(
-             stream.at("consumers"),
-             {{"CONSUMER", "name"}, {"LAG", "lag_messages"}, {"LAG_S", "lag_s"}, {"LOST", "lost"}});
+  return text + FormatStreamSection(stream.at("consumers"), {{"CONSUMER", "name"},
+                                                             {"LAG", "lag_messages"},
+                                                             {"LAG_S", "lag_s"},
+                                                             {"LOST", "lost"},
+                                                             {"KIND", "kind"}});
 }
 
 std::string FormatQueueList(const Json& response) {
@@ -126,6 +138,58 @@ std::string FormatQueueDetails(const Json& queue) {
                                                        {"LAG_S", "lag_s"}});
   return text + FormatStreamSection(queue.at("members"),
                                     {{"MEMBER", "client_id"}, {"IN_FLIGHT", "in_flight"}});
+}
+
+std::string FormatSinkList(const Json& response) {
+  return FormatStreamRows(response.at("sinks"), {{"NAME", "name"},
+                                                 {"TARGET", "target"},
+                                                 {"STREAM", "stream"},
+                                                 {"STATE", "state"},
+                                                 {"WRITTEN", "written"},
+                                                 {"LAG", "lag_messages"},
+                                                 {"LAG_S", "lag_s"},
+                                                 {"DEAD_LETTERS", "dead_letters"},
+                                                 {"LOST", "lost"},
+                                                 {"LAST_ERROR", "last_error"}});
+}
+
+std::string FormatSinkDetails(const Json& sink) {
+  return ShowObject(FlattenStreamInfo(sink), Output::kTable) +
+         FormatStreamSection(sink.at("partitions"), {{"PARTITION", "partition"},
+                                                     {"SHARD", "shard"},
+                                                     {"NODE", "node"},
+                                                     {"STATE", "state"},
+                                                     {"STUCK", "stuck"},
+                                                     {"LAG", "lag_messages"},
+                                                     {"LAG_S", "lag_s"},
+                                                     {"LAST_ERROR", "last_error"}});
+}
+
+std::string FormatSinkTest(const Json& response) {
+  std::string text;
+  if (response.value("target_error", "").empty()) {
+    text = "node " + Shown(response.at("node")) + " has reached the " +
+           Shown(response.at("target")) + " target; nothing was written\n";
+  }
+  for (const Json& note : response.at("notes")) text += "note: " + Printable(Shown(note)) + "\n";
+  std::istringstream record(response.value("record", ""));
+  for (std::string line; std::getline(record, line);) text += "  " + Printable(line) + "\n";
+  return text;
+}
+
+std::string FormatSinkSkip(const Json& response) {
+  std::string text;
+  for (const Json& partition : response.at("partitions")) {
+    text += "the first message of partition " + Shown(partition) + " becomes a dead letter\n";
+  }
+  return text;
+}
+
+std::string FormatSinkSeek(const Json& sink) {
+  const std::string name = Shown(sink.at("name"));
+  return "sink " + name + " is now " +
+         FormatCount(std::stoull(sink.value("lag_messages", "0")), "message") +
+         " behind; run 'ternctl sink resume " + name + "'\n";
 }
 
 }  // namespace tern::ctl

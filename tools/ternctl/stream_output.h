@@ -1,4 +1,4 @@
-// The tables of the commands `stream` and `queue`.
+// The tables of the commands `stream`, `queue` and `sink`.
 #pragma once
 
 #include <string>
@@ -15,5 +15,10 @@ namespace tern::ctl {
 [[nodiscard]] std::string FormatStreamDetails(const Json& stream);
 [[nodiscard]] std::string FormatQueueList(const Json& response);
 [[nodiscard]] std::string FormatQueueDetails(const Json& queue);
+[[nodiscard]] std::string FormatSinkList(const Json& response);
+[[nodiscard]] std::string FormatSinkDetails(const Json& sink);
+[[nodiscard]] std::string FormatSinkTest(const Json& response);
+[[nodiscard]] std::string FormatSinkSkip(const Json& response);
+[[nodiscard]] std::string FormatSinkSeek(const Json& sink);
 
 }  // namespace tern::ctl

@@ -78,7 +78,8 @@ void AddCommandAliases(CLI::App& app) {
   for (const std::string singular : {"client", "session", "subscription", "topic", "file"}) {
     app.get_subcommand(singular + "s")->alias(singular);
   }
-  for (const std::string singular : {"user", "role", "ban", "bridge", "hook", "stream", "queue"}) {
+  for (const std::string singular :
+       {"user", "role", "ban", "bridge", "hook", "stream", "queue", "sink"}) {
     app.get_subcommand(singular)->alias(singular + "s");
   }
 }

@@ -3,6 +3,7 @@
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/node_calls.h"
+#include "broker/admin/calls/publish_request.h"
 #include "broker/admin/calls/stored_message.h"
 #include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
@@ -21,12 +22,10 @@ const char* StringRule(const std::string& text) {
   return mqtt::ValidUtf8String(text) ? nullptr : "must be valid UTF-8 without U+0000";
 }
 
-// The sentence for the first field that no PUBLISH could have.
-std::string Problem(const v1::PublishRequest& request, const config::Mqtt& settings) {
+}  // namespace
+
+std::string CheckMessageFields(const v1::PublishRequest& request, const config::Mqtt& settings) {
   if (const char* rule = mqtt::TopicNameRule(request.topic())) return std::string("topic: ") + rule;
-  if (mqtt::IsReservedTopic(request.topic())) {
-    return "topic: " + std::string(mqtt::kReservedTopicNames) + " are reserved for the broker";
-  }
   if (mqtt::LevelCount(request.topic()) > settings.max_topic_levels) {
     return "topic: more levels than mqtt.max_topic_levels";
   }
@@ -56,7 +55,7 @@ std::string Problem(const v1::PublishRequest& request, const config::Mqtt& setti
   return {};
 }
 
-std::vector<std::uint8_t> Properties(const v1::PublishRequest& request) {
+std::vector<std::uint8_t> EncodeMessageProperties(const v1::PublishRequest& request) {
   mqtt::MessageProperties properties;
   if (!request.content_type().empty()) properties.content_type = request.content_type();
   if (!request.response_topic().empty()) properties.response_topic = request.response_topic();
@@ -73,16 +72,22 @@ std::vector<std::uint8_t> Properties(const v1::PublishRequest& request) {
   return encoded;
 }
 
+namespace {
+
 Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishResponse& answer) {
-  if (std::string problem = Problem(request, node.settings()); !problem.empty()) {
+  if (std::string problem = CheckMessageFields(request, node.settings()); !problem.empty()) {
     return {Kind::kInvalid, std::move(problem)};
+  }
+  if (mqtt::IsReservedTopic(request.topic())) {
+    return {Kind::kInvalid,
+            "topic: " + std::string(mqtt::kReservedTopicNames) + " are reserved for the broker"};
   }
   if (node.IsBridgeStateTopic(request.topic())) {
     return {Kind::kInvalid,
             "topic: it is the state topic of a bridge, which only the bridge writes"};
   }
   const std::string& payload = request.has_text() ? request.text() : request.payload();
-  const std::vector<std::uint8_t> properties = Properties(request);
+  const std::vector<std::uint8_t> properties = EncodeMessageProperties(request);
   mqtt::MessageView view;
   view.topic = request.topic();
   view.payload = AsBytes(payload);

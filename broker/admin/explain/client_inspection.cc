@@ -9,9 +9,12 @@
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/row_writers.h"
 #include "broker/admin/explain/match_result.h"
+#include "broker/admin/explain/stream_match.h"
+#include "broker/admin/streams/shard_rpc.h"
 #include "broker/auth/accounts.h"
 #include "broker/session/client.h"
 #include "broker/session/client_history.h"
+#include "broker/session/stream_access.h"
 #include "broker/store/state/will_owner.h"
 
 namespace tern::admin {
@@ -77,13 +80,17 @@ void WriteHistory(const session::ClientHistory::Record& record, const net::Loop&
   }
 }
 
-void WriteRights(const auth::Gate& gate, const auth::Identity& identity, const std::string& topic,
-                 v1::ClientReport& report) {
+void WriteRights(NodeCalls& node, const auth::Gate& gate, const auth::Identity& identity,
+                 const std::string& topic, v1::ClientReport& report) {
   if (topic.empty()) return;
+  report.clear_denied_streams();
   WriteAccessDecision(auth::ExplainAccess(gate, identity, auth::Action::kPublish, topic),
                       *report.mutable_may_publish());
   WriteAccessDecision(auth::ExplainAccess(gate, identity, auth::Action::kReceive, topic),
                       *report.mutable_may_read());
+  for (const std::string& name : ListStreamAccessTopics(*GetCatalog(node), topic)) {
+    if (!session::HasStreamAccess(gate, identity, name)) report.add_denied_streams(name);
+  }
 }
 
 void DenyAccess(const std::string& why, v1::AccessDecision& decision) {
@@ -122,13 +129,13 @@ StoreInspection InspectSession(NodeCalls& node, const v1::InspectClientRequest& 
   if (record->bridge != nullptr) return found;
   const auto identity = GetSessionIdentity(store.gate(), *record);
   if (identity == nullptr) return found;
-  WriteRights(store.gate(), *identity, request.topic(), report);
+  WriteRights(node, store.gate(), *identity, request.topic(), report);
   if (!record->connected()) DenyIfLockedOut(store.gate(), identity->names(), report);
   return found;
 }
 
 // On the reactor.
-v1::ClientReport InspectConnection(const NodeCalls& node, session::Sessions& sessions,
+v1::ClientReport InspectConnection(NodeCalls& node, session::Sessions& sessions,
                                    net::ConnectionHandle connection,
                                    const v1::InspectClientRequest& request) {
   v1::ClientReport report;
@@ -139,7 +146,7 @@ v1::ClientReport InspectConnection(const NodeCalls& node, session::Sessions& ses
       client != nullptr ? client->Facts() : std::nullopt;
   if (!facts) return report;
   WriteClientRow(node, *facts, *report.mutable_connection());
-  WriteRights(sessions.gate(), *client->GetIdentity(), request.topic(), report);
+  WriteRights(node, sessions.gate(), *client->GetIdentity(), request.topic(), report);
   if (report.may_publish().allowed() && request.qos() != 0 && sessions.disk_full()) {
     DenyAccess("the disk of its node is full, so only QoS 0 is accepted",
                *report.mutable_may_publish());
@@ -170,6 +177,7 @@ void MergeClientReport(const v1::ClientReport& part, v1::ClientReport& report) {
   if (part.has_may_publish() && (part.has_connection() || !report.has_connection())) {
     *report.mutable_may_publish() = part.may_publish();
     *report.mutable_may_read() = part.may_read();
+    *report.mutable_denied_streams() = part.denied_streams();
   }
   if (part.has_connection()) *report.mutable_connection() = part.connection();
   if (part.has_session()) *report.mutable_session() = part.session();
@@ -220,14 +228,15 @@ Outcome InspectClient(NodeCalls& node, const v1::InspectClientRequest& request,
 
 Outcome JudgeByNames(NodeCalls& node, const std::string& topic, v1::ClientReport& report,
                      std::vector<std::string>& notes) {
-  auto judged = Ask(node.store().loop(), [&gate = node.store().gate(), topic, report]() mutable {
+  auto judged = Ask(node.store().loop(), [&node, &gate = node.store().gate(), topic,
+                                          report]() mutable {
     const std::string& name = report.user_name();
     const auth::User* const user =
         gate.accounts() == nullptr ? nullptr : gate.accounts()->users.Find(name);
     const bool takes_bound_id = report.client_id().empty() && user != nullptr;
     const auto identity =
         auth::MakeIdentityFromNames(name, takes_bound_id ? user->client_id : report.client_id());
-    WriteRights(gate, *identity, topic, report);
+    WriteRights(node, gate, *identity, topic, report);
     DenyIfLockedOut(gate, identity->names(), report);
     std::vector<std::string> doubts;
     if (!gate.DecidesByName()) {

@@ -86,6 +86,11 @@ MatchResult::Verdict MatchResult::Judge(const MatchedSubscriber& subscriber, con
   if (!subscriber.MayRead()) {
     return {kDroppedIndex, ToString(DropReason::kNotAuthorized), "it may not read the topic"};
   }
+  if (match.is_pulled && !subscriber.MayUseStream(match.text)) {
+    return {kDroppedIndex, ToString(DropReason::kNotAuthorized),
+            match.is_shared ? "it lacks read access to $queue/NAME of this queue"
+                            : "it lacks read access to $stream/NAME of this stream"};
+  }
   if (match.is_pulled) {
     return {kQueuedIndex,
             {},

@@ -36,6 +36,7 @@ class MatchedSubscriber {
 
   [[nodiscard]] virtual Facts GetFacts() const = 0;
   [[nodiscard]] virtual bool MayRead() const = 0;
+  [[nodiscard]] virtual bool MayUseStream(std::string_view subscription) const = 0;
   // Leaves `may_read` unset if the rights are not known.
   virtual void ExplainReadAccess(ternmq::admin::v1::Recipient& row) const = 0;
   [[nodiscard]] virtual session::Forecast Forecast(mqtt::QoS qos) const = 0;

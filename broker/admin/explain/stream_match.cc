@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/admin/streams/stream_info.h"
 #include "broker/mqtt/topic.h"
 #include "broker/streams/subscription.h"
 
@@ -33,6 +34,14 @@ v1::MatchedStream JudgeStream(const streams::Catalog& catalog, const streams::St
   return row;
 }
 
+std::string DescribeConsumption(const streams::Queue& queue) {
+  if (queue.is_paused) return "it waits until the sink is resumed";
+  if (queue.is_sink)
+    return "it waits to be written; 'ternctl sink test " + queue.name + "' shows how";
+  return "it waits for one member; $share/" + queue.name + "/" + queue.filter +
+         " joins this queue, and gets no copy as a group";
+}
+
 }  // namespace
 
 bool WouldKeep(const streams::Stream& stream, const v1::ExplainMessageRequest& query) {
@@ -56,16 +65,26 @@ void ExplainStreams(const streams::Catalog& catalog, const v1::ExplainMessageReq
     if (stream->role == streams::Stream::Role::kPlain) *response.add_streams() = row;
     for (const streams::Id id : catalog.ListConsumers(stream->id)) {
       const streams::Queue& queue = *catalog.FindQueue(id);
-      if (!mqtt::Matches(queue.filter, query.topic())) continue;
+      if (!queue.filter.empty() && !mqtt::Matches(queue.filter, query.topic())) continue;
       row.set_name(queue.name);
-      row.set_kind("queue");
-      if (row.outcome() == "kept") {
-        row.set_detail("it waits for one member; $share/" + queue.name + "/" + queue.filter +
-                       " joins this queue, and gets no copy as a group");
-      }
+      row.set_kind(ShowConsumerKind(queue));
+      if (row.outcome() == "kept") row.set_detail(DescribeConsumption(queue));
       *response.add_streams() = row;
     }
   }
+}
+
+std::vector<std::string> ListStreamAccessTopics(const streams::Catalog& catalog,
+                                                const std::string& topic) {
+  v1::ExplainMessageRequest query;
+  query.set_topic(topic);
+  v1::ExplainMessageResponse matched;
+  ExplainStreams(catalog, query, matched);
+  std::vector<std::string> topics;
+  for (const v1::MatchedStream& row : matched.streams()) {
+    if (row.kind() != "sink") topics.push_back("$" + row.kind() + "/" + row.name());
+  }
+  return topics;
 }
 
 }  // namespace tern::admin

@@ -1,4 +1,4 @@
-// What streams and work queues would do with a message. Pure.
+// What streams, work queues and sinks would do with a message. Pure.
 #pragma once
 
 #include "broker/streams/catalog.h"
@@ -14,5 +14,9 @@ namespace tern::admin {
 void ExplainStreams(const streams::Catalog& catalog,
                     const ternmq::admin::v1::ExplainMessageRequest& query,
                     ternmq::admin::v1::ExplainMessageResponse& response);
+
+// $stream/NAME and $queue/NAME of those that match the topic.
+[[nodiscard]] std::vector<std::string> ListStreamAccessTopics(const streams::Catalog& catalog,
+                                                              const std::string& topic);
 
 }  // namespace tern::admin

@@ -71,6 +71,11 @@ std::string DescribeUnmatchedSubscriber(const v1::ExplainMessageResponse& respon
   text += response.near_misses().empty()
               ? "it has no subscription."
               : "none of its subscriptions matches." + DescribeNearestMiss(response);
+  std::string denied;
+  for (const std::string& name : client.denied_streams())
+    denied += (denied.empty() ? "" : ", ") + name;
+  if (!denied.empty())
+    text += " It lacks read access to " + denied + ", so it cannot subscribe there.";
   if (!client.has_may_read() || client.may_read().allowed()) return text;
   return text + " A subscription may have been refused, because reading is " +
          client.may_read().detail() + ".";
@@ -109,12 +114,13 @@ std::string DescribeAllSubscribers(const v1::ExplainMessageResponse& response) {
     parts.push_back((response.more_groups() ? "offered to more than " : "offered to ") +
                     CountNoun(static_cast<std::uint64_t>(response.groups_size()), "shared group"));
   }
-  for (const char* const kind : {"stream", "queue"}) {
+  for (const std::string_view kind : {"stream", "queue", "sink"}) {
     const auto count = std::count_if(
         response.streams().begin(), response.streams().end(),
         [kind](const auto& row) { return row.kind() == kind && row.outcome() == "kept"; });
     if (count != 0)
-      parts.push_back("kept in " + CountNoun(static_cast<std::uint64_t>(count), kind));
+      parts.push_back((kind == "sink" ? "kept for " : "kept in ") +
+                      CountNoun(static_cast<std::uint64_t>(count), kind));
   }
   if (parts.empty()) return "No subscription matches the topic." + DescribeNearestMiss(response);
   std::string text = "It would be " + parts.front();

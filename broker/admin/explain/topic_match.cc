@@ -10,6 +10,7 @@
 #include "broker/admin/explain/match_result.h"
 #include "broker/admin/streams/shard_rpc.h"
 #include "broker/session/client.h"
+#include "broker/session/stream_access.h"
 #include "broker/store/protocol/shard_map.h"
 
 namespace tern::admin {
@@ -33,6 +34,9 @@ class ConnectedSubscriber final : public MatchedSubscriber {
   }
   [[nodiscard]] bool MayRead() const override {
     return gate_.Authorize(*client_.GetIdentity(), auth::Action::kReceive, topic_);
+  }
+  [[nodiscard]] bool MayUseStream(std::string_view subscription) const override {
+    return session::HasStreamAccess(gate_, *client_.GetIdentity(), subscription);
   }
   void ExplainReadAccess(v1::Recipient& row) const override {
     WriteAccessDecision(
@@ -133,6 +137,12 @@ class StoredSubscriber final : public MatchedSubscriber {
     const auto identity = GetSessionIdentity(sources_.gate, record_);
     return identity == nullptr ||
            sources_.gate.Authorize(*identity, auth::Action::kReceive, sources_.topic);
+  }
+
+  [[nodiscard]] bool MayUseStream(std::string_view subscription) const override {
+    const auto identity =
+        record_.bridge == nullptr ? GetSessionIdentity(sources_.gate, record_) : nullptr;
+    return identity == nullptr || session::HasStreamAccess(sources_.gate, *identity, subscription);
   }
 
   void ExplainReadAccess(v1::Recipient& row) const override {

@@ -11,6 +11,8 @@
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/bridge_queues.h"
+#include "broker/admin/sinks/sink_info.h"
+#include "broker/admin/sinks/sink_report.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/admission/process_limits.h"
 #include "broker/session/full_queues.h"
@@ -104,11 +106,12 @@ std::vector<v1::OverviewNode> ListDirectoryNodes(const life::Member& member) {
 }  // namespace
 
 NodeReporter::NodeReporter(StatusSources sources, const config::Node& settings,
-                           const admission::MemoryWatch& memory,
+                           const admission::MemoryWatch& memory, const sink::Sinks& sinks,
                            std::function<void(NodeFacts&)> read_services)
     : sources_(std::move(sources)),
       settings_(settings),
       memory_(memory),
+      sinks_(sinks),
       read_services_(std::move(read_services)),
       cpus_(static_cast<std::uint32_t>(admission::ReadProcessLimits().cpus)) {}
 
@@ -133,6 +136,8 @@ bool NodeReporter::ReadReport(v1::NodeReport& report) const {
     const std::scoped_lock lock(counters_->mutex);
     counters_->stream_problems.Check(stream_status, *report.mutable_findings());
   }
+  FindSinkProblems(stream_status, name(), MakeSinkReport(sinks_, stream_status.shards),
+                   *report.mutable_findings());
   ReadSessionCounters(sources_.calls, report);
   ReadResources(report);
   if (const Health health = sources_.ready(); !health.ok) {

@@ -17,6 +17,7 @@
 #include "broker/admin/streams/stream_problems.h"
 #include "broker/admission/memory_watch.h"
 #include "broker/config/settings.h"
+#include "broker/sink/sinks.h"
 #include "ternmq/admin/v1/overview.pb.h"
 
 namespace tern::admin {
@@ -26,7 +27,8 @@ class NodeReporter {
   // `settings`, `memory` and what `sources` refers to must outlive the reporter.
   // `read_services` sets the facts about certificates, logins, hooks and bridges, without waiting.
   NodeReporter(StatusSources sources, const config::Node& settings,
-               const admission::MemoryWatch& memory, std::function<void(NodeFacts&)> read_services);
+               const admission::MemoryWatch& memory, const sink::Sinks& sinks,
+               std::function<void(NodeFacts&)> read_services);
 
   [[nodiscard]] const std::string& name() const { return sources_.calls.name(); }
   [[nodiscard]] bool HasLease() const;
@@ -48,6 +50,7 @@ class NodeReporter {
   const StatusSources sources_;
   const config::Node& settings_;
   const admission::MemoryWatch& memory_;
+  const sink::Sinks& sinks_;
   const std::function<void(NodeFacts&)> read_services_;
   struct GuardedCounters {
     std::mutex mutex;

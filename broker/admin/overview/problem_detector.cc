@@ -16,6 +16,8 @@ void AddNodeFindings(const v1::NodeFindings& findings, ProblemCheck& check) {
                                   item.kind() == problem::kMemoryHigh.name ||
                                   item.kind() == problem::kConsumerWithoutMembers.name ||
                                   item.kind() == problem::kDefinitionNotApplied.name ||
+                                  item.kind() == problem::kSinkRetrying.name ||
+                                  item.kind() == problem::kSinkBlocked.name ||
                                   item.kind() == problem::kTlsFilesInvalid.name;
     std::int64_t grace_s = may_be_transient ? ProblemDetector::kTransientSeconds : 0;
     if (item.kind() == problem::kBridgeDiffers.name) grace_s = ProblemDetector::kRolloutSeconds;
@@ -117,9 +119,10 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
                   [](const auto& row) { return row.state() != "down" && !row.has_report(); });
   check.is_unchecked = [silent = std::move(silent), knows_leaders,
                         has_silent_owner](const v1::ProblemItem& item) {
-    // A bridge, a stream or a queue may be the silent node's.
+    // A bridge, a stream, a queue or a sink may be the silent node's.
     const bool may_be_theirs = item.subject_type() == "bridge" || item.subject_type() == "client" ||
-                               item.subject_type() == "stream" || item.subject_type() == "queue";
+                               item.subject_type() == "stream" || item.subject_type() == "queue" ||
+                               item.subject_type() == "sink";
     return silent.contains(item.node()) || (may_be_theirs && has_silent_owner) ||
            (!knows_leaders && item.kind() == problem::kShardsWithoutLeader.name);
   };

@@ -18,6 +18,7 @@ import { showNodes } from './views/nodes.js'
 import { showOverview } from './views/overview.js'
 import { showPublish } from './views/publish.js'
 import { showRoles } from './views/roles.js'
+import { showSink, showSinks } from './views/sinks.js'
 import { showQueue, showStream, showStreams } from './views/streams.js'
 import { showSubscriptions } from './views/subscriptions.js'
 import { showTopics } from './views/topics.js'
@@ -34,6 +35,7 @@ const VIEWS = new Map([
   ['topics', [showTopics]],
   ['streams', [showStreams, showStream]],
   ['queues', [showStreams, showQueue]],
+  ['sinks', [showSinks, showSink]],
   ['publish', [showPublish]],
   ['explain', [showExplain]],
   ['trace', [showTrace]],

@@ -76,18 +76,24 @@ void AddDefinitionCall(DefinitionService& service, CallTable& table, const char*
                        streams::MaybeRejection (*edit)(const Request&, streams::Editor&)) {
   table.Add<Request, v1::DefinitionChange>(
       method, [&service, edit](const Request& request, auto& response) {
-        constexpr std::chrono::seconds kFailoverTime(6);
-        DefinitionService::Changed changed;
-        Outcome outcome = service.Change(
+        return ChangeDefinitions(
+            service,
             [&](streams::Editor& editor, const auto& /*files*/) { return edit(request, editor); },
-            kFailoverTime, changed);
-        response.set_revision(changed.revision);
-        for (const std::string& warning : changed.warnings) response.add_warnings(warning);
-        return outcome;
+            response);
       });
 }
 
 }  // namespace
+
+Outcome ChangeDefinitions(DefinitionService& service, const DefinitionService::Edit& edit,
+                          v1::DefinitionChange& response) {
+  constexpr std::chrono::seconds kFailoverTime(6);
+  DefinitionService::Changed changed;
+  Outcome outcome = service.Change(edit, kFailoverTime, changed);
+  response.set_revision(changed.revision);
+  for (const std::string& warning : changed.warnings) response.add_warnings(warning);
+  return outcome;
+}
 
 void AddDefinitionCalls(DefinitionService& service, CallTable& table) {
   using streams::QueueSpec;

@@ -2,10 +2,14 @@
 #pragma once
 
 #include "broker/admin/api/call_table.h"
+#include "broker/admin/streams/definition_service.h"
+#include "ternmq/admin/v1/streams.pb.h"
 
 namespace tern::admin {
 
-class DefinitionService;
+// DefinitionService::Change() for a user's request.
+Outcome ChangeDefinitions(DefinitionService& service, const DefinitionService::Edit& edit,
+                          ternmq::admin::v1::DefinitionChange& response);
 
 // After AddStreamCalls().
 void AddDefinitionCalls(DefinitionService& service, CallTable& table);

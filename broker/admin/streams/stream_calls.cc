@@ -14,12 +14,15 @@ namespace {
 
 namespace v1 = ternmq::admin::v1;
 
-// The console polls the status, and only four calls may run at once.
-constexpr auto kStreamStatusTimeout = std::chrono::seconds(2);
 constexpr auto kRetryTimeMax = std::chrono::seconds(3);
 
 Outcome ReportUnknownName(const char* kind, const std::string& name) {
   return {Outcome::Kind::kNotFound, std::string("there is no ") + kind + " named " + name};
+}
+
+const streams::Queue* FindWorkQueue(const streams::Catalog& catalog, const std::string& name) {
+  const streams::Queue* const queue = catalog.FindQueue(name);
+  return queue == nullptr || queue->is_sink ? nullptr : queue;
 }
 
 template <typename Info>
@@ -47,6 +50,7 @@ Outcome ListWorkQueues(NodeCalls& node, const v1::ListStreamsRequest& /*request*
   const StreamStatus status =
       FetchStreamStatus(node, GetCatalog(node), nullptr, kStreamStatusTimeout);
   for (const auto& [id, queue] : status.catalog->definitions().queues) {
+    if (queue.is_sink) continue;
     v1::QueueInfo& info = *response.add_queues();
     info = ShowQueue(status, queue);
     info.clear_partitions();
@@ -66,7 +70,7 @@ Outcome GetStream(NodeCalls& node, const v1::StreamName& request, v1::StreamInfo
 
 Outcome GetWorkQueue(NodeCalls& node, const v1::StreamName& request, v1::QueueInfo& response) {
   const auto catalog = GetCatalog(node);
-  const streams::Queue* const queue = catalog->FindQueue(request.name());
+  const streams::Queue* const queue = FindWorkQueue(*catalog, request.name());
   if (queue == nullptr) return ReportUnknownName("queue", request.name());
   const streams::Stream* const stream = catalog->FindStream(queue->stream);
   response = ShowQueue(FetchStreamStatus(node, catalog, stream, kStreamStatusTimeout), *queue);
@@ -84,7 +88,7 @@ Outcome ReadStream(NodeCalls& node, const v1::ReadStreamRequest& request,
 Outcome PurgePartitions(NodeCalls& node, bool is_queue, const v1::StreamName& request,
                         v1::PurgeResponse& response) {
   const auto catalog = GetCatalog(node);
-  const streams::Queue* const queue = catalog->FindQueue(request.name());
+  const streams::Queue* const queue = FindWorkQueue(*catalog, request.name());
   if (is_queue && queue == nullptr) return ReportUnknownName("queue", request.name());
   const streams::Stream* const stream =
       is_queue ? catalog->FindStream(queue->stream) : catalog->FindStream(request.name());
@@ -102,21 +106,27 @@ Outcome PurgePartitions(NodeCalls& node, bool is_queue, const v1::StreamName& re
   return {};
 }
 
-// Only the dead letters that exist now are retried, because one that fails again comes back.
-Outcome RetryDeadLetters(NodeCalls& node, const v1::StreamName& request,
-                         v1::RetryQueueResponse& response) {
+Outcome RetryWorkQueue(NodeCalls& node, const v1::StreamName& request,
+                       v1::RetryQueueResponse& response) {
   const auto catalog = GetCatalog(node);
-  const streams::Queue* const queue = catalog->FindQueue(request.name());
+  const streams::Queue* const queue = FindWorkQueue(*catalog, request.name());
   if (queue == nullptr) return ReportUnknownName("queue", request.name());
+  return RetryDeadLetters(node, catalog, *queue, response);
+}
+
+}  // namespace
+
+Outcome RetryDeadLetters(NodeCalls& node, const std::shared_ptr<const streams::Catalog>& catalog,
+                         const streams::Queue& queue, v1::RetryQueueResponse& response) {
   if (node.disk_full()) return {Outcome::Kind::kUnavailable, "cannot retry: the disk is full"};
-  const streams::Stream& dead = *catalog->FindStream(queue->dead_letters());
+  const streams::Stream& dead = *catalog->FindStream(queue.dead_letters());
   const v1::StreamInfo before = ShowStream(FetchStreamStatus(node, catalog, &dead), dead);
   if (before.partial()) return TooSlow();
   std::vector<streams::Call> calls;
   for (const v1::StreamPartition& part : before.partitions()) {
     if (part.messages() == 0) continue;
     calls.push_back(
-        {0, part.shard(), streams::call::Retry{{queue->id, part.partition()}, part.next_offset()}});
+        {0, part.shard(), streams::call::Retry{{queue.id, part.partition()}, part.next_offset()}});
   }
   const auto deadline = ScanClock::now() + kRetryTimeMax;
   while (!calls.empty() && ScanClock::now() < deadline) {
@@ -131,8 +141,6 @@ Outcome RetryDeadLetters(NodeCalls& node, const v1::StreamName& request,
   if (!calls.empty()) response.set_remaining(before.messages() - response.retried());
   return {};
 }
-
-}  // namespace
 
 void AddStreamCalls(NodeCalls& node, CallTable& table) {
   using std::bind_front;
@@ -149,7 +157,7 @@ void AddStreamCalls(NodeCalls& node, CallTable& table) {
   table.Add<v1::StreamName, v1::PurgeResponse>(
       "PurgeQueue", bind_front(&PurgePartitions, here, /*is_queue=*/true));
   table.Add<v1::StreamName, v1::RetryQueueResponse>("RetryQueue",
-                                                    bind_front(&RetryDeadLetters, here));
+                                                    bind_front(&RetryWorkQueue, here));
   table.Add<v1::ReadStreamRequest, v1::ReadStreamResponse>("ReadStream",
                                                            bind_front(&ReadStream, here));
   for (Call& call : table.calls()) {

@@ -37,9 +37,10 @@ const char* ShowFullPolicy(const streams::Stream& stream) {
   return stream.refuses_when_full ? "refuse" : "drop_oldest";
 }
 
-const char* ShowStreamKind(streams::Stream::Role role) {
-  if (role == streams::Stream::Role::kPlain) return "stream";
-  return role == streams::Stream::Role::kOfQueue ? "queue" : "dead_letters";
+const char* ShowStreamKind(const streams::Catalog& catalog, const streams::Stream& stream) {
+  if (stream.role == streams::Stream::Role::kPlain) return "stream";
+  if (stream.role == streams::Stream::Role::kDeadLetters) return "dead_letters";
+  return ShowConsumerKind(*catalog.FindQueue(stream.id));
 }
 
 v1::StreamInfo SumStreamPartitions(const StreamStatus& status, const streams::Stream& stream) {
@@ -185,7 +186,7 @@ v1::StreamInfo ShowStream(const StreamStatus& status, const streams::Stream& str
   v1::StreamInfo info = SumStreamPartitions(status, stream);
   *info.mutable_definition() = ShowDefinition(stream);
   info.set_id(std::to_string(stream.uid));
-  info.set_kind(ShowStreamKind(stream.role));
+  info.set_kind(ShowStreamKind(*status.catalog, stream));
   info.set_source(stream.is_from_file ? "file" : "api");
   info.set_limit_bytes(stream.retention.max_bytes);
   for (const streams::Id id : status.catalog->ListConsumers(stream.id)) {
@@ -193,6 +194,7 @@ v1::StreamInfo ShowStream(const StreamStatus& status, const streams::Stream& str
     const v1::QueueInfo sum = SumQueuePartitions(status, queue);
     v1::StreamConsumer& consumer = *info.add_consumers();
     consumer.set_name(queue.name);
+    consumer.set_kind(ShowConsumerKind(queue));
     consumer.set_lag_messages(sum.lag_messages());
     consumer.set_lag_s(sum.lag_s());
     consumer.set_lost(sum.lost());

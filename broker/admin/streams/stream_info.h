@@ -29,6 +29,10 @@ struct StreamStatus {
   [[nodiscard]] double GetLagSeconds(const streams::QueueStatus& queue) const;
 };
 
+[[nodiscard]] inline const char* ShowConsumerKind(const streams::Queue& consumer) {
+  return consumer.is_sink ? "sink" : "queue";
+}
+
 // With all defaults, in the form that creates it again.
 [[nodiscard]] ternmq::admin::v1::StreamDefinition ShowDefinition(const streams::Stream& stream);
 [[nodiscard]] ternmq::admin::v1::QueueDefinition ShowDefinition(const streams::Catalog& catalog,

@@ -36,7 +36,9 @@ bool StreamProblems::TrackLosses(const StreamStatus& status, const streams::Queu
 
 void StreamProblems::Check(const StreamStatus& status, v1::NodeFindings& findings) {
   const streams::Definitions& definitions = status.catalog->definitions();
-  const auto add = [&findings](const ProblemKind& kind, const std::string& name, const char* text) {
+  const auto add = [&](ProblemKind kind, const std::string& name, const char* text) {
+    if (kind.subject_type == "queue")
+      kind.subject_type = ShowConsumerKind(*status.catalog->FindQueue(name));
     *findings.add_items() =
         MakeProblem(kind, name, std::string(kind.subject_type) + " " + name + text);
   };
@@ -60,9 +62,9 @@ void StreamProblems::Check(const StreamStatus& status, v1::NodeFindings& finding
           " is blocked by too many messages that are in flight, retrying or waiting for their "
           "topic");
     }
-    if (info.member_count() == 0 && info.lag_s() > kUnattendedSeconds) {
+    if (!queue.is_sink && info.member_count() == 0 && info.lag_s() > kUnattendedSeconds) {
       add(problem::kConsumerWithoutMembers, queue.name, " has a backlog and no connected member");
-    } else if (info.lag_s() > kLaggingSeconds) {
+    } else if (!queue.is_paused && info.lag_s() > kLaggingSeconds) {
       add(problem::kConsumerLagging, queue.name,
           " has an unfinished message older than 15 minutes");
     }

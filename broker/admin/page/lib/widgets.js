@@ -19,6 +19,7 @@ export const address = (text) => h('span', { class: 'address' }, name(text))
 export const topicLink = (topic) => h('a', { href: linkTo('topics', { filter: topic, topic }) }, name(topic))
 export const streamLink = (stream, query) => h('a', { href: linkToItem('streams', stream, query) }, name(stream))
 export const queueLink = (queue) => h('a', { href: linkToItem('queues', queue) }, name(queue))
+export const sinkLink = (sink) => h('a', { href: linkToItem('sinks', sink) }, name(sink))
 
 // The bridge whose queue is the session with this identifier, or undefined.
 export const parseBridgeName = (id) => /^\$bridge\/(.+)$/s.exec(id)?.[1]

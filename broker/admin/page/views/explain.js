@@ -7,7 +7,8 @@ import { livePanel } from '../lib/panel.js'
 import { linkTo, saveQuery } from '../lib/route.js'
 import { table } from '../lib/table.js'
 import {
-  badge, card, clientLink, emptyState, facts, missingNotice, muted, name, notice, pageHeader, queueLink, reasonText, streamLink
+  badge, card, clientLink, emptyState, facts, missingNotice, muted, name, notice, pageHeader, queueLink, reasonText, sinkLink,
+  streamLink
 } from '../lib/widgets.js'
 import { listLastEnds, renderDrops } from './client-history.js'
 
@@ -72,8 +73,8 @@ function renderGroups ({ groups, more_groups: more }, topic) {
 }
 
 function renderStreams (streams) {
-  return card('Streams and work queues', table([
-    { title: 'Name', cell: (row) => [(row.kind === 'queue' ? queueLink : streamLink)(row.name), h('small', {}, row.kind)] },
+  return card('Streams, work queues and sinks', table([
+    { title: 'Name', cell: (row) => [({ queue: queueLink, sink: sinkLink }[row.kind] ?? streamLink)(row.name), h('small', {}, row.kind)] },
     { title: 'Outcome', cell: (row) => [renderOutcome(row), h('small', {}, reasonText(row.detail))] },
     { title: 'Partition', numeric: true, cell: (row) => row.partition }
   ], streams))

@@ -13,6 +13,7 @@ const LINKS = new Map([
   ['bridge', (bridge) => linkToItem('bridges', bridge)],
   ['stream', (stream) => linkToItem('streams', stream)],
   ['queue', (queue) => linkToItem('queues', queue)],
+  ['sink', (sink) => linkToItem('sinks', sink)],
   ['hook', () => linkTo('hooks')]
 ])
 

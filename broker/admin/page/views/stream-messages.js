@@ -1,4 +1,4 @@
-// Pages through the messages of a stream, which may be a queue's dead letters.
+// Pages through the messages of a stream, which may be the dead letters of a queue or sink.
 import { canWrite, get, path } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { readForm, searchForm, textField } from '../lib/form.js'
@@ -10,11 +10,14 @@ import { badge, card, clientLink, emptyState, muted, name, topicLink } from '../
 
 const PAGE = { limit: 20, max_payload_bytes: 128 }
 
+// A queue gives a code, and a sink the text of an error.
+const renderReason = (reason) => /^[a-z_]+$/.test(reason) ? badge('bad', formatReason(reason)) : name(reason, Infinity)
+
 function renderPage ({ messages, next }) {
   return table([
     { title: 'Topic', cell: (message) => topicLink(message.topic) },
     { title: 'Time', cell: (message) => formatDateTime(message.time) },
-    messages[0]?.reason && { title: 'Reason', cell: (message) => badge('bad', formatReason(message.reason)) },
+    messages[0]?.reason && { title: 'Reason', cell: (message) => renderReason(message.reason) },
     { title: 'Publisher', cell: (message) => message.publisher ? clientLink(message.publisher) : muted('–') },
     { title: 'Payload', wide: true, cell: (message) => h('code', { class: 'preview' }, name(previewPayload(message), Infinity)) }
   ].filter(Boolean), messages, { empty: next ? 'No match in this part of the stream.' : 'No messages.' })

@@ -8,22 +8,22 @@ import { linkTo } from '../lib/route.js'
 import { table } from '../lib/table.js'
 import {
   actionButton, badge, card, clientLink, emptyState, facts, fullName, meter, muted, name, notice, pageHeader, queueLink,
-  streamLink
+  sinkLink, streamLink
 } from '../lib/widgets.js'
 import { createMessagesCard } from './stream-messages.js'
 
-const POLL_MS = 2000
+export const POLL_MS = 2000
 
 const renderFilters = (filters) => filters.map((filter) => h('div', {}, name(filter)))
 const renderTime = (time) => time ? formatDateTime(time) : muted('–')
-const renderWait = (consumer) => Number(consumer.lag_messages) === 0 ? muted('–') : formatDuration(consumer.lag_s)
+export const renderWait = (consumer) => Number(consumer.lag_messages) === 0 ? muted('–') : formatDuration(consumer.lag_s)
 const describeSource = ({ source }) => source === 'file' ? 'a configuration file' : 'the API or ternctl'
-const countColumn = (title, field) => ({ title, numeric: true, cell: (row) => formatCount(row[field]) })
+export const countColumn = (title, field) => ({ title, numeric: true, cell: (row) => formatCount(row[field]) })
 
-const LAG_COLUMNS = [countColumn('Lag', 'lag_messages'), { title: 'Oldest', numeric: true, cell: renderWait }]
+export const LAG_COLUMNS = [countColumn('Lag', 'lag_messages'), { title: 'Oldest', numeric: true, cell: renderWait }]
 
 // A sum that lacks a shard's partitions is unknown.
-const hideIfPartial = (columns) =>
+export const hideIfPartial = (columns) =>
   columns.map((column) => ({ ...column, cell: (row) => row.partial ? UNKNOWN : column.cell(row) }))
 
 function renderSize ({ bytes, limit_bytes: limit, definition }) {
@@ -75,7 +75,7 @@ function renderStream (stream) {
       ])),
       card('Definition', facts([
         stream.kind === 'dead_letters'
-          ? ['Dead letters of', queueLink(definition.name.replace(/\.dead$/, ''))]
+          ? ['Dead letters of', name(definition.name.replace(/\.dead$/, ''))]
           : ['Topic filters', renderFilters(definition.filters)],
         ['Maximum age', definition.max_age],
         ['When full', definition.full === 'refuse' ? 'refuses publishes' : 'drops the oldest messages'],
@@ -83,7 +83,8 @@ function renderStream (stream) {
         ['Defined by', describeSource(stream)]
       ]))),
     stream.consumers.length > 0 && card('Consumers', table([
-      { title: 'Queue', cell: (consumer) => queueLink(consumer.name) }, ...LAG_COLUMNS, countColumn('Lost', 'lost')
+      { title: 'Queue or sink', cell: (consumer) => (consumer.kind === 'sink' ? sinkLink : queueLink)(consumer.name) },
+      ...LAG_COLUMNS, countColumn('Lost', 'lost')
     ], stream.consumers)),
     stream.partitions.length > 1 && card('Partitions', table([
       { title: 'Partition', cell: (partition) => [partition.partition, renderBadges(partition)] },
@@ -126,7 +127,7 @@ function renderQueue (queue) {
 }
 
 // `listActions(info)` returns [label, confirm, attributes] for each button.
-function showItem ({ name: itemName, signal }, { title, url, messages, render, listActions }) {
+export function showItem ({ name: itemName, signal }, { title, url, messages, render, listActions, back, onLoad }) {
   function renderPage ({ info }) {
     messages.element.hidden = !info
     if (!info) return emptyState(`There is no ${title.toLowerCase()} named `, name(itemName), '.')
@@ -142,9 +143,13 @@ function showItem ({ name: itemName, signal }, { title, url, messages, render, l
       render(info)
     ]
   }
-  const load = async (attempt) => ({ info: await find(url, attempt) })
+  async function load (attempt) {
+    const info = await find(url, attempt)
+    onLoad?.(info)
+    return { info }
+  }
   const panel = livePanel({ signal, intervalMs: POLL_MS, load, render: renderPage })
-  return [pageHeader(title, h('a', { href: linkTo('streams') }, 'All streams and queues')), panel.element, messages.element]
+  return [pageHeader(title, back ?? h('a', { href: linkTo('streams') }, 'All streams and queues')), panel.element, messages.element]
 }
 
 function confirmPurge (url, ...text) {
@@ -158,7 +163,7 @@ function confirmPurge (url, ...text) {
 
 export function showStream (view) {
   const purge = () => confirmPurge(path`/streams/${view.name}/purge`,
-    'All messages of ', name(view.name), ' are deleted, even those that a queue has not finished.')
+    'All messages of ', name(view.name), ' are deleted, even those that a queue or sink has not finished.')
   return showItem(view, {
     title: 'Stream',
     url: path`/streams/${view.name}`,
@@ -168,24 +173,26 @@ export function showStream (view) {
   })
 }
 
+export function makeRetryAction (url, consumer, ...text) {
+  async function run () {
+    const { retried, remaining } = await post(`${url}/retry`)
+    showToast(`Retrying ${pluralize(retried, 'message')}.`, remaining > 0 && ` Repeat this for ${formatCount(remaining)} more.`)
+  }
+  const confirm = () => confirmAction({ title: 'Retry all dead letters?', text, action: 'Retry', run })
+  return ['Retry dead letters', confirm, { disabled: Number(consumer.dead_letters) === 0 }]
+}
+
 export function showQueue (view) {
   const purge = () => confirmPurge(path`/queues/${view.name}/purge`,
     'The unfinished messages of ', name(view.name), ' are discarded. Its dead letters stay.')
-  const retry = () => confirmAction({
-    title: 'Retry all dead letters?',
-    text: ['They are offered to the members of ', name(view.name), ' again, and to nobody else.'],
-    action: 'Retry',
-    async run () {
-      const { retried, remaining } = await post(path`/queues/${view.name}/retry`)
-      showToast(`Retrying ${pluralize(retried, 'message')}.`, remaining > 0 && ` Repeat this for ${formatCount(remaining)} more.`)
-    }
-  })
+  const url = path`/queues/${view.name}`
   return showItem(view, {
     title: 'Work queue',
-    url: path`/queues/${view.name}`,
+    url,
     messages: createMessagesCard('Dead letters', `${view.name}.dead`, view),
     render: renderQueue,
-    listActions: (queue) =>
-      [['Retry dead letters', retry, { disabled: Number(queue.dead_letters) === 0 }], ['Purge', purge, { class: 'danger' }]]
+    listActions: (queue) => [
+      makeRetryAction(url, queue, 'They are offered to the members of ', name(view.name), ' again, and to nobody else.'),
+      ['Purge', purge, { class: 'danger' }]]
   })
 }

@@ -1,0 +1,228 @@
+#include "broker/admin/sinks/sink_calls.h"
+
+#include <algorithm>
+#include <functional>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "broker/admin/sinks/sink_info.h"
+#include "broker/admin/sinks/sink_probe.h"
+#include "broker/admin/streams/definition_calls.h"
+#include "broker/admin/streams/stream_calls.h"
+#include "broker/admin/streams/stream_status.h"
+#include "broker/streams/subscription.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+constexpr auto kSinkPausePoll = std::chrono::milliseconds(20);
+
+class SinkService {
+ public:
+  // A sink, in the catalog that keeps it alive.
+  struct Found {
+    std::shared_ptr<const streams::Catalog> catalog;
+    const streams::Queue& sink;
+    const streams::Stream& stream;
+  };
+
+  SinkService(NodeCalls& node, Nodes* nodes, const sink::Sinks& sinks,
+              DefinitionService& definitions)
+      : node_(node),
+        nodes_(nodes),
+        sinks_(sinks),
+        definitions_(definitions),
+        own_(WithNodeSinkCalls(node, sinks, {})) {}
+
+  // Looks up the request's sink, and calls `method` with it.
+  template <typename Request, typename Response>
+  static void AddRoute(const std::shared_ptr<SinkService>& self, CallTable& table, const char* name,
+                       Outcome (SinkService::*method)(const Found&, const Request&, Response&)) {
+    table.Add<Request, Response>(name, [self, method](const Request& request, Response& response) {
+      const auto catalog = GetCatalog(self->node_);
+      const streams::Queue* const sink = catalog->FindQueue(request.name());
+      if (sink == nullptr || !sink->is_sink) return self->ReportUnknown(request.name());
+      return (*self.*method)({catalog, *sink, *catalog->FindStream(sink->stream)}, request,
+                             response);
+    });
+  }
+
+  Outcome List(const v1::ListSinksRequest& /*request*/, v1::ListSinksResponse& response) {
+    const auto catalog = GetCatalog(node_);
+    std::map<std::string_view, const streams::Queue*> sorted;
+    for (const auto& [id, queue] : catalog->definitions().queues) {
+      if (queue.is_sink) sorted[queue.name] = &queue;
+    }
+    if (sorted.empty()) return {};
+    const StreamStatus status = FetchStreamStatus(node_, catalog, nullptr, kStreamStatusTimeout);
+    const SinkReports reports = FetchReports();
+    for (const auto& [name, sink] : sorted) {
+      v1::SinkInfo& info = *response.add_sinks();
+      info = ShowSink(status, reports, *sink);
+      info.clear_partitions();
+    }
+    return {};
+  }
+
+  Outcome Get(const Found& found, const v1::SinkName& /*request*/, v1::SinkInfo& response) {
+    const StreamStatus status =
+        FetchStreamStatus(node_, found.catalog, &found.stream, kStreamStatusTimeout);
+    response = ShowSink(status, FetchReports(), found.sink);
+    return {};
+  }
+
+  Outcome Pause(const Found& found, const v1::SinkName& request, v1::DefinitionChange& response) {
+    if (Outcome set = SetPaused(request.name(), true, response); !set.done()) return set;
+    for (const auto end = ScanClock::now() + kPatience;;
+         std::this_thread::sleep_for(kSinkPausePoll)) {
+      const v1::SinkInfo info = ShowSink({found.catalog}, FetchReports(), found.sink);
+      const auto busy = std::find_if(
+          info.partitions().begin(), info.partitions().end(),
+          [](const auto& row) { return row.state() != "paused" && row.state() != "blocked"; });
+      if (busy == info.partitions().end()) return {};
+      if (ScanClock::now() < end) continue;
+      return {Outcome::Kind::kTimeout,
+              "sink " + request.name() + " starts no new batch, but " +
+                  (busy->node().empty()
+                       ? "a partition's leader did not respond"
+                       : "node " + busy->node() + " is still writing one, or connecting") +
+                  "; repeat the command to wait longer"};
+    }
+  }
+
+  Outcome Resume(const Found& /*found*/, const v1::SinkName& request,
+                 v1::DefinitionChange& response) {
+    return SetPaused(request.name(), false, response);
+  }
+
+  Outcome Skip(const Found& /*found*/, const v1::SinkName& request,
+               v1::SkipSinkResponse& response) {
+    const auto calls = RunEverywhere<v1::SkipSinkResponse>("SkipSinkHere", request);
+    if (calls.empty()) return TooSlow();
+    for (const auto& call : calls) {
+      if (!call.outcome.done()) {
+        return {Outcome::Kind::kTimeout,
+                "node " + call.node + " did not respond, but messages may have been skipped; see " +
+                    request.name() + ".dead"};
+      }
+      response.MergeFrom(call.answer);
+    }
+    std::sort(response.mutable_partitions()->begin(), response.mutable_partitions()->end());
+    if (!response.partitions().empty()) return {};
+    return {Outcome::Kind::kConflict, "nothing was skipped: sink " + request.name() +
+                                          " is not retrying a batch; see 'ternctl sink show'"};
+  }
+
+  Outcome Retry(const Found& found, const v1::SinkName& /*request*/,
+                v1::RetryQueueResponse& response) {
+    return RetryDeadLetters(node_, found.catalog, found.sink, response);
+  }
+
+  Outcome Seek(const Found& found, const v1::SeekSinkRequest& request, v1::SinkInfo& response) {
+    const auto start_us = streams::ParseStart(request.start(), ReadUnixMicros());
+    if (!start_us) return {Outcome::Kind::kInvalid, streams::kStartRule};
+    if (!found.sink.is_paused) {
+      return {Outcome::Kind::kConflict,
+              "only a paused sink can seek; run 'ternctl sink pause " + request.name() + "'"};
+    }
+    const auto from = *start_us == streams::kLatest ? streams::Position{.offset = streams::kNever}
+                                                    : streams::Position{.time_us = *start_us};
+    std::vector<streams::Call> calls;
+    for (std::uint32_t partition = 0; partition < found.stream.partitions; ++partition) {
+      calls.push_back({0, found.stream.ShardOf(partition, found.catalog->shards()),
+                       streams::call::Read{
+                           .key = {found.stream.id, partition}, .from = from, .records_max = 0}});
+    }
+    const std::vector<StreamReply> starts = CallShards(node_, calls);
+    for (std::uint32_t partition = 0; partition < found.stream.partitions; ++partition) {
+      if (starts[partition] == nullptr) {
+        return {Outcome::Kind::kUnavailable,
+                "nothing was changed: a shard's leader did not respond"};
+      }
+      calls[partition].body =
+          streams::call::SetQueue{{found.sink.id, partition}, starts[partition]->next.offset};
+    }
+    for (const StreamReply& reply : CallShards(node_, std::move(calls))) {
+      if (reply == nullptr || reply->count == 0) {
+        return {Outcome::Kind::kTimeout, "not all partitions have moved; repeat the seek"};
+      }
+    }
+    return Get(found, {}, response);
+  }
+
+  Outcome Delete(const Found& /*found*/, const v1::SinkName& request,
+                 v1::DefinitionChange& response) {
+    const auto edit = [&](streams::Editor& editor, const auto& /*files*/) {
+      return editor.DeleteSink(request.name());
+    };
+    return ChangeDefinitions(definitions_, edit, response);
+  }
+
+ private:
+  Outcome ReportUnknown(const std::string& name) const {
+    return {Outcome::Kind::kNotFound,
+            FindSinkThread(sinks_, name) == nullptr
+                ? "there is no sink named " + name
+                : "sink " + name + " is configured but not in effect; see 'ternctl problems'"};
+  }
+
+  Outcome SetPaused(const std::string& name, bool is_paused, v1::DefinitionChange& response) {
+    const auto edit = [&](streams::Editor& editor, const auto& /*files*/) {
+      return editor.SetSinkPaused(name, is_paused);
+    };
+    return ChangeDefinitions(definitions_, edit, response);
+  }
+
+  // On each live node. Empty if this one is too busy to list them.
+  template <typename Response, typename Request>
+  std::vector<Nodes::Errand<Request, Response>> RunEverywhere(const char* method,
+                                                              const Request& request) {
+    std::vector<Nodes::Errand<Request, Response>> calls;
+    if (nodes_ == nullptr) {
+      calls.push_back({node_.name(), request});
+      calls.front().outcome = own_.FindMethod(method)->run(request, calls.front().answer);
+    } else if (const auto live = nodes_->Up()) {
+      for (const Nodes::Place& place : *live) calls.push_back({place.name, request});
+      nodes_->Run(method, calls, kStreamStatusTimeout);
+    }
+    return calls;
+  }
+
+  SinkReports FetchReports() {
+    SinkReports reports;
+    for (auto& call : RunEverywhere<v1::SinkReport>("ReportSinks", v1::ListSinksRequest())) {
+      if (call.outcome.done()) reports[call.node] = std::move(call.answer);
+    }
+    return reports;
+  }
+
+  NodeCalls& node_;
+  Nodes* const nodes_;
+  const sink::Sinks& sinks_;
+  DefinitionService& definitions_;
+  const CallTable own_;
+};
+
+}  // namespace
+
+void AddSinkCalls(NodeCalls& node, Nodes* nodes, const sink::Sinks& sinks,
+                  DefinitionService& definitions, CallTable& table) {
+  const auto service = std::make_shared<SinkService>(node, nodes, sinks, definitions);
+  table.Describe(*v1::SinkName::descriptor()->file());
+  table.Add<v1::ListSinksRequest, v1::ListSinksResponse>(
+      "ListSinks", std::bind_front(&SinkService::List, service));
+  table.Add<v1::TestSinkRequest, v1::TestSinkResponse>(
+      "TestSink", std::bind_front(&ProbeSink, std::ref(node), std::cref(sinks)));
+  SinkService::AddRoute(service, table, "GetSink", &SinkService::Get);
+  SinkService::AddRoute(service, table, "PauseSink", &SinkService::Pause);
+  SinkService::AddRoute(service, table, "ResumeSink", &SinkService::Resume);
+  SinkService::AddRoute(service, table, "SkipSink", &SinkService::Skip);
+  SinkService::AddRoute(service, table, "RetrySink", &SinkService::Retry);
+  SinkService::AddRoute(service, table, "SeekSink", &SinkService::Seek);
+  SinkService::AddRoute(service, table, "DeleteSink", &SinkService::Delete);
+}
+
+}  // namespace tern::admin

@@ -1,0 +1,89 @@
+#include "broker/admin/sinks/sink_probe.h"
+
+#include <absl/strings/escaping.h>
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "broker/admin/calls/publish_request.h"
+#include "broker/admin/streams/stream_status.h"
+#include "broker/mqtt/topic.h"
+#include "broker/mqtt/utf8.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+constexpr std::chrono::milliseconds kSinkProbeStepTimeout(5000);
+
+std::string EscapeUnlessUtf8(const std::string& text) {
+  return mqtt::ValidUtf8(text) ? text : absl::CHexEscape(text);
+}
+
+void NoteUnmatchedTopic(const streams::Queue& sink, const streams::Stream& stream,
+                        const std::string& topic, v1::TestSinkResponse& response) {
+  const auto matches = [&topic](const std::string& filter) { return mqtt::Matches(filter, topic); };
+  const std::string start = "the sink would not get this message: the topic is outside ";
+  if (!sink.filter.empty() && !matches(sink.filter)) {
+    response.add_notes(start + "its filter " + sink.filter);
+  } else if (std::ranges::none_of(stream.filters, matches)) {
+    response.add_notes(start + "the filters of stream " + stream.name);
+  }
+}
+
+void TrySinkTarget(config::Sink settings, const sink::Item& item, v1::TestSinkResponse& response) {
+  settings.timeout = std::min(settings.timeout, kSinkProbeStepTimeout);
+  response.set_target(std::string(sink::NameTarget(settings)));
+  const std::atomic<bool> cancelled = false;
+  const std::unique_ptr<sink::Target> target = sink::MakeTarget(settings, cancelled);
+  const sink::Result opened = target->Open();
+  response.set_target_error(EscapeUnlessUtf8(opened.ok() ? target->Probe().error : opened.error));
+  if (!opened.ok()) return;
+  target->ClearBatch();
+  if (const std::optional<std::string> error = target->Add(item)) {
+    response.set_record_error(EscapeUnlessUtf8(*error));
+  } else {
+    response.set_record(target->DescribeBatch());
+  }
+}
+
+}  // namespace
+
+Outcome ProbeSink(NodeCalls& node, const sink::Sinks& sinks, const v1::TestSinkRequest& request,
+                  v1::TestSinkResponse& response) {
+  const auto thread = FindSinkThread(sinks, request.name());
+  if (thread == nullptr) {
+    return {Outcome::Kind::kNotFound,
+            "the configuration of node " + node.name() + " has no sink named " + request.name()};
+  }
+  v1::PublishRequest publish;
+  publish.set_topic(request.topic());
+  *publish.mutable_user_properties() = request.user_properties();
+  if (std::string problem = CheckMessageFields(publish, node.settings()); !problem.empty()) {
+    return {Outcome::Kind::kInvalid, std::move(problem)};
+  }
+  const std::vector<std::uint8_t> properties = EncodeMessageProperties(publish);
+  const mqtt::MessageView message{
+      request.topic(), AsBytes(request.payload()), properties, {}, mqtt::kNoExpiry, mqtt::QoS::k1};
+  const auto catalog = GetCatalog(node);
+  streams::Stream stream;
+  if (const auto* defined = catalog->FindQueue(request.name());
+      defined != nullptr && defined->is_sink) {
+    stream = *catalog->FindStream(defined->stream);
+    NoteUnmatchedTopic(*defined, stream, request.topic(), response);
+  } else {
+    response.add_notes("the sink is not in effect; see 'ternctl problems'");
+  }
+  response.set_node(node.name());
+  TrySinkTarget(thread->settings(),
+                {message, request.client_id(), request.user_name(), ReadUnixMicros(),
+                 std::to_string(stream.uid), stream.PartitionOf(request.topic())},
+                response);
+  return {};
+}
+
+}  // namespace tern::admin

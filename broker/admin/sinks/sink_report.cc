@@ -1,0 +1,79 @@
+#include "broker/admin/sinks/sink_report.h"
+
+#include <array>
+#include <chrono>
+#include <functional>
+
+#include "broker/admin/streams/stream_status.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+void ShowWriterState(const sink::PartitionState& state, v1::SinkPartition& row) {
+  constexpr std::array kNames = {"starting", "running", "retrying", "paused"};
+  row.set_partition(state.partition);
+  row.set_state(kNames.at(static_cast<std::size_t>(state.kind)));
+  row.set_stuck(state.is_stuck);
+  if (state.last_error.empty()) return;
+  row.set_last_error(state.last_error);
+  const auto age = std::chrono::steady_clock::now().time_since_epoch() -
+                   std::chrono::milliseconds(state.last_error_ms);
+  row.mutable_last_error_time()->set_seconds(
+      (std::chrono::system_clock::now() - age).time_since_epoch() / std::chrono::seconds(1));
+}
+
+Outcome ReportSinks(replica::ShardLoop& store, const sink::Sinks& sinks,
+                    const v1::ListSinksRequest& /*request*/, v1::SinkReport& report) {
+  const auto led = Ask(store.loop(), [&store] { return ReadLedStreams(store).shards; });
+  if (!led) return TooSlow();
+  report = MakeSinkReport(sinks, *led);
+  return {};
+}
+
+Outcome SkipSinkHere(const sink::Sinks& sinks, const v1::SinkName& request,
+                     v1::SkipSinkResponse& response) {
+  const auto thread = FindSinkThread(sinks, request.name());
+  if (thread == nullptr) return {};
+  for (const sink::PartitionState& state : thread->ListStates()) {
+    if (state.is_stuck) response.add_partitions(state.partition);
+  }
+  if (!response.partitions().empty()) thread->Skip();
+  return {};
+}
+
+}  // namespace
+
+std::shared_ptr<sink::SinkThread> FindSinkThread(const sink::Sinks& sinks,
+                                                 const std::string& name) {
+  for (const auto& thread : sinks.List()) {
+    if (thread->settings().source.name == name) return thread;
+  }
+  return nullptr;
+}
+
+v1::SinkReport MakeSinkReport(const sink::Sinks& sinks, const std::set<std::uint32_t>& led_shards) {
+  v1::SinkReport report;
+  for (const std::uint32_t shard : led_shards) report.add_led_shards(shard);
+  for (const auto& thread : sinks.List()) {
+    v1::SinkInfo& info = *report.add_sinks();
+    info.set_name(thread->settings().source.name);
+    info.set_target(std::string(sink::NameTarget(thread->settings())));
+    for (const sink::PartitionState& state : thread->ListStates()) {
+      ShowWriterState(state, *info.add_partitions());
+    }
+  }
+  return report;
+}
+
+CallTable WithNodeSinkCalls(NodeCalls& node, const sink::Sinks& sinks, CallTable table) {
+  table.DescribeInternal(*v1::SinkReport::descriptor()->file(), "NodeSinks");
+  table.Add<v1::ListSinksRequest, v1::SinkReport>(
+      "ReportSinks", std::bind_front(&ReportSinks, std::ref(node.store()), std::cref(sinks)));
+  table.Add<v1::SinkName, v1::SkipSinkResponse>("SkipSinkHere",
+                                                std::bind_front(&SkipSinkHere, std::cref(sinks)));
+  return table;
+}
+
+}  // namespace tern::admin
