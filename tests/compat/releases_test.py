@@ -52,7 +52,8 @@ class Fixture:
                 settings.update({"cluster.listen": address, "cluster.advertise": address, "cluster.seeds": seeds})
         nodes = []
         for settings in all_settings:
-            nodes.append(self.start(settings | self.extra_settings, ready=False, data_dir=str(self.folder / settings["node.name"])))
+            settings.update(self.extra_settings)
+            nodes.append(self.start(settings, ready=False, data_dir=str(self.folder / settings["node.name"])))
             self.addCleanup(nodes[-1].kill)
         return [node.await_ready(DEADLINE_S) if ready else node for node in nodes]
 

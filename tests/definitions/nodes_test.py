@@ -156,11 +156,11 @@ class Sinks(DefinitionsCase):
             service.accepted.clear()
             self.publish(node)
             wait_for(lambda: not any(int(sink["lag_messages"]) for sink in self.show(node, "/sinks")["sinks"]), "no lag")
-            self.assertCountEqual([request.path for request in service.accepted], [f"/ingest/{path}?key=hunter2" for path in paths])
+            self.assertCountEqual([each.path for each in service.accepted], [f"/ingest/{path}?key=hunter2" for path in paths])
 
         def reload(*sinks):
             self.reload(node, sinks=sinks)
-            wait_for(lambda: [sink["state"] for sink in self.show(node, "/sinks")["sinks"]].count("running") == len(sinks), "sinks")
+            wait_for(lambda: [one["state"] for one in self.show(node, "/sinks")["sinks"]].count("running") == len(sinks), "sinks")
             return self.await_threads(node, len(sinks))
 
         node = self.start({**SHARDS, "streams": [LOG]})
