@@ -34,7 +34,8 @@ class Streams(StreamsTest):
         tokens = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()), "tokens")
         tokens.write_text(f"{WRITER} write alice\n{READER} read bob\n")
         cls.service = cls.enterClassContext(HttpService())
-        sink = {"name": "app", "filter": "app/#", "max_bytes": "4MiB", "retry": {"max": "100ms"}, "http": {"url": cls.service.url}}
+        sink = {"name": "app", "filter": "app/#", "max_bytes": "4MiB", "retry": {"max": "100ms"},
+                "http": {"url": cls.service.url}}
         cls.settings = {"admin.token_file": str(tokens), "sinks": [sink]}
         super().setUpClass()
         cls.browser.call("emulate", *console_test.DESKTOP)

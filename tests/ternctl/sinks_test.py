@@ -17,7 +17,8 @@ class SinkCase(StreamCase):
         self.sink = {"name": self.name, "filter": f"{self.name}/#", **(source or {"partitions": 16, "max_bytes": "16MiB"}),
                      "dead_letters": {"max_bytes": "1MiB"}, "retry": {"min": "20ms", "max": "100ms"}, "http": {"url": url}}
         self.configure(self.nodes, self.sink)
-        wait_for(lambda: all(ask(node, "GET", f"/sinks/{self.name}")[0] == 200 for node in self.nodes), "the sink", DEADLINE_S, 0.05)
+        wait_for(lambda: all(ask(node, "GET", f"/sinks/{self.name}")[0] == 200 for node in self.nodes),
+                 "the sink", DEADLINE_S, 0.05)
         self.await_sink(state="running")
 
     def configure(self, nodes, *sinks):
@@ -71,7 +72,8 @@ class CommonCases:
     def test_a_stuck_message_is_skipped_and_retried(self):
         self.add_sink()
         self.assertIn("nothing was skipped", self.ctl("sink skip @", 1))
-        self.service.answer = lambda request: (500, {}, f"oh\x1b {SECRET}".encode()) if b"poison" in request.body else accept(request)
+        failure = 500, {}, f"oh\x1b {SECRET}".encode()
+        self.service.answer = lambda request: failure if b"poison" in request.body else accept(request)
         client = self.connect()
         for payload in (b"poison", b"good"):
             client.publish_acked(f"{self.name}/a", payload)

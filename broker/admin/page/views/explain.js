@@ -73,8 +73,9 @@ function renderGroups ({ groups, more_groups: more }, topic) {
 }
 
 function renderStreams (streams) {
+  const links = { queue: queueLink, sink: sinkLink }
   return card('Streams, work queues and sinks', table([
-    { title: 'Name', cell: (row) => [({ queue: queueLink, sink: sinkLink }[row.kind] ?? streamLink)(row.name), h('small', {}, row.kind)] },
+    { title: 'Name', cell: (row) => [(links[row.kind] ?? streamLink)(row.name), h('small', {}, row.kind)] },
     { title: 'Outcome', cell: (row) => [renderOutcome(row), h('small', {}, reasonText(row.detail))] },
     { title: 'Partition', numeric: true, cell: (row) => row.partition }
   ], streams))

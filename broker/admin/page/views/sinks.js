@@ -3,7 +3,9 @@ import { get, path, post } from '../lib/api.js'
 import { createChart } from '../lib/chart.js'
 import { confirmAction } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
-import { UNKNOWN, formatBytes, formatCompact, formatCount, formatDateTime, formatDuration, formatRate, pluralize } from '../lib/format.js'
+import {
+  UNKNOWN, formatBytes, formatCompact, formatCount, formatDateTime, formatDuration, formatRate, pluralize
+} from '../lib/format.js'
 import { livePanel } from '../lib/panel.js'
 import { linkTo } from '../lib/route.js'
 import { table } from '../lib/table.js'
@@ -18,7 +20,8 @@ const renderState = ({ state }) => badge(TONES[state] ?? 'plain', state)
 const ERROR_COLUMN = { title: 'Last error', wide: true, cell: (row) => row.last_error ? name(row.last_error) : muted('–') }
 
 // The estimate assumes that nothing is written.
-const renderFullIn = (sink) => sink.full_in_s === undefined || sink.state === 'running' ? muted('–') : formatDuration(sink.full_in_s)
+const renderFullIn = (sink) =>
+  sink.full_in_s === undefined || sink.state === 'running' ? muted('–') : formatDuration(sink.full_in_s)
 
 // Charts what add(sinks) has been given since the page was opened.
 function createSinkCharts (signal) {
@@ -52,9 +55,10 @@ function renderList (sinks) {
   return card(undefined, table([
     { title: 'Sink', cell: (sink) => [sinkLink(sink.name), h('small', {}, sink.target)] },
     { title: 'State', cell: renderState },
-    ...hideIfPartial([...LAG_COLUMNS, { title: 'Full in', numeric: true, cell: renderFullIn }, countColumn('Dead letters', 'dead_letters')]),
+    ...hideIfPartial([...LAG_COLUMNS, { title: 'Full in', numeric: true, cell: renderFullIn },
+      countColumn('Dead letters', 'dead_letters')]),
     ERROR_COLUMN
-  ], sinks, { empty: ['No sinks. To write to PostgreSQL, Kafka, HTTP or InfluxDB, add ', h('code', {}, 'sinks'), ' to the configuration.'] }))
+  ], sinks, { empty: ['No sinks. To write messages to a database, add ', h('code', {}, 'sinks'), ' to the configuration.'] }))
 }
 
 export function showSinks ({ signal }) {

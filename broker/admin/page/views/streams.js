@@ -149,7 +149,8 @@ export function showItem ({ name: itemName, signal }, { title, url, messages, re
     return { info }
   }
   const panel = livePanel({ signal, intervalMs: POLL_MS, load, render: renderPage })
-  return [pageHeader(title, back ?? h('a', { href: linkTo('streams') }, 'All streams and queues')), panel.element, messages.element]
+  const backLink = back ?? h('a', { href: linkTo('streams') }, 'All streams and queues')
+  return [pageHeader(title, backLink), panel.element, messages.element]
 }
 
 function confirmPurge (url, ...text) {
