@@ -112,12 +112,12 @@ VANISHED_CASES = {
 }
 
 
-def make_gauge_cases(metric, label, bad, good):
+def make_gauge_cases(metric, label, bad, good, idle=0):
     """A partition moves from node a to node b, which must not delay the alert."""
     def move(value):
         return [("a", metric, f'{label},partition="0"', f"{value}x9 stale"),
                 ("b", metric, f'{label},partition="0"', f"_x10 {value}"),
-                ("b", metric, f'{label},partition="1"', "0x12")]
+                ("b", metric, f'{label},partition="1"', f"{idle}x12")]
     return [(move(bad), label), (move(good), None)]
 
 
@@ -134,7 +134,7 @@ VANISHED_CASES |= {
     "TernmqStreamFull": make_gauge_cases("ternmq_stream_full", 'stream="s"', 1, 0),
     "TernmqConsumerLagging": make_gauge_cases("ternmq_consumer_lag_seconds", 'consumer="q"', 901, 899),
     "TernmqConsumerBlocked": make_gauge_cases("ternmq_consumer_blocked", 'consumer="q"', 1, 0),
-    "TernmqSinkDown": make_gauge_cases("ternmq_sink_up", 'sink="s"', 0, 1),
+    "TernmqSinkDown": make_gauge_cases("ternmq_sink_up", 'sink="s"', 0, 1, idle=1),
     "TernmqConsumerLosing": make_counter_cases("ternmq_consumer_lost_total"),
     "TernmqDeadLetters": make_counter_cases("ternmq_dead_letters_total"),
 }
