@@ -2,8 +2,7 @@
 
     tools/bench all [--only NAME...]
 
-It needs an idle machine, Mosquitto, nats-server, PostgreSQL, kcat, and ternmq, ternctl, ternbench and
-shard_start_bench in build/release.
+It needs an idle machine, Mosquitto, nats-server, and ternmq, ternctl, ternbench and shard_start_bench in build/release.
 Each run is a process of its own. Beyond its estimate it may use half of the spare --minutes, so a run that hangs leaves the
 later ones their time. A failed run keeps the rows that it has printed; without any, its table says "Not measured".
 With --only, the other tables stay, and each new one gets its own date. All output is kept in build/bench/.
@@ -55,9 +54,10 @@ RUNS = {
     "storm": Run("storm --clients 50000", 30),
     "backup": Run("backup FOLDER --fill 10000 10 --retained 10000", 35),
     "start": Run("start FOLDER --fill 500000 5", 35),
-    "sinks": Run("sinks", 200),
     "streams": Run("streams", 400),
 }
+# These others do not fit into the default time limit, and run only with --only.
+KNOWN_RUNS = {**RUNS, "sinks": Run("sinks", 200)}
 
 
 class Outcome(NamedTuple):
@@ -67,14 +67,14 @@ class Outcome(NamedTuple):
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--only", nargs="+", choices=RUNS, metavar="NAME", help="runs to repeat; --list has their names")
+    parser.add_argument("--only", nargs="+", choices=KNOWN_RUNS, metavar="NAME", help="runs to make: those of --list, or sinks")
     parser.add_argument("--list", action="store_true", help="list the runs with their estimated durations, and exit")
-    parser.add_argument("--minutes", type=float, default=28, help="time limit of all runs together (default 28)")
+    parser.add_argument("--minutes", type=float, default=24, help="time limit of all runs together (default 24)")
 
 
 def require_build(names: list[str]) -> None:
     require_mosquitto()
-    fills = any("--fill" in RUNS[name].arguments for name in names)
+    fills = any("--fill" in KNOWN_RUNS[name].arguments for name in names)
     targets = ["ternmq", "ternctl", "ternbench", *(["shard_start_bench"] if fills else [])]
     if missing := [target for target in targets if not is_program(str(BIN / target))]:
         raise UsageError(f"programs are missing; run: cmake --build --preset release --target {' '.join(missing)}")
@@ -124,16 +124,16 @@ def describe_problem(outcome: Outcome) -> str:
 
 
 def format_section(name: str, tables: str = "", *notes: str) -> str:
-    parts = [f"    tools/bench {RUNS[name].arguments}", tables or NOT_MEASURED, *(f"{note}." for note in notes if note)]
+    parts = [f"    tools/bench {KNOWN_RUNS[name].arguments}", tables or NOT_MEASURED, *(f"{note}." for note in notes if note)]
     return "\n\n".join(parts)
 
 
 def run(options: argparse.Namespace) -> int:
-    names = [name for name in RUNS if name in (options.only or RUNS)]
-    estimates = [RUNS[name].estimate_s for name in names]
+    names = [name for name in KNOWN_RUNS if name in (options.only or RUNS)]
+    estimates = [KNOWN_RUNS[name].estimate_s for name in names]
     if options.list:
         for name in names:
-            print(f"{name:16} {RUNS[name].estimate_s:4} s  tools/bench {RUNS[name].arguments}")
+            print(f"{name:16} {KNOWN_RUNS[name].estimate_s:4} s  tools/bench {KNOWN_RUNS[name].arguments}")
         print(f"{'in all':16} {sum(estimates):4} s  of at most {options.minutes * 60:.0f} s")
         return 0
     if not options.minutes * 60 >= sum(estimates) + CLEANUP_S:
@@ -159,9 +159,9 @@ def run(options: argparse.Namespace) -> int:
         begin = time.monotonic()
         left_s = start + options.minutes * 60 - CLEANUP_S - begin
         deadline_s = min(left_s, OVERRUN_MAX * estimates[number], estimates[number] + (left_s - sum(estimates[number:])) / 2)
-        outcome = run_command(["tools/bench", *RUNS[name].arguments.split()], deadline_s)
+        outcome = run_command(["tools/bench", *KNOWN_RUNS[name].arguments.split()], deadline_s)
         took_s, problem = time.monotonic() - begin, describe_problem(outcome)
-        record(f"\n## tools/bench {RUNS[name].arguments}\n\n{problem or 'Passed'}; {took_s:.0f} s.\n\n{outcome.output}\n"
+        record(f"\n## tools/bench {KNOWN_RUNS[name].arguments}\n\n{problem or 'Passed'}; {took_s:.0f} s.\n\n{outcome.output}\n"
                + textwrap.indent(outcome.errors, "    "))
         alone = f"Run separately: {setup}" if options.only else ""
         update_page({name: format_section(name, extract_tables(outcome.output), problem, alone)})

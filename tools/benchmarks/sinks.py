@@ -207,10 +207,11 @@ def measure_failover(options: Options, report: Report) -> None:
             await_balance(nodes)
             leader = read_sink(nodes[0])["partitions"][0]["node"]
             victim, survivor, _ = sorted(nodes, key=lambda node: bool(node.settings["node.name"] != leader))
-            with watch_rows(database) as await_rows:
+            with watch_rows(database) as await_rows, contextlib.ExitStack() as stack:
+                client = open_client(stack, survivor, "meter").await_connack()
                 start = time.monotonic()
                 victim.kill()
-                publish_readings(survivor, 1)
+                client.send_publish("tb/meter", bytes(PAYLOAD_BYTES))
                 await_rows(number + 1)
                 waits.append(1000 * (time.monotonic() - start))
             victim.start_again().await_ready(DEADLINE_S)
