@@ -97,6 +97,8 @@ class All(unittest.TestCase):
 
     def fill_page(self):
         outcomes = [bench_all.Outcome(0, MESSAGES if name == "messages" else OTHER, "progress") for name in bench_all.RUNS]
+        self.assertEqual(self.run_all([bench_all.Outcome(0, OTHER, "")], "--only", "sinks"), 0)
+        shutil.rmtree(self.top / "build")
         self.assertEqual(self.run_all(outcomes), 0)
 
     def read(self, path):
