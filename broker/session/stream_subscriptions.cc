@@ -94,10 +94,20 @@ void StreamSubscriptions::Detach(Feeds::iterator active) {
 }
 
 void StreamSubscriptions::End(bool is_failure) {
-  for (const auto& [packet_id, sent] : in_flight_) {
+  // A job that crashes its worker must not take the rest of the window to the dead letters. So only
+  // the oldest one loses an attempt each time, and the others once.
+  const auto newest =
+      static_cast<mqtt::PacketId>(packet_ids_.first + packet_count_ % packet_ids_.count);
+  auto next = in_flight_.upper_bound(newest);
+  bool is_oldest = true;
+  for (std::size_t left = is_failure ? in_flight_.size() : 0; left > 0; --left, ++next) {
+    if (next == in_flight_.end()) next = in_flight_.begin();
+    const Sent& sent = next->second;
     const auto active = feeds_.find(sent.feed);
-    if (!is_failure || active == feeds_.end() || !active->second.feed.is_member()) continue;
-    active->second.feed.Settle(sent.partition, sent.job, streams::Outcome::kConnectionLost);
+    if (active == feeds_.end() || !active->second.feed.is_member()) continue;
+    if (std::exchange(is_oldest, false) || sent.job.failures == 0) {
+      active->second.feed.Settle(sent.partition, sent.job, streams::Outcome::kConnectionLost);
+    }
   }
   for (auto& [number, active] : feeds_) {
     SavePositions(number, active);

@@ -155,7 +155,9 @@ std::string HttpClient::QuoteBody(std::string body) const {
 std::optional<std::string> CheckHttpEndpoint(const std::string& url, const config::SinkTls& tls) {
   if (url.find_first_of("{}") != std::string::npos) return "url: takes no placeholders";
   const std::string scheme = ReadUrlPart(url, CURLUPART_SCHEME);
-  if (scheme != "http" && scheme != "https") {
+  // libcurl accepts other numbers of slashes, but such a URL would not be redacted.
+  const bool has_two_slashes = url.find("://") == scheme.size() && url[scheme.size() + 3] != '/';
+  if ((scheme != "http" && scheme != "https") || !has_two_slashes) {
     return "url: expected http://HOST/PATH or https://HOST/PATH, with special characters "
            "percent-encoded";
   }

@@ -100,7 +100,7 @@ SqlReply PostgresqlConnection::Execute(const std::string& statements) {
   return PQsendQuery(connection_.get(), statements.c_str()) == 1 ? ReadReply() : Fail();
 }
 
-SqlReply PostgresqlConnection::FinishCopy(std::string_view data) {
+SqlReply PostgresqlConnection::FinishCopy(std::string_view data, const char* abort_reason) {
   for (std::size_t sent = 0; sent < data.size(); sent += kCopyChunkBytes) {
     const std::string_view chunk = data.substr(sent, kCopyChunkBytes);
     if (!Flush() ||
@@ -108,13 +108,9 @@ SqlReply PostgresqlConnection::FinishCopy(std::string_view data) {
       return Fail();
     }
   }
-  return PQputCopyEnd(connection_.get(), nullptr) == 1 ? ReadReply() : Fail();
-}
-
-SqlReply PostgresqlConnection::AbortCopy(const char* reason) {
   constexpr std::string_view kQueryCanceled = "57014";
-  SqlReply reply = PQputCopyEnd(connection_.get(), reason) == 1 ? ReadReply() : Fail();
-  if (reply.sqlstate == kQueryCanceled) return {};
+  SqlReply reply = PQputCopyEnd(connection_.get(), abort_reason) == 1 ? ReadReply() : Fail();
+  if (abort_reason != nullptr && reply.sqlstate == kQueryCanceled) return {};
   return reply;
 }
 

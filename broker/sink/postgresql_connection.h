@@ -36,10 +36,9 @@ class PostgresqlConnection {
   SqlReply Connect(const std::string& url, const std::string& password);
 
   // Runs the statements as one transaction. If the last is COPY FROM STDIN and the reply is ok(),
-  // FinishCopy() commits the transaction, or AbortCopy() rolls it back.
+  // FinishCopy() commits the transaction, or rolls it back if it is given a reason to.
   SqlReply Execute(const std::string& statements);
-  SqlReply FinishCopy(std::string_view data);
-  SqlReply AbortCopy(const char* reason);
+  SqlReply FinishCopy(std::string_view data, const char* abort_reason = nullptr);
 
  private:
   struct Closer {

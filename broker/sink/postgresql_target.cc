@@ -78,6 +78,12 @@ Result RetryOnSqlError(const SqlReply& reply) {
   return {reply.ok() ? Result::Kind::kOk : Result::Kind::kRetry, reply.error};
 }
 
+Result JudgeCopy(const SqlReply& reply) {
+  if (!IsCausedByRow(reply)) return RetryOnSqlError(reply);
+  return {Result::Kind::kRejected,
+          IsInColumnInput(reply) ? reply.error + " in " + reply.context : reply.error};
+}
+
 class PostgresqlTarget final : public Target {
  public:
   PostgresqlTarget(const config::Sink& settings, const std::atomic<bool>& cancelled)
@@ -114,8 +120,8 @@ class PostgresqlTarget final : public Target {
       if (!reply.ok()) return FailToCreate(reply);
       reply = Transact(copy_);
     }
-    return RetryOnSqlError(reply.ok() ? connection_.AbortCopy("this was a test of the sink")
-                                      : reply);
+    if (!reply.ok()) return RetryOnSqlError(reply);
+    return JudgeCopy(connection_.FinishCopy(rows_.data(), "this was a test of the sink"));
   }
 
   [[nodiscard]] bool keeps_cursor() const override { return true; }
@@ -155,20 +161,22 @@ class PostgresqlTarget final : public Target {
   Result Write(const Cursor& cursor, std::uint64_t next_offset) override {
     connection_.StartTimeout(timeout_);
     const bool has_rows = !rows_.data().empty();
-    SqlReply reply =
-        Transact(fmt::format("UPDATE {} SET next_offset = {} WHERE {} AND generation = {} AND "
-                             "next_offset = {} RETURNING 1; {}",
-                             offsets_, next_offset, MatchRow(cursor), cursor.generation,
-                             cursor.offset, has_rows ? copy_ : ""));
+    SqlReply reply = Transact(fmt::format(
+        "{} UPDATE {} SET next_offset = {} WHERE {} AND generation = {} AND next_offset = {}"
+        " RETURNING {}; {}",
+        lock_, offsets_, next_offset, MatchRow(cursor), cursor.generation, cursor.offset,
+        MakeLayoutQuery(), has_rows ? copy_ : ""));
     if (!reply.ok()) return RetryOnSqlError(reply);
+    Result result;
     if (reply.rows.empty()) {
-      if (has_rows) reply = connection_.AbortCopy("the sink's position has changed");
-      return reply.ok() ? Result{Result::Kind::kMoved} : RetryOnSqlError(reply);
+      result = {Result::Kind::kMoved, "the sink's position has changed"};
+    } else if (reply.rows[0] != std::vector{layout_}) {
+      result = {Result::Kind::kRetry, "the columns of table " + table_ + " have changed"};
     }
-    if (has_rows) reply = connection_.FinishCopy(rows_.data());
-    if (!IsCausedByRow(reply)) return RetryOnSqlError(reply);
-    return {Result::Kind::kRejected,
-            IsInColumnInput(reply) ? reply.error + " in " + reply.context : reply.error};
+    if (!has_rows) return result;
+    if (result.ok()) return JudgeCopy(connection_.FinishCopy(rows_.data()));
+    reply = connection_.FinishCopy({}, result.error.c_str());
+    return reply.ok() ? result : RetryOnSqlError(reply);
   }
 
  private:
@@ -181,20 +189,32 @@ class PostgresqlTarget final : public Target {
         timeout_.count(), statements));
   }
 
+  // Rows are encoded for the types of their columns, so each batch checks that those still hold.
+  [[nodiscard]] std::string MakeLayoutQuery() const {
+    return fmt::format(
+        "(SELECT string_agg(attname || ':' || atttypid, ',' ORDER BY attnum) FROM pg_attribute"
+        " WHERE attrelid = {}::regclass AND attnum > 0)",
+        QuoteSqlText(table_));
+  }
+
   Result ReadColumnTypes() {
     const SqlReply reply = Transact(fmt::format(
-        "SELECT attname, typoutput FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid"
+        "SELECT attname, {}, relkind IN ('r', 'p') AND has_table_privilege(attrelid, 'INSERT'),"
+        " typoutput FROM pg_attribute JOIN pg_class ON pg_class.oid = attrelid"
+        " JOIN pg_type ON pg_type.oid = atttypid"
         " WHERE attrelid = {}::regclass AND attnum > 0",
-        QuoteSqlText(table_)));
+        MakeLayoutQuery(), QuoteSqlText(table_)));
     if (!reply.ok()) return RetryOnSqlError(reply);
     for (auto& column : rows_.columns()) {
       const auto found = std::ranges::find_if(
-          reply.rows, [&](const auto& row) { return row.size() == 2 && row[0] == column.name; });
+          reply.rows, [&](const auto& row) { return row.size() == 4 && row[0] == column.name; });
       if (found == reply.rows.end()) {
         return {Result::Kind::kRetry,
                 fmt::format("table {} has no column {}", table_, QuoteSqlName(column.name))};
       }
       column.type = ClassifySqlType(found->back());
+      layout_ = (*found)[1];
+      lock_ = (*found)[2] == "t" ? "LOCK ONLY " + table_ + " IN ROW EXCLUSIVE MODE;" : "";
     }
     return {};
   }
@@ -244,6 +264,8 @@ class PostgresqlTarget final : public Target {
   const std::string table_;
   const std::string offsets_;
   std::string copy_;
+  std::string layout_;  // the result of MakeLayoutQuery() at Open()
+  std::string lock_;    // takes the lock of COPY before that check, where the user may
   PostgresqlRows rows_;
   PostgresqlConnection connection_;
 };

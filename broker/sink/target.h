@@ -58,7 +58,8 @@ class Target {
 
   // Drops any earlier connection, reads the secrets and connects. Changes nothing in the target.
   virtual Result Open() = 0;
-  // After Open(), for `ternctl sink test`: checks what it can of the target without writing.
+  // After Open(), for `ternctl sink test`: checks what it can of the target and of the batch, and
+  // leaves nothing written.
   virtual Result Probe() { return {}; }
 
   // Whether it stores the cursor together with each batch.

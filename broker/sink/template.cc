@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "storage/base/fields.h"
 #include "storage/base/text_file.h"
 
 namespace tern::sink {
@@ -28,10 +29,6 @@ Value FindUserProperty(const Item& item, std::string_view name) {
     if (property.key == name) return {Value::Kind::kText, property.value};
   }
   return {};
-}
-
-std::string_view ViewItemPayload(const Item& item) {
-  return {reinterpret_cast<const char*>(item.message.payload.data()), item.message.payload.size()};
 }
 
 }  // namespace
@@ -90,7 +87,7 @@ std::optional<Templates::Part> Templates::ParsePlaceholder(std::string_view name
 
 std::optional<std::string> Templates::Render(const Item& item) {
   if (!picker_.empty()) {
-    if (auto problem = picker_.Parse(ViewItemPayload(item))) return problem;
+    if (auto problem = picker_.Parse(AsText(item.message.payload))) return problem;
   }
   values_.clear();
   for (auto& [parts, buffer] : templates_) {
@@ -120,7 +117,7 @@ Value Templates::Evaluate(Part& part, const Item& item) const {
     case Source::kLevel:
       return FindTopicLevel(item.message.topic, part.index);
     case Source::kPayload:
-      return {Kind::kBytes, ViewItemPayload(item)};
+      return {Kind::kBytes, AsText(item.message.payload)};
     case Source::kPointer:
       return picker_.Get(part.index);
     case Source::kTime:

@@ -98,10 +98,15 @@ void Writer::LoadCursor(Partition& partition) {
     if (const Result result = environment_.target.LoadCursor(cursor); !result.ok()) {
       return Fail(partition, result);
     }
+    if (cursor.offset > partition.cursor_max) {
+      return Fail(partition, {Result::Kind::kRetry,
+                              "the database is ahead of the stream, as after restoring a copy of "
+                              "the data directory; pause the sink, seek and resume"});
+    }
     if (cursor.offset < partition.logged_offset) {
       partition.is_rewinding = true;
       log::Warn(
-          "a sink's database is behind its position, and is refilled from the stream",
+          "a sink's database is behind its position, and gets what the stream still has",
           {{"sink", definition_.name}, {"partition", cursor.partition}, {"offset", cursor.offset}});
     }
     if (cursor.offset != partition.target_offset) ReadFrom(partition, cursor.offset);
@@ -146,6 +151,7 @@ void Writer::WriteBatch(Partition& partition) {
   const std::uint64_t next_offset = count < partition.pending.size()
                                         ? partition.pending[count].record.position.offset
                                         : partition.read_offset;
+  partition.cursor_max = std::max(partition.cursor_max, next_offset);
   Result result;
   if (count != 0 || environment_.target.keeps_cursor()) {
     result = environment_.target.Write(MakeCursor(partition, partition.target_offset), next_offset);
@@ -179,15 +185,18 @@ void Writer::Bury(Partition& partition, const std::vector<std::string>& reasons)
   streams::Record record;
   for (std::size_t i = 0; i < reasons.size(); ++i) {
     record = partition.pending[i].record;
-    record.reason = partition.state.last_error = MakePrintableError(reasons[i]);
+    const std::string reason = MakePrintableError(reasons[i]);
+    record.reason = reason;
     streams::WriteRecord(records, record);
   }
+  // A reason may quote the payload, which is neither for the log nor for a read token.
+  partition.state.last_error =
+      "a message became a dead letter; " + definition_.name + ".dead has the reason";
   partition.state.last_error_ms = now_ms();
   if (now_ms() >= next_dead_letter_line_ms_) {
     next_dead_letter_line_ms_ = now_ms() + kSinkLineIntervalMs;
-    log::Warn(
-        "a message became a dead letter; see 'ternctl sink show'",
-        {{"sink", definition_.name}, {"topic", record.message.topic}, {"reason", record.reason}});
+    log::Warn("a message became a dead letter; 'ternctl stream read NAME.dead' shows why",
+              {{"sink", definition_.name}, {"topic", record.message.topic}});
   }
   PopRecords(partition, reasons.size());
   Call(partition, partition.bury_call,

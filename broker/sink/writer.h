@@ -80,6 +80,7 @@ class Writer {
     std::uint64_t target_offset = 0;      // of the target's cursor
     std::uint64_t logged_offset = 0;      // as last sent to the shard
     std::uint64_t read_offset = 0;
+    std::uint64_t cursor_max = 0;                  // No writer can have moved the cursor further.
     bool is_rewinding = false;                     // It reads on when the shard has logged that.
     std::optional<std::uint64_t> rewound_us = {};  // the time at `position.rewound_offset`
     std::uint64_t unlogged_records = 0;

@@ -13,14 +13,22 @@ namespace {
 constexpr std::size_t kSinkBufferBytes = std::size_t{16} << 20U;
 constexpr std::size_t kSinkPageBytes = std::size_t{512} << 10U;
 
+// Otherwise the records of the old stream or filter would go to the new target.
+bool IsInEffect(const streams::Catalog& catalog, const streams::Queue& definition,
+                const streams::QueueSpec& source) {
+  return definition.is_sink && definition.filter == source.filter &&
+         catalog.FindStream(definition.stream)->name ==
+             (source.stream.empty() ? source.name : source.stream);
+}
+
 }  // namespace
 
 void Writer::Assign(const streams::Catalog& catalog, const std::vector<bool>& led) {
   const streams::Queue* definition = catalog.FindQueue(settings().source.name);
-  if (definition != nullptr && !definition->is_sink) definition = nullptr;
+  if (definition != nullptr && !IsInEffect(catalog, *definition, settings().source))
+    definition = nullptr;
   const auto leads = [&led](std::uint32_t shard) { return shard < led.size() && led[shard]; };
-  const bool is_same = definition != nullptr && definition->id == definition_.id &&
-                       definition->filter == definition_.filter;
+  const bool is_same = definition != nullptr && definition->id == definition_.id;
   for (auto next = partitions_.begin(); next != partitions_.end();) {
     const auto each = next++;
     if (is_same && leads(each->second.shard)) continue;
@@ -116,6 +124,7 @@ void Writer::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
     const streams::QueueStatus& status = reply->queues.at(0);
     partition = {partition.state, partition.shard, status.sink};
     partition.logged_offset = status.next_offset;
+    partition.cursor_max = status.next_offset + status.lag;
     return ReadFrom(partition, status.next_offset);
   }
 }

@@ -103,6 +103,14 @@ TEST_F(QueueMember, OnlyALostConnectionCostsAnAttempt) {
   EXPECT_THAT(Drain(Connect("killed", 10, true)), IsEmpty());
 }
 
+TEST_F(QueueMember, AJobThatCrashesItsWorkersDiesAlone) {
+  Define();
+  PublishNumbers("q/", 4);
+  for (int crash = 0; crash < 3; ++crash) Join("m", "$queue/q").Close();
+  EXPECT_THAT(Drain(Join("m", "$queue/q"), "ternmq-attempt"), ElementsAre("2", "2", "2"));
+  EXPECT_THAT(ReadAll("q.dead"), ElementsAre("0"));
+}
+
 TEST_F(QueueMember, TakesNoJobWhileOtherMessagesFillItsWindow) {
   Define();
   Join("busy", "other", 1).Subscribe("$queue/q", mqtt::QoS::k1);

@@ -1,5 +1,6 @@
 """Sinks into a real PostgreSQL server."""
 
+import base64
 import hashlib
 import json
 import random
@@ -111,6 +112,22 @@ class PostgresqlSink(TargetCase):
         self.wait_for_error("2200H")
         self.database.query("SELECT setval('readings_place_seq', 1)")
         self.assert_numbers([1, 2])
+
+    def test_a_column_may_change_its_type(self):
+        self.prepare("CREATE TABLE readings (n bytea, place serial)")
+        self.publish(["a"])
+        self.assert_numbers(["\\x61"])
+        self.database.query("ALTER TABLE readings ALTER n TYPE text USING convert_from(n, 'UTF8')")
+        self.publish(["b"])
+        self.assert_numbers("ab")
+
+    def test_a_test_tries_the_row_and_leaves_nothing(self):
+        self.prepare(NUMBERS)
+        good, bad = (self.call("POST", "/test", {"topic": "in/a", "payload": base64.b64encode(text).decode()})
+                     for text in (b"1", b"warm"))
+        self.assertEqual((good["target_error"], good["record_error"], bad["target_error"]), ("", "", ""))
+        self.assertIn("22P02", bad["record_error"])
+        self.assert_numbers([])
 
     def test_tls_scram_and_the_least_rights(self):
         password, ca = Path(self.folder, "password"), Path(self.folder, "trusted.crt")

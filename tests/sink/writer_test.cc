@@ -68,7 +68,7 @@ class SinkWriter : public session::StreamRig {
   SinkWriter() {
     defined.streams.erase(2);
     queue() = {.id = 2, .name = "q", .stream = 1, .filter = "s/0", .is_sink = true};
-    settings.source.name = "q";
+    settings.source = {.name = "q", .filter = "s/0", .stream = "s"};
     settings.batch_messages = 8;
     rig.store().store().node().on_sink_reply = [this](const auto& reply) {
       writer->TakeReply(reply);
@@ -183,6 +183,23 @@ TEST_F(SinkWriter, TheNextLeaderDoesNotWriteADeadLetter) {
   RunFor(600);
   EXPECT_THAT(target.data.rows, IsEmpty());
   EXPECT_EQ(position().next_offset, 1U);
+}
+
+TEST_F(SinkWriter, SkipsNothingForADatabaseThatIsAhead) {
+  RunFor(0);
+  PublishNumbers("s/", 3);
+  target.data.cursors[0].offset = 9;
+  RunFor(500);
+  EXPECT_THAT(writer->ListStates().at(0).last_error, testing::HasSubstr("ahead of the stream"));
+  EXPECT_EQ(position().next_offset, 0U);
+}
+
+TEST_F(SinkWriter, WritesNothingWhileItsSettingsAreNotInEffect) {
+  settings.source.stream = "other";
+  Restart();
+  PublishNumbers("s/", 1);
+  RunFor(100);
+  EXPECT_THAT(target.sizes, IsEmpty());
 }
 
 TEST_F(SinkWriter, RefillsARestoredDatabase) {

@@ -95,6 +95,8 @@ class CommonCases:
         self.assertIn("configuration", self.ctl("sink delete @", 1))
         self.configure(self.nodes[:1])
         self.await_sink(state="blocked", target="")
+        wait_for(lambda: all(ask(node, "GET", f"/streams/{self.name}")[1]["source"] == "api" for node in self.nodes),
+                 "the release from the files", DEADLINE_S, 0.05)
         self.assertEqual(self.ctl("sink delete @"), "deleted sink @\n")
         self.assertIn("no sink named @", self.ctl("sink show @", 1))
         self.assertNotIn("@", self.ctl("stream list"))

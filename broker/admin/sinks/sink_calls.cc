@@ -128,6 +128,11 @@ class SinkService {
       return {Outcome::Kind::kConflict,
               "only a paused sink can seek; run 'ternctl sink pause " + request.name() + "'"};
     }
+    if (found.sink.stream == found.sink.id && *start_us != 0 && *start_us != streams::kLatest) {
+      return {Outcome::Kind::kConflict, "sink " + request.name() +
+                                            " owns its stream, which keeps no history; it can seek "
+                                            "only to earliest (what is unwritten) or latest"};
+    }
     const auto from = *start_us == streams::kLatest ? streams::Position{.offset = streams::kNever}
                                                     : streams::Position{.time_us = *start_us};
     std::vector<streams::Call> calls;
@@ -166,7 +171,7 @@ class SinkService {
     return {Outcome::Kind::kNotFound,
             FindSinkThread(sinks_, name) == nullptr
                 ? "there is no sink named " + name
-                : "sink " + name + " is configured but not in effect; see 'ternctl problems'"};
+                : "sink " + name + " is configured but not in effect; see 'ternctl health'"};
   }
 
   Outcome SetPaused(const std::string& name, bool is_paused, v1::DefinitionChange& response) {

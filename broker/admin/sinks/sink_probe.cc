@@ -40,14 +40,19 @@ void TrySinkTarget(config::Sink settings, const sink::Item& item, v1::TestSinkRe
   response.set_target(std::string(sink::NameTarget(settings)));
   const std::atomic<bool> cancelled = false;
   const std::unique_ptr<sink::Target> target = sink::MakeTarget(settings, cancelled);
-  const sink::Result opened = target->Open();
-  response.set_target_error(EscapeUnlessUtf8(opened.ok() ? target->Probe().error : opened.error));
-  if (!opened.ok()) return;
-  target->ClearBatch();
-  if (const std::optional<std::string> error = target->Add(item)) {
-    response.set_record_error(EscapeUnlessUtf8(*error));
+  sink::Result result = target->Open();
+  if (result.ok()) {
+    if (const std::optional<std::string> error = target->Add(item)) {
+      response.set_record_error(EscapeUnlessUtf8(*error));
+    } else {
+      response.set_record(target->DescribeBatch());
+    }
+    result = target->Probe();
+  }
+  if (result.kind == sink::Result::Kind::kRejected) {
+    response.set_record_error(EscapeUnlessUtf8(result.error));
   } else {
-    response.set_record(target->DescribeBatch());
+    response.set_target_error(EscapeUnlessUtf8(result.error));
   }
 }
 
@@ -76,7 +81,7 @@ Outcome ProbeSink(NodeCalls& node, const sink::Sinks& sinks, const v1::TestSinkR
     stream = *catalog->FindStream(defined->stream);
     NoteUnmatchedTopic(*defined, stream, request.topic(), response);
   } else {
-    response.add_notes("the sink is not in effect; see 'ternctl problems'");
+    response.add_notes("the sink is not in effect; see 'ternctl health'");
   }
   response.set_node(node.name());
   TrySinkTarget(thread->settings(),

@@ -103,7 +103,7 @@ void StreamHandler::Serve(CallKey call, const streams::call::Read& read) {
   if (read.waits && read.from.offset != 0 && read.from.offset < first && stream != nullptr &&
       context_.now_ms >= next_warning_ms_) {
     next_warning_ms_ = context_.now_ms + kOvertakenWarningIntervalMs;
-    log::Warn("a reader skips messages that its stream has deleted; raise max_bytes or max_age",
+    log::Warn("a reader skips messages that its stream has already deleted",
               {{"stream", stream->name},
                {"partition", read.key.partition},
                {"skipped", first - read.from.offset}});

@@ -78,6 +78,15 @@ void StreamTrimmer::Check(const streams::Stream& stream, streams::PartitionKey k
            "a full stream drops messages that a queue or sink needs; check them, or raise its "
            "max_bytes",
            stream, key);
+    } else if (stream.role == streams::Stream::Role::kDeadLetters) {
+      Warn(partition,
+           "the oldest dead letters are deleted; retry or purge them, or raise "
+           "dead_letters.max_bytes",
+           stream, key);
+    } else if (log.end().bytes - first.bytes > 2 * bytes_max) {
+      Warn(partition,
+           "a large message or burst replaces a partition's whole history; raise max_bytes", stream,
+           key);
     }
     return Trim(key, {.bytes = log.end().bytes - bytes_max / 16 * 15}, kept, bytes_max);
   }

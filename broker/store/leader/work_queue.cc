@@ -178,6 +178,13 @@ void WorkQueue::OpenJobs() {
 void WorkQueue::HandleDueJobs() {
   for (Job* job; (job = jobs_.FindFirstDue()) != nullptr && job->due_ms <= context_.now_ms;) {
     if (job->stage == Stage::kHeld) {
+      if (context_.now_ms >= next_warning_ms_) {
+        next_warning_ms_ = context_.now_ms + kQueueWarningIntervalMs;
+        log::Warn(
+            "a worker did not acknowledge in time; for slow jobs, raise the queue's ack_timeout or "
+            "lower the worker's window",
+            {{"queue", definition_.name}, {"topic", job->topic->first}});
+      }
       Settle(*job, streams::Outcome::kTimedOut);
     } else {
       jobs_.Move(*job, Stage::kReady);

@@ -50,7 +50,9 @@ Rejection MakeConflict(const char* key, std::string message) {
 }
 
 Rejection RejectFixedKey(const char* key) {
-  return MakeConflict(key, "is fixed at creation; use another name, or delete and create it again");
+  return MakeConflict(key,
+                      "is fixed at creation; use another name, or delete it with all its messages "
+                      "and create it again");
 }
 
 std::uint64_t CountMs(std::chrono::milliseconds duration) {
@@ -176,6 +178,8 @@ MaybeRejection Editor::Put(const StreamSpec& spec, Mode mode) {
   const Id id = old != nullptr ? old->id : definitions_.last_id + 1;
   for (const auto& [queue_id, queue] : definitions_.queues) {
     if (queue.stream != id || OverlapsAny(spec.filters, queue.filter)) continue;
+    // The file may change the sink's filter too, which is checked against these filters next.
+    if (mode == Mode::kFile && queue.is_sink && queue.is_from_file) continue;
     return MakeConflict("filters", "would match no topic of " +
                                        QuoteName(NameKind(queue), queue.name) + "; delete that " +
                                        NameKind(queue) + " first");
