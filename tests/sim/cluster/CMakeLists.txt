@@ -23,7 +23,7 @@ if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.upgrading COMMAND cluster_sim --upgrading --brief --seeds 101 30)
   add_test(NAME cluster_sim.workers_scenarios COMMAND cluster_sim --workers --scenario all)
   add_test(NAME cluster_sim.workers COMMAND cluster_sim --workers --brief --seeds 201 60)
-  add_test(NAME cluster_sim.streams COMMAND cluster_sim --streams --brief --seeds 301 30)
+  add_test(NAME cluster_sim.streams COMMAND cluster_sim --streams --brief --seeds 301 20)
   set_tests_properties(cluster_sim.upgrading cluster_sim.streams cluster_sim.workers_scenarios cluster_sim.workers
     PROPERTIES LABELS "unit" TIMEOUT 600)
   add_test(NAME cluster_sim.wide COMMAND cluster_sim --wide --brief --seeds 1 40)

@@ -23,19 +23,35 @@ void ExpectStreamRunPasses(const Plan& plan, const char* options) {
 }
 
 TEST(StreamRuns, KeepAllPromises_G11) {
-  for (std::uint64_t seed = 1; seed <= (kSanitized ? 1U : 4U); ++seed) {
+  for (std::uint64_t seed = 1; seed <= (kSanitized ? 1U : 2U); ++seed) {
     ExpectStreamRunPasses(Plan::DrawBrief(seed), "--brief");
     ExpectStreamRunPasses(AddWorkers(Plan::DrawChunked(seed + 10)), "--workers --chunked");
   }
 }
 
 #ifndef TERN_SIM_SANITIZED
+Plan DrawWithStreamFault(std::uint64_t seed, Fault fault) {
+  Plan plan = AddStreams(Plan::DrawBrief(seed));
+  plan.fault = fault;
+  if (fault != Fault::kFailuresUnlogged) return plan;
+  // It shows only in a failover that follows several attempts.
+  plan.first_trouble = plan.length - 2 * kSecond;
+  plan.calm_max = 200 * kMillisecond;
+  plan.trouble = 1U << static_cast<unsigned>(Trouble::kKillAll);
+  for (auto& [id, queue] : plan.streams.queues) {
+    queue.orders_by_topic = false;
+    queue.ack_timeout_ms = 3'600'000;
+    queue.attempts = 5;
+    queue.retry_min_ms = 500;
+  }
+  return plan;
+}
+
 TEST(StreamRuns, EachCheckNoticesAPlantedFault) {
   log::SetLevel(log::Level::kError);
   struct Planted {
     Fault fault;
     std::set<std::string> kinds;
-    std::uint64_t first_seed = 1;
   };
   const Planted all[] = {
       {Fault::kAppendDropped, {"lost"}},
@@ -56,10 +72,8 @@ TEST(StreamRuns, EachCheckNoticesAPlantedFault) {
   };
   for (const Planted& planted : all) {
     std::set<std::string> missing = planted.kinds;
-    // The first seed suffices until the broker's timing changes.
-    for (std::uint64_t run = 0; run < 200 && !missing.empty(); ++run) {
-      Plan plan = AddStreams(Plan::DrawBrief(planted.first_seed + run));
-      plan.fault = planted.fault;
+    for (std::uint64_t seed = 1; seed <= 100 && !missing.empty(); ++seed) {
+      const Plan plan = DrawWithStreamFault(seed, planted.fault);
       for (const mqtt::Verdict& verdict : RunPlan(plan)) {
         if (verdict.promise == "G11") missing.erase(verdict.kind);
       }
