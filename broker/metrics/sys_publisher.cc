@@ -31,7 +31,9 @@ void SysPublisher::Publish(std::string_view topic, std::string_view text) {
   }
   // Usually nobody listens, which is no message lost.
   home_.index().Match(topic, found_);
-  if (found_.empty()) return;
+  std::vector<const streams::Stream*> matching;
+  home_.publisher().GetCatalog()->Match(topic, matching);
+  if (found_.empty() && matching.empty()) return;
   if (home_.routes() == nullptr) {
     session::Publication publication(message, {}, {}, home_.frames());
     home_.publisher().Publish(publication, {});

@@ -204,6 +204,11 @@ class OneNode(CommonCases, StreamCase):
     def setUpClass(cls):
         cls.nodes = [cls.enterClassContext(BrokerProcess())]
 
+    def test_statistics_are_kept_without_a_subscriber(self):
+        self.nodes = [self.enterContext(BrokerProcess(settings={"mqtt.sys_interval": 1}))]
+        self.ctl("stream add @ $SYS/broker/uptime --max-bytes 1MiB")
+        wait_for(lambda: "$SYS/broker/uptime" in self.ctl("stream read @"), "a statistic", DEADLINE_S, 0.1)
+
     def test_a_message_keeps_its_properties_and_stays_text(self):
         self.ctl("stream add @ @ --max-bytes 1MiB")
         props = {"content_type": "a/b", "user_property": [("k", "v")], "message_expiry_interval": 1000}

@@ -7,8 +7,8 @@
 namespace tern::admin {
 namespace {
 
-// Fixed header, lengths, packet identifier and expiry of a PUBLISH.
-constexpr std::size_t kFrameBytes = 32;
+// The smallest header of a PUBLISH, so that whatever a client has published can be restored.
+constexpr std::size_t kFrameBytes = 4;
 
 }  // namespace
 

@@ -127,6 +127,7 @@ bool MatchResult::AddStreamSubscription(std::string_view text, mqtt::QoS qos) {
   const streams::Target target = streams::ResolveSubscription(*catalog_, text);
   if (target.stream == nullptr || !WouldKeep(*target.stream, query_)) return false;
   if (!target.filter.empty() && !mqtt::Matches(target.filter, query_.topic())) return false;
+  if (target.queue != nullptr && qos == mqtt::QoS::k0) return true;  // It gets nothing.
   matches_.push_back({text, std::min(qos, mqtt::QoS::k1), target.queue != nullptr, /*is_own=*/false,
                       /*is_pulled=*/true});
   return true;

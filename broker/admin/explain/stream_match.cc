@@ -39,7 +39,7 @@ std::string DescribeConsumption(const streams::Queue& queue) {
   if (queue.is_sink)
     return "it waits to be written; 'ternctl sink test " + queue.name + "' shows how";
   return "it waits for one member; $share/" + queue.name + "/" + queue.filter +
-         " joins this queue, and gets no copy as a group";
+         " joins this queue, and gets no copy as a group; members need QoS 1";
 }
 
 }  // namespace
