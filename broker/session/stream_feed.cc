@@ -6,10 +6,10 @@
 namespace tern::session {
 namespace {
 
-// Of a reader's pages together, and the bounds of one.
-constexpr std::size_t kReaderBytes = std::size_t{512} << 10U;
-constexpr std::size_t kReaderPageBytesMin = std::size_t{4} << 10U;
-constexpr std::size_t kReaderPageBytesMax = std::size_t{256} << 10U;
+// A reader holds or awaits so many pages, each of which may end with a large record. With more
+// partitions than that, it waits at their ends with reads that return no record.
+constexpr std::size_t kReaderPagesMax = 4;
+constexpr std::uint32_t kReaderPageBytes = 256U << 10U;
 
 }  // namespace
 
@@ -22,7 +22,9 @@ StreamFeed::StreamFeed(Setup setup, const streams::Target& target,
       partitions_(target.stream->partitions) {
   for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
     partitions_[number].shard = target.stream->ShardOf(number, setup_.shards);
-    if (!is_member_) partitions_[number].next.time_us = times_us[number];
+    if (is_member_) continue;
+    partitions_[number].next.time_us = times_us[number];
+    partitions_[number].may_have_jobs = times_us[number] != streams::kLatest;
   }
 }
 
@@ -35,8 +37,9 @@ void StreamFeed::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
   }
   if (is_member_) {
     claimed_ = claimed_ - partition.asked + static_cast<std::uint32_t>(reply->jobs.size());
-    partition.may_have_jobs = reply->has_more;
   }
+  partition.may_have_jobs =
+      reply->has_more || (!is_member_ && partitions_.size() <= kReaderPagesMax);
   partition.asked = 0;
   partition.page = reply;
   partition.rest = reply->records.bytes();
@@ -61,13 +64,22 @@ void StreamFeed::Pull(std::uint32_t& room) {
   auto askable =
       static_cast<std::uint32_t>(std::ranges::count_if(partitions_, &Partition::may_ask));
   const auto count = static_cast<std::uint32_t>(partitions_.size());
+  auto pages =
+      static_cast<std::size_t>(std::ranges::count_if(partitions_, [](const Partition& each) {
+        return !each.rest.empty() || (each.asked != 0 && each.may_have_jobs);
+      }));
   // In turn, because the room may not suffice for all.
   for (std::uint32_t step = 0, first = last_asked_ + 1; step < count; ++step) {
     const std::uint32_t number = (first + step) % count;
     Partition& partition = partitions_[number];
     if (partition.rest.empty()) partition.page.reset();
     if (!is_member_) {
-      if (partition.may_ask()) AskForPage(number);
+      if (partition.asked != 0 || !partition.rest.empty()) continue;
+      if (partition.may_have_jobs) {
+        if (pages++ >= kReaderPagesMax) continue;
+        last_asked_ = number;
+      }
+      AskForPage(number);
     } else if (partition.may_ask() && room != 0 && askable != 0) {
       AskForJobs(number, (room + askable - 1) / askable);
       room -= partition.asked;
@@ -82,15 +94,15 @@ void StreamFeed::Pull(std::uint32_t& room) {
 void StreamFeed::AskForPage(std::uint32_t number) {
   Partition& partition = partitions_[number];
   const bool is_latest = partition.next.time_us == streams::kLatest;
-  const std::size_t bytes =
-      std::clamp(kReaderBytes / partitions_.size(), kReaderPageBytesMin, kReaderPageBytesMax);
+  const bool may_wait = !partition.may_have_jobs || partitions_.size() <= kReaderPagesMax;
   partition.asked = 1;
   Call(number,
        streams::call::Read{.key = {id_, number},
                            .from = is_latest ? streams::Position{streams::kNever} : partition.next,
                            .filter = filter_,
-                           .bytes_max = static_cast<std::uint32_t>(bytes),
-                           .waits = !is_latest});
+                           .records_max = partition.may_have_jobs ? UINT32_MAX : 0,
+                           .bytes_max = kReaderPageBytes,
+                           .waits = may_wait && !is_latest});
 }
 
 void StreamFeed::AskForJobs(std::uint32_t number, std::uint32_t room) {

@@ -50,6 +50,25 @@ TEST_F(StreamReader, StartsAtATimeAndFilters) {
   EXPECT_THAT(Drain(reader), ElementsAre("11", "19"));
 }
 
+TEST_F(StreamReader, HoldsOnlyFourPagesOfManyPartitions) {
+  stream().retention.max_age_ms = 1000;
+  Define(32);
+  Peer& filtered = Join("filtered", "$stream/s/s/7");
+  const Texts old = PublishNumbers("s/", 20, 20);
+  EXPECT_THAT(Drain(filtered), ElementsAre("7"));
+  EXPECT_THAT(ReadAll("s"), UnorderedElementsAreArray(old));
+  Peer& stalled = Join("stalled", "$stream/s@earliest", 1);
+  Pass(3000);
+  std::set<std::string> partitions;
+  for (const std::string& offset : Drain(stalled, "ternmq-offset")) {
+    partitions.insert(offset.substr(0, offset.find(':')));
+  }
+  // The record in flight may have ended a fifth.
+  EXPECT_THAT(partitions, SizeIs(testing::AnyOf(4U, 5U)));
+  const Texts live = PublishNumbers("s/", 20, 20);
+  EXPECT_THAT(Drain(stalled), UnorderedElementsAreArray(live));
+}
+
 TEST_F(StreamReader, KeepsWillsQos2AndLargeMessagesOnce) {
   Define(4);
   Peer& ordinary = Join("ordinary", "s/#", 100, /*durable=*/true);

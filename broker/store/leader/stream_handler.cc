@@ -100,8 +100,8 @@ void StreamHandler::Serve(CallKey call, const streams::call::Cancel& /*cancel*/)
 void StreamHandler::Serve(CallKey call, const streams::call::Read& read) {
   const std::uint64_t first = GetLog(read.key).first().offset;
   const streams::Stream* const stream = catalog_->FindStream(read.key.id);
-  if (read.waits && read.from.offset != 0 && read.from.offset < first && stream != nullptr &&
-      context_.now_ms >= next_warning_ms_) {
+  if (read.records_max != 0 && read.from.offset != 0 && read.from.offset < first &&
+      stream != nullptr && context_.now_ms >= next_warning_ms_) {
     next_warning_ms_ = context_.now_ms + kOvertakenWarningIntervalMs;
     log::Warn("a reader skips messages that its stream has already deleted",
               {{"stream", stream->name},

@@ -47,7 +47,8 @@ bool StreamScan::AddBlock(std::span<const std::uint8_t> block) {
     is_searching_ = !StopsAt(record.position);
     if (!is_searching_) {
       next_ = record.position;
-      is_done_ = record.position.offset >= read_.before_offset || count_ == read_.records_max ||
+      is_done_ = record.position.offset >= read_.before_offset ||
+                 (count_ == read_.records_max && (!read_.waits || Wants(record))) ||
                  records_.size() >= read_.bytes_max || scanned_bytes_ >= kScannedBytesMax;
       if (is_done_) break;
       scanned_bytes_ += record.encoded.size();
