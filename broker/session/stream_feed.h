@@ -71,8 +71,8 @@ class StreamFeed {
     // Of a reader.
     streams::Position next = {};  // after the page
     // Of a member.
-    std::size_t taken = 0;  // of the page
-    bool may_have_jobs = true;
+    std::size_t taken = 0;      // of the page
+    bool may_have_jobs = true;  // for a reader: it asks for a page, and not only for a wakeup
     bool must_call = true;
     std::vector<streams::call::Work::Result> results = {};
 

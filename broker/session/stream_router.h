@@ -49,7 +49,7 @@ class StreamRouter {
     std::uint32_t shard;
     streams::PartitionKey key;
 
-    auto operator<=>(const Target&) const = default;
+    auto operator<=>(const Target&) const = default;  // NOLINT(modernize-use-nullptr)
   };
 
   const routing::Index& index_;

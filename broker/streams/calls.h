@@ -25,7 +25,7 @@ struct Job {
   std::uint64_t offset = 0;
   std::uint32_t failures = 0;  // attempts before the current one
 
-  auto operator<=>(const Job&) const = default;
+  auto operator<=>(const Job&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 // How a delivery to a member has ended. The values are part of the format.
@@ -51,7 +51,7 @@ struct Read {
   std::string filter = {};  // empty: all topics
   std::uint32_t records_max = UINT32_MAX;
   std::uint32_t bytes_max = 128U << 10U;  // The last record may exceed it.
-  bool waits = false;                     // for a record, if there is none up to the end
+  bool waits = false;                     // for a record that matches, also if it wants none
   bool includes_hidden = false;           // expired records, and those for a single queue
 };
 

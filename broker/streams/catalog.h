@@ -26,7 +26,7 @@ struct PartitionKey {
   Id id = 0;
   std::uint32_t partition = 0;
 
-  auto operator<=>(const PartitionKey&) const = default;
+  auto operator<=>(const PartitionKey&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct Retention {

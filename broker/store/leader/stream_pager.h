@@ -23,7 +23,7 @@ struct CallKey {
   [[nodiscard]] net::ConnectionHandle handle() const {
     return net::ConnectionHandle::FromRaw(connection);
   }
-  auto operator<=>(const CallKey&) const = default;
+  auto operator<=>(const CallKey&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 // Sets the reply's ID and message time.

@@ -15,6 +15,7 @@ using SessionId = NamedType<std::uint64_t, struct SessionIdTag>;
 using ConnectionId = NamedType<std::uint64_t, struct ConnectionIdTag>;
 // One life of a node, from its start to its end: what names its connections means nothing to the
 // next. 0: none.
+// NOLINTNEXTLINE(bugprone-forward-declaration-namespace): the directory has its own type.
 using Incarnation = NamedType<std::uint64_t, struct IncarnationTag>;
 // Who may send the same message again after a failover: the outbox of a shard (1 + its number), or
 // a node during one of its lives. 0: nobody.
