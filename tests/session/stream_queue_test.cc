@@ -218,6 +218,23 @@ TEST_F(QueueMember, AgeSparesWhatItNeedsButSizeDoesNot) {
   EXPECT_THAT(ReadAll("s"), IsEmpty());
 }
 
+TEST_F(QueueMember, RetriedDeadLettersDisplaceNoUnfinishedMessage) {
+  ShareTheStream();
+  stream().retention.max_bytes = 400;
+  Define();
+  Peer& member = Join("m", "$queue/q");
+  for (int i = 0; i < 8; ++i) {
+    PublishNumbers("s/", 1);
+    Fail(member, "1", mqtt::Reason::kPayloadFormatInvalid);
+  }
+  PublishNumbers("s/", 1);
+  rig.store().requests().CallStream({0, 99, 1}, {1, 0, streams::call::Retry{{2}, streams::kNever}});
+  Pass(20);
+  EXPECT_THAT(Drain(member), ElementsAre("8", "0", "1"));
+  EXPECT_EQ(state().FindQueue({2})->lost, 0U);
+  EXPECT_THAT(ReadAll("q.dead"), SizeIs(6));
+}
+
 TEST_F(QueueMember, TakesItsPartOfAStreamFromItsStart) {
   ShareTheStream();
   queue().starts_at_latest = true;

@@ -62,10 +62,18 @@ void StreamHandler::Serve(CallKey call, const streams::call::Retry& retry) {
                           .only_for = queue->id};
   const streams::call::Read read{.key = {queue->dead_letters(), retry.key.partition},
                                  .before_offset = retry.before_offset};
-  pager_.Read(read, [this, call, entry, read](const StreamScan& scan) {
+  // `used`: the bytes that the stream's consumers need. Retried records must not displace them.
+  const streams::Stream& stream = *catalog_->FindStream(queue->stream);
+  const std::uint64_t bytes_max = stream.refuses_when_full
+                                      ? streams::kNever
+                                      : stream.retention.max_bytes / stream.partitions / 8 * 7;
+  const auto move_page = [this, call, entry, read, bytes_max](std::uint64_t used,
+                                                              const StreamScan& scan) {
     std::uint64_t count = 0;
     streams::Record record;
     for (auto rest = scan.records(); streams::TakeRecord(rest, record); ++count) {
+      if (used != 0 && used + record.encoded.size() > bytes_max) break;
+      used += record.encoded.size();
       appender_.Move(record, entry);
     }
     appender_.Await([this, call, read, count] {
@@ -73,7 +81,13 @@ void StreamHandler::Serve(CallKey call, const streams::call::Retry& retry) {
       const bool has_more = log.first().offset < std::min(log.end().offset, read.before_offset);
       SendStreamReply(context_, call, {.has_more = has_more, .count = count});
     });
-  });
+  };
+  const streams::PartitionKey key = entry.targets.front();
+  pager_.Read({.key = key, .from = {trimmer_.GetOldestNeeded(key)}, .records_max = 0},
+              [this, read, move_page](const StreamScan& needed) {
+                const std::uint64_t used = GetLog(needed.key()).end().bytes - needed.next().bytes;
+                pager_.Read(read, std::bind_front(move_page, used));
+              });
 }
 
 void StreamHandler::Serve(CallKey call, const streams::call::Import& import) {

@@ -22,6 +22,8 @@ class StreamTrimmer {
   [[nodiscard]] std::int64_t Run(std::uint64_t shard_ms);
   void Clear();
 
+  // streams::kNever if the partition has no queue.
+  [[nodiscard]] std::uint64_t GetOldestNeeded(streams::PartitionKey key) const;
   // Sorted.
   [[nodiscard]] const std::vector<streams::PartitionKey>& full() const { return full_; }
 
@@ -36,8 +38,6 @@ class StreamTrimmer {
   void MaybeDrop(streams::Id id);
   void Check(const streams::Stream& stream, streams::PartitionKey key, const StreamLog& log,
              std::uint64_t shard_ms);
-  // streams::kNever if the partition has no queue.
-  [[nodiscard]] std::uint64_t GetOldestNeeded(streams::PartitionKey key) const;
   // Deletes the records that do not reach `bound`, but none from `kept_offset` on.
   void Trim(streams::PartitionKey key, const streams::Position& bound, std::uint64_t kept_offset,
             std::uint64_t bytes_max);
