@@ -114,11 +114,13 @@ class PostgresqlTarget final : public Target {
 
   Result Probe() override {
     connection_.StartTimeout(timeout_);
-    SqlReply reply = Transact("EXPLAIN " + MakeUpsert({}) + copy_);
+    const std::string check = "EXPLAIN " + MakeUpsert({}) + copy_;
+    SqlReply reply = Transact(check);
     if (reply.sqlstate == kUndefinedTable) {
-      reply = Transact(MakeCreate() + "ROLLBACK");
-      if (!reply.ok()) return FailToCreate(reply);
-      reply = Transact(copy_);
+      // This also fails if the sink itself creates the table at the same time.
+      const SqlReply creation = Transact(MakeCreate() + "ROLLBACK");
+      reply = Transact(creation.ok() ? copy_ : check);
+      if (!creation.ok() && reply.sqlstate == kUndefinedTable) return FailToCreate(creation);
     }
     if (!reply.ok()) return RetryOnSqlError(reply);
     return JudgeCopy(connection_.FinishCopy(rows_.data(), "this was a test of the sink"));
