@@ -57,7 +57,7 @@ class Streams(StreamsTest):
         browser.wait_for_texts("tbody .badge", ["running"])
         self.service.answer = lambda request: (400 if b"invalid" in request.body else 503, {}, (MARKUP + LONG).encode())
         self.publish("app/a", ["invalid"])
-        browser.wait_for_text("tbody", "running 0 – – 1 HTTP 400")
+        browser.wait_for_text("tbody", "running 0 – – 1 a message became a dead letter")
         self.publish("app/a", numbers(5))
         browser.wait_for_texts("tbody .badge", ["retrying"])
         browser.wait_for_text("[aria-label='Lag in messages'] .u-legend", "5")
