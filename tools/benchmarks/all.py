@@ -95,6 +95,7 @@ def run_command(command: list[str], deadline_s: float) -> Outcome:
     """Leaves no file and no process: children are in the command's process group, or die with their parent."""
     with (tempfile.TemporaryDirectory(prefix="ternmq-bench-", ignore_cleanup_errors=True) as folder,
           tempfile.TemporaryFile("w+", errors="replace") as output, tempfile.TemporaryFile("w+", errors="replace") as errors):
+        os.chmod(folder, 0o711)  # Under root, PostgreSQL runs as another user.
         # Some benchmarks take the broker from $TERNMQ, and the page must be of one program.
         process = subprocess.Popen([f"{folder}/data" if word == "FOLDER" else word for word in command], cwd=TOP,
                                    env={**os.environ, "TERNMQ": str(BIN / "ternmq"), "TMPDIR": folder}, stdin=subprocess.DEVNULL,
