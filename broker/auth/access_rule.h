@@ -38,6 +38,7 @@ struct AccessRule {
 struct Names {
   std::string_view user_name;  // empty: there is none
   std::string_view client_id;
+  std::string_view tenant = {};  // set by ResolveTenant(), which makes `client_id` local
 };
 
 enum class Opinion : std::uint8_t { kSilent, kAllowed, kDenied };

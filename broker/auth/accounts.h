@@ -15,6 +15,7 @@
 #include "broker/auth/identity.h"
 #include "broker/auth/sorted_table.h"
 #include "broker/net/address.h"
+#include "broker/tenancy/tenant.h"
 
 namespace tern::auth {
 
@@ -31,6 +32,7 @@ struct User {
   bool disabled = false;
   // Rules and roles apply. It outlasts them, so that removing the last one does not grant all.
   bool restricted = false;
+  std::string tenant = {};  // empty: global
 };
 
 struct Role {
@@ -39,7 +41,7 @@ struct Role {
   std::uint32_t users = 0;  // that have this role
 };
 
-// A client identifier that users are bound to.
+// A qualified client identifier that users are bound to.
 struct BoundClientId {
   std::string name;
   std::uint32_t users = 0;
@@ -68,6 +70,8 @@ struct Accounts {
   SortedTable<User> users;
   SortedTable<Role> roles;
   SortedTable<Ban> bans;
+  SortedTable<tenancy::Tenant> tenants;
+  bool reserves_tenant_prefix = false;  // since the first tenant, also after the last is deleted
   // Derived from the rows:
   SortedTable<BoundClientId> bound_client_ids;
   std::uint64_t bytes = 0;

@@ -76,6 +76,7 @@ struct Credentials {
   bool clean_start = true;
   std::vector<std::pair<std::string, std::string>> user_properties = {};
   ConnectDetails details = {};
+  std::string tenant = {};  // of the listener or the certificate; empty: they name none
   // The files that were in force when the client asked.
   std::shared_ptr<const AccessSet> access;
   std::shared_ptr<const Accounts> accounts;  // likewise; null: there are none
@@ -90,8 +91,8 @@ inline constexpr std::string_view kBridgeProvider = "bridge";
 // Who the broker takes a client for. Never changes; shared by whatever acts in its name.
 struct Identity {
   std::string user_name;  // empty for an anonymous client
-  std::string client_id;
-  ListenerFiles files;  // set by the session, whichever provider answered
+  std::string client_id;  // The session qualifies it with the tenant (tenancy/names.h).
+  ListenerFiles files;    // set by the session, whichever provider answered
   // Somebody has checked the name. An anonymous client may show any name: it stands in the log and
   // means nothing to an ACL.
   bool verified = false;
@@ -122,6 +123,8 @@ struct Verdict {
   std::shared_ptr<const Identity> identity;  // with kSuccess
   bool abstains = false;                     // no verdict: the next provider is asked
   ConnectOverrides overrides = {};
+  // As the token, service or hook named it; the session validates it. Empty: it named none.
+  std::string tenant = {};
 };
 
 using Reply = std::function<void(Verdict)>;

@@ -15,6 +15,7 @@
 #include "broker/config/bridge_settings.h"
 #include "broker/config/hook_settings.h"
 #include "broker/config/sink_settings.h"
+#include "broker/config/tenant_settings.h"
 #include "broker/streams/definitions/spec.h"
 #include "storage/base/log.h"
 
@@ -56,6 +57,9 @@ enum class ListenerType : std::uint8_t { kMqtt, kMqtts, kWs, kWss };
 // Which part of a client certificate is the user name.
 enum class TlsUserName : std::uint8_t { kNone, kCommonName, kDnsName, kEmail, kUri, kSubject };
 
+// Which attribute of a client certificate's subject is the tenant.
+enum class TlsTenant : std::uint8_t { kNone, kOrganization, kOrganizationalUnit };
+
 struct ListenerTls {
   // The first is for clients that ask for no name or an unknown one (SNI); keys in the same order.
   std::vector<std::string> cert;
@@ -65,6 +69,7 @@ struct ListenerTls {
   bool require_client_cert = false;
   std::string crl;
   TlsUserName user_name = TlsUserName::kNone;
+  TlsTenant tenant = TlsTenant::kNone;
   std::string psk_file;
   std::string psk_hint;
   bool psk_user_name = true;
@@ -104,6 +109,8 @@ struct Listener {
   std::string assigned_id_prefix = {};  // empty: the broker's own
   std::string client_id_prefix = {};    // required of every client ID
   std::uint8_t max_qos = 2;             // the lower of this and mqtt.max_qos applies
+  std::string tenant = {};              // or tenancy::kGlobal; empty: other sources decide
+  std::string mount_point = {};
 
   [[nodiscard]] bool has_tls() const {
     return type == ListenerType::kMqtts || type == ListenerType::kWss;
@@ -127,6 +134,7 @@ struct AuthJwt {
   std::string client_id_claim;  // empty: any client identifier
   std::string acl_claim = "acl";
   std::chrono::seconds skew{30};
+  std::string tenant_claim = {};  // empty: tokens name no tenant
 
   [[nodiscard]] bool enabled() const { return !key_file.empty() || !jwks_file.empty(); }
 };
@@ -344,6 +352,8 @@ struct Settings {
   std::vector<tern::streams::QueueSpec> queues;
   std::vector<Sink> sinks;
   Presence presence;
+  Tenancy tenancy;
+  std::vector<Tenant> tenants;
 };
 
 }  // namespace tern::config

@@ -40,6 +40,9 @@ struct TransportFacts {
   // The user name that the listener takes from certificate or PSK identity; empty when it takes
   // none. A client with one needs no password.
   std::string user_name;
+  // The attribute that listeners[].tls.tenant selects; empty if the certificate has not exactly
+  // one.
+  std::string tenant;
 
   std::string websocket_origin;  // Empty without WebSocket, or when the client sent none.
 };

@@ -97,6 +97,11 @@ class Sessions final : public net::HandlerFactory,
     bool protect_sessions = false;                 // auth.protect_sessions
     std::function<bool()> is_drained = nullptr;    // null on a single node
     std::size_t history_clients = 2048;
+    bool requires_tenant = false;  // tenancy.required
+    // Null without tenancy.auto_create. Does not block. Calls `done` once, on any thread, when the
+    // tenant is in force on all nodes or could not be created.
+    std::function<void(std::string tenant, std::function<void(mqtt::Reason)> done)> create_tenant =
+        nullptr;
   };
 
   explicit Sessions(const Environment& environment);
