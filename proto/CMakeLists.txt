@@ -21,6 +21,7 @@ set(admin_protos
   ternmq/admin/v1/sinks.proto
   ternmq/admin/v1/streams.proto
   ternmq/admin/v1/stream_backup.proto
+  ternmq/admin/v1/tenants.proto
   ternmq/admin/v1/topic_metrics.proto
 )
 set(described ${generated}/admin_described)
