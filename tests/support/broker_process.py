@@ -145,6 +145,7 @@ class BrokerProcess:
         self.is_ternmq = os.path.basename(self.program) != "mosquitto"
         self.settings = dict(settings or {})
         self.listener = dict(listener or {})
+        self.more_listeners = []
         self.args = list(args)
         self.config_text = config_text
         self.env = dict(env or {})
@@ -160,6 +161,12 @@ class BrokerProcess:
         self.config_path = os.path.join(self.folder, "ternmq.yaml" if self.is_ternmq else "mosquitto.conf")
 
     # Life
+
+    def add_listener(self, **keys):
+        """Adds a listener from the next start on, and returns its port."""
+        port = free_port()
+        self.more_listeners.append({"type": "mqtt", "bind": f"127.0.0.1:{port}", **keys})
+        return port
 
     def preload(self, library, **env):
         """From the next start on this library stands between the broker and the system; env: what it is told."""
@@ -412,7 +419,7 @@ class BrokerProcess:
         if "mqtt.max_packet_size" not in settings:
             settings.setdefault("storage.segment_bytes", "16MiB")
         tree = nested(settings)
-        tree["listeners"] = [{"type": "mqtt", "bind": f"127.0.0.1:{self.port}", **self.listener}]
+        tree["listeners"] = [{"type": "mqtt", "bind": f"127.0.0.1:{self.port}", **self.listener}, *self.more_listeners]
         return json.dumps(tree, indent=2) + "\n"  # JSON is YAML
 
     def _mosquitto_configuration(self):
