@@ -18,6 +18,7 @@
 #include "broker/config/sink_table.h"
 #include "broker/config/stream_table.h"
 #include "broker/streams/definitions/validation.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::config {
 namespace {
@@ -65,6 +66,8 @@ constexpr EntryList kRuleList{"rule", kMaxBridgeRules,
                               R"({filter: "sensors/#", direction: out, qos: 1})"};
 constexpr EntryList kHookList{"hook", kMaxHooks,
                               R"({name: policy, grpc: "unix:hook.sock", authenticate: true})"};
+constexpr EntryList kTenantList{"tenant", tenancy::kTenantsMax,
+                                "{name: acme, max_connections: 1000}"};
 constexpr EntryList kStreamList{"stream", streams::kStreamsMax,
                                 R"({name: telemetry, filters: ["sensors/#"]})"};
 constexpr EntryList kQueueList{"queue", streams::kStreamsMax, R"({name: jobs, filter: "jobs/#"})"};
@@ -91,6 +94,10 @@ class Source {
       ReplaceEntries(assignment, kHookList, loaded_.settings.hooks);
     } else if (const auto hook = ParseHookKey(assignment.key)) {
       ApplyToList(assignment, kHookList, *hook, HookSettings(), loaded_.settings.hooks);
+    } else if (assignment.key == "tenants") {
+      ReplaceEntries(assignment, kTenantList, loaded_.settings.tenants);
+    } else if (const auto tenant = ParseEntryKey("tenants", assignment.key)) {
+      ApplyToList(assignment, kTenantList, *tenant, TenantSettings(), loaded_.settings.tenants);
     } else if (assignment.key == "streams") {
       ReplaceEntries(assignment, kStreamList, loaded_.settings.streams);
     } else if (const auto stream = ParseEntryKey("streams", assignment.key)) {

@@ -213,7 +213,8 @@ class Checker {
                                            std::to_string(tls.key.size()) + " keys");
     }
     if (tls.client_ca.empty()) {
-      const bool on_certificates = tls.require_client_cert || tls.user_name != TlsUserName::kNone;
+      const bool on_certificates = tls.require_client_cert || tls.user_name != TlsUserName::kNone ||
+                                   tls.tenant != TlsTenant::kNone;
       if (on_certificates || !tls.crl.empty()) {
         Add(ListenerKeyOf(i, "tls.client_ca"), "is required to verify client certificates");
       }

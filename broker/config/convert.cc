@@ -10,6 +10,7 @@
 #include "broker/config/mosquitto_source.h"
 #include "broker/config/mosquitto_translator.h"
 #include "broker/config/setting_table.h"
+#include "broker/config/tenant_check.h"
 #include "broker/config/yaml_text.h"
 
 namespace tern::config {
@@ -96,6 +97,7 @@ std::string FormatGivenSettings(const Loaded& loaded) {
 // The checks look at files, which may exist only on the broker's machine, so they merely warn.
 void AppendCheckResults(Loaded& loaded) {
   FinishAndCheck(loaded, true);
+  FinishAndCheckTenants(loaded);
   FinishAndCheckBridges(loaded);
   for (const std::string& problem : std::exchange(loaded.problems, {})) {
     loaded.warnings.push_back(problem + " (the broker will not start until this is fixed)");

@@ -47,6 +47,9 @@ constexpr std::array kTlsUserNames{Word<TlsUserName>{"none", TlsUserName::kNone}
                                    Word<TlsUserName>{"san_email", TlsUserName::kEmail},
                                    Word<TlsUserName>{"san_uri", TlsUserName::kUri},
                                    Word<TlsUserName>{"subject", TlsUserName::kSubject}};
+constexpr std::array kTlsTenants{Word<TlsTenant>{"none", TlsTenant::kNone},
+                                 Word<TlsTenant>{"o", TlsTenant::kOrganization},
+                                 Word<TlsTenant>{"ou", TlsTenant::kOrganizationalUnit}};
 constexpr std::array kAllowAnonymous{Word<AllowAnonymous>{"inherit", AllowAnonymous::kInherit},
                                      Word<AllowAnonymous>{"false", AllowAnonymous::kFalse},
                                      Word<AllowAnonymous>{"true", AllowAnonymous::kTrue}};
@@ -101,6 +104,9 @@ constexpr const auto& Words(const TlsVersion*) {
 }
 constexpr const auto& Words(const TlsUserName*) {
   return kTlsUserNames;
+}
+constexpr const auto& Words(const TlsTenant*) {
+  return kTlsTenants;
 }
 constexpr const auto& Words(const AllowAnonymous*) {
   return kAllowAnonymous;

@@ -40,6 +40,8 @@ KeyShape FindShape(std::string_view key) {
                         : FindShape(BridgeSettings(), bridge->key);
   }
   if (const auto hook = ParseHookKey(key)) return FindShape(HookSettings(), hook->key);
+  if (const auto tenant = ParseEntryKey("tenants", key))
+    return FindShape(TenantSettings(), tenant->key);
   if (const auto stream = ParseEntryKey("streams", key))
     return FindShape(StreamSettings(), stream->key);
   if (const auto queue = ParseEntryKey("queues", key))
@@ -129,6 +131,7 @@ bool IsSection(std::string_view key) {
   if (const auto hook = ParseHookKey(key)) {
     return hook->key.empty() || HasKeysBelow(HookSettings(), hook->key);
   }
+  if (const auto tenant = ParseEntryKey("tenants", key)) return tenant->key.empty();
   if (const auto stream = ParseEntryKey("streams", key)) return stream->key.empty();
   if (const auto queue = ParseEntryKey("queues", key)) {
     return queue->key.empty() || HasKeysBelow(QueueSettings(), queue->key);
@@ -175,6 +178,9 @@ std::vector<std::string> Candidates(std::string_view key) {
     AppendKeysAndSections(BridgeSettings(), prefix, candidates);
   } else if (const auto hook = ParseHookKey(key)) {
     AppendKeysAndSections(HookSettings(), FormatHookKey(hook->index) + '.', candidates);
+  } else if (const auto tenant = ParseEntryKey("tenants", key)) {
+    AppendKeysAndSections(TenantSettings(), FormatEntryKey("tenants", tenant->index) + '.',
+                          candidates);
   } else if (const auto stream = ParseEntryKey("streams", key)) {
     AppendKeysAndSections(StreamSettings(), FormatEntryKey("streams", stream->index) + '.',
                           candidates);
@@ -187,6 +193,7 @@ std::vector<std::string> Candidates(std::string_view key) {
     AppendKeysAndSections(NodeSettings(), "", candidates);
     candidates.emplace_back("bridges");
     candidates.emplace_back("hooks");
+    candidates.emplace_back("tenants");
     candidates.emplace_back("streams");
     candidates.emplace_back("queues");
     candidates.emplace_back("sinks");

@@ -14,6 +14,7 @@
 #include "broker/config/mosquitto_source.h"
 #include "broker/config/sink_check.h"
 #include "broker/config/stream_check.h"
+#include "broker/config/tenant_check.h"
 
 namespace tern::config {
 namespace {
@@ -91,6 +92,7 @@ Loaded Load(const Sources& sources) {
   FinishMosquittoSource(mosquitto, loaded);
   FinishAndCheckHooks(loaded);  // first: it finds out whether a hook authenticates
   FinishAndCheck(loaded, sources.file.has_value());
+  FinishAndCheckTenants(loaded);
   FinishAndCheckBridges(loaded);
   CheckSinks(loaded);
   CheckStreams(loaded);

@@ -94,6 +94,7 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"max_connections", Scope::kListener, Value::kNumber},
   {"max_qos", Scope::kListener, Value::kNumber},
   {"max_topic_alias", Scope::kListener, Value::kNumber},
+  {"mount_point", Scope::kListener, Value::kText},
   {"use_username_as_clientid", Scope::kListener, Value::kBoolean},
   {"listener_allow_anonymous", Scope::kListener, Value::kBoolean},
   {"listener_auto_id_prefix", Scope::kListener, Value::kText},
@@ -103,7 +104,6 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"http_dir", Scope::kListener, Value::kText, Support::kNoEffect, "TernMQ serves no files"},
   {"max_topic_alias_broker", Scope::kListener, Value::kText, Support::kNoEffect, "max_topic_alias applies to both directions"},
   {"websockets_headers_size", Scope::kGlobal, Value::kText, Support::kNoEffect, "WebSocket headers are limited to 8 KiB"},
-  {"mount_point", Scope::kListener, Value::kText, Support::kRefused, "without it, this listener's clients would reach all topics. Have them use the full topic names, confine them with an acl_file, and remove this line"},
   {"proxy_protocol_v2_require_tls", Scope::kListener, Value::kBoolean, Support::kRefused, "make the proxy forward only TLS connections, and remove this line", "false"},
 
   // TLS of listeners.

@@ -12,12 +12,12 @@ namespace {
 constexpr std::int64_t kMosquittoPort = 1883;
 constexpr std::int64_t kMosquittoTopicAliases = 10;
 
-// Mosquitto 2.0 does not know these keys, so they are no reason to open its default listener.
+// Mosquitto 2.0's default listener does not take these keys, so they are no reason to open it.
 bool NeedsListenerLine(const MosquittoOption& option) {
   const std::string_view key = option.key->name;
   return key == "listener_allow_anonymous" || key == "listener_auto_id_prefix" ||
          key == "websockets_origin" || key == "enable_proxy_protocol" ||
-         key == "accept_protocol_versions" || key == "plugin_use";
+         key == "accept_protocol_versions" || key == "plugin_use" || key == "mount_point";
 }
 
 // Mosquitto 2.0 opens its default listener beside the others if one of that listener's settings
@@ -249,6 +249,7 @@ class ListenerTranslator {
              prefer("listener_auto_id_prefix", security.Find("auto_id_prefix")));
     out.Copy("client_id_prefix", file_.global.Find("clientid_prefixes"));
     out.Copy("user_name_as_client_id", section.Find("use_username_as_clientid"));
+    out.Copy("mount_point", section.Find("mount_point"));
     out.Copy("max_qos", section.Find("max_qos"));
     if (const MosquittoOption* limit = section.Find("max_connections");
         limit && limit->number > 0) {

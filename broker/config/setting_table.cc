@@ -9,6 +9,9 @@ constexpr std::uint64_t kTiB = 1ULL << 40U;
 constexpr std::uint64_t kDayMs = 86'400'000;
 // Five bytes of fixed header and a remaining length of 268,435,455 [MQTT 5.0, section 1.5.5].
 constexpr std::uint64_t kLargestPacket = 268'435'460;
+constexpr Range kQuotaCountRange{0, 1'000'000'000};
+constexpr Range kQuotaByteRateRange{0, kTiB};
+constexpr Range kQuotaSizeRange{0, 1024 * kTiB};
 
 using S = Settings;
 using enum Form;
@@ -71,6 +74,8 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Claim that holds the user name. The user name in CONNECT is ignored."},
   {"auth.jwt.client_id_claim", [](S& s) -> Field { return &s.auth.jwt.client_id_claim; }, kPlain, {}, kRestart,
    "Claim that holds the only client identifier the token is valid for. Empty: any client identifier."},
+  {"auth.jwt.tenant_claim", [](S& s) -> Field { return &s.auth.jwt.tenant_claim; }, kPlain, {}, kRestart,
+   "Claim that names the client's tenant. Dots reach nested claims. A token without a valid name there is rejected. Empty: tokens name no tenant."},
   {"auth.jwt.acl_claim", [](S& s) -> Field { return &s.auth.jwt.acl_claim; }, kPlain, {}, kRestart,
    "Claim that holds a list of ACL rules such as \"read a/%c/#\". They grant in addition to auth.acl_file, and a deny of either wins. Empty: rules in tokens are ignored."},
   {"auth.jwt.skew", [](S& s) -> Field { return &s.auth.jwt.skew; }, kPlain, {0, 3600}, kRestart,
@@ -227,6 +232,23 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"presence.retain", [](S& s) -> Field { return &s.presence.retain; }, kPlain, {}, kRestart,
    "Retain each client's last presence event. A retained disconnected event expires after 7 days."},
 
+  {"tenancy.auto_create", [](S& s) -> Field { return &s.tenancy.auto_create; }, kPlain, {}, kRestart,
+   "Create a tenant when its first client has authenticated. false: reject the clients of unknown tenants."},
+  {"tenancy.required", [](S& s) -> Field { return &s.tenancy.required; }, kPlain, {}, kRestart,
+   "Reject clients without a tenant, except on listeners whose tenant is $global."},
+  {"tenancy.defaults.max_connections", [](S& s) -> Field { return &s.tenancy.defaults.max_connections; }, kPlain, kQuotaCountRange, kRunning,
+   "Default of tenants[].max_connections, also for new run-time tenants."},
+  {"tenancy.defaults.max_sessions", [](S& s) -> Field { return &s.tenancy.defaults.max_sessions; }, kPlain, kQuotaCountRange, kRunning,
+   "Default of tenants[].max_sessions, also for new run-time tenants."},
+  {"tenancy.defaults.max_subscriptions", [](S& s) -> Field { return &s.tenancy.defaults.max_subscriptions; }, kPlain, kQuotaCountRange, kRunning,
+   "Default of tenants[].max_subscriptions, also for new run-time tenants."},
+  {"tenancy.defaults.publish_rate", [](S& s) -> Field { return &s.tenancy.defaults.publish_rate; }, kPlain, kQuotaCountRange, kRunning,
+   "Default of tenants[].publish_rate, also for new run-time tenants."},
+  {"tenancy.defaults.publish_bytes_rate", [](S& s) -> Field { return &s.tenancy.defaults.publish_bytes_rate; }, kBytes, kQuotaByteRateRange, kRunning,
+   "Default of tenants[].publish_bytes_rate, also for new run-time tenants."},
+  {"tenancy.defaults.max_stored_bytes", [](S& s) -> Field { return &s.tenancy.defaults.max_stored_bytes; }, kBytes, kQuotaSizeRange, kRunning,
+   "Default of tenants[].max_stored_bytes, also for new run-time tenants."},
+
   {"admin.http", [](S& s) -> Field { return &s.admin.http; }, kBindOrOff, {}, kRestart,
    "Listen address for /metrics, /livez, /readyz, the web console and the admin API. A port alone means 127.0.0.1. 0.0.0.0 is every IPv4 address, [::] every IPv6 address, and * both."},
   {"admin.token_file", [](S& s) -> Field { return &s.admin.token_file; }, kPath, {}, kRestart,
@@ -314,6 +336,10 @@ constexpr Setting<Listener> kListenerSettings[] = {
    "Reject clients whose ID does not start with this text."},
   {"max_qos", [](L& l) -> Field { return &l.max_qos; }, kPlain, {0, 2}, kRestart,
    "Highest QoS on this listener. The lower of this and mqtt.max_qos applies."},
+  {"tenant", [](L& l) -> Field { return &l.tenant; }, kPlain, {}, kRestart,
+   "Tenant of all clients on this listener. $global: accept only clients without a tenant. Empty: authentication decides."},
+  {"mount_point", [](L& l) -> Field { return &l.mount_point; }, kPlain, {}, kRestart,
+   "Prefix that is added to the topics and filters of this listener's clients and removed on delivery, as in Mosquitto. It usually ends with '/'. Access rules see the prefixed topic."},
   {"tls.cert", [](L& l) -> Field { return &l.tls.cert; }, kPath, {}, kRestart,
    "Server certificate chain (PEM), or a list of chains selected by SNI. The first is the default."},
   {"tls.key", [](L& l) -> Field { return &l.tls.key; }, kPath, {}, kRestart,
@@ -328,6 +354,8 @@ constexpr Setting<Listener> kListenerSettings[] = {
    "Certificate revocation lists (PEM). If set, every CA in a client's chain needs a valid CRL."},
   {"tls.user_name", [](L& l) -> Field { return &l.tls.user_name; }, kPlain, {}, kRestart,
    "Client certificate field to use as the user name; such clients need no password. subject: the whole subject, as in RFC 2253. A certificate without exactly one such field is rejected."},
+  {"tls.tenant", [](L& l) -> Field { return &l.tls.tenant; }, kPlain, {}, kRestart,
+   "Attribute of the client certificate's subject that names the tenant: organization (o) or organizational unit (ou). A client without exactly one such attribute is rejected."},
   {"tls.psk_file", [](L& l) -> Field { return &l.tls.psk_file; }, kPath, {}, kRestart,
    "File of pre-shared keys (TLS-PSK), one identity:hexadecimal-key per line. Works with or without certificates."},
   {"tls.psk_hint", [](L& l) -> Field { return &l.tls.psk_hint; }, kPlain, {}, kRestart,
@@ -343,6 +371,23 @@ constexpr Setting<Listener> kListenerSettings[] = {
   {"tls.ciphersuites", [](L& l) -> Field { return &l.tls.ciphersuites; }, kPlain, {}, kRestart,
    "TLS 1.3 cipher suites, separated by colons. Empty: the OpenSSL defaults."},
 };
+
+constexpr Setting<Tenant> kTenantSettings[] = {
+  {"name", [](Tenant& t) -> Field { return &t.name; }, kName, {}, kRunning,
+   "Name of the tenant; required. An entry takes effect once all live nodes have the same one. Removing it deletes nothing. Omitted quotas come from tenancy.defaults."},
+  {"max_connections", [](Tenant& t) -> Field { return &t.quotas.max_connections; }, kPlain, kQuotaCountRange, kRunning,
+   "Maximum concurrent connections, for the whole cluster. 0: unlimited."},
+  {"max_sessions", [](Tenant& t) -> Field { return &t.quotas.max_sessions; }, kPlain, kQuotaCountRange, kRunning,
+   "Maximum durable sessions, for the whole cluster. 0: unlimited."},
+  {"max_subscriptions", [](Tenant& t) -> Field { return &t.quotas.max_subscriptions; }, kPlain, kQuotaCountRange, kRunning,
+   "Maximum subscriptions, for the whole cluster. 0: unlimited."},
+  {"publish_rate", [](Tenant& t) -> Field { return &t.quotas.publish_rate; }, kPlain, kQuotaCountRange, kRunning,
+   "Publishes per second before backpressure applies, for the whole cluster. 0: unlimited."},
+  {"publish_bytes_rate", [](Tenant& t) -> Field { return &t.quotas.publish_bytes_rate; }, kBytes, kQuotaByteRateRange, kRunning,
+   "Bytes of PUBLISH packets per second before backpressure applies, for the whole cluster. 0: unlimited."},
+  {"max_stored_bytes", [](Tenant& t) -> Field { return &t.quotas.max_stored_bytes; }, kBytes, kQuotaSizeRange, kRunning,
+   "Maximum total of session queues, retained messages and the size limits of streams, for the whole cluster. 0: unlimited."},
+};
 // clang-format on
 
 }  // namespace
@@ -352,6 +397,9 @@ std::span<const Setting<Settings>> NodeSettings() {
 }
 std::span<const Setting<Listener>> ListenerSettings() {
   return kListenerSettings;
+}
+std::span<const Setting<Tenant>> TenantSettings() {
+  return kTenantSettings;
 }
 
 }  // namespace tern::config

@@ -29,4 +29,7 @@ struct Setting {
 // The keys of each entry of `listeners`.
 [[nodiscard]] std::span<const Setting<Listener>> ListenerSettings();
 
+// The keys of each entry of `tenants`.
+[[nodiscard]] std::span<const Setting<Tenant>> TenantSettings();
+
 }  // namespace tern::config

@@ -164,13 +164,14 @@ void Compare(const std::string& key, const std::string& before, const std::strin
 }
 
 template <typename Struct>
-const std::string& GetEntryName(const Struct& entry) {
+std::string GetEntryName(const Struct& entry) {
+  if constexpr (requires { streams::Qualify(entry); }) return streams::Qualify(entry).name;
   return entry.name;
 }
 
 template <>
-const std::string& GetEntryName(const Sink& entry) {
-  return entry.source.name;
+std::string GetEntryName(const Sink& entry) {
+  return GetEntryName(entry.source);
 }
 
 template <typename Struct>
@@ -216,7 +217,7 @@ void CompareBridges(const std::vector<Bridge>& before, const std::vector<Bridge>
   }
 }
 
-// Streams, queues and sinks are matched like bridges.
+// Tenants, streams, queues and sinks are matched like bridges.
 template <typename Spec>
 void CompareSpecs(const std::string& list, std::span<const Setting<Spec>> rows,
                   const std::vector<Spec>& before, const std::vector<Spec>& after,
@@ -268,6 +269,7 @@ std::string EffectiveYaml(const Loaded& loaded) {
     text += Line(depth, rest, Yaml(setting, loaded.settings),
                  OriginOf(loaded, std::string(setting.key)));
   }
+  text += FormatListYaml(loaded, "tenants", TenantSettings(), loaded.settings.tenants);
   text += FormatListYaml(loaded, "streams", StreamSettings(), loaded.settings.streams);
   text += FormatListYaml(loaded, "queues", QueueSettings(), loaded.settings.queues);
   text += FormatListYaml(loaded, "sinks", SinkSettings(), loaded.settings.sinks);
@@ -302,6 +304,7 @@ std::vector<Effective> EffectiveSettings(const Loaded& loaded) {
       }
     }
   };
+  add_list("tenants", TenantSettings(), loaded.settings.tenants);
   add_list("streams", StreamSettings(), loaded.settings.streams);
   add_list("queues", QueueSettings(), loaded.settings.queues);
   add_list("sinks", SinkSettings(), loaded.settings.sinks);
@@ -335,6 +338,7 @@ std::string Reference() {
     section = SectionOf(setting.key);
     text += ReferenceRow(setting, "", defaults);
   }
+  for (const auto& setting : TenantSettings()) text += ReferenceRow(setting, "tenants[].");
   for (const auto& setting : StreamSettings()) text += ReferenceRow(setting, "streams[].");
   for (const auto& setting : QueueSettings()) text += ReferenceRow(setting, "queues[].");
   for (const auto& setting : SinkSettings()) text += ReferenceRow(setting, "sinks[].");
@@ -363,6 +367,7 @@ std::vector<Change> Changes(const Settings& before, const Settings& after) {
               value(after), setting.reload, changes);
     }
   }
+  CompareSpecs("tenants", TenantSettings(), before.tenants, after.tenants, changes);
   CompareSpecs("streams", StreamSettings(), before.streams, after.streams, changes);
   CompareSpecs("queues", QueueSettings(), before.queues, after.queues, changes);
   CompareSpecs("sinks", SinkSettings(), before.sinks, after.sinks, changes);
@@ -379,6 +384,7 @@ void TakeOver(const Settings& loaded, Settings& running) {
     std::visit([&](auto* to) { *to = *std::get<decltype(to)>(source); }, setting.field(running));
   }
   running.bridges = loaded.bridges;
+  running.tenants = loaded.tenants;
   running.streams = loaded.streams;
   running.queues = loaded.queues;
   running.sinks = loaded.sinks;

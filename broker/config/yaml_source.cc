@@ -10,6 +10,7 @@
 
 #include "broker/config/assignment.h"
 #include "broker/config/bridge_table.h"
+#include "broker/tenancy/names.h"
 #include "storage/base/text_file.h"
 
 namespace tern::config {
@@ -18,9 +19,14 @@ namespace {
 // A configuration is a page or two; what goes beyond these is not one (or is a bomb of aliases).
 constexpr std::size_t kFileBytesMax = 1U << 20U;
 constexpr std::size_t kAssignmentsMax = 10'000;
-// Counted separately: six for each rule, and room for a bridge's other keys.
-constexpr std::size_t kBridgeAssignmentsMax = kMaxBridges * (kMaxBridgeRules * 6 + 64);
+// Counted separately: six for each rule, room for a bridge's other keys, and eight for each tenant.
+constexpr std::size_t kLongListAssignmentsMax =
+    kMaxBridges * (kMaxBridgeRules * 6 + 64) + tenancy::kTenantsMax * 8;
 constexpr int kDepthMax = 20;
+
+bool IsInLongList(std::string_view key) {
+  return key.starts_with("tenants[") || key.starts_with("bridges[");
+}
 
 // Turns a tree of YAML nodes into assignments.
 class Flattener {
@@ -34,9 +40,9 @@ class Flattener {
 
   // `mark` is where the key stands.
   void Value(const std::string& key, const YAML::Node& node, const YAML::Mark& mark, int depth) {
-    const bool too_many = key.starts_with("bridges[")
-                              ? bridge_assignments_ >= kBridgeAssignmentsMax
-                              : assignments_.size() - bridge_assignments_ >= kAssignmentsMax;
+    const bool too_many = IsInLongList(key)
+                              ? long_list_assignments_ >= kLongListAssignmentsMax
+                              : assignments_.size() - long_list_assignments_ >= kAssignmentsMax;
     if (too_many || depth > kDepthMax) {
       if (!overflowed_)
         problems_.push_back(Problem(Where(mark), key, "too many entries, or nested too deeply"));
@@ -90,7 +96,7 @@ class Flattener {
   }
 
   Assignment& Add(const std::string& key, Assignment::Kind kind, const YAML::Mark& mark) {
-    if (key.starts_with("bridges[")) ++bridge_assignments_;
+    if (IsInLongList(key)) ++long_list_assignments_;
     return assignments_.emplace_back(Assignment{key, kind, {}, {}, Where(mark), folder_});
   }
 
@@ -104,7 +110,7 @@ class Flattener {
   std::vector<Assignment>& assignments_;
   std::vector<std::string>& problems_;
   std::map<std::string, int> lines_;
-  std::size_t bridge_assignments_ = 0;
+  std::size_t long_list_assignments_ = 0;
   bool overflowed_ = false;
 };
 
