@@ -11,6 +11,7 @@
 #include "broker/auth/base64.h"
 #include "broker/mqtt/protocol.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::auth {
 
@@ -91,7 +92,16 @@ Verdict Allow(const Json& answer, const Credentials& credentials) {
     }
     identity->valid_for_s = static_cast<std::int64_t>(std::clamp(seconds, 1.0, 1e9));
   }
-  return {Reason::kSuccess, {}, "", std::move(identity)};
+  Verdict verdict{Reason::kSuccess, {}, "", std::move(identity)};
+  if (const Json* tenant = FindField(answer, "tenant"); tenant != nullptr && *tenant != "") {
+    if (tenant->is_string()) verdict.tenant = tenant->get<std::string>();
+    // Not a failure, or one tenant's bad name would open the circuit breaker for all.
+    if (!tenancy::IsValidName(verdict.tenant)) {
+      return {Reason::kNotAuthorized, "the authentication service returned an invalid tenant name",
+              kHttpRule, nullptr};
+    }
+  }
+  return verdict;
 }
 
 }  // namespace
@@ -99,6 +109,7 @@ Verdict Allow(const Json& answer, const Credentials& credentials) {
 std::string HttpQuestion(const Credentials& credentials) {
   Json question = {{"client_id", credentials.client_id}, {"peer", credentials.peer}};
   if (credentials.user_name) question["user_name"] = *credentials.user_name;
+  if (!credentials.tenant.empty()) question["tenant"] = credentials.tenant;
   if (credentials.password) {
     const std::string& password = *credentials.password;
     if (mqtt::ValidUtf8(password)) {

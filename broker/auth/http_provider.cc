@@ -73,6 +73,10 @@ class HttpProvider::Driver {
     std::shared_ptr<const Credentials> credentials;
     Reply reply;
   };
+  struct CachedAnswer {
+    std::shared_ptr<const Identity> identity;
+    std::string tenant;
+  };
   struct Request {
     Question question;
     std::string key;  // empty: the answer is not cached
@@ -95,9 +99,11 @@ class HttpProvider::Driver {
     std::string key;
     if (settings_.cache_entries > 0 && settings_.cache_ttl.count() > 0) {
       key = CacheKey(*question.credentials);
-      if (const auto* identity = cache_.Find(key, now_ms)) {
+      if (const CachedAnswer* cached = cache_.Find(key, now_ms)) {
         provider_.counters_.cache_hits.Add();
-        return question.reply({Reason::kSuccess, {}, "", *identity});
+        Verdict verdict{Reason::kSuccess, {}, "", cached->identity};
+        verdict.tenant = cached->tenant;
+        return question.reply(std::move(verdict));
       }
     }
     if (!breaker_.MayAsk(now_ms)) {
@@ -149,7 +155,7 @@ class HttpProvider::Driver {
     // After a reload: the service may have decided before it.
     if (verdict.reason == Reason::kSuccess && !request.key.empty() &&
         request.cache_generation == cache_generation_ && verdict.identity->valid_for_s == 0) {
-      cache_.Put(request.key, verdict.identity, 0,
+      cache_.Put(request.key, {verdict.identity, verdict.tenant}, 0,
                  now_ms + static_cast<std::uint64_t>(settings_.cache_ttl.count()));
     }
     request.question.reply(std::move(verdict));
@@ -158,7 +164,7 @@ class HttpProvider::Driver {
   HttpProvider& provider_;
   const config::AuthHttp& settings_;
   CircuitBreaker breaker_;
-  ExpiringCache<std::shared_ptr<const Identity>> cache_;
+  ExpiringCache<CachedAnswer> cache_;
   std::uint64_t cache_generation_ = 0;
   std::deque<Question> queue_;
   std::size_t active_ = 0;

@@ -182,6 +182,8 @@ CheckedToken ReadClaims(const Json& claims, const config::AuthJwt& settings, std
     token.client_id = TextClaim(claims, settings.client_id_claim);
     if (!token.client_id) return No("the token has no valid client identifier claim");
   }
+  const Json* tenant = FindNestedClaim(claims, settings.tenant_claim);
+  if (tenant != nullptr && tenant->is_string()) token.tenant = tenant->get<std::string>();
   const auto acl = claims.find(settings.acl_claim);
   if (!settings.acl_claim.empty() && acl != claims.end() && !acl->is_null()) {
     if (!acl->is_array()) return No("the token's ACL claim is not a list");

@@ -25,6 +25,7 @@ inline constexpr std::size_t kTokenBytesMax = 16'384;
 struct Token {
   std::string user_name;
   std::optional<std::string> client_id;   // from auth.jwt.client_id_claim
+  std::string tenant;                     // from auth.jwt.tenant_claim, if that is a string
   std::shared_ptr<const RuleList> rules;  // from auth.jwt.acl_claim
   std::vector<std::string> roles;         // from the role claim, if one was named
   std::int64_t expires_at_s = 0;          // Unix time, skew included

@@ -5,6 +5,7 @@
 
 #include "broker/auth/access_set.h"
 #include "broker/auth/jwt.h"
+#include "broker/tenancy/names.h"
 #include "storage/base/log.h"
 
 namespace tern::auth {
@@ -43,6 +44,9 @@ Verdict JwtProvider::Check(const Credentials& credentials) const {
     return {Reason::kNotAuthorized, "the token is for another client identifier", kJwtRule,
             nullptr};
   }
+  if (!settings_.tenant_claim.empty() && !tenancy::IsValidName(checked.token->tenant)) {
+    return {Reason::kNotAuthorized, "the token has no valid tenant claim", kJwtRule, nullptr};
+  }
   if (checked.token->audience_unchecked && !warned_of_audience_.exchange(true)) {
     log::Warn(
         "accepted a token without checking its aud claim, so tokens that were issued for other "
@@ -56,7 +60,9 @@ Verdict JwtProvider::Check(const Credentials& credentials) const {
   identity->provider = name();
   identity->rules = std::move(checked.token->rules);
   identity->valid_for_s = checked.token->expires_at_s - now_s;
-  return {Reason::kSuccess, {}, "", std::move(identity)};
+  Verdict verdict{Reason::kSuccess, {}, "", std::move(identity)};
+  verdict.tenant = std::move(checked.token->tenant);
+  return verdict;
 }
 
 }  // namespace tern::auth

@@ -33,7 +33,8 @@ struct ClientInfo {
   std::uint16_t port = 0;
   mqtt::Version version = mqtt::Version::k311;
   bool clean_start = true;
-  Attributes attributes;  // returned by the hook that authenticated the client
+  Attributes attributes;    // returned by the hook that authenticated the client
+  std::string tenant = {};  // empty: global. The client ID and all topics are local to it.
 };
 
 struct Message {
@@ -82,6 +83,7 @@ struct LoginResult {
   // Of each connection, whereas `valid_for` also runs while the result is cached. 0: unlimited.
   std::chrono::seconds max_lifetime{0};
   auth::ConnectOverrides overrides = {};
+  std::optional<std::string> tenant = {};  // not validated; empty: global, as a VerneMQ mountpoint
 };
 
 // Authorize

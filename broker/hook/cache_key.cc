@@ -35,6 +35,7 @@ void AppendKeyPairs(const Attributes& pairs, std::string& key) {
 }
 
 void AppendKeyClient(const ClientInfo& client, std::string& key) {
+  AppendKeyText(client.tenant, key);
   AppendKeyText(client.client_id, key);
   AppendKeyOption(client.user_name, key);
   AppendKeyText(client.address, key);

@@ -16,7 +16,7 @@ namespace tern::hook {
 
 [[nodiscard]] inline std::size_t CountBytes(const ClientInfo& client) noexcept {
   return client.client_id.size() + (client.user_name ? client.user_name->size() : 0) +
-         client.address.size() + CountBytes(client.attributes);
+         client.address.size() + client.tenant.size() + CountBytes(client.attributes);
 }
 
 [[nodiscard]] inline std::size_t CountBytes(const Message& message) noexcept {
@@ -43,6 +43,7 @@ namespace tern::hook {
 [[nodiscard]] inline std::size_t CountBytes(const LoginResult& result) noexcept {
   std::size_t bytes = (result.user_name ? result.user_name->size() : 0);
   if (result.overrides.client_id) bytes += result.overrides.client_id->size();
+  if (result.tenant) bytes += result.tenant->size();
   if (result.rules) {
     for (const auth::AccessRule& rule : *result.rules) bytes += sizeof(rule) + rule.filter.size();
   }

@@ -36,6 +36,7 @@ void SplitPeer(std::string_view peer, ClientInfo& client) {
 Login MakeLogin(const auth::Credentials& credentials) {
   Login login;
   login.client.client_id = credentials.client_id;
+  login.client.tenant = credentials.tenant;
   login.client.user_name = credentials.user_name;
   login.client.version = credentials.version;
   login.client.clean_start = credentials.clean_start;
@@ -48,6 +49,11 @@ Login MakeLogin(const auth::Credentials& credentials) {
 }
 
 auth::Verdict AllowLogin(const Login& login, LoginResult result) {
+  // The session finds all other conflicts, but a Verdict cannot tell "global" from "not named".
+  if (result.tenant && result.tenant->empty() && !login.client.tenant.empty()) {
+    return {mqtt::Reason::kNotAuthorized,
+            "a hook returned an empty mountpoint for a tenant's client", kLoginRule, nullptr};
+  }
   auto identity = std::make_shared<auth::Identity>();
   if (result.user_name) {
     identity->user_name = std::move(*result.user_name);
@@ -69,7 +75,10 @@ auth::Verdict AllowLogin(const Login& login, LoginResult result) {
   identity->attributes = std::move(result.attributes);
   identity->max_payload_size = result.max_payload_size;
   identity->max_publish_rate = result.max_publish_rate;
-  return {mqtt::Reason::kSuccess, {}, "", std::move(identity), false, std::move(result.overrides)};
+  auth::Verdict verdict{mqtt::Reason::kSuccess, {}, "", std::move(identity)};
+  verdict.overrides = std::move(result.overrides);
+  verdict.tenant = std::move(result.tenant).value_or("");
+  return verdict;
 }
 
 auth::Verdict DenyLogin(const Login& login) {

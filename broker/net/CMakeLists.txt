@@ -24,6 +24,7 @@ tern_library(tern_net
     reception.cc
     tcp_pipe.cc
     timer_wheel.cc
+    transport_facts.cc
     unix_socket_file.cc
   DEPS tern_base
   LIBS Threads::Threads)

@@ -23,6 +23,10 @@ struct ClientCertificate {
   std::vector<std::string> emails;
   std::vector<std::string> uris;
   std::string fingerprint;  // SHA-256, 64 hexadecimal digits in lower case.
+
+  // The value of an attribute such as "OU", escaped as in `subject`. Empty unless the subject has
+  // exactly one of that type.
+  [[nodiscard]] std::string_view FindSubjectAttribute(std::string_view type) const noexcept;
 };
 
 struct TransportFacts {
@@ -40,9 +44,6 @@ struct TransportFacts {
   // The user name that the listener takes from certificate or PSK identity; empty when it takes
   // none. A client with one needs no password.
   std::string user_name;
-  // The attribute that listeners[].tls.tenant selects; empty if the certificate has not exactly
-  // one.
-  std::string tenant;
 
   std::string websocket_origin;  // Empty without WebSocket, or when the client sent none.
 };

@@ -21,6 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto login = vernemq::DecodeLoginResponse(body, client);
   if (const auto* result = std::get_if<LoginResult>(&login)) {
     Expect(may_allow || result->verdict != LoginResult::Verdict::kAllow, "only ok admits");
+    Expect(may_allow || !result->tenant, "only ok names a tenant");
   } else {
     Expect(std::get<Failure>(login).detail.size() <= 200, "a failure's text is short");
   }
@@ -28,6 +29,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::vector<TopicAccess> requested{{"a"}, {"b"}, {"a"}};
   Message message;
   message.topic = "t";
+  const Publish request{std::make_shared<ClientInfo>(client), message};
   for (const vernemq::Dialect dialect :
        {vernemq::Dialect{false, false}, vernemq::Dialect{true, true}}) {
     const auto access = vernemq::DecodeSubscribeResponse(body, requested, dialect);
@@ -45,7 +47,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       Expect(result->topics.size() == requested.size(), "each filter gets one decision");
       Expect(may_allow || result->unsubscribe_from.empty(), "only ok rewrites an unsubscribe");
     }
-    const auto publish = vernemq::DecodePublishResponse(body, message, dialect);
+    const auto publish = vernemq::DecodePublishResponse(body, request, dialect);
     if (const auto* result = std::get_if<PublishResult>(&publish)) {
       Expect(may_allow || result->action == PublishResult::Action::kRefuse, "only ok publishes");
       Expect(result->action != PublishResult::Action::kDrop, "no response drops silently");

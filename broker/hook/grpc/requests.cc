@@ -15,6 +15,7 @@ using google::protobuf::Arena;
 void WriteClient(const ClientInfo& client, v1::Client& out) {
   out.set_client_id(EscapeInvalidUtf8(client.client_id));
   if (client.user_name) out.set_user_name(EscapeInvalidUtf8(*client.user_name));
+  if (!client.tenant.empty()) out.set_tenant(client.tenant);
   out.set_address(client.address);
   out.set_port(client.port);
   out.set_protocol_level(static_cast<std::uint32_t>(client.version));

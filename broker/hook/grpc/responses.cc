@@ -66,6 +66,7 @@ OrFailure<LoginResult> ReadAllowedLogin(const v1::AuthenticateResponse& response
   LoginResult result;
   result.verdict = LoginResult::Verdict::kAllow;
   if (response.has_user_name()) result.user_name = response.user_name();
+  if (!response.tenant().empty()) result.tenant = response.tenant();
   if (response.has_acl()) result.rules.emplace();
   for (const v1::Rule& rule : response.acl().rules()) {
     const auto access = ConvertRuleAccess(rule.access());

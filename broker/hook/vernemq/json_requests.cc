@@ -20,7 +20,7 @@ json TextOrNull(const std::optional<std::string>& text) {
 }
 
 json DescribeSession(const ClientInfo& client) {
-  return {{"mountpoint", ""}, {"client_id", client.client_id}};
+  return {{"mountpoint", client.tenant}, {"client_id", client.client_id}};
 }
 
 json DescribeClient(const ClientInfo& client, Dialect dialect) {

@@ -107,14 +107,15 @@ OrFailure<Result> DecodeResponse(std::string_view body, Decode decode) {
   }
 }
 
-void CheckMountpoint(const json& value) {
-  if (!ReadText("mountpoint", value).empty()) {
-    RejectField("mountpoint", "is set, but mount points are not supported");
+void ApplyMountpoint(const std::string& mountpoint, LoginResult& result) {
+  if (result.tenant && *result.tenant != mountpoint) {
+    RejectField("mountpoint", "differs from the one in \"subscriber_id\"");
   }
+  result.tenant = mountpoint;
 }
 
 void ApplySubscriberId(const std::string& key, const json& value, LoginResult& result) {
-  if (key == "mountpoint") return CheckMountpoint(value);
+  if (key == "mountpoint") return ApplyMountpoint(ReadText(key, value), result);
   if (key != "client_id") RejectField(key, "is not a supported modifier");
   result.overrides.client_id = ReadText(key, value);
 }
@@ -290,8 +291,8 @@ void ReplaceProperties(const json& modifier, PublishResult& result) {
   message.properties = mqtt::AsText(encoded);
 }
 
-void ApplyPublishModifier(const std::string& key, const json& value, Dialect dialect,
-                          PublishResult& result) {
+void ApplyPublishModifier(const std::string& key, const json& value, const ClientInfo& client,
+                          Dialect dialect, PublishResult& result) {
   Message& message = result.replacement;
   if (key == "topic") {
     message.topic = ReadText(key, value);
@@ -302,7 +303,9 @@ void ApplyPublishModifier(const std::string& key, const json& value, Dialect dia
   } else if (key == "properties") {
     ReplaceProperties(value, result);
   } else if (key == "mountpoint") {
-    CheckMountpoint(value);
+    if (ReadText(key, value) != client.tenant) {
+      RejectField(key, "is not the publisher's; a message cannot move to another tenant");
+    }
   } else if (key == "throttle") {
     result.throttle_ms = ReadNumber(key, value);
   } else if (key != "qos" && key != "reg_view") {  // A message keeps the QoS of its publisher.
@@ -356,7 +359,7 @@ OrFailure<AccessResult> DecodeUnsubscribeResponse(std::string_view body, std::si
   return result;
 }
 
-OrFailure<PublishResult> DecodePublishResponse(std::string_view body, const Message& message,
+OrFailure<PublishResult> DecodePublishResponse(std::string_view body, const Publish& publish,
                                                Dialect dialect) {
   return DecodeResponse<PublishResult>(
       body, [&](const json& response, LoginResult::Verdict verdict) {
@@ -366,9 +369,9 @@ OrFailure<PublishResult> DecodePublishResponse(std::string_view body, const Mess
         const json& modifiers = ReadMember(response, "modifiers");
         result.action =
             IsUnset(modifiers) ? PublishResult::Action::kPass : PublishResult::Action::kReplace;
-        if (result.action == PublishResult::Action::kReplace) result.replacement = message;
+        if (result.action == PublishResult::Action::kReplace) result.replacement = publish.message;
         ForEachMember("modifiers", modifiers, [&](const std::string& key, const json& value) {
-          ApplyPublishModifier(key, value, dialect, result);
+          ApplyPublishModifier(key, value, *publish.client, dialect, result);
         });
         return result;
       });

@@ -21,7 +21,7 @@ namespace tern::hook::vernemq {
                                                                 std::size_t filter_count,
                                                                 Dialect dialect);
 [[nodiscard]] OrFailure<PublishResult> DecodePublishResponse(std::string_view body,
-                                                             const Message& message,
+                                                             const Publish& publish,
                                                              Dialect dialect);
 
 // Whether a response of auth_on_publish is "ok" and sets no payload. Only then may it be cached.

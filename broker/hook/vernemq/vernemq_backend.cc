@@ -14,6 +14,7 @@
 #include "broker/hook/vernemq/json_requests.h"
 #include "broker/hook/vernemq/json_responses.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::hook {
 namespace vernemq {
@@ -67,7 +68,7 @@ class ClientSequences : public std::enable_shared_from_this<ClientSequences> {
   explicit ClientSequences(std::function<void()> done) : done_(std::move(done)) {}
 
   void Add(const ClientInfo& client, Step step) {
-    steps_[client.client_id].push_back(std::move(step));
+    steps_[tenancy::QualifyName(client.tenant, client.client_id)].push_back(std::move(step));
   }
 
   void Start() {
@@ -300,23 +301,23 @@ class VernemqBackend final : public Backend {
     if (!cache_.empty()) {
       if (const std::string* body =
               cache_.Find(MakePublishKey(publish, call.dialect), ToCacheTime(Clock::now()))) {
-        return DecodePublishResponse(*body, publish.message, call.dialect);
+        return DecodePublishResponse(*body, publish, call.dialect);
       }
     }
-    Send<PublishResult>(
-        call, EncodePublish(publish, call.dialect), std::move(done),
-        [this, &publish, dialect = call.dialect,
-         generation = cache_generation_](const HttpResponse& response) {
-          auto result = DecodePublishResponse(response.body, publish.message, dialect);
-          const std::chrono::seconds max_age =
-              std::min(ParseMaxAge(response.cache_control), kCacheTimeMax);
-          if (max_age.count() > 0 && generation == cache_generation_ &&
-              std::holds_alternative<PublishResult>(result) && AllowsAnyPayload(response.body)) {
-            cache_.Put(MakePublishKey(publish, dialect), response.body, response.body.size(),
-                       ToCacheTime(Clock::now() + max_age));
-          }
-          return result;
-        });
+    Send<PublishResult>(call, EncodePublish(publish, call.dialect), std::move(done),
+                        [this, &publish, dialect = call.dialect,
+                         generation = cache_generation_](const HttpResponse& response) {
+                          auto result = DecodePublishResponse(response.body, publish, dialect);
+                          const std::chrono::seconds max_age =
+                              std::min(ParseMaxAge(response.cache_control), kCacheTimeMax);
+                          if (max_age.count() > 0 && generation == cache_generation_ &&
+                              std::holds_alternative<PublishResult>(result) &&
+                              AllowsAnyPayload(response.body)) {
+                            cache_.Put(MakePublishKey(publish, dialect), response.body,
+                                       response.body.size(), ToCacheTime(Clock::now() + max_age));
+                          }
+                          return result;
+                        });
     return std::nullopt;
   }
 
