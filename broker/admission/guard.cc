@@ -7,9 +7,11 @@
 
 namespace tern::admission {
 
-Leave Guard::Connects(std::string_view client_id, std::string_view user, std::uint64_t now_ms) {
+Leave Guard::Connects(std::string_view client_id, std::string_view user, std::uint64_t now_ms,
+                      const std::string& qualified_user) {
   const std::lock_guard lock(mutex_);
-  const bool banned = banned_.clients.contains(std::string(client_id)) ||
+  const bool banned = (!qualified_user.empty() && banned_.users.contains(qualified_user)) ||
+                      banned_.clients.contains(std::string(client_id)) ||
                       (!user.empty() && banned_.users.contains(std::string(user)));
   if (banned) {
     banned_count_.Add();

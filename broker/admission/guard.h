@@ -24,7 +24,7 @@ class Guard {
 
   // Any thread; `now_ms` is monotonic. `user` may be empty.
   [[nodiscard]] Leave Connects(std::string_view client_id, std::string_view user,
-                               std::uint64_t now_ms);
+                               std::uint64_t now_ms, const std::string& qualified_user = {});
 
   // Any thread: who is banned from now on. Who is connected stays.
   void SetBanned(BanList list);

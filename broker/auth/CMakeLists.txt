@@ -31,6 +31,7 @@ tern_library(tern_auth
     read_rules.cc
     scram.cc
     shared_groups.cc
+    tenant_access.cc
     worker_pool.cc
   DEPS tern_base tern_config tern_mqtt tern_net
   LIBS ${ARGON2_LIBRARY} CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/auth/accounts.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/mqtt/reserved_topics.h"
 
 namespace tern::auth {
@@ -38,13 +39,13 @@ void AddAclSources(const AclFile& file, const std::string& file_name, Action act
 // In the order in which Allowed() asks them.
 std::vector<RuleSource> ListRuleSources(const Gate& gate, const Identity& identity, Action action,
                                         std::string_view topic) {
-  const Names names = identity.names();
+  const Names names = ResolveTenant(gate.accounts(), identity.names());
   std::vector<RuleSource> sources;
   if (identity.rules != nullptr) {
     sources.push_back({"the login (" + std::string(identity.provider) + ")", identity.rules.get()});
   }
   const bool has_own_file = identity.files.acl != kCommonFile;
-  if (const User* const user = FindRestrictedUser(gate.accounts(), names.user_name)) {
+  if (const User* const user = FindRestrictedUser(gate.accounts(), names)) {
     sources.push_back({"user " + user->name, &user->rules, !has_own_file});
     for (const std::string& role : user->roles) {
       sources.push_back({"role " + role, &gate.accounts()->roles.Find(role)->rules, !has_own_file});
@@ -63,9 +64,16 @@ std::vector<RuleSource> ListRuleSources(const Gate& gate, const Identity& identi
 // Empty if the rules decide.
 std::string FindDenialBeforeRules(const Gate& gate, const Identity& identity, Action action,
                                   std::string_view topic) {
-  if (action == Action::kPublish && mqtt::IsReservedTopic(topic) &&
-      !IsOwnStateTopic(topic, identity.client_id)) {
+  const Names names = ResolveTenant(gate.accounts(), identity.names());
+  const std::optional<std::string_view> local = FindLocalTopic(names, topic);
+  if (!local) return "the topic lies outside the client's tenant";
+  if (action == Action::kPublish && mqtt::IsReservedTopic(*local) &&
+      !IsOwnStateTopic(*local, names.client_id)) {
     return "the topic is reserved for the broker";
+  }
+  if (action == Action::kPublish &&
+      !IsWritableTenantTopic(gate.accounts(), topic, identity.client_id)) {
+    return kUnwritableTenantTopic;
   }
   if (IsDeletedUser(gate.accounts(), identity)) return "the user was deleted";
   if (const char* why = ExplainBlockedBridge(*gate.access(), gate.accounts(), identity)) {
@@ -108,9 +116,11 @@ AccessDecision ExplainAccess(const Gate& gate, const Identity& identity, Action 
   if (allowed && identity.provider == kBridgeProvider && identity.rules != nullptr) {
     return {true, {}, {}, "allowed: no access rules apply to a bridge without local_user"};
   }
+  const Names names = ResolveTenant(gate.accounts(), identity.names());
+  topic = FindLocalTopic(names, topic).value_or(topic);
   const std::vector<RuleSource> sources = ListRuleSources(gate, identity, action, topic);
   for (const RuleSource& source : sources) {
-    const AccessRule* const rule = source.rules->Find(action, topic, identity.names());
+    const AccessRule* const rule = source.rules->Find(action, topic, names);
     if (rule == nullptr) continue;
     if (rule->access == Access::kDeny ? allowed : !allowed || !source.may_grant) continue;
     const std::string text = FormatRule(*rule);
@@ -119,7 +129,10 @@ AccessDecision ExplainAccess(const Gate& gate, const Identity& identity, Action 
     return {allowed, source.name, text, std::move(detail)};
   }
   if (allowed) return {true, {}, {}, "allowed: no access rules apply"};
-  return {false, {}, {}, DescribeMissingGrant(sources, identity.names())};
+  std::string detail = DescribeMissingGrant(sources, names);
+  if (IsTenantName(gate.accounts(), topic))
+    detail += "; a global client needs a rule that names $tenant";
+  return {false, {}, {}, std::move(detail)};
 }
 
 std::shared_ptr<const Identity> MakeIdentityFromNames(std::string_view user_name,

@@ -20,6 +20,7 @@ std::optional<std::string_view> NameAt(std::string_view filter, std::size_t at,
   if (filter[at] != '%' || at + 1 >= filter.size()) return std::nullopt;
   if (filter[at + 1] == 'c') return names.client_id;
   if (filter[at + 1] == 'u') return names.user_name;
+  if (filter[at + 1] == 't' && !names.tenant.empty()) return names.tenant;
   return std::nullopt;
 }
 

@@ -31,7 +31,7 @@ enum class Access : std::uint8_t { kDeny = 0, kRead = 1, kWrite = 2, kReadWrite 
 struct AccessRule {
   Access access = Access::kDeny;
   std::string filter;    // a valid topic filter, with placeholders when `pattern`
-  bool pattern = false;  // %u and %c stand for the client's names
+  bool pattern = false;  // %u, %c and %t stand for the client's names
 };
 
 // The names of a client that placeholders stand for.

@@ -12,6 +12,7 @@
 #include "broker/auth/jwt_key_file.h"
 #include "broker/auth/shared_groups.h"
 #include "broker/auth/state_topic.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/mqtt/reserved_topics.h"
 #include "storage/base/text_file.h"
 
@@ -184,7 +185,7 @@ bool HasFileGrants(const AclFile& file, std::string_view user_name) {
 
 bool HasStoredDenial(const AccessSet& set, const Accounts* accounts, FileId acl, Action action,
                      std::string_view topic, const Names& names) {
-  const User* const user = FindRestrictedUser(accounts, names.user_name);
+  const User* const user = FindRestrictedUser(accounts, names);
   return set.HasFileDenial(acl, action, topic, names) ||
          (user != nullptr &&
           AskUserRules(*accounts, *user, action, topic, names) == Opinion::kDenied);
@@ -248,20 +249,28 @@ LoadedAccess LoadAccess(const config::Auth& settings, std::span<const config::Li
 // A deleted user's rules are gone before its connections and its wills are.
 bool IsDeletedUser(const Accounts* accounts, const Identity& identity) {
   if (accounts == nullptr || !identity.verified) return false;
-  return identity.provider == kAccountProvider ? accounts->users.Find(identity.user_name) == nullptr
-                                               : HasDeletionBan(*accounts, identity.user_name);
+  const Names names = ResolveTenant(accounts, identity.names());
+  return FindUser(accounts, names) == nullptr &&
+         (identity.provider == kAccountProvider ||
+          HasDeletionBan(*accounts, tenancy::QualifyName(names.tenant, names.user_name)));
 }
 
 const char* ExplainBlockedBridge(const AccessSet& set, const Accounts* accounts,
                                  const Identity& identity) {
-  if (identity.provider != kBridgeProvider || !identity.verified) return nullptr;
+  if (identity.provider != kBridgeProvider) return nullptr;
+  const std::string_view tenant = tenancy::SplitName(identity.client_id).tenant;
+  if (const char* const why = ExplainClosedTenant(accounts, tenant)) return why;
+  if (!identity.verified) return nullptr;
   const std::string& name = identity.user_name;
   const User* const user = accounts != nullptr ? accounts->users.Find(name) : nullptr;
+  if (user != nullptr && user->tenant != tenant) {
+    return "the bridge and its local_user have different tenants";
+  }
   if (user != nullptr && user->disabled) {
     return "its local_user is disabled; enable it with ternctl user enable";
   }
-  if (accounts != nullptr && FindUserBan(*accounts, name) != nullptr) {
-    return HasDeletionBan(*accounts, name)
+  if (accounts != nullptr && IsUserBanned(*accounts, {name, {}, tenant})) {
+    return IsDeletedUser(accounts, identity)
                ? "its local_user was deleted; create it again with ternctl user add --restricted"
                : "its local_user is banned; see ternctl ban list";
   }
@@ -278,7 +287,7 @@ const char* ExplainBlockedBridge(const AccessSet& set, const Accounts* accounts,
 
 Opinion AskStoredRules(const AccessSet& set, const Accounts* accounts, FileId acl, Action action,
                        std::string_view topic, const Names& names) {
-  const User* const user = FindRestrictedUser(accounts, names.user_name);
+  const User* const user = FindRestrictedUser(accounts, names);
   if (user == nullptr) return set.AskAclFile(acl, action, topic, names);
   const Opinion own = AskUserRules(*accounts, *user, action, topic, names);
   if (own == Opinion::kDenied) return own;
@@ -291,15 +300,18 @@ Opinion AskStoredRules(const AccessSet& set, const Accounts* accounts, FileId ac
 
 bool Allowed(const AccessSet& set, const Identity& identity, Action action, std::string_view topic,
              const Accounts* accounts) {
+  const Names names = ResolveTenant(accounts, identity.names());
+  const std::optional<std::string_view> local = FindLocalTopic(names, topic);
+  if (!local) return false;
+  topic = *local;
   if (action == Action::kPublish && mqtt::IsReservedTopic(topic) &&
-      !IsOwnStateTopic(topic, identity.client_id)) {
+      !IsOwnStateTopic(topic, names.client_id)) {
     return false;
   }
   if (IsDeletedUser(accounts, identity) ||
       ExplainBlockedBridge(set, accounts, identity) != nullptr) {
     return false;
   }
-  const Names names = identity.names();
   if (identity.rules != nullptr) {
     const Opinion opinion = identity.rules->Ask(action, topic, names);
     if (opinion == Opinion::kDenied) return false;
@@ -311,7 +323,7 @@ bool Allowed(const AccessSet& set, const Identity& identity, Action action, std:
   }
   const Opinion stored = AskStoredRules(set, accounts, identity.files.acl, action, topic, names);
   if (stored != Opinion::kSilent) return stored == Opinion::kAllowed;
-  return identity.rules == nullptr;
+  return identity.rules == nullptr && !IsTenantName(accounts, topic);
 }
 
 }  // namespace tern::auth

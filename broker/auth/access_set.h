@@ -85,6 +85,9 @@ struct LoadedAccess {
 //    user or role (accounts.h), or the ACL file of the client's listener.
 // 4. A rule of any of those sources allows; but see AskStoredRules() for a listener's own file.
 // 5. The rest is allowed only if none of those sources applies to the client.
+//
+// `topic` is qualified. A tenant's client may do nothing outside its tenant, and the lines above
+// see its local names. Line 5 allows a global client no topic of a tenant.
 [[nodiscard]] bool Allowed(const AccessSet& set, const Identity& identity, Action action,
                            std::string_view topic, const Accounts* accounts = nullptr);
 

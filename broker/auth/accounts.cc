@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "broker/auth/tenant_access.h"
 #include "broker/net/network.h"
 
 namespace tern::auth {
@@ -31,10 +32,11 @@ bool IsBanned(const Accounts& accounts, const std::string& key) {
 
 const char* FindBan(const Accounts& accounts, const Names& names, const net::PeerAddress& peer) {
   if (accounts.bans.empty()) return nullptr;
-  if (IsBanned(accounts, MakeNameKey(BanKind::kClient, names.client_id))) {
+  if (IsBanned(accounts, MakeNameKey(BanKind::kClient,
+                                     tenancy::QualifyName(names.tenant, names.client_id)))) {
     return "the client identifier is banned";
   }
-  if (FindUserBan(accounts, names.user_name) != nullptr) return "the user is banned";
+  if (IsUserBanned(accounts, names)) return "the user is banned";
   if (!peer.known()) return nullptr;
   for (std::size_t length = 0; length < accounts.network_bans.size(); ++length) {
     if (accounts.network_bans[length] != 0 &&
@@ -75,17 +77,22 @@ std::uint64_t GetUnixSeconds() noexcept {
 
 std::optional<Denial> FindDenial(const Accounts& accounts, const Names& names,
                                  const net::PeerAddress& peer) {
-  if (const char* const why = FindBan(accounts, names, peer)) {
+  const Names local = ResolveTenant(&accounts, names);
+  if (const char* const why = ExplainClosedTenant(&accounts, local.tenant)) {
+    return Denial{mqtt::Reason::kNotAuthorized, why, "tenancy"};
+  }
+  if (const char* const why = FindBan(accounts, local, peer)) {
     return Denial{mqtt::Reason::kBanned, why, kBansRule};
   }
-  const User* const user = names.user_name.empty() ? nullptr : accounts.users.Find(names.user_name);
-  return user == nullptr ? std::nullopt : FindUserDenial(*user, names.client_id);
+  const User* const user = FindUser(&accounts, local);
+  return user == nullptr ? std::nullopt : FindUserDenial(*user, local.client_id);
 }
 
 std::optional<Denial> FindBindingDenial(const Accounts& accounts, const Names& names) {
   if (accounts.bound_client_ids.Find(names.client_id) == nullptr) return std::nullopt;
-  const User* const user = accounts.users.Find(names.user_name);
-  if (user != nullptr && user->client_id == names.client_id) return std::nullopt;
+  const Names local = ResolveTenant(&accounts, names);
+  const User* const user = FindUser(&accounts, local);
+  if (user != nullptr && user->client_id == local.client_id) return std::nullopt;
   return Denial{mqtt::Reason::kNotAuthorized, "the client identifier is bound to another user",
                 kUsersRule};
 }
@@ -108,20 +115,25 @@ std::optional<bool> CheckLogin(const Accounts& accounts, const Identity& identit
   const bool own_login = identity.provider == kAccountProvider;
   const User* const user = accounts.users.Find(identity.user_name);
   if (user == nullptr) return own_login ? std::optional(false) : std::nullopt;
-  if (FindUserDenial(*user, identity.client_id)) return false;
   const bool has_password = !user->password_hash.empty();
   // A client of the password file stays connected when its entry is imported unchanged.
   const bool file_login =
       identity.provider == "password_file" && identity.files.passwords == kCommonFile;
+  const Names names = ResolveTenant(&accounts, identity.names());
+  if (user->tenant != names.tenant) {
+    // A token or certificate of another tenant only shares the name.
+    return own_login || file_login || names.tenant.empty() ? std::optional(false) : std::nullopt;
+  }
+  if (FindUserDenial(*user, names.client_id)) return false;
   if (own_login || (has_password && file_login)) {
     return has_password && user->password_mark == identity.credential_mark;
   }
   return std::nullopt;
 }
 
-const User* FindRestrictedUser(const Accounts* accounts, std::string_view user_name) noexcept {
-  if (accounts == nullptr || accounts->restricted_users == 0 || user_name.empty()) return nullptr;
-  const User* const user = accounts->users.Find(user_name);
+const User* FindRestrictedUser(const Accounts* accounts, const Names& names) noexcept {
+  if (accounts == nullptr || accounts->restricted_users == 0) return nullptr;
+  const User* const user = FindUser(accounts, ResolveTenant(accounts, names));
   return user != nullptr && user->restricted ? user : nullptr;
 }
 

@@ -94,7 +94,7 @@ struct Denial {
   const char* rule;
 };
 
-// Checks bans, and whether the user is disabled or bound to another client ID.
+// Checks bans, the tenant, and whether the user is disabled or bound to another client ID.
 // `names.user_name` must be verified or empty.
 [[nodiscard]] std::optional<Denial> FindDenial(const Accounts& accounts, const Names& names,
                                                const net::PeerAddress& peer);
@@ -112,8 +112,7 @@ struct Denial {
 [[nodiscard]] std::optional<bool> CheckLogin(const Accounts& accounts, const Identity& identity);
 
 // Returns the user if its rules and roles apply, else null. `accounts` may be null.
-[[nodiscard]] const User* FindRestrictedUser(const Accounts* accounts,
-                                             std::string_view user_name) noexcept;
+[[nodiscard]] const User* FindRestrictedUser(const Accounts* accounts, const Names& names) noexcept;
 
 // Asks the rules of the user and of all its roles. Any denial wins.
 [[nodiscard]] Opinion AskUserRules(const Accounts& accounts, const User& user, Action action,

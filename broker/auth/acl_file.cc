@@ -68,7 +68,8 @@ class Parser {
     if (!problem.empty()) return Wrong(problem);
     if (!pattern) return rules_->Add(std::move(rule));
     if (rule.filter.find("%u") == std::string::npos &&
-        rule.filter.find("%c") == std::string::npos) {
+        rule.filter.find("%c") == std::string::npos &&
+        rule.filter.find("%t") == std::string::npos) {
       parsed_.warnings.push_back(
           {number_, "the pattern has neither %u nor %c, so it is the same for every client"});
     }

@@ -5,6 +5,7 @@
 
 #include "broker/auth/account_source.h"
 #include "broker/auth/publisher.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/mqtt/reserved_topics.h"
 #include "storage/base/check.h"
 
@@ -110,7 +111,7 @@ void Gate::Count(std::array<Counter, kResults>& answers, Reason reason) {
 }
 
 bool Gate::Authorize(const Subject& subject, Action action, std::string_view topic) {
-  if (!Watches(&subject)) {
+  if (!Watches(&subject) && !(has_tenants_ && tenancy::HasPrefix(topic))) {
     if (action != Action::kPublish ||
         (!mqtt::IsReservedTopic(topic) && !bridge_states_.Contains(topic))) [[likely]]
       return true;
@@ -136,9 +137,24 @@ bool Gate::Authorize(const Subject& subject, Action action, std::string_view top
   return allowed;
 }
 
+bool Gate::Authorize(const Identity& identity, Action action, std::string_view topic) const {
+  if (action == Action::kPublish &&
+      (bridge_states_.Contains(topic) ||
+       !IsWritableTenantTopic(accounts(), topic, identity.client_id))) {
+    return false;
+  }
+  return Allowed(*access_, identity, action, topic, accounts());
+}
+
+bool Gate::IsStateTopic(std::string_view topic, std::string_view client_id) const noexcept {
+  const Names names = ResolveTenant(accounts(), {{}, client_id});
+  return IsOwnStateTopic(FindLocalTopic(names, topic).value_or(""), names.client_id) ||
+         bridge_states_.Contains(topic);
+}
+
 bool Gate::HasRules(const Identity& identity) const noexcept {
   return identity.rules != nullptr || access_->HasAclFile(identity) ||
-         FindRestrictedUser(accounts(), identity.names().user_name) != nullptr;
+         FindRestrictedUser(accounts(), identity.names()) != nullptr;
 }
 
 bool Gate::DecidesByName() const noexcept {
@@ -153,18 +169,20 @@ std::string_view Gate::PublisherOf(const Subject& subject) {
   const Identity& identity = subject.identity();
   if (!check_retain_source_ || identity.rules != nullptr || !HasRules(identity)) return {};
   const bool runtime_user =
-      accounts_ != nullptr && accounts_->users.Find(identity.names().user_name) != nullptr;
+      FindUser(accounts(), ResolveTenant(accounts(), identity.names())) != nullptr;
   WritePublisher(identity, runtime_user, publisher_);
   return publisher_;
 }
 
 bool Gate::MayHavePublished(std::string_view publisher, std::string_view topic) {
   if (!check_retain_source_ || publisher.empty()) return true;
-  const Names names = ReadPublisher(publisher);
-  const bool deleted = accounts_ != nullptr && WasRuntimeUser(publisher) &&
-                       accounts_->users.Find(names.user_name) == nullptr;
-  if (!deleted && AskStoredRules(*access_, accounts(), ReadPublisherAcl(publisher),
-                                 Action::kPublish, topic, names) != Opinion::kDenied) {
+  const Names names = ResolveTenant(accounts(), ReadPublisher(publisher));
+  const std::optional<std::string_view> local = FindLocalTopic(names, topic);
+  const bool deleted =
+      accounts_ != nullptr && WasRuntimeUser(publisher) && FindUser(accounts(), names) == nullptr;
+  if (!deleted && local &&
+      AskStoredRules(*access_, accounts(), ReadPublisherAcl(publisher), Action::kPublish, *local,
+                     names) != Opinion::kDenied) {
     return true;
   }
   counters_.denied_retained.Add();
@@ -180,6 +198,7 @@ void Gate::Use(std::shared_ptr<const AccessSet> access) {
 bool Gate::RefreshAccounts() {
   if (account_source_ == nullptr || account_source_->IsCurrent(accounts_.get())) return false;
   accounts_ = account_source_->Get();
+  has_tenants_ = accounts_->reserves_tenant_prefix;
   had_restricted_users_ = had_restricted_users_ || accounts_->restricted_users > 0;
   Use(access_);
   return true;

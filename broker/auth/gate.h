@@ -112,6 +112,9 @@ class Gate {
     return restricted_ || (subject != nullptr && subject->identity_->rules != nullptr);
   }
 
+  // Whether $tenant is reserved. Deliveries to global clients must then be authorized, too.
+  [[nodiscard]] bool has_tenants() const noexcept { return has_tenants_; }
+
   // Whether what this client may do is decided by rules, rather than allowed for lack of any.
   [[nodiscard]] bool HasRules(const Identity& identity) const noexcept;
 
@@ -119,15 +122,12 @@ class Gate {
   // provider brings rules, and no listener has its own ACL file.
   [[nodiscard]] bool DecidesByName() const noexcept;
 
-  // See Allowed(); besides, nobody publishes to the state topic of one of this broker's bridges.
-  // A denial is counted.
+  // See Allowed(); besides, nobody publishes to the state topic of one of this broker's bridges,
+  // or against IsWritableTenantTopic(). A denial is counted.
   [[nodiscard]] bool Authorize(const Subject& subject, Action action, std::string_view topic);
   // The same without the cache, for what is rare: wills, retained messages of others.
   [[nodiscard]] bool Authorize(const Identity& identity, Action action,
-                               std::string_view topic) const {
-    if (action == Action::kPublish && bridge_states_.Contains(topic)) return false;
-    return Allowed(*access_, identity, action, topic, accounts_.get());
-  }
+                               std::string_view topic) const;
 
   void UseBridgeStateTopics(BridgeStateTopics topics) {
     bridge_states_ = std::move(topics);
@@ -136,8 +136,9 @@ class Gate {
   // Whether a client that publishes here is likely another broker's bridge that reports its state.
   // Such a bridge works without that message, so a denial must not end its connection.
   [[nodiscard]] bool IsStateTopic(std::string_view topic,
-                                  std::string_view client_id) const noexcept {
-    return IsOwnStateTopic(topic, client_id) || bridge_states_.Contains(topic);
+                                  std::string_view client_id) const noexcept;
+  [[nodiscard]] bool IsBridgeStateTopic(std::string_view topic) const noexcept {
+    return bridge_states_.Contains(topic);
   }
 
   // In whose name this client's message is retained (MessageView::publisher); until the next call.
@@ -183,6 +184,7 @@ class Gate {
   std::uint64_t subjects_ = 0;
   const bool check_retain_source_;
   bool restricted_;
+  bool has_tenants_ = false;
   bool had_restricted_users_ = false;  // the last one may have been deleted and still be connected
 };
 

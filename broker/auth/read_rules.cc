@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/auth/accounts.h"
+#include "broker/auth/tenant_access.h"
 
 namespace tern::auth {
 namespace {
@@ -38,6 +39,7 @@ class ReadRuleCollector {
     if (is_complete_ && std::ranges::all_of(rules_, &ReadRule::allows)) return {};
     while (!rules_.empty() && !rules_.back().allows) rules_.pop_back();
     if (rules_.empty()) rules_.push_back({false, std::string(filter_)});
+    for (ReadRule& rule : rules_) rule.filter = tenancy::QualifyTopic(names_.tenant, rule.filter);
     return std::move(rules_);
   }
 
@@ -59,6 +61,9 @@ class ReadRuleCollector {
 
 std::vector<ReadRule> ListReadRules(const AccessSet& set, const Accounts* accounts,
                                     const Identity& identity, std::string_view filter) {
+  const Names names = ResolveTenant(accounts, identity.names());
+  const std::optional<std::string_view> local = FindLocalTopic(names, filter);
+  if (!local) return {{false, std::string(filter)}};
   const AclFile* file = set.acl ? &*set.acl : nullptr;
   const bool has_own_file = identity.files.acl != kCommonFile;
   if (has_own_file) {
@@ -67,15 +72,18 @@ std::vector<ReadRule> ListReadRules(const AccessSet& set, const Accounts* accoun
     file = &found->second;
   }
   std::vector<const RuleList*> user_lists;
-  if (const User* const user = FindRestrictedUser(accounts, identity.names().user_name)) {
+  if (const User* const user = FindRestrictedUser(accounts, names)) {
     user_lists.push_back(&user->rules);
     for (const std::string& role : user->roles) {
       user_lists.push_back(&accounts->roles.Find(role)->rules);
     }
   }
-  if (file == nullptr && user_lists.empty() && identity.rules == nullptr) return {};
+  if (file == nullptr && user_lists.empty() && identity.rules == nullptr &&
+      !IsTenantName(accounts, *local)) {
+    return {};
+  }
 
-  ReadRuleCollector collector(filter, identity.names());
+  ReadRuleCollector collector(*local, names);
   if (identity.rules != nullptr) collector.AddDenials(*identity.rules);
   for (const RuleList* list : user_lists) collector.AddDenials(*list);
   if (file != nullptr) collector.AddFile(*file);

@@ -3,18 +3,19 @@
 #include <vector>
 
 #include "broker/auth/accounts.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/mqtt/topic.h"
 
 namespace tern::auth {
 namespace {
 
 std::vector<const RuleList*> ListGroupRuleSources(const AccessSet& set, const Accounts* accounts,
-                                                  std::string_view user_name) {
+                                                  const Names& names) {
   std::vector<const RuleList*> lists;
-  if (const User* const user = FindRestrictedUser(accounts, user_name)) {
+  if (const User* const user = FindRestrictedUser(accounts, names)) {
     lists.push_back(&user->rules);
     for (const std::string& role : user->roles) lists.push_back(&accounts->roles.Find(role)->rules);
-  } else if (user_name.empty() && set.acl) {
+  } else if (names.user_name.empty() && set.acl) {
     const auto found = set.acl->users.find(kAnonymousGroupRules);
     if (found != set.acl->users.end()) lists.push_back(&found->second);
   }
@@ -29,10 +30,16 @@ const char* CheckRuleFilter(std::string_view filter) noexcept {
 
 bool MayJoinGroup(const AccessSet& set, const Accounts* accounts, const Identity& identity,
                   std::string_view subscription) {
-  const Names names = identity.names();
+  const Names names = ResolveTenant(accounts, identity.names());
+  tenancy::Split<std::string> split;
+  if (accounts != nullptr && accounts->reserves_tenant_prefix) {
+    split = tenancy::SplitSubscription(subscription);
+    if (split.tenant != names.tenant) return false;
+    subscription = split.local;
+  }
   bool has_grants = false;
   bool is_granted = false;
-  for (const RuleList* list : ListGroupRuleSources(set, accounts, names.user_name)) {
+  for (const RuleList* list : ListGroupRuleSources(set, accounts, names)) {
     for (const AccessRule& rule : list->rules()) {
       if (!IsGroupFilter(rule.filter) || rule.access == Access::kWrite) continue;
       const std::optional<std::string> filter = FillPlaceholders(rule, names);

@@ -39,7 +39,8 @@ Split<std::string_view> CutPrefix(std::string_view text) noexcept {
 }  // namespace
 
 bool IsValidName(std::string_view tenant) noexcept {
-  return !tenant.empty() && tenant.size() <= kNameBytesMax &&
+  // No URL can hold the names "." and "..".
+  return !tenant.empty() && tenant != "." && tenant != ".." && tenant.size() <= kNameBytesMax &&
          std::ranges::all_of(tenant, [](char c) {
            return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') ||
                   c == '.' || c == '_' || c == '-';

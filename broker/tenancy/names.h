@@ -25,7 +25,7 @@ inline constexpr std::string_view kGlobal = "$global";
 inline constexpr std::size_t kNameBytesMax = 64;
 inline constexpr std::size_t kTenantsMax = 10'000;
 inline constexpr const char* kNameRule =
-    "a tenant name has 1 to 64 letters, digits, '.', '_' or '-'";
+    "a tenant name has 1 to 64 letters, digits, '.', '_' or '-', and is not . or ..";
 
 [[nodiscard]] bool IsValidName(std::string_view tenant) noexcept;
 

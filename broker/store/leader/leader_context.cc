@@ -4,16 +4,18 @@
 #include "broker/auth/access_decision.h"
 #include "broker/auth/accounts.h"
 #include "broker/auth/read_rules.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/store/leader/outbox_sender.h"
 #include "broker/store/state/will_owner.h"
 
 namespace tern::replica {
 namespace {
 
-bool IsLockedOut(const auth::Accounts* accounts, const std::string& user_name) {
-  if (accounts == nullptr || user_name.empty()) return false;
-  const auth::User* const user = accounts->users.Find(user_name);
-  return (user != nullptr && user->disabled) || auth::FindUserBan(*accounts, user_name) != nullptr;
+bool IsLockedOut(const auth::Accounts* accounts, const SessionRecord& record) {
+  if (accounts == nullptr || record.user_name.empty()) return false;
+  const auth::Names names = auth::ResolveTenant(accounts, {record.user_name, record.client_id});
+  const auth::User* const user = auth::FindUser(accounts, names);
+  return (user != nullptr && user->disabled) || auth::IsUserBanned(*accounts, names);
 }
 
 // Empty, too, if the session's rights are not known here.
@@ -22,7 +24,7 @@ std::string EncodeReadRules(const auth::Gate& gate, const SessionRecord& record,
   std::shared_ptr<const auth::Identity> identity;
   if (record.identity != nullptr) {
     if (!DecodeOwner(AsBytes(*record.identity), record.client_id, identity).ok()) return {};
-  } else if (gate.restricted() && gate.DecidesByName()) {
+  } else if ((gate.restricted() || gate.has_tenants()) && gate.DecidesByName()) {
     identity = auth::MakeIdentityFromNames(record.user_name, record.client_id);
   } else {
     return {};
@@ -84,7 +86,7 @@ std::string LeaderContext::MakeScope(const LedSession& session, std::string_view
   const SessionRecord* record = state->sessions().FindSession(session.id);
   if (record == nullptr || record->bridge != nullptr) return {};
   std::string scope = EncodeReadRules(*gate, *record, filter);
-  if (!IsLockedOut(gate->accounts(), record->user_name)) return scope;
+  if (!IsLockedOut(gate->accounts(), *record)) return scope;
   return session::MarkLockedOut(scope, filter);
 }
 
