@@ -76,6 +76,10 @@ void AddSessionCounters(Metrics& metrics, const session::Counters& counters) {
       "ternmq_sessions_taken_over_total",
       "Session takeovers: connections replaced by a new one with the same client identifier.", {},
       counters.taken_over);
+  metrics.AddCounter(
+      "ternmq_deliveries_outside_mount_total",
+      "Messages withheld from a client because their topic lies outside its tenant or mount point.",
+      {}, counters.outside_mount);
   metrics.AddCounter("ternmq_protocol_errors_total", "Connections closed for a protocol violation.",
                      {}, counters.malformed);
   for (std::size_t code = 0; code < counters.disconnected.size(); ++code) {

@@ -64,6 +64,8 @@ class FrameBuilder {
 
   // Begins a message and forgets the frames of the one before.
   void Start(const MessageView& message) noexcept;
+  // Right after Start().
+  void RemoveTopicPrefix(std::size_t size) noexcept { message_.topic.remove_prefix(size); }
 
   [[nodiscard]] const MessageView& message() const noexcept { return message_; }
 

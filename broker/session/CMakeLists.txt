@@ -12,6 +12,7 @@ tern_library(tern_session
     client_listener.cc
     client_streams.cc
     client_subscribe.cc
+    client_tenant.cc
     counters.cc
     ephemeral_subscriptions.cc
     fanout.cc
@@ -25,6 +26,7 @@ tern_library(tern_session
     member_scopes.cc
     message.cc
     message_tap.cc
+    mount.cc
     negotiation.cc
     outbound.cc
     outbound_replay.cc

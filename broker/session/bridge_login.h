@@ -20,7 +20,8 @@ namespace tern::session {
 inline constexpr std::uint32_t kBridgePacketSlack = 16;
 
 struct BridgeLogin {
-  std::shared_ptr<const auth::Identity> identity;  // its client_id names the session
+  // Its client_id is the session's, qualified with the bridge's tenant.
+  std::shared_ptr<const auth::Identity> identity;
   BridgeClaim claim;
   std::uint16_t send_window = 0;      // 0: no message leaves the queue
   std::uint16_t receive_maximum = 1;  // reading pauses at so many unanswered publishes

@@ -35,6 +35,10 @@
 #include "broker/session/reserved_ids.h"
 #include "storage/base/shared_text.h"
 
+namespace tern::auth {
+struct TenantSources;
+}  // namespace tern::auth
+
 namespace tern::hook {
 struct ClientInfo;
 struct Event;
@@ -61,7 +65,13 @@ class Client final : public net::Handler, private net::TimerOwner {
 
   [[nodiscard]] net::ConnectionHandle handle() const noexcept { return connection_.handle(); }
   [[nodiscard]] Sessions& sessions() noexcept { return sessions_; }
+  // Qualified with its tenant, once that is known.
   [[nodiscard]] std::string_view client_id() const noexcept { return client_id_; }
+  // Null without a tenant and a mount point.
+  [[nodiscard]] Mount* mount() const noexcept { return outbound_.mount(); }
+  [[nodiscard]] std::string_view tenant() const noexcept {
+    return mount() == nullptr ? std::string_view() : mount()->tenant();
+  }
   // It has sent DISCONNECT or was sent away, and its end needs no further call.
   [[nodiscard]] bool ending() const noexcept {
     return state_ == State::kEnding || connection_.output_ended();
@@ -162,6 +172,7 @@ class Client final : public net::Handler, private net::TimerOwner {
 
  private:
   friend class Inbound;
+  friend class Outbound;
   friend class StreamSubscriptions;
 
   enum class State : std::uint8_t {
@@ -177,6 +188,7 @@ class Client final : public net::Handler, private net::TimerOwner {
   // CONNECT (client_connect.cc)
   void OnConnect(const mqtt::Frame& frame);
   void Authenticated(auth::Verdict verdict);
+  void Admit(const auth::Verdict& verdict);
   [[nodiscard]] auth::Credentials MakeCredentials() const;
 
   // The options of its listener (client_listener.cc)
@@ -187,6 +199,25 @@ class Client final : public net::Handler, private net::TimerOwner {
   // The identity with the listener's files and the final client identifier.
   [[nodiscard]] std::shared_ptr<const auth::Identity> BindToListener(
       std::shared_ptr<const auth::Identity> identity) const;
+
+  // Its tenant and mount point (client_tenant.cc)
+  [[nodiscard]] auth::TenantSources ListTenantSources() const;
+  // What the listener or the certificate names, before authentication.
+  [[nodiscard]] std::string_view FindTransportTenant() const;
+  // Continues with Admit(), or refuses the client.
+  void EnterTenant(auth::Verdict verdict, bool may_create);
+  void CreateTenant(std::string_view name, const auth::Verdict& verdict);
+  // Also qualifies the client identifier and the will.
+  [[nodiscard]] std::optional<Refusal> MountTopics(std::string_view tenant);
+  [[nodiscard]] std::string_view local_client_id() const noexcept;
+  // Valid until the next call on this reactor.
+  [[nodiscard]] std::string_view QualifyTopic(std::string_view topic) const;
+  [[nodiscard]] std::string_view StripTopic(std::string_view topic) const {
+    return topic.substr(outbound_.GetPrefixSize(topic));
+  }
+  [[nodiscard]] std::string QualifySubscription(std::string_view text) const;
+  // Whether its deliveries must be authorized.
+  [[nodiscard]] bool IsWatched() const;
 
   // Enhanced authentication (client_auth.cc)
   void BeginExchange(const mqtt::Connect& connect);
@@ -377,6 +408,14 @@ inline const Client& Inbound::owner() const noexcept {
   constexpr std::size_t kOffset = offsetof(Client, inbound_);
 #pragma GCC diagnostic pop
   return *reinterpret_cast<const Client*>(reinterpret_cast<const char*>(this) - kOffset);
+}
+
+inline Client& Outbound::owner() noexcept {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Winvalid-offsetof"
+  constexpr std::size_t kOffset = offsetof(Client, outbound_);
+#pragma GCC diagnostic pop
+  return *reinterpret_cast<Client*>(reinterpret_cast<char*>(this) - kOffset);
 }
 
 inline Sessions& Inbound::sessions() const noexcept {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/auth/accounts.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/session/client.h"
 #include "broker/session/sessions.h"
 
@@ -20,7 +21,13 @@ std::optional<Refusal> Client::FindAccountRefusal(
   // A reactor that has just got its lease back may read a CONNECT before it drains its inbox.
   sessions_.RefreshAccounts();
   if (gate.accounts() == nullptr) return std::nullopt;
-  const auth::Names names{verified_user.value_or(""), client_id()};
+  auth::Names names{verified_user.value_or(""), client_id()};
+  if (gate.has_tenants() && tenant().empty()) {
+    if (!verified_user) names.client_id = {};  // It may yet turn out to be a tenant's.
+    if (tenancy::HasPrefix(names.client_id)) {
+      return Refusal{mqtt::Reason::kNotAuthorized, kReservedForTenants, "tenancy"};
+    }
+  }
   auto denial = auth::FindDenial(*gate.accounts(), names, connection_.peer());
   if (!denial && verified_user) denial = auth::FindBindingDenial(*gate.accounts(), names);
   if (!denial) return std::nullopt;

@@ -10,7 +10,9 @@ namespace tern::session {
 
 void Client::LogInBridge(const BridgeLogin& login) {
   if (state_ != State::kNew && state_ != State::kClaiming) return;
-  client_id_ = SharedText(login.identity->client_id);
+  const auto session = tenancy::SplitName(login.identity->client_id);
+  client_id_ = SharedText(session.local);
+  if (!session.tenant.empty()) outbound_.SetMount(std::make_unique<Mount>(session.tenant, ""));
   subject_ = sessions_.gate().Enter(login.identity);
   AccessChanged();
   terms_.version = mqtt::Version::k5;

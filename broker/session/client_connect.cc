@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/admission/entrance.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/session/client.h"
 #include "broker/session/send.h"
 #include "broker/session/sessions.h"
@@ -97,7 +98,8 @@ void Client::OnConnect(const mqtt::Frame& frame) {
 
 auth::Credentials Client::MakeCredentials() const {
   auth::Credentials credentials;
-  credentials.client_id = client_id_;
+  credentials.client_id = local_client_id();
+  credentials.tenant = FindTransportTenant();
   credentials.peer = connection_.peer().ToString();
   credentials.listener = listener().policy;
   if (const net::TransportFacts* facts = connection_.facts()) {
@@ -120,6 +122,10 @@ void Client::Authenticated(auth::Verdict verdict) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }
   verdict.identity = BindToListener(std::move(verdict.identity));
+  EnterTenant(std::move(verdict), true);
+}
+
+void Client::Admit(const auth::Verdict& verdict) {
   auth::Gate& gate = sessions_.gate();
   if (const auto refusal = FindAccountRefusal(verdict.identity->names().user_name)) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
@@ -130,7 +136,7 @@ void Client::Authenticated(auth::Verdict verdict) {
   }
   const bool state_will =
       has_will_ && gate.IsStateTopic(connecting_->will->message->view().topic, client_id_);
-  if (verdict.identity->verified || gate.restricted() || state_will) {
+  if (verdict.identity->verified || gate.restricted() || state_will || !tenant().empty()) {
     subject_ = gate.Enter(verdict.identity);
   }
   if (has_will_) {
@@ -174,8 +180,7 @@ const auth::Subject& Client::EnterAnonymous() {
 }
 
 void Client::AccessChanged() {
-  const bool watched = sessions_.gate().Watches(subject_.get());
-  outbound_.Watch(watched ? &Who() : nullptr);
+  outbound_.Watch(IsWatched());
   if (subscriptions_ != nullptr) subscriptions_->RefreshScopes();
   RefreshStreams();
 }
@@ -214,7 +219,13 @@ std::optional<Refusal> Client::Unwelcome() const {
 
 std::optional<Refusal> Client::MustLeave(std::string_view user) const {
   if (sessions_.guard() == nullptr) return std::nullopt;
-  switch (sessions_.guard()->Connects(client_id(), user, sessions_.now_ms())) {
+  // A run-time user's name is unique in the cluster. Other names are their tenant's.
+  std::string qualified;
+  if (!tenant().empty() && !user.empty()) {
+    qualified = tenancy::QualifyName(tenant(), user);
+    if (auth::FindUser(sessions_.gate().accounts(), {user, {}, tenant()}) == nullptr) user = {};
+  }
+  switch (sessions_.guard()->Connects(client_id(), user, sessions_.now_ms(), qualified)) {
     case admission::Leave::kNone:
       return std::nullopt;
     case admission::Leave::kBanned:
@@ -256,11 +267,11 @@ void Client::Claim() {
     }
   }
   const config::Presence* presence = sessions_.presence();
-  if (presence != nullptr && MatchesAnyPattern(presence->clients, client_id_)) {
+  if (presence != nullptr && MatchesAnyPattern(presence->clients, local_client_id())) {
     // An assigned ID is not used again, so its retained value would only take room.
     const bool one_off = terms_.client_id_assigned && !listener().user_name_as_client_id;
     const bool retain = presence->retain && sessions_.settings().retain_available && !one_off;
-    request.presence = PresenceClaim{connection_.peer().ToString(), retain};
+    request.presence = PresenceClaim{connection_.peer().ToString(), retain, !tenant().empty()};
   }
   sessions_.store().Claim(std::move(request));
 }
@@ -284,7 +295,7 @@ void Client::OnClaimed(const ClaimAnswer& answer) {
   mqtt::Connack connack;
   connack.session_present = answer.session_present;
   connack.properties = ConnackProperties(terms_, sessions_.settings(), max_qos(),
-                                         sessions_.settings().max_packet_size, client_id_);
+                                         sessions_.settings().max_packet_size, local_client_id());
   if (enhanced_ != nullptr) {
     const std::string& data = connecting->last_data;
     connack.properties.authentication_method = enhanced_->method;
@@ -293,7 +304,7 @@ void Client::OnClaimed(const ClaimAnswer& answer) {
   }
   std::string response;
   if (terms_.request_response_information && sessions_.settings().request_response) {
-    response.append("response/").append(client_id_);
+    response.append("response/").append(local_client_id());
     connack.properties.response_information = response;
   }
   Send(connection_, terms_, connack);
@@ -317,6 +328,10 @@ void Client::BeginServing(const ClaimAnswer& answer) {
 
 void Client::Refuse(Reason reason, std::string_view why, const char* rule) {
   sessions_.counters().connect_refused.Add();
+  // The log and the history must not blame a global client with the same identifier.
+  if (mount() == nullptr && !client_id().empty() && !FindTransportTenant().empty()) {
+    client_id_ = SharedText(tenancy::QualifyName(FindTransportTenant(), client_id()));
+  }
   mqtt::Connack connack;
   connack.reason = reason;
   // What is wrong with credentials is for the log: whoever tries them should not learn it.

@@ -48,7 +48,8 @@ std::vector<hook::TopicAccess> CopyFilters(const mqtt::Unsubscribe& unsubscribe)
 
 std::shared_ptr<const hook::ClientInfo> Client::MakeClientInfo() const {
   auto info = std::make_shared<hook::ClientInfo>();
-  info->client_id = client_id();
+  info->client_id = local_client_id();
+  info->tenant = tenant();
   if (subject_ != nullptr) {
     const auth::Identity& identity = subject_->identity();
     if (!identity.names().user_name.empty()) info->user_name = identity.user_name;
@@ -121,7 +122,8 @@ bool Client::WaitsForHooks(const mqtt::Frame& frame) {
 // The will
 
 void Client::CheckWillThenClaim() {
-  const mqtt::MessageView& will = connecting_->will->message->view();
+  mqtt::MessageView will = connecting_->will->message->view();
+  will.topic = StripTopic(will.topic);
   if (Who().identity().ExceedsPayloadLimit(will.payload.size())) {
     return Refuse(mqtt::Reason::kPacketTooLarge, "the will's payload exceeds the client's limit",
                   "hooks");
@@ -145,8 +147,9 @@ void Client::OnWillDecided() {
   }
   auth::Gate& gate = sessions_.gate();
   mqtt::MessageView message = hook::ViewMessage(item->message);
+  message.topic = QualifyTopic(message.topic);
   const bool allowed =
-      item->outcome == Outcome::kAccept &&
+      item->outcome == Outcome::kAccept && message.topic.size() <= mqtt::kMaxStringSize &&
       (!item->needs_rules || gate.HasRules(Who().identity())) &&
       (!item->topic_changed || gate.Authorize(Who(), auth::Action::kPublish, message.topic));
   if (allowed && item->replaced) {

@@ -26,6 +26,9 @@ ListenerOptions MakeListenerOptions(const config::Listener& listener, const conf
   options.max_qos = listener.max_qos;
   options.allow_empty_client_id = listener.allow_empty_client_id;
   options.user_name_as_client_id = listener.user_name_as_client_id;
+  options.certificate_tenant = listener.tls.tenant;
+  options.tenant = listener.tenant;
+  options.mount_point = listener.mount_point;
   return options;
 }
 
@@ -80,7 +83,10 @@ std::optional<Refusal> Client::UseUserNameAsClientId(const auth::Identity& ident
 std::shared_ptr<const auth::Identity> Client::BindToListener(
     std::shared_ptr<const auth::Identity> identity) const {
   const ListenerOptions& options = listener();
-  if (identity->files == options.policy.files && !options.user_name_as_client_id) return identity;
+  if (identity->files == options.policy.files && !options.user_name_as_client_id &&
+      tenant().empty()) {
+    return identity;
+  }
   auto bound = std::make_shared<auth::Identity>(*identity);
   bound->files = options.policy.files;
   bound->client_id = client_id_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/auth/access_decision.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/session/client.h"
 #include "broker/session/sessions.h"
 #include "broker/session/stream_access.h"
@@ -36,26 +37,32 @@ std::optional<Refusal> Client::CheckStreamTarget(const streams::Target& target,
 
 bool Client::MayUseStream(std::string_view text) {
   const auth::Gate& gate = sessions_.gate();
-  return !gate.Watches(subject_.get()) || HasStreamAccess(gate, Who().identity(), text);
+  return !IsWatched() || HasStreamAccess(gate, Who().identity(), text);
 }
 
 bool HasStreamAccess(const auth::Gate& gate, const auth::Identity& identity,
                      std::string_view text) {
+  const bool is_shared = mqtt::IsShared(text);
+  const std::size_t begin = text.find('/') + 1;
+  tenancy::Split<std::string_view> name{
+      {}, text.substr(begin, text.find_first_of("@/", begin) - begin)};
+  if (gate.has_tenants()) name = tenancy::SplitStream(name.local);
+  if (name.tenant != auth::ResolveTenant(gate.accounts(), identity.names()).tenant) return false;
+  const std::string_view kind = is_shared ? streams::kQueuePrefix : text.substr(0, begin);
+  const std::string topic =
+      tenancy::QualifyTopic(name.tenant, std::string(kind).append(name.local));
+  if (!is_shared) return gate.Authorize(identity, auth::Action::kReceive, topic);
   // The workers of a shared group need no new rule when a queue takes its place.
-  if (const auto shared = mqtt::ParseShared(text)) {
-    const std::string topic = std::string(streams::kQueuePrefix).append(shared->share_name);
-    const auth::AccessDecision decision =
-        auth::ExplainAccess(gate, identity, auth::Action::kReceive, topic);
-    return decision.allowed || decision.rule.empty();
-  }
-  const std::string_view topic = text.substr(0, text.find_first_of("@/", text.find('/') + 1));
-  return gate.Authorize(identity, auth::Action::kReceive, topic);
+  const auth::AccessDecision decision =
+      auth::ExplainAccess(gate, identity, auth::Action::kReceive, topic);
+  return decision.allowed || decision.rule.empty();
 }
 
 mqtt::Reason Client::PrepareStreamSubscription(const mqtt::Subscribe& packet,
                                                Subscription& subscription) {
   const std::shared_ptr<const streams::Catalog> catalog = sessions_.publisher().GetCatalog();
-  streams::Target target = streams::ResolveSubscription(*catalog, subscription.text);
+  streams::Target target =
+      streams::ResolveSubscription(*catalog, subscription.text, !tenant().empty());
   std::optional<std::uint64_t> start_us = streams::kLatest;
   for (const mqtt::UserProperty& property : packet.user_properties) {
     if (property.key != "stream-offset" || target.stream == nullptr || target.queue != nullptr) {

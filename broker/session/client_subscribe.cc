@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/auth/shared_groups.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/hook/link.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/client.h"
@@ -18,15 +19,20 @@ namespace {
 
 using mqtt::Reason;
 
-Subscription MakeSubscription(const mqtt::Subscription& wanted, std::uint32_t identifier,
-                              std::uint8_t max_qos, bool bridge) {
+std::string_view SkipShareName(std::string_view text) {
+  const auto shared = mqtt::ParseShared(text);
+  return shared ? shared->filter : text;
+}
+
+Subscription MakeSubscription(const mqtt::Subscription& wanted, std::string text,
+                              std::uint32_t identifier, std::uint8_t max_qos, bool bridge) {
   Subscription subscription;
-  subscription.text = wanted.filter;
-  if (const auto shared = mqtt::ParseShared(wanted.filter)) {
+  subscription.text = std::move(text);
+  if (const auto shared = mqtt::ParseShared(subscription.text)) {
     subscription.share_name = shared->share_name;
     subscription.filter = shared->filter;
   } else {
-    subscription.filter = wanted.filter;
+    subscription.filter = subscription.text;
   }
   subscription.options.qos = std::min(wanted.qos, static_cast<mqtt::QoS>(max_qos));
   // A bridge cannot ask for these before 5.0. No Local is not defined for shared subscriptions.
@@ -60,8 +66,9 @@ void Client::Subscribe(const mqtt::Subscribe& subscribe, std::span<const Reason>
     Reason refused = refusals.empty() ? Reason::kSuccess : refusals[pending_ack_->codes.size()];
     if (refused == Reason::kSuccess) refused = CheckSubscription(wanted);
     Subscription subscription =
-        MakeSubscription(wanted, subscribe.subscription_id, max_qos(), terms_.bridge);
-    if (refused == Reason::kSuccess && streams::MayNameStream(wanted.filter)) {
+        MakeSubscription(wanted, QualifySubscription(wanted.filter), subscribe.subscription_id,
+                         max_qos(), terms_.bridge);
+    if (refused == Reason::kSuccess && streams::MayNameStream(subscription.text)) {
       refused = PrepareStreamSubscription(subscribe, subscription);
     }
     if (refused == Reason::kSuccess) {
@@ -119,19 +126,28 @@ void Client::FinishEphemeralSubscribe() {
 }
 
 Reason Client::CheckSubscription(const mqtt::Subscription& wanted) {
-  const config::Mqtt& settings = sessions_.settings();
-  const auto shared = mqtt::ParseShared(wanted.filter);
-  const std::string_view filter = shared ? shared->filter : wanted.filter;
-  if (mqtt::LevelCount(filter) > settings.max_topic_levels) return Reason::kTopicFilterInvalid;
-  if (streams::IsReservedTopic(filter) && !sessions_.publisher().GetCatalog()->empty()) {
+  auth::Gate& gate = sessions_.gate();
+  std::string_view text = wanted.filter;
+  if (auth::CountLocalLevels(gate.accounts(), SkipShareName(text)) >
+      sessions_.settings().max_topic_levels) {
+    return Reason::kTopicFilterInvalid;
+  }
+  std::string qualified;
+  if (mount() != nullptr) {
+    text = qualified = QualifySubscription(text);
+    if (!mqtt::ValidTopicFilter(text)) return Reason::kTopicFilterInvalid;
+  }
+  const std::string_view filter = SkipShareName(text);
+  if (streams::IsReservedTopic(filter) &&
+      (!sessions_.publisher().GetCatalog()->empty() || !tenant().empty())) {
     return Reason::kSuccess;  // See PrepareStreamSubscription().
   }
-  if (!sessions_.gate().Authorize(Who(), auth::Action::kSubscribe, filter)) {
-    return Reason::kNotAuthorized;
+  if (!tenant().empty() && streams::IsReservedTopic(tenancy::SplitTopic(filter).local)) {
+    return Reason::kTopicFilterInvalid;  // behind $share
   }
-  auth::Gate& gate = sessions_.gate();
-  if (shared &&
-      !auth::MayJoinGroup(*gate.access(), gate.accounts(), Who().identity(), wanted.filter)) {
+  if (!gate.Authorize(Who(), auth::Action::kSubscribe, filter)) return Reason::kNotAuthorized;
+  if (mqtt::IsShared(text) &&
+      !auth::MayJoinGroup(*gate.access(), gate.accounts(), Who().identity(), text)) {
     gate.counters().denied_subscriptions.Add();
     return Reason::kNotAuthorized;
   }
@@ -140,7 +156,7 @@ Reason Client::CheckSubscription(const mqtt::Subscription& wanted) {
 
 std::string Client::MakeScope(std::string_view filter) {
   const auth::Gate& gate = sessions_.gate();
-  if (!gate.Watches(subject_.get()) || !sessions_.SharesClientRights()) return {};
+  if (!IsWatched() || !sessions_.SharesClientRights()) return {};
   return EncodeScope(
       auth::ListReadRules(*gate.access(), gate.accounts(), Who().identity(), filter));
 }
@@ -212,12 +228,15 @@ void Client::Unsubscribe(const mqtt::Unsubscribe& unsubscribe, std::size_t code_
   pending_ack_->packet_id = unsubscribe.packet_id;
   pending_ack_->code_count = code_count;
   if (sessions_.hooks() != nullptr) PrepareFilterEvent(unsubscribe);
+  std::vector<std::string> filters;
+  for (const std::string_view filter : unsubscribe.filters) {
+    std::string& text = filters.emplace_back(QualifySubscription(filter));
+    if (text.size() > mqtt::kMaxStringSize) text = "$share/";  // which no client can subscribe to
+  }
   if (outbound_.streams() != nullptr) {
-    for (const std::string_view filter : unsubscribe.filters) outbound_.streams()->Remove(filter);
+    for (const std::string_view filter : filters) outbound_.streams()->Remove(filter);
   }
   if (durable_) {
-    std::vector<std::string> filters;
-    for (const std::string_view filter : unsubscribe.filters) filters.emplace_back(filter);
     WaitForAnswer();
     sessions_.store().Unsubscribe(handle(), std::move(filters));
     return;
@@ -225,7 +244,7 @@ void Client::Unsubscribe(const mqtt::Unsubscribe& unsubscribe, std::size_t code_
   // What was published before the UNSUBSCRIBE comes before its UNSUBACK.
   if (replay_ != nullptr) StopHoldingLive();
   std::vector<Reason> codes;
-  for (const std::string_view filter : unsubscribe.filters) {
+  for (const std::string_view filter : filters) {
     codes.push_back(UnsubscribeEphemeral(filter));
   }
   FinishUnsubscribe(codes);

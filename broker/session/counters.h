@@ -74,6 +74,7 @@ struct Counters {
   Counter keep_alive_timeouts;
   Counter progress_timeouts;
   Counter taken_over;
+  Counter outside_mount;                  // deliveries whose topic lacks the client's prefix
   Counter malformed;                      // connections that ended because of what they sent
   std::array<Counter, 256> disconnected;  // by reason code, whoever said it
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/auth/access_decision.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/client.h"
 #include "broker/session/send.h"
@@ -49,6 +50,7 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
   traffic_.Add(publish.payload.size());
   std::string_view topic;
   if (const auto refusal = Check(publish, topic)) return refusal;
+  if (owner().mount() != nullptr) topic = owner().QualifyTopic(topic);
   if (sessions().tracer().on()) [[unlikely]]
     Trace(TraceStep::kReceived, publish, topic);
 
@@ -76,12 +78,7 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
   if (sessions().settings().ExceedsPayloadLimit(publish.payload.size())) {
     return Rejection{Reason::kImplementationSpecificError, DropReason::kTooLarge, nullptr};
   }
-  if (!sessions().gate().Authorize(subject, auth::Action::kPublish, topic)) {
-    const bool closes = sessions().closes_denied() &&
-                        !sessions().gate().IsStateTopic(topic, subject.identity().client_id);
-    return Rejection{Reason::kNotAuthorized, DropReason::kNotAuthorized,
-                     closes ? "the client may not publish to the topic" : nullptr};
-  }
+  if (!MayPublish(topic, subject)) return ExplainDenial(topic, subject);
   if (publish.qos != QoS::k0 && sessions().disk_full()) {
     return Rejection{Reason::kQuotaExceeded, DropReason::kDiskFull,
                      "cannot store the message: the disk is full"};
@@ -91,6 +88,36 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
     return Rejection{Reason::kQuotaExceeded, *drop, "cannot store the message: a stream is full"};
   }
   return std::nullopt;
+}
+
+bool Inbound::MayPublish(std::string_view topic, const auth::Subject& subject) {
+  auth::Gate& gate = sessions().gate();
+  if (owner().mount() != nullptr) [[unlikely]] {
+    if (topic.size() > mqtt::kMaxStringSize) return false;
+    // The gate would look up what the mount has ensured: that the topic is the tenant's own.
+    if (!gate.Watches(&subject) && !owner().StripTopic(topic).starts_with('$') &&
+        !gate.IsBridgeStateTopic(topic)) {
+      return true;
+    }
+  }
+  return gate.Authorize(subject, auth::Action::kPublish, topic);
+}
+
+Inbound::Rejection Inbound::ExplainDenial(std::string_view topic, const auth::Subject& subject) {
+  // A bridge would fetch the message again after any other reason.
+  const Reason invalid = serves_bridge() ? Reason::kNotAuthorized : Reason::kTopicNameInvalid;
+  if (topic.size() > mqtt::kMaxStringSize) return {invalid, DropReason::kTooLarge, kTopicTooLong};
+  const auth::Gate& gate = sessions().gate();
+  const bool closes =
+      sessions().closes_denied() && !gate.IsStateTopic(topic, subject.identity().client_id);
+  // Only a client with a rule for the topic learns whether its tenant exists.
+  if (owner().tenant().empty() && !auth::IsWritableTenantTopic(gate.accounts(), topic) &&
+      auth::Allowed(*gate.access(), subject.identity(), auth::Action::kPublish, topic,
+                    gate.accounts())) {
+    return {invalid, DropReason::kNotAuthorized, closes ? auth::kUnwritableTenantTopic : nullptr};
+  }
+  return {Reason::kNotAuthorized, DropReason::kNotAuthorized,
+          closes ? "the client may not publish to the topic" : nullptr};
 }
 
 std::optional<Refusal> Inbound::Reject(const mqtt::Publish& publish, std::string_view topic,
@@ -172,7 +199,7 @@ std::optional<Refusal> Inbound::Check(const mqtt::Publish& publish, std::string_
     return Refusal{Reason::kRetainNotSupported, "RETAIN is not available [MQTT-3.2.2-14]"};
   }
   if (topic.size() >= settings.max_topic_levels &&
-      mqtt::LevelCount(topic) > settings.max_topic_levels) {
+      auth::CountLocalLevels(sessions().gate().accounts(), topic) > settings.max_topic_levels) {
     return Refusal{Reason::kTopicNameInvalid, "the topic name has too many levels"};
   }
   const bool counts = version_ == mqtt::Version::k5 && publish.qos != QoS::k0;

@@ -111,8 +111,9 @@ std::optional<Refusal> Inbound::OnPublishWithHooks(const mqtt::Publish& publish,
   if (const std::uint32_t rate = subject.identity().max_publish_rate; rate != 0) {
     rate_limit().PublishedAtOwnRate(rate);
   }
-  if (holds() || (!rejection && sessions().hooks()->WantsPublish(topic))) {
-    Hold(publish, topic, rejection);
+  const std::string_view local = owner().StripTopic(topic);
+  if (holds() || (!rejection && sessions().hooks()->WantsPublish(local))) {
+    Hold(publish, local, rejection);
   } else if (!rejection) {
     AcceptAndReport(publish, MakeMessage(publish, topic), subject);
   } else if (const auto refusal = Reject(publish, topic, *rejection)) {
@@ -144,7 +145,9 @@ void Inbound::AcceptAndReport(const mqtt::Publish& publish, const mqtt::MessageV
     hook::Event event;
     event.kind = hook::Event::Kind::kPublished;
     event.client = held().queue.client();
-    event.message = hook::CopyMessage(message);
+    mqtt::MessageView local = message;
+    local.topic = owner().StripTopic(message.topic);
+    event.message = hook::CopyMessage(local);
     sessions().hooks()->Emit(std::move(event));
   }
   Accept(publish, message, subject);
@@ -169,7 +172,8 @@ std::optional<Refusal> Inbound::ReleaseDecided(const auth::Subject& subject) {
 std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
                                         const auth::Subject& subject) {
   using Outcome = hook::HeldPublish::Outcome;
-  const mqtt::Publish publish = ViewHeldPublish(item);
+  mqtt::Publish publish = ViewHeldPublish(item);
+  publish.topic = owner().QualifyTopic(publish.topic);
   const auto refuse = [&](mqtt::Reason reason, DropReason drop) {
     const bool closes =
         sessions().closes_denied() &&
@@ -216,7 +220,9 @@ std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
     if (item.topic_changed && rejection->drop == DropReason::kNotAuthorized) return deny();
     return Reject(publish, publish.topic, *rejection);
   }
-  AcceptAndReport(publish, hook::ViewMessage(item.message), subject);
+  mqtt::MessageView message = hook::ViewMessage(item.message);
+  message.topic = publish.topic;
+  AcceptAndReport(publish, message, subject);
   return std::nullopt;
 }
 
@@ -251,7 +257,8 @@ void Inbound::DiscardHeld() {
   if (!holds()) return;
   Held& state = *kept_->held;
   while (const auto item = state.queue.TakeAbandoned()) {
-    Drop(DropReason::kUnprocessed, ViewHeldPublish(*item), item->message.topic);
+    Drop(DropReason::kUnprocessed, ViewHeldPublish(*item),
+         owner().QualifyTopic(item->message.topic));
   }
   state.rejections.clear();
   state.qos2 = {};

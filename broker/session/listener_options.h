@@ -18,6 +18,9 @@ struct ListenerOptions {
   std::uint8_t max_qos = 2;  // mqtt.max_qos may be lower
   bool allow_empty_client_id = true;
   bool user_name_as_client_id = false;
+  config::TlsTenant certificate_tenant = config::TlsTenant::kNone;
+  std::string tenant = {};  // or tenancy::kGlobal; empty: other sources decide
+  std::string mount_point = {};
 };
 
 [[nodiscard]] ListenerOptions MakeListenerOptions(const config::Listener& listener,

@@ -83,8 +83,16 @@ std::optional<std::uint64_t> Outbound::FindInflight(mqtt::PacketId packet_id) co
   return state_ == nullptr ? std::nullopt : state_->inflight.Find(packet_id);
 }
 
+bool Outbound::IsInMount(std::string_view topic) {
+  if (mount_->Contains(topic)) [[likely]] {
+    return true;
+  }
+  sessions_.counters().outside_mount.Add();
+  return false;
+}
+
 bool Outbound::AskGate(std::string_view topic) {
-  return sessions_.gate().Authorize(*subject_, auth::Action::kReceive, topic);
+  return sessions_.gate().Authorize(owner().Who(), auth::Action::kReceive, topic);
 }
 
 bool Outbound::PublisherMay(const mqtt::MessageView& message) {
@@ -313,7 +321,7 @@ bool Outbound::Fits(Publication& publication, QoS qos, std::span<const std::uint
   variant.qos = qos;
   variant.expiry_s = message.expiry_s;
   variant.subscription_ids = identifiers;
-  return publication.frames().Size(variant) <= max_packet_size_;
+  return publication.frames(GetPrefixSize(message.topic)).Size(variant) <= max_packet_size_;
 }
 
 void Outbound::Send(Publication& publication, QoS qos, bool retain,
@@ -352,6 +360,7 @@ void Outbound::SendQueued(Queued& queued) {
 
 void Outbound::Write(Publication& publication, QoS qos, bool duplicate, bool retain,
                      mqtt::PacketId packet_id, std::span<const std::uint32_t> identifiers) {
+  mqtt::FrameBuilder& frames = publication.frames(GetPrefixSize(publication.message().topic));
   const mqtt::FrameBuilder::Encoded* frame;
   if (version_ == mqtt::Version::k5 && (!identifiers.empty() || aliases_ != nullptr)) {
     mqtt::FrameBuilder::Variant variant;
@@ -360,13 +369,13 @@ void Outbound::Write(Publication& publication, QoS qos, bool duplicate, bool ret
     variant.expiry_s = publication.message().expiry_s;
     variant.subscription_ids = identifiers;
     if (aliases_ != nullptr) {
-      const auto use = aliases_->Assign(publication.message().topic);
+      const auto use = aliases_->Assign(frames.message().topic);
       variant.topic_alias = use.alias;
       variant.alias_known = use.known;
     }
-    frame = &publication.frames().Encode(variant);
+    frame = &frames.Encode(variant);
   } else {
-    frame = &publication.frames().Get(version_, qos);
+    frame = &frames.Get(version_, qos);
   }
 
   const std::span<const std::uint8_t> bytes = frame->whole.empty() ? frame->head : frame->whole;

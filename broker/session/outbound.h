@@ -22,6 +22,7 @@
 #include "broker/session/inflight.h"
 #include "broker/session/limit_log.h"
 #include "broker/session/message.h"
+#include "broker/session/mount.h"
 #include "broker/session/negotiation.h"
 #include "broker/session/publication.h"
 #include "broker/session/stream_subscriptions.h"
@@ -67,11 +68,18 @@ class Outbound {
   [[nodiscard]] std::optional<Refusal> OnPubrec(const mqtt::Ack& ack);
   [[nodiscard]] std::optional<Refusal> OnPubcomp(const mqtt::Ack& ack);
 
-  // Whose right to receive is checked before a message is written; null: nothing is checked.
-  void Watch(const auth::Subject* subject) noexcept { subject_ = subject; }
+  // Messages lose its prefix when they are written. Those without it are dropped.
+  void SetMount(std::unique_ptr<Mount> mount) noexcept { mount_ = std::move(mount); }
+  [[nodiscard]] Mount* mount() const noexcept { return mount_.get(); }
+  [[nodiscard]] std::size_t GetPrefixSize(std::string_view topic) const noexcept {
+    return mount_ == nullptr ? 0 : mount_->GetPrefixSize(topic);
+  }
+  // Whether the client's right to receive is checked before a message is written.
+  void Watch(bool is_watched) noexcept { is_watched_ = is_watched; }
   // What is retained is for nobody once its publisher may not say it.
   [[nodiscard]] bool MayReceive(const mqtt::MessageView& message) {
-    return (subject_ == nullptr || AskGate(message.topic)) &&
+    return (mount_ == nullptr || IsInMount(message.topic)) &&
+           (!is_watched_ || AskGate(message.topic)) &&
            (message.publisher.empty() || PublisherMay(message));
   }
 
@@ -140,6 +148,8 @@ class Outbound {
   void FinishRecord();
 
  private:
+  // It exists only as Client::outbound_ (defined in client.h).
+  [[nodiscard]] inline Client& owner() noexcept;
   // See Fanout::PassOn().
   [[nodiscard]] bool PassOn(const MessageRef& message, routing::Slot group);
 
@@ -204,6 +214,7 @@ class Outbound {
   [[nodiscard]] DropReason WhyQos0IsDropped() const noexcept;
   [[nodiscard]] bool WindowHasRoom() const noexcept;
   [[nodiscard]] std::optional<std::uint64_t> FindInflight(mqtt::PacketId packet_id) const noexcept;
+  [[nodiscard]] bool IsInMount(std::string_view topic);
   [[nodiscard]] bool AskGate(std::string_view topic);
   [[nodiscard]] bool PublisherMay(const mqtt::MessageView& message);
   [[nodiscard]] bool Fits(Publication& publication, mqtt::QoS qos,
@@ -230,13 +241,14 @@ class Outbound {
   Sessions& sessions_;
   net::Connection& connection_;
   std::unique_ptr<State> state_;  // null until a delivery is numbered or has to wait
-  const auth::Subject* subject_ = nullptr;
+  std::unique_ptr<Mount> mount_;
   std::unique_ptr<OutboundAliases> aliases_;
   Traffic traffic_;
   std::uint32_t max_packet_size_ = 0;
   std::uint16_t window_ = 0;
   mqtt::Version version_ = mqtt::Version::k311;
-  bool durable_ = false;
+  bool durable_ : 1 = false;
+  bool is_watched_ : 1 = false;
 };
 
 }  // namespace tern::session

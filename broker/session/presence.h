@@ -7,15 +7,22 @@
 #include <string_view>
 
 #include "broker/mqtt/protocol.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::session {
 
 // Followed by the encoded client ID.
 inline constexpr std::string_view kPresenceTopicPrefix = "$events/clients/";
 
+[[nodiscard]] inline bool IsPresenceTopic(std::string_view topic) noexcept {
+  return topic.starts_with('$') &&
+         tenancy::SplitTopic(topic).local.starts_with(kPresenceTopicPrefix);
+}
+
 struct PresenceClaim {
   std::string address;  // of the client, with its port
   bool retain = false;
+  bool has_tenant = false;  // the client ID is qualified, and the events are its tenant's
 
   bool operator==(const PresenceClaim&) const = default;
 };

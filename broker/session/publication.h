@@ -25,11 +25,12 @@ class Publication {
   [[nodiscard]] const mqtt::MessageView& message() const noexcept { return message_; }
   [[nodiscard]] const Origin& origin() const noexcept { return origin_; }
 
-  // The loop's frame builder, started with this message.
-  [[nodiscard]] mqtt::FrameBuilder& frames() {
-    if (!started_) {
+  // The loop's frame builder, started with this message without the first bytes of its topic.
+  [[nodiscard]] mqtt::FrameBuilder& frames(std::size_t prefix_size) {
+    if (started_prefix_size_ != prefix_size) {
       frames_.Start(message_);
-      started_ = true;
+      frames_.RemoveTopicPrefix(prefix_size);
+      started_prefix_size_ = prefix_size;
     }
     return frames_;
   }
@@ -55,7 +56,7 @@ class Publication {
   MessageRef stored_;
   Origin origin_;
   mqtt::FrameBuilder& frames_;
-  bool started_ = false;
+  std::size_t started_prefix_size_ = SIZE_MAX;
 };
 
 }  // namespace tern::session

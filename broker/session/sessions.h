@@ -130,6 +130,8 @@ class Sessions final : public net::HandlerFactory,
     return environment_.is_drained && environment_.is_drained();
   }
   [[nodiscard]] bool protects_sessions() const noexcept { return environment_.protect_sessions; }
+  [[nodiscard]] bool requires_tenant() const noexcept { return environment_.requires_tenant; }
+  [[nodiscard]] const auto& tenant_creator() const noexcept { return environment_.create_tenant; }
   // Whether every node supports life::kKnowsClientRights.
   [[nodiscard]] bool SharesClientRights() const noexcept {
     constexpr std::int64_t kFormat = 12;
@@ -203,6 +205,8 @@ class Sessions final : public net::HandlerFactory,
   // Properties of a message in their forwarded form; good until the next call.
   [[nodiscard]] std::span<const std::uint8_t> EncodeForwarded(
       const mqtt::MessageProperties& properties);
+  // For Client::QualifyTopic().
+  [[nodiscard]] std::string& topic_buffer() noexcept { return topic_buffer_; }
   // An identifier that no client of the cluster has [MQTT-3.1.3-6].
   [[nodiscard]] std::string MakeClientId(std::string_view prefix);
   [[nodiscard]] static std::uint32_t HashClientId(std::string_view client_id) noexcept;
@@ -327,6 +331,7 @@ class Sessions final : public net::HandlerFactory,
   std::vector<std::unique_ptr<Client>> clients_;               // by the slot of their handle
   std::map<std::uint64_t, BridgeObserver*> bridge_observers_;  // by raw handle
   std::vector<std::uint8_t> forwarded_;
+  std::string topic_buffer_;
   std::vector<std::pair<MessageRef, routing::Slot>> pick_again_;
   std::vector<net::ConnectionHandle> overload_paused_;
   std::uint64_t random_state_;

@@ -54,8 +54,8 @@ std::optional<std::uint64_t> ParseStart(std::string_view text, std::uint64_t now
   return static_cast<std::uint64_t>(std::max<std::int64_t>(absl::ToUnixMicros(time), 0));
 }
 
-Target ResolveSubscription(const Catalog& catalog, std::string_view subscription) {
-  if (catalog.empty()) return {};
+Target ResolveSubscription(const Catalog& catalog, std::string_view subscription, bool has_tenant) {
+  if (catalog.empty() && !has_tenant) return {};
   const auto join = [&catalog](const Queue& queue) {
     return Target{nullptr, catalog.FindStream(queue.stream), &queue, queue.filter};
   };

@@ -38,7 +38,9 @@ struct Target {
   std::string_view start = {};     // valid, or empty
 };
 
-// `subscription` is a valid topic filter.
-[[nodiscard]] Target ResolveSubscription(const Catalog& catalog, std::string_view subscription);
+// `subscription` is a valid topic filter. In a tenant, $stream and $queue are reserved even while
+// the catalog is empty, or it could detect the streams of others.
+[[nodiscard]] Target ResolveSubscription(const Catalog& catalog, std::string_view subscription,
+                                         bool has_tenant = false);
 
 }  // namespace tern::streams

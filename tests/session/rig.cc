@@ -292,6 +292,7 @@ Rig::Rig(const Options& options)
     environment.hooks = options.hooks;
     environment.pressure = options.pressure;
     environment.publish_bytes_max = options.publish_bytes_max;
+    if (options.configure) options.configure(environment);
     sessions_.push_back(std::make_unique<Sessions>(environment));
     all.push_back(sessions_.back().get());
   }
@@ -311,12 +312,25 @@ Rig::~Rig() {
   Pass(std::chrono::seconds(10));
 }
 
+void Rig::UseListener(const ListenerOptions& options) {
+  for (const auto& sessions : sessions_) listener_ = sessions->AddListener(options);
+}
+
 Peer& Rig::Open(mqtt::Version version, std::uint32_t reactor) {
+  struct Factory final : net::HandlerFactory {
+    net::Handler* MakeHandler(net::Connection& connection) override {
+      return sessions->MakeClient(connection, listener);
+    }
+    Sessions* sessions = nullptr;
+    std::uint16_t listener = 0;
+  } factory;
+  factory.sessions = sessions_[reactor].get();
+  factory.listener = listener_;
   std::array<int, 2> ends{};
   EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()), 0);
   peers_.push_back(std::make_unique<Peer>(*this, ends[0], version));
   EXPECT_NE(reactors_[reactor]->Adopt(std::make_unique<net::TcpPipe>(ends[1]), net::PeerAddress(),
-                                      *sessions_[reactor]),
+                                      factory),
             nullptr);
   return *peers_.back();
 }

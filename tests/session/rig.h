@@ -114,6 +114,7 @@ class Rig {
     const auth::AccountSource* accounts = nullptr;
     std::uint32_t shards = 4;
     bool reads_retained_floors = true;  // false: an ephemeral SUBACK never waits for the store
+    std::function<void(Sessions::Environment&)> configure = nullptr;
   };
 
   Rig() : Rig(Options{}) {}
@@ -126,6 +127,8 @@ class Rig {
   Peer& Connect(const mqtt::Connect& connect, std::uint32_t reactor = 0);
   Peer& Connect(std::string_view client_id, mqtt::Version version = mqtt::Version::k5,
                 bool clean_start = true, std::uint32_t expiry_s = 0, std::uint32_t reactor = 0);
+  // Later connections come through a listener with these options.
+  void UseListener(const ListenerOptions& options);
   [[nodiscard]] bool session_present() const { return session_present_; }
 
   // Turns all loops until nothing moves.
@@ -186,6 +189,7 @@ class Rig {
   std::vector<std::unique_ptr<Sessions>> sessions_;
   std::vector<std::unique_ptr<Peer>> peers_;
   std::optional<std::uint32_t> held_;
+  std::uint16_t listener_ = 0;
   bool store_held_ = false;
   bool session_present_ = false;
 };

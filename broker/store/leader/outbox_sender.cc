@@ -26,9 +26,8 @@ bool Retains(const ShardOutbox::Item& item) {
 
 // A restore passes an event to the outbox as a will without an owner.
 bool IsPresenceEvent(const ShardOutbox::Item& item) {
-  return item.is_presence() ||
-         (item.is_will() && item.owner.empty() &&
-          item.message->view().topic.starts_with(session::kPresenceTopicPrefix));
+  return item.is_presence() || (item.is_will() && item.owner.empty() &&
+                                session::IsPresenceTopic(item.message->view().topic));
 }
 
 }  // namespace

@@ -56,7 +56,7 @@ void RetainedWriter::Set(const mqtt::MessageView& message, const SharedBytes& sh
   } else {
     reason = Reason::kQuotaExceeded;
     // No client is told that another shard's outbox item was refused.
-    if (of_outbox && !message.topic.starts_with(session::kPresenceTopicPrefix)) {
+    if (of_outbox && !session::IsPresenceTopic(message.topic)) {
       context_.counters.Drop(DropReason::kQuota);
     }
   }
@@ -99,8 +99,7 @@ void RetainedWriter::SetFor(std::uint32_t waiter, const Source& source,
   context_.node.NoteVersionedWrite();
   const auto fitting = FitIntoLimits(message);
   if (!fitting) {
-    if (!message.topic.starts_with(session::kPresenceTopicPrefix))
-      context_.counters.Drop(DropReason::kQuota);
+    if (!session::IsPresenceTopic(message.topic)) context_.counters.Drop(DropReason::kQuota);
     return;
   }
   RetainProposal proposal;
@@ -111,7 +110,7 @@ void RetainedWriter::SetFor(std::uint32_t waiter, const Source& source,
 
 std::optional<mqtt::MessageView> RetainedWriter::FitIntoLimits(const mqtt::MessageView& message) {
   if (message.payload.empty()) return message;
-  if (message.topic.starts_with(session::kPresenceTopicPrefix)) return FitPresenceEvent(message);
+  if (session::IsPresenceTopic(message.topic)) return FitPresenceEvent(message);
   if (context_.retained.MakeRoom(message, context_.now_ms)) return message;
   return std::nullopt;
 }

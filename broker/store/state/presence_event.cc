@@ -115,18 +115,20 @@ std::string FormatWallTime(std::uint64_t time_ms) {
 }  // namespace
 
 session::MessageRef MakePresenceMessage(const PresenceEvent& event) {
+  tenancy::Split<std::string_view> client{{}, event.client_id};
+  if (event.claim.has_tenant) client = tenancy::SplitName(event.client_id);
   std::string json = event.reason ? R"({"event":"disconnected")" : R"({"event":"connected")";
-  AppendJsonMember("client_id", event.client_id, json);
+  AppendJsonMember("client_id", client.local, json);
   AppendJsonMember("user_name", event.user_name, json);
   AppendJsonMember("address", event.claim.address, json);
   if (event.reason) AppendJsonMember("reason", session::GetReasonName(*event.reason), json);
   AppendJsonMember("time", FormatWallTime(event.wall_time_ms), json);
-  if (std::max(event.client_id.size(), event.user_name.size()) > kPresenceTextBytesMax) {
+  if (std::max(client.local.size(), event.user_name.size()) > kPresenceTextBytesMax) {
     json += R"(,"truncated":true)";
   }
   json += '}';
 
-  const std::string topic = MakePresenceTopic(event.client_id);
+  const std::string topic = tenancy::QualifyTopic(client.tenant, MakePresenceTopic(client.local));
   mqtt::MessageView message;
   message.topic = topic;
   message.payload = AsBytes(json);
@@ -137,14 +139,15 @@ session::MessageRef MakePresenceMessage(const PresenceEvent& event) {
 }
 
 void Write(FieldWriter& out, const session::PresenceClaim& claim) {
-  out.Put(static_cast<std::uint8_t>(claim.retain));
+  out.Put(static_cast<std::uint8_t>((claim.retain ? 1U : 0U) | (claim.has_tenant ? 2U : 0U)));
   out.PutText(claim.address);
 }
 
 void Read(FieldReader& in, session::PresenceClaim& claim) {
   const auto flags = in.Get<std::uint8_t>();
-  in.Demand(flags <= 1);
-  claim.retain = flags == 1;
+  in.Demand(flags <= 3);
+  claim.retain = (flags & 1U) != 0;
+  claim.has_tenant = (flags & 2U) != 0;
   claim.address = in.GetText();
 }
 

@@ -76,7 +76,7 @@ void SessionRecord::AddTo(StateHash& hash) const {
   if (identity != nullptr) hash.Add(*identity);
   if (presence != nullptr) {
     hash.Add(presence->address);
-    hash.Add(static_cast<std::uint8_t>(presence->retain));
+    hash.Add(static_cast<std::uint8_t>(presence->retain + 2 * presence->has_tenant));
   }
 }
 
