@@ -132,7 +132,7 @@ class Server::Impl {
       return ReadBody(connection, bytes_max, body);
     };
     HttpAnswer answer = api.Answer(request);
-    return {answer.status, "application/json", std::move(answer.body), std::move(answer.headers)};
+    return {answer.status, answer.content_type, std::move(answer.body), std::move(answer.headers)};
   }
 
   static Outcome ReadBody(http::Connection& connection, std::size_t bytes_max, std::string& body) {

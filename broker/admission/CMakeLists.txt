@@ -14,7 +14,7 @@ tern_library(tern_admission
     memory_plan.cc
     memory_watch.cc
     process_limits.cc
-  DEPS tern_base tern_net
+  DEPS tern_base tern_net tern_tenancy
   LIBS OpenSSL::Crypto)
 
 # Sanitizers and fuzzers bring their own allocator.

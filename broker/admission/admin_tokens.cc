@@ -7,6 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "broker/tenancy/names.h"
+#include "storage/base/log.h"
 #include "storage/base/text_file.h"
 
 namespace tern::admission {
@@ -18,8 +20,23 @@ bool IsPrintable(std::string_view word) {
   return std::ranges::all_of(word, [](char c) { return c > ' ' && c <= '~'; });
 }
 
+// Removes tenant=TENANT from "[NAME] tenant=TENANT".
+std::optional<std::string_view> TakeTokenTenant(std::string_view& words) {
+  constexpr std::string_view kKey = "tenant=";
+  std::string_view last = words;
+  std::string_view name = TakeWord(last);
+  if (last.empty()) std::swap(name, last);
+  const bool is_comment = name == "#" || last.find_first_of(" \t") != std::string_view::npos;
+  if (is_comment || name.find('=') != std::string_view::npos ||
+      !EqualsIgnoringCase(last.substr(0, kKey.size()), kKey)) {
+    return std::nullopt;
+  }
+  words = name;
+  return last.substr(kKey.size());
+}
+
 // Returns what is wrong with the line.
-const char* AddToken(std::string_view line, std::size_t number, AdminTokens& tokens) {
+const char* AddToken(std::string_view line, std::size_t number, ParsedAdminTokens& parsed) {
   const std::string_view token = TakeWord(line);
   if (line.starts_with('#')) line = {};
   const std::string_view role = line.empty() ? "write" : TakeWord(line);
@@ -28,12 +45,17 @@ const char* AddToken(std::string_view line, std::size_t number, AdminTokens& tok
     return "expected TOKEN ROLE NAME, where ROLE is read or write";
   // One word is a name even if it begins with '#'.
   std::string_view name = StripComment(line);
+  const auto tenant = TakeTokenTenant(name);
+  if (tenant && !tenancy::IsValidName(*tenant)) return tenancy::kNameRule;
   if (name.find_first_of(" \t") != std::string_view::npos) {
-    if (name.front() != '#') return "expected TOKEN ROLE NAME, where NAME is one word";
+    if (name.front() != '#')
+      return "expected TOKEN ROLE NAME, where NAME is one word; only tenant=TENANT may follow";
     name = {};
   }
-  return tokens.Add(token, {name.empty() ? "line " + std::to_string(number) : std::string(name),
-                            reads ? AdminRole::kRead : AdminRole::kWrite});
+  if (name.find('=') != std::string_view::npos) parsed.doubtful_lines.push_back(number);
+  return parsed.tokens.Add(
+      token, {name.empty() ? "line " + std::to_string(number) : std::string(name),
+              reads ? AdminRole::kRead : AdminRole::kWrite, std::string(tenant.value_or(""))});
 }
 
 }  // namespace
@@ -69,7 +91,7 @@ const AdminTokens::Owner* AdminTokens::Find(std::string_view token) const {
 ParsedAdminTokens ParseAdminTokens(std::string_view text) {
   ParsedAdminTokens parsed;
   ForEachLine(text, [&](std::size_t number, std::string_view line) {
-    if (const char* problem = AddToken(line, number, parsed.tokens)) {
+    if (const char* problem = AddToken(line, number, parsed)) {
       parsed.problems.push_back(std::to_string(number) + ": " + problem);
     }
   });
@@ -85,6 +107,10 @@ ParsedAdminTokens ReadAdminTokens(const std::string& path) {
     return parsed;
   }
   parsed = ParseAdminTokens(*text);
+  for (const std::size_t line : parsed.doubtful_lines) {
+    log::Warn("an admin token's name contains '='; only tenant=TENANT confines a token",
+              {{"file", path}, {"line", line}});
+  }
   for (std::string& problem : parsed.problems) problem.insert(0, path + ":");
   if (parsed.problems.empty() && parsed.tokens.empty()) {
     parsed.problems.push_back(path + ": contains no token");

@@ -3,6 +3,7 @@
 //   # token                           role   name
 //   3f6c1f0e8a5d4f6c9b7a2e1d0c5b4a39  write  alice
 //   9d1e7c3b5a8f4e2d6c0b9a7f8e5d4c3b  read   grafana
+//   5b0e2d7c4a9f4b1e8c3d6a5f7e9b0c1d  write  bob      tenant=acme
 //
 // One token a line, of at least 16 printable characters. A token alone may write and is called
 // after its line. The tokens themselves are not kept: a look-up compares SHA-256 sums, all of them
@@ -25,6 +26,7 @@ class AdminTokens {
   struct Owner {
     std::string name;  // for the log
     AdminRole role = AdminRole::kRead;
+    std::string tenant = {};  // that the token is confined to; empty: none
   };
 
   // What is wrong with it; nothing: it is one of the list now.
@@ -47,6 +49,7 @@ class AdminTokens {
 struct ParsedAdminTokens {
   AdminTokens tokens;
   std::vector<std::string> problems;  // "3: ..."; without a token in them; empty when all is right
+  std::vector<std::size_t> doubtful_lines;  // whose name may be a misspelled tenant=
 };
 
 [[nodiscard]] ParsedAdminTokens ParseAdminTokens(std::string_view text);

@@ -4,6 +4,7 @@
 
 #include "broker/mqtt/topic.h"
 #include "broker/session/sessions.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::session {
 
@@ -14,10 +15,12 @@ constexpr std::size_t kOpenMax = 10'000;
 
 }  // namespace
 
-Trace::Trace(std::string client_id, std::string filter, std::uint32_t events_max)
+Trace::Trace(std::string client_id, std::string filter, std::uint32_t events_max,
+             std::string tenant)
     : client_id_(std::move(client_id)),
       client_hash_(Sessions::HashClientId(client_id_)),
       filter_(std::move(filter)),
+      tenant_(std::move(tenant)),
       events_max_(events_max),
       events_(std::make_unique<std::atomic<const TraceEvent*>[]>(events_max)) {}
 
@@ -27,6 +30,11 @@ Trace::~Trace() {
 
 bool Trace::Wants(std::string_view client_id, std::uint32_t publisher,
                   std::string_view topic) const {
+  if (!tenant_.empty() &&
+      (tenancy::SplitTopic(topic).tenant != tenant_ ||
+       (!client_id.empty() && tenancy::SplitName(client_id).tenant != tenant_))) {
+    return false;
+  }
   const bool of_client = client_id_.empty() || client_id == client_id_ ||
                          (publisher != 0 && publisher == client_hash_);
   return of_client && (filter_.empty() || mqtt::Matches(filter_, topic));

@@ -55,8 +55,9 @@ struct TraceEvent {
 class Trace {
  public:
   // Wants what is published by this client or on its way to it (empty: everybody's), to topics that
-  // match this valid filter (empty: any).
-  Trace(std::string client_id, std::string filter, std::uint32_t events_max);
+  // match this valid filter (empty: any). With a tenant, only at its own clients and topics.
+  Trace(std::string client_id, std::string filter, std::uint32_t events_max,
+        std::string tenant = {});
   ~Trace();
   Trace(const Trace&) = delete;
   Trace& operator=(const Trace&) = delete;
@@ -79,6 +80,7 @@ class Trace {
   const std::string client_id_;
   const std::uint32_t client_hash_;
   const std::string filter_;
+  const std::string tenant_;
   const std::uint32_t events_max_;
   const std::unique_ptr<std::atomic<const TraceEvent*>[]> events_;  // owned
   std::atomic<std::uint32_t> next_{0};

@@ -88,12 +88,16 @@ bool IsNodeFailure(const HttpResult& result) {
 AdminPort::AdminPort(const ConnectionOptions& options)
     : endpoints_(ParseEndpoints(options)),
       token_(options.token_file.empty() ? "" : FirstToken(options.token_file)),
+      tenant_(options.tenant),
       client_(options) {}
 
 Json AdminPort::Ask(const std::string& verb, std::string_view path, const Fields& fields,
                     const Json& body) const {
+  Fields scoped = fields;
+  // An import reads the configuration, which belongs to no tenant.
+  if (!tenant_.empty() && path != "/config") scoped.emplace_back("tenant", tenant_);
   const auto send = [&](bool use_id) {
-    return Send({verb, "/api/v1" + Target(path, fields, use_id), kRequestTimeout, token_,
+    return Send({verb, "/api/v1" + Target(path, scoped, use_id), kRequestTimeout, token_,
                  body.is_null() ? "" : body.dump()});
   };
   auto response = send(true);

@@ -50,6 +50,7 @@ class AdminPort {
 
   // Empty without a token file.
   [[nodiscard]] const std::string& token() const { return token_; }
+  [[nodiscard]] const std::string& tenant() const { return tenant_; }
 
  private:
   // Returns a complete response and who sent it, or throws std::runtime_error.
@@ -60,6 +61,7 @@ class AdminPort {
 
   const std::vector<Endpoint> endpoints_;
   const std::string token_;
+  const std::string tenant_;
   mutable HttpClient client_;
   mutable const Endpoint* current_ = nullptr;  // answered the last request
   mutable std::set<const Endpoint*> reported_;

@@ -2,6 +2,7 @@
 
 #include "broker/mqtt/topic.h"
 #include "broker/session/presence.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::ctl {
 
@@ -33,6 +34,11 @@ bool ConnectionEnds::MatchesOtherClient(std::string_view filter, std::string_vie
   constexpr int kComparedTopicsMax = 100;
   constexpr std::string_view kEvents = session::kPresenceTopicPrefix;
   if (!mqtt::ValidTopicFilter(filter)) return false;
+  // A filter under this prefix may match the events of any tenant.
+  if (has_presence_ && tenancy::HasPrefix(filter)) {
+    const auto split = tenancy::SplitTopic(filter);
+    if (split.tenant.empty() || split.local.starts_with("$events/")) return true;
+  }
   if (has_presence_ &&
       (filter.starts_with(kEvents) || mqtt::Matches(filter, std::string(kEvents) + "id"))) {
     return true;

@@ -16,6 +16,7 @@ struct ConnectionOptions {
   std::string cert_file;
   std::string key_file;
   std::string tls_server_name;
+  std::string tenant;  // within which all requests act; empty: none
 };
 
 inline constexpr const char* kDefaultEndpoint = "127.0.0.1:8080";

@@ -16,6 +16,7 @@
 #include "broker/auth/scram.h"
 #include "broker/config/quantity.h"
 #include "broker/config/version.h"
+#include "broker/tenancy/names.h"
 #include "storage/base/commit.h"
 #include "storage/base/text_file.h"
 #include "tools/ternctl/account_commands.h"
@@ -32,6 +33,7 @@
 #include "tools/ternctl/passwords.h"
 #include "tools/ternctl/reload.h"
 #include "tools/ternctl/stream_commands.h"
+#include "tools/ternctl/tenant_commands.h"
 #include "tools/ternctl/trace.h"
 #include "tools/ternctl/words.h"
 
@@ -422,6 +424,21 @@ void AddConnectionOptions(CLI::App& app, ctl::ConnectionOptions& options) {
       ->envname("TERNCTL_TLS_SERVER_NAME");
 }
 
+// To the command, or else to those below it.
+void AddTenantOption(CLI::App& command, std::string& tenant) {
+  const auto commands = command.get_subcommands([](CLI::App*) { return true; });
+  for (CLI::App* each : commands) AddTenantOption(*each, tenant);
+  if (!commands.empty()) return;
+  CLI::Option* option =
+      command.add_option("--tenant", tenant, "Act within this tenant, with its local names")
+          ->type_name("NAME")
+          ->check([](const std::string& name) {
+            return tern::tenancy::IsValidName(name) ? "" : tern::tenancy::kNameRule;
+          });
+  if (CLI::Option* database = command.get_option_no_throw("--mosquitto-db"))
+    option->excludes(database);
+}
+
 void AddCommands(CLI::App& app, Arguments& arguments) {
   AddConnectionOptions(app, arguments.connection);
   app.add_option_function<std::string>(
@@ -459,12 +476,18 @@ void AddCommands(CLI::App& app, Arguments& arguments) {
   const auto select = [&arguments](const ctl::PortCommand& run) {
     arguments.command = [&arguments, run] { return run(arguments.port(), arguments.output); };
   };
+  ctl::AddTenantCommands(app, select);
   ctl::AddAccountCommands(app, select);
   ctl::AddExplainCommand(app, select);
   ctl::AddStreamCommands(app, select);
   AddMessages(app, arguments);
   AddTrace(app, arguments);
   AddBackup(app, arguments);
+  for (const char* name :
+       {"clients", "sessions", "subscriptions", "retained", "publish", "trace", "explain", "stream",
+        "queue", "sink", "user", "ban", "export", "import"}) {
+    AddTenantOption(*app.get_subcommand(name), arguments.connection.tenant);
+  }
   AddConfig(app, arguments);
   AddPasswd(app, arguments);
   CLI::App* completion = app.add_subcommand("completion", "Print a shell completion script");

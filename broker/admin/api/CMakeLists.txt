@@ -2,6 +2,6 @@ find_package(nlohmann_json CONFIG REQUIRED)
 
 tern_library(tern_admin_api
   SOURCES api.cc audit_text.cc call_table.cc escape.cc jwt_authenticator.cc local_request.cc openapi.cc outcome.cc
-          request.cc uri.cc
-  DEPS tern_base tern_admission tern_auth tern_config tern_mqtt
-  LIBS tern_proto nlohmann_json::nlohmann_json)
+          request.cc tenant_scope.cc uri.cc
+  DEPS tern_base tern_admission tern_auth tern_config tern_mqtt tern_tenancy
+  LIBS tern_proto absl::strings nlohmann_json::nlohmann_json)

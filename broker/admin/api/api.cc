@@ -13,7 +13,9 @@
 #include "broker/admin/api/local_request.h"
 #include "broker/admin/api/openapi.h"
 #include "broker/admin/api/request.h"
+#include "broker/admin/api/tenant_scope.h"
 #include "broker/admin/api/uri.h"
+#include "broker/auth/account_source.h"
 #include "broker/auth/jwt.h"
 #include "storage/base/check.h"
 #include "storage/base/log.h"
@@ -105,12 +107,12 @@ Outcome WrongMethod(const std::vector<std::string>& allowed, std::string& header
 
 }  // namespace
 
-// One of the calls that run at once.
+// One of the calls that run at once. Confined tokens leave the last one to operators.
 class Api::Turn {
  public:
-  explicit Turn(Api& api) : api_(api) {
+  Turn(Api& api, bool is_confined) : api_(api) {
     const std::lock_guard lock(api_.mutex_);
-    taken_ = !api_.closed_ && api_.calls_ < kCallsMax;
+    taken_ = !api_.closed_ && api_.calls_ < kCallsMax - (is_confined ? 1 : 0);
     if (taken_) ++api_.calls_;
   }
   ~Turn() {
@@ -129,8 +131,10 @@ class Api::Turn {
   bool taken_ = false;
 };
 
-Api::Api(CallTable table, std::shared_ptr<const admission::AdminTokens> tokens)
-    : table_(std::move(table)),
+Api::Api(CallTable table, std::shared_ptr<const admission::AdminTokens> tokens,
+         const auth::AccountSource* accounts)
+    : accounts_(accounts),
+      table_(std::move(table)),
       description_(OpenApi(table_)),
       tokens_(std::move(tokens)),
       refused_lines_(kRefusedLinesPerSecond) {
@@ -168,6 +172,16 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
     TellRefused(request, known);
     return Refusal(known);
   }
+  HttpAnswer answer = Route(request, caller);
+  // The console enables its actions and sections by these headers.
+  answer.headers +=
+      caller.role == AdminRole::kWrite ? "TernMQ-Role: write\r\n" : "TernMQ-Role: read\r\n";
+  if (caller.has_jwt) answer.headers += "TernMQ-User: " + EncodePercent(caller.name) + "\r\n";
+  if (!caller.tenant.empty()) answer.headers += "TernMQ-Tenant: " + caller.tenant + "\r\n";
+  return answer;
+}
+
+HttpAnswer Api::Route(const HttpRequest& request, const Caller& caller) {
   if (why_unavailable_) return Refusal({Kind::kUnavailable, why_unavailable_()});
   const std::string_view verb = request.verb == "HEAD" ? "GET" : request.verb;
   std::string header;
@@ -192,20 +206,19 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
   // For the audit log, in case the call is refused before its body is read.
   static_cast<void>(ReadRequest(found, request.query, {}, *question));
   Outcome outcome;
-  const bool forbidden = found.call->NeedsWriteRole() && caller.role != AdminRole::kWrite;
-  if (forbidden) {
+  if (!caller.tenant.empty() && !AllowsConfinedTokens(*found.call)) {
+    outcome = {Kind::kForbidden, "the token is confined to tenant " + caller.tenant +
+                                     "; this call requires an unconfined token"};
+  } else if (found.call->NeedsWriteRole() && caller.role != AdminRole::kWrite) {
     outcome = {Kind::kForbidden, "the token is read-only; this call requires the write role"};
   } else {
-    outcome = Run(found, request, *question, answer.body);
+    outcome = Run(found, caller, request, *question, answer);
   }
+  const bool forbidden = outcome.kind() == Kind::kForbidden;
   const auto is_audited = found.call->is_audited;
   if (found.call->changes() || forbidden || (is_audited != nullptr && is_audited(*question))) {
     Audit(*found.call, caller, request, *question, outcome);
   }
-  // The console enables its actions by this header.
-  answer.headers =
-      caller.role == AdminRole::kWrite ? "TernMQ-Role: write\r\n" : "TernMQ-Role: read\r\n";
-  if (caller.has_jwt) answer.headers += "TernMQ-User: " + EncodePercent(caller.name) + "\r\n";
   return outcome.done() ? answer : Refusal(outcome);
 }
 
@@ -239,9 +252,9 @@ Outcome Api::Identify(const HttpRequest& request, Caller& caller) const {
   return outcome.done() ? RefuseCrossSiteRequest(request) : outcome;
 }
 
-Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request,
-                 google::protobuf::Message& question, std::string& json) {
-  const Turn turn(*this);
+Outcome Api::Run(const CallTable::Found& found, const Caller& caller, const HttpRequest& request,
+                 google::protobuf::Message& question, HttpAnswer& response) {
+  const Turn turn(*this, !caller.tenant.empty());
   if (!turn.taken())
     return {Kind::kUnavailable,
             "too many concurrent calls, or the broker is shutting down; retry later"};
@@ -255,12 +268,33 @@ Outcome Api::Run(const CallTable::Found& found, const HttpRequest& request,
   if (untyped && !body.empty()) return wrong_type;
   const auto answer = MakeMessage(found.call->method->output_type());
   Outcome outcome = ReadRequest(found, request.query, body, question);
-  if (outcome.done()) outcome = found.call->run(question, *answer);
-  if (outcome.done()) {
-    if (Outcome written = WriteJson(*answer, json); !written.done()) outcome = std::move(written);
+  if (outcome.done()) outcome = RunInScope(*found.call, caller, question, *answer);
+  if (!outcome.done()) return outcome;
+  using ternmq::admin::v1::PrometheusText;
+  if (answer->GetDescriptor() == PrometheusText::descriptor()) {
+    response.body = std::move(*static_cast<PrometheusText&>(*answer).mutable_text());
+    response.content_type = "text/plain; version=0.0.4; charset=utf-8";
+    return outcome;
   }
-  json += '\n';
+  if (Outcome written = WriteJson(*answer, response.body); !written.done()) return written;
+  response.body += '\n';
   return outcome;
+}
+
+Outcome Api::RunInScope(const Call& call, const Caller& caller, google::protobuf::Message& question,
+                        google::protobuf::Message& answer) const {
+  const bool is_confined = !caller.tenant.empty();
+  if (is_confined) {
+    if (Outcome confined = ConfineRequest(caller.tenant, question); !confined.done())
+      return confined;
+  }
+  const std::string tenant = GetSelectedTenant(question);
+  if (tenant.empty()) return call.run(question, answer);
+  const auto accounts =
+      accounts_ != nullptr ? accounts_->Get() : std::make_shared<const auth::Accounts>();
+  if (Outcome usable = CheckTenantState(*accounts, tenant, call, is_confined); !usable.done())
+    return usable;
+  return RunWithinTenant(call, tenant, question, answer);
 }
 
 // Whatever log.level says: who changed what must be found later.
@@ -270,7 +304,8 @@ void Api::Audit(const Call& call, const Caller& caller, const HttpRequest& reque
   std::string_view why = outcome.sentence();
   if (why.starts_with("invalid JSON body")) why = "invalid JSON body";
   // The prefix keeps a user from passing for a token of the same name.
-  const std::string who = (caller.has_jwt ? "jwt:" : "") + caller.name;
+  const std::string who = (caller.has_jwt ? "jwt:" : "") + caller.name +
+                          (caller.tenant.empty() ? "" : " tenant=" + caller.tenant);
   const std::vector<std::string> parts = SplitForLog(FormatArguments(question));
   log::Write(log::Level::kInfo, "admin call",
              {{"who", who},

@@ -1,7 +1,7 @@
 // The admin API behind HTTP: who asks, what is asked, is it allowed; then the call, its answer as
 // JSON, and a line in the log for whatever changes something.
 //
-//   request -> token -> call -> role -> body -> message -> run -> JSON
+//   request -> token -> call -> role -> body -> message -> tenant -> run -> JSON
 //
 // Nothing of a request is looked at before its token is. Without tokens (neither admin.token_file
 // nor admin.jwt is set, and the port is a loopback address) everybody on this machine may do
@@ -25,6 +25,10 @@
 #include "broker/admission/admin_tokens.h"
 #include "storage/base/line_limit.h"
 
+namespace tern::auth {
+class AccountSource;
+}
+
 namespace tern::admin {
 
 class JwtAuthenticator;
@@ -47,8 +51,9 @@ struct HttpRequest {
 
 struct HttpAnswer {
   int status = 200;
-  std::string body;     // JSON
+  std::string body;
   std::string headers;  // further ones, with their line ends
+  const char* content_type = "application/json";
 };
 
 class Api {
@@ -56,8 +61,9 @@ class Api {
   // More calls at once are refused, so that threads are left for health and metrics.
   static constexpr std::uint32_t kCallsMax = 4;
 
-  // `tokens` null: see above.
-  Api(CallTable table, std::shared_ptr<const admission::AdminTokens> tokens);
+  // `tokens` null: see above. `accounts` outlives this; null: there are no tenants.
+  Api(CallTable table, std::shared_ptr<const admission::AdminTokens> tokens,
+      const auth::AccountSource* accounts = nullptr);
   // Has no calls: whoever is authenticated gets kUnavailable, with this reason.
   explicit Api(std::function<std::string()> why_unavailable);
   ~Api();
@@ -80,13 +86,19 @@ class Api {
   };
 
   [[nodiscard]] Outcome Identify(const HttpRequest& request, Caller& caller) const;
-  [[nodiscard]] Outcome Run(const CallTable::Found& found, const HttpRequest& request,
-                            google::protobuf::Message& question, std::string& json);
+  [[nodiscard]] HttpAnswer Route(const HttpRequest& request, const Caller& caller);
+  [[nodiscard]] Outcome Run(const CallTable::Found& found, const Caller& caller,
+                            const HttpRequest& request, google::protobuf::Message& question,
+                            HttpAnswer& response);
+  [[nodiscard]] Outcome RunInScope(const Call& call, const Caller& caller,
+                                   google::protobuf::Message& question,
+                                   google::protobuf::Message& answer) const;
   void Audit(const Call& call, const Caller& caller, const HttpRequest& request,
              const google::protobuf::Message& question, const Outcome& outcome);
   void TellRefused(const HttpRequest& request, const Outcome& outcome);
 
   const std::function<std::string()> why_unavailable_;
+  const auth::AccountSource* const accounts_ = nullptr;
   const CallTable table_;
   const std::string description_;  // of the API, see openapi.h
   mutable std::mutex mutex_;       // of what follows; held for a few moves

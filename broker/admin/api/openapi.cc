@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/admin/api/tenant_scope.h"
 #include "broker/config/version.h"
 #include "storage/base/check.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -122,6 +123,7 @@ class Writer {
     operation["operationId"] = method.name();
     operation["description"] = CommentOf(method);
     operation["x-role"] = call.NeedsWriteRole() ? "write" : "read";
+    operation["x-confined"] = AllowsConfinedTokens(call);
     const bool has_body = call.verb == "POST";
     for (int i = 0; i < input.field_count(); ++i) {
       const FieldDescriptor& field = *input.field(i);
@@ -143,6 +145,9 @@ class Writer {
   }
 
   Json Content(const Descriptor& type) {
+    if (type.full_name() == ternmq::admin::v1::PrometheusText::descriptor()->full_name()) {
+      return {{"content", {{"text/plain", {{"schema", {{"type", "string"}}}}}}}};
+    }
     return {{"content", {{"application/json", {{"schema", Reference(type)}}}}}};
   }
 

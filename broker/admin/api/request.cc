@@ -99,20 +99,33 @@ Outcome SetFields(const QueryFields& fields, Message& request) {
   return {};
 }
 
+Outcome ReadJsonBody(const std::string& body, Message& request) {
+  if (!mqtt::ValidUtf8(body)) return {Kind::kInvalid, "the body is not valid UTF-8"};
+  if (body.empty()) return {};
+  const auto status = google::protobuf::util::JsonStringToMessage(body, &request);
+  if (status.ok()) return {};
+  return {Kind::kInvalid, DescribeJsonError(std::string(status.message()), request)};
+}
+
 Outcome ReadParameters(const Call& call, const QueryFields& parameters, const std::string& body,
                        Message& request) {
   if (call.verb != "POST") {
     if (body.empty()) return SetFields(parameters, request);
     return {Kind::kInvalid, "send parameters in the query string, not in a body"};
   }
-  if (!parameters.empty()) {
+  // A client can add the tenant to all of its requests in the same way.
+  const FieldDescriptor* const tenant = request.GetDescriptor()->FindFieldByName("tenant");
+  const bool has_tenant = parameters.size() == 1 && parameters.front().first == "tenant" &&
+                          tenant != nullptr && tenant->type() == FieldDescriptor::TYPE_STRING;
+  if (!parameters.empty() && !has_tenant) {
     return {Kind::kInvalid, "send parameters as JSON in the body, not in the query string"};
   }
-  if (!mqtt::ValidUtf8(body)) return {Kind::kInvalid, "the body is not valid UTF-8"};
-  if (body.empty()) return {};
-  const auto status = google::protobuf::util::JsonStringToMessage(body, &request);
-  if (status.ok()) return {};
-  return {Kind::kInvalid, DescribeJsonError(std::string(status.message()), request)};
+  if (Outcome read = ReadJsonBody(body, request); !read.done() || !has_tenant) return read;
+  const std::string in_body = request.GetReflection()->GetString(request, tenant);
+  if (!in_body.empty() && in_body != parameters.front().second) {
+    return {Kind::kInvalid, "tenant: the query string and the body name different tenants"};
+  }
+  return SetFields(parameters, request);
 }
 
 }  // namespace

@@ -29,5 +29,5 @@ tern_library(tern_admin_calls
   DEPS tern_base tern_table tern_admin_api tern_admission tern_auth tern_config tern_mqtt tern_net tern_routing
        tern_session tern_shard tern_leader tern_store_loop
        tern_life tern_directory
-       tern_stream_definitions
+       tern_stream_definitions tern_tenancy
   LIBS OpenSSL::Crypto)

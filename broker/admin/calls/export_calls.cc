@@ -11,7 +11,6 @@
 #include "broker/admin/calls/queue_reader.h"
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/calls/stored_message.h"
-#include "broker/mqtt/reserved_topics.h"
 #include "broker/routing/dollar_filter.h"
 #include "broker/store/protocol/shard_map.h"
 #include "storage/base/fields.h"
@@ -24,10 +23,6 @@ using Kind = Outcome::Kind;
 
 // Retained messages that are looked at in one turn.
 constexpr std::uint32_t kExportSliceMessages = 16;
-
-// "#" does not match topics that start with '$', so a second scan follows it. Its cursors start
-// with this character, which no topic has.
-constexpr char kSecondScan = '#';
 
 void ShowSession(const replica::Shard& shard, const replica::SessionRecord& record,
                  v1::StoredSession& session) {
@@ -106,7 +101,8 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
       return Begin(leader, client_id);
     });
     if (!begun) return TooSlow();
-    if (!*begun) return {Kind::kNotFound, "no session found for client " + request.client_id()};
+    if (!*begun || node.LacksTenant(request.client_id()))
+      return {Kind::kNotFound, "no session found for client " + request.client_id()};
     answer.mutable_session()->Swap(&(*begun)->session);
     place = (*begun)->place;
   } else {
@@ -140,8 +136,6 @@ struct MessageSlice {
 MessageSlice ReadMessages(const StoreClient::RetainedPage& page) {
   MessageSlice slice;
   for (const session::MessageRef& message : page.messages) {
-    // The broker's own values are made anew.
-    if (mqtt::IsReservedTopic(message->view().topic)) continue;
     ShowStored(message->view(), slice.messages.emplace_back());
   }
   slice.next = page.next;
@@ -154,18 +148,21 @@ Outcome ExportRetained(NodeCalls& node, const v1::ExportRetainedRequest& request
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   std::optional<std::string> from(AsText(*place));
+  // "#" does not match topics that start with '$', so a second scan follows it.
+  const std::string root = std::string(tenancy::kPrefix) + request.tenant();
+  const RetainedRange range = request.tenant().empty()
+                                  ? RetainedRange{"#", std::string(routing::kAllDollarTopics)}
+                                  : RetainedRange{root + "/#", root + "$/#", true};
   for (std::size_t bytes = 0; from && bytes < kExportBytes;) {
-    const bool second = from->starts_with(kSecondScan);
-    auto slice = ScanRetained(node, std::string(second ? routing::kAllDollarTopics : "#"),
-                              from->substr(second ? 1 : 0), kExportSliceMessages, ReadMessages);
+    auto slice = range.Scan(node, *from, kExportSliceMessages, ReadMessages);
     if (!slice) return TooSlow();
     for (v1::StoredMessage& message : slice->messages) {
+      // The broker's own values are made anew, and those of a deleted tenant cannot be imported.
+      if (!node.CheckWritable(message.topic()).done()) continue;
       bytes += message.ByteSizeLong();
       answer.add_messages()->Swap(&message);
     }
     from = std::move(slice->next);
-    if (second && from) from->insert(0, 1, kSecondScan);
-    if (!second && !from) from.emplace(1, kSecondScan);
   }
   if (from) answer.set_next(CursorText(AsBytes(*from)));
   return {};

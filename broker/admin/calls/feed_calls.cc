@@ -27,7 +27,7 @@ constexpr std::uint32_t kFeedBytesPerSecond = 256 * 1024;
 constexpr int kFeedResponseMessagesMax = 2000;
 constexpr std::size_t kFeedResponseBytesMax = std::size_t{768} * 1024;
 
-Outcome CheckFeedRequest(const v1::ReadFeedRequest& request) {
+Outcome CheckFeedRequest(const NodeCalls& node, const v1::ReadFeedRequest& request) {
   if (request.feed_id().size() > kFeedIdBytesMax) {
     return {Outcome::Kind::kInvalid, "feed_id: expected up to 64 bytes"};
   }
@@ -36,7 +36,7 @@ Outcome CheckFeedRequest(const v1::ReadFeedRequest& request) {
   }
   if (request.filter().empty()) return {};
   const char* rule = mqtt::TopicFilterRule(request.filter());
-  if (rule == nullptr && mqtt::IsShared(request.filter())) {
+  if (rule == nullptr && mqtt::IsShared(node.SplitTopic(request.filter()).local)) {
     rule = "must not be a shared subscription filter";
   }
   if (rule == nullptr) return {};
@@ -76,16 +76,19 @@ void FillFeedResponse(const std::string& node, session::TapBatch batch,
 
 Outcome ReadFeed(NodeCalls& node, const v1::ReadFeedRequest& request, bool all_payloads,
                  v1::ReadFeedResponse& response) {
-  if (Outcome checked = CheckFeedRequest(request); !checked.done()) return checked;
+  if (Outcome checked = CheckFeedRequest(node, request); !checked.done()) return checked;
   session::TapOptions options;
-  options.filter = request.filter().empty() ? "#" : request.filter();
+  options.filter =
+      request.filter().empty() ? tenancy::QualifyTopic(request.tenant(), "#") : request.filter();
   options.max_payload_bytes =
       request.max_payload_bytes() == 0 ? kFeedPayloadBytesDefault : request.max_payload_bytes();
   options.only_retained_payloads = !all_payloads;
   options.messages_per_s = kFeedMessagesPerSecond;
   options.bytes_per_s = kFeedBytesPerSecond;
   // The prefix keeps a read token from restarting or using up the feeds of write tokens.
-  const std::string id = (all_payloads ? "export/" : "read/") + request.feed_id();
+  const std::string id =
+      tenancy::QualifyStream(request.tenant(), all_payloads ? "export/" : "read/") +
+      request.feed_id();
 
   const auto deadline = std::chrono::steady_clock::now() + kPatience;
   Feeds& feeds = node.feeds();
@@ -94,8 +97,9 @@ Outcome ReadFeed(NodeCalls& node, const v1::ReadFeedRequest& request, bool all_p
   if (!batches) return TooSlow();
   if (batches->empty()) {
     return {Outcome::Kind::kConflict,
-            "8 live feeds are already open on this route, which is the limit; a feed closes 15 "
-            "seconds after its last read"};
+            std::string("8 live feeds are already open on this route, ") +
+                (request.tenant().empty() ? "" : "or 64 in all tenants, ") +
+                "which is the limit; a feed closes 15 seconds after its last read"};
   }
   session::TapBatch all;
   for (std::future<session::TapBatch>& pending : *batches) {

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/tenancy/names.h"
 #include "storage/base/log.h"
 
 namespace tern::admin {
@@ -33,6 +34,12 @@ std::vector<std::future<session::TapBatch>> Feeds::Read(const std::string& id,
     const auto open = std::ranges::count_if(
         deadlines_ms_, [&prefix](const auto& feed) { return feed.first.starts_with(prefix); });
     if (std::cmp_greater_equal(open, kOpenMax)) return {};
+    const auto has_tenant = [](const std::string& name) {
+      return !tenancy::SplitStream(name).tenant.empty();
+    };
+    const auto in_tenants = std::ranges::count_if(
+        deadlines_ms_, [&](const auto& feed) { return has_tenant(feed.first); });
+    if (has_tenant(id) && std::cmp_greater_equal(in_tenants, kOpenInTenantsMax)) return {};
     log::Info("live feed opened",
               {{"filter", options.filter},
                {"payloads", options.only_retained_payloads ? "retained" : "all"}});

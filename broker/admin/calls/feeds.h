@@ -21,6 +21,7 @@ namespace tern::admin {
 class Feeds final : private net::TimerOwner {
  public:
   static constexpr std::size_t kOpenMax = 8;
+  static constexpr std::size_t kOpenInTenantsMax = 64;  // of all tenants together
   // Longer than a cluster-wide call waits for a silent node.
   static constexpr std::uint64_t kIdleMs = 15'000;
 
@@ -32,7 +33,7 @@ class Feeds final : private net::TimerOwner {
 
   Feeds(net::Loop& loop, std::vector<Source> sources);
 
-  // One future per source. Empty: kOpenMax other feeds are open.
+  // One future per source. Empty: too many feeds are open. `id` is [TENANT:]ROUTE/NAME.
   [[nodiscard]] std::vector<std::future<session::TapBatch>> Read(
       const std::string& id, const session::TapOptions& options);
   void CountSkipped(std::uint64_t count) { skipped_.Add(count); }

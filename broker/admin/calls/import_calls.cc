@@ -10,7 +10,6 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/calls/stored_message.h"
-#include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/inflight.h"
 #include "broker/store/leader/subscriber_lists.h"
@@ -120,6 +119,26 @@ Outcome ReadImport(const v1::SessionImport& request, std::uint32_t max_packet_si
   return ReadSubscriptions(session, import);
 }
 
+// A tenant's session holds nothing from outside the tenant.
+Outcome CheckSessionTenant(const NodeCalls& node, const v1::SessionImport& request) {
+  const std::string& client_id = request.session().client_id();
+  if (node.LacksTenant(client_id)) return Problem("client_id: its tenant does not exist");
+  const std::string_view tenant = node.SplitClientId(client_id).tenant;
+  if (tenant.empty()) return {};
+  for (const v1::Subscription& subscription : request.session().subscriptions()) {
+    if (tenancy::SplitSubscription(subscription.filter()).tenant != tenant) {
+      return Problem("filter: it lies outside the session's tenant");
+    }
+  }
+  for (const v1::StoredMessage& message : request.queued()) {
+    if ((!message.received() && tenancy::SplitTopic(message.topic()).tenant != tenant) ||
+        (message.has_group() && tenancy::SplitSubscription(message.group()).tenant != tenant)) {
+      return Problem("queued: a message lies outside the session's tenant");
+    }
+  }
+  return {};
+}
+
 // How many queue positions replica::SessionImport skips, at most, to restore packet identifiers.
 std::uint64_t CountSkippedPositions(const std::vector<StoreClient::Import>& imports) {
   constexpr std::uint64_t kFirst = session::kQueueNumbered.first;
@@ -217,7 +236,8 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
   for (const v1::SessionImport& each : request.sessions()) {
     clients.push_back(each.session().client_id());
     if (!each.goes_on() && !each.session().has_bridge()) begun.push_back(clients.back());
-    const Outcome read = ReadImport(each, node.max_packet_size(), imports[clients.size() - 1]);
+    Outcome read = ReadImport(each, node.max_packet_size(), imports[clients.size() - 1]);
+    if (read.done()) read = CheckSessionTenant(node, each);
     if (!read.done()) {
       return {read.kind(), "session of " + clients.back() + ": " + read.sentence()};
     }
@@ -257,10 +277,7 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
 Outcome ImportRetained(NodeCalls& node, const v1::ImportRetainedRequest& request) {
   for (const v1::StoredMessage& message : request.messages()) {
     if (const std::string problem = ProblemOf(message); !problem.empty()) return Problem(problem);
-    if (mqtt::IsReservedTopic(message.topic())) {
-      return Problem("topic: " + std::string(mqtt::kReservedTopicNames) +
-                     " are reserved for the broker");
-    }
+    if (Outcome writable = node.CheckWritable(message.topic()); !writable.done()) return writable;
     if (message.payload().empty()) return Problem("payload: a retained message must not be empty");
     if (!FitsIntoPacket(ViewOf(message), node.max_packet_size())) return TooLarge();
   }

@@ -2,15 +2,19 @@
 
 #include <utility>
 
+#include "broker/auth/tenant_access.h"
+#include "broker/mqtt/reserved_topics.h"
+
 namespace tern::admin {
 
 NodeCalls::NodeCalls(std::string name, const StoreClient::Environment& environment,
-                     const admission::DiskGauge& disk)
+                     const admission::DiskGauge& disk, const auth::AccountSource& accounts)
     : name_(std::move(name)),
       reactors_(environment.reactors),
       store_(environment.store),
       settings_(environment.settings),
       disk_(disk),
+      accounts_(accounts),
       client_(environment),
       traces_(client_.loop(), [this](const Traces::Set& running) { UseTraces(running); }),
       feeds_(client_.loop(), ListFeedSources()) {}
@@ -34,6 +38,35 @@ std::optional<std::uint32_t> NodeCalls::ReactorOf(net::ConnectionHandle connecti
   const std::uint32_t number = connection.reactor() - reactors_.front()->reactor().id();
   if (!connection || number >= reactors_.size()) return std::nullopt;
   return number;
+}
+
+tenancy::Split<std::string_view> NodeCalls::SplitTopic(std::string_view topic) const {
+  if (!GetAccounts()->reserves_tenant_prefix) return {{}, topic};
+  return tenancy::SplitTopic(topic);
+}
+
+tenancy::Split<std::string_view> NodeCalls::SplitClientId(std::string_view client_id) const {
+  if (!GetAccounts()->reserves_tenant_prefix) return {{}, client_id};
+  return tenancy::SplitName(client_id);
+}
+
+Outcome NodeCalls::CheckWritable(std::string_view topic) const {
+  if (mqtt::IsReservedTopic(SplitTopic(topic).local)) {
+    return {Outcome::Kind::kInvalid,
+            "topic: " + std::string(mqtt::kReservedTopicNames) + " are reserved for the broker"};
+  }
+  if (auth::IsWritableTenantTopic(GetAccounts().get(), topic, {})) return {};
+  return {Outcome::Kind::kInvalid,
+          "topic: expected $tenant/NAME/TOPIC, where tenant NAME exists and its clients could "
+          "publish to TOPIC"};
+}
+
+bool NodeCalls::LacksTenant(std::string_view client_id) const {
+  const auto accounts = GetAccounts();
+  if (!auth::IsTenantName(accounts.get(), client_id)) return false;
+  const tenancy::Tenant* const tenant =
+      accounts->tenants.Find(tenancy::SplitName(client_id).tenant);
+  return tenant == nullptr || tenant->state == tenancy::State::kDeleting;
 }
 
 std::vector<Feeds::Source> NodeCalls::ListFeedSources() {

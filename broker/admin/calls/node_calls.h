@@ -24,10 +24,12 @@
 #include "broker/admin/calls/store_client.h"
 #include "broker/admin/calls/traces.h"
 #include "broker/admission/disk_gauge.h"
+#include "broker/auth/account_source.h"
 #include "broker/auth/state_topic.h"
 #include "broker/config/settings.h"
 #include "broker/session/sessions.h"
 #include "broker/store/loop/shard_loop.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::admin {
 
@@ -35,7 +37,7 @@ class NodeCalls {
  public:
   // `name`: of this node.
   NodeCalls(std::string name, const StoreClient::Environment& environment,
-            const admission::DiskGauge& disk);
+            const admission::DiskGauge& disk, const auth::AccountSource& accounts);
   NodeCalls(const NodeCalls&) = delete;
   NodeCalls& operator=(const NodeCalls&) = delete;
 
@@ -72,6 +74,16 @@ class NodeCalls {
     return reactors_.front()->settings().max_packet_size;
   }
   [[nodiscard]] bool disk_full() const { return disk_.full(); }
+  [[nodiscard]] std::shared_ptr<const auth::Accounts> GetAccounts() const {
+    return accounts_.Get();
+  }
+  // As in tenancy/names.h, but everything is global until the prefix is reserved.
+  [[nodiscard]] tenancy::Split<std::string_view> SplitTopic(std::string_view topic) const;
+  [[nodiscard]] tenancy::Split<std::string_view> SplitClientId(std::string_view client_id) const;
+  // Fails for a topic that is reserved, also within a tenant, or that no tenant could read.
+  Outcome CheckWritable(std::string_view topic) const;
+  // Whether the ID lies under the reserved prefix, and its tenant is unknown or being deleted.
+  [[nodiscard]] bool LacksTenant(std::string_view client_id) const;
 
  private:
   void UseTraces(const Traces::Set& running);
@@ -81,6 +93,7 @@ class NodeCalls {
   replica::ShardLoop& store_;
   const config::Mqtt& settings_;
   const admission::DiskGauge& disk_;
+  const auth::AccountSource& accounts_;
   StoreClient client_;
   Traces traces_;
   Feeds feeds_;

@@ -5,7 +5,6 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/publish_request.h"
 #include "broker/admin/calls/stored_message.h"
-#include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
 #include "storage/base/fields.h"
@@ -24,9 +23,10 @@ const char* StringRule(const std::string& text) {
 
 }  // namespace
 
-std::string CheckMessageFields(const v1::PublishRequest& request, const config::Mqtt& settings) {
+std::string CheckMessageFields(const v1::PublishRequest& request, const NodeCalls& node) {
+  const config::Mqtt& settings = node.settings();
   if (const char* rule = mqtt::TopicNameRule(request.topic())) return std::string("topic: ") + rule;
-  if (mqtt::LevelCount(request.topic()) > settings.max_topic_levels) {
+  if (mqtt::LevelCount(node.SplitTopic(request.topic()).local) > settings.max_topic_levels) {
     return "topic: more levels than mqtt.max_topic_levels";
   }
   if (request.qos() > 2) return "qos: expected 0, 1 or 2";
@@ -75,13 +75,10 @@ std::vector<std::uint8_t> EncodeMessageProperties(const v1::PublishRequest& requ
 namespace {
 
 Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishResponse& answer) {
-  if (std::string problem = CheckMessageFields(request, node.settings()); !problem.empty()) {
+  if (std::string problem = CheckMessageFields(request, node); !problem.empty()) {
     return {Kind::kInvalid, std::move(problem)};
   }
-  if (mqtt::IsReservedTopic(request.topic())) {
-    return {Kind::kInvalid,
-            "topic: " + std::string(mqtt::kReservedTopicNames) + " are reserved for the broker"};
-  }
+  if (Outcome writable = node.CheckWritable(request.topic()); !writable.done()) return writable;
   if (node.IsBridgeStateTopic(request.topic())) {
     return {Kind::kInvalid,
             "topic: it is the state topic of a bridge, which only the bridge writes"};

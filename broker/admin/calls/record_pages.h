@@ -1,6 +1,7 @@
 // Lists of what the shards keep of clients: by shard, then by client identifier.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <iterator>
 #include <optional>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include "broker/store/store_view.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::admin {
 
@@ -27,15 +29,16 @@ struct RecordSlice {
 };
 
 // On the store's loop, for about a tenth of a millisecond: up to `wanted` rows. `show` makes one of
-// a record, or nothing.
+// a record, or nothing. With a tenant, neither rows nor the next place are another's.
 template <typename Row, typename Show>
 RecordSlice<Row> ReadRecords(const replica::StoreView& leader, const RecordPlace& from,
-                             std::uint32_t wanted, const Show& show) {
+                             std::string_view tenant, std::uint32_t wanted, const Show& show) {
   constexpr std::uint32_t kRecordsMax = 200;
   RecordSlice<Row> slice;
   const auto& all = leader.shard(from.shard).sessions().all();
-  auto at = all.upper_bound(from.client_id);
-  for (std::uint32_t n = 0; at != all.end(); ++at) {
+  const std::string prefix = tenancy::QualifyName(tenant, "");
+  auto at = all.upper_bound(std::max(from.client_id, prefix));
+  for (std::uint32_t n = 0; at != all.end() && at->first.starts_with(prefix); ++at) {
     if (slice.rows.size() == wanted || n++ == kRecordsMax) {
       slice.next = {from.shard, std::string(std::prev(at)->first)};
       return slice;

@@ -31,6 +31,29 @@ auto ScanRetained(NodeCalls& node, std::string filter, std::string from, std::ui
   return answer ? std::move(*answer) : std::nullopt;
 }
 
+// The retained messages of up to two filters, one after the other.
+struct RetainedRange {
+  std::string first;
+  std::string second = {};    // empty: none
+  bool is_in_tenant = false;  // the filters are qualified
+
+  // As ScanRetained(). `read` returns something with the page's `next`.
+  template <typename Read>
+  auto Scan(NodeCalls& node, const std::string& from, std::uint32_t count, Read read) const {
+    const bool is_second = !second.empty() && from.starts_with(kSecondScan);
+    auto slice =
+        ScanRetained(node, is_second ? second : first, from.substr(is_second ? 1 : 0), count, read);
+    if (slice) AdjustCursor(is_second, slice->next);
+    return slice;
+  }
+
+ private:
+  // Begins the cursors of the second filter. No topic has it.
+  static constexpr char kSecondScan = '#';
+
+  void AdjustCursor(bool is_second, std::optional<std::string>& next) const;
+};
+
 // Stores them, or, without payload, deletes what is there; with QoS 0 they are answered, too. All
 // are under way at once, so that they share the syncs of the disk: a few hundred at most.
 [[nodiscard]] Outcome SetRetained(NodeCalls& node, std::span<const mqtt::MessageView> messages);

@@ -7,6 +7,7 @@
 #include "broker/admin/calls/stored_message.h"
 #include "broker/auth/publisher.h"
 #include "broker/mqtt/topic.h"
+#include "broker/routing/filter_pattern.h"
 #include "storage/base/fields.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -51,24 +52,33 @@ TopicSlice ReadTopics(const StoreClient::RetainedPage& page) {
 
 Outcome List(NodeCalls& node, const v1::ListRetainedRequest& request,
              v1::ListRetainedResponse& answer) {
-  const std::string filter = request.filter().empty() ? "#" : request.filter();
+  const std::string filter =
+      request.filter().empty() ? tenancy::QualifyTopic(request.tenant(), "#") : request.filter();
   if (const char* rule = mqtt::TopicFilterRule(filter)) {
     return {Kind::kInvalid, std::string("filter: ") + rule};
   }
-  if (mqtt::IsShared(filter)) {
+  if (mqtt::IsShared(node.SplitTopic(filter).local)) {
     return {Kind::kInvalid, "filter: a shared subscription filter cannot match retained messages"};
   }
   const auto place = ParseCursor(request.cursor());
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   std::optional<std::string> from = AsString(*place);
+  const bool adds_tenants = request.filter().empty() && request.tenant().empty() &&
+                            node.GetAccounts()->reserves_tenant_prefix;
+  const RetainedRange range{filter, adds_tenants ? "$tenant/#" : "", !request.tenant().empty()};
 
   Page page(request.limit());
   while (from) {
     const std::uint32_t wanted = page.wanted();
     if (wanted == 0) break;
-    auto slice = ScanRetained(node, filter, *from, std::min(wanted, kSliceTopics), ReadTopics);
+    auto slice = range.Scan(node, *from, std::min(wanted, kSliceTopics), ReadTopics);
     if (!slice) return TooSlow();
+    if (adds_tenants) {
+      std::erase_if(slice->topics, [](const v1::RetainedTopic& row) {
+        return tenancy::SplitTopic(row.topic()).local.starts_with('$');
+      });
+    }
     page.Took(slice->topics.size());
     for (v1::RetainedTopic& topic : slice->topics) answer.add_topics()->Swap(&topic);
     from = std::move(slice->next);
@@ -155,6 +165,19 @@ Outcome DeleteRetained(NodeCalls& node, const std::string& topic) {
 }
 
 }  // namespace
+
+void RetainedRange::AdjustCursor(bool is_second, std::optional<std::string>& next) const {
+  if (next && is_in_tenant) {
+    // The store's cursor is the next topic of all, which may be another tenant's.
+    const std::string& filter = is_second ? second : first;
+    std::string prefix = filter.substr(0, filter.find('/', tenancy::kPrefix.size()) + 1);
+    routing::ToInnerSpelling(prefix);
+    if (*next < prefix) next = prefix;
+    if (!next->starts_with(prefix)) next.reset();
+  }
+  if (is_second && next) next->insert(0, 1, kSecondScan);
+  if (!is_second && !next && !second.empty()) next.emplace(1, kSecondScan);
+}
 
 Outcome SetRetained(NodeCalls& node, std::span<const mqtt::MessageView> messages) {
   std::vector<session::MessageRef> copies;

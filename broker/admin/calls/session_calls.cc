@@ -47,13 +47,14 @@ Outcome List(NodeCalls& node, const v1::ListSessionsRequest& request,
   while (place->shard < leader.shards()) {
     const std::uint32_t wanted = page.wanted();
     if (wanted == 0) break;
-    auto slice = Ask(node.store().loop(), [&leader, from = *place, wanted] {
-      return ReadRecords<v1::Session>(leader, from, wanted, [&](const auto& record) {
-        std::optional<v1::Session> session;
-        if (record.durable) Show(leader, from.shard, record, session.emplace());
-        return session;
-      });
-    });
+    auto slice =
+        Ask(node.store().loop(), [&leader, from = *place, wanted, tenant = request.tenant()] {
+          return ReadRecords<v1::Session>(leader, from, tenant, wanted, [&](const auto& record) {
+            std::optional<v1::Session> session;
+            if (record.durable) Show(leader, from.shard, record, session.emplace());
+            return session;
+          });
+        });
     if (!slice) return TooSlow();
     page.Took(slice->rows.size());
     for (v1::Session& session : slice->rows) answer.add_sessions()->Swap(&session);

@@ -2,6 +2,7 @@
 
 #include "broker/mqtt/topic.h"
 #include "broker/session/reserved_ids.h"
+#include "broker/tenancy/names.h"
 #include "storage/base/fields.h"
 
 namespace tern::admin {
@@ -34,7 +35,8 @@ std::string ProblemOf(const ternmq::admin::v1::StoredMessage& message) {
 }
 
 bool FitsIntoPacket(const mqtt::MessageView& message, std::uint32_t max_packet_size) {
-  return kFrameBytes + message.topic.size() + message.payload.size() + message.properties.size() <=
+  return kFrameBytes + tenancy::SplitTopic(message.topic).local.size() + message.payload.size() +
+             message.properties.size() <=
          max_packet_size;
 }
 

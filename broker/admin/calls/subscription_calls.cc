@@ -56,7 +56,8 @@ SubscriptionSlice ReadEphemeral(const session::Sessions& sessions, const Subscri
   for (std::uint32_t steps = 0; from.slot < clients.size(); ++from.slot, from.place = 0) {
     session::Client* client = clients[from.slot].get();
     if (!only.empty() && (client == nullptr || client->client_id() != only)) break;
-    auto* subscriptions = client != nullptr ? client->subscriptions() : nullptr;
+    const bool is_wanted = client != nullptr && client->client_id().starts_with(query.prefix());
+    auto* subscriptions = is_wanted ? client->subscriptions() : nullptr;
     const std::uint32_t places = subscriptions != nullptr ? subscriptions->places() : 0;
     for (; from.place < places; ++from.place) {
       if (slice.found.size() == wanted || ++steps > kSliceSteps) {
@@ -87,7 +88,8 @@ SubscriptionSlice ReadDurable(const replica::StoreView& leader, const Subscripti
   SubscriptionSlice slice;
   const auto& all = leader.shard(from.home).sessions().all();
   std::uint32_t steps = 0;
-  for (auto at = all.lower_bound(from.client_id); at != all.end(); ++at) {
+  for (auto at = all.lower_bound(std::max(from.client_id, query.prefix()));
+       at != all.end() && at->first.starts_with(query.prefix()); ++at) {
     const replica::SessionRecord& record = *at->second;
     if (!only.empty() && at->first != only) break;
     // The filter is of the client that the place names; that one may have gone.
@@ -156,7 +158,7 @@ class Lister {
   Lister(NodeCalls& node, const v1::ListSubscriptionsRequest& request)
       : node_(node),
         request_(request),
-        query_(request.filter(), request.topic()),
+        query_(request.filter(), request.topic(), request.tenant()),
         shards_(node.store().view().shards()),
         first_(request.kind() == kEphemeral ? shards_ : 0),
         end_(request.kind() == kDurable

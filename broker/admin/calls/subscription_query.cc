@@ -31,6 +31,8 @@ std::optional<std::string> SubscriptionQuery::Problem(std::string_view filter,
 }
 
 bool SubscriptionQuery::Wants(std::string_view text) const {
+  std::string local;
+  if (!prefix_.empty()) text = local = tenancy::SplitSubscription(text).local;
   const auto shared = mqtt::ParseShared(text);
   const std::string_view filter = shared ? shared->filter : text;
   if (!topic_.empty() && !mqtt::Matches(filter, topic_)) return false;

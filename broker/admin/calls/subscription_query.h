@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "broker/tenancy/names.h"
+
 namespace tern::admin {
 
 class SubscriptionQuery {
@@ -17,9 +19,14 @@ class SubscriptionQuery {
   [[nodiscard]] static std::optional<std::string> Problem(std::string_view filter,
                                                           std::string_view topic);
 
-  // Valid; empty: any.
-  SubscriptionQuery(std::string filter, std::string topic)
-      : filter_(std::move(filter)), topic_(std::move(topic)) {}
+  // Valid; empty: any. With a tenant, both are local.
+  SubscriptionQuery(std::string filter, std::string topic, std::string_view tenant = {})
+      : filter_(std::move(filter)),
+        topic_(std::move(topic)),
+        prefix_(tenancy::QualifyName(tenant, "")) {}
+
+  // Of the identifiers of all clients that are asked for.
+  [[nodiscard]] const std::string& prefix() const { return prefix_; }
 
   // `text`: as the client subscribed, "$share/..." included. What is shared is asked for by the
   // filter behind the share name, or with its own.
@@ -28,6 +35,7 @@ class SubscriptionQuery {
  private:
   std::string filter_;
   std::string topic_;
+  std::string prefix_;
 };
 
 }  // namespace tern::admin

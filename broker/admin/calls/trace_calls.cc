@@ -67,13 +67,20 @@ bool AllHaveHeard(NodeCalls& node) {
   return Ask(node.store().loop(), heard).has_value();
 }
 
+// With its ID, so that a new tenant cannot read the traces of a deleted one with the same name.
+Traces::Owner GetTraceOwner(const NodeCalls& node, const std::string& name) {
+  const auto accounts = node.GetAccounts();
+  const tenancy::Tenant* const tenant = accounts->tenants.Find(name);
+  return tenant == nullptr ? name : name + "/" + std::to_string(tenant->id);
+}
+
 Outcome Start(NodeCalls& node, const v1::StartTraceRequest& request, v1::Trace& answer) {
   if (request.client_id().empty() && request.filter().empty()) {
     return {Kind::kInvalid, "client_id or filter is required"};
   }
   if (!request.filter().empty()) {
     const char* rule = mqtt::TopicFilterRule(request.filter());
-    if (rule == nullptr && mqtt::IsShared(request.filter()))
+    if (rule == nullptr && mqtt::IsShared(node.SplitTopic(request.filter()).local))
       rule = "must not be a shared subscription filter";
     if (rule != nullptr) return {Kind::kInvalid, std::string("filter: ") + rule};
   }
@@ -83,15 +90,18 @@ Outcome Start(NodeCalls& node, const v1::StartTraceRequest& request, v1::Trace& 
   if (duration_s > kDurationMax) return {Kind::kInvalid, "duration_s: expected up to 3600"};
   if (events_max > kEventsMax) return {Kind::kInvalid, "events_max: expected up to 10000"};
 
-  auto trace = std::make_shared<session::Trace>(request.client_id(), request.filter(), events_max);
-  const auto number =
-      Ask(node.client().loop(), [&traces = node.traces(), trace = std::move(trace), duration_s] {
-        return traces.Start(trace, std::chrono::seconds(duration_s));
-      });
+  auto trace = std::make_shared<session::Trace>(request.client_id(), request.filter(), events_max,
+                                                request.tenant());
+  const Traces::Owner owner = GetTraceOwner(node, request.tenant());
+  const auto number = Ask(node.client().loop(),
+                          [&traces = node.traces(), owner, trace = std::move(trace), duration_s] {
+                            return traces.Start(owner, trace, std::chrono::seconds(duration_s));
+                          });
   if (!number) return TooSlow();
   if (*number == 0) {
-    return {Kind::kConflict,
-            "4 traces are already running, which is the limit; stop one or wait for it to end"};
+    return {Kind::kConflict, std::string("4 traces are already running, ") +
+                                 (owner.empty() ? "" : "or 32 in all tenants, ") +
+                                 "which is the limit; stop one or wait for it to end"};
   }
   if (!AllHaveHeard(node)) return TooSlow();
   answer.set_trace_id(std::to_string(*number));
@@ -112,8 +122,10 @@ Number NumberIn(const std::string& text) {
 
 Outcome Read(NodeCalls& node, const v1::ReadTraceRequest& request, v1::ReadTraceResponse& answer) {
   const auto number = NumberIn<std::uint64_t>(request.trace_id());
-  const auto found =
-      Ask(node.client().loop(), [&traces = node.traces(), number] { return traces.Find(number); });
+  const Traces::Owner owner = GetTraceOwner(node, request.tenant());
+  const auto found = Ask(node.client().loop(), [&traces = node.traces(), owner, number] {
+    return traces.Find(owner, number);
+  });
   if (!found) return TooSlow();
   if (found->trace == nullptr) return NoTrace(request.trace_id());
   const std::uint32_t limit =
@@ -131,10 +143,11 @@ Outcome Read(NodeCalls& node, const v1::ReadTraceRequest& request, v1::ReadTrace
   return {};
 }
 
-Outcome Stop(NodeCalls& node, const std::string& trace_id) {
+Outcome Stop(NodeCalls& node, const Traces::Owner& owner, const std::string& trace_id) {
   const auto number = NumberIn<std::uint64_t>(trace_id);
-  const auto stopped =
-      Ask(node.client().loop(), [&traces = node.traces(), number] { return traces.Stop(number); });
+  const auto stopped = Ask(node.client().loop(), [&traces = node.traces(), owner, number] {
+    return traces.Stop(owner, number);
+  });
   if (!stopped) return TooSlow();
   return *stopped ? Outcome() : NoTrace(trace_id);
 }
@@ -149,7 +162,9 @@ void AddTraceCalls(NodeCalls& node, CallTable& table) {
       "ReadTrace",
       [&node](const auto& request, auto& answer) { return Read(node, request, answer); });
   table.Add<v1::StopTraceRequest, v1::StopTraceResponse>(
-      "StopTrace", [&node](const auto& request, auto&) { return Stop(node, request.trace_id()); });
+      "StopTrace", [&node](const auto& request, auto&) {
+        return Stop(node, GetTraceOwner(node, request.tenant()), request.trace_id());
+      });
 }
 
 }  // namespace tern::admin

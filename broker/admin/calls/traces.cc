@@ -8,30 +8,39 @@ namespace tern::admin {
 Traces::Traces(net::Loop& loop, std::function<void(const Set&)> use)
     : loop_(loop), use_(std::move(use)), timer_(*this) {}
 
-std::uint64_t Traces::Start(std::shared_ptr<session::Trace> trace, std::chrono::seconds duration) {
+std::uint64_t Traces::Start(const Owner& owner, std::shared_ptr<session::Trace> trace,
+                            std::chrono::seconds duration) {
   Tidy();
-  if (std::ranges::count_if(known_, &Known::running) >= static_cast<std::ptrdiff_t>(kRunningMax)) {
-    return 0;
+  std::size_t running = 0;
+  std::size_t in_tenants = 0;
+  for (const Known& known : known_) {
+    if (known.running && known.owner == owner) ++running;
+    if (known.running && !known.owner.empty()) ++in_tenants;
   }
-  if (known_.size() >= kKnownMax) {
-    known_.erase(std::ranges::find_if_not(known_, &Known::running));
+  if (running >= kRunningMax || (!owner.empty() && in_tenants >= kRunningInTenantsMax)) return 0;
+  if (std::cmp_greater_equal(std::ranges::count(known_, owner, &Known::owner), kKnownMax)) {
+    known_.erase(std::ranges::find_if(
+        known_, [&](const Known& known) { return known.owner == owner && !known.running; }));
   }
   const std::uint64_t ends_ms =
       loop_.now_ms() + static_cast<std::uint64_t>(duration.count()) * 1000;
-  known_.push_back({++last_number_, std::move(trace), ends_ms, true});
+  const std::uint64_t number = ++last_numbers_[owner];
+  known_.push_back({owner, number, std::move(trace), ends_ms, true});
   Tidy();
-  return last_number_;
+  return number;
 }
 
-Traces::Found Traces::Find(std::uint64_t number) const {
-  const auto found = std::ranges::find(known_, number, &Known::number);
+Traces::Found Traces::Find(const Owner& owner, std::uint64_t number) const {
+  const auto found = std::ranges::find_if(
+      known_, [&](const Known& known) { return known.owner == owner && known.number == number; });
   if (found == known_.end()) return {};
   return {found->trace, found->running && !found->trace->full()};
 }
 
-bool Traces::Stop(std::uint64_t number) {
-  const bool there =
-      std::erase_if(known_, [&](const Known& known) { return known.number == number; }) > 0;
+bool Traces::Stop(const Owner& owner, std::uint64_t number) {
+  const bool there = std::erase_if(known_, [&](const Known& known) {
+                       return known.owner == owner && known.number == number;
+                     }) > 0;
   Tidy();
   return there;
 }

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -20,7 +21,11 @@ namespace tern::admin {
 
 class Traces final : private net::TimerOwner {
  public:
-  // At once; and with those that have ended and can still be read.
+  // A tenant, which has its own traces, numbers and limits. Empty: none.
+  using Owner = std::string;
+
+  static constexpr std::size_t kRunningInTenantsMax = 32;  // of all tenants together
+  // Per owner. At once; and with those that have ended and can still be read.
   static constexpr std::size_t kRunningMax = 4;
   static constexpr std::size_t kKnownMax = 16;
   static constexpr std::uint64_t kReadableMs = 60'000;
@@ -31,18 +36,19 @@ class Traces final : private net::TimerOwner {
   Traces(net::Loop& loop, std::function<void(const Set& running)> use);
 
   // Its number; 0: too many run already.
-  [[nodiscard]] std::uint64_t Start(std::shared_ptr<session::Trace> trace,
+  [[nodiscard]] std::uint64_t Start(const Owner& owner, std::shared_ptr<session::Trace> trace,
                                     std::chrono::seconds duration);
   struct Found {
     std::shared_ptr<const session::Trace> trace;  // null: there is no such trace
     bool running = false;
   };
-  [[nodiscard]] Found Find(std::uint64_t number) const;
+  [[nodiscard]] Found Find(const Owner& owner, std::uint64_t number) const;
   // False: there is no such trace.
-  bool Stop(std::uint64_t number);
+  bool Stop(const Owner& owner, std::uint64_t number);
 
  private:
   struct Known {
+    Owner owner;
     std::uint64_t number;
     std::shared_ptr<session::Trace> trace;
     std::uint64_t ends_ms;  // of the loop's time
@@ -57,7 +63,7 @@ class Traces final : private net::TimerOwner {
   const std::function<void(const Set&)> use_;
   std::vector<Known> known_;  // in the order of their start
   net::Timer timer_;
-  std::uint64_t last_number_ = 0;
+  std::map<Owner, std::uint64_t> last_numbers_;
   std::size_t told_ = 0;  // how many the loops know of
 };
 

@@ -74,8 +74,8 @@ Outcome Export(NodeCalls& node, const v1::ExportWillsRequest& request,
   const replica::StoreView& leader = node.store().view();
   std::size_t bytes = 0;
   while (place->shard < leader.shards() && bytes < kExportBytes) {
-    auto slice = Ask(node.store().loop(), [&leader, from = *place] {
-      return ReadRecords<PendingEnd>(leader, from, kSliceWills, [&](const auto& record) {
+    auto slice = Ask(node.store().loop(), [&leader, from = *place, tenant = request.tenant()] {
+      return ReadRecords<PendingEnd>(leader, from, tenant, kSliceWills, [&](const auto& record) {
         return ShowPendingEnd(leader, from.shard, record);
       });
     });
@@ -97,12 +97,13 @@ Outcome Export(NodeCalls& node, const v1::ExportWillsRequest& request,
 }
 
 // The event travels as a will, so the shard's log orders it before the client's next events.
-Outcome Read(const v1::StoredConnection& connection, session::Will& read) {
+Outcome Read(const NodeCalls& node, const v1::StoredConnection& connection, session::Will& read) {
   constexpr std::size_t kAddressBytesMax = 255;
   if (connection.address().size() > kAddressBytesMax) {
     return {Kind::kInvalid, "address: expected at most 255 bytes"};
   }
-  const session::PresenceClaim claim{connection.address(), connection.retain()};
+  const session::PresenceClaim claim{connection.address(), connection.retain(),
+                                     !node.SplitClientId(connection.client_id()).tenant.empty()};
   const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::system_clock::now().time_since_epoch());
   read.message = replica::MakePresenceMessage(
@@ -111,13 +112,18 @@ Outcome Read(const v1::StoredConnection& connection, session::Will& read) {
   return {};
 }
 
-Outcome Read(const v1::StoredWill& will, session::Will& read) {
+Outcome Read(const NodeCalls& node, const v1::StoredWill& will, session::Will& read) {
   const v1::StoredMessage& message = will.message();
   if (const std::string problem = ProblemOf(message); !problem.empty()) {
     return {Kind::kInvalid, problem};
   }
-  if (mqtt::IsReservedTopic(message.topic()) &&
-      !auth::IsOwnStateTopic(message.topic(), will.client_id())) {
+  const auto topic = node.SplitTopic(message.topic());
+  const auto client = node.SplitClientId(will.client_id());
+  if (!client.tenant.empty() && topic.tenant != client.tenant) {
+    return {Kind::kInvalid, "topic: it lies outside the tenant of the will's client"};
+  }
+  if (mqtt::IsReservedTopic(topic.local) &&
+      !(topic.tenant == client.tenant && auth::IsOwnStateTopic(topic.local, client.local))) {
     return {Kind::kInvalid,
             "topic: " + std::string(mqtt::kReservedTopicNames) + " are reserved for the broker"};
   }
@@ -174,9 +180,15 @@ Outcome ImportAsWills(NodeCalls& node, const Rows& rows) {
     if (row.client_id().empty() || row.client_id().size() > mqtt::kMaxStringSize) {
       return {Kind::kInvalid, "client_id: expected 1 to 65535 bytes"};
     }
-    if (Outcome read = Read(row, wills.emplace_back()); !read.done()) return read;
-    if (const auto topic = wills.back().message->view().topic; node.IsBridgeStateTopic(topic)) {
-      log::Info("skipped an imported will on a bridge's state topic",
+    if (Outcome read = Read(node, row, wills.emplace_back()); !read.done()) return read;
+    const auto topic = wills.back().message->view().topic;
+    // No error: a will can outlast the tenant of its topic.
+    const bool lacks_tenant =
+        node.LacksTenant(row.client_id()) ||
+        (!mqtt::IsReservedTopic(node.SplitTopic(topic).local) && !node.CheckWritable(topic).done());
+    if (lacks_tenant || node.IsBridgeStateTopic(topic)) {
+      log::Info(lacks_tenant ? "skipped an imported will whose tenant does not exist"
+                             : "skipped an imported will on a bridge's state topic",
                 {{"client", row.client_id()}, {"topic", topic}});
       wills.pop_back();
       continue;

@@ -226,16 +226,22 @@ Outcome InspectClient(NodeCalls& node, const v1::InspectClientRequest& request,
   return {};
 }
 
-Outcome JudgeByNames(NodeCalls& node, const std::string& topic, v1::ClientReport& report,
-                     std::vector<std::string>& notes) {
-  auto judged = Ask(node.store().loop(), [&node, &gate = node.store().gate(), topic,
+Outcome JudgeByNames(NodeCalls& node, const std::string& tenant, const std::string& topic,
+                     v1::ClientReport& report, std::vector<std::string>& notes) {
+  auto judged = Ask(node.store().loop(), [&node, &gate = node.store().gate(), tenant, topic,
                                           report]() mutable {
     const std::string& name = report.user_name();
     const auth::User* const user =
         gate.accounts() == nullptr ? nullptr : gate.accounts()->users.Find(name);
     const bool takes_bound_id = report.client_id().empty() && user != nullptr;
-    const auto identity =
-        auth::MakeIdentityFromNames(name, takes_bound_id ? user->client_id : report.client_id());
+    std::string client_id = takes_bound_id ? user->client_id : report.client_id();
+    const bool is_unnamed = client_id.empty();
+    const std::string& home = tenant.empty() && user != nullptr ? user->tenant : tenant;
+    if (report.client_id().empty() && !home.empty()) {
+      // Only the client ID carries the tenant, so it needs a placeholder.
+      client_id = tenancy::QualifyName(home, is_unnamed ? "?" : client_id);
+    }
+    const auto identity = auth::MakeIdentityFromNames(name, client_id);
     WriteRights(node, gate, *identity, topic, report);
     DenyIfLockedOut(gate, identity->names(), report);
     std::vector<std::string> doubts;
@@ -247,7 +253,7 @@ Outcome JudgeByNames(NodeCalls& node, const std::string& topic, v1::ClientReport
     if (!name.empty() && user == nullptr && !gate.access()->ListsUser(name)) {
       doubts.push_back("user " + name + " is neither a run-time user nor in a password file");
     }
-    if (identity->client_id.empty() && !report.may_publish().allowed()) {
+    if (is_unnamed && !report.may_publish().allowed()) {
       doubts.emplace_back("rules with %c were not applied, because no publisher was named");
     }
     return std::pair(std::move(report), std::move(doubts));

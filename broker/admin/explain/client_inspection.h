@@ -19,7 +19,7 @@ void MergeClientReport(const ternmq::admin::v1::ClientReport& part,
 
 // Sets the rights of `report` from its client identifier and user name alone, and appends what that
 // may miss to `notes`.
-Outcome JudgeByNames(NodeCalls& node, const std::string& topic,
+Outcome JudgeByNames(NodeCalls& node, const std::string& tenant, const std::string& topic,
                      ternmq::admin::v1::ClientReport& report, std::vector<std::string>& notes);
 
 // Of the session's last client. Null if its rights may depend on a login that was not stored, as

@@ -18,6 +18,7 @@
 #include "broker/admin/explain/summary.h"
 #include "broker/admin/explain/topic_match.h"
 #include "broker/admin/streams/shard_rpc.h"
+#include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/reserved_ids.h"
 
@@ -147,11 +148,12 @@ Outcome ExplainClient(NodeCalls& node, Nodes* nodes, const v1::ExplainClientRequ
 }
 
 // Sets the defaults too.
-Outcome CheckMessageQuery(const config::Mqtt& settings, v1::ExplainMessageRequest& query) {
+Outcome CheckMessageQuery(const NodeCalls& node, v1::ExplainMessageRequest& query) {
+  const config::Mqtt& settings = node.settings();
   if (const char* rule = mqtt::TopicNameRule(query.topic())) {
     return {Outcome::Kind::kInvalid, std::string("topic: ") + rule};
   }
-  if (mqtt::LevelCount(query.topic()) > settings.max_topic_levels) {
+  if (mqtt::LevelCount(node.SplitTopic(query.topic()).local) > settings.max_topic_levels) {
     return {Outcome::Kind::kInvalid,
             "topic: more levels than mqtt.max_topic_levels; its publisher would be disconnected"};
   }
@@ -185,7 +187,7 @@ Outcome ExplainPublisher(NodeCalls& node, Participants& participants,
                     " is not known, so its rights are those of an anonymous client; name its user "
                     "to check that user's");
   }
-  return JudgeByNames(node, query.topic(), report, notes);
+  return JudgeByNames(node, query.tenant(), query.topic(), report, notes);
 }
 
 void MatchOnAllNodes(Participants& participants, const v1::ExplainMessageRequest& query,
@@ -239,10 +241,12 @@ struct ExplainSources {
 };
 
 bool SendsTopic(const v1::Bridge& bridge, const std::string& topic) {
-  return std::any_of(bridge.rules().begin(), bridge.rules().end(), [&topic](const auto& rule) {
+  return std::any_of(bridge.rules().begin(), bridge.rules().end(), [&](const auto& rule) {
     const auto shared = mqtt::ParseShared(rule.filter());
     const std::string filter(shared ? shared->filter : rule.filter());
-    return rule.direction() != "in" && mqtt::Matches(rule.local_prefix() + filter, topic);
+    return rule.direction() != "in" &&
+           mqtt::Matches(tenancy::QualifyTopic(bridge.tenant(), rule.local_prefix() + filter),
+                         topic);
   });
 }
 
@@ -273,7 +277,7 @@ void NoteBridges(const ExplainSources& sources, const std::string& topic,
 
 Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sources,
                        v1::ExplainMessageRequest query, v1::ExplainMessageResponse& response) {
-  if (Outcome checked = CheckMessageQuery(node.settings(), query); !checked.done()) return checked;
+  if (Outcome checked = CheckMessageQuery(node, query); !checked.done()) return checked;
   response.set_qos(query.qos());
   Participants participants(node, nodes, *response.mutable_missing());
   if (Outcome found = participants.Find(); !found.done()) return found;
@@ -289,7 +293,19 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
   }
   MatchOnAllNodes(participants, query, response);
   ExplainStreams(*GetCatalog(node), query, response);
-  NoteHooks(sources.hooks, query.topic(), notes);
+  const std::string local(node.SplitTopic(query.topic()).local);
+  if (const Outcome writable = node.CheckWritable(query.topic());
+      !writable.done() && !mqtt::IsReservedTopic(local)) {
+    response.set_refusal(writable.sentence());
+  }
+  // Hooks see the topic as its publisher wrote it.
+  const bool is_from_global =
+      !query.from().empty() && node.SplitClientId(query.from()).tenant.empty();
+  NoteHooks(sources.hooks, is_from_global ? query.topic() : local, notes);
+  if (!query.tenant().empty()) {
+    notes.push_back("bridges and global subscribers are not listed; for those, explain " +
+                    query.topic() + " without a tenant");
+  }
   // A silent node would delay the answer once more for each bridge.
   if (response.missing().empty()) NoteBridges(sources, query.topic(), notes);
   for (std::string& note : notes) response.add_notes(std::move(note));

@@ -9,6 +9,7 @@
 #include "broker/session/counters.h"
 #include "broker/session/reserved_ids.h"
 #include "broker/streams/subscription.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::admin {
 namespace {
@@ -135,6 +136,8 @@ bool MatchResult::AddStreamSubscription(std::string_view text, mqtt::QoS qos) {
 
 void MatchResult::AddSubscription(std::string_view client_id, std::string_view text, mqtt::QoS qos,
                                   bool no_local) {
+  const std::string_view tenant = tenancy::SplitName(client_id).tenant;
+  if (!query_.tenant().empty() && tenant != query_.tenant()) return;
   if (AddStreamSubscription(text, qos)) return;
   const auto shared = mqtt::ParseShared(text);
   const std::string_view filter = shared ? shared->filter : text;
@@ -143,7 +146,13 @@ void MatchResult::AddSubscription(std::string_view client_id, std::string_view t
                         shared.has_value(), no_local && client_id == query_.from()});
     return;
   }
-  const FilterDifference difference(filter, query_.topic());
+  // A tenant's client is judged by what it wrote, and only against the topics of its tenant.
+  const auto wanted = tenancy::SplitTopic(filter);
+  const auto given = tenancy::SplitTopic(query_.topic());
+  const bool is_local = !tenant.empty() && wanted.tenant == tenant;
+  if (is_local && given.tenant != tenant) return;
+  const auto difference = is_local ? FilterDifference(wanted.local, given.local)
+                                   : FilterDifference(filter, query_.topic());
   if (query_.to().empty() && !difference.is_likely_mistake()) return;
   if (WantsNearMiss(difference.distance())) differences_.emplace_back(text, difference);
 }

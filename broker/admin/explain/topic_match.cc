@@ -133,7 +133,8 @@ class StoredSubscriber final : public MatchedSubscriber {
     if (record_.bridge != nullptr) {
       return !sources_.connection.has_may_read() || sources_.connection.may_read().allowed();
     }
-    if (!sources_.gate.restricted() && record_.identity == nullptr) return true;
+    if (!sources_.gate.restricted() && !sources_.gate.has_tenants() && record_.identity == nullptr)
+      return true;
     const auto identity = GetSessionIdentity(sources_.gate, record_);
     return identity == nullptr ||
            sources_.gate.Authorize(*identity, auth::Action::kReceive, sources_.topic);

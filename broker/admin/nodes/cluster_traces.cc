@@ -48,6 +48,8 @@ TraceName ParseName(const std::string& text) {
   name.events_max = reader.Get<std::uint32_t>();
   while (reader.left() > 0) {
     std::string node(reader.GetText());
+    // A forged name must not read one node many times.
+    if (!name.traces.empty() && node <= name.traces.back().first) return {};
     name.traces.emplace_back(std::move(node), reader.GetText());
   }
   return reader.ok() ? name : TraceName();
@@ -78,10 +80,11 @@ Outcome Start(Nodes& nodes, const v1::StartTraceRequest& request, v1::Trace& ans
   return {};
 }
 
-Outcome Stop(Nodes& nodes, const std::string& trace_id) {
+Outcome Stop(Nodes& nodes, const v1::StopTraceRequest& request) {
+  const std::string& trace_id = request.trace_id();
   std::vector<Nodes::Errand<v1::StopTraceRequest, v1::StopTraceResponse>> errands;
   for (const auto& [node, id] : ParseName(trace_id).traces) {
-    errands.push_back({node, {}});
+    errands.push_back({node, request});
     errands.back().request.set_trace_id(id);
   }
   nodes.Run("StopTrace", errands);
@@ -163,6 +166,7 @@ Outcome Read(Nodes& nodes, const v1::ReadTraceRequest& request, v1::ReadTraceRes
     reading.node = name.traces[i].first;
     reading.request.set_trace_id(name.traces[i].second);
     reading.request.set_cursor(std::to_string((*places)[i]));
+    reading.request.set_tenant(request.tenant());
     reading.request.set_limit(kEventsAtOnce);
   }
   nodes.Run("ReadTrace", readings);
@@ -204,8 +208,7 @@ void AddClusterWideTraces(Nodes& nodes, CallTable& table) {
       "ReadTrace",
       [&nodes](const auto& request, auto& answer) { return Read(nodes, request, answer); });
   table.Add<v1::StopTraceRequest, v1::StopTraceResponse>(
-      "StopTrace",
-      [&nodes](const auto& request, auto&) { return Stop(nodes, request.trace_id()); });
+      "StopTrace", [&nodes](const auto& request, auto&) { return Stop(nodes, request); });
 }
 
 }  // namespace tern::admin

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/admin/calls/page.h"
+#include "broker/tenancy/names.h"
 #include "storage/base/fields.h"
 #include "ternmq/admin/v1/search.pb.h"
 
@@ -31,7 +32,7 @@ bool ReadSearchCursor(const std::string& cursor, SearchQuery& query) {
 Outcome ParseSearchQuery(const ternmq::admin::v1::SearchClientsRequest& request,
                          SearchQuery& query) {
   constexpr auto kInvalid = Outcome::Kind::kInvalid;
-  query.prefix = request.prefix();
+  query.prefix = tenancy::QualifyName(request.tenant(), request.prefix());
   query.user = request.user();
   query.node = request.node();
   if (!request.address().empty()) {

@@ -1,5 +1,6 @@
 #include "broker/admin/search/search_calls.h"
 
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -56,7 +57,14 @@ void AddListFilters(NodeCalls& node, Nodes* nodes, const char* method, CallTable
                                  search.set_address(request.address());
                                  search.set_node(request.node());
                                  search.set_sort(request.sort());
-                                 if (search.ByteSizeLong() == 0) return list_all(request, list);
+                                 // The plain list of clients counts everybody's connections in its
+                                 // cursor.
+                                 const bool needs_search =
+                                     std::is_same_v<Request, v1::ListClientsRequest> &&
+                                     !request.tenant().empty();
+                                 if (search.ByteSizeLong() == 0 && !needs_search)
+                                   return list_all(request, list);
+                                 search.set_tenant(request.tenant());
                                  search.set_cursor(request.cursor());
                                  search.set_limit(request.limit());
                                  RestrictToList(request, search);

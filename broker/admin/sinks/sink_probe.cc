@@ -12,6 +12,8 @@
 #include "broker/admin/streams/stream_status.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/session/stream_subscriptions.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::admin {
 namespace {
@@ -25,13 +27,17 @@ std::string EscapeUnlessUtf8(const std::string& text) {
 }
 
 void NoteUnmatchedTopic(const streams::Queue& sink, const streams::Stream& stream,
-                        const std::string& topic, v1::TestSinkResponse& response) {
+                        const std::string& topic, bool is_local, v1::TestSinkResponse& response) {
   const auto matches = [&topic](const std::string& filter) { return mqtt::Matches(filter, topic); };
   const std::string start = "the sink would not get this message: the topic is outside ";
   if (!sink.filter.empty() && !matches(sink.filter)) {
-    response.add_notes(start + "its filter " + sink.filter);
+    response.add_notes(
+        start + "its filter " +
+        std::string(is_local ? tenancy::SplitTopic(sink.filter).local : sink.filter));
   } else if (std::ranges::none_of(stream.filters, matches)) {
-    response.add_notes(start + "the filters of stream " + stream.name);
+    response.add_notes(
+        start + "the filters of stream " +
+        std::string(is_local ? tenancy::SplitStream(stream.name).local : stream.name));
   }
 }
 
@@ -42,7 +48,9 @@ void TrySinkTarget(config::Sink settings, const sink::Item& item, v1::TestSinkRe
   const std::unique_ptr<sink::Target> target = sink::MakeTarget(settings, cancelled);
   sink::Result result = target->Open();
   if (result.ok()) {
-    if (const std::optional<std::string> error = target->Add(item)) {
+    sink::Item local = sink::LocalizeItem(settings, item);
+    if (item.client_id.empty()) local.user = item.user;  // A test may name only the user.
+    if (const std::optional<std::string> error = target->Add(local)) {
       response.set_record_error(EscapeUnlessUtf8(*error));
     } else {
       response.set_record(target->DescribeBatch());
@@ -66,9 +74,9 @@ Outcome ProbeSink(NodeCalls& node, const sink::Sinks& sinks, const v1::TestSinkR
             "the configuration of node " + node.name() + " has no sink named " + request.name()};
   }
   v1::PublishRequest publish;
-  publish.set_topic(request.topic());
+  publish.set_topic(std::string(tenancy::SplitTopic(request.topic()).local));
   *publish.mutable_user_properties() = request.user_properties();
-  if (std::string problem = CheckMessageFields(publish, node.settings()); !problem.empty()) {
+  if (std::string problem = CheckMessageFields(publish, node); !problem.empty()) {
     return {Outcome::Kind::kInvalid, std::move(problem)};
   }
   const std::vector<std::uint8_t> properties = EncodeMessageProperties(publish);
@@ -79,13 +87,13 @@ Outcome ProbeSink(NodeCalls& node, const sink::Sinks& sinks, const v1::TestSinkR
   if (const auto* defined = catalog->FindQueue(request.name());
       defined != nullptr && defined->is_sink) {
     stream = *catalog->FindStream(defined->stream);
-    NoteUnmatchedTopic(*defined, stream, request.topic(), response);
+    NoteUnmatchedTopic(*defined, stream, request.topic(), !request.tenant().empty(), response);
   } else {
     response.add_notes("the sink is not in effect; see 'ternctl health'");
   }
   response.set_node(node.name());
   TrySinkTarget(thread->settings(),
-                {message, request.client_id(), request.user_name(), ReadUnixMicros(),
+                {message, request.client_id(), request.user_name(), session::ReadWallTimeUs(),
                  std::to_string(stream.uid), stream.PartitionOf(request.topic())},
                 response);
   return {};
