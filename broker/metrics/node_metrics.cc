@@ -254,6 +254,20 @@ void AddListener(Metrics& metrics, const net::Acceptor& acceptor, std::size_t li
   }
 }
 
+void AddQuotas(Metrics& metrics, const tenancy::Ledger& ledger) {
+  for (std::size_t quota = 0; quota < tenancy::kQuotaKeys.size(); ++quota) {
+    metrics.AddCounter("ternmq_quota_rejections_total",
+                       "Rejections by the quotas of all tenants; for a rate, pauses of publishers.",
+                       {{"quota", std::string(tenancy::kQuotaKeys[quota])}},
+                       ledger.counters().rejections[quota]);
+  }
+  metrics.AddGauge("ternmq_quota_waiting",
+                   "CONNECT and SUBSCRIBE packets that wait for a decision on a tenant's quota.",
+                   {}, ledger.waiting());
+  metrics.AddGauge("ternmq_tenants_full", "Tenants that have reached max_stored_bytes.", {},
+                   ledger.counters().full);
+}
+
 void AddDisk(Metrics& metrics, const admission::DiskWatch& disk,
              const admission::DiskGauge& gauge) {
   metrics.AddGauge("ternmq_disk_free_bytes", "Free space on the file system of node.data_dir.", {},
@@ -411,6 +425,7 @@ void AddNodeMetrics(Metrics& metrics, const NodeSources& node) {
                      "are not affected.",
                      {}, node.calls.feeds().skipped());
   AddDisk(metrics, node.disk_watch, node.disk);
+  AddQuotas(metrics, *node.store.requests().GetLedger());
   AddAdmission(metrics, node.entrance, node.guard, node.memory_watch);
   for (const auto& handshaker : node.handshakers) {
     metrics.AddGauge("ternmq_handshakes_in_progress",

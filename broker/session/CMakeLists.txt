@@ -10,6 +10,7 @@ tern_library(tern_session
     client_history.cc
     client_hooks.cc
     client_listener.cc
+    client_quotas.cc
     client_streams.cc
     client_subscribe.cc
     client_tenant.cc
@@ -41,7 +42,8 @@ tern_library(tern_session
     stream_feed.cc
     stream_router.cc
     stream_subscriptions.cc
+    tenant_meter.cc
     topic_counters.cc
     trace.cc
-  DEPS tern_base tern_mqtt tern_net tern_admission tern_routing tern_auth tern_config tern_hook tern_streams
+  DEPS tern_base tern_mqtt tern_net tern_admission tern_routing tern_auth tern_config tern_hook tern_streams tern_usage
   LIBS absl::btree)

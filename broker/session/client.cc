@@ -74,7 +74,7 @@ net::InputResult Client::OnBytes(net::Connection& connection, std::span<const st
   while (!connection.reading_paused() && ParseMore(frame, bytes.subspan(result.consumed), result)) {
     if (sessions_.hooks() != nullptr && WaitsForHooks(frame)) [[unlikely]]
       break;
-    if (WaitsForPublishes(frame)) break;
+    if (WaitsForPublishes(frame) || (meter() != nullptr && WaitsForRate(frame))) break;
     result.consumed += frame.size;
     sessions_.counters().packets_received.Add();
     if (state_ == State::kNew) {
@@ -388,12 +388,15 @@ void Client::OnClosed(net::Connection& connection, net::CloseCause cause) {
     sessions_.counters().connected.Add(-1);
     if (!durable_) sessions_.counters().ephemeral.Add(-1);
   }
+  ReleaseRoom();
+  if (meter() != nullptr) meter()->Release();
   sessions_.Forget(*this);  // Destroys this object.
 }
 
 void Client::SendToStoreThatItEnded() {
   if (end_sent_) return;
   end_sent_ = true;
+  ReleaseRoom();
   // What the client has published is on its way before the next one can have its identifier.
   inbound_.GiveUpAnswers(Inbound::Unrouted::kRoute);
   sessions_.outbox().Flush();

@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -72,6 +73,12 @@ class Client final : public net::Handler, private net::TimerOwner {
   [[nodiscard]] std::string_view tenant() const noexcept {
     return mount() == nullptr ? std::string_view() : mount()->tenant();
   }
+  // Null without a tenant, and before its claim.
+  [[nodiscard]] TenantMeter* meter() const noexcept {
+    return mount() == nullptr ? nullptr : mount()->quotas().meter;
+  }
+  // See TenantMeter::PayForPublish().
+  void OnRateTurn(const tenancy::Tokens& allowance);
   // It has sent DISCONNECT or was sent away, and its end needs no further call.
   [[nodiscard]] bool ending() const noexcept {
     return state_ == State::kEnding || connection_.output_ended();
@@ -219,6 +226,21 @@ class Client final : public net::Handler, private net::TimerOwner {
   // Whether its deliveries must be authorized.
   [[nodiscard]] bool IsWatched() const;
 
+  // Its tenant's quotas (client_quotas.cc)
+  void AttachMeter();
+  // Calls `then`, at once or later, unless the client ends first. QuotaUse::room has the result.
+  void ReserveRoom(tenancy::Quota quota, std::size_t count, const std::function<void()>& then);
+  void ReleaseRoom();
+  void ReserveThenClaim();
+  void LimitClaim(ClaimRequest& request) const;
+  // Refuses the client if its claim needed room that it did not get.
+  void SettleClaim(const ClaimAnswer& answer);
+  void ReserveThenSubscribe(std::vector<Subscription> accepted);
+  [[nodiscard]] bool LacksRoomFor(const Subscription& subscription) const;
+  // After any change of its subscriptions. `codes`: of the pending SUBSCRIBE.
+  void SettleSubscriptions(std::span<const mqtt::Reason> codes = {});
+  [[nodiscard]] bool WaitsForRate(const mqtt::Frame& frame);
+
   // Enhanced authentication (client_auth.cc)
   void BeginExchange(const mqtt::Connect& connect);
   void ContinueExchange(std::span<const std::uint8_t> data);
@@ -261,6 +283,7 @@ class Client final : public net::Handler, private net::TimerOwner {
   void OnSubscribe(const mqtt::Frame& frame);
   // `refusals`: empty, or for each filter what the hooks have decided.
   void Subscribe(const mqtt::Subscribe& subscribe, std::span<const mqtt::Reason> refusals);
+  void AddSubscriptions(std::vector<Subscription> accepted);
   void OnUnsubscribe(const mqtt::Frame& frame);
   // `code_count`: how many filters the client sent. Hooks may have changed that number.
   void Unsubscribe(const mqtt::Unsubscribe& unsubscribe, std::size_t code_count);
@@ -355,6 +378,8 @@ class Client final : public net::Handler, private net::TimerOwner {
     std::vector<Stream> streams;
     std::size_t new_feeds = 0;
     bool awaits_streams = false;
+    std::vector<Subscription> unreserved;  // while its tenant's room is being reserved
+    bool lacks_room = false;
     const char* why = nullptr;  // one of them was refused
   };
   // What a CONNECT asks for, until it is answered.

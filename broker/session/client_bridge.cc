@@ -43,6 +43,7 @@ void Client::LogInBridge(const BridgeLogin& login) {
 void Client::OnBridgeClaimed(const ClaimAnswer& answer) {
   if (!answer.runner_definition) {
     durable_ = answer.durable;
+    AttachMeter();
     BeginServing(answer);
   }
   if (BridgeObserver* observer = sessions_.FindBridgeObserver(handle())) {

@@ -166,7 +166,7 @@ void Client::Admit(const auth::Verdict& verdict) {
   }
   AccessChanged();
   if (has_will_ && sessions_.hooks() != nullptr) return CheckWillThenClaim();
-  Claim();
+  ReserveThenClaim();
 }
 
 const auth::Subject& Client::Who() {
@@ -273,12 +273,15 @@ void Client::Claim() {
     const bool retain = presence->retain && sessions_.settings().retain_available && !one_off;
     request.presence = PresenceClaim{connection_.peer().ToString(), retain, !tenant().empty()};
   }
+  if (meter() != nullptr) LimitClaim(request);
   sessions_.store().Claim(std::move(request));
 }
 
 void Client::OnClaimed(const ClaimAnswer& answer) {
   if (state_ != State::kClaiming) return;
   if (is_own_bridge()) return OnBridgeClaimed(answer);
+  if (meter() != nullptr) SettleClaim(answer);
+  if (answer.needs_connection || answer.needs_session) return;
   if (answer.belongs_to_other_user) {
     return Refuse(Reason::kNotAuthorized, "the client identifier belongs to another user's session",
                   "auth.protect_sessions");

@@ -31,6 +31,7 @@ void Client::EndSubscriptions() {
   if (subscriptions_ == nullptr) return;
   sessions_.counters().subscriptions.Add(-static_cast<std::int64_t>(subscriptions_->size()));
   subscriptions_.reset();
+  SettleSubscriptions();
   replay_.reset();
 }
 

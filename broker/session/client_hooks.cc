@@ -128,7 +128,7 @@ void Client::CheckWillThenClaim() {
     return Refuse(mqtt::Reason::kPacketTooLarge, "the will's payload exceeds the client's limit",
                   "hooks");
   }
-  if (!sessions_.hooks()->WantsPublish(will.topic)) return Claim();
+  if (!sessions_.hooks()->WantsPublish(will.topic)) return ReserveThenClaim();
   hook::HeldPublish item;
   item.message = hook::CopyMessage(will);
   item.will = true;
@@ -165,7 +165,7 @@ void Client::OnWillDecided() {
     connecting_->will.reset();
     has_will_ = false;
   }
-  Claim();
+  ReserveThenClaim();
 }
 
 // Subscriptions

@@ -77,7 +77,11 @@ void Client::Subscribe(const mqtt::Subscribe& subscribe, std::span<const Reason>
     }
     pending_ack_->codes.push_back(mqtt::SubackCode(terms_.version, refused));
   }
+  if (meter() != nullptr) return ReserveThenSubscribe(std::move(accepted));
+  AddSubscriptions(std::move(accepted));
+}
 
+void Client::AddSubscriptions(std::vector<Subscription> accepted) {
   if (durable_ && !accepted.empty()) {
     WaitForAnswer();
     sessions_.store().Subscribe(handle(), std::move(accepted));
@@ -88,6 +92,7 @@ void Client::Subscribe(const mqtt::Subscribe& subscribe, std::span<const Reason>
   for (const Subscription& subscription : accepted) {
     codes.push_back(SubscribeEphemeral(subscription));
   }
+  SettleSubscriptions(codes);
   const bool awaits_routes = sessions_.routes() != nullptr && !accepted.empty();
   if (awaits_routes || !pending_ack_->floor_slots.empty()) {
     // SUBACK promises that whatever is published from then on comes, wherever it is published (G3).
@@ -168,6 +173,7 @@ Reason Client::SubscribeEphemeral(const Subscription& subscription) {
     sessions_.limit_log().RecordRefusedSubscription(client_id(), sessions_.now_ms());
     return Reason::kQuotaExceeded;
   }
+  if (LacksRoomFor(subscription)) return Reason::kQuotaExceeded;
   const auto added = subscriptions_->Add(subscription);
   if (mqtt::IsError(added.reason)) return added.reason;
   if (!added.existed) sessions_.counters().subscriptions.Add();
@@ -190,6 +196,7 @@ Reason Client::SubscribeEphemeral(const Subscription& subscription) {
 
 void Client::OnSubscribed(std::span<const Reason> codes) {
   if (state_ != State::kConnected || pending_ack_ == nullptr) return;
+  SettleSubscriptions(codes);
   FinishSubscribe(codes);
   if (pending_ack_ == nullptr) AnswerCame();
 }
@@ -247,6 +254,7 @@ void Client::Unsubscribe(const mqtt::Unsubscribe& unsubscribe, std::size_t code_
   for (const std::string_view filter : filters) {
     codes.push_back(UnsubscribeEphemeral(filter));
   }
+  SettleSubscriptions();
   FinishUnsubscribe(codes);
   ContinueReplay();
 }

@@ -38,6 +38,8 @@ std::string_view ToString(DropReason reason) noexcept {
       return "hook_failed";
     case DropReason::kStreamFull:
       return "stream_full";
+    case DropReason::kTenantFull:
+      return "tenant_full";
   }
   return "unknown";
 }

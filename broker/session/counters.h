@@ -30,8 +30,9 @@ enum class DropReason : std::uint8_t {
   kHookRefused,     // an interceptor refused it
   kHookFailed,      // refused, because a hook failed
   kStreamFull,      // refused, or not kept, by a stream with `full: refuse`
+  kTenantFull,      // refused, or not queued: its tenant has reached max_stored_bytes
 };
-inline constexpr std::size_t kDropReasons = 17;
+inline constexpr std::size_t kDropReasons = 18;
 [[nodiscard]] std::string_view ToString(DropReason reason) noexcept;
 
 // Why a new subscription may get a live copy that is older than its retained replay (G7).

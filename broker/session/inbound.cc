@@ -83,6 +83,13 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
     return Rejection{Reason::kQuotaExceeded, DropReason::kDiskFull,
                      "cannot store the message: the disk is full"};
   }
+  const bool stores = publish.retain ? !publish.payload.empty() : publish.qos != QoS::k0;
+  if (stores && sessions().IsTenantFull(topic)) [[unlikely]] {
+    TenantMeter* const meter = sessions().FindMeter(tenancy::SplitTopic(topic).tenant);
+    if (meter != nullptr) meter->Count(tenancy::figure::kRejected + tenancy::kStoredBytes);
+    return Rejection{Reason::kQuotaExceeded, DropReason::kTenantFull,
+                     publish.qos == QoS::k0 ? nullptr : tenancy::kTenantIsFull};
+  }
   if (const auto drop = sessions().publisher().CheckStreams(topic, publish.qos)) [[unlikely]] {
     if (drop != DropReason::kStreamFull) return Rejection{Reason::kNotAuthorized, *drop, nullptr};
     return Rejection{Reason::kQuotaExceeded, *drop, "cannot store the message: a stream is full"};

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/session/tenant_meter.h"
 #include "broker/tenancy/names.h"
 
 namespace tern::session {
@@ -40,10 +41,13 @@ class Mount {
     return prefix_.size() + (topic[prefix_.size() - 1] == prefix_.back() ? 0 : 1);
   }
 
+  [[nodiscard]] QuotaUse& quotas() noexcept { return quotas_; }
+
  private:
   const std::string prefix_;  // A tenant's `$` topics have one more `$` before its last slash.
   const std::uint8_t tenant_size_;
   const bool has_mount_point_;
+  QuotaUse quotas_;
 };
 
 }  // namespace tern::session

@@ -395,6 +395,11 @@ void Outbound::Write(Publication& publication, QoS qos, bool duplicate, bool ret
   sessions_.counters().sent[static_cast<std::size_t>(qos)].Add();
   sessions_.counters().payload_bytes_sent.Add(publication.message().payload.size());
   traffic_.Add(publication.message().payload.size());
+  if (TenantMeter* const meter = owner().meter()) {
+    const std::size_t shared_bytes =
+        frame->whole.empty() ? publication.message().payload.size() : 0;
+    meter->CountMessage(tenancy::figure::kSent, bytes.size() + shared_bytes);
+  }
   if (sessions_.tracer().on()) [[unlikely]] {
     mqtt::MessageView message = publication.message();
     message.qos = qos;

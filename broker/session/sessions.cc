@@ -67,6 +67,7 @@ Sessions::~Sessions() = default;
 
 void Sessions::Wire(Store& store, std::span<Sessions* const> all) {
   store_ = &store;
+  ledger_ = store.GetLedger();
   publisher_.Wire(fanout_, store);
   publisher_.TraceWith(tracer_);
   tracer_.taps().NamePublishersWith([this](net::ConnectionHandle connection) {
@@ -87,6 +88,9 @@ void Sessions::RecordDrop(net::ConnectionHandle connection, Direction direction,
                           std::string_view topic, std::uint64_t count) {
   if (const Client* client = Find(connection)) {
     history_.RecordDrop(client->client_id(), direction, reason, topic, now_ms(), count);
+    if (client->meter() != nullptr && reason != DropReason::kNoSubscriber) {
+      client->meter()->Count(tenancy::figure::kDropped, count);
+    }
   }
 }
 

@@ -40,6 +40,7 @@
 #include "broker/session/rate_limit.h"
 #include "broker/session/route_feed.h"
 #include "broker/session/store.h"
+#include "broker/session/tenant_meter.h"
 #include "broker/session/trace.h"
 #include "storage/base/line_limit.h"
 
@@ -267,6 +268,14 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] bool disk_full() const noexcept {
     return environment_.disk != nullptr && environment_.disk->full();
   }
+  // Whether the topic's tenant has reached max_stored_bytes.
+  [[nodiscard]] bool IsTenantFull(std::string_view topic) {
+    if (!topic.starts_with('$') || ledger_ == nullptr) return false;
+    ledger_->Refresh(full_tenants_);
+    return full_tenants_.Contains(topic);
+  }
+  // Null if there is no such tenant. The caller must count something in it, or retain it.
+  [[nodiscard]] TenantMeter* FindMeter(std::string_view tenant);
   // Another loop is behind with what this one gave it: publishers should wait.
   [[nodiscard]] bool overloaded() const noexcept { return overloaded_ || pressed_; }
   // Null: everybody may stay.
@@ -325,6 +334,9 @@ class Sessions final : public net::HandlerFactory,
   Publisher publisher_;
   Fanout fanout_;
   Store* store_ = nullptr;
+  tenancy::Ledger* ledger_ = nullptr;
+  tenancy::FullTenants full_tenants_;
+  TenantMeter::Table meters_;
   std::uint64_t unanswered_bytes_ = 0;  // outlives the clients
   routing::EpochDomain::Reader reader_;
   std::unique_ptr<hook::Link> hooks_;                          // outlives the clients

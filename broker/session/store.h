@@ -34,6 +34,10 @@
 #include "storage/base/shared_bytes.h"
 #include "storage/base/shared_text.h"
 
+namespace tern::tenancy {
+class Ledger;
+}  // namespace tern::tenancy
+
 namespace tern::session {
 
 // A store may be in sections, each with a leader of its own. What the index calls a section: the
@@ -103,6 +107,9 @@ struct ClaimRequest {
   bool protects_sessions = false;  // refused if the client identifier is another user's
   // Set where the user name does not tell what the client may read (Gate::DecidesByName).
   std::shared_ptr<const auth::Identity> identity = {};
+  // Its tenant has no room for another connection, or for another session.
+  bool must_take_over = false;
+  bool must_find_session = false;
 };
 
 // A subscription of a durable session that may read a stream or join a queue.
@@ -128,8 +135,14 @@ struct ClaimAnswer {
   std::optional<std::uint64_t> runner_definition = {};
 
   bool belongs_to_other_user = false;  // refused; see ClaimRequest::protects_sessions
+  bool needs_connection = false;       // refused; see ClaimRequest::must_take_over
+  bool needs_session = false;          // refused; see ClaimRequest::must_find_session
   // Null if there are none. Boxed, or it would enlarge every event.
   std::shared_ptr<const std::vector<StreamSubscription>> streams = {};
+
+  [[nodiscard]] bool is_refused() const {
+    return runner_definition || belongs_to_other_user || needs_connection || needs_session;
+  }
 };
 
 struct EndRequest {
@@ -249,6 +262,9 @@ class Store {
   // Answered with a floor that covers every write which these filters match (none: any write) and
   // which was stored before the request. Shards that do not answer in time are left out.
   virtual void ReadRetainedFloor(Ticket /*ticket*/, std::span<const std::string> /*filters*/) {}
+
+  // Null if this store counts no tenants. Any thread.
+  [[nodiscard]] virtual tenancy::Ledger* GetLedger() const { return nullptr; }
 
   // Null if this store keeps no streams. Any thread.
   [[nodiscard]] virtual const streams::CatalogSource* GetCatalog() const { return nullptr; }

@@ -29,6 +29,9 @@ struct Subscription {
   SubscriptionOptions options;
   // Set by the store, the same for all subscriptions of a request; null: empty.
   std::shared_ptr<const RetainedFloor> floor = {};
+  // The same for all of a request: how many of them may be new, by their tenant's quota.
+  static constexpr std::uint32_t kAnyRoom = UINT32_MAX;
+  std::uint32_t room = kAnyRoom;
 
   [[nodiscard]] bool shared() const { return !share_name.empty(); }
   // If it is new.

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "broker/store/protocol/live_nodes.h"
@@ -65,6 +66,8 @@ class Membership {
   // This replica has hashed a part of its state, for comparison with the others.
   virtual void ReportHash(std::uint32_t /*shard*/, raft::LogIndex /*index*/, std::uint64_t /*hash*/,
                           const std::string& /*part*/) {}
+  // For the tenancy::Ledger of another node. It may be lost.
+  virtual void SendUsageReport(Incarnation /*to*/, std::span<const std::uint8_t> /*report*/) {}
   // At the end of each turn: sends what was written for other nodes.
   virtual void Flush() {}
 

@@ -33,6 +33,7 @@ class RequestGate final : public RequestSink {
   void Submit(Request&& request) override;
   [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
   void AnnounceRetainedWrite() override { store_.AnnounceRetainedWrite(); }
+  [[nodiscard]] tenancy::Ledger* GetLedger() const override { return store_.GetLedger(); }
   [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
     return store_.GetCatalog();
   }

@@ -54,6 +54,7 @@ class RequestRouter final : public RequestSink {
     return !node_.nodes.is_standalone() || node_.has_versioned_writes.Value() != 0;
   }
   void AnnounceRetainedWrite() override { node_.NoteVersionedWrite(); }
+  [[nodiscard]] tenancy::Ledger* GetLedger() const override { return &node_.ledger; }
   [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
     return &node_.catalog_source;
   }

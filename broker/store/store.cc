@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/auth/accounts.h"
 #include "broker/store/shard_machine.h"
 #include "cluster/directory/entry.h"
 
@@ -80,6 +81,7 @@ void Store::Tick(std::uint64_t now_ms) {
 void Store::Run(std::uint64_t now_ms) {
   membership_.Poll();
   if (node_.catalog_source.Refresh(node_.catalog)) {
+    usage_.UpdateStreams();
     for (const auto& shard : shards_) shard->MarkDue();
   }
   gate_.Release(node_.options.slice_items, now_ms);
@@ -95,6 +97,10 @@ void Store::Run(std::uint64_t now_ms) {
     router_.Flush(now_ms);
     is_unsettled_ = scheduler_.has_due();
     for (const std::uint32_t shard : scheduler_.TakeDue()) shards_[shard]->Run(has_lease);
+  }
+  usage_.Collect(scheduler_, now_ms);
+  for (const auto& [to, report] : node_.ledger.Poll(now_ms)) {
+    membership_.SendUsageReport(Incarnation(to), report);
   }
   bodies_.pool.EvictExpired(now_ms, bodies_.limits);
   routes_.Flush(now_ms);
@@ -123,6 +129,7 @@ void Store::ShareQueueMemory() {
 void Store::AddNode(NodeNumber number, const LiveNodes::Node& node) {
   LiveNodes& nodes = node_.nodes;
   nodes.Add(number, node);
+  usage_.UpdateNodes(ticked_ms_);
   if (number == nodes.self()) {
     routes_.Begin(node.stream_incarnation);
     for (const auto& [other, known] : nodes.all()) {
@@ -136,6 +143,7 @@ void Store::AddNode(NodeNumber number, const LiveNodes::Node& node) {
 
 void Store::SetNodeUp(NodeNumber number) {
   node_.nodes.SetUp(number);
+  usage_.UpdateNodes(ticked_ms_);
   routes_.SetUp(number);
   RequestSweep();
 }
@@ -143,6 +151,7 @@ void Store::SetNodeUp(NodeNumber number) {
 void Store::RemoveNode(NodeNumber number, const std::function<void()>& on_stepped_down) {
   const Incarnation incarnation = node_.nodes.GetIncarnation(number);
   node_.nodes.Remove(number);
+  usage_.UpdateNodes(ticked_ms_);
   for (const auto& shard : shards_) shard->OnNodeRemoved(number, incarnation);
   if (number != node_.nodes.self()) return routes_.Remove(number);
   on_stepped_down();
@@ -161,6 +170,7 @@ void Store::SetFormat(directory::FormatVersion format, std::uint32_t required_se
 
 void Store::SetAccess(const auth::Gate& gate) {
   node_.gate = &gate;
+  if (gate.accounts() != nullptr) node_.ledger.UseAccounts(*gate.accounts());
   RefreshAccess();
 }
 

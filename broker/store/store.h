@@ -4,6 +4,7 @@
 // Used on the store thread, unless a function says otherwise.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -18,6 +19,7 @@
 #include "broker/store/shard_hosting.h"
 #include "broker/store/shard_replica.h"
 #include "broker/store/store_view.h"
+#include "broker/store/usage_collector.h"
 
 namespace tern::replica {
 
@@ -62,7 +64,9 @@ class Store {
     return scheduler_.has_due() || is_unsettled_ || routes_.busy() || gate_.busy();
   }
   // Otherwise it is due at this time of the loop; UINT64_MAX if never.
-  [[nodiscard]] std::uint64_t GetNextTurnMs() const { return scheduler_.GetNextTurnMs(); }
+  [[nodiscard]] std::uint64_t GetNextTurnMs() const {
+    return std::min(scheduler_.GetNextTurnMs(), node_.ledger.next_due_ms());
+  }
   // Makes the next Run() look at all shards.
   void RequestSweep() { scheduler_.RequestSweep(); }
   [[nodiscard]] bool is_sweep() const { return scheduler_.is_sweep(); }
@@ -124,6 +128,7 @@ class Store {
   ShardReplica::Environment shard_environment_;
   ShardReplicas shards_;
   StoreView view_;
+  UsageCollector usage_{node_, shards_};
   std::uint64_t ticked_ms_ = 0;
   bool knows_all_shards_ = false;
   bool is_unsettled_ = false;

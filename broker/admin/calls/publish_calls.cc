@@ -74,6 +74,36 @@ std::vector<std::uint8_t> EncodeMessageProperties(const v1::PublishRequest& requ
 
 namespace {
 
+// A publish in the tenant's name counts against its rates; any publish against its stored bytes.
+Outcome ChargeTenant(NodeCalls& node, const mqtt::MessageView& message, bool is_own) {
+  namespace figure = tenancy::figure;
+  tenancy::Ledger& ledger = *node.store().requests().GetLedger();
+  const auto [tenant, local] = tenancy::SplitTopic(message.topic);
+  const auto account = ledger.Find(tenant);
+  if (account == nullptr) return {};
+  // The loops run on the steady clock.
+  const auto now_ms = static_cast<std::uint64_t>(
+      std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
+  const std::uint64_t bytes = local.size() + message.properties.size() + message.payload.size();
+  const bool stores = message.retain ? !message.payload.empty() : message.qos != mqtt::QoS::k0;
+  tenancy::FullTenants full;
+  ledger.Refresh(full);
+  tenancy::Credit credit{.batch_ms = 0};
+  tenancy::Figures change = {};
+  Outcome outcome;
+  if (stores && full.Contains(message.topic)) {
+    change[figure::kRejected + tenancy::kStoredBytes] = 1;
+    outcome = {Outcome::Kind::kUnavailable, tenancy::kTenantIsFull};
+  } else if (is_own && ledger.Draw(*account, credit, {1, bytes}, now_ms) != 0) {
+    change[figure::kRejected + credit.exhausted] = 1;
+    outcome = {Outcome::Kind::kUnavailable, "the tenant has reached its " +
+                                                std::string(tenancy::kQuotaKeys[credit.exhausted]) +
+                                                "; try again later"};
+  }
+  ledger.Add(*account, change, now_ms);
+  return outcome;
+}
+
 Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishResponse& answer) {
   if (std::string problem = CheckMessageFields(request, node); !problem.empty()) {
     return {Kind::kInvalid, std::move(problem)};
@@ -100,6 +130,9 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
   }
   if (request.qos() != 0 && node.disk_full()) {
     return {Kind::kUnavailable, "cannot store the message: the disk is full"};
+  }
+  if (Outcome charged = ChargeTenant(node, view, !request.tenant().empty()); !charged.done()) {
+    return charged;
   }
   const bool large = payload.size() > mqtt::kInlinePayloadMax;
   session::MessageRef message(view, large ? SharedBytes::Copy(view.payload) : SharedBytes());

@@ -151,6 +151,10 @@ v1::ClientReport InspectConnection(NodeCalls& node, session::Sessions& sessions,
     DenyAccess("the disk of its node is full, so only QoS 0 is accepted",
                *report.mutable_may_publish());
   }
+  if (report.may_publish().allowed() && request.qos() != 0 &&
+      sessions.IsTenantFull(request.topic())) {
+    DenyAccess(tenancy::kTenantIsFull, *report.mutable_may_publish());
+  }
   return report;
 }
 

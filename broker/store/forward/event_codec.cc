@@ -53,8 +53,11 @@ void VisitFields(auto& io, MaybeConst<event::Claimed> auto& e) {
   bool has_filters = !answer.filters.empty();
   bool runs_elsewhere = answer.runner_definition.has_value();
   bool has_streams = answer.streams != nullptr;
+  bool needs_room = answer.needs_connection || answer.needs_session;
   io.Flags(answer.session_present, answer.durable, has_unreleased, has_filters, runs_elsewhere,
-           answer.belongs_to_other_user, has_streams);
+           answer.belongs_to_other_user, has_streams, needs_room);
+  if (needs_room) io.Flags(answer.needs_connection, answer.needs_session);
+  io.Demand(needs_room == (answer.needs_connection || answer.needs_session));
   if (has_unreleased) io.List(answer.unreleased, 2, [&io](auto& packet_id) { io(packet_id); });
   if (has_filters) io.List(answer.filters, 2 + 1, [&io](auto& each) { io(each.text, each.qos); });
   io.Demand(has_unreleased != answer.unreleased.empty() && has_filters != answer.filters.empty());

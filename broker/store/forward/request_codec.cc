@@ -38,6 +38,7 @@ enum class RequestKind : std::uint8_t {
   kReadPicks = 20,
   kAppend = 21,
   kStreamCall = 22,
+  kSubscribeWithRoom = 23,
 };
 
 // The number and the ticket that a message comes with.
@@ -151,7 +152,8 @@ void VisitFields(FieldEncoder& out, const request::Claim& r) {
   out.Kind(RequestKind::kClaim);
   out(claim.connection, claim.client_id);
   out.Flags(claim.clean_start, claim.will.has_value(), claim.bridge.has_value(),
-            claim.presence.has_value(), claim.protects_sessions, claim.identity != nullptr);
+            claim.presence.has_value(), claim.protects_sessions, claim.identity != nullptr,
+            claim.must_take_over, claim.must_find_session);
   out(claim.expiry_s, claim.window, claim.user_name);
   if (claim.bridge) Write(out.writer(), *claim.bridge);
   if (claim.presence) Write(out.writer(), *claim.presence);
@@ -170,7 +172,7 @@ void VisitFields(FieldDecoder& in, session::ClaimRequest& claim) {
   bool has_identity = false;
   in(claim.connection, claim.client_id);
   in.Flags(claim.clean_start, has_will, has_bridge, has_presence, claim.protects_sessions,
-           has_identity);
+           has_identity, claim.must_take_over, claim.must_find_session);
   in(claim.expiry_s, claim.window, claim.user_name);
   in.Demand(!claim.client_id.empty());
   if (has_bridge) Read(in, claim.bridge.emplace());
@@ -191,7 +193,13 @@ void VisitFields(FieldDecoder& in, session::ClaimRequest& claim) {
 
 void VisitFields(FieldEncoder& out, const request::Subscribe& r) {
   const bool has_floor = !r.subscriptions.empty() && r.subscriptions.front().floor != nullptr;
-  out.Kind(has_floor ? RequestKind::kSubscribeWithFloor : RequestKind::kSubscribe);
+  if (r.subscriptions.empty() || r.subscriptions.front().room == session::Subscription::kAnyRoom) {
+    out.Kind(has_floor ? RequestKind::kSubscribeWithFloor : RequestKind::kSubscribe);
+  } else {
+    out.Kind(RequestKind::kSubscribeWithRoom);
+    out(r.subscriptions.front().room);
+    out.Flags(has_floor);
+  }
   out(r.connection);
   out.List(r.subscriptions, 7, [&out](const session::Subscription& subscription) {
     out(subscription.text, PackOptions(subscription.options), subscription.options.identifier);
@@ -209,6 +217,15 @@ void VisitFields(FieldDecoder& in, request::Subscribe& r, bool has_floor) {
     in(subscription.options.identifier);
   });
   if (has_floor) AttachFloor(ReadFloor(in), r.subscriptions);
+}
+
+void VisitFields(FieldDecoder& in, request::Subscribe& r) {
+  const auto room = in.Get<std::uint32_t>();
+  bool has_floor = false;
+  in.Flags(has_floor);
+  VisitFields(in, r, has_floor);
+  in.Demand(room != session::Subscription::kAnyRoom && !r.subscriptions.empty());
+  for (session::Subscription& subscription : r.subscriptions) subscription.room = room;
 }
 
 void VisitFields(FieldEncoder& out, const request::Publish& r) {
@@ -322,6 +339,8 @@ void DecodeRequest(RequestKind kind, FieldDecoder& in, RequestHandler handle) {
       return DecodeAs<request::Subscribe>(in, handle, /* has floor: */ false);
     case RequestKind::kSubscribeWithFloor:
       return DecodeAs<request::Subscribe>(in, handle, /* has floor: */ true);
+    case RequestKind::kSubscribeWithRoom:
+      return DecodeAs<request::Subscribe>(in, handle);
     case RequestKind::kUnsubscribe:
       return DecodeAs<request::Unsubscribe>(in, handle);
     case RequestKind::kPublish:

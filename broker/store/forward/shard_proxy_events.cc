@@ -45,7 +45,7 @@ struct ShardProxy::EventFilter {
   bool operator()(const event::Claimed& e) const {
     Connection* const connection = proxy.Find(handle);
     if (connection == nullptr || !Complete(Response::kClaimed)) return false;
-    connection->is_granted = !e.answer.runner_definition && !e.answer.belongs_to_other_user;
+    connection->is_granted = !e.answer.is_refused();
     connection->is_resumed = true;
     connection->is_durable = e.answer.durable;
     return true;

@@ -68,6 +68,7 @@ void LeaderContext::ReportRoute(std::string_view share, std::string_view filter,
 
 void LeaderContext::RecordDrop(std::string_view client_id, session::DropReason reason,
                                std::string_view topic, std::uint64_t count) {
+  if (node.ledger.has_tenants()) tenant_counts->AddDrops(client_id, count);
   history.RecordDrop(client_id, session::Direction::kToClient, reason, topic,
                      static_cast<std::uint64_t>(now_ms), count);
 }

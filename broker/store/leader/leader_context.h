@@ -42,6 +42,7 @@ struct LeaderContext {
   session::Counters& counters;
   const std::uint32_t shard;
   const Shard* state = nullptr;
+  TenantCounts* tenant_counts = nullptr;  // of `state`
   LeaderConditions conditions;
   std::int64_t now_ms = 0;       // of the loop
   std::uint64_t message_ms = 0;  // see MessageClock; advances only while it leads

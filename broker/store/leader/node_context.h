@@ -24,6 +24,7 @@
 #include "broker/store/retained/retained_budget.h"
 #include "broker/streams/calls.h"
 #include "broker/streams/catalog.h"
+#include "broker/tenancy/usage/ledger.h"
 #include "cluster/life/admission.h"
 
 namespace tern::replica {
@@ -64,6 +65,8 @@ struct NodeContext {
   const auth::Gate* gate = nullptr;
   streams::CatalogSource catalog_source{map.shards};
   std::shared_ptr<const streams::Catalog> catalog = catalog_source.Get();  // of this turn
+  tenancy::Ledger ledger{map.shards};
+  tenancy::FullTenants full_tenants = {};
   // Called before a subscription leaves the index. Unlike a LeaderOutput this cannot wait, because
   // reactors match meanwhile (RouteTable, rule 3).
   std::function<void(std::uint32_t shard, std::string_view share, std::string_view filter)>

@@ -6,6 +6,7 @@
 
 #include "broker/session/merge_copies.h"
 #include "broker/session/reserved_ids.h"
+#include "broker/tenancy/names.h"
 #include "storage/base/worker_pool.h"
 
 namespace tern::replica {
@@ -233,6 +234,11 @@ void PublishHandler::DeliverCopy(session::Publication& publication, Copy&& copy)
     }
     if (message.qos == QoS::k0 && context_.node.is_disk_full) {
       return DropCopy(client, DropReason::kDiskFull, publication);
+    }
+    if (message.qos == QoS::k0 && !is_deletion &&
+        context_.node.full_tenants.Contains(message.topic) &&
+        tenancy::HasPrefix(client.id.view())) {
+      return DropCopy(client, DropReason::kTenantFull, publication);
     }
     if (is_deletion || copy.session->queues_qos0) qos = QoS::k1;
   }

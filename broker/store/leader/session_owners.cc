@@ -72,6 +72,13 @@ void SessionOwners::Claim(session::ClaimRequest request) {
   if (request.protects_sessions && BelongsToOtherUser(client, HashUserName(request.user_name))) {
     return context_.events.OnClaimed(request.connection, {.belongs_to_other_user = true});
   }
+  const bool needs_connection = request.must_take_over && !client.owner;
+  const bool needs_session = request.must_find_session && client.session == nullptr;
+  if (needs_connection || needs_session) {
+    context_.events.OnClaimed(
+        request.connection, {.needs_connection = needs_connection, .needs_session = needs_session});
+    return EraseIfIdle(client);
+  }
   if (!client.owner) {
     Begin(client, std::move(request));
     return;

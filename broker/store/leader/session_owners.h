@@ -4,6 +4,7 @@
 //   claim: nobody owns the identifier -> an entry opens it, granted when that is applied
 //          somebody does -> the owner is told (OnTakenOver); the entry follows its End
 //          it is another user's and the claim protects sessions -> refused
+//          it needs room that its tenant lacks -> refused
 //          a bridge claims it and another reactor owns it -> refused, unless it is a restore
 //          its last will has RETAIN and is in the outbox -> granted when that is trimmed
 //          it has presence and the outbox is long -> granted when that has become short

@@ -27,6 +27,7 @@ ShardLeader::ShardLeader(NodeContext& node, std::uint32_t shard) : context_(node
 
 void ShardLeader::SetState(Shard& state) {
   context_.state = &state;
+  context_.tenant_counts = &state.tenant_counts();
   body_writer_.SetShard(state);
   pager_.SetShard(state);
   message_clock_.ObserveLog();

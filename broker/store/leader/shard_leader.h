@@ -83,6 +83,7 @@ class ShardLeader {
   [[nodiscard]] Status GetStatus() const;
 
   [[nodiscard]] ShardView view() const { return {context_, clock_, owners_, streams_}; }
+  [[nodiscard]] TenantCounts* tenant_counts() { return context_.tenant_counts; }
   [[nodiscard]] ShardEditor Edit() {
     return {context_, proposals_, body_writer_, dispatcher_, owners_, gate_};
   }

@@ -12,6 +12,7 @@ void SubscribeHandler::Subscribe(LedSession& session, std::vector<session::Subsc
   SubscribeProposal proposal{&client, session.id, client.owner, {}, {}};
   SubscribeEntry entry;
   entry.session = session.id;
+  const std::size_t had = session.subscriptions.size();
   for (session::Subscription& subscription : asked) {
     const session::SubscriptionOptions options = subscription.options;
     const bool replay = context_.settings.retain_available && !subscription.shared();
@@ -21,7 +22,9 @@ void SubscribeHandler::Subscribe(LedSession& session, std::vector<session::Subsc
     // An existing subscription is owed every live message (G3), so it gets no new floor.
     const bool takes_floor = replay && subscription.wants_replay() &&
                              session.subscriptions.Find(subscription.text) == nullptr;
-    if (!Place(session, subscription)) {
+    const bool lacks_room = session.subscriptions.size() - had >= subscription.room &&
+                            session.subscriptions.Find(subscription.text) == nullptr;
+    if (lacks_room || !Place(session, subscription)) {
       proposal.codes.push_back(Reason::kQuotaExceeded);
       continue;
     }

@@ -24,6 +24,7 @@ ShardLoop::ShardLoop(const Environment& environment, const MakeHosting& make_hos
              MakeStoreOptions(environment)),
       reader_(environment.epochs.Register()) {
   membership_->AddNodesTo(outbox_);
+  store_.node().ledger.SetWake([this] { loop_.PostCall([] {}); });
   if (environment.pacing.interval_ns != 0) loop_.CreateAlarm();
   loop_.AddTurnHook(*this);
 }

@@ -37,6 +37,7 @@ class StoreLink : public RequestSink, private net::TurnHook {
   void FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
                          std::uint32_t slack) override;
   [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
+  [[nodiscard]] tenancy::Ledger* GetLedger() const override { return store_.GetLedger(); }
   [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
     return store_.GetCatalog();
   }

@@ -128,7 +128,8 @@ wire::GroupTransport::Options ClusterMembership::MakeTransportOptions() {
   };
   options.on_notice = [this](const std::string& node, const SharedBytes& bytes) {
     if (retained_usage_->ReadReport(bytes.bytes())) return;
-    log::Error("cannot decode a report of retained messages from a peer", {{"node", node}});
+    if (store_->node().ledger.ReadReport(bytes.bytes(), loop_.now_ms())) return;
+    log::Error("cannot decode a usage report from a peer", {{"node", node}});
   };
   options.on_down = [this](const std::string& node) {
     loop_.PostCall([this, node] {
@@ -261,6 +262,12 @@ void ClusterMembership::ReportRetainedUsage(std::uint64_t now_ms) {
   const SharedBytes bytes = SharedBytes::Copy(report);
   for (const auto& [number, node] : store_->node().nodes.all()) {
     if (number != self_) transport_->SendNotice(node.name, bytes);
+  }
+}
+
+void ClusterMembership::SendUsageReport(Incarnation to, std::span<const std::uint8_t> report) {
+  for (const auto& [number, node] : store_->node().nodes.all()) {
+    if (node.incarnation == to) transport_->SendNotice(node.name, SharedBytes::Copy(report));
   }
 }
 

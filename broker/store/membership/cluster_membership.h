@@ -81,6 +81,7 @@ class ClusterMembership final : public Membership, private life::Member::Listene
   }
   void ReportHash(std::uint32_t shard, raft::LogIndex index, std::uint64_t hash,
                   const std::string& part) override;
+  void SendUsageReport(Incarnation to, std::span<const std::uint8_t> report) override;
   void Flush() override;
 
   void AddNodesTo(session::Outbox& outbox) override;

@@ -24,7 +24,7 @@ void RetainedValues::Set(const session::MessageRef& stored, std::uint64_t now_ms
   Value& kept = before->second;
   deadlines_.erase({kept.expires_at_ms, before->first});
   if (value.expires_at_ms != kNeverMs) deadlines_.emplace(value.expires_at_ms, before->first);
-  bytes_ += MessageCost(message) - MessageCost(kept.message->view());
+  AddBytes(message.topic, MessageCost(message) - MessageCost(kept.message->view()));
   if (kept.body != 0) young_.bodies.DropReference(kept.body);
   kept.body = body;
   kept.message = std::move(value.message);
@@ -33,12 +33,17 @@ void RetainedValues::Set(const session::MessageRef& stored, std::uint64_t now_ms
 }
 
 void RetainedValues::Add(std::string_view topic, Value value) {
-  bytes_ += MessageCost(value.message->view());
+  AddBytes(topic, MessageCost(value.message->view()));
   if (value.expires_at_ms != kNeverMs) {
     deadlines_.emplace(value.expires_at_ms, std::string(topic));
   }
   const auto at = values_.emplace(topic, std::move(value)).first;
   if (at->second.row.young()) Young(*at);
+}
+
+void RetainedValues::AddBytes(std::string_view topic, std::uint64_t change) {
+  bytes_ += change;
+  young_.tenants.AddRetained(topic, change);
 }
 
 void RetainedValues::Young(Values::value_type& one) {
@@ -64,7 +69,7 @@ void RetainedValues::Erase(Values::iterator at) {
   if (at->second.changed_at != 0) changed_[at->second.changed_at - 1] = nullptr;
   if (at->second.given_at != 0) given_[at->second.given_at - 1] = nullptr;
   if (at->second.row.in_tables()) young_.Delete(table::Table::kRetained, at->first);
-  bytes_ -= MessageCost(at->second.message->view());
+  AddBytes(at->first, -std::uint64_t{MessageCost(at->second.message->view())});
   deadlines_.erase({at->second.expires_at_ms, at->first});
   if (at->second.body != 0) young_.bodies.DropReference(at->second.body);
   values_.erase(at);

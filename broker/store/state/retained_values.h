@@ -70,6 +70,7 @@ class RetainedValues {
   using Values = std::map<std::string, Value, std::less<>>;
 
   void Add(std::string_view topic, Value value);
+  void AddBytes(std::string_view topic, std::uint64_t change);
   void Erase(Values::iterator at);
   // Its row is to be put, which it was not before.
   void Young(Values::value_type& one);

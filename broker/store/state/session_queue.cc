@@ -30,6 +30,7 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
   waiting_bytes_ += message.cost;
   ++waiting_;
   ++young_.totals.queued;
+  young_.tenants.AddBytes(tenant_, message.cost);
   if (message.expires_at_ms != kNeverMs) {
     ++young_.totals.expiring;
     first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
@@ -133,6 +134,7 @@ void SessionQueue::Release(QueuedMessage& message) {
   Uncount(message);
   Forget(message);
   --young_.totals.queued;
+  young_.tenants.AddBytes(tenant_, -std::uint64_t{message.cost});
   if (message.expires_at_ms != kNeverMs) --young_.totals.expiring;
 }
 

@@ -111,6 +111,10 @@ class SessionQueue {
   [[nodiscard]] std::uint64_t stored_up_to() const { return stored_up_to_; }
   void AddTo(StateHash& hash) const;
 
+  // Where its session is counted; set before the first message.
+  void SetTenant(TenantCounts::Slot slot) { tenant_ = slot; }
+  [[nodiscard]] TenantCounts::Slot tenant() const { return tenant_; }
+
  private:
   [[nodiscard]] bool Waits(const QueuedMessage& message) const {
     return message.sequence > sent_up_to_ && !message.received;
@@ -132,6 +136,7 @@ class SessionQueue {
   std::uint64_t stored_up_to_ = 0;  // these are
   std::uint64_t away_up_to_ = 0;    // and none of these is in memory
   bool head_given_ = false;
+  TenantCounts::Slot tenant_ = 0;
   std::uint64_t last_sequence_ = 0;
   std::uint64_t sent_up_to_ = 0;
   std::uint64_t dropped_ = 0;

@@ -72,6 +72,7 @@ void SessionQueue::Clear(SessionId session) {
   for (const std::uint64_t sequence : gone_) delete_row(sequence);
   for (const QueuedMessage& message : messages_) {
     if (message.message) young_.totals.queued_bytes -= message.memory_cost();
+    young_.tenants.AddBytes(tenant_, -std::uint64_t{message.cost});
     if (message.body != 0) young_.bodies.DropReference(message.body);
     if (message.expires_at_ms != kNeverMs) --young_.totals.expiring;
     if (message.sequence > given_up_to_) {
@@ -163,6 +164,7 @@ Status SessionQueue::FinishLoad() {
     }
     if (message.expires_at_ms != kNeverMs) ++young_.totals.expiring;
     first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
+    young_.tenants.AddBytes(tenant_, message.cost);
     if (!Waits(message)) continue;
     ++waiting_;
     waiting_bytes_ += message.cost;

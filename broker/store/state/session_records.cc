@@ -129,7 +129,7 @@ SessionRecords::Opened SessionRecords::Open(const OpenEntry& open, std::uint64_t
   record->expiry_s = open.expiry_s;
   record->window = open.window;
   record->expires_at_ms = kNeverMs;
-  if (!opened.present && opened.durable) ++young_.totals.sessions;
+  if (!opened.present && opened.durable) CountSession(*record);
   Touch(*record, Part::kRow);
   if (open.bridge && opened.durable) {
     if (record->bridge == nullptr) record->bridge = std::make_unique<BridgeRecord>();
@@ -295,6 +295,11 @@ SessionRecord& SessionRecords::Make(std::string_view client_id) {
   return *by_client_.emplace(key, std::move(record)).first->second;
 }
 
+void SessionRecords::CountSession(SessionRecord& record) {
+  ++young_.totals.sessions;
+  record.queue.SetTenant(young_.tenants.AddSession(record.client_id));
+}
+
 void SessionRecords::EndSession(SessionRecord& record) {
   using table::Table;
   for (const auto& [text, subscription] : record.subscriptions) {
@@ -310,6 +315,7 @@ void SessionRecords::EndSession(SessionRecord& record) {
   }
   --young_.totals.sessions;
   young_.totals.subscriptions -= record.subscriptions.size();
+  young_.tenants.RemoveSession(record.queue.tenant(), record.subscriptions.size());
   Touch(record, Part::kRow);
   record.changed = static_cast<std::uint8_t>(Part::kRow);  // the rest is gone
   handlers_.ended(record);

@@ -184,6 +184,7 @@ class SessionRecords {
   // Before the connection ends. Does nothing unless its beginning was announced.
   void AnnounceDisconnect(SessionRecord& record, session::DisconnectReason reason,
                           std::uint64_t wall_time_ms);
+  void CountSession(SessionRecord& record);
   void EndSession(SessionRecord& record);
   void PublishWill(SessionRecord& record);
   void Number(SessionRecord& record);

@@ -151,7 +151,7 @@ Status SessionRecords::LoadRecord(std::string_view client_id, std::string_view v
   record->row.Loaded();
   if (!by_id_.emplace(record->id, record.get()).second)
     return DamagedSessions("two sessions have the same ID");
-  young_.totals.sessions += record->durable ? 1 : 0;
+  if (record->durable) CountSession(*record);
   const std::string_view key = record->client_id;
   by_client_.emplace_hint(by_client_.end(), key, std::move(record));
   return {};
@@ -171,6 +171,7 @@ Status SessionRecords::LoadSubscription(std::string_view key, std::string_view v
   subscription.row.Loaded();
   record->subscriptions.Insert(key.substr(kNumberBytes), subscription);
   ++young_.totals.subscriptions;
+  young_.tenants.AddSubscriptions(record->queue.tenant(), 1);
   return {};
 }
 

@@ -153,6 +153,7 @@ void Shard::Do(const SubscribeEntry& subscribe) {
     } else {
       record->subscriptions.Insert(item.filter, KeptSubscription{item.options, {}});
       ++young_.totals.subscriptions;
+      young_.tenants.AddSubscriptions(record->queue.tenant(), 1);
     }
     sessions_.Touch(*record, Part::kSubscriptions);
     young_.Add(item.filter.size());
@@ -198,6 +199,7 @@ void Shard::Do(const UnsubscribeEntry& unsubscribe) {
       record->subscriptions.Erase(filter);
       streams_.ErasePositions(record->id, filter);
       --young_.totals.subscriptions;
+      young_.tenants.AddSubscriptions(record->queue.tenant(), -1);
     }
     sessions_.CancelReplay(*record, filter);
     applied_->codes.push_back(existed ? Reason::kSuccess : Reason::kNoSubscriptionExisted);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/store/state/bodies.h"
+#include "broker/store/state/tenant_counts.h"
 #include "storage/table/engine.h"
 
 namespace tern::replica {
@@ -53,6 +54,7 @@ class YoungRows {
   [[nodiscard]] std::uint64_t bytes() const { return bytes_ + given_bytes_ + bodies.dirty_bytes(); }
 
   ShardTotals totals;
+  TenantCounts tenants;
   Bodies bodies;  // queues, the outbox and retained values count their references here
 
  private:

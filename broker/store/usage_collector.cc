@@ -1,0 +1,72 @@
+#include "broker/store/usage_collector.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/tenancy/names.h"
+
+namespace tern::replica {
+
+void UsageCollector::UpdateNodes(std::uint64_t now_ms) {
+  const LiveNodes& nodes = node_.nodes;
+  std::map<std::uint64_t, bool> peers;
+  for (const auto& [number, node] : nodes.all()) {
+    if (number != nodes.self()) peers[node.incarnation.raw()] = node.is_up;
+  }
+  node_.ledger.SetNodes(nodes.GetIncarnation(nodes.self()).raw(), std::move(peers), now_ms);
+}
+
+void UsageCollector::UpdateStreams() {
+  constexpr std::uint64_t kBytesMax = std::uint64_t{1} << 62U;
+  for (const auto& entry : std::exchange(stream_bytes_, {})) changes_.try_emplace(entry.first);
+  for (const auto& [id, stream] : node_.catalog->definitions().streams) {
+    const std::string tenant(tenancy::SplitStream(stream.name).tenant);
+    if (tenant.empty()) continue;
+    std::uint64_t& bytes = stream_bytes_[tenant];
+    bytes += std::min(stream.retention.max_bytes, kBytesMax - bytes);
+    changes_.try_emplace(tenant);
+  }
+}
+
+void UsageCollector::Collect(const ShardScheduler& scheduler, std::uint64_t now_ms) {
+  tenancy::Ledger& ledger = node_.ledger;
+  if (!scheduler.is_sweep() && !ledger.has_tenants()) return;
+  bool has_new_role = false;
+  for (const std::uint32_t number : scheduler.active()) {
+    ShardReplica& shard = *shards_[number];
+    has_new_role = has_new_role || is_led_[number] != shard.leads();
+    is_led_[number] = shard.leads();
+    // Bytes change with every message, and can wait for a sweep.
+    TenantCounts* const counts = shard.leader().tenant_counts();
+    if (counts != nullptr && (scheduler.is_sweep() || counts->has_new_counts())) {
+      counts->TakeChanges(shard.leads() ? &changes_ : nullptr);
+    }
+  }
+  if (has_new_role) ledger.RecountAll();
+  for (std::string& tenant : ledger.TakeUncounted()) changes_.try_emplace(std::move(tenant));
+  for (const auto& [tenant, drops] : changes_) Count(tenant, drops, now_ms);
+  changes_.clear();
+  ledger.Refresh(node_.full_tenants);
+}
+
+void UsageCollector::Count(const std::string& tenant, std::uint64_t drops, std::uint64_t now_ms) {
+  tenancy::ShardUsage sum;
+  std::uint64_t coverage = 0;
+  for (std::uint32_t number = 0; number < shards_.size(); ++number) {
+    if (!is_led_[number]) continue;
+    const tenancy::ShardUsage usage = shards_[number]->leader().tenant_counts()->Get(tenant);
+    sum.sessions += usage.sessions;
+    sum.subscriptions += usage.subscriptions;
+    sum.bytes += usage.bytes;
+    coverage += tenancy::WeighShard(number);
+  }
+  tenancy::Ledger& ledger = node_.ledger;
+  const auto found = stream_bytes_.find(tenant);
+  ledger.SetStored(tenant, sum, coverage, found == stream_bytes_.end() ? 0 : found->second, now_ms);
+  if (drops == 0) return;
+  tenancy::Figures change = {};
+  change[tenancy::figure::kDropped] = drops;
+  if (const auto account = ledger.Find(tenant)) ledger.Add(*account, change, now_ms);
+}
+
+}  // namespace tern::replica

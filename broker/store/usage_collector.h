@@ -1,0 +1,36 @@
+// Tells the tenants' Ledger what the store knows: the live nodes, what the shards that this node
+// leads hold, and the limits of streams. Used on the store thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "broker/store/request_router.h"
+#include "broker/store/shard_replica.h"
+
+namespace tern::replica {
+
+class UsageCollector {
+ public:
+  UsageCollector(NodeContext& node, const ShardReplicas& shards)
+      : node_(node), shards_(shards), is_led_(node.map.shards) {}
+
+  void UpdateNodes(std::uint64_t now_ms);
+  void UpdateStreams();
+  // After the shards have run, and before any client learns of a new session or subscription.
+  void Collect(const ShardScheduler& scheduler, std::uint64_t now_ms);
+
+ private:
+  void Count(const std::string& tenant, std::uint64_t drops, std::uint64_t now_ms);
+
+  NodeContext& node_;
+  const ShardReplicas& shards_;
+  std::vector<bool> is_led_;
+  TenantCounts::Changes changes_;
+  std::map<std::string, std::uint64_t, std::less<>> stream_bytes_;
+};
+
+}  // namespace tern::replica

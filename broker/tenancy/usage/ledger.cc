@@ -1,0 +1,244 @@
+#include "broker/tenancy/usage/ledger.h"
+
+#include <algorithm>
+
+#include "broker/tenancy/names.h"
+#include "storage/base/log.h"
+
+namespace tern::tenancy {
+namespace {
+
+// Reports share a lane with Raft's heartbeats, so a full page is followed by a pause.
+constexpr std::size_t kLedgerPageTenants = 64;
+constexpr std::uint64_t kLedgerPagePauseMs = 2;
+constexpr std::uint64_t kQuotaLogIntervalMs = 60'000;
+
+}  // namespace
+
+bool FullTenants::LookUp(std::string_view topic) const {
+  return names_->contains(SplitTopic(topic).tenant);
+}
+
+Ledger::Ledger(std::uint32_t shards) {
+  for (std::uint32_t shard = 0; shard < shards; ++shard)
+    context_.full_coverage += WeighShard(shard);
+}
+
+void Ledger::SetTenants(std::uint64_t revision, std::span<const Tenant* const> tenants) {
+  const std::lock_guard lock(mutex_);
+  if (revision < next_revision_) return;
+  next_revision_ = revision + 1;
+  has_tenants_ = !tenants.empty();
+  auto next = accounts_.begin();
+  for (const Tenant* const tenant : tenants) {
+    while (next != accounts_.end() &&
+           (next->first == tenant->name ? next->second->tenant_.id != tenant->id
+                                        : next->first < tenant->name)) {
+      Delete(*next->second);
+      next = accounts_.erase(next);
+    }
+    if (next == accounts_.end() || next->first != tenant->name) {
+      const auto account = std::make_shared<Account>(context_, *tenant);
+      next = accounts_.emplace_hint(next, account->tenant_.name, account);
+      uncounted_.insert(next->first);
+    } else if (next->second->tenant_.quotas != tenant->quotas) {
+      next->second->SetQuotas(tenant->quotas);
+      AdvanceAndWake(*next->second);
+    }
+    ++next;
+  }
+  for (; next != accounts_.end(); next = accounts_.erase(next)) Delete(*next->second);
+  if (UpdateNextDue()) wake_();
+}
+
+void Ledger::Delete(Account& account) {
+  account.is_deleted_ = true;
+  account.peers_.clear();
+  account.SetQuotas({});
+  uncounted_.erase(account.tenant_.name);
+  AdvanceAndWake(account);
+}
+
+std::unique_lock<std::mutex> Ledger::LockAt(std::uint64_t now_ms) {
+  std::unique_lock lock(mutex_);
+  context_.now_ms = std::max(context_.now_ms, now_ms);
+  return lock;
+}
+
+bool Ledger::Advance(Account& account) {
+  account.Advance();
+  const std::string& name = account.tenant_.name;
+  if (std::exchange(account.is_listed_full_, account.IsFull()) != account.IsFull()) {
+    if (full_.erase(name) == 0) full_.insert(name);
+    shared_full_.reset();
+    full_revision_.Add();
+    counters_.full.Set(std::ssize(full_));
+  }
+  std::uint64_t due_ms = account.owes_reply_ ? 0 : account.due_ms_;
+  if (account.is_deleted_) due_ms = UINT64_MAX;
+  if (due_ms == account.scheduled_ms_) return false;
+  schedule_.erase({std::exchange(account.scheduled_ms_, due_ms), name});
+  if (due_ms != UINT64_MAX) schedule_[{due_ms, name}] = &account;
+  return UpdateNextDue();
+}
+
+void Ledger::AdvanceAndWake(Account& account) {
+  if (Advance(account)) wake_();
+}
+
+bool Ledger::UpdateNextDue() {
+  std::uint64_t due_ms = UINT64_MAX;
+  if (!schedule_.empty()) due_ms = std::max(schedule_.begin()->first.first, next_page_ms_);
+  if (!uncounted_.empty()) due_ms = 0;
+  return due_ms < next_due_ms_.exchange(due_ms);
+}
+
+// ---- Reactors ---------------------------------------------------------------------------------
+
+std::shared_ptr<Account> Ledger::Find(std::string_view tenant) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = accounts_.find(tenant);
+  return found == accounts_.end() ? nullptr : found->second;
+}
+
+std::optional<Reservation> Ledger::Reserve(Account& account, Quota quota, std::uint32_t count,
+                                           OnReserved done, std::uint64_t now_ms) {
+  const auto lock = LockAt(now_ms);
+  const auto reservation = account.Reserve(quota, count, std::move(done));
+  AdvanceAndWake(account);
+  return reservation;
+}
+
+void Ledger::Settle(Account& account, Quota quota, std::uint32_t reserved, std::int64_t on_reactor,
+                    bool is_in_shard, std::uint64_t now_ms) {
+  if (reserved == 0 && on_reactor == 0) return;
+  const auto lock = LockAt(now_ms);
+  account.Settle(quota, reserved, on_reactor, is_in_shard);
+  AdvanceAndWake(account);
+}
+
+std::uint64_t Ledger::Draw(Account& account, Credit& credit, const Tokens& wanted,
+                           std::uint64_t now_ms) {
+  const auto lock = LockAt(now_ms);
+  const std::uint64_t wait_ms = account.Draw(credit, wanted);
+  AdvanceAndWake(account);
+  return wait_ms;
+}
+
+void Ledger::SetPaused(Account& account, Credit& credit, std::uint64_t paused,
+                       std::uint64_t now_ms) {
+  if (credit.paused == paused) return;
+  const auto lock = LockAt(now_ms);
+  account.SetPaused(credit, paused);
+  AdvanceAndWake(account);
+}
+
+void Ledger::Add(Account& account, const Figures& change, std::uint64_t now_ms) {
+  const auto lock = LockAt(now_ms);
+  account.Add(change);
+  for (std::size_t quota = 0; quota < kQuotaKeys.size(); ++quota) {
+    CountRejections(account, quota, change[figure::kRejected + quota]);
+  }
+  AdvanceAndWake(account);
+}
+
+void Ledger::CountRejections(Account& account, std::size_t quota, std::uint64_t count) {
+  counters_.rejections[quota].Add(count);
+  if (count == 0 || context_.now_ms < account.next_log_ms_[quota]) return;
+  const auto admitted = lines_.Admit(std::chrono::milliseconds(context_.now_ms));
+  if (!admitted) return;
+  account.next_log_ms_[quota] = context_.now_ms + kQuotaLogIntervalMs;
+  log::Warn("a tenant has reached a quota; see 'ternctl tenant show'",
+            {{"tenant", account.tenant_.name},
+             {"quota", kQuotaKeys[quota]},
+             {"suppressed", admitted->suppressed}});
+}
+
+void Ledger::CopyFull(FullTenants& held) {
+  const std::lock_guard lock(mutex_);
+  if (shared_full_ == nullptr && !full_.empty()) {
+    shared_full_ = std::make_shared<const TenantNames>(full_);
+  }
+  held.names_ = shared_full_;
+  held.revision_ = full_revision_.Value();
+}
+
+// ---- Store thread -----------------------------------------------------------------------------
+
+void Ledger::SetNodes(std::uint64_t self, std::map<std::uint64_t, bool> peers,
+                      std::uint64_t now_ms) {
+  const auto lock = LockAt(now_ms);
+  const bool is_new_incarnation = std::exchange(self_, self) != self;
+  context_.peers = std::move(peers);
+  for (const auto& entry : accounts_) {
+    entry.second->UpdatePeers(is_new_incarnation);
+    Advance(*entry.second);
+  }
+}
+
+void Ledger::SetStored(std::string_view tenant, const ShardUsage& usage, std::uint64_t coverage,
+                       std::uint64_t stream_bytes, std::uint64_t now_ms) {
+  const auto lock = LockAt(now_ms);
+  const auto found = accounts_.find(tenant);
+  if (found == accounts_.end()) return;
+  found->second->SetStored(usage, coverage, stream_bytes);
+  Advance(*found->second);
+}
+
+std::vector<std::string> Ledger::TakeUncounted() {
+  std::vector<std::string> tenants;
+  if (next_due_ms_ != 0) return tenants;
+  const std::lock_guard lock(mutex_);
+  while (!uncounted_.empty() && tenants.size() < kLedgerPageTenants) {
+    tenants.emplace_back(uncounted_.extract(uncounted_.begin()).value());
+  }
+  UpdateNextDue();
+  return tenants;
+}
+
+void Ledger::RecountAll() {
+  const std::lock_guard lock(mutex_);
+  for (const auto& entry : accounts_) uncounted_.insert(uncounted_.end(), entry.first);
+  UpdateNextDue();
+}
+
+std::map<std::uint64_t, std::vector<std::uint8_t>> Ledger::Poll(std::uint64_t now_ms) {
+  if (now_ms < next_due_ms_) return {};
+  const auto lock = LockAt(now_ms);
+  std::map<std::uint64_t, Report> reports;
+  for (std::size_t count = 1;
+       now_ms >= next_page_ms_ && !schedule_.empty() && schedule_.begin()->first.first <= now_ms;
+       ++count) {
+    Account& account = *schedule_.begin()->second;
+    account.WriteRows(reports);
+    Advance(account);
+    if (count == kLedgerPageTenants) next_page_ms_ = now_ms + kLedgerPagePauseMs;
+  }
+  UpdateNextDue();
+  std::map<std::uint64_t, std::vector<std::uint8_t>> encoded;
+  for (auto& [to, report] : reports)
+    encoded[to] = EncodeReport({self_, to, std::move(report.rows)});
+  return encoded;
+}
+
+bool Ledger::ReadReport(std::span<const std::uint8_t> bytes, std::uint64_t now_ms) {
+  const std::optional<Report> report = DecodeReport(bytes);
+  if (!report) return false;
+  const auto lock = LockAt(now_ms);
+  if (report->to != self_ || !context_.peers.contains(report->from)) return true;
+  for (const Report::Row& row : report->rows) {
+    const auto found = accounts_.find(row.tenant);
+    if (found == accounts_.end() || found->second->tenant_.id != row.tenant_id) continue;
+    found->second->ReadRow(report->from, row);
+    Advance(*found->second);
+  }
+  return true;
+}
+
+Usage Ledger::Read(std::string_view tenant) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = accounts_.find(tenant);
+  return found == accounts_.end() ? Usage() : found->second->GetUsage();
+}
+
+}  // namespace tern::tenancy

@@ -1,0 +1,152 @@
+// A node's view of what all tenants use in the cluster. README.md explains how quotas hold.
+//
+// Any thread: one mutex guards it, which is taken per connection, SUBSCRIBE or batch of messages.
+// It has no clock, and does no work for a tenant whose figures do not change.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/tenancy/usage/account.h"
+#include "storage/base/line_limit.h"
+
+namespace tern::tenancy {
+
+inline constexpr const char* kTenantIsFull =
+    "cannot store the message: the tenant has reached max_stored_bytes";
+
+using TenantNames = std::set<std::string, std::less<>>;
+
+// One loop's copy of the tenants that have reached max_stored_bytes.
+class FullTenants {
+ public:
+  // By a qualified topic.
+  [[nodiscard]] bool Contains(std::string_view topic) const {
+    return names_ != nullptr && LookUp(topic);
+  }
+
+ private:
+  friend class Ledger;
+  [[nodiscard]] bool LookUp(std::string_view topic) const;
+
+  std::uint64_t revision_ = 0;
+  std::shared_ptr<const TenantNames> names_;  // null: none
+};
+
+class Ledger {
+ public:
+  // Of this node.
+  struct Counters {
+    std::array<Counter, kQuotaKeys.size()> rejections;
+    Gauge full;  // tenants
+  };
+
+  explicit Ledger(std::uint32_t shards);
+
+  // Before other threads run. `wake` is called when a reactor has made next_due_ms() earlier.
+  void SetWake(std::function<void()> wake) { wake_ = std::move(wake); }
+  // Takes the tenants of an auth::Accounts, unless it has that revision or a newer one.
+  void UseAccounts(const auto& accounts) {
+    if (accounts.revision < next_revision_) return;
+    std::vector<const Tenant*> tenants;
+    accounts.tenants.VisitAfter({}, [&tenants](const Tenant& tenant) {
+      tenants.push_back(&tenant);
+      return true;
+    });
+    SetTenants(accounts.revision, tenants);
+  }
+  // Sorted by name.
+  void SetTenants(std::uint64_t revision, std::span<const Tenant* const> tenants);
+
+  // ---- For the reactors ----
+
+  // Null if there is no such tenant. The account of a deleted tenant limits nothing.
+  [[nodiscard]] std::shared_ptr<Account> Find(std::string_view tenant) const;
+  // Asks for room for connections, sessions or subscriptions. Returns the result, or passes it to
+  // `done` later.
+  [[nodiscard]] std::optional<Reservation> Reserve(Account& account, Quota quota,
+                                                   std::uint32_t count, OnReserved done,
+                                                   std::uint64_t now_ms);
+  // Ends a reservation, and adds `on_reactor` to what this node's reactors use. With `is_in_shard`
+  // the room stays reserved until the figures of the shards include it.
+  void Settle(Account& account, Quota quota, std::uint32_t reserved, std::int64_t on_reactor,
+              bool is_in_shard, std::uint64_t now_ms);
+  // See RateBucket::Draw(). The reactor's share is that of its paused publishers.
+  [[nodiscard]] std::uint64_t Draw(Account& account, Credit& credit, const Tokens& wanted,
+                                   std::uint64_t now_ms);
+  void SetPaused(Account& account, Credit& credit, std::uint64_t paused, std::uint64_t now_ms);
+  // Counts traffic and rejections, and logs the latter.
+  void Add(Account& account, const Figures& change, std::uint64_t now_ms);
+  // Takes the lock only if `held` is outdated.
+  void Refresh(FullTenants& held) {
+    if (held.revision_ != full_revision_.Value()) [[unlikely]]
+      CopyFull(held);
+  }
+
+  // ---- For the store thread ----
+
+  // Incarnations: this node's, or 0, and the others' with whether they are up.
+  void SetNodes(std::uint64_t self, std::map<std::uint64_t, bool> peers, std::uint64_t now_ms);
+  // What the shards that this node leads hold of a tenant, and the limits of its streams.
+  void SetStored(std::string_view tenant, const ShardUsage& usage, std::uint64_t coverage,
+                 std::uint64_t stream_bytes, std::uint64_t now_ms);
+  // Returns some of the tenants that need a SetStored(): new ones, and all after RecountAll().
+  [[nodiscard]] std::vector<std::string> TakeUncounted();
+  void RecountAll();
+  // Does what is due, and returns the reports to send by incarnation. They may be lost.
+  [[nodiscard]] std::map<std::uint64_t, std::vector<std::uint8_t>> Poll(std::uint64_t now_ms);
+  // False if the bytes are no report.
+  [[nodiscard]] bool ReadReport(std::span<const std::uint8_t> bytes, std::uint64_t now_ms);
+  // When TakeUncounted() or Poll() has work; UINT64_MAX: never.
+  [[nodiscard]] std::uint64_t next_due_ms() const { return next_due_ms_; }
+  [[nodiscard]] bool has_tenants() const { return has_tenants_; }
+
+  // ---- For the admin API ----
+
+  [[nodiscard]] Usage Read(std::string_view tenant) const;
+  [[nodiscard]] const Counters& counters() const { return counters_; }
+  [[nodiscard]] const Gauge& waiting() const { return context_.waiting; }
+
+ private:
+  [[nodiscard]] std::unique_lock<std::mutex> LockAt(std::uint64_t now_ms);
+  // After each change of an account. Both return whether next_due_ms() has become earlier.
+  bool Advance(Account& account);
+  bool UpdateNextDue();
+  void AdvanceAndWake(Account& account);
+  void Delete(Account& account);
+  void CopyFull(FullTenants& held);
+  void CountRejections(Account& account, std::size_t quota, std::uint64_t count);
+
+  // Read without the mutex, the first for each message.
+  Counter full_revision_;
+  std::atomic<std::uint64_t> next_revision_ = 0;
+  std::atomic<bool> has_tenants_ = false;
+  std::function<void()> wake_ = [] {};
+  std::atomic<std::uint64_t> next_due_ms_ = UINT64_MAX;
+
+  mutable std::mutex mutex_;
+  AccountContext context_;
+  std::uint64_t self_ = 0;
+  // The names are those of the accounts.
+  std::map<std::string_view, std::shared_ptr<Account>> accounts_;
+  std::map<std::pair<std::uint64_t, std::string_view>, Account*> schedule_;  // by due time
+  std::set<std::string_view> uncounted_;
+  std::uint64_t next_page_ms_ = 0;
+  TenantNames full_;
+  std::shared_ptr<const TenantNames> shared_full_;  // made on demand
+  log::LineLimit lines_{10};
+  Counters counters_;
+};
+
+}  // namespace tern::tenancy
