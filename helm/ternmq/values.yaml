@@ -65,7 +65,7 @@ ipv6: false
 #   internal: true        move it to the ClusterIP Service NAME-internal, so that service.type does not expose it
 #   proxyProtocol: true   require a PROXY header (v1 or v2) from trustedProxies, and reject all other connections
 #   forwardedFor: true    ws and wss: take the client's address from the X-Forwarded-For header of trustedProxies
-#   config: {}            further keys of the broker's listener, such as max_connections or tls.crl
+#   config: {}            further keys of the broker's listener, such as max_connections, tenant or tls.crl
 listeners:
   mqtt: {enabled: true, port: 1883}
   mqtts: {enabled: false, port: 8883}

@@ -29,6 +29,8 @@ REFUSED = [
     ({"config": {"hooks": [{"grcp": "a:1"}]}}, "at '/config/hooks/0': additional properties 'grcp' not allowed"),
     ({"listeners": {"mqtt": {"config": {"unix_mode": 0o660}}}}, "at '/listeners/mqtt/config/unix_mode': minimum"),
     ({"listeners": {"mqtt": {"forwardedFor": True}}}, "at '/listeners/mqtt': additional properties 'forwardedFor'"),
+    ({"config": {"tenants": [{"name": "a", "publish_rate": -1}]}}, "at '/config/tenants/0/publish_rate': minimum"),
+    ({"listeners": {"mqtts": {"config": {"tls": {"tenant": "cn"}}}}}, "at '/listeners/mqtts/config/tls/tenant': 'cn'"),
     ({"image": {"digest": "abc"}}, "at '/image/digest': 'abc'"),
     ({"podSecurityContext": {"runAsUsr": 1}}, "at '/podSecurityContext': additional properties 'runAsUsr'"),
     ({"sidecars": [{"name": "a"}]}, "at '/sidecars/0': missing property 'image'"),
