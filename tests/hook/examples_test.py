@@ -22,6 +22,7 @@ from harness import BrokerTest, Program, free_port, main, needs, run, wait_for  
 from mqttjs_test import MODULES, installed_modules  # noqa: E402
 from raw_client import RawClient  # noqa: E402
 from support.hook_service import generate_stubs  # noqa: E402
+from vernemq_webhooks_test import try_login  # noqa: E402
 
 PLUGINS = TOP / "deploy/plugins"
 POSTGRES = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=pathlib.Path("/missing/initdb")).parent
@@ -74,6 +75,7 @@ class Postgres(BrokerTest):
             ("", "special", "alice", "own", '[{"pattern": "s", "max_qos": 2, "allowed_retain": true}]', "null"),
             ("", "*", "o''hara", "pässword", "[]", "[]"),
             ("tenant", "*", "mounted", "any", '[{"pattern": "#"}]', "[]"),
+            ("tenant", "*", "alice", "other", '[{"pattern": "%m/m"}, {"pattern": "u/%u/%c"}]', "[]"),
             ("", "*", "modified", "any", '[{"pattern": "#", "modifiers": {"mountpoint": "other"}}]', "[]"),
             ("", "*", "limited", "any", "[]", '[{"pattern": "#", "max_qos": 0}]')]
 
@@ -96,6 +98,9 @@ class Postgres(BrokerTest):
         cls.plugin = cls.enterClassContext(Program([str(PLUGINS / "postgres/plugin.py"), address], env=cls.environment))
         cls.plugin.wait_line(f"listening on {address}", 30)
         use_example_configuration(cls, "postgres", address)
+        cls.tenant_port = free_port()
+        cls.options["args"] += ["--set", f"listeners[1].bind=127.0.0.1:{cls.tenant_port}", "--set", "listeners[1].tenant=tenant",
+                                "--set", "tenancy.auto_create=true"]
         super().setUpClass()
 
     @classmethod
@@ -134,6 +139,17 @@ class Postgres(BrokerTest):
         self.assert_denied("alice", "own", "other")
         client = self.connect("special", "alice", "any")
         self.assertEqual([client.publish_acked(topic).reason < 0x80 for topic in ("u/alice/special", "s")], [True, False])
+
+    def test_the_tenant_of_the_listener_selects_the_mountpoint(self):
+        self.assert_denied("alice", "other")
+        self.assertEqual(try_login(self.tenant_port, password="any"), 0x86)
+        outside = self.connect("c4", "alice", "any")
+        outside.subscribe("u/alice/#")
+        with RawClient(self.tenant_port, client_id="c4", username="alice", password="other") as inside:
+            self.assertEqual([inside.publish_acked(topic).reason < 0x80 for topic in ("tenant/m", "/m", "u/alice/c4")],
+                             [True, False, True])
+        outside.publish("u/alice/c4", "global")
+        outside.expect_publish("global")
 
     def test_other_crypt_hashes_are_checked_by_the_database(self):
         self.connect("c", "md5", "any")

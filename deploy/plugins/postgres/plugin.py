@@ -22,11 +22,11 @@ import psycopg
 import hook_pb2 as pb
 import hook_pb2_grpc
 
-# TernMQ has no mount points. Admitting the users of other mount points would merge their topics.
+# The mountpoint is the tenant that the listener or the client certificate names, or empty.
 # As in VerneMQ, the first row whose password fits decides: this client's, then the one for any client.
 QUERY = """
     SELECT password, publish_acl, subscribe_acl FROM vmq_auth_acl
-    WHERE mountpoint = '' AND username = %s AND client_id IN (%s, '*') AND password IS NOT NULL
+    WHERE mountpoint = %s AND username = %s AND client_id IN (%s, '*') AND password IS NOT NULL
     ORDER BY client_id = '*'
 """
 # Keys of a rule that the broker cannot enforce, with the value that restricts nothing.
@@ -35,7 +35,7 @@ NEUTRAL = {"max_qos": 2, "allowed_retain": True, "modifiers": {}}
 DECOY_HASH = bcrypt.hashpw(b"decoy", bcrypt.gensalt(10))
 
 
-def convert_rules(acl: Any, access: int) -> list[Any]:
+def convert_rules(acl: Any, access: int, tenant: str) -> list[Any]:
     """Raises ValueError for a list that cannot be enforced as it is written."""
     if acl is None or acl == {}:
         return []
@@ -48,8 +48,8 @@ def convert_rules(acl: Any, access: int) -> list[Any]:
         for key, value in rule.items():
             if key != "pattern" and value is not None and value != NEUTRAL.get(key):
                 raise ValueError(f"{key} in a rule is not supported")
-        # The broker substitutes %u and %c itself, so that a name cannot bring in wildcards.
-        rules.append(pb.Rule(access=access, filter=rule["pattern"].replace("%m", "")))
+        # The broker substitutes %u and %c itself, so that a name cannot bring in wildcards. A tenant's name has none.
+        rules.append(pb.Rule(access=access, filter=rule["pattern"].replace("%m", tenant)))
     return rules
 
 
@@ -76,7 +76,7 @@ class Hook(hook_pb2_grpc.HookServicer):
         try:
             # One connection per login needs no recovery after a restart of the database.
             with psycopg.connect(connect_timeout=2, autocommit=True, client_encoding="utf8") as database:
-                rows = database.execute(QUERY, (client.user_name, client.client_id)).fetchall()
+                rows = database.execute(QUERY, (client.tenant, client.user_name, client.client_id)).fetchall()
                 row = next((row for row in rows if check_password(database, request.password, row[0])), None)
         except psycopg.Error as error:
             logging.error("database query failed: %s", error)
@@ -87,7 +87,8 @@ class Hook(hook_pb2_grpc.HookServicer):
             return denial
         _, publish_acl, subscribe_acl = row
         try:
-            rules = convert_rules(publish_acl, pb.Rule.WRITE) + convert_rules(subscribe_acl, pb.Rule.READ)
+            rules = convert_rules(publish_acl, pb.Rule.WRITE, client.tenant)
+            rules += convert_rules(subscribe_acl, pb.Rule.READ, client.tenant)
         except ValueError as error:
             logging.error("denied user %r, whose row cannot be used: %s", client.user_name, error)
             return denial

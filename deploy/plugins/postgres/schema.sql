@@ -2,7 +2,7 @@
 CREATE EXTENSION IF NOT EXISTS pgcrypto;  -- for INSERT statements, and for hashes other than bcrypt
 
 CREATE TABLE IF NOT EXISTS vmq_auth_acl (
-    mountpoint    text NOT NULL DEFAULT '',
+    mountpoint    text NOT NULL DEFAULT '',  -- the tenant; '': global
     client_id     text NOT NULL,  -- '*': any
     username      text NOT NULL,
     password      text,           -- a hash from crypt(), preferably bcrypt
