@@ -7,7 +7,7 @@ import time
 from support.broker_process import SLOWNESS, broker_program
 
 from client import Message
-from intended import EXPLANATIONS, LOOP_MARK, Difference, remove_loop_marks
+from intended import EXPLANATIONS, LOOP_MARK, MOUNTED_TOPIC, Difference, remove_loop_marks, remove_mount_points
 from player import Player
 from world import World
 
@@ -49,6 +49,8 @@ def judge(script, number, theirs, ours, log):
         return verdict, False
     if ours != (ours := remove_loop_marks(script, ours)):
         verdict.explained[LOOP_MARK] += 1
+    if theirs != (theirs := remove_mount_points(script, theirs)):
+        verdict.explained[MOUNTED_TOPIC] += 1
     # If only one run made a survey, its observer saw a retained message that the other's did not.
     names = {*theirs.seen, *ours.seen} - {name for name in {*theirs.seen} ^ {*ours.seen} if name.endswith(" retained")}
     for name in sorted(names) if goes_on else [None]:

@@ -19,6 +19,8 @@ class Generator:
         self.random = random.Random(seed)
         self.features = {name for name, share in FEATURES.items() if self.chance(share)}
         self.script = {}
+        # Of the second listener. Drawn apart, so that the other choices of a seed do not depend on it.
+        self.mount_point = random.Random(f"mount {seed}").choice(["", "a/", "a/", "b/"]) if "listener" in self.features else ""
         self.topics = {side: self.random.sample(TOPICS, 4) for side in ("local", "remote")}
         self.filters = {side: ["#", *self.random.sample(FILTERS, 4)] for side in ("local", "remote")}
         self.users, self.versions, self.options, self.online = {}, {}, {}, set()
@@ -39,6 +41,13 @@ class Generator:
     def has(self, feature, share=1):
         return feature in self.features and self.chance(share)
 
+    def is_mounted(self, name):
+        return name == "c3" and "mount_point" in self.script.get("listener", {})
+
+    def pick_topic(self, name, choices):
+        """A topic or filter of the client's side. A mounted client omits its prefix, and so meets the others."""
+        return self.pick(*choices[get_side(name)]).removeprefix(self.mount_point if self.is_mounted(name) else "")
+
     def take_slow_step(self):
         self.slow_steps -= 1
         return self.slow_steps >= 0
@@ -51,6 +60,10 @@ class Generator:
             self.script["settings"].update(self.some(0.3, allow_anonymous=[False], check_retain_source=[False]))
         if self.has("listener"):
             self.script["listener"] = self.some(0.5, max_qos=[0, 1], max_connections=[100])
+            if self.mount_point and security != "dynsec":
+                self.script["listener"]["mount_point"] = self.mount_point
+                # Its parent level matches a mounted `#`, and Mosquitto 2.0.11 delivers it.
+                self.topics["local"] = [topic for topic in self.topics["local"] if topic + "/" != self.mount_point]
             self.script["settings"].update(self.some(0.4 if security != "dynsec" else 0, per_listener_settings=[True]))
             if security != "dynsec" and self.chance(0.6 if "per_listener_settings" in self.script["settings"] else 0.05):
                 self.script["listener"]["same_files"] = True
@@ -176,8 +189,11 @@ class Generator:
         if action in ("disconnect", "drop"):
             self.online.remove(name)
             return [{"do": action, "client": name, **self.some(0.2 if action == "disconnect" else 0, with_will=[True])}]
+        # Mosquitto cannot end a subscription under a mount point, nor share one.
+        if action == "unsubscribe" and self.is_mounted(name):
+            return []
         if action == "unsubscribe":
-            return [{"do": action, "client": name, "filter": self.pick(*self.filters[get_side(name)])}]
+            return [{"do": action, "client": name, "filter": self.pick_topic(name, self.filters)}]
         return [getattr(self, f"make_{action}")(name)]
 
     def pick_timer(self):
@@ -204,7 +220,7 @@ class Generator:
             if VERSION > (2, 0, 11) and "max_keepalive" in self.script["settings"]:
                 step.pop("keepalive", None)
         if self.has("wills", 0.6):
-            step["will"] = {"topic": self.pick(*self.topics[get_side(name)]), "qos": self.pick(0, 1, 2),
+            step["will"] = {"topic": self.pick_topic(name, self.topics), "qos": self.pick(0, 1, 2),
                             **self.some(0.4 * self.has("retained"), retain=[True])}
             if step["version"] == 5:
                 step["will"]["properties"] = {**self.make_properties(), **self.some(0.3, will_delay_interval=[self.pick_timer()])}
@@ -212,11 +228,11 @@ class Generator:
 
     def make_subscribe(self, name):
         def make_filter():
-            topic_filter = self.pick(*self.filters[get_side(name)])
+            topic_filter = self.pick_topic(name, self.filters)
             # In Mosquitto 2.0.11, a shared subscription matches no topic that starts with `$`.
             if name[0] == "w":
                 return {"filter": "$share/g/" + self.filters["local"][1].lstrip("$"), "qos": self.worker["qos"]}
-            if self.has("shared", 0.2) and not topic_filter.startswith("$"):
+            if self.has("shared", 0.2) and not topic_filter.startswith("$") and not self.is_mounted(name):
                 return {"filter": f"$share/{name}/{topic_filter}", "qos": self.pick(0, 1, 2)}
             # Mosquitto 2.0.11 does not replace these options when a client subscribes again.
             options = self.options.setdefault((name, topic_filter), self.some(0.2, no_local=[1], retain_as_published=[1]))
@@ -234,7 +250,7 @@ class Generator:
                          user_property=[[["k", "v"]], [["k", "2"], ["j", ""], ["k", "1"]]])
 
     def make_publish(self, name):
-        step = {"do": "publish", "client": name, "topic": self.pick(*self.topics[get_side(name)]), "qos": self.pick(0, 1, 1, 2)}
+        step = {"do": "publish", "client": name, "topic": self.pick_topic(name, self.topics), "qos": self.pick(0, 1, 1, 2)}
         if self.has("retained", 0.4) or self.chance(0.02):
             step.update(retain=True, **self.some(0.2, empty=[True]))
         elif self.chance(0.2):

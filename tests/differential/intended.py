@@ -14,6 +14,10 @@ from client import Answer, Message
 from script import LONG_S, SIDES, get_side, matches
 
 
+def get_mount_point(script, outcome, client):
+    return script.get("listener", {}).get("mount_point", "") if outcome.options.get(client, {}).get("listener") else ""
+
+
 @dataclasses.dataclass
 class Difference:
     """In what one client saw during one step; without a client, the step stalled."""
@@ -39,9 +43,13 @@ class Difference:
     def version(self):
         return self.theirs.options.get(self.client, {}).get("version", 4)
 
+    @property
+    def mount_point(self):
+        return get_mount_point(self.script, self.theirs, self.client)
+
     def list_matching(self, message):
         held = self.theirs.subscriptions.get(self.client, {})
-        return [one for topic_filter, one in held.items() if matches(topic_filter, message.topic)]
+        return [one for topic_filter, one in held.items() if matches(topic_filter, message.topic, bool(self.mount_point))]
 
     def drop(self, events, kind, predicate):
         events[:] = [one for one in events if not (isinstance(one, kind) and predicate(one))]
@@ -128,6 +136,42 @@ def remove_loop_marks(script, outcome):
         return outcome
     return outcome._replace(seen={name: [unmark(one) if isinstance(one, Message) else one for one in seen]
                                   for name, seen in outcome.seen.items()})
+
+
+MOUNTED_TOPIC = "`mount_point`: topic of a delivered message"
+
+
+def remove_mount_points(script, outcome):
+    """Does to Mosquitto 2.0.11's deliveries what later versions do themselves."""
+    def unmount(prefix, seen):
+        return [one._replace(topic=one.topic[len(prefix):]) if isinstance(one, Message) else one
+                for one in seen if not isinstance(one, Message) or len(one.topic) > len(prefix)]
+
+    if VERSION > (2, 0, 11):
+        return outcome
+    return outcome._replace(seen={name: unmount(get_mount_point(script, outcome, name), seen)
+                                  for name, seen in outcome.seen.items()})
+
+
+@explains("`mount_point`: UNSUBSCRIBE", is_final=True)
+def explain_mounted_unsubscribe(d):
+    if d.mount_point:
+        d.pair(Answer, lambda theirs, ours: theirs.kind == ours.kind == "UNSUBACK" and
+               (theirs.value[1], ours.value[1]) == (0x11, 0))
+
+
+@explains("`mount_point`: shared subscription")
+def explain_mounted_group(d):
+    if d.mount_point:
+        d.drop(d.extra, Message, lambda one: d.extra.count(one) == sum(
+            held["filter"].startswith("$share/") for held in d.list_matching(one)))
+
+
+@explains("`mount_point` without a final `/`: filter that starts with a wildcard")
+def explain_mounted_wildcard(d):
+    if d.mount_point and not d.mount_point.endswith("/"):
+        d.pair(Answer, lambda theirs, ours: theirs.kind == ours.kind == "SUBACK" and theirs.value[0][0] in "+#" and
+               ours.value[1] in (0x80, 0x8F))
 
 
 @explains("Connection that is taken over")

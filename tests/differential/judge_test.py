@@ -11,7 +11,7 @@ sys.path += [str(TESTS), str(TESTS / "integration")]
 from client import Answer, Message  # noqa: E402
 from compare import judge  # noqa: E402
 from generate import generate  # noqa: E402
-from intended import EXPLANATIONS, LOOP_MARK  # noqa: E402
+from intended import EXPLANATIONS, LOOP_MARK, MOUNTED_TOPIC  # noqa: E402
 from player import Outcome  # noqa: E402
 from script import LONG_S, format_script  # noqa: E402
 from shrink import shrink  # noqa: E402
@@ -33,7 +33,7 @@ class Table(unittest.TestCase):
         self.rows = [line[2:-2].split(" | ") for line in table.splitlines() if line.startswith("| ")][1:]
 
     def test_every_explanation_is_a_row(self):
-        self.assertEqual({LOOP_MARK, *(one.row for one in EXPLANATIONS)} - {row[0] for row in self.rows}, set())
+        self.assertEqual({LOOP_MARK, MOUNTED_TOPIC, *(one.row for one in EXPLANATIONS)} - {row[0] for row in self.rows}, set())
 
     def test_every_row_has_a_reason(self):
         self.assertEqual([row for row in self.rows if len(row) != 4 or not all(row)], [])

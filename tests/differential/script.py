@@ -34,10 +34,10 @@ def get_side(client):
     return "remote" if client.startswith("r") else "local"
 
 
-def matches(topic_filter, topic):
+def matches(topic_filter, topic, is_mounted=False):
     if topic_filter.startswith("$share/"):
         topic_filter = topic_filter.split("/", 2)[2]
-    if topic.startswith("$") and not topic_filter.startswith("$"):
+    if topic.startswith("$") and not topic_filter.startswith("$") and not is_mounted:
         return False
     wanted, levels = topic_filter.split("/"), topic.split("/")
     if wanted[-1] == "#":
