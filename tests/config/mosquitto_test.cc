@@ -412,8 +412,18 @@ TEST_F(MosquittoConf, IncludesFilesInMosquittosOrder) {
   const Settings settings = LoadValid(text + "max_qos 0\n");
   EXPECT_THAT(ListBinds(settings), ElementsAre("*:9", "*:1", "*:2", "*:3", "*:4"));
   EXPECT_EQ(settings.listeners[0].max_qos, 0);
-  Write("conf d/z.conf", "\nmount_point x/\n");
-  EXPECT_THAT(OnlyProblem(LoadConf(text)), HasSubstr("conf d/z.conf:2: mount_point: "));
+  Write("conf d/z.conf", "\ntls_engine x\n");
+  EXPECT_THAT(OnlyProblem(LoadConf(text)), HasSubstr("conf d/z.conf:2: tls_engine: "));
+}
+
+TEST_F(MosquittoConf, AMountPointBelongsToItsListener) {
+  const Settings settings = LoadValid("listener 1\nmount_point site 1/\nlistener 2\n");
+  EXPECT_EQ(settings.listeners.at(0).mount_point, "site 1/");
+  EXPECT_EQ(settings.listeners.at(1).mount_point, "");
+  EXPECT_THAT(OnlyProblem(LoadConf("mount_point a/\nlistener 1\n")),
+              HasSubstr("after a listener line"));
+  EXPECT_THAT(OnlyProblem(LoadConf("listener 1\nmount_point a/#\n")),
+              HasSubstr("mosquitto.conf:2"));
 }
 
 TEST_F(MosquittoConf, ReadsFilesAsEditorsSaveThem) {

@@ -19,6 +19,14 @@ void ExpectPlain(const std::string& name) {
   }
 }
 
+// The attribute is read from the subject's text, so compare it with the subject's structure.
+void ExpectOnlyAttribute(const X509_NAME* subject, int type, std::string_view value) {
+  if (value.empty()) return;
+  const int index = X509_NAME_get_index_by_NID(subject, type, -1);
+  Expect(index >= 0 && X509_NAME_get_index_by_NID(subject, type, index) < 0,
+         "the subject has exactly one such attribute");
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -34,6 +42,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                           UserNameFrom::kUri, UserNameFrom::kSubject}) {
     if (const auto user_name = UserNameOf(*names, from)) ExpectPlain(*user_name);
   }
+  const X509_NAME* subject = X509_get_subject_name(certificate.get());
+  ExpectOnlyAttribute(subject, NID_organizationName, names->FindSubjectAttribute("O"));
+  ExpectOnlyAttribute(subject, NID_commonName, names->FindSubjectAttribute("CN"));
   Expect(names->fingerprint.size() == 64, "a fingerprint has 64 digits");
   return 0;
 }

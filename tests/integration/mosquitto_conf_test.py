@@ -304,9 +304,9 @@ class TernMQ(SameBehaviour, InNamespace):
 
     def test_reload(self):
         extra = self.folder / "conf.d/zz.conf"
-        extra.write_text("mount_point x/\n")
+        extra.write_text("tls_engine x\n")
         self.broker.kill(signal.SIGHUP)
-        self.broker.wait_error("conf.d/zz.conf:1: mount_point: is not supported")
+        self.broker.wait_error("conf.d/zz.conf:1: tls_engine: is not supported")
         extra.write_text("connection late\naddress 127.0.0.1:2883\nusername anna\npassword secret\ntopic late out 1\n")
         self.broker.kill(signal.SIGHUP)
         self.assertEqual(self.publish("-r", "-t", "late"), "accepted")

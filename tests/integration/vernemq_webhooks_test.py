@@ -176,9 +176,9 @@ class AllHooks(BrokerTest):
         accepted = [OK, modified(), {"result": "ok", "modifiers": []}, modified(mountpoint="", username=None),
                     modified(max_message_size=65535, max_inflight_messages=10000, retry_interval=20000),
                     modified(clean_start=True, max_message_rate=0), modified(max_drain_time=100, max_message_size=1e3)]
-        denied = [ERROR, NEXT, {"result": {}}]
+        denied = [ERROR, NEXT, {"result": {}}, modified(mountpoint="unknown")]
         failed = [b"", b"ok", b"[]", {}, {"result": True}, {"result": "OK "}, (500, OK, {}), (204, b"", {}),
-                  (302, OK, {"Location": self.service.url}), b"[" * 100_000, modified(mountpoint="tenant"),
+                  (302, OK, {"Location": self.service.url}), b"[" * 100_000, modified(mountpoint=7),
                   modified(subscriber_id={"mountpoint": "", "client_id": ""}), modified(clean_start=False),
                   modified(max_message_rate=-5), modified(max_message_size=-1), modified(username=7), modified(new_limit=1),
                   modified(properties={"p_max_qos": 0}), {"result": "ok", "modifiers": "none"}]

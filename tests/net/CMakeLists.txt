@@ -20,6 +20,7 @@ tern_test(net
     reactor_test.cc
     sockets.cc
     timer_wheel_test.cc
+    transport_facts_test.cc
     unix_socket_test.cc
   LABELS tsan)
 

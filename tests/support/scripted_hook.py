@@ -52,6 +52,7 @@ def authenticate(request, context):
         "expired": Login(verdict=Login.ALLOW, valid_for_seconds=0),
         "brief": Login(verdict=Login.ALLOW, valid_for_seconds=1),
         "cached": Login(verdict=Login.ALLOW, cache_for_seconds=600),
+        "member": Login(verdict=Login.ALLOW, cache_for_seconds=600, tenant=request.password.decode(errors="replace")),
         "bad-rule": Login(verdict=Login.ALLOW, acl=pb.Acl(rules=[pb.Rule(filter="#")])),
         "no-rights": Login(verdict=Login.ALLOW, acl=pb.Acl()),
         "tenant": Login(verdict=Login.ALLOW, user_name="renamed", attributes={"tenant": "blue"},
