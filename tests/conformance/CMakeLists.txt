@@ -31,6 +31,9 @@ if(TARGET ternmq)
     set_tests_properties(conformance.${file} PROPERTIES LABELS conformance TIMEOUT 120
       ENVIRONMENT TERNMQ=$<TARGET_FILE:ternmq>)
   endforeach()
+  add_test(NAME conformance.tenants COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/in_tenants.py acme acme2)
+  set_tests_properties(conformance.tenants PROPERTIES LABELS conformance TIMEOUT 600
+    ENVIRONMENT TERNMQ=$<TARGET_FILE:ternmq>)
   # What crosses store workers when a single node has several.
   foreach(file order_test retained_test shared_test will_test)
     add_test(NAME conformance.workers.${file} COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}.py)

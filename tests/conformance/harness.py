@@ -18,10 +18,14 @@ Which broker: the environment variable TERNMQ as tests/support/broker_process.py
 --broker PATH|mosquitto, or --host and --port for one that already runs. Debian's mosquitto 2.0.11
 proves that the tests can pass; where it deviates from the standard or chooses otherwise, the test
 says so with @mosquitto_deviates.
+
+With --tenants, each test runs once in each named tenant, at the same time and with the same client
+identifiers and topics (G13).
 """
 
 import argparse
 import concurrent.futures
+import contextlib
 import itertools
 import os
 import pathlib
@@ -41,6 +45,10 @@ SLOWNESS = broker_process.SLOWNESS
 DEADLINE_S = 10.0 * SLOWNESS
 PREFIX = {3: "MQTT31", 4: "MQTT311", 5: "MQTT5"}
 _sequence = itertools.count(1)
+
+
+def _make_unique():
+    return f"{os.getpid()}-{next(_sequence)}"
 
 
 class Closed(Exception):
@@ -261,7 +269,9 @@ class Client:
         """
         time.sleep(settle)
         marker = f"marker/{next(_sequence)}"
-        self.subscribe((marker, qos))
+        # With a full window, the marker would be held for 5 s behind the replay of retained messages.
+        skips_replay = self.version == 5 and self.in_flight
+        self.subscribe((marker, wire.options(qos, retain_handling=2 if skips_replay else 0)))
         wire.check(not self.pending, f"expected no message, got {self.pending}")
         via.publish(marker, b"marker", qos)
         packet = self.message()
@@ -343,6 +353,8 @@ class Case(unittest.TestCase):
     """Base of the test classes; turns each @shows function into one test method a version."""
 
     file = None  # the File that runs this case
+    tenant = None
+    unique = None  # the same for a test's copies in all tenants
 
     def __init_subclass__(cls, **kwargs):
         super().__init_subclass__(**kwargs)
@@ -367,12 +379,20 @@ class Case(unittest.TestCase):
         return method
 
     def setUp(self):
-        self.unique = f"{os.getpid()}-{next(_sequence)}"
+        self.unique = self.unique or _make_unique()
         self.count = itertools.count(1)
+
+    def id(self):
+        return super().id() + (f" in {self.tenant}" if self.tenant else "")
+
+    def copy_into(self, tenant, unique):
+        test = type(self)(self._testMethodName)
+        test.tenant, test.unique = tenant, unique
+        return test
 
     @property
     def broker(self):
-        return self.file.broker
+        return self.file.tenants[self.tenant] if self.tenant else self.file.broker
 
     def topic(self, rest="t"):
         """A topic (or filter) below a level that only this test uses."""
@@ -407,7 +427,9 @@ class Case(unittest.TestCase):
         if self.file.external:
             self.skipTest("needs a broker with settings of its own, but the broker was given with --host")
         broker = broker_process.BrokerProcess({key.replace("__", "."): value for key, value in settings.items()},
-                                              program=self.broker.program)
+                                              program=self.file.broker.program)
+        if self.tenant:
+            broker.settings["tenants"], broker.listener["tenant"] = [{"name": self.tenant}], self.tenant
         broker.start()
         self.addCleanup(broker.cleanup)
         self.addCleanup(broker.stop)
@@ -445,8 +467,14 @@ class File:
         program = arguments.broker or broker_process.broker_program()
         self.is_mosquitto = Client.lenient = os.path.basename(program) == "mosquitto"
         self.arguments, self.lock, self.failed, self.skipped, self.passed = arguments, threading.Lock(), 0, 0, 0
+        self.tenants = {}  # their listeners, by name
         if self.external:
             self.broker = ExternalBroker(arguments.host, arguments.port)
+        elif arguments.tenants:
+            self.broker = broker_process.BrokerProcess(settings, program=program)
+            self.broker.settings["tenants"] = [{"name": name} for name in arguments.tenants]
+            for name in arguments.tenants:
+                self.tenants[name] = ExternalBroker(self.broker.host, self.broker.add_listener(tenant=name, **(listener or {})))
         else:
             self.broker = broker_process.BrokerProcess(settings, listener, program=program)
 
@@ -454,8 +482,9 @@ class File:
         if not self.external:
             self.broker.start()
         try:
-            with concurrent.futures.ThreadPoolExecutor(self.arguments.threads) as pool:
-                list(pool.map(self.run_one, tests))
+            with self.watch_for_leaks() if self.tenants else contextlib.nullcontext():
+                with concurrent.futures.ThreadPoolExecutor(self.arguments.threads) as pool:
+                    list(pool.map(self.run_in_tenants if self.tenants else self.run_one, tests))
             if not self.external:
                 self.end_broker()
         finally:
@@ -466,6 +495,24 @@ class File:
             print("no test ran: the selection is empty")
             return 1
         return 1 if self.failed else 0
+
+    @contextlib.contextmanager
+    def watch_for_leaks(self):
+        """A global subscriber of everything gets no message meanwhile, and no retained one afterwards."""
+        with socket.create_connection((self.broker.host, self.broker.port), timeout=DEADLINE_S) as connected:
+            outsider = Client(connected, 5)
+            outsider.start("outsider")
+            wire.check(outsider.subscribe("#") == [0], "the global client may not subscribe")
+            yield
+            outsider.subscribe("+/#")
+            outsider.publish("marker", b"global")
+            outsider.message(topic="marker", payload=b"global")
+        wire.check(self.broker.metric("ternmq_deliveries_outside_mount_total") == 0, "messages were routed to another tenant")
+
+    def run_in_tenants(self, test):
+        unique = _make_unique()
+        with concurrent.futures.ThreadPoolExecutor(len(self.tenants)) as pool:
+            list(pool.map(self.run_one, [test.copy_into(tenant, unique) for tenant in self.tenants]))
 
     def end_broker(self):
         """The broker must have survived everything and stop in order."""
@@ -499,7 +546,9 @@ def main(settings=None, listener=None):
     """Runs the cases of the calling file (module __main__). `listener`: more keys of the broker's listener."""
     parser = argparse.ArgumentParser()
     parser.add_argument("--broker", help="path of ternmq, or mosquitto")
-    parser.add_argument("--host")
+    where = parser.add_mutually_exclusive_group()
+    where.add_argument("--tenants", nargs="+", metavar="NAME", help="run each test in all these tenants at once")
+    where.add_argument("--host")
     parser.add_argument("--port", type=int, default=1883)
     parser.add_argument("--threads", type=int, default=12)
     parser.add_argument("-k", default="", help="only tests whose name contains this")

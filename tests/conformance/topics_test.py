@@ -28,6 +28,12 @@ class Filters(harness.Case):
         got = answer.reasons if answer.kind == "SUBACK" else [answer.reason]
         self.assertTrue(got == [0x80] if v == 4 else len(got) == 1 and (got[0] in codes or client.lenient), answer)
 
+    def expect_too_long(self, v, topic):
+        self.refused(v, topic)
+        client = self.connect(v)
+        client.publish(topic, "x", 1, wait=False)
+        self.refused_or(v, client, 0x90)
+
     @shows(v3="4.7.1-2", v5="4.7.1-1")
     def hash_must_be_the_last_level_alone(self, v):
         for topic_filter in BAD_HASH:
@@ -121,6 +127,9 @@ class Filters(harness.Case):
         client, publisher = self.connect(v), self.connect(v)
         base = self.topic("")
         topic = base + "x" * (65535 - len(base))
+        if self.tenant:  # Its prefix counts towards the limit.
+            topic = topic[:-len(f"$tenant/{self.tenant}/")]
+            self.expect_too_long(v, topic + "x")
         self.assertEqual(client.subscribe((topic, 1)), [1])
         publisher.publish(topic, "x", 1)
         client.message(topic=topic)

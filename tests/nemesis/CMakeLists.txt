@@ -2,7 +2,8 @@
 add_test(NAME nemesis.checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checker_test.py)
 add_test(NAME nemesis.bridge_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_bridge_test.py)
 add_test(NAME nemesis.stream_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_streams_test.py)
-set_tests_properties(nemesis.checker nemesis.bridge_checker nemesis.stream_checker PROPERTIES
+add_test(NAME nemesis.tenant_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_tenants_test.py)
+set_tests_properties(nemesis.checker nemesis.bridge_checker nemesis.stream_checker nemesis.tenant_checker PROPERTIES
   ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1" LABELS "unit" TIMEOUT 60)
 
 # Preloaded into the broker, it is the disk beneath it. Not below a sanitizer, which wants to be first.
@@ -29,7 +30,8 @@ if(TARGET ternmq)
   add_test(NAME nemesis.bridge COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/bridge_nemesis.py --kills 6 --seed 1)
   add_test(NAME nemesis.streams COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/stream_nemesis.py --kills 3 --seed 1)
   add_test(NAME nemesis.sinks COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sink_nemesis.py --faults 5 --seed 1)
-  set_tests_properties(nemesis.bridge nemesis.streams nemesis.sinks PROPERTIES
+  add_test(NAME nemesis.tenants COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/tenant_nemesis.py --faults 3 --seed 1)
+  set_tests_properties(nemesis.bridge nemesis.streams nemesis.sinks nemesis.tenants PROPERTIES
     ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;PYTHONDONTWRITEBYTECODE=1" LABELS "integration" TIMEOUT 300)
   tern_nemesis_test(cluster --cluster 3 --load 0.3 --fault kill,leader,pause,join,leave --kills 15 --seconds 40 --seed 1)
   # A minute where there is a free core.

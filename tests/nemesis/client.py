@@ -6,6 +6,8 @@ nothing about when to connect, publish or leave: its subclasses in actors.py do 
 Durable clients keep their packet identifiers and take their flows up again ([MQTT-4.4.0-1]). A client
 without a session sends QoS 1 messages that were not acknowledged once more as new ones, in their order,
 and gives up those of QoS 2, which it could only send twice.
+
+A client named LABEL:ID connects as ID. The history and its payloads have the whole name (checks_tenants.py).
 """
 
 import collections
@@ -221,7 +223,7 @@ class Client:
                 options["will"]["props"] = {"will_delay_interval": delay_s}
         if self.version == 5:
             options["props"] = {"session_expiry_interval": self.expiry_s if self.durable else 0, **self.connect_properties}
-        link.send(connect_packet(self.name, self.version, clean=clean, keepalive=0, **options))
+        link.send(connect_packet(self.name.rpartition(":")[2], self.version, clean=clean, keepalive=0, **options))
 
     def _connack(self, got):
         self._tell("connack", present=got.session_present, reason=got.reason)

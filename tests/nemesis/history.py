@@ -76,7 +76,7 @@ class Event(typing.NamedTuple):
 
 class Violation(typing.NamedTuple):
     kind: str  # lost, duplicated, overtaken, ...
-    promise: str  # G1 to G12
+    promise: str  # G1 to G13
     text: str
     evidence: tuple = ()  # places in the history
 
