@@ -9,6 +9,7 @@
 #include "broker/config/bridge_rules.h"
 #include "broker/mqtt/decoder.h"
 #include "broker/session/reserved_ids.h"
+#include "broker/tenancy/names.h"
 #include "storage/base/log.h"
 
 namespace tern::bridge {
@@ -22,7 +23,7 @@ std::shared_ptr<const auth::Identity> MakeIdentity(const config::Bridge& definit
                                                    const std::string& session_id,
                                                    const TopicMap& topics) {
   auto identity = std::make_shared<auth::Identity>();
-  identity->client_id = session_id;
+  identity->client_id = tenancy::QualifyName(definition.tenant, session_id);
   identity->provider = auth::kBridgeProvider;
   identity->user_name = definition.local_user;
   identity->verified = !definition.local_user.empty();
@@ -47,6 +48,7 @@ Bridge::Bridge(config::Bridge definition, session::Sessions& sessions,
                const Environment& environment, std::shared_ptr<Monitor> monitor)
     : definition_(std::move(definition)),
       session_id_(std::string(session::kBridgeSessionPrefix) + definition_.name),
+      state_topic_(tenancy::QualifyTopic(definition_.tenant, definition_.state.topic)),
       definition_hash_(HashDefinition(definition_)),
       topics_(definition_.topics),
       sessions_(sessions),
@@ -68,6 +70,20 @@ void Bridge::Start() {
 const char* Bridge::ExplainBlockedUser() const {
   const auth::Gate& gate = sessions_.gate();
   return auth::ExplainBlockedBridge(*gate.access(), gate.accounts(), *identity_);
+}
+
+std::vector<Filter> Bridge::ListQualifiedFilters() const {
+  std::vector<Filter> filters = topics_.LocalFilters();
+  for (Filter& filter : filters) {
+    filter.text = tenancy::QualifySubscription(definition_.tenant, filter.text);
+  }
+  return filters;
+}
+
+mqtt::MessageView Bridge::MakeLocalState(bool is_connected) const {
+  mqtt::MessageView message = MakeStateMessage(definition_, is_connected);
+  message.topic = state_topic_;
+  return message;
 }
 
 void Bridge::Compete() {
@@ -99,11 +115,12 @@ void Bridge::Claim(Step step) {
   SetStep(step);
   session::BridgeLogin login{identity_, {definition_.queue, definition_hash_}};
   // Only the owner discards the queue, and only when it has no remote connection.
-  if (step != Step::kParking) login.claim.queue.keep_offline = true;
+  login.claim.queue.keep_offline =
+      step != Step::kParking || (definition_.queue.keep_offline && !changes_tenant_);
   login.receive_maximum = definition_.remote.max_inflight;
   if (step == Step::kActivating) {
     login.send_window = terms_.window;
-    login.will = session::MessageRef(MakeStateMessage(definition_, false));
+    login.will = session::MessageRef(MakeLocalState(false));
   }
   if (!local_.Claim(login)) FailLocal("the node is out of file descriptors or connections");
 }
@@ -115,8 +132,14 @@ void Bridge::OnClaimed(const session::ClaimAnswer& answer) {
     return EnterStandby();
   }
   if (step_ == Step::kActivating) return Activate(answer);
-  if (step_ == Step::kStandby) announced_ = false;
-  if (step_ == Step::kStandby && !definition_.queue.keep_offline) {
+  if (step_ != Step::kStandby) return Prepare(answer);
+  announced_ = false;
+  changes_tenant_ = HasOtherTenant(session_id_, definition_.tenant, answer.filters);
+  if (changes_tenant_) {
+    log::Warn("bridge discards its queue, because its tenant changed",
+              {{"bridge", definition_.name}});
+  }
+  if (changes_tenant_ || !definition_.queue.keep_offline) {
     plan_ = PlanSession(session_id_, {}, topics_.RemoteFilters(), answer.filters);
     return Claim(Step::kParking);
   }
@@ -136,10 +159,17 @@ void Bridge::NoteRunner(std::uint64_t definition_hash) {
 }
 
 void Bridge::Prepare(const session::ClaimAnswer& answer) {
-  plan_ = definition_.queue.keep_offline
-              ? PlanSession(session_id_, topics_.LocalFilters(), topics_.RemoteFilters(),
-                            answer.filters)
-              : PlanCleanSession(session_id_, topics_.RemoteFilters(), plan_.obsolete_remote);
+  std::vector<Filter> local;
+  if (definition_.queue.keep_offline) local = ListQualifiedFilters();
+  if (!definition_.tenant.empty()) {
+    local.insert(local.begin(), {MakeTenantMarker(session_id_, definition_.tenant)});
+  }
+  if (std::exchange(changes_tenant_, false) || !definition_.queue.keep_offline) {
+    plan_ = PlanCleanSession(session_id_, topics_.RemoteFilters(), plan_.obsolete_remote);
+    plan_.subscribe.insert(plan_.subscribe.end(), local.begin(), local.end());
+  } else {
+    plan_ = PlanSession(session_id_, local, topics_.RemoteFilters(), answer.filters);
+  }
   marked_ = plan_.resync;
   local_.Unsubscribe(plan_.unsubscribe);
   if (plan_.subscribe.empty()) return FinishPreparing();
@@ -152,7 +182,7 @@ void Bridge::FinishPreparing() {
   if (!std::exchange(announced_, true)) {
     log::Info("bridge runs on this node", {{"bridge", definition_.name}});
     monitor_->definition_differs.Set(0);
-    local_.PublishRetained(MakeStateMessage(definition_, false));
+    local_.PublishRetained(MakeLocalState(false));
   }
   ScheduleDial();
 }

@@ -69,6 +69,9 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
 
   // The local session (bridge.cc)
   [[nodiscard]] const char* ExplainBlockedUser() const;
+  // Of the `out` rules, as the store knows them.
+  [[nodiscard]] std::vector<Filter> ListQualifiedFilters() const;
+  [[nodiscard]] mqtt::MessageView MakeLocalState(bool is_connected) const;
   void Compete();
   void Claim(Step step);
   void NoteRunner(std::uint64_t definition_hash);
@@ -95,6 +98,7 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
 
   const config::Bridge definition_;
   const std::string session_id_;
+  const std::string state_topic_;  // qualified
   const std::uint64_t definition_hash_;
   const TopicMap topics_;
   session::Sessions& sessions_;
@@ -112,6 +116,7 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   Status status_;
   SessionPlan plan_;
   bool marked_ = false;             // the session has the resync marker
+  bool changes_tenant_ = false;     // until the other tenant's session is discarded
   bool announced_ = false;          // that this node is the runner
   bool connack_timed_out_ = false;  // since the last connection
   std::string refusal_;             // of a subscription on either side

@@ -159,7 +159,7 @@ void Bridge::Activate(const session::ClaimAnswer& answer) {
   Link::Delegate& delegate = *this;
   link_.emplace(definition_,
                 RelayContext{sessions_, topics_, local_.endpoint(), remote_, *monitor_, terms_,
-                             LoopGuard(mark), history_},
+                             LoopGuard(mark), history_, definition_.tenant},
                 std::move(setup), delegate);
   remote_.connection().ResumeReading(net::PauseCause::kAnswer);
   link_->Start();
@@ -169,7 +169,7 @@ void Bridge::OnRemoteSubscribed(std::string refusal) {
   refusal_ = std::move(refusal);
   // A remote broker that retains nothing would only get old messages again.
   const bool replays = terms_.retain || plan_.resync || !terms_.session_present;
-  const std::vector<Filter> filters = topics_.LocalFilters();
+  const std::vector<Filter> filters = ListQualifiedFilters();
   if (!replays || filters.empty()) return FinishSetup();
   local_.Replay(filters);
 }
@@ -181,7 +181,7 @@ void Bridge::FinishSetup() {
   }
   markers.push_back(MakeResyncMarker(session_id_));
   local_.Unsubscribe(std::move(markers));
-  local_.PublishRetained(MakeStateMessage(definition_, true));
+  local_.PublishRetained(MakeLocalState(true));
   link_->PublishState();
   status_.last_error = refusal_;
   SetStep(Step::kConnected);

@@ -32,6 +32,11 @@ std::uint64_t HashDefinition(const config::Bridge& definition) {
     put_numbers(rule.direction, rule.qos);
   }
   for (const std::string& protocol : definition.tls.alpn) put_texts(protocol);
+  // The number tells it from a protocol.
+  if (!definition.tenant.empty()) {
+    put_texts(definition.tenant);
+    put_numbers(definition.tls.alpn.size());
+  }
   return routing::SipHash(routing::HashKey{}, out.text()) | 1U;
 }
 

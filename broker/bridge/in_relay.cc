@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/auth/accounts.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/mqtt/topic.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::bridge {
 
@@ -27,6 +30,14 @@ Failure InRelay::OnRemotePublish(mqtt::Publish publish) {
   if (!topic) {
     return DropMessage(publish, Drop::kInvalid, "the mapped topic is too long or reserved");
   }
+  const auth::Accounts* const accounts = context_.sessions.gate().accounts();
+  const bool enters_tenant =
+      tenancy::HasPrefix(*topic) && accounts != nullptr && accounts->reserves_tenant_prefix;
+  // Removing a remote prefix can uncover it, and local_user may be allowed more than the rules
+  // name.
+  if (enters_tenant && !context_.topics.NamesIncomingTopic(*topic)) {
+    return DropMessage(publish, Drop::kNoRule, "no rule names this topic below $tenant");
+  }
   const bool is_loop = !context_.loop_guard.Stamp(publish, *topic, LoopGuard::Crossing::kIn);
   if (two_way_ && publish.retain && MergeValue(publish, *topic, is_loop)) {
     return Track(publish, true);
@@ -41,7 +52,7 @@ Failure InRelay::OnRemotePublish(mqtt::Publish publish) {
   sent.dup = publish.dup && sent.qos != mqtt::QoS::k0;
   sent.retain = publish.retain && limits.retain_available;
   sent.subscription_ids = {};
-  if (mqtt::LevelCount(sent.topic) > limits.max_topic_levels) {
+  if (auth::CountLocalLevels(accounts, sent.topic) > limits.max_topic_levels) {
     return DropMessage(publish, Drop::kTooLarge, "the topic exceeds mqtt.max_topic_levels");
   }
   if (limits.ExceedsPayloadLimit(sent.payload.size())) {
@@ -124,6 +135,9 @@ Failure InRelay::OnLocalAck(const mqtt::Ack& ack) {
   if (ack.reason == mqtt::Reason::kNotAuthorized) {
     context_.RecordDrop(context_.monitor.in, Drop::kRefused, topic,
                         "denied to local_user or by a hook, or the state topic of a local bridge");
+  } else if (ack.reason == mqtt::Reason::kTopicNameInvalid) {
+    context_.RecordDrop(context_.monitor.in, Drop::kInvalid, topic,
+                        "the tenant is unknown, or cannot have this topic");
   } else if (mqtt::IsError(ack.reason)) {
     Block(topic, ack.reason);
     return std::nullopt;
@@ -140,7 +154,12 @@ void InRelay::Block(std::string_view topic, mqtt::Reason reason) {
         context_.sessions.disk_full()
             ? "the disk is full"
             : "the retained store is full; raise mqtt.retain_max_messages or mqtt.retain_max_bytes";
-    if (context_.sessions.publisher().CheckStreams(topic, mqtt::QoS::k1)) {
+    const auth::Accounts* const accounts = context_.sessions.gate().accounts();
+    if (accounts != nullptr && accounts->reserves_tenant_prefix && !context_.sessions.disk_full()) {
+      cause = "the topic's tenant is at its max_stored_bytes, or " + cause;
+    }
+    if (context_.sessions.publisher().CheckStreams(tenancy::QualifyTopic(context_.tenant, topic),
+                                                   mqtt::QoS::k1)) {
       cause = "a stream is full; see 'ternctl stream list'";
     }
   }

@@ -43,6 +43,7 @@ struct RelayContext {
   const RemoteTerms terms;
   LoopGuard loop_guard;
   RelayHistory& history;
+  std::string_view tenant = {};
   log::LineLimit drop_lines{10};
 
   // Counts a drop in `flow`, which is one of the monitor's, and logs at most ten per second.

@@ -2,6 +2,8 @@
 
 #include <map>
 
+#include "broker/tenancy/names.h"
+
 namespace tern::bridge {
 
 std::string MakeResyncMarker(std::string_view session_id) {
@@ -10,6 +12,20 @@ std::string MakeResyncMarker(std::string_view session_id) {
 
 std::string MakeRemoteMarker(std::string_view session_id, std::string_view filter) {
   return std::string(session_id).append("/remote/").append(filter);
+}
+
+std::string MakeTenantMarker(std::string_view session_id, std::string_view tenant) {
+  return tenancy::QualifyTopic(tenant, std::string(session_id) + "/tenant");
+}
+
+bool HasOtherTenant(std::string_view session_id, std::string_view tenant,
+                    std::span<const session::ClaimAnswer::Filter> stored) {
+  const std::string marker = MakeTenantMarker(session_id, {});
+  for (const auto& filter : stored) {
+    const auto split = tenancy::SplitTopic(filter.text);
+    if (split.local == marker) return split.tenant != tenant;
+  }
+  return !tenant.empty() && !stored.empty();
 }
 
 SessionPlan PlanSession(std::string_view session_id, std::span<const Filter> local,

@@ -5,6 +5,7 @@
 //
 //   $bridge/NAME/remote/FILTER   the remote broker may hold this subscription of ours
 //   $bridge/NAME/resync          the remote session may lack subscriptions and retained messages
+//   $bridge/NAME/tenant          qualified with a tenant: the queue belongs to that tenant
 #pragma once
 
 #include <span>
@@ -36,6 +37,11 @@ struct SessionPlan {
                                            std::span<const Filter> remote,
                                            std::span<const std::string> obsolete_remote);
 
+// Whether the session was last run for another tenant, counting none as one.
+[[nodiscard]] bool HasOtherTenant(std::string_view session_id, std::string_view tenant,
+                                  std::span<const session::ClaimAnswer::Filter> stored);
+
+[[nodiscard]] std::string MakeTenantMarker(std::string_view session_id, std::string_view tenant);
 [[nodiscard]] std::string MakeResyncMarker(std::string_view session_id);
 [[nodiscard]] std::string MakeRemoteMarker(std::string_view session_id, std::string_view filter);
 

@@ -27,6 +27,12 @@ std::optional<std::string_view> TopicMap::ToLocal(std::string_view remote_topic,
   return topic;
 }
 
+bool TopicMap::NamesIncomingTopic(std::string_view local_topic) const {
+  return std::ranges::any_of(incoming_, [local_topic](const Mapping& mapping) {
+    return mqtt::Matches(mapping.target_filter, local_topic);
+  });
+}
+
 std::vector<Filter> TopicMap::LocalFilters() const {
   return MergeFilters(outgoing_);
 }

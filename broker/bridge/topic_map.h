@@ -42,6 +42,8 @@ class TopicMap {
   // filter "#", a remote client could write local $SYS topics by publishing to "a/$SYS/...".
   [[nodiscard]] std::optional<std::string_view> ToLocal(std::string_view remote_topic,
                                                         std::string& buffer) const;
+  // Whether the local side of an `in` rule matches. For a $ topic, that rule has to name it.
+  [[nodiscard]] bool NamesIncomingTopic(std::string_view local_topic) const;
 
   // The subscriptions of each side, in rule order. Equal filters are merged, with the highest QoS.
   [[nodiscard]] std::vector<Filter> LocalFilters() const;

@@ -9,6 +9,7 @@
 #include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::config {
 namespace {
@@ -76,6 +77,18 @@ class BridgeChecker : EntryChecker {
     } else if (const char* violation = mqtt::TopicNameRule(topic)) {
       Report(entry_key() + ".state.topic", violation);
     }
+    if (const char* problem = FindTenantProblem(topic))
+      Report(entry_key() + ".state.topic", problem);
+  }
+
+  [[nodiscard]] const char* FindTenantProblem(std::string_view local) const {
+    if (bridge_.tenant.empty()) return nullptr;
+    if (tenancy::HasPrefix(StripShareName(local))) {
+      return "the local topics of a tenant's bridge are written without $tenant";
+    }
+    if (tenancy::QualifySubscription(bridge_.tenant, local).size() <= mqtt::kMaxStringSize)
+      return nullptr;
+    return "exceeds 65535 bytes with the tenant's prefix";
   }
 
   void CheckConflictsWithEarlierBridges() {
@@ -185,6 +198,7 @@ class BridgeChecker : EntryChecker {
                     DescribeInvalidFilter("remote_prefix", rule.remote_prefix, violation));
     }
     const std::string_view local_key = rule.local_prefix.empty() ? "filter" : "local_prefix";
+    if (const char* problem = FindTenantProblem(local)) return reject(local_key, problem);
     if (rule.receives() && mqtt::IsReservedTopic(MakeIncomingMapping(rule).target_filter)) {
       return reject(local_key,
                     "incoming messages cannot be published to the reserved local topics " +

@@ -112,6 +112,7 @@ struct Bridge {
   BridgeRemote remote;
   BridgeState state;
   std::vector<BridgeTopic> topics;
+  std::string tenant = {};  // whose local topics the rules and the state topic are; empty: global
 
   bool operator==(const Bridge&) const = default;
 };

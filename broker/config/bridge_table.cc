@@ -7,6 +7,8 @@ namespace {
 constexpr Setting<Bridge> kBridgeSettings[] = {
   {"name", [](Bridge& b) -> Field { return &b.name; }, Form::kName, {}, Reload::kRunning,
    "Unique name of the bridge; required. It identifies the bridge's queue, so a renamed bridge starts with an empty one."},
+  {"tenant", [](Bridge& b) -> Field { return &b.tenant; }, Form::kLabel, {}, Reload::kRunning,
+   "Tenant whose topics the bridge carries; its rules and state topic are local to that tenant. Changing it discards the bridge's queue. Empty: global."},
   {"addresses", [](Bridge& b) -> Field { return &b.addresses; }, Form::kPlain, {}, Reload::kRunning,
    "Addresses of the remote broker, tried in order; required. Default ports: mqtt 1883, mqtts 8883, ws 80, wss 443. Default WebSocket path: /mqtt. tcp:// or no scheme means mqtt://; ssl:// and tls:// mean mqtts://."},
   {"round_robin", [](Bridge& b) -> Field { return &b.round_robin; }, Form::kPlain, {}, Reload::kRunning,

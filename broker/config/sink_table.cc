@@ -9,6 +9,8 @@ namespace {
 constexpr Setting<Sink> kSinkSettings[] = {
   {"name", [](Sink& s) -> Field { return &s.source.name; }, Form::kName, {}, Reload::kRunning,
    "Name of the sink, unique among streams, queues and sinks; required. At most 64 sinks, each with one of postgresql, kafka, http and influxdb. Give all nodes the same. Removing one keeps its position."},
+  {"tenant", [](Sink& s) -> Field { return &s.source.tenant; }, Form::kLabel, {}, Reload::kRunning,
+   "Tenant that owns the sink; its name, filter and stream, and the topics and client identifiers that it writes, are local to that tenant. Empty: global."},
   {"stream", [](Sink& s) -> Field { return &s.source.stream; }, Form::kLabel, {}, Reload::kRunning,
    "Stream that the sink writes. Empty: the sink has its own, which keeps only unwritten messages. Fixed at creation."},
   {"filter", [](Sink& s) -> Field { return &s.source.filter; }, Form::kPlain, {}, Reload::kRunning,

@@ -20,9 +20,10 @@ class StreamChecker : EntryChecker {
     for (std::size_t i = 0; i < specs.size(); ++i) {
       const std::string key = FormatEntryKey(list, i);
       if (WasRejected(key)) continue;
-      if (!specs[i].name.empty() && !names_.insert(specs[i].name).second) {
+      const Spec spec = Qualify(specs[i]);
+      if (!specs[i].name.empty() && !names_.insert(spec.name).second) {
         Report(key + ".name", "another stream, queue or sink has this name");
-      } else if (const auto rejection = editor_.Put(specs[i])) {
+      } else if (const auto rejection = editor_.Put(spec)) {
         ReportRejection(rejection->key.empty() ? key : key + '.' + rejection->key, *rejection);
       }
     }

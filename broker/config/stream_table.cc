@@ -17,6 +17,8 @@ constexpr Range kQueuePauseRange{1, streams::kPauseMsMax};
 constexpr Setting<StreamSpec> kStreamSettings[] = {
   {"name", [](StreamSpec& s) -> Field { return &s.name; }, Form::kName, {}, Reload::kRunning,
    "Name of the stream, unique among streams, queues and sinks; required. An entry takes effect once all live nodes have the same one. Removing it deletes nothing."},
+  {"tenant", [](StreamSpec& s) -> Field { return &s.tenant; }, Form::kLabel, {}, Reload::kRunning,
+   "Tenant that owns the stream; its name and filters are local to that tenant. Empty: global."},
   {"filters", [](StreamSpec& s) -> Field { return &s.filters; }, Form::kPlain, {}, Reload::kRunning,
    "Up to 16 topic filters; required. The stream keeps every matching message."},
   {"partitions", [](StreamSpec& s) -> Field { return &s.partitions; }, Form::kPlain, kPartitionRange, Reload::kRunning,
@@ -34,6 +36,8 @@ constexpr Setting<StreamSpec> kStreamSettings[] = {
 constexpr Setting<QueueSpec> kQueueSettings[] = {
   {"name", [](QueueSpec& s) -> Field { return &s.name; }, Form::kName, {}, Reload::kRunning,
    "Name of the work queue, unique among streams, queues and sinks; required. An entry takes effect once all live nodes have the same one. Removing it deletes nothing."},
+  {"tenant", [](QueueSpec& s) -> Field { return &s.tenant; }, Form::kLabel, {}, Reload::kRunning,
+   "Tenant that owns the queue; its name, filter and stream are local to that tenant. Empty: global."},
   {"filter", [](QueueSpec& s) -> Field { return &s.filter; }, Form::kPlain, {}, Reload::kRunning,
    "Topic filter of the queue's messages; required. Fixed at creation."},
   {"stream", [](QueueSpec& s) -> Field { return &s.stream; }, Form::kLabel, {}, Reload::kRunning,

@@ -7,16 +7,24 @@
 #include "broker/admin/sinks/sink_report.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/metrics/store_sampler.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::metrics {
 namespace {
+
+// Of a Stream or Queue. /metrics needs no token, so it shows no name of a tenant's.
+std::string MakeStreamLabel(const auto& row) {
+  if (tenancy::SplitStream(row.name).tenant.empty()) return row.name;
+  return std::string("#").append(std::to_string(row.id));
+}
 
 void AddStreamSeries(admin::Metrics& metrics, const admin::StreamStatus& status,
                      const streams::Stream& stream) {
   for (std::uint32_t partition = 0; partition < stream.partitions; ++partition) {
     const streams::PartitionStatus* const part = status.Find(stream, partition);
     if (part == nullptr) continue;
-    const admin::Labels labels{{"stream", stream.name}, {"partition", std::to_string(partition)}};
+    const admin::Labels labels{{"stream", MakeStreamLabel(stream)},
+                               {"partition", std::to_string(partition)}};
     metrics.AddGauge("ternmq_stream_bytes",
                      "Size of a stream's partition, as counted against max_bytes.", labels,
                      MakeConstantReader(part->end.bytes - part->first.bytes));
@@ -32,8 +40,8 @@ void AddConsumerSeries(admin::Metrics& metrics, const admin::StreamStatus& statu
   for (std::uint32_t partition = 0; partition < stream.partitions; ++partition) {
     const streams::QueueStatus* const part = status.Find(queue, partition);
     if (part == nullptr) continue;
-    const admin::Labels labels{{"consumer", queue.name},
-                               {"stream", stream.name},
+    const admin::Labels labels{{"consumer", MakeStreamLabel(queue)},
+                               {"stream", MakeStreamLabel(stream)},
                                {"partition", std::to_string(partition)}};
     metrics.AddGauge("ternmq_consumer_lag_messages",
                      "Messages that a consumer, such as a work queue, has not finished.", labels,
@@ -55,8 +63,13 @@ void AddConsumerSeries(admin::Metrics& metrics, const admin::StreamStatus& statu
   }
 }
 
-void AddSinkCounters(admin::Metrics& metrics, const sink::SinkThread& thread) {
-  const admin::Labels labels{{"sink", thread.settings().source.name}};
+void AddSinkCounters(admin::Metrics& metrics, const streams::Catalog& catalog,
+                     const sink::SinkThread& thread) {
+  const streams::QueueSpec& source = thread.settings().source;
+  const streams::Queue* const defined = catalog.FindQueue(Qualify(source).name);
+  if (defined == nullptr && !source.tenant.empty()) return;
+  const admin::Labels labels{
+      {"sink", defined == nullptr ? source.name : MakeStreamLabel(*defined)}};
   metrics.AddCounter("ternmq_sink_written_total",
                      "Messages that this node has written to a sink's target.", labels,
                      MakeConstantReader(thread.counters().written.Value()));
@@ -75,7 +88,8 @@ void AddSinkStates(admin::Metrics& metrics, const admin::StreamStatus& status,
     metrics.AddGauge(
         "ternmq_sink_up",
         "0 if a sink is retrying or blocked in a partition that this node leads, otherwise 1.",
-        {{"sink", queue.name}}, MakeConstantReader(state != "retrying" && state != "blocked"));
+        {{"sink", MakeStreamLabel(queue)}},
+        MakeConstantReader(state != "retrying" && state != "blocked"));
   }
 }
 
@@ -86,8 +100,9 @@ void AddStreamMetrics(admin::Metrics& metrics, replica::ShardLoop& store,
   const auto sampler = std::make_shared<StoreSampler<admin::StreamStatus>>(
       store.loop(), [&store] { return admin::ReadLedStreams(store); });
   metrics.AddCollector([&store, &sinks, sampler](admin::Metrics& scrape) {
-    for (const auto& thread : sinks.List()) AddSinkCounters(scrape, *thread);
-    if (store.store().catalog().Get()->empty()) return;
+    const auto catalog = store.store().catalog().Get();
+    for (const auto& thread : sinks.List()) AddSinkCounters(scrape, *catalog, *thread);
+    if (catalog->empty()) return;
     const admin::StreamStatus status = sampler->Sample();
     if (status.shards.empty()) return;
     const streams::Definitions& definitions = status.catalog->definitions();

@@ -89,7 +89,7 @@ class PostgresqlTarget final : public Target {
   PostgresqlTarget(const config::Sink& settings, const std::atomic<bool>& cancelled)
       : settings_(settings.postgresql),
         timeout_(std::min(settings.timeout, std::chrono::milliseconds(INT_MAX))),
-        sink_(QuoteSqlText(settings.source.name)),
+        sink_(QuoteSqlText(Qualify(settings.source).name)),
         table_(QuoteSqlTable(settings_.table)),
         offsets_(QuoteSqlTable(settings_.offsets_table)),
         connection_(cancelled) {

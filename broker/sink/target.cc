@@ -1,6 +1,19 @@
 #include "broker/sink/target.h"
 
+#include "broker/tenancy/names.h"
+
 namespace tern::sink {
+
+Item LocalizeItem(const config::Sink& settings, Item item) {
+  const auto topic = tenancy::SplitTopic(item.message.topic);
+  item.tenant = topic.tenant;
+  if (settings.source.tenant.empty()) return item;
+  item.message.topic = topic.local;
+  const auto publisher = tenancy::SplitName(item.client_id);
+  item.client_id = publisher.local;
+  if (publisher.tenant != settings.source.tenant) item.client_id = item.user = "";
+  return item;
+}
 
 std::string_view NameTarget(const config::Sink& settings) {
   if (!settings.postgresql.url.empty()) return "postgresql";

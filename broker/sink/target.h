@@ -27,7 +27,11 @@ struct Item {
   std::string_view stream_id = {};
   std::uint32_t partition = 0;
   std::uint64_t offset = 0;
+  std::string_view tenant = {};  // of the topic
 };
+
+// Sets `item.tenant`. A tenant's sink gets local names, and no publisher from outside the tenant.
+[[nodiscard]] Item LocalizeItem(const config::Sink& settings, Item item);
 
 // How far a target has a partition.
 struct Cursor {

@@ -51,7 +51,7 @@ std::optional<std::string> Templates::Add(std::string_view text) {
     if (!part) {
       return "unknown placeholder " + std::string(text.substr(0, end + 1)) +
              "; expected {topic}, a topic level from {1}, {payload}, {payload/JSON_POINTER}, "
-             "{time}, {client_id}, {user}, {qos}, {retain}, {property/NAME} or {id}";
+             "{time}, {client_id}, {user}, {tenant}, {qos}, {retain}, {property/NAME} or {id}";
     }
     parts.push_back(std::move(*part));
     text.remove_prefix(end + 1);
@@ -62,10 +62,9 @@ std::optional<std::string> Templates::Add(std::string_view text) {
 
 std::optional<Templates::Part> Templates::ParsePlaceholder(std::string_view name) {
   static constexpr std::pair<std::string_view, Source> kNames[] = {
-      {"topic", Source::kTopic},   {"payload", Source::kPayload},
-      {"time", Source::kTime},     {"client_id", Source::kClientId},
-      {"user", Source::kUser},     {"qos", Source::kQos},
-      {"retain", Source::kRetain}, {"id", Source::kId}};
+      {"topic", Source::kTopic},        {"payload", Source::kPayload}, {"time", Source::kTime},
+      {"client_id", Source::kClientId}, {"user", Source::kUser},       {"qos", Source::kQos},
+      {"retain", Source::kRetain},      {"id", Source::kId},           {"tenant", Source::kTenant}};
   const bool is_optional = name.ends_with('?');
   if (is_optional) name.remove_suffix(1);
   const auto make = [&](Source source, std::size_t index = 0) {
@@ -127,6 +126,8 @@ Value Templates::Evaluate(Part& part, const Item& item) const {
       return {Kind::kText, item.client_id};
     case Source::kUser:
       return {item.user.empty() ? Kind::kMissing : Kind::kText, item.user};
+    case Source::kTenant:
+      return {item.tenant.empty() ? Kind::kMissing : Kind::kText, item.tenant};
     case Source::kQos:
       part.buffer = std::to_string(static_cast<int>(item.message.qos));
       return {Kind::kNumber, part.buffer};

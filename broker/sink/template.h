@@ -43,6 +43,7 @@ class Templates {
     kRetain,
     kProperty,
     kId,
+    kTenant,
   };
   struct Part {
     Source source = Source::kLiteral;

@@ -130,9 +130,10 @@ std::size_t Writer::FillBatch(Partition& partition) {
     bytes += record.encoded.size();
     if (count == items_max || (count != 0 && bytes > settings().batch_bytes)) break;
     const auth::Names publisher = auth::ReadPublisher(record.message.publisher);
-    std::optional<std::string> error = target.Add(
+    std::optional<std::string> error = target.Add(LocalizeItem(
+        settings(),
         {record.message, publisher.client_id, publisher.user_name, record.GetOriginalTimeUs(),
-         stream_id_, partition.state.partition, record.position.offset});
+         stream_id_, partition.state.partition, record.position.offset}));
     if (error ? count != 0 : !errors.empty()) break;
     if (error) {
       errors.push_back(std::move(*error));
@@ -191,7 +192,7 @@ void Writer::Bury(Partition& partition, const std::vector<std::string>& reasons)
   }
   // A reason may quote the payload, which is neither for the log nor for a read token.
   partition.state.last_error =
-      "a message became a dead letter; " + definition_.name + ".dead has the reason";
+      "a message became a dead letter; " + settings().source.name + ".dead has the reason";
   partition.state.last_error_ms = now_ms();
   if (now_ms() >= next_dead_letter_line_ms_) {
     next_dead_letter_line_ms_ = now_ms() + kSinkLineIntervalMs;

@@ -24,9 +24,9 @@ bool IsInEffect(const streams::Catalog& catalog, const streams::Queue& definitio
 }  // namespace
 
 void Writer::Assign(const streams::Catalog& catalog, const std::vector<bool>& led) {
-  const streams::Queue* definition = catalog.FindQueue(settings().source.name);
-  if (definition != nullptr && !IsInEffect(catalog, *definition, settings().source))
-    definition = nullptr;
+  const streams::QueueSpec source = Qualify(settings().source);
+  const streams::Queue* definition = catalog.FindQueue(source.name);
+  if (definition != nullptr && !IsInEffect(catalog, *definition, source)) definition = nullptr;
   const auto leads = [&led](std::uint32_t shard) { return shard < led.size() && led[shard]; };
   const bool is_same = definition != nullptr && definition->id == definition_.id;
   for (auto next = partitions_.begin(); next != partitions_.end();) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/mqtt/topic.h"
+#include "broker/tenancy/names.h"
 #include "storage/base/crc32c.h"
 #include "storage/base/fields.h"
 
@@ -39,6 +40,10 @@ void MatchLevel(const auto& level, mqtt::LevelCursor cursor, bool allows_wildcar
 // Stored records are where this says, so it can never change.
 std::uint32_t Stream::PartitionOf(std::string_view topic) const {
   if (partitions == 1) return 0;
+  // An export then fits the partitions of any other tenant.
+  if (tenancy::HasPrefix(topic) && !tenancy::SplitStream(name).tenant.empty()) {
+    topic = tenancy::SplitTopic(topic).local;
+  }
   const std::uint32_t hash = Crc32c(AsBytes(topic)) * 0x9E3779B1U;
   return static_cast<std::uint32_t>((std::uint64_t{hash} * partitions) >> 32U);
 }

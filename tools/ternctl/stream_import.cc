@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <stdexcept>
 #include <thread>
 #include <utility>
 
 #include "broker/streams/catalog.h"
+#include "broker/tenancy/names.h"
 #include "tools/ternctl/plural.h"
 #include "tools/ternctl/request_size.h"
 #include "tools/ternctl/text_table.h"
@@ -16,10 +18,26 @@ namespace {
 
 bool IsSinkConfigured(const AdminPort& port, const std::string& name) {
   const Json config = AskUntilItIsDone(port, "GET", "/config", {});
-  return std::ranges::any_of(config.at("settings"), [&name](const Json& setting) {
-    const std::string key = setting.at("key");
-    return key.starts_with("sinks[") && key.ends_with("].name") && setting.at("value") == name;
-  });
+  std::map<std::string, std::string> values;
+  for (const Json& setting : config.at("settings")) values[setting.at("key")] = setting.at("value");
+  for (std::size_t i = 0;; ++i) {
+    const std::string key = "sinks[" + std::to_string(i) + "].";
+    if (!values.contains(key + "name")) return false;
+    if (tenancy::QualifyStream(values[key + "tenant"], values[key + "name"]) == name) return true;
+  }
+}
+
+// As the configuration file has it. `name` is qualified.
+Json MakeSinkEntry(const std::string& name, Json entry) {
+  entry.erase("paused");
+  const auto [tenant, local] = tenancy::SplitStream(name);
+  if (tenant.empty()) return entry;
+  entry["name"] = local;
+  entry["tenant"] = tenant;
+  entry["filter"] = tenancy::SplitTopic(entry.value("filter", "")).local;
+  if (entry.contains("stream"))
+    entry["stream"] = tenancy::SplitStream(entry.value("stream", "")).local;
+  return entry;
 }
 
 }  // namespace
@@ -33,9 +51,9 @@ bool StreamImporter::CheckDefinition(const std::string& kind, const Json& defini
   };
   const std::string existing_kind = existing_->GetKind(name);
   if (existing_kind.empty()) {
-    if (kind != "sink" || IsSinkConfigured(port_, name)) return false;
-    Json entry = definition;
-    entry.erase("paused");
+    const std::string qualified = tenancy::QualifyStream(port_.tenant(), name);
+    if (kind != "sink" || IsSinkConfigured(port_, qualified)) return false;
+    const Json entry = MakeSinkEntry(qualified, definition);
     throw std::runtime_error(
         Printable("cannot restore sink " + name + ": the broker's configuration lacks it; add " +
                   entry.dump() + " with a target to the sinks of every node, and reload"));
@@ -122,7 +140,8 @@ void StreamImporter::PauseSink(const Json& definition) {
 }
 
 void StreamImporter::WarnOfPause(const std::string& sink) {
-  warnings_.insert("sink " + sink + " stays paused until ternctl sink resume " + sink);
+  warnings_.insert("sink " + sink + " stays paused until ternctl sink resume " +
+                   tenancy::QualifyStream(port_.tenant(), sink));
 }
 
 void StreamImporter::Send(const Json& records) {

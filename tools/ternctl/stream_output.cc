@@ -189,7 +189,7 @@ std::string FormatSinkSeek(const Json& sink) {
   const std::string name = Shown(sink.at("name"));
   return "sink " + name + " is now " +
          FormatCount(std::stoull(sink.value("lag_messages", "0")), "message") +
-         " behind; run 'ternctl sink resume " + name + "'\n";
+         " behind; it stays paused until 'ternctl sink resume'\n";
 }
 
 }  // namespace tern::ctl

@@ -12,6 +12,7 @@
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/bridge_queues.h"
 #include "broker/admin/calls/bridge_skip.h"
+#include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -68,7 +69,9 @@ void DescribeBridge(const std::string& node, const bridge::Bridges::Entry& entry
   report.add_configured_on(node);
   if (monitor.definition_differs.Value() != 0) report.add_differs_on(node);
   report.set_client_id(entry.definition.client_id);
-  report.set_state_topic(entry.definition.state.topic);
+  report.set_tenant(entry.definition.tenant);
+  report.set_state_topic(
+      tenancy::QualifyTopic(entry.definition.tenant, entry.definition.state.topic));
 }
 
 void DescribeBridgeRules(const config::Bridge& definition, v1::Bridge& report) {

@@ -53,6 +53,7 @@ void MergeBridge(const v1::Bridge& report, v1::Bridge& merged) {
     merged.set_last_error(report.last_error());
     merged.set_client_id(report.client_id());
     merged.set_state_topic(report.state_topic());
+    merged.set_tenant(report.tenant());
     *merged.mutable_rules() = report.rules();
   }
   if (report.state() == "blocked" && merged.last_error() == kBlockedAsArbiter) {

@@ -11,6 +11,7 @@
 #include "broker/admin/streams/definition_calls.h"
 #include "broker/admin/streams/stream_calls.h"
 #include "broker/admin/streams/stream_status.h"
+#include "broker/session/stream_subscriptions.h"
 #include "broker/streams/subscription.h"
 
 namespace tern::admin {
@@ -50,11 +51,11 @@ class SinkService {
     });
   }
 
-  Outcome List(const v1::ListSinksRequest& /*request*/, v1::ListSinksResponse& response) {
+  Outcome List(const v1::ListSinksRequest& request, v1::ListSinksResponse& response) {
     const auto catalog = GetCatalog(node_);
     std::map<std::string_view, const streams::Queue*> sorted;
     for (const auto& [id, queue] : catalog->definitions().queues) {
-      if (queue.is_sink) sorted[queue.name] = &queue;
+      if (queue.is_sink && IsListedFor(request.tenant(), queue.name)) sorted[queue.name] = &queue;
     }
     if (sorted.empty()) return {};
     const StreamStatus status = FetchStreamStatus(node_, catalog, nullptr, kStreamStatusTimeout);
@@ -122,11 +123,12 @@ class SinkService {
   }
 
   Outcome Seek(const Found& found, const v1::SeekSinkRequest& request, v1::SinkInfo& response) {
-    const auto start_us = streams::ParseStart(request.start(), ReadUnixMicros());
+    const auto start_us = streams::ParseStart(request.start(), session::ReadWallTimeUs());
     if (!start_us) return {Outcome::Kind::kInvalid, streams::kStartRule};
     if (!found.sink.is_paused) {
       return {Outcome::Kind::kConflict,
-              "only a paused sink can seek; run 'ternctl sink pause " + request.name() + "'"};
+              "only a paused sink can seek; run 'ternctl sink pause " + request.name() +
+                  (request.tenant().empty() ? "" : " --tenant ") + request.tenant() + "'"};
     }
     if (found.sink.stream == found.sink.id && *start_us != 0 && *start_us != streams::kLatest) {
       return {Outcome::Kind::kConflict, "sink " + request.name() +

@@ -48,7 +48,7 @@ Outcome SkipSinkHere(const sink::Sinks& sinks, const v1::SinkName& request,
 std::shared_ptr<sink::SinkThread> FindSinkThread(const sink::Sinks& sinks,
                                                  const std::string& name) {
   for (const auto& thread : sinks.List()) {
-    if (thread->settings().source.name == name) return thread;
+    if (Qualify(thread->settings().source).name == name) return thread;
   }
   return nullptr;
 }
@@ -58,7 +58,7 @@ v1::SinkReport MakeSinkReport(const sink::Sinks& sinks, const std::set<std::uint
   for (const std::uint32_t shard : led_shards) report.add_led_shards(shard);
   for (const auto& thread : sinks.List()) {
     v1::SinkInfo& info = *report.add_sinks();
-    info.set_name(thread->settings().source.name);
+    info.set_name(Qualify(thread->settings().source).name);
     info.set_target(std::string(sink::NameTarget(thread->settings())));
     for (const sink::PartitionState& state : thread->ListStates()) {
       ShowWriterState(state, *info.add_partitions());

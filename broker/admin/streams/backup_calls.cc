@@ -9,6 +9,7 @@
 
 #include "broker/admin/calls/stored_message.h"
 #include "broker/admin/streams/shard_rpc.h"
+#include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/stream_backup.pb.h"
 
 namespace tern::admin {
@@ -136,6 +137,10 @@ std::string CheckImportedRecord(const RemotePartition& partition, const v1::Stor
   if (std::string problem = ProblemOf(record.message()); !problem.empty()) return problem;
   if (record.message().publisher().size() > kImportedPublisherBytesMax)
     return "publisher: too long";
+  if (const std::string_view tenant = tenancy::SplitStream(partition.stream.name).tenant;
+      !tenant.empty() && tenancy::SplitTopic(record.message().topic()).tenant != tenant) {
+    return "topic: does not belong to the stream's tenant";
+  }
   if (partition.stream.PartitionOf(record.message().topic()) != partition.key.partition) {
     return "topic: belongs to another partition";
   }

@@ -5,6 +5,7 @@
 
 #include "broker/admin/streams/definition_service.h"
 #include "broker/config/stream_table.h"
+#include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/streams.pb.h"
 
 namespace tern::admin {
@@ -42,9 +43,12 @@ streams::MaybeRejection ParseSpecFields(const google::protobuf::Message& request
   const auto values = FlattenDefinition(request);
   for (const config::Setting<Spec>& row : rows) {
     const auto value = values.find(std::string(row.key));
-    if (value == values.end()) continue;
-    if (const auto problem =
-            config::ParseValue(value->second, row.form, row.range, row.field(spec))) {
+    if (value == values.end() || row.key == "tenant") continue;
+    // The editor validates qualified names.
+    const bool is_qualified = (row.key == "name" || row.key == "stream") &&
+                              !tenancy::SplitStream(value->second).tenant.empty();
+    const config::Form form = is_qualified ? config::Form::kPlain : row.form;
+    if (const auto problem = config::ParseValue(value->second, form, row.range, row.field(spec))) {
       return streams::Rejection{streams::Rejection::Code::kInvalid, value->first, *problem};
     }
   }

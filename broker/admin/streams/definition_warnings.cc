@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/admin/calls/ask.h"
+#include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -26,6 +27,14 @@ const char* ProbeList(const Call& list, const std::string& filter, ScanClock::ti
   return "may have";
 }
 
+bool RefusesAllTenants(const streams::Definitions& definitions, streams::Id id) {
+  const auto found = definitions.streams.find(id);
+  return found != definitions.streams.end() && found->second.refuses_when_full &&
+         std::ranges::any_of(found->second.filters, [](const std::string& filter) {
+           return filter.starts_with("$tenant/+/") || filter == "$tenant/#";
+         });
+}
+
 }  // namespace
 
 std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
@@ -43,7 +52,7 @@ std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
     if (verb != nullptr) warnings.push_back(subject + verb + rest);
   };
   for (const std::string prefix : {"$stream/", "$queue/"}) {
-    if (!before.streams.empty()) break;
+    if (!before.streams.empty() || after.streams.empty()) break;
     const std::string subject = prefix + " is now reserved, and ";
     warn(subject, probe_subscriptions(prefix + '#', [](const auto&) { return true; }),
          " subscriptions; they are kept, but clients can no longer publish there");
@@ -57,8 +66,15 @@ std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
     if (id <= before.last_id || queue.is_sink) continue;
     const std::string group = "$share/" + queue.name + '/' + queue.filter;
     const auto has_qos0 = [&](const auto& one) { return one.filter() == group && one.qos() == 0; };
-    warn(group + " is now a queue, and ", probe_subscriptions(group, has_qos0),
+    warn(tenancy::SplitSubscription(group).local + " is now a queue, and ",
+         probe_subscriptions(group, has_qos0),
          " members with QoS 0; they receive nothing until they subscribe with QoS 1");
+  }
+  for (const auto& [id, stream] : after.streams) {
+    if (!RefusesAllTenants(after, id) || RefusesAllTenants(before, id)) continue;
+    warnings.push_back("one tenant can fill " + stream.name +
+                       ", which then refuses the matching publishes of all tenants; set full: "
+                       "drop_oldest, or define one for each tenant");
   }
   return warnings;
 }

@@ -1,4 +1,5 @@
-// Finds the subscriptions and retained messages that new streams or queues put out of use.
+// Finds the subscriptions and retained messages that new streams or queues put out of use, and
+// the streams through which one tenant can stop the others.
 #pragma once
 
 #include <string>

@@ -10,6 +10,7 @@
 #include "broker/admin/streams/stream_status.h"
 #include "broker/auth/publisher.h"
 #include "broker/mqtt/topic.h"
+#include "broker/session/stream_subscriptions.h"
 #include "broker/streams/subscription.h"
 
 namespace tern::admin {
@@ -48,7 +49,7 @@ struct MergeCursor {
 Outcome MakeFirstCursor(NodeCalls& node, const std::shared_ptr<const streams::Catalog>& catalog,
                         const streams::Stream& stream, const v1::ReadStreamRequest& request,
                         MergeCursor& cursor) {
-  const std::uint64_t now_us = ReadUnixMicros();
+  const std::uint64_t now_us = session::ReadWallTimeUs();
   const auto from =
       streams::ParseStart(request.from().empty() ? "earliest" : request.from(), now_us);
   const auto to = streams::ParseStart(request.to().empty() ? "latest" : request.to(), now_us);
@@ -147,7 +148,7 @@ Outcome ReadMergedPage(NodeCalls& node, const std::shared_ptr<const streams::Cat
   Outcome begun = request.cursor().empty() ? MakeFirstCursor(node, catalog, stream, request, cursor)
                                            : cursor.Decode(request.cursor(), stream);
   if (!begun.done()) return begun;
-  const bool is_past_end = ReadUnixMicros() - kLateRecordUs >= cursor.to_us;
+  const bool is_past_end = session::ReadWallTimeUs() - kLateRecordUs >= cursor.to_us;
   const std::uint32_t limit =
       request.limit() == 0 ? Page::kRowsUsual : std::min(request.limit(), Page::kRowsMax);
   streams::call::Read read{.key = {}, .filter = request.filter(), .records_max = limit};

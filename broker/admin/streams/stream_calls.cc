@@ -32,11 +32,12 @@ void SortByDefinedName(google::protobuf::RepeatedPtrField<Info>& rows) {
   });
 }
 
-Outcome ListStreams(NodeCalls& node, const v1::ListStreamsRequest& /*request*/,
+Outcome ListStreams(NodeCalls& node, const v1::ListStreamsRequest& request,
                     v1::ListStreamsResponse& response) {
   const StreamStatus status =
       FetchStreamStatus(node, GetCatalog(node), nullptr, kStreamStatusTimeout);
   for (const auto& [id, stream] : status.catalog->definitions().streams) {
+    if (!IsListedFor(request.tenant(), stream.name)) continue;
     v1::StreamInfo& info = *response.add_streams();
     info = ShowStream(status, stream);
     info.clear_partitions();
@@ -45,12 +46,12 @@ Outcome ListStreams(NodeCalls& node, const v1::ListStreamsRequest& /*request*/,
   return {};
 }
 
-Outcome ListWorkQueues(NodeCalls& node, const v1::ListStreamsRequest& /*request*/,
+Outcome ListWorkQueues(NodeCalls& node, const v1::ListStreamsRequest& request,
                        v1::ListQueuesResponse& response) {
   const StreamStatus status =
       FetchStreamStatus(node, GetCatalog(node), nullptr, kStreamStatusTimeout);
   for (const auto& [id, queue] : status.catalog->definitions().queues) {
-    if (queue.is_sink) continue;
+    if (queue.is_sink || !IsListedFor(request.tenant(), queue.name)) continue;
     v1::QueueInfo& info = *response.add_queues();
     info = ShowQueue(status, queue);
     info.clear_partitions();

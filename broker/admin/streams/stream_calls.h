@@ -3,9 +3,15 @@
 
 #include "broker/admin/api/call_table.h"
 #include "broker/admin/calls/node_calls.h"
+#include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/streams.pb.h"
 
 namespace tern::admin {
+
+// Whether a list for `tenant`, which may be empty, has this stream, queue or sink.
+[[nodiscard]] inline bool IsListedFor(std::string_view tenant, std::string_view name) {
+  return tenant.empty() || tenancy::SplitStream(name).tenant == tenant;
+}
 
 // Only the dead letters that exist now are retried, because one that fails again comes back.
 Outcome RetryDeadLetters(NodeCalls& node, const std::shared_ptr<const streams::Catalog>& catalog,

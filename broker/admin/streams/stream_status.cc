@@ -4,12 +4,9 @@
 #include <utility>
 #include <vector>
 
-namespace tern::admin {
+#include "broker/session/stream_subscriptions.h"
 
-std::uint64_t ReadUnixMicros() {
-  return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
-                                    std::chrono::microseconds(1));
-}
+namespace tern::admin {
 
 StreamStatus FetchStreamStatus(NodeCalls& node, std::shared_ptr<const streams::Catalog> catalog,
                                const streams::Stream* only, std::chrono::milliseconds timeout) {
@@ -24,7 +21,7 @@ StreamStatus FetchStreamStatus(NodeCalls& node, std::shared_ptr<const streams::C
   calls.reserve(shards.size());
   for (const std::uint32_t shard : shards) calls.push_back({0, shard, streams::call::Describe()});
   const std::vector<StreamReply> replies = CallShards(node, calls, timeout);
-  StreamStatus status{std::move(catalog), ReadUnixMicros()};
+  StreamStatus status{std::move(catalog), session::ReadWallTimeUs()};
   for (std::size_t i = 0; i < calls.size(); ++i) {
     if (replies[i] != nullptr) status.Add(calls[i].shard, *replies[i]);
   }
@@ -32,7 +29,7 @@ StreamStatus FetchStreamStatus(NodeCalls& node, std::shared_ptr<const streams::C
 }
 
 StreamStatus ReadLedStreams(replica::ShardLoop& store) {
-  StreamStatus status{store.store().catalog().Get(), ReadUnixMicros()};
+  StreamStatus status{store.store().catalog().Get(), session::ReadWallTimeUs()};
   if (status.catalog->empty()) return status;
   for (std::uint32_t shard = 0; shard < store.view().shards(); ++shard) {
     const replica::ShardView& view = store.view().OfShard(shard);

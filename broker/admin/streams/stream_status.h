@@ -13,8 +13,6 @@ namespace tern::admin {
 // The console polls the status, and only four calls may run at once.
 inline constexpr auto kStreamStatusTimeout = std::chrono::seconds(2);
 
-[[nodiscard]] std::uint64_t ReadUnixMicros();
-
 // Asks the leaders of the shards that hold `only`, or any stream if that is null. Blocks.
 [[nodiscard]] StreamStatus FetchStreamStatus(NodeCalls& node,
                                              std::shared_ptr<const streams::Catalog> catalog,

@@ -1,3 +1,3 @@
 tern_library(tern_stream_definitions
-  SOURCES editor.cc encoding.cc validation.cc
+  SOURCES editor.cc encoding.cc spec.cc validation.cc
   DEPS tern_base tern_mqtt tern_streams)

@@ -5,6 +5,7 @@
 
 #include "broker/mqtt/filter_overlap.h"
 #include "broker/streams/definitions/encoding.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::streams {
 namespace {
@@ -38,7 +39,11 @@ std::string NameOwnerKind(const Definitions& definitions, const Stream& stream) 
 }
 
 std::string QuoteName(const std::string& kind, const std::string& name) {
-  return kind + " \"" + name + '"';
+  const auto [tenant, local] = tenancy::SplitStream(name);
+  return (kind + " \"")
+      .append(local)
+      .append(tenant.empty() ? "\"" : "\" of tenant ")
+      .append(tenant);
 }
 
 Rejection RejectMissing(const std::string& kind, const std::string& name) {
@@ -63,9 +68,13 @@ std::chrono::milliseconds MakeDuration(std::uint64_t ms) {
   return ms == kNever ? kNoMaxAge : std::chrono::milliseconds(ms);
 }
 
-std::uint64_t SumMaxBytes(const Definitions& definitions) {
+// Without a tenant: of all streams.
+std::uint64_t SumMaxBytes(const Definitions& definitions, std::string_view tenant = {}) {
   std::uint64_t bytes = 0;
-  for (const auto& [id, stream] : definitions.streams) bytes += stream.retention.max_bytes;
+  for (const auto& [id, stream] : definitions.streams) {
+    if (!tenant.empty() && tenancy::SplitStream(stream.name).tenant != tenant) continue;
+    bytes += stream.retention.max_bytes;
+  }
   return bytes;
 }
 
@@ -172,6 +181,7 @@ MaybeRejection Editor::Get(QueueSpec& spec) const {
 
 MaybeRejection Editor::Put(const StreamSpec& spec, Mode mode) {
   if (auto rejection = Validate(spec)) return rejection;
+  if (auto rejection = CheckTenant(tenancy::SplitStream(spec.name).tenant)) return rejection;
   if (auto rejection = CheckMode(spec.name, "stream", mode)) return rejection;
   const Stream* const old = FindNamed(definitions_.streams, spec.name);
   if (old != nullptr && old->partitions != spec.partitions) return RejectFixedKey("partitions");
@@ -189,6 +199,7 @@ MaybeRejection Editor::Put(const StreamSpec& spec, Mode mode) {
 
 MaybeRejection Editor::Put(const QueueSpec& spec, Mode mode) {
   if (auto rejection = Validate(spec)) return rejection;
+  if (auto rejection = CheckTenant(tenancy::SplitStream(spec.name).tenant)) return rejection;
   if (auto rejection = CheckMode(spec.name, NameKind(spec), mode)) return rejection;
   const Queue* const old = FindNamed(definitions_.queues, spec.name);
   if (old != nullptr) {
@@ -259,6 +270,15 @@ MaybeRejection Editor::DeleteConsumer(const std::string& name, const std::string
   return std::nullopt;
 }
 
+void Editor::DeleteTenant(std::string_view tenant) {
+  const auto is_its = [prefix = std::string(tenant) + ':'](const auto& row) {
+    return row.second.name.starts_with(prefix);
+  };
+  std::erase_if(definitions_.streams, is_its);
+  std::erase_if(definitions_.queues, is_its);
+  ++definitions_.last_id;
+}
+
 void Editor::ReleaseFromFile(const std::string& name) {
   const std::string dead_name = name + std::string(kDeadSuffix);
   for (auto& [id, stream] : definitions_.streams) {
@@ -306,12 +326,7 @@ Stream Editor::MakeStream(Id id, Stream::Role role, const StreamSpec& spec, Mode
   } else {
     stream.first_shard = ChooseFirstShard(definitions_, spec.partitions, environment_.shards);
     stream.uid = random_();
-    // The default size leaves room for further streams.
-    const std::uint64_t room =
-        GetDiskBudget() - std::min(GetDiskBudget(), SumMaxBytes(definitions_));
-    const std::uint64_t mebibytes = std::min<std::uint64_t>(1024, room / 4 / kMebibyte) /
-                                    (role == Stream::Role::kDeadLetters ? 16 : 1);
-    stream.retention.max_bytes = std::max<std::uint64_t>(mebibytes, 1) * kMebibyte;
+    stream.retention.max_bytes = ChooseMaxBytes(stream);
   }
   stream.filters = spec.filters;
   stream.retention.max_age_ms = CountMs(spec.max_age);
@@ -320,6 +335,20 @@ Stream Editor::MakeStream(Id id, Stream::Role role, const StreamSpec& spec, Mode
   stream.keeps_qos0 = spec.keep_qos0;
   stream.is_from_file = mode == Mode::kFile;
   return stream;
+}
+
+// The default size leaves room for further streams.
+std::uint64_t Editor::ChooseMaxBytes(const Stream& stream) const {
+  const auto take_share = [&](std::uint64_t budget, std::uint64_t used, std::uint64_t unit) {
+    const std::uint64_t bytes = std::min(1024 * kMebibyte, (budget - std::min(budget, used)) / 4) /
+                                (stream.role == Stream::Role::kDeadLetters ? 16 : 1);
+    if (bytes >= kMebibyte) unit = kMebibyte;
+    return std::max<std::uint64_t>(bytes / unit, 1) * unit;
+  };
+  const std::string_view tenant = tenancy::SplitStream(stream.name).tenant;
+  return std::min(take_share(GetDiskBudget(), SumMaxBytes(definitions_), kMebibyte),
+                  take_share(GetTenantBudget(tenant), SumMaxBytes(definitions_, tenant),
+                             stream.partitions * kPartitionBytesMin));
 }
 
 MaybeRejection Editor::Store(const std::vector<Stream>& streams, const Queue* queue) {
@@ -339,6 +368,8 @@ MaybeRejection Editor::Store(const std::vector<Stream>& streams, const Queue* qu
     next.last_id = std::max(next.last_id, stream.id);
   }
   if (queue != nullptr) next.queues[queue->id] = *queue;
+  const std::string_view tenant = tenancy::SplitStream(streams.front().name).tenant;
+  if (auto rejection = CheckTenantBudget(tenant, next)) return rejection;
   if (auto rejection = CheckLimits(next)) return rejection;
   definitions_ = std::move(next);
   return std::nullopt;
@@ -367,6 +398,33 @@ MaybeRejection Editor::CheckLimits(const Definitions& next) const {
                                        environment_.disk_node + " is " +
                                        std::to_string(GetDiskBudget() / kMebibyte) +
                                        " MiB; lower a max_bytes or enlarge the disk");
+}
+
+MaybeRejection Editor::CheckTenant(std::string_view name) const {
+  if (name.empty() || environment_.find_tenant == nullptr) return std::nullopt;
+  const tenancy::Tenant* const tenant = environment_.find_tenant(name);
+  if (tenant == nullptr) return RejectMissing("tenant", std::string(name));
+  if (tenant->state != tenancy::State::kDeleting) return std::nullopt;
+  return MakeConflict("", QuoteName("tenant", tenant->name) + " is being deleted");
+}
+
+// The limits count as stored, so streams that took the whole quota would stop every publish.
+std::uint64_t Editor::GetTenantBudget(std::string_view tenant) const {
+  if (tenant.empty() || environment_.find_tenant == nullptr) return kNever;
+  const std::uint64_t quota = environment_.find_tenant(tenant)->quotas.max_stored_bytes;
+  return quota == 0 ? kNever : quota - quota / 10;
+}
+
+MaybeRejection Editor::CheckTenantBudget(std::string_view tenant, const Definitions& next) const {
+  const std::uint64_t bytes = SumMaxBytes(next, tenant);
+  const std::uint64_t budget = GetTenantBudget(tenant);
+  // After the quota was lowered, changes that need no more room still succeed.
+  if (bytes <= std::max(budget, SumMaxBytes(definitions_, tenant))) return std::nullopt;
+  return MakeConflict(
+      "max_bytes",
+      "the streams, queues and dead letters of tenant " + std::string(tenant) + " could take " +
+          std::to_string((bytes + 1023) / 1024) + " KiB, but 90 % of its max_stored_bytes is " +
+          std::to_string(budget / 1024) + " KiB; lower a max_bytes or raise the quota");
 }
 
 }  // namespace tern::streams

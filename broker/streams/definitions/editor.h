@@ -4,13 +4,16 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <random>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "broker/streams/catalog.h"
 #include "broker/streams/definitions/validation.h"
+#include "broker/tenancy/tenant.h"
 
 namespace tern::streams {
 
@@ -25,6 +28,8 @@ class Editor {
     std::uint64_t seed = 0;             // of Stream::uid
     std::uint64_t disk_bytes = kNever;  // the capacity of the smallest disk
     std::string disk_node = {};         // the node that has it
+    // Returns null for an unknown tenant. If unset, tenants are not checked.
+    std::function<const tenancy::Tenant*(std::string_view)> find_tenant = nullptr;
   };
 
   enum class Mode : std::uint8_t {
@@ -51,6 +56,9 @@ class Editor {
   // The same for a sink that no file has any more.
   [[nodiscard]] MaybeRejection DeleteSink(const std::string& name);
   [[nodiscard]] MaybeRejection SetSinkPaused(const std::string& name, bool is_paused);
+  // Deletes all its definitions, even those of files. Always changes something, so that a
+  // concurrent change that still saw the tenant fails.
+  void DeleteTenant(std::string_view tenant);
   // Undoes the effect of Mode::kFile on who may change a stream or queue.
   void ReleaseFromFile(const std::string& name);
 
@@ -64,6 +72,12 @@ class Editor {
   // Stores all of them if the result is within the limits. `queue` may be null.
   [[nodiscard]] MaybeRejection Store(const std::vector<Stream>& streams, const Queue* queue);
   [[nodiscard]] MaybeRejection CheckLimits(const Definitions& next) const;
+  [[nodiscard]] MaybeRejection CheckTenant(std::string_view name) const;
+  [[nodiscard]] MaybeRejection CheckTenantBudget(std::string_view tenant,
+                                                 const Definitions& next) const;
+  // What its streams may take together; kNever if there is no such limit.
+  [[nodiscard]] std::uint64_t GetTenantBudget(std::string_view tenant) const;
+  [[nodiscard]] std::uint64_t ChooseMaxBytes(const Stream& stream) const;
   [[nodiscard]] std::uint64_t GetDiskBudget() const { return environment_.disk_bytes / 10 * 7; }
 
   Definitions definitions_;

@@ -15,7 +15,8 @@ enum class QueueOrder : std::uint8_t { kNone, kTopic };
 
 inline constexpr auto kNoMaxAge = std::chrono::milliseconds::max();
 
-// In both, a size of 0 keeps the present one, or chooses one that fits the disks.
+// In both, a size of 0 keeps the present one, or chooses one that fits the disks. Only the
+// configuration sets `tenant`; everything else takes the result of Qualify().
 struct StreamSpec {
   std::string name = {};
   std::vector<std::string> filters = {};
@@ -24,6 +25,7 @@ struct StreamSpec {
   std::uint64_t max_bytes = 0;
   WhenFull full = WhenFull::kDropOldest;
   bool keep_qos0 = true;
+  std::string tenant = {};
 
   bool operator==(const StreamSpec&) const = default;
 };
@@ -44,8 +46,13 @@ struct QueueSpec {
   std::chrono::milliseconds dead_max_age = std::chrono::days(14);
   std::uint64_t dead_max_bytes = 0;
   bool is_sink = false;  // If so, an empty filter is all of `stream`.
+  std::string tenant = {};
 
   bool operator==(const QueueSpec&) const = default;
 };
+
+// Moves the tenant into the names and filters (tenancy/names.h).
+[[nodiscard]] StreamSpec Qualify(StreamSpec spec);
+[[nodiscard]] QueueSpec Qualify(QueueSpec spec);
 
 }  // namespace tern::streams

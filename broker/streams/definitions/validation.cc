@@ -6,6 +6,7 @@
 
 #include "broker/mqtt/topic.h"
 #include "broker/streams/catalog.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::streams {
 namespace {
@@ -22,7 +23,7 @@ MaybeRejection PickFirst(std::initializer_list<MaybeRejection> results) {
   return std::nullopt;
 }
 
-MaybeRejection ValidateName(const std::string& name) {
+MaybeRejection ValidateName(std::string_view name) {
   constexpr const char* kAllowed =
       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-";
   return PickFirst({
@@ -35,8 +36,19 @@ MaybeRejection ValidateName(const std::string& name) {
   });
 }
 
-MaybeRejection ValidateFilter(const char* key, const std::string& filter) {
-  const char* const problem = FindFilterProblem(filter);
+MaybeRejection ValidateFilter(const char* key, std::string_view tenant, std::string filter) {
+  const char* problem = nullptr;
+  if (!tenant.empty() && !filter.empty()) {
+    const auto split = tenancy::SplitTopic(filter);
+    if (split.tenant != tenant) {
+      return Require(false, key,
+                     "expected only topics of tenant " + std::string(tenant) + ", such as " +
+                         tenancy::QualifyTopic(tenant, "#"));
+    }
+    filter = std::string(split.local);
+    if (tenancy::HasPrefix(filter)) problem = "a tenant's filters are written without $tenant";
+  }
+  if (problem == nullptr) problem = FindFilterProblem(filter);
   if (problem == nullptr) return std::nullopt;
   const std::string subject = filter.size() > 100 ? "a filter" : '"' + filter + '"';
   return Require(false, key, subject + " is not valid: " + problem);
@@ -69,14 +81,16 @@ const char* FindFilterProblem(const std::string& filter) {
   if (first == "$share" || first == "$stream" || first == "$queue") {
     return "it must match the topics that clients publish to, without $share, $stream or $queue";
   }
-  if (filter.size() > 1024) return "it is longer than 1024 bytes";
-  if (mqtt::LevelCount(filter) > 32) return "it has more than 32 levels";
+  const std::string_view local = tenancy::SplitTopic(filter).local;
+  if (local.size() > 1024) return "it is longer than 1024 bytes";
+  if (mqtt::LevelCount(local) > 32) return "it has more than 32 levels";
   return mqtt::TopicFilterRule(filter);
 }
 
 MaybeRejection Validate(const StreamSpec& spec) {
+  const auto [tenant, name] = tenancy::SplitStream(spec.name);
   MaybeRejection rejection = PickFirst({
-      ValidateName(spec.name),
+      ValidateName(name),
       Require(!spec.filters.empty() && spec.filters.size() <= 16, "filters",
               "expected 1 to 16 topic filters, for example sensors/#"),
       ValidateCount("partitions", spec.partitions, kStreamPartitionsMax),
@@ -84,23 +98,26 @@ MaybeRejection Validate(const StreamSpec& spec) {
       ValidateSize("max_bytes", spec.max_bytes),
   });
   for (const std::string& filter : spec.filters) {
-    if (!rejection) rejection = ValidateFilter("filters", filter);
+    if (!rejection) rejection = ValidateFilter("filters", tenant, filter);
   }
   return rejection;
 }
 
 MaybeRejection Validate(const QueueSpec& spec) {
+  const auto [tenant, name] = tenancy::SplitStream(spec.name);
   const QueueSpec defaults;
   const bool owns_stream = spec.stream.empty();
   const bool has_filter = !spec.filter.empty();
   constexpr const char* kOfStream =
       "cannot be combined with stream; it is a setting of that stream";
   return PickFirst({
-      ValidateName(spec.name),
+      ValidateName(name),
       Require(has_filter || spec.is_sink, "filter", "is required, for example jobs/#"),
       Require(has_filter || !owns_stream, "filter",
               "is required without stream, for example sensors/#"),
-      has_filter ? ValidateFilter("filter", spec.filter) : std::nullopt,
+      has_filter ? ValidateFilter("filter", tenant, spec.filter) : std::nullopt,
+      Require(owns_stream || tenancy::SplitStream(spec.stream).tenant == tenant, "stream",
+              "must belong to the same tenant as its queue or sink"),
       Require(owns_stream || spec.partitions == defaults.partitions, "partitions", kOfStream),
       Require(owns_stream || spec.max_bytes == defaults.max_bytes, "max_bytes", kOfStream),
       Require(owns_stream || spec.full == defaults.full, "full", kOfStream),
