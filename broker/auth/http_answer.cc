@@ -94,12 +94,9 @@ Verdict Allow(const Json& answer, const Credentials& credentials) {
   }
   Verdict verdict{Reason::kSuccess, {}, "", std::move(identity)};
   if (const Json* tenant = FindField(answer, "tenant"); tenant != nullptr && *tenant != "") {
-    if (tenant->is_string()) verdict.tenant = tenant->get<std::string>();
     // Not a failure, or one tenant's bad name would open the circuit breaker for all.
-    if (!tenancy::IsValidName(verdict.tenant)) {
-      return {Reason::kNotAuthorized, "the authentication service returned an invalid tenant name",
-              kHttpRule, nullptr};
-    }
+    const bool is_valid = tenant->is_string() && tenancy::IsValidName(tenant->get<std::string>());
+    verdict.tenant = is_valid ? tenant->get<std::string>() : "(invalid)";
   }
   return verdict;
 }

@@ -158,6 +158,15 @@ class Services(SourceTest):
         self.check_source(locate)
         self.assertEqual({locate("open", value) for value in WRONG_TYPES}, {REFUSED})
 
+    def test_http_field_is_ignored_without_tenants(self):
+        service = self.enterContext(HttpService())
+        service.answer = lambda request: (200, {}, json.loads(request.body)["password"].encode())
+        broker = self.start({"auth.http.url": service.url, "auth.http.timeout": "25s"})
+        for value in ("acme", 7):
+            with RawClient(broker.port, connect=False) as client:
+                client.send(connect_packet("meter", 5, username="u", password=json.dumps({"result": "allow", "tenant": value})))
+                self.assertEqual(client.expect(CONNACK).reason, 0)
+
     def test_grpc_hook(self):
         def locate(listener, name):
             return self.locate(listener, username="member", password=name)
