@@ -91,7 +91,10 @@ Split<std::string_view> SplitStream(std::string_view name) noexcept {
 Split<std::string> SplitSubscription(std::string_view text) {
   const SubscriptionParts parts = ParseSubscription(text);
   const auto filter = SplitTopic(parts.filter);
-  if (parts.kind.empty()) return {filter.tenant, std::string(filter.local)};
+  if (parts.kind.empty()) {
+    if (!ParseSubscription(filter.local).kind.empty()) return {{}, std::string(text)};
+    return {filter.tenant, std::string(filter.local)};
+  }
   const auto name = SplitStream(parts.name);
   if (!parts.filter.empty() && filter.tenant != name.tenant) return {{}, std::string(text)};
   return {name.tenant, parts.Join(name.local, filter.local)};

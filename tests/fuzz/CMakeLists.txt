@@ -85,7 +85,7 @@ tern_fuzz(access_files LIBS tern_auth SOURCES access_files_fuzz.cc RUNS 2000)
 tern_fuzz(credentials LIBS tern_auth SOURCES credentials_fuzz.cc RUNS 1000)
 tern_fuzz(hook_grpc_responses LIBS tern_hook_grpc SOURCES hook_grpc_responses_fuzz.cc)
 tern_fuzz(shard_records LIBS tern_shard SOURCES shard_records_fuzz.cc)
-tern_fuzz(topic_filter LIBS tern_mqtt tern_mqtt_testing SOURCES topic_filter_fuzz.cc)
+tern_fuzz(topic_filter LIBS tern_mqtt tern_tenancy tern_mqtt_testing SOURCES topic_filter_fuzz.cc)
 tern_fuzz(near_miss LIBS tern_base tern_mqtt
   SOURCES near_miss_fuzz.cc ${PROJECT_SOURCE_DIR}/broker/admin/explain/near_miss.cc)
 tern_fuzz(websocket_frames LIBS tern_net_websocket SOURCES websocket_frames_fuzz.cc)

@@ -1,7 +1,7 @@
 // A filter and a topic: one byte with the filter's length, the filter, the topic.
 //
 // Demands: validity and matching as the slow versions say, and shared filters come apart into what
-// they were put together from.
+// they were put together from. So do the names of tenants, whose prefix changes no match.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -9,6 +9,7 @@
 
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/tenancy/names.h"
 #include "tests/fuzz/expect.h"
 #include "tests/mqtt/slow_decoder.h"
 
@@ -32,6 +33,21 @@ void CheckText(const std::string& text) {
   Expect(joined == text && levels == LevelCount(text), "levels make up the topic", details);
 }
 
+void CheckTenants(const std::string& filter, const std::string& topic) {
+  namespace names = tern::tenancy;
+  const auto details = [&] { return Escaped(filter) + " " + Escaped(topic); };
+  const auto split = names::SplitSubscription(filter);
+  Expect(names::QualifySubscription(split.tenant, split.local) == filter, "splitting loses nothing",
+         details);
+  if (!ValidTopicFilter(filter) || !ValidTopicName(topic)) return;
+  Expect(names::SplitSubscription(names::QualifySubscription("a", filter)).local == filter,
+         "qualifying loses nothing", details);
+  const std::string qualified = names::QualifyTopic("a", filter);
+  Expect(Matches(qualified, names::QualifyTopic("a", topic)) == Matches(filter, topic),
+         "a tenant's filter matches as a global one", details);
+  Expect(!Matches(qualified, names::QualifyTopic("ab", topic)), "tenants are apart", details);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -43,6 +59,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto details = [&] { return Escaped(filter) + " " + Escaped(topic); };
   CheckText(filter);
   CheckText(topic);
+  CheckTenants(filter, topic);
   if (!ValidTopicFilter(filter)) {
     Expect(!ParseShared(filter), "an invalid filter is no shared one", details);
     return 0;

@@ -30,6 +30,7 @@ tern_test(session
     shared_rights_test.cc
     stream_queue_test.cc
     stream_reader_test.cc
+    tenant_test.cc
     trace_test.cc
     will_test.cc
     hook_access_test.cc
