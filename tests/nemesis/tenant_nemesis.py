@@ -108,7 +108,7 @@ class TenantRun(ScriptedRun):
         tenant.is_deleted = True
         for commander in tenant.commanders:
             commander.rate = 0
-        self._run_until(lambda: not any(client.link for client in tenant.clients) and all(one.idle() for one in tenant.commanders),
+        self._run_until(lambda: not any(one.link for one in tenant.clients) and all(one.idle() for one in tenant.commanders),
                         "its last packets to be refused")
         for client in tenant.clients + tenant.commanders:
             client.vanish()
@@ -155,7 +155,7 @@ class TenantRun(ScriptedRun):
     def _await_quiet(self, quiet_s):
         world = self.world
         world.draining, world.last_news = True, world.now()
-        self._run_until(lambda: all(actor.idle() for actor in world.actors) and world.now() - world.last_news > quiet_s * SLOWNESS,
+        self._run_until(lambda: all(one.idle() for one in world.actors) and world.now() - world.last_news > quiet_s * SLOWNESS,
                         "all exchanges to end")
 
     def _call_until(self, statuses, verb, path, body=None):
@@ -171,7 +171,8 @@ class TenantRun(ScriptedRun):
     def _run_ternctl(self, command):
         print(f"{self.world.now():7.1f} s  {command}", flush=True)
         endpoint = f"127.0.0.1:{self.world.nodes[0].process.admin_port}"
-        result = subprocess.run([pathlib.Path(broker_program()).with_name("ternctl"), "--endpoint", endpoint, command, self.backup],
+        ternctl = pathlib.Path(broker_program()).with_name("ternctl")
+        result = subprocess.run([ternctl, "--endpoint", endpoint, command, self.backup],
                                 capture_output=True, text=True, timeout=DEADLINE_S * SLOWNESS, check=False)
         if result.returncode:
             self.world.tell("fault", "run", text=f"ternctl {command} failed: {result.stderr}")
