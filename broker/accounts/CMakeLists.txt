@@ -8,4 +8,4 @@ tern_library(tern_accounts
     replica.cc
     validation.cc
   DEPS tern_base tern_table tern_raft tern_group tern_directory tern_life tern_mqtt tern_auth tern_streams
-       tern_stream_definitions)
+       tern_stream_definitions tern_tenancy)

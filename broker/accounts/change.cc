@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/auth/password_file.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::accounts {
 namespace {
@@ -23,7 +24,7 @@ std::uint64_t CountBytes(const auth::RuleList& rules) {
 
 std::uint64_t CountBytes(const auth::User& user) {
   std::uint64_t bytes = kRowOverheadBytes + user.name.size() + user.password_hash.size() +
-                        user.client_id.size() + CountBytes(user.rules);
+                        user.client_id.size() + user.tenant.size() + CountBytes(user.rules);
   for (const std::string& role : user.roles) bytes += kItemOverheadBytes + role.size();
   return bytes;
 }
@@ -89,10 +90,36 @@ Result EditRules(const RuleEdit& edit, const std::string& subject, auth::RuleLis
   return {};
 }
 
+Result ReportDeletingTenant(const std::string& name) {
+  return {Code::kConflict, Describe("tenant", name) + " is being deleted; wait until it is gone"};
+}
+
+Result EditTenant(const TenantEdit& edit, tenancy::Tenant& tenant) {
+  const bool deletes = edit.state == tenancy::State::kDeleting;
+  if (tenant.state == tenancy::State::kDeleting) {
+    return deletes ? Result() : ReportDeletingTenant(edit.name);
+  }
+  if (tenant.is_from_file && !edit.is_from_file && (deletes || edit.quotas != QuotaEdit())) {
+    return {Code::kConflict,
+            Describe("tenant", edit.name) +
+                " is defined in the configuration file; change or remove it there, and reload"};
+  }
+  for (std::size_t i = 0; i < kQuotaFields.size(); ++i) {
+    std::uint64_t& quota = tenant.quotas.*kQuotaFields[i].member;
+    quota = edit.quotas[i].value_or(quota);
+  }
+  tenant.state = edit.state.value_or(tenant.state);
+  tenant.is_from_file = edit.is_from_file.value_or(tenant.is_from_file);
+  return {};
+}
+
 class Editor {
  public:
-  Editor(auth::Accounts& accounts, std::vector<std::string>& changed_keys, std::uint64_t now_s)
-      : accounts_(accounts), changed_keys_(changed_keys), now_s_(now_s) {}
+  Editor(auth::Accounts& accounts, std::vector<std::string>& changed_keys, const Change& change)
+      : accounts_(accounts),
+        changed_keys_(changed_keys),
+        loads_rows_(change.loads_rows),
+        now_s_(change.now_s) {}
 
   Result operator()(const UserEdit& edit) {
     const std::string subject = Describe("user", edit.name);
@@ -100,6 +127,7 @@ class Editor {
     if (Result result = CheckMode(edit.mode, old != nullptr, subject); result.code != Code::kOk) {
       return result;
     }
+    if (Result result = CheckTenantOfUser(edit, old); result.code != Code::kOk) return result;
     RecordChange(RowKind::kUser, edit.name);
     if (old != nullptr && edit.mode == Mode::kDelete) {
       CountUser(*old, false);
@@ -109,6 +137,7 @@ class Editor {
     if (old == nullptr && accounts_.users.size() == kUsersMax)
       return ReportLimit(kUsersMax, "users");
     auth::User user = old != nullptr ? *old : auth::User();
+    if (old == nullptr) user.tenant = edit.tenant;
     if (Result result = EditUser(edit, subject, user); result.code != Code::kOk) return result;
     if (old != nullptr) {
       if (edit.mode == Mode::kEnsure && !IsSameUser(*old, user)) return ReportDifference(subject);
@@ -166,6 +195,20 @@ class Editor {
     return {};
   }
 
+  Result operator()(const TenantEdit& edit) {
+    const std::string subject = Describe("tenant", edit.name);
+    const tenancy::Tenant* const old = accounts_.tenants.Find(edit.name);
+    if (old == nullptr) {
+      const Result result = CheckMode(edit.mode, false, subject);
+      return result.code == Code::kOk ? CreateTenant(edit) : result;
+    }
+    if (edit.id != 0 && edit.id != old->id) return {Code::kNotFound, subject + " was replaced"};
+    if (edit.mode == Mode::kDelete) return RemoveTenant(edit.name, old->state);
+    if (edit.mode == Mode::kUpdate || edit.mode == Mode::kPut) return PutTenant(edit, *old);
+    if (old->state == tenancy::State::kDeleting) return ReportDeletingTenant(edit.name);
+    return CheckMode(edit.mode, true, subject);
+  }
+
   // Updates Role::users, once per role however many users have changed.
   void UpdateRoleCounts() {
     for (const auto& [name, difference] : role_users_) {
@@ -178,6 +221,52 @@ class Editor {
   }
 
  private:
+  Result CreateTenant(const TenantEdit& edit) {
+    const std::size_t count = accounts_.tenants.size();
+    if (count == tenancy::kTenantsMax) return ReportLimit(count, "tenants");
+    accounts_.reserves_tenant_prefix = true;
+    const std::uint64_t new_id = (accounts_.revision + 1) * tenancy::kTenantsMax + count;
+    return PutTenant(edit, {edit.name, edit.id != 0 ? edit.id : new_id});
+  }
+
+  Result PutTenant(const TenantEdit& edit, tenancy::Tenant tenant) {
+    if (Result result = EditTenant(edit, tenant); result.code != Code::kOk) return result;
+    RecordChange(RowKind::kTenant, edit.name);
+    accounts_.tenants.Put(std::move(tenant));
+    return {};
+  }
+
+  Result RemoveTenant(const std::string& name, tenancy::State state) {
+    bool is_used = state != tenancy::State::kDeleting;
+    accounts_.users.VisitAfter("", [&](const auth::User& user) {
+      is_used = is_used || user.tenant == name;
+      return !is_used;
+    });
+    if (is_used) return {Code::kConflict, Describe("tenant", name) + " is still in use"};
+    RemoveBansIf(
+        [&](const auth::Ban& ban) { return tenancy::SplitName(ban.value).tenant == name; });
+    RecordChange(RowKind::kTenant, name);
+    accounts_.tenants.Erase(name);
+    return {};
+  }
+
+  Result CheckTenantOfUser(const UserEdit& edit, const auth::User* old) const {
+    if (old != nullptr) {
+      const bool is_optional = edit.mode == Mode::kUpdate || edit.mode == Mode::kDelete;
+      if (edit.tenant == old->tenant || (edit.tenant.empty() && is_optional)) return {};
+      return {Code::kConflict,
+              Describe("user", edit.name) +
+                  (old->tenant.empty() ? " is global"
+                                       : " belongs to " + Describe("tenant", old->tenant)) +
+                  "; to move it, delete it and add it again"};
+    }
+    if (edit.tenant.empty() || loads_rows_) return {};
+    const tenancy::Tenant* const tenant = accounts_.tenants.Find(edit.tenant);
+    if (tenant == nullptr) return CheckMode(Mode::kUpdate, false, Describe("tenant", edit.tenant));
+    return tenant->state == tenancy::State::kDeleting ? ReportDeletingTenant(edit.tenant)
+                                                      : Result();
+  }
+
   Result EditUser(const UserEdit& edit, const std::string& subject, auth::User& user) const {
     user.name = edit.name;
     if (edit.password_hash) {
@@ -234,7 +323,9 @@ class Editor {
       accounts_.restricted_users -= user.restricted ? 1U : 0U;
     }
     for (const std::string& role : user.roles) role_users_[role] += added ? 1 : -1;
-    if (!user.client_id.empty()) CountBinding(user.client_id, added);
+    if (!user.client_id.empty()) {
+      CountBinding(tenancy::QualifyName(user.tenant, user.client_id), added);
+    }
   }
 
   void CountBinding(const std::string& client_id, bool added) {
@@ -246,13 +337,18 @@ class Editor {
 
   void MaybeRemoveExpiredBans() {
     if (now_s_ == 0) return;
-    std::vector<std::string> expired;
+    RemoveBansIf([this](const auth::Ban& ban) { return ban.IsExpired(now_s_); });
+    now_s_ = 0;
+  }
+
+  template <typename Predicate>
+  void RemoveBansIf(const Predicate& matches) {
+    std::vector<std::string> keys;
     accounts_.bans.VisitAfter("", [&](const auth::Ban& ban) {
-      if (ban.IsExpired(now_s_)) expired.push_back(ban.name);
+      if (matches(ban)) keys.push_back(ban.name);
       return true;
     });
-    for (const std::string& key : expired) RemoveBan(key);
-    now_s_ = 0;
+    for (const std::string& key : keys) RemoveBan(key);
   }
 
   void RemoveBan(const std::string& key) {
@@ -268,21 +364,29 @@ class Editor {
 
   auth::Accounts& accounts_;
   std::vector<std::string>& changed_keys_;
+  const bool loads_rows_;
   std::uint64_t now_s_;                             // 0 once expired bans are removed
   std::map<std::string, std::int64_t> role_users_;  // differences to Role::users
 };
 
 }  // namespace
 
+QuotaEdit MakeQuotaEdit(const tenancy::Quotas& quotas) {
+  QuotaEdit edit;
+  for (std::size_t i = 0; i < edit.size(); ++i) edit[i] = quotas.*kQuotaFields[i].member;
+  return edit;
+}
+
 auth::AccessRule MakeRule(auth::Access access, std::string filter) {
-  const bool pattern =
-      filter.find("%u") != std::string::npos || filter.find("%c") != std::string::npos;
+  const bool pattern = filter.find("%u") != std::string::npos ||
+                       filter.find("%c") != std::string::npos ||
+                       filter.find("%t") != std::string::npos;
   return {access, std::move(filter), pattern};
 }
 
 Result ApplyChange(const Change& change, auth::Accounts& accounts,
                    std::vector<std::string>& changed_keys) {
-  Editor editor(accounts, changed_keys, change.now_s);
+  Editor editor(accounts, changed_keys, change);
   for (const Edit& edit : change.edits) {
     if (std::holds_alternative<RoleEdit>(edit)) editor.UpdateRoleCounts();
     if (Result result = std::visit(editor, edit); result.code != Code::kOk) return result;

@@ -2,6 +2,7 @@
 // Stateless, any thread.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -47,6 +48,8 @@ struct UserEdit {
   RuleEdit rules = {};
   std::vector<std::string> remove_roles = {};
   std::vector<std::string> add_roles = {};
+  // Must be that of an existing user, but may be empty with kUpdate and kDelete.
+  std::string tenant = {};
 };
 
 struct RoleEdit {
@@ -65,12 +68,40 @@ struct BanEdit {
   std::uint64_t expires_s = 0;
 };
 
-using Edit = std::variant<UserEdit, RoleEdit, BanEdit>;
+struct QuotaField {
+  const char* name;  // in the configuration and the API
+  std::uint64_t tenancy::Quotas::*member;
+  std::uint64_t max;
+};
+// Their order is part of the format.
+inline constexpr std::array<QuotaField, 6> kQuotaFields = {{
+    {"max_connections", &tenancy::Quotas::max_connections, 1'000'000'000},
+    {"max_sessions", &tenancy::Quotas::max_sessions, 1'000'000'000},
+    {"max_subscriptions", &tenancy::Quotas::max_subscriptions, 1'000'000'000},
+    {"publish_rate", &tenancy::Quotas::publish_rate, 1'000'000'000},
+    {"publish_bytes_rate", &tenancy::Quotas::publish_bytes_rate, std::uint64_t{1} << 40U},
+    {"max_stored_bytes", &tenancy::Quotas::max_stored_bytes, std::uint64_t{1} << 50U},
+}};
+using QuotaEdit = std::array<std::optional<std::uint64_t>, kQuotaFields.size()>;
+
+// Absent fields keep their values. kEnsure leaves an existing tenant as it is. kDelete ends a
+// deletion, which the state kDeleting begins.
+struct TenantEdit {
+  Mode mode = Mode::kCreate;
+  std::string name = {};
+  QuotaEdit quotas = {};
+  std::optional<tenancy::State> state = {};
+  std::optional<bool> is_from_file = {};
+  std::uint64_t id = 0;  // 0: any, or a new one
+};
+
+using Edit = std::variant<UserEdit, RoleEdit, BanEdit, TenantEdit>;
 
 // Applied in order, all edits or none.
 struct Change {
   std::uint64_t now_s = 0;  // the proposer's Unix time; bans that expired by then are removed
   std::vector<Edit> edits;
+  bool loads_rows = false;  // not encoded; the rows of users precede those of their tenants
 };
 
 struct Result {
@@ -87,9 +118,11 @@ struct Result {
 };
 
 // The first byte of a row's key; the rest is the row's name. Roles sort before their users.
-enum class RowKind : char { kRevision = 1, kRole = 2, kUser = 3, kBan = 4 };
+enum class RowKind : char { kRevision = 1, kRole = 2, kUser = 3, kBan = 4, kTenant = 5 };
 
-// Returns a rule whose %u and %c, if it has any, are placeholders.
+[[nodiscard]] QuotaEdit MakeQuotaEdit(const tenancy::Quotas& quotas);
+
+// Returns a rule whose %u, %c and %t, if it has any, are placeholders.
 [[nodiscard]] auth::AccessRule MakeRule(auth::Access access, std::string filter);
 
 // Adds the keys of the rows that it changes to `changed_keys`. After a failure `accounts` and

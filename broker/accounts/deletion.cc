@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/tenancy/names.h"
+
 namespace tern::accounts {
 namespace {
 
@@ -12,21 +14,16 @@ constexpr std::string_view kWasRestricted = "deleted while restricted";
 constexpr std::string_view kWasLockedOut = "deleted while disabled or bound to a client identifier";
 constexpr std::string_view kWasBanned = "deleted while banned";
 constexpr std::string_view kWasBannedAndRestricted = "deleted while banned and restricted";
-static_assert(kWasRestricted.starts_with(auth::kDeletionBanPrefix) &&
+constexpr std::string_view kWasInTenant = "deleted while in a tenant";
+static_assert(kWasInTenant.starts_with(auth::kDeletionBanPrefix) &&
+              kWasRestricted.starts_with(auth::kDeletionBanPrefix) &&
               kWasLockedOut.starts_with(auth::kDeletionBanPrefix) &&
               kWasBanned.starts_with(auth::kDeletionBanPrefix) &&
               kWasBannedAndRestricted.starts_with(auth::kDeletionBanPrefix));
 
 bool NeedsBan(const auth::User& user, const HasOtherLogin& has_other_login) {
-  return (user.restricted || user.disabled || !user.client_id.empty()) &&
+  return (user.restricted || user.disabled || !user.client_id.empty() || !user.tenant.empty()) &&
          (user.password_hash.empty() || has_other_login(user.name));
-}
-
-std::string_view ChooseBanReason(const auth::Accounts& accounts, const auth::User& user) {
-  if (auth::FindUserBan(accounts, user.name) != nullptr) {
-    return user.restricted ? kWasBannedAndRestricted : kWasBanned;
-  }
-  return user.restricted ? kWasRestricted : kWasLockedOut;
 }
 
 bool RecordsRestriction(const auth::Ban& ban) {
@@ -46,29 +43,48 @@ void KeepDeletionBan(BanEdit& edit, const auth::Accounts& accounts) {
   edit.expires_s = 0;
 }
 
+using BanEdits = std::map<std::string, BanEdit>;  // by value: an import may name a user twice
+
+void LiftDeletionBans(UserEdit& edit, const auth::Accounts& accounts, BanEdits& bans) {
+  for (const std::string& value : {edit.name, tenancy::QualifyName(edit.tenant, edit.name)}) {
+    const auth::Ban* const ban = auth::FindUserBan(accounts, value);
+    if (ban == nullptr) continue;
+    // Rules are usually added by later changes.
+    if (RecordsRestriction(*ban)) edit.restricted = edit.restricted.value_or(true);
+    if (ban->reason == kWasRestricted || ban->reason == kWasLockedOut ||
+        ban->reason == kWasInTenant) {
+      bans[value] = {Mode::kDelete, auth::BanKind::kUser, value};
+    }
+  }
+}
+
 }  // namespace
 
 Change AddDeletionBans(Change change, const auth::Accounts& accounts,
-                       const HasOtherLogin& has_other_login) {
-  std::map<std::string, BanEdit> bans;  // an import may name a user twice
+                       const HasOtherLogin& has_other_login,
+                       const MayBecomeGlobal& may_become_global) {
+  BanEdits bans;
+  const auto add_ban = [&](const std::string& value, std::string_view reason) {
+    if (auth::FindUserBan(accounts, value) != nullptr) {
+      reason = reason == kWasRestricted ? kWasBannedAndRestricted : kWasBanned;
+    }
+    bans[value] = {Mode::kPut, auth::BanKind::kUser, value, std::string(reason), change.now_s};
+  };
   for (Edit& any : change.edits) {
     if (BanEdit* const ban = std::get_if<BanEdit>(&any)) KeepDeletionBan(*ban, accounts);
     UserEdit* const edit = std::get_if<UserEdit>(&any);
     if (edit == nullptr || edit->mode == Mode::kUpdate) continue;
-    const std::string& name = edit->name;
-    const auth::User* const user = accounts.users.Find(name);
-    if (edit->mode == Mode::kDelete) {
-      if (user == nullptr || !NeedsBan(*user, has_other_login)) continue;
-      bans[name] = {Mode::kPut, auth::BanKind::kUser, name,
-                    std::string(ChooseBanReason(accounts, *user)), change.now_s};
-    } else if (const auth::Ban* ban = auth::FindUserBan(accounts, name)) {
-      if (user != nullptr) continue;
-      // Rules are usually added by later changes.
-      if (RecordsRestriction(*ban)) edit->restricted = edit->restricted.value_or(true);
-      if (ban->reason == kWasRestricted || ban->reason == kWasLockedOut) {
-        bans[name] = {Mode::kDelete, auth::BanKind::kUser, name};
-      }
+    const auth::User* const user = accounts.users.Find(edit->name);
+    if (user == nullptr && edit->mode != Mode::kDelete) LiftDeletionBans(*edit, accounts, bans);
+    if (user == nullptr || edit->mode != Mode::kDelete) continue;
+    if (const tenancy::Tenant* const tenant = accounts.tenants.Find(user->tenant)) {
+      if (may_become_global && may_become_global(*user)) add_ban(user->name, kWasInTenant);
+      if (tenant->state == tenancy::State::kDeleting) continue;
     }
+    if (!NeedsBan(*user, has_other_login)) continue;
+    const std::string_view reason = user->tenant.empty() ? kWasLockedOut : kWasInTenant;
+    add_ban(tenancy::QualifyName(user->tenant, user->name),
+            user->restricted ? kWasRestricted : reason);
   }
   for (auto& entry : bans) change.edits.emplace_back(std::move(entry.second));
   return change;

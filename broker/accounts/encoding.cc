@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/tenancy/names.h"
 #include "storage/base/fields.h"
 
 namespace tern::accounts {
@@ -10,6 +11,8 @@ namespace {
 constexpr std::uint8_t kEntryVersion = 8;
 constexpr std::uint8_t kEntryKind = 13;
 constexpr std::uint8_t kRowVersion = 1;
+// Of the revision's row. It stops a program that would not protect the prefix.
+constexpr std::uint8_t kRowVersionWithTenants = 2;
 constexpr std::size_t kRowsPerLoadStep = 1000;
 
 // Flags of a user edit.
@@ -19,6 +22,7 @@ constexpr unsigned kSetsDisabled = 4;
 constexpr unsigned kDisabled = 8;
 constexpr unsigned kSetsRestricted = 16;
 constexpr unsigned kRestricted = 32;
+constexpr unsigned kHasTenant = 64;
 
 void PutRules(FieldWriter& out, const std::vector<auth::AccessRule>& rules) {
   out.Put(static_cast<std::uint32_t>(rules.size()));
@@ -51,9 +55,11 @@ void PutEdit(FieldWriter& out, const UserEdit& edit) {
       (edit.password_hash ? kSetsPassword : 0) | (edit.client_id ? kSetsClientId : 0) |
       (edit.disabled ? kSetsDisabled : 0) | (edit.disabled.value_or(false) ? kDisabled : 0) |
       (edit.restricted ? kSetsRestricted : 0) |
-      (edit.restricted.value_or(false) ? kRestricted : 0)));
+      (edit.restricted.value_or(false) ? kRestricted : 0) |
+      (edit.tenant.empty() ? 0 : kHasTenant)));
   if (edit.password_hash) out.PutText(*edit.password_hash);
   if (edit.client_id) out.PutText(*edit.client_id);
+  if (!edit.tenant.empty()) out.PutText(edit.tenant);
   PutRuleEdit(out, edit.rules);
   PutNames(out, edit.remove_roles);
   PutNames(out, edit.add_roles);
@@ -70,6 +76,30 @@ void PutEdit(FieldWriter& out, const BanEdit& edit) {
   out.PutText(edit.reason);
   out.Put(edit.created_s);
   out.Put(edit.expires_s);
+}
+
+template <typename Field, typename Value>
+void PutOptional(FieldWriter& out, const std::optional<Value>& value) {
+  out.Put(static_cast<std::uint8_t>(value.has_value()));
+  if (value) out.Put(static_cast<Field>(*value));
+}
+
+void PutEdit(FieldWriter& out, const TenantEdit& edit) {
+  PutHead(out, RowKind::kTenant, edit.mode, edit.name);
+  for (const auto& quota : edit.quotas) PutOptional<std::uint64_t>(out, quota);
+  PutOptional<std::uint8_t>(out, edit.state);
+  PutOptional<std::uint8_t>(out, edit.is_from_file);
+  out.Put(edit.id);
+}
+
+template <typename Field, typename Value>
+std::optional<Value> GetOptional(FieldReader& in, Value last) {
+  const auto is_present = in.Get<std::uint8_t>();
+  in.Demand(is_present <= 1);
+  if (is_present == 0) return std::nullopt;
+  const auto field = in.Get<Field>();
+  in.Demand(field <= static_cast<Field>(last));
+  return static_cast<Value>(field);
 }
 
 template <typename Enum>
@@ -114,9 +144,13 @@ std::optional<bool> GetSwitch(FieldReader& in, unsigned flags, unsigned is_set, 
 UserEdit GetUserEdit(FieldReader& in, Mode mode, std::string name) {
   UserEdit edit{mode, std::move(name)};
   const unsigned flags = in.Get<std::uint8_t>();
-  in.Demand(flags < 2 * kRestricted);
+  in.Demand(flags < 2 * kHasTenant);
   if ((flags & kSetsPassword) != 0) edit.password_hash = in.GetText();
   if ((flags & kSetsClientId) != 0) edit.client_id = in.GetText();
+  if ((flags & kHasTenant) != 0) {
+    edit.tenant = in.GetText();
+    in.Demand(tenancy::IsValidName(edit.tenant));
+  }
   edit.disabled = GetSwitch(in, flags, kSetsDisabled, kDisabled);
   edit.restricted = GetSwitch(in, flags, kSetsRestricted, kRestricted);
   edit.rules = GetRuleEdit(in);
@@ -125,11 +159,22 @@ UserEdit GetUserEdit(FieldReader& in, Mode mode, std::string name) {
   return edit;
 }
 
+TenantEdit GetTenantEdit(FieldReader& in, Mode mode, std::string name) {
+  TenantEdit edit{mode, std::move(name)};
+  in.Demand(tenancy::IsValidName(edit.name));
+  for (auto& quota : edit.quotas) quota = GetOptional<std::uint64_t>(in, UINT64_MAX);
+  edit.state = GetOptional<std::uint8_t>(in, tenancy::State::kDeleting);
+  edit.is_from_file = GetOptional<std::uint8_t>(in, true);
+  edit.id = in.Get<std::uint64_t>();
+  return edit;
+}
+
 Edit GetEdit(FieldReader& in) {
-  const RowKind kind = GetEnum(in, RowKind::kRole, RowKind::kBan);
+  const RowKind kind = GetEnum(in, RowKind::kRole, RowKind::kTenant);
   const Mode mode = GetEnum(in, Mode::kCreate, Mode::kDelete);
   std::string name(in.GetText());
   in.Demand(!name.empty());
+  if (kind == RowKind::kTenant) return GetTenantEdit(in, mode, std::move(name));
   if (kind == RowKind::kUser) return GetUserEdit(in, mode, std::move(name));
   if (kind == RowKind::kRole) return RoleEdit{mode, std::move(name), GetRuleEdit(in)};
   BanEdit edit{mode, GetEnum(in, auth::BanKind::kClient, auth::BanKind::kNetwork), std::move(name)};
@@ -155,7 +200,7 @@ bool IsAccountEntry(std::span<const std::uint8_t> entry) noexcept {
 
 bool IsAccountKey(std::string_view key) noexcept {
   return !key.empty() && key.front() >= static_cast<char>(RowKind::kRevision) &&
-         key.front() <= static_cast<char>(RowKind::kBan);
+         key.front() <= static_cast<char>(RowKind::kTenant);
 }
 
 std::vector<std::uint8_t> EncodeChange(const Change& change) {
@@ -186,7 +231,8 @@ std::optional<std::string> EncodeRow(const auth::Accounts& accounts, std::string
   const auto kind = static_cast<RowKind>(key.front());
   const std::string_view name = key.substr(1);
   FieldWriter out;
-  out.Put(kRowVersion);
+  out.Put(kind == RowKind::kRevision && accounts.reserves_tenant_prefix ? kRowVersionWithTenants
+                                                                        : kRowVersion);
   if (kind == RowKind::kRevision) {
     out.Put(accounts.revision);
   } else if (kind == RowKind::kRole) {
@@ -204,7 +250,13 @@ std::optional<std::string> EncodeRow(const auth::Accounts& accounts, std::string
                           user->restricted,
                           MakeRuleEdit(user->rules),
                           {},
-                          user->roles});
+                          user->roles,
+                          user->tenant});
+  } else if (kind == RowKind::kTenant) {
+    const tenancy::Tenant* const tenant = accounts.tenants.Find(name);
+    if (tenant == nullptr) return std::nullopt;
+    PutEdit(out, TenantEdit{Mode::kCreate, tenant->name, MakeQuotaEdit(tenant->quotas),
+                            tenant->state, tenant->is_from_file, tenant->id});
   } else {
     const auth::Ban* const ban = accounts.bans.Find(name);
     if (ban == nullptr) return std::nullopt;
@@ -217,13 +269,15 @@ std::optional<std::string> EncodeRow(const auth::Accounts& accounts, std::string
 Status RowLoader::Add(std::string_view key, std::string_view value) {
   FieldReader in(AsBytes(value));
   const auto version = in.Get<std::uint8_t>();
-  if (version > kRowVersion) {
+  const bool is_revision = key.starts_with(static_cast<char>(RowKind::kRevision));
+  if (version > (is_revision ? kRowVersionWithTenants : kRowVersion)) {
     return {Status::Kind::kNotSupported,
             "the stored users, roles and bans were written by a newer TernMQ (row version " +
                 std::to_string(version) + "); upgrade this node"};
   }
-  in.Demand(version == kRowVersion);
-  if (key.starts_with(static_cast<char>(RowKind::kRevision))) {
+  in.Demand(version >= kRowVersion);
+  if (is_revision) {
+    accounts_->reserves_tenant_prefix = version == kRowVersionWithTenants;
     revision_ = in.Get<std::uint64_t>();
   } else {
     pending_.edits.push_back(GetEdit(in));

@@ -36,7 +36,7 @@ class RowLoader {
   Status ApplyPending();
 
   std::shared_ptr<auth::Accounts> accounts_ = std::make_shared<auth::Accounts>();
-  Change pending_;
+  Change pending_{0, {}, true};
   std::uint64_t revision_ = 0;
 };
 

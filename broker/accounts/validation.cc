@@ -6,6 +6,7 @@
 #include "broker/auth/password_file.h"
 #include "broker/auth/shared_groups.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::accounts {
 namespace {
@@ -22,6 +23,7 @@ class Validator {
     CheckName("the user name", edit.name);
     if (!problem_.empty()) return;
     if (edit.password_hash && !edit.password_hash->empty()) CheckHash(*edit.password_hash);
+    if (!edit.tenant.empty() && !tenancy::IsValidName(edit.tenant)) Report(tenancy::kNameRule);
     if (edit.client_id) CheckText("the client identifier", *edit.client_id, kNameBytesMax);
     CheckRules(edit.rules);
     for (const auto* roles : {&edit.remove_roles, &edit.add_roles}) {
@@ -39,7 +41,7 @@ class Validator {
   }
 
   void operator()(const BanEdit& edit) {
-    CheckName("the value of the ban", edit.value);
+    CheckName("the value of the ban", tenancy::SplitName(edit.value).local);
     CheckText("the reason", edit.reason, kNameBytesMax);
     if (!auth::MakeBanKey(edit.kind, edit.value)) {
       Report("\"" + edit.value +
@@ -47,6 +49,15 @@ class Validator {
     }
     if (std::max(edit.created_s, edit.expires_s) > kUnixSecondsMax) {
       Report("the times of a ban must lie between the years 1970 and 9999");
+    }
+  }
+
+  void operator()(const TenantEdit& edit) {
+    if (!tenancy::IsValidName(edit.name)) Report(std::string("name: ") + tenancy::kNameRule);
+    for (std::size_t i = 0; i < kQuotaFields.size(); ++i) {
+      const QuotaField& field = kQuotaFields[i];
+      if (edit.quotas[i].value_or(0) <= field.max) continue;
+      Report(std::string(field.name) + ": expected at most " + std::to_string(field.max));
     }
   }
 

@@ -26,7 +26,7 @@ tern_library(tern_node
   DEPS tern_base tern_admission tern_disk tern_home tern_group tern_config tern_net tern_tls tern_net_websocket
        tern_routing tern_auth tern_session tern_store_loop tern_peer tern_life tern_bootstrap tern_journal
        tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_question
-       tern_admin_handlers tern_admin_search tern_admin_explain tern_admin_streams tern_admin_sinks tern_accounts tern_metrics
+       tern_admin_handlers tern_admin_search tern_admin_explain tern_admin_streams tern_admin_sinks tern_admin_tenants tern_accounts tern_metrics
        tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq tern_recovery tern_sink tern_upgrade)
 
 add_executable(ternmq main.cc)

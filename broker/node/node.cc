@@ -17,6 +17,8 @@
 #include "broker/admin/streams/backup_calls.h"
 #include "broker/admin/streams/definition_calls.h"
 #include "broker/admin/streams/stream_calls.h"
+#include "broker/admin/tenants/tenant_calls.h"
+#include "broker/admin/tenants/tenant_usage.h"
 #include "broker/admission/allocator.h"
 #include "broker/admission/code_pages.h"
 #include "broker/admission/process_limits.h"
@@ -157,6 +159,12 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     environment.rates = PublishRatesOf(settings.limits);
     environment.protect_sessions = settings.auth.protect_sessions;
     environment.drop_denied_wills = settings.auth.deny_will == config::Denied::kDrop;
+    environment.requires_tenant = settings.tenancy.required;
+    if (settings.tenancy.auto_create) {
+      environment.create_tenant = [this](std::string tenant, admin::TenantCreator::Done done) {
+        tenant_creator_->Create(std::move(tenant), std::move(done));
+      };
+    }
     route_links_.push_back(peers_->LinkRoutes(environment));
     sessions_.push_back(std::make_unique<session::Sessions>(environment));
     all.push_back(sessions_.back().get());
@@ -174,13 +182,12 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       storage_.membership() ? storage_.membership()->self.name : settings.node.name,
       admin::StoreClient::Environment{store_, sessions_, epochs_, index_, settings.mqtt,
                                       RandomSeed()},
-      disk_);
+      disk_, accounts_.source());
   accounts_.Attach({calls_.get(), peers_->lease(), storage.has_account_group(),
                     [this] { return storage_.RecordAccountGroup(); },
-                    [this](const std::string& user_name) { return HasOtherLogin(user_name); }});
-  definitions_ =
-      std::make_unique<admin::DefinitionService>(*calls_, accounts_, settings.node.data_dir);
-  file_definitions_ = std::make_unique<admin::FileDefinitions>(*definitions_, settings);
+                    [this](const std::string& user_name) { return HasOtherLogin(user_name); },
+                    [this](const auth::User& user) { return MayBecomeGlobal(user); }});
+  MakeDefinitionServices();
   std::vector<std::string> problems;  // in the log
   ReadBans(settings.limits.ban_file, problems);
 }
@@ -205,6 +212,18 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
                                                        peers_->GetGroupPeers(transport));
   groups_ = groups.get();
   return groups;
+}
+
+void Node::MakeDefinitionServices() {
+  definitions_ =
+      std::make_unique<admin::DefinitionService>(*calls_, accounts_, settings_.node.data_dir);
+  tenants_ = std::make_unique<admin::TenantService>(*calls_, accounts_, *definitions_);
+  tenants_->SetDefaults(settings_.tenancy.defaults);
+  tenant_creator_ = std::make_unique<admin::TenantCreator>(*tenants_);
+  tenant_deleter_ = std::make_unique<admin::TenantDeleter>(*tenants_);
+  file_definitions_ = std::make_unique<admin::FileDefinitions>(
+      *definitions_, accounts_.source(),
+      [this](auto edits) { return tenants_->Change(std::move(edits)); }, settings_);
 }
 
 bool Node::Start(const std::function<bool()>& stopped) {
@@ -357,6 +376,7 @@ std::vector<std::string> Node::BindPorts() {
   metrics::AddNodeMetrics(metrics_, GetMetricSources());
   listeners_.RegisterMetrics(metrics_);
   accounts_.RegisterMetrics(metrics_);
+  tenant_creator_->RegisterMetrics(metrics_);
   topic_metrics_.RegisterMetrics(metrics_);
   // Other nodes ask this one also where it has no port for people.
   admin::CallTable calls = MakeCalls();
@@ -383,6 +403,7 @@ void Node::OpenListeners() {
   }
   peers_->SetAnswering(true);
   file_definitions_->Start();
+  if (settings_.tenancy.auto_create) tenant_creator_->Start();
   sinks_.Configure(settings_.sinks);
   for (const auto& handshaker : handshakers_) handshaker->Start();
   listeners_.Start();
@@ -418,8 +439,12 @@ admin::CallTable Node::MakeCalls() {
   admin::AddStreamCalls(*calls_, calls);
   admin::AddStreamBackupCalls(*calls_, calls);
   admin::AddDefinitionCalls(*definitions_, calls);
-  nodes_ = peers_->AddUserCalls({*calls_, accounts_, *overview_, *definitions_, sinks_}, calls);
+  nodes_ = peers_->AddUserCalls({*calls_, accounts_, *overview_, *definitions_, *tenants_, sinks_},
+                                calls);
   definitions_->Attach(nodes_.get(), calls);
+  tenants_->Attach(nodes_.get(), calls);
+  admin::AddTenantCalls(*tenants_, calls);
+  admin::AddTenantUsageCalls(*calls_, calls);
   admin::AddSinkCalls(*calls_, nodes_.get(), sinks_, *definitions_, calls);
   admin::AddExplainCalls(*calls_, nodes_.get(), settings_.hooks, calls);
   if (nodes_ != nullptr) admin::AddClusterWideTopicMetrics(*nodes_, calls);
@@ -427,7 +452,7 @@ admin::CallTable Node::MakeCalls() {
 }
 
 void Node::OpenAdminPort(admin::CallTable calls) {
-  api_ = std::make_unique<admin::Api>(std::move(calls), nullptr);
+  api_ = std::make_unique<admin::Api>(std::move(calls), nullptr, &accounts_.source());
   std::vector<std::string> problems;
   ReadAdminTokens(problems);
   if (!problems.empty()) throw admin::StartError("admin.token_file: " + problems.front());
@@ -468,6 +493,8 @@ void Node::Stop() {
   // While everybody still answers; but this thread reloads nothing any more.
   if (configuration_ != nullptr) configuration_->Stop();
   if (api_ != nullptr) api_->Close();
+  tenant_deleter_->Stop();
+  tenant_creator_->Stop();
   file_definitions_->Stop();
   peers_->SetAnswering(false);
   calls_->Stop();

@@ -28,6 +28,8 @@
 #include "broker/admin/nodes/nodes.h"
 #include "broker/admin/server.h"
 #include "broker/admin/streams/definition_files.h"
+#include "broker/admin/tenants/tenant_creator.h"
+#include "broker/admin/tenants/tenant_deleter.h"
 #include "broker/admission/batch_scheduling.h"
 #include "broker/admission/disk_gauge.h"
 #include "broker/admission/disk_watch.h"
@@ -111,7 +113,10 @@ class Node {
   // The main thread, about once a second after Start().
   void SampleOverview();
   void UpdateScheduling();
-  void PollDefinitions() { file_definitions_->Poll(); }
+  void PollDefinitions() {
+    file_definitions_->Poll();
+    tenant_deleter_->Poll();
+  }
   // Stops accepting, tells the clients, waits for what they are still sent, ends all threads.
   void Stop();
   // The thread of main, between the two: takes over limits and the memory budget from `now`, and
@@ -130,6 +135,7 @@ class Node {
   [[nodiscard]] std::unique_ptr<replica::ShardGroups> MakeGroups(net::Loop& loop,
                                                                  group::Transport* transport);
   void LogResourceLimits() const;
+  void MakeDefinitionServices();
   // Returns the addresses of the listeners.
   [[nodiscard]] std::vector<std::string> BindPorts();
   void OpenListeners();
@@ -150,6 +156,8 @@ class Node {
   void ProtectStateTopics(std::span<const config::Bridge> bridges);
   // See accounts::HasOtherLogin. For threads that may wait.
   [[nodiscard]] bool HasOtherLogin(const std::string& user_name);
+  [[nodiscard]] bool MayBecomeGlobal(const auth::User& user);
+  [[nodiscard]] bool IsFileUser(const std::string& user_name);
   // Any thread. Empty: this node may run bridges.
   [[nodiscard]] std::string_view WhyBridgesAreBlocked();
 
@@ -195,6 +203,9 @@ class Node {
   std::unique_ptr<admin::NodeCalls> calls_;
   std::unique_ptr<admin::Nodes> nodes_;  // null: a cluster of one
   std::unique_ptr<admin::DefinitionService> definitions_;
+  std::unique_ptr<admin::TenantService> tenants_;
+  std::unique_ptr<admin::TenantCreator> tenant_creator_;
+  std::unique_ptr<admin::TenantDeleter> tenant_deleter_;
   std::unique_ptr<admin::FileDefinitions> file_definitions_;
   std::unique_ptr<admin::OverviewService> overview_;
   std::unique_ptr<admin::Api> api_;

@@ -9,11 +9,14 @@
 #include "broker/auth/state_topic.h"
 #include "broker/node/node.h"
 #include "broker/node/tls_of.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::node {
 void Node::ProtectStateTopics(std::span<const config::Bridge> bridges) {
   std::vector<std::string> names;
-  for (const config::Bridge& bridge : bridges) names.push_back(bridge.state.topic);
+  for (const config::Bridge& bridge : bridges) {
+    names.push_back(tenancy::QualifyTopic(bridge.tenant, bridge.state.topic));
+  }
   const auth::BridgeStateTopics topics(std::move(names));
   for (const auto& sessions : sessions_) {
     sessions->reactor().PostCall(
@@ -33,6 +36,20 @@ bool Node::HasOtherLogin(const std::string& user_name) {
       std::ranges::any_of(bridges_->List(), is_local_user)) {
     return true;
   }
+  return IsFileUser(user_name);
+}
+
+bool Node::MayBecomeGlobal(const auth::User& user) {
+  const auto defaults_to_global = [](const config::Listener& listener) {
+    return listener.tenant.empty() && listener.tls.tenant == config::TlsTenant::kNone;
+  };
+  if (settings_.tenancy.required || std::ranges::none_of(settings_.listeners, defaults_to_global)) {
+    return false;
+  }
+  return user.password_hash.empty() ? HasOtherLogin(user.name) : IsFileUser(user.name);
+}
+
+bool Node::IsFileUser(const std::string& user_name) {
   const auto is_listed = [this, user_name] { return store_.gate().access()->ListsUser(user_name); };
   return admin::Ask(store_.loop(), is_listed).value_or(true);
 }

@@ -70,6 +70,7 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
   admin_->ReloadCertificates();
   UseLimits(now);
   hooks_.ClearCaches();
+  tenants_->SetDefaults(now.tenancy.defaults);
   file_definitions_->Reload(now);
   sinks_.Configure(now.sinks);
   ProtectStateTopics(now.bridges);

@@ -116,6 +116,7 @@ class ClusterPeers final : public Peers {
     own = admin::WithExplainSteps(sources.node, std::move(own));
     own = admin::WithNodeSinkCalls(sources.node, sources.sinks, std::move(own));
     own = sources.definitions.WithNodeCalls(std::move(own));
+    own = sources.tenants.WithNodeCalls(std::move(own));
     auto nodes = std::make_unique<admin::Nodes>(sources.node, std::move(own), cluster_.questions());
     nodes_ = nodes.get();
     sources.overview.AddPublicCalls(nodes_, calls);
@@ -124,7 +125,7 @@ class ClusterPeers final : public Peers {
     admin::AddClusterWideAccountCalls(sources.accounts, *nodes_, calls);
     admin::AddClusterWideFileCalls(*nodes_, calls);
     admin::AddSearchCalls(sources.node, nodes_, calls);
-    admin::AddUserDeletion(calls);
+    admin::AddUserDeletion(sources.accounts, calls);
     admin::ReportQuorumInCalls(*quorum_, calls);
     return nodes;
   }
@@ -172,7 +173,7 @@ std::unique_ptr<admin::Nodes> Peers::AddUserCalls(const CallSources& sources,
                                                   admin::CallTable& calls) {
   sources.overview.AddPublicCalls(nullptr, calls);
   admin::AddSearchCalls(sources.node, nullptr, calls);
-  admin::AddUserDeletion(calls);
+  admin::AddUserDeletion(sources.accounts, calls);
   return nullptr;
 }
 

@@ -17,6 +17,7 @@
 #include "broker/admin/handlers/quorum_watch.h"
 #include "broker/admin/nodes/nodes.h"
 #include "broker/admin/streams/definition_service.h"
+#include "broker/admin/tenants/tenant_service.h"
 #include "broker/config/settings.h"
 #include "broker/net/licence.h"
 #include "broker/node/admin_port.h"
@@ -41,6 +42,7 @@ class Peers {
     admin::AccountService& accounts;
     admin::OverviewService& overview;
     admin::DefinitionService& definitions;
+    admin::TenantService& tenants;
     const sink::Sinks& sinks;
   };
 

@@ -541,7 +541,7 @@ class Backup(OwnBrokerTest):
             lines = file.readlines()
         for changed, reason in (
                 (lines[:-1], "the backup is truncated"),
-                ([lines[0].replace('"ternmq_backup":4', '"ternmq_backup":6'), *lines[1:]],
+                ([lines[0].replace('"ternmq_backup":4', '"ternmq_backup":7'), *lines[1:]],
                  f"the backup was written by a newer ternctl ({json.loads(lines[0])['program']}); use that version"),
                 ([line.replace("s/1", "s/2") for line in lines], "the backup is corrupted"),
                 (lines[:2] + lines[3:], "the backup is corrupted"),

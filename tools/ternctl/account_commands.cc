@@ -177,7 +177,8 @@ class AccountCommandBuilder {
              {"RESTRICTED", "restricted"},
              {"CLIENT", "client_id"},
              {"RULES", "rules", &CountItems},
-             {"ROLES", "roles", &JoinNames}});
+             {"ROLES", "roles", &JoinNames},
+             {"TENANT", "tenant"}});
     AddShow("/users/{name}",
             "Show a user with its own rules and those of its roles.\n"
             "To test a topic: ternctl explain --topic TOPIC --user USER");
@@ -387,7 +388,7 @@ class AccountCommandBuilder {
           ->check(CLI::IsMember({"read", "write", "readwrite", "deny"}).description(""));
       command
           .add_option("FILTER", arguments_->filter,
-                      "Topic filter; %u is the user name, %c the client identifier")
+                      "Topic filter; %u is the user name, %c the client identifier, %t the tenant")
           ->required();
     };
     add("add-rule", "Add an access rule", "add_rules");

@@ -25,7 +25,7 @@ void ForEachAccountRow(const AskWithRetry& ask, const char* path, const char* ro
 }  // namespace
 
 bool IsAccountRecord(std::string_view kind) {
-  return kind == "role" || kind == "user" || kind == "ban";
+  return kind == "tenant" || kind == "role" || kind == "user" || kind == "ban";
 }
 
 bool HasAccounts(const AskWithRetry& ask) {
@@ -36,6 +36,22 @@ bool HasAccounts(const AskWithRetry& ask) {
     if (refusal.status() != kHttpNotFound) throw;
     return false;
   }
+}
+
+std::optional<std::vector<Json>> ExportTenants(const AskWithRetry& ask) {
+  std::optional<std::vector<Json>> records;
+  try {
+    ForEachAccountRow(ask, "/tenants", "tenants", [&](const Json& tenant) {
+      if (!records) records.emplace();
+      if (tenant.at("state") == "deleting") return;
+      Json record = {{"name", tenant.at("name")}, {"disabled", tenant.at("state") == "disabled"}};
+      for (const auto& quota : accounts::kQuotaFields) record[quota.name] = tenant.at(quota.name);
+      records->push_back(std::move(record));
+    });
+  } catch (const Refusal& refusal) {
+    if (refusal.status() != kHttpNotFound) throw;
+  }
+  return records;
 }
 
 void ExportAccounts(const AskWithRetry& ask,
@@ -59,6 +75,7 @@ void ExportAccounts(const AskWithRetry& ask,
 }
 
 void AccountUploader::Add(const std::string& kind, Json record) {
+  if (batch_.contains("tenants") != (kind == "tenant")) Flush();
   batch_bytes_ += record.dump().size();
   batch_[kind + "s"].push_back(std::move(record));
   if (++batch_records_ == accounts::kEditsMax || batch_bytes_ > kAccountBatchBytes) Flush();
@@ -67,7 +84,7 @@ void AccountUploader::Add(const std::string& kind, Json record) {
 void AccountUploader::Flush() {
   if (batch_records_ == 0) return;
   batch_["replace"] = replace_;
-  ask_("POST", "/import/accounts", {}, batch_);
+  ask_("POST", batch_.contains("tenants") ? "/import/tenants" : "/import/accounts", {}, batch_);
   sent_ += std::exchange(batch_records_, 0);
   batch_bytes_ = 0;
   batch_ = nullptr;

@@ -1,12 +1,14 @@
-// Reads all run-time users, roles and bans from a broker, and writes many of them to one.
+// Reads all tenants, run-time users, roles and bans from a broker, and writes many of them to one.
 //
-// Records are JSON objects of the kinds "role", "user" and "ban" (FORMAT.md).
+// Records are JSON objects of the kinds "tenant", "role", "user" and "ban" (FORMAT.md).
 #pragma once
 
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tools/ternctl/admin_port.h"
 
@@ -20,6 +22,9 @@ using AskWithRetry = std::function<Json(const char* verb, const char* path,
 
 // False also for a broker that is too old to have them.
 [[nodiscard]] bool HasAccounts(const AskWithRetry& ask);
+
+// Omits those that are being deleted. Returns nothing if the broker has none at all.
+[[nodiscard]] std::optional<std::vector<Json>> ExportTenants(const AskWithRetry& ask);
 
 // Passes each role to `take` before the users that have it.
 void ExportAccounts(const AskWithRetry& ask,

@@ -48,13 +48,15 @@ std::runtime_error FileProblem(const std::string& file) {
   return std::runtime_error(file + ": " + std::strerror(errno));
 }
 
-// Run-time users, roles and bans.
+// Tenants, run-time users, roles and bans.
 struct AccountCounts {
+  std::uint64_t tenants = 0;
   std::uint64_t users = 0;
   std::uint64_t roles = 0;
   std::uint64_t bans = 0;
 
   void Add(std::string_view kind) {
+    if (kind == "tenant") ++tenants;
     if (kind == "user") ++users;
     if (kind == "role") ++roles;
     if (kind == "ban") ++bans;
@@ -66,7 +68,8 @@ std::string Sentence(const char* done, const BackupCounts& counts, const Account
                      FormatCount(counts.queued, "queued message") + ", " +
                      FormatCount(counts.retained, "retained message") + ", " +
                      FormatCount(counts.wills, "will");
-  if (counts.accounts > 0) {
+  if (accounts.tenants > 0) text += ", " + FormatCount(accounts.tenants, "tenant");
+  if (counts.accounts > accounts.tenants) {
     text += ", " + FormatCount(accounts.users, "user") + ", " +
             FormatCount(accounts.roles, "role") + ", " + FormatCount(accounts.bans, "ban");
   }
@@ -199,6 +202,7 @@ struct BridgeTraces {
 
 BridgeTraces ReadBridgeTraces(const AdminPort& port) {
   BridgeTraces traces;
+  if (!port.tenant().empty()) return traces;
   try {
     const Json answer = AskUntilItIsDone(port, "GET", "/bridges", {});
     for (const Json& bridge : answer.at("bridges")) {
@@ -442,12 +446,34 @@ class Importer {
   std::string problems_;
 };
 
+// An import into a tenant must not change what the whole cluster shares.
+class ClusterRecordFilter {
+ public:
+  bool Skip(const std::string& kind, const Json& content) {
+    if (kind != "queued") is_bridge_ = kind == "session" && content.contains("bridge");
+    if (!is_bridge_ && !IsAccountRecord(kind)) return false;
+    ++skipped_;
+    return true;
+  }
+
+  [[nodiscard]] std::string FormatWarning() const {
+    if (skipped_ == 0) return {};
+    return "ternctl: warning: skipped " + FormatCount(skipped_, "line") +
+           ": --tenant imports no users, roles, bans, tenants or bridge queues\n";
+  }
+
+ private:
+  bool is_bridge_ = false;
+  std::uint64_t skipped_ = 0;
+};
+
 // Whether a list has a row whose `key` is not in `ignored`.
 bool HasOtherRows(const AdminPort& port, const char* path, const char* rows, const char* key,
-                  const std::set<std::string>& ignored) {
+                  const std::set<std::string>& ignored, const char* filter = "") {
   std::string cursor;
   do {
-    const Json page = AskUntilItIsDone(port, "GET", path, {{"limit", "1"}, {"cursor", cursor}});
+    const Json page = AskUntilItIsDone(port, "GET", path,
+                                       {{"limit", "1"}, {"filter", filter}, {"cursor", cursor}});
     for (const Json& row : page.at(rows)) {
       if (!ignored.contains(row.value(key, ""))) return true;
     }
@@ -456,9 +482,11 @@ bool HasOtherRows(const AdminPort& port, const char* path, const char* rows, con
   return false;
 }
 
-void DemandEmpty(const AdminPort& port, const BridgeTraces& bridges) {
+void DemandEmpty(const AdminPort& port, const BridgeTraces& bridges, bool has_tenants) {
   if (HasOtherRows(port, "/sessions", "sessions", "client_id", bridges.empty_sessions) ||
-      HasOtherRows(port, "/retained", "topics", "topic", bridges.state_topics)) {
+      HasOtherRows(port, "/retained", "topics", "topic", bridges.state_topics) ||
+      (has_tenants &&
+       HasOtherRows(port, "/retained", "topics", "topic", bridges.state_topics, "$tenant/#"))) {
     throw std::runtime_error(
         "the broker already has sessions or retained messages; use --replace to restore anyway and "
         "overwrite those found in the backup");
@@ -514,14 +542,14 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
     if (!file) throw FileProblem(part);
   }
   std::ostream& out = to_stdout ? std::cout : file;
-  const bool has_accounts = HasAccounts(BindPort(port));
+  const auto tenants = port.tenant().empty() ? ExportTenants(BindPort(port)) : std::nullopt;
+  const bool has_accounts = port.tenant().empty() && HasAccounts(BindPort(port));
   const StreamDefinitions streams = ReadStreamDefinitions(port);
-  BackupWriter writer(out, arguments.sealed, !streams.empty());
-  AccountCounts account_counts;
+  BackupWriter writer(out, arguments.sealed, !streams.empty(), tenants);
+  AccountCounts account_counts{.tenants = writer.counts().accounts};
   if (has_accounts) {
     ExportAccounts(BindPort(port), [&](const char* kind, const Json& record) {
-      writer.Account(kind, record);
-      account_counts.Add(kind);
+      if (writer.Account(kind, record)) account_counts.Add(kind);
     });
   }
   // Records on stdout may reach the same terminal, also through a pipe.
@@ -544,11 +572,13 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
     if (!file) throw FileProblem(arguments.file);
   }
   std::int64_t elapsed_s = 0;
+  bool has_tenants = false;
   ConnectionEnds ends;
   StreamImporter streams(port);
   if (arguments.sealed) {
     Progress verification;
     const BackupRead read = ReadBackup(file, true, [&](const std::string& kind, Json& content) {
+      has_tenants = has_tenants || kind == "tenant";
       if (arguments.replace) ends.Add(kind, content);
       if (IsStreamLine(kind) && kind != "record") streams.CheckDefinition(kind, content);
       verification.Update([&] { return "verifying" + FormatPercentRead(file, arguments.file); });
@@ -560,7 +590,7 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
     file.seekg(0);
   }
   const BridgeTraces bridges = ReadBridgeTraces(port);
-  if (arguments.sealed && !arguments.replace) DemandEmpty(port, bridges);
+  if (arguments.sealed && !arguments.replace) DemandEmpty(port, bridges, has_tenants);
   Importer importer(port, elapsed_s, bridges.state_topics, ends);
   AccountUploader accounts(BindPort(port), arguments.replace || !arguments.sealed);
   AccountCounts account_counts;
@@ -568,10 +598,12 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   const auto describe = [&] {
     return FormatProgress("restoring" + FormatPercentRead(file, arguments.file), importer.counts());
   };
+  ClusterRecordFilter cluster_records;
   bool is_watcher = false;  // the last session read
   ReadBackup(from_stdin ? std::cin : file, arguments.sealed,
              [&](const std::string& kind, Json& content) {
                progress.Update(describe);
+               if (!port.tenant().empty() && cluster_records.Skip(kind, content)) return;
                account_counts.Add(kind);
                if (IsAccountRecord(kind)) return accounts.Add(kind, std::move(content));
                accounts.Flush();  // wills are checked against them
@@ -603,7 +635,7 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   counts.streams = streams.counts();
   Answer answer = Done("restored", counts, account_counts,
                        importer.problems() + streams.FormatProblems(), output);
-  answer.problem += streams.FormatWarnings();
+  answer.problem += streams.FormatWarnings() + cluster_records.FormatWarning();
   return answer;
 }
 

@@ -8,12 +8,14 @@
 #include <utility>
 
 #include "broker/config/version.h"
+#include "broker/tenancy/names.h"
 #include "tools/ternctl/account_transfer.h"
 
 namespace tern::ctl {
 namespace {
 
-constexpr int kVersion = 5;
+constexpr int kVersion = 6;
+constexpr int kVersionWithoutTenants = 5;
 constexpr int kVersionWithoutStreams = 4;
 // In Base64. A shorter payload is repeated.
 constexpr std::size_t kSharedPayloadBytesMin = 256;
@@ -141,12 +143,29 @@ std::string Sha256::Take() {
 
 // ---- Writing ----------------------------------------------------------------------------------
 
-BackupWriter::BackupWriter(std::ostream& out, bool sealed, bool has_streams)
+BackupWriter::BackupWriter(std::ostream& out, bool sealed, bool has_streams,
+                           const std::optional<std::vector<Json>>& tenants)
     : out_(out), sealed_(sealed) {
-  if (!sealed_) return;
-  WriteLine({{"ternmq_backup", has_streams ? kVersion : kVersionWithoutStreams},
-             {"program", config::Version()},
-             {"time", TimeText(std::chrono::system_clock::now())}});
+  if (sealed_) {
+    const int older_version = has_streams ? kVersionWithoutTenants : kVersionWithoutStreams;
+    WriteLine({{"ternmq_backup", tenants && !tenants->empty() ? kVersion : older_version},
+               {"program", config::Version()},
+               {"time", TimeText(std::chrono::system_clock::now())}});
+  }
+  if (!tenants) return;
+  tenants_.emplace();
+  for (const Json& tenant : *tenants) {
+    tenants_->insert(tenant.value("name", ""));
+    Account("tenant", tenant);
+  }
+}
+
+bool BackupWriter::IsSkipped(std::string_view tenant) const {
+  return tenants_ && !tenant.empty() && !tenants_->contains(tenant);
+}
+
+bool BackupWriter::IsClientSkipped(const Json& record) const {
+  return IsSkipped(tenancy::SplitName(record.value("client_id", "")).tenant);
 }
 
 void BackupWriter::WriteLine(const Json& object) {
@@ -179,36 +198,49 @@ void BackupWriter::WriteMessage(const char* kind, const Json& message) {
   Write(kind, reference);
 }
 
-void BackupWriter::Account(const char* kind, const Json& record) {
+bool BackupWriter::Account(const char* kind, const Json& record) {
+  if (IsSkipped(record.value("tenant", "")) ||
+      IsSkipped(tenancy::SplitName(record.value("value", "")).tenant)) {
+    return false;
+  }
   Write(kind, record);
   ++counts_.accounts;
+  return true;
 }
 
 void BackupWriter::WriteStreamLine(const std::string& kind, const Json& content) {
+  const std::string name = content.value(kind == "record" ? "stream" : "name", "");
+  if (IsSkipped(tenancy::SplitStream(name).tenant)) return;
   Write(kind.c_str(), content);
   counts_.streams.Add(kind);
 }
 
 void BackupWriter::Retained(const Json& message) {
+  if (IsSkipped(tenancy::SplitTopic(message.value("topic", "")).tenant)) return;
   WriteMessage("retained", message);
   ++counts_.retained;
 }
 
 void BackupWriter::Session(const Json& session) {
+  skips_session_ = IsClientSkipped(session);
+  if (skips_session_) return;
   Write("session", session);
   ++counts_.sessions;
 }
 
 void BackupWriter::Queued(const Json& message) {
+  if (skips_session_) return;
   WriteMessage("queued", message);
   ++counts_.queued;
 }
 
 void BackupWriter::Connection(const Json& connection) {
+  if (IsClientSkipped(connection)) return;
   Write("connection", connection);
 }
 
 void BackupWriter::Will(const Json& will) {
+  if (IsClientSkipped(will)) return;
   Write("will", will);
   ++counts_.wills;
 }

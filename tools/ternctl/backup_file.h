@@ -9,9 +9,12 @@
 #include <istream>
 #include <map>
 #include <memory>
+#include <optional>
 #include <ostream>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tools/ternctl/admin_port.h"
 
@@ -39,7 +42,7 @@ struct BackupCounts {
   std::uint64_t sessions = 0;
   std::uint64_t queued = 0;
   std::uint64_t wills = 0;
-  std::uint64_t accounts = 0;  // run-time users, roles and bans
+  std::uint64_t accounts = 0;  // tenants, run-time users, roles and bans
   StreamCounts streams;
 
   friend bool operator==(const BackupCounts&, const BackupCounts&) = default;
@@ -60,9 +63,12 @@ class BackupWriter {
  public:
   // `sealed`: with the first and the last line. `out` outlives it; whoever owns it sees whether it
   // could be written to. Only a sealed file refers to earlier payloads.
-  BackupWriter(std::ostream& out, bool sealed, bool has_streams);
+  // Writes `tenants`, and from then on skips the records of all other tenants.
+  BackupWriter(std::ostream& out, bool sealed, bool has_streams,
+               const std::optional<std::vector<Json>>& tenants);
 
-  void Account(const char* kind, const Json& record);
+  // False if it is skipped.
+  bool Account(const char* kind, const Json& record);
   void WriteStreamLine(const std::string& kind, const Json& content);
   void Retained(const Json& message);
   void Session(const Json& session);
@@ -73,12 +79,16 @@ class BackupWriter {
   [[nodiscard]] const BackupCounts& counts() const { return counts_; }
 
  private:
+  [[nodiscard]] bool IsSkipped(std::string_view tenant) const;
+  [[nodiscard]] bool IsClientSkipped(const Json& record) const;
   void Write(const char* kind, const Json& content);
   void WriteMessage(const char* kind, const Json& message);
   void WriteLine(const Json& object);
 
   std::ostream& out_;
   const bool sealed_;
+  std::optional<std::set<std::string, std::less<>>> tenants_;
+  bool skips_session_ = false;
   Sha256 sum_;
   BackupCounts counts_;
   std::uint64_t offset_ = 0;  // of the next line

@@ -6,9 +6,9 @@
 
 #include "broker/admin/accounts/account_service.h"
 #include "broker/admin/accounts/messages.h"
+#include "broker/admin/accounts/table_page.h"
 #include "broker/admin/calls/ask.h"
-#include "broker/admin/calls/page.h"
-#include "storage/base/fields.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::admin {
 namespace {
@@ -16,46 +16,45 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 using accounts::Mode;
 
-constexpr std::size_t kPageBytesMax = std::size_t{1} << 20U;
-
-template <typename Row>
-bool IsListed(const Row& row, const std::string& prefix) {
-  if constexpr (std::is_same_v<Row, auth::Ban>) {
-    return row.value.starts_with(prefix) && !row.IsExpired(auth::GetUnixSeconds());
-  } else {
-    return row.name.starts_with(prefix);
-  }
+// The name under which a list of `tenant` shows the row; empty if it does not.
+std::string_view GetListedName(const auth::User& user, std::string_view tenant) {
+  return tenant.empty() || user.tenant == tenant ? user.name : std::string_view();
+}
+std::string_view GetListedName(const auth::Role& role, std::string_view /*tenant*/) {
+  return role.name;
+}
+std::string_view GetListedName(const auth::Ban& ban, std::string_view tenant) {
+  if (ban.IsExpired(auth::GetUnixSeconds())) return {};
+  if (tenant.empty()) return ban.value;
+  const auto split = tenancy::SplitName(ban.value);
+  return split.tenant == tenant ? split.local : std::string_view();
 }
 
 template <typename Row, typename Message>
 Outcome ReadPage(const auth::SortedTable<Row>& rows, const v1::ListAccountsRequest& request,
                  google::protobuf::RepeatedPtrField<Message>& messages, std::string& next) {
-  const auto after = ParseCursor(request.cursor());
-  if (!after) return {Outcome::Kind::kInvalid, "invalid cursor; use `next` of the previous page"};
-  Page page(request.limit());
-  std::size_t bytes = 0;
-  const Row* last = nullptr;
-  rows.VisitAfter(AsText(*after), [&](const Row& row) {
-    if (!IsListed(row, request.prefix())) return true;
-    if (last != nullptr && (page.wanted() == 0 || bytes > kPageBytesMax)) {
-      next = CursorText(AsBytes(last->name));
-      return false;
-    }
+  const auto get_name = [&](const Row& row) { return GetListedName(row, request.tenant()); };
+  return ReadTablePage(rows, request, next, get_name, [&](const Row& row, std::string_view name) {
     Message& message = *messages.Add();
     WriteRow(row, message);
-    bytes += message.ByteSizeLong();
-    page.Took(1);
-    last = &row;
-    return true;
+    if constexpr (std::is_same_v<Message, v1::Ban>) message.set_value(std::string(name));
+    if constexpr (std::is_same_v<Message, v1::StoredUser>) {
+      if (!request.tenant().empty()) message.clear_tenant();
+    }
+    return message.ByteSizeLong();
   });
-  return {};
 }
 
 template <typename Row, typename Message>
 Outcome ReadRow(const auth::SortedTable<Row>& rows, const std::string& kind,
-                const std::string& name, Message& message) {
+                const v1::AccountName& request, Message& message) {
+  const std::string& name = request.name();
   const Row* const row = rows.Find(name);
   if (row == nullptr) return {Outcome::Kind::kNotFound, kind + " \"" + name + "\" does not exist"};
+  if (GetListedName(*row, request.tenant()).empty()) {
+    return {Outcome::Kind::kNotFound,
+            kind + " \"" + name + "\" is not in tenant " + request.tenant()};
+  }
   WriteRow(*row, message);
   return {};
 }
@@ -78,17 +77,6 @@ Outcome ReadStatus(const AccountService& service, const v1::GetAccountStatusRequ
   status.set_users(static_cast<std::uint32_t>(accounts->users.size()));
   status.set_roles(static_cast<std::uint32_t>(accounts->roles.size()));
   status.set_bans(static_cast<std::uint32_t>(accounts->bans.size()));
-  return {};
-}
-
-Outcome AwaitEnforcedHere(const AccountService& service, std::uint64_t revision) {
-  const auto end = std::chrono::steady_clock::now() + kPatience;
-  while (service.AwaitEnforced(revision) < revision) {
-    if (std::chrono::steady_clock::now() < end) continue;
-    return {Outcome::Kind::kTimeout,
-            "the change is committed and applies to new connections, but the node is overloaded "
-            "and is still checking its connected clients"};
-  }
   return {};
 }
 
@@ -145,10 +133,10 @@ void AddAccountReads(CallAdder& adder) {
     return ReadPage(all.bans, request, *page.mutable_bans(), *page.mutable_next());
   });
   adder.AddRead<v1::AccountName, v1::User>("GetUser", [](auto& all, auto& request, auto& user) {
-    return ReadRow(all.users, "user", request.name(), user);
+    return ReadRow(all.users, "user", request, user);
   });
   adder.AddRead<v1::AccountName, v1::Role>("GetRole", [](auto& all, auto& request, auto& role) {
-    return ReadRow(all.roles, "role", request.name(), role);
+    return ReadRow(all.roles, "role", request, role);
   });
 }
 
@@ -166,11 +154,17 @@ void AddAccountChanges(CallAdder& adder) {
   adder.AddChange<v1::ChangeUserRequest>("CreateUser", edit_user(Mode::kCreate));
   adder.AddChange<v1::ChangeUserRequest>("UpdateUser", edit_user(Mode::kUpdate));
   adder.AddChange<v1::AccountName>("DeleteUser", [](const auto& request, auto& change) {
-    return AddEdit(accounts::UserEdit{Mode::kDelete, request.name()}, change);
+    return AddEdit(
+        accounts::UserEdit{
+            .mode = Mode::kDelete, .name = request.name(), .tenant = request.tenant()},
+        change);
   });
   adder.AddChange<v1::ChangeRoleRequest>("CreateRole", edit_role(Mode::kCreate));
   adder.AddChange<v1::ChangeRoleRequest>("UpdateRole", edit_role(Mode::kUpdate));
   adder.AddChange<v1::AccountName>("DeleteRole", [](const auto& request, auto& change) {
+    if (!request.tenant().empty()) {
+      return Outcome(Outcome::Kind::kInvalid, "tenant: roles are shared by all tenants");
+    }
     return AddEdit(accounts::RoleEdit{Mode::kDelete, request.name()}, change);
   });
   adder.AddChange<v1::CreateBanRequest>("CreateBan", edit);
@@ -179,6 +173,17 @@ void AddAccountChanges(CallAdder& adder) {
 }
 
 }  // namespace
+
+Outcome AwaitEnforcedHere(const AccountService& service, std::uint64_t revision) {
+  const auto end = std::chrono::steady_clock::now() + kPatience;
+  while (service.AwaitEnforced(revision) < revision) {
+    if (std::chrono::steady_clock::now() < end) continue;
+    return {Outcome::Kind::kTimeout,
+            "the change is committed and applies to new connections, but the node is overloaded "
+            "and is still checking its connected clients"};
+  }
+  return {};
+}
 
 void AddAccountCalls(AccountService& service, bool standalone, CallTable& table) {
   table.Describe(*v1::User::descriptor()->file());

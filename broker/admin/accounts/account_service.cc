@@ -6,6 +6,7 @@
 
 #include "broker/accounts/encoding.h"
 #include "broker/admin/calls/ask.h"
+#include "broker/tenancy/names.h"
 #include "cluster/life/admission.h"
 
 namespace tern::admin {
@@ -59,10 +60,21 @@ Outcome AccountService::CheckLease() const {
           "ask another node"};
 }
 
+Outcome AccountService::CheckTenant(const std::string& tenant) const {
+  if (tenant.empty() || source_.Get()->tenants.Find(tenant) != nullptr) return {};
+  if (!tenancy::IsValidName(tenant)) return {Outcome::Kind::kInvalid, tenancy::kNameRule};
+  return {Outcome::Kind::kNotFound, "tenant \"" + tenant + "\" does not exist; create it first"};
+}
+
 Outcome AccountService::Commit(const accounts::Change& change, std::uint64_t& revision) {
   if (Outcome outcome = MaybeAddGroup(); !outcome.done()) return outcome;
-  const accounts::Change complete =
-      accounts::AddDeletionBans(change, *source_.Get(), environment_.has_other_login);
+  for (const accounts::Edit& edit : change.edits) {
+    const auto* const user = std::get_if<accounts::UserEdit>(&edit);
+    if (user == nullptr) continue;
+    if (Outcome outcome = CheckTenant(user->tenant); !outcome.done()) return outcome;
+  }
+  const accounts::Change complete = accounts::AddDeletionBans(
+      change, *source_.Get(), environment_.has_other_login, environment_.may_become_global);
   return CommitEntry(accounts::EncodeChange(complete), revision);
 }
 

@@ -30,6 +30,7 @@ class AccountService {
     bool has_group = false;
     std::function<Status()> record_group;     // makes `has_group` true for all later starts; blocks
     accounts::HasOtherLogin has_other_login;  // blocks
+    accounts::MayBecomeGlobal may_become_global;  // blocks
   };
 
   AccountService() : replica_(source_, [this] { OnChange(); }) {}
@@ -44,6 +45,8 @@ class AccountService {
 
   // Fails on a node whose accounts may be stale.
   Outcome CheckLease() const;
+  // Fails if a user cannot have this tenant. An older node would ignore it, or fail to apply it.
+  Outcome CheckTenant(const std::string& tenant) const;
   // Commits a validated change. kUnavailable: nothing was proposed, because another node leads.
   Outcome Commit(const accounts::Change& change, std::uint64_t& revision);
   // The same for any entry of accounts::Replica, after MaybeAddGroup().

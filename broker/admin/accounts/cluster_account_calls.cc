@@ -12,15 +12,6 @@ namespace {
 
 namespace v1 = ternmq::admin::v1;
 
-Outcome AwaitEnforcedEverywhere(const AccountService& service, Nodes& nodes,
-                                std::uint64_t revision) {
-  v1::GetAccountStatusRequest request;
-  request.set_min_revision(std::to_string(revision));
-  return cluster_change::AwaitEverywhere<v1::AccountStatus>(
-      nodes, "GetAccountStatus", request, revision,
-      [&] { return service.AwaitEnforced(revision); });
-}
-
 template <typename Request>
 void AddClusterWideChange(AccountService& service, Nodes& nodes, CallTable& table,
                           const char* method) {
@@ -31,6 +22,10 @@ void AddClusterWideChange(AccountService& service, Nodes& nodes, CallTable& tabl
         Outcome outcome;
         if constexpr (std::is_same_v<Request, v1::ChangeUserRequest>) {
           outcome = HashRequestPassword(request);
+        } else if constexpr (std::is_same_v<Request, v1::ImportAccountsRequest>) {
+          for (const v1::StoredUser& user : request.users()) {
+            if (outcome.done()) outcome = service.CheckTenant(user.tenant());
+          }
         }
         if (outcome.done())
           outcome = cluster_change::CommitOnLeader(nodes, method, request, response);
@@ -40,6 +35,15 @@ void AddClusterWideChange(AccountService& service, Nodes& nodes, CallTable& tabl
 }
 
 }  // namespace
+
+Outcome AwaitEnforcedEverywhere(const AccountService& service, Nodes& nodes,
+                                std::uint64_t revision) {
+  v1::GetAccountStatusRequest request;
+  request.set_min_revision(std::to_string(revision));
+  return cluster_change::AwaitEverywhere<v1::AccountStatus>(
+      nodes, "GetAccountStatus", request, revision,
+      [&] { return service.AwaitEnforced(revision); });
+}
 
 void AddClusterWideAccountCalls(AccountService& service, Nodes& nodes, CallTable& table) {
   AddClusterWideChange<v1::ChangeUserRequest>(service, nodes, table, "CreateUser");

@@ -4,6 +4,7 @@
 
 #include "broker/accounts/validation.h"
 #include "broker/auth/password_text.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::admin {
 namespace {
@@ -47,12 +48,14 @@ accounts::UserEdit ReadUserFields(const Message& message, Mode mode) {
   if (message.has_client_id()) edit.client_id = message.client_id();
   if (message.has_disabled()) edit.disabled = message.disabled();
   if (message.has_restricted()) edit.restricted = message.restricted();
+  edit.tenant = message.tenant();
   return edit;
 }
 
 template <typename Message>
 void WriteUserFields(const auth::User& user, Message& message) {
   message.set_name(user.name);
+  if (!user.tenant.empty()) message.set_tenant(user.tenant);
   message.set_client_id(user.client_id);
   message.set_disabled(user.disabled);
   message.set_restricted(user.restricted);
@@ -60,10 +63,15 @@ void WriteUserFields(const auth::User& user, Message& message) {
   WriteRules(user.rules, *message.mutable_rules());
 }
 
-Outcome AddBanEdit(const std::string& kind_name, accounts::BanEdit edit, accounts::Change& change) {
+Outcome AddBanEdit(const std::string& kind_name, const std::string& tenant, accounts::BanEdit edit,
+                   accounts::Change& change) {
   const std::optional<auth::BanKind> kind = accounts::ParseBanKind(kind_name);
   if (!kind) return {Outcome::Kind::kInvalid, "the kind of a ban must be client, user or network"};
+  if (!tenant.empty() && *kind == auth::BanKind::kNetwork) {
+    return {Outcome::Kind::kInvalid, "a network cannot be banned within a tenant; omit the tenant"};
+  }
   edit.kind = *kind;
+  if (!edit.value.empty()) edit.value = tenancy::QualifyName(tenant, edit.value);
   return AddEdit(std::move(edit), change);
 }
 
@@ -73,15 +81,20 @@ Outcome AddImportedRole(const v1::Role& role, Mode mode, accounts::Change& chang
   return AddEdit(std::move(edit), change);
 }
 
-Outcome AddImportedUser(const v1::StoredUser& user, Mode mode, accounts::Change& change) {
+Outcome AddImportedUser(const v1::StoredUser& user, const std::string& tenant, Mode mode,
+                        accounts::Change& change) {
   accounts::UserEdit edit = ReadUserFields(user, mode);
+  if (edit.tenant.empty()) edit.tenant = tenant;
+  if (!tenant.empty() && edit.tenant != tenant) {
+    return {Outcome::Kind::kInvalid, "tenant: an imported user belongs to another one"};
+  }
   edit.rules.clear = user.has_restricted();
   edit.add_roles.assign(user.roles().begin(), user.roles().end());
   if (Outcome outcome = ReadRules(user.rules(), edit.rules.add); !outcome.done()) return outcome;
   return AddEdit(std::move(edit), change);
 }
 
-Outcome AddImportedBan(const v1::Ban& ban, accounts::Change& change) {
+Outcome AddImportedBan(const v1::Ban& ban, const std::string& tenant, accounts::Change& change) {
   accounts::BanEdit edit{.value = ban.value(), .reason = ban.reason(), .created_s = change.now_s};
   if (ban.has_created_at()) edit.created_s = static_cast<std::uint64_t>(ban.created_at().seconds());
   if (ban.has_expires_at()) {
@@ -89,7 +102,7 @@ Outcome AddImportedBan(const v1::Ban& ban, accounts::Change& change) {
     edit.expires_s =
         static_cast<std::uint64_t>(std::max<std::int64_t>(ban.expires_at().seconds(), 1));
   }
-  return AddBanEdit(ban.kind(), std::move(edit), change);
+  return AddBanEdit(ban.kind(), tenant, std::move(edit), change);
 }
 
 }  // namespace
@@ -131,7 +144,7 @@ Outcome AddEdits(const v1::CreateBanRequest& request, accounts::Change& change) 
   // The current second has begun already, and a ban must not be shorter than asked for.
   const std::uint64_t expires_s =
       request.duration_s() == 0 ? 0 : change.now_s + 1 + request.duration_s();
-  return AddBanEdit(request.kind(),
+  return AddBanEdit(request.kind(), request.tenant(),
                     {.value = request.value(),
                      .reason = request.reason(),
                      .created_s = change.now_s,
@@ -140,7 +153,8 @@ Outcome AddEdits(const v1::CreateBanRequest& request, accounts::Change& change) 
 }
 
 Outcome AddEdits(const v1::DeleteBanRequest& request, accounts::Change& change) {
-  return AddBanEdit(request.kind(), {.mode = Mode::kDelete, .value = request.value()}, change);
+  return AddBanEdit(request.kind(), request.tenant(),
+                    {.mode = Mode::kDelete, .value = request.value()}, change);
 }
 
 Outcome AddEdits(const v1::ImportAccountsRequest& request, accounts::Change& change) {
@@ -154,10 +168,12 @@ Outcome AddEdits(const v1::ImportAccountsRequest& request, accounts::Change& cha
     if (Outcome outcome = AddImportedRole(role, mode, change); !outcome.done()) return outcome;
   }
   for (const v1::StoredUser& user : request.users()) {
-    if (Outcome outcome = AddImportedUser(user, mode, change); !outcome.done()) return outcome;
+    Outcome outcome = AddImportedUser(user, request.tenant(), mode, change);
+    if (!outcome.done()) return outcome;
   }
   for (const v1::Ban& ban : request.bans()) {
-    if (Outcome outcome = AddImportedBan(ban, change); !outcome.done()) return outcome;
+    Outcome outcome = AddImportedBan(ban, request.tenant(), change);
+    if (!outcome.done()) return outcome;
   }
   return {};
 }

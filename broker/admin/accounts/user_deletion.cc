@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "broker/admin/accounts/account_calls.h"
+#include "broker/admin/accounts/account_service.h"
+#include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/accounts.pb.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -38,8 +40,9 @@ std::string MakeUnknownPassword() {
 
 class UserDeletion {
  public:
-  explicit UserDeletion(const CallTable& table)
-      : get_user_(table.FindMethod("GetUser")->run),
+  UserDeletion(const auth::AccountSource& accounts, const CallTable& table)
+      : accounts_(accounts),
+        get_user_(table.FindMethod("GetUser")->run),
         update_user_(table.FindMethod("UpdateUser")->run),
         delete_user_(table.FindMethod("DeleteUser")->run),
         list_sessions_(table.FindMethod("ListSessions")->run),
@@ -50,7 +53,8 @@ class UserDeletion {
     if (Outcome outcome = get_user_(request, user); !outcome.done()) return outcome;
     v1::ChangeUserRequest lock;
     lock.set_name(request.name());
-    if (user.restricted() || user.disabled() || !user.client_id().empty()) {
+    if (user.restricted() || user.disabled() || !user.client_id().empty() ||
+        !user.tenant().empty()) {
       lock.set_disabled(true);
     } else if (user.has_password()) {
       // Disabling it would leave a ban behind (accounts/deletion.h).
@@ -63,7 +67,7 @@ class UserDeletion {
       return {outcome.kind(), "the user is not deleted yet; repeat the deletion. Locking it out: " +
                                   outcome.sentence()};
     }
-    if (const Outcome outcome = DeleteSessions(request.name()); !outcome.done()) {
+    if (const Outcome outcome = DeleteSessions(user); !outcome.done()) {
       return {Outcome::Kind::kTimeout,
               "the user is locked out, but not deleted, because it may still have sessions; repeat "
               "the deletion. Cause: " +
@@ -76,9 +80,9 @@ class UserDeletion {
   using Run = decltype(Call::run);
   using Deadline = std::chrono::steady_clock::time_point;
 
-  [[nodiscard]] Outcome DeleteSessions(const std::string& user) const {
+  [[nodiscard]] Outcome DeleteSessions(const v1::User& user) const {
     v1::ListSessionsRequest request;
-    request.set_user(user);
+    request.set_user(user.name());
     request.set_limit(kSessionsPerPage);
     const Deadline deadline = std::chrono::steady_clock::now() + kSessionDeletionTimeout;
     Outcome outcome;
@@ -88,7 +92,7 @@ class UserDeletion {
       if (outcome.done() && !page.missing().empty()) {
         outcome = {Outcome::Kind::kUnavailable, page.missing(0).reason()};
       }
-      if (outcome.done()) outcome = DeletePage(page, deadline);
+      if (outcome.done()) outcome = DeletePage(page, user.tenant(), deadline);
       if (!outcome.done()) {
         std::this_thread::sleep_for(kSessionDeletionPause);
         continue;
@@ -99,13 +103,17 @@ class UserDeletion {
     return outcome.done() ? ReportTooManySessions() : outcome;
   }
 
-  [[nodiscard]] Outcome DeletePage(const v1::ListSessionsResponse& page, Deadline deadline) const {
+  [[nodiscard]] Outcome DeletePage(const v1::ListSessionsResponse& page, const std::string& tenant,
+                                   Deadline deadline) const {
+    const bool has_tenants = accounts_.Get()->reserves_tenant_prefix;
     const int threads = std::min(kDeletionThreads, page.sessions_size());
     const auto delete_share = [&](int first) -> Outcome {
       for (int i = first; i < page.sessions_size(); i += threads) {
         if (std::chrono::steady_clock::now() > deadline) return ReportTooManySessions();
         v1::DeleteSessionRequest request;
         request.set_client_id(page.sessions(i).client_id());
+        // A token can use the same name in another tenant.
+        if (has_tenants && tenancy::SplitName(request.client_id()).tenant != tenant) continue;
         v1::DeleteSessionResponse response;
         Outcome outcome = delete_session_(request, response);
         if (!outcome.done() && outcome.kind() != Outcome::Kind::kNotFound) return outcome;
@@ -120,6 +128,7 @@ class UserDeletion {
     return {};
   }
 
+  const auth::AccountSource& accounts_;
   Run get_user_;
   Run update_user_;
   Run delete_user_;
@@ -129,8 +138,9 @@ class UserDeletion {
 
 }  // namespace
 
-void AddUserDeletion(CallTable& table) {
-  table.Add<v1::AccountName, v1::AccountRevision>("DeleteUser", UserDeletion(table));
+void AddUserDeletion(const AccountService& service, CallTable& table) {
+  table.Add<v1::AccountName, v1::AccountRevision>("DeleteUser",
+                                                  UserDeletion(service.source(), table));
 }
 
 }  // namespace tern::admin

@@ -1,19 +1,39 @@
 #include "broker/admin/streams/definition_files.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
+#include <span>
 #include <system_error>
 #include <utility>
 
+#include "broker/accounts/encoding.h"
+#include "broker/accounts/validation.h"
 #include "broker/streams/definitions/encoding.h"
+#include "broker/tenancy/names.h"
+#include "storage/base/crc32c.h"
 #include "storage/base/log.h"
 
 namespace tern::admin {
 namespace {
 
-// Returns the nodes whose entry `name` is not as in `own`, as text.
-std::string ListDifferingNodes(const DefinitionService::Files& files,
-                               const DefinitionService::FileEntries& own, const std::string& name) {
+// The key of an entry among the checksums and the problems. Streams, queues and sinks share a
+// namespace, in which no name has a space.
+std::string MakeFileEntryKey(std::string_view kind, const std::string& name) {
+  return kind == "tenant" ? "tenant " + name : name;
+}
+
+// Without an entry, the edit releases the tenant from the file.
+accounts::TenantEdit MakeFileTenantEdit(const std::map<std::string, tenancy::Quotas>& entries,
+                                        const std::string& name) {
+  if (!entries.contains(name)) return {accounts::Mode::kUpdate, name, {}, {}, false};
+  return {accounts::Mode::kPut, name, accounts::MakeQuotaEdit(entries.at(name)), {}, true};
+}
+
+// Empty if the entry `name` of all nodes is as in `own`.
+std::string ExplainDifferingNodes(const DefinitionService::Files& files,
+                                  const DefinitionService::FileEntries& own,
+                                  const std::string& name) {
   const auto find = [&name](const DefinitionService::FileEntries& entries) -> std::int64_t {
     return entries.contains(name) ? std::int64_t{entries.at(name)} : -1;
   };
@@ -21,7 +41,10 @@ std::string ListDifferingNodes(const DefinitionService::Files& files,
   for (const auto& [node, entries] : files) {
     if (find(entries) != find(own)) nodes.append(nodes.empty() ? "" : ", ").append(node);
   }
-  return nodes;
+  if (nodes.empty()) return {};
+  return (own.contains(name) ? "it differs or is missing in the configuration of "
+                             : "it is missing here, but still in the configuration of ") +
+         nodes;
 }
 
 bool IsInEffect(const streams::Catalog& catalog, const streams::StreamSpec& spec) {
@@ -43,6 +66,22 @@ bool IsInEffect(const streams::Catalog& catalog, const streams::QueueSpec& spec)
 
 }  // namespace
 
+Outcome CheckTenantIsUnconfigured(DefinitionService& service, const std::string& tenant) {
+  DefinitionService::Files files;
+  Outcome outcome = service.ReadFiles(std::chrono::seconds(5), files);
+  for (const auto& [node, entries] : files) {
+    auto entry = entries.find(MakeFileEntryKey("tenant", tenant));
+    if (entry == entries.end()) {
+      entry = entries.lower_bound(tenancy::QualifyStream(tenant, ""));
+      if (entry == entries.end() || tenancy::SplitStream(entry->first).tenant != tenant) continue;
+    }
+    return {Outcome::Kind::kConflict, "cannot delete the tenant: the configuration file of node " +
+                                          node + " defines " + entry->first +
+                                          "; remove that and reload first"};
+  }
+  return outcome;
+}
+
 void FileDefinitions::Start() {
   Synchronize(entries_, std::chrono::seconds(10));
 }
@@ -56,7 +95,11 @@ void FileDefinitions::Reload(const config::Settings& settings) {
 
 void FileDefinitions::Poll() {
   if (!AwaitIdle({})) return;
-  if (ListDifferences(*entries_, *service_.ReadCatalog()).empty()) return SetProblems({});
+  const auto current = accounts_.Get();
+  if (matching_revision_ == current->revision || ListDifferences(*entries_, *current).empty()) {
+    matching_revision_ = current->revision;
+    if (ListDifferences(*entries_, *service_.ReadCatalog()).empty()) return SetProblems({});
+  }
   try {
     attempt_ = std::async(std::launch::async, [this, entries = entries_] {
       Synchronize(entries, std::chrono::seconds(1));
@@ -77,10 +120,24 @@ std::map<std::string, std::string> FileDefinitions::ListProblems() const {
 }
 
 void FileDefinitions::TakeEntries(const config::Settings& settings) {
-  Entries entries{settings.streams, settings.queues};
-  for (const config::Sink& sink : settings.sinks) entries.queue_specs.push_back(sink.source);
-  for (const auto& spec : settings.streams) entries.checksums[spec.name] = ComputeChecksum(spec);
+  Entries entries;
+  for (const auto& spec : settings.streams) entries.stream_specs.push_back(Qualify(spec));
+  for (const auto& spec : settings.queues) entries.queue_specs.push_back(Qualify(spec));
+  for (const auto& sink : settings.sinks) entries.queue_specs.push_back(Qualify(sink.source));
+  for (const auto& spec : entries.stream_specs)
+    entries.checksums[spec.name] = ComputeChecksum(spec);
   for (const auto& spec : entries.queue_specs) entries.checksums[spec.name] = ComputeChecksum(spec);
+  for (const config::Tenant& tenant : settings.tenants) {
+    entries.tenants[tenant.name] = tenant.quotas;
+    entries.checksums[MakeFileEntryKey("tenant", tenant.name)] =
+        Crc32c(accounts::EncodeChange({0, {MakeFileTenantEdit(entries.tenants, tenant.name)}}));
+  }
+  // Only for CheckTenantIsUnconfigured().
+  for (const config::Bridge& bridge : settings.bridges) {
+    if (bridge.tenant.empty()) continue;
+    entries.checksums[tenancy::QualifyStream(bridge.tenant, bridge.name) + " (a bridge)"] = 0;
+  }
+  matching_revision_.reset();
   service_.SetFileEntries(entries.checksums);
   entries_ = std::make_shared<const Entries>(std::move(entries));
 }
@@ -91,19 +148,11 @@ bool FileDefinitions::AwaitIdle(std::chrono::seconds timeout) const {
 
 void FileDefinitions::Synchronize(const std::shared_ptr<const Entries>& entries,
                                   std::chrono::seconds patience) {
-  std::vector<Difference> differences = ListDifferences(*entries, *service_.ReadCatalog());
-  if (differences.empty()) return;
-  const auto edit = [&](streams::Editor& editor, const DefinitionService::Files& files) {
-    for (Difference& difference : differences)
-      difference.reason = Resolve(*entries, difference, files, editor);
-    return std::nullopt;
-  };
-  DefinitionService::Changed changed;
-  const Outcome outcome = service_.Change(edit, patience, changed);
-  for (Difference& difference : differences) {
-    if (difference.reason.empty()) difference.reason = outcome.sentence();
+  std::vector<Difference> differences = SynchronizeTenants(*entries, patience);
+  std::ranges::move(SynchronizeStreams(*entries, patience), std::back_inserter(differences));
+  for (const Difference& difference : differences) {
     if (!difference.reason.empty()) continue;
-    log::Info(entries->checksums.contains(difference.name)
+    log::Info(entries->checksums.contains(MakeFileEntryKey(difference.kind, difference.name))
                   ? "configured definition is in effect"
                   : "definition was removed from the configuration; it stays until it is deleted "
                     "with ternctl",
@@ -111,6 +160,66 @@ void FileDefinitions::Synchronize(const std::shared_ptr<const Entries>& entries,
   }
   std::erase_if(differences, [](const Difference& one) { return one.reason.empty(); });
   SetProblems(differences);
+}
+
+std::vector<FileDefinitions::Difference> FileDefinitions::SynchronizeTenants(
+    const Entries& entries, std::chrono::seconds patience) {
+  const auto current = accounts_.Get();
+  std::vector<Difference> differences = ListDifferences(entries, *current);
+  if (differences.empty()) return {};
+  DefinitionService::Files files;
+  Outcome outcome = service_.ReadFiles(patience, files);
+  for (auto next = differences.begin(); next != differences.end();) {
+    std::vector<accounts::Edit> edits;
+    const auto first = next;
+    for (; next != differences.end() && edits.size() < accounts::kEditsMax; ++next) {
+      const tenancy::Tenant* const old = current->tenants.Find(next->name);
+      next->reason = old != nullptr && old->state == tenancy::State::kDeleting
+                         ? "a tenant of that name is being deleted"
+                         : ExplainDifferingNodes(files, entries.checksums,
+                                                 MakeFileEntryKey("tenant", next->name));
+      if (next->reason.empty()) edits.emplace_back(MakeFileTenantEdit(entries.tenants, next->name));
+    }
+    if (outcome.done() && !edits.empty()) outcome = change_tenants_(std::move(edits));
+    for (Difference& difference : std::span(first, next)) {
+      if (difference.reason.empty()) difference.reason = outcome.sentence();
+    }
+  }
+  return differences;
+}
+
+std::vector<FileDefinitions::Difference> FileDefinitions::SynchronizeStreams(
+    const Entries& entries, std::chrono::seconds patience) {
+  std::vector<Difference> differences = ListDifferences(entries, *service_.ReadCatalog());
+  if (differences.empty()) return {};
+  const auto edit = [&](streams::Editor& editor, const DefinitionService::Files& files) {
+    for (Difference& difference : differences)
+      difference.reason = Resolve(entries, difference, files, editor);
+    return std::nullopt;
+  };
+  DefinitionService::Changed changed;
+  const Outcome outcome = service_.Change(edit, patience, changed);
+  for (Difference& difference : differences) {
+    if (difference.reason.empty()) difference.reason = outcome.sentence();
+  }
+  return differences;
+}
+
+std::vector<FileDefinitions::Difference> FileDefinitions::ListDifferences(
+    const Entries& entries, const auth::Accounts& current) {
+  std::vector<Difference> differences;
+  for (const auto& [name, quotas] : entries.tenants) {
+    const tenancy::Tenant* const tenant = current.tenants.Find(name);
+    if (tenant != nullptr && tenant->is_from_file && tenant->quotas == quotas) continue;
+    differences.push_back({name, "tenant"});
+  }
+  current.tenants.VisitAfter("", [&](const tenancy::Tenant& tenant) {
+    if (tenant.is_from_file && !entries.tenants.contains(tenant.name)) {
+      differences.push_back({tenant.name, "tenant"});
+    }
+    return true;
+  });
+  return differences;
 }
 
 std::vector<FileDefinitions::Difference> FileDefinitions::ListDifferences(
@@ -140,13 +249,12 @@ std::string FileDefinitions::Resolve(const Entries& entries, const Difference& d
                                      const DefinitionService::Files& files,
                                      streams::Editor& editor) {
   const std::string& name = difference.name;
-  const std::string nodes = ListDifferingNodes(files, entries.checksums, name);
+  std::string disagreement = ExplainDifferingNodes(files, entries.checksums, name);
+  if (!disagreement.empty()) return disagreement;
   if (!entries.checksums.contains(name)) {
-    if (!nodes.empty()) return "it is missing here, but still in the configuration of " + nodes;
     editor.ReleaseFromFile(name);
     return {};
   }
-  if (!nodes.empty()) return "it differs or is missing in the configuration of " + nodes;
   const auto put = [&]<typename Spec>(const std::vector<Spec>& specs) {
     return editor.Put(*std::ranges::find(specs, name, &Spec::name), streams::Editor::Mode::kFile);
   };
@@ -159,8 +267,9 @@ void FileDefinitions::SetProblems(const std::vector<Difference>& problems) {
   const std::lock_guard lock(mutex_);
   auto logged = std::exchange(problems_, {});
   for (const Difference& problem : problems) {
-    problems_[problem.name] = problem.reason;
-    if (logged[problem.name] == problem.reason) continue;
+    const std::string key = MakeFileEntryKey(problem.kind, problem.name);
+    problems_[key] = problem.reason;
+    if (logged[key] == problem.reason) continue;
     log::Warn("configured definition is not in effect",
               {{problem.kind, problem.name}, {"reason", problem.reason}});
   }

@@ -1,4 +1,4 @@
-// Puts the `streams`, `queues` and `sinks` of the configuration into effect.
+// Puts the `tenants`, `streams`, `queues` and `sinks` of the configuration into effect.
 //
 // Each node compares its own entries with the catalog. While they differ, it asks all live nodes
 // for theirs once a second, and commits those on which all agree. The main thread calls everything
@@ -6,23 +6,34 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <future>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "broker/accounts/change.h"
 #include "broker/admin/streams/definition_service.h"
+#include "broker/auth/account_source.h"
 #include "broker/config/settings.h"
 
 namespace tern::admin {
 
+// Fails if the configuration of a live node has the tenant, or a stream, queue, sink or bridge of
+// it.
+Outcome CheckTenantIsUnconfigured(DefinitionService& service, const std::string& tenant);
+
 class FileDefinitions {
  public:
-  FileDefinitions(DefinitionService& service, const config::Settings& settings)
-      : service_(service) {
+  using TenantChange = std::function<Outcome(std::vector<accounts::Edit>)>;
+
+  FileDefinitions(DefinitionService& service, const auth::AccountSource& source,
+                  TenantChange change_tenants, const config::Settings& settings)
+      : service_(service), accounts_(source), change_tenants_(std::move(change_tenants)) {
     TakeEntries(settings);
   }
 
@@ -42,19 +53,25 @@ class FileDefinitions {
   // An entry that is not in effect, or that was removed and is still read-only.
   struct Difference {
     std::string name;
-    std::string_view kind;  // "stream", "queue" or "sink"
+    std::string_view kind;  // "tenant", "stream", "queue" or "sink"
     std::string reason = {};
   };
 
   struct Entries {
     std::vector<streams::StreamSpec> stream_specs;
     std::vector<streams::QueueSpec> queue_specs;  // also those of sinks
+    std::map<std::string, tenancy::Quotas> tenants;
     DefinitionService::FileEntries checksums = {};
   };
 
   void TakeEntries(const config::Settings& settings);
   [[nodiscard]] bool AwaitIdle(std::chrono::seconds timeout) const;
   void Synchronize(const std::shared_ptr<const Entries>& entries, std::chrono::seconds patience);
+  // Both return the differences, each with a reason if it remains.
+  std::vector<Difference> SynchronizeTenants(const Entries& entries, std::chrono::seconds patience);
+  std::vector<Difference> SynchronizeStreams(const Entries& entries, std::chrono::seconds patience);
+  [[nodiscard]] static std::vector<Difference> ListDifferences(const Entries& entries,
+                                                               const auth::Accounts& current);
   [[nodiscard]] static std::vector<Difference> ListDifferences(const Entries& entries,
                                                                const streams::Catalog& catalog);
   // Returns why the difference remains, or nothing.
@@ -63,7 +80,11 @@ class FileDefinitions {
   void SetProblems(const std::vector<Difference>& problems);
 
   DefinitionService& service_;
+  const auth::AccountSource& accounts_;
+  const TenantChange change_tenants_;
   std::shared_ptr<const Entries> entries_;
+  std::optional<std::uint64_t>
+      matching_revision_;     // of accounts that have the tenants of `entries_`
   mutable std::mutex mutex_;  // of the next
   std::map<std::string, std::string> problems_;
   std::future<void> attempt_;

@@ -94,13 +94,34 @@ Outcome DefinitionService::Change(const Edit& edit, std::chrono::seconds patienc
   return AwaitQueueStarts(before->definitions().last_id, after.last_id);
 }
 
+Outcome DefinitionService::DeleteTenant(const std::string& tenant) {
+  const auto edit = [&](streams::Editor& editor, const Files& /*files*/) {
+    // Another leader may have finished the deletion, and the name may belong to a new tenant.
+    const auto current = accounts_.source().Get();
+    const tenancy::Tenant* const row = current->tenants.Find(tenant);
+    if (row != nullptr && row->state == tenancy::State::kDeleting) editor.DeleteTenant(tenant);
+    return std::nullopt;
+  };
+  Changed changed;
+  return Change(edit, std::chrono::seconds(1), changed);
+}
+
+Outcome DefinitionService::ReadFiles(std::chrono::seconds patience, Files& files) {
+  const auto read = [&files](streams::Editor& /*editor*/, const Files& surveyed) {
+    files = surveyed;
+    return std::nullopt;
+  };
+  Changed changed;
+  return Change(read, patience, changed);
+}
+
 Outcome DefinitionService::CheckFormat() const {
   replica::ShardLoop& store = node_.store();
   const auto format = Ask(store.loop(), [&store] { return store.store().node().format; });
   if (!format) return TooSlow();
   if (*format >= life::kKeepsStreams) return {};
   return {Outcome::Kind::kConflict,
-          "streams and queues need data format 12, but the cluster writes format " +
+          "tenants, streams and queues need data format 12, but the cluster writes format " +
               std::to_string(format->raw()) + "; upgrade every node and remove cluster.formats"};
 }
 
@@ -115,6 +136,9 @@ Outcome DefinitionService::TryCommit(const Edit& edit, const streams::Catalog& b
                                            std::uint64_t{random()} << 32U | random()};
   Files files;
   if (Outcome outcome = SurveyNodes(environment, files); !outcome.done()) return outcome;
+  environment.find_tenant = [current = accounts_.source().Get()](std::string_view name) {
+    return current->tenants.Find(name);
+  };
   streams::Editor editor(before.definitions(), std::move(environment));
   if (const auto rejection = edit(editor, files)) return ConvertRejection(*rejection);
   after = editor.definitions();

@@ -53,9 +53,14 @@ class DefinitionService {
   // and each new queue has started. For up to `patience`, it starts over if a node does not answer
   // or another change comes first.
   Outcome Change(const Edit& edit, std::chrono::seconds patience, Changed& changed);
+  // Deletes its streams, queues and sinks, once it is marked as being deleted. May be repeated.
+  Outcome DeleteTenant(const std::string& tenant);
+
+  Outcome CheckFormat() const;
+  // Returns the file entries of all live nodes, with the same patience as Change().
+  Outcome ReadFiles(std::chrono::seconds patience, Files& files);
 
  private:
-  Outcome CheckFormat() const;
   // kUnavailable: nothing has changed, and a retry may succeed.
   Outcome TryCommit(const Edit& edit, const streams::Catalog& before, streams::Definitions& after);
   Outcome SurveyNodes(streams::Editor::Environment& environment, Files& files);

@@ -1,0 +1,139 @@
+#include "broker/admin/tenants/tenant_calls.h"
+
+#include <array>
+#include <string>
+#include <utility>
+
+#include "broker/accounts/validation.h"
+#include "broker/admin/accounts/table_page.h"
+#include "broker/admin/streams/definition_files.h"
+#include "broker/tenancy/names.h"
+#include "ternmq/admin/v1/tenants.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+void WriteTenant(const tenancy::Tenant& tenant, v1::Tenant& message) {
+  constexpr std::array<const char*, 3> kStateNames = {"enabled", "disabled", "deleting"};
+  message.set_name(tenant.name);
+  message.set_state(kStateNames[static_cast<std::size_t>(tenant.state)]);
+  message.set_from_file(tenant.is_from_file);
+  for (const accounts::QuotaField& quota : accounts::kQuotaFields) {
+    v1::Tenant::GetReflection()->SetUInt64(&message,
+                                           v1::Tenant::descriptor()->FindFieldByName(quota.name),
+                                           tenant.quotas.*quota.member);
+  }
+}
+
+accounts::TenantEdit ReadTenantEdit(const v1::ChangeTenantRequest& request, accounts::Mode mode,
+                                    const accounts::QuotaEdit& defaults) {
+  accounts::TenantEdit edit{mode, request.name(), defaults};
+  if (request.has_disabled()) {
+    edit.state = request.disabled() ? tenancy::State::kDisabled : tenancy::State::kEnabled;
+  }
+  const auto& reflection = *v1::ChangeTenantRequest::GetReflection();
+  for (std::size_t i = 0; i < edit.quotas.size(); ++i) {
+    const auto* const field =
+        v1::ChangeTenantRequest::descriptor()->FindFieldByName(accounts::kQuotaFields[i].name);
+    if (reflection.HasField(request, field)) edit.quotas[i] = reflection.GetUInt64(request, field);
+  }
+  return edit;
+}
+
+Outcome ReadTenant(const TenantService& service, const std::string& name, v1::Tenant& message) {
+  if (!tenancy::IsValidName(name)) return {Outcome::Kind::kInvalid, tenancy::kNameRule};
+  const auto all = service.GetAccounts();
+  const tenancy::Tenant* const tenant = all->tenants.Find(name);
+  if (tenant == nullptr)
+    return {Outcome::Kind::kNotFound, "tenant \"" + name + "\" does not exist"};
+  WriteTenant(*tenant, message);
+  return {};
+}
+
+Outcome ReadTenantPage(const TenantService& service, const v1::ListTenantsRequest& request,
+                       v1::ListTenantsResponse& page) {
+  const auto get_name = [&only = request.tenant()](const tenancy::Tenant& tenant) {
+    return only.empty() || only == tenant.name ? tenant.name : std::string_view();
+  };
+  return ReadTablePage(service.GetAccounts()->tenants, request, *page.mutable_next(), get_name,
+                       [&page](const tenancy::Tenant& tenant, std::string_view) {
+                         WriteTenant(tenant, *page.add_tenants());
+                         return page.tenants().rbegin()->ByteSizeLong();
+                       });
+}
+
+Outcome ChangeTenants(TenantService& service, std::vector<accounts::Edit> edits,
+                      v1::TenantRevision& response) {
+  std::uint64_t revision = 0;
+  Outcome outcome = service.Change(std::move(edits), &revision);
+  response.set_revision(revision);
+  return outcome;
+}
+
+Outcome BeginTenantDeletion(TenantService& service, const std::string& name,
+                            v1::TenantRevision& response) {
+  v1::Tenant tenant;
+  Outcome outcome = ReadTenant(service, name, tenant);
+  if (outcome.done()) outcome = CheckTenantIsUnconfigured(service.definitions(), name);
+  if (!outcome.done()) return outcome;
+  // No file has it any more, even if that is not committed yet.
+  const accounts::TenantEdit edit{
+      accounts::Mode::kUpdate, name, {}, tenancy::State::kDeleting, false};
+  return ChangeTenants(service, {edit}, response);
+}
+
+Outcome ImportTenants(TenantService& service, const v1::ImportTenantsRequest& request,
+                      v1::TenantRevision& response) {
+  if (std::cmp_greater(request.tenants_size(), accounts::kEditsMax)) {
+    return {Outcome::Kind::kTooLarge,
+            "import at most " + std::to_string(accounts::kEditsMax) + " tenants per request"};
+  }
+  const auto all = service.GetAccounts();
+  std::vector<accounts::Edit> edits;
+  for (const v1::ChangeTenantRequest& tenant : request.tenants()) {
+    const tenancy::Tenant* const old = all->tenants.Find(tenant.name());
+    const bool replaces = request.replace() && old != nullptr && !old->is_from_file;
+    edits.emplace_back(ReadTenantEdit(
+        tenant, replaces ? accounts::Mode::kPut : accounts::Mode::kEnsure, service.GetDefaults()));
+  }
+  return ChangeTenants(service, std::move(edits), response);
+}
+
+}  // namespace
+
+void AddTenantCalls(TenantService& service, CallTable& table) {
+  table.Describe(*v1::Tenant::descriptor()->file());
+  table.Add<v1::ListTenantsRequest, v1::ListTenantsResponse>(
+      "ListTenants", [&service](const auto& request, auto& page) {
+        return ReadTenantPage(service, request, page);
+      });
+  table.Add<v1::TenantName, v1::Tenant>("GetTenant", [&service](const auto& request, auto& tenant) {
+    return ReadTenant(service, request.name(), tenant);
+  });
+  table.Add<v1::ChangeTenantRequest, v1::TenantRevision>(
+      "CreateTenant", [&service](const auto& request, auto& response) {
+        return ChangeTenants(
+            service, {ReadTenantEdit(request, accounts::Mode::kCreate, service.GetDefaults())},
+            response);
+      });
+  table.Add<v1::ChangeTenantRequest, v1::TenantRevision>(
+      "UpdateTenant", [&service](const auto& request, auto& response) {
+        v1::Tenant tenant;
+        Outcome outcome = ReadTenant(service, request.name(), tenant);
+        if (!outcome.done()) return outcome;
+        return ChangeTenants(service, {ReadTenantEdit(request, accounts::Mode::kUpdate, {})},
+                             response);
+      });
+  table.Add<v1::DeleteTenantRequest, v1::TenantRevision>(
+      "DeleteTenant", [&service](const auto& request, auto& response) {
+        return BeginTenantDeletion(service, request.name(), response);
+      });
+  table.Add<v1::ImportTenantsRequest, v1::TenantRevision>(
+      "ImportTenants", [&service](const auto& request, auto& response) {
+        return ImportTenants(service, request, response);
+      });
+}
+
+}  // namespace tern::admin

@@ -1,0 +1,125 @@
+#include "broker/admin/tenants/tenant_service.h"
+
+#include <utility>
+
+#include "broker/accounts/encoding.h"
+#include "broker/admin/accounts/account_calls.h"
+#include "broker/admin/accounts/account_service.h"
+#include "broker/admin/accounts/cluster_change.h"
+#include "broker/admin/accounts/messages.h"
+#include "broker/admin/nodes/shard_range.h"
+#include "broker/admin/streams/definition_service.h"
+#include "broker/admin/tenants/prefix_check.h"
+#include "broker/admin/tenants/session_purge.h"
+#include "storage/base/fields.h"
+#include "ternmq/admin/v1/tenants.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+}  // namespace
+
+CallTable TenantService::WithNodeCalls(CallTable table) {
+  table.DescribeInternal(*v1::TenantScan::descriptor()->file(), "NodeTenants");
+  table.Add<v1::TenantEntry, v1::TenantRevision>(
+      "CommitTenants",
+      [this](const auto& request, auto& response) { return CommitHere(request, response); });
+  AddPrefixCheckSteps(*this, table);
+  AddSessionPurgeStep(*this, table);
+  return table;
+}
+
+void TenantService::Attach(Nodes* nodes, const CallTable& calls) {
+  nodes_ = nodes;
+  calls_ = WithNodeCalls(calls);
+}
+
+void TenantService::SetDefaults(const tenancy::Quotas& defaults) {
+  const std::lock_guard lock(mutex_);
+  defaults_ = defaults;
+}
+
+accounts::QuotaEdit TenantService::GetDefaults() const {
+  const std::lock_guard lock(mutex_);
+  return accounts::MakeQuotaEdit(defaults_);
+}
+
+Outcome TenantService::Change(std::vector<accounts::Edit> edits, std::uint64_t* revision) {
+  accounts::Change change{auth::GetUnixSeconds(), {}};
+  for (accounts::Edit& edit : edits) {
+    if (Outcome outcome = AddEdit(std::move(edit), change); !outcome.done()) return outcome;
+  }
+  if (Outcome outcome = CheckFirstTenant(); !outcome.done()) return outcome;
+  v1::TenantEntry request;
+  request.set_entry(std::string(AsText(accounts::EncodeChange(change))));
+  v1::TenantRevision response;
+  Outcome outcome = nodes_ == nullptr ? CommitHere(request, response)
+                                      : cluster_change::CommitOnLeader(*nodes_, "CommitTenants",
+                                                                       request, response);
+  if (!outcome.done()) return outcome;
+  if (revision != nullptr) *revision = response.revision();
+  return AwaitEnforced(response.revision());
+}
+
+Outcome TenantService::AwaitEnforced(std::uint64_t revision) const {
+  return nodes_ == nullptr ? AwaitEnforcedHere(accounts_, revision)
+                           : AwaitEnforcedEverywhere(accounts_, *nodes_, revision);
+}
+
+Outcome TenantService::ContinueScan(const char* method, v1::TenantScan& scan) const {
+  const v1::TenantScan request = scan;
+  const auto run = [&] {
+    if (nodes_ == nullptr) return calls_.FindMethod(method)->run(request, scan);
+    ShardRange range;
+    Outcome outcome = FindShardRange(*nodes_, request.cursor(), range);
+    return outcome.done() ? nodes_->RunOn(range.leader, method, request, scan) : outcome;
+  };
+  for (const auto end = ScanClock::now() + cluster_change::kLeaderTimeout;;
+       std::this_thread::sleep_for(cluster_change::kRetryPause)) {
+    Outcome outcome = run();
+    if (outcome.kind() != Outcome::Kind::kUnavailable || ScanClock::now() > end) return outcome;
+  }
+}
+
+Outcome TenantService::CheckDeleting(const tenancy::Tenant& tenant) const {
+  if (Outcome outcome = accounts_.CheckLease(); !outcome.done()) return outcome;
+  const auto all = GetAccounts();
+  const tenancy::Tenant* const row = all->tenants.Find(tenant.name);
+  if (row != nullptr && row->id == tenant.id && row->state == tenancy::State::kDeleting) return {};
+  return {Outcome::Kind::kConflict, "the tenant is not being deleted"};
+}
+
+std::shared_ptr<const auth::Accounts> TenantService::GetAccounts() const {
+  return accounts_.source().Get();
+}
+
+bool TenantService::LeadsDirectory() const {
+  const auto leads = [&replica = accounts_.replica()] { return replica.is_leader(); };
+  return Ask(node_.store().accounts_loop(), leads).value_or(false);
+}
+
+Outcome TenantService::CheckFirstTenant() {
+  if (GetAccounts()->reserves_tenant_prefix) return {};
+  Outcome outcome = accounts_.CheckLease();
+  if (outcome.done()) outcome = definitions_.CheckFormat();
+  if (outcome.done()) outcome = accounts_.MaybeAddGroup();
+  if (outcome.done()) outcome = CheckPrefixIsFree(*this);
+  // What the check found may belong to a tenant that another call has just created.
+  return GetAccounts()->reserves_tenant_prefix ? Outcome() : outcome;
+}
+
+Outcome TenantService::CommitHere(const v1::TenantEntry& request, v1::TenantRevision& response) {
+  accounts::Change change;
+  if (const Status status = accounts::DecodeChange(AsBytes(request.entry()), change);
+      !status.ok()) {
+    return {Outcome::Kind::kInvalid, status.sentence()};
+  }
+  std::uint64_t revision = 0;
+  Outcome outcome = accounts_.Commit(change, revision);
+  response.set_revision(revision);
+  return outcome;
+}
+
+}  // namespace tern::admin

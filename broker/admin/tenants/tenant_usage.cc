@@ -1,0 +1,154 @@
+#include "broker/admin/tenants/tenant_usage.h"
+
+#include <array>
+#include <map>
+#include <string>
+
+#include "broker/tenancy/names.h"
+#include "ternmq/admin/v1/tenants.pb.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+namespace figure = tenancy::figure;
+
+void WriteTenantUsage(const tenancy::Ledger& ledger, v1::Tenant& tenant) {
+  const tenancy::Usage usage = ledger.Read(tenant.name());
+  v1::TenantUsage& out = *tenant.mutable_usage();
+  out.set_connections(usage.connections);
+  out.set_sessions(usage.sessions);
+  out.set_subscriptions(usage.subscriptions);
+  out.set_stored_bytes(usage.stored_bytes);
+  out.set_publish_rate(usage.totals[figure::kPerSecond]);
+  out.set_publish_bytes_rate(usage.totals[figure::kPerSecond + 1]);
+  out.set_messages_received(usage.totals[figure::kReceived]);
+  out.set_bytes_received(usage.totals[figure::kReceived + 1]);
+  out.set_messages_sent(usage.totals[figure::kSent]);
+  out.set_bytes_sent(usage.totals[figure::kSent + 1]);
+  out.set_messages_dropped(usage.totals[figure::kDropped]);
+  const std::uint64_t* const rejected = &usage.totals[figure::kRejected];
+  v1::TenantRejections& rejections = *out.mutable_rejections();
+  rejections.set_max_connections(rejected[tenancy::kConnections]);
+  rejections.set_max_sessions(rejected[tenancy::kSessions]);
+  rejections.set_max_subscriptions(rejected[tenancy::kSubscriptions]);
+  rejections.set_publish_rate(rejected[tenancy::kMessageRate]);
+  rejections.set_publish_bytes_rate(rejected[tenancy::kByteRate]);
+  rejections.set_max_stored_bytes(rejected[tenancy::kStoredBytes]);
+}
+
+// Builds the Prometheus text. Names of tenants and streams need no escaping.
+class TenantExposition {
+ public:
+  void AddTenant(const tenancy::Tenant& tenant, const tenancy::Usage& usage) {
+    const std::string label = "tenant=\"" + tenant.name + '"';
+    const tenancy::Figures& totals = usage.totals;
+    Add("connections", "Connected clients.", label, usage.connections);
+    Add("sessions", "Durable sessions.", label, usage.sessions);
+    Add("subscriptions", "Subscriptions of clients and sessions.", label, usage.subscriptions);
+    Add("stored_bytes", "Session queues, retained messages and the limits of streams.", label,
+        usage.stored_bytes);
+    Add("messages_received_total", "PUBLISH packets from clients.", label,
+        totals[figure::kReceived]);
+    Add("received_bytes_total", "Size of the PUBLISH packets from clients.", label,
+        totals[figure::kReceived + 1]);
+    Add("messages_sent_total", "PUBLISH packets to clients.", label, totals[figure::kSent]);
+    Add("sent_bytes_total", "Size of the PUBLISH packets to clients.", label,
+        totals[figure::kSent + 1]);
+    Add("messages_dropped_total", "Messages from or to clients that were rejected or dropped.",
+        label, totals[figure::kDropped]);
+
+    const tenancy::Quotas& quotas = tenant.quotas;
+    const std::array limits{quotas.max_connections,    quotas.max_sessions,
+                            quotas.max_subscriptions,  quotas.publish_rate,
+                            quotas.publish_bytes_rate, quotas.max_stored_bytes};
+    const std::array used{usage.connections,
+                          usage.sessions,
+                          usage.subscriptions,
+                          totals[figure::kPerSecond],
+                          totals[figure::kPerSecond + 1],
+                          usage.stored_bytes};
+    for (std::size_t quota = 0; quota < limits.size(); ++quota) {
+      if (limits[quota] == 0) continue;
+      const std::string labels =
+          label + ",quota=\"" + std::string(tenancy::kQuotaKeys[quota]) + '"';
+      Add("quota_limit", "The value of a quota.", labels, limits[quota]);
+      Add("quota_used", "The use of a quota, in its unit.", labels, used[quota]);
+      Add("quota_rejections_total", "Rejections by a quota; for a rate, pauses of publishers.",
+          labels, totals[figure::kRejected + quota]);
+    }
+  }
+
+  // `only`: empty, or the tenant to show.
+  void AddStream(std::string_view name, streams::Id id, std::string_view only) {
+    const auto split = tenancy::SplitStream(name);
+    if (split.tenant.empty() || (!only.empty() && split.tenant != only)) return;
+    Add("stream_info", "The ID by which /metrics labels a stream, queue or sink.",
+        "tenant=\"" + std::string(split.tenant) + "\",name=\"" + std::string(split.local) +
+            "\",id=\"#" + std::to_string(id) + '"',
+        1);
+  }
+
+  void AppendTo(std::string& text) const {
+    for (const auto& entry : families_) text += entry.second;
+  }
+
+ private:
+  void Add(std::string_view name, std::string_view help, const std::string& labels,
+           std::uint64_t value) {
+    std::string& text = families_[name];
+    if (text.empty()) {
+      text.append("# HELP ternmq_tenant_").append(name).append(" ").append(help);
+      text.append("\n# TYPE ternmq_tenant_").append(name);
+      text.append(name.ends_with("_total") ? " counter\n" : " gauge\n");
+    }
+    text.append("ternmq_tenant_").append(name).append("{").append(labels).append("} ");
+    text.append(std::to_string(value)).append("\n");
+  }
+
+  std::map<std::string_view, std::string> families_;
+};
+
+void WriteTenantMetrics(NodeCalls& node, const std::string& only, std::string& text) {
+  const tenancy::Ledger& ledger = *node.store().requests().GetLedger();
+  TenantExposition exposition;
+  node.GetAccounts()->tenants.VisitAfter({}, [&](const tenancy::Tenant& tenant) {
+    if (only.empty() || tenant.name == only) exposition.AddTenant(tenant, ledger.Read(tenant.name));
+    return true;
+  });
+  const auto catalog = node.store().requests().GetCatalog()->Get();
+  for (const auto& [id, stream] : catalog->definitions().streams) {
+    exposition.AddStream(stream.name, id, only);
+  }
+  for (const auto& [id, queue] : catalog->definitions().queues) {
+    if (queue.stream != id) exposition.AddStream(queue.name, id, only);
+  }
+  exposition.AppendTo(text);
+}
+
+}  // namespace
+
+void AddTenantUsageCalls(NodeCalls& node, CallTable& table) {
+  const tenancy::Ledger& ledger = *node.store().requests().GetLedger();
+  table.Add<v1::TenantName, v1::Tenant>(
+      "GetTenant",
+      [&ledger, get = table.FindMethod("GetTenant")->run](const auto& request, auto& response) {
+        Outcome outcome = get(request, response);
+        WriteTenantUsage(ledger, response);
+        return outcome;
+      });
+  table.Add<v1::ListTenantsRequest, v1::ListTenantsResponse>(
+      "ListTenants",
+      [&ledger, list = table.FindMethod("ListTenants")->run](const auto& request, auto& response) {
+        Outcome outcome = list(request, response);
+        for (v1::Tenant& tenant : *response.mutable_tenants()) WriteTenantUsage(ledger, tenant);
+        return outcome;
+      });
+  table.Add<v1::TenantMetricsRequest, v1::PrometheusText>(
+      "GetTenantMetrics", [&node](const auto& request, auto& response) {
+        WriteTenantMetrics(node, request.tenant(), *response.mutable_text());
+        return Outcome();
+      });
+}
+
+}  // namespace tern::admin
