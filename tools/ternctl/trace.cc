@@ -61,9 +61,13 @@ std::vector<std::string> Cells(const Json& event) {
 // The titles are written before the first event is known.
 std::vector<std::size_t> ChooseTraceWidths(const AdminPort& port, const TraceArguments& arguments) {
   std::size_t node = std::string_view("NODE").size();
-  const Json members = ListMembers(port);
-  for (const Json& member : members.at("members")) {
-    node = std::max(node, member.value("name", "").size());
+  try {
+    const Json members = ListMembers(port);
+    for (const Json& member : members.at("members")) {
+      node = std::max(node, member.value("name", "").size());
+    }
+  } catch (const Refusal&) {
+    node = 16;  // Nodes cannot be listed within a tenant.
   }
   return {std::string_view("12:00:00.123456").size(),
           node,
