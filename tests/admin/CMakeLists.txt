@@ -22,6 +22,7 @@ tern_test(admin
     stream_problems_test.cc
     subscription_query_test.cc
     sys_topics_test.cc
+    tenant_scope_test.cc
     topic_metrics_test.cc
   LABELS tsan)
 

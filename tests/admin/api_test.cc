@@ -117,7 +117,7 @@ TEST_F(AdminApi, PathsAndMethodsThatAreNotThere) {
   Refused(Ask("GET", "/"), 404, "not_found", "");
   const HttpAnswer answer = Ask("POST", "/clients/a");
   Refused(answer, 405, "wrong_method", "this path accepts GET, HEAD, DELETE");
-  EXPECT_EQ(answer.headers, "Allow: GET, HEAD, DELETE\r\n");
+  EXPECT_EQ(answer.headers, "Allow: GET, HEAD, DELETE\r\nTernMQ-Role: write\r\n");
   EXPECT_EQ(Ask("DELETE", "/openapi.json").status, 405);
   EXPECT_EQ(Ask("HEAD", "/clients/a").status, 200);
 }
@@ -226,7 +226,7 @@ TEST_F(AdminApi, CallsAtOnceAreLimitedAndClosingWaitsForThem) {
   while (under_way < Api::kCallsMax) std::this_thread::yield();
   const HttpAnswer refused = Ask("GET", "/clients/a");
   Refused(refused, 503, "unavailable", "too many concurrent calls");
-  EXPECT_EQ(refused.headers, "Retry-After: 1\r\n");
+  EXPECT_EQ(refused.headers, "Retry-After: 1\r\nTernMQ-Role: write\r\n");
 
   auto closed = std::async(std::launch::async, [&] { api_.Close(); });
   EXPECT_EQ(closed.wait_for(std::chrono::milliseconds(20)), std::future_status::timeout);

@@ -52,10 +52,33 @@ TEST(AdminTokens, ProblemsNameTheLineAndNoToken) {
       " write alice\n" + alice + " read bob\n" + kGrafana + " read alice\n");
   EXPECT_THAT(
       parsed.problems,
-      ElementsAre("1: expected TOKEN ROLE NAME, where TOKEN has at least 16 printable characters",
-                  "2: expected TOKEN ROLE NAME, where ROLE is read or write",
-                  "3: expected TOKEN ROLE NAME, where NAME is one word", "5: duplicate token",
-                  "6: duplicate name"));
+      ElementsAre(
+          "1: expected TOKEN ROLE NAME, where TOKEN has at least 16 printable characters",
+          "2: expected TOKEN ROLE NAME, where ROLE is read or write",
+          "3: expected TOKEN ROLE NAME, where NAME is one word; only tenant=TENANT may follow",
+          "5: duplicate token", "6: duplicate name"));
+}
+
+TEST(AdminTokens, ATenantConfinesATokenWithOrWithoutAName) {
+  for (const char* rest : {" read bob tenant=acme", " write tenant=acme", " read #1 tenant=acme",
+                           " read bob\tTenant=acme # a note"}) {
+    const ParsedAdminTokens parsed = ParseAdminTokens(std::string(kAlice) + rest);
+    ASSERT_THAT(parsed.problems, IsEmpty()) << rest;
+    EXPECT_EQ(parsed.tokens.Find(kAlice)->tenant, "acme") << rest;
+  }
+}
+
+TEST(AdminTokens, AMistypedTenantIsReported) {
+  for (const char* rest :
+       {" tenant=acme", " read tenant=", " read bob tenant=a/b", " read bob tenant=$global",
+        " read bob tenat=acme", " read bob tenant = acme", " read tenant=acme bob",
+        " read tenant=a tenant=b", " read bob tenant=acme more"}) {
+    const ParsedAdminTokens parsed = ParseAdminTokens(std::string(kAlice) + rest);
+    EXPECT_EQ(parsed.problems.size(), 1U) << rest;
+    EXPECT_TRUE(parsed.tokens.empty()) << rest;
+  }
+  EXPECT_THAT(ParseAdminTokens(std::string(kAlice) + " read tenat=acme").doubtful_lines,
+              ElementsAre(1U));
 }
 
 TEST(AdminTokens, AFileNeedsOne) {

@@ -52,7 +52,7 @@ def list_operation(route, operation, document):
     yield f"route {route}"
     yield from (f"parameter {route} {each['name']}" for each in operation.get("parameters", []) if each["in"] == "query")
     for kind, body in (("request", operation.get("requestBody")), ("response", operation["responses"]["200"])):
-        if body:
+        if body and "application/json" in body["content"]:
             schema = body["content"]["application/json"]["schema"]
             yield from (f"{kind} {route} {field}" for field in list_fields(schema, document))
     problem = operation["responses"]["default"]["content"]["application/json"]["schema"]

@@ -13,6 +13,7 @@
 
 #include "broker/admin/api/audit_text.h"
 #include "broker/admin/api/request.h"
+#include "broker/admin/api/tenant_scope.h"
 #include "tests/fuzz/expect.h"
 
 using tern::admin::CallTable;
@@ -65,6 +66,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   Expect(google::protobuf::util::JsonStringToMessage(json, again.get()).ok(), "and read back",
          [&] { return json; });
   Expect(google::protobuf::util::MessageDifferencer::Equals(*request, *again), "as it was",
+         [&] { return json; });
+
+  tern::admin::Call echo;
+  echo.run = [](const auto& qualified, auto& response) {
+    response.CopyFrom(qualified);
+    return Outcome();
+  };
+  const Outcome scoped = tern::admin::RunWithinTenant(echo, "acme", *request, *again);
+  Expect(scoped.kind() != Outcome::Kind::kInternal, "a request stays within its tenant",
          [&] { return json; });
   return 0;
 }
