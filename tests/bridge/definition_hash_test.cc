@@ -19,5 +19,14 @@ TEST(DefinitionHash, IgnoresWhatAnUpgradeChangesForTheSameMosquittoConf) {
   EXPECT_NE(HashDefinition(definition), before);
 }
 
+TEST(DefinitionHash, CoversTheTenant) {
+  config::Bridge definition;
+  for (const char* tenant : {"a", "b"}) {
+    const std::uint64_t before = HashDefinition(definition);
+    definition.tenant = tenant;
+    EXPECT_NE(HashDefinition(definition), before);
+  }
+}
+
 }  // namespace
 }  // namespace tern::bridge

@@ -58,5 +58,17 @@ TEST(SessionPlan, RemovedRulesAreUnsubscribedOnTheirSideAndAChangedQosIsSubscrib
               ElementsAre(Filter{"$bridge/b/resync"}, Filter{"$bridge/b/remote/down/#", QoS::k2}));
 }
 
+TEST(SessionPlan, OnlyTheMarkerSaysWhoseSessionItIs) {
+  std::vector<session::ClaimAnswer::Filter> stored;
+  EXPECT_FALSE(HasOtherTenant("$bridge/b", "a", stored));
+  stored.push_back({"$tenant/a/up/#", QoS::k1});
+  EXPECT_FALSE(HasOtherTenant("$bridge/b", "", stored));
+  EXPECT_TRUE(HasOtherTenant("$bridge/b", "a", stored));
+  stored.push_back({"$tenant/a$/$bridge/b/tenant", QoS::k0});
+  EXPECT_FALSE(HasOtherTenant("$bridge/b", "a", stored));
+  EXPECT_TRUE(HasOtherTenant("$bridge/b", "ab", stored));
+  EXPECT_TRUE(HasOtherTenant("$bridge/b", "", stored));
+}
+
 }  // namespace
 }  // namespace tern::bridge

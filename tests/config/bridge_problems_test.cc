@@ -195,5 +195,17 @@ TEST_F(BridgeProblems, NumbersOfBridgesAndRulesAreLimited) {
   EXPECT_EQ(FindProblem(rules), ":2053: bridges[0].topics[2048]: exceeds the limit of 2048 rules");
 }
 
+TEST_F(BridgeProblems, ATenantsBridgeNamesNoTenantLocally) {
+  EXPECT_THAT(FindProblem(WithKeys("tenant: a/b")), HasSubstr("bridges[0].tenant: \"a/b\" is not"));
+  EXPECT_THAT(FindProblem(WithKeys("tenant: a\n    state: {topic: $tenant/b/s}")),
+              HasSubstr("without $tenant"));
+  for (const char* rule :
+       {"{filter: $share/g/$tenant/#}", "{filter: x, local_prefix: $tenant/b/}"}) {
+    EXPECT_THAT(FindProblem(WithRule(rule, "    tenant: a")), HasSubstr("without $tenant"));
+  }
+  EXPECT_THAT(FindProblem(WithRule("{filter: " + std::string(65'530, 'x') + "}", "    tenant: a")),
+              HasSubstr("exceeds 65535 bytes"));
+}
+
 }  // namespace
 }  // namespace tern::config

@@ -65,6 +65,8 @@ TEST_F(StreamConfig, EachMistakeIsOneProblemThatNamesItsKey) {
        "streams[0].max_bytes: expected at least"},
       {"streams: [{name: s, filters: a}]\nqueues: [{name: s, filter: a}]",
        "queues[0].name: another"},
+      {"streams: [{name: s, tenant: +, filters: a}]", "streams[0].tenant: \"+\" is not valid"},
+      {"streams: [{name: s, tenant: a, filters: $tenant/b/c}]", "written without $tenant"},
       {queue + "}]", "queues[0].filter: is required"},
       {queue + "filter: a, retry: {atempts: 1}}]", "did you mean queues[0].retry.attempts?"},
       {queue + "filter: a, retry: {min: 1h}}]", "queues[0].retry.min: must not exceed"},
@@ -177,6 +179,17 @@ TEST_F(StreamConfig, CredentialsInTheUrlOfASinkAreNeverShown) {
                 ElementsAre(testing::FieldsAre("sinks[0].http.url", "http://h/?***",
                                                Not(HasSubstr("hunter2")), true)));
   }
+}
+
+TEST_F(StreamConfig, EntriesAreMatchedByTenantAndName) {
+  const Loaded loaded =
+      LoadLists("streams: [{name: s, filters: a}, {name: s, tenant: t, filters: b}]");
+  ASSERT_THAT(loaded.problems, IsEmpty());
+  EXPECT_EQ(LoadText(EffectiveYaml(loaded)).settings.streams, loaded.settings.streams);
+  Settings next = loaded.settings;
+  next.streams.erase(next.streams.begin());
+  EXPECT_THAT(Changes(loaded.settings, next),
+              ElementsAre(testing::FieldsAre("streams", "s,t:s", "t:s", true)));
 }
 
 }  // namespace

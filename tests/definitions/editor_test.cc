@@ -197,5 +197,101 @@ TEST(DefinitionEncoding, DamageAndNewerVersionsAreDetected) {
   EXPECT_EQ(DecodeDefinitions(bytes, decoded).kind(), Status::Kind::kNotSupported);
 }
 
+class TenantDefinitions : public testing::Test {
+ protected:
+  static StreamSpec MakeStream(const char* tenant, const std::string& filter = "a/#",
+                               std::uint64_t max_bytes = 0) {
+    return Qualify(StreamSpec{.name = "log",
+                              .filters = {filter},
+                              .partitions = 8,
+                              .max_bytes = max_bytes,
+                              .tenant = tenant});
+  }
+
+  std::map<std::string_view, tenancy::Tenant> tenants = {{"a", {"a"}}, {"ab", {"ab"}}};
+  Editor editor{{}, {.find_tenant = [this](std::string_view name) {
+                  return tenants.contains(name) ? &tenants.at(name) : nullptr;
+                }}};
+};
+
+TEST_F(TenantDefinitions, EqualNamesAreSeparateAndPartitionAlike) {
+  for (const char* tenant : {"", "a", "ab"}) EXPECT_EQ(Put(editor, MakeStream(tenant, "#")), "");
+  EXPECT_EQ(Put(editor, MakeStream("a")), "stream \"log\" of tenant a already exists");
+  const Catalog catalog(editor.definitions(), 1);
+  std::vector<const Stream*> found;
+  for (const std::string topic : {"t", "u", "v/w", "x/y/z"}) {
+    catalog.Match("$tenant/a/" + topic, found);
+    ASSERT_THAT(found, testing::ElementsAre(catalog.FindStream("a:log")));
+    EXPECT_EQ(found[0]->PartitionOf("$tenant/a/" + topic),
+              catalog.FindStream("log")->PartitionOf(topic));
+  }
+  catalog.Match("$tenant/a$/$events/clients/c", found);
+  EXPECT_TRUE(found.empty());
+}
+
+TEST_F(TenantDefinitions, NothingReachesOutsideItsTenant) {
+  for (const char* filter :
+       {"#", "$tenant/#", "$tenant/+/x", "$tenant/ab/x", "$tenant/a", "$tenant/a$/#"}) {
+    EXPECT_THAT(Put(editor, StreamSpec{"a:s", {"$tenant/a/x", filter}}),
+                HasSubstr("only topics of tenant a"));
+    EXPECT_THAT(Put(editor, QueueSpec{"a:q", filter}), HasSubstr("only topics of tenant a"));
+  }
+  for (const char* filter : {"$tenant/ab/x", "$queue/q", "#/x", ""}) {
+    EXPECT_THAT(Put(editor, MakeStream("a", filter)),
+                HasSubstr(filter + std::string("\" is not valid")));
+  }
+  EXPECT_EQ(Put(editor, MakeStream("", "$tenant/#")), "");
+  EXPECT_EQ(Put(editor, MakeStream("ab")), "");
+  for (const auto& [name, stream] : {std::pair("a:k", "log"), {"a:k", "ab:log"}, {"k", "ab:log"}}) {
+    EXPECT_THAT(Put(editor, QueueSpec{.name = name, .stream = stream, .is_sink = true}),
+                HasSubstr("same tenant"));
+  }
+  for (const char* name : {"a:", ":s", "a:ab:s", "+:s"}) {
+    EXPECT_THAT(Put(editor, StreamSpec{name, {"$tenant/a/x"}}), StartsWith("name: "));
+  }
+}
+
+TEST_F(TenantDefinitions, ThePrefixCountsTowardsNoLimit) {
+  const std::string filter = std::string(31, '/') + std::string(993, 'x');
+  EXPECT_EQ(Put(editor,
+                Qualify(QueueSpec{.name = std::string(64, 'n'), .filter = filter, .tenant = "a"})),
+            "");
+  Definitions decoded;
+  EXPECT_TRUE(DecodeDefinitions(EncodeDefinitions(editor.definitions()), decoded).ok());
+  EXPECT_THAT(Put(editor, MakeStream("a", filter + 'x')), HasSubstr("1024 bytes"));
+  EXPECT_THAT(Put(editor, MakeStream("a", std::string(32, '/'))), HasSubstr("32 levels"));
+}
+
+TEST_F(TenantDefinitions, SizesFitTheQuota) {
+  tenants["a"].quotas.max_stored_bytes = 1000 << 10;
+  EXPECT_EQ(Put(editor, MakeStream("ab")), "");
+  EXPECT_THAT(Put(editor, MakeStream("a", "x", 901 << 10)),
+              HasSubstr("901 KiB, but 90 % of its max_stored_bytes is 900 KiB"));
+  EXPECT_EQ(Put(editor, MakeStream("a", "x", 260 << 10)), "");
+  EXPECT_EQ(Put(editor, QueueSpec{"a:q", "$tenant/a/x"}), "");
+  const Catalog catalog(editor.definitions(), 1);
+  EXPECT_EQ(catalog.FindStream("ab:log")->retention.max_bytes, 1024 * kMiB);
+  EXPECT_EQ(catalog.FindStream("a:q")->retention.max_bytes, 160U << 10U);
+  EXPECT_EQ(catalog.FindStream("a:q.dead")->retention.max_bytes, 10U << 10U);
+  tenants["a"].quotas.max_stored_bytes = 1;
+  EXPECT_EQ(Put(editor, MakeStream("a", "x", 200 << 10), Mode::kUpdate), "");
+  EXPECT_THAT(Put(editor, MakeStream("a", "x", 201 << 10), Mode::kUpdate), StartsWith("max_bytes"));
+}
+
+TEST_F(TenantDefinitions, DeletionRemovesOnlyItsOwnAndAdmitsNoMore) {
+  for (const char* tenant : {"", "ab"}) EXPECT_EQ(Put(editor, MakeStream(tenant)), "");
+  const Definitions others = editor.definitions();
+  editor.DeleteTenant("a");
+  EXPECT_NE(editor.definitions(), others) << "a concurrent change must fail";
+  EXPECT_EQ(Put(editor, MakeStream("a"), Mode::kFile), "");
+  EXPECT_EQ(Put(editor, QueueSpec{.name = "a:k", .stream = "a:log", .is_sink = true}), "");
+  tenants["a"].state = tenancy::State::kDeleting;
+  editor.DeleteTenant("a");
+  EXPECT_EQ(editor.definitions().streams, others.streams);
+  EXPECT_TRUE(editor.definitions().queues.empty());
+  EXPECT_EQ(Put(editor, MakeStream("a")), "tenant \"a\" is being deleted");
+  EXPECT_EQ(Put(editor, QueueSpec{"c:q", "$tenant/c/x"}), "tenant \"c\" does not exist");
+}
+
 }  // namespace
 }  // namespace tern::streams

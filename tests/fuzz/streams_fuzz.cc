@@ -59,10 +59,18 @@ Definitions DefineExample() {
   return editor.definitions();
 }
 
+void CheckTenantFilter(const std::string& filter) {
+  if (Validate(StreamSpec{"a:s", {filter}})) return;
+  Expect(filter.starts_with("$tenant/a/") || filter.starts_with("$tenant/a$/$"),
+         "a tenant's stream has only its own topics");
+  Expect(FindFilterProblem(filter) == nullptr, "what is accepted can be decoded");
+}
+
 void CheckText(std::string_view text) {
   constexpr std::uint64_t kNowUs = 1'800'000'000'000'000;
   const auto start = ParseStart(text, kNowUs);
   Expect(!start || !text.starts_with('-') || *start <= kNowUs, "an age is not in the future");
+  CheckTenantFilter(std::string("$tenant/").append(text));
   if (!mqtt::ValidTopicFilter(text)) return;
   static const Catalog kCatalog(DefineExample(), 4);
   const Target target = ResolveSubscription(kCatalog, text);

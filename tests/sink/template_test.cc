@@ -148,5 +148,22 @@ TEST(SinkPostgresqlSettings, ProblemsNameTheKeyAndNoPassword) {
   expect_problem("columns.a", &Settings::columns, config::SinkMapping{{"a", "{x}"}});
 }
 
+TEST_F(SinkTemplate, OnlyATenantsSinkRendersLocalNames) {
+  const auto render = [](const char* tenant, const char* topic, const char* client_id) {
+    config::Sink settings;
+    settings.source.tenant = tenant;
+    Item item{.client_id = client_id, .user = "u"};
+    item.message.topic = topic;
+    Templates templates;
+    EXPECT_EQ(templates.Add("{tenant},{topic},{1},{client_id},{user?}"), std::nullopt);
+    const auto problem = templates.Render(LocalizeItem(settings, item));
+    return problem ? *problem : std::string(templates.values()[0].text);
+  };
+  EXPECT_EQ(render("a", "$tenant/a/x/y", "$tenant/a/c"), "a,x/y,x,c,u");
+  EXPECT_EQ(render("a", "$tenant/a$/$x", "back-end"), "a,$x,$x,,");
+  EXPECT_EQ(render("", "$tenant/a$/$x", "$tenant/a/c"), "a,$tenant/a$/$x,$tenant,$tenant/a/c,u");
+  EXPECT_EQ(render("", "x", "c"), "{tenant} has no value");
+}
+
 }  // namespace
 }  // namespace tern::sink
