@@ -63,6 +63,7 @@ Answer ShowAccount(const AdminPort& port, const char* path, const std::string& n
   if (output == Output::kJson) return {0, ShowObject(account, output), {}};
   TextTable table({"FIELD", "VALUE"});
   for (const auto& [field, value] : account.items()) {
+    if (field == "tenant" && Shown(value).empty()) continue;
     if (field != "rules") table.Add({field, value.is_array() ? JoinNames(value) : Shown(value)});
   }
   for (const Json& rule : account.at("rules")) table.Add({"rule", FormatAccessRule(rule)});
