@@ -8,6 +8,8 @@ Usage: make_fixtures.py CHECKOUT [FOLDER]
   writes data directories of nodes that were killed under load to tests/compat/killed/VERSION
        make_fixtures.py --streams TERNMQ
   writes data directories and a backup with streams, queues and sinks to tests/compat/streams/VERSION; ternctl is beside TERNMQ
+       make_fixtures.py --tenants TERNMQ
+  the same with tenants, to tests/compat/tenants/VERSION
 
   NAME.tar.xz    the data directory of each node, and manifest.json with their settings
   backup.tar.xz  backup.jsonl from `ternctl backup`, and manifest.json
@@ -31,6 +33,7 @@ from sink_contents import SinkContents, make_sinks  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.broker_process import BrokerProcess, free_port, wait_for  # noqa: E402
 from support.http_service import HttpService  # noqa: E402
+from tenant_contents import TenantContents  # noqa: E402
 from under_load import Load  # noqa: E402
 
 # name: (nodes, store leaders)
@@ -99,12 +102,11 @@ def write_archive(folder, manifest, path):
             archive.add(child, child.name, filter=remove_owner)
 
 
-def write_layout(name, ternmq, ternctl, scratch, output, service=None):
-    """With an HTTP service, it writes streams, queues and sinks instead of sessions."""
+def write_layout(name, ternmq, ternctl, scratch, output, make_writer=Writer, service=None):
+    """`service` is the HTTP service for the sinks of SinkContents."""
     def write_stage(writer, stage):
         return {**writer.write_stage(stage), **({"sink": writer.write_sink(stage, service)} if service else {})}
 
-    make_writer = SinkContents if service else Writer
     folder = scratch / name
     manifest = {"nodes": make_settings(*LAYOUTS[name])}
     with run_nodes(ternmq, folder, manifest["nodes"], "1s", make_writer_settings("tables", service)) as nodes:
@@ -163,10 +165,18 @@ def write_all_killed(ternmq):
 def write_all_streams(ternmq):
     with write_folder(HERE / "streams" / read_version(ternmq)) as (scratch, output), HttpService() as service:
         for name in ("one-node", "three-nodes-leader-per-shard"):
-            write_layout(name, str(ternmq), ternmq.with_name("ternctl"), scratch, output, service)
+            write_layout(name, str(ternmq), ternmq.with_name("ternctl"), scratch, output, SinkContents, service)
+
+
+def write_all_tenants(ternmq):
+    with write_folder(HERE / "tenants" / read_version(ternmq)) as (scratch, output):
+        for name in ("one-node", "three-nodes-leader-per-shard"):
+            write_layout(name, str(ternmq), ternmq.with_name("ternctl"), scratch, output, TenantContents)
 
 
 def main():
+    if len(sys.argv) == 3 and sys.argv[1] == "--tenants":
+        return write_all_tenants(pathlib.Path(sys.argv[2]).resolve())
     if len(sys.argv) == 3 and sys.argv[1] == "--streams":
         return write_all_streams(pathlib.Path(sys.argv[2]).resolve())
     if len(sys.argv) == 3 and sys.argv[1] == "--killed":

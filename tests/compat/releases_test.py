@@ -1,6 +1,7 @@
 """Every release in releases/ stays usable: what it stored opens whole, and the names that it offered still exist.
 
-Each folder there becomes one test class, such as Release_0_1_0, and so does each archive in killed/ and folder in streams/.
+Each folder there becomes one test class, such as Release_0_1_0, and so does each archive in killed/ and folder in streams/
+and tenants/.
 """
 
 import json
@@ -19,6 +20,7 @@ from contents import DEADLINE_S, SETTINGS, STAGES, Checker, await_leaders  # noq
 from interface import list_interface  # noqa: E402
 from sink_contents import SinkContents, make_sinks  # noqa: E402
 from support.http_service import HttpService  # noqa: E402
+from tenant_contents import TenantContents  # noqa: E402
 from under_load import LoadChecker  # noqa: E402
 
 TOP = HERE.parents[1]
@@ -108,17 +110,7 @@ class KilledCases(Fixture):
         self.assertFalse([node for node in nodes if node.metric("ternmq_replicas_differ_total")])
 
 
-class StreamCases(Fixture):
-    def setUp(self):
-        super().setUp()
-        self.service = self.enterContext(HttpService())
-        self.extra_settings = make_sinks(self.service, STAGES)
-
-    def check(self, nodes, has_new_id=False):
-        for stage in STAGES:
-            SinkContents(nodes).check(self, stage, self.manifest[stage], has_new_id)
-            SinkContents(nodes).check_sink(self, stage, self.manifest[stage]["sink"], self.service)
-
+class FeatureCases(Fixture):
     def test_one_node_opens_whole(self):
         self.unpack("one-node")
         self.check(self.start_nodes())
@@ -131,6 +123,24 @@ class StreamCases(Fixture):
 
     def test_the_backup_restores_whole(self):
         self.check([self.restore_backup()], has_new_id=True)
+
+
+class StreamCases(FeatureCases):
+    def setUp(self):
+        super().setUp()
+        self.service = self.enterContext(HttpService())
+        self.extra_settings = make_sinks(self.service, STAGES)
+
+    def check(self, nodes, has_new_id=False):
+        for stage in STAGES:
+            SinkContents(nodes).check(self, stage, self.manifest[stage], has_new_id)
+            SinkContents(nodes).check_sink(self, stage, self.manifest[stage]["sink"], self.service)
+
+
+class TenantCases(FeatureCases):
+    def check(self, nodes, has_new_id=False):
+        for stage in STAGES:
+            TenantContents(nodes).check(self, stage)
 
 
 class Conversion(Fixture, OwnBrokerTest):
@@ -176,6 +186,8 @@ for folder in sorted((HERE / "releases").iterdir()):
     add_class(f"Release_{folder.name}", cases, release=folder)
 for folder in sorted(HERE.glob("streams/*")):
     add_class(f"Streams_{folder.name}", StreamCases, release=folder)
+for folder in sorted(HERE.glob("tenants/*")):
+    add_class(f"Tenants_{folder.name}", TenantCases, release=folder)
 for path in sorted(HERE.glob("killed/*/*.tar.xz")):
     layout = path.name.removesuffix(".tar.xz")
     add_class(f"Killed_{path.parent.name}_{layout}", KilledCases, release=path.parent, layout=layout)

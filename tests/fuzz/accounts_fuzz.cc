@@ -32,7 +32,9 @@ void CheckEntry(std::span<const std::uint8_t> bytes) {
   std::shared_ptr<const tern::auth::Accounts> loaded;
   Expect(loader.Finish(loaded).ok(), "written rows can be loaded");
   Expect(loaded->bytes == state.bytes && loaded->restricted_users == state.restricted_users &&
-             loaded->network_bans == state.network_bans,
+             loaded->network_bans == state.network_bans &&
+             loaded->tenants.size() == state.tenants.size() &&
+             loaded->reserves_tenant_prefix == state.reserves_tenant_prefix,
          "loading derives what applying did");
 }
 
