@@ -23,6 +23,7 @@ BENCHMARKS = {
     "search": "Searches and explanations with many sessions, and the latency of MQTT clients meanwhile",
     "streams": "Streams and work queues: append and replay against JetStream, redelivery, disk and memory",
     "sinks": "Sinks: PostgreSQL against psql's \\copy, HTTP and Kafka; latency, failover and an outage",
+    "tenants": "Tenants: CPU time and memory, a tenant above its rate, creation and deletion",
     "storm": "Recovery after all nodes are killed under 200,000 clients",
     "backup": "Backup and restore, and the latency of MQTT clients meanwhile",
 }

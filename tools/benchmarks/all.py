@@ -41,20 +41,21 @@ class Run(NamedTuple):
 
 # By section of the page.
 RUNS = {
-    "messages": Run("messages --seconds 3 --repetitions 3", 175),
-    "fleet": Run("messages --fleet 3000 --seconds 3 --repetitions 3", 95),
-    "connect": Run("compare --only connect --skip wss --seconds 2 --warmup 0.3 --repetitions 3", 75),
+    "messages": Run("messages --seconds 2 --repetitions 3", 130),
+    "fleet": Run("messages --fleet 3000 --seconds 2 --repetitions 3", 77),
+    "connect": Run("compare --only connect --skip wss --seconds 1 --warmup 0.3 --repetitions 3", 45),
     "hook": Run("hook --seconds 5", 30),
-    "bridge-ternmq": Run("bridge --remote ternmq --mqtt 5.0 --seconds 5", 25),
-    "bridge-mosquitto": Run("bridge --remote mosquitto --mqtt 5.0 --seconds 5", 25),
-    "search": Run("search --nodes 3 --sessions 100000 --seconds 4", 65),
+    "bridge-ternmq": Run("bridge --remote ternmq --mqtt 5.0 --seconds 3", 17),
+    "bridge-mosquitto": Run("bridge --remote mosquitto --mqtt 5.0 --seconds 3", 17),
+    "search": Run("search --nodes 3 --sessions 100000 --seconds 3", 56),
     "idle": Run("compare --only idle --skip wss --repetitions 1", 45),
     "memory": Run("memory --count 100000", 50),
-    "failover": Run("failover --sessions 100000 --kills 5 --hangs 3", 115),
+    "failover": Run("failover --sessions 100000 --kills 3 --hangs 2", 78),
     "storm": Run("storm --clients 50000", 30),
     "backup": Run("backup FOLDER --fill 10000 10 --retained 10000", 35),
     "start": Run("start FOLDER --fill 500000 5", 35),
     "streams": Run("streams", 400),
+    "tenants": Run("tenants", 175),
 }
 # These others do not fit into the default time limit, and run only with --only.
 KNOWN_RUNS = {**RUNS, "sinks": Run("sinks", 200)}

@@ -234,15 +234,24 @@ def measure_trimming(options: Options, report: Report) -> None:
         report(Row("tables after a purge and the next checkpoint", f"{measure_disk(node, 'tables') / MIB:.0f} MiB"))
 
 
+def read_version(program: str) -> str:
+    return subprocess.check_output([program, "--version"], text=True).partition("\n")[0]
+
+
+def compare_instructions(options: Options) -> Iterator[tuple[str, float, float]]:
+    """For each kind of message: its name, and its instructions in the baseline and in the measured program."""
+    cases = {"QoS 0": PAIRS, "durable QoS 1": DURABLE}
+    before, now = (count_instructions(program, options.ternbench, cases.values(), scale(options, 100_000))
+                   for program in (options.baseline, options.ternmq))
+    return zip(cases, before, now)
+
+
 def measure_without_stream(options: Options, report: Report) -> None:
     if not options.baseline:
         report(Row("instructions per message", "needs --baseline"))
         return
-    version = subprocess.check_output([options.baseline, "--version"], text=True).partition("\n")[0]
-    cases = {"QoS 0": PAIRS, "durable QoS 1": DURABLE}
-    counts = [count_instructions(program, options.ternbench, cases.values(), scale(options, 100_000))
-              for program in (options.baseline, options.ternmq)]
-    for name, before, now in zip(cases, *counts):
+    version = read_version(options.baseline)
+    for name, before, now in compare_instructions(options):
         report(at_most(f"instructions per {name} message; {before:,.0f} in {version}", now, round(1.01 * before)))
 
 
@@ -284,21 +293,29 @@ PARTS: dict[str, Callable[[Options, Report], None]] = {
 }
 
 
-def add_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--only", nargs="+", choices=PARTS, default=list(PARTS), metavar="PART", help="parts to run")
+def add_part_arguments(parser: argparse.ArgumentParser, parts: list[str]) -> None:
+    parser.add_argument("--only", nargs="+", choices=parts, default=parts, metavar="PART", help="parts to run")
     parser.add_argument("--scale", type=float, default=1, help="1: the full sizes; 0.02: a quick run")
     parser.add_argument("--deadline", type=int, default=PART_DEADLINE_S, metavar="SECONDS", help="time limit of each part")
     parser.add_argument("--baseline", default=os.environ.get("TERNMQ_BASELINE"), metavar="PROGRAM",
-                        help="an earlier ternmq, for no-stream (default: $TERNMQ_BASELINE)")
+                        help="an earlier ternmq to compare with (default: $TERNMQ_BASELINE)")
     add_programs(parser, "ternmq", "ternbench")
 
 
-def run(options: Options) -> int:
+def check_part_options(options: Options) -> None:
     if not 0 < options.scale <= 1 or options.deadline < 1:
         raise UsageError("--scale must be above 0 and at most 1, and --deadline at least 1")
     require_programs(options, "ternmq", "ternbench", *(["baseline"] if options.baseline else []))
     if options.baseline and not shutil.which("valgrind"):
         raise UsageError("--baseline needs valgrind, which is not installed")
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    add_part_arguments(parser, list(PARTS))
+
+
+def run(options: Options) -> int:
+    check_part_options(options)
     if {"one-node", "three-nodes"} & set(options.only) and not jetstream.NATS_SERVER:
         raise UsageError("nats-server is not installed; run tools/install-packages test")
     if run_parts((name, options.deadline, functools.partial(PARTS[name], options)) for name in options.only):

@@ -27,15 +27,17 @@ def encode_text(text: str) -> bytes:
 class Client:
     """Sends CONNECT when it is created. Every failure is an OSError, and the client is unusable after it."""
 
-    def __init__(self, port: int, client_id: str, durable: bool = False, timeout_s: float = TIMEOUT_S) -> None:
+    def __init__(self, port: int, client_id: str, durable: bool = False, timeout_s: float = TIMEOUT_S,
+                 login: tuple[str, str] | None = None) -> None:
         self.client_id = client_id
         self._socket = socket.create_connection(("127.0.0.1", port), timeout=timeout_s)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._input = self._socket.makefile("rb")
         self._packet_id = 0
         session_expiry = struct.pack("!BI", 0x11, 86_400 if durable else 0)
-        self._send(0x10, encode_text("MQTT") + struct.pack("!BBHB", 5, 0 if durable else 2, 0, len(session_expiry))
-                   + session_expiry + encode_text(client_id))
+        flags = (0 if durable else 2) | (0xC0 if login else 0)
+        self._send(0x10, encode_text("MQTT") + struct.pack("!BBHB", 5, flags, 0, len(session_expiry))
+                   + session_expiry + encode_text(client_id) + b"".join(map(encode_text, login or ())))
 
     def await_connack(self) -> "Client":
         self._check_reasons("CONNACK", self._read(self._await_packet(CONNACK))[1:2])
