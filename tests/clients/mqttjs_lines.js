@@ -1,7 +1,7 @@
 // MQTT.js as mosquitto_pub -l and mosquitto_sub -c, for failover_test.py. Reconnecting and sending again are
 // left to the library.
 //
-//   node mqttjs_lines.js pub|sub PORT PROTOCOL_VERSION QOS CLIENT_ID TOPIC
+//   node mqttjs_lines.js pub|sub PORT PROTOCOL_VERSION QOS CLIENT_ID TOPIC [ws]
 //
 // pub publishes each line of its input, sub prints each message as a line.
 'use strict'
@@ -9,9 +9,11 @@
 const readline = require('node:readline')
 const mqtt = require('mqtt')
 
-const [role, port, version, level, clientId, topic] = process.argv.slice(2)
+const [role, port, version, level, clientId, topic, protocol = 'mqtt'] = process.argv.slice(2)
 const qos = Number(level)
 const client = mqtt.connect({
+  protocol,
+  ...protocol === 'ws' && { path: '/mqtt' },
   host: '127.0.0.1',
   port: Number(port),
   protocolVersion: Number(version),

@@ -1,8 +1,8 @@
 // Starts the console: logs in, watches the cluster, and shows the view that the URL names.
-import { canWrite, getUser, hasToken, session, setToken } from './lib/api.js'
+import { canWrite, getTenant, getUser, hasToken, isConfined, selectTenant, session, setToken } from './lib/api.js'
 import { watchCluster } from './lib/cluster.js'
 import { h } from './lib/dom.js'
-import { parseRoute } from './lib/route.js'
+import { canOpen, linkTo, parseRoute, takesTenant } from './lib/route.js'
 import { escapeName, escapeText } from './lib/text.js'
 import { setUpThemeButton } from './lib/theme.js'
 import { notice, pageHeader } from './lib/widgets.js'
@@ -21,6 +21,8 @@ import { showRoles } from './views/roles.js'
 import { showSink, showSinks } from './views/sinks.js'
 import { showQueue, showStream, showStreams } from './views/streams.js'
 import { showSubscriptions } from './views/subscriptions.js'
+import { showTenantSelector } from './views/tenant-selector.js'
+import { showTenant, showTenants } from './views/tenants.js'
 import { showTopics } from './views/topics.js'
 import { showTrace } from './views/trace.js'
 import { showUsers } from './views/users.js'
@@ -29,6 +31,7 @@ import { showUsers } from './views/users.js'
 const VIEWS = new Map([
   ['overview', [showOverview]],
   ['nodes', [showNodes]],
+  ['tenants', [showTenants, showTenant]],
   ['clients', [showClients, showClient]],
   ['subscriptions', [showSubscriptions]],
   ['groups', [showSubscriptions]],
@@ -49,6 +52,7 @@ const VIEWS = new Map([
 
 const byId = (id) => document.getElementById(id)
 const main = document.querySelector('main')
+const menu = [...document.querySelectorAll('header nav a')].map((link) => [link, link.hash.slice(2)])
 
 let login = new AbortController() // ends at logout
 let view = new AbortController() // ends when the view is left
@@ -59,15 +63,29 @@ function showNotFound () {
     notice('warn', 'The console has no such page. ', h('a', { href: '#/' }, 'Open the overview'))]
 }
 
+function showConfined () {
+  return [pageHeader('No access'),
+    notice('warn', 'Your token is confined to the tenant ', h('a', { href: '#/' }, getTenant()), '.')]
+}
+
+function findView (route, tenant) {
+  if (!canOpen(route.section) || (tenant && tenant !== getTenant())) return showConfined
+  return VIEWS.get(route.section)?.[route.name === undefined ? 0 : 1] ?? showNotFound
+}
+
 function showView () {
   view.abort()
   view = new AbortController()
   const route = parseRoute(location.hash)
-  const show = VIEWS.get(route.section)?.[route.name === undefined ? 0 : 1] ?? showNotFound
-  main.replaceChildren(...show({ ...route, cluster, signal: view.signal }).filter(Boolean))
+  const tenant = route.section === 'tenants' ? route.name : takesTenant(route.section) && route.query.tenant
+  selectTenant(tenant || '')
+  showTenantSelector(route.section, view.signal)
+  main.replaceChildren(...findView(route, tenant)({ ...route, cluster, signal: view.signal }).filter(Boolean))
   document.title = `${main.querySelector('h1').textContent} · TernMQ`
-  for (const link of document.querySelectorAll('header nav a')) {
-    const current = [link.hash.slice(2), ...link.dataset.also?.split(' ') ?? []].includes(route.section)
+  for (const [link, section] of menu) {
+    link.hidden = !canOpen(section)
+    link.href = linkTo(section) ?? '#/'
+    const current = [section, ...link.dataset.also?.split(' ') ?? []].includes(route.section)
     link.ariaCurrent = current ? 'page' : null
   }
 }
@@ -109,13 +127,14 @@ function start () {
   login.abort()
   login = new AbortController()
   cluster = watchCluster(login.signal)
-  let shownForWriter
+  let shownFor
   cluster.subscribe(login.signal, (state) => {
     if (!state.data && !state.error) return
     showHealth(state)
     showUser()
-    if (shownForWriter === canWrite()) return
-    shownForWriter = canWrite()
+    const access = `${canWrite()} ${isConfined() ? getTenant() : ''}`
+    if (shownFor === access) return
+    shownFor = access
     byId('login').hidden = true
     byId('console').hidden = false
     byId('logout').hidden = !hasToken()

@@ -1,11 +1,16 @@
-// The admin API client, with the token and its role.
+// The admin API client, with the token, its role and the tenant.
 
 const TOKEN_KEY = 'ternmq-token'
 const TIMEOUT_MS = 15000
 const BUSY_RETRIES = 4
+// The calls that act within the selected tenant.
+const TENANT_CALLS =
+  /^\/(clients|explain|export|feeds|publish|queues|retained|search|sessions|sinks|streams|subscriptions|traces|users)\b/
 
 let role = 'read'
 let user = '' // of a JWT
+let tokenTenant = ''
+let selectedTenant = ''
 
 // Emits 'unauthenticated' when the node or a login proxy asks for a login or rejects it. Its `detail` is the node's reason
 // for rejecting a JWT, or else empty.
@@ -21,11 +26,15 @@ export class ApiError extends Error {
 
 export const canWrite = () => role === 'write'
 export const getUser = () => user
+export const isConfined = () => tokenTenant !== ''
+export const getTenant = () => tokenTenant || selectedTenant
+export const selectTenant = (tenant) => { selectedTenant = tenant }
 export const hasToken = () => sessionStorage.getItem(TOKEN_KEY) !== null
 
 export function setToken (token) {
   role = 'read'
   user = ''
+  tokenTenant = ''
   if (token) sessionStorage.setItem(TOKEN_KEY, token)
   else sessionStorage.removeItem(TOKEN_KEY)
 }
@@ -44,6 +53,8 @@ export function queryString (parameters) {
   return pairs.map(([name, value], index) => `${index ? '&' : '?'}${name}=${encodeURIComponent(value)}`).join('')
 }
 
+const addQuery = (url, parameters) => url + queryString(parameters).replace('?', url.includes('?') ? '&' : '?')
+
 async function fetchJson (method, url, body, signal) {
   // These make login proxies respond with 401 instead of their login page.
   const headers = { Accept: 'application/json', 'X-Requested-With': 'XMLHttpRequest' }
@@ -59,14 +70,19 @@ async function fetchJson (method, url, body, signal) {
       keepalive: method === 'DELETE', // completes even while the page closes
       signal: AbortSignal.any([AbortSignal.timeout(TIMEOUT_MS), ...signal ? [signal] : []])
     })
-    return { response, json: await (response.ok ? response.json() : response.json().catch(() => ({}))) }
+    if (response.headers.has('TernMQ-Role')) tokenTenant = response.headers.get('TernMQ-Tenant') ?? ''
+    return { response, json: await (response.ok && method !== 'HEAD' ? response.json() : response.json().catch(() => ({}))) }
   } catch (error) {
     signal?.throwIfAborted()
     throw new ApiError(0, `the node did not respond${method === 'GET' ? '' : '; the request may still have taken effect'}`)
   }
 }
 
+// Learns whether the token is confined, with a request that every valid token may make. False if that failed.
+export const probeToken = async (signal) => (await fetchJson('HEAD', '/openapi.json', undefined, signal)).response.ok
+
 async function request (method, url, body, signal) {
+  if (TENANT_CALLS.test(url)) url = addQuery(url, { tenant: getTenant() })
   for (let attempt = 0; ; attempt++) {
     const { response, json } = await fetchJson(method, url, body, signal)
     if (response.ok) {
@@ -87,8 +103,7 @@ async function request (method, url, body, signal) {
   }
 }
 
-export const get = (url, parameters, signal) =>
-  request('GET', url + queryString(parameters).replace('?', url.includes('?') ? '&' : '?'), undefined, signal)
+export const get = (url, parameters, signal) => request('GET', addQuery(url, parameters), undefined, signal)
 export const post = (url, body = {}) => request('POST', url, body)
 export const remove = (url) => request('DELETE', url)
 

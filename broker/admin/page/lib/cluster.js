@@ -1,14 +1,19 @@
-// The cluster's overview, which one poll provides to the header and to every view.
-import { get } from './api.js'
+// The cluster's overview, which one poll provides to the header and to every view. A confined token gets its tenant instead.
+import { get, getTenant, isConfined, path, probeToken } from './api.js'
 import { poll } from './poll.js'
 
 export function watchCluster (loginSignal) {
   const listeners = new Set()
   let state = {}
+  let isProbed = false
+  async function load (signal) {
+    if (!isProbed) isProbed = await probeToken(signal)
+    return get(isConfined() ? path`/tenants/${getTenant()}` : '/overview', {}, signal)
+  }
   const refresh = poll({
     signal: loginSignal,
     intervalMs: 2000,
-    load: (signal) => get('/overview', {}, signal),
+    load,
     onChange (next) {
       state = next
       for (const listener of [...listeners]) {

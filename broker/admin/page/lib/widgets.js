@@ -1,5 +1,5 @@
 // Small building blocks of all views.
-import { canWrite } from './api.js'
+import { canWrite, getTenant } from './api.js'
 import { h } from './dom.js'
 import { UNKNOWN } from './format.js'
 import { linkTo, linkToItem } from './route.js'
@@ -20,9 +20,10 @@ export const topicLink = (topic) => h('a', { href: linkTo('topics', { filter: to
 export const streamLink = (stream, query) => h('a', { href: linkToItem('streams', stream, query) }, name(stream))
 export const queueLink = (queue) => h('a', { href: linkToItem('queues', queue) }, name(queue))
 export const sinkLink = (sink) => h('a', { href: linkToItem('sinks', sink) }, name(sink))
+export const tenantLink = (tenant) => h('a', { href: linkToItem('tenants', tenant) }, name(tenant))
 
-// The bridge whose queue is the session with this identifier, or undefined.
-export const parseBridgeName = (id) => /^\$bridge\/(.+)$/s.exec(id)?.[1]
+// The bridge whose queue is the session with this identifier, or undefined. These sessions are global.
+export const parseBridgeName = (id) => getTenant() ? undefined : /^\$bridge\/(.+)$/s.exec(id)?.[1]
 
 export function clientLink (id) {
   const bridge = parseBridgeName(id)

@@ -32,7 +32,8 @@ export function rulesField (rules) {
   return textArea('Rules', 'rules', {
     value: rules.map(formatRule).join('\n'),
     placeholder: 'readwrite devices/%c/#',
-    hint: 'One per line: read, write, readwrite or deny, then a topic filter. %u is the user name and %c the client identifier.'
+    hint: 'One per line: read, write, readwrite or deny, then a topic filter. ' +
+      '%u is the user name, %c the client identifier and %t the tenant.'
   })
 }
 

@@ -1,5 +1,5 @@
 // Run-time bans of clients, users and networks.
-import { get, path, post, remove } from '../lib/api.js'
+import { get, getTenant, path, post, remove } from '../lib/api.js'
 import { confirmAction, openDialog, showToast } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
 import { fieldRow, selectField, textField } from '../lib/form.js'
@@ -18,7 +18,8 @@ export function openBanDialog (choices) {
   return openDialog({
     title: choices ? 'Ban this client?' : 'Add a ban',
     content: [
-      h('p', {}, 'Every client that matches is disconnected, and cannot connect while the ban lasts.'),
+      h('p', {}, 'Every client that matches is disconnected, and cannot connect while the ban lasts.',
+        getTenant() && ' The ban of an address applies to all tenants.'),
       fieldRow(
         selectField('Ban by', 'kind', choices ? KINDS.filter(([kind]) => choices[kind]).map(describeChoice) : KINDS),
         selectField('Duration', 'duration', DURATIONS, '3600')),
@@ -28,7 +29,8 @@ export function openBanDialog (choices) {
     action: 'Ban',
     danger: true,
     async submit ({ kind, value, reason, duration }) {
-      await post('/bans', { kind, value: choices ? choices[kind] : value, reason, duration_s: Number(duration) })
+      const tenant = (kind !== 'network' && getTenant()) || undefined
+      await post('/bans', { tenant, kind, value: choices ? choices[kind] : value, reason, duration_s: Number(duration) })
       showToast('The ban is in force.')
     }
   })

@@ -1,5 +1,5 @@
 // One client: its connection, session, history, subscriptions and queue, and the actions on it.
-import { find, get, getRows, path, remove } from '../lib/api.js'
+import { find, get, getRows, isConfined, path, remove } from '../lib/api.js'
 import { confirmAction } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
 import { UNKNOWN, formatBytes, formatCount, formatDateTime, formatDuration, formatExpiry, pluralize } from '../lib/format.js'
@@ -23,7 +23,7 @@ async function loadClient (id, signal) {
     await Promise.all([attempt(find(path`/clients/${id}`, signal)), attempt(find(path`/sessions/${id}`, signal))])
   if (connection.error && session.error) throw connection.error
   const [history, subscriptions] = await Promise.all([
-    attempt(get(path`/explain/clients/${id}`, {}, signal)),
+    isConfined() ? {} : attempt(get(path`/explain/clients/${id}`, {}, signal)),
     connection.value || session.value
       ? attempt(getRows('/subscriptions', { client_id: id }, 'subscriptions', SUBSCRIPTIONS_MAX, signal))
       : {}
@@ -115,7 +115,7 @@ function renderActions (id, client, session, refresh) {
     h('a', { class: 'button', href: linkTo('explain', { to: id }) }, 'Explain'),
     h('a', { class: 'button', href: linkTo('trace', { client_id: id }) }, 'Trace'),
     actionButton('Disconnect', thenRefresh(disconnect), { class: 'danger', disabled: !client }),
-    actionButton('Ban', thenRefresh(ban), { class: 'danger' }),
+    !isConfined() && actionButton('Ban', thenRefresh(ban), { class: 'danger' }),
     actionButton('Delete session', thenRefresh(deleteSession), { class: 'danger', disabled: !session }))
 }
 
@@ -126,7 +126,8 @@ function renderState ({ connection, session }, stale) {
 }
 
 function renderColumns (connection, session, history) {
-  const left = renderCard('Connection', connection, (client) => renderConnection(client, history.value?.client.connection))
+  const left = renderCard('Connection', connection,
+    (client) => renderConnection(client, isConfined() ? client : history.value?.client.connection))
   const others = [renderCard('Durable session', session, renderSession), renderCard('History', history, renderHistory)]
   return h('div', { class: 'columns' }, left ? [left, h('div', { class: 'stack' }, others)] : others)
 }

@@ -1,5 +1,5 @@
 // Searches and sorts the connected clients and the offline sessions.
-import { get } from '../lib/api.js'
+import { get, isConfined } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { readForm, searchForm, selectField, textField } from '../lib/form.js'
 import { UNKNOWN, formatCount, pluralize } from '../lib/format.js'
@@ -35,7 +35,7 @@ export function showClients ({ query, cluster, signal }) {
     textField('Identifier starts with', 'prefix', { type: 'search', value: query.prefix }),
     textField('User', 'user', { value: query.user }),
     textField('Address or network', 'address', { value: query.address, placeholder: '10.0.0.0/8' }),
-    selectField('Node', 'node', [['', 'Any'], ...query.node ? [[query.node, query.node]] : []], query.node),
+    !isConfined() && selectField('Node', 'node', [['', 'Any'], ...query.node ? [[query.node, query.node]] : []], query.node),
     selectField('State', 'state', [['', 'Any'], ['connected', 'Connected'], ['offline', 'Offline']], query.state),
     selectField('Session', 'kind', [['', 'Any'], ['durable', 'Durable'], ['ephemeral', 'Ephemeral']], query.kind),
     selectField('Sort by', 'sort', [['', 'Identifier'], ['queued', 'Most queued'], ['dropped', 'Most dropped']], query.sort)

@@ -1,9 +1,9 @@
 // The state of the cluster in the header, and the alerts above every view.
-import { canWrite } from '../lib/api.js'
+import { canWrite, getTenant, isConfined } from '../lib/api.js'
 import { describeNodeState } from '../lib/cluster.js'
 import { h, update } from '../lib/dom.js'
 import { formatTime } from '../lib/format.js'
-import { badge, notice, reasonText } from '../lib/widgets.js'
+import { badge, notice, reasonText, tenantLink } from '../lib/widgets.js'
 
 function summarize ({ data, error }) {
   if (error) return badge('warn', 'State unknown')
@@ -17,15 +17,17 @@ function summarize ({ data, error }) {
 
 function describeProblem ({ data, error, updatedAt }) {
   if (error) {
-    return notice('bad', h('strong', {}, data ? `No data from ${data.node} since ${formatTime(updatedAt)}: ` : 'No data yet: '),
+    const node = data?.node ?? 'the node'
+    return notice('bad', h('strong', {}, data ? `No data from ${node} since ${formatTime(updatedAt)}: ` : 'No data yet: '),
       `${reasonText(error.message)}. The console keeps trying. Any other node serves it too.`)
   }
   return data.quorum_problem && notice('bad', data.quorum_problem)
 }
 
 export function showHealth (state) {
-  update(document.getElementById('health'), h('a', { href: '#/nodes' }, summarize(state)))
+  update(document.getElementById('health'),
+    isConfined() ? ['Tenant ', tenantLink(getTenant())] : h('a', { href: '#/nodes' }, summarize(state)))
   update(document.getElementById('alerts'), describeProblem(state))
   update(document.getElementById('served-by'),
-    state.data && [`Served by ${state.data.node}`, !canWrite() && h('strong', {}, 'Read-only')])
+    state.data && [!isConfined() && `Served by ${state.data.node}`, !canWrite() && h('strong', {}, 'Read-only')])
 }

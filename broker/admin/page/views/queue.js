@@ -1,5 +1,5 @@
 // The oldest messages in the queue of a durable session or a bridge.
-import { get, path } from '../lib/api.js'
+import { get, isConfined, path } from '../lib/api.js'
 import { showToast } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
 import { formatBytes, formatCount, formatDuration } from '../lib/format.js'
@@ -62,7 +62,7 @@ export function createQueuePanel (id, signal) {
         h('h2', {}, 'Queued messages ', muted(`oldest ${(exported ?? messages).length} of ${formatCount(queued)}`)),
         exported
           ? button('Hide payloads', togglePayloads, { class: 'small' })
-          : actionButton('Show payloads', togglePayloads, { class: 'small', ...oversized })),
+          : !isConfined() && actionButton('Show payloads', togglePayloads, { class: 'small', ...oversized })),
       exported ? exported.map(renderExported) : table(COLUMNS, messages))
   }
 

@@ -104,19 +104,19 @@ function renderSink (sink) {
 }
 
 export function showSink (view) {
-  const url = path`/sinks/${view.name}`
+  const makeUrl = (action) => path`/sinks/${view.name}/${action}`
   const makeAction = (action, text) => [action, () =>
-    confirmAction({ title: `${action} this sink?`, text, action, run: () => post(`${url}/${action.toLowerCase()}`) })]
+    confirmAction({ title: `${action} this sink?`, text, action, run: () => post(makeUrl(action.toLowerCase())) })]
   const charts = createSinkCharts(view.signal)
   const [header, panel, deadLetters] = showItem(view, {
     title: 'Sink',
-    url,
+    url: path`/sinks/${view.name}`,
     back: h('a', { href: linkTo('sinks') }, 'All sinks'),
     messages: createMessagesCard('Dead letters', `${view.name}.dead`, view),
     render: renderSink,
     onLoad: (sink) => charts.add(sink ? [sink] : []),
     listActions: (sink) => [
-      makeRetryAction(url, sink, 'They are sent to the target again, out of order.'),
+      makeRetryAction(makeUrl('retry'), sink, 'They are sent to the target again, out of order.'),
       sink.paused
         ? makeAction('Resume', 'It continues from its position.')
         : makeAction('Pause', 'Messages wait in its stream, until that is full.')]

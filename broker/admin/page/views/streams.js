@@ -176,7 +176,7 @@ export function showStream (view) {
 
 export function makeRetryAction (url, consumer, ...text) {
   async function run () {
-    const { retried, remaining } = await post(`${url}/retry`)
+    const { retried, remaining } = await post(url)
     showToast(`Retrying ${pluralize(retried, 'message')}.`, remaining > 0 && ` Repeat this for ${formatCount(remaining)} more.`)
   }
   const confirm = () => confirmAction({ title: 'Retry all dead letters?', text, action: 'Retry', run })
@@ -186,14 +186,14 @@ export function makeRetryAction (url, consumer, ...text) {
 export function showQueue (view) {
   const purge = () => confirmPurge(path`/queues/${view.name}/purge`,
     'The unfinished messages of ', name(view.name), ' are discarded. Its dead letters stay.')
-  const url = path`/queues/${view.name}`
   return showItem(view, {
     title: 'Work queue',
-    url,
+    url: path`/queues/${view.name}`,
     messages: createMessagesCard('Dead letters', `${view.name}.dead`, view),
     render: renderQueue,
     listActions: (queue) => [
-      makeRetryAction(url, queue, 'They are offered to the members of ', name(view.name), ' again, and to nobody else.'),
+      makeRetryAction(path`/queues/${view.name}/retry`, queue,
+        'They are offered to the members of ', name(view.name), ' again, and to nobody else.'),
       ['Purge', purge, { class: 'danger' }]]
   })
 }

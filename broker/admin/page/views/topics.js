@@ -1,5 +1,5 @@
 // The live topic tree beside the details of the selected topic.
-import { canWrite } from '../lib/api.js'
+import { canWrite, getTenant } from '../lib/api.js'
 import { h, update } from '../lib/dom.js'
 import { textField } from '../lib/form.js'
 import { formatCount, pluralize } from '../lib/format.js'
@@ -31,6 +31,9 @@ function renderNotices (tree, { feed, retained }) {
 
 function renderReservedHint () {
   const link = (filter) => h('a', { href: linkTo('topics', { filter }) }, filter)
+  if (getTenant()) {
+    return h('small', { class: 'reserved' }, 'This filter leaves out topics that begin with $, such as ', link('$events/#'), '.')
+  }
   return h('small', { class: 'reserved' }, 'Unlike the overview, this filter leaves out topics that begin with $. Watch ',
     link('$SYS/#'), ' or ', link('$events/#'), '. In a cluster, only MQTT clients get the $SYS statistics.')
 }
@@ -101,6 +104,6 @@ export function showTopics ({ query, signal }) {
     split,
     !canWrite() &&
       h('p', { class: 'muted' }, 'With a read token, messages that are not retained show their size instead of their payload.'),
-    topicRatesCard(signal)
+    !getTenant() && topicRatesCard(signal)
   ]
 }

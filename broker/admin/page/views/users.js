@@ -1,12 +1,13 @@
 // Run-time users.
-import { get, getRows, path, post, remove } from '../lib/api.js'
+import { get, getRows, getTenant, path, post, remove } from '../lib/api.js'
 import { confirmAction, openDialog, showToast } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
 import { checkbox, fieldRow, textField } from '../lib/form.js'
 import { linkTo } from '../lib/route.js'
-import { actionButton, badge, card, muted, name, pageHeader, reasonText } from '../lib/widgets.js'
+import { actionButton, badge, card, muted, name, pageHeader, reasonText, tenantLink } from '../lib/widgets.js'
 import { accessTabs, diffRules, renderRules, rulesField } from './access.js'
 import { prefixList } from './prefix-list.js'
+import { hasTenants, tenantField } from './tenant-selector.js'
 
 const ROLES_OFFERED_MAX = 1000
 const NEW_USER = { client_id: '', disabled: false, restricted: false, roles: [], rules: [] }
@@ -15,6 +16,7 @@ const NEW_USER = { client_id: '', disabled: false, restricted: false, roles: [],
 function diffUser (user, values, roles) {
   const changed = (field, value) => value === user[field] ? undefined : value
   return {
+    tenant: values.tenant || undefined,
     password: values.password || undefined,
     client_id: changed('client_id', values.client_id),
     disabled: changed('disabled', 'disabled' in values),
@@ -30,6 +32,9 @@ async function hasAclFile (signal) {
   const { settings } = await get('/config', {}, signal)
   return settings.some(({ key, value }) => key.endsWith('.acl_file') && !['', '""'].includes(value))
 }
+
+const renderName = ({ name: user, tenant }) =>
+  [h('a', { href: linkTo('clients', { tenant, user }) }, name(user)), tenant && h('small', {}, 'tenant ', tenantLink(tenant))]
 
 function renderAccess (user, aclFile) {
   if (user.restricted) return 'restricted'
@@ -48,12 +53,16 @@ async function editUser (existing) {
     showToast(`Cannot open the form: ${reasonText(error.message)}`)
     return false
   }
+  const fixedTenant = user.tenant || getTenant()
   return openDialog({
     title: existing ? 'Edit user' : 'Add a user',
     content: [
       existing
         ? h('p', {}, 'Clients of ', name(user.name), ' that could no longer log in are disconnected.')
         : textField('Name', 'name', { required: true }),
+      fixedTenant
+        ? h('p', {}, 'Tenant: ', name(fixedTenant))
+        : !existing && hasTenants() && tenantField({ placeholder: 'none', hint: 'It cannot be changed later.' }).element,
       fieldRow(
         textField('Password', 'password',
           { type: 'password', autocomplete: 'new-password', placeholder: existing ? 'unchanged' : 'none' }),
@@ -95,7 +104,7 @@ export function showUsers (context) {
     field: 'users',
     empty: 'No run-time users. Users from files are in the other tabs.',
     columns: [
-      { title: 'User', cell: (user) => h('a', { href: linkTo('clients', { user: user.name }) }, name(user.name)) },
+      { title: 'User', cell: renderName },
       { title: 'State', cell: (user) => user.disabled ? badge('warn', 'disabled') : badge('good', 'enabled') },
       {
         title: 'Login',
