@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/auth/accounts.h"
 #include "broker/session/client.h"
 #include "broker/session/sessions.h"
 

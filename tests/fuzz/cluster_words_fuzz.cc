@@ -14,6 +14,7 @@
 #include "broker/store/routes/peer_records.h"
 #include "broker/store/routes/route_table.h"
 #include "broker/store/state/message_fields.h"
+#include "broker/tenancy/usage/ledger.h"
 #include "cluster/directory/directory.h"
 #include "cluster/life/admission.h"
 #include "cluster/life/record.h"
@@ -58,6 +59,21 @@ void RetainedReport(std::span<const std::uint8_t> bytes) {
   const bool readable = exchange.ReadReport(bytes);
   Expect(budget.GetUsage(0) == replica::RetainedUsage(), "a led shard ignores reports");
   Expect(readable || budget.HasRoom(0, 100), "a damaged report changes nothing");
+}
+
+void TenantReport(std::span<const std::uint8_t> bytes) {
+  const tenancy::Tenant tenant{"a", 1, {1, 1, 1, 1, 1, 1}};
+  const tenancy::Tenant* const row = &tenant;
+  tenancy::Ledger ledger(1);
+  ledger.SetTenants(1, {&row, 1});
+  ledger.SetNodes(1, {{2, true}}, 0);
+  Expect(ledger.ReadReport(bytes, 0) || ledger.Read("a").totals == tenancy::Figures(),
+         "a damaged report changes nothing");
+  for (const auto& reply : ledger.Poll(0)) {
+    Expect(tenancy::DecodeReport(reply.second).has_value(), "a reply can be read");
+  }
+  ledger.SetNodes(1, {}, 0);
+  Expect(ledger.Read("a").connections == 0, "a node's connections end with it");
 }
 
 void State(std::span<const std::uint8_t> bytes) {
@@ -160,6 +176,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 0:
       Words(bytes);
       RetainedReport(bytes);
+      TenantReport(bytes);
       break;
     case 1:
       State(bytes);

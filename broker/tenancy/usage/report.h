@@ -1,4 +1,5 @@
-// The figures that one node sends to another, and their bytes (FORMAT.md). Pure.
+// The figures that one node sends to another, and their bytes (broker/store/forward/FORMAT.md).
+// Pure.
 #pragma once
 
 #include <cstdint>

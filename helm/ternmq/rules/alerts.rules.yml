@@ -297,6 +297,14 @@ groups:
           summary: "{{ $labels.instance }} has a different definition of bridge {{ $labels.bridge }}"
           description: "The bridge's rules or settings would change if this node took it over."
 
+      - alert: TernmqTenantQuotaReached
+        expr: rate(ternmq_quota_rejections_total{quota=~"max_.*"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} rejects a tenant at its {{ $labels.quota }}"
+          description: "The node's log names the tenant."
+
       # A partition's series moves with its leader, so the next five alerts name no node.
       - alert: TernmqStreamFull
         expr: max by (job, namespace, stream) (ternmq_stream_full) == 1

@@ -77,6 +77,9 @@ TEST_F(RequestCodec, Connections) {
   claim.identity = std::make_shared<auth::Identity>();
   ExpectFields(request::Claim(claim),
                "1:1 8:70 2:1 c 1:49 4:30 4:20 2:1 u 4:14 1:1 1:0 2:0 2:0 8:0");
+  claim.identity.reset();
+  claim.must_take_over = claim.must_find_session = true;
+  ExpectFields(request::Claim(claim), "1:1 8:70 2:1 c 1:209 4:30 4:20 2:1 u");
   ExpectFields(request::Resume{kFrom, SharedText("c"), false, 20, 0, {}, 77},
                "1:12 8:70 2:1 c 1:2 8:77 4:20 8:0 4:0");
   ExpectFields(request::End{{kFrom, true, 30, 9}}, "1:2 8:70 1:3 4:30 8:9");
@@ -93,6 +96,9 @@ TEST_F(RequestCodec, Subscriptions) {
   ExpectFields(request::Subscribe{kFrom, subscriptions}, "1:3" + fields);
   AttachFloor({{9, 8, 7, 6}}, subscriptions);
   ExpectFields(request::Subscribe{kFrom, subscriptions}, "1:19" + fields + " 4:1 2:6 8:9 4:8 2:7");
+  subscriptions[0].room = 5;
+  ExpectFields(request::Subscribe{kFrom, subscriptions},
+               "1:23 4:5 1:1" + fields + " 4:1 2:6 8:9 4:8 2:7");
   ExpectFields(request::Unsubscribe{kFrom, {"a/#"}}, "1:4 8:70 4:1 2:3 a/#");
 }
 

@@ -179,11 +179,13 @@ Source LikelyEntry::AnySource() {
 }
 
 std::string_view LikelyEntry::Client() {
-  return Keep("client " + std::to_string(Below(kLikelyClients)));
+  const std::uint64_t number = Below(kLikelyClients);
+  return Keep(prefixes_[number % prefixes_.size()] + "client " + std::to_string(number));
 }
 
 std::string_view LikelyEntry::Filter() {
-  return Keep("t/" + std::to_string(Below(kLikelyTopics)));
+  const std::uint64_t number = Below(kLikelyTopics);
+  return Keep(prefixes_[number % prefixes_.size()] + "t/" + std::to_string(number));
 }
 
 std::string_view LikelyEntry::Keep(std::string text) {

@@ -19,6 +19,8 @@ class LikelyEntry {
   std::vector<std::uint8_t> Make(const Shard& shard);
   // In [0, n).
   std::uint64_t Below(std::uint64_t n) { return random_() % n; }
+  // Clients and topics are spread over these.
+  void UsePrefixes(const std::vector<std::string>& prefixes) { prefixes_ = prefixes; }
 
  private:
   EntryFields Fields(const Shard& shard);
@@ -41,6 +43,7 @@ class LikelyEntry {
 
   std::mt19937_64 random_;
   const bool bodies_;
+  std::vector<std::string> prefixes_{""};
   std::vector<std::unique_ptr<std::string>> texts_;  // of the entry that is being made
   std::uint64_t connections_ = 0;
   std::uint64_t numbers_ = 0;

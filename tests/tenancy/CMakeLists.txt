@@ -1,0 +1,9 @@
+tern_test(quotas
+  LIBS session_rig
+  SOURCES
+    ../store/state/any_entry.cc
+    ../store/state/likely_entry.cc
+    ../store/state/table_rig.cc
+    client_quotas_test.cc
+    ledger_test.cc
+    tenant_counts_test.cc)
