@@ -253,6 +253,16 @@ class OneNode(TenantCase):
         self.assertEqual(ask(self.nodes[0], "GET", "/config", token=READ)[2]["TernMQ-Tenant"], "acme")
         wait_for(lambda: "ann tenant=acme" in self.nodes[0].log_tail(), "the audit log")
 
+    def test_a_new_tenant_inherits_no_trace_or_feed_of_its_name(self):
+        self.start()
+        trace_id = self.call("POST", "/traces", WRITE, filter="#")["trace_id"]
+        self.call("GET", "/feeds/a", READ)
+        self.call("POST", "/publish", WRITE, topic="a")
+        self.call("DELETE", "/tenants/acme")
+        wait_for(lambda: self.send("POST", "/tenants", ADMIN, {"name": "acme"})[0] == 200, "the end of the deletion", 60, 0.1)
+        self.call("GET", f"/traces/{trace_id}", READ, 404)
+        self.assertEqual(self.call("GET", "/feeds/a", READ)["messages"], [])
+
     def test_writes_respect_the_prefix(self):
         self.start(**{"mqtt.max_topic_levels": 3})
         for topic in ("$tenant", "$tenant/acme", "$tenant/acme/", "$tenant/late/a", "$tenant/acme/$own", "$tenant/acme$/a",

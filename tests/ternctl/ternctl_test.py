@@ -89,7 +89,8 @@ class Descriptions(unittest.TestCase):
 
     def test_there_are_commands(self):
         self.assertIn("clients list", self.commands)
-        self.assertEqual(self.commands["clients list"], {"--prefix", "--user", "--address", "--node", "--sort", "--limit"})
+        self.assertEqual(self.commands["clients list"],
+                         {"--prefix", "--user", "--address", "--node", "--sort", "--limit", "--tenant"})
         self.assertGreaterEqual(len(self.commands), 20)
 
     def test_help_has_every_command_and_option(self):

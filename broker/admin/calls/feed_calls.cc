@@ -86,9 +86,12 @@ Outcome ReadFeed(NodeCalls& node, const v1::ReadFeedRequest& request, bool all_p
   options.messages_per_s = kFeedMessagesPerSecond;
   options.bytes_per_s = kFeedBytesPerSecond;
   // The prefix keeps a read token from restarting or using up the feeds of write tokens.
-  const std::string id =
-      tenancy::QualifyStream(request.tenant(), all_payloads ? "export/" : "read/") +
-      request.feed_id();
+  std::string prefix = all_payloads ? "export/" : "read/";
+  // Nor may a new tenant read those of a deleted one with the same name.
+  const auto accounts = node.GetAccounts();
+  if (const tenancy::Tenant* tenant = accounts->tenants.Find(request.tenant()))
+    prefix.insert(0, std::to_string(tenant->id));
+  const std::string id = tenancy::QualifyStream(request.tenant(), prefix) + request.feed_id();
 
   const auto deadline = std::chrono::steady_clock::now() + kPatience;
   Feeds& feeds = node.feeds();
