@@ -4,13 +4,14 @@ add_library(cluster_sim_lib STATIC scenario_placement.cc actor.cc bridge_checker
   scenario_ordering.cc
   scenario_upgrade.cc rewritten_log.cc scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_stalls.cc scenario_states.cc scene.cc unrepaired.cc
   scenario_retained.cc scenario_routes.cc scenario_slow_disks.cc)
-target_sources(cluster_sim_lib PRIVATE stream_checker.cc stream_consumer.cc stream_faults.cc stream_plan.cc wide_plan.cc work_count.cc)
+target_sources(cluster_sim_lib PRIVATE stream_checker.cc stream_consumer.cc stream_faults.cc stream_plan.cc
+  tenant_checker.cc tenant_rig.cc wide_plan.cc work_count.cc)
 target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node disk_testing peer_testing)
 
 add_executable(cluster_sim cluster_sim.cc memory_tables.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_sim_lib)
 
-tern_test(cluster_sim LIBS cluster_sim_lib SOURCES found_test.cc runs_test.cc scenario_test.cc streams_test.cc)
+tern_test(cluster_sim LIBS cluster_sim_lib SOURCES found_test.cc runs_test.cc scenario_test.cc streams_test.cc tenants_test.cc)
 # Its runs do not repeat exactly, so they are left to the full sanitizer suites.
 tern_test(store_workers LIBS cluster_sim_lib SOURCES workers_test.cc LABELS tsan long)
 
@@ -24,7 +25,8 @@ if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.workers_scenarios COMMAND cluster_sim --workers --scenario all)
   add_test(NAME cluster_sim.workers COMMAND cluster_sim --workers --brief --seeds 201 60)
   add_test(NAME cluster_sim.streams COMMAND cluster_sim --streams --brief --seeds 301 20)
-  set_tests_properties(cluster_sim.upgrading cluster_sim.streams cluster_sim.workers_scenarios cluster_sim.workers
+  add_test(NAME cluster_sim.tenants COMMAND cluster_sim --tenants --presence --seeds 401 10)
+  set_tests_properties(cluster_sim.tenants cluster_sim.upgrading cluster_sim.streams cluster_sim.workers_scenarios cluster_sim.workers
     PROPERTIES LABELS "unit" TIMEOUT 600)
   add_test(NAME cluster_sim.wide COMMAND cluster_sim --wide --brief --seeds 1 40)
   set_tests_properties(cluster_sim.wide PROPERTIES LABELS "unit;long" TIMEOUT 600)

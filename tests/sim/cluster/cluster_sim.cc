@@ -14,6 +14,7 @@
 //   --chunked: brief runs with chunked bodies and a wide fan-out
 //   --wide: any of these with 3 to 9 nodes and up to 16 shards
 //   --streams: any of these with a stream, queues and their consumers; not with --upgrading
+//   --tenants: the same clients in two tenants and globally; not with --streams or --upgrading
 //   --few-shards: at most 4 shards, which makes a wide run faster
 //   --upgrading: in mid-run all nodes are killed, and convert the data of an older release
 //   --workers: several store workers; --threads: in runs, on real threads
@@ -45,6 +46,7 @@ bool threads = false;
 Plan (*draw)(std::uint64_t) = &Plan::Draw;
 bool wide = false;
 bool has_streams = false;
+bool has_tenants = false;
 bool has_few_shards = false;
 bool skips_unreached = false;
 
@@ -55,6 +57,7 @@ Plan PlanOf(std::uint64_t seed, Fault fault) {
   plan.fault = fault;
   if (workers) plan = AddWorkers(plan, threads);
   if (has_streams || IsStreamFault(fault)) return AddStreams(plan);
+  if (has_tenants || IsTenantFault(fault)) return AddTenants(plan);
   return upgrading || fault == Fault::kUpgradePicksUnread ? AddUpgrade(plan) : plan;
 }
 
@@ -124,7 +127,7 @@ int Main(int argc, char** argv) {
   };
   for (int i = 1; i < argc; ++i) {
     const std::string_view word = argv[i];
-    if (has_streams && upgrading) return Usage();
+    if (has_streams + has_tenants + upgrading > 1) return Usage();
     if (word == "--trace") {
       trace = true;
     } else if (word == "--moving") {
@@ -133,6 +136,8 @@ int Main(int argc, char** argv) {
       wide = true;
     } else if (word == "--streams") {
       has_streams = true;
+    } else if (word == "--tenants") {
+      has_tenants = true;
     } else if (word == "--few-shards") {
       has_few_shards = true;
     } else if (word == "--skip-unreached") {

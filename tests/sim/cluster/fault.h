@@ -39,6 +39,13 @@ enum class Fault : std::uint8_t {
   kPeerDisksLookFast,  // nor that they are as slow as its own
   // The conversion of an older release's data.
   kUpgradePicksUnread,  // a shard does not learn which groups have had its outbox items
+  // Tenants.
+  kConnectionsLeaked,  // a tenant's usage keeps connections that have ended
+  kClaimsMisfiled,     // some of its client identifiers get the prefix of another
+  kWillsMisfiled,      // or its wills
+  kRetainedMisfiled,   // or its retained messages
+  kFiltersMisfiled,    // or its durable subscriptions
+  kPresenceGlobal,     // its presence events are published globally
   // Streams and queues.
   kAppendDropped,      // some appends are acknowledged and not stored
   kWillsUnappended,    // streams do not get wills
@@ -87,7 +94,7 @@ enum class Fault : std::uint8_t {
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 58> kFaultNames = {
+inline constexpr std::array<std::string_view, 64> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -111,6 +118,12 @@ inline constexpr std::array<std::string_view, 58> kFaultNames = {
     "peer-disks-look-slow",
     "peer-disks-look-fast",
     "upgrade-picks-unread",
+    "connections-leaked",
+    "claims-misfiled",
+    "wills-misfiled",
+    "retained-misfiled",
+    "filters-misfiled",
+    "presence-global",
     "append-dropped",
     "wills-unappended",
     "append-unnumbered",
@@ -147,6 +160,10 @@ inline constexpr std::array<std::string_view, 58> kFaultNames = {
     "stall-unannounced",
     "closes-without-lease",
 };
+
+[[nodiscard]] constexpr bool IsTenantFault(Fault fault) {
+  return fault >= Fault::kConnectionsLeaked && fault < Fault::kAppendDropped;
+}
 
 [[nodiscard]] constexpr bool IsStreamFault(Fault fault) {
   return fault >= Fault::kAppendDropped && fault < kFirstBridgeFault;

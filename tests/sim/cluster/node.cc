@@ -13,6 +13,7 @@
 #include "storage/base/check.h"
 #include "storage/base/log.h"
 #include "tests/sim/cluster/stream_faults.h"
+#include "tests/sim/cluster/tenant_rig.h"
 #include "tests/sim/mqtt/sockets.h"
 #include "tests/sim/mqtt/virtual_time.h"
 
@@ -23,9 +24,9 @@ using mqtt::SetVirtualTime;
 using mqtt::VirtualTime;
 
 // Small: a crash copies all segments. A sixth must hold the entries of a turn, which streams
-// multiply.
+// and tenants multiply.
 std::uint64_t GetSegmentBytes(const NodeOptions& options) {
-  return (options.streams.revision == 0 ? 128U : 768U) << 10U;
+  return (options.streams.revision == 0 && !options.has_tenants ? 128U : 768U) << 10U;
 }
 
 // What happens while a process stands still that has just read its clock.
@@ -189,6 +190,10 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   if (Lacks(Fault::kOnlyNewRoutesSent))
     store_->store().shard_environment().edit_output = &DropRepeatedRoutes;
   if (options_.streams.revision != 0) store_->store().catalog().Publish(options_.streams);
+  if (options_.has_tenants) {
+    accounts_.Publish(DefineTenants());
+    authority_.UseAccounts(accounts_);
+  }
   store_->Guard(authority_.GateOn(store_->loop()));
   for (std::uint32_t number = 0; number < options_.reactors; ++number) AddReactor(number);
   std::vector<session::Sessions*> all;
@@ -262,6 +267,9 @@ void Node::AddReactor(std::uint32_t number) {
   } else if (IsStreamFault(options_.fault)) {
     links_.push_back(std::make_unique<FaultyStreamLink>(reactor, store_->loop(), store_->requests(),
                                                         options_.fault));
+  } else if (IsTenantFault(options_.fault)) {
+    links_.push_back(std::make_unique<FaultyTenantLink>(reactor, store_->loop(), store_->requests(),
+                                                        options_.fault));
   } else if (options_.bridge != nullptr) {
     auto link = std::make_unique<BridgeStoreLink>(reactor, store_->loop(), store_->requests(),
                                                   *options_.bridge, name_, options_.fault);
@@ -285,6 +293,7 @@ void Node::AddReactor(std::uint32_t number) {
     environment.routes = hasty_.back().get();
   }
   sessions_.push_back(std::make_unique<session::Sessions>(environment));
+  if (options_.has_tenants) AddTenantListeners(*sessions_.back());
   if (!hasty_.empty()) hasty_.back()->Serve(*sessions_.back());
   if (hasty_link != nullptr) hasty_link->Serve(*sessions_.back());
   if (bridge_link != nullptr) bridge_link->Serve(*sessions_.back());
@@ -314,9 +323,9 @@ Node::~Node() {
   SetVirtualTime(now);
 }
 
-int Node::Open() {
+int Node::Open(std::string_view tenant) {
   const std::size_t at = rng_.Below(reactors_.size());
-  return mqtt::sockets::Connect(*reactors_[at], *sessions_[at]);
+  return ConnectToTenant(*reactors_[at], *sessions_[at], tenant);
 }
 
 void Node::Turn() {
@@ -458,6 +467,12 @@ std::uint64_t Node::CountEntries() const {
     if (hosted != nullptr) entries += hosted->core().GetStatus().last.raw();
   }
   return entries;
+}
+
+std::uint64_t Node::CountMisrouted() const {
+  std::uint64_t count = 0;
+  for (const auto& sessions : sessions_) count += sessions->counters().outside_mount.Value();
+  return count;
 }
 
 std::uint64_t Node::lives_ended() const {

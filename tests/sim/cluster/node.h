@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/auth/account_source.h"
 #include "broker/auth/authority.h"
 #include "broker/bridge/bridges.h"
 #include "broker/config/settings.h"
@@ -27,6 +28,7 @@
 #include "broker/store/loop/shard_loop.h"
 #include "broker/store/loop/store_link.h"
 #include "broker/store/membership/route_link.h"
+#include "broker/tenancy/usage/ledger.h"
 #include "storage/disk/io_pool.h"
 #include "storage/home/data_directory.h"
 #include "tests/disk/memory_files.h"
@@ -69,6 +71,7 @@ struct NodeOptions {
   config::Mqtt settings;
   config::Presence presence;
   streams::Definitions streams;
+  bool has_tenants = false;  // see kTenants
   std::uint32_t reactors = 1;
   std::uint8_t replication_factor = 0;  // 0: the number of nodes in its bootstrap record
   std::uint64_t queue_memory = 0;
@@ -96,7 +99,7 @@ class Node {
   [[nodiscard]] bool listens() const { return listens_; }
   [[nodiscard]] bool serves() const { return cluster_->licence().Good(); }
   // The client's end of a new connection.
-  [[nodiscard]] int Open();
+  [[nodiscard]] int Open(std::string_view tenant = {});
   void Turn();
   // In its next turn the process stands still while `meanwhile` runs: it has just looked whether it
   // may read, and reads when it goes on.
@@ -147,6 +150,12 @@ class Node {
   [[nodiscard]] std::size_t nodes_up() const {
     return static_cast<std::size_t>(store_->cluster()->member().gauges().up.Value());
   }
+  [[nodiscard]] tenancy::Usage ReadUsage(std::string_view tenant) const {
+    return store_->requests().GetLedger()->Read(tenant);
+  }
+  [[nodiscard]] const replica::StoreView& store() const { return store_->view(); }
+  // Messages that reached a client of another tenant, and were dropped at the last moment.
+  [[nodiscard]] std::uint64_t CountMisrouted() const;
   // How often its life was declared over while it ran.
   [[nodiscard]] std::uint64_t lives_ended() const;
   // Fault::kOwnerForgotten, where the store leads.
@@ -184,6 +193,7 @@ class Node {
   routing::EpochDomain epochs_;
   routing::Index index_;
   auth::AtOnce at_once_;
+  auth::AccountSource accounts_;
   auth::Authority authority_;
   std::unique_ptr<home::DataDirectory> data_;
   disk::IoPool io_;

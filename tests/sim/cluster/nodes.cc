@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "tests/sim/cluster/bridge_checker.h"
+#include "tests/sim/cluster/tenant_checker.h"
+#include "tests/sim/cluster/tenant_rig.h"
 #include "tests/sim/mqtt/virtual_time.h"
 
 namespace tern::sim::cluster {
@@ -38,11 +40,13 @@ Nodes::Nodes(const Options& options, Rng rng, bool trace)
     mqtt::Stage& stage = *this;
     bridge_ = std::make_unique<BridgeRig>(stage, *options_.bridge, options_.each.fault);
   }
-  if (!options_.each.presence.clients.empty()) {
+  for (const std::string_view tenant : kTenants) {
+    if (options_.each.presence.clients.empty()) break;
+    if (!tenant.empty() && !options_.each.has_tenants) break;
     mqtt::Stage& stage = *this;
-    presence_ = std::make_unique<PresenceWatcher>(stage, [this] {
+    presence_.try_emplace(tenant, stage, [this, tenant] {
       Node* const node = At(rng_.Below(count()));
-      return node != nullptr && node->listens() && !node->draining() ? node->Open() : -1;
+      return node != nullptr && node->listens() && !node->draining() ? node->Open(tenant) : -1;
     });
   }
   life::Record founding{cluster_, options_.shards, {}, options_.sections};
@@ -83,7 +87,7 @@ void Nodes::Step() {
     if (rng_.Chance(turns)) client->Turn();
   }
   if (bridge_ != nullptr) bridge_->remote.Turn();
-  if (presence_ != nullptr) presence_->Turn();
+  for (auto& [tenant, watcher] : presence_) watcher.Turn();
   Show();
 }
 
@@ -98,20 +102,37 @@ void Nodes::SettleBridge() {
 }
 
 void Nodes::SettlePresence() {
-  if (presence_ == nullptr) return;
-  presence_->ReadRetained();
+  if (presence_.empty()) return;
+  for (auto& [tenant, watcher] : presence_) watcher.ReadRetained();
   for (last_news = now_; now_ < last_news + 2 * kSecond;) Step();
 }
 
 std::vector<mqtt::Verdict> Nodes::JudgeRun() const {
-  std::vector<mqtt::Verdict> verdicts = mqtt::Judge(story);
-  if (presence_ != nullptr) {
-    for (mqtt::Verdict& verdict : presence_->Check(options_.each.presence.retain)) {
+  if (!options_.each.has_tenants) return JudgeTenant(story, {});
+  std::vector<mqtt::Verdict> verdicts = CheckIsolation(story);
+  std::uint64_t misrouted = misrouted_;
+  for (const auto& host : hosts_) misrouted += host->node ? host->node->CountMisrouted() : 0;
+  if (misrouted != 0) {
+    verdicts.push_back({"G13", "misrouted", std::to_string(misrouted) + " messages"});
+  }
+  for (const std::string_view tenant : kTenants) {
+    for (mqtt::Verdict& verdict : JudgeTenant(SelectTenant(story, tenant), tenant)) {
       verdicts.push_back(std::move(verdict));
     }
   }
-  if (bridge_ == nullptr) return verdicts;
-  for (mqtt::Verdict& verdict : CheckBridge(story, bridge_->remote)) {
+  return verdicts;
+}
+
+std::vector<mqtt::Verdict> Nodes::JudgeTenant(const mqtt::Story& own,
+                                              std::string_view tenant) const {
+  std::vector<mqtt::Verdict> verdicts = mqtt::Judge(own);
+  if (!presence_.empty()) {
+    for (mqtt::Verdict& verdict : presence_.at(tenant).Check(own, options_.each.presence.retain)) {
+      verdicts.push_back(std::move(verdict));
+    }
+  }
+  if (bridge_ == nullptr || !tenant.empty()) return verdicts;
+  for (mqtt::Verdict& verdict : CheckBridge(own, bridge_->remote)) {
     verdicts.push_back(std::move(verdict));
   }
   return verdicts;
@@ -202,6 +223,7 @@ void Nodes::End(std::size_t place) {
   for (std::size_t group = 0; group < last_terms_.size(); ++group) {
     last_terms_[group] = std::max(last_terms_[group], host.node->GetTerm(raft::GroupId(group)));
   }
+  misrouted_ += host.node->CountMisrouted();
   host.node.reset();
   // Only now is the thread gone that makes segments of the journal ahead.
   host.disk->files.SetHook(nullptr);
@@ -245,14 +267,15 @@ void Nodes::Empty(std::size_t place) {
 int Nodes::OpenAt(std::size_t place, const std::string& client) {
   Node* const node = At(place);
   if (node == nullptr || !node->listens() || node->draining()) return -1;
-  if (presence_ != nullptr && !presence_->subscribed()) return -1;
+  const std::string_view tenant = mqtt::GetTenant(client);
+  if (!presence_.empty() && !presence_.at(tenant).subscribed()) return -1;
   if (options_.each.fault == Fault::kOwnerForgotten) {
     for (const auto& host : hosts_) {
       if (host->node && host->node->leads()) host->node->ForgetOwnerOf(client);
     }
   }
   homes_[connections + 1] = place;
-  return node->Open();
+  return node->Open(tenant);
 }
 
 // ---- Trouble ----------------------------------------------------------------------------------

@@ -105,7 +105,7 @@ class Nodes : public mqtt::Play {
   void SettleBridge();
   // After Drain(): lets the presence watcher read the retained events.
   void SettlePresence();
-  // The verdicts of mqtt::Judge(), CheckBridge() and the presence watcher.
+  // The verdicts of mqtt::Judge(), CheckIsolation(), CheckBridge() and the presence watcher.
   [[nodiscard]] std::vector<mqtt::Verdict> JudgeRun() const;
 
  private:
@@ -132,6 +132,8 @@ class Nodes : public mqtt::Play {
     Micros until = 0;
   };
 
+  [[nodiscard]] std::vector<mqtt::Verdict> JudgeTenant(const mqtt::Story& own,
+                                                       std::string_view tenant) const;
   void Turn(std::size_t place);
   void Silent(std::size_t place);
   void Start(std::size_t place);
@@ -155,7 +157,8 @@ class Nodes : public mqtt::Play {
   std::vector<std::unique_ptr<Host>> hosts_;
   std::map<std::uint32_t, std::size_t> homes_;  // connection -> node
   std::vector<CutLink> cuts_;
-  std::unique_ptr<PresenceWatcher> presence_;  // null: presence is off
+  std::map<std::string_view, PresenceWatcher> presence_;  // by tenant; empty: presence is off
+  std::uint64_t misrouted_ = 0;                           // by the processes that have ended
 };
 
 }  // namespace tern::sim::cluster

@@ -25,13 +25,14 @@ struct ConnectionHistory {
 std::map<std::string, ConnectionHistory> CollectHistories(const mqtt::Story& story) {
   std::map<std::string, ConnectionHistory> histories;
   for (const mqtt::Event& event : story.events()) {
+    const std::string client(mqtt::GetClientId(event.client));
     if (event.kind == mqtt::Kind::kConnect) {
-      ++histories[event.client].attempts;
+      ++histories[client].attempts;
     } else if (event.kind == mqtt::Kind::kConnack) {
-      ++histories[event.client].accepted;
-      histories[event.client].open.insert(event.conn);
+      ++histories[client].accepted;
+      histories[client].open.insert(event.conn);
     } else if (event.kind == mqtt::Kind::kGone) {
-      histories[event.client].open.erase(event.conn);
+      histories[client].open.erase(event.conn);
     }
   }
   return histories;
@@ -116,11 +117,19 @@ void PresenceWatcher::TakePublish(const tern::mqtt::Frame& frame) {
   }
 }
 
-std::vector<mqtt::Verdict> PresenceWatcher::Check(bool retained) const {
+std::vector<mqtt::Verdict> PresenceWatcher::Check(const mqtt::Story& story, bool retained) const {
   std::vector<mqtt::Verdict> verdicts;
   if (!subscribed_) verdicts.push_back({"presence", "not watched", "the watcher has no SUBACK"});
   const std::vector<std::string> none;
-  for (const auto& [client, history] : CollectHistories(stage_.story)) {
+  const auto histories = CollectHistories(story);
+  for (const auto& [client, events] : events_) {
+    const bool is_known = client == kWatcherId || histories.contains(client);
+    for (const std::string& event : events) {
+      if (is_known && event.find('"' + client + '"') != std::string::npos) continue;
+      verdicts.push_back({"G13", "foreign presence", event});
+    }
+  }
+  for (const auto& [client, history] : histories) {
     const auto live = events_.find(client);
     const std::vector<std::string>& events = live == events_.end() ? none : live->second;
     std::string violation = CheckEvents(history, events);

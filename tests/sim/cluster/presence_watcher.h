@@ -28,7 +28,8 @@ class PresenceWatcher {
 
   // Once all is quiet: the events of each client alternate, there is a pair for each accepted
   // connection, and the last one, live and retained, says whether the client is connected.
-  [[nodiscard]] std::vector<mqtt::Verdict> Check(bool retained) const;
+  // `story` has only the clients of the watcher's tenant.
+  [[nodiscard]] std::vector<mqtt::Verdict> Check(const mqtt::Story& story, bool retained) const;
 
  private:
   void Connect();

@@ -7,6 +7,7 @@
 #include "tests/sim/cluster/stream_checker.h"
 #include "tests/sim/cluster/stream_faults.h"
 #include "tests/sim/cluster/stream_plan.h"
+#include "tests/sim/cluster/tenant_rig.h"
 
 namespace tern::sim::cluster {
 namespace {
@@ -31,6 +32,8 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.bridge = plan.bridge;
   options.each.presence = plan.presence;
   options.each.streams = plan.streams;
+  options.each.has_tenants = plan.has_tenants;
+  if (plan.has_tenants) options.frames_per_step *= kTenants.size();
   PlantStreamFault(plan.fault, options.each.streams);
   options.each.workers = plan.workers;
   options.each.reactors = plan.reactors;
@@ -57,7 +60,13 @@ class World final : public Nodes {
   World(const Plan& plan, Rng chance, bool trace)
       : Nodes(OptionsOf(plan), chance.Fork(), trace), plan_(plan), chance_(chance.Fork()) {
     Rng cast = chance_.Fork();
-    clients_ = MakeCast(*this, cast, plan.cast, plan.pace);
+    if (plan.has_tenants) {
+      for (const std::string_view tenant : kTenants) {
+        AddTenantCast(*this, cast, tenant, plan.cast, plan.pace, clients_);
+      }
+    } else {
+      clients_ = MakeCast(*this, cast, plan.cast, plan.pace);
+    }
     AddFanOut(*this, cast, plan.fan_out, plan.pace, clients_);
     AddConsumers(*this, cast, plan, stream_history_, clients_);
     for (std::size_t joiner = 0; joiner < plan.joiners; ++joiner) Join(plan.nodes + joiner);
@@ -83,11 +92,13 @@ class World final : public Nodes {
     Drain(kQuiet);
     SettlePresence();
     if (plan_.streams.revision != 0) DescribeStreams();
+    for (const Micros end = now_ + kQuiet; now_ < end && !CheckUsage().empty();) Step();
   }
 
   // What the clients saw, and what the nodes found out about each other.
   [[nodiscard]] std::vector<mqtt::Verdict> Verdicts() const {
     std::vector<mqtt::Verdict> verdicts = JudgeRun();
+    for (mqtt::Verdict& verdict : CheckUsage()) verdicts.push_back(std::move(verdict));
     for (std::size_t place = 0; place < count(); ++place) {
       if (plan_.joiners != 0 && plan_.later == 0 &&
           (At(place) == nullptr || !At(place)->serves())) {
@@ -110,6 +121,37 @@ class World final : public Nodes {
   [[nodiscard]] Micros patience() const override { return 5 * kSecond; }
 
  private:
+  // Once all is quiet, every node knows exactly what each tenant uses.
+  [[nodiscard]] std::vector<mqtt::Verdict> CheckUsage() const {
+    std::vector<mqtt::Verdict> verdicts;
+    for (const std::string_view tenant : kTenants) {
+      if (!plan_.has_tenants || tenant.empty()) continue;
+      const std::string expected = DescribeUsage(RecountUsage(tenant));
+      for (std::size_t place = 0; place < count(); ++place) {
+        if (At(place) == nullptr || !At(place)->serves()) continue;
+        std::string text = DescribeUsage(At(place)->ReadUsage(tenant));
+        if (text == expected) continue;
+        text.append(" of ").append(tenant).append(", instead of ").append(expected);
+        verdicts.push_back({"quotas", "wrong usage", NameOf(place) + " counts " + text});
+      }
+    }
+    return verdicts;
+  }
+
+  [[nodiscard]] tenancy::Usage RecountUsage(std::string_view tenant) const {
+    tenancy::Usage usage;
+    if (!plan_.presence.clients.empty()) ++usage.connections;  // its watcher
+    for (const auto& client : clients_) {
+      if (!client->is_connected() || mqtt::GetTenant(client->name()) != tenant) continue;
+      ++usage.connections;
+      usage.subscriptions += client->CountEphemeralFilters();
+    }
+    for (std::size_t place = 0; place < count(); ++place) {
+      if (At(place) != nullptr) RecountStored(At(place)->store(), tenant, usage);
+    }
+    return usage;
+  }
+
   // A shard may be between two leaders even now.
   void DescribeStreams() {
     for (const Micros end = now_ + kQuiet; now_ < end; Step()) {
@@ -333,6 +375,12 @@ Plan AddWorkers(Plan plan, bool has_threads) {
   return plan;
 }
 
+Plan AddTenants(Plan plan) {
+  plan.has_tenants = true;
+  plan.pace.publish /= 2;
+  return plan;
+}
+
 std::string Describe(const Plan& plan) {
   std::string out =
       "seed " + std::to_string(plan.seed) + ": " + std::to_string(plan.length / kSecond) + " s, " +
@@ -345,6 +393,7 @@ std::string Describe(const Plan& plan) {
   }
   if (plan.workers.count > 1) out += " (" + std::to_string(plan.workers.count) + " workers)";
   if (plan.slow_disks) out += " slow-disks";
+  if (plan.has_tenants) out += ", tenants";
   if (plan.replication_factor != 0) out += ", replicas: " + std::to_string(plan.replication_factor);
   if (plan.sections > 1 && !plan.spreads_retained) out += ", retained messages in the first set";
   if (plan.upgrade_at)

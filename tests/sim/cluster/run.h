@@ -67,6 +67,7 @@ struct Plan {
   std::optional<config::BridgeVersion> bridge;
   config::Presence presence;
   streams::Definitions streams;  // see AddStreams()
+  bool has_tenants = false;      // see AddTenants()
   Fault fault = Fault::kNone;
 
   static Plan Draw(std::uint64_t seed);
@@ -93,6 +94,9 @@ struct Plan {
 // The same run with store workers, which fork for the least work. With `has_threads` it does not
 // repeat exactly, but a thread sanitizer sees them.
 [[nodiscard]] Plan AddWorkers(Plan plan, bool has_threads = false);
+
+// The same run with its cast three times: global, and in two tenants.
+[[nodiscard]] Plan AddTenants(Plan plan);
 
 [[nodiscard]] std::string Describe(const Plan& plan);
 

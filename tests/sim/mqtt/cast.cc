@@ -21,7 +21,7 @@ class Publisher final : public Client {
     if (state_ == State::kAway) Connect();
     if (state_ != State::kUp || stage_.draining()) return;
     while (flow_.size() < window_ && rng_.Chance(pace_.publish)) {
-      const std::string topic = "n/" + name_ + "/" + std::to_string(rng_.Below(2));
+      const std::string topic = "n/" + GetId() + "/" + std::to_string(rng_.Below(2));
       Publish(topic, static_cast<int>(rng_.Below(3)));
     }
     if (rng_.Chance(pace_.leave)) Drop();
@@ -133,18 +133,18 @@ class RetainedWriter final : public Client {
     if (rng_.Chance(pace_.leave)) return Drop();
     if (!rng_.Chance(pace_.publish / 2)) return;
     const std::string& topic = topics_[rng_.Below(topics_.size())];
-    ++stage_.retained[topic].busy;
+    ++GetRetained(topic).busy;
     const bool deletes = rng_.Chance(0.25);
     Publish(topic, static_cast<int>(1 + rng_.Below(2)), true, deletes);
   }
   void OnFinished(const Outgoing& out) override {
-    Stage::Shown& shown = stage_.retained[out.message.topic];
+    Stage::Shown& shown = GetRetained(out.message.topic);
     --shown.busy;
     shown.set = !out.empty;
   }
   // Nobody knows what the topic holds from now on.
   void OnAbandoned(const Outgoing& out) override {
-    stage_.retained[out.message.topic].busy += 1ULL << 32U;
+    GetRetained(out.message.topic).busy += 1ULL << 32U;
   }
 
   const Pace pace_;
@@ -171,7 +171,7 @@ class RetainedReader final : public Client {
       topic_ = stage_.draining() ? left_.back() : topics_[rng_.Below(topics_.size())];
       filters_ = {{topic_, 2}};
       got_ = early_ = false;
-      const Stage::Shown& shown = stage_.retained[topic_];
+      const Stage::Shown& shown = GetRetained(topic_);
       const bool is_set = shown.set && shown.busy == 0;
       wait_ = is_set ? kLong + stage_.stall_max() : kShort;
       sure_ = is_set || stage_.stall_max() == 0;
@@ -231,7 +231,7 @@ class Mortal final : public Client {
   void OnUp() override { born_ = true; }
   [[nodiscard]] bool ToResume() const { return born_ && way_ == Way::kResume; }
   void Begin() {
-    name_ = stem_ + "-" + std::to_string(++lives_);
+    name_ = MakeClientName(GetTenant(name_), stem_) + "-" + std::to_string(++lives_);
     born_ = false;
     way_ = static_cast<Way>(rng_.Below(4));
     durable_ = way_ == Way::kResume;
@@ -395,6 +395,18 @@ std::vector<std::unique_ptr<Client>> MakeCast(Stage& stage, Rng& rng, std::uint3
   if (has(11))
     cast.push_back(std::make_unique<OftenRefused>(stage, rng.Fork(), "q-dur", pace.publish));
   return cast;
+}
+
+void AddTenantCast(Stage& stage, Rng& rng, std::string_view tenant, std::uint32_t plan_bits,
+                   const Pace& pace, std::vector<std::unique_ptr<Client>>& cast) {
+  auto own = MakeCast(stage, rng, plan_bits, pace);
+  own.push_back(std::make_unique<Subscriber>(stage, rng.Fork(), "s-all", true,
+                                             Subscriber::Habit::kStays, pace,
+                                             std::map<std::string, int>{{"#", 2}}));
+  for (auto& client : own) {
+    client->JoinTenant(tenant);
+    cast.push_back(std::move(client));
+  }
 }
 
 void AddFanOut(Stage& stage, Rng& rng, int count, const Pace& pace,

@@ -33,6 +33,10 @@ inline constexpr int kFirstImpatientKind = 10;
 }
 [[nodiscard]] std::string_view CastKindName(int kind);
 
+// Adds the clients of MakeCast() and a subscriber of everything, in this tenant.
+void AddTenantCast(Stage& stage, Rng& rng, std::string_view tenant, std::uint32_t plan_bits,
+                   const Pace& pace, std::vector<std::unique_ptr<Client>>& cast);
+
 // Adds durable subscribers of the same topics, which stay, come and go, or return at the end.
 void AddFanOut(Stage& stage, Rng& rng, int count, const Pace& pace,
                std::vector<std::unique_ptr<Client>>& cast);

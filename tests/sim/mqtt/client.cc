@@ -38,6 +38,11 @@ std::optional<Message> MessageOf(std::string_view topic, std::span<const std::ui
 Client::Client(Stage& stage, Rng rng, std::string name, bool durable)
     : stage_(stage), rng_(rng), name_(std::move(name)), durable_(durable), clean_(!durable) {}
 
+void Client::JoinTenant(std::string_view tenant) {
+  name_ = MakeClientName(tenant, name_);
+  topic_aliases_ = 3;
+}
+
 void Client::Turn() {
   for (const auto& wire : old_) Read(*wire);
   std::erase_if(old_, [](const auto& wire) { return wire->closed(); });
@@ -119,7 +124,8 @@ void Client::SendConnect(const std::optional<WillToGive>& will) {
   tern::mqtt::Connect connect;
   connect.version = version_;
   connect.clean_start = clean_;
-  connect.client_id = name_;
+  connect.client_id = GetClientId(name_);
+  connect.properties.topic_alias_maximum = topic_aliases_;
   connect.properties.session_expiry_s = durable_ ? expiry_s_ : 0;
   connect.properties.receive_maximum = receive_maximum_;
   std::string payload;
@@ -165,6 +171,12 @@ Event& Client::SendPublish(Wire& wire, const Outgoing& out, bool dup) {
   if (ProvokesRefusal(dup)) too_many.assign(200, {"k", "v"});
   publish.properties.user_properties =
       tern::mqtt::UserProperties(std::span(std::as_const(too_many)));
+  if (topic_aliases_ != 0 && too_many.empty()) {
+    publish.topic_alias = static_cast<std::uint16_t>(1 + rng_.Below(topic_aliases_));
+    if (std::exchange(wire.sent_aliases[publish.topic_alias], out.message.topic) == publish.topic) {
+      publish.topic = {};
+    }
+  }
   wire.Send(publish, version_);
   return event;
 }
@@ -269,9 +281,7 @@ void Client::Take(Wire& wire, const tern::mqtt::Frame& frame) {
       if (&wire == wire_.get()) TakeSubscribed(frame);
       return;
     case PacketType::kDisconnect:
-      // It has crossed the client's own, which the close behind it then does not answer.
-      if (&wire == wire_.get() && state_ == State::kLeaving) Ended(wire, false);
-      return;
+      return TakeDisconnect(wire, frame);
     default:
       Fault(wire, "unexpected packet");
   }
@@ -301,6 +311,14 @@ void Client::TakeConnack(const tern::mqtt::Frame& frame) {
   OnUp();
 }
 
+void Client::TakeDisconnect(Wire& wire, const tern::mqtt::Frame& frame) {
+  const auto packet = tern::mqtt::DecodeDisconnect(frame, version_, tern::mqtt::Sender::kServer);
+  if (!packet.ok()) return Fault(wire, "malformed DISCONNECT");
+  if (packet->reason == tern::mqtt::Reason::kSessionTakenOver) Tell(Kind::kTakenOver, wire);
+  // It has crossed the client's own, which the close behind it then does not answer.
+  if (&wire == wire_.get() && state_ == State::kLeaving) Ended(wire, false);
+}
+
 void Client::TakeUp(bool present) {
   for (auto it = flow_.begin(); it != flow_.end();) {
     Outgoing& out = *it;
@@ -321,8 +339,11 @@ void Client::TakeUp(bool present) {
 void Client::TakePublish(Wire& wire, const tern::mqtt::Frame& frame) {
   const auto publish = tern::mqtt::DecodePublish(frame, version_, tern::mqtt::Sender::kServer);
   if (!publish.ok()) return Fault(wire, "malformed PUBLISH");
+  std::string& topic = wire.received_aliases[publish->topic_alias];
+  if (!publish->topic.empty()) topic = publish->topic;
+  if (topic.empty()) return Fault(wire, "a topic alias without a topic");
   const bool empty = publish->payload.empty();
-  const auto message = empty ? std::nullopt : MessageOf(publish->topic, publish->payload);
+  const auto message = empty ? std::nullopt : MessageOf(topic, publish->payload);
   if (!empty && !message) return Fault(wire, "a PUBLISH whose payload nobody sent");
   if (&wire != wire_.get() || state_ == State::kLeaving) {
     // What comes now is not taken; a durable session gets it again.
@@ -343,7 +364,7 @@ void Client::TakePublish(Wire& wire, const tern::mqtt::Frame& frame) {
   event.dup = publish->dup;
   event.retain = publish->retain;
   event.empty = empty;
-  event.filter = publish->topic;
+  event.filter = topic;
   OnGot();
 }
 

@@ -63,6 +63,8 @@ class Client {
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
+  // Before its first turn. It then uses topic aliases too, in both directions.
+  void JoinTenant(std::string_view tenant);
   // Reads, answers, and does the next thing.
   void Turn();
   // Nothing of its own is unfinished.
@@ -71,6 +73,10 @@ class Client {
   // have ended.
   void Cut(const std::function<bool(const Wire&)>& is_lost);
   [[nodiscard]] const std::string& name() const { return name_; }
+  [[nodiscard]] bool is_connected() const { return state_ == State::kUp; }
+  [[nodiscard]] std::size_t CountEphemeralFilters() const {
+    return durable_ ? 0 : subscribed_.size();
+  }
   [[nodiscard]] std::string Waiting() const;
 
  protected:
@@ -111,6 +117,10 @@ class Client {
   bool Replace();
   Event& SendPublish(Wire& wire, const Outgoing& out, bool dup);
   [[nodiscard]] bool Settled() const;
+  [[nodiscard]] std::string GetId() const { return std::string(GetClientId(name_)); }
+  [[nodiscard]] Stage::Shown& GetRetained(const std::string& topic) {
+    return stage_.retained[MakeClientName(GetTenant(name_), topic)];
+  }
   Event& Tell(Kind kind, const Wire& wire, std::optional<Message> message = {});
 
   Stage& stage_;
@@ -146,6 +156,7 @@ class Client {
 
   void Read(Wire& wire);
   void TakeConnack(const tern::mqtt::Frame& frame);
+  void TakeDisconnect(Wire& wire, const tern::mqtt::Frame& frame);
   void TakeUp(bool present);
   void TakePublish(Wire& wire, const tern::mqtt::Frame& frame);
   void TakeAck(Wire& wire, const tern::mqtt::Frame& frame);
@@ -166,6 +177,7 @@ class Client {
   std::set<std::uint16_t> inbound_;  // QoS 2 between PUBLISH and PUBREL
   std::map<std::pair<std::string, int>, std::uint32_t> numbers_;
   std::uint16_t packet_id_ = 0;
+  std::uint16_t topic_aliases_ = 0;
 };
 
 }  // namespace tern::sim::mqtt

@@ -30,7 +30,7 @@ class FireAndLeave final : public Client {
     const std::uint64_t count = rng_.Chance(0.05) ? kLongBurst : rng_.Between(1, 4);
     const std::uint64_t retained = rng_.Below(count);
     for (std::uint64_t i = 0; i < count; ++i) {
-      Outgoing out{static_cast<std::uint16_t>(i + 1), {name_, "x/" + name_, 1, ++sent_}};
+      Outgoing out{static_cast<std::uint16_t>(i + 1), {name_, "x/" + GetId(), 1, ++sent_}};
       out.retain = i == retained;
       if (out.retain) out.message.topic += "/" + std::to_string(++runs_ % kRetainedTopics);
       SendPublish(*wire_, out, false).unanswered = true;
@@ -61,7 +61,7 @@ class OftenRefused final : public Client {
     if (state_ == State::kAway) Connect();
     if (state_ != State::kUp || stage_.draining() || !flow_.empty()) return;
     if (!rng_.Chance(publish_)) return;
-    Publish("n/" + name_ + "/0", 2);
+    Publish("n/" + GetId() + "/0", 2);
     if (rng_.Chance(0.3)) Drop();
   }
   [[nodiscard]] bool ProvokesRefusal(bool dup) override { return rng_.Chance(dup ? 0.5 : 0.1); }

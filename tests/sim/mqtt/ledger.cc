@@ -62,6 +62,7 @@ Ledger::Ledger(const Story& told) : story(told) {
         drained = place;
         break;
       case Kind::kLeads:
+      case Kind::kTakenOver:
       case Kind::kFinished:
       case Kind::kOverheard:
       case Kind::kRead:

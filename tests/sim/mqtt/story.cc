@@ -13,6 +13,8 @@ std::string_view Name(Kind kind) {
       return "connack";
     case Kind::kGone:
       return "gone";
+    case Kind::kTakenOver:
+      return "taken over";
     case Kind::kDisconnect:
       return "disconnect";
     case Kind::kSubscribe:
@@ -63,6 +65,19 @@ std::string_view TakeLevel(std::string_view& text, bool& more) {
 }
 
 }  // namespace
+
+std::string MakeClientName(std::string_view tenant, std::string_view id) {
+  return std::string(tenant).append(tenant.empty() ? "" : ":").append(id);
+}
+
+std::string_view GetTenant(std::string_view name) {
+  const std::size_t colon = name.find(':');
+  return name.substr(0, colon == std::string_view::npos ? 0 : colon);
+}
+
+std::string_view GetClientId(std::string_view name) {
+  return name.substr(name.find(':') + 1);
+}
 
 std::string Message::Text() const {
   return topic + " " + publisher + "/q" + std::to_string(qos) + "#" + std::to_string(number);

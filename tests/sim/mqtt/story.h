@@ -9,12 +9,18 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <vector>
 
 #include "tests/sim/plan.h"
 
 namespace tern::sim::mqtt {
+
+// A tenant's client is named TENANT:ID in the story and in its payloads, and connects as ID.
+[[nodiscard]] std::string MakeClientName(std::string_view tenant, std::string_view id);
+[[nodiscard]] std::string_view GetTenant(std::string_view name);  // empty: global
+[[nodiscard]] std::string_view GetClientId(std::string_view name);
 
 // Names one message of the run; its payload is this in words.
 struct Message {
@@ -31,6 +37,7 @@ enum class Kind : std::uint8_t {
   kConnect,      // a connection opens, with the will `message` if there is one
   kConnack,      // accepted; `present`
   kGone,         // the connection has ended, `by_broker` or by the client
+  kTakenOver,    // a DISCONNECT with this reason has come
   kDisconnect,   // DISCONNECT is sent
   kSubscribe,    // of `filter`
   kSuback,       //

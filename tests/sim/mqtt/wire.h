@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "broker/mqtt/frame.h"
@@ -30,6 +32,8 @@ class Wire {
   [[nodiscard]] bool closed() const { return fd_ < 0; }
   void Close();
   [[nodiscard]] std::uint32_t number() const { return number_; }  // of the connection
+
+  std::map<std::uint16_t, std::string> sent_aliases, received_aliases;
 
  private:
   int fd_;
