@@ -77,6 +77,8 @@ struct ListenerTls {
   TlsVersion max_version = TlsVersion::k13;
   std::string ciphers;       // TLS 1.2; empty: the broker's choice
   std::string ciphersuites;  // TLS 1.3; empty: the library's choice
+  std::string groups;        // key exchange; empty: the library's choice
+  std::string ticket_secret_file;
 
   bool operator==(const ListenerTls&) const = default;
   // Nothing is given, as on a listener without TLS.
