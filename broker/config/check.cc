@@ -40,6 +40,7 @@ class Checker {
     FitToPacketSize();
     if (Given("mqtt.receive_maximum"))
       settings_.mqtt.publish_window = settings_.mqtt.receive_maximum;
+    if (Given("mqtt.max_inflight")) settings_.mqtt.max_grown_inflight = 0;
     CheckNode();
     CheckListeners();
     CheckAnonymous();

@@ -232,6 +232,8 @@ struct Mqtt {
   // Publishes of one client that may wait for the store before reading pauses, if receive_maximum
   // is no less. Equal to receive_maximum where that was given.
   std::uint16_t publish_window = 64;
+  // What a window of max_inflight may grow to. 0 where max_inflight was given.
+  std::uint16_t max_grown_inflight = 1024;
 
   [[nodiscard]] bool ExceedsPayloadLimit(std::size_t bytes) const {
     return max_payload_size != 0 && bytes > max_payload_size;
