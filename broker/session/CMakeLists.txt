@@ -36,6 +36,7 @@ tern_library(tern_session
     presence.cc
     publisher.cc
     rate_limit.cc
+    send_window.cc
     sessions.cc
     sessions_memory.cc
     stream_deliveries.cc

@@ -98,7 +98,10 @@ std::optional<Refusal> Client::ApplyOverrides(const auth::ConnectOverrides& over
   if (overrides.force_clean_start) terms_.clean_start = true;
   if (terms_.version != mqtt::Version::k5) {
     if (terms_.clean_start) terms_.session_expiry_s = 0;  // [MQTT-3.1.2-6 of 3.1.1]
-    if (overrides.max_inflight != 0) terms_.send_window = overrides.max_inflight;
+    if (overrides.max_inflight != 0) {
+      terms_.send_window = overrides.max_inflight;
+      terms_.send_window_grows = false;
+    }
   }
   return std::nullopt;
 }

@@ -32,6 +32,8 @@ class Inflight {
 
   // Deliveries that count against the client's Receive Maximum [MQTT-3.3.4-7].
   [[nodiscard]] std::uint32_t outstanding() const noexcept { return outstanding_; }
+  // One past the newest delivery that was added.
+  [[nodiscard]] std::uint64_t next_sequence() const noexcept { return end_; }
 
   // False when `sequence` is so far past the oldest unfinished delivery that its packet identifier
   // could still be in use.

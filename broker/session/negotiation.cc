@@ -96,6 +96,9 @@ std::optional<Refusal> Negotiate(const mqtt::Connect& connect, const config::Mqt
     terms.max_packet_size = mqtt::kMaxPacketSize;
     terms.send_window = settings.max_inflight;
   }
+  // Another broker's bridge may discard what exceeds a limit that MQTT 3 cannot announce.
+  terms.send_window_grows = settings.max_grown_inflight > settings.max_inflight &&
+                            wants.receive_maximum == UINT16_MAX && !connect.bridge;
   return std::nullopt;
 }
 

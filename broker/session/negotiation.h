@@ -25,6 +25,7 @@ struct Terms {
   bool request_response_information : 1 = false;
   bool keep_alive_changed : 1 = false;      // the client must be told [MQTT-3.1.2-21]
   bool session_expiry_changed : 1 = false;  // the client must be told [MQTT-3.2.2-21 of the limit]
+  bool send_window_grows : 1 = false;       // nobody has chosen its size; see SendWindow
   std::uint16_t keep_alive_s = 0;           // 0: none
   std::uint32_t session_expiry_s = 0;
   std::uint32_t max_packet_size = 0;  // largest packet that the client takes

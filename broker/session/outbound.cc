@@ -62,6 +62,7 @@ Outbound::~Outbound() {
 void Outbound::Begin(const Terms& terms, bool durable) {
   version_ = terms.version;
   window_ = terms.send_window;
+  window_grows_ = terms.send_window_grows;
   max_packet_size_ = terms.max_packet_size;
   durable_ = durable;
   if (terms.alias_maximum > 0) aliases_ = std::make_unique<OutboundAliases>(terms.alias_maximum);
@@ -71,7 +72,8 @@ void Outbound::Begin(const Terms& terms, bool durable) {
 bool Outbound::WindowHasRoom() const noexcept {
   if (state_ == nullptr) return true;
   if (durable_) return state_->records_in_flight == 0 || outstanding() < window_;
-  return outstanding() < window_ && state_->inflight.Fits(state_->next_sequence);
+  return outstanding() < state_->window.size() &&
+         state_->inflight.Fits(state_->inflight.next_sequence());
 }
 
 DropReason Outbound::WhyQos0IsDropped() const noexcept {
@@ -123,6 +125,7 @@ void Outbound::Deliver(Publication& publication, const Grant& grant) {
       return;
     }
   } else if (has_backlog() || !WindowHasRoom() || blocked()) {
+    state().window.OnBacklog();
     Enqueue(publication, grant);
     return;
   }
@@ -175,6 +178,8 @@ void Outbound::WriteDurable(Publication& publication, std::uint64_t sequence, Qo
     packet_id = state().inflight.Add(sequence, AwaitedBy(qos));
     sessions_.counters().inflight.Add(1);
     state().progress_ms = sessions_.now_ms();
+    if (outstanding() > window_) state_->replay_backlog = true;
+    has_more_repeats_ = duplicate && (has_more_repeats_ || outstanding() >= window_);
   }
   if (sequence != 0) state().sent_up_to = sequence;
   Write(publication, qos, duplicate, retain, packet_id, identifiers);
@@ -202,6 +207,7 @@ void Outbound::WriteRelease(std::uint64_t sequence) {
     sessions_.counters().inflight.Add(1);
     state.progress_ms = sessions_.now_ms();
     state.sent_up_to = sequence;
+    if (outstanding() >= window_) has_more_repeats_ = true;
   }
   SendAck(connection_, version_, PacketType::kPubrel, packet_id);
 }
@@ -218,7 +224,9 @@ std::optional<Refusal> Outbound::OnPuback(const mqtt::Ack& ack) {
 std::optional<Refusal> Outbound::OnPubrec(const mqtt::Ack& ack) {
   const auto sequence = FindInflight(ack.packet_id);
   if (!sequence) {
-    if (!mqtt::IsError(ack.reason)) {
+    // The last connection's window may have been larger. After a PUBREL, the client would take the
+    // repeat that is still to come for a new message.
+    if (!mqtt::IsError(ack.reason) && !has_more_repeats_) {
       SendAck(connection_, version_, PacketType::kPubrel, ack.packet_id,
               Reason::kPacketIdentifierNotFound);
     }
@@ -239,7 +247,8 @@ std::optional<Refusal> Outbound::OnPubrec(const mqtt::Ack& ack) {
     return std::nullopt;
   }
   state_->inflight.Received(*sequence);
-  std::erase_if(state_->owed, [&](const InflightOwed& owed) { return owed.sequence == *sequence; });
+  state_->window.OnReceived(*sequence, sessions_.now_ms());
+  ForgetOwed(*sequence);
   SendAck(connection_, version_, PacketType::kPubrel, ack.packet_id);
   return std::nullopt;
 }
@@ -256,6 +265,7 @@ void Outbound::Pump() {
   while (has_backlog()) {
     if (blocked()) return;
     const bool window_full = state_->queue->front().qos != QoS::k0 && !WindowHasRoom();
+    if (window_full) state_->window.OnBacklog();
     const std::optional<std::size_t> next = window_full ? FindWaitingQos0() : 0;
     if (!next) return;
     Queued queued = Pop(*next);
@@ -298,8 +308,9 @@ std::vector<Outbound::Owed> Outbound::TakeOwed() {
     view.expiry_s = GetSecondsLeft(expires_at_ms, now_ms);
     taken.push_back({MessageRef(view, message->shared_payload()), group});
   };
-  for (const InflightOwed& sent : state_->owed)
-    take(sent.owed.message, sent.owed.group, sent.expires_at_ms);
+  for (const InflightOwed& sent : state_->owed) {
+    if (sent.owed.message) take(sent.owed.message, sent.owed.group, sent.expires_at_ms);
+  }
   state_->owed.clear();
   if (state_->queue != nullptr && !durable_) {
     for (Queued& queued : *state_->queue) {
@@ -330,10 +341,18 @@ void Outbound::Send(Publication& publication, QoS qos, bool retain,
   mqtt::PacketId packet_id = 0;
   if (qos != QoS::k0) {
     State& state = this->state();
-    const std::uint64_t sequence = state.next_sequence++;
+    const std::uint64_t sequence = state.inflight.next_sequence();
     packet_id = state.inflight.Add(sequence, AwaitedBy(qos));
     sessions_.counters().inflight.Add(1);
     if (state.inflight.outstanding() == 1) state.progress_ms = sessions_.now_ms();
+    if (window_grows_) {
+      const mqtt::MessageView& message = publication.message();
+      const std::size_t bytes =
+          message.topic.size() + message.properties.size() + message.payload.size();
+      state.window.OnSent({sequence, outstanding(), bytes},
+                          {sessions_.settings().max_grown_inflight}, sessions_.now_ms());
+      if (outstanding() > window_) state.replay_backlog = true;
+    }
     if (group) {
       state.owed.push_back({sequence,
                             {publication.stored(), *group},
@@ -575,6 +594,17 @@ bool Outbound::MakeRoom(std::size_t cost) {
   return settings.max_queued_messages > 0;
 }
 
+// Entries are erased in bulk, so that an acknowledgement does not move the whole window.
+void Outbound::ForgetOwed(std::uint64_t sequence) {
+  constexpr std::size_t kKeptOwedMax = 256;
+  std::vector<InflightOwed>& owed = state_->owed;
+  const auto at = std::ranges::lower_bound(owed, sequence, {}, &InflightOwed::sequence);
+  if (at != owed.end() && at->sequence == sequence) at->owed.message = {};
+  if (owed.size() <= std::size_t{2} * state_->inflight.outstanding()) return;
+  std::erase_if(owed, [](const InflightOwed& each) { return !each.owed.message; });
+  if (owed.empty() && owed.capacity() > kKeptOwedMax) owed.shrink_to_fit();
+}
+
 void Outbound::Finish(std::uint64_t sequence, Reason reason) {
   if (sessions_.tracer().on()) [[unlikely]] {
     sessions_.tracer().TellAnswer(TraceStep::kAcknowledged, connection_.handle(),
@@ -589,9 +619,9 @@ void Outbound::Finish(std::uint64_t sequence, Reason reason) {
         std::min<std::uint32_t>(window_, sessions_.settings().max_inflight) * 3 / 4;
     sessions_.store().FinishedWithSlack(connection_.handle(), sequence,
                                         usable - std::min(usable, state_->inflight.outstanding()));
-  } else if (!state_->owed.empty()) {
-    std::erase_if(state_->owed,
-                  [&](const InflightOwed& owed) { return owed.sequence == sequence; });
+  } else {
+    state_->window.OnFinished(sequence, sessions_.now_ms());
+    ForgetOwed(sequence);
   }
   Pump();
 }

@@ -25,6 +25,7 @@
 #include "broker/session/mount.h"
 #include "broker/session/negotiation.h"
 #include "broker/session/publication.h"
+#include "broker/session/send_window.h"
 #include "broker/session/stream_subscriptions.h"
 #include "broker/session/topic_aliases.h"
 #include "broker/session/trace.h"
@@ -96,7 +97,8 @@ class Outbound {
 
   // A message could be sent at once.
   [[nodiscard]] bool has_room() const noexcept {
-    return idle() && outstanding() < window_ && !connection_.congested();
+    return idle() && (state_ == nullptr || outstanding() < state_->window.size()) &&
+           !connection_.congested();
   }
   [[nodiscard]] bool idle() const noexcept { return state_ == nullptr || state_->queue == nullptr; }
   // Highest number of a durable delivery that was written; 0 for none.
@@ -168,20 +170,21 @@ class Outbound {
   };
   struct InflightOwed {
     std::uint64_t sequence;
-    Owed owed;
+    Owed owed;  // without a message once it is acknowledged
     std::uint64_t expires_at_ms;
   };
   // What a client does not need that is sent QoS 0 only and takes it at once.
   struct State {
-    explicit State(PacketIdRange range) : inflight(range) {}
+    State(PacketIdRange range, std::uint16_t initial_window)
+        : inflight(range), window(initial_window) {}
 
-    Inflight inflight;
+    [[no_unique_address]] Inflight inflight;
+    SendWindow window;                          // of an ephemeral session
     std::unique_ptr<std::deque<Queued>> queue;  // null while nothing waits
     std::vector<InflightOwed> owed;
     std::unique_ptr<SubscriberDrops> drops;
     std::unique_ptr<StreamSubscriptions> streams;
     std::uint64_t queued_bytes = 0;
-    std::uint64_t next_sequence = 0;  // of an ephemeral session
     std::uint64_t sent_up_to = 0;
     std::uint64_t progress_ms = 0;
     std::uint64_t first_expiry_ms = UINT64_MAX;  // no queued message expires earlier
@@ -190,13 +193,14 @@ class Outbound {
     std::uint32_t waiting_qos0 = 0;  // messages with live_qos0
     std::uint32_t waiting_qos0_bytes = 0;
     std::uint32_t records_in_flight = 0;
-    // Retained messages, or one above the high water mark, were sent since the output last drained.
+    // Retained messages, one above the high water mark, or more than the initial window were sent
+    // since the output last drained.
     bool replay_backlog = false;
   };
 
   [[nodiscard]] State& state() {
     if (state_ == nullptr) [[unlikely]]
-      state_ = std::make_unique<State>(durable_ ? kQueueNumbered : kConnectionNumbered);
+      state_ = std::make_unique<State>(durable_ ? kQueueNumbered : kConnectionNumbered, window_);
     return *state_;
   }
   // Nothing is to be written: the output is full, or it has ended and the client is only heard.
@@ -235,6 +239,7 @@ class Outbound {
   [[nodiscard]] bool IsQueueFull(std::size_t cost) const;
   [[nodiscard]] bool MakeRoom(std::size_t cost);
   void RemoveExpired();
+  void ForgetOwed(std::uint64_t sequence);
   void Finish(std::uint64_t sequence, mqtt::Reason reason);
   void Trace(TraceStep step, const Queued& queued, std::string_view reason = {});
 
@@ -245,9 +250,11 @@ class Outbound {
   std::unique_ptr<OutboundAliases> aliases_;
   Traffic traffic_;
   std::uint32_t max_packet_size_ = 0;
-  std::uint16_t window_ = 0;
+  std::uint16_t window_ = 0;  // initial; records of streams and queues never get more
   mqtt::Version version_ = mqtt::Version::k311;
   bool durable_ : 1 = false;
+  bool window_grows_ : 1 = false;
+  bool has_more_repeats_ : 1 = false;  // repeats have filled the window, and nothing new was sent
   bool is_watched_ : 1 = false;
 };
 

@@ -94,6 +94,9 @@ struct Will {
 };
 
 struct ClaimRequest {
+  // Set in `window` if the store may enlarge it. From cluster format 12 on.
+  static constexpr std::uint32_t kWindowGrows = 1U << 16U;
+
   net::ConnectionHandle connection;
   SharedText client_id;
   bool clean_start = false;

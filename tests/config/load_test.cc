@@ -110,6 +110,7 @@ TEST_F(ConfigLoad, LaterSourcesOverrideEarlierOnes) {
             .environment = {{"TERNMQ_MQTT__RECEIVE_MAXIMUM", "2"}, {"TERNMQ_MQTT__MAX_QOS", "0"}}});
   EXPECT_THAT(loaded.problems, IsEmpty());
   EXPECT_EQ(loaded.settings.mqtt.max_inflight, 1);
+  EXPECT_EQ(loaded.settings.mqtt.max_grown_inflight, 0);
   EXPECT_EQ(loaded.settings.mqtt.receive_maximum, 2);
   EXPECT_EQ(loaded.settings.mqtt.max_qos, 2);
   EXPECT_THAT(loaded.origins.at("mqtt.max_inflight"), EndsWith("a.yaml:2"));

@@ -77,6 +77,7 @@ TEST_F(MosquittoConf, DefaultsAreMosquittos) {
   EXPECT_EQ(settings.mqtt.max_packet_size, 268'435'460U);
   EXPECT_EQ(settings.mqtt.max_session_expiry.count(), 4'294'967'295);
   EXPECT_EQ(settings.mqtt.max_inflight, 20);
+  EXPECT_EQ(settings.mqtt.max_grown_inflight, 0);
   EXPECT_EQ(settings.mqtt.max_queued_messages, 1000U);
   EXPECT_EQ(settings.mqtt.durable_queue_messages, 1020U);
   EXPECT_EQ(settings.mqtt.topic_alias_maximum, 10);

@@ -37,6 +37,7 @@ config::Settings Settings(const Folder& folder) {
   settings.listeners[0].bind = {"127.0.0.1", 0};
   settings.admin.http = {"127.0.0.1", 0};
   settings.mqtt.max_inflight = 8;
+  settings.mqtt.max_grown_inflight = 0;
   return settings;
 }
 

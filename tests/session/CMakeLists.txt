@@ -26,6 +26,7 @@ tern_test(session
     rate_test.cc
     replay_order_test.cc
     retained_floor_test.cc
+    send_window_test.cc
     shared_group_test.cc
     shared_rights_test.cc
     stream_queue_test.cc

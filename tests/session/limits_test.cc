@@ -129,6 +129,7 @@ TEST(Limits, ReceiveMaximumOfTheBroker_MQTT_3_3_4_9) {
 TEST(Limits, QueueOfAnEphemeralSession) {
   config::Mqtt settings;
   settings.max_inflight = 1;
+  settings.max_grown_inflight = 0;
   settings.max_queued_messages = 2;
   for (const auto when_full : {config::QueueFull::kRejectNewest, config::QueueFull::kDropOldest}) {
     settings.queue_full = when_full;

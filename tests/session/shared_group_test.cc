@@ -71,6 +71,7 @@ class GroupAtRandom {
     config::Mqtt settings;
     settings.shared_subscriptions.strategy = strategy;
     settings.max_inflight = kWindow;
+    settings.max_grown_inflight = 0;
     return settings;
   }
   std::size_t Below(std::size_t n) { return random_() % n; }

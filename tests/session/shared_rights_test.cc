@@ -126,6 +126,7 @@ TEST(SharedRightsOffline, AnOfflineReaderIsPreferredToAConnectedStranger) {
 TEST(SharedRightsBacklog, WhatWaitsForAnEphemeralMemberThatLosesItsRightIsPassedOn) {
   Rig::Options options{.settings = {}, .access = MakeSharedAcl("topic read #\n")};
   options.settings.max_inflight = 1;
+  options.settings.max_grown_inflight = 0;
   Rig rig(options);
   Peer& former = rig.Connect("us");
   former.Subscribe("$share/g/+/jobs", mqtt::QoS::k1);

@@ -17,6 +17,7 @@
 #include "broker/routing/destination.h"
 #include "broker/session/inflight.h"
 #include "broker/session/limit_log.h"
+#include "broker/session/send_window.h"
 #include "broker/session/store.h"
 #include "broker/session/subscription.h"
 #include "broker/store/leader/body_cache.h"
@@ -57,14 +58,17 @@ class LiveTopics {
 // The delivery state of a session's queue on its current connection.
 struct Feed {
   bool open = false;
-  std::uint32_t window = 0;  // most deliveries in flight
+  bool page_asked = false;  // of a replay: in the log, or requested
+  bool fetching = false;    // messages of the queue are being read from the tables
+  bool dirty = false;       // in the dispatcher's list
+  bool holds_live = false;  // see LiveHold
+  bool window_grows = false;
+  std::uint16_t window = 0;           // most deliveries in flight
+  std::uint16_t proposed_window = 0;  // in the log and not applied; 0: none
+  session::SendWindow wanted_window;
   std::uint64_t cursor = 1;  // what has a smaller number was looked at
   session::Inflight inflight{session::kQueueNumbered};
-  bool page_asked = false;           // of a replay: in the log, or requested
-  bool fetching = false;             // messages of the queue are being read from the tables
   std::uint64_t here_up_to = 0;      // behind `cursor` they were in memory when somebody looked
-  bool dirty = false;                // in the dispatcher's list
-  bool holds_live = false;           // see LiveHold
   std::int64_t held_until_ms = 0;    // 0: it holds no message
   std::unique_ptr<LiveTopics> live;  // while pages of replays may come from elsewhere, or wait
   BodyId awaited_body = 0;           // is being read

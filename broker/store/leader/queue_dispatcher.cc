@@ -49,12 +49,28 @@ std::uint64_t GetBacklogShare(const NodeContext& node) {
   return std::max(std::max<std::uint64_t>(memory / 2, kPageBytes) / readers, kShareMin);
 }
 
+// Twice the window makes no room in a full queue, so growth leaves most of the queue outside it.
+void TimeDelivery(const LeaderContext& context, Feed& feed, const SessionRecord& record,
+                  const QueuedMessage& sent) {
+  if (!feed.window_grows || sent.received || sent.qos == mqtt::QoS::k0) return;
+  const QueueLimits queue = context.state->GetQueueLimits(record);
+  session::SendWindow::Limits limits;
+  limits.messages =
+      std::min<std::uint64_t>(context.settings.max_grown_inflight, queue.messages / 8);
+  limits.bytes = std::min<std::uint64_t>(limits.bytes, queue.bytes / 8);
+  feed.wanted_window.OnSent({sent.sequence, feed.inflight.outstanding(), sent.cost}, limits,
+                            context.now_ms);
+  feed.window = std::min(feed.window, feed.wanted_window.size());
+}
+
 }  // namespace
 
 void QueueDispatcher::Open(LedSession& session, std::uint32_t window) {
   Feed& feed = session.feed;
   feed.open = true;
-  feed.window = window;
+  feed.window = static_cast<std::uint16_t>(window);
+  feed.window_grows = (window & session::ClaimRequest::kWindowGrows) != 0;
+  feed.wanted_window = session::SendWindow(feed.window);
   feed.cursor = 1;
   feed.here_up_to = 0;
   feed.inflight = session::Inflight(session::kQueueNumbered);
@@ -64,6 +80,7 @@ void QueueDispatcher::Open(LedSession& session, std::uint32_t window) {
 void QueueDispatcher::Resume(LedSession& session, const request::Resume& request) {
   const SessionRecord* record = context_.state->sessions().FindSession(session.id);
   Open(session, request.window);
+  session.feed.wanted_window = session::SendWindow(session.feed.window, record->window);
   session.feed.cursor = request.sent_up_to + 1;
   auto unfinished = request.unfinished.begin();
   for (const QueuedMessage& queued : record->queue.messages()) {
@@ -84,6 +101,7 @@ void QueueDispatcher::Resume(LedSession& session, const request::Resume& request
 
 void QueueDispatcher::Close(LedSession& session) {
   session.feed.open = false;
+  session.feed.proposed_window = 0;
   session.feed.backlog_reader.reset();
   session.feed.body.reset();
   live_hold_.Discard(session, session::DropReason::kOffline);
@@ -122,6 +140,7 @@ bool QueueDispatcher::InFlight(const LedSession& session, std::uint64_t sequence
 void QueueDispatcher::Finished(LedSession& session, std::uint64_t sequence) {
   if (!InFlight(session, sequence)) return;
   session.feed.inflight.Finish(sequence);
+  session.feed.wanted_window.OnFinished(sequence, context_.now_ms);
   if (session.feed.inflight.outstanding() == 0) session.feed.body.reset();
   ProposeRemoval(session, session.client.owner, sequence, What::kFinished);
   Touch(session);
@@ -150,6 +169,7 @@ void QueueDispatcher::ProposeRemoval(LedSession& session, net::ConnectionHandle 
 void QueueDispatcher::Received(LedSession& session, std::uint64_t sequence) {
   if (!InFlight(session, sequence)) return;
   session.feed.inflight.Received(sequence);
+  session.feed.wanted_window.OnReceived(sequence, context_.now_ms);
   proposals_.Acknowledge(session.client, session.id, session.client.owner, sequence,
                          What::kReceived);
 }
@@ -189,6 +209,7 @@ void QueueDispatcher::Flush() {
       const SessionRecord* record = context_.state->sessions().FindSession(session->id);
       if (record == nullptr) continue;
       if (session->feed.open) {
+        ResizeWindow(*session, *record);
         SendNext(*session, *record);
         ReadAhead(*session, *record);
         if (session->feed.backlog_reader != nullptr &&
@@ -219,6 +240,27 @@ bool QueueDispatcher::HasUnsent(const LedSession& session) const {
   return record != nullptr && !AllSent(session, *record);
 }
 
+// The logged window must cover what was sent (see HasRoom), whether or not a proposal commits. So a
+// larger window is used once it is applied, and a smaller one is proposed once the deliveries fit.
+void QueueDispatcher::ResizeWindow(LedSession& session, const SessionRecord& record) {
+  Feed& feed = session.feed;
+  if (!feed.window_grows || context_.node.format < life::kKnowsClientRights) return;
+  const std::uint16_t wanted = feed.wanted_window.size();
+  if (feed.proposed_window == record.window) feed.proposed_window = 0;
+  if (feed.proposed_window == 0 && wanted != record.window &&
+      feed.inflight.outstanding() <= wanted) {
+    feed.proposed_window = wanted;
+    const auto touch = [this, owner = session.client.owner] {
+      const LedClient* const client = context_.owners.Find(owner);
+      if (client != nullptr && client->session != nullptr) Touch(*client->session);
+    };
+    proposals_.Add(AcknowledgeEntry{{{session.id, wanted, What::kResized}}},
+                   BarrierProposal{touch});
+  }
+  feed.window = std::min(wanted, record.window);
+  if (feed.proposed_window != 0) feed.window = std::min(feed.window, feed.proposed_window);
+}
+
 void QueueDispatcher::SendNext(LedSession& session, const SessionRecord& record) {
   Feed& feed = session.feed;
   for (auto at = record.queue.messages().LowerBound(feed.cursor); at; ++at) {
@@ -246,7 +288,7 @@ void QueueDispatcher::SendNext(LedSession& session, const SessionRecord& record)
     const bool fits = feed.inflight.outstanding() < feed.window && HasRoom(session) &&
                       feed.inflight.Fits(at->sequence) &&
                       FitsMemory(context_, feed.inflight.outstanding(), *at);
-    if (!at->received && !fits) return;
+    if (!at->received && !fits) return feed.wanted_window.OnBacklog();
     // The body first: the feed holds it, whereas a page may be evicted while the body is read.
     if (at->body != 0 && !FetchBody(session, at)) return;
     if (at->away()) {
@@ -256,6 +298,7 @@ void QueueDispatcher::SendNext(LedSession& session, const SessionRecord& record)
     }
     feed.cursor = at->sequence + 1;
     feed.inflight.Add(at->sequence, AwaitedBy(*at));
+    TimeDelivery(context_, feed, record, *at);
     Send(session, record, *at);
   }
 }

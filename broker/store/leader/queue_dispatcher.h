@@ -85,6 +85,7 @@ class QueueDispatcher {
   [[nodiscard]] const LiveHold& live_hold() const { return live_hold_; }
 
  private:
+  void ResizeWindow(LedSession& session, const SessionRecord& record);
   void SendNext(LedSession& session, const SessionRecord& record);
   void Send(LedSession& session, const SessionRecord& record, const QueuedMessage& queued);
   void Fetch(LedSession& session, std::uint64_t from);

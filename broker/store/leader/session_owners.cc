@@ -145,7 +145,7 @@ void SessionOwners::ProposeOpen(LedClient& client, const session::ClaimRequest& 
   open.connection = ConnectionId(request.connection.raw());
   open.clean_start = request.clean_start;
   open.expiry_s = request.expiry_s;
-  open.window = static_cast<std::uint16_t>(std::min<std::uint32_t>(request.window, UINT16_MAX));
+  open.window = static_cast<std::uint16_t>(request.window);  // without kWindowGrows
   open.user_name = request.user_name;
   open.incarnation = context_.node.nodes.Of(request.connection);
   open.bridge = request.bridge;

@@ -40,6 +40,8 @@ constexpr std::uint8_t kBodyEntryVersion = 5;
 constexpr std::uint8_t kOrderEntryVersion = 6;
 // Of an open entry with an identity. 7 is that of a batch.
 constexpr std::uint8_t kIdentityEntryVersion = 8;
+// Of an acknowledge entry that resizes a window.
+constexpr std::uint8_t kResizeEntryVersion = 8;
 
 // An entry begins with its source, its bridge or its wall time. Only that differs between versions.
 template <typename Fields>
@@ -84,6 +86,11 @@ std::uint8_t VersionOf(const Fields& fields) {
     if (std::ranges::count(fields.targets, QoS::k0, &EnqueueEntry::Target::qos) != 0) {
       return kFormat8EntryVersion;
     }
+  }
+  if constexpr (std::is_same_v<Fields, AcknowledgeEntry>) {
+    const auto resizes =
+        std::ranges::count(fields.items, Fields::What::kResized, &Fields::Item::what);
+    return resizes != 0 ? kResizeEntryVersion : 1;
   }
   if constexpr (HasSource<Fields>) return fields.source.oldest != 0 ? 2 : 1;
   if constexpr (std::is_same_v<Fields, OpenEntry>) {
@@ -348,7 +355,7 @@ void Read(FieldReader& in, AcknowledgeEntry& acknowledge) {
     item.session = SessionId(in.Get<std::uint64_t>());
     item.sequence = in.Get<std::uint64_t>();
     const auto what = in.Get<std::uint8_t>();
-    in.Demand(what >= 1 && what <= 3);
+    in.Demand((what >= 1 && what <= 3) || (what == 4 && item.sequence <= UINT16_MAX));
     item.what = static_cast<AcknowledgeEntry::What>(what);
   }
 }

@@ -98,7 +98,8 @@ struct EnqueueEntry {
 };
 
 struct AcknowledgeEntry {
-  enum class What : std::uint8_t { kFinished = 1, kReceived = 2, kExpired = 3 };
+  // kResized: `sequence` is the connection's new window. From cluster format 12 on.
+  enum class What : std::uint8_t { kFinished = 1, kReceived = 2, kExpired = 3, kResized = 4 };
   struct Item {
     SessionId session;
     std::uint64_t sequence = 0;

@@ -347,14 +347,16 @@ void Shard::Do(const AcknowledgeEntry& acknowledge) {
   for (const AcknowledgeEntry::Item& item : acknowledge.items) {
     SessionRecord* record = sessions_.FindSession(item.session);
     if (record == nullptr) continue;
-    if (!Acknowledge(record->queue, item)) continue;
-    sessions_.Touch(*record, Part::kQueue);
+    if (!Acknowledge(*record, item)) continue;
+    sessions_.Touch(*record,
+                    item.what == AcknowledgeEntry::What::kResized ? Part::kRow : Part::kQueue);
     any = true;
   }
   if (!any) applied_->outcome = Applied::Outcome::kStale;
 }
 
-bool Shard::Acknowledge(SessionQueue& queue, const AcknowledgeEntry::Item& item) {
+bool Shard::Acknowledge(SessionRecord& record, const AcknowledgeEntry::Item& item) {
+  SessionQueue& queue = record.queue;
   switch (item.what) {
     case AcknowledgeEntry::What::kFinished:
       return queue.Finish(item.sequence);
@@ -364,6 +366,9 @@ bool Shard::Acknowledge(SessionQueue& queue, const AcknowledgeEntry::Item& item)
       if (!queue.Expire(item.sequence, message_ms())) return false;
       ++applied_->expired;
       return true;
+    case AcknowledgeEntry::What::kResized:
+      if (record.connected()) record.window = static_cast<std::uint16_t>(item.sequence);
+      return record.connected();
   }
   return false;
 }

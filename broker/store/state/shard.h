@@ -220,7 +220,7 @@ class Shard {
 
   // What is no session and no retained message; of the outbox so many items.
   void AddRest(StateHash& hash, std::size_t outbox_items) const;
-  bool Acknowledge(SessionQueue& queue, const AcknowledgeEntry::Item& item);
+  bool Acknowledge(SessionRecord& record, const AcknowledgeEntry::Item& item);
   void Push(SessionRecord& record, QueuedMessage&& message);
   void BeginReplay(SessionRecord& record, const SubscribeEntry::Item& item, bool existed);
   void PublishWill(const SessionRecord& record, KeptWill will);

@@ -44,6 +44,10 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.checkpoint_ms = plan.checkpoint_ms;
   options.each.disk_turns = plan.disk_turns;
   options.each.fault = plan.fault;
+  // So small that windows grow and shrink. Readers of streams would stay that slow.
+  if (plan.seed % 13 >= 8 && plan.fault == Fault::kNone && plan.streams.revision == 0) {
+    options.each.settings.max_inflight = 4;
+  }
   // The few clients of a run count as a fleet.
   if (plan.seed % 11 >= 5) options.each.pacing = {plan.step_max * 1000, plan.seed, 1};
   if (plan.nodes + plan.later > 3) {

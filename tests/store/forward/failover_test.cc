@@ -55,6 +55,33 @@ class Failover : public testing::Test {
   std::unique_ptr<StoreRig> rig_;
 };
 
+TEST_F(Failover, AGrowingWindowKeepsItsSizeAndRepeatsNothing) {
+  for (std::size_t entries = 0; entries < 3; ++entries) {
+    SCOPED_TRACE(entries);
+    NewRig();
+    const auto client =
+        rig().Claim("c", {.expiry_s = 100, .window = 2 | session::ClaimRequest::kWindowGrows});
+    rig().Subscribe(client, "t", QoS::k1);
+    for (int i = 0; i < 60; ++i) rig().Publish("t", std::to_string(i), QoS::k1);
+    std::uint64_t finished = 0;
+    const auto finish_window = [&] {
+      const auto deliveries = rig().TakeDeliveries(client);
+      for (const Delivered& each : deliveries) {
+        EXPECT_EQ(each.sequence, ++finished);
+        rig().store().Finished(client, each.sequence);
+      }
+      return deliveries.size();
+    };
+    for (int round = 0; round < 4; ++round) ASSERT_EQ(finish_window(), 2U) << "in format 11";
+    proxied().UseFormat(life::kUnderstood);
+    FailOverAfter(0);
+    for (const std::size_t size : {2, 2, 4, 8}) ASSERT_EQ(finish_window(), size);
+    FailOverAfter(entries);
+    EXPECT_THAT(finish_window(), testing::AnyOf(8U, 16U));
+    EXPECT_EQ(rig().Drain(client).size(), 60 - finished);
+  }
+}
+
 TEST_F(Failover, EveryPublishIsAnsweredAndDeliveredOnceAndInOrder_G1_G4) {
   for (std::size_t entries = 0; entries < kSteps; ++entries) {
     SCOPED_TRACE(entries);

@@ -14,7 +14,6 @@
 #include "broker/store/retained/retained_scanner.h"
 #include "broker/store/state/batch.h"
 #include "broker/store/state/limits.h"
-#include "cluster/directory/entry.h"
 #include "tests/store/forward/event_sinks.h"
 
 namespace tern::replica {
@@ -221,7 +220,7 @@ int ProxiedStore::Lead() {
   knows_routes_ = false;
   node_.reset(new NodeContext{environment_.index, settings, outbox_, environment_.counters, map_,
                               LeaderOptions(), LiveNodes(kLeaderNode, /*is_standalone=*/false),
-                              directory::kOldestWrittenFormat});
+                              format_});
   node_->nodes.Add(kLeaderNode, {"leader", Incarnation(++term_)});
   node_->nodes.Add(kClientNode, {"clients", client_incarnation_});
   leader_router_ = std::make_unique<Router>(*this, kLeaderNode,

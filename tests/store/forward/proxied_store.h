@@ -16,6 +16,7 @@
 
 #include "broker/session/outbox.h"
 #include "broker/store/leader/shard_leader.h"
+#include "cluster/directory/entry.h"
 #include "tests/store/contract/tested_store.h"
 #include "tests/store/leader/store_adapters.h"
 
@@ -48,6 +49,8 @@ class ProxiedStore final : public TestedStore {
   // The leader dies; answers that it had not sent are lost. The next one has what is committed and
   // is told the rest. Returns the turns that this took after the first.
   int FailOver();
+  // From the next leader on.
+  void UseFormat(directory::FormatVersion format) { format_ = format; }
   // The next leader is told of no connection.
   void ForgetClients();
   // The clients' node dies instead.
@@ -88,6 +91,7 @@ class ProxiedStore final : public TestedStore {
 
   const Environment environment_;
   const ShardMap map_;
+  directory::FormatVersion format_ = directory::kOldestWrittenFormat;
   session::Outbox outbox_;
   std::vector<Command> committed_;
   std::uint64_t term_ = 0;

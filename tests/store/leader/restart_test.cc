@@ -146,6 +146,24 @@ TEST_F(Restart, WhatMayHaveBeenSentComesAgainWithDupAndItsNumber_MQTT_4_4_0_1) {
   }
 }
 
+TEST_F(Restart, AllOfAGrownWindowComesAgainWithDup) {
+  NewRig();
+  const auto before = Subscriber("c", "t", QoS::k1, 2 | session::ClaimRequest::kWindowGrows);
+  for (int i = 0; i < 60; ++i) rig().Publish("t", std::to_string(i), QoS::k1);
+  for (int round = 0; round < 4; ++round) {
+    for (const auto& each : rig().TakeDeliveries(before))
+      rig().store().Finished(before, each.sequence);
+  }
+  const auto sent = rig().TakeDeliveries(before);
+  ASSERT_EQ(sent.size(), 16U);
+  led().Restart();
+  const auto after = rig().Claim("c", {.expiry_s = mqtt::kSessionNeverExpires, .window = 100});
+  const auto delivered = rig().TakeDeliveries(after);
+  ASSERT_EQ(delivered.size(), 44U);
+  EXPECT_EQ(delivered.front().sequence, sent.front().sequence);
+  for (std::size_t i = 0; i < delivered.size(); ++i) EXPECT_EQ(delivered[i].duplicate, i < 32);
+}
+
 TEST_F(Restart, APubrecThatWasAnsweredIsNotForgotten_G2) {
   NewRig();
   const auto before = Subscriber("c", "t", QoS::k2);
