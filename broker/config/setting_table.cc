@@ -118,7 +118,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"mqtt.copy_per_subscription_id", [](S& s) -> Field { return &s.mqtt.copy_per_subscription_id; }, kPlain, {}, kRestart,
    "Send a client whose subscriptions overlap one copy of a message for each subscription identifier, as Node-RED needs. Otherwise one copy carries all identifiers."},
   {"mqtt.max_inflight", [](S& s) -> Field { return &s.mqtt.max_inflight; }, kPlain, {1, 65'535}, kRestart,
-   "Maximum unacknowledged QoS 1 and 2 messages sent to a client that sets no Receive Maximum."},
+   "Maximum unacknowledged QoS 1 and 2 messages sent to a client that sets no Receive Maximum. If not set, the window grows from 32 up to 1024 while the client acknowledges promptly and has a backlog."},
   {"mqtt.receive_maximum", [](S& s) -> Field { return &s.mqtt.receive_maximum; }, kPlain, {1, 65'535}, kRestart,
    "The broker's Receive Maximum: unacknowledged QoS 1 and 2 publishes accepted from one client. If set, as many may wait for the store before reading pauses; otherwise 64."},
   {"mqtt.max_queued_messages", [](S& s) -> Field { return &s.mqtt.max_queued_messages; }, kPlain, {1, 100'000'000}, kRestart,
@@ -370,6 +370,10 @@ constexpr Setting<Listener> kListenerSettings[] = {
    "TLS 1.2 ciphers as an OpenSSL cipher list. Empty: AEAD ciphers with forward secrecy, plus PSK ciphers if tls.psk_file is set."},
   {"tls.ciphersuites", [](L& l) -> Field { return &l.tls.ciphersuites; }, kPlain, {}, kRestart,
    "TLS 1.3 cipher suites, separated by colons. Empty: the OpenSSL defaults."},
+  {"tls.groups", [](L& l) -> Field { return &l.tls.groups; }, kPlain, {}, kRestart,
+   "Key exchange groups in order of preference, separated by colons, such as X25519:P-256. Empty: the OpenSSL defaults."},
+  {"tls.ticket_secret_file", [](L& l) -> Field { return &l.tls.ticket_secret_file; }, kPath, {}, kRestart,
+   "File of secrets for session tickets, the same on all nodes: 64 hexadecimal digits per line, and the first line encrypts. Whoever has a secret can decrypt recorded TLS 1.2 traffic and impersonate the broker and clients with certificates, so rotate it. Empty: only TLS 1.3 tickets are valid on other nodes, and a listener with tls.client_ca issues none."},
 };
 
 constexpr Setting<Tenant> kTenantSettings[] = {

@@ -351,6 +351,10 @@ void AddTlsMetrics(Metrics& metrics, const std::string& bind, const tls::TlsLaye
                        {{"listener", bind}, {"result", std::string(tls::ToString(result))}},
                        [=] { return static_cast<double>(layer->handshakes(result)); });
   }
+  metrics.AddCounter("ternmq_tls_resumed_handshakes_total",
+                     "Successful TLS handshakes that resumed a session from a ticket.",
+                     {{"listener", bind}},
+                     [=] { return static_cast<double>(layer->resumptions()); });
   metrics.AddGauge(
       "ternmq_tls_certificate_not_after_seconds",
       "Earliest expiry of the listener's active certificates, in seconds since the Unix epoch.",

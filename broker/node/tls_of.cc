@@ -121,6 +121,8 @@ tls::Options TlsOptionsOf(const config::ListenerTls& settings) {
   options.max_version = VersionOf(settings.max_version);
   options.ciphers = settings.ciphers;
   options.ciphersuites = settings.ciphersuites;
+  options.groups = settings.groups;
+  options.ticket_secret_file = settings.ticket_secret_file;
   return options;
 }
 

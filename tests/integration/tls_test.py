@@ -214,6 +214,13 @@ class RealClients(TlsTest):
         self.refused(broker, "no shared cipher")
         self.assertGreaterEqual(broker.metric("ternmq_tls_handshakes_total", result="version"), 3)
 
+    def test_only_the_configured_groups_are_used(self):
+        broker = self.serve(self.server_keys('groups: "P-521:P-256"'))
+        for version in ("-tls1_2", "-tls1_3"):
+            self.assertIn("ECDH, secp521r1", self.s_client(self.ports[0], version, "-groups", "X25519:P-256:P-521")[1])
+            self.assertNotEqual(self.s_client(self.ports[0], version, "-groups", "X25519")[0], 0)
+        wait_for(lambda: broker.metric("ternmq_tls_handshakes_total", result="cipher") == 2, "both refusals")
+
     def test_renegotiation_is_refused(self):
         self.serve(self.server_keys())
         with subprocess.Popen(["openssl", "s_client", "-connect", f"127.0.0.1:{self.ports[0]}", "-tls1_2", "-CAfile",
@@ -321,6 +328,75 @@ class Rotation(TlsTest):
 
 
 @ternmq_only
+class Resumption(TlsTest):
+    def create_devices(self, credential=None):
+        """A TLS 1.2 client and a TLS 1.3 client, without sessions."""
+        self.sessions = {}
+        for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+            context = self.context(credential)
+            context.maximum_version = version
+            self.sessions[context] = None
+
+    def reconnect(self, context):
+        with socket.create_connection(("127.0.0.1", self.ports[0]), timeout=30 * SLOWNESS) as plain:
+            with context.wrap_socket(plain, server_hostname="localhost", session=self.sessions[context]) as sock:
+                sock.sendall(connect_packet(unique("tls"), version=4, keepalive=0))
+                self.assertEqual(self.receive(sock, 4), b"\x20\x02\x00\x00")
+                self.sessions[context] = sock.session
+                return sock.session_reused
+
+    def expect_resumed(self, tls12, tls13):
+        self.assertEqual([self.reconnect(context) for context in self.sessions], [tls12, tls13])
+
+    def write_secret(self, digit):
+        path = os.path.join(self.folder, "secret")
+        with open(path + ".new", "w", encoding="ascii") as file:
+            file.write(digit * 64 + "\n")
+        os.rename(path + ".new", path)
+        return path
+
+    @staticmethod
+    def await_reloads(broker, count):
+        wait_for(lambda: broker.metric("ternmq_tls_reloads_total", result="done") >= count, "the reload")
+
+    def test_by_default_tls13_tickets_outlive_a_reload_and_the_process(self):
+        keys = self.server_keys("groups: P-256")  # not the client's first choice, which causes a HelloRetryRequest
+        self.create_devices()
+        broker = self.serve(keys)
+        self.expect_resumed(False, False)
+        self.expect_resumed(True, True)
+        broker.process.send_signal(signal.SIGHUP)
+        self.await_reloads(broker, 1)
+        self.expect_resumed(False, True)
+        self.assertEqual(broker.metric("ternmq_tls_resumed_handshakes_total"), 3)
+        self.assertEqual(broker.metric("ternmq_tls_handshakes_total", result="ok"), 6)
+        broker.stop()
+        self.serve(keys)
+        self.expect_resumed(False, True)
+
+    def test_with_a_secret_a_certificate_resumes_on_another_node_until_it_is_revoked(self):
+        device = self.authority.issue("device", "device-1")
+        self.create_devices(device)
+        policy = (f"client_ca: {self.authority.cert}, crl: {self.authority.write_crl()}, require_client_cert: true, "
+                  f"user_name: cn, ticket_secret_file: {self.write_secret('a')}")
+        self.serve(self.server_keys(policy))
+        self.expect_resumed(False, False)
+        self.cert, self.key = self.authority.issue("second", "second")
+        broker = self.serve(self.server_keys(policy))
+        self.expect_resumed(True, True)
+        self.write_secret("b")
+        self.await_reloads(broker, 1)
+        self.expect_resumed(False, False)
+        self.expect_resumed(True, True)
+        self.authority.revoke(device[0])
+        self.authority.write_crl()
+        self.await_reloads(broker, 2)
+        for context in self.sessions:
+            self.assertRaises(OSError, self.reconnect, context)
+        self.refused(broker, "certificate revoked")
+
+
+@ternmq_only
 class WrongFiles(TlsTest):
     def refuses(self, keys, *words):
         """The broker does not start, exits with 2 and says all words, the place among them."""
@@ -342,6 +418,8 @@ class WrongFiles(TlsTest):
         self.refuses(f"cert: {self.key}, key: {self.key}", f"tls.cert: {self.key} contains no certificate (PEM)")
         self.refuses(self.server_keys(f"client_ca: {self.key}"), "tls.client_ca: ", "contains no certificate (PEM)")
         self.refuses(self.server_keys("ciphers: NONE-OF-THESE"), 'tls.ciphers: "NONE-OF-THESE" matches no cipher')
+        self.refuses(self.server_keys("groups: P-999"), 'tls.groups: "P-999" is not a valid list of key exchange groups')
+        self.refuses(self.server_keys(f"ticket_secret_file: {self.key}"), "tls.ticket_secret_file: ", "64 hexadecimal digits")
         self.refuses(self.server_keys("require_client_cert: true"), "tls.client_ca: is required")
         self.refuses(f"cert: {self.cert}", "tls.key: expected one key per certificate, found 1 certificates and 0 keys")
 

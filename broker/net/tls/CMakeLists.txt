@@ -10,6 +10,7 @@ tern_library(tern_tls
     node_certificate.cc
     pem.cc
     psk_keys.cc
+    session_tickets.cc
     tls_layer.cc
     tls_pipe.cc
   DEPS tern_base tern_net

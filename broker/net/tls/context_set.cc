@@ -12,6 +12,7 @@
 #include "broker/net/tls/certificate.h"
 #include "broker/net/tls/context_defaults.h"
 #include "broker/net/tls/pem.h"
+#include "broker/net/tls/session_tickets.h"
 #include "broker/net/tls/tls_pipe.h"
 
 namespace tern::tls {
@@ -19,8 +20,7 @@ namespace {
 
 // TLS 1.2 with forward secrecy and authenticated encryption.
 constexpr std::string_view kCiphers = "ECDHE+AESGCM:ECDHE+CHACHA20";
-// A resumed session may be as old as this; see AllowResumption().
-constexpr long kSessionSeconds = 3600;
+constexpr unsigned char kSessionIdContext[] = "ternmq";
 
 int NumberOf(Version version) {
   return version == Version::k12 ? TLS1_2_VERSION : TLS1_3_VERSION;
@@ -91,7 +91,7 @@ class ContextSet::Loader {
     }
     // Pre-shared keys alone need no certificate.
     if (set_.contexts_.empty() && !AddContext()) return false;
-    return true;
+    return LoadTickets();
   }
 
  private:
@@ -172,7 +172,7 @@ class ContextSet::Loader {
     std::string problem;
     std::vector<X509Ptr> chain = ReadCertificates(cert_file, problem);
     if (chain.empty()) return Problem("cert", problem);
-    const KeyPtr key = ReadKey(key_file, problem);
+    const KeyPtr& key = keys_.emplace_back(ReadKey(key_file, problem));
     if (key == nullptr) return Problem("key", problem);
     X509Ptr leaf = std::move(chain.front());
     chain.erase(chain.begin());
@@ -253,7 +253,8 @@ class ContextSet::Loader {
     SSL_CTX_set_tlsext_servername_arg(context, &set_);
     if (!SetCiphers(context) || !SetVerification(context)) return nullptr;
     SetPsk(context);
-    AllowResumption(context);
+    SSL_CTX_set_session_id_context(context, kSessionIdContext, sizeof(kSessionIdContext) - 1);
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     set_.contexts_.push_back({std::move(made), {}});
     return &set_.contexts_.back();
   }
@@ -274,6 +275,12 @@ class ContextSet::Loader {
         SSL_CTX_set_ciphersuites(context, options_.ciphersuites.c_str()) != 1) {
       return Problem("ciphersuites", "\"" + options_.ciphersuites +
                                          "\" is not a valid list of TLS 1.3 cipher suites");
+    }
+    if (!options_.groups.empty() &&
+        SSL_CTX_set1_groups_list(context, options_.groups.c_str()) != 1) {
+      return Problem("groups",
+                     "\"" + options_.groups +
+                         "\" is not a valid list of key exchange groups, such as X25519:P-256");
     }
     return true;
   }
@@ -315,20 +322,27 @@ class ContextSet::Loader {
     }
   }
 
-  // Tickets spare a client that comes back the private key operation. They are sealed with keys of
-  // this context, which live as long as the set, and nothing is stored. A client that shows who it
-  // is by TLS gets none: a ticket would outlive the revocation of its certificate or key.
-  void AllowResumption(SSL_CTX* context) const {
-    constexpr unsigned char kId[] = "ternmq";
-    SSL_CTX_set_session_id_context(context, kId, sizeof(kId) - 1);
-    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_timeout(context, kSessionSeconds);
-    if (authorities_.empty() && options_.psk_file.empty()) {
-      SSL_CTX_set_num_tickets(context, 1);
-      return;
+  // Whoever can make a ticket can claim any client certificate, so the server's private key must
+  // not be enough for that. With pre-shared keys, TlsPipe takes a reused session as proof of a key.
+  bool LoadTickets() {
+    const std::string& secret_file = options_.ticket_secret_file;
+    if (!options_.psk_file.empty() && !secret_file.empty()) {
+      return Problem("ticket_secret_file",
+                     "cannot be combined with tls.psk_file, which turns session tickets off");
     }
-    SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
-    SSL_CTX_set_num_tickets(context, 0);
+    if (!options_.psk_file.empty() || (!authorities_.empty() && secret_file.empty())) {
+      for (const Context& one : set_.contexts_) {
+        SSL_CTX_set_options(one.context.get(), SSL_OP_NO_TICKET);
+        SSL_CTX_set_num_tickets(one.context.get(), 0);
+      }
+      return true;
+    }
+    std::string problem;
+    set_.tickets_ = SessionTickets::Load(options_, {keys_, authorities_, crls_}, problem);
+    if (set_.tickets_ == nullptr) return Problem("ticket_secret_file", problem);
+    WarnOfReaders("ticket_secret_file", secret_file);
+    for (const Context& one : set_.contexts_) set_.tickets_->Install(one.context.get());
+    return true;
   }
 
   void WarnOfTime(const char* key, const std::string& file, const X509* certificate) {
@@ -347,11 +361,13 @@ class ContextSet::Loader {
   const Options& options_;
   ContextSet& set_;
   Complaints& complaints_;
+  std::vector<KeyPtr> keys_;
   std::vector<X509Ptr> intermediates_;
   std::vector<X509Ptr> authorities_;
   std::vector<CrlPtr> crls_;
 };
 
+ContextSet::ContextSet() = default;
 ContextSet::~ContextSet() = default;
 
 std::shared_ptr<const ContextSet> ContextSet::Load(const Options& options, Complaints& complaints) {

@@ -19,6 +19,8 @@
 
 namespace tern::tls {
 
+class SessionTickets;
+
 class ContextSet {
  public:
   // Null when there are problems. Blocking file I/O.
@@ -45,9 +47,10 @@ class ContextSet {
   };
   class Loader;
 
-  ContextSet() = default;
+  ContextSet();
 
   std::vector<Context> contexts_;
+  std::unique_ptr<const SessionTickets> tickets_;  // Null if the listener issues none.
   PskKeys psk_keys_;
   bool psk_user_name_ = true;
   std::int64_t not_after_ = 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <ctime>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,9 @@ struct Options {
   Version max_version = Version::k13;
   std::string ciphers;       // TLS 1.2, OpenSSL's notation; empty: ours.
   std::string ciphersuites;  // TLS 1.3; empty: OpenSSL's.
+  std::string groups;        // For the key exchange; empty: OpenSSL's.
+  std::string ticket_secret_file;
+  std::time_t (*ticket_clock)() = [] { return std::time(nullptr); };
 };
 
 // What is wrong with the files or values of one option, as the end of a sentence that begins with

@@ -8,8 +8,8 @@ namespace {
 std::vector<std::string> FilesOf(const Options& options) {
   std::vector<std::string> files = options.certs;
   files.insert(files.end(), options.keys.begin(), options.keys.end());
-  for (const std::string* file :
-       {&options.chain_ca, &options.client_ca, &options.crl, &options.psk_file}) {
+  for (const std::string* file : {&options.chain_ca, &options.client_ca, &options.crl,
+                                  &options.psk_file, &options.ticket_secret_file}) {
     if (!file->empty()) files.push_back(*file);
   }
   return files;
@@ -40,9 +40,9 @@ bool TlsLayer::Reload(Complaints& complaints) {
     ++failed_reloads_;
     return false;
   }
-  ++reloads_;
   const std::lock_guard lock(mutex_);
   current_.swap(fresh);
+  ++reloads_;
   return true;
 }
 

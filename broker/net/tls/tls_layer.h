@@ -36,6 +36,7 @@ class TlsLayer final : public net::PipeLayer, private HandshakeObserver {
   [[nodiscard]] std::uint64_t handshakes(HandshakeResult result) const noexcept {
     return handshakes_[static_cast<std::size_t>(result)].load(std::memory_order_relaxed);
   }
+  [[nodiscard]] std::uint64_t resumptions() const noexcept { return resumptions_; }
   [[nodiscard]] std::uint64_t reloads() const noexcept { return reloads_; }
   [[nodiscard]] std::uint64_t failed_reloads() const noexcept { return failed_reloads_; }
   // What is in the files now is not what is in force, because it was refused.
@@ -47,6 +48,7 @@ class TlsLayer final : public net::PipeLayer, private HandshakeObserver {
   void OnHandshake(HandshakeResult result) override {
     handshakes_[static_cast<std::size_t>(result)].fetch_add(1, std::memory_order_relaxed);
   }
+  void OnResumption() override { resumptions_.fetch_add(1, std::memory_order_relaxed); }
   [[nodiscard]] std::shared_ptr<const ContextSet> Current() const;
 
   const Options options_;
@@ -54,6 +56,7 @@ class TlsLayer final : public net::PipeLayer, private HandshakeObserver {
   mutable std::mutex mutex_;  // Guards current_; held for a copy only, once per handshake.
   std::shared_ptr<const ContextSet> current_;
   std::array<std::atomic<std::uint64_t>, kHandshakeResults> handshakes_{};
+  std::atomic<std::uint64_t> resumptions_{0};
   std::atomic<std::uint64_t> reloads_{0};
   std::atomic<std::uint64_t> failed_reloads_{0};
   std::atomic<bool> stale_{false};

@@ -275,6 +275,9 @@ IoResult TlsPipe::Accept() {
     }
     state_ = State::kOpen;
     opening_->observer->OnHandshake(HandshakeResult::kOk);
+    if (SSL_session_reused(ssl_.get()) == 1 && opening_->psk_identity.empty()) {
+      opening_->observer->OnResumption();
+    }
     return {};
   }
   const unsigned long error = ERR_peek_error();

@@ -29,6 +29,8 @@ class Connector;
 class HandshakeObserver {
  public:
   virtual void OnHandshake(HandshakeResult result) = 0;
+  // Follows OnHandshake(kOk) if a session ticket was accepted.
+  virtual void OnResumption() {}
 
  protected:
   ~HandshakeObserver() = default;

@@ -14,6 +14,7 @@ tern_test(tls
     psk_test.cc
     rotation_test.cc
     server_name_test.cc
+    session_tickets_test.cc
     tls_connection_test.cc
     tls_pipe_test.cc
     wrong_credential_test.cc

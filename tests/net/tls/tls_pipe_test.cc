@@ -286,7 +286,7 @@ TEST_F(TlsPolicyTest, ClientsThatShowWhoTheyAreGetNoTickets) {
   const auto verifying = ContextSet::Load(options_, complaints);
   ASSERT_NE(verifying, nullptr);
   EXPECT_EQ(SSL_CTX_get_num_tickets(verifying->first()), 0U)
-      << "a ticket would outlive the revocation of a client's certificate";
+      << "without a ticket secret, the server's key could forge a client's identity";
 }
 
 }  // namespace
