@@ -43,7 +43,7 @@ class Run(NamedTuple):
 RUNS = {
     "messages": Run("messages --seconds 2 --repetitions 3", 130),
     "fleet": Run("messages --fleet 3000 --seconds 2 --repetitions 3", 77),
-    "connect": Run("compare --only connect --skip wss --seconds 1 --warmup 0.3 --repetitions 3", 45),
+    "connect": Run("compare --only connect --skip wss --skip tls12 --seconds 0.85 --warmup 0.2 --repetitions 3", 45),
     "hook": Run("hook --seconds 5", 30),
     "bridge-ternmq": Run("bridge --remote ternmq --mqtt 5.0 --seconds 3", 17),
     "bridge-mosquitto": Run("bridge --remote mosquitto --mqtt 5.0 --seconds 3", 17),

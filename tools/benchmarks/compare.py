@@ -12,7 +12,8 @@ within every repetition, so that background load affects both equally; the table
 - CONNECT + close: broker CPU microseconds, and connections per second;
 - broker memory per idle connection (a new process for each measurement);
 - the same over TLS, WebSocket and both (--only tls, --only ws), with one P-256 certificate for both brokers;
-- CONNECT + close over TLS with an RSA 2048 certificate (--only rsa). All key exchanges use X25519.
+- CONNECT + close over TLS with an RSA 2048 certificate (--only rsa), and with resumed sessions (--only resumed).
+  --floor adds a bare OpenSSL server to these rows. All key exchanges use X25519.
 
 The generator shares the CPUs with the broker, which limits throughput, so compare CPU time
 per delivery first. Exit code 1 if a run fails, for example by losing a QoS 1 or 2 message.
@@ -27,10 +28,11 @@ import subprocess
 import tempfile
 from typing import Iterator, NamedTuple
 
-from support.broker_process import BrokerProcess, free_port, wait_for  # type: ignore[import]
+from support.broker_process import BrokerProcess, die_with_parent, free_port, wait_for  # type: ignore[import]
 from support.certificates import Authority  # type: ignore[import]
 
 from .harness.errors import UsageError, log, print_failures
+from .harness.floor import FloorNode
 from .harness.nodes import Node, run_broker
 from .harness.options import (MOSQUITTO, add_cases, add_programs, add_seconds, is_selected, require_mosquitto, require_programs,
                               write_json)
@@ -72,7 +74,8 @@ log: {level: warn}
 """
 
 IDLE_CONNECTIONS = 15000
-TLS = "--tls --tls-groups X25519"  # a system's OpenSSL configuration may prefer a far slower group
+# A system's OpenSSL configuration may prefer a far slower group. TLS 1.2 needs the certificate's curve in the list.
+TLS = "--tls --tls-groups X25519:P-256"
 # By listener type: its title, ternbench's flags, and the number of idle connections.
 TRANSPORTS = {"mqtts": ("TLS", TLS, 4000), "ws": ("WebSocket", "--ws", IDLE_CONNECTIONS),
               "wss": ("WebSocket over TLS", f"{TLS} --ws", 4000)}
@@ -119,6 +122,9 @@ def list_cases() -> Iterator[Case]:
         for case in (*messages, connect, Case("idle", f"{idle} idle connections", f"idle -c {idle}")):
             yield Case(f"{listener}-{case.name}", f"{title}: {case.title}", f"{case.workload} {flags}", case.copies, listener)
     yield Case("rsa-connect", f"TLS with RSA 2048: {connect.title}", f"{connect.workload} {TLS}", listener="rsa")
+    for name, title, version in (("resumed", "TLS 1.3", 13), ("resumed-tls12", "TLS 1.2", 12)):
+        yield Case(f"{name}-connect", f"{title}, resumed: {connect.title}",
+                   f"{connect.workload} {TLS} --tls-resume --tls-version {version}", listener="mqtts")
 
 
 def is_listening(port: int) -> bool:
@@ -209,6 +215,20 @@ class Comparison:
                                              f"{arguments} -s {options.seconds} --warmup {options.warmup}", repetition)
         return runs
 
+    def _measure_floor(self, case: Case) -> list[Result]:
+        if case.listener not in ("mqtts", "rsa"):
+            return []
+        options, port, prefix = self._options, free_port(), "rsa_" if case.listener == "rsa" else ""
+        command = [options.floor, str(port), self._files[f"{prefix}cert"], self._files[f"{prefix}key"]]
+        with subprocess.Popen(command, preexec_fn=die_with_parent) as process:
+            try:
+                wait_for(lambda: is_listening(port), "ternfloor-tls to listen")
+                workload = f"{case.workload} -s {options.seconds} --warmup {options.warmup}"
+                return [run_ternbench(options.ternbench, [FloorNode(port, process)], workload)
+                        for _ in range(options.repetitions)]
+            finally:
+                process.kill()
+
     def _measure_open_loop(self, case: Case, slowest_per_s: float) -> list[str]:
         """Halves the rate until all brokers sustain it. Returns the cells of the rate and the latencies."""
         rate = round_rate(slowest_per_s / case.copies * self._options.load)
@@ -238,7 +258,8 @@ class Comparison:
         runs = self._repeat(case)
         cells = format_cpu(runs, "broker") + format_medians(runs, "work", "per_second", ",.0f")
         if not case.copies:
-            return "connections", cells + format_latency(runs)
+            floor = format_cpu({"floor": self._measure_floor(case)}, "broker") if self._options.floor else []
+            return "connections", cells + format_latency(runs) + floor
         if all(runs.values()) and self._options.load > 0:
             cells += self._measure_open_loop(case, min(take_median(results, "work", "per_second") for results in runs.values()))
         else:
@@ -258,7 +279,7 @@ def print_report(options: argparse.Namespace, results: list[Result], rows: dict[
     cpu, rate, latency, generator = ([form.format(name) for name in options.brokers]
                                      for form in ("{}: CPU us", "{}: per s", "{}: p50 / p99", "generator us, {}"))
     headers = {"messages": ["Message, per delivery", *cpu, *rate, "sent per s", *latency, *generator],
-               "connections": ["Connection", *cpu, *rate, *latency],
+               "connections": ["Connection", *cpu, *rate, *latency, *(["bare OpenSSL: CPU us"] if options.floor else [])],
                "memory": ["Memory per connection (RSS, bytes)", *options.brokers]}
     for table in filter(rows.get, headers):
         print()
@@ -276,6 +297,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--load", type=float, default=0.4,
                         help="rate of the open loop as a part of what the slower broker can do (default 0.4; 0: none)")
     parser.add_argument("--old", metavar="PROGRAM", help="also measure this older ternmq, such as that of tools/build-old")
+    parser.add_argument("--floor", metavar="PROGRAM", help="also measure TLS connections to build/release/bin/ternfloor-tls")
     add_programs(parser, "ternmq", "ternbench")
     parser.set_defaults(mosquitto="mosquitto")  # BrokerProcess finds it by this name
 
@@ -288,6 +310,8 @@ def run(options: argparse.Namespace) -> int:
     if options.repetitions < 1:
         raise UsageError("--repetitions must be at least 1")
     require_programs(options, "ternbench", *(name for name in options.brokers if name != "mosquitto"))
+    if options.floor:
+        require_programs(options, "floor")
     if "mosquitto" in options.brokers:
         require_mosquitto()
     cases = [case for case in list_cases()

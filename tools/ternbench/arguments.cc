@@ -22,6 +22,9 @@ void AddHosts(CLI::App& app, Settings& settings) {
       ->delimiter(',')
       ->capture_default_str();
   app.add_flag("--tls", settings.tls.enabled, "Use TLS, with a full handshake per connection");
+  app.add_flag("--tls-resume", settings.tls.resume,
+               "Resume TLS sessions from tickets instead; fails if the broker declines one")
+      ->needs("--tls");
   app.add_option("--ca", settings.tls.ca, "CA file that verifies the broker's certificate")
       ->needs("--tls");
   app.add_option("--cert", settings.tls.cert, "Client certificate file")->needs("--tls");

@@ -88,6 +88,7 @@ ssize_t Connection::Receive(std::uint8_t* into, std::size_t size) {
 }
 
 void Connection::Close() {
+  if (tls_ != nullptr) tls_->SaveSession();
   tls_.reset();
   if (fd_ >= 0) close(fd_);
   fd_ = -1;
@@ -140,7 +141,7 @@ void Connection::OnEvents(std::uint32_t events) {
     }
     if ((events & EPOLLOUT) == 0) return;
     Connected();
-    if (tls_ != nullptr) return;
+    if (scene_.tls != nullptr) return;  // The handshake has begun, and may have failed already.
   }
   if (state_ == State::kHandshaking) {
     Handshake();

@@ -28,6 +28,7 @@ std::string_view Name(Scenario scenario);
 // How to speak TLS.
 struct TlsSettings {
   bool enabled = false;
+  bool resume = false;
   std::string ca;  // file; empty: whatever certificate the broker shows is taken
   std::string cert;
   std::string key;

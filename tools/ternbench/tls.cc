@@ -25,8 +25,14 @@ void TlsContext::Free::operator()(void* context) const noexcept {
   SSL_CTX_free(static_cast<SSL_CTX*>(context));
 }
 
+void TlsContext::FreeSession::operator()(void* session) const noexcept {
+  SSL_SESSION_free(static_cast<SSL_SESSION*>(session));
+}
+
 TlsContext::TlsContext(const TlsSettings& settings)
-    : context_(SSL_CTX_new(TLS_client_method())), server_name_(settings.server_name) {
+    : context_(SSL_CTX_new(TLS_client_method())),
+      resume_(settings.resume),
+      server_name_(settings.server_name) {
   SSL_CTX* context = static_cast<SSL_CTX*>(context_.get());
   Check(context != nullptr, "TLS");
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
@@ -57,19 +63,34 @@ void TlsStream::Free::operator()(void* stream) const noexcept {
 }
 
 TlsStream::TlsStream(const TlsContext& context, int fd)
-    : stream_(SSL_new(static_cast<SSL_CTX*>(context.context_.get()))) {
+    : context_(context), stream_(SSL_new(static_cast<SSL_CTX*>(context.context_.get()))) {
   SSL* ssl = static_cast<SSL*>(stream_.get());
   SSL_set_fd(ssl, fd);
   if (!context.server_name_.empty()) SSL_set_tlsext_host_name(ssl, context.server_name_.c_str());
   SSL_set_connect_state(ssl);
+  if (context.sessions_.empty()) return;
+  SSL_set_session(ssl, static_cast<SSL_SESSION*>(context.sessions_.back().get()));
+  context.sessions_.pop_back();
+  offered_ticket_ = true;
 }
 
 TlsStream::~TlsStream() = default;
+
+void TlsStream::SaveSession() {
+  SSL* ssl = static_cast<SSL*>(stream_.get());
+  if (!context_.resume_ || SSL_is_init_finished(ssl) != 1) return;
+  SSL_set_shutdown(ssl, SSL_SENT_SHUTDOWN);  // Otherwise SSL_free() invalidates the session.
+  context_.sessions_.emplace_back(SSL_get1_session(ssl));
+}
 
 TlsStream::Step TlsStream::Handshake() {
   SSL* ssl = static_cast<SSL*>(stream_.get());
   ERR_clear_error();
   const int returned = SSL_do_handshake(ssl);
+  if (returned == 1 && offered_ticket_ && SSL_session_reused(ssl) != 1) {
+    why_ = "the broker did not resume the session (--tls-resume)";
+    return Step::kFailed;
+  }
   if (returned == 1) return Step::kDone;
   switch (SSL_get_error(ssl, returned)) {
     case SSL_ERROR_WANT_READ:

@@ -1,4 +1,4 @@
-// The client's side of TLS, as far as a load generator needs it: full handshakes (no resumption),
+// The client's side of TLS, as far as a load generator needs it: full or resumed handshakes,
 // and bytes in the manner of send() and recv().
 #pragma once
 
@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "tools/ternbench/settings.h"
 
@@ -24,7 +25,12 @@ class TlsContext {
   struct Free {
     void operator()(void* context) const noexcept;
   };
+  struct FreeSession {
+    void operator()(void* session) const noexcept;
+  };
   std::unique_ptr<void, Free> context_;
+  mutable std::vector<std::unique_ptr<void, FreeSession>> sessions_;  // of closed connections
+  bool resume_;
   std::string server_name_;
 };
 
@@ -37,6 +43,8 @@ class TlsStream {
   enum class Step { kDone, kWantRead, kWantWrite, kFailed };
   // Goes on with the handshake.
   Step Handshake();
+  // With --tls-resume, leaves the session to a later connection. Call it last.
+  void SaveSession();
   // After kFailed.
   [[nodiscard]] const std::string& Why() const noexcept { return why_; }
 
@@ -52,9 +60,11 @@ class TlsStream {
   struct Free {
     void operator()(void* stream) const noexcept;
   };
+  const TlsContext& context_;
   std::unique_ptr<void, Free> stream_;
   std::string why_;
   bool has_more_ = false;
+  bool offered_ticket_ = false;
 };
 
 }  // namespace tern::bench
