@@ -14,7 +14,8 @@ namespace tern::accounts {
 
 // Whether something other than a run-time password can use this user name.
 using HasOtherLogin = std::function<bool(const std::string& user_name)>;
-// Whether the clients of a tenant's user could log in as global ones once it is deleted.
+// Whether the clients of a tenant's user could log in as global ones, or in another tenant, once it
+// is deleted.
 using MayBecomeGlobal = std::function<bool(const auth::User& user)>;
 
 // Returns `change` with a ban for each deleted user that is restricted, disabled or bound to a

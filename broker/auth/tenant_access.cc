@@ -8,21 +8,14 @@
 namespace tern::auth {
 namespace {
 
-// Returns the tenant of the run-time user that a login is, tenancy::kGlobal, or empty for no user.
-std::string_view FindUserTenant(const Accounts* accounts, const Identity& identity,
-                                const TenantSources& sources) {
-  const User* const user =
-      accounts != nullptr && identity.verified ? accounts->users.Find(identity.user_name) : nullptr;
-  if (user == nullptr) return {};
-  // What vouches for both the name and the tenant has user names of its own.
+// Whether the user name means the same on all listeners. What vouches for both the name and the
+// tenant has user names of its own.
+bool HasClusterWideName(const Identity& identity, const TenantSources& sources) {
   const bool has_own_file = identity.provider == "password_file" &&
                             identity.files.passwords != kCommonFile &&
                             tenancy::IsValidName(sources.listener);
-  if (has_own_file || !sources.provider.empty() ||
-      (sources.certificate && identity.provider == "certificate")) {
-    return {};
-  }
-  return user->tenant.empty() ? tenancy::kGlobal : user->tenant;
+  return identity.verified && !has_own_file && sources.provider.empty() &&
+         !(sources.certificate && identity.provider == "certificate");
 }
 
 }  // namespace
@@ -97,8 +90,16 @@ TenantChoice ChooseTenant(const Accounts* accounts, const Identity& identity,
   if (!agrees(sources.certificate.value_or("")) || !agrees(sources.provider)) {
     return {{}, "the listener, the certificate and the login disagree about the tenant"};
   }
-  if (!agrees(FindUserTenant(accounts, identity, sources))) {
-    return {{}, "the user does not belong to the tenant of the listener or the certificate"};
+  if (accounts != nullptr && HasClusterWideName(identity, sources)) {
+    const User* const user = accounts->users.Find(identity.user_name);
+    if (user != nullptr && !agrees(user->tenant.empty() ? tenancy::kGlobal : user->tenant)) {
+      return {{}, "the user does not belong to the tenant of the listener or the certificate"};
+    }
+    // The ban may stand for a deleted user, whom only its row kept out of this tenant.
+    if (user == nullptr && tenancy::IsValidName(tenant) &&
+        FindUserBan(*accounts, identity.user_name) != nullptr) {
+      return {{}, "the user is banned"};
+    }
   }
   if (!tenant.empty() && tenant != tenancy::kGlobal) return {tenant};
   if (!sources.is_required || sources.listener == tenancy::kGlobal) return {};

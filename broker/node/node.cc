@@ -160,6 +160,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     environment.protect_sessions = settings.auth.protect_sessions;
     environment.drop_denied_wills = settings.auth.deny_will == config::Denied::kDrop;
     environment.requires_tenant = settings.tenancy.required;
+    environment.expects_tenants =
+        settings.tenancy.required || settings.tenancy.auto_create || !settings.tenants.empty();
     if (settings.tenancy.auto_create) {
       environment.create_tenant = [this](std::string tenant, admin::TenantCreator::Done done) {
         tenant_creator_->Create(std::move(tenant), std::move(done));

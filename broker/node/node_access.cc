@@ -40,10 +40,10 @@ bool Node::HasOtherLogin(const std::string& user_name) {
 }
 
 bool Node::MayBecomeGlobal(const auth::User& user) {
-  const auto defaults_to_global = [](const config::Listener& listener) {
-    return listener.tenant.empty() && listener.tls.tenant == config::TlsTenant::kNone;
-  };
-  if (settings_.tenancy.required || std::ranges::none_of(settings_.listeners, defaults_to_global)) {
+  // Then each login names its own tenant.
+  if (std::ranges::all_of(settings_.listeners, [](const config::Listener& listener) {
+        return listener.tls.tenant != config::TlsTenant::kNone;
+      })) {
     return false;
   }
   return user.password_hash.empty() ? HasOtherLogin(user.name) : IsFileUser(user.name);

@@ -38,9 +38,9 @@ void Client::EnterTenant(auth::Verdict verdict, bool may_create) {
   const auth::Accounts* const accounts = sessions_.gate().accounts();
   auth::TenantSources sources = ListTenantSources();
   // An HTTP service that is older than tenants may use the field for something else.
-  const bool uses_tenants =
-      sessions_.gate().has_tenants() || sessions_.tenant_creator() || sources.is_required;
-  if (uses_tenants || verdict.identity->provider != "http") sources.provider = verdict.tenant;
+  if (sessions_.uses_tenants() || verdict.identity->provider != "http") {
+    sources.provider = verdict.tenant;
+  }
   const auto [name, why_refused] = auth::ChooseTenant(accounts, *verdict.identity, sources);
   if (why_refused != nullptr)
     return Refuse(mqtt::Reason::kNotAuthorized, why_refused, kTenancyRule);

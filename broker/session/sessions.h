@@ -99,6 +99,7 @@ class Sessions final : public net::HandlerFactory,
     std::function<bool()> is_drained = nullptr;    // null on a single node
     std::size_t history_clients = 2048;
     bool requires_tenant = false;  // tenancy.required
+    bool expects_tenants = false;  // the configuration mentions them, though none may exist yet
     // Null without tenancy.auto_create. Does not block. Calls `done` once, on any thread, when the
     // tenant is in force on all nodes or could not be created.
     std::function<void(std::string tenant, std::function<void(mqtt::Reason)> done)> create_tenant =
@@ -132,6 +133,9 @@ class Sessions final : public net::HandlerFactory,
   }
   [[nodiscard]] bool protects_sessions() const noexcept { return environment_.protect_sessions; }
   [[nodiscard]] bool requires_tenant() const noexcept { return environment_.requires_tenant; }
+  [[nodiscard]] bool uses_tenants() const noexcept {
+    return environment_.expects_tenants || gate_.has_tenants();
+  }
   [[nodiscard]] const auto& tenant_creator() const noexcept { return environment_.create_tenant; }
   // Whether every node supports life::kKnowsClientRights.
   [[nodiscard]] bool SharesClientRights() const noexcept {
