@@ -125,7 +125,12 @@ class Gate {
   // See Allowed(); besides, nobody publishes to the state topic of one of this broker's bridges,
   // or against IsWritableTenantTopic(). A denial is counted.
   [[nodiscard]] bool Authorize(const Subject& subject, Action action, std::string_view topic);
-  // The same without the cache, for what is rare: wills, retained messages of others.
+  // If true, Authorize() need not be asked. `local_topic` is as a connected client wrote it.
+  [[nodiscard]] bool AllowsPublishAtOnce(const Subject& subject,
+                                         std::string_view local_topic) const noexcept {
+    return !Watches(&subject) && !local_topic.starts_with('$') && !bridge_states_.has_ordinary();
+  }
+  // Authorize() without the cache, for what is rare: wills, retained messages of others.
   [[nodiscard]] bool Authorize(const Identity& identity, Action action,
                                std::string_view topic) const;
 
@@ -137,9 +142,6 @@ class Gate {
   // Such a bridge works without that message, so a denial must not end its connection.
   [[nodiscard]] bool IsStateTopic(std::string_view topic,
                                   std::string_view client_id) const noexcept;
-  [[nodiscard]] bool IsBridgeStateTopic(std::string_view topic) const noexcept {
-    return bridge_states_.Contains(topic);
-  }
 
   // In whose name this client's message is retained (MessageView::publisher); until the next call.
   // Empty where nobody will ask: nothing is restricted, it is not wanted, or the client's rules

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 #include <vector>
+#include "broker/tenancy/names.h"
 
 namespace tern::auth {
 
@@ -27,9 +28,12 @@ class BridgeStateTopics {
   BridgeStateTopics() = default;
   explicit BridgeStateTopics(std::vector<std::string> topics) : topics_(std::move(topics)) {
     std::sort(topics_.begin(), topics_.end());
-    for (const std::string& topic : topics_) has_ordinary_ |= !topic.starts_with('$');
+    for (const std::string& topic : topics_) {
+      has_ordinary_ |= !tenancy::SplitTopic(topic).local.starts_with('$');
+    }
   }
 
+  [[nodiscard]] bool has_ordinary() const noexcept { return has_ordinary_; }
   [[nodiscard]] bool Contains(std::string_view topic) const noexcept {
     return (has_ordinary_ || topic.starts_with('$')) &&
            std::binary_search(topics_.begin(), topics_.end(), topic);

@@ -43,6 +43,11 @@ void Client::CountUnprocessedPublishes() {
        mqtt::NextFrame(rest, mqtt::kMaxPacketSize, &frame) == mqtt::FrameStatus::kComplete;
        rest = rest.subspan(frame.size)) {
     if (frame.type() == mqtt::PacketType::kPublish) ++publishes;
+    if (meter() != nullptr && frame.type() == mqtt::PacketType::kDisconnect) {
+      // It has waited behind publishes that the tenant's rate held back.
+      const auto disconnect = mqtt::DecodeDisconnect(frame, terms_.version);
+      if (disconnect && disconnect->reason == mqtt::Reason::kSuccess) publish_will_ = false;
+    }
   }
   sessions_.counters().Drop(DropReason::kUnprocessed, publishes);
   sessions_.RecordDrop(handle(), Direction::kFromClient, DropReason::kUnprocessed, {}, publishes);

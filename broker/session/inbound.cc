@@ -78,13 +78,19 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
   if (sessions().settings().ExceedsPayloadLimit(publish.payload.size())) {
     return Rejection{Reason::kImplementationSpecificError, DropReason::kTooLarge, nullptr};
   }
-  if (!MayPublish(topic, subject)) return ExplainDenial(topic, subject);
+  auth::Gate& gate = sessions().gate();
+  if (topic.size() > mqtt::kMaxStringSize ||
+      !(gate.AllowsPublishAtOnce(subject, owner().StripTopic(topic)) ||
+        gate.Authorize(subject, auth::Action::kPublish, topic))) [[unlikely]] {
+    return ExplainDenial(topic, subject);
+  }
   if (publish.qos != QoS::k0 && sessions().disk_full()) {
     return Rejection{Reason::kQuotaExceeded, DropReason::kDiskFull,
                      "cannot store the message: the disk is full"};
   }
-  const bool stores = publish.retain ? !publish.payload.empty() : publish.qos != QoS::k0;
-  if (stores && sessions().IsTenantFull(topic)) [[unlikely]] {
+  if ((publish.retain || publish.qos != QoS::k0) && topic.starts_with('$') &&
+      sessions().IsTenantFull(topic) && tenancy::NeedsStorage(MakeMessage(publish, topic)))
+      [[unlikely]] {
     TenantMeter* const meter = sessions().FindMeter(tenancy::SplitTopic(topic).tenant);
     if (meter != nullptr) meter->Count(tenancy::figure::kRejected + tenancy::kStoredBytes);
     return Rejection{Reason::kQuotaExceeded, DropReason::kTenantFull,
@@ -95,19 +101,6 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
     return Rejection{Reason::kQuotaExceeded, *drop, "cannot store the message: a stream is full"};
   }
   return std::nullopt;
-}
-
-bool Inbound::MayPublish(std::string_view topic, const auth::Subject& subject) {
-  auth::Gate& gate = sessions().gate();
-  if (owner().mount() != nullptr) [[unlikely]] {
-    if (topic.size() > mqtt::kMaxStringSize) return false;
-    // The gate would look up what the mount has ensured: that the topic is the tenant's own.
-    if (!gate.Watches(&subject) && !owner().StripTopic(topic).starts_with('$') &&
-        !gate.IsBridgeStateTopic(topic)) {
-      return true;
-    }
-  }
-  return gate.Authorize(subject, auth::Action::kPublish, topic);
 }
 
 Inbound::Rejection Inbound::ExplainDenial(std::string_view topic, const auth::Subject& subject) {

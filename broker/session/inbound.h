@@ -144,7 +144,6 @@ class Inbound {
   [[nodiscard]] std::optional<Rejection> Screen(const mqtt::Publish& publish,
                                                 std::string_view topic,
                                                 const auth::Subject& subject);
-  [[nodiscard]] bool MayPublish(std::string_view topic, const auth::Subject& subject);
   [[nodiscard]] Rejection ExplainDenial(std::string_view topic, const auth::Subject& subject);
   [[nodiscard]] std::optional<Refusal> Reject(const mqtt::Publish& publish, std::string_view topic,
                                               const Rejection& rejection);

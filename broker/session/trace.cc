@@ -13,6 +13,14 @@ namespace {
 // Messages of one loop that await their answers while they are traced; others are told no answer.
 constexpr std::size_t kOpenMax = 10'000;
 
+// A tenant chooses its names and starts its own traces, and no quota counts their memory.
+std::string_view TruncateTenantName(std::string_view name) {
+  std::size_t size = 512;
+  if (name.size() <= size || !tenancy::HasPrefix(name)) return name;
+  while ((static_cast<std::uint8_t>(name[size]) & 0xC0U) == 0x80U) --size;
+  return name.substr(0, size);
+}
+
 }  // namespace
 
 Trace::Trace(std::string client_id, std::string filter, std::uint32_t events_max,
@@ -65,8 +73,8 @@ void Tracer::Tell(TraceStep step, std::string_view client_id, const mqtt::Messag
   TraceEvent& event = told.event;
   event.time = std::chrono::system_clock::now();
   event.step = step;
-  event.client_id = client_id;
-  event.topic = message.topic;
+  event.client_id = TruncateTenantName(client_id);
+  event.topic = TruncateTenantName(message.topic);
   event.reason = details.reason;
   event.payload_bytes = static_cast<std::uint32_t>(message.payload.size());
   event.filters = details.filters;

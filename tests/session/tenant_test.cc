@@ -275,6 +275,48 @@ TEST_P(Tenants, ABanHitsOneTenant_G13) {
   EXPECT_EQ(TakeConnackReason(Knock("acme2")), Reason::kSuccess);
 }
 
+TEST_P(Tenants, AnUnknownLoginDoesNotBecomeGlobal) {
+  StartWithoutHooks();
+  mqtt::Connect connect = MakeConnect("meter");
+  connect.user_name = "deleted";
+  connect.password = mqtt::AsBytes("secret");
+  EXPECT_EQ(TakeConnackReason(Knock("", connect)), Reason::kBadUserNameOrPassword);
+}
+
+TEST_P(Tenants, ADisconnectBehindThrottledPublishesCancelsTheWill) {
+  Edit([](auth::Accounts& accounts) { accounts.tenants.Put({"slow", 9, {.publish_rate = 1}}); });
+  StartWithoutHooks();
+  Peer& reader = Join("slow", MakeConnect("reader"));
+  reader.Subscribe("will", QoS::k0);
+  PacketBytes packets;
+  for (int i = 0; i < 100; ++i) packets.Publish("a", "x", 0, QoS::k0);
+  packets.Add(mqtt::Disconnect()).SendTo(Join("slow", MakeConnect("meter", "will")));
+  Peer& next = Knock("slow");
+  rig_->Pass(std::chrono::seconds(20));
+  EXPECT_EQ(TakeConnackReason(next), Reason::kSuccess);
+  EXPECT_THAT(TakeMessages(reader), IsEmpty());
+}
+
+TEST_P(Tenants, AFullTenantCannotStoreDataInADeletion) {
+  Edit([](auth::Accounts& accounts) {
+    accounts.tenants.Put({"full", 9, {.max_stored_bytes = 1}});
+  });
+  StartWithoutHooks();
+  Peer& peer = Join("full");
+  ASSERT_EQ(TryPublish(peer, "a", true), Reason::kNoMatchingSubscribers);
+  rig_->Pass(std::chrono::seconds(2));
+  const std::string data(1000, 'x');
+  mqtt::Publish deletion;
+  deletion.topic = "a";
+  deletion.packet_id = 7;
+  deletion.qos = QoS::k1;
+  deletion.retain = true;
+  deletion.properties.content_type = data;
+  PacketBytes().Add(deletion).SendTo(peer);
+  peer.Publish("a", "", QoS::k1, true);
+  EXPECT_THAT(TakeAcks(peer), ElementsAre("7:151", "2"));
+}
+
 TEST_P(Tenants, ALoginWaitsUntilItsTenantIsCreated) {
   std::map<std::string, std::function<void(Reason)>> wanted;
   options_.configure = [&wanted](Sessions::Environment& environment) {
@@ -340,6 +382,8 @@ TEST(TenantChoice, AnyDoubtRefuses) {
     user.tenant = tenant;
     accounts.users.Put(user);
   }
+  accounts.bans.Put(
+      {*auth::MakeBanKey(auth::BanKind::kUser, "deleted"), auth::BanKind::kUser, "deleted", ""});
   struct Case {
     const char* user;
     const char* provider;
@@ -358,6 +402,8 @@ TEST(TenantChoice, AnyDoubtRefuses) {
                                    {"x", "jwt", {"$global", {}, "", true}, ""},
                                    {"of-", "users", {"", {}, "", true}, "refused"},
                                    {"of-", "users", {"a"}, "refused"},
+                                   {"deleted", "certificate", {"b"}, "refused"},
+                                   {"deleted", "jwt", {"", {}, "b"}, "b"},
                                    {"of-a", "users", {}, "a"},
                                    {"of-a", "users", {"$global"}, "refused"},
                                    {"of-a", "users", {"", "b"}, "refused"},

@@ -85,13 +85,12 @@ Outcome ChargeTenant(NodeCalls& node, const mqtt::MessageView& message, bool is_
   const auto now_ms = static_cast<std::uint64_t>(
       std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
   const std::uint64_t bytes = local.size() + message.properties.size() + message.payload.size();
-  const bool stores = message.retain ? !message.payload.empty() : message.qos != mqtt::QoS::k0;
   tenancy::FullTenants full;
   ledger.Refresh(full);
   tenancy::Credit credit{.batch_ms = 0};
   tenancy::Figures change = {};
   Outcome outcome;
-  if (stores && full.Contains(message.topic)) {
+  if (tenancy::NeedsStorage(message) && full.Contains(message.topic)) {
     change[figure::kRejected + tenancy::kStoredBytes] = 1;
     outcome = {Outcome::Kind::kUnavailable, tenancy::kTenantIsFull};
   } else if (is_own && ledger.Draw(*account, credit, {1, bytes}, now_ms) != 0) {

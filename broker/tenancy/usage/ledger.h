@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/mqtt/message.h"
 #include "broker/tenancy/usage/account.h"
 #include "storage/base/line_limit.h"
 
@@ -148,5 +149,12 @@ class Ledger {
   log::LineLimit lines_{10};
   Counters counters_;
 };
+
+// Whether a full tenant must reject this message. The deletion of a retained value is queued for
+// subscribers too, so it may not carry data in its properties.
+[[nodiscard]] inline bool NeedsStorage(const mqtt::MessageView& message) {
+  if (!message.retain) return message.qos != mqtt::QoS::k0;
+  return !message.payload.empty() || message.properties.size() > 256;
+}
 
 }  // namespace tern::tenancy
