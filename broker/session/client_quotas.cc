@@ -52,6 +52,16 @@ void Client::ReserveRoom(tenancy::Quota quota, std::size_t count,
 void Client::ReserveThenClaim() {
   AttachMeter();
   if (meter() == nullptr) return Claim();
+  // A will cannot be rejected when it fires. Small ones pass, or devices could not come to consume.
+  constexpr std::size_t kSmallWillBytes = 1024;
+  if (has_will_ && connecting_->will->message->cost() > sizeof(StoredMessage) + kSmallWillBytes) {
+    const mqtt::MessageView& will = connecting_->will->message->view();
+    if (sessions_.IsTenantFull(will.topic) && tenancy::NeedsStorage(will)) {
+      meter()->Count(tenancy::figure::kRejected + tenancy::kStoredBytes);
+      return Refuse(mqtt::Reason::kQuotaExceeded, tenancy::kTenantIsFull,
+                    "tenants.max_stored_bytes");
+    }
+  }
   ReserveRoom(tenancy::kConnections, 1, [this] {
     ReserveRoom(tenancy::kSessions, terms_.session_expiry_s > 0 ? 1 : 0, [this] { Claim(); });
   });

@@ -297,7 +297,7 @@ TEST_P(Tenants, ADisconnectBehindThrottledPublishesCancelsTheWill) {
   EXPECT_THAT(TakeMessages(reader), IsEmpty());
 }
 
-TEST_P(Tenants, AFullTenantCannotStoreDataInADeletion) {
+TEST_P(Tenants, AFullTenantCannotStoreDataInADeletionOrWill) {
   Edit([](auth::Accounts& accounts) {
     accounts.tenants.Put({"full", 9, {.max_stored_bytes = 1}});
   });
@@ -306,6 +306,9 @@ TEST_P(Tenants, AFullTenantCannotStoreDataInADeletion) {
   ASSERT_EQ(TryPublish(peer, "a", true), Reason::kNoMatchingSubscribers);
   rig_->Pass(std::chrono::seconds(2));
   const std::string data(1000, 'x');
+  EXPECT_EQ(TakeConnackReason(Knock("full", MakeConnect("w", data + data))),
+            Reason::kQuotaExceeded);
+  EXPECT_EQ(TakeConnackReason(Knock("full", MakeConnect("w", "status"))), Reason::kSuccess);
   mqtt::Publish deletion;
   deletion.topic = "a";
   deletion.packet_id = 7;
