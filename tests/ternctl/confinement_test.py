@@ -329,7 +329,7 @@ class OneNode(TenantCase):
         original = self.export()
         self.call("POST", "/users", name="eve")
         self.assertIn("imports no users", move(self.ternctl("export", "-", "--history"), "acme"))
-        move(self.ternctl("export", "-", "--history", "--tenant", "acme"), OTHER)
+        self.assertIn("withheld", move(self.ternctl("export", "-", "--history", "--tenant", "acme"), OTHER))
         self.assertEqual(comparable(self.export("--tenant", OTHER)), comparable(original))
         self.assertIn(f"$tenant/{OTHER}$/$own/same", "".join(self.export()))
         client = self.connect(OTHER, "same-offline", clean=False, props=DURABLE)

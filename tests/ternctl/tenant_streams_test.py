@@ -119,7 +119,13 @@ class Streams(TenantCase):
         self.assertEqual(status, 400)
         self.assertIn("does not belong to the stream's tenant", str(answer))
         self.ctl("tenant add late")
+        self.assertIn("name a quota", self.ctl("tenant set late", code=2))
         self.ctl("queue add jobs # --max-bytes 1MiB", "late")
+        self.assertIn("lower their max_bytes first", self.ctl("tenant set late --max-stored-bytes 1MiB", code=1))
+        self.ctl("tenant add full --max-stored-bytes 1")
+        self.ctl("publish a -q 1 -r -m x", "full")
+        wait_for(lambda: "max_stored_bytes" in ask(self.node, "GET", "/explain/message?tenant=full&topic=a")[1]["summary"],
+                 "a full tenant")
         self.assertEqual(ask(self.node, "DELETE", "/tenants/late")[0], 200)
         wait_for(lambda: self.list_streams() == ["all", "beta:log"], "the deletion", DEADLINE_S)
 

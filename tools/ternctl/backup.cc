@@ -451,19 +451,27 @@ class ClusterRecordFilter {
  public:
   bool Skip(const std::string& kind, const Json& content) {
     if (kind != "queued") is_bridge_ = kind == "session" && content.contains("bridge");
+    has_owners_ = has_owners_ || kind == "will" || kind == "retained";
     if (!is_bridge_ && !IsAccountRecord(kind)) return false;
     ++skipped_;
     return true;
   }
 
   [[nodiscard]] std::string FormatWarning() const {
-    if (skipped_ == 0) return {};
-    return "ternctl: warning: skipped " + FormatCount(skipped_, "line") +
+    std::string text;
+    if (has_owners_) {
+      text =
+          "ternctl: note: where a run-time user is missing from this tenant, its wills are "
+          "dropped, and its retained messages may be withheld until you add it\n";
+    }
+    if (skipped_ == 0) return text;
+    return text + "ternctl: warning: skipped " + FormatCount(skipped_, "line") +
            ": --tenant imports no users, roles, bans, tenants or bridge queues\n";
   }
 
  private:
   bool is_bridge_ = false;
+  bool has_owners_ = false;
   std::uint64_t skipped_ = 0;
 };
 

@@ -134,13 +134,14 @@ class TenantCommandBuilder {
     return command;
   }
 
- private:
   struct Given {
     std::string name;
     std::string limit;
     Json quotas = Json::object();
   };
+  [[nodiscard]] std::shared_ptr<const Given> given() const { return given_; }
 
+ private:
   CLI::App& AddCommand(const std::string& name, const char* help, const PortCommand& run) {
     return *group_.add_subcommand(name, help)->callback([select = select_, run] { select(run); });
   }
@@ -171,7 +172,10 @@ void AddTenantCommands(CLI::App& app, const std::function<void(PortCommand)>& se
                                       "added", Json::object()));
   builder.AddShow();
   builder.AddQuotas(builder.AddChange("set", "Change a tenant's quotas", "changed", Json::object()))
-      .require_option(2, 0);
+      .parse_complete_callback([given = builder.given()] {
+        if (given->quotas.empty())
+          throw CLI::ValidationError("name a quota, such as --max-connections");
+      });
   builder.AddChange("disable", "Disconnect and reject a tenant's clients, and keep its data",
                     "disabled", {{"disabled", true}});
   builder.AddChange("enable", "Accept a disabled tenant's clients again", "enabled",

@@ -298,6 +298,11 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
       !writable.done() && !mqtt::IsReservedTopic(local)) {
     response.set_refusal(writable.sentence());
   }
+  tenancy::FullTenants full;
+  node.store().requests().GetLedger()->Refresh(full);
+  if (query.qos() > 0 && full.Contains(query.topic())) {
+    response.set_refusal("the tenant has reached max_stored_bytes");
+  }
   // Hooks see the topic as its publisher wrote it.
   const bool is_from_global =
       !query.from().empty() && node.SplitClientId(query.from()).tenant.empty();

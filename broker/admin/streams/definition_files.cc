@@ -178,6 +178,11 @@ std::vector<FileDefinitions::Difference> FileDefinitions::SynchronizeTenants(
                          ? "a tenant of that name is being deleted"
                          : ExplainDifferingNodes(files, entries.checksums,
                                                  MakeFileEntryKey("tenant", next->name));
+      if (next->reason.empty() && entries.tenants.contains(next->name)) {
+        next->reason =
+            streams::ExplainTooSmallQuota(service_.ReadCatalog()->definitions(), next->name,
+                                          entries.tenants.at(next->name).max_stored_bytes);
+      }
       if (next->reason.empty()) edits.emplace_back(MakeFileTenantEdit(entries.tenants, next->name));
     }
     if (outcome.done() && !edits.empty()) outcome = change_tenants_(std::move(edits));

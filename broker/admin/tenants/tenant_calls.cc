@@ -7,6 +7,7 @@
 #include "broker/accounts/validation.h"
 #include "broker/admin/accounts/table_page.h"
 #include "broker/admin/streams/definition_files.h"
+#include "broker/admin/streams/definition_service.h"
 #include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/tenants.pb.h"
 
@@ -72,6 +73,13 @@ Outcome ChangeTenants(TenantService& service, std::vector<accounts::Edit> edits,
   return outcome;
 }
 
+Outcome CheckStreamsFit(TenantService& service, const v1::ChangeTenantRequest& request) {
+  const std::string why =
+      streams::ExplainTooSmallQuota(service.definitions().ReadCatalog()->definitions(),
+                                    request.name(), request.max_stored_bytes());
+  return why.empty() ? Outcome() : Outcome(Outcome::Kind::kConflict, why);
+}
+
 Outcome BeginTenantDeletion(TenantService& service, const std::string& name,
                             v1::TenantRevision& response) {
   v1::Tenant tenant;
@@ -95,6 +103,7 @@ Outcome ImportTenants(TenantService& service, const v1::ImportTenantsRequest& re
   for (const v1::ChangeTenantRequest& tenant : request.tenants()) {
     const tenancy::Tenant* const old = all->tenants.Find(tenant.name());
     const bool replaces = request.replace() && old != nullptr && !old->is_from_file;
+    if (Outcome fits = CheckStreamsFit(service, tenant); replaces && !fits.done()) return fits;
     edits.emplace_back(ReadTenantEdit(
         tenant, replaces ? accounts::Mode::kPut : accounts::Mode::kEnsure, service.GetDefaults()));
   }
@@ -122,6 +131,7 @@ void AddTenantCalls(TenantService& service, CallTable& table) {
       "UpdateTenant", [&service](const auto& request, auto& response) {
         v1::Tenant tenant;
         Outcome outcome = ReadTenant(service, request.name(), tenant);
+        if (outcome.done()) outcome = CheckStreamsFit(service, request);
         if (!outcome.done()) return outcome;
         return ChangeTenants(service, {ReadTenantEdit(request, accounts::Mode::kUpdate, {})},
                              response);

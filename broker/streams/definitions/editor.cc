@@ -68,6 +68,10 @@ std::chrono::milliseconds MakeDuration(std::uint64_t ms) {
   return ms == kNever ? kNoMaxAge : std::chrono::milliseconds(ms);
 }
 
+std::uint64_t GetStreamShare(std::uint64_t quota) {
+  return quota == 0 ? kNever : quota - quota / 10;
+}
+
 // Without a tenant: of all streams.
 std::uint64_t SumMaxBytes(const Definitions& definitions, std::string_view tenant = {}) {
   std::uint64_t bytes = 0;
@@ -411,8 +415,7 @@ MaybeRejection Editor::CheckTenant(std::string_view name) const {
 // The limits count as stored, so streams that took the whole quota would stop every publish.
 std::uint64_t Editor::GetTenantBudget(std::string_view tenant) const {
   if (tenant.empty() || environment_.find_tenant == nullptr) return kNever;
-  const std::uint64_t quota = environment_.find_tenant(tenant)->quotas.max_stored_bytes;
-  return quota == 0 ? kNever : quota - quota / 10;
+  return GetStreamShare(environment_.find_tenant(tenant)->quotas.max_stored_bytes);
 }
 
 MaybeRejection Editor::CheckTenantBudget(std::string_view tenant, const Definitions& next) const {
@@ -425,6 +428,16 @@ MaybeRejection Editor::CheckTenantBudget(std::string_view tenant, const Definiti
       "the streams, queues and dead letters of tenant " + std::string(tenant) + " could take " +
           std::to_string((bytes + 1023) / 1024) + " KiB, but 90 % of its max_stored_bytes is " +
           std::to_string(budget / 1024) + " KiB; lower a max_bytes or raise the quota");
+}
+
+std::string ExplainTooSmallQuota(const Definitions& definitions, const std::string& tenant,
+                                 std::uint64_t quota) {
+  const std::uint64_t bytes = SumMaxBytes(definitions, tenant);
+  if (bytes <= GetStreamShare(quota)) return {};
+  return "the streams, queues and dead letters of tenant " + tenant + " may take " +
+         std::to_string((bytes + 1023) / 1024) +
+         " KiB, which is more than 90 % of this max_stored_bytes; choose a higher quota, or lower "
+         "their max_bytes first";
 }
 
 }  // namespace tern::streams

@@ -85,4 +85,9 @@ class Editor {
   std::mt19937_64 random_;
 };
 
+// Why a tenant's streams do not fit this max_stored_bytes; empty if they do. Such a tenant would be
+// full whatever it consumes, and its backup could not be restored.
+[[nodiscard]] std::string ExplainTooSmallQuota(const Definitions& definitions,
+                                               const std::string& tenant, std::uint64_t quota);
+
 }  // namespace tern::streams
