@@ -48,15 +48,15 @@ TEST(TenantScope, LeavesOutAGlobalPublisher) {
 }
 
 TEST(TenantScope, AStoredPublisherKeepsItsUserAndFile) {
-  using namespace std::string_literals;
   Call echo;
   echo.run = [](const google::protobuf::Message& request, google::protobuf::Message& response) {
-    EXPECT_EQ(static_cast<const v1::StoredMessage&>(request).publisher(), "u\0$tenant/acme/c\0f"s);
+    EXPECT_EQ(static_cast<const v1::StoredMessage&>(request).publisher(),
+              std::string("u\0$tenant/acme/c\0f", 18));
     response.CopyFrom(request);
     return Outcome();
   };
   v1::StoredMessage sent;
-  sent.set_publisher("u\0c\0f"s);
+  sent.set_publisher(std::string("u\0c\0f", 5));
   v1::StoredMessage received;
   ASSERT_TRUE(RunWithinTenant(echo, "acme", sent, received).done());
   EXPECT_EQ(received.publisher(), sent.publisher());

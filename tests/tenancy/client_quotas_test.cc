@@ -8,16 +8,17 @@ namespace {
 
 using mqtt::QoS;
 using mqtt::Reason;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
 using testing::ElementsAre;
-using namespace std::chrono_literals;
 
 class ClientQuotas : public testing::Test {
  protected:
   ClientQuotas() { rig_.UseListener({.policy = {true}, .tenant = "acme"}); }
-  // A paused publisher would outlive the rig's sessions.
+  // A paused publisher would outlive the rigseconds(') sessions.
   void TearDown() override {
     SetQuotas({});
-    rig_.Pass(1s);
+    rig_.Pass(seconds(1));
   }
 
   Rig::Options MakeOptions() {
@@ -64,8 +65,8 @@ class ClientQuotas : public testing::Test {
   // Returns the messages by topic; "" has all.
   std::map<std::string, int> Receive(Peer& peer, std::chrono::milliseconds time) {
     std::map<std::string, int> counts;
-    for (; time > 0ms; time -= 10ms) {
-      rig_.Pass(10ms);
+    for (; time > milliseconds(0); time -= milliseconds(10)) {
+      rig_.Pass(milliseconds(10));
       for (const Received& message : peer.TakePublishes()) {
         ++counts[message.topic];
         ++counts[""];
@@ -79,7 +80,7 @@ class ClientQuotas : public testing::Test {
     return watcher;
   }
   tenancy::Usage ReadUsage() {
-    rig_.Pass(1s);
+    rig_.Pass(seconds(1));
     return rig_.store().requests().GetLedger()->Read("acme");
   }
   std::uint64_t CountRejected(tenancy::Quota quota) {
@@ -166,7 +167,7 @@ TEST_F(ClientQuotas, AFullTenantCanOnlyDeleteAndConsume) {
   Peer& peer = Join("p");
   const auto publish = [&](std::string_view topic, std::size_t bytes, QoS qos, bool retain) {
     peer.Publish(topic, std::string(bytes, 'x'), qos, retain);
-    rig_.Pass(20ms);
+    rig_.Pass(milliseconds(20));
     return peer.TakeAck().value().reason;
   };
   EXPECT_EQ(publish("r", 1, QoS::k1, true), Reason::kSuccess);
@@ -194,11 +195,11 @@ TEST_F(ClientQuotas, PublishersShareTheRateEvenlyAndLoseNothing) {
   Peer& watcher = Watch();
   for (const std::string id : {"a", "b", "c", "d"})
     Flood(Join(id, false, id == "d" ? 1 : 0), id, 2000);
-  std::map<std::string, int> counts = Receive(watcher, 10s);
+  std::map<std::string, int> counts = Receive(watcher, seconds(10));
   EXPECT_NEAR(counts[""], 4000, 250);
   for (const char* id : {"b", "c", "d"}) EXPECT_NEAR(counts[id], 1000, 100) << id;
   SetQuotas({});
-  EXPECT_EQ(counts[""] + Receive(watcher, 200ms)[""], 8000);
+  EXPECT_EQ(counts[""] + Receive(watcher, milliseconds(200))[""], 8000);
   const tenancy::Figures totals = ReadUsage().totals;
   for (const std::size_t pair : {tenancy::figure::kReceived, tenancy::figure::kSent}) {
     EXPECT_EQ(totals[pair], 8000U);
@@ -214,7 +215,7 @@ TEST_F(ClientQuotas, ALongPauseForBytesDoesNotEndTheKeepAlive) {
   peer.Publish("draws credit at the old rate", "");
   SetQuotas({.publish_rate = 1000, .publish_bytes_rate = 100});
   Flood(peer, "t", 10, 300);
-  EXPECT_EQ(Receive(watcher, 10s)["t"], 4);
+  EXPECT_EQ(Receive(watcher, seconds(10))["t"], 4);
   EXPECT_FALSE(peer.closed());
   EXPECT_EQ(CountRejected(tenancy::kByteRate), 4U);
 }
@@ -231,7 +232,7 @@ TEST_F(ClientQuotas, NewConnectionsAndTakeoversDoNotEscapeTheRate) {
       Knock(std::to_string(i));
     }
   }
-  EXPECT_NEAR(Receive(watcher, 5s)["t"], 55, 2);
+  EXPECT_NEAR(Receive(watcher, seconds(5))["t"], 55, 2);
   SetQuotas({}, tenancy::State::kDisabled);
   EXPECT_EQ(ReadUsage().connections, 0U);
   EXPECT_LE(ReadUsage().totals[tenancy::figure::kReceived], 57U);

@@ -298,7 +298,7 @@ groups:
           description: "The bridge's rules or settings would change if this node took it over."
 
       - alert: TernmqTenantQuotaReached
-        expr: rate(ternmq_quota_rejections_total{quota=~"max_.*"}[5m]) > 0
+        expr: rate(ternmq_quota_rejections_total{quota=~"max_connections|max_sessions|max_subscriptions|max_stored_bytes"}[5m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
