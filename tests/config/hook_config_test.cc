@@ -167,10 +167,10 @@ TEST_F(HookConfig, AnAuthenticatingHookLetsClientsConnect) {
 
 TEST_F(HookConfig, ChangesNeedARestartAndShowNoCredentials) {
   const Loaded before = LoadText("auth: {allow_anonymous: true}");
-  const Loaded after = LoadHook("vernemq: {url: \"https://u:secret@b/h\", hooks: [on_register]}");
-  EXPECT_THAT(EffectiveYaml(after), Not(HasSubstr("secret")));
+  const Loaded after = LoadHook("vernemq: {url: \"https://u:hunter2@b/h\", hooks: [on_register]}");
+  EXPECT_THAT(EffectiveYaml(after), Not(HasSubstr("hunter2")));
   for (const Effective& setting : EffectiveSettings(after)) {
-    EXPECT_THAT(setting.value, Not(HasSubstr("secret")));
+    EXPECT_THAT(setting.value, Not(HasSubstr("hunter2")));
   }
   const std::vector<Change> changes = Changes(before.settings, after.settings);
   ASSERT_GE(changes.size(), 2U);
