@@ -20,9 +20,9 @@ endfunction()
 # The test programs that run under sanitizers with TERN_SHORT_SUITES: those of code that reads what clients and hook
 # services send, holds their messages, or provides threads to the rest.
 set(TERN_SHORT_SUITE_TESTS
-  admission auth base bridge config io_pool journal leader log mqtt net routing_threads session shard tls websocket worker_pool)
+  admission auth base bridge config io_pool journal leader log mqtt net routing_threads session shard tls websocket)
 # Those of them that thread sanitizer repeats.
-set(TERN_SHORT_TSAN_TESTS io_pool journal log net routing_threads worker_pool)
+set(TERN_SHORT_TSAN_TESTS io_pool journal log net routing_threads)
 
 # Starting a process under a sanitizer costs more than most cases do, so a program runs as three tests, NAME.0 to NAME.2,
 # each with a third of its cases.

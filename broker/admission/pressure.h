@@ -32,7 +32,7 @@ class PressureGauge {
   // Written by the store.
   Gauge log_bytes;       // Raft log in memory
   Gauge backlog_bytes;   // queued messages and their index: what subscribers can free
-  Gauge log_backlogged;  // 1 while proposals wait for room in the log
+  Gauge log_backlogged;  // shard threads whose proposals wait for room in the log
 
   // Written by reactors and store: retained QoS 0 messages between the two. Nobody waits for these.
   [[nodiscard]] std::int64_t retained_in_transit() const noexcept {

@@ -75,15 +75,15 @@ void AddBridgeQueueMetrics(admin::Metrics& metrics, const admin::BridgeQueueStat
 }  // namespace
 
 void AddBridgeMetrics(admin::Metrics& metrics, const bridge::Bridges& bridges,
-                      replica::ShardLoop& store) {
+                      replica::ShardLoops& store) {
   const auto sampler = std::make_shared<StoreSampler<std::vector<admin::BridgeQueueState>>>(
-      store.loop(), [&store] { return admin::ReadBridgeQueues(store.view()); });
+      store, &admin::ReadBridgeQueues);
   metrics.AddCollector([&bridges, sampler](admin::Metrics& scrape) {
     for (const bridge::Bridges::Entry& entry : bridges.List()) {
       AddBridgeMonitorMetrics(scrape, *entry.monitor);
     }
-    for (const admin::BridgeQueueState& state : sampler->Sample()) {
-      AddBridgeQueueMetrics(scrape, state);
+    for (const auto& part : sampler->Sample()) {
+      for (const admin::BridgeQueueState& state : part) AddBridgeQueueMetrics(scrape, state);
     }
   });
 }

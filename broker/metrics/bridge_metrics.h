@@ -4,12 +4,12 @@
 
 #include "broker/admin/metrics.h"
 #include "broker/bridge/bridges.h"
-#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/shard_loops.h"
 
 namespace tern::metrics {
 
 // `bridges` and `store` must outlive the admin server.
 void AddBridgeMetrics(admin::Metrics& metrics, const bridge::Bridges& bridges,
-                      replica::ShardLoop& store);
+                      replica::ShardLoops& store);
 
 }  // namespace tern::metrics

@@ -100,7 +100,7 @@ void AddControlLoop(Metrics& metrics, const replica::ControlLoop& control) {
                        {}, control.loop().loop_counters().turn_seconds);
   metrics.AddCounter(
       "ternmq_store_stalls_total",
-      "Times the store thread made no progress for a second while the process was running.", {},
+      "Times a shard thread made no progress for a second while the process was running.", {},
       control.controller().metrics().store_stalls);
 }
 
@@ -117,10 +117,27 @@ void AddBodies(Metrics& metrics, const replica::BodyCounters& bodies) {
   metrics.AddCounter(kTotal, kTotalHelp, {{"result", "reused"}}, bodies.reused);
 }
 
+void AddLoopMembership(Metrics& metrics, const replica::ClusterMembership& store) {
+  metrics.AddGauge("ternmq_store_leader", "Shards that this node leads.", {}, store.leads());
+  const snapshot::ComparisonCounters& compared = store.transfers().compared();
+  constexpr std::string_view kDiffer = "ternmq_replica_divergences_total";
+  constexpr std::string_view kDifferHelp =
+      "Replica divergences detected on this node. wrong=this: it resyncs from the majority. "
+      "wrong=unknown: no majority agrees.";
+  metrics.AddCounter(kDiffer, kDifferHelp, {{"wrong", "this"}}, compared.wrong);
+  metrics.AddCounter(kDiffer, kDifferHelp, {{"wrong", "unknown"}}, compared.undecided);
+  metrics.AddGauge("ternmq_replicas_resyncing",
+                   "Diverged replicas on this node that are waiting to resync.", {},
+                   compared.mending);
+  AddTransfers(metrics, store.transfers());
+  AddBodies(metrics, store.store().bodies().counters);
+}
+
 }  // namespace
 
 void AddClusterMetrics(Metrics& metrics, const replica::ClusterEnvironment& node,
-                       const replica::ClusterMembership& store, const admin::QuorumWatch& quorum) {
+                       const replica::ShardLoops& loops, const admin::QuorumWatch& quorum) {
+  const replica::ClusterMembership& store = *loops.first().cluster();
   const life::MemberGauges& member = store.member().gauges();
   constexpr std::string_view kNodes = "ternmq_nodes";
   constexpr std::string_view kNodesHelp = "Cluster nodes as seen by this node, by state.";
@@ -160,7 +177,6 @@ void AddClusterMetrics(Metrics& metrics, const replica::ClusterEnvironment& node
       {}, controller.metrics().pending_reads);
   metrics.AddGauge("ternmq_shards", "Shards of the cluster, each with its own leader.", {},
                    [count = store.shards()] { return static_cast<double>(count); });
-  metrics.AddGauge("ternmq_store_leader", "Shards that this node leads.", {}, store.leads());
   metrics.AddGauge(
       "ternmq_slow_disk_demoted",
       "1 while this node avoids leadership because its disk is much slower than the others.", {},
@@ -170,21 +186,10 @@ void AddClusterMetrics(Metrics& metrics, const replica::ClusterEnvironment& node
                      store.member().disks().demotions());
   metrics.AddGauge("ternmq_store_unanswered",
                    "Requests from this node's clients that are waiting for the session store.", {},
-                   [&store] { return static_cast<double>(store.store().CountUnanswered()); });
-  const snapshot::ComparisonCounters& compared = store.transfers().compared();
-  constexpr std::string_view kDiffer = "ternmq_replica_divergences_total";
-  constexpr std::string_view kDifferHelp =
-      "Replica divergences detected on this node. wrong=this: it resyncs from the majority. "
-      "wrong=unknown: no majority agrees.";
-  metrics.AddCounter(kDiffer, kDifferHelp, {{"wrong", "this"}}, compared.wrong);
-  metrics.AddCounter(kDiffer, kDifferHelp, {{"wrong", "unknown"}}, compared.undecided);
-  metrics.AddGauge("ternmq_replicas_resyncing",
-                   "Diverged replicas on this node that are waiting to resync.", {},
-                   compared.mending);
+                   [&loops] { return static_cast<double>(loops.CountUnanswered()); });
+  for (const auto& each : loops.all()) AddLoopMembership(metrics, *each->cluster());
   AddChannel(metrics, node.channel);
-  AddTransfers(metrics, store.transfers());
   AddControlLoop(metrics, store.control());
-  AddBodies(metrics, store.store().bodies().counters);
   metrics.AddHistogram("ternmq_barrier_seconds",
                        "Time a SUBACK waited for the subscription to propagate to all nodes.", {},
                        store.store().routes().barrier_seconds());

@@ -3,11 +3,11 @@
 
 #include "broker/admin/handlers/quorum_watch.h"
 #include "broker/admin/metrics.h"
-#include "broker/store/membership/cluster_membership.h"
+#include "broker/store/loop/shard_loops.h"
 
 namespace tern::metrics {
 
 void AddClusterMetrics(admin::Metrics& metrics, const replica::ClusterEnvironment& node,
-                       const replica::ClusterMembership& store, const admin::QuorumWatch& quorum);
+                       const replica::ShardLoops& loops, const admin::QuorumWatch& quorum);
 
 }  // namespace tern::metrics

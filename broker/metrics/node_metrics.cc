@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/handlers/overview_service.h"
 #include "broker/metrics/bridge_metrics.h"
 #include "broker/metrics/cluster_metrics.h"
@@ -231,6 +232,32 @@ void AddStoreCounters(Metrics& metrics, const replica::StoreCounters& counters) 
                      counters.sessions_expired);
 }
 
+void AddShardLoop(Metrics& metrics, replica::ShardLoop& loop) {
+  AddSessionCounters(metrics, loop.counters());
+  metrics.AddHistogram("ternmq_store_turn_seconds",
+                       "Duration of one event-loop iteration (turn) of a shard thread.", {},
+                       loop.loop().loop_counters().turn_seconds);
+  metrics.AddCounter("ternmq_group_commit_publishes_total",
+                     "Durable publishes that this node, as a leader, delayed for a group commit.",
+                     {}, loop.group_commit().delayed());
+  metrics.AddGauge("ternmq_group_commit_held",
+                   "Durable publishes of this node's clients that wait for the next group commit.",
+                   {}, loop.group_commit().held_publishes());
+  metrics.AddGauge("ternmq_group_commit_held_acknowledgements",
+                   "Acknowledgements of subscribers that wait for the next group commit.", {},
+                   loop.group_commit().held_acknowledgements());
+  for (const replica::ShardView& shard : loop.view().own())
+    AddStoreCounters(metrics, shard.counters());
+  metrics.AddGauge("ternmq_store_inbox_tasks",
+                   "Batches of requests and other tasks that wait for a shard thread.", {},
+                   [&loop] { return static_cast<double>(loop.loop().inbox_depth()); });
+  metrics.AddCounter(
+      "ternmq_store_parallel_turns_total", "Turns of the shard threads other than the first.", {},
+      [&own = loop.loop()] {
+        return own.id() == 0 ? 0.0 : static_cast<double>(own.loop_counters().turns.Value());
+      });
+}
+
 void AddListener(Metrics& metrics, const net::Acceptor& acceptor, std::size_t listener) {
   const admin::Labels label{{"listener", acceptor.bind(listener)}};
   const net::ListenerCounters& counters = acceptor.listener_counters(listener);
@@ -308,9 +335,9 @@ void AddAdmission(Metrics& metrics, const admission::Entrance& entrance,
 }
 
 // A node that leads no shard knows nothing of these; a 0 would look like data loss.
-void HideUnknownStoreGauges(Metrics& metrics, const replica::ClusterMembership& store,
+void HideUnknownStoreGauges(Metrics& metrics, const replica::ShardLoops& store,
                             const admin::QuorumWatch& quorum) {
-  const auto leads = [&store] { return store.leads().Value() > 0; };
+  const auto leads = [&store] { return admin::LeadsAnyShard(store); };
   metrics.HideGaugeUnless("ternmq_sessions", {{"kind", "durable"}}, leads);
   for (const char* name :
        {"ternmq_retained_messages", "ternmq_retained_bytes", "ternmq_presence_retained"}) {
@@ -383,42 +410,23 @@ void AddNodeMetrics(Metrics& metrics, const NodeSources& node) {
     AddGateCounters(metrics, sessions->gate_counters(), node.authority.chain());
   }
   AddAuthority(metrics, node.authority);
-  AddSessionCounters(metrics, node.store.counters());
   AddSessionCounters(metrics, node.calls.client().counters());
   for (const auto& reactor : node.reactors) AddReactorCounters(metrics, *reactor);
-  metrics.AddHistogram("ternmq_store_turn_seconds",
-                       "Duration of one event-loop iteration (turn) of the store thread.", {},
-                       node.store.loop().loop_counters().turn_seconds);
-  metrics.AddCounter("ternmq_group_commit_publishes_total",
-                     "Durable publishes that this node, as a leader, delayed for a group commit.",
-                     {}, node.store.group_commit().delayed());
-  metrics.AddGauge("ternmq_group_commit_held",
-                   "Durable publishes of this node's clients that wait for the next group commit.",
-                   {}, node.store.group_commit().held_publishes());
-  metrics.AddGauge("ternmq_group_commit_held_acknowledgements",
-                   "Acknowledgements of subscribers that wait for the next group commit.", {},
-                   node.store.group_commit().held_acknowledgements());
   metrics.AddGauge("ternmq_batch_scheduling",
                    "1 while the load has switched this node's threads to SCHED_BATCH, otherwise 0.",
                    {}, node.scheduling.active());
   metrics.AddGauge("ternmq_store_workers", "Threads that run this node's shards.", {},
-                   [node] { return static_cast<double>(node.store.store().executor().workers()); });
-  metrics.AddCounter(
-      "ternmq_store_parallel_turns_total",
-      "Turns of the store thread that had enough work to share it with the other store workers.",
-      {}, node.store.store().executor().forks());
-  for (const replica::ShardView& shard : node.store.view().all())
-    AddStoreCounters(metrics, shard.counters());
+                   [node] { return static_cast<double>(node.store.all().size()); });
+  for (const auto& each : node.store.all()) AddShardLoop(metrics, *each);
   for (std::size_t i = 0; i < node.acceptor.listeners(); ++i)
     AddListener(metrics, node.acceptor, i);
   AddStorageMetrics(metrics, node.data, node.io);
-  AddGroupMetrics(metrics, node.groups);
-  if (node.cluster != nullptr)
-    AddClusterMetrics(metrics, *node.cluster, *node.store.cluster(), *node.quorum);
+  AddGroupMetrics(metrics, node.store);
+  if (node.cluster != nullptr) AddClusterMetrics(metrics, *node.cluster, node.store, *node.quorum);
   AddBridgeMetrics(metrics, node.bridges, node.store);
   AddStreamMetrics(metrics, node.store, node.sinks);
   if (node.cluster != nullptr) {
-    HideUnknownStoreGauges(metrics, *node.store.cluster(), *node.quorum);
+    HideUnknownStoreGauges(metrics, node.store, *node.quorum);
     node.overview.AddClusterMetrics(metrics);
   }
   AddHookMetrics(metrics, node.hooks);
@@ -429,7 +437,7 @@ void AddNodeMetrics(Metrics& metrics, const NodeSources& node) {
                      "are not affected.",
                      {}, node.calls.feeds().skipped());
   AddDisk(metrics, node.disk_watch, node.disk);
-  AddQuotas(metrics, *node.store.requests().GetLedger());
+  AddQuotas(metrics, node.store.shared().ledger);
   AddAdmission(metrics, node.entrance, node.guard, node.memory_watch);
   for (const auto& handshaker : node.handshakers) {
     metrics.AddGauge("ternmq_handshakes_in_progress",

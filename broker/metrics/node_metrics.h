@@ -27,8 +27,7 @@
 #include "broker/net/tls/tls_layer.h"
 #include "broker/session/sessions.h"
 #include "broker/sink/sinks.h"
-#include "broker/store/loop/shard_groups.h"
-#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/shard_loops.h"
 #include "broker/store/membership/cluster_membership.h"
 #include "storage/disk/io_pool.h"
 #include "storage/home/data_directory.h"
@@ -48,8 +47,7 @@ struct NodeSources {
   const auth::Authority& authority;
   const hook::Hooks& hooks;
   const bridge::Bridges& bridges;
-  replica::ShardLoop& store;
-  replica::ShardGroups& groups;
+  replica::ShardLoops& store;
   home::DataDirectory& data;
   disk::IoPool& io;
   const admission::Entrance& entrance;

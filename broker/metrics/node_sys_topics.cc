@@ -55,7 +55,7 @@ void AddSysClients(const NodeSources& node, admin::SysTopics& topics) {
   };
   const auto connected = [gauge] { return NotNegative(gauge(&session::Counters::connected)); };
   topics.AddCount("clients/expired", [node] {
-    return node.store.view().Sum(&replica::StoreCounters::sessions_expired);
+    return node.store.shared().Sum(&replica::StoreCounters::sessions_expired);
   });
   if (node.cluster != nullptr) {
     topics.AddCount("node/clients/connected", connected);
@@ -65,7 +65,7 @@ void AddSysClients(const NodeSources& node, admin::SysTopics& topics) {
   // Every client has a session: one that ends with its connection, or one that the store keeps.
   const auto total = [node, gauge] {
     return NotNegative(gauge(&session::Counters::ephemeral) +
-                       node.store.view().Sum(&replica::StoreCounters::sessions));
+                       node.store.shared().Sum(&replica::StoreCounters::sessions));
   };
   const auto disconnected = [connected, total] {
     const std::uint64_t all = total();
@@ -105,8 +105,11 @@ void AddSysTraffic(const NodeSources& node, admin::SysTopics& topics) {
                   }));
   const auto dropped =
       of_sessions([](const auto& sessions) { return DroppedByLimits(sessions.counters()); });
-  add("publish/messages/dropped", "publish/dropped",
-      [node, dropped] { return dropped() + DroppedByLimits(node.store.counters()); });
+  add("publish/messages/dropped", "publish/dropped", [node, dropped] {
+    auto sum = dropped();
+    for (const auto& each : node.store.all()) sum += DroppedByLimits(each->counters());
+    return sum;
+  });
   add("bytes/received", "bytes/received", SumOver(node.reactors, [](const auto& reactor) {
         return reactor.counters().bytes_in.Value();
       }));
@@ -139,20 +142,20 @@ admin::SysTopics MakeSysTopics(const NodeSources& node, std::chrono::seconds int
   topics.AddHighest("heap/maximum", resident);
   if (node.cluster != nullptr) return topics;
   const auto stored = [node] {
-    std::int64_t sum = node.store.view().Sum(&replica::StoreCounters::retained) +
-                       node.store.view().Sum(&replica::StoreCounters::queued);
+    std::int64_t sum = node.store.shared().Sum(&replica::StoreCounters::retained) +
+                       node.store.shared().Sum(&replica::StoreCounters::queued);
     for (const auto& sessions : node.sessions) sum += sessions->counters().queued.Value();
     return NotNegative(sum);
   };
   topics.AddCount("store/messages/count", stored);
   topics.AddCount("messages/stored", stored);
   topics.AddCount("subscriptions/count", [node] {
-    std::int64_t sum = node.store.view().Sum(&replica::StoreCounters::subscriptions);
+    std::int64_t sum = node.store.shared().Sum(&replica::StoreCounters::subscriptions);
     for (const auto& sessions : node.sessions) sum += sessions->counters().subscriptions.Value();
     return NotNegative(sum);
   });
   topics.AddCount("retained messages/count", [node] {
-    return NotNegative(node.store.view().Sum(&replica::StoreCounters::retained));
+    return NotNegative(node.store.shared().Sum(&replica::StoreCounters::retained));
   });
   return topics;
 }

@@ -1,6 +1,8 @@
 #include "broker/metrics/storage_metrics.h"
 
+#include <algorithm>
 #include <string>
+#include "broker/admin/calls/ask_shards.h"
 
 namespace tern::metrics {
 namespace {
@@ -44,11 +46,33 @@ void AddCheckpoints(Metrics& metrics, const group::CheckpointCounters& counters)
   metrics.AddCounter("ternmq_checkpoint_bytes_total", "Bytes written to RocksDB by checkpoints.",
                      {}, counters.bytes);
   constexpr std::string_view kRounds = "ternmq_checkpoints_total";
-  constexpr std::string_view kHelp = "Checkpoints to RocksDB, by result.";
+  constexpr std::string_view kHelp =
+      "Checkpoints to RocksDB, by result. Each shard thread counts its own.";
   metrics.AddCounter(kRounds, kHelp, {{"result", "done"}}, counters.rounds);
   metrics.AddCounter(kRounds, kHelp, {{"result", "no_room"}}, counters.without_room);
-  metrics.AddGauge("ternmq_checkpoint_blocked",
-                   "1 while checkpoints are blocked by low disk space.", {}, counters.blocked);
+}
+
+void AddGroupHost(Metrics& metrics, const group::Host& host) {
+  AddCheckpoints(metrics, host.checkpoint_counters());
+  metrics.AddGauge("ternmq_dirty_bytes",
+                   "Bytes of dirty rows: changes in memory that are not yet checkpointed.", {},
+                   host.young_bytes());
+  metrics.AddCounter("ternmq_write_stalls_total",
+                     "Checkpoints that writes had to wait for, to stay within the memory budget.",
+                     {}, host.write_stalls());
+  metrics.AddGauge(
+      "ternmq_log_bytes",
+      "Bytes of Raft log entries since the last checkpoints, held in memory and in the journal.",
+      {}, host.log_bytes());
+}
+
+// 1 while the flag is set on any shard thread.
+auto MakeHostFlagReader(const replica::ShardLoops& store,
+                        std::int64_t (*read)(const group::Host&)) {
+  return [&store, read] {
+    const auto is_set = [read](const auto& each) { return read(*each->hosting().host()) != 0; };
+    return std::ranges::any_of(store.all(), is_set) ? 1.0 : 0.0;
+  };
 }
 
 }  // namespace
@@ -60,24 +84,19 @@ void AddStorageMetrics(Metrics& metrics, home::DataDirectory& data, disk::IoPool
                    [&io] { return static_cast<double>(io.queued()); });
 }
 
-void AddGroupMetrics(Metrics& metrics, replica::ShardGroups& groups) {
-  const group::Host& host = groups.groups();
-  AddCheckpoints(metrics, host.checkpoint_counters());
+void AddGroupMetrics(Metrics& metrics, const replica::ShardLoops& store) {
+  for (const auto& each : store.all()) AddGroupHost(metrics, admin::GetShardGroups(*each).groups());
+  metrics.AddGauge("ternmq_checkpoint_blocked",
+                   "1 while checkpoints are blocked by low disk space.", {},
+                   MakeHostFlagReader(store, [](const group::Host& host) {
+                     return host.checkpoint_counters().blocked.Value();
+                   }));
   metrics.AddGauge("ternmq_journal_slow",
                    "1 while journal writes persistently take more than 200 ms, or one hangs.", {},
-                   host.journal_slow());
-  metrics.AddGauge("ternmq_dirty_bytes",
-                   "Bytes of dirty rows: changes in memory that are not yet checkpointed.", {},
-                   host.young_bytes());
-  metrics.AddCounter("ternmq_write_stalls_total",
-                     "Checkpoints that writes had to wait for, to stay within the memory budget.",
-                     {}, host.write_stalls());
-  metrics.AddGauge(
-      "ternmq_log_bytes",
-      "Bytes of Raft log entries since the last checkpoints, held in memory and in the journal.",
-      {}, host.log_bytes());
-  for (std::uint32_t shard = 0; shard < groups.shards(); ++shard) {
-    const group::GroupGauges& gauges = groups.gauges(shard);
+                   MakeHostFlagReader(
+                       store, [](const group::Host& host) { return host.journal_slow().Value(); }));
+  for (std::uint32_t shard = 0; shard < store.shards(); ++shard) {
+    const group::GroupGauges& gauges = admin::GetShardGroups(store.OfShard(shard)).gauges(shard);
     const admin::Labels label{{"group", std::to_string(shard + 1)}};
     metrics.AddGauge("ternmq_raft_leader", "1 if this node is the leader of the Raft group.", label,
                      gauges.leads);

@@ -95,15 +95,16 @@ void AddSinkStates(admin::Metrics& metrics, const admin::StreamStatus& status,
 
 }  // namespace
 
-void AddStreamMetrics(admin::Metrics& metrics, replica::ShardLoop& store,
+void AddStreamMetrics(admin::Metrics& metrics, replica::ShardLoops& store,
                       const sink::Sinks& sinks) {
-  const auto sampler = std::make_shared<StoreSampler<admin::StreamStatus>>(
-      store.loop(), [&store] { return admin::ReadLedStreams(store); });
+  const auto sampler =
+      std::make_shared<StoreSampler<admin::StreamStatus>>(store, &admin::ReadLedStreams);
   metrics.AddCollector([&store, &sinks, sampler](admin::Metrics& scrape) {
-    const auto catalog = store.store().catalog().Get();
+    const auto catalog = store.shared().catalog_source.Get();
     for (const auto& thread : sinks.List()) AddSinkCounters(scrape, *catalog, *thread);
     if (catalog->empty()) return;
-    const admin::StreamStatus status = sampler->Sample();
+    admin::StreamStatus status;
+    for (const admin::StreamStatus& part : sampler->Sample()) status.Merge(part);
     if (status.shards.empty()) return;
     const streams::Definitions& definitions = status.catalog->definitions();
     for (const auto& [id, stream] : definitions.streams) AddStreamSeries(scrape, status, stream);

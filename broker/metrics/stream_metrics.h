@@ -6,11 +6,12 @@
 
 #include "broker/admin/metrics.h"
 #include "broker/sink/sinks.h"
-#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/shard_loops.h"
 
 namespace tern::metrics {
 
 // `store` and `sinks` must outlive the admin server.
-void AddStreamMetrics(admin::Metrics& metrics, replica::ShardLoop& store, const sink::Sinks& sinks);
+void AddStreamMetrics(admin::Metrics& metrics, replica::ShardLoops& store,
+                      const sink::Sinks& sinks);
 
 }  // namespace tern::metrics

@@ -45,11 +45,10 @@ std::uint32_t ReactorCount(const config::Node& settings) {
       admission::ReadProcessLimits().cpus, net::ConnectionHandle::kReactorsMax - 1));
 }
 
-std::size_t CountStoreWorkers(const config::Node& settings) {
+std::uint32_t CountStoreWorkers(const config::Node& settings) {
   if (settings.workers != 0) return settings.workers;
-  // With more, the part of a turn that does not fork takes longer than the rest.
-  constexpr std::size_t kDefaultWorkersMax = 8;
-  return std::clamp<std::size_t>(ReactorCount(settings) / 4, 1, kDefaultWorkersMax);
+  constexpr std::uint32_t kDefaultWorkersMax = 8;
+  return std::clamp<std::uint32_t>(ReactorCount(settings) / 4, 1, kDefaultWorkersMax);
 }
 
 net::ReactorOptions OptionsOf(const config::Mqtt& mqtt) {
@@ -84,8 +83,15 @@ replica::StoreOptions MakeStoreOptions(const config::Settings& settings) {
                      .history_clients = std::min(replica::LeaderOptions().history_clients,
                                                  CountHistoryClients(settings.node)),
                      .read_wall_us = &session::ReadWallTimeUs},
-          .queue_memory = settings.storage.queue_memory,
-          .workers = {CountStoreWorkers(settings.node), settings.node.worker_batch}};
+          .queue_memory = settings.storage.queue_memory};
+}
+
+void WatchStoreDrops(const replica::ShardLoops& store, hook::Hooks& hooks) {
+  for (const auto& each : store.all()) {
+    for (std::size_t i = 0; i < session::kDropReasons; ++i) {
+      hooks.WatchDrops(ToString(static_cast<session::DropReason>(i)), each->counters().dropped[i]);
+    }
+  }
 }
 
 }  // namespace
@@ -106,6 +112,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       store_({epochs_,
               index_,
               settings.mqtt,
+              storage.data().identity().shards,
+              CountStoreWorkers(settings.node),
               MakeStoreOptions(settings),
               {},
               replica::AlignToWallClock(
@@ -113,16 +121,15 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
               peers_->environment(),
               FormatsOf(settings.cluster)},
              [this](net::Loop& loop, group::Transport* transport) {
-               return MakeGroups(loop, transport);
+               return std::make_unique<replica::ShardGroups>(loop, storage_.backing(),
+                                                             peers_->GetGroupPeers(transport));
              }),
       admin_(admin_port ? std::move(admin_port) : std::make_unique<AdminPort>(settings)) {
   peers_->Attach(store_);
   authority_.UseAccounts(accounts_.source());
   store_.WatchResources(pressure_, disk_);
-  store_.Guard(authority_.GateOn(store_.loop()));
-  for (std::size_t i = 0; i < session::kDropReasons; ++i) {
-    hooks_.WatchDrops(ToString(static_cast<session::DropReason>(i)), store_.counters().dropped[i]);
-  }
+  store_.Guard([this](net::Loop& loop) { return authority_.GateOn(loop); });
+  WatchStoreDrops(store_, hooks_);
   const Peers::ReactorNumbers numbers = peers_->GetReactorNumbers();
   const std::uint32_t count = std::min(ReactorCount(settings.node), numbers.count_max);
   net::ReactorOptions options = OptionsOf(settings.mqtt);
@@ -133,9 +140,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     auto& reactor =
         reactors_.emplace_back(std::make_unique<net::Reactor>(numbers.first + id, options));
     // The link is asked first at the end of a turn, then the sessions pass their quiet point.
-    links_.push_back(std::make_unique<replica::StoreLink>(*reactor, store_.loop(),
-                                                          store_.requests(), &pressure_));
-    links_.back()->UseGroupCommit(store_.group_commit());
+    links_.push_back(std::make_unique<replica::StoreLink>(*reactor, store_, &pressure_));
+    links_.back()->UseGroupCommit();
     session::Sessions::Environment environment{*reactor,
                                                settings.mqtt,
                                                epochs_,
@@ -200,20 +206,9 @@ Node::~Node() {
   admin_->Close();
   hooks_.Stop({});
   sinks_.Configure({});
-  if (store_open_) {
-    store_.RequestStop();
-    store_.Join();
-  }
+  store_.Stop();
   peers_->Stop();
   storage_.Close();
-}
-
-std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
-                                                       group::Transport* transport) {
-  auto groups = std::make_unique<replica::ShardGroups>(loop, storage_.backing(),
-                                                       peers_->GetGroupPeers(transport));
-  groups_ = groups.get();
-  return groups;
 }
 
 void Node::MakeDefinitionServices() {
@@ -234,7 +229,6 @@ bool Node::Start(const std::function<bool()>& stopped) {
   ProtectStateTopics(settings_.bridges);
   admin::CountTopics(settings_.admin.topic_metrics, *calls_, topic_metrics_);
   store_.Open();
-  store_open_ = true;
   std::vector<net::Reactor*> reactors;
   for (const auto& reactor : reactors_) reactors.push_back(reactor.get());
   std::vector<net::Handshaker*> handshakers = MakeHandshakers(reactors);
@@ -248,7 +242,7 @@ bool Node::Start(const std::function<bool()>& stopped) {
     storage_.data().tables().ReleaseCache();
     trim_heap();
   };
-  memory.wake_store = [this] { store_.loop().PostCall([] {}); };
+  memory.wake_store = [this] { store_.Wake(); };
   memory_watch_ = std::make_unique<admission::MemoryWatch>(
       *acceptor_, admission::BudgetOf(settings_.node.memory), pressure_, std::move(memory));
   memory_watch_->Begin();
@@ -310,7 +304,7 @@ void Node::UpdateScheduling() {
 }
 
 admin::StatusSources Node::GetStatusSources() {
-  return {*calls_, *groups_, peers_->lease(), [this] { return Ready(); }};
+  return {*calls_, peers_->lease(), [this] { return Ready(); }};
 }
 
 void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
@@ -339,7 +333,6 @@ metrics::NodeSources Node::GetMetricSources() {
           hooks_,
           *bridges_,
           store_,
-          *groups_,
           storage_.data(),
           storage_.io(),
           entrance_,
@@ -397,7 +390,7 @@ void Node::OpenListeners() {
   }
   admission::ReleaseCodePages();
   store_.Start();
-  store_.loop().PostCall([] { admission::DeferPageRelease(); });
+  store_.PostToAll([](replica::ShardLoop& /*loop*/) { admission::DeferPageRelease(); });
   calls_->Start();
   for (const auto& reactor : reactors_) {
     reactor->PostCall([] { admission::DeferPageRelease(); });
@@ -506,10 +499,8 @@ void Node::Stop() {
   authority_.Stop();
   sinks_.Configure({});
   peers_->Leave();
-  store_.RequestStop();
-  store_.Join();
+  store_.Stop();
   peers_->Stop();
-  store_open_ = false;
   admin_->Close();
 }
 

@@ -1,7 +1,7 @@
 // One running node: its threads and what they share, wired together. Nothing is decided here.
 //
 //   reactors (one Sessions each) <-batches-> each other
-//   reactors <-StoreLink / EventLink-> store worker
+//   reactors <-StoreLink / EventLink-> shard threads
 //   acceptor -> (handshakers ->) reactors          admin server reads counters, asks the loops
 //
 // Life: made and destroyed by main on one thread. Start() serves; Stop() lets the clients go and
@@ -58,7 +58,7 @@
 #include "broker/session/sessions.h"
 #include "broker/sink/sinks.h"
 #include "broker/store/loop/shard_groups.h"
-#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/shard_loops.h"
 #include "broker/store/loop/store_link.h"
 #include "broker/store/membership/route_link.h"
 
@@ -132,8 +132,6 @@ class Node {
   [[nodiscard]] admin::Health Ready() const;
 
  private:
-  [[nodiscard]] std::unique_ptr<replica::ShardGroups> MakeGroups(net::Loop& loop,
-                                                                 group::Transport* transport);
   void LogResourceLimits() const;
   void MakeDefinitionServices();
   // Returns the addresses of the listeners.
@@ -177,8 +175,7 @@ class Node {
   routing::Index index_;
   auth::Authority authority_;
   const std::unique_ptr<Peers> peers_;
-  replica::ShardGroups* groups_ = nullptr;  // the store's
-  replica::ShardLoop store_;
+  replica::ShardLoops store_;
   sink::Sinks sinks_{store_};
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<session::Sessions>> sessions_;
@@ -211,7 +208,6 @@ class Node {
   std::unique_ptr<admin::Api> api_;
   const std::unique_ptr<AdminPort> admin_;
   std::atomic<bool> serving_{false};
-  bool store_open_ = false;
 };
 
 }  // namespace tern::node

@@ -22,7 +22,8 @@ void Node::ProtectStateTopics(std::span<const config::Bridge> bridges) {
     sessions->reactor().PostCall(
         [&gate = sessions->gate(), topics] { gate.UseBridgeStateTopics(topics); });
   }
-  store_.loop().PostCall([this, topics] { store_.gate().UseBridgeStateTopics(topics); });
+  store_.PostToAll(
+      [topics](replica::ShardLoop& each) { each.gate().UseBridgeStateTopics(topics); });
   calls_->UseBridgeStateTopics(topics);
 }
 
@@ -50,8 +51,10 @@ bool Node::MayBecomeGlobal(const auth::User& user) {
 }
 
 bool Node::IsFileUser(const std::string& user_name) {
-  const auto is_listed = [this, user_name] { return store_.gate().access()->ListsUser(user_name); };
-  return admin::Ask(store_.loop(), is_listed).value_or(true);
+  const auto is_listed = [this, user_name] {
+    return store_.first().gate().access()->ListsUser(user_name);
+  };
+  return admin::Ask(store_.first().loop(), is_listed).value_or(true);
 }
 
 }  // namespace tern::node

@@ -82,11 +82,12 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
   const std::shared_ptr<const auth::AccessSet> access =
       authority_.Reload(settings_.listeners, problems);
   if (access == nullptr) return;
+  // First, because it checks the wills of the clients that the reactors disconnect.
+  store_.UseAccess(access);
   for (std::size_t i = 0; i < reactors_.size(); ++i) {
     reactors_[i]->PostCall(
         [sessions = sessions_[i].get(), access]() { sessions->UseAccess(access); });
   }
-  store_.UseAccess(access);
 }
 
 }  // namespace tern::node

@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include <bit>
 #include "broker/admin/accounts/account_calls.h"
 #include "broker/admin/accounts/file_calls.h"
 #include "broker/admin/explain/explain_calls.h"
@@ -71,9 +72,9 @@ class ClusterPeers final : public Peers {
     return replica::GroupPeers{*transport, cluster_.environment().record, cluster_.id()};
   }
 
-  void Attach(replica::ShardLoop& store) override {
+  void Attach(replica::ShardLoops& store) override {
     store_ = &store;
-    quorum_ = std::make_unique<admin::QuorumWatch>(cluster_.environment(), store);
+    quorum_ = std::make_unique<admin::QuorumWatch>(cluster_.environment(), store.first());
   }
 
   // The reactors of all nodes share one range of numbers. Each node keeps one for the admin API.
@@ -84,9 +85,9 @@ class ClusterPeers final : public Peers {
 
   [[nodiscard]] std::unique_ptr<replica::RouteLink> LinkRoutes(
       session::Sessions::Environment& environment) override {
-    replica::ClusterMembership& membership = *store_->cluster();
-    auto link =
-        std::make_unique<replica::RouteLink>(environment.reactor, store_->loop(), membership);
+    replica::ClusterMembership& membership = *store_->first().cluster();
+    auto link = std::make_unique<replica::RouteLink>(environment.reactor, store_->first().loop(),
+                                                     membership);
     environment.routes = link.get();
     environment.is_drained = [this] { return is_drained(); };
     environment.cluster_format = &membership.member().gauges().formats;
@@ -143,17 +144,22 @@ class ClusterPeers final : public Peers {
     if (quorum_->TakeForeignRejection()) membership_.RequireNotFenced(quorum_->GetPeerAddresses());
     if (has_lease) return membership_.CloseIdleConnections();
     for (const life::Record& record : membership_.Poll()) {
-      store_->loop().PostCall([this, record] { store_->cluster()->HearOf(record); });
+      store_->first().loop().PostCall(
+          [this, record] { store_->first().cluster()->HearOf(record); });
     }
   }
 
   void Leave() override {
     // Shared, because the last question may be answered after this has returned.
-    const auto is_gone = std::make_shared<std::atomic<bool>>(false);
-    store_->loop().PostCall([this] { store_->cluster()->Leave(); });
-    for (int i = 0; i < kLeavePollsMax && !*is_gone; ++i) {
+    const auto gone = std::make_shared<std::atomic<std::uint64_t>>(0);  // one bit per loop
+    static_assert(life::ShardRange::kLoopsMax <= 64);
+    store_->PostToAll([](replica::ShardLoop& each) { each.cluster()->Leave(); });
+    const auto loops = std::ssize(store_->all());
+    for (int i = 0; i < kLeavePollsMax && std::popcount(gone->load()) < loops; ++i) {
       std::this_thread::sleep_for(kPollInterval);
-      store_->loop().PostCall([this, is_gone] { *is_gone = store_->cluster()->Gone(); });
+      store_->PostToAll([gone](replica::ShardLoop& each) {
+        if (each.cluster()->Gone()) *gone |= std::uint64_t{1} << each.loop().id();
+      });
     }
   }
 
@@ -162,7 +168,7 @@ class ClusterPeers final : public Peers {
  private:
   ClusterNode cluster_;
   bootstrap::MembershipWatch membership_;
-  replica::ShardLoop* store_ = nullptr;
+  replica::ShardLoops* store_ = nullptr;
   std::unique_ptr<admin::QuorumWatch> quorum_;
   admin::Nodes* nodes_ = nullptr;
 };

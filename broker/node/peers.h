@@ -25,7 +25,7 @@
 #include "broker/session/sessions.h"
 #include "broker/sink/sinks.h"
 #include "broker/store/loop/shard_groups.h"
-#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/shard_loops.h"
 #include "broker/store/membership/route_link.h"
 
 namespace tern::node {
@@ -63,7 +63,7 @@ class Peers {
       group::Transport* /*transport*/) const {
     return std::nullopt;
   }
-  virtual void Attach(replica::ShardLoop& /*store*/) {}
+  virtual void Attach(replica::ShardLoops& /*store*/) {}
   [[nodiscard]] virtual ReactorNumbers GetReactorNumbers() const { return {}; }
   // Completes the environment of a reactor's sessions. The caller keeps the result, if any.
   [[nodiscard]] virtual std::unique_ptr<replica::RouteLink> LinkRoutes(

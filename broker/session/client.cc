@@ -407,6 +407,7 @@ void Client::SendToStoreThatItEnded() {
   request.publish_will = publish_will_;
   request.expiry_s = ending_->session_expiry_s;
   request.sent_up_to = outbound_.sent_up_to();
+  request.has_published = inbound_.traffic().messages != 0 || is_own_bridge();
   request.reason =
       ending_->sent_disconnect ? DisconnectReason::kDisconnect : ClassifyClose(ending_->reason);
   if (outbound_.streams() != nullptr) {

@@ -79,12 +79,11 @@ struct Counters {
   Counter malformed;                      // connections that ended because of what they sent
   std::array<Counter, 256> disconnected;  // by reason code, whoever said it
 
-  // Store workers call these two concurrently.
   void Drop(DropReason reason, std::uint64_t n = 1) {
-    dropped[static_cast<std::size_t>(reason)].AddShared(n);
+    dropped[static_cast<std::size_t>(reason)].Add(n);
   }
   void CountUnordered(UnorderedCause cause, std::uint64_t n = 1) {
-    unordered[static_cast<std::size_t>(cause)].AddShared(n);
+    unordered[static_cast<std::size_t>(cause)].Add(n);
   }
 };
 

@@ -67,7 +67,15 @@ bool Outbox::Append(routing::Destination to, const mqtt::MessageView& message,
 void Outbox::Flush() {
   if (!has_open_batches()) return;
   has_open_batches_ = false;
-  for (Peer& peer : peers_) {
+  Post(peers_);
+}
+
+void Outbox::FlushReactors() {
+  if (has_open_batches()) Post(std::span(peers_).first(reactors_));
+}
+
+void Outbox::Post(std::span<Peer> peers) {
+  for (Peer& peer : peers) {
     if (peer.open.empty()) continue;
     const std::size_t cost = peer.open.cost();
     peer.posted += cost;

@@ -54,6 +54,7 @@ class Outbox {
   [[nodiscard]] bool has_open_batches() const noexcept { return has_open_batches_; }
   // Posts what has gathered. At the end of a turn, before its quiet point.
   void Flush();
+  void FlushReactors();
 
   // Some receiver is behind: whoever publishes should stop reading for now.
   [[nodiscard]] bool over_limit() const noexcept;
@@ -76,6 +77,7 @@ class Outbox {
   };
 
   [[nodiscard]] static Peer MakePeer(net::Loop& loop, HandoffReceiver& receiver);
+  static void Post(std::span<Peer> peers);
   [[nodiscard]] Peer& PeerOf(routing::Destination to);
 
   const std::uint64_t bytes_max_;

@@ -194,7 +194,7 @@ bool Publisher::HasReader(routing::Slot group, std::string_view topic) {
 
 void Publisher::PickElsewhere(const Publication& publication, std::span<const routing::Slot> had,
                               std::optional<routing::Slot> only, bool if_nobody, bool ephemeral,
-                              std::vector<Elsewhere>& picks) {
+                              std::vector<Elsewhere>& picks, std::uint32_t live_nodes) {
   const mqtt::MessageView& message = publication.message();
   const bool is_kept =
       !only && !GetCatalog()->empty() && streams_.Match(message.topic, message.qos);
@@ -211,8 +211,10 @@ void Publisher::PickElsewhere(const Publication& publication, std::span<const ro
       continue;
     }
     const auto member =
-        PickMember(ahead_picker_, matched, publication,
-                   [this](routing::Destination destination) { return Reaches(destination); });
+        PickMember(ahead_picker_, matched, publication, [&](routing::Destination to) {
+          const bool is_node = to.kind() == routing::Destination::Kind::kNode;
+          return is_node ? (live_nodes >> to.number() & 1U) != 0 : Reaches(to);
+        });
     if (member && IsPickedAhead(member->destination, ephemeral)) {
       picks.push_back({matched.slot(), member->destination});
     }

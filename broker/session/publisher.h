@@ -101,10 +101,10 @@ class Publisher {
   // What Publish() would choose of other sections, so that it can be written down first: whoever
   // publishes the message again then chooses nobody else. Not for the groups in `had`; of `only`,
   // if it is there; `if_nobody`: where no member of another kind is left. `ephemeral`: ephemeral
-  // members count as elsewhere, too.
+  // members count as elsewhere, too. `live_nodes` has a bit for each node that may be picked.
   void PickElsewhere(const Publication& publication, std::span<const routing::Slot> had,
                      std::optional<routing::Slot> only, bool if_nobody, bool ephemeral,
-                     std::vector<Elsewhere>& picks);
+                     std::vector<Elsewhere>& picks, std::uint32_t live_nodes = UINT32_MAX);
 
   // Gives a message to one member of a shared group again, after the member that had it ended.
   // `reached` as for Publish().

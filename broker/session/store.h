@@ -154,6 +154,7 @@ struct EndRequest {
   std::optional<std::uint32_t> expiry_s;  // a new Session Expiry Interval, from DISCONNECT
   std::uint64_t sent_up_to = 0;           // highest sequence number that was sent to the client
   DisconnectReason reason = DisconnectReason::kUnknown;  // for presence
+  bool has_published = true;  // false: no other node can be getting a message of it
 };
 
 // One delivery of a durable session. With QoS 0 `sequence` is 0 and the delivery may be dropped, or
@@ -260,8 +261,6 @@ class Store {
 
   // False if no write with a version has been requested, so every floor is empty. Any thread.
   [[nodiscard]] virtual bool NeedsRetainedFloor() const { return false; }
-  // Tells NeedsRetainedFloor() of a write that is still on its way to the store. Any thread.
-  virtual void AnnounceRetainedWrite() {}
   // Answered with a floor that covers every write which these filters match (none: any write) and
   // which was stored before the request. Shards that do not answer in time are left out.
   virtual void ReadRetainedFloor(Ticket /*ticket*/, std::span<const std::string> /*filters*/) {}

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/shard_loops.h"
 
 namespace tern::sink {
 namespace {
@@ -14,12 +14,13 @@ constexpr std::uint64_t kCallIdsPerThread = std::uint64_t{1} << 44U;
 
 }  // namespace
 
-Sinks::Sinks(replica::ShardLoop& store) : store_(store), led_(store.view().shards()) {
-  store.loop().AddTurnHook(*this);
-  store.store().node().on_sink_reply = [this](const std::shared_ptr<const streams::Reply>& reply) {
-    const auto thread = served_.find(reply->id - reply->id % kCallIdsPerThread);
-    if (thread != served_.end()) thread->second->TakeReply(reply);
-  };
+Sinks::Sinks(replica::ShardLoops& store) : store_(store), led_(store.shards()) {
+  store.first().loop().AddTurnHook(*this);
+  store.first().store().node().on_sink_reply =
+      [this](const std::shared_ptr<const streams::Reply>& reply) {
+        const auto thread = served_.find(reply->id - reply->id % kCallIdsPerThread);
+        if (thread != served_.end()) thread->second->TakeReply(reply);
+      };
 }
 
 void Sinks::Configure(std::span<const config::Sink> sinks) {
@@ -32,9 +33,9 @@ void Sinks::Configure(std::span<const config::Sink> sinks) {
     }
   }
   const auto call = [&store = store_](streams::Call&& made) {
-    store.loop().PostCall([&store, made = std::move(made)]() mutable {
-      store.requests().CallStream(replica::SinksOf(store.store().node().nodes.self()),
-                                  std::move(made));
+    replica::ShardLoop& home = store.OfShard(made.shard);
+    home.loop().PostCall([&to = home.store(), made = std::move(made)]() mutable {
+      to.router().CallStream(replica::SinksOf(to.node().nodes.self()), std::move(made));
     });
   };
   for (const config::Sink& settings : sinks) {
@@ -46,7 +47,7 @@ void Sinks::Configure(std::span<const config::Sink> sinks) {
     threads[last_first_id_] = std::make_shared<SinkThread>(settings, call, last_first_id_);
   }
   if (threads == configured_) return;
-  store_.loop().PostCall([this, threads] {
+  store_.first().loop().PostCall([this, threads] {
     served_ = threads;
     catalog_.reset();
   });
@@ -64,11 +65,11 @@ std::vector<std::shared_ptr<SinkThread>> Sinks::List() const {
 
 bool Sinks::OnTurn(std::uint64_t /*now_ms*/) {
   if (served_.empty()) return false;
-  replica::Store& store = store_.store();
-  bool has_changed = store.catalog().Refresh(catalog_);
+  replica::Store& store = store_.first().store();
+  bool has_changed = store.shared().catalog_source.Refresh(catalog_);
   const bool has_lease = store.shard_environment().membership.HasLease();
-  for (std::size_t shard = 0; shard < led_.size(); ++shard) {
-    const bool leads = has_lease && store.shards()[shard]->is_local();
+  for (std::uint32_t shard = 0; shard < led_.size(); ++shard) {
+    const bool leads = has_lease && store_.OfShard(shard).store().shard(shard).is_local();
     has_changed = has_changed || led_[shard] != leads;
     led_[shard] = leads;
   }

@@ -1,7 +1,7 @@
 // The sinks of a node's configuration. Tells their threads which shards the node leads, and carries
 // their calls to the store.
 //
-// Made before the store's loop runs, and destroyed after its last turn.
+// Made before the store's loops run, and destroyed after their last turn.
 
 #pragma once
 
@@ -16,14 +16,14 @@
 #include "broker/sink/sink_thread.h"
 
 namespace tern::replica {
-class ShardLoop;
+class ShardLoops;
 }
 
 namespace tern::sink {
 
 class Sinks final : private net::TurnHook {
  public:
-  explicit Sinks(replica::ShardLoop& store);
+  explicit Sinks(replica::ShardLoops& store);
 
   // Restarts the sinks that have changed, and waits for their old threads. Called with none before
   // the store stops. One thread at a time, and no loop.
@@ -36,11 +36,11 @@ class Sinks final : private net::TurnHook {
 
   bool OnTurn(std::uint64_t now_ms) override;
 
-  replica::ShardLoop& store_;
+  replica::ShardLoops& store_;
   std::uint64_t last_first_id_ = 0;
   mutable std::mutex mutex_;
   Threads configured_;  // changed under the mutex
-  // Of the store thread.
+  // Of the first shard thread.
   Threads served_;
   std::shared_ptr<const streams::Catalog> catalog_;
   std::vector<bool> led_;

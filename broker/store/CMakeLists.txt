@@ -1,4 +1,4 @@
 tern_library(tern_store
-  SOURCES request_gate.cc request_router.cc shard_executor.cc shard_machine.cc shard_replica.cc store.cc
+  SOURCES request_gate.cc request_router.cc shard_links.cc shard_machine.cc shard_replica.cc store.cc
     usage_collector.cc
   DEPS tern_forward tern_leader tern_retained tern_routes)

@@ -5,26 +5,32 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <utility>
 #include <vector>
 
-#include "broker/session/store.h"
 #include "broker/streams/calls.h"
+#include "broker/streams/catalog.h"
+#include "cluster/life/shard_range.h"
 
 namespace tern::replica {
 
 class PartitionFlags {
  public:
-  // Makes its calls in the name of `self`.
-  PartitionFlags(session::Store& store, net::ConnectionHandle self) : store_(store), self_(self) {}
+  using Call = std::function<void(streams::Call&&)>;
+
+  // Watches the shards of `range`.
+  PartitionFlags(const life::ShardRange& range, Call call)
+      : range_(range), call_(std::move(call)) {}
 
   // In each turn.
   void Follow(const std::shared_ptr<const streams::Catalog>& catalog) {
     if (catalog_ == catalog) return;
     catalog_ = catalog;
     for (const auto& [key, flag] : catalog->flags()) {
+      if (!range_.Contains(flag.shard)) continue;
       if (!flagged_.contains(flag.shard)) Watch(flag.shard, {});
       flag.is_set = std::ranges::binary_search(flagged_[flag.shard], key);
     }
@@ -44,11 +50,11 @@ class PartitionFlags {
  private:
   void Watch(std::uint32_t shard, const std::vector<streams::PartitionKey>& flagged) {
     flagged_[shard] = flagged;
-    store_.CallStream(self_, {shard, shard, streams::call::WatchFlags{flagged}});
+    call_({shard, shard, streams::call::WatchFlags{flagged}});
   }
 
-  session::Store& store_;
-  const net::ConnectionHandle self_;
+  const life::ShardRange range_;
+  const Call call_;
   std::shared_ptr<const streams::Catalog> catalog_;
   std::map<std::uint32_t, std::vector<streams::PartitionKey>> flagged_;  // of the watched shards
 };

@@ -10,24 +10,12 @@
 namespace tern::replica {
 namespace {
 
-bool IsNeverHeld(const Request& request) {
-  if (const auto* const publish = std::get_if<request::Publish>(&request)) {
-    return publish->to.kind() == routing::Destination::Kind::kNode;
-  }
-  return Visit(
-      []<typename Kind>(const Kind&) {
-        return requires {
-          Kind::kMayOvertake;
-        };
-      },
-      request);
-}
-
 // Also true for a repeated message without a ticket.
 bool IsSameMessage(const request::Publish& publish, const Request& request) {
   const auto* const other = std::get_if<request::Publish>(&request);
   return other != nullptr && other->origin.connection == publish.origin.connection &&
          other->ticket.number == publish.ticket.number &&
+         other->message->view().topic == publish.message->view().topic &&
          (publish.ticket.number != 0 ||
           std::ranges::equal(other->message->view().payload, publish.message->view().payload));
 }
@@ -54,36 +42,39 @@ struct MeasureHeld {
 
 }  // namespace
 
-void RequestGate::Submit(Request&& request) {
-  if (IsNeverHeld(request)) return store_.Submit(std::move(request));
-  if (!held_.empty() || MustAwaitRoutes(request)) return Hold(std::move(request));
-  auto* const publish = std::get_if<request::Publish>(&request);
-  if (publish != nullptr && session::IsCatchAll(publish->to))
-    Rematch(*publish, NameGroups(*publish));
-  store_.Submit(std::move(request));
+bool RequestGate::IsNeverHeld(const Request& request) {
+  if (const auto* const publish = std::get_if<request::Publish>(&request)) {
+    return publish->to.kind() == routing::Destination::Kind::kNode;
+  }
+  return Visit(
+      []<typename Kind>(const Kind&) {
+        return requires {
+          Kind::kMayOvertake;
+        };
+      },
+      request);
 }
 
 bool RequestGate::MustAwaitRoutes(const Request& request) const {
-  const auto* const publish = std::get_if<request::Publish>(&request);
-  return publish != nullptr && session::IsCatchAll(publish->to) && !has_timed_out_ &&
-         routes_.has_catch_all();
+  return HasMatchedCatchAll(request) && !has_timed_out_ && routes_.has_catch_all();
 }
 
-void RequestGate::Hold(Request&& request) {
+bool RequestGate::Hold(Request&& request) {
   const HeldCost cost = Visit(MeasureHeld(), request);
-  if (cost.may_drop && held_bytes_ > kBacklogMax) {
-    return counters_.Drop(session::DropReason::kHandoffFull);
-  }
+  // The gates of a node divide the limit by how many requests each holds.
+  if (cost.may_drop && held_bytes_ * held_count_.Value() > kBacklogMax * held_.size()) return false;
   std::vector<std::string> groups;
   if (const auto* const publish = std::get_if<request::Publish>(&request))
     groups = NameGroups(*publish);
   held_.push_back({std::move(request), std::move(groups), cost.bytes});
   held_bytes_ += cost.bytes;
   ++queued_since_release_;
-  held_count_.Add(1);
+  held_count_.AddShared(1);
+  return true;
 }
 
-void RequestGate::Release(std::size_t items, std::uint64_t now_ms) {
+void RequestGate::Release(std::size_t items, std::uint64_t now_ms,
+                          absl::FunctionRef<void(Request&&)> pass) {
   if (!routes_.has_catch_all()) {
     deadline_ms_ = UINT64_MAX;
   } else if (!held_.empty()) {
@@ -93,25 +84,32 @@ void RequestGate::Release(std::size_t items, std::uint64_t now_ms) {
     log::Warn("publishing without the routes of all shards; check that every shard has a quorum",
               {{"waited_ms", kRouteWaitMs}});
   }
-  for (items += std::exchange(queued_since_release_, 0); items > 0 && busy(); --items) {
+  items += std::exchange(queued_since_release_, 0);
+  // All shards of a message must be assigned by the same routes, which other threads change.
+  bool is_same_message = false;
+  for (std::size_t count = 0; is_same_message || (count < items && busy()); ++count) {
     Held first = std::move(held_.front());
     held_.pop_front();
     held_bytes_ -= first.bytes;
-    held_count_.Add(-1);
+    held_count_.AddShared(-1);
     if (auto* const publish = std::get_if<request::Publish>(&first.request)) {
+      if (!is_same_message) {
+        lacks_routes_ = routes_.has_catch_all();
+        index_.Match(publish->message->view().topic, matches_);
+      }
       Rematch(*publish, first.groups);
-      // All shards of a message must be assigned by the same routes.
-      if (items == 1 && !held_.empty() && IsSameMessage(*publish, held_.front().request)) ++items;
+      is_same_message = !held_.empty() && IsSameMessage(*publish, held_.front().request) &&
+                        (has_timed_out_ || !lacks_routes_);
     }
-    store_.Submit(std::move(first.request));
+    pass(std::move(first.request));
   }
 }
 
-void RequestGate::Clear() {
-  held_.clear();
+void RequestGate::Clear(absl::FunctionRef<void(Request&&)> pass) {
+  held_count_.AddShared(-std::ssize(held_));
+  for (Held& held : std::exchange(held_, {})) pass(std::move(held.request));
   deadline_ms_ = UINT64_MAX;
   held_bytes_ = queued_since_release_ = 0;
-  held_count_.Set(0);
 }
 
 std::vector<std::string> RequestGate::NameGroups(const request::Publish& publish) const {
@@ -137,7 +135,7 @@ void RequestGate::Rematch(request::Publish& publish, std::span<const std::string
                   publish.slots.push_back({found.slot, before[at].member});
                 });
   }
-  const bool awaits_routes = session::IsCatchAll(publish.to) && routes_.has_catch_all();
+  const bool awaits_routes = session::IsCatchAll(publish.to) && lacks_routes_;
   if (session::IsCatchAll(publish.to) && !awaits_routes) AddMissedGroups(publish);
   // Not kSelf: the slots of plain subscriptions are not up to date, so the leader has to match.
   if (!awaits_routes)
@@ -148,7 +146,6 @@ void RequestGate::Rematch(request::Publish& publish, std::span<const std::string
 
 void RequestGate::AddMissedGroups(request::Publish& publish) {
   const std::uint32_t shard = session::SectionOf(publish.to);
-  index_.Match(publish.message->view().topic, matches_);
   for (const routing::MatchedSlot& matched : matches_.slots()) {
     const auto names_group = [&matched](const session::SlotPick& pick) {
       return pick.member != session::SlotPick::kEverybody && pick.slot == matched.slot();

@@ -1,25 +1,20 @@
 #include "broker/store/request_router.h"
 
 #include <algorithm>
-#include <bit>
+#include <functional>
 #include <utility>
 #include <variant>
 
 #include "broker/store/protocol/visit.h"
 #include "broker/store/retained/floor_selection.h"
-#include "broker/store/shard_replica.h"
+#include "broker/store/shard_chooser.h"
+#include "broker/store/store.h"
 
 namespace tern::replica {
 namespace {
 
-// Null unless the request is a publish or a retained write.
-net::ConnectionHandle GetPublisher(const Request& request) {
-  if (const auto* const publish = std::get_if<request::Publish>(&request))
-    return publish->origin.connection;
-  if (const auto* const append = std::get_if<request::Append>(&request))
-    return append->ticket.connection;
-  const auto* const write = std::get_if<request::SetRetained>(&request);
-  return write == nullptr ? net::ConnectionHandle() : write->ticket.connection;
+net::ConnectionHandle GetSlot(net::ConnectionHandle connection) {
+  return {connection.reactor(), connection.slot(), 0};
 }
 
 bool IsForEverybody(const session::SlotPick& pick) {
@@ -28,51 +23,58 @@ bool IsForEverybody(const session::SlotPick& pick) {
 
 }  // namespace
 
-RequestRouter::RequestRouter(NodeContext& node, const ShardReplicas& shards, RouteExchange& routes,
-                             EventSink& clients)
-    : node_(node),
-      shards_(shards),
-      routes_(routes),
+RequestRouter::RequestRouter(Store& store, NodeContext& node, ShardLinks& links, EventSink& clients)
+    : store_(store),
+      node_(node),
+      links_(links),
+      range_(links.range()),
       clients_(clients),
-      store_(StoreOf(node.nodes.self())),
-      scanner_(
-          node.nodes.self(),
-          [this](std::uint32_t shard, request::ScanRetained&& scan) {
-            SubmitTo(shard, std::move(scan));
-          },
-          scanned_pages_),
-      floors_(node.counters) {}
+      self_(StoreOf(node.nodes.self())),
+      scanner_(node.nodes.self(), std::bind_front(&RequestRouter::SubmitTo, this), scanned_pages_,
+               range_.loop, range_.loops),
+      floors_(node.counters),
+      partition_flags_(range_, std::bind_front(&RequestRouter::CallStream, this, self_)) {}
 
-void RequestRouter::Submit(Request&& request) {
-  // Its client may have reconnected elsewhere, and this must not follow its newer messages (G4).
-  if (!orphans_.empty() && orphans_.contains(GetPublisher(request))) [[unlikely]] {
-    return node_.counters.Drop(session::DropReason::kLeaderChanged);
+void RequestRouter::Submit(std::uint32_t shard, Request&& request) {
+  if (shard == ShardChooser::kOrphaned) [[unlikely]] {
+    if (FindMessage(request) != nullptr) node_.counters.Drop(session::DropReason::kLeaderChanged);
+  } else if (Visit([&](auto& kind) { return this->Prepare(shard, kind); }, request)) {
+    SubmitTo(shard, std::move(request));
   }
-  Forward(std::move(request));
-}
-
-void RequestRouter::Forward(Request&& request) {
-  const Target shard = Visit([this](auto& kind) { return this->Route(kind); }, request);
-  if (shard != kNoShard) SubmitTo(shard, std::move(request));
 }
 
 void RequestRouter::SubmitFromLeader(std::uint32_t shard, Request&& request) {
-  const auto replace_sender = [this, shard](auto& kind) {
+  const auto address = [this, shard]<typename Kind>(Kind& kind) {
     if constexpr (requires { kind.ticket; }) {
       if (kind.ticket.number != 0) {
-        leader_tickets_[++last_ticket_] = {shard, kind.ticket.number};
-        kind.ticket = {store_, last_ticket_};
+        const session::Ticket own = std::exchange(kind.ticket, MakeTicket(++last_ticket_));
+        leader_tickets_[kind.ticket.number] = {shard, own.number};
       }
-    } else if constexpr (requires { kind.scan; }) {
-      kind.connection = store_;
     }
+    if constexpr (std::is_same_v<Kind, request::ScanRetained>) kind.connection = self_;
+    if constexpr (std::is_same_v<Kind, request::Publish>) return GetTarget(kind);
+    if constexpr (std::is_same_v<Kind, request::SetRetained>) {
+      return node_.map.ShardOfRetained(kind.message->view().topic);
+    }
+    if constexpr (requires { kind.shard; }) return kind.shard;
+    return shard;
   };
-  Visit(replace_sender, request);
-  Forward(std::move(request));
+  const std::uint32_t target = Visit(address, request);
+  Submit(target, std::move(request));
 }
 
 void RequestRouter::SubmitTo(std::uint32_t shard, Request&& request) {
-  shards_[shard]->Submit(std::move(request));
+  if (range_.Contains(shard)) return store_.shard(shard).Submit(std::move(request));
+  const std::uint32_t loop = range_.LoopOf(shard);
+  const bool is_for_self = shard == kToPeers && std::get<request::Publish>(request).to.number() ==
+                                                    node_.nodes.self().raw();
+  if (loop != range_.loop && !is_for_self) return links_.Submit(loop, shard, std::move(request));
+  store_.routes().Publish(std::get<request::Publish>(request));
+}
+
+void RequestRouter::CallStream(net::ConnectionHandle sender, streams::Call&& call) {
+  const auto shared = std::make_shared<const streams::Call>(std::move(call));
+  SubmitTo(shared->shard, request::StreamCall{sender, shared});
 }
 
 void RequestRouter::Flush(std::uint64_t now_ms) {
@@ -80,15 +82,15 @@ void RequestRouter::Flush(std::uint64_t now_ms) {
   floors_.Expire(now_ms);
   if (!floors_.has_unsent()) return;
   floors_.Flush(node_.map, now_ms, [this](std::uint32_t shard, std::uint64_t number) {
-    SubmitTo(shard, request::ReadRetainedFloor{{store_, number}, {}});
+    SubmitTo(shard, request::ReadRetainedFloor{MakeTicket(number), {}});
   });
 }
 
 void RequestRouter::DropRequests() {
-  for (const auto& [connection, left] : std::exchange(ending_, {})) *left = 0;
+  held_ends_.clear();
+  successors_.clear();
+  fences_.clear();
   leader_tickets_.clear();
-  orphans_ = std::exchange(connections_, {});
-  high_used_.clear();
   scanner_.Clear();
   floors_.Clear();
   partition_flags_.Clear();
@@ -96,116 +98,111 @@ void RequestRouter::DropRequests() {
 
 // ---- Connections ------------------------------------------------------------------------------
 
-RequestRouter::Target RequestRouter::Route(request::Claim& request) {
-  const net::ConnectionHandle connection = request.claim->connection;
-  if (!routes_.AwaitsPlaceOf(connection)) return AddConnection(*request.claim);
-  routes_.AwaitMessagesOf(connection,
-                          [this, request] { SubmitTo(AddConnection(*request.claim), request); });
-  return kNoShard;
+std::vector<RoutedRequest>* RequestRouter::FindSuccessors(net::ConnectionHandle connection) {
+  if (successors_.empty()) return nullptr;
+  const auto found = successors_.find(GetSlot(connection));
+  return found == successors_.end() ? nullptr : &found->second;
 }
 
-std::uint32_t RequestRouter::AddConnection(const session::ClaimRequest& claim) {
-  const std::uint32_t shard = node_.map.ShardOfClient(claim.client_id);
-  connections_[claim.connection] = {static_cast<std::uint16_t>(shard), 0};
-  return shard;
+bool RequestRouter::Prepare(std::uint32_t shard, request::Claim& request) {
+  auto* const successors = FindSuccessors(request.claim->connection);
+  if (successors != nullptr) successors->emplace_back(shard, std::move(request));
+  return successors == nullptr;
 }
 
-std::uint32_t RequestRouter::FindHome(net::ConnectionHandle connection) const {
-  const auto found = connections_.find(connection);
-  return found == connections_.end() ? 0 : static_cast<std::uint32_t>(found->second.home);
-}
-
-bool RequestRouter::NoteWrite(net::ConnectionHandle connection, std::uint32_t shard) {
-  const auto found = connections_.find(connection);
-  if (found == connections_.end()) return false;
-  if (shard >= Client::kUsedBits) {
-    high_used_[connection].insert(shard);
-  } else {
-    found->second.used |=
-        (std::uint64_t{1} << shard) & ((std::uint64_t{1} << Client::kUsedBits) - 1);
+// Neither the will nor the client's next connection, on any node, may overtake its messages (G4).
+bool RequestRouter::Prepare(std::uint32_t shard, request::End& request) {
+  const net::ConnectionHandle connection = request.end.connection;
+  if (shard != request.home) return PrepareFence(shard, connection, request.home);
+  if (auto* const successors = FindSuccessors(connection)) {
+    successors->emplace_back(shard, request);
+    return false;
   }
+  scanner_.Cancel(connection);
+  floors_.FinishNow(connection);
+  if (request.fences == 0) return true;
+  if (node_.format == directory::kOldestWrittenFormat) successors_.try_emplace(GetSlot(connection));
+  held_ends_[connection].request = request;
+  MaybeReleaseEnd(connection);
+  return false;
+}
+
+bool RequestRouter::PrepareFence(std::uint32_t shard, net::ConnectionHandle connection,
+                                 std::uint32_t home) {
+  if (shard == kToPeers) {
+    store_.routes().AwaitMessagesOf(connection, [=, this, generation = store_.generation()] {
+      if (generation == store_.generation()) ReportFence(connection, home);
+    });
+    return false;
+  }
+  if (store_.shard(shard).HasTakenAll(connection)) {
+    ReportFence(connection, home);
+    return false;
+  }
+  ++fences_.try_emplace(connection, OpenFences{home}).first->second.count;
   return true;
 }
 
-// The client's next connection, on any node, must not overtake this one's messages (G4).
-RequestRouter::Target RequestRouter::Route(request::End& request) {
-  const net::ConnectionHandle connection = request.end.connection;
-  scanner_.Cancel(connection);
-  floors_.FinishNow(connection);
-  routes_.AwaitMessagesOf(
-      connection, [this, request] { SubmitTo(FindHome(request.end.connection), request); },
-      EndInOtherShards(connection));
-  return kNoShard;
+void RequestRouter::ReportFence(net::ConnectionHandle connection, std::uint32_t home) {
+  links_.Call(range_.LoopOf(home), [connection](Store& store) {
+    ++store.router().held_ends_[connection].passed;
+    store.router().MaybeReleaseEnd(connection);
+  });
 }
 
-std::shared_ptr<std::size_t> RequestRouter::EndInOtherShards(net::ConnectionHandle connection) {
-  const auto found = connections_.find(connection);
-  if (found == connections_.end()) return nullptr;
-  const Client client = found->second;
-  std::size_t count = 0;
-  const auto end_in = [&](std::uint32_t shard) {
-    if (shard == client.home || shards_[shard]->HasTakenAll(connection)) return;
-    SubmitTo(shard, request::End{{connection, false, {}, 0}});
-    ++count;
-  };
-  for (std::uint64_t used = client.used; used != 0; used &= used - 1) {
-    end_in(static_cast<std::uint32_t>(std::countr_zero(used)));
+void RequestRouter::MaybeReleaseEnd(net::ConnectionHandle connection) {
+  const auto [request, passed] = held_ends_.at(connection);
+  if (!request || passed < request->fences) return;
+  held_ends_.erase(connection);
+  SubmitTo(request->home, *request);
+  if (auto waiting = successors_.extract(GetSlot(connection))) {
+    for (RoutedRequest& next : waiting.mapped()) Submit(next.shard, std::move(next.request));
   }
-  if (const auto high = high_used_.extract(connection))
-    std::ranges::for_each(high.mapped(), end_in);
-  if (count == 0) return nullptr;
-  return ending_[connection] = std::make_shared<std::size_t>(count);
 }
 
 // ---- Subscriptions ----------------------------------------------------------------------------
 
-RequestRouter::Target RequestRouter::Route(request::Subscribe& request) {
+bool RequestRouter::Prepare(std::uint32_t shard, request::Subscribe& request) {
   const net::ConnectionHandle connection = request.connection;
   floors_.FinishNow(connection);  // Keeps the connection's requests in order.
-  if (!NeedsRetainedFloor()) return FindHome(connection);
+  if (!store_.shared().NeedsRetainedFloor()) return true;
   std::vector<std::string> filters = ListReplayedFilters(request.subscriptions);
-  if (filters.empty()) return FindHome(connection);
-  floors_.Read(
-      connection, std::move(filters),
-      [this, connection, waiting = std::move(request)](session::RetainedFloor floor) mutable {
-        AttachFloor(std::move(floor), waiting.subscriptions);
-        SubmitTo(FindHome(connection), std::move(waiting));
-      });
-  return kNoShard;
+  if (filters.empty()) return true;
+  floors_.Read(connection, std::move(filters),
+               [this, shard, waiting = std::move(request)](session::RetainedFloor floor) mutable {
+                 AttachFloor(std::move(floor), waiting.subscriptions);
+                 SubmitTo(shard, std::move(waiting));
+               });
+  return false;
 }
 
-RequestRouter::Target RequestRouter::Route(request::Unsubscribe& request) {
+bool RequestRouter::Prepare(std::uint32_t /*shard*/, request::Unsubscribe& request) {
   floors_.FinishNow(request.connection);
-  return FindHome(request.connection);
+  return true;
 }
 
-RequestRouter::Target RequestRouter::Route(request::ScanRetained& request) {
+bool RequestRouter::Prepare(std::uint32_t /*shard*/, request::ScanRetained& request) {
   scanner_.Scan(node_.map, request.connection, request.scan, request.filter, request.cursor,
                 request.count);
-  return kNoShard;
+  return false;
 }
 
-RequestRouter::Target RequestRouter::Route(request::ReadRetainedFloor& request) {
+bool RequestRouter::Prepare(std::uint32_t /*shard*/, request::ReadRetainedFloor& request) {
   if (request.filters.empty()) request.filters.emplace_back("#");
   floors_.Read(request.ticket.connection, std::move(request.filters),
                [this, ticket = request.ticket](const session::RetainedFloor& floor) {
                  clients_.OnRetainedFloor(ticket, floor);
                });
-  return kNoShard;
+  return false;
 }
 
 // ---- Messages ---------------------------------------------------------------------------------
 
-RequestRouter::Target RequestRouter::Route(request::Publish& request) {
-  if (request.to.kind() == routing::Destination::Kind::kNode) {
-    routes_.Publish(request);
-    return kNoShard;
-  }
+bool RequestRouter::Prepare(std::uint32_t shard, request::Publish& request) const {
+  if (shard == kToPeers) return true;
   if (session::IsCatchAll(request.to) || !std::ranges::all_of(request.slots, IsForEverybody))
     NameRecipients(request);
-  const std::uint32_t shard = session::SectionOf(request.to);
-  if (request.ticket.connection != store_) NoteWrite(request.origin.connection, shard);
-  return shard;
+  return true;
 }
 
 // Slots mean nothing to another node, and the index reuses them.
@@ -222,36 +219,23 @@ void RequestRouter::NameRecipients(request::Publish& publish) const {
   publish.recipients = std::make_shared<const Recipients>(std::move(recipients));
 }
 
-RequestRouter::Target RequestRouter::Route(request::SetRetained& request) {
-  const mqtt::MessageView& message = request.message->view();
-  const std::uint32_t shard = node_.map.ShardOfRetained(message.topic);
-  // The client's will and its next connection may write the same topic (G4, G7).
-  const bool is_from_client = NoteWrite(request.ticket.connection, shard);
-  request.may_repeat =
-      request.ticket.number != 0 && (message.qos != mqtt::QoS::k0 || !is_from_client);
-  return shard;
-}
-
-RequestRouter::Target RequestRouter::Route(request::Append& request) {
-  NoteWrite(request.ticket.connection, request.shard);
-  return request.shard;
-}
-
-RequestRouter::Target RequestRouter::Route(request::StreamCall& request) const {
-  const bool is_of_session =
-      std::holds_alternative<streams::call::SavePositions>(request.call->body);
-  return is_of_session ? FindHome(request.connection) : request.call->shard;
-}
-
 // ---- Events -----------------------------------------------------------------------------------
+
+bool RequestRouter::ForwardEvent(std::uint64_t loop, Event& event) {
+  if (loop == range_.loop) return false;
+  links_.Deliver(static_cast<std::uint32_t>(loop), std::move(event));
+  return true;
+}
 
 template <typename Body>
 bool RequestRouter::Intercept(Event& event, Body& body) {
   if constexpr (requires { body.ticket; }) {
-    if (event.connection != store_) return false;
+    if (event.connection != self_) return false;
     if (const auto asked = leader_tickets_.extract(body.ticket)) {
       body.ticket = asked.mapped().number;
-      shards_[asked.mapped().shard]->Receive(event);
+      store_.shard(asked.mapped().shard).Receive(event);
+    } else {
+      ForwardEvent(body.ticket % range_.loops, event);
     }
     return true;
   } else {
@@ -260,34 +244,38 @@ bool RequestRouter::Intercept(Event& event, Body& body) {
 }
 
 bool RequestRouter::Intercept(Event& event, event::Ended& /*body*/) {
-  if (const auto ending = ending_.find(event.connection); ending != ending_.end()) {
-    if (--*ending->second == 0) ending_.erase(ending);
-    return true;
-  }
-  connections_.erase(event.connection);
-  orphans_.erase(event.connection);
-  return false;
+  const auto open = fences_.find(event.connection);
+  if (open == fences_.end()) return false;
+  const std::uint32_t home = open->second.home;
+  if (--open->second.count == 0) fences_.erase(open);
+  ReportFence(event.connection, home);
+  return true;
 }
 
-bool RequestRouter::Intercept(Event& /*event*/, event::RetainedFloor& body) {
-  floors_.TakeResponse(body.ticket, body.floor);
+bool RequestRouter::Intercept(Event& event, event::RetainedFloor& body) {
+  if (!ForwardEvent(body.ticket % range_.loops, event)) {
+    floors_.TakeResponse(body.ticket / range_.loops, body.floor);
+  }
   return true;
 }
 
 bool RequestRouter::Intercept(Event& event, event::RetainedPage& body) {
-  if (scanner_.TakePage(event.connection, body.scan, body.messages, body.next)) return true;
-  if (event.connection != store_) return false;
-  body.UnshareMessages();  // The two shards may run on different workers.
-  shards_[QueueDispatcher::ShardOf(body.scan)]->Receive(event);
+  if (const auto loop = scanner_.FindLoop(event.connection, body.scan)) {
+    return ForwardEvent(*loop, event) ||
+           scanner_.TakePage(event.connection, body.scan, body.messages, body.next);
+  }
+  if (event.connection != self_) return false;
+  const std::uint32_t shard = QueueDispatcher::ShardOf(body.scan);
+  if (!ForwardEvent(range_.LoopOf(shard), event)) store_.shard(shard).Receive(event);
   return true;
 }
 
 bool RequestRouter::Intercept(Event& event, event::StreamReply& body) {
   if (event.connection == SinksOf(node_.nodes.self())) {
-    node_.on_sink_reply(body.reply);
+    if (!ForwardEvent(0, event)) node_.on_sink_reply(body.reply);
     return true;
   }
-  if (event.connection != store_) return false;
+  if (event.connection != self_) return false;
   partition_flags_.TakeReply(*body.reply);
   return true;
 }

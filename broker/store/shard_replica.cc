@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "broker/store/request_count.h"
-#include "broker/store/request_router.h"
+#include "broker/store/store.h"
 #include "storage/base/log.h"
 
 namespace tern::replica {
@@ -40,32 +40,13 @@ ShardReplica::ShardReplica(const Environment& environment, std::uint32_t shard)
 
 // ---- Input ------------------------------------------------------------------------------------
 
-void ShardReplica::Submit(Request&& request) {
-  MarkDue();
-  if (!environment_.load.is_collecting()) return proxy_.Submit(std::move(request));
-  environment_.load.AddItems(shard_, 1);
-  queued_requests_.push_back(std::move(request));
-}
-
 void ShardReplica::Take(const std::string& node, const stream::Record& record) {
   MarkDue();
-  if (environment_.load.is_collecting()) {
-    environment_.load.AddBytes(shard_, record.bytes.size());
-    queued_records_.emplace_back(node, record);
-  } else {
-    ReadRecord(node, record);
-  }
+  ReadRecord(node, record);
   // The sender of a body waits for the answers to its chunks.
   if (record.bytes.size() < environment_.bodies.limits.chunk_bytes)
     return environment_.port->AnswerLater(node, record);
   environment_.port->Applied(node, record.stream, record.number);
-}
-
-void ShardReplica::RunQueued() {
-  for (Request& request : queued_requests_) proxy_.Submit(std::move(request));
-  queued_requests_.clear();
-  for (const auto& [node, record] : queued_records_) ReadRecord(node, record);
-  queued_records_.clear();
 }
 
 void ShardReplica::ReadRecord(const std::string& node, const stream::Record& record) {
@@ -102,20 +83,7 @@ void ShardReplica::Tick(std::int64_t now_ms) {
   for (auto* const events : {&output_.events, &client_events_, &delivering_})
     events->shrink_to_fit();
   output_.requests.shrink_to_fit();
-  queued_requests_.shrink_to_fit();
   proxy_.ShrinkToFit();
-}
-
-// A deposed leader writes to the route table when a subscription ends.
-bool ShardReplica::CanRunOnWorker() const {
-  const ShardLeader::Status status = leader_.GetStatus();
-  return status.is_steady && (!status.leads || environment_.routes.IsLedHere(shard_));
-}
-
-void ShardReplica::RunOnWorker() {
-  leader_.Flush();
-  Propose();
-  DispatchEvents();
 }
 
 void ShardReplica::Run(bool has_lease) {
@@ -187,24 +155,29 @@ void ShardReplica::DispatchEvents() {
   MoveItems(output_.events, client_events_);
 }
 
+// The barrier follows the changes through the same queue (G3).
+void ShardReplica::AdvertiseRoutes() {
+  const std::uint64_t barrier = std::exchange(output_.route_barrier, 0);
+  if (nodes_.is_standalone()) return ConfirmRoutes(barrier);
+  environment_.links.Call(0, [shard = shard_, barrier,
+                              changes = std::exchange(output_.route_changes, {})](Store& first) {
+    for (const auto& [share, filter, is_repeat] : changes) {
+      if (is_repeat) {
+        first.routes().RepeatRoute(shard, share, filter);
+      } else {
+        first.routes().StoreRouteChanged(shard, share, filter);
+      }
+    }
+    if (barrier == 0) return;
+    first.routes().Await([&first, shard, barrier] {
+      first.CallShard(shard, [barrier](ShardReplica& own) { own.ConfirmRoutes(barrier); });
+    });
+  });
+}
+
 void ShardReplica::DrainOutput() {
   DispatchEvents();
-  server_.SendDeferred();
-  RouteExchange& routes = environment_.routes;
-  for (const auto& [share, filter, is_repeat] : output_.route_changes) {
-    if (is_repeat) {
-      routes.RepeatRoute(shard_, share, filter);
-    } else {
-      routes.StoreRouteChanged(shard_, share, filter);
-    }
-  }
-  output_.route_changes.clear();
-  if (const std::uint64_t barrier = std::exchange(output_.route_barrier, 0); barrier != 0) {
-    routes.Await([this, barrier] {
-      leader_.ConfirmRoutes(barrier);
-      MarkDue();
-    });
-  }
+  if (!output_.route_changes.empty() || output_.route_barrier != 0) AdvertiseRoutes();
   for (Request& request : output_.requests)
     environment_.router.SubmitFromLeader(shard_, std::move(request));
   output_.requests.clear();
@@ -249,18 +222,22 @@ void ShardReplica::Announce() {
   if (term == 0 || term < term_) return;
   if (term > term_) LeaveRemoteLeader();
   term_ = term;
-  if (remote_ != nullptr) return;
+  RouteTable& routes = environment_.routes;
+  if (remote_ != nullptr || !routes.BecomeLeader(shard_, term, streams_.incarnation)) return;
   is_announced_ = true;
   if (!nodes_.is_standalone()) LogLeadership("became store leader", shard_, {}, term_);
-  environment_.routes.BecomeLeader(shard_, term_);
+  environment_.links.Call(
+      0, [shard = shard_, term, count = routes.CountStepDowns(shard_)](Store& first) {
+        first.routes().BecomeLeader(shard, term, count);
+      });
 }
 
 void ShardReplica::ServeNodes() {
   if (!is_announced_) Announce();
   // A node that lacks a shard's routes publishes to all shards, and only the first one with members
   // of a shared group may choose one (G2). So this one must know the routes of the others.
-  if (is_announced_ && !is_serving_ && remote_ == nullptr && environment_.routes.KnowsAllShards()) {
-    is_serving_ = has_unserved_nodes_ = true;
+  if (is_announced_ && !is_serving_ && remote_ == nullptr && !environment_.routes.has_catch_all()) {
+    is_local_ = is_serving_ = has_unserved_nodes_ = true;
     resumed_.reset();
     proxy_.SetLeader(this);
   }
@@ -278,7 +255,7 @@ void ShardReplica::ServeNodes() {
 void ShardReplica::Resign() {
   if (!std::exchange(is_announced_, false)) return;
   LogLeadership("lost store leadership", shard_, {}, term_);
-  is_serving_ = is_failover_finished_ = false;
+  is_local_ = is_serving_ = is_failover_finished_ = false;
   // The next leader may be known before the Raft group has heard of it.
   if (remote_ == nullptr) proxy_.SetLeader(nullptr);
   environment_.routes.StepDown(shard_);
@@ -288,12 +265,12 @@ void ShardReplica::Resign() {
 void ShardReplica::Follow(const std::string& node, std::uint64_t term) {
   if (term <= term_) return;
   // All this is from and for the previous leader.
-  RunQueued();
   DispatchEvents();
   LeaveRemoteLeader();
   term_ = term;
   // A cluster's only shard follows the directory's leader, which may not have the shard yet.
   if (environment_.node.map.shards > 1) leader_.NoteRemoteLeader();
+  is_local_ = false;
   remote_ = std::make_unique<RemoteLeader>(streams_, node, term);
   proxy_.SetLeader(remote_.get());
   MarkDue();
@@ -308,10 +285,10 @@ void ShardReplica::LeaveRemoteLeader() {
 
 // Two shards that do not know each other's members of a shared group would each choose one (G2).
 bool ShardReplica::KnowsAllRoutes() const {
-  return environment_.routes.KnowsAllShards() &&
+  return !environment_.routes.has_catch_all() &&
          std::ranges::all_of(nodes_.all(), [this](const auto& entry) {
            return !entry.second.is_up || entry.first == nodes_.self() ||
-                  environment_.routes.Heard(entry.first);
+                  environment_.peers.Heard(entry.first);
          });
 }
 
@@ -335,7 +312,6 @@ void ShardReplica::OnNodeRemoved(NodeNumber node, Incarnation incarnation) {
   // The node's next incarnation must get no event of this one's connections.
   DispatchEvents();
   server_.Close(node);
-  server_.SendDeferred();
   MarkDue();
   if (node != nodes_.self()) return;
   may_lead_ = false;
@@ -354,7 +330,7 @@ void ShardReplica::ForgetClients() {
 
 SharedBytes ShardReplica::FindPayload(std::size_t size) const {
   SharedBytes own = proxy_.FindUnansweredPayload(size);
-  return own ? own : environment_.bodies.pool.FindComplete(size);
+  return own ? own : environment_.bodies.pool->FindComplete(size);
 }
 
 net::ConnectionHandle ShardReplica::ConnectionOf(std::string_view client_id) const {

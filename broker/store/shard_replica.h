@@ -3,10 +3,9 @@
 //
 //   router -> ShardProxy -> ShardLeader                                   (local: values)
 //                        -> RemoteLeader -> stream -> ShardServer -> ShardLeader  (remote: bytes)
-//
-// Used on the store thread, and where it says so on a store worker.
 #pragma once
 
+#include <atomic>
 #include <bitset>
 #include <cstdint>
 #include <memory>
@@ -20,27 +19,29 @@
 #include "broker/store/forward/shard_server.h"
 #include "broker/store/leader/shard_leader.h"
 #include "broker/store/membership.h"
-#include "broker/store/routes/route_exchange.h"
+#include "broker/store/routes/route_table.h"
 #include "broker/store/shard_host.h"
+#include "broker/store/shard_links.h"
 #include "broker/store/shard_scheduler.h"
-#include "broker/store/turn_load.h"
 
 namespace tern::replica {
 
 class RequestRouter;
+class RouteExchange;
 
 class ShardReplica final : private ShardProxy::Transport, private wire::Taker, private PageTaker {
  public:
-  // The same for all shards of a node.
+  // The same for all shards of a thread.
   struct Environment {
     NodeContext& node;
     Membership& membership;
     ShardHost& host;
     RequestRouter& router;
-    RouteExchange& routes;
+    RouteTable& routes;
+    const RouteExchange& peers;  // of the first thread
     BodyEnvironment& bodies;
     ShardScheduler& scheduler;
-    TurnLoad& load;
+    ShardLinks& links;
     wire::StreamPort* port;
     // Lets a simulator plant faults.
     void (*edit_output)(LeaderOutput& output) = nullptr;
@@ -48,11 +49,14 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
 
   ShardReplica(const Environment& environment, std::uint32_t shard);
 
-  // A request of this node. While TurnLoad is collecting, it waits for RunQueued().
-  void Submit(Request&& request);
+  // A request of this node.
+  void Submit(Request&& request) {
+    MarkDue();
+    proxy_.Submit(std::move(request));
+  }
   // The local leader has taken all requests of the connection, so it needs no End.
   [[nodiscard]] bool HasTakenAll(net::ConnectionHandle connection) const {
-    return is_local() && queued_requests_.empty() && proxy_.HasSentAll(connection);
+    return is_local() && proxy_.HasSentAll(connection);
   }
   // The response to a request of the local leader.
   void Receive(const Event& response) {
@@ -60,13 +64,10 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
     MarkDue();
   }
 
-  // The steps of a turn. A store worker may call the first two if CanRunOnWorker().
-  void RunQueued();
-  void RunOnWorker();
+  // The steps of a turn.
   void Run(bool has_lease);
   void FlushStreams(std::uint64_t now_ms);
   void Tick(std::int64_t now_ms);
-  [[nodiscard]] bool CanRunOnWorker() const;
   // Run() has left work for the next turn.
   [[nodiscard]] bool is_busy() const {
     return leader_.GetStatus().is_busy || proxy_.CanContinueResume();
@@ -92,8 +93,8 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
 
   // The other nodes have been told that this one leads.
   [[nodiscard]] bool leads() const { return is_announced_; }
-  // The proxy sends to the local leader.
-  [[nodiscard]] bool is_local() const { return is_serving_ && remote_ == nullptr; }
+  // The proxy sends to the local leader. Any thread.
+  [[nodiscard]] bool is_local() const { return is_local_; }
   // Empty if this node leads, or no leader is known.
   [[nodiscard]] std::string GetRemoteLeader() const {
     return remote_ == nullptr ? std::string() : remote_->node();
@@ -130,6 +131,11 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
   void DispatchEvents();
   // The same, and acts on the rest. Calls nothing in the Raft host that could call back.
   void DrainOutput();
+  void AdvertiseRoutes();
+  void ConfirmRoutes(std::uint64_t barrier) {
+    leader_.ConfirmRoutes(barrier);
+    MarkDue();
+  }
 
   const Environment& environment_;
   const LiveNodes& nodes_;
@@ -143,8 +149,6 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
   ShardServer server_;
   std::unique_ptr<RemoteLeader> remote_;
   EventHandler<ShardReplica, &ShardReplica::AcceptRemoteEvent> remote_events_{*this};
-  std::vector<Request> queued_requests_;
-  std::vector<std::pair<std::string, stream::Record>> queued_records_;  // with their node
   std::vector<Hash> hashes_;
 
   std::optional<raft::Term> raft_term_;
@@ -153,6 +157,7 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
   bool is_elected_ = false;    // The leader has been told to lead.
   bool is_announced_ = false;  // It does, and the other nodes have been told.
   bool is_serving_ = false;    // It takes requests.
+  std::atomic<bool> is_local_ = false;
   bool has_unserved_nodes_ = false;
   bool is_failover_finished_ = false;
   std::bitset<kNodesMax> resumed_;

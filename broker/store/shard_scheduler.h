@@ -4,7 +4,7 @@
 // so that its streams are flushed in every turn. A sweep runs all shards, for their deadlines and
 // for the state that they poll. It follows any other turn within the interval.
 //
-// Pure; used on the store thread.
+// Pure.
 #pragma once
 
 #include <algorithm>
@@ -21,9 +21,10 @@ class ShardScheduler {
   // With many shards the interval grows, so that sweeps take a fixed share of the thread.
   static constexpr std::uint64_t kSweptShardsPerMs = 10;
 
-  explicit ShardScheduler(std::uint32_t shards) : states_(shards) {}
+  // For the shards in [first, end).
+  explicit ShardScheduler(std::uint32_t end, std::uint32_t first = 0)
+      : first_(first), states_(end) {}
 
-  // Changes nothing for a shard that is due, so a store worker may call it for its own.
   void MarkDue(std::uint32_t shard) {
     if (states_[shard].is_due) return;
     states_[shard].is_due = true;
@@ -46,8 +47,9 @@ class ShardScheduler {
     is_sweep_ = now_ms >= std::min(deadline_ms_, next_sweep_ms_);
     if (!is_sweep_) return;
     deadline_ms_ = UINT64_MAX;
-    next_sweep_ms_ = now_ms + std::max(kSweepIntervalMs, states_.size() / kSweptShardsPerMs);
-    for (std::uint32_t shard = 0; shard < states_.size(); ++shard) MarkDue(shard);
+    next_sweep_ms_ =
+        now_ms + std::max(kSweepIntervalMs, (states_.size() - first_) / kSweptShardsPerMs);
+    for (std::uint32_t shard = first_; shard < states_.size(); ++shard) MarkDue(shard);
   }
   // The shards to run now. Each stays due until MarkDone(). Valid until the next call.
   [[nodiscard]] std::span<const std::uint32_t> TakeDue() {
@@ -72,6 +74,7 @@ class ShardScheduler {
     bool is_kept = false;
   };
 
+  const std::uint32_t first_;
   std::vector<State> states_;
   std::vector<std::uint32_t> due_;
   std::vector<std::uint32_t> running_;

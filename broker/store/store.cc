@@ -17,32 +17,39 @@ constexpr int kRoundsMax = 4;
 }  // namespace
 
 Store::Store(const Environment& environment, const StoreOptions& options)
-    : hosting_(environment.hosting),
+    : shared_(environment.shared),
+      hosting_(environment.hosting),
       membership_(environment.membership),
       setup_(membership_.GetSetup()),
-      node_{environment.index,
+      links_(*this, life::ShardRange(shared_.map.shards, shared_.loops,
+                                     static_cast<std::uint32_t>(shared_.stores.size()))),
+      node_{shared_,
+            shared_.index,
             environment.settings,
             environment.outbox,
             environment.counters,
-            {hosting_.shards(), setup_.retained_stride},
+            shared_.map,
             options.leader,
             LiveNodes(setup_.self, /*is_standalone=*/setup_.port == nullptr),
             directory::kOldestWrittenFormat},
-      scheduler_(node_.map.shards),
+      bodies_{{}, {}, shared_.bodies},
       publisher_(session::DestinationOf(0, session::SectionName::kSelf), node_.index,
                  static_cast<routing::SharedStrategy>(node_.settings.shared_subscriptions.strategy),
                  options.leader.seed - 1, node_.outbox, node_.counters),
-      routes_(MakeRouteEnvironment()),
-      router_(node_, shards_, routes_, environment.clients),
-      gate_(router_, node_.index, routes_.routes(), node_.counters),
-      executor_(options.workers, shards_, node_.map.shards, hosting_.host(), setup_.transport),
-      shard_environment_{node_,   membership_, hosting_,         router_,    routes_,
-                         bodies_, scheduler_,  executor_.load(), setup_.port} {
+      router_(*this, node_, links_, environment.clients),
+      shard_environment_{
+          node_,          membership_,
+          hosting_,       router_,
+          shared_.routes, range().is_first() ? routes_ : shared_.stores.front()->routes(),
+          bodies_,        scheduler_,
+          links_,         setup_.port} {
+  shared_.stores.push_back(this);
   node_.queue_memory = options.queue_memory;
-  node_.before_route_removal = std::bind_front(&RouteExchange::KeepOwnRoute, &routes_);
-  for (std::uint32_t shard = 0; shard < node_.map.shards; ++shard) {
-    shards_.push_back(std::make_unique<ShardReplica>(shard_environment_, shard));
+  node_.before_route_removal = std::bind_front(&RouteTable::KeepOwnRoute, &shared_.routes);
+  for (std::uint32_t number = range().first; number < range().end; ++number) {
+    shards_.push_back(std::make_unique<ShardReplica>(shard_environment_, number));
     view_.Add(shards_.back()->leader().view());
+    shared_.counters.push_back(&view_.own().back().counters());
   }
   publisher_.TraceWith(shards_.front()->leader().Edit().tracer());
   membership_.Attach(*this, hosting_);
@@ -54,20 +61,22 @@ RouteExchange::Environment Store::MakeRouteEnvironment() {
   };
   const auto on_leader = [this](std::uint32_t shard, const std::string& node, std::uint64_t term) {
     // The membership reports the leader of a cluster's only shard.
-    if (shards_.size() > 1) shards_[shard]->Follow(node, term);
+    if (node_.map.shards == 1) return;
+    CallShard(shard, [node, term](ShardReplica& replica) { replica.Follow(node, term); });
   };
-  return {setup_.self,  setup_.port,    node_.index,      publisher_,
-          node_.frames, node_.counters, bodies_,          node_.delivered_items,
-          on_published, on_leader,      node_.map.shards, node_.options.slice_items};
+  return {setup_.self,    setup_.port, node_.index,
+          shared_.routes, publisher_,  node_.frames,
+          node_.counters, bodies_,     node_.delivered_items,
+          on_published,   on_leader,   node_.options.slice_items};
 }
 
 void Store::AddGroups() {
   const SessionLimits limits = GetUnloggedLimits(node_.settings);
-  for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
-    hosting_.Add(shard,
+  for (std::uint32_t number = range().first; number < range().end; ++number) {
+    hosting_.Add(number,
                  std::make_unique<ShardMachine>(
                      ShardLimits{limits.queue, limits.subscriptions, setup_.bootstrap_leaders},
-                     *shards_[shard]));
+                     shard(number)));
   }
 }
 
@@ -78,49 +87,87 @@ void Store::Tick(std::uint64_t now_ms) {
   for (const auto& shard : shards_) shard->Tick(static_cast<std::int64_t>(now_ms));
 }
 
+bool Store::IsCurrent(std::uint64_t generation) {
+  if (shared_.generation > generation_) membership_.CatchUp();
+  return generation == generation_;
+}
+
+void Store::Receive(ShardBatch& batch) {
+  membership_.CatchUp();
+  if (batch.generation != generation_) return;
+  for (const auto& call : batch.calls) call(*this);
+  for (Event& event : batch.events) router_.Deliver(std::move(event));
+  for (RoutedRequest& each : batch.requests) router_.SubmitTo(each.shard, std::move(each.request));
+}
+
 void Store::Run(std::uint64_t now_ms) {
   membership_.Poll();
-  if (node_.catalog_source.Refresh(node_.catalog)) {
-    usage_.UpdateStreams();
-    for (const auto& shard : shards_) shard->MarkDue();
+  if (shared_.catalog_source.Refresh(node_.catalog)) {
+    if (range().is_first()) usage_.UpdateStreams();
+    for (const auto& each : shards_) each->MarkDue();
   }
-  gate_.Release(node_.options.slice_items, now_ms);
   scheduler_.BeginTurn(now_ms);
   if (scheduler_.is_sweep()) ShareQueueMemory();
+  RunShards(now_ms);
+  usage_.Collect(scheduler_, now_ms);
+  if (range().is_first()) RunNodeTasks(now_ms);
+  // These mark only their own shard, which is active already.
+  for (const std::uint32_t number : scheduler_.active()) {
+    ShardReplica& active = shard(number);
+    active.FlushStreams(now_ms);
+    if (active.is_busy()) active.MarkDue();
+  }
+}
+
+void Store::RunShards(std::uint64_t now_ms) {
   const bool has_lease = membership_.HasLease();
   is_unsettled_ = true;
   for (int round = 0; round < kRoundsMax && is_unsettled_; ++round) {
-    if (std::exchange(knows_all_shards_, routes_.KnowsAllShards()) != routes_.KnowsAllShards()) {
-      for (const auto& shard : shards_) shard->MarkDue();
+    if (knows_all_shards_ == shared_.routes.has_catch_all()) {
+      knows_all_shards_ = !knows_all_shards_;
+      for (const auto& each : shards_) each->MarkDue();
+      links_.WakeOthers();
     }
-    routes_.ReleaseWaiters(now_ms);
+    if (range().is_first()) routes_.ReleaseWaiters(now_ms);
     router_.Flush(now_ms);
     is_unsettled_ = scheduler_.has_due();
-    for (const std::uint32_t shard : scheduler_.TakeDue()) shards_[shard]->Run(has_lease);
+    for (const std::uint32_t number : scheduler_.TakeDue()) shard(number).Run(has_lease);
   }
-  usage_.Collect(scheduler_, now_ms);
-  for (const auto& [to, report] : node_.ledger.Poll(now_ms)) {
+}
+
+void Store::RunNodeTasks(std::uint64_t now_ms) {
+  for (const auto& [to, report] : shared_.ledger.Poll(now_ms)) {
     membership_.SendUsageReport(Incarnation(to), report);
   }
-  bodies_.pool.EvictExpired(now_ms, bodies_.limits);
+  bodies_.pool->EvictExpired(now_ms, bodies_.limits);
   routes_.Flush(now_ms);
-  // These mark only their own shard, which is active already.
-  for (const std::uint32_t number : scheduler_.active()) {
-    ShardReplica& shard = *shards_[number];
-    shard.FlushStreams(now_ms);
-    if (shard.is_busy()) shard.MarkDue();
-  }
+}
+
+// The reactors get their messages first. Whoever is told that those have arrived may send the next
+// ones through another thread (G4).
+void Store::Flush() {
+  node_.delivered_items.Flush();
+  membership_.Flush();
+}
+
+bool Store::is_busy() const {
+  return scheduler_.has_due() || is_unsettled_ || (range().is_first() && routes_.busy()) ||
+         shared_.ledger.HasUncounted(range().loop);
+}
+
+std::uint64_t Store::GetNextTurnMs() const {
+  return std::min(scheduler_.GetNextTurnMs(),
+                  range().is_first() ? shared_.ledger.next_due_ms() : UINT64_MAX);
 }
 
 // Each shard may keep an equal part, and whatever the others leave unused.
 void Store::ShareQueueMemory() {
-  const auto used = static_cast<std::uint64_t>(view_.Sum(&StoreCounters::queue_memory));
-  for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
-    const auto own =
-        static_cast<std::uint64_t>(view_.OfShard(shard).counters().queue_memory.Value());
-    const std::uint64_t left = node_.queue_memory - std::min(node_.queue_memory, used - own);
-    shards_[shard]->SetQueueMemory(
-        std::max<std::uint64_t>(left, node_.queue_memory / shards_.size()));
+  const std::int64_t used = shared_.Sum(&StoreCounters::queue_memory);
+  for (std::uint32_t number = range().first; number < range().end; ++number) {
+    const auto others =
+        static_cast<std::uint64_t>(used - shared_.counters[number]->queue_memory.Value());
+    const std::uint64_t left = node_.queue_memory - std::min(node_.queue_memory, others);
+    shard(number).SetQueueMemory(std::max(left, node_.queue_memory / node_.map.shards));
   }
 }
 
@@ -129,6 +176,8 @@ void Store::ShareQueueMemory() {
 void Store::AddNode(NodeNumber number, const LiveNodes::Node& node) {
   LiveNodes& nodes = node_.nodes;
   nodes.Add(number, node);
+  for (const auto& each : shards_) each->OnNodeAdded(number);
+  if (!range().is_first()) return;
   usage_.UpdateNodes(ticked_ms_);
   if (number == nodes.self()) {
     routes_.Begin(node.stream_incarnation);
@@ -138,27 +187,34 @@ void Store::AddNode(NodeNumber number, const LiveNodes::Node& node) {
   } else if (nodes.all().contains(nodes.self())) {
     routes_.Add(number, node.name, node.stream_incarnation, /*up=*/false);
   }
-  for (const auto& shard : shards_) shard->OnNodeAdded(number);
 }
 
 void Store::SetNodeUp(NodeNumber number) {
   node_.nodes.SetUp(number);
+  RequestSweep();
+  if (!range().is_first()) return;
   usage_.UpdateNodes(ticked_ms_);
   routes_.SetUp(number);
-  RequestSweep();
 }
 
-void Store::RemoveNode(NodeNumber number, const std::function<void()>& on_stepped_down) {
+void Store::RemoveNode(NodeNumber number) {
   const Incarnation incarnation = node_.nodes.GetIncarnation(number);
   node_.nodes.Remove(number);
+  for (const auto& each : shards_) each->OnNodeRemoved(number, incarnation);
+  if (!range().is_first()) return;
   usage_.UpdateNodes(ticked_ms_);
-  for (const auto& shard : shards_) shard->OnNodeRemoved(number, incarnation);
-  if (number != node_.nodes.self()) return routes_.Remove(number);
-  on_stepped_down();
-  for (const auto& shard : shards_) shard->ForgetClients();
+  routes_.Remove(number);
+}
+
+void Store::BeginGeneration(std::uint64_t generation) {
+  generation_ = generation;
+  std::uint64_t known = shared_.generation;
+  while (known < generation && !shared_.generation.compare_exchange_weak(known, generation)) {
+  }
+  for (const auto& each : shards_) each->ForgetClients();
   router_.DropRequests();
-  gate_.Clear();
-  routes_.Begin(0);
+  if (range().is_first()) routes_.Begin(0);
+  links_.Clear();
 }
 
 // ---- Settings ---------------------------------------------------------------------------------
@@ -170,7 +226,7 @@ void Store::SetFormat(directory::FormatVersion format, std::uint32_t required_se
 
 void Store::SetAccess(const auth::Gate& gate) {
   node_.gate = &gate;
-  if (gate.accounts() != nullptr) node_.ledger.UseAccounts(*gate.accounts());
+  if (gate.accounts() != nullptr) shared_.ledger.UseAccounts(*gate.accounts());
   RefreshAccess();
 }
 
@@ -181,7 +237,7 @@ void Store::RefreshAccess() {
 
 void Store::SetResourcePressure(std::uint64_t reclaim_bytes, bool is_disk_full) {
   node_.is_disk_full = is_disk_full;
-  const std::uint64_t share = reclaim_bytes / shards_.size();
+  const std::uint64_t share = reclaim_bytes / node_.map.shards;
   if (std::exchange(node_.reclaim_bytes, share) != share) RequestSweep();
 }
 
@@ -197,21 +253,15 @@ bool Store::ServesAllShards() const {
 }
 
 std::int64_t Store::CountUnanswered() const {
-  std::int64_t count = gate_.held().Value();
+  std::int64_t count = 0;
   for (const auto& shard : shards_) count += shard->proxy().unanswered().Value();
   return count;
 }
 
 ShardEditor Store::EditShardOf(std::string_view client_id) {
-  ShardReplica& shard = *shards_[node_.map.ShardOfClient(client_id)];
-  shard.MarkDue();
-  return shard.leader().Edit();
-}
-
-std::optional<SessionImport> Store::ImportFor(net::ConnectionHandle connection) {
-  ShardReplica& shard = *shards_[router_.FindHome(connection)];
-  shard.MarkDue();
-  return shard.leader().Edit().ImportFor(connection);
+  ShardReplica& home = shard(node_.map.ShardOfClient(client_id));
+  home.MarkDue();
+  return home.leader().Edit();
 }
 
 }  // namespace tern::replica

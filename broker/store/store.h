@@ -1,23 +1,22 @@
-// The session store of one node, standalone or in a cluster: builds its parts and runs their turn.
-// It has no thread and no clock. README.md follows a publish through it.
+// The shards of one thread, standalone or in a cluster: builds their parts and runs their turn. It
+// has no thread and no clock itself. README.md follows a publish through it.
 //
-// Used on the store thread, unless a function says otherwise.
+// Used on that thread, unless a function says otherwise.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 
 #include "broker/store/leader/bridge_queue_editor.h"
-#include "broker/store/request_gate.h"
 #include "broker/store/request_router.h"
-#include "broker/store/shard_executor.h"
+#include "broker/store/retained/retained_usage_exchange.h"
+#include "broker/store/routes/route_exchange.h"
 #include "broker/store/shard_hosting.h"
 #include "broker/store/shard_replica.h"
+#include "broker/store/shared_state.h"
 #include "broker/store/store_view.h"
 #include "broker/store/usage_collector.h"
 
@@ -27,14 +26,13 @@ struct StoreOptions {
   LeaderOptions leader = {};
   // Bytes of queued messages to keep in memory, for all shards.
   std::uint64_t queue_memory = config::Storage().queue_memory;
-  WorkerOptions workers = {};
 };
 
 class Store {
  public:
   // All of it outlives the store.
   struct Environment {
-    routing::Index& index;
+    SharedState& shared;
     const config::Mqtt& settings;
     session::Outbox& outbox;  // to the reactors' ephemeral subscribers
     session::Counters& counters;
@@ -43,30 +41,34 @@ class Store {
     Membership& membership;
   };
 
+  // For the next loop of `shared`.
   Store(const Environment& environment, const StoreOptions& options);
   Store(const Store&) = delete;
   Store& operator=(const Store&) = delete;
 
   // Adds the shards' Raft groups to the hosting, which loads them. Throws what that throws.
   void AddGroups();
-  // Where the reactors send their requests.
-  [[nodiscard]] RequestSink& requests() { return gate_; }
+  // Whether requests that another thread has made in this generation are still to be taken.
+  [[nodiscard]] bool IsCurrent(std::uint64_t generation);
+  // From another shard thread.
+  void Receive(ShardBatch& batch);
+  // Calls `function` with a ShardReplica of any thread; see ShardLinks::Call().
+  template <typename Function>
+  void CallShard(std::uint32_t number, Function function) {
+    links_.Call(range().LoopOf(number),
+                [number, function](Store& store) { function(store.shard(number)); });
+  }
 
-  // A turn: Tick(), executor().RunTurn(), ShardHosting::Receive(), Run(), ShardHosting::Submit().
+  // A turn: Tick(), ShardHosting::Receive(), Run(), ShardHosting::Submit(), Flush(), the
+  // events to the reactors, FlushLinks().
   void Tick(std::uint64_t now_ms);
   void Run(std::uint64_t now_ms);
-  // Before the requests of a turn that may use the store workers.
-  void AllowFork() {
-    if (!gate_.busy()) executor_.BeginTurn();
-  }
+  void Flush();
+  void FlushLinks() { links_.Flush(generation_, shared_.post); }
   // The next turn should come at once.
-  [[nodiscard]] bool is_busy() const {
-    return scheduler_.has_due() || is_unsettled_ || routes_.busy() || gate_.busy();
-  }
+  [[nodiscard]] bool is_busy() const;
   // Otherwise it is due at this time of the loop; UINT64_MAX if never.
-  [[nodiscard]] std::uint64_t GetNextTurnMs() const {
-    return std::min(scheduler_.GetNextTurnMs(), node_.ledger.next_due_ms());
-  }
+  [[nodiscard]] std::uint64_t GetNextTurnMs() const;
   // Makes the next Run() look at all shards.
   void RequestSweep() { scheduler_.RequestSweep(); }
   [[nodiscard]] bool is_sweep() const { return scheduler_.is_sweep(); }
@@ -74,8 +76,9 @@ class Store {
   // For the Membership. The nodes include this one.
   void AddNode(NodeNumber number, const LiveNodes::Node& node);
   void SetNodeUp(NodeNumber number);
-  // If it is this node, `on_stepped_down` is called before its requests are dropped.
-  void RemoveNode(NodeNumber number, const std::function<void()>& on_stepped_down);
+  void RemoveNode(NodeNumber number);
+  // This node's incarnation has ended, and with it all connections and their requests.
+  void BeginGeneration(std::uint64_t generation);
   void SetFormat(directory::FormatVersion format, std::uint32_t required_seal);
 
   // The gate is asked before a will is published in somebody's name. Call again when its rules
@@ -87,48 +90,59 @@ class Store {
   // Whatever waits to be logged is proposed in the next turn.
   void BeginStop();
 
-  // Every shard is led by this node, and takes requests.
+  // Every shard of this thread is led by this node, and takes requests.
   [[nodiscard]] bool ServesAllShards() const;
-  // The requests of this node that wait for a response. Any thread.
+  // The requests that wait for a response from its shards. Any thread.
   [[nodiscard]] std::int64_t CountUnanswered() const;
   // The connection on this node that owns the client ID; null if there is none.
   [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const {
-    return shards_[node_.map.ShardOfClient(client_id)]->ConnectionOf(client_id);
+    return shard(node_.map.ShardOfClient(client_id)).ConnectionOf(client_id);
   }
   [[nodiscard]] ShardEditor EditShardOf(std::string_view client_id);
-  // See ShardEditor::ImportFor().
-  [[nodiscard]] std::optional<SessionImport> ImportFor(net::ConnectionHandle connection);
 
+  [[nodiscard]] const life::ShardRange& range() const { return links_.range(); }
   [[nodiscard]] const StoreView& view() const { return view_; }
-  [[nodiscard]] const ShardReplicas& shards() const { return shards_; }
+  // Those of range().
+  [[nodiscard]] const ShardReplicas& own_shards() const { return shards_; }
+  [[nodiscard]] ShardReplica& shard(std::uint32_t number) const {
+    TERN_CHECK(range().Contains(number), "a shard is used on its own thread");
+    return *shards_[number - range().first];
+  }
+  [[nodiscard]] SharedState& shared() const { return shared_; }
   [[nodiscard]] NodeContext& node() { return node_; }
-  // Any thread. The store acts on a new revision in its next turn.
-  [[nodiscard]] streams::CatalogSource& catalog() { return node_.catalog_source; }
+  [[nodiscard]] std::uint64_t generation() const { return generation_; }
   [[nodiscard]] BodyEnvironment& bodies() { return bodies_; }
+  [[nodiscard]] RequestRouter& router() { return router_; }
+  [[nodiscard]] ShardLinks& links() { return links_; }
+  [[nodiscard]] RetainedUsageExchange& retained_usage() { return retained_usage_; }
+  // That of any thread but the first has no peers, and only delivers to this node's clients.
   [[nodiscard]] RouteExchange& routes() { return routes_; }
-  [[nodiscard]] ShardExecutor& executor() { return executor_; }
   [[nodiscard]] ShardReplica::Environment& shard_environment() { return shard_environment_; }
 
  private:
   [[nodiscard]] RouteExchange::Environment MakeRouteEnvironment();
+  void RunShards(std::uint64_t now_ms);
+  void RunNodeTasks(std::uint64_t now_ms);
   void RefreshAccess();
   void ShareQueueMemory();
 
+  SharedState& shared_;
   ShardHosting& hosting_;
   Membership& membership_;
   const Membership::Setup setup_;
+  ShardLinks links_;
   NodeContext node_;
   BodyEnvironment bodies_;
-  ShardScheduler scheduler_;
+  ShardScheduler scheduler_{range().end, range().first};
   session::Publisher publisher_;  // of messages from other nodes, for this one's ephemeral clients
-  RouteExchange routes_;
+  RouteExchange routes_{MakeRouteEnvironment()};
   RequestRouter router_;
-  RequestGate gate_;
-  ShardExecutor executor_;
   ShardReplica::Environment shard_environment_;
   ShardReplicas shards_;
-  StoreView view_;
-  UsageCollector usage_{node_, shards_};
+  StoreView view_{range()};
+  UsageCollector usage_{node_, shards_, range()};
+  RetainedUsageExchange retained_usage_{shared_.retained_budget, range()};
+  std::uint64_t generation_ = 0;
   std::uint64_t ticked_ms_ = 0;
   bool knows_all_shards_ = false;
   bool is_unsettled_ = false;

@@ -1,6 +1,6 @@
-// Reads the shards of a node by number or client ID, for the admin API and the metrics.
+// Reads the shards of one thread by number or client ID, for the admin API and the metrics.
 //
-// Used on the store thread, except for shards() and the counters.
+// Used on that thread, except for range() and shards().
 #pragma once
 
 #include <cstdint>
@@ -10,20 +10,29 @@
 
 #include "broker/store/leader/shard_view.h"
 #include "broker/store/protocol/shard_map.h"
+#include "cluster/life/shard_range.h"
+#include "storage/base/check.h"
 
 namespace tern::replica {
 
 class StoreView {
  public:
+  explicit StoreView(const life::ShardRange& range) : range_(range) {}
   void Add(const ShardView& shard) { shards_.push_back(shard); }
 
-  [[nodiscard]] std::span<const ShardView> all() const { return shards_; }
-  [[nodiscard]] std::uint32_t shards() const { return static_cast<std::uint32_t>(shards_.size()); }
-  [[nodiscard]] const ShardView& OfShard(std::uint32_t number) const { return shards_[number]; }
-  [[nodiscard]] const ShardView& OfClient(std::string_view client_id) const {
-    return shards_[ShardOf(client_id, shards())];
+  [[nodiscard]] const life::ShardRange& range() const { return range_; }
+  // Those of range().
+  [[nodiscard]] std::span<const ShardView> own() const { return shards_; }
+  // Of the cluster.
+  [[nodiscard]] std::uint32_t shards() const { return range_.shards; }
+  [[nodiscard]] const ShardView& OfShard(std::uint32_t number) const {
+    TERN_CHECK(range_.Contains(number), "a shard is read on its own thread");
+    return shards_[number - range_.first];
   }
-  [[nodiscard]] const Shard& shard(std::uint32_t number) const { return shards_[number].state(); }
+  [[nodiscard]] const ShardView& OfClient(std::string_view client_id) const {
+    return OfShard(ShardOf(client_id, shards()));
+  }
+  [[nodiscard]] const Shard& shard(std::uint32_t number) const { return OfShard(number).state(); }
   [[nodiscard]] std::int64_t now_ms() const { return shards_.front().now_ms(); }
 
   // See ShardView.
@@ -34,15 +43,8 @@ class StoreView {
     return OfClient(client_id).FindSession(client_id);
   }
 
-  // Of all shards.
-  template <typename Member>
-  [[nodiscard]] auto Sum(Member StoreCounters::*member) const {
-    decltype((shards_.front().counters().*member).Value()) sum = 0;
-    for (const ShardView& shard : shards_) sum += (shard.counters().*member).Value();
-    return sum;
-  }
-
  private:
+  const life::ShardRange range_;
   std::vector<ShardView> shards_;
 };
 

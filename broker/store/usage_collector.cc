@@ -13,7 +13,7 @@ void UsageCollector::UpdateNodes(std::uint64_t now_ms) {
   for (const auto& [number, node] : nodes.all()) {
     if (number != nodes.self()) peers[node.incarnation.raw()] = node.is_up;
   }
-  node_.ledger.SetNodes(nodes.GetIncarnation(nodes.self()).raw(), std::move(peers), now_ms);
+  node_.shared.ledger.SetNodes(nodes.GetIncarnation(nodes.self()).raw(), std::move(peers), now_ms);
 }
 
 void UsageCollector::UpdateStreams() {
@@ -29,11 +29,11 @@ void UsageCollector::UpdateStreams() {
 }
 
 void UsageCollector::Collect(const ShardScheduler& scheduler, std::uint64_t now_ms) {
-  tenancy::Ledger& ledger = node_.ledger;
-  if (!scheduler.is_sweep() && !ledger.has_tenants()) return;
+  tenancy::Ledger& ledger = node_.shared.ledger;
+  if (!scheduler.is_sweep() && !ledger.has_tenants() && !ledger.HasUncounted(range_.loop)) return;
   bool has_new_role = false;
   for (const std::uint32_t number : scheduler.active()) {
-    ShardReplica& shard = *shards_[number];
+    ShardReplica& shard = *shards_[number - range_.first];
     has_new_role = has_new_role || is_led_[number] != shard.leads();
     is_led_[number] = shard.leads();
     // Bytes change with every message, and can wait for a sweep.
@@ -42,8 +42,9 @@ void UsageCollector::Collect(const ShardScheduler& scheduler, std::uint64_t now_
       counts->TakeChanges(shard.leads() ? &changes_ : nullptr);
     }
   }
-  if (has_new_role) ledger.RecountAll();
-  for (std::string& tenant : ledger.TakeUncounted()) changes_.try_emplace(std::move(tenant));
+  if (has_new_role) ledger.RecountAll(range_.loop);
+  for (std::string& tenant : ledger.TakeUncounted(range_.loop))
+    changes_.try_emplace(std::move(tenant));
   for (const auto& [tenant, drops] : changes_) Count(tenant, drops, now_ms);
   changes_.clear();
   ledger.Refresh(node_.full_tenants);
@@ -52,17 +53,19 @@ void UsageCollector::Collect(const ShardScheduler& scheduler, std::uint64_t now_
 void UsageCollector::Count(const std::string& tenant, std::uint64_t drops, std::uint64_t now_ms) {
   tenancy::ShardUsage sum;
   std::uint64_t coverage = 0;
-  for (std::uint32_t number = 0; number < shards_.size(); ++number) {
+  for (std::uint32_t number = range_.first; number < range_.end; ++number) {
     if (!is_led_[number]) continue;
-    const tenancy::ShardUsage usage = shards_[number]->leader().tenant_counts()->Get(tenant);
+    const tenancy::ShardUsage usage =
+        shards_[number - range_.first]->leader().tenant_counts()->Get(tenant);
     sum.sessions += usage.sessions;
     sum.subscriptions += usage.subscriptions;
     sum.bytes += usage.bytes;
     coverage += tenancy::WeighShard(number);
   }
-  tenancy::Ledger& ledger = node_.ledger;
+  tenancy::Ledger& ledger = node_.shared.ledger;
   const auto found = stream_bytes_.find(tenant);
-  ledger.SetStored(tenant, sum, coverage, found == stream_bytes_.end() ? 0 : found->second, now_ms);
+  ledger.SetStored(tenant, sum, coverage, found == stream_bytes_.end() ? 0 : found->second, now_ms,
+                   range_.loop);
   if (drops == 0) return;
   tenancy::Figures change = {};
   change[tenancy::figure::kDropped] = drops;

@@ -1,5 +1,5 @@
-// Tells the tenants' Ledger what the store knows: the live nodes, what the shards that this node
-// leads hold, and the limits of streams. Used on the store thread.
+// Tells the tenants' Ledger what the store knows: the live nodes, what the shards that this thread
+// leads hold, and the limits of streams.
 #pragma once
 
 #include <cstdint>
@@ -15,8 +15,8 @@ namespace tern::replica {
 
 class UsageCollector {
  public:
-  UsageCollector(NodeContext& node, const ShardReplicas& shards)
-      : node_(node), shards_(shards), is_led_(node.map.shards) {}
+  UsageCollector(NodeContext& node, const ShardReplicas& shards, const life::ShardRange& range)
+      : node_(node), shards_(shards), range_(range), is_led_(node.map.shards) {}
 
   void UpdateNodes(std::uint64_t now_ms);
   void UpdateStreams();
@@ -28,6 +28,7 @@ class UsageCollector {
 
   NodeContext& node_;
   const ShardReplicas& shards_;
+  const life::ShardRange range_;
   std::vector<bool> is_led_;
   TenantCounts::Changes changes_;
   std::map<std::string, std::uint64_t, std::less<>> stream_bytes_;

@@ -6,7 +6,6 @@
 #include "storage/base/check.h"
 #include "storage/base/damage.h"
 #include "storage/base/log.h"
-#include "storage/base/worker_pool.h"
 
 namespace tern::group {
 namespace {
@@ -214,7 +213,9 @@ void Host::Submit() {
 
 std::optional<std::uint64_t> Host::NextTurn() const {
   if (failed_) return std::nullopt;
-  std::optional<std::uint64_t> next = checkpoints_.NextLook(now_ms_);
+  std::optional<std::uint64_t> next;
+  // Otherwise the last host of the round wakes this one.
+  if (!is_in_round_ || checkpoints_.Running()) next = checkpoints_.NextLook(now_ms_);
   const auto at = [&next](std::uint64_t ms) { next = std::min(next.value_or(UINT64_MAX), ms); };
   if (const auto install = installs_.NextLook(now_ms_)) at(*install);
   if (const auto removal = removals_.NextLook(now_ms_)) at(*removal);
@@ -228,12 +229,7 @@ std::optional<std::uint64_t> Host::NextTurn() const {
 
 void Host::TakeReports() {
   if (room_.exchange(false)) refused_ = false;
-  journal::Ticket ticket(durable_.load());
-  // What became durable during a fork is left for the workers of the next turn.
-  if (const auto lent = std::exchange(lent_durable_, {}); lent && ticket != *lent) {
-    ticket = *lent;
-    Wake();
-  }
+  const journal::Ticket ticket(durable_.load());
   if (ticket == reported_) return;
   reported_ = ticket;
   std::erase_if(awaiting_, [&](Slot* slot) {
@@ -315,7 +311,6 @@ void Host::PumpGroups() {
   // A full submission that the journal refused goes first: a segment has room for one group more
   // than submission_bytes_, not for two.
   if (submission_.records().bytes().size() >= submission_bytes_) HandOver();
-  ReclaimLent();
   if (refused_) return;
   // Pumping a group may touch it or another again, by a proposal of a machine; those are bounded by
   // the groups' limits, so this ends.
@@ -455,20 +450,14 @@ raft::Refusal Host::Propose(raft::GroupId id, std::span<const SharedBytes> comma
     return raft::Refusal::kQueueFull;
   }
   const raft::Refusal refusal = slot.group->Propose(commands, first_tag, urgency, now_);
-  if (refusal == raft::Refusal::kQueueFull) {
-    WorkerPool::RunSerially([this] { proposal_waits_ = true; });
-  }
+  if (refusal == raft::Refusal::kQueueFull) proposal_waits_ = true;
   Touch(slot);
   if (!slot.lazy && slot.group->HoldsLazy()) {
-    WorkerPool::RunSerially([this, &slot] { ScheduleLazy(slot); });
+    if (lazy_.empty()) lazy_due_ms_ = now_ms_ + options_.lazy_ms;
+    slot.lazy = true;
+    lazy_.push_back(&slot);
   }
   return refusal;
-}
-
-void Host::ScheduleLazy(Slot& slot) {
-  if (std::exchange(slot.lazy, true)) return;
-  if (lazy_.empty()) lazy_due_ms_ = now_ms_ + options_.lazy_ms;
-  lazy_.push_back(&slot);
 }
 
 raft::Refusal Host::Read(raft::GroupId group, raft::ReadId read) {
@@ -586,7 +575,7 @@ void Host::Touch(Slot& slot) {
 }
 
 void Host::MarkWritten(Slot& slot) {
-  if (slot.is_lent || std::exchange(slot.in_submission, true)) return;
+  if (std::exchange(slot.in_submission, true)) return;
   written_.push_back(&slot);
 }
 

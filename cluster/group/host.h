@@ -87,6 +87,10 @@ class Host : private journal::Owner {
   // Journal::SubmissionBytesMax() with something to spare. A group whose only voter is here stands
   // for election at once. kCorrupt: tables and journal do not fit each other.
   Status Add(GroupSetup setup);
+  // Before the first turn. These hosts, which include this one and may run on other threads, have
+  // the limits of CheckpointOptions in common. A round that one begins is joined by all, because an
+  // old entry of any of them keeps the journal's segments.
+  void ShareCheckpoints(std::vector<Host*> hosts) { hosts_ = std::move(hosts); }
 
   // The two halves of a turn. `now_ms` is of the loop's clock and never goes back.
   void Receive(std::uint64_t now_ms);
@@ -95,16 +99,6 @@ class Host : private journal::Owner {
     Receive(now_ms);
     Submit();
   }
-  // Running groups on the workers of a WorkerPool, before Receive(): SetTime(), then Lend() for
-  // each group. During the fork its worker may call Step(), Propose() and PumpLent() for it.
-  // Receive() takes the groups back.
-  void SetTime(std::uint64_t now_ms);
-  // Reports for each group that has work roughly how many small entries its next pump handles.
-  void EstimateWork(const std::function<void(raft::GroupId, std::size_t)>& report) const;
-  // False if the group has to stay on this thread, as while writes are refused or stalled.
-  [[nodiscard]] bool Lend(raft::GroupId group);
-  // False, and pumps nothing, if the group's leadership is changing.
-  bool PumpLent(raft::GroupId group);
 
   // When the next turn is due if nobody asks for one before; nothing: never.
   [[nodiscard]] std::optional<std::uint64_t> NextTurn() const;
@@ -204,8 +198,6 @@ class Host : private journal::Owner {
     bool ticking = false;        // in ticking_
     bool lazy = false;           // in lazy_
     bool may_stall = false;
-    bool is_lent = false;               // in lent_
-    journal::Submission staged;         // what it has written while it is lent
     raft::LogIndex committed;           // as last seen while leading
     std::uint64_t announce_due_ms = 0;  // not 0: in unannounced_
     // The journal knows the group when this is durable; 0: it did before.
@@ -220,6 +212,7 @@ class Host : private journal::Owner {
 
   [[nodiscard]] Status OpenLog(const GroupSetup& setup, const table::ShardState& state,
                                std::optional<JournalLog>& log);
+  void SetTime(std::uint64_t now_ms);
   void TakeReports();
   void CheckWriteLatency();
   void TickGroups();
@@ -227,9 +220,6 @@ class Host : private journal::Owner {
   void PostponeAnnouncement(Slot& slot);
   void ScheduleAnnouncement(Slot& slot);
   void AnnounceCommits();
-  void ScheduleLazy(Slot& slot);
-  // Moves staged records into the submission, as long as the journal takes them.
-  void ReclaimLent();
   void PumpGroups();
   void PumpOne(Slot& slot);
   void HandOver();
@@ -238,10 +228,16 @@ class Host : private journal::Owner {
   [[nodiscard]] bool MayInstall() const;
   void RunCheckpoints();
   [[nodiscard]] bool IsCheckpointDue() const;
-  [[nodiscard]] std::uint64_t GetKeepBytes() const;
+  [[nodiscard]] std::uint64_t GetKeepBytes(HostedGroup& group, raft::LogIndex checkpoint) const;
+  void MaybeCountLag();
   // Whether a write must wait for the running round; if so, the stall is recorded.
   [[nodiscard]] bool StallWrite(const Slot& slot, bool is_large);
   void BeginRound();
+  void ContinueRound();
+  // Of all that share checkpoints.
+  [[nodiscard]] std::uint64_t Sum(Gauge Host::*gauge) const;
+  [[nodiscard]] std::uint64_t FindNewestRound() const;
+  void WakeOtherHosts();
   // Drops checkpointed entries that are no longer kept for lagging members.
   void CompactAgain();
   void CompactLogs(const Checkpoints::Done& done);
@@ -271,8 +267,6 @@ class Host : private journal::Owner {
   std::vector<Slot*> awaiting_;
   std::vector<Slot*> ticking_;
   std::vector<Slot*> lazy_;
-  std::vector<Slot*> lent_;
-  std::optional<journal::Ticket> lent_durable_;  // durable_ at this turn's last Lend()
   std::vector<Slot*> unannounced_;
   std::uint64_t spare_followers_due_ms_ = 0;
   journal::Submission submission_;
@@ -299,6 +293,14 @@ class Host : private journal::Owner {
 
   Gauge log_bytes_;
   Gauge young_bytes_;
+  std::vector<Host*> hosts_{this};
+  // For the other hosts: groups with a member that lacks many entries, or checkpointed ones.
+  Gauge lagging_;
+  Gauge catching_up_;
+  std::uint64_t lag_counted_ms_ = 0;
+  Counter rounds_begun_;
+  Counter rounds_ended_;
+  bool is_in_round_ = false;  // any of `hosts_`, as of this turn
 
   bool proposal_waits_ = false;
 };

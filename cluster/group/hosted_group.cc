@@ -122,12 +122,6 @@ bool HostedGroup::Pump(Clock::time_point now) {
   return written;
 }
 
-bool HostedGroup::IsStable() const {
-  const raft::Status status = core_->GetStatus();
-  return office_ == raft::Ready::Office{status.role, status.term, status.leader} &&
-         in_office_ == (status.role == raft::Role::kLeader) && !restore_ && !status.halted;
-}
-
 bool HostedGroup::Store(raft::Ready& ready) {
   if (ready.store.Empty()) return false;
   if (restore_ && !restore_->in_tables) {

@@ -79,9 +79,6 @@ class HostedGroup {
 
   // Does all that can be done now. True if something was written that is to be submitted.
   bool Pump(Clock::time_point now);
-  // Whether the next Pump() leaves the leader and the role of the machine as they are.
-  [[nodiscard]] bool IsStable() const;
-  void SetOutput(journal::Submission& out) { log_.SetOutput(out); }
   void Submitted(journal::Ticket ticket) { log_.Submitted(ticket); }
   // True if there is something to pump.
   bool ReportDurable(journal::Ticket ticket);

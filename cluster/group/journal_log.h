@@ -19,7 +19,6 @@ class JournalLog : public raft::LogStore {
  public:
   // What is written goes into `out`, which outlives this.
   JournalLog(journal::GroupLog log, journal::Submission& out) : log_(std::move(log)), out_(&out) {}
-  void SetOutput(journal::Submission& out) { out_ = &out; }
   // A new group with these members; for a joining replica none.
   static JournalLog Create(journal::GroupId group, const raft::Membership& founding,
                            journal::Submission& out);

@@ -5,7 +5,7 @@
 
 namespace tern::group {
 
-// Called on the host's thread or its workers; never waits. A message may be lost, repeated or late.
+// Called on the host's thread; never waits. A message may be lost, repeated or late.
 class Transport {
  public:
   virtual ~Transport() = default;

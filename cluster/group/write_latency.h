@@ -80,4 +80,9 @@ class SlowWriteDetector {
   bool slow_ = false;
 };
 
+// How long the write has been pending if that is slow, else 0.
+[[nodiscard]] inline std::uint64_t GetSlowPendingMs(const WriteSample& write) {
+  return !write.done && write.pending_ms >= SlowWriteDetector::kSlowWriteMs ? write.pending_ms : 0;
+}
+
 }  // namespace tern::group

@@ -1,4 +1,4 @@
-// What the control thread (Controller) and the store thread (Member) tell each other. Each value
+// What the control thread (Controller) and the shard threads (Member) tell each other. Each value
 // describes one moment, so a late one is as safe to act on as a late message from another node.
 #pragma once
 
@@ -21,9 +21,11 @@ struct DirectoryView {
   directory::NodeId leader;
   raft::Term term;
   bool leads = false;
-  bool has_successor = false;       // if it leads
-  bool has_live_quorum = false;     // see HasLiveQuorum()
-  std::uint64_t slow_write_ms = 0;  // how long a slow journal write has been pending
+  bool has_successor = false;              // if it leads
+  bool has_live_quorum = false;            // see HasLiveQuorum()
+  std::uint64_t slow_write_ms = 0;         // how long a slow journal write has been pending
+  std::uint64_t generation = 0;            // how many incarnations of this process have ended
+  std::vector<directory::NodeId> demoted;  // as the first shard loop has reported
 
   friend bool operator==(const DirectoryView&, const DirectoryView&) = default;
 };
@@ -33,12 +35,15 @@ struct StoreReport {
   raft::LogIndex applied;
   directory::Incarnation incarnation;
   bool is_up = false;
+  std::uint64_t slow_write_ms = 0;  // as above
+  std::uint64_t checkpoints = 0;    // rounds of the shards
+  bool wants_checkpoint = false;    // of the directory
+
+  // Only the first loop reports the rest.
   std::vector<directory::NodeId> unreachable;  // of the nodes that are alive in that view
   std::vector<directory::NodeId> demoted;
   // The committed voters of the first shard. Empty unless this node leads the directory.
   std::vector<raft::ReplicaId> first_shard_voters;
-  std::uint64_t checkpoints = 0;  // rounds of the shards
-  bool wants_checkpoint = false;  // of the directory
 };
 
 }  // namespace tern::life

@@ -16,6 +16,7 @@ Controller::Controller(MemberOptions options, Environment environment)
     : options_(std::move(options)),
       environment_(std::move(environment)),
       self_(options_.GetSelf()),
+      loops_(environment_.loops),
       lease_(options_.lease) {}
 
 std::unique_ptr<group::Machine> Controller::MakeMachine() {
@@ -32,7 +33,7 @@ void Controller::Attach(group::Host& host) {
 void Controller::Turn(std::uint64_t now_ms) {
   now_ms_ = now_ms;
   status_ = host_->Find(directory::kGroup)->core().GetStatus();
-  TakeReport();
+  TakeReports();
   if (has_changed_) {
     UpdateIncarnation();
     placement_.Update(is_registered(), now_ms);
@@ -56,25 +57,40 @@ void Controller::Turn(std::uint64_t now_ms) {
   has_changed_ = false;
 }
 
-void Controller::TakeReport() {
-  std::optional<StoreReport> report = reports_.Take();
-  const StallDetector before = stalls_;
-  // A store that is not registered yet may be replaying its journal.
-  stalls_.Update(report.has_value() || store_.incarnation == Incarnation(0), now_ms_);
-  if (report) {
+void Controller::MergeReports() {
+  store_ = loops_.front().last;
+  stalls_ = {};
+  for (const LoopState& loop : loops_) {
+    store_.applied = std::min(store_.applied, loop.last.applied);
+    if (loop.last.incarnation != store_.incarnation) store_.incarnation = Incarnation(0);
+    store_.is_up = store_.is_up && loop.last.is_up;
+    store_.slow_write_ms = std::max(store_.slow_write_ms, loop.last.slow_write_ms);
+    if (loop.stalls.silent_ms() > stalls_.silent_ms()) stalls_ = loop.stalls;
+  }
+  if (stalls_.is_stalled()) store_.demoted.push_back(self_);
+}
+
+void Controller::TakeReports() {
+  for (LoopState& loop : loops_) {
+    std::optional<StoreReport> report = loop.reports.Take();
+    // A store that is not registered yet may be replaying its journal.
+    loop.stalls.Update(report.has_value() || loop.last.incarnation == Incarnation(0), now_ms_);
+    if (!report) continue;
     // An old entry of the directory would keep all later segments of the journal.
-    if (report->checkpoints != store_.checkpoints) host_->ReleaseJournal();
+    if (report->checkpoints != loop.last.checkpoints) host_->ReleaseJournal();
     if (report->wants_checkpoint) host_->HastenCheckpoint();
-    store_ = *std::move(report);
-    if (!before.is_stalled()) return;
+    loop.last = *std::move(report);
+  }
+  const StallDetector before = stalls_;
+  MergeReports();
+  if (before.is_stalled() && !stalls_.is_stalled()) {
     log::Info("the store thread is running again");
-  } else if (stalls_.is_stalled() != before.is_stalled()) {
+  } else if (stalls_.is_stalled() && !before.is_stalled()) {
     metrics_.store_stalls.Add();
-    store_.demoted.push_back(self_);
     log::Warn(
         "the store thread is stalled; other nodes take over its shards. Check for CPU throttling "
         "or swapping");
-  } else if (stalls_.is_hung() != before.is_hung()) {
+  } else if (stalls_.is_hung() && !before.is_hung()) {
     log::Warn(
         "the store thread is still stalled; the serving lease is not renewed until it runs again");
   } else {
@@ -98,7 +114,10 @@ void Controller::UpdateIncarnation() {
   const bool is_alive = self != nullptr && self->Alive() && self->boot == options_.boot;
   const Incarnation current = is_alive ? self->incarnation : Incarnation(0);
   if (current == incarnation_) return;
-  if (is_registered()) store_applied_min_ = status_.applied;
+  if (is_registered()) {
+    store_applied_min_ = status_.applied;
+    ++generation_;
+  }
   incarnation_ = current;
   next_registration_ms_ = 0;
   lease_.Forget();
@@ -173,12 +192,16 @@ void Controller::PublishView() {
              std::ranges::count(store_.unreachable, node->id) == 0;
     });
   }
-  const group::WriteSample& write = host_->write_timer().sample();
-  if (!write.done && write.pending_ms >= group::SlowWriteDetector::kSlowWriteMs)
-    view.slow_write_ms = write.pending_ms;
+  view.slow_write_ms =
+      std::max(store_.slow_write_ms, group::GetSlowPendingMs(host_->write_timer().sample()));
+  view.generation = generation_;
+  view.demoted = loops_.front().last.demoted;
   if (view == view_) return;
   view_ = view;
-  if (views_.Put(std::move(view))) environment_.wake_store();
+  const std::uint64_t waiting = views_.Put(std::move(view));
+  for (std::uint32_t loop = 0; loop < loops_.size(); ++loop) {
+    if ((waiting >> loop & 1U) != 0) environment_.wake_store(loop);
+  }
 }
 
 void Controller::SendToLeader(const Word& message) {

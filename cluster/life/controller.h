@@ -1,10 +1,10 @@
 // This node's part in the directory: it registers, renews its serving lease, and leads the
 // directory when elected (cluster rules 1, 2 and 4).
 //
-//   Controller, control thread  -- DirectoryView -->  Member, store thread
+//   Controller, control thread  -- DirectoryView -->  Member, on each shard thread
 //                               <-- StoreReport ---
 //
-// Lease requests vouch only for what the store has reported. Time is CLOCK_BOOTTIME.
+// Lease requests vouch only for what all of them have reported. Time is CLOCK_BOOTTIME.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cluster/life/directory_leadership.h"
 #include "cluster/life/directory_machine.h"
@@ -32,7 +33,8 @@ class Controller final : private DirectoryMachine::Owner {
   struct Environment {
     SendToNode send;
     std::function<void(std::uint64_t until_ms)> on_lease;  // 0: this node may not serve
-    std::function<void()> wake_store;
+    std::function<void(std::uint32_t loop)> wake_store;
+    std::uint32_t loops = 1;
   };
 
   Controller(MemberOptions options, Environment environment);
@@ -56,18 +58,25 @@ class Controller final : private DirectoryMachine::Owner {
   // Any thread.
   [[nodiscard]] const MemberOptions& options() const { return options_; }
   [[nodiscard]] Mailbox<DirectoryView>& views() { return views_; }
-  [[nodiscard]] Mailbox<StoreReport>& reports() { return reports_; }
+  [[nodiscard]] Mailbox<StoreReport>& reports(std::uint32_t loop) { return loops_[loop].reports; }
   [[nodiscard]] const ControllerMetrics& metrics() const { return metrics_; }
   [[nodiscard]] const PlacementMonitor& placement() const { return placement_; }
 
  private:
+  struct LoopState {
+    Mailbox<StoreReport> reports;
+    StoreReport last;
+    StallDetector stalls;
+  };
+
   // DirectoryMachine::Owner
   void OnApplied(const directory::Applied& applied, raft::LogIndex index) override;
   void OnOffice(bool leads, raft::Term term) override;
   void OnConfirmed(raft::ReadId read, raft::LogIndex index) override;
 
   [[nodiscard]] bool is_registered() const { return incarnation_ != Incarnation(0); }
-  void TakeReport();
+  void TakeReports();
+  void MergeReports();
   void AnnounceDemotion() const;
   void UpdateIncarnation();
   void AnswerJoinRequests();
@@ -92,12 +101,13 @@ class Controller final : private DirectoryMachine::Owner {
   std::optional<DirectoryLeadership> leadership_;
 
   Mailbox<DirectoryView> views_;
-  Mailbox<StoreReport> reports_;
+  std::vector<LoopState> loops_;
   DirectoryView view_;
-  StoreReport store_;
-  StallDetector stalls_;
+  StoreReport store_;     // what holds for all loops
+  StallDetector stalls_;  // of the loop that has been silent longest
 
   Incarnation incarnation_;
+  std::uint64_t generation_ = 0;
   // Before this node registers, the store has to be running and have ended the last incarnation.
   raft::LogIndex store_applied_min_{1};
   bool is_deregistering_ = false;

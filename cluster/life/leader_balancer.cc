@@ -21,8 +21,9 @@ constexpr std::uint64_t kTransferLagMax = 256;
 LeaderBalancer::LeaderBalancer(Environment environment)
     : environment_(std::move(environment)),
       member_(environment_.member),
-      leaderless_since_ms_(environment_.shards),
-      leads_(environment_.shards) {}
+      range_(member_.range()),
+      leaderless_since_ms_(range_.shards),
+      leads_(range_.shards) {}
 
 void LeaderBalancer::UpdatePlacement() {
   candidates_ = directory::ListPreferredLeaders(member_.directory());
@@ -45,7 +46,7 @@ LeaderBalancer::Rank LeaderBalancer::RankNode(const directory::Node& node) const
   if (!is_usable) return Rank::kIneligible;
   if (node.duty != directory::Node::Duty::kFull) return Rank::kDraining;
   // Arbiters end the list of candidates, so a demoted server comes before them.
-  const bool is_avoided = member_.disks().IsDemoted(node.id) || node.profile.arbiter;
+  const bool is_avoided = member_.IsDemoted(node.id) || node.profile.arbiter;
   return is_avoided ? Rank::kAvoided : Rank::kEligible;
 }
 
@@ -94,7 +95,7 @@ NodeId LeaderBalancer::ChooseByRank(std::uint32_t shard) const {
 
 void LeaderBalancer::Balance(std::uint64_t now_ms) {
   RecheckLinks(now_ms);
-  for (std::uint32_t shard = 0; shard < environment_.shards; ++shard) BalanceShard(shard, now_ms);
+  for (std::uint32_t shard = range_.first; shard < range_.end; ++shard) BalanceShard(shard, now_ms);
 }
 
 void LeaderBalancer::BalanceShard(std::uint32_t shard, std::uint64_t now_ms) {
@@ -108,8 +109,8 @@ void LeaderBalancer::BalanceShard(std::uint32_t shard, std::uint64_t now_ms) {
   const bool is_preferred = preferred == member_.self();
   // The preferred leader cannot win a group whose last entry only another node has. That node wins
   // and transfers, unless its slow disk would hold up the election.
-  const bool may_campaign = is_preferred || (!member_.disks().IsDemoted(member_.self()) &&
-                                             since_ms != 0 && now_ms >= since_ms + kHeadStartMs);
+  const bool may_campaign = is_preferred || (!member_.IsDemoted(member_.self()) && since_ms != 0 &&
+                                             now_ms >= since_ms + kHeadStartMs);
   raft::Core& core = host_->Find(group)->core();
   const raft::Status status = core.GetStatus();
   const bool has_leader = status.leader != raft::kNoReplica;
@@ -157,13 +158,14 @@ void LeaderBalancer::RecheckLinks(std::uint64_t now_ms) {
 }
 
 void LeaderBalancer::Suspect(const directory::Node& node, bool led_directory) {
-  environment_.on_suspect(node);
   HastenElections(node.id);
+  if (!range_.is_first()) return;
+  environment_.on_suspect(node);
   // One voter campaigns at once, so that no random timeout has to choose among them.
   const directory::Directory& directory = member_.directory();
   const std::vector<NodeId> up = directory.nodes().Up();
   const auto successor = std::ranges::find_if(up, [&](NodeId other) {
-    return other != node.id && !member_.disks().IsDemoted(other) &&
+    return other != node.id && !member_.IsDemoted(other) &&
            !directory.nodes().Find(other)->profile.arbiter && HostsFirstShard(directory, other);
   });
   member_.SuspectNode(node.id,
@@ -171,7 +173,7 @@ void LeaderBalancer::Suspect(const directory::Node& node, bool led_directory) {
 }
 
 void LeaderBalancer::HastenElections(NodeId node) {
-  for (std::uint64_t number = 1; number <= environment_.shards; ++number) {
+  for (std::uint64_t number = range_.first + 1; number <= range_.end; ++number) {
     const raft::GroupId group(number);
     const raft::ReplicaId replica = FindReplica(node, group);
     if (replica != raft::kNoReplica) host_->PeerDown(replica, group);
@@ -187,7 +189,7 @@ raft::ReplicaId LeaderBalancer::FindReplica(NodeId node, raft::GroupId group) co
 }
 
 bool LeaderBalancer::HasLeadershipToTransfer() const {
-  for (std::uint64_t number = 1; number <= environment_.shards; ++number) {
+  for (std::uint64_t number = range_.first + 1; number <= range_.end; ++number) {
     const group::HostedGroup& group = *host_->Find(raft::GroupId(number));
     if (group.Leads() && group.core().LatestMembership().voters.size() > 1) return true;
   }

@@ -1,8 +1,8 @@
 // Moves the leadership of each shard to its preferred leader.
 //
-// Every node runs one and acts on its own replicas only: the preferred leader campaigns, and any
-// other leader transfers to it. The only shard of a cluster follows the directory's leader, as
-// nodes of release 0.7 expect. A broken link starts elections without waiting for a timeout.
+// Every shard thread runs one and acts on its own replicas only: the preferred leader campaigns,
+// and any other leader transfers to it. The only shard of a cluster follows the directory's leader,
+// as nodes of release 0.7 expect. A broken link starts elections without waiting for a timeout.
 //
 // Home: the thread of the host.
 #pragma once
@@ -25,7 +25,6 @@ class LeaderBalancer {
  public:
   struct Environment {
     Member& member;
-    std::uint16_t shards = 0;
     std::function<bool(NodeId)> is_linked;
     // Whether a replica on this node has diverged and awaits a snapshot.
     std::function<bool()> is_resyncing;
@@ -47,7 +46,7 @@ class LeaderBalancer {
   // The directory has a leader in a new term, which the only shard follows.
   void OnDirectoryLeader(NodeId leader);
 
-  [[nodiscard]] bool follows_directory() const { return environment_.shards == 1; }
+  [[nodiscard]] bool follows_directory() const { return range_.shards == 1; }
   // 0 if none is known.
   [[nodiscard]] NodeId GetPreferredLeader(std::uint32_t shard) const;
   // Whether this node is to serve the shard: as its preferred leader, or while that one catches up.
@@ -77,6 +76,7 @@ class LeaderBalancer {
 
   const Environment environment_;
   Member& member_;
+  const ShardRange range_;
   group::Host* host_ = nullptr;
   // By shard, in order of preference; empty until the directory is known.
   std::vector<std::vector<NodeId>> candidates_;

@@ -22,9 +22,11 @@ bool AwaitsReplicas(const directory::Directory& directory, NodeId node) {
 
 }  // namespace
 
-Member::Member(Controller& controller, Post post, SendToNode send, Listener& listener)
+Member::Member(Controller& controller, const ShardRange& range, Post post, SendToNode send,
+               Listener& listener)
     : controller_(controller),
       options_(controller.options()),
+      range_(range),
       post_(std::move(post)),
       listener_(listener),
       self_(options_.GetSelf()),
@@ -41,7 +43,7 @@ void Member::Attach(group::Host& host) {
 
 void Member::TakeSeats() {
   TakeView();
-  own_seats_.Turn(false);
+  own_seats_.Turn(range_, false);
 }
 
 bool Member::Keeps(NodeId node) const {
@@ -75,18 +77,19 @@ bool Member::over() const {
 
 void Member::Turn(std::uint64_t now_ms) {
   missed_step_down_ = false;
-  const bool has_new_view = TakeView();
+  const bool has_taken_view = TakeView();
   const bool has_changed = std::exchange(has_changed_, false);
   if (has_changed) NotifyListener();
-  disks_.Turn(host_->write_timer(), view_.slow_write_ms, now_ms);
+  if (range_.is_first()) disks_.Turn(host_->write_timer(), view_.slow_write_ms, now_ms);
   if (now_ms >= next_reconcile_ms_) {
     next_reconcile_ms_ = now_ms + kReconcileMs;
     ReconcileReplicas();
     if (options_.desk != nullptr) {
       options_.desk->surveys().Evaluate(
-          [this](const SurveyRequest& request) { return MakeSurveyReport(request); });
+          [this](const SurveyRequest& request) { return MakeSurveyReport(request); }, range_.loop,
+          range_.loops);
     }
-  } else if (!has_new_view) {
+  } else if (!has_taken_view) {
     return;
   }
   SendReport();
@@ -94,7 +97,7 @@ void Member::Turn(std::uint64_t now_ms) {
 }
 
 bool Member::TakeView() {
-  std::optional<DirectoryView> view = controller_.views().Take();
+  std::optional<DirectoryView> view = controller_.views().Take(range_.loop);
   if (!view) return false;
   if (view->directory != view_.directory) {
     directory_ = *view->directory;
@@ -119,6 +122,9 @@ void Member::NotifyListener() {
       continue;
     NotifyEnded(id, known_.extract(known).mapped().incarnation);
   }
+  if (std::exchange(generation_, view_.generation) != view_.generation) {
+    listener_.OnGeneration(generation_);
+  }
   for (const auto& [id, node] : nodes) {
     // The directory may still show an earlier process of this node.
     if (!node.Alive() || (id == self_ && node.boot != options_.boot)) continue;
@@ -127,14 +133,15 @@ void Member::NotifyListener() {
     if (is_new) listener_.OnAlive(id, node.name, node.incarnation);
     if (node.life != directory::Node::Life::kUp || std::exchange(known->second.is_up, true))
       continue;
-    log::Info("node up", {{"node", node.name}, {"incarnation", node.incarnation.raw()}});
+    if (range_.is_first())
+      log::Info("node up", {{"node", node.name}, {"incarnation", node.incarnation.raw()}});
     listener_.OnUp(id);
   }
 }
 
 void Member::NotifyEnded(NodeId id, Incarnation ended) {
   if (id == self_) incarnation_ = Incarnation(0);
-  if (id == self_ && !is_deregistering_) {
+  if (id == self_ && !is_deregistering_ && range_.is_first()) {
     gauges_.lives_ended.Add();
     log::Warn("this node was declared down; disconnecting its clients and registering again");
   }
@@ -142,28 +149,40 @@ void Member::NotifyEnded(NodeId id, Incarnation ended) {
 }
 
 void Member::ReconcileReplicas() {
-  seating_.Turn();
-  own_seats_.Turn(incarnation_ != Incarnation(0));
+  seating_.Turn(range_);
+  own_seats_.Turn(range_, incarnation_ != Incarnation(0));
+}
+
+bool Member::IsDemoted(NodeId node) const {
+  return range_.is_first() ? disks_.IsDemoted(node) : std::ranges::count(view_.demoted, node) != 0;
 }
 
 void Member::SendReport() {
   StoreReport report;
   report.applied = view_.applied;
   report.incarnation = incarnation_;
+  report.is_up = known_.contains(self_) && known_.at(self_).is_up;
+  report.checkpoints = host_->checkpoint_counters().rounds.Value();
+  report.wants_checkpoint = own_seats_.wants_checkpoint();
+  if (range_.is_first()) {
+    AddNodesTo(report);
+  } else {
+    report.slow_write_ms = group::GetSlowPendingMs(host_->write_timer().sample());
+  }
+  controller_.reports(range_.loop).Put(std::move(report));
+}
+
+void Member::AddNodesTo(StoreReport& report) const {
   if (disks_.IsDemoted(self_)) report.demoted.push_back(self_);
   // Without an incarnation this node has no links, and may still have to transfer the directory.
   const bool has_links = incarnation_ != Incarnation(0) && !is_deregistering_;
   for (const auto& [id, node] : known_) {
-    if (id == self_) report.is_up = node.is_up;
     if (id == self_) continue;
     // Joining nodes too: only this node knows whether they have all of its routes.
     if (has_links && !listener_.IsLinked(id)) report.unreachable.push_back(id);
     if (node.is_up && disks_.IsDemoted(id)) report.demoted.push_back(id);
   }
   if (leads()) report.first_shard_voters = seating_.ListFirstShardVoters();
-  report.checkpoints = host_->checkpoint_counters().rounds.Value();
-  report.wants_checkpoint = own_seats_.wants_checkpoint();
-  controller_.reports().Put(std::move(report));
 }
 
 std::optional<SurveyReport> Member::MakeSurveyReport(const SurveyRequest& request) const {
@@ -174,16 +193,17 @@ std::optional<SurveyReport> Member::MakeSurveyReport(const SurveyRequest& reques
     return std::nullopt;
   }
   SurveyReport report{asker->boot, !asker->Alive(), {}};
-  if (view_.has_live_quorum) report.groups.push_back(0);
+  if (view_.has_live_quorum && range_.is_first()) report.groups.push_back(0);
   std::uint16_t group = 0;
   for (const directory::ShardPlace& place : directory_.placement().shards()) {
+    if (!range_.Contains(group++)) continue;
     const auto is_live = [&](std::uint64_t replica) {
       const directory::Seat* const seat = place.Find(raft::ReplicaId(replica));
       const directory::Node* const node = seat == nullptr ? nullptr : nodes.Find(seat->node);
       return node != nullptr && node->life == directory::Node::Life::kUp &&
              (node->id == self_ || listener_.IsLinked(node->id));
     };
-    if (HasLiveQuorum(host_->Find(raft::GroupId(++group))->core(), is_live)) {
+    if (HasLiveQuorum(host_->Find(raft::GroupId(group))->core(), is_live)) {
       report.groups.push_back(group);
     }
   }
@@ -200,7 +220,7 @@ void Member::TransferLeadership() {
 
 void Member::Deregister() {
   is_deregistering_ = true;
-  post_([this] { controller_.Deregister(); });
+  if (range_.is_first()) post_([this] { controller_.Deregister(); });
 }
 
 void Member::SuspectNode(NodeId node, bool campaigns) {

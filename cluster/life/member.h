@@ -1,6 +1,6 @@
-// Membership as the store thread has it: a copy of the directory, whose changes it tells its
-// listener, and the replica assignment of this node's shards. It reports to the Controller what the
-// store has acted on.
+// Membership as one shard thread has it: a copy of the directory, whose changes it tells its
+// listener, and the replica assignment of its shards. It reports to the Controller what the thread
+// has acted on. That of the first thread also judges links and disks, and speaks for the node.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include "cluster/life/disk_monitor.h"
 #include "cluster/life/own_seats.h"
 #include "cluster/life/seating.h"
+#include "cluster/life/shard_range.h"
 
 namespace tern::life {
 
@@ -32,6 +33,9 @@ class Member {
     virtual void OnAlive(NodeId node, const std::string& name, Incarnation incarnation) = 0;
     virtual void OnUp(NodeId node) = 0;
     virtual void OnEnded(NodeId node, Incarnation incarnation) = 0;
+    // See DirectoryView::generation. Follows OnEnded(), unless this thread never saw that
+    // incarnation.
+    virtual void OnGeneration(std::uint64_t generation) = 0;
     // Members, their addresses or their replicas may have changed.
     virtual void OnNodes() = 0;
     // Whether this node reaches one that is up, and both have each other's routes.
@@ -43,14 +47,16 @@ class Member {
   // Runs a task on the control thread.
   using Post = std::function<void(std::function<void()>)>;
 
-  Member(Controller& controller, Post post, SendToNode send, Listener& listener);
+  Member(Controller& controller, const ShardRange& range, Post post, SendToNode send,
+         Listener& listener);
 
   // The host of the shards. It outlives the last turn.
   void Attach(group::Host& host);
-  // All groups are there, and neither thread has had a turn.
+  // All groups are there, and no thread has had a turn.
   void TakeSeats();
   // At least ten times a second, after the host has received.
   void Turn(std::uint64_t now_ms);
+  [[nodiscard]] bool has_new_view() const { return controller_.views().IsUnread(range_.loop); }
   void ReceiveDiskReport(const DiskReport& report, std::uint64_t now_ms) {
     disks_.Receive(report, now_ms);
   }
@@ -80,6 +86,9 @@ class Member {
   [[nodiscard]] NodeId leader() const { return view_.leader; }
   [[nodiscard]] raft::Term term() const { return view_.term; }
   [[nodiscard]] bool leads() const { return view_.leads && !missed_step_down_; }
+  [[nodiscard]] const ShardRange& range() const { return range_; }
+  [[nodiscard]] bool IsDemoted(NodeId node) const;
+  // Of the first thread.
   [[nodiscard]] const DiskMonitor& disks() const { return disks_; }
   [[nodiscard]] const MemberGauges& gauges() const { return gauges_; }
 
@@ -95,10 +104,12 @@ class Member {
   void NotifyEnded(NodeId id, Incarnation ended);
   void ReconcileReplicas();
   void SendReport();
+  void AddNodesTo(StoreReport& report) const;
   [[nodiscard]] std::optional<SurveyReport> MakeSurveyReport(const SurveyRequest& request) const;
 
   Controller& controller_;
   const MemberOptions& options_;
+  const ShardRange range_;
   const Post post_;
   Listener& listener_;
   const NodeId self_;
@@ -114,6 +125,7 @@ class Member {
   DiskMonitor disks_;
 
   Incarnation incarnation_;
+  std::uint64_t generation_ = 0;
   std::map<NodeId, KnownNode> known_;  // as the listener was told
   bool is_deregistering_ = false;
   std::uint64_t next_reconcile_ms_ = 0;

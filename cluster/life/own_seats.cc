@@ -18,10 +18,10 @@ bool IsEmpty(const raft::Core& core) {
 
 }  // namespace
 
-void OwnSeats::Turn(bool registered) {
+void OwnSeats::Turn(const ShardRange& range, bool registered) {
   wants_checkpoint_ = false;
   const auto& shards = directory_.placement().shards();
-  for (std::size_t shard = 0; shard < shards.size(); ++shard) {
+  for (std::size_t shard = range.first; shard < range.end && shard < shards.size(); ++shard) {
     const raft::GroupId group(shard + 1);
     if (host_->Clearing(group)) continue;
     const directory::Seat* const seat = shards[shard].On(self_);

@@ -18,6 +18,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/group/host.h"
 #include "cluster/life/control_state.h"
+#include "cluster/life/shard_range.h"
 
 namespace tern::life {
 
@@ -28,7 +29,7 @@ class OwnSeats {
   void Attach(group::Host& host) { host_ = &host; }
 
   // First before the host's first turn, with the directory as the tables have it.
-  void Turn(bool registered);
+  void Turn(const ShardRange& range, bool registered);
   // The last Turn() kept a replica only because the directory has not been checkpointed.
   [[nodiscard]] bool wants_checkpoint() const { return wants_checkpoint_; }
 

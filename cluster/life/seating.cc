@@ -48,11 +48,11 @@ std::optional<raft::MembershipChange> NextChange(const raft::Membership& now,
   return std::nullopt;
 }
 
-void Seating::Turn() {
+void Seating::Turn(const ShardRange& range) {
   if (!directory_.founded()) return;
   const bool must_wait = MustWait();
   const auto& shards = directory_.placement().shards();
-  for (std::size_t shard = 0; shard < shards.size(); ++shard) {
+  for (std::size_t shard = range.first; shard < range.end && shard < shards.size(); ++shard) {
     const bool may_remove = !must_wait || shard != 0;
     ChangeMembers(*host_, GroupOf(shard), OfShard(shard), may_remove, shards[shard].highest);
     TellNews(shard);

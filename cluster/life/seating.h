@@ -23,6 +23,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/group/host.h"
 #include "cluster/life/control_state.h"
+#include "cluster/life/shard_range.h"
 #include "cluster/raft/membership.h"
 
 namespace tern::life {
@@ -57,7 +58,7 @@ class Seating {
   void Attach(group::Host& host) { host_ = &host; }
 
   // Asks for what can be changed now.
-  void Turn();
+  void Turn(const ShardRange& range);
   // The committed ones.
   [[nodiscard]] std::vector<raft::ReplicaId> ListFirstShardVoters() const;
 

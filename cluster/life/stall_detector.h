@@ -1,4 +1,4 @@
-// Measures how long the store thread has been silent while the control thread was running. A pause
+// Measures how long a shard thread has been silent while the control thread was running. A pause
 // of the whole process is not a stall. Pure.
 #pragma once
 
@@ -22,6 +22,7 @@ class StallDetector {
     silent_ms_ = has_reported ? 0 : silent_ms_ + std::min(gap_ms, kTurnGapMaxMs);
   }
 
+  [[nodiscard]] std::uint64_t silent_ms() const { return silent_ms_; }
   [[nodiscard]] bool is_stalled() const { return silent_ms_ >= kStalledMs; }
   [[nodiscard]] bool is_hung() const { return silent_ms_ >= kHungMs; }
 

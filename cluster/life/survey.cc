@@ -101,15 +101,23 @@ std::vector<std::uint8_t> SurveyDesk::Answer(const SurveyRequest& request) {
   const std::scoped_lock lock(mutex_);
   if (surveys_.size() >= directory::kNodesMax && !surveys_.contains(request.disk)) surveys_.clear();
   Survey& survey = surveys_[request.disk];
-  if (survey.request != request) survey = {request, std::nullopt};
+  if (survey.request != request) survey = {request};
   return survey.report ? EncodeSurveyReport(*survey.report) : std::vector<std::uint8_t>();
 }
 
 void SurveyDesk::Evaluate(
-    const std::function<std::optional<SurveyReport>(const SurveyRequest&)>& make_report) {
+    const std::function<std::optional<SurveyReport>(const SurveyRequest&)>& make_report,
+    std::uint32_t loop, std::uint32_t loops) {
   const std::scoped_lock lock(mutex_);
   for (auto& [disk, survey] : surveys_) {
-    if (!survey.report) survey.report = make_report(survey.request);
+    if (survey.parts.contains(loop)) continue;
+    if (const auto part = make_report(survey.request)) survey.parts[loop] = *part;
+    if (survey.parts.size() < loops) continue;
+    SurveyReport& whole = survey.report.emplace(SurveyReport{survey.parts[loop].boot, true, {}});
+    for (const auto& [number, part] : survey.parts) {
+      whole.is_down = whole.is_down && part.is_down;
+      whole.groups.insert(whole.groups.end(), part.groups.begin(), part.groups.end());
+    }
   }
 }
 

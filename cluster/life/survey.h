@@ -54,19 +54,20 @@ struct SurveyReport {
 [[nodiscard]] std::string ExplainWhyDataIsNeeded(std::span<const SurveyReport> reports,
                                                  std::uint16_t shards);
 
-// Holds requests until the store thread has evaluated them. Thread-safe.
+// Holds requests until all shard threads have evaluated them. Thread-safe.
 class SurveyDesk {
  public:
   // Empty until Evaluate() has seen this request, so it has to be repeated.
   [[nodiscard]] std::vector<std::uint8_t> Answer(const SurveyRequest& request);
-  // Calls `make_report` for each request that has no report yet.
-  void Evaluate(
-      const std::function<std::optional<SurveyReport>(const SurveyRequest&)>& make_report);
+  // Calls `make_report` for each request that has no report of this loop yet.
+  void Evaluate(const std::function<std::optional<SurveyReport>(const SurveyRequest&)>& make_report,
+                std::uint32_t loop = 0, std::uint32_t loops = 1);
 
  private:
   struct Survey {
     SurveyRequest request;
-    std::optional<SurveyReport> report;
+    std::map<std::uint32_t, SurveyReport> parts = {};  // by loop
+    std::optional<SurveyReport> report = {};
   };
 
   std::mutex mutex_;

@@ -45,7 +45,6 @@ class PeerLink : public Link {
     TERN_CHECK(found != lanes_.end(), "lanes that there are are flushed");
     found->second->Flush();
   }
-  void PostFlush(Lane lane) override { lanes_.at(lane)->PostFlush(); }
 
   bool Up(Lane lane) const override {
     const auto found = lanes_.find(lane);

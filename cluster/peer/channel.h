@@ -62,8 +62,6 @@ class Link {
   virtual SendResult Send(Lane lane, FrameKind kind, SharedBytes bytes) = 0;
   // Once at the end of a turn that has sent something.
   virtual void Flush(Lane lane) = 0;
-  // The same, but the peer thread does the write. That costs a wake-up and relieves a busy sender.
-  virtual void PostFlush(Lane lane) { Flush(lane); }
   // The lane is open, and the peer's stream of that lane has not broken since.
   [[nodiscard]] virtual bool Up(Lane lane) const = 0;
 };

@@ -50,13 +50,6 @@ void Outgoing::Flush() {
   }
 }
 
-void Outgoing::PostFlush() {
-  const std::scoped_lock lock(mutex_);
-  // The end of a write starts the next one.
-  if (state_ != State::kUp || writing_ || queue_.Frames() == 0) return;
-  board_->rpc->Post([self = shared_from_this()] { self->Flush(); });
-}
-
 bool Outgoing::Up() const {
   const std::scoped_lock lock(mutex_);
   return queue_.open() && !reverse_broken_;

@@ -39,7 +39,6 @@ class Outgoing : public std::enable_shared_from_this<Outgoing> {
   // Any thread.
   SendResult Send(FrameKind kind, SharedBytes bytes);
   void Flush();
-  void PostFlush();
   [[nodiscard]] bool Up() const;
   [[nodiscard]] bool Closed() const;
   [[nodiscard]] LaneReport Report() const;

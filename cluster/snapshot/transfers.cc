@@ -13,7 +13,7 @@ Transfers::Transfers(peer::Channel& channel, const wire::GroupTransport& transpo
       sender_(channel, host, options.sender, [wake = post_] { wake([] {}); }),
       receiver_(channel, transport, host, options.receiver, [wake = post_] { wake([] {}); }),
       comparison_(channel, transport, host, receiver_, options.comparison) {
-  if (options.owns_lanes) channel.SetOwner(peer::LaneClass::kSnapshot, this);
+  channel.SetOwner(peer::LaneClass::kSnapshot, this);
 }
 
 void Transfers::Send(raft::Message message) {
@@ -76,21 +76,13 @@ bool Transfers::Take(const std::string& node, const peer::Frame& frame) {
 
 // Peer thread, these three.
 void Transfers::OnFrames(peer::Batch batch) {
-  if (delegate_ != nullptr) {
-    delegate_->OnFrames(batch.Extract([this](const peer::Frame& frame) {
-      const std::optional<Frame> decoded = DecodeFrame(frame.bytes);
-      return decoded && decoded->group == delegated_group_;
-    }));
-  }
-  if (batch.frames().empty()) return;
   post_([this, shared = std::make_shared<peer::Batch>(std::move(batch))] {
     const std::string node = shared->from().node;
     inboxes_[node].batches.push_back(std::move(*shared));
   });
 }
 
-void Transfers::OnDown(const peer::Identity& peer, peer::Lane lane, peer::Direction direction) {
-  if (delegate_ != nullptr) delegate_->OnDown(peer, lane, direction);
+void Transfers::OnDown(const peer::Identity& peer, peer::Lane, peer::Direction direction) {
   post_([this, node = peer.node, direction] {
     if (direction == peer::Direction::kTo) return sender_.LaneDown(node);
     receiver_.LaneDown(node);
@@ -98,8 +90,7 @@ void Transfers::OnDown(const peer::Identity& peer, peer::Lane lane, peer::Direct
   });
 }
 
-void Transfers::OnRoom(const peer::Identity& peer, peer::Lane lane) {
-  if (delegate_ != nullptr) delegate_->OnRoom(peer, lane);
+void Transfers::OnRoom(const peer::Identity&, peer::Lane) {
   post_([] {});
 }
 

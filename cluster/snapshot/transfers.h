@@ -46,7 +46,6 @@ class Transfers : private peer::Owner {
     Sender::Options sender;
     Receiver::Options receiver;
     Comparison::Options comparison;
-    bool owns_lanes = true;  // false: see Delegate()
   };
 
   // Becomes the owner of the lanes for snapshots.
@@ -55,12 +54,6 @@ class Transfers : private peer::Owner {
   Transfers(peer::Channel& channel, const wire::GroupTransport& transport, group::Host& host,
             Post post)
       : Transfers(channel, transport, host, std::move(post), Options()) {}
-
-  // `other` serves this group, for a host on another thread. Before Channel::Start().
-  void Delegate(raft::GroupId group, Transfers& other) {
-    delegated_group_ = group;
-    delegate_ = &other;
-  }
 
   // GroupTransport::Options::on_snapshot.
   void Send(raft::Message message);
@@ -97,8 +90,6 @@ class Transfers : private peer::Owner {
   Receiver receiver_;
   Comparison comparison_;
   std::map<std::string, Inbox> inboxes_;
-  raft::GroupId delegated_group_;
-  Transfers* delegate_ = nullptr;
 };
 
 }  // namespace tern::snapshot

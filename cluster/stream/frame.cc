@@ -55,6 +55,11 @@ SharedBytes Encode(const Frame& frame) {
   return std::visit(Encoder{frame.index()}, frame);
 }
 
+StreamId PeekStream(const SharedBytes& bytes) {
+  if (bytes.size() < kHeadBytes + kNumberBytes) return {};
+  return StreamId(GetLittle<std::uint64_t>(bytes.bytes().data() + kHeadBytes));
+}
+
 std::optional<Frame> Decode(const SharedBytes& bytes) {
   const std::span<const std::uint8_t> in = bytes.bytes();
   if (in.size() < kHeadBytes + 3 * kNumberBytes) return std::nullopt;

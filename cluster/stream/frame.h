@@ -94,5 +94,7 @@ using Frame = std::variant<Open, Opened, Refused, Record, Applied>;
 [[nodiscard]] SharedBytes Encode(const Frame& frame);
 // Nothing if the bytes are no such frame. A record's bytes share the buffer.
 [[nodiscard]] std::optional<Frame> Decode(const SharedBytes& bytes);
+// 0 if the bytes are too few.
+[[nodiscard]] StreamId PeekStream(const SharedBytes& bytes);
 
 }  // namespace tern::stream

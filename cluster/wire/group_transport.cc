@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "cluster/wire/raft_message.h"
-#include "storage/base/worker_pool.h"
 
 namespace tern::wire {
 namespace {
@@ -22,7 +21,6 @@ peer::Lane LaneOf(raft::MessageType type) {
 
 GroupTransport::GroupTransport(peer::Channel& channel, Options options)
     : channel_(channel), options_(std::move(options)) {
-  if (!options_.owns_lanes) return;
   channel_.SetOwner(peer::LaneClass::kConfirm, this);
   channel_.SetOwner(peer::LaneClass::kAppend, this);
 }
@@ -42,28 +40,17 @@ std::string GroupTransport::NodeOf(raft::GroupId group, raft::ReplicaId replica)
 
 void GroupTransport::Send(raft::Message message) {
   if (message.type == raft::MessageType::kSnapshot) {
-    return WorkerPool::RunSerially([this, message] { SendSnapshot(message); });
+    if (options_.on_snapshot) return options_.on_snapshot(std::move(message));
+    return counters_.dropped_snapshot.Add();
   }
-  WorkerPool::RunSerially([this, group = message.group, to = message.to,
-                           lane = LaneOf(message.type), bytes = EncodeMessage(message)]() mutable {
-    SendEncoded(group, to, lane, std::move(bytes));
-  });
-}
-
-void GroupTransport::SendSnapshot(const raft::Message& message) {
-  if (options_.on_snapshot) return options_.on_snapshot(message);
-  counters_.dropped_snapshot.Add();
-}
-
-void GroupTransport::SendEncoded(raft::GroupId group, raft::ReplicaId to, peer::Lane lane,
-                                 SharedBytes bytes) {
-  const auto found = ways_.find({group, to});
+  const peer::Lane lane = LaneOf(message.type);
+  const auto found = ways_.find({message.group, message.to});
   if (found == ways_.end()) return counters_.dropped_down.Add();
   Way& way = found->second;
   // A link that is down may be one to a peer that was removed and has come back since.
   if (!way.link || !way.link->Up(lane)) way.link = channel_.Find(way.node);
   if (!way.link) return counters_.dropped_down.Add();
-  switch (way.link->Send(lane, kRaftFrame, std::move(bytes))) {
+  switch (way.link->Send(lane, kRaftFrame, EncodeMessage(message))) {
     case peer::SendResult::kQueued:
       counters_.sent.Add();
       return Touch(way.link, lane);
@@ -90,10 +77,8 @@ void GroupTransport::Touch(const std::shared_ptr<peer::Link>& link, peer::Lane l
   if (!known) touched_.push_back({link, lane});
 }
 
-void GroupTransport::Flush(bool is_busy) {
-  for (const Touched& touched : touched_) {
-    is_busy ? touched.link->PostFlush(touched.lane) : touched.link->Flush(touched.lane);
-  }
+void GroupTransport::Flush() {
+  for (const Touched& touched : touched_) touched.link->Flush(touched.lane);
   touched_.clear();
 }
 
@@ -112,7 +97,6 @@ void GroupTransport::Receive(const peer::Batch& batch,
       counters_.unreadable.Add();
       continue;
     }
-    if (options_.divert && options_.divert(PeekGroup(frame.bytes), frame.bytes)) continue;
     if (std::optional<raft::Message> message = Decode(frame.bytes)) step(*std::move(message));
   }
 }
@@ -123,7 +107,7 @@ std::optional<raft::Message> GroupTransport::Decode(const SharedBytes& bytes) {
   std::optional<raft::Message> message =
       DecodeMessage(has_entries ? SharedBytes::Copy(bytes.bytes()) : bytes);
   if (message && message->type == raft::MessageType::kSnapshot) message.reset();
-  (message ? counters_.received : counters_.unreadable).AddShared();
+  (message ? counters_.received : counters_.unreadable).Add();
   return message;
 }
 

@@ -53,10 +53,6 @@ class GroupTransport : public group::Transport, public peer::Owner {
     std::function<void(const std::string& node)> on_down;
     // What SendNotice() has sent. From within Receive().
     std::function<void(const std::string& node, const SharedBytes& bytes)> on_notice;
-    // From within Receive(). Returns true if it takes the message, to Decode() it later.
-    std::function<bool(raft::GroupId group, const SharedBytes& bytes)> divert;
-    // False: another transport owns the lanes, and has frames passed on to Receive().
-    bool owns_lanes = true;
   };
 
   // Becomes the owner of the lanes for confirmations and appends, so before Channel::Start().
@@ -79,13 +75,9 @@ class GroupTransport : public group::Transport, public peer::Owner {
     SendSmall(node, kNoticeFrame, std::move(bytes));
   }
   // At the end of a turn of the host.
-  // `is_busy`: see peer::Link::PostFlush().
-  void Flush(bool is_busy = false);
+  void Flush();
   // Calls `step` with each message of the batch.
   void Receive(const peer::Batch& batch, const std::function<void(raft::Message)>& step);
-
-  // Nothing for an invalid message. Workers may call this and Send().
-  [[nodiscard]] std::optional<raft::Message> Decode(const SharedBytes& bytes);
 
   [[nodiscard]] const TransportCounters& counters() const { return counters_; }
 
@@ -106,8 +98,8 @@ class GroupTransport : public group::Transport, public peer::Owner {
     peer::Lane lane;
   };
 
-  void SendSnapshot(const raft::Message& message);
-  void SendEncoded(raft::GroupId group, raft::ReplicaId to, peer::Lane lane, SharedBytes bytes);
+  // Nothing for an invalid message.
+  [[nodiscard]] std::optional<raft::Message> Decode(const SharedBytes& bytes);
   void SendSmall(const std::string& node, peer::FrameKind kind, SharedBytes bytes);
   void Touch(const std::shared_ptr<peer::Link>& link, peer::Lane lane);
 

@@ -46,6 +46,8 @@ class OutStream {
   // The receiver has forgotten what this stream has been answered: a new one has to begin with all
   // that matters.
   [[nodiscard]] bool broken() const { return sender_.state() == stream::Sender::State::kGap; }
+  // If the stream was refused, the next Flush() asks again.
+  void HastenOpen() { asked_ms_ = 0; }
   void ForbidFullRepeat() { sender_.ForbidFullRepeat(); }
   [[nodiscard]] bool dead() const { return sender_.state() == stream::Sender::State::kDead; }
 

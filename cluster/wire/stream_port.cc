@@ -110,8 +110,8 @@ void StreamPort::SetDirectoryIndex(std::uint64_t index) {
   }
 }
 
-void StreamPort::Flush(bool is_busy) {
-  for (auto& [name, node] : nodes_) Pump(node, is_busy);
+void StreamPort::Flush() {
+  for (auto& [name, node] : nodes_) Pump(node);
 }
 
 // Peer thread, these four.
@@ -127,8 +127,8 @@ void StreamPort::OnDown(const peer::Identity& peer, peer::Lane, peer::Direction 
   post_([this, name = peer.node, direction] { Changed(name, direction, false); });
 }
 
-void StreamPort::OnRoom(const peer::Identity& peer, peer::Lane) {
-  post_([this, name = peer.node] { Pump(nodes_[name]); });
+void StreamPort::OnRoom(const peer::Identity&, peer::Lane) {
+  post_([] {});
 }
 
 void StreamPort::Changed(const std::string& name, peer::Direction direction, bool up) {
@@ -149,7 +149,6 @@ void StreamPort::Changed(const std::string& name, peer::Direction direction, boo
   }
   if (direction == peer::Direction::kTo) node.link = channel_.Find(name);
   for (auto& [stream, outgoing] : node.outgoing) Connect(node, outgoing);
-  Pump(node);
 }
 
 void StreamPort::Connect(Node& node, Outgoing& outgoing) {
@@ -270,7 +269,7 @@ void StreamPort::SendAnswers(Node& node) {
 }
 
 // Answers first: they free what others hold for us.
-void StreamPort::Pump(Node& node, bool is_busy) {
+void StreamPort::Pump(Node& node) {
   if (!node.up_to || !node.link) return;
   while (!node.resigned.empty() && Send(node, node.resigned.front())) node.resigned.pop_front();
   if (std::exchange(node.may_answer, false)) SendAnswers(node);
@@ -280,7 +279,7 @@ void StreamPort::Pump(Node& node, bool is_busy) {
       outgoing.sender.Sent();
     }
   }
-  is_busy ? node.link->PostFlush(lane_) : node.link->Flush(lane_);
+  node.link->Flush(lane_);
 }
 
 bool StreamPort::Send(Node& node, const Frame& frame) {

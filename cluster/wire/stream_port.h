@@ -79,9 +79,8 @@ class StreamPort : public peer::Owner {
   void ReleaseDelayedAnswers(std::uint64_t now_ms);
 
   void SetDirectoryIndex(std::uint64_t index);
-  // At the end of a turn in which anything was pushed, received or applied.
-  // `is_busy`: see peer::Link::PostFlush().
-  void Flush(bool is_busy = false);
+  // At the end of each turn. Nothing is sent before, not even an answer.
+  void Flush();
 
   [[nodiscard]] const StreamCounters& counters() const { return counters_; }
 
@@ -125,7 +124,7 @@ class StreamPort : public peer::Owner {
   template <typename Answer>
   void TakeAnswer(Node& node, const Answer& answer);
   void Connect(Node& node, Outgoing& outgoing);
-  void Pump(Node& node, bool is_busy = false);
+  void Pump(Node& node);
   void SendAnswers(Node& node);
   [[nodiscard]] bool Send(Node& node, const stream::Frame& frame);
 

@@ -15,10 +15,6 @@ class Counter {
   void Add(std::uint64_t n = 1) noexcept {
     value_.store(value_.load(std::memory_order_relaxed) + n, std::memory_order_relaxed);
   }
-  // For a counter that several threads add to at the same time.
-  void AddShared(std::uint64_t n = 1) noexcept {
-    if (n != 0) value_.fetch_add(n, std::memory_order_relaxed);
-  }
   [[nodiscard]] std::uint64_t Value() const noexcept {
     return value_.load(std::memory_order_relaxed);
   }

@@ -66,11 +66,6 @@ std::uint8_t* RecordBuffer::Open(const Header& header, std::size_t payload_bytes
   return PutLittle(out, header.index);
 }
 
-void RecordBuffer::Append(const RecordBuffer& other) {
-  bytes_.insert(bytes_.end(), other.bytes_.begin(), other.bytes_.end());
-  checksums_.insert(checksums_.end(), other.checksums_.begin(), other.checksums_.end());
-}
-
 void RecordBuffer::Close() {
   std::uint8_t* const record = bytes_.data() + open_at_;
   const std::uint32_t checksum = Crc32c({record + 4, open_bytes_ - 4});

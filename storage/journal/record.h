@@ -43,7 +43,6 @@ class RecordBuffer {
   void AddBoot(const Boot& boot);
   void AddGroupState(GroupId group, const GroupState& state);
 
-  void Append(const RecordBuffer& other);
   void Reserve(std::size_t records, std::size_t bytes) {
     checksums_.reserve(records);
     bytes_.reserve(bytes);

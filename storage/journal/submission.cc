@@ -56,15 +56,6 @@ void Submission::RemoveGroup(GroupId group) {
   ChangeOf(group, Part::kGone).removed = true;
 }
 
-void Submission::TakeFrom(Submission& other) {
-  records_.Append(other.records_);
-  for (GroupChange& change : other.changes_) changes_.push_back(std::move(change));
-  last_part_ = other.last_part_;
-  must_sync = must_sync || other.must_sync;
-  lazy = lazy && other.lazy;
-  other.Clear();
-}
-
 void Submission::Clear() {
   records_.Clear();
   changes_.clear();

@@ -49,9 +49,6 @@ class Submission {
   void SetPeerBoots(GroupId group, std::vector<PeerBoot> boots);
   void RemoveGroup(GroupId group);
 
-  // Moves the records and flags of `other`, which is not empty, behind these.
-  void TakeFrom(Submission& other);
-
   // Empty again; keeps its memory.
   void Clear();
   [[nodiscard]] std::size_t MemoryBytes() const { return records_.MemoryBytes(); }

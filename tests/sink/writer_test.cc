@@ -70,14 +70,14 @@ class SinkWriter : public session::StreamRig {
     queue() = {.id = 2, .name = "q", .stream = 1, .filter = "s/0", .is_sink = true};
     settings.source = {.name = "q", .filter = "s/0", .stream = "s"};
     settings.batch_messages = 8;
-    rig.store().store().node().on_sink_reply = [this](const auto& reply) {
+    rig.store().first().store().node().on_sink_reply = [this](const auto& reply) {
       writer->TakeReply(reply);
     };
     Define();
     Restart();
   }
   ~SinkWriter() override {
-    rig.store().store().node().on_sink_reply = [](const auto&) {};
+    rig.store().first().store().node().on_sink_reply = [](const auto&) {};
   }
 
   // The calls of the old writer's last step are lost.
@@ -90,11 +90,13 @@ class SinkWriter : public session::StreamRig {
         ++restarts << 32U});
     Assign();
   }
-  void Assign(bool leads = true) { writer->Assign(*rig.store().store().catalog().Get(), {leads}); }
+  void Assign(bool leads = true) {
+    writer->Assign(*rig.store().shared().catalog_source.Get(), {leads});
+  }
   // False if the writer is idle.
   bool Step() {
     for (streams::Call& call : std::exchange(calls, {})) {
-      rig.store().requests().CallStream(replica::SinksOf({}), std::move(call));
+      rig.store().first().store().router().CallStream(replica::SinksOf({}), std::move(call));
     }
     rig.Settle();
     const auto now_ms = static_cast<std::int64_t>(session::Rig::ReadClock() / 1'000'000);

@@ -15,7 +15,7 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(TOP / folder) for folder in (".", "tests", "tests/integration", "tests/nemesis")]
 sys.dont_write_bytecode = True
 
-from tools.benchmarks import BENCHMARKS, all as bench_all, command  # noqa: E402
+from tools.benchmarks import BENCHMARKS, all as bench_all, command, scale  # noqa: E402
 from tools.benchmarks.harness import page  # noqa: E402
 from support.broker_process import wait_for  # noqa: E402
 
@@ -59,9 +59,14 @@ class Bench(unittest.TestCase):
         *lines, total = run_tool("bench", "all", "--list").stdout.splitlines()
         self.assertEqual([line.split()[0] for line in lines], list(bench_all.RUNS))
         self.assertLess(int(total.split()[2]), 0.85 * 24 * 60)
+        lines += run_tool("bench", "all", "--list", "--only", *bench_all.EXTRA_RUNS).stdout.splitlines()[:-1]
         for argv in (line.split()[3:] for line in lines):
             with mock.patch.object(importlib.import_module(f"tools.benchmarks.{argv[1]}"), "run", return_value=0):
                 self.assertEqual(command.main(argv), 0)
+
+    def test_a_speed_row_is_met_by_its_ratio_or_near_its_floor(self):
+        for new, floor, met in ((7, None, True), (9, None, False), (7, 1, True), (9, 7, True), (9, 6, False)):
+            self.assertEqual(scale.judge_ratio("", [new, 10], 0.8, floor).met, met, (new, floor))
 
     def test_the_manual_quotes_the_tables_of_the_page(self):
         tables, quoted = (TOP / page.PAGE).read_text(), set()
@@ -97,7 +102,7 @@ class All(unittest.TestCase):
 
     def fill_page(self):
         outcomes = [bench_all.Outcome(0, MESSAGES if name == "messages" else OTHER, "progress") for name in bench_all.RUNS]
-        self.assertEqual(self.run_all([bench_all.Outcome(0, OTHER, "")], "--only", "sinks"), 0)
+        self.assertEqual(self.run_all(lambda *_: bench_all.Outcome(0, OTHER, ""), "--only", *bench_all.EXTRA_RUNS), 0)
         shutil.rmtree(self.top / "build")
         self.assertEqual(self.run_all(outcomes), 0)
 

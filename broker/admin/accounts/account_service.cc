@@ -97,7 +97,7 @@ Outcome AccountService::CommitEntry(std::span<const std::uint8_t> bytes, std::ui
 
 Outcome AccountService::MaybeAddGroup() {
   if (environment_.lease != nullptr) return {};
-  replica::ShardLoop& store = environment_.node->store();
+  replica::ShardLoops& store = environment_.node->store();
   {
     const std::lock_guard lock(group_mutex_);
     if (!environment_.has_group) {
@@ -105,11 +105,11 @@ Outcome AccountService::MaybeAddGroup() {
         return {Outcome::Kind::kInternal, status.sentence()};
       }
       environment_.has_group = true;
-      store.loop().PostCall([&store] { store.AddAccountGroup(); });
+      store.first().loop().PostCall([&store] { store.AddAccountGroup(); });
     }
   }
   const auto end = std::chrono::steady_clock::now() + kPatience;
-  while (!Ask(store.loop(), [this] { return replica_.is_leader(); }).value_or(false)) {
+  while (!Ask(store.first().loop(), [this] { return replica_.is_leader(); }).value_or(false)) {
     if (std::chrono::steady_clock::now() > end) return TooSlow();
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
@@ -127,33 +127,34 @@ std::uint64_t AccountService::AwaitEnforced(std::uint64_t revision) const {
 }
 
 void AccountService::OnChange() {
-  replica::ShardLoop& store = environment_.node->store();
-  // The store comes first: a client that a reactor disconnects has its will checked there.
-  const auto enforce = [this, &store] {
-    store.RefreshAccounts();
-    MaybeStartRound();
-  };
-  if (&store.accounts_loop() == &store.loop()) return enforce();
-  store.loop().PostCall(enforce);
+  replica::ShardLoops& store = environment_.node->store();
+  // At once, because a reactor in a running round may already see the change.
+  store.RefreshAccounts();
+  store.first().loop().PostCall([this] { MaybeStartRound(); });
 }
 
 void AccountService::MaybeStartRound() {
   const std::uint64_t revision = source_.Get()->revision;
-  if (reactors_in_round_ > 0 || static_cast<std::int64_t>(revision) == enforced_revision_.Value()) {
+  if (loops_in_round_ > 0 || static_cast<std::int64_t>(revision) == enforced_revision_.Value()) {
     return;
   }
-  reactors_in_round_ = environment_.node->reactors().size();
-  const auto finish = [this, revision, &loop = environment_.node->store().loop()] {
-    loop.PostCall([this, revision] { FinishRoundOnReactor(revision); });
+  replica::ShardLoops& store = environment_.node->store();
+  loops_in_round_ = store.all().size() + environment_.node->reactors().size();
+  const auto finish = [this, revision, &loop = store.first().loop()] {
+    loop.PostCall([this, revision] { FinishRoundOnLoop(revision); });
   };
+  // The store comes first: a client that a reactor disconnects has its will checked there.
+  // OnChange() may not have been called for this revision yet.
+  store.RefreshAccounts();
+  store.PostToAll([finish](replica::ShardLoop& /*loop*/) { finish(); });
   for (const auto& sessions : environment_.node->reactors()) {
     sessions->reactor().PostCall(
         [sessions = sessions.get(), finish] { sessions->EnforceAccounts(finish); });
   }
 }
 
-void AccountService::FinishRoundOnReactor(std::uint64_t revision) {
-  if (--reactors_in_round_ > 0) return;
+void AccountService::FinishRoundOnLoop(std::uint64_t revision) {
+  if (--loops_in_round_ > 0) return;
   {
     const std::lock_guard lock(enforced_mutex_);
     enforced_revision_.Set(static_cast<std::int64_t>(revision));

@@ -51,8 +51,8 @@ class AccountService {
   Outcome Commit(const accounts::Change& change, std::uint64_t& revision);
   // The same for any entry of accounts::Replica, after MaybeAddGroup().
   Outcome CommitEntry(std::span<const std::uint8_t> bytes, std::uint64_t& revision);
-  // Waits up to a second until every reactor has applied `revision` to all of its clients. Returns
-  // the revision for which that holds.
+  // Waits up to a second until every shard thread has `revision`, and every reactor has applied it
+  // to all of its clients. Returns the revision for which that holds.
   [[nodiscard]] std::uint64_t AwaitEnforced(std::uint64_t revision) const;
   // On a standalone node, starts the accounts' group and waits until its log is applied.
   Outcome MaybeAddGroup();
@@ -60,16 +60,16 @@ class AccountService {
  private:
   // On the loop of group 0.
   void OnChange();
-  // On the store's loop.
+  // On the first shard thread.
   void MaybeStartRound();
-  void FinishRoundOnReactor(std::uint64_t revision);
+  void FinishRoundOnLoop(std::uint64_t revision);
 
   auth::AccountSource source_;
   accounts::Replica replica_;
   Environment environment_;
   std::mutex group_mutex_;  // guards environment_.has_group after Attach()
   // One round runs at a time, so that a stream of changes cannot keep a reactor from finishing.
-  std::size_t reactors_in_round_ = 0;
+  std::size_t loops_in_round_ = 0;
   Gauge enforced_revision_;  // set under the next mutex
   mutable std::mutex enforced_mutex_;
   mutable std::condition_variable enforced_changed_;

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/commit_reply.h"
 #include "broker/session/reserved_ids.h"
 #include "cluster/life/admission.h"
@@ -50,25 +50,26 @@ Outcome CheckBridgeImports(NodeCalls& node, const std::vector<StoreClient::Impor
       lookalikes.emplace_back(client_id);
     }
   }
-  if (lookalikes.empty()) return {};
-  const auto outcome = Ask(node.store().loop(), [&node, lookalikes]() -> Outcome {
-    for (const std::string& client_id : lookalikes) {
-      const replica::SessionRecord* record = node.store().view().FindSession(client_id);
-      if (record == nullptr || record->bridge == nullptr) continue;
-      return {Outcome::Kind::kConflict,
-              "cannot import " + client_id +
-                  " as a client's session: a bridge uses it; import an exported bridge session"};
-    }
-    return {};
-  });
-  return outcome ? *outcome : TooSlow();
+  const auto is_bridge =
+      AskPerClient(node.store(), lookalikes, [](replica::ShardLoop& loop, const std::string& id) {
+        const replica::SessionRecord* record = loop.view().FindSession(id);
+        return record != nullptr && record->bridge != nullptr;
+      });
+  if (!is_bridge) return TooSlow();
+  for (std::size_t i = 0; i < lookalikes.size(); ++i) {
+    if (!(*is_bridge)[i]) continue;
+    return {Outcome::Kind::kConflict,
+            "cannot import " + lookalikes[i] +
+                " as a client's session: a bridge uses it; import an exported bridge session"};
+  }
+  return {};
 }
 
 Outcome AppendToBridge(NodeCalls& node, StoreClient::Import import) {
+  replica::ShardLoop& home = node.store().OfClient(import.claim.client_id.view());
   const auto outcome = Await<Outcome>(
-      node.store().loop(),
-      [&store = node.store().store(), client_id = std::string(import.claim.client_id.view()),
-       queued = std::move(import.queued)](std::promise<Outcome> promise) mutable {
+      home.loop(), [&store = home.store(), client_id = std::string(import.claim.client_id.view()),
+                    queued = std::move(import.queued)](std::promise<Outcome> promise) mutable {
         const auto reply = std::make_shared<CommitReply>(std::move(promise));
         auto editor = store.EditShardOf(client_id).EditBridgeQueue(client_id);
         if (!editor) {

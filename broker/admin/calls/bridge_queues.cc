@@ -76,10 +76,11 @@ Outcome ReportConfiguredBridge(const std::string& name, const std::string& nodes
                                         nodes + "; remove it from `bridges` and reload first"};
 }
 
-std::vector<BridgeQueueState> ReadBridgeQueues(const replica::StoreView& leaders) {
+std::vector<BridgeQueueState> ReadBridgeQueues(const replica::ShardLoop& loop) {
+  const replica::StoreView& leaders = loop.view();
   constexpr std::string_view kPrefix = session::kBridgeSessionPrefix;
   std::vector<BridgeQueueState> queues;
-  for (std::uint32_t shard = 0; shard < leaders.shards(); ++shard) {
+  for (std::uint32_t shard = leaders.range().first; shard < leaders.range().end; ++shard) {
     if (!leaders.OfShard(shard).leads()) continue;
     const auto& sessions = leaders.shard(shard).sessions().all();
     for (auto at = sessions.lower_bound(kPrefix);

@@ -24,16 +24,16 @@ struct BridgeQueueState {
   ternmq::admin::v1::BridgeQueue queue;
   bool claimed = false;  // a node runs the bridge
 };
-// On the store's loop. Covers the shards that this node leads.
-[[nodiscard]] std::vector<BridgeQueueState> ReadBridgeQueues(const replica::StoreView& leaders);
+// On `loop`. Covers those of its shards that this node leads.
+[[nodiscard]] std::vector<BridgeQueueState> ReadBridgeQueues(const replica::ShardLoop& loop);
 
 struct FirstBridgeMessage {
   replica::SessionId session;
   std::uint64_t sequence = 0;
   ternmq::admin::v1::BridgeMessage message;
 };
-// Waits for the store's loop. Leaves `first` empty if no message is undelivered. kNotFound: this
-// node leads no queue of that name.
+// Waits for `store`, the loop of the bridge's session. Leaves `first` empty if no message is
+// undelivered. kNotFound: this node leads no queue of that name.
 Outcome ReadFirstBridgeMessage(replica::ShardLoop& store, const std::string& name,
                                std::optional<FirstBridgeMessage>& first);
 

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/row_writers.h"
@@ -42,25 +42,19 @@ ClientSlice ReadClients(const session::Sessions& sessions, std::uint32_t from,
 }
 
 // On the store's loop: what waits for a durable session waits there.
-void FillIn(const replica::StoreView& leader, std::vector<ClientFacts>& clients) {
-  for (ClientFacts& client : clients) {
-    if (!client.durable) continue;
-    const replica::SessionRecord* record = leader.FindSession(client.client_id);
-    if (record == nullptr) continue;
-    client.subscriptions = static_cast<std::uint32_t>(record->subscriptions.size());
-    client.dropped = record->queue.dropped();
-    const std::size_t owed = record->queue.messages().size();
-    client.queued = static_cast<std::uint32_t>(owed - std::min<std::size_t>(owed, client.inflight));
-  }
+ClientFacts FillIn(const replica::ShardLoop& loop, ClientFacts client) {
+  if (!client.durable) return client;
+  const replica::SessionRecord* record = loop.view().FindSession(client.client_id);
+  if (record == nullptr) return client;
+  client.subscriptions = static_cast<std::uint32_t>(record->subscriptions.size());
+  client.dropped = record->queue.dropped();
+  const std::size_t owed = record->queue.messages().size();
+  client.queued = static_cast<std::uint32_t>(owed - std::min<std::size_t>(owed, client.inflight));
+  return client;
 }
 
 bool Complete(NodeCalls& node, std::vector<ClientFacts>& clients) {
-  auto completed =
-      Ask(node.store().loop(), [&leader = node.store().view(), clients = std::move(clients)]() {
-        auto filled = clients;
-        FillIn(leader, filled);
-        return filled;
-      });
+  auto completed = AskPerClient(node.store(), std::move(clients), &FillIn, &ClientFacts::client_id);
   if (!completed) return false;
   clients = std::move(*completed);
   return true;
@@ -137,9 +131,9 @@ Outcome List(NodeCalls& node, const v1::ListClientsRequest& request,
 // Runs `use` with the client on its reactor; what it returns, or nothing where nobody is connected.
 template <typename Use>
 Outcome WithClient(NodeCalls& node, const std::string& client_id, Use use) {
-  const auto handle = Ask(node.store().loop(), [&store = node.store(), client_id] {
-    return store.ConnectionOf(client_id);
-  });
+  replica::ShardLoop& home = node.store().OfClient(client_id);
+  const auto handle = Ask(
+      home.loop(), [&store = home.store(), client_id] { return store.ConnectionOf(client_id); });
   if (!handle) return TooSlow();
   const Outcome nobody(Kind::kNotFound, "no client " + client_id + " is connected");
   const auto reactor = node.ReactorOf(*handle);

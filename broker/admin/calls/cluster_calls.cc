@@ -45,9 +45,10 @@ Outcome Alone() {
 }
 
 Outcome List(NodeCalls& node, v1::ListMembersResponse& answer) {
-  const replica::ClusterMembership* cluster = node.store().cluster();
+  const replica::ClusterMembership* cluster = node.store().first().cluster();
   if (cluster == nullptr) return Alone();
-  auto members = Ask(node.store().loop(), [cluster] { return ReadMembers(cluster->member()); });
+  auto members =
+      Ask(node.store().first().loop(), [cluster] { return ReadMembers(cluster->member()); });
   if (!members) return TooSlow();
   for (v1::Member& member : *members) answer.add_members()->Swap(&member);
   return {};
@@ -80,18 +81,18 @@ std::string DescribeLastServingNode(const std::string& name) {
 
 // Answers when the directory has it, so that whoever asks next, anybody, is told the same.
 Outcome Change(NodeCalls& node, const std::string& name, Duty duty) {
-  replica::ClusterMembership* cluster = node.store().cluster();
+  replica::ClusterMembership* cluster = node.store().first().cluster();
   if (cluster == nullptr) return Alone();
   const auto ask = [cluster, name, duty] { return cluster->Ask(name, duty); };
   const auto has_it = [cluster, name, duty] { return HasDuty(cluster->member(), name, duty); };
   for (const auto end = std::chrono::steady_clock::now() + kPatience;
        std::chrono::steady_clock::now() < end;) {
-    const auto why_not = Ask(node.store().loop(), ask);
+    const auto why_not = Ask(node.store().first().loop(), ask);
     if (!why_not) break;
     if (!why_not->empty()) return {Outcome::Kind::kConflict, *why_not};
     std::this_thread::sleep_for(kPause);
     // Before it is asked again: a dead node that is to leave may be gone by now.
-    if (Ask(node.store().loop(), has_it).value_or(false)) return {};
+    if (Ask(node.store().first().loop(), has_it).value_or(false)) return {};
   }
   return TooSlow();
 }
@@ -106,9 +107,9 @@ void AddChange(NodeCalls& node, CallTable& table, const char* name, Duty duty) {
 }  // namespace
 
 Outcome RefuseLastServingNode(NodeCalls& node, const std::string& name) {
-  const replica::ClusterMembership* const cluster = node.store().cluster();
+  const replica::ClusterMembership* const cluster = node.store().first().cluster();
   if (cluster == nullptr) return Alone();
-  const auto is_last = Ask(node.store().loop(), [cluster, name] {
+  const auto is_last = Ask(node.store().first().loop(), [cluster, name] {
     return IsLastServingNode(cluster->member().directory(), name);
   });
   if (!is_last) return TooSlow();

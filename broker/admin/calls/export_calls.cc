@@ -94,9 +94,9 @@ std::string TextOf(const QueuePlace& place) {
 
 Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
                       v1::ExportSessionResponse& answer) {
-  replica::ShardLoop& store = node.store();
   std::optional<QueuePlace> place;
   if (request.cursor().empty()) {
+    replica::ShardLoop& store = node.store().OfClient(request.client_id());
     auto begun = Ask(store.loop(), [&leader = store.view(), client_id = request.client_id()] {
       return Begin(leader, client_id);
     });
@@ -106,10 +106,11 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
     answer.mutable_session()->Swap(&(*begun)->session);
     place = (*begun)->place;
   } else {
-    place = ParseQueuePlace(request.cursor(), store.view().shards());
+    place = ParseQueuePlace(request.cursor(), node.store().shards());
     if (!place)
       return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
   }
+  replica::ShardLoop& store = node.store().OfShard(place->shard);
   std::size_t bytes = 0;
   while (place->next <= place->last && bytes < kExportBytes) {
     auto slice = Await<QueueSlice>(store.loop(), [&store, place = *place](auto promise) {

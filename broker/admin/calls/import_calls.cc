@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/bridge_import.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/retained.h"
@@ -164,46 +164,51 @@ std::uint64_t CountSkippedPositions(const std::vector<StoreClient::Import>& impo
 // messages to other members, because the import brings them back.
 Outcome PrepareReplacement(NodeCalls& node, const v1::ImportSessionsRequest& request,
                            v1::ImportSessionsResponse& answer) {
-  std::vector<std::pair<std::string, bool>> clients;
+  using Entry = std::pair<std::string, bool>;
+  std::vector<Entry> clients;
   for (const v1::SessionImport& each : request.sessions()) {
     clients.emplace_back(each.session().client_id(), each.goes_on());
   }
-  auto found = Ask(node.store().loop(), [&store = node.store().store(), clients] {
-    const replica::StoreView& leaders = store.view();
-    v1::ImportSessionsResponse rows;
-    for (const auto& [client_id, goes_on] : clients) {
-      const replica::ShardView& leader = leaders.OfClient(client_id);
-      if (!leader.leads()) break;
-      v1::ImportedSession& row = *rows.add_sessions();
-      if (goes_on) continue;
-      if (leader.FindSession(client_id) != nullptr) row.set_replaced(true);
-      if (leader.ConnectionOf(client_id)) row.set_disconnected(true);
-      store.EditShardOf(client_id).DropGroupMessages(client_id);
-    }
-    return rows;
-  });
-  if (!found) return TooSlow();
-  answer.Swap(&*found);
-  return answer.sessions_size() == request.sessions_size() ? Outcome() : LedElsewhere();
+  const auto prepare = [](replica::ShardLoop& loop,
+                          const Entry& client) -> std::optional<v1::ImportedSession> {
+    const auto& [client_id, goes_on] = client;
+    const replica::ShardView& leader = loop.view().OfClient(client_id);
+    if (!leader.leads()) return std::nullopt;
+    v1::ImportedSession row;
+    if (goes_on) return row;
+    if (leader.FindSession(client_id) != nullptr) row.set_replaced(true);
+    if (leader.ConnectionOf(client_id)) row.set_disconnected(true);
+    loop.store().EditShardOf(client_id).DropGroupMessages(client_id);
+    return row;
+  };
+  const auto rows = AskPerClient(node.store(), std::move(clients), prepare, &Entry::first);
+  if (!rows) return TooSlow();
+  answer.Clear();
+  for (const auto& row : *rows) {
+    if (!row) return LedElsewhere();
+    *answer.add_sessions() = *row;
+  }
+  return {};
 }
 
 // A will that waits would be published when its session is replaced. To resume that cancels it.
 Outcome CancelWills(NodeCalls& node, const std::vector<std::string>& clients) {
-  auto claims = Ask(node.store().loop(), [&leader = node.store().view(), clients] {
-    std::vector<session::ClaimRequest> resumed;
-    for (const std::string& client_id : clients) {
-      const replica::SessionRecord* const record = leader.FindSession(client_id);
-      if (record == nullptr || record->will == nullptr || record->connected()) continue;
-      session::ClaimRequest& resume = resumed.emplace_back();
-      resume.client_id = SharedText(client_id);
-      resume.user_name = record->user_name;
-      resume.expiry_s = record->expiry_s;
-    }
-    return resumed;
-  });
+  const auto make_claim = [](replica::ShardLoop& loop,
+                             const std::string& client_id) -> std::optional<session::ClaimRequest> {
+    const replica::SessionRecord* const record = loop.view().FindSession(client_id);
+    if (record == nullptr || record->will == nullptr || record->connected()) return std::nullopt;
+    session::ClaimRequest resume;
+    resume.client_id = SharedText(client_id);
+    resume.user_name = record->user_name;
+    resume.expiry_s = record->expiry_s;
+    return resume;
+  };
+  auto claims = AskPerClient(node.store(), clients, make_claim);
   if (!claims) return TooSlow();
   std::vector<StoreClient::Import> imports;
-  for (session::ClaimRequest& claim : *claims) imports.emplace_back().claim = std::move(claim);
+  for (auto& claim : *claims) {
+    if (claim) imports.emplace_back().claim = *std::move(claim);
+  }
   return NodeProblem(ImportSessions(node, std::move(imports)));
 }
 
@@ -223,6 +228,18 @@ std::vector<Outcome> ImportOrAppend(NodeCalls& node, std::vector<StoreClient::Im
   const std::vector<Outcome> imported = ImportSessions(node, std::move(claimed));
   for (std::size_t i = 0; i < imported.size(); ++i) outcomes[positions[i]] = imported[i];
   return outcomes;
+}
+
+// Nothing after a loss of leadership: the proposals may be lost, and a follower lags.
+std::optional<v1::ImportedSession> ReadImportedSize(const replica::ShardLoop& loop,
+                                                    const std::string& client_id) {
+  if (!loop.view().OfClient(client_id).leads()) return std::nullopt;
+  const replica::SessionRecord* const record = loop.view().FindSession(client_id);
+  v1::ImportedSession size;
+  if (record == nullptr) return size;
+  size.set_queued(static_cast<std::uint32_t>(record->queue.messages().size()));
+  if (record->bridge != nullptr) size.set_dropped(record->queue.dropped());
+  return size;
 }
 
 Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
@@ -251,24 +268,13 @@ Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
   if (Outcome cancelled = CancelWills(node, begun); !cancelled.done()) return cancelled;
   const std::vector<Outcome> imported = ImportOrAppend(node, std::move(imports));
   if (Outcome problem = NodeProblem(imported); !problem.done()) return problem;
-  const auto queued = Ask(node.store().loop(), [&leader = node.store().view(), clients] {
-    std::vector<v1::ImportedSession> sizes;
-    for (const std::string& client_id : clients) {
-      // What was proposed may have gone with the office, and a replica is behind.
-      if (!leader.OfClient(client_id).leads()) break;
-      const replica::SessionRecord* const record = leader.FindSession(client_id);
-      v1::ImportedSession& size = sizes.emplace_back();
-      if (record == nullptr) continue;
-      size.set_queued(static_cast<std::uint32_t>(record->queue.messages().size()));
-      if (record->bridge != nullptr) size.set_dropped(record->queue.dropped());
-    }
-    return sizes;
-  });
+  const auto queued = AskPerClient(node.store(), clients, &ReadImportedSize);
   if (!queued) return TooSlow();
-  if (queued->size() < clients.size()) return LedElsewhere();
   for (std::size_t i = 0; i < clients.size(); ++i) {
+    const std::optional<v1::ImportedSession>& size = (*queued)[i];
+    if (!size) return LedElsewhere();
     v1::ImportedSession& session = *answer.mutable_sessions(static_cast<int>(i));
-    session.MergeFrom((*queued)[i]);
+    session.MergeFrom(*size);
     session.set_problem(imported[i].sentence());
   }
   return {};

@@ -75,9 +75,11 @@ std::vector<Feeds::Source> NodeCalls::ListFeedSources() {
   for (const auto& sessions : reactors_) {
     sources.push_back({&sessions->reactor(), {&sessions->tracer().taps()}});
   }
-  sources.push_back({&store_.loop(), {}});
-  for (const auto& shard : store_.store().shards()) {
-    sources.back().taps.push_back(&shard->leader().Edit().tracer().taps());
+  for (const auto& each : store_.all()) {
+    sources.push_back({&each->loop(), {}});
+    for (const auto& shard : each->store().own_shards()) {
+      sources.back().taps.push_back(&shard->leader().Edit().tracer().taps());
+    }
   }
   return sources;
 }
@@ -93,8 +95,9 @@ void NodeCalls::UseTraces(const Traces::Set& running) {
     sessions->reactor().PostCall(
         [sessions = sessions.get(), running] { sessions->tracer().Use(running); });
   }
-  store_.loop().PostCall([this, running] {
-    for (const auto& shard : store_.store().shards()) shard->leader().Edit().tracer().Use(running);
+  store_.PostToAll([running](replica::ShardLoop& each) {
+    for (const auto& shard : each.store().own_shards())
+      shard->leader().Edit().tracer().Use(running);
   });
 }
 

@@ -28,7 +28,7 @@
 #include "broker/auth/state_topic.h"
 #include "broker/config/settings.h"
 #include "broker/session/sessions.h"
-#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/shard_loops.h"
 #include "broker/tenancy/names.h"
 
 namespace tern::admin {
@@ -64,7 +64,7 @@ class NodeCalls {
   }
   // Where the connection is among them; nothing: it is none of this node's.
   [[nodiscard]] std::optional<std::uint32_t> ReactorOf(net::ConnectionHandle connection) const;
-  [[nodiscard]] replica::ShardLoop& store() { return store_; }
+  [[nodiscard]] replica::ShardLoops& store() { return store_; }
   [[nodiscard]] StoreClient& client() { return client_; }
   [[nodiscard]] Traces& traces() { return traces_; }
   [[nodiscard]] Feeds& feeds() { return feeds_; }
@@ -90,7 +90,7 @@ class NodeCalls {
 
   const std::string name_;
   const std::span<const std::unique_ptr<session::Sessions>> reactors_;
-  replica::ShardLoop& store_;
+  replica::ShardLoops& store_;
   const config::Mqtt& settings_;
   const admission::DiskGauge& disk_;
   const auth::AccountSource& accounts_;

@@ -77,7 +77,7 @@ namespace {
 // A publish in the tenant's name counts against its rates; any publish against its stored bytes.
 Outcome ChargeTenant(NodeCalls& node, const mqtt::MessageView& message, bool is_own) {
   namespace figure = tenancy::figure;
-  tenancy::Ledger& ledger = *node.store().requests().GetLedger();
+  tenancy::Ledger& ledger = node.store().shared().ledger;
   const auto [tenant, local] = tenancy::SplitTopic(message.topic);
   const auto account = ledger.Find(tenant);
   if (account == nullptr) return {};

@@ -77,7 +77,7 @@ Outcome ListQueuedMessages(replica::ShardLoop& store, const v1::ListQueuedMessag
 void AddQueueCalls(NodeCalls& node, CallTable& table) {
   table.Add<v1::ListQueuedMessagesRequest, v1::ListQueuedMessagesResponse>(
       "ListQueuedMessages", [&node](const auto& request, auto& response) {
-        return ListQueuedMessages(node.store(), request, response);
+        return ListQueuedMessages(node.store().OfClient(request.client_id()), request, response);
       });
 }
 

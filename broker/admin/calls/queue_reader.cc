@@ -74,7 +74,7 @@ class PayloadReader final : public replica::PageTaker {
         wanted.body = std::make_shared<const replica::BodyRead>(
             store_.view().shard(shard_).bodies().PrepareRead(body));
         self_ = std::move(self);
-        return store_.ReadPage(shard_, wanted, *this);
+        return store_.hosting().ReadPage(shard_, wanted, *this);
       }
       const auto index = static_cast<std::ptrdiff_t>(slice_.missing.back().index);
       slice_.messages.erase(slice_.messages.begin() + index);
@@ -153,7 +153,7 @@ class PageOfQueue final : public replica::PageTaker {
                    const replica::PageWanted& wanted, std::promise<QueueSlice> promise) {
     auto reader = std::make_shared<PageOfQueue>(store, place, std::move(promise));
     reader->self_ = reader;
-    store.ReadPage(place.shard, wanted, *reader);
+    store.hosting().ReadPage(place.shard, wanted, *reader);
   }
   PageOfQueue(replica::ShardLoop& store, const QueuePlace& place, std::promise<QueueSlice> promise)
       : store_(store),

@@ -42,31 +42,32 @@ Outcome List(NodeCalls& node, const v1::ListSessionsRequest& request,
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
-  const replica::StoreView& leader = node.store().view();
+  const std::uint32_t shards = node.store().shards();
   Page page(request.limit());
-  while (place->shard < leader.shards()) {
+  while (place->shard < shards) {
     const std::uint32_t wanted = page.wanted();
     if (wanted == 0) break;
-    auto slice =
-        Ask(node.store().loop(), [&leader, from = *place, wanted, tenant = request.tenant()] {
-          return ReadRecords<v1::Session>(leader, from, tenant, wanted, [&](const auto& record) {
-            std::optional<v1::Session> session;
-            if (record.durable) Show(leader, from.shard, record, session.emplace());
-            return session;
-          });
-        });
+    replica::ShardLoop& home = node.store().OfShard(place->shard);
+    const replica::StoreView& leader = home.view();
+    auto slice = Ask(home.loop(), [&leader, from = *place, wanted, tenant = request.tenant()] {
+      return ReadRecords<v1::Session>(leader, from, tenant, wanted, [&](const auto& record) {
+        std::optional<v1::Session> session;
+        if (record.durable) Show(leader, from.shard, record, session.emplace());
+        return session;
+      });
+    });
     if (!slice) return TooSlow();
     page.Took(slice->rows.size());
     for (v1::Session& session : slice->rows) answer.add_sessions()->Swap(&session);
     place = std::move(slice->next);
   }
-  if (place->shard < leader.shards()) answer.set_next(TextOf(*place));
+  if (place->shard < shards) answer.set_next(TextOf(*place));
   return {};
 }
 
 Outcome Get(NodeCalls& node, const std::string& client_id, v1::Session& answer) {
-  const replica::StoreView& leader = node.store().view();
-  const auto session = Ask(node.store().loop(), [&leader, client_id] {
+  replica::ShardLoop& home = node.store().OfClient(client_id);
+  const auto session = Ask(home.loop(), [&leader = home.view(), client_id] {
     std::optional<v1::Session> found;
     if (const replica::SessionRecord* record = leader.FindSession(client_id)) {
       Show(leader, replica::ShardOf(client_id, leader.shards()), *record, found.emplace());

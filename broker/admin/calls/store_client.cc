@@ -20,7 +20,7 @@ StoreClient::StoreClient(const Environment& environment)
     : number_(environment.reactors.back()->reactor().id() + 1),
       worker_(environment.store),
       loop_(0, "admin", environment.loop),
-      store_(loop_, environment.store.loop(), environment.store.requests()),
+      store_(loop_, environment.store),
       publisher_(
           routing::Destination::Reactor(number_), environment.index,
           static_cast<routing::SharedStrategy>(environment.settings.shared_subscriptions.strategy),
@@ -106,6 +106,8 @@ void StoreClient::OnTakenOver(net::ConnectionHandle connection) {
 }
 
 void StoreClient::End(net::ConnectionHandle handle, const session::EndRequest& end) {
+  // Only once: a second End could be answered before the first is committed.
+  if (std::exchange(requests_.at(handle).end.connection, handle)) return;
   session::EndRequest request = end;
   request.connection = handle;
   store_.End(request);
@@ -128,6 +130,7 @@ bool StoreClient::ImportSession(Import import, std::function<void(Imported)> don
   if (request == nullptr) return false;
   request->imported = std::move(done);
   request->import = std::make_unique<Import>(std::move(import));
+  request->client_id = claim.client_id.view();
   request->end.publish_will = claim.will.has_value();
   claim.window = 1;
   store_.Claim(std::move(claim));
@@ -135,9 +138,11 @@ bool StoreClient::ImportSession(Import import, std::function<void(Imported)> don
 }
 
 void StoreClient::Enqueue(net::ConnectionHandle handle, Request& request) {
-  worker_.loop().PostCall([this, handle, queued = std::move(request.import->queued),
-                           received = std::move(request.import->received)]() mutable {
-    auto import = worker_.store().ImportFor(handle);
+  replica::ShardLoop& home = worker_.OfClient(request.client_id);
+  home.loop().PostCall([this, &home, handle, client_id = request.client_id,
+                        queued = std::move(request.import->queued),
+                        received = std::move(request.import->received)]() mutable {
+    auto import = home.store().EditShardOf(client_id).ImportFor(handle);
     std::optional<std::uint64_t> sent_up_to;
     if (import) {
       for (const std::uint16_t packet_id : received) import->TakeQos2(packet_id);

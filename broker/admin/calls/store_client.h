@@ -33,7 +33,7 @@
 #include "broker/session/sessions.h"
 #include "broker/session/store.h"
 #include "broker/store/leader/imported_payload.h"
-#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/shard_loops.h"
 #include "broker/store/loop/store_link.h"
 
 namespace tern::admin {
@@ -43,7 +43,7 @@ class StoreClient final : public session::StoreEvents,
                           private net::TurnHook {
  public:
   struct Environment {
-    replica::ShardLoop& store;
+    replica::ShardLoops& store;
     std::span<const std::unique_ptr<session::Sessions>> reactors;
     routing::EpochDomain& epochs;
     const routing::Index& index;
@@ -125,6 +125,7 @@ class StoreClient final : public session::StoreEvents,
     std::function<void(mqtt::Reason)> retained;
 
     std::function<void(Imported)> imported;
+    std::string client_id;
     std::unique_ptr<Import> import;
     session::EndRequest end;
     Imported import_outcome = Imported::kDone;
@@ -179,7 +180,7 @@ class StoreClient final : public session::StoreEvents,
   void AfterSleep() override { reader_.Online(); }
 
   const std::uint32_t number_;  // as a reactor
-  replica::ShardLoop& worker_;
+  replica::ShardLoops& worker_;
   net::WorkerLoop loop_;
   replica::StoreLink store_;
   session::Counters counters_;

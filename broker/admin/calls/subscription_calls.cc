@@ -159,7 +159,7 @@ class Lister {
       : node_(node),
         request_(request),
         query_(request.filter(), request.topic(), request.tenant()),
-        shards_(node.store().view().shards()),
+        shards_(node.store().shards()),
         first_(request.kind() == kEphemeral ? shards_ : 0),
         end_(request.kind() == kDurable
                  ? shards_
@@ -200,8 +200,8 @@ class Lister {
         return ReadEphemeral(sessions, query, place, wanted, only);
       });
     }
-    const replica::StoreView& leader = node_.store().view();
-    return Ask(node_.store().loop(), [&leader, query = query_, place, wanted, only] {
+    replica::ShardLoop& home = node_.store().OfShard(place.home);
+    return Ask(home.loop(), [&leader = home.view(), query = query_, place, wanted, only] {
       return ReadDurable(leader, query, place, wanted, only);
     });
   }
@@ -213,7 +213,8 @@ class Lister {
       bool durable = false;
     };
     const std::string& client_id = request_.client_id();
-    const auto found = Ask(node_.store().loop(), [&store = node_.store(), client_id] {
+    replica::ShardLoop& home = node_.store().OfClient(client_id);
+    const auto found = Ask(home.loop(), [&store = home.store(), client_id] {
       return Whereabouts{store.ConnectionOf(client_id),
                          store.view().FindSession(client_id) != nullptr};
     });

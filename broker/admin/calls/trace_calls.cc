@@ -4,7 +4,7 @@
 #include <charconv>
 #include <utility>
 
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/trace_reading.h"
 #include "broker/mqtt/topic.h"
@@ -64,7 +64,7 @@ bool AllHaveHeard(NodeCalls& node) {
   for (const auto& sessions : node.reactors()) {
     if (!Ask(sessions->reactor(), heard)) return false;
   }
-  return Ask(node.store().loop(), heard).has_value();
+  return AskPerLoop(node.store(), [](replica::ShardLoop& /*loop*/) { return true; }).has_value();
 }
 
 // With its ID, so that a new tenant cannot read the traces of a deleted one with the same name.

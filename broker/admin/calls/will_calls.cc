@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/record_pages.h"
 #include "broker/admin/calls/stored_message.h"
@@ -71,10 +71,12 @@ Outcome Export(NodeCalls& node, const v1::ExportWillsRequest& request,
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
-  const replica::StoreView& leader = node.store().view();
+  const std::uint32_t shards = node.store().shards();
   std::size_t bytes = 0;
-  while (place->shard < leader.shards() && bytes < kExportBytes) {
-    auto slice = Ask(node.store().loop(), [&leader, from = *place, tenant = request.tenant()] {
+  while (place->shard < shards && bytes < kExportBytes) {
+    replica::ShardLoop& home = node.store().OfShard(place->shard);
+    const replica::StoreView& leader = home.view();
+    auto slice = Ask(home.loop(), [&leader, from = *place, tenant = request.tenant()] {
       return ReadRecords<PendingEnd>(leader, from, tenant, kSliceWills, [&](const auto& record) {
         return ShowPendingEnd(leader, from.shard, record);
       });
@@ -92,7 +94,7 @@ Outcome Export(NodeCalls& node, const v1::ExportWillsRequest& request,
     }
     place = std::move(slice->next);
   }
-  if (place->shard < leader.shards()) answer.set_next(TextOf(*place));
+  if (place->shard < shards) answer.set_next(TextOf(*place));
   return {};
 }
 
@@ -137,8 +139,9 @@ Outcome Read(const NodeCalls& node, const v1::StoredWill& will, session::Will& r
 }
 
 // Nothing: the client is connected, and will have said what its will is now; or it is a bridge.
-std::optional<session::ClaimRequest> ClaimFor(const replica::StoreView& leader,
+std::optional<session::ClaimRequest> ClaimFor(const replica::ShardLoop& loop,
                                               const std::string& client_id) {
+  const replica::StoreView& leader = loop.view();
   if (leader.ConnectionOf(client_id)) return std::nullopt;
   session::ClaimRequest claim;
   claim.client_id = SharedText(client_id);
@@ -152,14 +155,7 @@ std::optional<session::ClaimRequest> ClaimFor(const replica::StoreView& leader,
 
 Outcome ImportSome(NodeCalls& node, std::vector<std::string> clients,
                    std::vector<session::Will> wills) {
-  auto claims =
-      Ask(node.store().loop(), [&leader = node.store().view(), clients = std::move(clients)] {
-        std::vector<std::optional<session::ClaimRequest>> found;
-        for (const std::string& client_id : clients) {
-          found.push_back(ClaimFor(leader, client_id));
-        }
-        return found;
-      });
+  auto claims = AskPerClient(node.store(), std::move(clients), &ClaimFor);
   if (!claims) return TooSlow();
   std::vector<StoreClient::Import> imports;
   for (std::size_t i = 0; i < wills.size(); ++i) {

@@ -116,9 +116,9 @@ struct StoreInspection {
 
 // On the store's loop.
 StoreInspection InspectSession(NodeCalls& node, const v1::InspectClientRequest& request) {
-  replica::ShardLoop& store = node.store();
+  replica::ShardLoop& store = node.store().OfClient(request.client_id());
   const replica::ShardView& shard = store.view().OfClient(request.client_id());
-  StoreInspection found{{}, store.ConnectionOf(request.client_id())};
+  StoreInspection found{{}, store.store().ConnectionOf(request.client_id())};
   found.response.set_leads(shard.leads());
   v1::ClientReport& report = *found.response.mutable_report();
   WriteHistory(shard.history().Find(request.client_id()), store.loop(), {}, report);
@@ -212,8 +212,8 @@ void MergeClientReport(const v1::ClientReport& part, v1::ClientReport& report) {
 
 Outcome InspectClient(NodeCalls& node, const v1::InspectClientRequest& request,
                       v1::InspectClientResponse& response) {
-  const auto stored =
-      Ask(node.store().loop(), [&node, request] { return InspectSession(node, request); });
+  const auto stored = Ask(node.store().OfClient(request.client_id()).loop(),
+                          [&node, request] { return InspectSession(node, request); });
   if (!stored) return TooSlow();
   response.set_leads(stored->response.leads());
   MergeClientReport(stored->response.report(), *response.mutable_report());
@@ -232,8 +232,8 @@ Outcome InspectClient(NodeCalls& node, const v1::InspectClientRequest& request,
 
 Outcome JudgeByNames(NodeCalls& node, const std::string& tenant, const std::string& topic,
                      v1::ClientReport& report, std::vector<std::string>& notes) {
-  auto judged = Ask(node.store().loop(), [&node, &gate = node.store().gate(), tenant, topic,
-                                          report]() mutable {
+  auto judged = Ask(node.store().first().loop(), [&node, &gate = node.store().first().gate(),
+                                                  tenant, topic, report]() mutable {
     const std::string& name = report.user_name();
     const auth::User* const user =
         gate.accounts() == nullptr ? nullptr : gate.accounts()->users.Find(name);

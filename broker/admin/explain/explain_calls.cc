@@ -299,7 +299,7 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
     response.set_refusal(writable.sentence());
   }
   tenancy::FullTenants full;
-  node.store().requests().GetLedger()->Refresh(full);
+  node.store().shared().ledger.Refresh(full);
   if (query.qos() > 0 && full.Contains(query.topic())) {
     response.set_refusal("the tenant has reached max_stored_bytes");
   }

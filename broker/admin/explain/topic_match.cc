@@ -206,11 +206,10 @@ class SessionMatch {
     }
   }
 
-  // On the store's loop. Returns true after the last shard.
-  bool MatchSlice() {
-    const replica::StoreView& store = node_.store().view();
+  // On each loop in turn. Returns true after its last shard.
+  bool MatchSlice(const replica::StoreView& store) {
     std::size_t steps = 0;
-    for (; shard_ < store.shards(); ++shard_, resume_at_.clear()) {
+    for (; shard_ < store.range().end; ++shard_, resume_at_.clear()) {
       // A follower may lag, or be about to delete its replica.
       if (!store.OfShard(shard_).leads()) continue;
       if (!MatchShard(store.OfShard(shard_), steps)) return false;
@@ -252,11 +251,11 @@ class SessionMatch {
     const auto found = connections_.find(record.client_id);
     const v1::ConnectionFacts& connection =
         found == connections_.end() ? v1::ConnectionFacts::default_instance() : found->second;
+    replica::ShardLoop& home = node_.store().OfShard(shard_);
     result_.EndClient(
         record.client_id,
-        StoredSubscriber(record,
-                         {shard, node_.store().gate(), node_.settings(), result_.query().topic(),
-                          connection, static_cast<std::int64_t>(node_.store().loop().now_ms())}));
+        StoredSubscriber(record, {shard, home.gate(), node_.settings(), result_.query().topic(),
+                                  connection, static_cast<std::int64_t>(home.loop().now_ms())}));
   }
 
   NodeCalls& node_;
@@ -277,8 +276,10 @@ Outcome MatchTopic(NodeCalls& node, const v1::MatchTopicRequest& request,
   const auto deadline = ScanClock::now() + kPatience;
   if (request.sessions()) {
     const auto match = std::make_shared<SessionMatch>(node, request);
-    const auto slice = [match] { return match->MatchSlice(); };
-    if (!RunSlices(node.store().loop(), deadline, slice)) return TooSlow();
+    for (const auto& each : node.store().all()) {
+      const auto slice = [match, &view = each->view()] { return match->MatchSlice(view); };
+      if (!RunSlices(each->loop(), deadline, slice)) return TooSlow();
+    }
     match->WriteResult(response);
     return {};
   }

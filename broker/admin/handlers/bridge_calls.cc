@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/admin/api/escape.h"
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/bridge_queues.h"
 #include "broker/admin/calls/bridge_skip.h"
 #include "broker/tenancy/names.h"
@@ -120,7 +120,8 @@ class BridgeCalls {
     if (const auto definition = FindDefinition(name)) DescribeBridgeRules(*definition, report);
     if (!report.has_queue()) return {};
     std::optional<FirstBridgeMessage> first;
-    Outcome read = ReadFirstBridgeMessage(node_.store(), name, first);
+    Outcome read =
+        ReadFirstBridgeMessage(node_.store().OfClient(GetBridgeSessionId(name)), name, first);
     if (first) *report.mutable_first_message() = first->message;
     return read.kind() == Outcome::Kind::kNotFound ? Outcome() : read;
   }
@@ -141,8 +142,11 @@ class BridgeCalls {
 
  private:
   [[nodiscard]] std::optional<std::vector<BridgeQueueState>> ReadQueues() const {
-    return Ask(node_.store().loop(),
-               [&leaders = node_.store().view()] { return ReadBridgeQueues(leaders); });
+    const auto parts = AskPerLoop(node_.store(), &ReadBridgeQueues);
+    if (!parts) return std::nullopt;
+    std::vector<BridgeQueueState> queues;
+    for (const auto& part : *parts) queues.insert(queues.end(), part.begin(), part.end());
+    return queues;
   }
 
   [[nodiscard]] std::optional<config::Bridge> FindDefinition(const std::string& name) const {
@@ -175,7 +179,8 @@ void AddBridgeCalls(NodeCalls& node, const bridge::Bridges& bridges, CallTable& 
       [calls](const auto& request, auto& response) { return calls.Get(request.name(), response); });
   table.Add<v1::SkipBridgeMessageRequest, v1::SkipBridgeMessageResponse>(
       "SkipBridgeMessage", [&node](const auto& request, auto& response) {
-        return SkipBridgeMessage(node.store(), request.name(), *response.mutable_skipped());
+        return SkipBridgeMessage(node.store().OfClient(GetBridgeSessionId(request.name())),
+                                 request.name(), *response.mutable_skipped());
       });
   table.Add<v1::DeleteBridgeRequest, v1::DeleteBridgeResponse>(
       "DeleteBridge", [calls](const auto& request, auto& response) {

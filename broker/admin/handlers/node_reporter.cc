@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/bridge_queues.h"
 #include "broker/admin/sinks/sink_info.h"
 #include "broker/admin/sinks/sink_report.h"
@@ -31,12 +31,12 @@ std::uint64_t ReadUnsigned(const Gauge& gauge) {
 // that is being restored or abandoned has only some of its sessions counted, and is left out.
 v1::NodeReport ReadLedShards(const replica::StoreView& leaders) {
   v1::NodeReport report;
-  for (std::uint32_t shard = 0; shard < leaders.shards(); ++shard) {
+  for (std::uint32_t shard = leaders.range().first; shard < leaders.range().end; ++shard) {
     if (leaders.OfShard(shard).leads()) report.add_led_shards(shard);
   }
   const auto sum = [&leaders](Gauge replica::StoreCounters::*gauge) {
     std::uint64_t total = 0;
-    for (const replica::ShardView& shard : leaders.all()) {
+    for (const replica::ShardView& shard : leaders.own()) {
       if (shard.leads()) total += ReadUnsigned(shard.counters().*gauge);
     }
     return total;
@@ -48,6 +48,16 @@ v1::NodeReport ReadLedShards(const replica::StoreView& leaders) {
   share.set_retained(sum(&replica::StoreCounters::retained));
   share.set_retained_bytes(sum(&replica::StoreCounters::retained_bytes));
   return report;
+}
+
+void AddLedShards(const v1::NodeReport& part, v1::NodeReport& report) {
+  report.mutable_led_shards()->MergeFrom(part.led_shards());
+  v1::Totals& share = *report.mutable_share();
+  share.set_durable_sessions(share.durable_sessions() + part.share().durable_sessions());
+  share.set_subscriptions(share.subscriptions() + part.share().subscriptions());
+  share.set_queued(share.queued() + part.share().queued());
+  share.set_retained(share.retained() + part.share().retained());
+  share.set_retained_bytes(share.retained_bytes() + part.share().retained_bytes());
 }
 
 void AddClientShare(const session::Counters& counters, v1::Totals& share) {
@@ -67,8 +77,8 @@ void AddAckBuckets(const Histogram& histogram, v1::NodeReport& report) {
 }
 
 void ReadSessionCounters(NodeCalls& calls, v1::NodeReport& report) {
-  std::vector<const session::Counters*> loops{&calls.store().counters(),
-                                              &calls.client().counters()};
+  std::vector<const session::Counters*> loops{&calls.client().counters()};
+  for (const auto& each : calls.store().all()) loops.push_back(&each->counters());
   for (const auto& sessions : calls.reactors()) loops.push_back(&sessions->counters());
   std::array<std::uint64_t, session::kDropReasons> dropped{};
   for (const session::Counters* const counters : loops) {
@@ -120,17 +130,18 @@ bool NodeReporter::HasLease() const {
 }
 
 bool NodeReporter::ReadReport(v1::NodeReport& report) const {
-  replica::ShardLoop& store = sources_.calls.store();
-  auto led = Ask(store.loop(), [&store] {
-    return std::tuple(ReadLedShards(store.view()), ReadBridgeQueues(store.view()),
-                      ReadLedStreams(store));
+  const auto led = AskPerLoop(sources_.calls.store(), [](replica::ShardLoop& loop) {
+    return std::tuple(ReadLedShards(loop.view()), ReadBridgeQueues(loop), ReadLedStreams(loop));
   });
   if (!led) return false;
-  auto& [shards, bridges, stream_status] = *led;
-  report = std::move(shards);
+  report.Clear();
   std::vector<NodeFacts::BridgeQueue> bridge_queues;
-  bridge_queues.reserve(bridges.size());
-  for (const BridgeQueueState& state : bridges) bridge_queues.push_back({state.name, state.queue});
+  StreamStatus stream_status;
+  for (const auto& [shards, bridges, led_streams] : *led) {
+    AddLedShards(shards, report);
+    for (const BridgeQueueState& each : bridges) bridge_queues.push_back({each.name, each.queue});
+    stream_status.Merge(led_streams);
+  }
   *report.mutable_findings() = FindProblems(std::move(bridge_queues));
   {
     const std::scoped_lock lock(counters_->mutex);
@@ -180,7 +191,7 @@ v1::NodeFindings NodeReporter::FindProblems(
 }
 
 std::uint64_t NodeReporter::CountUnderReplicatedShards() const {
-  const replica::ClusterMembership* const cluster = sources_.calls.store().cluster();
+  const replica::ClusterMembership* const cluster = sources_.calls.store().first().cluster();
   if (cluster == nullptr) return 0;
   return ReadUnsigned(cluster->control().controller().placement().under_replicated());
 }
@@ -199,7 +210,7 @@ void NodeReporter::ReadResources(v1::NodeReport& report) const {
 }
 
 bool NodeReporter::ReadMembers(v1::GetOverviewResponse& overview) const {
-  replica::ShardLoop& store = sources_.calls.store();
+  replica::ShardLoop& store = sources_.calls.store().first();
   overview.set_shards(store.view().shards());
   const replica::ClusterMembership* const cluster = store.cluster();
   if (cluster == nullptr) {

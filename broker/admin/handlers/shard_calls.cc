@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/handlers/status_calls.h"
 #include "broker/store/membership/cluster_membership.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -21,11 +21,11 @@ std::uint32_t Shown(Number number) {
 
 class ShardReader {
  public:
-  explicit ShardReader(const StatusSources& sources) : sources_(sources) {}
+  ShardReader(const NodeCalls& node, replica::ShardLoop& loop) : node_(node), loop_(loop) {}
 
   void Read(std::uint32_t number, v1::Shard& shown) const {
     const raft::GroupId group(number + 1ULL);
-    const group::HostedGroup& hosted = *sources_.groups.host()->Find(group);
+    const group::HostedGroup& hosted = *loop_.hosting().host()->Find(group);
     const raft::Status status = hosted.core().GetStatus();
     shown.set_shard(number);
     shown.set_group(Shown(group.raw()));
@@ -37,7 +37,7 @@ class ShardReader {
     for (const raft::ReplicaId learner : members.learners) {
       ReadCopy(number, hosted.core(), learner, *shown.add_copies());
     }
-    const replica::Shard& shard = sources_.calls.store().view().shard(number);
+    const replica::Shard& shard = loop_.view().shard(number);
     shown.set_sessions(Shown(shard.totals().sessions));
     shown.set_queued(Shown(shard.totals().queued));
     shown.set_retained(Shown(shard.retained().values().size()));
@@ -58,8 +58,8 @@ class ShardReader {
   }
 
   [[nodiscard]] std::string NameOf(std::uint32_t number, raft::ReplicaId replica) const {
-    const replica::ClusterMembership* const cluster = sources_.calls.store().cluster();
-    if (cluster == nullptr) return sources_.calls.name();
+    const replica::ClusterMembership* const cluster = loop_.cluster();
+    if (cluster == nullptr) return node_.name();
     const directory::ShardPlace* const place = cluster->member().directory().placement().Find(
         directory::ShardNumber(static_cast<std::uint16_t>(number)));
     const directory::Seat* const seat = place == nullptr ? nullptr : place->Find(replica);
@@ -68,23 +68,23 @@ class ShardReader {
     return cluster->member().NameOf(seat->node);
   }
 
-  const StatusSources& sources_;
+  const NodeCalls& node_;
+  replica::ShardLoop& loop_;
 };
 
 }  // namespace
 
 void AddShardCalls(const StatusSources& sources, CallTable& table) {
   table.Add<v1::ListShardsRequest, v1::ListShardsResponse>(
-      "ListShards", [sources](const auto&, auto& answer) {
-        auto shards = Ask(sources.calls.store().loop(), [sources] {
-          v1::ListShardsResponse all;
-          for (std::uint32_t number = 0; number < sources.groups.shards(); ++number) {
-            ShardReader(sources).Read(number, *all.add_shards());
-          }
-          return all;
-        });
+      "ListShards", [&node = sources.calls](const auto&, auto& answer) {
+        auto shards =
+            AskPerShard(node.store(), [&node](replica::ShardLoop& loop, std::uint32_t number) {
+              v1::Shard shown;
+              ShardReader(node, loop).Read(number, shown);
+              return shown;
+            });
         if (!shards) return TooSlow();
-        answer.Swap(&*shards);
+        for (v1::Shard& shard : *shards) answer.add_shards()->Swap(&shard);
         return Outcome();
       });
 }

@@ -4,6 +4,7 @@
 #include <array>
 #include <string>
 
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/config/version.h"
 #include "broker/session/counters.h"
 #include "broker/store/membership/cluster_membership.h"
@@ -29,7 +30,7 @@ void AddMessages(const StatusSources& sources, v1::NodeStatus& status) {
     for (std::size_t i = 0; i < dropped.size(); ++i) dropped[i] += counters.dropped[i].Value();
   };
   for (const auto& sessions : sources.calls.reactors()) add(sessions->counters());
-  add(sources.calls.store().counters());
+  for (const auto& each : sources.calls.store().all()) add(each->counters());
   add(sources.calls.client().counters());
   status.set_received(received);
   status.set_sent(sent);
@@ -42,13 +43,14 @@ void AddMessages(const StatusSources& sources, v1::NodeStatus& status) {
 }
 
 void AddStore(const StatusSources& sources, v1::NodeStatus& status) {
-  const replica::StoreView& store = sources.calls.store().view();
+  replica::ShardLoops& loops = sources.calls.store();
+  const replica::SharedState& store = loops.shared();
   status.set_sessions(ShownGauge(store.Sum(&replica::StoreCounters::sessions)));
   status.set_queued(ShownGauge(store.Sum(&replica::StoreCounters::queued)));
   status.set_retained(ShownGauge(store.Sum(&replica::StoreCounters::retained)));
   std::int64_t unapplied = 0;
-  for (std::uint32_t shard = 0; shard < sources.groups.shards(); ++shard) {
-    unapplied += sources.groups.gauges(shard).unapplied.Value();
+  for (std::uint32_t shard = 0; shard < loops.shards(); ++shard) {
+    unapplied += GetShardGroups(loops.OfShard(shard)).gauges(shard).unapplied.Value();
   }
   status.set_unapplied(ShownGauge(unapplied));
 }
@@ -61,7 +63,7 @@ void Show(const StatusSources& sources, v1::NodeStatus& status) {
   if (!health.ok) status.set_not_ready(health.reason);
   status.set_leads(true);
   if (sources.licence != nullptr) {
-    status.set_leads(sources.calls.store().cluster()->leads().Value() != 0);
+    status.set_leads(LeadsAnyShard(sources.calls.store()));
     const net::Licence& licence = *sources.licence;
     const std::uint64_t now_ms = licence.NowMs();
     const std::uint64_t until_ms = licence.until_ms();

@@ -7,14 +7,12 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/server.h"
 #include "broker/net/licence.h"
-#include "broker/store/loop/shard_groups.h"
 
 namespace tern::admin {
 
 // What it is told from. All of it can be read by any thread, and outlives the table.
 struct StatusSources {
   NodeCalls& calls;
-  replica::ShardGroups& groups;
   const net::Licence* licence;  // null: a cluster of one
   std::function<Health()> ready;
 };

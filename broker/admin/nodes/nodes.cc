@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/nodes/errand.h"
 #include "storage/base/check.h"
 
@@ -52,30 +52,21 @@ std::optional<std::vector<Nodes::Place>> Nodes::Up() {
 }
 
 std::optional<std::vector<Nodes::Place>> Nodes::All() {
-  const replica::ClusterMembership* cluster = calls_.store().cluster();
-  return Ask(calls_.store().loop(), [cluster] { return ReadPlaces(cluster->member()); });
+  const replica::ClusterMembership* cluster = calls_.store().first().cluster();
+  return Ask(calls_.store().first().loop(), [cluster] { return ReadPlaces(cluster->member()); });
 }
 
 std::optional<std::vector<std::string>> Nodes::LeadersOf(
     const std::vector<std::string>& client_ids) {
-  const replica::ClusterMembership* cluster = calls_.store().cluster();
-  return Ask(calls_.store().loop(), [cluster, client_ids] {
-    std::vector<std::string> leaders;
-    for (const std::string& client_id : client_ids) {
-      leaders.push_back(cluster->LeaderOf(client_id));
-    }
-    return leaders;
-  });
+  return AskPerClient(calls_.store(), client_ids,
+                      [](replica::ShardLoop& loop, const std::string& client_id) {
+                        return loop.cluster()->LeaderOf(client_id);
+                      });
 }
 
 std::optional<std::vector<std::string>> Nodes::ListShardLeaders() {
-  const replica::ClusterMembership* cluster = calls_.store().cluster();
-  return Ask(calls_.store().loop(), [cluster] {
-    std::vector<std::string> leaders(cluster->shards());
-    for (std::uint32_t shard = 0; shard < leaders.size(); ++shard) {
-      leaders[shard] = cluster->GetShardLeader(shard);
-    }
-    return leaders;
+  return AskPerShard(calls_.store(), [](replica::ShardLoop& loop, std::uint32_t shard) {
+    return loop.cluster()->GetShardLeader(shard);
   });
 }
 

@@ -90,10 +90,10 @@ class SessionScan {
     std::ranges::sort(reported_);
   }
 
-  // On the store's loop. Returns true after the last shard.
+  // On each loop in turn. Returns true after its last shard.
   bool ScanSlice(const replica::StoreView& leaders) {
     std::size_t budget = kScannedRowsPerTurn;
-    for (; shard_ < leaders.shards(); ++shard_) {
+    for (; shard_ < leaders.range().end; ++shard_) {
       // A follower may lag, or be about to delete its replica.
       if (!leaders.OfShard(shard_).leads()) {
         matched_by_shard_.erase(shard_);
@@ -171,8 +171,11 @@ Outcome ScanConnections(NodeCalls& node, const SearchQuery& query, v1::ScanRespo
 Outcome ScanSessions(NodeCalls& node, const SearchQuery& query, const v1::ScanRequest& request,
                      v1::ScanResponse& response) {
   const auto scan = std::make_shared<SessionScan>(query, request);
-  const auto slice = [scan, &leaders = node.store().view()] { return scan->ScanSlice(leaders); };
-  if (!RunSlices(node.store().loop(), ScanClock::now() + kPatience, slice)) return TooSlow();
+  const auto deadline = ScanClock::now() + kPatience;
+  for (const auto& each : node.store().all()) {
+    const auto slice = [scan, &leaders = each->view()] { return scan->ScanSlice(leaders); };
+    if (!RunSlices(each->loop(), deadline, slice)) return TooSlow();
+  }
   scan->WriteResult(response);
   return {};
 }
@@ -196,6 +199,24 @@ bool ReadEach(net::Loop& loop, std::vector<Key> keys, const Read& read,
   return true;
 }
 
+Outcome ReadSessionDetails(const replica::ShardLoops& store, const v1::ScanRequest& request,
+                           v1::ScanResponse& response) {
+  std::vector<std::vector<std::string>> by_loop(store.all().size());
+  for (const std::string& client_id : request.client_ids()) {
+    by_loop[store.OfClient(client_id).loop().id()].push_back(client_id);
+  }
+  for (const auto& each : store.all()) {
+    const auto read = [&leaders = each->view()](const std::string& client_id,
+                                                v1::ScanResponse& rows) {
+      const replica::SessionRecord* const record = leaders.FindSession(client_id);
+      if (record != nullptr) WriteSessionRow(leaders, *record, *rows.add_sessions());
+    };
+    net::Loop& loop = each->loop();
+    if (!ReadEach(loop, std::move(by_loop[loop.id()]), read, response)) return TooSlow();
+  }
+  return {};
+}
+
 Outcome ReadDetails(NodeCalls& node, const v1::ScanRequest& request, v1::ScanResponse& response) {
   std::vector<std::vector<net::ConnectionHandle>> by_reactor(node.reactors().size());
   for (const std::uint64_t raw : request.connections()) {
@@ -211,14 +232,7 @@ Outcome ReadDetails(NodeCalls& node, const v1::ScanRequest& request, v1::ScanRes
     };
     if (!ReadEach(sessions.reactor(), std::move(by_reactor[i]), read, response)) return TooSlow();
   }
-  const auto read = [&leaders = node.store().view()](const std::string& client_id,
-                                                     v1::ScanResponse& rows) {
-    const replica::SessionRecord* const record = leaders.FindSession(client_id);
-    if (record != nullptr) WriteSessionRow(leaders, *record, *rows.add_sessions());
-  };
-  std::vector<std::string> client_ids(request.client_ids().begin(), request.client_ids().end());
-  if (!ReadEach(node.store().loop(), std::move(client_ids), read, response)) return TooSlow();
-  return {};
+  return ReadSessionDetails(node.store(), request, response);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <functional>
 
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/streams/stream_status.h"
 
 namespace tern::admin {
@@ -24,11 +25,13 @@ void ShowWriterState(const sink::PartitionState& state, v1::SinkPartition& row) 
       (std::chrono::system_clock::now() - age).time_since_epoch() / std::chrono::seconds(1));
 }
 
-Outcome ReportSinks(replica::ShardLoop& store, const sink::Sinks& sinks,
+Outcome ReportSinks(replica::ShardLoops& store, const sink::Sinks& sinks,
                     const v1::ListSinksRequest& /*request*/, v1::SinkReport& report) {
-  const auto led = Ask(store.loop(), [&store] { return ReadLedStreams(store).shards; });
-  if (!led) return TooSlow();
-  report = MakeSinkReport(sinks, *led);
+  const auto parts = AskPerLoop(store, &ReadLedStreams);
+  if (!parts) return TooSlow();
+  StreamStatus led;
+  for (const StreamStatus& part : *parts) led.Merge(part);
+  report = MakeSinkReport(sinks, led.shards);
   return {};
 }
 

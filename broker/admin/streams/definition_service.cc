@@ -42,8 +42,8 @@ DefinitionService::DefinitionService(NodeCalls& node, AccountService& accounts,
                                      std::string data_dir)
     : node_(node), accounts_(accounts), data_dir_(std::move(data_dir)) {
   accounts.replica().WatchDefinitions([&store = node.store()](const streams::Definitions& next) {
-    store.store().catalog().Publish(next);
-    store.loop().PostCall([] {});
+    store.shared().catalog_source.Publish(next);
+    store.Wake();
   });
 }
 
@@ -116,7 +116,7 @@ Outcome DefinitionService::ReadFiles(std::chrono::seconds patience, Files& files
 }
 
 Outcome DefinitionService::CheckFormat() const {
-  replica::ShardLoop& store = node_.store();
+  replica::ShardLoop& store = node_.store().first();
   const auto format = Ask(store.loop(), [&store] { return store.store().node().format; });
   if (!format) return TooSlow();
   if (*format >= life::kKeepsStreams) return {};

@@ -121,7 +121,7 @@ bool RefillMergeInputs(NodeCalls& node, const streams::Stream& stream, streams::
     if (inputs[partition].has_head || inputs[partition].GetTimeBound() >= cursor.to_us) continue;
     read.key = {stream.id, partition};
     read.from = {.offset = cursor.offsets[partition], .time_us = cursor.from_us};
-    calls.push_back({0, stream.ShardOf(partition, node.store().view().shards()), read});
+    calls.push_back({0, stream.ShardOf(partition, node.store().shards()), read});
     partitions.push_back(partition);
   }
   const std::vector<StreamReply> replies = CallShards(node, std::move(calls));

@@ -19,7 +19,7 @@ using StreamReply = std::shared_ptr<const streams::Reply>;
                                                   std::chrono::milliseconds timeout = kPatience);
 
 [[nodiscard]] inline std::shared_ptr<const streams::Catalog> GetCatalog(NodeCalls& node) {
-  return node.store().store().catalog().Get();
+  return node.store().shared().catalog_source.Get();
 }
 
 }  // namespace tern::admin

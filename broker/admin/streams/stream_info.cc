@@ -129,6 +129,16 @@ void StreamStatus::Add(std::uint32_t shard, const streams::Reply& reply) {
   for (const streams::QueueStatus& part : reply.queues) queues[part.key] = part;
 }
 
+void StreamStatus::Merge(const StreamStatus& part) {
+  if (part.now_us >= now_us) {
+    catalog = part.catalog;
+    now_us = part.now_us;
+  }
+  shards.insert(part.shards.begin(), part.shards.end());
+  partitions.insert(part.partitions.begin(), part.partitions.end());
+  queues.insert(part.queues.begin(), part.queues.end());
+}
+
 const streams::PartitionStatus* StreamStatus::Find(const streams::Stream& stream,
                                                    std::uint32_t partition) const {
   if (!shards.contains(stream.ShardOf(partition, catalog->shards()))) return nullptr;

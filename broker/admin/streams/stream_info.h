@@ -21,6 +21,8 @@ struct StreamStatus {
 
   // `reply` is to a call::Describe.
   void Add(std::uint32_t shard, const streams::Reply& reply);
+  // `part` covers other shards. The later of the two supplies the catalog and the time.
+  void Merge(const StreamStatus& part);
   // Null if the shard has not reported. A partition that it does not have yet is empty.
   [[nodiscard]] const streams::PartitionStatus* Find(const streams::Stream& stream,
                                                      std::uint32_t partition) const;

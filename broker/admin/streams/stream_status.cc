@@ -29,9 +29,10 @@ StreamStatus FetchStreamStatus(NodeCalls& node, std::shared_ptr<const streams::C
 }
 
 StreamStatus ReadLedStreams(replica::ShardLoop& store) {
-  StreamStatus status{store.store().catalog().Get(), session::ReadWallTimeUs()};
+  StreamStatus status{store.store().shared().catalog_source.Get(), session::ReadWallTimeUs()};
   if (status.catalog->empty()) return status;
-  for (std::uint32_t shard = 0; shard < store.view().shards(); ++shard) {
+  const life::ShardRange& range = store.view().range();
+  for (std::uint32_t shard = range.first; shard < range.end; ++shard) {
     const replica::ShardView& view = store.view().OfShard(shard);
     if (view.leads()) status.Add(shard, view.DescribeStreams());
   }

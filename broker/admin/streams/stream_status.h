@@ -19,7 +19,7 @@ inline constexpr auto kStreamStatusTimeout = std::chrono::seconds(2);
                                              const streams::Stream* only,
                                              std::chrono::milliseconds timeout = kPatience);
 
-// Of the shards that this node leads. On the store's loop.
+// On that loop. Covers those of its shards that this node leads.
 [[nodiscard]] StreamStatus ReadLedStreams(replica::ShardLoop& store);
 
 }  // namespace tern::admin

@@ -116,7 +116,7 @@ Outcome CheckPrefixOfClients(const TenantService& service) {
 }
 
 Outcome CheckPrefixOfSessions(const TenantService& service, RecordPlace& place) {
-  replica::ShardLoop& store = service.node().store();
+  replica::ShardLoop& store = service.node().store().OfShard(place.shard);
   const auto slice =
       Ask(store.loop(), [&store, next = AssumeReservedPrefix(service), place]() mutable {
         Outcome outcome = CheckPrefixInShard(store, *next, place);

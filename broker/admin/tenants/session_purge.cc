@@ -85,7 +85,7 @@ Outcome AwaitOutboxSent(replica::ShardLoop& store, std::uint32_t shard, std::uin
 }
 
 Outcome PurgeSomeSessions(const TenantService& service, v1::TenantScan& scan, RecordPlace& place) {
-  replica::ShardLoop& store = service.node().store();
+  replica::ShardLoop& store = service.node().store().OfShard(place.shard);
   auto batch = Ask(store.loop(), [&store, place, tenant = scan.tenant()] {
     return ReadPurgeBatch(store.view().OfShard(place.shard), tenant, place.client_id);
   });

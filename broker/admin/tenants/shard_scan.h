@@ -16,7 +16,7 @@ namespace tern::admin {
 // `step` takes the cursor as a RecordPlace, and advances it.
 template <typename Step>
 Outcome AdvanceShardScan(NodeCalls& node, ternmq::admin::v1::TenantScan& scan, const Step& step) {
-  const std::uint32_t shards = node.store().view().shards();
+  const std::uint32_t shards = node.store().shards();
   std::optional<RecordPlace> place = ParseRecordPlace(scan.cursor());
   if (!place || place->shard >= shards) return {Outcome::Kind::kInvalid, "cursor: invalid"};
   Outcome outcome = step(*place);

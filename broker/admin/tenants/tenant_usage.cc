@@ -110,13 +110,13 @@ class TenantExposition {
 };
 
 void WriteTenantMetrics(NodeCalls& node, const std::string& only, std::string& text) {
-  const tenancy::Ledger& ledger = *node.store().requests().GetLedger();
+  const tenancy::Ledger& ledger = node.store().shared().ledger;
   TenantExposition exposition;
   node.GetAccounts()->tenants.VisitAfter({}, [&](const tenancy::Tenant& tenant) {
     if (only.empty() || tenant.name == only) exposition.AddTenant(tenant, ledger.Read(tenant.name));
     return true;
   });
-  const auto catalog = node.store().requests().GetCatalog()->Get();
+  const auto catalog = node.store().shared().catalog_source.Get();
   for (const auto& [id, stream] : catalog->definitions().streams) {
     exposition.AddStream(stream.name, id, only);
   }
@@ -129,7 +129,7 @@ void WriteTenantMetrics(NodeCalls& node, const std::string& only, std::string& t
 }  // namespace
 
 void AddTenantUsageCalls(NodeCalls& node, CallTable& table) {
-  const tenancy::Ledger& ledger = *node.store().requests().GetLedger();
+  const tenancy::Ledger& ledger = node.store().shared().ledger;
   table.Add<v1::TenantName, v1::Tenant>(
       "GetTenant",
       [&ledger, get = table.FindMethod("GetTenant")->run](const auto& request, auto& response) {

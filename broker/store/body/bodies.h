@@ -50,17 +50,18 @@ struct BodyLimits {
   // All caches of a node: a tenth for its BodyPool, the rest in equal parts for what it has sent
   // and what it has received.
   std::size_t node_cache_bytes = std::size_t{160} << 20;
+  std::size_t loops = 1;  // Each has its own cache for each peer.
 
   [[nodiscard]] std::size_t GetPoolBytes() const {
     return std::min(cache_bytes, node_cache_bytes / 10);
   }
   // The size classes of one peer add up to 2.25 times this.
   [[nodiscard]] std::size_t GetClassBytes(std::size_t peers) const {
-    return std::min(cache_bytes, node_cache_bytes / 5 / peers);
+    return std::min(cache_bytes, node_cache_bytes / 5 / peers / loops);
   }
 };
 
-// Written by the store workers, read by any thread.
+// Written by one shard thread, read by any thread.
 struct BodyCounters {
   Gauge outgoing_bytes;
   Gauge incoming_bytes;
@@ -70,11 +71,11 @@ struct BodyCounters {
 
 class BodyTable;
 
-// One per node.
+// One per shard thread.
 struct BodyEnvironment {
   BodyLimits limits;
   BodyCounters counters;
-  BodyPool pool = {};
+  std::shared_ptr<BodyPool> pool = std::make_shared<BodyPool>();  // of the whole node
   // By peer, while an events stream goes there.
   std::map<std::string, std::weak_ptr<BodyTable>> peer_tables = {};
 };

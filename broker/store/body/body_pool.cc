@@ -6,7 +6,6 @@
 
 #include "broker/store/body/bodies.h"
 #include "storage/base/check.h"
-#include "storage/base/worker_pool.h"
 
 namespace tern::replica {
 namespace {
@@ -26,6 +25,7 @@ BodyBuffer::BodyBuffer(std::uint64_t tag, SharedBytes payload)
     : tag_(tag), bytes_(std::move(payload)), filled_(bytes_.size()) {}
 
 bool BodyBuffer::Write(std::size_t offset, std::span<const std::uint8_t> chunk) {
+  const std::scoped_lock lock(mutex_);
   TERN_CHECK(offset <= filled_ && chunk.size() <= bytes_.size() - offset, "a chunk fits its body");
   const std::size_t known = std::min(chunk.size(), filled_ - offset);
   if (known > 0 && std::memcmp(bytes_.bytes().data() + offset, chunk.data(), known) != 0) {
@@ -40,6 +40,7 @@ bool BodyBuffer::Write(std::size_t offset, std::span<const std::uint8_t> chunk) 
 template <typename Matches, typename Make>
 BodyPool::Handle BodyPool::FindOrAdd(const Matches& matches, const Make& make,
                                      const BodyLimits& limits) {
+  const std::scoped_lock lock(mutex_);
   const auto found =
       std::ranges::find_if(entries_, [&](const Entry& entry) { return matches(*entry.buffer); });
   if (found == entries_.end()) {
@@ -70,8 +71,8 @@ BodyPool::Handle BodyPool::Open(std::uint64_t tag, std::size_t size, const BodyL
 }
 
 void BodyPool::EvictExpired(std::uint64_t now_ms, const BodyLimits& limits) {
-  now_ms_ = now_ms;
   if (now_ms < swept_ms_ + kPoolSweepMs) return;
+  const std::scoped_lock lock(mutex_);
   swept_ms_ = now_ms;
   EvictUnused(limits);
 }
@@ -83,7 +84,7 @@ void BodyPool::EvictUnused(const BodyLimits& limits) {
   for (auto at = entries_.begin(); at != entries_.end();) {
     const std::size_t size = at->buffer->bytes().size();
     const bool is_used = at->buffer.use_count() > 1;
-    if (is_used) at->used_ms = now_ms_;
+    if (is_used) at->used_ms = swept_ms_;
     bool fits = true;
     if (size > bytes_max) {
       fits = !std::exchange(has_oversized, true);
@@ -91,13 +92,13 @@ void BodyPool::EvictUnused(const BodyLimits& limits) {
       bytes += size;
       fits = bytes <= bytes_max;
     }
-    const bool stays = is_used || (fits && now_ms_ < at->used_ms + limits.cache_ms);
+    const bool stays = is_used || (fits && swept_ms_ < at->used_ms + limits.cache_ms);
     at = stays ? std::next(at) : entries_.erase(at);
   }
 }
 
 SharedBytes BodyPool::FindComplete(std::size_t size) const {
-  const auto lock = WorkerPool::Lock();
+  const std::scoped_lock lock(mutex_);
   for (const Entry& entry : entries_) {
     if (entry.buffer->is_full() && entry.buffer->bytes().size() == size)
       return entry.buffer->bytes();
@@ -106,6 +107,7 @@ SharedBytes BodyPool::FindComplete(std::size_t size) const {
 }
 
 std::size_t BodyPool::CountBytes() const {
+  const std::scoped_lock lock(mutex_);
   std::size_t bytes = 0;
   for (const Entry& entry : entries_) bytes += entry.buffer->bytes().size();
   return bytes;

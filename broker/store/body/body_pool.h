@@ -5,13 +5,14 @@
 // others compare. A tag is only a hint, so a transfer whose bytes differ gets its own buffer.
 //
 // A buffer that no transfer uses stays for BodyLimits::cache_ms, because a message is often sent
-// on later: after its retained value or its queue entries are committed. Not thread-safe.
+// on later: after its retained value or its queue entries are committed. Thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <mutex>
 #include <span>
 
 #include "storage/base/shared_bytes.h"
@@ -31,7 +32,10 @@ class BodyBuffer {
   [[nodiscard]] bool Write(std::size_t offset, std::span<const std::uint8_t> chunk);
 
   [[nodiscard]] std::uint64_t tag() const { return tag_; }
-  [[nodiscard]] bool is_full() const { return filled_ == bytes_.size(); }
+  [[nodiscard]] bool is_full() const {
+    const std::scoped_lock lock(mutex_);
+    return filled_ == bytes_.size();
+  }
   // Other threads may get it once it is full.
   [[nodiscard]] const SharedBytes& bytes() const { return bytes_; }
 
@@ -39,6 +43,7 @@ class BodyBuffer {
   const std::uint64_t tag_;
   SharedBytes bytes_;
   std::uint8_t* data_ = nullptr;
+  mutable std::mutex mutex_;
   std::size_t filled_ = 0;
 };
 
@@ -56,6 +61,7 @@ class BodyPool {
   [[nodiscard]] Handle Open(std::uint64_t tag, std::size_t size, const BodyLimits& limits);
   // The most recently used full buffer of this size; null if there is none.
   [[nodiscard]] SharedBytes FindComplete(std::size_t size) const;
+  // Always on the same thread.
   void EvictExpired(std::uint64_t now_ms, const BodyLimits& limits);
 
   [[nodiscard]] std::size_t CountBytes() const;
@@ -71,10 +77,10 @@ class BodyPool {
   // Unused buffers may take BodyLimits::GetPoolBytes(). Of larger ones only the newest may stay.
   void EvictUnused(const BodyLimits& limits);
 
+  mutable std::mutex mutex_;
   std::list<Entry> entries_;  // the most recently found first
   std::uint64_t next_tag_ = 0;
   std::uint64_t swept_ms_ = 0;
-  std::uint64_t now_ms_ = 0;
 };
 
 }  // namespace tern::replica

@@ -3,8 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include "storage/base/worker_pool.h"
-
 namespace tern::replica {
 
 void BodyReceiver::BeginRecord(std::uint64_t number) {
@@ -20,9 +18,6 @@ bool BodyReceiver::ReadOperation(std::uint8_t raw_kind, FieldReader& in) {
   const bool is_tagged = kind == BodyKind::kBeginTagged;
   in.Demand((found == bodies_.end()) == (kind == BodyKind::kBegin || is_tagged));
   if (!in.ok()) return true;
-  // Only chunked bodies share their buffers with other streams.
-  const bool is_pooled = is_tagged || kind == BodyKind::kChunk;
-  const auto lock = is_pooled ? WorkerPool::Lock() : WorkerPool::Guard();
   switch (kind) {
     case BodyKind::kBegin:
     case BodyKind::kBeginTagged:
@@ -36,8 +31,7 @@ bool BodyReceiver::ReadOperation(std::uint8_t raw_kind, FieldReader& in) {
       if (in.ok()) attached_.push_back(found->second.buffer->bytes());
       break;
     case BodyKind::kRelease:
-      environment_.counters.incoming_bytes.AddShared(
-          -static_cast<std::int64_t>(found->second.size()));
+      environment_.counters.incoming_bytes.Add(-static_cast<std::int64_t>(found->second.size()));
       bodies_.erase(found);
       break;
   }
@@ -50,9 +44,9 @@ void BodyReceiver::ReadBegin(std::uint64_t id, bool is_tagged, FieldReader& in) 
   in.Demand(size != 0 && size <= body_bytes_max_);
   if (!in.ok()) return;
   Body& body = bodies_[id];
-  body.buffer = is_tagged ? environment_.pool.Open(tag, size, environment_.limits)
+  body.buffer = is_tagged ? environment_.pool->Open(tag, size, environment_.limits)
                           : std::make_shared<BodyBuffer>(tag, size);
-  environment_.counters.incoming_bytes.AddShared(size);
+  environment_.counters.incoming_bytes.Add(size);
   ReadChunk(body, in);
 }
 
@@ -79,7 +73,7 @@ SharedBytes BodyReceiver::TakeAttached() {
 
 void BodyReceiver::Clear() {
   for (const auto& [id, body] : bodies_) {
-    environment_.counters.incoming_bytes.AddShared(-static_cast<std::int64_t>(body.size()));
+    environment_.counters.incoming_bytes.Add(-static_cast<std::int64_t>(body.size()));
   }
   bodies_.clear();
   attached_.clear();

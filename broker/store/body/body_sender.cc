@@ -94,7 +94,7 @@ void BodySender::Write(const Operation& operation) {
       WriteChunk(*body);
     }
     (std::exchange(body->transfers.at(this).attached, true) ? counters_.reused : counters_.sent)
-        .AddShared();
+        .Add();
     WriteHeader(BodyKind::kAttach, body->id);
   }
   stream_.Append(operation.bytes);
@@ -113,7 +113,7 @@ std::size_t BodySender::WriteChunk(Body& body) {
   if (transfer.sent > 0) {
     WriteHeader(BodyKind::kChunk, body.id);
   } else if (IsLarge(body.payload)) {
-    transfer.tagged = environment_.pool.Register(body.payload, limits_);
+    transfer.tagged = environment_.pool->Register(body.payload, limits_);
     WriteHeader(BodyKind::kBeginTagged, body.id);
     stream_.out().Put(transfer.tagged->tag());
   } else {

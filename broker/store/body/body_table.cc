@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "storage/base/check.h"
 #include "storage/base/fields.h"
-#include "storage/base/worker_pool.h"
 
 namespace tern::replica {
 namespace {
@@ -45,7 +43,7 @@ BodyTable::BodyTable(BodyEnvironment& environment, std::string peer)
 BodyTable::~BodyTable() {
   environment_.peer_tables.erase(peer_);
   for (const auto& [address, body] : bodies_) {
-    bytes_.AddShared(-static_cast<std::int64_t>(body.payload.size()));
+    bytes_.Add(-static_cast<std::int64_t>(body.payload.size()));
   }
 }
 
@@ -66,7 +64,6 @@ std::size_t BodyTable::GetBytesMax(const Cache& cache) const {
 }
 
 BodyTable::Body* BodyTable::Find(const SharedBytes& payload) {
-  TERN_CHECK(peer_.empty() || !WorkerPool::IsForked(), "workers use no table that shards share");
   const Address address = GetAddress(payload);
   if (const auto found = bodies_.find(address); found != bodies_.end()) return &found->second;
   if (payload.size() > limits_.cache_bytes) return nullptr;
@@ -97,7 +94,7 @@ BodyTable::Body& BodyTable::Pin(const SharedBytes& payload) {
   body.pins_ = 1;
   body.fingerprint_ = ComputeFingerprint(payload);
   by_fingerprint_[body.fingerprint_] = &body;
-  bytes_.AddShared(static_cast<std::int64_t>(payload.size()));
+  bytes_.Add(static_cast<std::int64_t>(payload.size()));
   return body;
 }
 
@@ -132,7 +129,7 @@ void BodyTable::EvictOldest(Cache& cache) {
   const Body& body = *cache.bodies.front();
   cache.bodies.pop_front();
   cache.bytes -= body.payload.size();
-  bytes_.AddShared(-static_cast<std::int64_t>(body.payload.size()));
+  bytes_.Add(-static_cast<std::int64_t>(body.payload.size()));
   const auto indexed = by_fingerprint_.find(body.fingerprint_);
   if (indexed != by_fingerprint_.end() && indexed->second == &body) by_fingerprint_.erase(indexed);
   for (const auto& [stream, transfer] : body.transfers) {

@@ -1,5 +1,5 @@
 // The bodies that a peer has or is about to get, as the sender tracks them. The events streams of
-// all shards to one peer share a table, so its limits do not depend on the number of shards.
+// a thread to one peer share a table, so its limits do not depend on the number of shards.
 //
 // A body is pinned while an operation needs it. Afterwards it stays cached for
 // BodyLimits::cache_ms, in one of three size classes, so that a flow of small bodies does not evict

@@ -26,13 +26,6 @@ class EventStream final : public EventSink {
         stream_(port, node, id, writer, term),
         sender_(stream_, bodies, BodyTable::OpenShared(bodies, node)) {}
 
-  // False if Submit() and GetBacklog() do not touch the peer's BodyTable for this event.
-  [[nodiscard]] static bool MayUseBodies(const Event& event, const BodyLimits& limits) {
-    const auto* const sent = std::get_if<event::Delivery>(&event.body);
-    if (sent == nullptr) return std::holds_alternative<event::RetainedPage>(event.body);
-    return sent->delivery.message->view().payload.size() > GetInlineBytes(limits);
-  }
-
   void Submit(Event&& event) override {
     if (AnswersTicket(event)) {  // It would time out behind a large delivery.
       EncodeEvent(event, last_message_, writer_);
@@ -48,6 +41,7 @@ class EventStream final : public EventSink {
     if (sender_.IsHeld(key)) last_message_ = {};
   }
 
+  void HastenOpen() { stream_.HastenOpen(); }
   void Flush(std::uint64_t now_ms) {
     last_message_ = {};
     sender_.Flush(now_ms);

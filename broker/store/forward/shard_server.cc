@@ -3,8 +3,6 @@
 #include <utility>
 #include <variant>
 
-#include "storage/base/worker_pool.h"
-
 namespace tern::replica {
 
 void ShardServer::Open(NodeNumber node, const std::string& name, std::uint64_t term) {
@@ -27,6 +25,8 @@ bool ShardServer::ReadRecord(const std::string& name, const stream::Record& reco
                              RequestHandler handle) {
   for (auto& [node, peer] : peers_) {
     if (peer.name != name) continue;
+    // The peer learns of this leader through another thread, and refuses its events until then.
+    if (record.number.raw() == 1) peer.events.HastenOpen();
     peer.request_bodies.BeginRecord(record.number.raw());
     return DecodeRequests(record.bytes.bytes(), handle, &peer.request_bodies);
   }
@@ -34,19 +34,6 @@ bool ShardServer::ReadRecord(const std::string& name, const stream::Record& reco
 }
 
 void ShardServer::Send(Event&& event) {
-  if (!deferred_.empty() ||
-      (WorkerPool::IsForked() && EventStream::MayUseBodies(event, streams_.bodies.limits))) {
-    return deferred_.push_back(std::move(event));
-  }
-  Write(std::move(event));
-}
-
-void ShardServer::SendDeferred() {
-  if (deferred_.empty()) return;
-  for (Event& event : std::exchange(deferred_, {})) Write(std::move(event));
-}
-
-void ShardServer::Write(Event&& event) {
   const auto peer = peers_.find(NodeOf(event.connection));
   // A node that is down has no clients, and one that follows another leader asks that one.
   if (peer == peers_.end()) return;

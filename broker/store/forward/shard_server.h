@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <vector>
 
 #include "broker/session/counters.h"
 #include "broker/store/body/body_receiver.h"
@@ -29,10 +28,8 @@ class ShardServer {
   // False if the record is invalid.
   [[nodiscard]] bool ReadRecord(const std::string& name, const stream::Record& record,
                                 RequestHandler handle);
-  // For a client of another node. May be called on a store worker.
+  // For a client of another node.
   void Send(Event&& event);
-  // On the store thread: sends what Send() has left, because all shards share a peer's bodies.
-  void SendDeferred();
   // At the end of a turn. True while the chunks of a large payload wait for room.
   bool Flush(std::uint64_t now_ms);
 
@@ -49,13 +46,10 @@ class ShardServer {
     BodyReceiver request_bodies;
   };
 
-  void Write(Event&& event);
-
   ShardStreams& streams_;
   session::Counters& counters_;
   const std::size_t backlog_max_;
   std::map<NodeNumber, Peer> peers_;
-  std::vector<Event> deferred_;
 };
 
 }  // namespace tern::replica

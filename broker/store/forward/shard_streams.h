@@ -13,10 +13,17 @@ namespace tern::replica {
 inline constexpr std::uint64_t kOwnElectionsTermBit = std::uint64_t{1} << 62U;
 
 struct ShardStreams {
+  static constexpr std::uint64_t kFirstId = 66;
+
+  // Out of range for any other stream, and for those of a cluster's only shard.
+  [[nodiscard]] static std::uint64_t ShardOf(stream::StreamId id) {
+    return (id.raw() - kFirstId) / 2;
+  }
+
   // `port` is null on a standalone node. `taker` gets the records of both streams.
   ShardStreams(std::uint32_t shard, std::uint32_t shards, wire::StreamPort* stream_port,
                wire::Taker& record_taker, BodyEnvironment& body_environment)
-      : requests((shards == 1 ? 2 : 66) + 2 * shard),
+      : requests((shards == 1 ? 2 : kFirstId) + 2ULL * shard),
         events(requests.raw() + 1),
         port(stream_port),
         taker(record_taker),

@@ -100,7 +100,6 @@ class BodyWriter {
   void Await(std::vector<BodyId> bodies, std::vector<OrderKey> keys,
              std::function<void()> on_ready);
 
-  // These two run on the store thread only, because all shards share the pace (ChunkPacer).
   // Proposes as many chunks as may be in flight; large payloads take turns. False if none.
   bool ProposeChunks();
   // Returns the bytes that the cache of bodies keeps.

@@ -36,7 +36,7 @@ class BridgeQueueEditor {
   [[nodiscard]] SessionImport BeginAppend();
 
   // Runs `done` when everything proposed so far is applied. If leadership is lost first, `done` is
-  // destroyed without being run. It may run on a store worker.
+  // destroyed without being run.
   void AwaitCommit(std::function<void()> done);
 
  private:

@@ -1,8 +1,8 @@
-// Bounds the memory of chunks that are not in the tables yet, for all shards of a node.
+// Bounds the memory of chunks that are not in the tables yet, for all shards of a thread.
 //
 // A chunk is in the Raft log until a checkpoint ends, and during the checkpoint also in a write
 // batch and a memtable. Each checkpoint costs a flush, so their size grows with the traffic: one
-// message takes little memory, and a long flow gets few flushes. Used on the store thread.
+// message takes little memory, and a long flow gets few flushes.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 
 namespace tern::replica {
 
-// Of a whole node.
+// Of a whole thread.
 struct ChunkLoad {
   std::uint64_t dirty_bytes = 0;
   std::size_t in_flight = 0;

@@ -1,7 +1,5 @@
 #include "broker/store/leader/commit_pacer.h"
 
-#include "storage/base/worker_pool.h"
-
 namespace tern::replica {
 namespace {
 
@@ -79,7 +77,6 @@ void BatchTicker::MaybeScheduleTick(std::uint64_t now_ns) {
 }
 
 bool CommitPacer::ShouldDelay(const session::Ticket& ticket) {
-  if (WorkerPool::IsForked()) return false;  // That batch is large already.
   if (!filter_.IsSporadic(ticket, now_ns_) || !ticker_.Admit(1, now_ns_)) return false;
   delayed_.Add();
   return true;

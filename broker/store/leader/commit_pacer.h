@@ -92,7 +92,7 @@ class BatchTicker {
   std::uint64_t due_ns_ = kNever;
 };
 
-// Shared by the leaders of a node, so that their shards share a sync.
+// Shared by the leaders of a thread, so that their shards share a sync.
 class CommitPacer {
  public:
   explicit CommitPacer(const PacingOptions& options) : filter_(options), ticker_(options) {}

@@ -21,10 +21,10 @@ struct BodyOptions {
   // saves at least `saved_bytes_min` in a shard.
   std::size_t shared_bytes_min = 256;
   std::size_t saved_bytes_min = std::size_t{16} << 10U;
-  // Chunks of a node that are proposed and not applied, which other entries may wait behind.
+  // Chunks of a thread that are proposed and not applied, which other entries may wait behind.
   std::size_t chunks_in_flight_max = 8;
-  // The most and the least bytes of a node's dirty chunks that start a checkpoint (see ChunkPacer).
-  // Twice as many pause the uploads.
+  // The most and the least bytes of a thread's dirty chunks that start a checkpoint (see
+  // ChunkPacer). Twice as many pause the uploads.
   std::uint64_t checkpoint_bytes = std::uint64_t{16} << 20U;
   std::uint64_t checkpoint_bytes_min = std::uint64_t{2} << 20U;
   // A larger payload always becomes a body.

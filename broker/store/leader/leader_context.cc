@@ -55,20 +55,21 @@ LeaderContext::LeaderContext(NodeContext& node_context, std::uint32_t number)
       retained({settings.retain_max_messages, settings.retain_max_bytes}) {
   publisher.TraceWith(tracer);
   if (node.map.CountRetainedShards() == 1 || !node.map.HoldsRetained(shard)) return;
-  node.retained_budget.Configure(node.map,
-                                 {settings.retain_max_messages, settings.retain_max_bytes});
-  retained.ShareBudget(node.retained_budget, shard);
+  node.shared.retained_budget.Configure(node.map,
+                                        {settings.retain_max_messages, settings.retain_max_bytes});
+  retained.ShareBudget(node.shared.retained_budget, shard);
 }
 
-// A peer that comes later, and the peers of a new leader, get all routes anyway.
+// The peers of a new leader get all routes anyway. The first thread may know of a peer before this
+// one does.
 void LeaderContext::ReportRoute(std::string_view share, std::string_view filter, bool is_repeat) {
-  if (!leads || !node.nodes.has_peers()) return;
+  if (!leads || node.nodes.is_standalone()) return;
   output.route_changes.push_back({std::string(share), std::string(filter), is_repeat});
 }
 
 void LeaderContext::RecordDrop(std::string_view client_id, session::DropReason reason,
                                std::string_view topic, std::uint64_t count) {
-  if (node.ledger.has_tenants()) tenant_counts->AddDrops(client_id, count);
+  if (node.shared.ledger.has_tenants()) tenant_counts->AddDrops(client_id, count);
   history.RecordDrop(client_id, session::Direction::kToClient, reason, topic,
                      static_cast<std::uint64_t>(now_ms), count);
 }

@@ -1,5 +1,4 @@
-// What the shard leaders of one node have in common. The Store owns it, and changes it only on the
-// store thread and outside a fork.
+// The node as the shard leaders of one thread see it. That thread's Store owns it.
 #pragma once
 
 #include <cstddef>
@@ -29,7 +28,7 @@
 
 namespace tern::replica {
 
-// Returns wall time, in milliseconds since 1970, less loop time. Called on any worker.
+// Returns wall time, in milliseconds since 1970, less loop time.
 using WallOffset = std::int64_t (*)();
 
 struct LeaderOptions {
@@ -42,11 +41,31 @@ struct LeaderOptions {
   WallOffset wall_offset_ms = nullptr;  // null: there is no wall clock
   BodyOptions bodies = {};
   std::size_t history_clients = 4096;  // of all shards; see session::ClientHistory
-  // Unix microseconds for records of streams; called on any worker. Null: loop time is used.
+  // Unix microseconds for records of streams. Null: loop time is used.
   std::uint64_t (*read_wall_us)() = nullptr;
 };
 
+// What the leaders of all threads have in common. Thread-safe.
+struct SharedByLeaders {
+  explicit SharedByLeaders(std::uint32_t shards, std::uint32_t loops = 1)
+      : catalog_source(shards), ledger(shards, loops), delivered_items(shards) {}
+
+  void NoteVersionedWrite() {
+    if (has_versioned_writes.Value() == 0) has_versioned_writes.Set(1);
+  }
+
+  streams::CatalogSource catalog_source;
+  tenancy::Ledger ledger;
+  RetainedBudget retained_budget;
+  DeliveredItems::Table delivered_items;
+  // Counts the sessions that read a backlog from the tables: each holds a reference.
+  const std::shared_ptr<const void> backlog_readers = std::make_shared<char>();
+  // 1 from the first retained write whose live copies have a version; in a cluster always.
+  Gauge has_versioned_writes;
+};
+
 struct NodeContext {
+  SharedByLeaders& shared;
   routing::Index& index;
   const config::Mqtt& settings;
   session::Outbox& outbox;  // to the reactors' ephemeral subscribers
@@ -63,30 +82,19 @@ struct NodeContext {
   bool is_disk_full = false;
   bool is_stopping = false;  // nothing waits to be logged any more
   const auth::Gate* gate = nullptr;
-  streams::CatalogSource catalog_source{map.shards};
-  std::shared_ptr<const streams::Catalog> catalog = catalog_source.Get();  // of this turn
-  tenancy::Ledger ledger{map.shards};
+  std::shared_ptr<const streams::Catalog> catalog = shared.catalog_source.Get();  // of this turn
   tenancy::FullTenants full_tenants = {};
   // Called before a subscription leaves the index. Unlike a LeaderOutput this cannot wait, because
   // reactors match meanwhile (RouteTable, rule 3).
   std::function<void(std::uint32_t shard, std::string_view share, std::string_view filter)>
       before_route_removal = {};
-  // Takes the replies for SinksOf() this node.
+  // Takes the replies for SinksOf() this node, on the first thread.
   std::function<void(const std::shared_ptr<const streams::Reply>&)> on_sink_reply = {};
 
   // The leaders write to these.
   mqtt::FrameBuilder frames = {};
   ChunkLoad chunk_load = {};
-  RetainedBudget retained_budget = {};
-  DeliveredItems delivered_items = {};
-  // Counts the sessions that read a backlog from the tables: each holds a reference.
-  const std::shared_ptr<const void> backlog_readers = std::make_shared<char>();
-  // 1 from the first retained write whose live copies have a version. Any thread.
-  Gauge has_versioned_writes = {};
-
-  void NoteVersionedWrite() {
-    if (has_versioned_writes.Value() == 0) has_versioned_writes.Set(1);
-  }
+  DeliveredItems delivered_items{shared.delivered_items, outbox};
 };
 
 }  // namespace tern::replica

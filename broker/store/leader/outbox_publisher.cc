@@ -37,8 +37,9 @@ std::vector<ShardOutbox::Item::Pick> OutboxPublisher::PickFor(
   std::optional<routing::Slot> only;
   if (!group.empty()) only = context_.lists.SlotOf(group);
   std::vector<session::Publisher::Elsewhere> chosen;
+  // The routes of a node that is down leave the index later.
   context_.publisher.PickElsewhere(publication, FindPickedSlots(source, before), only, again,
-                                   /*ephemeral=*/true, chosen);
+                                   /*ephemeral=*/true, chosen, context_.node.nodes.mask());
   std::vector<ShardOutbox::Item::Pick> picks;
   for (const session::Publisher::Elsewhere& pick : chosen) {
     using Kind = routing::Destination::Kind;

@@ -1,7 +1,5 @@
 // Publishes the outbox items of a shard: stores their retained values, picks members of shared
 // groups, and sends them to all shards and nodes that have subscribers.
-//
-// Used on the store thread, never on a worker.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +26,7 @@ class OutboxPublisher final : public RequestSink {
   // From the shard's Publisher: a message for another shard or node.
   void Submit(Request&& request) override;
   [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
-    return &context_.node.catalog_source;
+    return &context_.node.shared.catalog_source;
   }
   // The receiver has the message of this LeaderContext::TicketOf(). `version`: of a retained write.
   // Tickets of an earlier leadership are ignored.

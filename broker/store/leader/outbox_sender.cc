@@ -9,7 +9,6 @@
 #include "storage/base/check.h"
 #include "storage/base/fields.h"
 #include "storage/base/log.h"
-#include "storage/base/worker_pool.h"
 
 namespace tern::replica {
 
@@ -216,10 +215,6 @@ session::Origin OutboxSender::GetOrigin(const Sending& sending,
 }
 
 void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
-  if (WorkerPool::IsForked()) {  // It reaches other shards, so this turn's Flush() does it.
-    sending.step = Step::kRetained;
-    return;
-  }
   const session::Origin origin = GetOrigin(sending, item);
   const session::MessageRef message = GetMessage(sending, item);
   mqtt::MessageView live = message->view();

@@ -7,7 +7,6 @@
 #include "broker/session/merge_copies.h"
 #include "broker/session/reserved_ids.h"
 #include "broker/tenancy/names.h"
-#include "storage/base/worker_pool.h"
 
 namespace tern::replica {
 
@@ -191,12 +190,6 @@ void PublishHandler::DeliverToMember(session::Publication& publication, session:
       return LeaveOver(publication, *member->group);
     }
     if (const auto* locked_out = pick_reader(session::Readers::kLockedOutToo)) member = locked_out;
-  }
-  if (member == nullptr && WorkerPool::IsForked()) {
-    // The next member may be on a reactor, and only the store thread may hand a message to one.
-    const std::string name = context_.node.index.GroupAt(pick.slot, stamp);
-    if (name.empty()) return context_.counters.Drop(DropReason::kSessionEnded);
-    return LeaveOver(publication, "$share/" + name);
   }
   if (member == nullptr) {
     auto outcome =

@@ -42,7 +42,8 @@ bool FitsMemory(const LeaderContext& context, std::uint64_t in_flight, const Que
 // them. The share limits a session's pages, and what it may have in flight when it reads another.
 std::uint64_t GetBacklogShare(const NodeContext& node) {
   constexpr std::uint64_t kShareMin = std::uint64_t{8} << 10U;
-  const std::uint64_t readers = std::max<std::int64_t>(node.backlog_readers.use_count() - 1, 1);
+  const std::uint64_t readers =
+      std::max<std::int64_t>(node.shared.backlog_readers.use_count() - 1, 1);
   const std::uint64_t memory =
       node.reclaim_bytes == 0 ? node.queue_memory
                               : std::min(node.queue_memory, node.reclaim_bytes * node.map.shards);
@@ -312,7 +313,7 @@ void QueueDispatcher::Fetch(LedSession& session, std::uint64_t from) {
   if (pager_.short_of_memory()) {
     wanted->messages_max = std::min<std::size_t>(kPageMessages, std::size_t{2} * feed.window);
   }
-  feed.backlog_reader = context_.node.backlog_readers;
+  feed.backlog_reader = context_.node.shared.backlog_readers;
   wanted->bytes_max = std::min<std::uint64_t>(kPageBytes, GetBacklogShare(context_.node));
   feed.fetching = true;
   pager_.Fetch(*wanted);

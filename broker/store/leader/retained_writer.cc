@@ -32,7 +32,7 @@ bool IsStatistic(const mqtt::MessageView& message) {
 
 void RetainedWriter::Set(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                          session::Ticket ticket, const Source& source) {
-  if (ticket.number != 0) context_.node.NoteVersionedWrite();
+  if (ticket.number != 0) context_.node.shared.NoteVersionedWrite();
   Reason reason = Reason::kSuccess;
   // What an outbox sends may come again, when readers have seen something newer.
   const bool of_outbox = source.number != 0 && LifeOf(source.id) == Incarnation(0);
@@ -96,7 +96,7 @@ void RetainedWriter::AnswerApplied(const RetainProposal& proposal, const Applied
 
 void RetainedWriter::SetFor(std::uint32_t waiter, const Source& source,
                             const mqtt::MessageView& message, const SharedBytes& shared_payload) {
-  context_.node.NoteVersionedWrite();
+  context_.node.shared.NoteVersionedWrite();
   const auto fitting = FitIntoLimits(message);
   if (!fitting) {
     if (!session::IsPresenceTopic(message.topic)) context_.counters.Drop(DropReason::kQuota);

@@ -1,6 +1,6 @@
 // The admin API's changes to a shard that no client's request could make.
 //
-// Valid for one turn of the store thread.
+// Valid for one turn of the shard's thread.
 #pragma once
 
 #include <optional>

@@ -3,9 +3,6 @@
 
 #include <algorithm>
 
-#include "storage/base/check.h"
-#include "storage/base/worker_pool.h"
-
 namespace tern::replica {
 namespace {
 
@@ -44,7 +41,6 @@ void ShardLeader::BecomeLeader(raft::Term term) {
 }
 
 void ShardLeader::ContinueRoleChange() {
-  TERN_CHECK(!WorkerPool::IsForked(), "leadership changes on the store thread");
   Slice slice(DivideSlice(context_.node.options.slice_items, context_.node.map.shards));
   if (role_ == Role::kClearing) {
     if (!owners_.Abandon(slice) || !context_.retained.Clear(slice)) return;
@@ -138,8 +134,7 @@ void ShardLeader::LoseNode(NodeNumber node, Incarnation incarnation) {
 ShardLeader::Status ShardLeader::GetStatus() const {
   const bool is_changing = role_ != (is_elected_ ? Role::kLeader : Role::kFollower);
   const bool awaits_log = role_ == Role::kFollower && stale_commands_ != 0;
-  return {context_.leads, (is_changing && !awaits_log) || gate_.busy() || streams_.is_busy(),
-          !is_changing && stale_commands_ == 0 && !context_.tracer.on()};
+  return {context_.leads, (is_changing && !awaits_log) || gate_.busy() || streams_.is_busy()};
 }
 
 // ---- Conversion of old data -------------------------------------------------------------------
@@ -206,7 +201,6 @@ std::int64_t ShardLeader::GetNextDeadline() const {
 
 void ShardLeader::Flush() {
   retained_reader_.queue().RunConfirmed();
-  if (WorkerPool::IsForked()) return FlushDeliveries();
   if (role_ != Role::kLeader && (role_ != Role::kFollower || is_elected_)) ContinueRoleChange();
   if (context_.leads) {
     gate_.Flush();
@@ -225,7 +219,6 @@ void ShardLeader::Flush() {
 }
 
 void ShardLeader::FlushDeliveries() {
-  if (!context_.leads) return;
   if (!owners_.is_idle() || !context_.state->outbox().items().empty()) owners_.Flush();
   if (!body_writer_.is_idle()) body_writer_.Release();
   if (!dispatcher_.is_idle()) dispatcher_.Flush();

@@ -4,7 +4,6 @@
 //   Step(request) -> a handler -> Propose() ==Raft==> Apply() -> that handler -> TakeOutput()
 //
 // Every node has one for each shard. While it follows, it only keeps the replica's memory bounded.
-// Used by one thread at a time; see ShardExecutor.
 #pragma once
 
 #include <cstdint>
@@ -28,8 +27,6 @@ class ShardLeader {
   struct Status {
     bool leads = false;
     bool is_busy = false;  // Flush() has work left, and should be called in the next turn
-    // Its role is not changing and nobody traces messages, so it may run on a store worker.
-    bool is_steady = false;
   };
 
   ShardLeader(NodeContext& node, std::uint32_t shard);
@@ -69,8 +66,7 @@ class ShardLeader {
   void TakePage(const tern::Status& status, const MessagePage& page);
   void ConfirmRead(raft::ReadId read) { retained_reader_.queue().Confirm(read); }
 
-  // Acts on the inputs so far: sends the outbox, delivers from the queues, evicts messages. On a
-  // store worker it only delivers.
+  // Acts on the inputs so far: sends the outbox, delivers from the queues, evicts messages.
   void Flush();
   // Offers the new log commands. Those that are refused are offered again by the next call.
   void Propose(Proposals::Append append) {

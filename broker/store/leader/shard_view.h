@@ -1,6 +1,6 @@
 // Reads one shard as this node has it. Unless it leads, that is a replica which may be behind.
 //
-// Used on the store thread, except for counters().
+// Used on the shard's thread, except for counters().
 #pragma once
 
 #include <cstdint>

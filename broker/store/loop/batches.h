@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "broker/net/task.h"
 #include "broker/store/protocol/event.h"
 #include "broker/store/protocol/request.h"
 #include "storage/base/prefetch.h"
@@ -14,6 +16,15 @@
 namespace tern::replica {
 
 inline constexpr std::size_t kReservedItemsMax = 1024;
+
+// So many the reactor carries out itself while the store sleeps. A CONNECT then costs no wake-up:
+// measured, 58 us instead of 67, and 93 instead of 151 when clients come one by one.
+inline constexpr std::size_t kBriefRequests = 4;
+
+template <typename Function>
+std::unique_ptr<net::Task> MakeTask(Function function) {
+  return std::make_unique<net::CallTask<Function>>(std::move(function));
+}
 
 // The next batch is likely as large as this one, so it starts with that capacity.
 template <typename Item>
@@ -40,7 +51,8 @@ inline void UnshareMessages(std::vector<Event>& events) {
   }
 }
 
-inline void PrefetchMessage(const Request& request) {
+inline void PrefetchMessage(const RoutedRequest& routed) {
+  const Request& request = routed.request;
   if (const auto* const publish = std::get_if<request::Publish>(&request))
     publish->message.Prefetch();
   if (const auto* const qos2 = std::get_if<request::ReceiveQos2>(&request))

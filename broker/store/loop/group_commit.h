@@ -1,4 +1,4 @@
-// Runs adaptive group commit (README.md) on the store thread. Sporadic publishes wait twice:
+// Runs adaptive group commit (README.md) on a shard thread. Sporadic publishes wait twice:
 //
 //   reactor -> held here -> request tick -> leader, on any node -> lazy proposal -> commit tick
 //

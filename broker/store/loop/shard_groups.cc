@@ -34,7 +34,7 @@ ShardGroups::ShardGroups(net::Loop& loop, const Backing& backing,
 group::HostOptions ShardGroups::OptionsFor() {
   group::HostOptions options;
   options.checkpoints = backing_.checkpoints;
-  options.logs_slow_writes = backing_.logs_slow_writes;
+  options.logs_slow_writes = backing_.logs_slow_writes && loop_.id() == 0;
   options.wake = [this] { loop_.PostCall([] {}); };
   options.run_io = [this](disk::IoPool::Task task) { return backing_.io.TryRun(task); };
   return options;

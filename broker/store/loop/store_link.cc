@@ -1,116 +1,121 @@
 #include "broker/store/loop/store_link.h"
 
-#include <optional>
 #include <utility>
 
-#include "broker/net/task.h"
 #include "broker/store/loop/batches.h"
 
 namespace tern::replica {
 namespace {
 
-// So many the reactor carries out itself while the store sleeps. A CONNECT then costs no wake-up:
-// measured, 58 us instead of 67, and 93 instead of 151 when clients come one by one.
-constexpr std::size_t kBriefRequests = 4;
-
-template <typename Function>
-std::unique_ptr<net::Task> MakeTask(Function function) {
-  return std::make_unique<net::CallTask<Function>>(std::move(function));
-}
+// Nothing wakes a reactor when the routes that its gate waits for arrive.
+constexpr std::uint64_t kGatePollMs = 2;
 
 }  // namespace
 
-StoreLink::StoreLink(net::Loop& reactor, net::Loop& worker, RequestSink& store,
-                     admission::PressureGauge* pressure)
-    : reactor_(reactor), worker_(worker), store_(store), pressure_(pressure) {
+StoreLink::StoreLink(net::Loop& reactor, ShardLoops& store, admission::PressureGauge* pressure)
+    : reactor_(reactor),
+      store_(store),
+      shared_(store.shared()),
+      range_(store.first().view().range()),
+      pressure_(pressure),
+      chooser_(shared_.map, /*has_peers=*/store.first().cluster() != nullptr),
+      batches_(range_.loops) {
   reactor.AddTurnHook(*this);
 }
 
-void StoreLink::UseGroupCommit(GroupCommit& group_commit) {
-  group_commit_ = &group_commit;
-  filter_.emplace(group_commit.options());
-  acknowledgement_filter_.emplace(group_commit.options());
-}
-
-void StoreLink::CountSporadic(const request::Publish& publish) {
-  if (!filter_ || publish.to.kind() != routing::Destination::Kind::kShard) return;
-  if (filter_->IsSporadic(publish.ticket, reactor_.now_ns())) ++delayable_.publishes;
+void StoreLink::UseGroupCommit() {
+  filter_.emplace(store_.first().group_commit().options());
+  acknowledgement_filter_.emplace(store_.first().group_commit().options());
 }
 
 void StoreLink::FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
                                   std::uint32_t slack) {
+  const std::uint32_t shard = chooser_.FindHome(connection);
+  OpenBatch& batch = batches_[range_.LoopOf(shard)];
   if (acknowledgement_filter_ &&
       acknowledgement_filter_->MayWait(connection, slack, reactor_.now_ns())) {
-    ++delayable_.acknowledgements;
+    ++batch.delayable.acknowledgements;
   }
-  requests_.emplace_back(request::Finished{connection, sequence});
+  batch.requests.emplace_back(shard, request::Finished{connection, sequence});
+  ++unposted_;
 }
 
 void StoreLink::Submit(Request&& request) {
-  if (const auto* const publish = std::get_if<request::Publish>(&request)) CountSporadic(*publish);
-  if (const auto* const append = std::get_if<request::Append>(&request)) {
-    if (filter_ && filter_->IsSporadic(append->ticket, reactor_.now_ns())) ++delayable_.publishes;
+  if (!gate_.MustHold(request)) [[likely]] {
+    return Route(std::move(request));
   }
+  if (gate_.Hold(std::move(request))) return;
+  ++batches_.front().dropped;
+  ++unposted_;
+}
+
+void StoreLink::Route(Request&& request) {
+  chooser_.Route(std::move(request),
+                 [this](std::uint32_t shard, Request&& routed) { Add(shard, std::move(routed)); });
+}
+
+bool StoreLink::IsSporadic(std::uint32_t shard, const Request& request) {
+  if (!filter_ || shard == kToPeers) return false;
+  if (const auto* const publish = std::get_if<request::Publish>(&request)) {
+    return filter_->IsSporadic(publish->ticket, reactor_.now_ns());
+  }
+  const auto* const append = std::get_if<request::Append>(&request);
+  return append != nullptr && filter_->IsSporadic(append->ticket, reactor_.now_ns());
+}
+
+void StoreLink::Add(std::uint32_t shard, Request&& request) {
+  OpenBatch& batch = batches_[range_.LoopOf(shard)];
+  if (IsSporadic(shard, request)) ++batch.delayable.publishes;
   if (const auto* const write = std::get_if<request::SetRetained>(&request)) {
-    if (write->ticket.number != 0) store_.AnnounceRetainedWrite();
+    if (write->ticket.number != 0) shared_.NoteVersionedWrite();
     const mqtt::MessageView& message = write->message->view();
     if (message.qos == mqtt::QoS::k0 && pressure_ != nullptr) {
-      retained_bytes_ += static_cast<std::int64_t>(sizeof(Request) + message.topic.size() +
-                                                   message.payload.size());
+      batch.retained_bytes += static_cast<std::int64_t>(sizeof(Request) + message.topic.size() +
+                                                        message.payload.size());
     }
   }
-  requests_.push_back(std::move(request));
+  batch.requests.emplace_back(shard, std::move(request));
+  ++unposted_;
 }
 
 bool StoreLink::OnTurn(std::uint64_t now_ms) {
-  (void)now_ms;
+  gate_.Release(kSliceItems, now_ms, [this](Request&& request) { Route(std::move(request)); });
   Post();
-  return false;
+  if (gate_.empty()) return false;
+  reactor_.ArmAfter(gate_timer_, kGatePollMs);
+  return gate_.busy();
 }
 
 void StoreLink::Post() {
-  if (requests_.empty()) return;
-  const bool brief = requests_.size() <= kBriefRequests;
-  GroupCommit::Delayable delayable = std::exchange(delayable_, {});
-  if (delayable.total() != requests_.size()) delayable = {};
-  const std::int64_t bytes = std::exchange(retained_bytes_, 0);
+  const std::uint64_t generation = shared_.generation;
+  const bool has_ended = generation != generation_;
+  if (has_ended) [[unlikely]] {
+    gate_.Clear([this](Request&& request) { Route(std::move(request)); });
+  }
+  if (unposted_ != 0) {
+    const bool is_brief = std::exchange(unposted_, 0) <= kBriefRequests;
+    for (std::uint32_t loop = 0; loop < range_.loops; ++loop) {
+      PostBatch(*store_.all()[loop], batches_[loop], is_brief);
+    }
+  }
+  if (!has_ended) return;
+  generation_ = generation;
+  chooser_.OrphanAll();
+}
+
+void StoreLink::PostBatch(ShardLoop& to, OpenBatch& open, bool is_brief) {
+  if (open.requests.empty() && open.dropped == 0) return;
+  GroupCommit::Delayable delayable = std::exchange(open.delayable, {});
+  if (delayable.total() != open.requests.size()) delayable = {};
+  const std::int64_t bytes = std::exchange(open.retained_bytes, 0);
   if (bytes != 0) pressure_->AddRetainedInTransit(bytes);
+  RequestBatch batch{generation_, TakeBatch(open.requests), std::exchange(open.dropped, 0)};
   // The batch may outlive this link.
-  auto task = MakeTask(
-      [&store = store_, pressure = pressure_, bytes, batch = TakeBatch(requests_)]() mutable {
-        VisitBatch(batch, [&](Request& request) { store.Submit(std::move(request)); });
-        if (bytes != 0) pressure->AddRetainedInTransit(-bytes);
-      });
-  if (group_commit_ != nullptr) {
-    group_commit_->Post(std::move(task), delayable, brief);
-  } else if (brief) {
-    worker_.PostBrief(std::move(task));
-  } else {
-    worker_.Post(std::move(task));
-  }
-}
-
-void EventLink::AddReactor(net::Loop& loop, session::StoreEvents& events) {
-  if (peers_.empty()) first_ = loop.id();
-  peers_.push_back({&loop, &events, {}});
-}
-
-void EventLink::Flush() {
-  for (Peer& peer : peers_) {
-    if (peer.batch.empty()) continue;
-    UnshareMessages(peer.batch);
-    peer.loop->PostCall([events = peer.events, batch = TakeBatch(peer.batch)]() mutable {
-      VisitBatch(batch, [events](Event& event) { DispatchEvent(event, *events); });
-    });
-  }
-}
-
-void EventLink::WakeReactors() {
-  for (Peer& peer : peers_) peer.loop->PostCall([] {});
-}
-
-void EventLink::Submit(Event&& event) {
-  PeerOf(event.connection).batch.push_back(std::move(event));
+  auto task = MakeTask([&to, pressure = pressure_, bytes, own = std::move(batch)]() mutable {
+    to.Receive(own);
+    if (bytes != 0) pressure->AddRetainedInTransit(-bytes);
+  });
+  to.group_commit().Post(std::move(task), delayable, is_brief);
 }
 
 }  // namespace tern::replica

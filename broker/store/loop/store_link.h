@@ -1,90 +1,68 @@
-// Carries requests from a reactor to the store thread, and events back.
-//
-// StoreLink is the Store that a reactor sees: it keeps the requests of a turn in order and posts
-// them as one batch, those that clients have sent before the reactor looks into its inbox: where
-// the store answers at once, a CONNECT is answered in the turn that has read it. EventLink is the
-// StoreEvents that the store sees: it keeps the answers for each reactor and posts one batch per
-// reactor. What a request or an answer borrows is copied; a message that several answers of a batch
-// carry is copied once.
+// The Store that a reactor sees. It sorts the requests of a turn by shard thread, and posts one
+// batch to each. Those that clients have sent go before the reactor looks into its inbox: where the
+// store answers at once, a CONNECT is answered in the turn that has read it.
 #pragma once
 
-#include <memory>
+#include <cstdint>
 #include <optional>
-#include <span>
-#include <string>
-#include <string_view>
 #include <vector>
 
 #include "broker/admission/pressure.h"
 #include "broker/net/loop.h"
-#include "broker/session/store.h"
-#include "broker/store/loop/group_commit.h"
-#include "broker/store/protocol/event.h"
-#include "broker/store/protocol/request.h"
+#include "broker/store/loop/shard_loops.h"
+#include "broker/store/request_gate.h"
+#include "broker/store/shard_chooser.h"
 
 namespace tern::replica {
 
-class StoreLink : public RequestSink, private net::TurnHook {
+class StoreLink : public RequestSink, private net::TurnHook, private net::TimerOwner {
  public:
-  // Requests of `reactor` go to `store`, which lives on `worker`.
-  StoreLink(net::Loop& reactor, net::Loop& worker, RequestSink& store,
-            admission::PressureGauge* pressure = nullptr);
+  // `reactor` is a reader of the index.
+  StoreLink(net::Loop& reactor, ShardLoops& store, admission::PressureGauge* pressure = nullptr);
 
   // Lets sporadic publishes wait for each other. Before the first request.
-  void UseGroupCommit(GroupCommit& group_commit);
+  void UseGroupCommit();
 
   void Submit(Request&& request) override;
   void FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
                          std::uint32_t slack) override;
-  [[nodiscard]] bool NeedsRetainedFloor() const override { return store_.NeedsRetainedFloor(); }
-  [[nodiscard]] tenancy::Ledger* GetLedger() const override { return store_.GetLedger(); }
+  [[nodiscard]] bool NeedsRetainedFloor() const override { return shared_.NeedsRetainedFloor(); }
+  [[nodiscard]] tenancy::Ledger* GetLedger() const override { return &shared_.ledger; }
   [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
-    return store_.GetCatalog();
+    return &shared_.catalog_source;
   }
 
  private:
-  void BeforeInbox() override { Post(); }
-  bool OnTurn(std::uint64_t now_ms) override;
-  void Post();
-  void CountSporadic(const request::Publish& publish);
-
-  const net::Loop& reactor_;
-  net::Loop& worker_;
-  RequestSink& store_;
-  admission::PressureGauge* const pressure_;  // null: nothing is counted
-  GroupCommit* group_commit_ = nullptr;
-  std::optional<SporadicFilter> filter_;                         // with group_commit_
-  std::optional<AcknowledgementFilter> acknowledgement_filter_;  // likewise
-  std::vector<Request> requests_;
-  GroupCommit::Delayable delayable_;  // of the requests
-  std::int64_t retained_bytes_ = 0;   // of the requests, where nobody waits for an answer
-};
-
-class EventLink final : public EventSink {
- public:
-  // Reactors in the order of their numbers, which follow each other; wired once, before the first
-  // answer.
-  void AddReactor(net::Loop& loop, session::StoreEvents& events);
-  // Posts what has gathered; at the end of the worker's turn.
-  void Flush();
-  // Gives each reactor a turn.
-  void WakeReactors();
-
-  void Submit(Event&& event) override;
-
- private:
-  struct Peer {
-    net::Loop* loop;
-    session::StoreEvents* events;
-    std::vector<Event> batch;
+  struct OpenBatch {
+    std::vector<RoutedRequest> requests;
+    std::uint64_t dropped = 0;
+    std::int64_t retained_bytes = 0;  // of writes for whose answer nobody waits
+    GroupCommit::Delayable delayable;
   };
 
-  [[nodiscard]] Peer& PeerOf(net::ConnectionHandle connection) {
-    return peers_[connection.reactor() - first_];
-  }
+  void BeforeInbox() override { Post(); }
+  bool OnTurn(std::uint64_t now_ms) override;
+  void OnTimer(net::Timer& /*timer*/, std::uint64_t /*now_ms*/) override {}
 
-  std::uint32_t first_ = 0;  // the number of the first reactor
-  std::vector<Peer> peers_;
+  void Route(Request&& request);
+  void Add(std::uint32_t shard, Request&& request);
+  [[nodiscard]] bool IsSporadic(std::uint32_t shard, const Request& request);
+  void Post();
+  void PostBatch(ShardLoop& to, OpenBatch& open, bool is_brief);
+
+  net::Loop& reactor_;
+  ShardLoops& store_;
+  SharedState& shared_;
+  const life::ShardRange range_;
+  admission::PressureGauge* const pressure_;                     // null: nothing is counted
+  std::optional<SporadicFilter> filter_;                         // with group commit
+  std::optional<AcknowledgementFilter> acknowledgement_filter_;  // likewise
+  RequestGate gate_{shared_.index, shared_.routes, shared_.held_requests};
+  ShardChooser chooser_;
+  std::vector<OpenBatch> batches_;  // by loop
+  std::size_t unposted_ = 0;
+  std::uint64_t generation_ = 0;
+  net::Timer gate_timer_{*this};
 };
 
 }  // namespace tern::replica

@@ -58,34 +58,44 @@ class ClusterMembership::Messages final : public session::HandoffReceiver {
   const NodeNumber to_;
 };
 
-ClusterMembership::ClusterMembership(const ClusterEnvironment& environment, net::Loop& loop,
-                                     const net::LoopOptions& control_loop)
+std::unique_ptr<ControlLoop> MakeControlLoop(const ClusterEnvironment& environment,
+                                             const net::LoopOptions& options, std::uint32_t loops,
+                                             std::function<void(std::uint32_t)> wake_store) {
+  return std::make_unique<ControlLoop>(
+      life::MemberOptions{environment.record,
+                          environment.name,
+                          environment.boot,
+                          {},
+                          environment.replication_factor,
+                          environment.formats,
+                          environment.desk,
+                          environment.placement,
+                          GetDirectoryUpgradeStep},
+      ControlLoop::Environment{environment.channel, environment.licence, environment.on_lease,
+                               std::move(wake_store),
+                               life::ShardRange(environment.record.shards, loops), options});
+}
+
+ClusterMembership::ClusterMembership(const ClusterEnvironment& environment, ControlLoop& control,
+                                     net::Loop& loop, const life::ShardRange& range)
     : environment_(environment),
+      control_(control),
       loop_(loop),
+      range_(range),
+      channel_(control.GetChannel(range.loop)),
       self_(NumberOf(environment.record.IdAt(*environment.record.PlaceOf(environment.name)))),
-      port_(environment.channel, kLane,
+      port_(channel_, kLane,
             [this](std::function<void()> task) { loop_.PostCall(std::move(task)); }),
-      control_(
-          {environment.record,
-           environment.name,
-           environment.boot,
-           {},
-           environment.replication_factor,
-           environment.formats,
-           environment.desk,
-           environment.placement,
-           GetDirectoryUpgradeStep},
-          {environment.channel, environment.licence, environment.on_lease, loop, control_loop}),
       member_(
-          control_.controller(),
+          control_.controller(), range,
           [this](std::function<void()> task) { control_.loop().PostCall(std::move(task)); },
           [this](const std::string& node, SharedBytes bytes) {
             transport_->SendLife(node, std::move(bytes));
           },
           *this),
       balancer_(MakeBalancer()) {
-  transport_ = std::make_unique<wire::GroupTransport>(environment.channel, MakeTransportOptions());
-  for (std::uint32_t node = 0; node < kNodesMax; ++node) {
+  transport_ = std::make_unique<wire::GroupTransport>(channel_, MakeTransportOptions());
+  for (std::uint32_t node = 0; node < kNodesMax && range.is_first(); ++node) {
     messages_.push_back(std::make_unique<Messages>(*this, NodeNumber(node)));
   }
   // Until the directory says more. A node that has joined learns of the shards from the directory.
@@ -107,8 +117,7 @@ life::LeaderBalancer ClusterMembership::MakeBalancer() {
     };
     environment_.find_end(node.address, [this, ended] { loop_.PostCall(ended); });
   };
-  return life::LeaderBalancer({member_, environment_.record.shards,
-                               [this](directory::NodeId node) { return IsLinked(node); },
+  return life::LeaderBalancer({member_, [this](directory::NodeId node) { return IsLinked(node); },
                                [this] { return transfers_->compared().mending.Value() != 0; },
                                on_suspect});
 }
@@ -116,30 +125,19 @@ life::LeaderBalancer ClusterMembership::MakeBalancer() {
 wire::GroupTransport::Options ClusterMembership::MakeTransportOptions() {
   wire::GroupTransport::Options options;
   options.post = [this](peer::Batch batch) {
-    control_.TakeFrames(batch);
-    if (batch.frames().empty()) return;
-    loop_.PostCall([this, shared = std::make_shared<peer::Batch>(std::move(batch))] {
-      transport_->Receive(*shared,
-                          [this](raft::Message message) { host_->Step(std::move(message)); });
+    loop_.PostCall([this, own = std::move(batch)] {
+      transport_->Receive(own, [this](raft::Message message) { host_->Step(std::move(message)); });
     });
   };
   options.on_life = [this](const std::string& /*node*/, const SharedBytes& bytes) {
     member_.ReceiveDiskReport(*life::DecodeDiskReport(bytes), environment_.licence.NowMs());
   };
-  options.on_notice = [this](const std::string& node, const SharedBytes& bytes) {
-    if (retained_usage_->ReadReport(bytes.bytes())) return;
-    if (store_->node().ledger.ReadReport(bytes.bytes(), loop_.now_ms())) return;
-    log::Error("cannot decode a usage report from a peer", {{"node", node}});
-  };
+  options.on_notice = std::bind_front(&ClusterMembership::ReadNotice, this);
   options.on_down = [this](const std::string& node) {
     loop_.PostCall([this, node] {
-      store_->executor().RunQueued();  // Its last messages must not revive a leader that is gone.
       balancer_.OnLinkDown(node, environment_.licence.NowMs());
       balanced_ms_ = 0;
     });
-  };
-  options.divert = [this](raft::GroupId group, const SharedBytes& bytes) {
-    return store_->executor().QueueRaftMessage(group, bytes);
   };
   options.on_snapshot = [this](raft::Message message) { transfers_->Send(std::move(message)); };
   return options;
@@ -149,43 +147,28 @@ ClusterMembership::~ClusterMembership() = default;
 
 Membership::Setup ClusterMembership::GetSetup() {
   const life::Record& record = environment_.record;
-  return {self_, record.retained_stride(), record.sections, &port_, transport_.get()};
+  return {self_, record.sections, &port_, transport_.get()};
 }
 
 void ClusterMembership::Attach(Store& store, ShardHosting& hosting) {
   store_ = &store;
   host_ = hosting.host();
   store.bodies().limits = environment_.body_limits;
-  store.bodies().pool.SetFirstTag(environment_.boot.nonce ^
-                                  std::hash<std::string>()(environment_.name));
-  retained_usage_ = std::make_unique<RetainedUsageExchange>(store.node().retained_budget);
+  store.bodies().pool->SetFirstTag(environment_.boot.nonce ^
+                                   std::hash<std::string>()(environment_.name));
+  store.bodies().limits.loops = range_.loops;
+  store.shared().NoteVersionedWrite();  // Other nodes may have had one.
   balancer_.Attach(*host_);
   member_.Attach(*host_);
   transfers_ = std::make_unique<snapshot::Transfers>(
-      environment_.channel, *transport_, *host_,
+      channel_, *transport_, *host_,
       [this](std::function<void()> task) { loop_.PostCall(std::move(task)); });
-  control_.Attach(hosting, *transfers_);
+  if (range_.is_first()) control_.Attach(hosting);
 }
 
-void ClusterMembership::AddGroupZero(const WrapMachine& wrap, bool /*has_accounts*/) {
-  control_.AddGroup(wrap(*control_.hosting().host(), control_.controller().MakeMachine()));
-}
-
-void ClusterMembership::Open(net::Loop& /*loop*/) {
+void ClusterMembership::Open() {
   member_.TakeSeats();
-  UpdatePeers();
-}
-
-void ClusterMembership::JoinThread(net::Loop& loop) {
-  control_.loop().RequestStop();
-  control_.loop().Join();
-  control_.hosting().BeginStop();
-  // At least one turn, which ends the snapshot transfers.
-  control_.loop().RunTurn(0);
-  while (!control_.hosting().Stopped()) {
-    control_.loop().RunTurn(0);
-    loop.RunTurn(1);
-  }
+  if (range_.is_first()) UpdatePeers();
 }
 
 void ClusterMembership::UpdatePeers() {
@@ -195,7 +178,7 @@ void ClusterMembership::UpdatePeers() {
 }
 
 std::string ClusterMembership::GetShardLeader(std::uint32_t shard) const {
-  const ShardReplica& replica = *store_->shards()[shard];
+  const ShardReplica& replica = store_->shard(shard);
   return replica.leads() ? environment_.name : replica.GetRemoteLeader();
 }
 
@@ -220,7 +203,7 @@ void ClusterMembership::Poll() {
 
 // A cluster's only shard is led by the directory's leader, in the directory's term.
 void ClusterMembership::FollowDirectoryLeader() {
-  ShardReplica& shard = *store_->shards().front();
+  ShardReplica& shard = store_->shard(0);
   shard.MarkDue();  // MayLead() may be false for one turn only.
   const std::uint64_t term = member_.term().raw();
   const directory::NodeId leader = member_.leader();
@@ -249,15 +232,28 @@ void ClusterMembership::ReportHash(std::uint32_t shard, raft::LogIndex index, st
 }
 
 void ClusterMembership::Flush() {
-  if (store_->is_sweep()) leads_.Set(std::ranges::count_if(store_->shards(), &ShardReplica::leads));
+  if (store_->is_sweep())
+    leads_.Set(std::ranges::count_if(store_->own_shards(), &ShardReplica::leads));
   port_.ReleaseDelayedAnswers(polled_ms_);
   ReportRetainedUsage(polled_ms_);
-  port_.Flush(store_->executor().has_forked());
-  transport_->Flush(store_->executor().has_forked());
+  port_.Flush();
+  transport_->Flush();
+}
+
+void ClusterMembership::ReadNotice(const std::string& node, const SharedBytes& bytes) {
+  if (store_->retained_usage().ReadReport(bytes.bytes())) {
+    for (std::uint32_t loop = 1; loop < range_.loops; ++loop) {
+      store_->links().Call(loop, [bytes](Store& store) {
+        static_cast<void>(store.retained_usage().ReadReport(bytes.bytes()));
+      });
+    }
+  } else if (!store_->shared().ledger.ReadReport(bytes.bytes(), loop_.now_ms())) {
+    log::Error("cannot decode a usage report from a peer", {{"node", node}});
+  }
 }
 
 void ClusterMembership::ReportRetainedUsage(std::uint64_t now_ms) {
-  const std::vector<std::uint8_t> report = retained_usage_->TakeReport(now_ms);
+  const std::vector<std::uint8_t> report = store_->retained_usage().TakeReport(now_ms);
   if (report.empty()) return;
   const SharedBytes bytes = SharedBytes::Copy(report);
   for (const auto& [number, node] : store_->node().nodes.all()) {
@@ -282,7 +278,6 @@ void ClusterMembership::BalanceLeaders() {
     environment_.on_left();
   }
   balancer_.Balance(balanced_ms_);
-  store_->executor().AssignShards();
 }
 
 // ---- Nodes ------------------------------------------------------------------------------------
@@ -294,15 +289,22 @@ void ClusterMembership::OnAlive(directory::NodeId node, const std::string& name,
 
 void ClusterMembership::OnUp(directory::NodeId node) {
   store_->SetNodeUp(NumberOf(node));
-  retained_usage_->ScheduleFullReport();
+  store_->retained_usage().ScheduleFullReport();
 }
 
 void ClusterMembership::OnEnded(directory::NodeId node, directory::Incarnation incarnation) {
   const NodeNumber number = NumberOf(node);
-  log::Info("node down", {{"node", store_->node().nodes.all().at(number).name},
-                          {"incarnation", incarnation.raw()}});
-  if (number == self_) followed_term_ = 0;
-  store_->RemoveNode(number, environment_.on_end);
+  if (range_.is_first()) {
+    log::Info("node down", {{"node", store_->node().nodes.all().at(number).name},
+                            {"incarnation", incarnation.raw()}});
+  }
+  store_->RemoveNode(number);
+}
+
+void ClusterMembership::OnGeneration(std::uint64_t generation) {
+  followed_term_ = 0;
+  store_->BeginGeneration(generation);
+  environment_.on_end();
 }
 
 void ClusterMembership::OnNodes() {
@@ -321,6 +323,7 @@ void ClusterMembership::OnNodes() {
       if (replica != raft::kNoReplica) SetReplica(group, replica, node.name);
     }
   }
+  if (!range_.is_first()) return;
   UpdatePeers();
   const directory::Node* const self = directory.nodes().Find(member_.self());
   if (self == nullptr) return;
@@ -330,8 +333,11 @@ void ClusterMembership::OnNodes() {
 
 void ClusterMembership::SetReplica(raft::GroupId group, raft::ReplicaId replica,
                                    const std::string& node) {
-  if (group == directory::kGroup) return control_.SetReplica(replica, node);
-  transport_->SetReplica(group, replica, node);
+  if (group == directory::kGroup) {
+    if (range_.is_first()) control_.SetReplica(replica, node);
+  } else if (range_.LoopOf(group.raw() - 1) == range_.loop) {
+    transport_->SetReplica(group, replica, node);
+  }
 }
 
 void ClusterMembership::HearOf(const life::Record& record) {
@@ -353,8 +359,11 @@ std::string ClusterMembership::Ask(std::string_view name, directory::Node::Duty 
 bool ClusterMembership::IsLinked(directory::NodeId node) const {
   const std::shared_ptr<peer::Link> link = environment_.channel.Find(member_.NameOf(node));
   // In both directions, or a node would be marked up and then down, because its peers lack its
-  // routes.
-  return link && link->Up(kLane) && store_->routes().IsSynced(NumberOf(node));
+  // routes. A node that is down exchanges none, and stays down while one of its threads hangs. The
+  // other threads must still transfer their shards.
+  return link && link->Up(kLane) &&
+         (member_.incarnation().raw() == 0 ||
+          store_->shard_environment().peers.IsSynced(NumberOf(node)));
 }
 
 void ClusterMembership::AwaitRoutes(net::ConnectionHandle connection) {

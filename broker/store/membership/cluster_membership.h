@@ -1,8 +1,8 @@
 // The membership of a cluster node: reads the cluster directory, and tells the Store which nodes
-// are alive and which shards to lead (life::LeaderBalancer chooses). It also owns the node's ends
+// are alive and which shards to lead (life::LeaderBalancer chooses). It also owns the thread's ends
 // of the peer connections.
 //
-// Used on the store thread.
+// Each shard thread has one. The first also acts for the node as a whole.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,6 @@
 #include "broker/net/licence.h"
 #include "broker/net/loop.h"
 #include "broker/store/membership/control_loop.h"
-#include "broker/store/retained/retained_usage_exchange.h"
 #include "broker/store/store.h"
 #include "cluster/group/host.h"
 #include "cluster/life/departure.h"
@@ -64,16 +63,22 @@ struct ClusterEnvironment {
   life::PlacementOptions placement = {};
 };
 
+[[nodiscard]] std::unique_ptr<ControlLoop> MakeControlLoop(
+    const ClusterEnvironment& environment, const net::LoopOptions& options, std::uint32_t loops,
+    std::function<void(std::uint32_t loop)> wake_store);
+
 class ClusterMembership final : public Membership, private life::Member::Listener {
  public:
-  // `loop` is the store thread's.
-  ClusterMembership(const ClusterEnvironment& environment, net::Loop& loop,
-                    const net::LoopOptions& control_loop);
+  ClusterMembership(const ClusterEnvironment& environment, ControlLoop& control, net::Loop& loop,
+                    const life::ShardRange& range);
   ~ClusterMembership() override;
 
   [[nodiscard]] Setup GetSetup() override;
   void Attach(Store& store, ShardHosting& hosting) override;
   void Poll() override;
+  void CatchUp() override {
+    if (member_.has_new_view()) Poll();
+  }
   [[nodiscard]] bool MayLead(std::uint32_t shard) override;
   [[nodiscard]] std::uint64_t GetLeaderTerm(raft::Term term) const override;
   [[nodiscard]] bool HasLease() const override {
@@ -84,38 +89,35 @@ class ClusterMembership final : public Membership, private life::Member::Listene
   void SendUsageReport(Incarnation to, std::span<const std::uint8_t> report) override;
   void Flush() override;
 
-  void AddNodesTo(session::Outbox& outbox) override;
-  void AddGroupZero(const WrapMachine& wrap, bool has_accounts) override;
-  [[nodiscard]] net::Loop& GetGroupZeroLoop(net::Loop& /*loop*/) override {
-    return control_.loop();
-  }
-  void Open(net::Loop& loop) override;
-  void StartThread() override { control_.loop().Start(); }
-  void JoinThread(net::Loop& loop) override;
+  // All groups have been added, and have had no turn.
+  void Open();
+  // Transfers the leaderships and deregisters. Turns must go on until Gone().
+  void Leave() { departure_.Begin(); }
+  [[nodiscard]] bool Gone() const { return departure_.IsComplete(); }
 
+  // The next five are for the first thread's.
+
+  // For the messages to other nodes that nobody waits for.
+  void AddNodesTo(session::Outbox& outbox);
   // Takes another node's list of the members. One that has joined while this node was away may lead
   // by now, and is the only one to send the log that tells of it.
   void HearOf(const life::Record& record);
   // Asks the directory to drain a node, to let it serve again, or to remove it. Returns why that is
   // refused, or an empty string.
   [[nodiscard]] std::string Ask(std::string_view node, directory::Node::Duty duty);
-  // Transfers the leaderships and deregisters. Turns must go on until Gone().
-  void Leave() { departure_.Begin(); }
-  [[nodiscard]] bool Gone() const { return departure_.IsComplete(); }
-
   // session::RouteFeed, as posted by the reactors.
   void RouteChanged(std::string_view share, std::string_view filter) {
     store_->routes().RouteChanged(share, filter);
   }
   void AwaitRoutes(net::ConnectionHandle connection);
 
-  // The name of the node that leads the shard; empty if none is known.
+  // The name of the node that leads a shard of this thread; empty if none is known.
   [[nodiscard]] std::string GetShardLeader(std::uint32_t shard) const;
   [[nodiscard]] std::string LeaderOf(std::string_view client_id) const {
     return GetShardLeader(ShardOf(client_id, shards()));
   }
   [[nodiscard]] std::uint32_t shards() const { return environment_.record.shards; }
-  // How many shards this node leads. Any thread.
+  // How many shards this thread leads. Any thread.
   [[nodiscard]] const Gauge& leads() const { return leads_; }
   [[nodiscard]] Store& store() const { return *store_; }
   [[nodiscard]] ControlLoop& control() { return control_; }
@@ -131,6 +133,7 @@ class ClusterMembership final : public Membership, private life::Member::Listene
                directory::Incarnation incarnation) override;
   void OnUp(directory::NodeId node) override;
   void OnEnded(directory::NodeId node, directory::Incarnation incarnation) override;
+  void OnGeneration(std::uint64_t generation) override;
   void OnNodes() override;
   [[nodiscard]] bool IsLinked(directory::NodeId node) const override;
 
@@ -140,22 +143,24 @@ class ClusterMembership final : public Membership, private life::Member::Listene
   void UpdatePeers();
   void FollowDirectoryLeader();
   void BalanceLeaders();
+  void ReadNotice(const std::string& node, const SharedBytes& bytes);
   void ReportRetainedUsage(std::uint64_t now_ms);
 
   const ClusterEnvironment environment_;
+  ControlLoop& control_;
   net::Loop& loop_;
+  const life::ShardRange range_;
+  peer::Channel& channel_;
   const NodeNumber self_;
   Store* store_ = nullptr;
   group::Host* host_ = nullptr;
   std::unique_ptr<wire::GroupTransport> transport_;
   std::unique_ptr<snapshot::Transfers> transfers_;
   wire::StreamPort port_;
-  ControlLoop control_;
   life::Member member_;
   life::LeaderBalancer balancer_;
   life::Departure departure_{member_, balancer_};
   life::PeerRoster roster_{member_, environment_.record, environment_.name};
-  std::unique_ptr<RetainedUsageExchange> retained_usage_;
   std::vector<std::unique_ptr<Messages>> messages_;  // by number, whether there is a node or not
   directory::Node::Duty duty_ = directory::Node::Duty::kFull;  // as last reported
   std::uint64_t followed_term_ = 0;                            // of the directory

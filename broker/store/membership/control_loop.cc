@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "broker/store/forward/shard_streams.h"
+#include "cluster/snapshot/frame.h"
 #include "cluster/wire/raft_message.h"
 
 namespace tern::replica {
@@ -9,28 +11,44 @@ namespace {
 
 constexpr std::uint64_t kControlTurnMs = 50;
 
-// Disk reports are for the store thread, which chooses the shards' leaders.
-bool IsControlFrame(const peer::Frame& frame) {
-  if (frame.kind == wire::kLifeFrame) return !life::DecodeDiskReport(frame.bytes);
-  return frame.kind == wire::kRaftFrame && wire::PeekGroup(frame.bytes) == directory::kGroup;
+// The number of a shard loop, or `range.loops` for the control thread. The first loop gets disk
+// reports, notices, routes and whatever is invalid.
+std::size_t ChooseThread(const life::ShardRange& range, const peer::Frame& frame) {
+  const auto of_group = [&range](raft::GroupId group) {
+    return group == directory::kGroup ? range.loops : range.LoopOf(group.raw() - 1);
+  };
+  if (frame.kind == wire::kRaftFrame) return of_group(wire::PeekGroup(frame.bytes));
+  if (frame.kind == wire::kStreamFrame) {
+    return range.LoopOf(ShardStreams::ShardOf(stream::PeekStream(frame.bytes)));
+  }
+  if (frame.kind == wire::kLifeFrame) return life::DecodeDiskReport(frame.bytes) ? 0 : range.loops;
+  if (frame.kind != snapshot::kSnapshotFrame) return 0;
+  const std::optional<snapshot::Frame> decoded = snapshot::DecodeFrame(frame.bytes);
+  return decoded ? of_group(decoded->group) : 0;
 }
 
 }  // namespace
 
 ControlLoop::ControlLoop(life::MemberOptions options, const Environment& environment)
-    : channel_(environment.channel),
+    : splitter_(environment.channel, environment.shards.loops + 1,
+                std::bind_front(&ChooseThread, environment.shards)),
+      channel_(splitter_.part(environment.shards.loops)),
       lease_(environment.lease),
       loop_(0, "control", environment.loop),
       transport_(channel_, MakeTransportOptions()),
       controller_(std::move(options),
                   {std::bind_front(&wire::GroupTransport::SendLife, &transport_),
-                   environment.on_lease, [&store = environment.store] { store.PostCall([] {}); }}) {
+                   environment.on_lease, environment.wake_store, environment.shards.loops}) {
   loop_.AddTurnHook(*this);
 }
 
 wire::GroupTransport::Options ControlLoop::MakeTransportOptions() {
   wire::GroupTransport::Options options;
-  options.owns_lanes = false;
+  options.post = [this](peer::Batch batch) {
+    loop_.PostCall([this, own = std::move(batch)] {
+      transport_.Receive(own, std::bind_front(&group::Host::Step, hosting_->host()));
+    });
+  };
   options.on_life = [this](const std::string& node, const SharedBytes& bytes) {
     controller_.Receive(node, bytes, lease_.NowMs());
   };
@@ -38,27 +56,16 @@ wire::GroupTransport::Options ControlLoop::MakeTransportOptions() {
   return options;
 }
 
-void ControlLoop::Attach(const ShardHosting& shards, snapshot::Transfers& shard_transfers) {
+void ControlLoop::Attach(const ShardHosting& shards) {
   hosting_ = shards.MakeDirectoryHosting(loop_, transport_);
-  snapshot::Transfers::Options options;
-  options.owns_lanes = false;
   transfers_ = std::make_unique<snapshot::Transfers>(
       channel_, transport_, *hosting_->host(),
-      [this](std::function<void()> task) { loop_.PostCall(std::move(task)); }, options);
-  shard_transfers.Delegate(directory::kGroup, *transfers_);
+      [this](std::function<void()> task) { loop_.PostCall(std::move(task)); });
 }
 
 void ControlLoop::AddGroup(std::unique_ptr<group::Machine> machine) {
   hosting_->AddDirectory(std::move(machine));
   controller_.Attach(*hosting_->host());
-}
-
-void ControlLoop::TakeFrames(peer::Batch& batch) {
-  peer::Batch own = batch.Extract(IsControlFrame);
-  if (own.frames().empty()) return;
-  loop_.PostCall([this, own = std::move(own)] {
-    transport_.Receive(own, std::bind_front(&group::Host::Step, hosting_->host()));
-  });
 }
 
 void ControlLoop::SetReplica(raft::ReplicaId replica, const std::string& node) {

@@ -1,5 +1,5 @@
 // The control thread of a cluster node. It runs Raft group 0 (the directory and the accounts) and
-// renews the serving lease, so that neither waits for a long turn of the store thread. It shares
+// renews the serving lease, so that neither waits for a long turn of a shard thread. It shares
 // the journal, the tables and the peer connections with the shards.
 #pragma once
 
@@ -12,6 +12,8 @@
 #include "broker/net/worker_loop.h"
 #include "broker/store/shard_hosting.h"
 #include "cluster/life/controller.h"
+#include "cluster/life/shard_range.h"
+#include "cluster/peer/channel_splitter.h"
 #include "cluster/snapshot/transfers.h"
 #include "cluster/wire/group_transport.h"
 
@@ -23,18 +25,19 @@ class ControlLoop final : private net::TurnHook, private net::TimerOwner {
     peer::Channel& channel;
     const net::Licence& lease;  // for its clock
     std::function<void(std::uint64_t until_ms)> on_lease;
-    net::Loop& store;
+    std::function<void(std::uint32_t loop)> wake_store;
+    life::ShardRange shards;
     net::LoopOptions loop;
   };
 
   ControlLoop(life::MemberOptions options, const Environment& environment);
 
   // Before the first turn, in this order. `machine` is or wraps the controller's.
-  void Attach(const ShardHosting& shards, snapshot::Transfers& shard_transfers);
+  void Attach(const ShardHosting& shards);
   void AddGroup(std::unique_ptr<group::Machine> machine);
 
-  // Any thread. Removes the frames for this thread from a batch of Raft and membership messages.
-  void TakeFrames(peer::Batch& batch);
+  // What a shard thread uses in place of the channel.
+  [[nodiscard]] peer::Channel& GetChannel(std::uint32_t loop) { return splitter_.part(loop); }
   // Any thread.
   void SetReplica(raft::ReplicaId replica, const std::string& node);
 
@@ -50,6 +53,7 @@ class ControlLoop final : private net::TurnHook, private net::TimerOwner {
   bool OnTurn(std::uint64_t now_ms) override;
   void OnTimer(net::Timer& /*timer*/, std::uint64_t /*now_ms*/) override {}
 
+  peer::ChannelSplitter splitter_;
   peer::Channel& channel_;
   const net::Licence& lease_;
   net::WorkerLoop loop_;

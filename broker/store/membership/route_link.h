@@ -1,4 +1,5 @@
-// Reports a reactor's route changes to the store thread, which advertises them to other nodes.
+// Reports a reactor's route changes to the first shard thread, which advertises them to other
+// nodes.
 //
 // What is reported in a turn goes over as one batch. Home: the reactor.
 #pragma once

@@ -22,16 +22,10 @@ class StandaloneMembership final : public Membership {
   void Poll() override;
   [[nodiscard]] bool MayLead(std::uint32_t /*shard*/) override { return is_ready_ == nullptr; }
 
-  void AddGroupZero(const WrapMachine& wrap, bool has_accounts) override;
-  // Returns when all shards are served.
-  void Open(net::Loop& loop) override;
-  void FinishRequests(net::Loop& loop) override;
-
  private:
   const directory::FormatVersion format_;
   std::function<bool()> is_ready_;
   Store* store_ = nullptr;
-  ShardHosting* hosting_ = nullptr;
 };
 
 }  // namespace tern::replica

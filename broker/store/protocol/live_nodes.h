@@ -2,7 +2,7 @@
 //
 // A connection handle is unique in the cluster, because each node has its own range of reactor
 // numbers. A shard's log names a connection together with its node's incarnation, since the next
-// incarnation reuses the handles. Changed on the store thread, never during a fork.
+// incarnation reuses the handles. Each shard thread has its own copy.
 #pragma once
 
 #include <algorithm>
@@ -61,19 +61,22 @@ class LiveNodes {
 
   void Add(NodeNumber number, Node node) {
     incarnations_[number.raw()] = node.incarnation;
+    mask_ |= 1U << number.raw();
     nodes_[number] = std::move(node);
   }
   void SetUp(NodeNumber number) { nodes_.at(number).is_up = true; }
   void Remove(NodeNumber number) {
     incarnations_[number.raw()] = Incarnation(0);
+    mask_ &= ~(1U << number.raw());
     nodes_.erase(number);
   }
 
   [[nodiscard]] const std::map<NodeNumber, Node>& all() const { return nodes_; }
+  // A bit for each of them.
+  [[nodiscard]] std::uint32_t mask() const { return mask_; }
   [[nodiscard]] NodeNumber self() const { return self_; }
   // No other node can ever join this process.
   [[nodiscard]] bool is_standalone() const { return is_standalone_; }
-  [[nodiscard]] bool has_peers() const { return nodes_.size() > 1; }
 
   // A standalone node may use all reactor numbers.
   [[nodiscard]] NodeNumber GetNode(net::ConnectionHandle connection) const {
@@ -94,6 +97,7 @@ class LiveNodes {
   const NodeNumber self_;
   const bool is_standalone_;
   std::map<NodeNumber, Node> nodes_;
+  std::uint32_t mask_ = 0;
   std::array<Incarnation, kNodesMax> incarnations_{};
 };
 

@@ -1,5 +1,5 @@
 // The requests to a shard's leader, as values that own their data. The same value travels from a
-// reactor to the store thread, waits in a ShardProxy, and is passed to a local ShardLeader.
+// reactor to a shard thread, waits in a ShardProxy, and is passed to a local ShardLeader.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -46,6 +46,10 @@ struct Claim {
 };
 struct End {
   session::EndRequest end;
+  // On the connection's node only. Each other shard that it has written to, and kToPeers, gets an
+  // End too: a *fence*. The End for the shard of its client ID, `home`, waits for those (G4).
+  std::uint32_t home = 0;
+  std::uint32_t fences = 0;
 };
 struct Subscribe {
   net::ConnectionHandle connection;
@@ -152,6 +156,21 @@ using Request =
                  request::Received, request::SetRetained, request::ScanRetained,
                  request::ReadRetainedFloor, request::Resume, request::Resumed, request::ReadPicks,
                  request::Append, request::StreamCall>;
+
+// In place of a shard: for the ephemeral subscribers of a node.
+inline constexpr std::uint32_t kToPeers = UINT32_MAX;
+
+struct RoutedRequest {
+  RoutedRequest(std::uint32_t to, Request&& moved) : request(std::move(moved)), shard(to) {}
+
+  Request request;
+  std::uint32_t shard;
+};
+
+[[nodiscard]] inline std::uint32_t GetTarget(const request::Publish& publish) {
+  const bool is_for_node = publish.to.kind() == routing::Destination::Kind::kNode;
+  return is_for_node ? kToPeers : session::SectionOf(publish.to);
+}
 
 // Null if the request carries none. A claim's will does not count.
 [[nodiscard]] const session::MessageRef* FindMessage(const Request& request);

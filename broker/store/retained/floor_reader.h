@@ -2,7 +2,7 @@
 //
 // All reads of a turn share one request per shard. A client waits for its SUBACK before it is
 // read again, which bounds the reads. A shard that does not answer within kWaitMs is left out of
-// the floor, and is not asked again until it has answered. Runs on the store thread.
+// the floor, and is not asked again until it has answered.
 #pragma once
 
 #include <cstddef>

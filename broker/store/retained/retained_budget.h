@@ -7,9 +7,11 @@
 //   - This node stays within its shards' share of the limit, plus a margin that topics spread by
 //     hash practically never use up. This bounds a burst that outruns the reports.
 //
-// Store workers check and update it concurrently, so each may exceed a limit by one message.
+// What names a shard is called on its thread. The threads check and update the sums concurrently,
+// so each may exceed a limit by one message.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <vector>
 
@@ -54,6 +56,17 @@ class RetainedBudget {
   [[nodiscard]] bool NeedsReport(std::uint32_t shard, const RetainedUsage& reported) const;
 
  private:
+  struct Sum {
+    void Replace(const RetainedUsage& before, const RetainedUsage& after);
+    [[nodiscard]] RetainedUsage Get() const {
+      return {messages, bytes, presence_messages, presence_bytes};
+    }
+
+    std::atomic<std::uint64_t> messages = 0;
+    std::atomic<std::uint64_t> bytes = 0;
+    std::atomic<std::uint64_t> presence_messages = 0;
+    std::atomic<std::uint64_t> presence_bytes = 0;
+  };
   struct ShardState {
     RetainedUsage usage;
     bool is_led = false;
@@ -64,10 +77,10 @@ class RetainedBudget {
   ShardMap layout_;
   RetainedLimits limits_{0, 0};
   std::vector<ShardState> shards_ = std::vector<ShardState>(1);
-  RetainedUsage total_;
-  RetainedUsage led_;
-  std::uint32_t led_shards_ = 0;
-  std::uint64_t largest_bytes_ = 0;
+  Sum total_;
+  Sum led_;
+  std::atomic<std::uint32_t> led_shards_ = 0;
+  std::atomic<std::uint64_t> largest_bytes_ = 0;
 };
 
 }  // namespace tern::replica

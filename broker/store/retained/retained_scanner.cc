@@ -23,8 +23,19 @@ std::uint32_t GetCountPerShard(std::uint32_t count, std::uint32_t shards) {
 
 }  // namespace
 
-RetainedScanner::RetainedScanner(NodeNumber self, SendScan send, session::StoreEvents& events)
-    : store_(StoreOf(self)), send_(std::move(send)), events_(events) {}
+RetainedScanner::RetainedScanner(NodeNumber self, SendScan send, session::StoreEvents& events,
+                                 std::uint32_t loop, std::uint32_t loops)
+    : store_(StoreOf(self)),
+      send_(std::move(send)),
+      events_(events),
+      loops_(loops),
+      last_number_(loop) {}
+
+std::optional<std::uint32_t> RetainedScanner::FindLoop(net::ConnectionHandle connection,
+                                                       std::uint32_t number) const {
+  if (connection == store_ || (number & kScannerNumberBit) == 0) return std::nullopt;
+  return (number & ~kScannerNumberBit) % loops_;
+}
 
 void RetainedScanner::Scan(const ShardMap& layout, net::ConnectionHandle connection,
                            std::uint32_t number, std::string_view filter, std::string_view cursor,
@@ -34,7 +45,8 @@ void RetainedScanner::Scan(const ShardMap& layout, net::ConnectionHandle connect
     send_(0, {connection, number, count, std::string(filter), std::string(cursor)});
     return;
   }
-  last_number_ = last_number_ % (kScannerNumberBit - 1) + 1;
+  if (last_number_ + loops_ >= kScannerNumberBit) last_number_ %= loops_;
+  last_number_ += loops_;
   // A proxy searches a connection's unanswered requests one by one, and a store may have thousands.
   // So each of its scans has a handle of its own.
   const bool is_store = connection == store_;
@@ -71,7 +83,7 @@ void RetainedScanner::AskNextShards(net::ConnectionHandle connection, PendingSca
 bool RetainedScanner::TakePage(net::ConnectionHandle connection, std::uint32_t number,
                                std::span<const session::MessageRef> messages,
                                const std::optional<std::string>& next) {
-  if (connection == store_ || (number & kScannerNumberBit) == 0) return false;
+  if (!FindLoop(connection, number)) return false;
   const auto found = scans_.find(connection);
   if (found == scans_.end() || found->second.number != number) return true;  // Given up.
   if (PendingScan& scan = found->second; scan.merger) {

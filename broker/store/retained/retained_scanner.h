@@ -8,7 +8,7 @@
 // scan goes straight to its proxy and nothing is kept here.
 //
 // Bounded: one scan per connection or durable session, with one merged page and kShardsInFlightMax
-// requests. Used on the store thread.
+// requests. Each shard thread has one.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +34,12 @@ class RetainedScanner {
   using SendScan = std::function<void(std::uint32_t shard, request::ScanRetained&& scan)>;
 
   // Pages go to `events`, under the connection and number of their Scan().
-  RetainedScanner(NodeNumber self, SendScan send, session::StoreEvents& events);
+  RetainedScanner(NodeNumber self, SendScan send, session::StoreEvents& events,
+                  std::uint32_t loop = 0, std::uint32_t loops = 1);
+
+  // The loop whose scanner has asked for this page; empty if none has.
+  [[nodiscard]] std::optional<std::uint32_t> FindLoop(net::ConnectionHandle connection,
+                                                      std::uint32_t number) const;
 
   // As session::Store::ScanRetained(); `connection` is StoreOf() this node for a durable session.
   // Replaces the unanswered scan of any other connection, which its client has given up.
@@ -72,7 +77,8 @@ class RetainedScanner {
   const SendScan send_;
   session::StoreEvents& events_;
   std::unordered_map<net::ConnectionHandle, PendingScan> scans_;  // by the requests' connection
-  std::uint32_t last_number_ = 0;
+  const std::uint32_t loops_;
+  std::uint32_t last_number_;  // modulo `loops_`, this loop
 };
 
 }  // namespace tern::replica

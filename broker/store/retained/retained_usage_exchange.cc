@@ -20,7 +20,7 @@ std::vector<std::uint8_t> RetainedUsageExchange::TakeReport(std::uint64_t now_ms
   const bool is_full = now_ms >= full_report_at_ms_;
   if (is_full) full_report_at_ms_ = now_ms + kFullReportIntervalMs;
   std::vector<std::uint32_t> due;
-  for (std::uint32_t shard = 0; shard < layout.shards; ++shard) {
+  for (std::uint32_t shard = range_.first; shard < range_.end; ++shard) {
     std::optional<RetainedUsage>& reported = reported_[shard];
     if (!budget_.IsLed(shard)) {
       reported.reset();
@@ -60,7 +60,9 @@ bool RetainedUsageExchange::ReadReport(std::span<const std::uint8_t> bytes) {
   }
   if (!in.Complete()) return false;
   if (shards != budget_.layout().shards) return true;
-  for (const auto& [shard, usage] : items) budget_.UpdateRemote(shard, usage);
+  for (const auto& [shard, usage] : items) {
+    if (range_.Contains(shard)) budget_.UpdateRemote(shard, usage);
+  }
   return true;
 }
 

@@ -11,12 +11,15 @@
 #include <vector>
 
 #include "broker/store/retained/retained_budget.h"
+#include "cluster/life/shard_range.h"
 
 namespace tern::replica {
 
 class RetainedUsageExchange {
  public:
-  explicit RetainedUsageExchange(RetainedBudget& budget) : budget_(budget) {}
+  // Reports and reads only the shards of `range`.
+  RetainedUsageExchange(RetainedBudget& budget, const life::ShardRange& range)
+      : budget_(budget), range_(range) {}
 
   // At the end of a turn: what to send to all other nodes; empty if nothing is due.
   [[nodiscard]] std::vector<std::uint8_t> TakeReport(std::uint64_t now_ms);
@@ -27,6 +30,7 @@ class RetainedUsageExchange {
 
  private:
   RetainedBudget& budget_;
+  const life::ShardRange range_;
   std::vector<std::optional<RetainedUsage>> reported_;  // by shard, since it is led here
   std::uint64_t full_report_at_ms_ = 0;
 };

@@ -14,10 +14,6 @@ namespace {
 // An outbox's items are deduplicated by their highest number, so they keep their order.
 constexpr BodySender::Key kOutboxKeys = std::uint64_t{1} << 32U;
 
-net::ConnectionHandle GetSlot(net::ConnectionHandle connection) {
-  return {connection.reactor(), connection.slot(), 0};
-}
-
 }  // namespace
 
 void MessageForwarder::AddPeer(NodeNumber node, PeerStream& stream) {
@@ -133,10 +129,8 @@ void MessageForwarder::Deliver(const Envelope& envelope, const mqtt::MessageView
   environment_.publisher.PublishShare(publication, share, {});
 }
 
-void MessageForwarder::AwaitMessages(net::ConnectionHandle connection, std::function<void()> done,
-                                     const Countdown& other) {
-  PendingEnd end{connection, {}, {}, std::move(done)};
-  if (other != nullptr) end.countdowns.push_back(other);
+void MessageForwarder::AwaitMessages(net::ConnectionHandle connection, std::function<void()> done) {
+  PendingEnd end{{}, {}, std::move(done)};
   for (auto& [node, peer] : peers_) {
     if (peer.sender.IsHeld(BodySender::GetKey(connection))) {
       end.countdowns.push_back(AwaitHeldMessages(peer, connection));
@@ -149,16 +143,7 @@ void MessageForwarder::AwaitMessages(net::ConnectionHandle connection, std::func
     end.receipts.push_back({node, peer.stream.epoch(), last->record});
     if (last->ticket.number == 0) peer.stream.RequestAcknowledgement();
   }
-  if (IsSlotAwaited(connection)) {
-    for (const PendingEnd& earlier : ends_) {
-      if (GetSlot(earlier.connection) != GetSlot(connection)) continue;
-      std::ranges::copy(earlier.receipts, std::back_inserter(end.receipts));
-      std::ranges::copy(earlier.countdowns, std::back_inserter(end.countdowns));
-    }
-  } else if (IsReady(end)) {
-    return end.done();
-  }
-  ++ends_by_slot_[GetSlot(connection)];
+  if (IsReady(end)) return end.done();
   ends_.push_back(std::move(end));
 }
 
@@ -170,10 +155,6 @@ MessageForwarder::Countdown MessageForwarder::AwaitHeldMessages(Peer& peer,
     peer.unacknowledged.push_back({peer.stream.last(), {}, countdown});
   });
   return countdown;
-}
-
-bool MessageForwarder::IsSlotAwaited(net::ConnectionHandle connection) const {
-  return ends_by_slot_.contains(GetSlot(connection));
 }
 
 bool MessageForwarder::IsReady(const PendingEnd& end) const {
@@ -209,11 +190,7 @@ void MessageForwarder::ReleaseWaiters() {
   const std::vector<PendingEnd> ready(std::make_move_iterator(first_ready),
                                       std::make_move_iterator(ends_.end()));
   ends_.erase(first_ready, ends_.end());
-  for (const PendingEnd& end : ready) {
-    const auto count = ends_by_slot_.find(GetSlot(end.connection));
-    if (--count->second == 0) ends_by_slot_.erase(count);
-    end.done();
-  }
+  for (const PendingEnd& end : ready) end.done();
 }
 
 }  // namespace tern::replica

@@ -6,7 +6,7 @@
 // its messages. A process that has exited has no clients, and is not waited for.
 //
 // A message with a large payload waits in the BodySender, with the later messages of its publisher
-// or outbox. Used on the store thread.
+// or outbox.
 #pragma once
 
 #include <cstddef>
@@ -24,7 +24,6 @@
 #include "broker/session/publisher.h"
 #include "broker/session/store.h"
 #include "broker/store/body/body_sender.h"
-#include "broker/store/protocol/connection_map.h"
 #include "broker/store/protocol/delivered_items.h"
 #include "broker/store/protocol/request.h"
 #include "broker/store/routes/peer_stream.h"
@@ -35,7 +34,7 @@ class MessageForwarder {
  public:
   struct Environment {
     const routing::Index& index;
-    session::Publisher& publisher;  // of the store thread
+    session::Publisher& publisher;
     mqtt::FrameBuilder& frames;
     session::Counters& counters;
     BodyEnvironment& bodies;
@@ -44,8 +43,6 @@ class MessageForwarder {
     std::function<void(const session::Ticket& ticket)> published;
     NodeNumber self = {};
   };
-  // Reaches 0 when something else that a connection's end waits for is done.
-  using Countdown = std::shared_ptr<const std::size_t>;
 
   explicit MessageForwarder(Environment environment) : environment_(std::move(environment)) {}
 
@@ -61,12 +58,8 @@ class MessageForwarder {
   void Deliver(const Envelope& envelope, const mqtt::MessageView& message,
                const SharedBytes& shared_payload);
 
-  // Calls `done`, perhaps at once, when the connection's messages have reached their peers and
-  // `other` (if not null) is 0. Successive connections of one reactor slot are served in order.
-  void AwaitMessages(net::ConnectionHandle connection, std::function<void()> done,
-                     const Countdown& other);
-  // An earlier connection of the same reactor slot is waiting.
-  [[nodiscard]] bool IsSlotAwaited(net::ConnectionHandle connection) const;
+  // Calls `done`, perhaps at once, when the connection's messages have reached their peers.
+  void AwaitMessages(net::ConnectionHandle connection, std::function<void()> done);
 
   // Once per turn.
   void Flush(std::uint64_t now_ms);
@@ -74,6 +67,7 @@ class MessageForwarder {
   void ReleaseWaiters();
 
  private:
+  using Countdown = std::shared_ptr<const std::size_t>;
   struct Unacknowledged {
     std::uint64_t record = 0;
     session::Ticket ticket;                       // number 0: no answer is wanted
@@ -88,7 +82,6 @@ class MessageForwarder {
     std::deque<Unacknowledged> unacknowledged;
   };
   struct PendingEnd {
-    net::ConnectionHandle connection;
     std::vector<PeerStream::Receipt> receipts;
     std::vector<Countdown> countdowns;
     std::function<void()> done;
@@ -106,7 +99,6 @@ class MessageForwarder {
   const Environment environment_;
   std::map<NodeNumber, Peer> peers_;
   std::vector<PendingEnd> ends_;
-  ConnectionMap<std::size_t> ends_by_slot_;  // how many, by a handle without its generation
 };
 
 }  // namespace tern::replica

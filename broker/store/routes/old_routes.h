@@ -3,8 +3,7 @@
 //   StartMarking(destination) -> Mark() for each advertised route -> StartSweep() -> Step()...
 //
 // All running sweeps share one scan of the index, a slice per turn. Routes that are marked
-// meanwhile stay. Until a sweep is done, messages may go where nobody wants them. Used on the store
-// thread.
+// meanwhile stay. Until a sweep is done, messages may go where nobody wants them.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,4 @@
 // The numbered stream to one incarnation of another node, shared by routes and messages.
-//
-// Used on the store thread.
 #pragma once
 
 #include <cstdint>

@@ -44,7 +44,10 @@ void WriteRoute(PeerStream& stream, RouteOwner owner, const Route& route) {
 void RouteAdvertiser::AddPeer(NodeNumber node, PeerStream& stream) {
   Peer& peer = peers_.try_emplace(node, stream).first->second;
   BeginFullSet(peer, RouteOwner::Node(), 0);
-  for (const auto& [shard, term] : led_terms_) BeginFullSet(peer, RouteOwner::Shard(shard), term);
+  for (const auto& [shard, leadership] : leaderships_) {
+    const RouteOwner owner = RouteOwner::Shard(shard);
+    if (IsLocal(owner)) BeginFullSet(peer, owner, leadership.term);
+  }
 }
 
 void RouteAdvertiser::MarkPeerUp(NodeNumber node) {
@@ -59,15 +62,17 @@ bool RouteAdvertiser::IsSynced(NodeNumber node) const {
   return stream.node_routes_acknowledged() && stream.answered() >= peer->second.last_skipped;
 }
 
-void RouteAdvertiser::BecomeLeader(std::uint32_t shard, std::uint64_t term) {
-  led_terms_[shard] = term;
+void RouteAdvertiser::BecomeLeader(std::uint32_t shard, std::uint64_t term,
+                                   std::uint64_t step_downs) {
+  leaderships_[shard] = {term, step_downs};
+  if (!IsLocal(RouteOwner::Shard(shard))) return;
   for (auto& [node, peer] : peers_) BeginFullSet(peer, RouteOwner::Shard(shard), term);
 }
 
-void RouteAdvertiser::StepDown(std::uint32_t shard) {
-  led_terms_.erase(shard);
-  // Its filters are leaving the index. With an end, a peer would take a part for the whole.
-  for (auto& [node, peer] : peers_) peer.unfinished.erase(RouteOwner::Shard(shard));
+bool RouteAdvertiser::IsLocal(RouteOwner owner) const {
+  if (!owner.is_shard()) return true;
+  const auto led = leaderships_.find(owner.shard());
+  return led != leaderships_.end() && led->second.step_downs == table_.CountStepDowns(led->first);
 }
 
 void RouteAdvertiser::BeginFullSet(Peer& peer, RouteOwner owner, std::uint64_t term) {
@@ -98,6 +103,8 @@ void RouteAdvertiser::SendSlice(Peer& peer) {
   }
   std::erase_if(peer.unfinished, [&](const auto& entry) {
     const RouteOwner owner = entry.first;
+    // With an end, a peer would take a part for the whole.
+    if (!IsLocal(owner)) return true;
     // A peer relies on a shard's routes from their end on, so from then on SUBACKs must wait for
     // that peer.
     if (!is_scanned(entry) || (owner.is_shard() && !peer.IsAwaited())) return false;
@@ -112,13 +119,13 @@ void RouteAdvertiser::SendSlice(Peer& peer) {
 }
 
 std::size_t RouteAdvertiser::WriteUnfinishedRoutes(Peer& peer,
-                                                   const routing::EnumeratedFilter& filter) {
+                                                   const routing::EnumeratedFilter& filter) const {
   std::size_t written = 0;
   std::optional<RouteOwner> previous;  // Destinations are sorted, so all reactors are in a row.
   const auto write = [&](routing::Destination destination) {
     const std::optional<RouteOwner> owner = GetLocalOwner(destination);
     if (!owner || std::exchange(previous, owner) == owner) return;
-    if (!peer.unfinished.contains(*owner)) return;
+    if (!peer.unfinished.contains(*owner) || !IsLocal(*owner)) return;
     Route route{filter.share, filter.filter};
     CountSubscribers(filter, *owner, route);
     WriteRoute(peer.stream, *owner, route);
@@ -140,8 +147,9 @@ Route RouteAdvertiser::LookUpRoute(RouteOwner owner, std::string_view share,
 
 void RouteAdvertiser::AdvertiseChange(RouteOwner owner, std::string_view share,
                                       std::string_view filter) {
-  if (peers_.empty() || (owner.is_shard() && !led_terms_.contains(owner.shard()))) return;
+  if (peers_.empty()) return;
   const Route route = LookUpRoute(owner, share, filter);
+  if (!IsLocal(owner)) return;
   for (auto& [node, peer] : peers_) WriteRoute(peer.stream, owner, route);
 }
 
@@ -152,7 +160,7 @@ void RouteAdvertiser::RepeatRoute(std::uint32_t shard, std::string_view share,
   for (auto& [node, peer] : peers_) {
     if (!peer.unfinished.contains(owner)) continue;
     if (!route) route = LookUpRoute(owner, share, filter);
-    WriteRoute(peer.stream, owner, *route);
+    if (IsLocal(owner)) WriteRoute(peer.stream, owner, *route);
   }
 }
 

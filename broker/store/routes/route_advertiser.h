@@ -5,7 +5,8 @@
 // index is the only memory of routes: a route is looked up when it is written. So it does not
 // matter in which order threads report changes, or that changes come between the slices.
 //
-// Used on the store thread.
+// A shard of another thread may step down at any time, and its filters then leave the index. So
+// its leadership is checked after the index has been read.
 #pragma once
 
 #include <cstddef>
@@ -19,14 +20,15 @@
 #include "broker/routing/index.h"
 #include "broker/store/routes/index_scan.h"
 #include "broker/store/routes/peer_stream.h"
+#include "broker/store/routes/route_table.h"
 #include "storage/base/histogram.h"
 
 namespace tern::replica {
 
 class RouteAdvertiser {
  public:
-  RouteAdvertiser(const routing::Index& index, std::size_t slice_items)
-      : index_(index), slice_items_(slice_items) {}
+  RouteAdvertiser(const routing::Index& index, const RouteTable& table, std::size_t slice_items)
+      : index_(index), table_(table), slice_items_(slice_items) {}
 
   // `stream` is valid until RemovePeer().
   void AddPeer(NodeNumber node, PeerStream& stream);
@@ -35,9 +37,8 @@ class RouteAdvertiser {
   // The peer has all routes of this node's clients, and all that a SUBACK did not wait for.
   [[nodiscard]] bool IsSynced(NodeNumber node) const;
 
-  // The shard's subscriptions are in the index.
-  void BecomeLeader(std::uint32_t shard, std::uint64_t term);
-  void StepDown(std::uint32_t shard);
+  // The shard's subscriptions are in the index, while RouteTable::CountStepDowns() is `step_downs`.
+  void BecomeLeader(std::uint32_t shard, std::uint64_t term, std::uint64_t step_downs);
 
   // Does nothing for a shard that is not led here.
   void AdvertiseChange(RouteOwner owner, std::string_view share, std::string_view filter);
@@ -81,19 +82,26 @@ class RouteAdvertiser {
     std::function<void()> done;
   };
 
+  struct Leadership {
+    std::uint64_t term = 0;
+    std::uint64_t step_downs = 0;
+  };
+
+  [[nodiscard]] bool IsLocal(RouteOwner owner) const;
   static void BeginFullSet(Peer& peer, RouteOwner owner, std::uint64_t term);
   void SendSlice(Peer& peer);
   // Writes the filter for each unfinished owner that has it. Returns how many do.
-  static std::size_t WriteUnfinishedRoutes(Peer& peer, const routing::EnumeratedFilter& filter);
+  std::size_t WriteUnfinishedRoutes(Peer& peer, const routing::EnumeratedFilter& filter) const;
   [[nodiscard]] Route LookUpRoute(RouteOwner owner, std::string_view share,
                                   std::string_view filter) const;
   // Drops the receipts that are settled; true if none is left.
   bool SettleReceipts(Barrier& barrier) const;
 
   const routing::Index& index_;
+  const RouteTable& table_;
   const std::size_t slice_items_;
   std::map<NodeNumber, Peer> peers_;
-  std::map<std::uint32_t, std::uint64_t> led_terms_;  // by shard
+  std::map<std::uint32_t, Leadership> leaderships_;  // the last one of each shard
   std::deque<Barrier> barriers_;
   std::uint64_t now_ms_ = 0;
   Histogram barrier_seconds_;

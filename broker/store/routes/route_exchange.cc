@@ -65,7 +65,10 @@ class RouteExchange::Peer final : private PeerRecordHandler {
   void OnRoute(RouteOwner owner, const Route& route) override {
     owner_.table_.ReceiveRoute(node_, owner, route);
   }
-  void OnRoutesEnd(RouteOwner owner) override { owner_.table_.ReceiveEnd(node_, owner); }
+  void OnRoutesEnd(RouteOwner owner) override {
+    if (owner.is_shard()) return owner_.table_.ReceiveEnd(node_, owner.shard());
+    if (!owner_.Heard(node_)) owner_.states_[node_.raw()] = PeerState::kHeard;
+  }
   void OnMessage(const Envelope& envelope, const mqtt::MessageView& message,
                  const SharedBytes& shared_payload) override {
     owner_.forwarder_.Deliver(envelope, message, shared_payload);
@@ -85,8 +88,8 @@ class RouteExchange::Peer final : private PeerRecordHandler {
 
 RouteExchange::RouteExchange(const Environment& environment)
     : environment_(environment),
-      table_(environment.index, environment.shards, environment.slice_items),
-      advertiser_(environment.index, environment.slice_items),
+      table_(environment.table),
+      advertiser_(environment.index, table_, environment.slice_items),
       forwarder_({environment.index, environment.publisher, environment.frames,
                   environment.counters, environment.bodies, environment.delivered,
                   environment.published, environment.self}) {}
@@ -96,7 +99,7 @@ RouteExchange::~RouteExchange() = default;
 void RouteExchange::Begin(std::uint64_t incarnation) {
   while (!peers_.empty()) Remove(peers_.begin()->first);
   incarnation_ = incarnation;
-  table_.BeginIncarnation();
+  table_.BeginIncarnation(incarnation);
 }
 
 void RouteExchange::Add(NodeNumber node, const std::string& name, std::uint64_t incarnation,
@@ -119,6 +122,7 @@ void RouteExchange::SetUp(NodeNumber node) {
 void RouteExchange::Remove(NodeNumber node) {
   const auto peer = peers_.find(node);
   if (peer == peers_.end()) return;
+  states_[node.raw()] = PeerState::kUnheard;
   environment_.port->Resign(peer->second->name(), PeerStream::kId);
   forwarder_.RemovePeer(node);
   advertiser_.RemovePeer(node);
@@ -132,22 +136,16 @@ void RouteExchange::ProcessEnded(NodeNumber node, std::uint64_t incarnation) {
   forwarder_.SetPeerExited(node, true);
 }
 
-void RouteExchange::BecomeLeader(std::uint32_t shard, std::uint64_t term) {
-  table_.BecomeLeader(shard, term);
-  advertiser_.BecomeLeader(shard, term);
-}
-
-void RouteExchange::StepDown(std::uint32_t shard) {
-  table_.StepDown(shard);
-  advertiser_.StepDown(shard);
-}
-
 void RouteExchange::Flush(std::uint64_t now_ms) {
   now_ms_ = now_ms;
   table_.Sweep();
   advertiser_.SendSlices();
   forwarder_.Flush(now_ms);
-  for (const auto& [node, peer] : peers_) peer->MaybeSendAcknowledgement(now_ms);
+  for (const auto& [node, peer] : peers_) {
+    peer->MaybeSendAcknowledgement(now_ms);
+    std::atomic<PeerState>& state = states_[node.raw()];
+    if (state == PeerState::kHeard && advertiser_.IsSynced(node)) state = PeerState::kSynced;
+  }
 }
 
 void RouteExchange::ReleaseWaiters(std::uint64_t now_ms) {

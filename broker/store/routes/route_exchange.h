@@ -6,9 +6,11 @@
 //   publish matched a peer -> MessageForwarder -> stream -> the peer's reactors
 //
 // Records with only messages of QoS 0 are acknowledged in bulk, because an acknowledgement costs
-// both nodes about as much as the record. Used on the store thread.
+// both nodes about as much as the record. Used on the first shard thread.
 #pragma once
 
+#include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -33,7 +35,8 @@ class RouteExchange final : private wire::Taker {
     NodeNumber self;
     wire::StreamPort* port;  // null on a standalone node
     routing::Index& index;
-    session::Publisher& publisher;  // of the store thread
+    RouteTable& table;
+    session::Publisher& publisher;
     mqtt::FrameBuilder& frames;
     session::Counters& counters;
     BodyEnvironment& bodies;
@@ -42,7 +45,6 @@ class RouteExchange final : private wire::Taker {
     std::function<void(const session::Ticket& ticket)> published;
     // A peer has announced that it leads a shard, in the newest known term.
     std::function<void(std::uint32_t shard, const std::string& node, std::uint64_t term)> led = {};
-    std::uint32_t shards = 1;
     std::size_t slice_items = kSliceItems;
   };
 
@@ -59,24 +61,19 @@ class RouteExchange final : private wire::Taker {
   // Nothing listens at this incarnation's address, so its acknowledgements of messages are not
   // awaited until it sends something. SUBACKs still wait: only the directory declares it down.
   void ProcessEnded(NodeNumber node, std::uint64_t incarnation);
-  // This node has the routes of the peer's clients.
-  [[nodiscard]] bool Heard(NodeNumber node) const { return table_.HasNodeRoutes(node); }
+  // Any thread, as of the last turn. This node has the routes of the peer's clients.
+  [[nodiscard]] bool Heard(NodeNumber node) const {
+    return states_[node.raw()] >= PeerState::kHeard;
+  }
   // And the peer has this node's.
   [[nodiscard]] bool IsSynced(NodeNumber node) const {
-    return Heard(node) && advertiser_.IsSynced(node);
-  }
-
-  // Shards; see RouteTable.
-  [[nodiscard]] bool KnowsAllShards() const { return !table_.has_catch_all(); }
-  [[nodiscard]] const RouteTable& routes() const { return table_; }
-  [[nodiscard]] bool IsLedHere(std::uint32_t shard) const { return table_.IsLedHere(shard); }
-  void BecomeLeader(std::uint32_t shard, std::uint64_t term);
-  void StepDown(std::uint32_t shard);
-  void KeepOwnRoute(std::uint32_t shard, std::string_view share, std::string_view filter) {
-    table_.KeepOwnRoute(shard, share, filter);
+    return states_[node.raw()] == PeerState::kSynced;
   }
 
   // Routes; see RouteAdvertiser.
+  void BecomeLeader(std::uint32_t shard, std::uint64_t term, std::uint64_t step_downs) {
+    advertiser_.BecomeLeader(shard, term, step_downs);
+  }
   void RouteChanged(std::string_view share, std::string_view filter) {
     advertiser_.AdvertiseChange(RouteOwner::Node(), share, filter);
   }
@@ -91,12 +88,8 @@ class RouteExchange final : private wire::Taker {
 
   // Messages; see MessageForwarder.
   void Publish(const request::Publish& publish) { forwarder_.Forward(publish); }
-  void AwaitMessagesOf(net::ConnectionHandle connection, std::function<void()> done,
-                       const MessageForwarder::Countdown& other = nullptr) {
-    forwarder_.AwaitMessages(connection, std::move(done), other);
-  }
-  [[nodiscard]] bool AwaitsPlaceOf(net::ConnectionHandle connection) const {
-    return forwarder_.IsSlotAwaited(connection);
+  void AwaitMessagesOf(net::ConnectionHandle connection, std::function<void()> done) {
+    forwarder_.AwaitMessages(connection, std::move(done));
   }
 
   // Answers tickets, and calls those of Await() and AwaitMessagesOf() that have waited long enough.
@@ -108,12 +101,14 @@ class RouteExchange final : private wire::Taker {
 
  private:
   class Peer;
+  enum class PeerState : std::uint8_t { kUnheard, kHeard, kSynced };
 
   void Take(const std::string& name, const stream::Record& record) override;
 
   const Environment environment_;
   std::map<NodeNumber, std::unique_ptr<Peer>> peers_;  // The parts below refer to their streams.
-  RouteTable table_;
+  RouteTable& table_;
+  std::array<std::atomic<PeerState>, kNodesMax> states_{};
   RouteAdvertiser advertiser_;
   MessageForwarder forwarder_;
   std::uint64_t incarnation_ = 0;

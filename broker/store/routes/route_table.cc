@@ -7,8 +7,6 @@
 
 #include "broker/routing/dollar_filter.h"
 #include "broker/session/store.h"
-#include "storage/base/check.h"
-#include "storage/base/worker_pool.h"
 
 namespace tern::replica {
 namespace {
@@ -34,10 +32,12 @@ std::optional<routing::SharedDestination> FindMembers(const routing::Index& inde
 
 RouteTable::RouteTable(routing::Index& index, std::uint32_t shards, std::size_t slice_items)
     : index_(index), old_routes_(index, slice_items), shards_(shards) {
-  BeginIncarnation();
+  BeginIncarnation(0);
 }
 
-void RouteTable::BeginIncarnation() {
+void RouteTable::BeginIncarnation(std::uint64_t incarnation) {
+  const std::scoped_lock lock(mutex_);
+  incarnation_ = incarnation;
   is_up_ = false;
   for (auto& [node, peer] : peers_) peer.terms.clear();
   for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
@@ -46,12 +46,31 @@ void RouteTable::BeginIncarnation() {
   }
 }
 
+void RouteTable::MarkSelfUp() {
+  const std::scoped_lock lock(mutex_);
+  is_up_ = true;
+}
+
+bool RouteTable::HadCatchAll(std::uint32_t shard, routing::Stamp stamp) const {
+  const std::scoped_lock lock(mutex_);
+  return shard < shards_.size() && stamp < shards_[shard].known_since;
+}
+
+void RouteTable::Sweep() {
+  if (!is_sweeping_) return;
+  const std::scoped_lock lock(mutex_);
+  old_routes_.Step();
+  is_sweeping_ = old_routes_.busy();
+}
+
 void RouteTable::RemovePeer(NodeNumber node) {
+  const std::scoped_lock lock(mutex_);
   peers_.erase(node);
   const routing::Destination destination = routing::Destination::Node(node.raw());
   old_routes_.Cancel(destination);
   old_routes_.StartSweep(destination);
   old_routes_.Step();
+  is_sweeping_ = old_routes_.busy();
   if (is_up_) return;
   // It may have led any shard, and sent SUBACKs without waiting for a node that was still joining.
   for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
@@ -60,25 +79,26 @@ void RouteTable::RemovePeer(NodeNumber node) {
   }
 }
 
-bool RouteTable::HasNodeRoutes(NodeNumber node) const {
-  const auto peer = peers_.find(node);
-  return peer != peers_.end() && peer->second.has_node_routes;
-}
-
-void RouteTable::BecomeLeader(std::uint32_t shard, std::uint64_t term) {
-  if (term < shards_[shard].term) return;  // This node is deposed already.
+bool RouteTable::BecomeLeader(std::uint32_t shard, std::uint64_t term, std::uint64_t incarnation) {
+  const std::scoped_lock lock(mutex_);
+  if (incarnation != incarnation_) return false;
+  if (term < shards_[shard].term) return true;  // This node is deposed already.
   shards_[shard].term = term;
   shards_[shard].is_led_here = true;
   old_routes_.Cancel(RemoteLeaderOf(shard));
   MarkComplete(shard);
+  return true;
 }
 
 void RouteTable::StepDown(std::uint32_t shard) {
+  const std::scoped_lock lock(mutex_);
+  ++shards_[shard].step_downs;
   if (shards_[shard].is_led_here) MarkIncomplete(shard);
 }
 
 void RouteTable::KeepOwnRoute(std::uint32_t shard, std::string_view share,
                               std::string_view filter) {
+  const std::scoped_lock lock(mutex_);
   if (shard >= shards_.size() || shards_[shard].is_complete || !shards_[shard].is_kept) return;
   if (share.empty()) return AddUnmarkedRoute(shard, {share, filter, 0, 1});
   const auto members = FindMembers(index_, share, filter,
@@ -89,6 +109,7 @@ void RouteTable::KeepOwnRoute(std::uint32_t shard, std::string_view share,
 }
 
 bool RouteTable::ReceiveBegin(NodeNumber node, RouteOwner owner, std::uint64_t term) {
+  const std::scoped_lock lock(mutex_);
   if (!owner.is_shard() || owner.shard() >= shards_.size() || term == 0) return false;
   const std::uint32_t shard = owner.shard();
   peers_[node].terms[shard] = term;
@@ -99,6 +120,7 @@ bool RouteTable::ReceiveBegin(NodeNumber node, RouteOwner owner, std::uint64_t t
 }
 
 void RouteTable::ReceiveRoute(NodeNumber node, RouteOwner owner, const Route& route) {
+  const std::scoped_lock lock(mutex_);
   if (!owner.is_shard()) return ApplyRoute(routing::Destination::Node(node.raw()), route);
   const std::uint32_t shard = owner.shard();
   if (shard >= shards_.size()) return;
@@ -107,12 +129,8 @@ void RouteTable::ReceiveRoute(NodeNumber node, RouteOwner owner, const Route& ro
   if (route.total != 0 && !shards_[shard].is_complete) AddUnmarkedRoute(shard, route);
 }
 
-void RouteTable::ReceiveEnd(NodeNumber node, RouteOwner owner) {
-  if (!owner.is_shard()) {
-    peers_[node].has_node_routes = true;
-    return;
-  }
-  const std::uint32_t shard = owner.shard();
+void RouteTable::ReceiveEnd(NodeNumber node, std::uint32_t shard) {
+  const std::scoped_lock lock(mutex_);
   if (shard < shards_.size() && IsNewestLeader(node, shard) && !shards_[shard].is_complete)
     MarkComplete(shard);
 }
@@ -127,6 +145,7 @@ bool RouteTable::IsNewestLeader(NodeNumber node, std::uint32_t shard) const {
 void RouteTable::MarkComplete(std::uint32_t shard) {
   shards_[shard].is_complete = shards_[shard].is_kept = true;
   old_routes_.StartSweep(RemoteLeaderOf(shard));
+  is_sweeping_ = true;
   UpdateCatchAll(shard);
 }
 
@@ -161,7 +180,6 @@ void RouteTable::ApplyRoute(routing::Destination destination, const Route& route
 }
 
 void RouteTable::AddUnmarkedRoute(std::uint32_t shard, const Route& route) {
-  TERN_CHECK(!WorkerPool::IsForked(), "a deposed leader does not run on a worker");
   const routing::Destination destination = RemoteLeaderOf(shard);
   if (route.share.empty()) {
     index_.Apply(routing::Change::Add(route.filter, destination));

@@ -9,12 +9,15 @@
 //   3. A node that steps down turns its own subscriptions into routes, as such additions.
 //   4. A leader repeats a route before a SUBACK, even if it is not new (RouteAdvertiser).
 //
-// Used on the store thread.
+// Thread-safe. The first shard thread applies what peers advertise, and each shard's own thread
+// reports its leadership.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <mutex>
 #include <string_view>
 #include <vector>
 
@@ -30,26 +33,25 @@ class RouteTable {
   RouteTable(routing::Index& index, std::uint32_t shards, std::size_t slice_items);
 
   // A new incarnation of this node: no SUBACK has waited for it.
-  void BeginIncarnation();
+  void BeginIncarnation(std::uint64_t incarnation);
   // From now on every SUBACK waits for this node.
-  void MarkSelfUp() { is_up_ = true; }
+  void MarkSelfUp();
 
   void RemovePeer(NodeNumber node);
-  // The peer has advertised all routes of its own clients.
-  [[nodiscard]] bool HasNodeRoutes(NodeNumber node) const;
-  // This node is the newest known leader of the shard.
-  [[nodiscard]] bool IsLedHere(std::uint32_t shard) const { return shards_[shard].is_led_here; }
   [[nodiscard]] bool has_catch_all() const { return catch_all_count_ != 0; }
   // Whether a match with this stamp preceded the removal of the shard's catch-all.
-  [[nodiscard]] bool HadCatchAll(std::uint32_t shard, routing::Stamp stamp) const {
-    return shard < shards_.size() && stamp < shards_[shard].known_since;
-  }
-  [[nodiscard]] std::size_t shards() const { return shards_.size(); }
+  [[nodiscard]] bool HadCatchAll(std::uint32_t shard, routing::Stamp stamp) const;
 
-  // The shard's subscriptions are in the index.
-  void BecomeLeader(std::uint32_t shard, std::uint64_t term);
+  // The shard's subscriptions are in the index. False, and nothing changes, if the table has
+  // another incarnation than the shard's thread.
+  [[nodiscard]] bool BecomeLeader(std::uint32_t shard, std::uint64_t term,
+                                  std::uint64_t incarnation);
   // Before they leave it.
   void StepDown(std::uint32_t shard);
+  // While this stays the same, what was read of a leader's subscriptions is complete.
+  [[nodiscard]] std::uint64_t CountStepDowns(std::uint32_t shard) const {
+    return shards_[shard].step_downs;
+  }
   // This subscription of a shard that is or was led here is about to leave the index (rule 3).
   void KeepOwnRoute(std::uint32_t shard, std::string_view share, std::string_view filter);
 
@@ -57,11 +59,11 @@ class RouteTable {
   // true if the peer is the newest known leader of a shard.
   bool ReceiveBegin(NodeNumber node, RouteOwner owner, std::uint64_t term);
   void ReceiveRoute(NodeNumber node, RouteOwner owner, const Route& route);
-  void ReceiveEnd(NodeNumber node, RouteOwner owner);
+  void ReceiveEnd(NodeNumber node, std::uint32_t shard);
 
   // Once per turn: removes a slice of stale routes.
-  void Sweep() { old_routes_.Step(); }
-  [[nodiscard]] bool busy() const { return old_routes_.busy(); }
+  void Sweep();
+  [[nodiscard]] bool busy() const { return is_sweeping_; }
 
  private:
   struct ShardState {
@@ -71,9 +73,9 @@ class RouteTable {
     bool is_kept = false;      // it was complete, and no SUBACK since has skipped this node
     bool has_catch_all = false;
     routing::Stamp known_since;  // Matches from this stamp on see its routes.
+    std::atomic<std::uint64_t> step_downs = 0;
   };
   struct Peer {
-    bool has_node_routes = false;
     std::map<std::uint32_t, std::uint64_t> terms;  // of the shards that it has led
   };
 
@@ -86,10 +88,13 @@ class RouteTable {
   void AddUnmarkedRoute(std::uint32_t shard, const Route& route);
 
   routing::Index& index_;
+  mutable std::mutex mutex_;
+  std::atomic<bool> is_sweeping_ = false;
+  std::uint64_t incarnation_ = 0;
   OldRoutes old_routes_;
   std::vector<ShardState> shards_;
   std::map<NodeNumber, Peer> peers_;
-  std::size_t catch_all_count_ = 0;
+  std::atomic<std::size_t> catch_all_count_ = 0;
   bool is_up_ = false;
 };
 

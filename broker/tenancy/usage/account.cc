@@ -44,17 +44,16 @@ void Account::Add(const Figures& change) {
   for (std::size_t i = 0; i < change.size(); ++i) Change(i, change[i], kLazyReportMs);
 }
 
-void Account::SetStored(const ShardUsage& usage, std::uint64_t coverage,
-                        std::uint64_t stream_bytes) {
-  const auto set = [this](std::size_t index, std::uint64_t value, std::uint64_t delay_ms) {
-    Change(index, value - own_[index], delay_ms);
-  };
-  set(figure::kInShards, usage.sessions, GetReportDelayMs(kSessions));
-  set(figure::kInShards + 1, usage.subscriptions, GetReportDelayMs(kSubscriptions));
-  set(figure::kInShards + 2, usage.bytes, kLazyReportMs);
-  set(figure::kCoverage, coverage, kPromptReportMs);
-  stream_bytes_ = stream_bytes;
-  has_counted_shards_ = true;
+void Account::SetStored(std::uint32_t loop, const Stored& stored, std::uint64_t stream_bytes) {
+  const auto& [usage, coverage] = stored;
+  const Stored before = std::exchange(stored_[loop], stored).value_or(Stored());
+  Change(figure::kInShards, usage.sessions - before.usage.sessions, GetReportDelayMs(kSessions));
+  Change(figure::kInShards + 1, usage.subscriptions - before.usage.subscriptions,
+         GetReportDelayMs(kSubscriptions));
+  Change(figure::kInShards + 2, usage.bytes - before.usage.bytes, kLazyReportMs);
+  Change(figure::kCoverage, coverage - before.coverage, kPromptReportMs);
+  if (loop == 0) stream_bytes_ = stream_bytes;
+  has_counted_shards_ = std::ranges::all_of(stored_, &std::optional<Stored>::has_value);
 }
 
 // While a shard changes its leader, no node reports it, or two do.

@@ -10,6 +10,7 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "broker/tenancy/tenant.h"
 #include "broker/tenancy/usage/rate_bucket.h"
@@ -48,6 +49,10 @@ class Account {
     std::uint64_t acknowledged = 0;  // of this node's
     bool wants_reply = false;
   };
+  struct Stored {
+    ShardUsage usage;
+    std::uint64_t coverage = 0;
+  };
   struct Waiter {
     std::uint32_t wanted = 0;
     std::uint32_t granted = 0;
@@ -68,7 +73,7 @@ class Account {
   [[nodiscard]] std::optional<Reservation> Reserve(Quota quota, std::uint32_t count,
                                                    OnReserved done);
   void Settle(Quota quota, std::uint32_t reserved, std::int64_t on_reactor, bool is_in_shard);
-  void SetStored(const ShardUsage& usage, std::uint64_t coverage, std::uint64_t stream_bytes);
+  void SetStored(std::uint32_t loop, const Stored& stored, std::uint64_t stream_bytes);
   [[nodiscard]] std::uint64_t Draw(Credit& credit, const Tokens& wanted);
   void SetPaused(Credit& credit, std::uint64_t paused);
   void Add(const Figures& change);
@@ -110,6 +115,7 @@ class Account {
   std::uint64_t sent_version_ = 0;
   std::uint64_t due_ms_ = UINT64_MAX;  // for WriteRows()
   bool owes_reply_ = false;
+  std::vector<std::optional<Stored>> stored_;  // by shard loop; empty until it has counted
   bool has_counted_shards_ = false;
 
   // The Ledger's.

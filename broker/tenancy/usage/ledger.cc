@@ -19,7 +19,7 @@ bool FullTenants::LookUp(std::string_view topic) const {
   return names_->contains(SplitTopic(topic).tenant);
 }
 
-Ledger::Ledger(std::uint32_t shards) {
+Ledger::Ledger(std::uint32_t shards, std::uint32_t loops) : uncounted_(loops) {
   for (std::uint32_t shard = 0; shard < shards; ++shard)
     context_.full_coverage += WeighShard(shard);
 }
@@ -40,7 +40,8 @@ void Ledger::SetTenants(std::uint64_t revision, std::span<const Tenant* const> t
     if (next == accounts_.end() || next->first != tenant->name) {
       const auto account = std::make_shared<Account>(context_, *tenant);
       next = accounts_.emplace_hint(next, account->tenant_.name, account);
-      uncounted_.insert(next->first);
+      account->stored_.resize(uncounted_.size());
+      for (Uncounted& uncounted : uncounted_) uncounted.tenants.insert(next->first);
     } else if (next->second->tenant_.quotas != tenant->quotas) {
       next->second->SetQuotas(tenant->quotas);
       AdvanceAndWake(*next->second);
@@ -48,14 +49,16 @@ void Ledger::SetTenants(std::uint64_t revision, std::span<const Tenant* const> t
     ++next;
   }
   for (; next != accounts_.end(); next = accounts_.erase(next)) Delete(*next->second);
-  if (UpdateNextDue()) wake_();
+  for (std::uint32_t loop = 0; loop < uncounted_.size(); ++loop) {
+    if (!uncounted_[loop].tenants.empty() && uncounted_[loop].is_empty.exchange(false)) wake_(loop);
+  }
 }
 
 void Ledger::Delete(Account& account) {
   account.is_deleted_ = true;
   account.peers_.clear();
   account.SetQuotas({});
-  uncounted_.erase(account.tenant_.name);
+  for (Uncounted& uncounted : uncounted_) uncounted.tenants.erase(account.tenant_.name);
   AdvanceAndWake(account);
 }
 
@@ -83,13 +86,12 @@ bool Ledger::Advance(Account& account) {
 }
 
 void Ledger::AdvanceAndWake(Account& account) {
-  if (Advance(account)) wake_();
+  if (Advance(account)) wake_(0);
 }
 
 bool Ledger::UpdateNextDue() {
   std::uint64_t due_ms = UINT64_MAX;
   if (!schedule_.empty()) due_ms = std::max(schedule_.begin()->first.first, next_page_ms_);
-  if (!uncounted_.empty()) due_ms = 0;
   return due_ms < next_due_ms_.exchange(due_ms);
 }
 
@@ -163,7 +165,7 @@ void Ledger::CopyFull(FullTenants& held) {
   held.revision_ = full_revision_.Value();
 }
 
-// ---- Store thread -----------------------------------------------------------------------------
+// ---- Shard loops ------------------------------------------------------------------------------
 
 void Ledger::SetNodes(std::uint64_t self, std::map<std::uint64_t, bool> peers,
                       std::uint64_t now_ms) {
@@ -177,29 +179,31 @@ void Ledger::SetNodes(std::uint64_t self, std::map<std::uint64_t, bool> peers,
 }
 
 void Ledger::SetStored(std::string_view tenant, const ShardUsage& usage, std::uint64_t coverage,
-                       std::uint64_t stream_bytes, std::uint64_t now_ms) {
+                       std::uint64_t stream_bytes, std::uint64_t now_ms, std::uint32_t loop) {
   const auto lock = LockAt(now_ms);
   const auto found = accounts_.find(tenant);
   if (found == accounts_.end()) return;
-  found->second->SetStored(usage, coverage, stream_bytes);
-  Advance(*found->second);
+  found->second->SetStored(loop, {usage, coverage}, stream_bytes);
+  if (Advance(*found->second) && loop != 0) wake_(0);
 }
 
-std::vector<std::string> Ledger::TakeUncounted() {
-  std::vector<std::string> tenants;
-  if (next_due_ms_ != 0) return tenants;
+std::vector<std::string> Ledger::TakeUncounted(std::uint32_t loop) {
+  std::vector<std::string> page;
+  if (!HasUncounted(loop)) return page;
   const std::lock_guard lock(mutex_);
-  while (!uncounted_.empty() && tenants.size() < kLedgerPageTenants) {
-    tenants.emplace_back(uncounted_.extract(uncounted_.begin()).value());
+  auto& [tenants, is_empty] = uncounted_[loop];
+  while (!tenants.empty() && page.size() < kLedgerPageTenants) {
+    page.emplace_back(tenants.extract(tenants.begin()).value());
   }
-  UpdateNextDue();
-  return tenants;
+  is_empty = tenants.empty();
+  return page;
 }
 
-void Ledger::RecountAll() {
+void Ledger::RecountAll(std::uint32_t loop) {
   const std::lock_guard lock(mutex_);
-  for (const auto& entry : accounts_) uncounted_.insert(uncounted_.end(), entry.first);
-  UpdateNextDue();
+  auto& [tenants, is_empty] = uncounted_[loop];
+  for (const auto& entry : accounts_) tenants.insert(tenants.end(), entry.first);
+  is_empty = tenants.empty();
 }
 
 std::map<std::uint64_t, std::vector<std::uint8_t>> Ledger::Poll(std::uint64_t now_ms) {

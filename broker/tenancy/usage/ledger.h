@@ -53,10 +53,10 @@ class Ledger {
     Gauge full;  // tenants
   };
 
-  explicit Ledger(std::uint32_t shards);
+  explicit Ledger(std::uint32_t shards, std::uint32_t loops = 1);
 
-  // Before other threads run. `wake` is called when a reactor has made next_due_ms() earlier.
-  void SetWake(std::function<void()> wake) { wake_ = std::move(wake); }
+  // Before other threads run. `wake` is called for a shard loop that has new work.
+  void SetWake(std::function<void(std::uint32_t loop)> wake) { wake_ = std::move(wake); }
   // Takes the tenants of an auth::Accounts, unless it has that revision or a newer one.
   void UseAccounts(const auto& accounts) {
     if (accounts.revision < next_revision_) return;
@@ -95,21 +95,22 @@ class Ledger {
       CopyFull(held);
   }
 
-  // ---- For the store thread ----
+  // ---- For the shard loops; those without `loop` for the first one ----
 
   // Incarnations: this node's, or 0, and the others' with whether they are up.
   void SetNodes(std::uint64_t self, std::map<std::uint64_t, bool> peers, std::uint64_t now_ms);
-  // What the shards that this node leads hold of a tenant, and the limits of its streams.
+  // What the shards that this loop leads hold of a tenant, and the limits of its streams.
   void SetStored(std::string_view tenant, const ShardUsage& usage, std::uint64_t coverage,
-                 std::uint64_t stream_bytes, std::uint64_t now_ms);
+                 std::uint64_t stream_bytes, std::uint64_t now_ms, std::uint32_t loop = 0);
   // Returns some of the tenants that need a SetStored(): new ones, and all after RecountAll().
-  [[nodiscard]] std::vector<std::string> TakeUncounted();
-  void RecountAll();
+  [[nodiscard]] std::vector<std::string> TakeUncounted(std::uint32_t loop = 0);
+  void RecountAll(std::uint32_t loop = 0);
+  [[nodiscard]] bool HasUncounted(std::uint32_t loop) const { return !uncounted_[loop].is_empty; }
   // Does what is due, and returns the reports to send by incarnation. They may be lost.
   [[nodiscard]] std::map<std::uint64_t, std::vector<std::uint8_t>> Poll(std::uint64_t now_ms);
   // False if the bytes are no report.
   [[nodiscard]] bool ReadReport(std::span<const std::uint8_t> bytes, std::uint64_t now_ms);
-  // When TakeUncounted() or Poll() has work; UINT64_MAX: never.
+  // When Poll() has work; UINT64_MAX: never.
   [[nodiscard]] std::uint64_t next_due_ms() const { return next_due_ms_; }
   [[nodiscard]] bool has_tenants() const { return has_tenants_; }
 
@@ -120,6 +121,11 @@ class Ledger {
   [[nodiscard]] const Gauge& waiting() const { return context_.waiting; }
 
  private:
+  struct Uncounted {
+    std::set<std::string_view> tenants;
+    std::atomic<bool> is_empty = true;  // read without the mutex
+  };
+
   [[nodiscard]] std::unique_lock<std::mutex> LockAt(std::uint64_t now_ms);
   // After each change of an account. Both return whether next_due_ms() has become earlier.
   bool Advance(Account& account);
@@ -133,7 +139,7 @@ class Ledger {
   Counter full_revision_;
   std::atomic<std::uint64_t> next_revision_ = 0;
   std::atomic<bool> has_tenants_ = false;
-  std::function<void()> wake_ = [] {};
+  std::function<void(std::uint32_t)> wake_ = [](std::uint32_t) {};
   std::atomic<std::uint64_t> next_due_ms_ = UINT64_MAX;
 
   mutable std::mutex mutex_;
@@ -142,7 +148,7 @@ class Ledger {
   // The names are those of the accounts.
   std::map<std::string_view, std::shared_ptr<Account>> accounts_;
   std::map<std::pair<std::uint64_t, std::string_view>, Account*> schedule_;  // by due time
-  std::set<std::string_view> uncounted_;
+  std::vector<Uncounted> uncounted_;                                         // by loop
   std::uint64_t next_page_ms_ = 0;
   TenantNames full_;
   std::shared_ptr<const TenantNames> shared_full_;  // made on demand
