@@ -58,7 +58,14 @@ RUNS = {
     "tenants": Run("tenants", 175),
 }
 # These others do not fit into the default time limit, and run only with --only.
-KNOWN_RUNS = {**RUNS, "sinks": Run("sinks", 200)}
+EXTRA_RUNS = {
+    "speed": Run("scale --only speed", 270),
+    "share": Run("scale --only share", 220),
+    "tls": Run("compare --only mqtts-connect --only rsa --only resumed --seconds 1.5 --warmup 0.2 "
+               "--floor build/release/bin/ternfloor-tls", 65),
+    "sinks": Run("sinks", 200),
+}
+KNOWN_RUNS = {**RUNS, **EXTRA_RUNS}
 
 
 class Outcome(NamedTuple):
@@ -68,7 +75,8 @@ class Outcome(NamedTuple):
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--only", nargs="+", choices=KNOWN_RUNS, metavar="NAME", help="runs to make: those of --list, or sinks")
+    parser.add_argument("--only", nargs="+", choices=KNOWN_RUNS, metavar="NAME",
+                        help=f"runs to make: those of --list, or {', '.join(EXTRA_RUNS)}")
     parser.add_argument("--list", action="store_true", help="list the runs with their estimated durations, and exit")
     parser.add_argument("--minutes", type=float, default=24, help="time limit of all runs together (default 24)")
 
@@ -77,6 +85,7 @@ def require_build(names: list[str]) -> None:
     require_mosquitto()
     fills = any("--fill" in KNOWN_RUNS[name].arguments for name in names)
     targets = ["ternmq", "ternctl", "ternbench", *(["shard_start_bench"] if fills else [])]
+    targets += [floor for name, floor in (("speed", "ternfloor"), ("tls", "ternfloor-tls")) if name in names]
     if missing := [target for target in targets if not is_program(str(BIN / target))]:
         raise UsageError(f"programs are missing; run: cmake --build --preset release --target {' '.join(missing)}")
 

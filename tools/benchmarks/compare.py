@@ -26,7 +26,7 @@ import socket
 import statistics
 import subprocess
 import tempfile
-from typing import Iterator, NamedTuple
+from typing import Callable, Iterator, NamedTuple
 
 from support.broker_process import BrokerProcess, die_with_parent, free_port, wait_for  # type: ignore[import]
 from support.certificates import Authority  # type: ignore[import]
@@ -204,7 +204,7 @@ class Comparison:
             self.results.append({"broker": name, "case": case.name, "repetition": repetition, "result": result})
         return passed
 
-    def _repeat(self, case: Case, arguments: str = "") -> Runs:
+    def _repeat(self, case: Case, arguments: str = "", after_round: Callable[[], None] = lambda: None) -> Runs:
         options = self._options
         runs: Runs = {name: [] for name in options.brokers}
         for repetition in range(options.repetitions):
@@ -213,10 +213,11 @@ class Comparison:
                     self._running[name] = self._stack.enter_context(self._start_broker(name))
                 runs[name] += self._run_once(name, self._running[name], case,
                                              f"{arguments} -s {options.seconds} --warmup {options.warmup}", repetition)
+            after_round()
         return runs
 
     def _measure_floor(self, case: Case) -> list[Result]:
-        if case.listener not in ("mqtts", "rsa"):
+        if not self._options.floor or case.copies or case.listener not in ("mqtts", "rsa"):
             return []
         options, port, prefix = self._options, free_port(), "rsa_" if case.listener == "rsa" else ""
         command = [options.floor, str(port), self._files[f"{prefix}cert"], self._files[f"{prefix}key"]]
@@ -224,8 +225,7 @@ class Comparison:
             try:
                 wait_for(lambda: is_listening(port), "ternfloor-tls to listen")
                 workload = f"{case.workload} -s {options.seconds} --warmup {options.warmup}"
-                return [run_ternbench(options.ternbench, [FloorNode(port, process)], workload)
-                        for _ in range(options.repetitions)]
+                return [run_ternbench(options.ternbench, [FloorNode(port, process)], workload)]
             finally:
                 process.kill()
 
@@ -255,10 +255,11 @@ class Comparison:
         """Returns the name of the case's table, and its cells."""
         if case.workload.startswith("idle"):
             return "memory", self._measure_memory(case)
-        runs = self._repeat(case)
+        floors: list[Result] = []
+        runs = self._repeat(case, after_round=lambda: floors.extend(self._measure_floor(case)))
         cells = format_cpu(runs, "broker") + format_medians(runs, "work", "per_second", ",.0f")
         if not case.copies:
-            floor = format_cpu({"floor": self._measure_floor(case)}, "broker") if self._options.floor else []
+            floor = format_cpu({"floor": floors}, "broker") if self._options.floor else []
             return "connections", cells + format_latency(runs) + floor
         if all(runs.values()) and self._options.load > 0:
             cells += self._measure_open_loop(case, min(take_median(results, "work", "per_second") for results in runs.values()))

@@ -13,7 +13,7 @@
 namespace tern::floor {
 namespace {
 
-constexpr std::size_t kInFlightMax = 32;  // the default of mqtt.max_inflight
+constexpr std::size_t kInFlightMax = 1024;  // what the broker's window grows to
 
 enum FirstByte {
   kConnect = 0x10,

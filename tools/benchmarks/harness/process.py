@@ -17,9 +17,7 @@ class Shares:
     """In percent."""
 
     store_of_store: float  # the busiest store thread, of all store threads
-    store_of_all: float  # the same, of all threads
-    busiest_of_all: float  # the busiest thread of any kind
-    busiest_name: str
+    busiest_of_all: float  # the busiest thread of any kind, of all threads
 
 
 def read_cpu_seconds(pid: int) -> float:
@@ -80,6 +78,4 @@ def compute_shares(before: CpuSample, after: CpuSample) -> Shares:
     store = [time for (_, name), time in used.items() if name.startswith(STORE_PREFIX)]
     if not sum(store):
         raise OSError(f"/proc/PID/task/*/schedstat shows no CPU time for threads named {STORE_PREFIX}*")
-    total = sum(used.values())
-    busiest = max(used, key=lambda thread: used[thread])
-    return Shares(100 * max(store) / sum(store), 100 * max(store) / total, 100 * used[busiest] / total, busiest[1])
+    return Shares(100 * max(store) / sum(store), 100 * max(used.values()) / sum(used.values()))
