@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <mutex>
 #include <utility>
 
 #include "cluster/peer/doorkeeper.h"
@@ -12,6 +13,9 @@ namespace {
 
 // A refused lane tries again after this many looks at it.
 constexpr int kLooksAfterRefusal = 16;
+
+// Between two steps of the net, several threads of a node may use its channel.
+std::recursive_mutex sender_mutex;
 
 SharedBytes Joined(const std::vector<SharedBytes>& pieces) {
   if (pieces.size() == 1) return pieces.front();
@@ -71,6 +75,7 @@ class SimulatedChannel : public Channel {
   void Stop() override;
   void SetPeers(std::vector<Peer> peers) override;
   std::shared_ptr<Link> Find(std::string_view node) override {
+    const std::scoped_lock lock(sender_mutex);
     const auto found = links.find(node);
     return found == links.end() ? nullptr : found->second;
   }
@@ -272,11 +277,13 @@ class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
 };
 
 void SimulatedWindow::Return(std::size_t frames, std::size_t bytes) {
+  const std::scoped_lock lock(sender_mutex);
   window.Return(frames, bytes);
   if (const auto alive = lane.lock()) alive->Stir();
 }
 
 SendResult SimulatedLink::Send(Lane lane, FrameKind kind, SharedBytes bytes) {
+  const std::scoped_lock lock(sender_mutex);
   const std::shared_ptr<SimulatedLane>& found = lanes.at(lane);
   const SendResult result = found->queue.Add(kind, std::move(bytes));
   if (result == SendResult::kFull) ++found->totals.full;
@@ -285,11 +292,13 @@ SendResult SimulatedLink::Send(Lane lane, FrameKind kind, SharedBytes bytes) {
 }
 
 bool SimulatedLink::Up(Lane lane) const {
+  const std::scoped_lock lock(sender_mutex);
   const auto found = lanes.find(lane);
   return found != lanes.end() && found->second->queue.open();
 }
 
 void SimulatedChannel::SetPeers(std::vector<Peer> peers) {
+  const std::scoped_lock lock(sender_mutex);
   doorkeeper.SetPeers(peers);
   std::map<std::string, std::string> next;
   for (const Peer& peer : peers) next[peer.node] = doorkeeper.AddressOf(peer.node);

@@ -1,7 +1,7 @@
 # Whole clusters on virtual time, with the clients and the judge of tests/sim/mqtt.
 add_library(cluster_sim_lib STATIC scenario_placement.cc actor.cc bridge_checker.cc bridge_rig.cc bridge_traffic.cc
   node.cc nodes.cc presence_watcher.cc remote_broker.cc run.cc scenario.cc scenario_bridges.cc scenario_presence.cc
-  scenario_ordering.cc
+  scenario_loops.cc scenario_ordering.cc
   scenario_upgrade.cc rewritten_log.cc scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_stalls.cc scenario_states.cc scene.cc unrepaired.cc
   scenario_retained.cc scenario_routes.cc scenario_slow_disks.cc)
 target_sources(cluster_sim_lib PRIVATE stream_checker.cc stream_consumer.cc stream_faults.cc stream_plan.cc

@@ -56,9 +56,9 @@ class SimulatedDialer final : public net::Dialer {
 // Counts the bridge's requests, and plants the Fault::kBridge... that concern the store.
 class BridgeStoreLink final : public replica::StoreLink {
  public:
-  BridgeStoreLink(net::Reactor& reactor, net::Loop& worker, replica::RequestSink& store,
-                  BridgeRig& rig, std::string node, Fault fault)
-      : StoreLink(reactor, worker, store),
+  BridgeStoreLink(net::Reactor& reactor, replica::ShardLoops& store, BridgeRig& rig,
+                  std::string node, Fault fault)
+      : StoreLink(reactor, store),
         reactor_(reactor),
         rig_(rig),
         node_(std::move(node)),

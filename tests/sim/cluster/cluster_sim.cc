@@ -17,7 +17,7 @@
 //   --tenants: the same clients in two tenants and globally; not with --streams or --upgrading
 //   --few-shards: at most 4 shards, which makes a wide run faster
 //   --upgrading: in mid-run all nodes are killed, and convert the data of an older release
-//   --workers: several store workers; --threads: in runs, on real threads
+//   --workers: 1 to 4 shard loops, which runs pause separately; --threads: in runs, on real threads
 //   --slow-disks: longer brief runs with disks that are slow or hang for a while
 //   --skip-unreached: with "all", a scenario that does not reach its setup is no failure
 //
@@ -101,7 +101,7 @@ int PlayAll(std::uint64_t seed) {
   int result = 0;
   for (const Scenario& scenario : Scenarios()) {
     std::printf("%s: ", scenario.name.data());
-    const auto verdicts = Play(scenario, seed, Fault::kNone, false, workers ? 2 : 1);
+    const auto verdicts = Play(scenario, seed, Fault::kNone, false, workers);
     const bool has_failed = Tell(verdicts) != 0;
     if (has_failed && !(skips_unreached && verdicts.front().kind == "not reached")) result = 1;
   }
@@ -181,7 +181,7 @@ int Main(int argc, char** argv) {
       if (std::string_view(argv[i + 1]) == "all") return PlayAll(number(i + 2, 1));
       const Scenario* const scenario = FindScenario(argv[i + 1]);
       if (scenario == nullptr) return Usage();
-      return Tell(Play(*scenario, number(i + 2, 1), fault, trace, workers ? 2 : 1));
+      return Tell(Play(*scenario, number(i + 2, 1), fault, trace, workers));
     } else if (word == "--unrepaired") {
       return PlayUnrepaired(number(i + 1, 1)) ? 0 : 1;
     } else if (word == "--planted") {

@@ -89,12 +89,16 @@ enum class Fault : std::uint8_t {
   kStallUnannounced,    // peers do not learn that a store thread is stalled
   // DISCONNECT.
   kClosesWithoutLease,  // a node drops its connections as soon as its lease expires
+  // Shard loops.
+  kEndUnfenced,        // the end of a connection does not wait for its messages on other loops
+  kNoShardBarrier,     // a shard's SUBACK does not wait for the first loop
+  kHungLoopUnnoticed,  // the running loops vouch for one that hangs
 };
 // Only scenarios show the faults from here on: in a random run, every node comes back.
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 64> kFaultNames = {
+inline constexpr std::array<std::string_view, 67> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -159,6 +163,9 @@ inline constexpr std::array<std::string_view, 64> kFaultNames = {
     "lease-on-store-thread",
     "stall-unannounced",
     "closes-without-lease",
+    "end-unfenced",
+    "no-shard-barrier",
+    "hung-loop-unnoticed",
 };
 
 [[nodiscard]] constexpr bool IsTenantFault(Fault fault) {

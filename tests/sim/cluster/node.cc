@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <numeric>
+#include <thread>
 #include <utility>
 
 #include "broker/store/protocol/shard_map.h"
@@ -30,7 +32,7 @@ std::uint64_t GetSegmentBytes(const NodeOptions& options) {
 }
 
 // What happens while a process stands still that has just read its clock.
-std::function<void()> at_next_look;
+thread_local std::function<void()> at_next_look;
 std::uint64_t turn_began_ms = 0;
 
 std::uint64_t FreshClock() noexcept {
@@ -92,19 +94,6 @@ void DropRepeatedRoutes(replica::LeaderOutput& output) {
   std::erase_if(output.route_changes, [](const auto& change) { return change.is_repeat; });
 }
 
-// What whoever asks why a cluster hangs wants to know first.
-void LogLastState(const life::Member& member, group::Host& host, std::uint64_t first_group) {
-  const std::string name = member.NameOf(member.self());
-  for (std::uint64_t number = first_group; host.Find(raft::GroupId(number)) != nullptr; ++number) {
-    const raft::Core& core = host.Find(raft::GroupId(number))->core();
-    log::Info("last state", {{"node", name},
-                             {"group", number},
-                             {"replica", core.config().self.raw()},
-                             {"is", raft::Describe(core.GetStatus())},
-                             {"of", raft::Describe(core.LatestMembership())}});
-  }
-}
-
 }  // namespace
 
 Disk::Disk(const std::string& node) {
@@ -120,7 +109,7 @@ Disk::~Disk() {
 
 class Node::Afterlife final : private net::TurnHook {
  public:
-  explicit Afterlife(Node& node) : node_(node) { node_.store_->loop().AddTurnHook(*this); }
+  explicit Afterlife(Node& node) : node_(node) { node_.store_->first().loop().AddTurnHook(*this); }
 
  private:
   bool OnTurn(std::uint64_t now_ms) override {
@@ -169,8 +158,6 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
       Lacks(Fault::kOutboxWithoutLease) ? ReplaceLease(cluster_->environment(), endless_lease_)
                                         : cluster_->environment();
   environment.body_limits = options_.body_limits;
-  replica::WorkerOptions workers = options_.workers;
-  if (workers.count > 1) workers.count += boot.number % 2;  // varies by restart
   if (Lacks(Fault::kClientsKept)) environment.on_end = [] {};
   environment.on_duty = [this, on_duty = environment.on_duty](directory::Node::Duty duty) {
     if (!gone_) on_duty(duty);
@@ -180,21 +167,28 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   };
   const replica::StoreOptions store{
       {.seed = rng_.Next(), .slice_items = options_.slice_items, .bodies = options_.stored_bodies},
-      options_.queue_memory,
-      workers};
-  store_ = std::make_unique<replica::ShardLoop>(
-      replica::ShardLoop::Environment{epochs_, index_, options_.settings, store, OnItsClock(),
-                                      options_.pacing, &environment},
+      options_.queue_memory};
+  const auto loop_count = static_cast<std::uint32_t>(
+      options_.loops_max == 1 ? 1 : rng_.Between(options_.loops_min, options_.loops_max));
+  store_ = std::make_unique<replica::ShardLoops>(
+      replica::ShardLoops::Environment{epochs_, index_, options_.settings, membership.record.shards,
+                                       loop_count, store, OnItsClock(), options_.pacing,
+                                       &environment},
       [this](net::Loop& loop, group::Transport* transport) { return MakeGroups(loop, transport); });
-  if (Lacks(Fault::kRoutesDropped)) store_->store().node().before_route_removal = nullptr;
-  if (Lacks(Fault::kOnlyNewRoutesSent))
-    store_->store().shard_environment().edit_output = &DropRepeatedRoutes;
-  if (options_.streams.revision != 0) store_->store().catalog().Publish(options_.streams);
+  stalled_until_.resize(loops());
+  order_.resize(loops() + options_.reactors);
+  std::iota(order_.begin(), order_.end(), 0U);
+  for (replica::Store* const each : store_->shared().stores) {
+    if (Lacks(Fault::kRoutesDropped)) each->node().before_route_removal = nullptr;
+    if (Lacks(Fault::kOnlyNewRoutesSent))
+      each->shard_environment().edit_output = &DropRepeatedRoutes;
+  }
+  if (options_.streams.revision != 0) store_->shared().catalog_source.Publish(options_.streams);
   if (options_.has_tenants) {
     accounts_.Publish(DefineTenants());
     authority_.UseAccounts(accounts_);
   }
-  store_->Guard(authority_.GateOn(store_->loop()));
+  store_->Guard([this](net::Loop& loop) { return authority_.GateOn(loop); });
   for (std::uint32_t number = 0; number < options_.reactors; ++number) AddReactor(number);
   std::vector<session::Sessions*> all;
   for (const auto& sessions : sessions_) all.push_back(sessions.get());
@@ -234,14 +228,12 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
       GetSegmentBytes(options_) / 6;
   const replica::Backing backing{*data_, io_, checkpoints, limits};
   const replica::GroupPeers seats{*transport, cluster_->environment().record, cluster_->id()};
-  auto groups = Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLeadersTime) ||
-                        Lacks(Fault::kLocalLimits) || Lacks(Fault::kStatesUncompared) ||
-                        IsStreamFault(options_.fault)
-                    ? std::make_unique<CarelessGroups>(loop, backing, seats, options_.fault)
-                    : std::unique_ptr<replica::ShardGroups>(std::make_unique<RewritingGroups>(
-                          loop, backing, seats, options_.old_release, options_.fault));
-  groups_ = groups.get();
-  return groups;
+  return Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLeadersTime) ||
+                 Lacks(Fault::kLocalLimits) || Lacks(Fault::kStatesUncompared) ||
+                 IsStreamFault(options_.fault)
+             ? std::make_unique<CarelessGroups>(loop, backing, seats, options_.fault)
+             : std::unique_ptr<replica::ShardGroups>(std::make_unique<RewritingGroups>(
+                   loop, backing, seats, options_.old_release, options_.fault));
 }
 
 void Node::AddReactor(std::uint32_t number) {
@@ -258,30 +250,28 @@ void Node::AddReactor(std::uint32_t number) {
   HastyStoreLink* hasty_link = nullptr;
   BridgeStoreLink* bridge_link = nullptr;
   if (Lacks(Fault::kRetainedUnstored)) {
-    auto link = std::make_unique<HastyStoreLink>(reactor, store_->loop(), store_->requests());
+    auto link = std::make_unique<HastyStoreLink>(reactor, *store_);
     hasty_link = link.get();
     links_.push_back(std::move(link));
   } else if (Lacks(Fault::kRetainedUnordered)) {
-    links_.push_back(
-        std::make_unique<UnorderedStoreLink>(reactor, store_->loop(), store_->requests()));
+    links_.push_back(std::make_unique<UnorderedStoreLink>(reactor, *store_));
+  } else if (Lacks(Fault::kEndUnfenced)) {
+    links_.push_back(std::make_unique<UnfencedStoreLink>(reactor, *store_));
   } else if (IsStreamFault(options_.fault)) {
-    links_.push_back(std::make_unique<FaultyStreamLink>(reactor, store_->loop(), store_->requests(),
-                                                        options_.fault));
+    links_.push_back(std::make_unique<FaultyStreamLink>(reactor, *store_, options_.fault));
   } else if (IsTenantFault(options_.fault)) {
-    links_.push_back(std::make_unique<FaultyTenantLink>(reactor, store_->loop(), store_->requests(),
-                                                        options_.fault));
+    links_.push_back(std::make_unique<FaultyTenantLink>(reactor, *store_, options_.fault));
   } else if (options_.bridge != nullptr) {
-    auto link = std::make_unique<BridgeStoreLink>(reactor, store_->loop(), store_->requests(),
-                                                  *options_.bridge, name_, options_.fault);
+    auto link = std::make_unique<BridgeStoreLink>(reactor, *store_, *options_.bridge, name_,
+                                                  options_.fault);
     bridge_link = link.get();
     links_.push_back(std::move(link));
   } else {
-    links_.push_back(
-        std::make_unique<replica::StoreLink>(reactor, store_->loop(), store_->requests()));
+    links_.push_back(std::make_unique<replica::StoreLink>(reactor, *store_));
   }
-  links_.back()->UseGroupCommit(store_->group_commit());
-  route_links_.push_back(
-      std::make_unique<replica::RouteLink>(reactor, store_->loop(), *store_->cluster()));
+  links_.back()->UseGroupCommit();
+  route_links_.push_back(std::make_unique<replica::RouteLink>(reactor, store_->first().loop(),
+                                                              *store_->first().cluster()));
   session::Sessions::Environment environment{
       reactor,     options_.settings,         epochs_, index_, authority_.GateOn(reactor),
       rng_.Next(), auth::ListenerPolicy{true}};
@@ -299,9 +289,20 @@ void Node::AddReactor(std::uint32_t number) {
   if (bridge_link != nullptr) bridge_link->Serve(*sessions_.back());
 }
 
+// What whoever asks why a cluster hangs wants to know first.
+void Node::LogLastState() const {
+  for (std::uint64_t number = 0; number <= store_->shards(); ++number) {
+    const raft::Core& core = GetGroup(raft::GroupId(number)).core();
+    log::Info("last state", {{"node", name_},
+                             {"group", number},
+                             {"replica", core.config().self.raw()},
+                             {"is", raft::Describe(core.GetStatus())},
+                             {"of", raft::Describe(core.LatestMembership())}});
+  }
+}
+
 Node::~Node() {
-  LogLastState(member(), directory_host(), 0);
-  LogLastState(member(), *groups_->host(), 1);
+  LogLastState();
   const Micros now = VirtualTime();
   disk_.files.SetHook([](disk::MemoryFiles::Step, const std::string&) -> Status {
     return {Status::Kind::kIo, "the process is gone"};
@@ -315,9 +316,9 @@ Node::~Node() {
   const Afterlife afterlife(*this);
   for (int turn = 0; turn < 6; ++turn) {
     for (const auto& reactor : reactors_) reactor->RunTurn(0);
-    store_->loop().RunTurn(0);
+    for (const auto& each : store_->all()) each->loop().RunTurn(0);
   }
-  store_->Join();
+  store_->Stop();
   io_.Stop();
   data_->Close();
   SetVirtualTime(now);
@@ -330,17 +331,15 @@ int Node::Open(std::string_view tenant) {
 
 void Node::Turn() {
   const std::uint64_t of_another = std::exchange(turn_began_ms, mqtt::VirtualClockMs());
-  const bool is_stalled = VirtualTime() < store_stalled_until_;
-  if (!(is_stalled && Lacks(Fault::kLeaseOnStoreThread)) && rng_.Chance(0.9))
-    store_->cluster()->control().loop().RunTurn(0);
-  if (!is_stalled && rng_.Chance(0.8)) TurnStore();
+  if (!(IsStalled(0) && Lacks(Fault::kLeaseOnStoreThread)) && rng_.Chance(0.9))
+    store_->first().cluster()->control().loop().RunTurn(0);
   if (Lacks(Fault::kClosesWithoutLease) && !std::exchange(had_lease_, serves()) && !serves()) {
     for (const auto& sessions : sessions_) sessions->DropAll("the serving lease expired");
   }
-  for (const auto& reactor : reactors_) {
-    at_next_look = std::exchange(meanwhile_, nullptr);
-    if (at_next_look || rng_.Chance(0.8)) reactor->RunTurn(0);
-  }
+  const std::uint64_t requests_before = replica::requests_executed;
+  TurnLoopsAndReactors();
+  requests_executed_ += replica::requests_executed - requests_before;
+  if (!leaves_) lives_ended_ = store_->shared().generation;
   turn_began_ms = of_another;
   if (rng_.Chance(options_.disk_turns)) TurnJournal();
   if (rng_.Chance(options_.disk_turns)) io_.RunOne();
@@ -351,14 +350,52 @@ void Node::Turn() {
   }
   const bool empty =
       std::ranges::all_of(reactors_, [](const auto& reactor) { return reactor->load() == 0; });
-  if (stops_ && empty && !std::exchange(leaves_, true)) store_->cluster()->Leave();
+  if (stops_ && empty && !std::exchange(leaves_, true)) {
+    for (const auto& each : store_->all()) each->cluster()->Leave();
+  }
+}
+
+void Node::TurnLoopsAndReactors() {
+  for (std::size_t left = order_.size(); options_.loops_max > 1 && left > 1; --left) {
+    std::swap(order_[left - 1], order_[rng_.Below(left)]);
+  }
+  // Other nodes and the clock go on during a pause in this turn.
+  const bool has_threads = options_.has_threads && !meanwhile_;
+  std::vector<std::jthread> running;
+  for (const std::uint32_t number : order_) {
+    if (number >= loops()) {
+      at_next_look = std::exchange(meanwhile_, nullptr);
+      if (at_next_look || rng_.Chance(0.8)) reactors_[number - loops()]->RunTurn(0);
+    } else if (!IsStalled(number) && rng_.Chance(0.8)) {
+      const auto turn = [this, number] { TurnLoop(*store_->all()[number]); };
+      if (has_threads) {
+        running.emplace_back(turn);
+      } else {
+        turn();
+      }
+    }
+  }
+}
+
+void Node::StallStore(Micros until, std::optional<std::uint32_t> loop) {
+  for (std::uint32_t each = 0; each < loops(); ++each) {
+    if (loop.value_or(each) == each) stalled_until_[each] = until;
+  }
+}
+
+bool Node::IsStalled(std::uint32_t loop) const {
+  return VirtualTime() < stalled_until_[loop];
 }
 
 void Node::TurnJournal() {
   const Micros now = VirtualTime();
   if (now < disk_.slow_until) {
-    const bool is_writing = groups_->host()->write_timer().has_pending_write() ||
-                            directory_host().write_timer().has_pending_write();
+    const bool is_writing =
+        std::ranges::any_of(store_->all(),
+                            [](const auto& loop) {
+                              return loop->hosting().host()->write_timer().has_pending_write();
+                            }) ||
+        directory_host().write_timer().has_pending_write();
     if (!sync_started_ && is_writing) sync_started_ = now;
     if (!sync_started_ || now < *sync_started_ + disk_.sync_time) return;
   }
@@ -371,23 +408,38 @@ void Node::BeginStop() {
   for (const auto& reactor : reactors_) reactor->RequestStop();
 }
 
+bool Node::stopped() const {
+  return leaves_ && std::ranges::all_of(store_->all(),
+                                        [](const auto& loop) { return loop->cluster()->Gone(); });
+}
+
 life::Admission Node::Receive(const life::Newcomer& newcomer) {
   return *life::DecodeAdmission(desk_->Answer(life::EncodeNewcomer(newcomer)));
 }
 
 void Node::Dismiss(const std::string& name) {
-  static_cast<void>(store_->cluster()->Ask(name, directory::Node::Duty::kLeaving));
+  static_cast<void>(store_->first().cluster()->Ask(name, directory::Node::Duty::kLeaving));
 }
 
-void Node::TurnStore() {
-  if (Lacks(Fault::kDoorsOpen)) {
-    for (const auto& shard : store_->store().shards()) shard->leader().FinishFailover();
+void Node::ReportForStalledLoops(replica::ClusterMembership& running) const {
+  life::StoreReport report;
+  report.applied = running.member().view().applied;
+  report.incarnation = running.member().incarnation();
+  report.is_up = true;
+  for (std::uint32_t loop = 0; loop < loops(); ++loop) {
+    if (IsStalled(loop)) running.control().controller().reports(loop).Put(report);
   }
-  const std::uint64_t requests_before = replica::requests_executed;
-  store_->loop().RunTurn(0);
-  requests_executed_ += replica::requests_executed - requests_before;
+}
+
+void Node::TurnLoop(replica::ShardLoop& loop) {
+  for (const auto& shard : loop.store().own_shards()) {
+    if (Lacks(Fault::kDoorsOpen)) shard->leader().FinishFailover();
+    if (Lacks(Fault::kNoShardBarrier)) shard->leader().ConfirmRoutes(UINT64_MAX);
+  }
+  loop.loop().RunTurn(0);
+  if (Lacks(Fault::kHungLoopUnnoticed)) ReportForStalledLoops(*loop.cluster());
   if (Lacks(Fault::kQueuePushesBack) || Lacks(Fault::kUnreleasedPushBack)) PushBack("client");
-  for (std::uint32_t shard = 0; Lacks(Fault::kNoCatchAll) && shard < groups_->shards(); ++shard) {
+  for (std::uint32_t shard = 0; Lacks(Fault::kNoCatchAll) && shard < store_->shards(); ++shard) {
     index_.Apply(routing::Change::Remove(
         "#", session::DestinationOf(shard, session::SectionName::kCatchAll)));
   }
@@ -398,8 +450,8 @@ UpgradeStep Node::GetUpgradeStep() const {
   if (!directory.settings().contains("converted")) return UpgradeStep::kOld;
   if (replica::GetDirectoryUpgradeStep(directory)) return UpgradeStep::kDirectoryMarked;
   std::vector<std::uint32_t> seals;
-  for (std::uint32_t shard = 0; shard < groups_->shards(); ++shard) {
-    seals.push_back(store_->view().shard(shard).sealed_attempt());
+  for (std::uint32_t shard = 0; shard < store_->shards(); ++shard) {
+    seals.push_back(store_->OfShard(shard).view().shard(shard).sealed_attempt());
   }
   const auto [lowest, highest] = std::ranges::minmax(seals);
   if (lowest >= replica::GetRequiredSeal(directory)) return UpgradeStep::kComplete;
@@ -407,13 +459,20 @@ UpgradeStep Node::GetUpgradeStep() const {
   return highest != 0 ? UpgradeStep::kOneShardBegun : UpgradeStep::kDirectoryConverted;
 }
 
+group::HostedGroup& Node::GetGroup(raft::GroupId group) const {
+  if (group == directory::kGroup) return *directory_host().Find(group);
+  return *store_->OfShard(static_cast<std::uint32_t>(group.raw() - 1))
+              .hosting()
+              .host()
+              ->Find(group);
+}
+
 raft::Term Node::GetTerm(raft::GroupId group) const {
-  group::Host& host = group == directory::kGroup ? directory_host() : *groups_->host();
-  return host.Find(group)->core().GetStatus().term;
+  return GetGroup(group).core().GetStatus().term;
 }
 
 void Node::PushBack(const std::string& client_id) {
-  const replica::ShardView& leader = store_->view().OfClient(client_id);
+  const replica::ShardView& leader = store_->OfClient(client_id).view().OfClient(client_id);
   const replica::SessionRecord* const record = leader.FindSession(client_id);
   net::Connection* const connection = reactors_.front()->Find(leader.ConnectionOf(client_id));
   if (record == nullptr || connection == nullptr) return;
@@ -437,7 +496,7 @@ net::LoopOptions Node::OnItsClock() const {
 
 void Node::ForgetOwnerOf(const std::string& client_id) {
   replica::ShardReplica& shard =
-      *store_->store().shards()[replica::ShardOf(client_id, groups_->shards())];
+      store_->OfClient(client_id).store().shard(replica::ShardOf(client_id, store_->shards()));
   if (const net::ConnectionHandle owner = shard.leader().view().ConnectionOf(client_id)) {
     shard.leader().Step(replica::request::End{
         {.connection = owner, .publish_will = false, .expiry_s = {}, .sent_up_to = 0}});
@@ -446,7 +505,7 @@ void Node::ForgetOwnerOf(const std::string& client_id) {
 }
 
 void Node::LoseQueueOf(const std::string& client_id) {
-  const replica::StoreView& store = store_->view();
+  const replica::StoreView& store = store_->OfClient(client_id).view();
   const replica::SessionRecord* const record = store.FindSession(client_id);
   TERN_CHECK(record != nullptr && !record->queue.messages().empty(), "there is something to lose");
   replica::AcknowledgeEntry lost;
@@ -457,14 +516,13 @@ void Node::LoseQueueOf(const std::string& client_id) {
   raft::Entry entry;
   entry.data = SharedBytes::Copy(replica::EncodeEntry({0, lost}));
   const raft::GroupId group(replica::ShardOf(client_id, store.shards()) + 1ULL);
-  groups_->host()->Find(group)->machine().Apply(entry, group::Tag(0));
+  GetGroup(group).machine().Apply(entry, group::Tag(0));
 }
 
 std::uint64_t Node::CountEntries() const {
-  std::uint64_t entries = directory_host().Find(directory::kGroup)->core().GetStatus().last.raw();
-  for (std::uint64_t number = 1; number <= groups_->shards(); ++number) {
-    const group::HostedGroup* const hosted = groups_->host()->Find(raft::GroupId(number));
-    if (hosted != nullptr) entries += hosted->core().GetStatus().last.raw();
+  std::uint64_t entries = 0;
+  for (std::uint64_t number = 0; number <= store_->shards(); ++number) {
+    entries += GetGroup(raft::GroupId(number)).core().GetStatus().last.raw();
   }
   return entries;
 }
@@ -475,8 +533,10 @@ std::uint64_t Node::CountMisrouted() const {
   return count;
 }
 
-std::uint64_t Node::lives_ended() const {
-  return store_->cluster()->member().gauges().lives_ended.Value();
+std::uint64_t Node::CountLedShards() const {
+  std::int64_t count = 0;
+  for (const auto& loop : store_->all()) count += loop->cluster()->leads().Value();
+  return static_cast<std::uint64_t>(count);
 }
 
 }  // namespace tern::sim::cluster

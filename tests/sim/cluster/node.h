@@ -5,6 +5,7 @@
 // moves in memory reaches the disk or anybody else.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -25,7 +26,7 @@
 #include "broker/routing/index.h"
 #include "broker/session/sessions.h"
 #include "broker/store/loop/shard_groups.h"
-#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/shard_loops.h"
 #include "broker/store/loop/store_link.h"
 #include "broker/store/membership/route_link.h"
 #include "broker/tenancy/usage/ledger.h"
@@ -77,7 +78,9 @@ struct NodeOptions {
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
   replica::PacingOptions pacing;
-  replica::WorkerOptions workers;
+  std::uint32_t loops_min = 1;  // shard loops; their number is drawn at each start
+  std::uint32_t loops_max = 1;
+  bool has_threads = false;  // their turns run concurrently, also with the reactors'
   replica::BodyLimits body_limits;
   replica::BodyOptions stored_bodies;
   std::uint64_t checkpoint_ms = 10'000;
@@ -104,68 +107,71 @@ class Node {
   // In its next turn the process stands still while `meanwhile` runs: it has just looked whether it
   // may read, and reads when it goes on.
   void StopInTurn(std::function<void()> meanwhile) { meanwhile_ = std::move(meanwhile); }
-  // The store thread has no turn until then; all other threads go on.
-  void StallStore(Micros until) { store_stalled_until_ = until; }
+  // That shard loop, or each one, has no turn until then; all other threads go on.
+  void StallStore(Micros until, std::optional<std::uint32_t> loop = {});
+  [[nodiscard]] bool IsStalled(std::uint32_t loop) const;
+  [[nodiscard]] std::uint32_t loops() const { return store_->shared().loops; }
   // As on SIGTERM: it lets its clients go, then leaves the others. Turns go on until it has.
   void BeginStop();
-  [[nodiscard]] bool stopped() const { return leaves_ && store_->cluster()->Gone(); }
+  [[nodiscard]] bool stopped() const;
   // What it says to a newcomer that asks at its port.
   [[nodiscard]] life::Admission Receive(const life::Newcomer& newcomer);
   // What another one has answered when it asked for its place.
-  void HearOf(const life::Record& record) { store_->cluster()->HearOf(record); }
+  void HearOf(const life::Record& record) { store_->first().cluster()->HearOf(record); }
   // Has a node leave for good, as the admin API does, if nothing is against it.
   void Dismiss(const std::string& name);
   // Returns why the cluster refuses it, or an empty string.
   [[nodiscard]] std::string SetMode(const std::string& name, directory::Node::Duty mode) {
-    return store_->cluster()->Ask(name, mode);
+    return store_->first().cluster()->Ask(name, mode);
   }
   // It was told to serve nobody, so balancers send it no clients.
   [[nodiscard]] bool draining() const { return cluster_->draining() || options_.placement.arbiter; }
-  [[nodiscard]] const life::Member& member() const { return store_->cluster()->member(); }
+  [[nodiscard]] const life::Member& member() const { return store_->first().cluster()->member(); }
   // It has left for good, and is to end as if it had been asked to.
   [[nodiscard]] bool left() const { return left_; }
-  [[nodiscard]] bool leads() const { return store_->cluster()->leads().Value() != 0; }
-  [[nodiscard]] std::uint64_t CountLedShards() const {
-    return static_cast<std::uint64_t>(store_->cluster()->leads().Value());
-  }
+  [[nodiscard]] bool leads() const { return CountLedShards() != 0; }
+  [[nodiscard]] std::uint64_t CountLedShards() const;
   // The last log indexes of its replicas of all Raft groups, summed.
   [[nodiscard]] std::uint64_t CountEntries() const;
   [[nodiscard]] const directory::Placement& placement() const {
-    return store_->cluster()->member().directory().placement();
+    return store_->first().cluster()->member().directory().placement();
   }
   [[nodiscard]] std::uint64_t requests_executed() const { return requests_executed_; }
   [[nodiscard]] bool LeadsSessionOf(std::string_view client_id) const {
-    return store_->view().OfClient(client_id).leads();
+    return store_->OfClient(client_id).view().OfClient(client_id).leads();
   }
   [[nodiscard]] bool LeadsShard(std::uint32_t shard) const {
-    return store_->view().OfShard(shard).leads();
+    return store_->OfShard(shard).view().OfShard(shard).leads();
   }
   [[nodiscard]] streams::Reply DescribeStreams(std::uint32_t shard) const {
-    return store_->view().OfShard(shard).DescribeStreams();
+    return store_->OfShard(shard).view().OfShard(shard).DescribeStreams();
   }
-  [[nodiscard]] bool leads_directory() const { return store_->cluster()->member().leads(); }
+  [[nodiscard]] bool leads_directory() const { return store_->first().cluster()->member().leads(); }
   [[nodiscard]] UpgradeStep GetUpgradeStep() const;
   [[nodiscard]] raft::Term GetTerm(raft::GroupId group) const;
   // As far as it knows.
   [[nodiscard]] std::size_t nodes_up() const {
-    return static_cast<std::size_t>(store_->cluster()->member().gauges().up.Value());
+    return static_cast<std::size_t>(store_->first().cluster()->member().gauges().up.Value());
   }
   [[nodiscard]] tenancy::Usage ReadUsage(std::string_view tenant) const {
-    return store_->requests().GetLedger()->Read(tenant);
+    return store_->shared().ledger.Read(tenant);
   }
-  [[nodiscard]] const replica::StoreView& store() const { return store_->view(); }
+  [[nodiscard]] const replica::ShardLoops& store() const { return *store_; }
   // Messages that reached a client of another tenant, and were dropped at the last moment.
   [[nodiscard]] std::uint64_t CountMisrouted() const;
   // How often its life was declared over while it ran.
-  [[nodiscard]] std::uint64_t lives_ended() const;
+  [[nodiscard]] std::uint64_t lives_ended() const { return lives_ended_; }
   // Fault::kOwnerForgotten, where the store leads.
   void ForgetOwnerOf(const std::string& client_id);
   // Its replica becomes another one than the log says: what this client is owed is gone, as by a
   // fault of its memory or its program.
   void LoseQueueOf(const std::string& client_id);
   // What it has found out about its replicas' states since it was started.
-  [[nodiscard]] const snapshot::ComparisonCounters& compared() const {
-    return store_->cluster()->transfers().compared();
+  template <typename Member>
+  [[nodiscard]] bool HasCounted(Member snapshot::ComparisonCounters::*member) const {
+    return std::ranges::any_of(store_->all(), [member](const auto& loop) {
+      return (loop->cluster()->transfers().compared().*member).Value() != 0;
+    });
   }
 
  private:
@@ -178,9 +184,14 @@ class Node {
   void MakeBridges(std::span<session::Sessions* const> reactors);
   [[nodiscard]] std::string_view WhyBridgesAreBlocked() const;
   [[nodiscard]] group::Host& directory_host() const {
-    return *store_->cluster()->control().hosting().host();
+    return *store_->first().cluster()->control().hosting().host();
   }
-  void TurnStore();
+  [[nodiscard]] group::HostedGroup& GetGroup(raft::GroupId group) const;
+  void LogLastState() const;
+  void TurnLoopsAndReactors();
+  void TurnLoop(replica::ShardLoop& loop);
+  // Fault::kHungLoopUnnoticed.
+  void ReportForStalledLoops(replica::ClusterMembership& running) const;
   void TurnJournal();
   // Fault::kQueuePushesBack and Fault::kUnreleasedPushBack, for a client of this leading node.
   void PushBack(const std::string& client_id);
@@ -199,8 +210,7 @@ class Node {
   disk::IoPool io_;
   net::Licence endless_lease_;  // Fault::kOutboxWithoutLease
   std::unique_ptr<node::ClusterNode> cluster_;
-  std::unique_ptr<replica::ShardLoop> store_;
-  replica::ShardGroups* groups_ = nullptr;  // its
+  std::unique_ptr<replica::ShardLoops> store_;
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<session::Sessions>> sessions_;
   std::vector<std::unique_ptr<replica::StoreLink>> links_;
@@ -211,7 +221,10 @@ class Node {
   std::function<void()> meanwhile_;
   life::FrontDesk* desk_ = nullptr;  // the cluster node's
   std::optional<Micros> sync_started_;
-  Micros store_stalled_until_ = 0;
+  std::vector<Micros> stalled_until_;  // by shard loop
+  std::vector<std::uint32_t>
+      order_;  // of a turn: the numbers of the shard loops, then the reactors
+  std::uint64_t lives_ended_ = 0;
   std::uint64_t requests_executed_ = 0;
   bool listens_ = false;
   bool had_lease_ = false;  // in the last turn; for Fault::kClosesWithoutLease

@@ -323,11 +323,12 @@ void Nodes::Resume(std::size_t place) {
   net_.Resume(NameOf(place));
 }
 
-void Nodes::StallStore(std::size_t place, Micros length) {
+void Nodes::StallStore(std::size_t place, Micros length, std::optional<std::uint32_t> loop) {
   if (At(place) == nullptr) return;
   Tell(Kind::kTrouble, NameOf(place),
-       "store thread stalls for " + std::to_string(length / kMillisecond) + " ms");
-  At(place)->StallStore(now_ + length);
+       (loop ? "shard loop " + std::to_string(*loop) : "store") + " stalls for " +
+           std::to_string(length / kMillisecond) + " ms");
+  At(place)->StallStore(now_ + length, loop);
 }
 
 void Nodes::SetSyncTime(std::size_t place, Micros sync_time, Micros length) {

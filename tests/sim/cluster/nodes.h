@@ -80,8 +80,8 @@ class Nodes : public mqtt::Play {
   }
   void Pause(std::size_t place, Micros length);
   void Resume(std::size_t place);
-  // Pauses only its store thread.
-  void StallStore(std::size_t place, Micros length);
+  // Pauses only that shard loop, or all of them.
+  void StallStore(std::size_t place, Micros length, std::optional<std::uint32_t> loop = {});
   // Each journal write of that node takes `sync_time`, also after a restart; 0 ends that.
   void SetSyncTime(std::size_t place, Micros sync_time, Micros length = 3600 * kSecond);
   // Kills all nodes. They start again as if a release with so many shard sets had run so far.

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 
+#include "storage/base/log.h"
 #include "tests/sim/cluster/bridge_traffic.h"
 #include "tests/sim/cluster/nodes.h"
 #include "tests/sim/cluster/stream_checker.h"
 #include "tests/sim/cluster/stream_faults.h"
 #include "tests/sim/cluster/stream_plan.h"
 #include "tests/sim/cluster/tenant_rig.h"
+#include "tests/sim/mqtt/loop_pause.h"
 
 namespace tern::sim::cluster {
 namespace {
@@ -35,7 +37,8 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.has_tenants = plan.has_tenants;
   if (plan.has_tenants) options.frames_per_step *= kTenants.size();
   PlantStreamFault(plan.fault, options.each.streams);
-  options.each.workers = plan.workers;
+  if (plan.has_workers) options.each.loops_max = 4;
+  options.each.has_threads = plan.has_threads;
   options.each.reactors = plan.reactors;
   options.each.queue_memory = plan.queue_memory;
   options.each.slice_items = plan.slice_items;
@@ -88,6 +91,7 @@ class World final : public Nodes {
         RestartWithOldData(1 + static_cast<std::uint32_t>(plan_.seed % plan_.sections));
       }
       if (now_ >= next_trouble_) MakeTrouble();
+      if (plan_.has_workers) PauseLoops();
       if (now_ >= next_change_) ChangeMembers();
       if (plan_.slow_disks && now_ >= next_slow_disk_) SlowDownDisks();
     }
@@ -109,8 +113,9 @@ class World final : public Nodes {
         verdicts.push_back({"G8", "node does not serve", NameOf(place) + ", after the last fault"});
       }
       if (At(place) == nullptr) continue;
-      const snapshot::ComparisonCounters& compared = At(place)->compared();
-      if (compared.wrong.Value() + compared.undecided.Value() == 0) continue;
+      if (!At(place)->HasCounted(&snapshot::ComparisonCounters::wrong) &&
+          !At(place)->HasCounted(&snapshot::ComparisonCounters::undecided))
+        continue;
       verdicts.push_back({"G1", "replicas differ", NameOf(place) + " has found out"});
     }
     if (plan_.streams.revision == 0) return verdicts;
@@ -151,7 +156,8 @@ class World final : public Nodes {
       usage.subscriptions += client->CountEphemeralFilters();
     }
     for (std::size_t place = 0; place < count(); ++place) {
-      if (At(place) != nullptr) RecountStored(At(place)->store(), tenant, usage);
+      if (At(place) == nullptr) continue;
+      for (const auto& loop : At(place)->store().all()) RecountStored(loop->view(), tenant, usage);
     }
     return usage;
   }
@@ -224,6 +230,27 @@ class World final : public Nodes {
     }
   }
 
+  // The story does not tell of a short pause, so that excuses nothing.
+  void PauseLoops() {
+    for (std::size_t place = 0; place < count(); ++place) {
+      Node* const node = At(place);
+      if (node == nullptr || now_ < next_loop_pause_[place]) continue;
+      const auto loop = static_cast<std::uint32_t>(chance_.Below(node->loops()));
+      const Micros length = mqtt::DrawLoopPause(chance_);
+      next_loop_pause_[place] = now_ + length + chance_.Between(100, 600) * kMillisecond;
+      if (node->IsStalled(loop)) continue;
+      if (plan_.seed % 3 != 0 && now_ >= plan_.first_trouble && chance_.Below(10 * count()) == 0) {
+        StallStore(place, PauseLength(), loop);
+      } else {
+        log::Info("shard loop paused", {{"node", NameOf(place)},
+                                        {"loop", loop},
+                                        {"of", node->loops()},
+                                        {"until_us", now_ + length}});
+        node->StallStore(now_ + length, loop);
+      }
+    }
+  }
+
   // Mostly one disk, sometimes all.
   void SlowDownDisks() {
     constexpr Micros kSyncTimes[] = {400 * kMillisecond, kSecond, 2 * kSecond, 60 * kSecond};
@@ -250,6 +277,7 @@ class World final : public Nodes {
   std::vector<streams::Reply> statuses_;  // by shard, at the end
   Micros upgrade_at_ = plan_.upgrade_at.value_or(UINT64_MAX);
   Micros next_trouble_ = 0;
+  std::vector<Micros> next_loop_pause_ = std::vector<Micros>(count());  // by node
   Micros next_slow_disk_ = 2 * kSecond;
   Micros next_change_ = UINT64_MAX;  // of who belongs to the cluster
 };
@@ -374,8 +402,9 @@ Plan AddUpgrade(Plan plan) {
 }
 
 Plan AddWorkers(Plan plan, bool has_threads) {
-  plan.workers = {2 + plan.seed % 3, plan.seed % 4 == 3 ? 3U : 0U, has_threads};
-  plan.shards = std::max<std::uint16_t>(plan.shards, 3);
+  plan.has_workers = true;
+  plan.has_threads = has_threads;
+  plan.shards = std::max<std::uint16_t>(plan.shards, plan.seed % 4 == 0 ? 4 : 3);
   return plan;
 }
 
@@ -395,7 +424,7 @@ std::string Describe(const Plan& plan) {
   for (int kind = 0; kind < kTroubles; ++kind) {
     if ((plan.trouble >> kind & 1U) != 0) out.append(" ").append(kNames[kind]);
   }
-  if (plan.workers.count > 1) out += " (" + std::to_string(plan.workers.count) + " workers)";
+  if (plan.has_workers) out += " loop-pauses";
   if (plan.slow_disks) out += " slow-disks";
   if (plan.has_tenants) out += ", tenants";
   if (plan.replication_factor != 0) out += ", replicas: " + std::to_string(plan.replication_factor);

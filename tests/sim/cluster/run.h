@@ -14,7 +14,6 @@
 #include "broker/store/body/bodies.h"
 #include "broker/store/leader/leader_bodies.h"
 #include "broker/store/protocol/slice.h"
-#include "broker/store/shard_executor.h"
 #include "broker/streams/catalog.h"
 #include "tests/sim/cluster/fault.h"
 #include "tests/sim/mqtt/cast.h"
@@ -60,7 +59,8 @@ struct Plan {
   std::size_t slice_items = replica::kSliceItems;
   replica::BodyLimits body_limits;
   replica::BodyOptions stored_bodies;
-  replica::WorkerOptions workers;
+  bool has_workers = false;  // see AddWorkers()
+  bool has_threads = false;
   int fan_out = 0;  // further durable subscribers
   std::uint64_t checkpoint_ms = 10'000;
   mqtt::Pace pace;
@@ -91,8 +91,8 @@ struct Plan {
 // No node joins, because that needs a checkpoint.
 [[nodiscard]] Plan AddUpgrade(Plan plan);
 
-// The same run with store workers, which fork for the least work. With `has_threads` it does not
-// repeat exactly, but a thread sanitizer sees them.
+// The same run with 1 to 4 shard loops per process, each of which is often paused and sometimes
+// stalls. With `has_threads` it does not repeat exactly, but a thread sanitizer sees them.
 [[nodiscard]] Plan AddWorkers(Plan plan, bool has_threads = false);
 
 // The same run with its cast three times: global, and in two tenants.

@@ -17,7 +17,7 @@ const std::vector<Scenario>& Scenarios() {
          {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios(), LimitScenarios(),
           BridgeScenarios(), PresenceScenarios(), StallScenarios(), UpgradeScenarios(),
           SlowDiskScenarios(), PlacementScenarios(), RouteScenarios(), RetainedScenarios(),
-          OrderingScenarios()}) {
+          OrderingScenarios(), LoopScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());
     }
     return scenarios;
@@ -32,9 +32,9 @@ const Scenario* FindScenario(std::string_view name) {
 }
 
 std::vector<mqtt::Verdict> Play(const Scenario& scenario, std::uint64_t seed, Fault fault,
-                                bool trace, std::size_t workers) {
+                                bool trace, bool has_workers) {
   Nodes::Options options;
-  options.each.workers = {workers, 0, false};
+  if (has_workers) options.each.loops_max = 4;
   options.count = scenario.nodes;
   options.step_max = 2 * kMillisecond;
   options.each.disk_turns = 0.8;

@@ -47,6 +47,7 @@ struct Scenario {
 [[nodiscard]] std::vector<Scenario> PresenceScenarios();
 [[nodiscard]] std::vector<Scenario> UpgradeScenarios();
 [[nodiscard]] std::vector<Scenario> StallScenarios();
+[[nodiscard]] std::vector<Scenario> LoopScenarios();
 // Of the scenarios upgrade-cut-points*: one for each seed from 1 on.
 inline constexpr std::uint64_t kUpgradeCutPoints = 15;
 
@@ -58,7 +59,7 @@ inline constexpr std::uint64_t kUpgradeCutPoints = 15;
 // What did not hold; a schedule that does not come to where it should is "not reached".
 [[nodiscard]] std::vector<mqtt::Verdict> Play(const Scenario& scenario, std::uint64_t seed,
                                               Fault fault = Fault::kNone, bool trace = false,
-                                              std::size_t workers = 1);
+                                              bool has_workers = false);
 // Plays all without each of their repairs, and says what was noticed. False if one was not.
 [[nodiscard]] bool PlayUnrepaired(std::uint64_t seed);
 

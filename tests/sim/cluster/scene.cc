@@ -58,9 +58,9 @@ std::vector<Scene::Place> Scene::ChooseSubject(bool has_bridge) {
   return orders[subject_];
 }
 
-std::string Scene::NameInSubject(const std::string& prefix) const {
+std::string Scene::NameInShard(std::uint32_t shard, const std::string& prefix) const {
   std::string name = prefix;
-  for (int number = 0; replica::ShardOf(name, shards_) != subject_; ++number) {
+  for (int number = 0; replica::ShardOf(name, shards_) != shard; ++number) {
     name = prefix + std::to_string(number);
   }
   return name;

@@ -32,7 +32,10 @@ class Scene final : private Nodes {
   [[nodiscard]] Place leader() const { return leader_; }
   [[nodiscard]] Place other(std::size_t which) const { return others_[which]; }
   // `prefix`, with a number if necessary: a client ID or retained topic of the subject shard.
-  [[nodiscard]] std::string NameInSubject(const std::string& prefix) const;
+  [[nodiscard]] std::string NameInSubject(const std::string& prefix) const {
+    return NameInShard(subject_, prefix);
+  }
+  [[nodiscard]] std::string NameInShard(std::uint32_t shard, const std::string& prefix) const;
   [[nodiscard]] bool LeadsSubject(Place node) const {
     return At(node) != nullptr && At(node)->LeadsShard(subject_);
   }
@@ -94,6 +97,7 @@ class Scene final : private Nodes {
   [[nodiscard]] UpgradeStep GetUpgradeStep(Place node) const { return At(node)->GetUpgradeStep(); }
   [[nodiscard]] bool Lives(Place node) const { return At(node) != nullptr; }
   [[nodiscard]] bool Serves(Place node) const { return At(node)->serves(); }
+  [[nodiscard]] std::size_t CountNodesUp(Place asked) const { return At(asked)->nodes_up(); }
   void SetMode(Place node, directory::Node::Duty mode) {
     Expect(At(node)->SetMode(NameOf(node), mode).empty(), "the mode is accepted");
   }
@@ -103,11 +107,10 @@ class Scene final : private Nodes {
   void LoseQueue(Place node, const Actor& client) { At(node)->LoseQueueOf(client.name()); }
   // It has found that its state is not that of the others, and has theirs.
   [[nodiscard]] bool Mended(Place node) const {
-    const snapshot::ComparisonCounters& compared = At(node)->compared();
-    return compared.wrong.Value() != 0 && compared.mending.Value() == 0;
+    return HasDiverged(node) && !At(node)->HasCounted(&snapshot::ComparisonCounters::mending);
   }
   [[nodiscard]] bool HasDiverged(Place node) const {
-    return At(node)->compared().wrong.Value() != 0;
+    return At(node)->HasCounted(&snapshot::ComparisonCounters::wrong);
   }
   // Between a look at its clock and what it then does; `meanwhile` throws nothing.
   void PauseInTurn(Place node, const std::function<void()>& meanwhile);

@@ -18,8 +18,8 @@ void PlantStreamFault(Fault fault, replica::ShardEntry& entry);
 // In a reactor's requests.
 class FaultyStreamLink final : public replica::StoreLink {
  public:
-  FaultyStreamLink(net::Loop& reactor, net::Loop& worker, replica::RequestSink& store, Fault fault)
-      : StoreLink(reactor, worker, store), fault_(fault) {}
+  FaultyStreamLink(net::Loop& reactor, replica::ShardLoops& store, Fault fault)
+      : StoreLink(reactor, store), fault_(fault) {}
 
   void Submit(replica::Request&& request) override;
 

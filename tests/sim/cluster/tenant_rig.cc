@@ -70,7 +70,7 @@ int ConnectToTenant(net::Reactor& reactor, session::Sessions& sessions, std::str
 
 void RecountStored(const replica::StoreView& store, std::string_view tenant,
                    tenancy::Usage& usage) {
-  for (const replica::ShardView& shard : store.all()) {
+  for (const replica::ShardView& shard : store.own()) {
     if (!shard.leads()) continue;
     for (const auto& [client_id, record] : shard.state().sessions().all()) {
       if (!record->durable || tenancy::SplitName(client_id).tenant != tenant) continue;

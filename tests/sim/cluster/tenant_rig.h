@@ -32,8 +32,8 @@ void RecountStored(const replica::StoreView& store, std::string_view tenant, ten
 // Plants the faults of tenants. Most file one kind of acme2's requests under acme.
 class FaultyTenantLink final : public replica::StoreLink {
  public:
-  FaultyTenantLink(net::Loop& reactor, net::Loop& worker, replica::RequestSink& store, Fault fault)
-      : StoreLink(reactor, worker, store), fault_(fault) {}
+  FaultyTenantLink(net::Loop& reactor, replica::ShardLoops& store, Fault fault)
+      : StoreLink(reactor, store), fault_(fault) {}
 
   void Claim(session::ClaimRequest claim) override;
   void Submit(replica::Request&& request) override;

@@ -148,6 +148,15 @@ void HastyStoreLink::SetRetained(const tern::mqtt::MessageView& message,
       [this, ticket] { sessions_->OnRetainedSet(ticket, tern::mqtt::Reason::kSuccess); });
 }
 
+void UnfencedStoreLink::Submit(replica::Request&& request) {
+  if (std::holds_alternative<replica::request::Publish>(request)) {
+    return publishes_.Submit(std::move(request));
+  }
+  if (auto* const end = std::get_if<replica::request::End>(&request))
+    end->end.has_published = false;
+  StoreLink::Submit(std::move(request));
+}
+
 SharedBytes RewriteEntries(const SharedBytes& command,
                            const std::function<void(replica::ShardEntry&)>& change) {
   const replica::BatchReader batch(command.bytes());

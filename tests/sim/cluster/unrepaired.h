@@ -40,8 +40,8 @@ class HastyRoutes final : public session::RouteFeed {
 // Takes a retained message for stored as soon as the store has been asked.
 class HastyStoreLink final : public replica::StoreLink {
  public:
-  HastyStoreLink(net::Reactor& reactor, net::Loop& worker, replica::RequestSink& store)
-      : StoreLink(reactor, worker, store), reactor_(reactor) {}
+  HastyStoreLink(net::Reactor& reactor, replica::ShardLoops& store)
+      : StoreLink(reactor, store), reactor_(reactor) {}
   void Serve(session::Sessions& sessions) { sessions_ = &sessions; }
 
   void SetRetained(const tern::mqtt::MessageView& message, const SharedBytes& shared_payload,
@@ -58,6 +58,18 @@ class UnorderedStoreLink final : public replica::StoreLink {
   using StoreLink::StoreLink;
 
   [[nodiscard]] bool NeedsRetainedFloor() const override { return false; }
+};
+
+// Fault::kEndUnfenced: the link that ends a connection has not seen its messages.
+class UnfencedStoreLink final : public replica::StoreLink {
+ public:
+  UnfencedStoreLink(net::Loop& reactor, replica::ShardLoops& store)
+      : StoreLink(reactor, store), publishes_(reactor, store) {}
+
+  void Submit(replica::Request&& request) override;
+
+ private:
+  replica::StoreLink publishes_;
 };
 
 // The command with `change` applied to each of its entries.

@@ -1,4 +1,4 @@
-// Simulated clusters whose store workers are real threads, for ThreadSanitizer.
+// Simulated clusters whose shard loops take their turns on real threads, for ThreadSanitizer.
 #include <gtest/gtest.h>
 
 #include "storage/base/log.h"
@@ -16,19 +16,19 @@ void RunOnThreads(Plan plan) {
   ASSERT_TRUE(verdicts.empty()) << Describe(plan) << "\n" << verdicts.front().text;
 }
 
-TEST(StoreWorkers, ShareNothingWithAllKindsOfClients) {
+TEST(StoreWorkers, DoNotRaceWithAllKindsOfClients) {
   RunOnThreads(Plan::DrawBrief(1));
 }
 
-TEST(StoreWorkers, ShareNothingWithChunkedBodies) {
+TEST(StoreWorkers, DoNotRaceWithChunkedBodies) {
   RunOnThreads(Plan::DrawChunked(2));
 }
 
-TEST(StoreWorkers, ShareNothingWithPresence) {
+TEST(StoreWorkers, DoNotRaceWithPresence) {
   RunOnThreads(Plan::DrawWithPresence(4));
 }
 
-TEST(StoreWorkers, ShareNothingWithStreams) {
+TEST(StoreWorkers, DoNotRaceWithStreams) {
   RunOnThreads(AddStreams(Plan::DrawBrief(5)));
 }
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "tests/sim/mqtt/loop_pause.h"
 #include "tests/sim/mqtt/sockets.h"
 #include "tests/sim/mqtt/virtual_time.h"
 
@@ -10,8 +11,7 @@ namespace {
 
 replica::StoreOptions MakeStoreOptions(const NodeOptions& options, std::uint64_t seed) {
   replica::StoreOptions store{.leader = {.seed = seed, .bodies = options.bodies},
-                              .queue_memory = options.queue_memory,
-                              .workers = {options.workers, 0, false}};
+                              .queue_memory = options.queue_memory};
   // Planted faults change single entries.
   if (options.log.fault != Fault::kNone) store.leader.batch_bytes = 0;
   return store;
@@ -19,57 +19,19 @@ replica::StoreOptions MakeStoreOptions(const NodeOptions& options, std::uint64_t
 
 }  // namespace
 
-Node::Worker::Worker(routing::EpochDomain& epochs, routing::Index& index,
-                     const NodeOptions& options, ShardLogHost& host, std::uint64_t seed, Rng rng)
-    : host_(host),
-      rng_(rng),
-      loop_(0, "store", OnVirtualTime()),
-      tampering_(events_, options.log.fault),
-      store_({index, options.settings, outbox_, counters_, clients_, host_, membership_},
-             MakeStoreOptions(options, seed)),
-      reader_(epochs.Register()) {
-  loop_.AddTurnHook(*this);
-}
-
-void Node::Worker::BeforeInbox() {
-  if (rng_.Chance(0.7)) store_.AllowFork();
-}
-
-void Node::Worker::Guard(const auth::Gate::Environment& access) {
-  gate_ = std::make_unique<auth::Gate>(access);
-  store_.SetAccess(*gate_);
-}
-
-void Node::Worker::AddReactor(session::Sessions& sessions) {
-  events_.AddReactor(sessions.reactor(), sessions);
-  outbox_.AddReactor(sessions.reactor(), sessions.fanout());
-}
-
-bool Node::Worker::OnTurn(std::uint64_t now_ms) {
-  store_.Tick(now_ms);
-  store_.executor().RunTurn(now_ms);
-  host_.Receive(now_ms);
-  store_.Run(now_ms);
-  host_.Submit();
-  outbox_.Flush();
-  events_.Flush();
-  reader_.Quiet();
-  return false;
-}
-
-void Node::Worker::AfterSleep() {
-  reader_.Online();
-  store_.Tick(loop_.now_ms());
-}
-
 Node::Node(ShardDisk& disk, const NodeOptions& options, std::uint64_t incarnation, Rng rng)
     : options_(options),
       rng_(rng),
       index_(epochs_),
-      authority_(config::Auth{}, std::make_shared<const auth::AccessSet>(), &at_once_),
-      host_(disk, options.log, incarnation, rng_.Fork()) {
-  worker_ = std::make_unique<Worker>(epochs_, index_, options_, host_, rng_.Next(), rng_.Fork());
-  worker_->Guard(authority_.GateOn(worker_->loop()));
+      authority_(config::Auth{}, std::make_shared<const auth::AccessSet>(), &at_once_) {
+  store_ = std::make_unique<replica::ShardLoops>(
+      replica::ShardLoops::Environment{epochs_, index_, options_.settings,
+                                       static_cast<std::uint32_t>(disk.logs.size()), options_.loops,
+                                       MakeStoreOptions(options_, rng_.Next()), OnVirtualTime()},
+      [&](net::Loop& /*loop*/, group::Transport* /*transport*/) {
+        return std::make_unique<ShardLogHost>(disk, options_.log, incarnation, rng_.Fork());
+      });
+  store_->Guard([this](net::Loop& loop) { return authority_.GateOn(loop); });
   std::vector<session::Sessions*> all;
   for (std::uint32_t id = 0; id < options_.reactors; ++id) {
     net::ReactorOptions reactor;
@@ -78,8 +40,7 @@ Node::Node(ShardDisk& disk, const NodeOptions& options, std::uint64_t incarnatio
     reactor.limits.output_low_water = options_.settings.output_high_water / 4;
     reactor.limits.output_bytes_max = options_.settings.max_output_bytes;
     reactors_.push_back(std::make_unique<net::Reactor>(id, reactor));
-    links_.push_back(std::make_unique<replica::StoreLink>(*reactors_.back(), worker_->loop(),
-                                                          worker_->store().requests()));
+    links_.push_back(std::make_unique<replica::StoreLink>(*reactors_.back(), *store_));
     sessions_.push_back(std::make_unique<session::Sessions>(session::Sessions::Environment{
         *reactors_.back(), options_.settings, epochs_, index_, authority_.GateOn(*reactors_.back()),
         rng_.Next(), auth::ListenerPolicy{true}}));
@@ -87,9 +48,19 @@ Node::Node(ShardDisk& disk, const NodeOptions& options, std::uint64_t incarnatio
   }
   for (std::uint32_t id = 0; id < options_.reactors; ++id) {
     sessions_[id]->Wire(*links_[id], all);
-    worker_->AddReactor(*sessions_[id]);
+    // As ShardLoops::AddReactor(), with the planted faults in between.
+    tampering_.push_back(std::make_unique<Tampering>(*sessions_[id], options_.log.fault));
+    store_->AddAsker(*reactors_[id], *tampering_.back(), sessions_[id]->outbox());
+    for (replica::Store* const store : store_->shared().stores) {
+      store->node().outbox.AddReactor(*reactors_[id], sessions_[id]->fanout());
+    }
   }
-  worker_->store().AddGroups();
+  // ShardLoops::Open() would wait for a disk whose time stands still.
+  for (replica::Store* const store : store_->shared().stores) store->AddGroups();
+}
+
+void Node::Crash() {
+  for (const auto& each : store_->all()) dynamic_cast<ShardLogHost&>(each->hosting()).Crash();
 }
 
 Node::~Node() {
@@ -100,7 +71,7 @@ Node::~Node() {
     SetVirtualTime(VirtualTime() + kSecond / 2);
     for (int i = 0; i < 6; ++i) {
       for (const auto& reactor : reactors_) reactor->RunTurn(0);
-      worker_->loop().RunTurn(0);
+      for (const auto& each : store_->all()) each->loop().RunTurn(0);
     }
   }
 }
@@ -116,7 +87,19 @@ void Node::Turn(Micros now) {
   if (which < reactors_.size()) {
     reactors_[which]->RunTurn(0);
   } else {
-    worker_->loop().RunTurn(0);
+    TurnLoops(now);
+  }
+}
+
+void Node::TurnLoops(Micros now) {
+  const auto loops = store_->all();
+  if (loops.size() > 1 && now >= paused_until_ && rng_.Chance(0.01)) {
+    paused_loop_ = rng_.Below(loops.size());
+    paused_until_ = now + DrawLoopPause(rng_);
+  }
+  for (std::size_t turn = 0; turn < loops.size(); ++turn) {
+    const std::size_t loop = rng_.Below(loops.size());
+    if (loop != paused_loop_ || now >= paused_until_) loops[loop]->loop().RunTurn(0);
   }
 }
 

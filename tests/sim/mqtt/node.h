@@ -12,14 +12,10 @@
 #include "broker/auth/authority.h"
 #include "broker/config/settings.h"
 #include "broker/net/reactor.h"
-#include "broker/net/worker_loop.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
-#include "broker/session/outbox.h"
 #include "broker/session/sessions.h"
 #include "broker/store/loop/store_link.h"
-#include "broker/store/membership/standalone_membership.h"
-#include "broker/store/store.h"
 #include "tests/sim/mqtt/shard_log.h"
 #include "tests/sim/mqtt/tampering.h"
 
@@ -28,7 +24,7 @@ namespace tern::sim::mqtt {
 struct NodeOptions {
   config::Mqtt settings;
   std::uint32_t reactors = 1;
-  std::size_t workers = 1;
+  std::uint32_t loops = 1;  // several are paused separately
   ShardLogHost::Options log;
   std::uint64_t queue_memory = 0;
   replica::BodyOptions bodies;
@@ -42,40 +38,10 @@ class Node {
   // The client's end of a new connection; -1 if it was refused.
   int Open();
   void Turn(Micros now);
-  void Crash() { host_.Crash(); }
+  void Crash();
 
  private:
-  // The loop that the store lives on, as replica::ShardLoop has it.
-  class Worker final : private net::TurnHook {
-   public:
-    Worker(routing::EpochDomain& epochs, routing::Index& index, const NodeOptions& options,
-           ShardLogHost& host, std::uint64_t seed, Rng rng);
-
-    [[nodiscard]] net::Loop& loop() { return loop_; }
-    [[nodiscard]] replica::Store& store() { return store_; }
-    void Guard(const auth::Gate::Environment& access);
-    void AddReactor(session::Sessions& sessions);
-
-   private:
-    void Tamper(replica::Event&& event) { replica::DispatchEvent(event, tampering_); }
-    void BeforeInbox() override;
-    bool OnTurn(std::uint64_t now_ms) override;
-    void BeforeSleep() override { reader_.Offline(); }
-    void AfterSleep() override;
-
-    ShardLogHost& host_;
-    Rng rng_;
-    net::WorkerLoop loop_;
-    session::Counters counters_;
-    std::unique_ptr<auth::Gate> gate_;
-    replica::EventLink events_;
-    Tampering tampering_;
-    session::Outbox outbox_;
-    replica::EventHandler<Worker, &Worker::Tamper> clients_{*this};
-    replica::StandaloneMembership membership_;
-    replica::Store store_;
-    routing::EpochDomain::Reader reader_;
-  };
+  void TurnLoops(Micros now);
 
   const NodeOptions options_;
   Rng rng_;
@@ -83,11 +49,13 @@ class Node {
   routing::Index index_;
   auth::AtOnce at_once_;
   auth::Authority authority_;
-  ShardLogHost host_;
-  std::unique_ptr<Worker> worker_;
+  std::unique_ptr<replica::ShardLoops> store_;
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<replica::StoreLink>> links_;
   std::vector<std::unique_ptr<session::Sessions>> sessions_;
+  std::vector<std::unique_ptr<Tampering>> tampering_;
+  std::size_t paused_loop_ = 0;
+  Micros paused_until_ = 0;
 };
 
 }  // namespace tern::sim::mqtt

@@ -42,8 +42,14 @@ class World final : public Play {
 
   int Open(const std::string&) override { return node_ ? node_->Open() : -1; }
   [[nodiscard]] std::uint64_t pages() const { return disk_.pages; }
+  // A reader cannot conclude from a short wait that a paused loop has no retained message.
+  [[nodiscard]] Micros stall_max() const override { return HasSeveralLoops() ? kSecond : 0; }
 
  private:
+  [[nodiscard]] bool HasSeveralLoops() const {
+    return options_.log.fault == Fault::kNone && plan_.shards > 1;
+  }
+
   void Step() override {
     ++steps_;
     now_ += 1 + rng_.Below(plan_.step_max);
@@ -60,8 +66,9 @@ class World final : public Play {
   }
 
   void Start() {
-    // The number of store workers changes with each restart.
-    if (options_.log.fault == Fault::kNone) options_.workers = 1 + (plan_.seed + incarnation_) % 4;
+    // The number of shard loops changes with each restart.
+    if (HasSeveralLoops())
+      options_.loops = static_cast<std::uint32_t>(1 + (plan_.seed + incarnation_) % 4);
     node_ = std::make_unique<Node>(disk_, options_, ++incarnation_, rng_.Fork());
   }
 

@@ -78,6 +78,7 @@ void ShardLogHost::Submit() {
 void ShardLogHost::Start() {
   const auto tables = Tables().Shards();
   for (std::uint32_t shard = 0; shard < machines_.size(); ++shard) {
+    if (machines_[shard] == nullptr) continue;
     const ShardDisk::Log& log = disk_.logs[shard];
     const auto found = tables.find(TableOf(shard));
     const table::ShardState state = found == tables.end() ? table::ShardState{} : found->second;
@@ -88,7 +89,9 @@ void ShardLogHost::Start() {
       if (log.first + i > applied_[shard]) ApplyOne({shard, log.entries[i], group::Tag(0)});
     }
   }
-  for (const auto& machine : machines_) machine->LeadershipGained(raft::Term(boot_));
+  for (const auto& machine : machines_) {
+    if (machine != nullptr) machine->LeadershipGained(raft::Term(boot_));
+  }
 }
 
 raft::Refusal ShardLogHost::Propose(std::uint32_t shard, std::span<const SharedBytes> commands,

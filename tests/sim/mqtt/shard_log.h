@@ -123,7 +123,7 @@ class ShardLogHost final : public replica::ShardHosting {
   const Options options_;
   const std::uint64_t boot_;
   Rng rng_;
-  std::vector<std::unique_ptr<group::Machine>> machines_;
+  std::vector<std::unique_ptr<group::Machine>> machines_;  // null: the shard of another loop
   std::vector<std::uint64_t> applied_;
   std::vector<std::vector<Entry>> lazy_;
   std::vector<Micros> lazy_since_;
