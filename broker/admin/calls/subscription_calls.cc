@@ -37,7 +37,6 @@ struct Place {
 struct SubscriptionSlice {
   std::vector<v1::Subscription> found;
   Place next;
-  bool ends_page = false;
 };
 
 v1::Subscription& AddTo(SubscriptionSlice& slice, std::string_view client_id,
@@ -123,8 +122,6 @@ SubscriptionSlice ReadDurable(const replica::StoreView& leader, const Subscripti
     }
   }
   slice.next.home = from.home + 1;
-  // The next leader is asked for the rest. A search for few rows would otherwise scan it twice.
-  slice.ends_page = slice.next.home < leader.shards() && !leader.OfShard(slice.next.home).leads();
   return slice;
 }
 
@@ -184,14 +181,19 @@ class Lister {
       if (!slice) return TooSlow();
       page.Took(slice->found.size());
       for (v1::Subscription& row : slice->found) answer.add_subscriptions()->Swap(&row);
-      place = std::move(slice->next);
-      if (slice->ends_page) break;
+      const std::uint32_t before = std::exchange(place, std::move(slice->next)).home;
+      // The next leader is asked for the rest. A search for few rows would otherwise scan it twice.
+      if (place.home != before && IsLedElsewhere(place.home)) break;
     }
     if (place.home < end) answer.set_next(TextOf(place));
     return {};
   }
 
  private:
+  [[nodiscard]] bool IsLedElsewhere(std::uint32_t home) const {
+    return home < shards_ && !node_.store().OfShard(home).store().shard(home).is_local();
+  }
+
   std::optional<SubscriptionSlice> Read(const Place& place, std::uint32_t wanted) {
     const std::string& only = request_.client_id();
     if (place.home >= shards_) {
