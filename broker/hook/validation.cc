@@ -11,6 +11,7 @@
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/mqtt/wire.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::hook {
 
@@ -19,7 +20,9 @@ namespace {
 const char* FindTopicFault(const std::string& topic, const config::Mqtt& limits) {
   if (!mqtt::ValidTopicName(topic)) return "the new topic is not a valid topic name";
   if (mqtt::IsReservedTopic(topic)) return "the new topic is reserved for the broker";
-  if (mqtt::LevelCount(topic) > limits.max_topic_levels) {
+  // As auth::CountLocalLevels, but a hook's thread does not know whether there are tenants.
+  const std::size_t prefix_levels = tenancy::HasPrefix(topic) ? 2 : 0;
+  if (mqtt::LevelCount(topic) > limits.max_topic_levels + prefix_levels) {
     return "the new topic has more levels than mqtt.max_topic_levels";
   }
   return nullptr;

@@ -58,7 +58,8 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   client_id_ = SharedText(connect->client_id);
   connecting_ = std::make_unique<PendingConnect>();
   connecting_->user_name = connect->user_name.value_or(std::string_view());
-  if (const auto refusal = Negotiate(*connect, sessions_.settings(), max_qos(), terms_)) {
+  if (const auto refusal = Negotiate(*connect, sessions_.settings(), max_qos(),
+                                     sessions_.gate().accounts(), terms_)) {
     return Refuse(refusal->reason, refusal->why, "protocol");
   }
   if (sessions_.is_drained()) {

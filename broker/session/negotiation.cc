@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/mqtt/topic.h"
+#include "broker/auth/tenant_access.h"
 #include "broker/session/reserved_ids.h"
 
 namespace tern::session {
@@ -40,7 +40,7 @@ void NegotiateKeepAlive(const mqtt::Connect& connect, const config::Mqtt& settin
 }
 
 std::optional<Refusal> CheckWill(const mqtt::Will& will, const config::Mqtt& settings,
-                                 std::uint8_t max_qos) {
+                                 std::uint8_t max_qos, const auth::Accounts* accounts) {
   if (static_cast<std::uint8_t>(will.qos) > max_qos) {
     return Refusal{mqtt::Reason::kQosNotSupported,
                    "the will's QoS is above the broker's maximum [MQTT-3.2.2-12]"};
@@ -49,7 +49,7 @@ std::optional<Refusal> CheckWill(const mqtt::Will& will, const config::Mqtt& set
     return Refusal{mqtt::Reason::kRetainNotSupported,
                    "the will is retained, which the broker does not allow [MQTT-3.2.2-13]"};
   }
-  if (mqtt::LevelCount(will.topic) > settings.max_topic_levels) {
+  if (auth::CountLocalLevels(accounts, will.topic) > settings.max_topic_levels) {
     return Refusal{mqtt::Reason::kTopicNameInvalid, "the will's topic has too many levels"};
   }
   if (settings.ExceedsPayloadLimit(will.payload.size())) {
@@ -65,7 +65,8 @@ std::optional<Refusal> CheckWill(const mqtt::Will& will, const config::Mqtt& set
 }  // namespace
 
 std::optional<Refusal> Negotiate(const mqtt::Connect& connect, const config::Mqtt& settings,
-                                 std::uint8_t max_qos, Terms& terms) {
+                                 std::uint8_t max_qos, const auth::Accounts* accounts,
+                                 Terms& terms) {
   if (IsReservedClientId(connect.client_id)) {
     return Refusal{mqtt::Reason::kClientIdentifierNotValid,
                    "client identifiers that start with $bridge/ or $kafka/ are reserved for the "
@@ -76,7 +77,7 @@ std::optional<Refusal> Negotiate(const mqtt::Connect& connect, const config::Mqt
     return Refusal{mqtt::Reason::kQuotaExceeded, "CONNECT has too many user properties"};
   }
   if (connect.will) {
-    if (const auto refusal = CheckWill(*connect.will, settings, max_qos)) return refusal;
+    if (const auto refusal = CheckWill(*connect.will, settings, max_qos, accounts)) return refusal;
   }
 
   terms.version = connect.version;

@@ -13,6 +13,10 @@
 #include "broker/mqtt/packets.h"
 #include "broker/mqtt/protocol.h"
 
+namespace tern::auth {
+struct Accounts;
+}  // namespace tern::auth
+
 namespace tern::session {
 
 // The terms of one network connection, agreed by CONNECT and CONNACK.
@@ -42,7 +46,7 @@ struct Refusal {
 // Fills `terms`, or says why the client cannot connect on them.
 [[nodiscard]] std::optional<Refusal> Negotiate(const mqtt::Connect& connect,
                                                const config::Mqtt& settings, std::uint8_t max_qos,
-                                               Terms& terms);
+                                               const auth::Accounts* accounts, Terms& terms);
 
 // The properties of the CONNACK that accepts `terms`. Views into `client_id` and `settings`.
 [[nodiscard]] mqtt::ConnackProperties ConnackProperties(const Terms& terms,

@@ -2,6 +2,7 @@
 
 #include "broker/auth/account_source.h"
 #include "broker/auth/tenant_access.h"
+#include "broker/hook/validation.h"
 #include "tests/session/hook_rig.h"
 
 namespace tern::session {
@@ -206,6 +207,23 @@ TEST_P(Tenants, PresenceIsTheTenantsOwn) {
       TakeMessages(own),
       ElementsAre(HasSubstr(R"($events/clients/meter={"event":"connected","client_id":"meter")")));
   EXPECT_THAT(TakeMessages(global), IsEmpty());
+}
+
+TEST_P(Tenants, ThePrefixAddsNoLevelsToAWillOrARewrittenTopic) {
+  options_.settings.max_topic_levels = 2;
+  StartWithoutHooks();
+  // Access is checked after the levels.
+  EXPECT_EQ(TakeConnackReason(Knock("", MakeConnect("w", "$tenant/acme/a/b"))),
+            Reason::kNotAuthorized);
+  EXPECT_EQ(TakeConnackReason(Knock("", MakeConnect("w", "$tenant/acme/a/b/c"))),
+            Reason::kTopicNameInvalid);
+
+  hook::PublishResult result;
+  result.action = hook::PublishResult::Action::kReplace;
+  result.replacement.topic = "$tenant/acme/a/b";
+  EXPECT_EQ(hook::FindFault(hook::Publish{}, result, options_.settings), nullptr);
+  result.replacement.topic += "/c";
+  EXPECT_THAT(hook::FindFault(hook::Publish{}, result, options_.settings), HasSubstr("levels"));
 }
 
 TEST_P(Tenants, ThePrefixCountsOnlyTowardsTheLongestString) {
