@@ -53,7 +53,7 @@ void Words(std::span<const std::uint8_t> bytes) {
 
 void RetainedReport(std::span<const std::uint8_t> bytes) {
   replica::RetainedBudget budget;
-  replica::RetainedUsageExchange exchange(budget);
+  replica::RetainedUsageExchange exchange(budget, life::ShardRange(3));
   budget.Configure({3, 1}, {100, 10'000});
   budget.SetLed(0, true);
   const bool readable = exchange.ReadReport(bytes);
@@ -125,7 +125,7 @@ class PeerRecordCopier final : public replica::PeerRecordHandler {
   }
   void OnRoutesEnd(replica::RouteOwner owner) override {
     replica::EncodeRoutesEnd(out_, owner);
-    table_.ReceiveEnd(kPeer, owner);
+    if (owner.is_shard()) table_.ReceiveEnd(kPeer, owner.shard());
   }
   void OnMessage(const replica::Envelope& envelope, const mqtt::MessageView& message,
                  const SharedBytes&) override {

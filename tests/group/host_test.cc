@@ -12,7 +12,7 @@
 #include <map>
 #include <set>
 
-#include "storage/base/worker_pool.h"
+#include "storage/disk/io_pool.h"
 #include "tests/base/text.h"
 #include "tests/disk/memory_files.h"
 #include "tests/group/host_thread.h"
@@ -138,7 +138,7 @@ class ClusterOfOne : public testing::Test {
     std::filesystem::remove_all(folder_);
   }
 
-  void Begin(std::uint32_t groups) {
+  void OpenStorage(bool by_hand) {
     table::Options tables;
     tables.folder = folder_ / "tables";
     tables.memory_bytes = 8ULL << 20U;
@@ -151,10 +151,15 @@ class ClusterOfOne : public testing::Test {
     journal::Options journal;
     journal.segment_bytes = kSegmentBytes;
     journal.inbox_bytes_max = 64 * 1024;
+    journal.by_hand = by_hand;
     journal.on_fatal = [this](const Status& error) { journal_error_ = error.kind(); };
     recovery_ = {};
     status = journal::Journal::Open(files_, journal, recovery_, journal_);
     ASSERT_TRUE(status.ok()) << status.sentence();
+  }
+
+  void Begin(std::uint32_t groups) {
+    ASSERT_NO_FATAL_FAILURE(OpenStorage(/*by_hand=*/false));
     thread_ = std::make_unique<HostThread>();
     options_.wake = [thread = thread_.get()] { thread->Wake(); };
     options_.run_io = [this](std::function<void()> task) {
@@ -165,7 +170,7 @@ class ClusterOfOne : public testing::Test {
     host_ = std::make_unique<Host>(*journal_, *engine_, no_peers_, options_);
     boards_.clear();
     for (std::uint32_t id = 1; id <= groups; ++id) {
-      status = AddGroup(id);
+      const Status status = AddGroup(id);
       ASSERT_TRUE(status.ok()) << status.sentence();
     }
     thread_->Start(*host_);
@@ -269,23 +274,17 @@ TEST_F(ClusterOfOne, LeadsAtOnceAndAnswersInOrder) {
 }
 
 // Together the groups write more than a segment holds, and more than the journal takes at once.
-TEST_F(ClusterOfOne, WhatLentGroupsAnswerSurvivesAPowerLoss) {
+TEST_F(ClusterOfOne, WhatManyGroupsAnswerSurvivesAPowerLoss) {
   constexpr std::uint32_t kGroups = 12;
   Begin(kGroups);
   for (std::uint32_t id = 1; id <= kGroups; ++id) ASSERT_TRUE(WaitForLeadership(id));
   const std::string text(kSegmentBytes / 7, 'x');
-  const auto fork = [&text](Host& host) {
-    host.Submit();
-    for (std::uint32_t id = 1; id <= kGroups; ++id) ASSERT_TRUE(host.Lend(GroupId(id)));
-    WorkerPool(2, "test").Fork(std::array<std::size_t, 2>{0, 1}, [&](std::size_t worker) {
-      for (std::size_t id = worker + 1; id <= kGroups; id += 2) {
-        const SharedBytes command[] = {Text(text)};
-        EXPECT_EQ(host.Propose(GroupId(id), command, Tag(1)), raft::Refusal::kNone);
-        EXPECT_TRUE(host.PumpLent(GroupId(id)));
-      }
-    });
-  };
-  thread_->Post(fork);
+  thread_->Post([&text](Host& host) {
+    const SharedBytes command[] = {Text(text)};
+    for (std::uint32_t id = 1; id <= kGroups; ++id) {
+      EXPECT_EQ(host.Propose(GroupId(id), command, Tag(1)), raft::Refusal::kNone);
+    }
+  });
   for (std::uint32_t id = 1; id <= kGroups; ++id) ASSERT_TRUE(WaitForAnswers(id, 1));
   PowerLoss(1);
   Begin(kGroups);
@@ -632,6 +631,87 @@ TEST_F(ClusterOfOne, AfterBeginStopNothingIsProposed) {
     EXPECT_EQ(host.Propose(GroupId(1), command, Tag(1)), raft::Refusal::kNotLeader);
   });
   End();
+}
+
+// Host n has group n + 1. As on a loop, a host gets a turn only if it has asked for one.
+class SharedRounds : public ClusterOfOne {
+ protected:
+  static constexpr std::size_t kLimitBytes = 10'000;
+
+  void SetUp() override {
+    ASSERT_NO_FATAL_FAILURE(OpenStorage(/*by_hand=*/true));
+    options_.checkpoints.young_bytes_max = kLimitBytes;
+    options_.checkpoints.stall_bytes = 2 * kLimitBytes;
+    options_.run_io = [this](std::function<void()> task) { return pool_.TryRun(task); };
+    for (std::uint32_t number = 0; number < hosts_.size(); ++number) {
+      options_.wake = [this, number] { is_woken_[number] = true; };
+      host_ = std::make_unique<Host>(*journal_, *engine_, no_peers_, options_);
+      ASSERT_TRUE(AddGroup(number + 1).ok());
+      hosts_[number] = std::move(host_);
+    }
+    for (const auto& host : hosts_) host->ShareCheckpoints({hosts_[0].get(), hosts_[1].get()});
+    RunTurns();
+    PassInterval();
+    FinishIo();
+  }
+  void TearDown() override { FinishIo(); }
+
+  void RunTurns() {
+    for (int round = 0; round < 100; ++round) {
+      journal_->Turn();
+      bool has_turned = false;
+      for (std::size_t number = 0; number < hosts_.size(); ++number) {
+        const bool is_due = hosts_[number]->NextTurn().value_or(UINT64_MAX) <= now_ms_;
+        if (!std::exchange(is_woken_[number], false) && !is_due) continue;
+        hosts_[number]->Turn(now_ms_);
+        has_turned = true;
+      }
+      if (!has_turned) return;
+    }
+    ADD_FAILURE() << "the hosts spin";
+  }
+  void FinishIo() {
+    while (pool_.RunOne()) RunTurns();
+  }
+  void PassInterval() {
+    now_ms_ += options_.checkpoints.interval_ms;
+    RunTurns();
+  }
+  bool Write(std::uint32_t host, std::size_t bytes) {
+    const SharedBytes command[] = {Text(std::string(bytes, 'x'))};
+    const raft::Refusal refusal = hosts_[host]->Propose(GroupId(host + 1), command, Tag(0));
+    RunTurns();
+    return refusal == raft::Refusal::kNone;
+  }
+  [[nodiscard]] std::size_t CountIoTasks() const { return pool_.queued(); }
+  std::vector<std::size_t> CountStored() {
+    FinishIo();
+    return {boards_[1].stored, boards_[2].stored};
+  }
+
+ private:
+  disk::IoPool pool_{0};
+  std::array<bool, 2> is_woken_{true, true};
+  std::array<std::unique_ptr<Host>, 2> hosts_;
+  std::uint64_t now_ms_ = 1;
+};
+
+TEST_F(SharedRounds, HostsReachALimitTogetherAndTheIdleOneJoins_G9) {
+  ASSERT_TRUE(Write(0, kLimitBytes / 2));
+  EXPECT_EQ(CountStored(), (std::vector<std::size_t>{0, 0}));
+  ASSERT_TRUE(Write(1, kLimitBytes / 2));
+  EXPECT_EQ(CountIoTasks(), 1U) << "the hosts take turns";
+  EXPECT_EQ(CountStored(), (std::vector<std::size_t>{1, 1}));
+}
+
+TEST_F(SharedRounds, AHostWithNothingToWriteStallsWithoutSpinningUntilTheRoundEnds_G9) {
+  ASSERT_TRUE(Write(1, 4 * kLimitBytes));
+  PassInterval();
+  EXPECT_FALSE(Write(0, kLimitBytes));
+  EXPECT_EQ(CountStored(), (std::vector<std::size_t>{0, 1}));
+  EXPECT_TRUE(Write(0, kLimitBytes));
+  EXPECT_EQ(CountStored(), (std::vector<std::size_t>{1, 1}));
+  PassInterval();
 }
 
 }  // namespace

@@ -83,5 +83,25 @@ TEST(Survey, AReportIsNeverOlderThanItsRequest) {
   EXPECT_THAT(desk.TakeAsked(), IsEmpty()) << "a survey is no join request";
 }
 
+TEST(SurveyDesk, AnswersWhenEveryLoopHasReported) {
+  SurveyDesk desk;
+  const auto report = [&desk](std::uint32_t loop, const std::optional<SurveyReport>& part) {
+    desk.Evaluate([&part](const SurveyRequest& /*request*/) { return part; }, loop, 2);
+  };
+  EXPECT_THAT(desk.Answer({.round = 1}), IsEmpty());
+  report(1, SurveyReport{{}, false, {3}});
+  report(1, SurveyReport{{}, true, {4}});
+  report(0, std::nullopt);
+  EXPECT_THAT(desk.Answer({.round = 1}), IsEmpty());
+  report(0, SurveyReport{{}, true, {0, 1}});
+  EXPECT_EQ(DecodeSurveyReport(desk.Answer({.round = 1})), (SurveyReport{{}, false, {0, 1, 3}}));
+
+  for (const std::uint32_t loop : {0U, 1U}) {
+    EXPECT_THAT(desk.Answer({.round = 2}), IsEmpty());
+    report(loop, SurveyReport{{}, true, {}});
+  }
+  EXPECT_EQ(DecodeSurveyReport(desk.Answer({.round = 2})), (SurveyReport{{}, true, {}}));
+}
+
 }  // namespace
 }  // namespace tern::life

@@ -6,4 +6,4 @@ tern_test(node
     cluster_test.cc
     load_test.cc
   LABELS tsan)
-tern_test(shard_groups LIBS tern_node SOURCES shard_groups_test.cc LABELS tsan)
+tern_test(shard_groups LIBS tern_node SOURCES shard_groups_test.cc shard_threads_test.cc LABELS tsan)

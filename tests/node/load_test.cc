@@ -33,6 +33,7 @@ config::Settings Settings(const Folder& folder) {
   settings.storage.table_memory = 8U << 20U;
   settings.storage.free_bytes_min = 0;
   settings.node.threads = 3;
+  settings.node.workers = 3;
   settings.auth.allow_anonymous = true;
   settings.listeners[0].bind = {"127.0.0.1", 0};
   settings.admin.http = {"127.0.0.1", 0};

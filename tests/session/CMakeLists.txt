@@ -27,6 +27,7 @@ tern_test(session
     replay_order_test.cc
     retained_floor_test.cc
     send_window_test.cc
+    shard_loops_test.cc
     shared_group_test.cc
     shared_rights_test.cc
     stream_queue_test.cc

@@ -162,7 +162,7 @@ TEST(DurableDelivery, CountsEveryMessageThatMadeRoomForALargeOne_G9) {
   for (int i = 0; i < 4; ++i) publisher.Publish("t", std::string(500, 'x'), QoS::k1);
   publisher.Publish("t", std::string(3500, 'y'), QoS::k1);
   EXPECT_EQ(rig.Dropped(DropReason::kQueueFull), 4u);
-  EXPECT_EQ(rig.store().view().Sum(&replica::StoreCounters::queued), 1);
+  EXPECT_EQ(rig.store().shared().Sum(&replica::StoreCounters::queued), 1);
 }
 
 TEST(DurableDelivery, SessionEndsAfterItsExpiry_MQTT_4_1_0_2) {

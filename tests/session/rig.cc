@@ -35,9 +35,8 @@ net::LoopOptions VirtualTime() {
 
 class Link final : public replica::StoreLink {
  public:
-  Link(net::Loop& reactor, replica::ShardLoop& store, const Rig::Options& options)
-      : StoreLink(reactor, store.loop(), store.requests(), options.pressure),
-        reads_floors_(options.reads_retained_floors) {}
+  Link(net::Loop& reactor, replica::ShardLoops& store, const Rig::Options& options)
+      : StoreLink(reactor, store, options.pressure), reads_floors_(options.reads_retained_floors) {}
 
   [[nodiscard]] bool NeedsRetainedFloor() const override {
     return reads_floors_ && StoreLink::NeedsRetainedFloor();
@@ -255,17 +254,18 @@ Rig::Rig(const Options& options)
       authority_(options.auth, std::make_shared<const auth::AccessSet>(options.access), &at_once_,
                  options.hooks != nullptr ? options.hooks->MakeLoginProvider() : nullptr) {
   if (options.accounts != nullptr) authority_.UseAccounts(*options.accounts);
-  store_ = std::make_unique<replica::ShardLoop>(
-      replica::ShardLoop::Environment{
-          .epochs = epochs_,
-          .index = index_,
-          .settings = settings_,
-          .store = {.leader = {.seed = 1}, .workers = {options.workers, 0, false}},
-          .loop = VirtualTime()},
+  store_ = std::make_unique<replica::ShardLoops>(
+      replica::ShardLoops::Environment{.epochs = epochs_,
+                                       .index = index_,
+                                       .settings = settings_,
+                                       .shards = options.shards,
+                                       .loops = static_cast<std::uint32_t>(options.workers),
+                                       .store = {.leader = {.seed = 1}},
+                                       .loop = VirtualTime()},
       [&options](net::Loop& loop, group::Transport*) {
         return std::make_unique<replica::InstantHosting>(options.shards, &loop);
       });
-  store_->Guard(authority_.GateOn(store_->loop()));
+  store_->Guard([this](net::Loop& loop) { return authority_.GateOn(loop); });
   std::vector<Sessions*> all;
   for (std::uint32_t id = 0; id < options.reactors; ++id) {
     net::ReactorOptions reactor;
@@ -386,7 +386,8 @@ void Rig::Settle() {
   constexpr int kQuietRounds = 4;
   for (int quiet = 0; quiet < kQuietRounds; ++quiet) {
     const auto tasks = [&] {
-      std::uint64_t sum = store_->loop().loop_counters().tasks.Value();
+      std::uint64_t sum = 0;
+      for (const auto& each : store_->all()) sum += each->loop().loop_counters().tasks.Value();
       for (const auto& reactor : reactors_) {
         sum += reactor->loop_counters().tasks.Value() + reactor->counters().bytes_in.Value() +
                reactor->counters().bytes_out.Value();
@@ -397,7 +398,9 @@ void Rig::Settle() {
     for (const auto& reactor : reactors_) {
       if (reactor->id() != held_) reactor->RunTurn(0);
     }
-    if (!store_held_) store_->loop().RunTurn(0);
+    for (const auto& each : store_->all()) {
+      if (!held_loops_[each->loop().id()]) each->loop().RunTurn(0);
+    }
     for (const auto& peer : peers_) peer->ReadAvailable();
     if (tasks() != before) quiet = -1;
   }
@@ -423,7 +426,8 @@ std::uint64_t Rig::ReadClock() noexcept {
 
 std::uint64_t Rig::Dropped(DropReason reason) const {
   const auto at = static_cast<std::size_t>(reason);
-  std::uint64_t sum = store_->counters().dropped[at].Value();
+  std::uint64_t sum = 0;
+  for (const auto& each : store_->all()) sum += each->counters().dropped[at].Value();
   for (const auto& sessions : sessions_) sum += sessions->counters().dropped[at].Value();
   return sum;
 }

@@ -1,4 +1,4 @@
-// A broker without threads and without a clock: reactors, sessions and the store's worker, turned
+// A broker without threads and without a clock: reactors, sessions and shard loops, turned
 // by hand in one thread, with time that only the test moves. Clients are the other ends of socket
 // pairs, so everything from the bytes on the wire to the store is the real thing.
 //
@@ -8,6 +8,7 @@
 //   rig.Pass(std::chrono::seconds(5));
 #pragma once
 
+#include <bitset>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -24,7 +25,7 @@
 #include "broker/routing/index.h"
 #include "broker/session/outbox.h"
 #include "broker/session/sessions.h"
-#include "broker/store/loop/shard_loop.h"
+#include "broker/store/loop/shard_loops.h"
 #include "broker/store/loop/store_link.h"
 
 namespace tern::session {
@@ -110,7 +111,7 @@ class Rig {
     hook::Hooks* hooks = nullptr;
     admission::PressureGauge* pressure = nullptr;
     std::uint64_t publish_bytes_max = UINT64_MAX;
-    std::size_t workers = 1;  // of the store; they fork for any work
+    std::size_t workers = 1;  // shard loops
     const auth::AccountSource* accounts = nullptr;
     std::uint32_t shards = 4;
     bool reads_retained_floors = true;  // false: an ephemeral SUBACK never waits for the store
@@ -136,10 +137,12 @@ class Rig {
   // A reactor that is behind: it takes no turn until GoOn().
   void Hold(std::uint32_t reactor) { held_ = reactor; }
   // The same for the store.
-  void HoldStore() { store_held_ = true; }
+  void HoldStore() { held_loops_.set(); }
+  // Or only for the loop of one shard.
+  void HoldShard(std::uint32_t shard) { held_loops_.set(store_->OfShard(shard).loop().id()); }
   // A held reactor stays so.
   void ReleaseStore() {
-    store_held_ = false;
+    held_loops_.reset();
     Settle();
   }
   // A held store stays so.
@@ -149,7 +152,7 @@ class Rig {
   }
   void GoOn() {
     held_.reset();
-    store_held_ = false;
+    held_loops_.reset();
     Settle();
   }
   // Time goes by, second by second, so that timers fire in their order.
@@ -165,7 +168,7 @@ class Rig {
   [[nodiscard]] const net::ReactorCounters& net_counters(std::uint32_t reactor = 0) const {
     return reactors_[reactor]->counters();
   }
-  [[nodiscard]] replica::ShardLoop& store() { return *store_; }
+  [[nodiscard]] replica::ShardLoops& store() { return *store_; }
   [[nodiscard]] Sessions& sessions(std::uint32_t reactor = 0) { return *sessions_[reactor]; }
   [[nodiscard]] admission::DiskGauge& disk() { return disk_; }
   // As a reload does it.
@@ -183,14 +186,14 @@ class Rig {
   routing::Index index_;
   auth::AtOnce at_once_;
   auth::Authority authority_;
-  std::unique_ptr<replica::ShardLoop> store_;
+  std::unique_ptr<replica::ShardLoops> store_;
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<replica::StoreLink>> links_;
   std::vector<std::unique_ptr<Sessions>> sessions_;
   std::vector<std::unique_ptr<Peer>> peers_;
   std::optional<std::uint32_t> held_;
   std::uint16_t listener_ = 0;
-  bool store_held_ = false;
+  std::bitset<life::ShardRange::kLoopsMax> held_loops_;
   bool session_present_ = false;
 };
 

@@ -137,7 +137,9 @@ struct WindowRig {
     }
     return peer.TakePublishes();
   }
-  std::uint16_t GetLoggedWindow() { return rig.store().view().FindSession("s")->window; }
+  std::uint16_t GetLoggedWindow() {
+    return rig.store().OfClient("s").view().FindSession("s")->window;
+  }
 
   Rig rig;
   Peer& publisher = rig.Connect("p");
@@ -242,6 +244,22 @@ TEST(GrownWindow, AReconnectRepeatsItBeginningWith32) {
     EXPECT_TRUE(i >= open.size() || again[i].packet_id == open[i].packet_id);
   }
   EXPECT_EQ(again.size(), 150U);
+}
+
+TEST(GrownWindow, GrowsAfterAReconnectThatBeginsWithAPubrel) {
+  WindowRig broker;
+  Peer& first = broker.Join("s", true);
+  broker.Publish(1, mqtt::QoS::k2);
+  const mqtt::PacketId packet_id = first.TakePublishes().at(0).packet_id;
+  first.Ack(mqtt::PacketType::kPubrec, packet_id);
+  first.Close();
+  broker.Publish(300);
+
+  Peer& second = broker.Join("s", true);
+  ASSERT_EQ(second.TakeAck().value().type, mqtt::PacketType::kPubrel);
+  broker.rig.Pass(std::chrono::milliseconds(50));
+  second.Ack(mqtt::PacketType::kPubcomp, packet_id);
+  EXPECT_GT(broker.RunRounds(second, 3).size(), 32U);
 }
 
 TEST(GrownWindow, LeavesRoomForDropOldest) {

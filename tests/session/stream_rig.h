@@ -31,7 +31,7 @@ class StreamRig : public testing::Test {
   streams::Queue& queue() { return defined.queues[2]; }
   void Define(std::uint32_t partitions = 1) {
     for (auto& [id, each] : defined.streams) each.partitions = partitions;
-    rig.store().store().catalog().Publish(defined);
+    rig.store().shared().catalog_source.Publish(defined);
     rig.Settle();
     Pass(20);
   }
@@ -120,7 +120,7 @@ class StreamRig : public testing::Test {
     return Drain(Join("all", "$stream/" + name + "@earliest"), property);
   }
   // The shard of each first partition.
-  const replica::StreamState& state() { return rig.store().view().shard(0).streams(); }
+  const replica::StreamState& state() { return rig.store().first().view().shard(0).streams(); }
 
   Rig rig{{.settings = {}, .reactors = 2, .workers = 2}};
   Peer& source = rig.Connect("source");

@@ -41,8 +41,8 @@ std::shared_ptr<Trace> Begin(Rig& rig, const std::string& client_id, const std::
   for (std::uint32_t reactor = 0; reactor < reactors; ++reactor) {
     rig.sessions(reactor).tracer().Use({trace});
   }
-  for (const auto& shard : rig.store().store().shards()) {
-    shard->leader().Edit().tracer().Use({trace});
+  for (replica::Store* const store : rig.store().shared().stores) {
+    for (const auto& shard : store->own_shards()) shard->leader().Edit().tracer().Use({trace});
   }
   return trace;
 }

@@ -12,12 +12,14 @@ tern_test(store
   SOURCES
     body/bodies_test.cc
     leader/leader_under_test.cc
+    numbered_queue_test.cc
     request_gate_test.cc
     retained/floor_reader_test.cc
     retained/retained_store_test.cc
     retained/spread_retained_test.cc
     routes/route_exchange_test.cc
     routes/route_table_test.cc
+    shard_chooser_test.cc
     shard_machine_test.cc
     shard_scheduler_test.cc
     state/likely_entry.cc

@@ -20,7 +20,7 @@ class RecordingStore final : public RequestSink {
   explicit RecordingStore(const routing::Index& index) : index_(index) {}
 
   void Submit(Request&& request) override {
-    calls.push_back(std::visit([this](const auto& kind) { return Describe(kind); }, request));
+    calls.push_back(std::visit([this](const auto& kind) { return this->Describe(kind); }, request));
   }
 
   std::vector<std::string> calls;
@@ -54,13 +54,20 @@ class RecordingStore final : public RequestSink {
 };
 
 // Shard 0 is led here. The routes of the other three are unknown until LearnRoutes().
-class RequestGateTest : public testing::Test {
+class RequestGateTest : public testing::Test, public RequestSink {
+ public:
+  // As StoreLink does.
+  void Submit(Request&& request) override {
+    if (!gate_.MustHold(request)) return store_.Submit(std::move(request));
+    if (!gate_.Hold(std::move(request))) ++dropped_;
+  }
+
  protected:
   static constexpr net::ConnectionHandle kSender{0, 1, 1};
 
   RequestGateTest() {
     message_.topic = "t";
-    routes_.BecomeLeader(0, 1);
+    EXPECT_TRUE(routes_.BecomeLeader(0, 1, 0));
   }
 
   static routing::Destination MakeShard(std::uint32_t shard) {
@@ -75,23 +82,27 @@ class RequestGateTest : public testing::Test {
   }
   void PublishToCatchAll(std::uint32_t shard, const std::vector<session::SlotPick>& picks,
                          routing::Stamp stamp, std::uint64_t ticket = 1) {
-    gate_.Publish(session::DestinationOf(shard, session::SectionName::kCatchAll), message_, {},
-                  {kSender}, picks, stamp, {kSender, ticket});
+    Publish(session::DestinationOf(shard, session::SectionName::kCatchAll), message_, {}, {kSender},
+            picks, stamp, {kSender, ticket});
   }
   // From now on requests wait behind this publish.
   void Block() { PublishToCatchAll(1, {AddFilter(1)}, index_.Now()); }
   void LearnRoutes() {
-    for (const std::uint32_t shard : {1U, 2U, 3U}) routes_.BecomeLeader(shard, 1);
+    for (const std::uint32_t shard : {1U, 2U, 3U}) EXPECT_TRUE(routes_.BecomeLeader(shard, 1, 0));
   }
-  void RunTurn(std::uint64_t now_ms = 0) { gate_.Release(100, now_ms); }
+  void Release(std::size_t items, std::uint64_t now_ms) {
+    gate_.Release(items, now_ms, [this](Request&& request) { store_.Submit(std::move(request)); });
+  }
+  void RunTurn(std::uint64_t now_ms = 0) { Release(100, now_ms); }
 
   routing::EpochDomain epochs_;
   routing::Index index_{epochs_};
   RouteTable routes_{index_, 4, /*slice_items=*/5};
   mqtt::MessageView message_;
   RecordingStore store_{index_};
-  session::Counters counters_;
-  RequestGate gate_{store_, index_, routes_, counters_};
+  Gauge held_;
+  int dropped_ = 0;
+  RequestGate gate_{index_, routes_, held_};
 };
 
 TEST_F(RequestGateTest, AHeldPublishKeepsMorePicksThanItStoresInline) {
@@ -103,32 +114,32 @@ TEST_F(RequestGateTest, AHeldPublishKeepsMorePicksThanItStoresInline) {
 
 TEST_F(RequestGateTest, HeldRequestsKeepTheirOrder_G4) {
   Block();
-  gate_.Claim({});
-  gate_.Subscribe(kSender, {});
-  gate_.ScanRetained(kSender, 1, "t", {}, 1);
-  gate_.SetRetained(message_, {}, {kSender, 2});
-  gate_.ReceiveQos2({kSender}, 1, message_, {}, {kSender, 3});
-  gate_.ReleaseQos2(kSender, 1);
-  gate_.Unsubscribe(kSender, {});
+  Claim({});
+  Subscribe(kSender, {});
+  ScanRetained(kSender, 1, "t", {}, 1);
+  SetRetained(message_, {}, {kSender, 2});
+  ReceiveQos2({kSender}, 1, message_, {}, {kSender, 3});
+  ReleaseQos2(kSender, 1);
+  Unsubscribe(kSender, {});
   RunTurn();
   EXPECT_THAT(store_.calls, testing::IsEmpty());
-  EXPECT_EQ(gate_.held().Value(), 8);
+  EXPECT_EQ(held_.Value(), 8);
 
   LearnRoutes();
-  gate_.Release(2, 0);
+  Release(2, 0);
   EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain", "claim"));
-  gate_.End({});
+  End({});
   RunTurn();
   EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain", "claim", "subscribe", "scan", "retain",
                                                  "qos2", "release", "unsubscribe", "end"));
-  EXPECT_EQ(gate_.held().Value(), 0);
+  EXPECT_EQ(held_.Value(), 0);
 }
 
 TEST_F(RequestGateTest, AcknowledgementsAndMessagesForNodesAreNotHeld) {
   Block();
-  gate_.Received(kSender, 1);
-  gate_.Finished(kSender, 1);
-  gate_.Publish(routing::Destination::Node(1), message_, {}, {kSender}, {}, index_.Now(), {});
+  Received(kSender, 1);
+  Finished(kSender, 1);
+  Publish(routing::Destination::Node(1), message_, {}, {kSender}, {}, index_.Now(), {});
   EXPECT_THAT(store_.calls, testing::ElementsAre("received", "finished", "node:"));
 }
 
@@ -136,12 +147,14 @@ TEST_F(RequestGateTest, OnlyMessagesWithoutATicketAreDroppedAtTheBound_G9) {
   Block();
   const SharedBytes payload = SharedBytes::Copy(std::vector<std::uint8_t>(kBacklogMax / 4));
   message_.payload = payload.bytes();
-  for (int sent = 0; sent < 6; ++sent) gate_.SetRetained(message_, payload, {kSender, 0});
-  gate_.SetRetained(message_, payload, {kSender, 2});
-  EXPECT_EQ(gate_.held().Value(), 6);
-  const auto reason = static_cast<std::size_t>(session::DropReason::kHandoffFull);
-  EXPECT_EQ(counters_.dropped.at(reason).Value(), 2U);
-  gate_.Clear();
+  for (int sent = 0; sent < 6; ++sent) SetRetained(message_, payload, {kSender, 0});
+  SetRetained(message_, payload, {kSender, 2});
+  EXPECT_EQ(held_.Value(), 6);
+  EXPECT_EQ(dropped_, 2);
+  int cleared = 0;
+  gate_.Clear([&cleared](Request&& /*request*/) { ++cleared; });
+  EXPECT_EQ(cleared, 6);
+  EXPECT_EQ(held_.Value(), 0);
   LearnRoutes();
   RunTurn();
   EXPECT_THAT(store_.calls, testing::IsEmpty());
@@ -157,19 +170,20 @@ TEST_F(RequestGateTest, AGroupThatTheMatchMissedGoesToOneShardThatGetsTheMessage
   RunTurn();
   LearnRoutes();
   for (const std::uint32_t shard : {0U, 2U, 3U}) SetMembers(shard, 1, 1);
-  gate_.Release(1, 0);
+  Release(1, 0);
   EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain", "2: plain g/t", "3: plain"));
 
   RunTurn();
   store_.calls.clear();
   SetMembers(1, 1, 1);
   publish(3);
+  RunTurn();
   EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain g/t", "2: plain", "3: plain"));
 }
 
 TEST_F(RequestGateTest, AGroupGetsItsCopyAlthoughAMemberJoinsAnEarlierShard_G1) {
   Block();
-  gate_.End({});
+  End({});
   RunTurn();
   EXPECT_FALSE(gate_.busy());
   SetMembers(0, 1, 1);
@@ -182,13 +196,14 @@ TEST_F(RequestGateTest, AGroupGetsItsCopyAlthoughAMemberJoinsAnEarlierShard_G1) 
 
 TEST_F(RequestGateTest, AShardWithoutALeaderStallsRequestsOnlyOnce) {
   Block();
-  gate_.End({});
+  End({});
   RunTurn(1);
   RunTurn(RequestGate::kRouteWaitMs);
   EXPECT_THAT(store_.calls, testing::IsEmpty());
   RunTurn(RequestGate::kRouteWaitMs + 1);
   RunTurn(RequestGate::kRouteWaitMs + 2);
   Block();
+  RunTurn(RequestGate::kRouteWaitMs + 2);
   EXPECT_THAT(store_.calls, testing::ElementsAre("1: plain", "end", "1: plain"));
 }
 

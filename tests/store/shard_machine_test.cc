@@ -35,8 +35,9 @@ TEST(ShardMachine, AStateFromAnotherNodeTakesThePlaceOfItsOwn) {
   StandaloneMembership membership;
   session::Outbox outbox;
   EventAdapter events(with->events);
-  Store store({with->index, with->settings, outbox, with->counters, events, host, membership}, {});
-  const auto machine = std::make_unique<ShardMachine>(ShardLimits{}, *store.shards().front());
+  SharedState shared(with->index, {});
+  Store store({shared, with->settings, outbox, with->counters, events, host, membership}, {});
+  const auto machine = std::make_unique<ShardMachine>(ShardLimits{}, store.shard(0));
   raft::Entry own;
   own.data = SharedBytes::Copy(Retain("old"));
   machine->Apply(own, group::Tag(0));
@@ -67,7 +68,7 @@ TEST(ShardMachine, AStateFromAnotherNodeTakesThePlaceOfItsOwn) {
 
   // Its leader reads the new one.
   machine->LeadershipGained(raft::Term(1));
-  store.requests().ScanRetained(ConnectionHandle(0, 0, 1), 1, "kept", "", 10);
+  store.router().Submit(0, request::ScanRetained{{0, 0, 1}, 1, 10, "kept", ""});
   do {
     store.Run(0);
   } while (store.is_busy());

@@ -62,7 +62,8 @@ class SectionStore final : public TestedStore {
  public:
   SectionStore(const Environment& environment, std::uint32_t retained_stride)
       : events_(environment.events),
-        node_{environment.index,
+        node_{shared_,
+              environment.index,
               environment.settings,
               outbox_,
               environment.counters,
@@ -121,6 +122,7 @@ class SectionStore final : public TestedStore {
   session::StoreEvents& events_;
   RequestAdapter requests_{[this](Request&& request) { leader().Step(request); }};
   session::Outbox outbox_;
+  SharedByLeaders shared_{kShards};
   NodeContext node_;
   LoneLeader lone_{node_, kSection};
 };

@@ -81,7 +81,7 @@ class ClientQuotas : public testing::Test {
   }
   tenancy::Usage ReadUsage() {
     rig_.Pass(seconds(1));
-    return rig_.store().requests().GetLedger()->Read("acme");
+    return rig_.store().shared().ledger.Read("acme");
   }
   std::uint64_t CountRejected(tenancy::Quota quota) {
     return ReadUsage().totals[tenancy::figure::kRejected + quota];

@@ -229,6 +229,29 @@ TEST_F(Ledgers, NodesShareARateByTheirPublishers) {
   }
 }
 
+TEST(Ledger, AddsUpWhatEachLoopCounts) {
+  Ledger ledger(2, /*loops=*/2);
+  std::vector<std::uint32_t> woken;
+  ledger.SetWake([&woken](std::uint32_t loop) { woken.push_back(loop); });
+  ledger.SetNodes(1, {}, 1000);
+  const Tenant tenant{"acme", 1};
+  const Tenant* const row = &tenant;
+  ledger.SetTenants(1, {&row, 1});
+  EXPECT_EQ(woken, (std::vector<std::uint32_t>{0, 1}));
+  for (const std::uint32_t loop : {0U, 1U}) {
+    EXPECT_EQ(ledger.TakeUncounted(loop), std::vector<std::string>{"acme"});
+    ledger.SetStored("acme", {3, 0, 100}, WeighShard(loop), 0, 1000, loop);
+  }
+  EXPECT_EQ(ledger.Read("acme").sessions, 6U);
+
+  ledger.RecountAll(1);
+  EXPECT_FALSE(ledger.HasUncounted(0));
+  EXPECT_TRUE(ledger.HasUncounted(1));
+  ledger.SetStored("acme", {1, 0, 20}, WeighShard(1), 0, 1000, 1);
+  EXPECT_EQ(ledger.Read("acme").sessions, 4U);
+  EXPECT_EQ(ledger.Read("acme").stored_bytes, 120U);
+}
+
 TEST(UsageReport, HasTheBytesOfItsFormat) {
   const std::vector<std::uint8_t> bytes = EncodeReport({3, 4, {{"a", 5, 6, 7, true, {0, 0, 9}}}});
   std::vector<std::uint8_t> expected;

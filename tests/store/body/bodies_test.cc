@@ -294,7 +294,7 @@ class TwoShardsBodies : public EventBodies {
     stream_->Flush(now_ms_);
     if (second_ != nullptr) second_->Flush(now_ms_);
     for (StreamEnd* end : {&from_, &to_})
-      end->bodies.pool.EvictExpired(now_ms_, end->bodies.limits);
+      end->bodies.pool->EvictExpired(now_ms_, end->bodies.limits);
   }
   void DeliverSecond(const session::MessageRef& message) {
     session::Delivery delivery;
@@ -319,7 +319,7 @@ TEST_F(TwoShardsBodies, OnePayloadIsAssembledInOneBufferWhichExpires_G9) {
     now_ms_ += kSmallBodyLimits.cache_ms;
     Settle();
   }
-  EXPECT_EQ(from_.bodies.pool.CountBytes() + to_.bodies.pool.CountBytes(), 0U);
+  EXPECT_EQ(from_.bodies.pool->CountBytes() + to_.bodies.pool->CountBytes(), 0U);
 }
 
 TEST_F(TwoShardsBodies, ATransferSurvivesTheEndOfTheOtherStream) {
@@ -341,7 +341,7 @@ TEST_F(TwoShardsBodies, PayloadsWithTheSameTagAreNotConfused) {
   view.payload = payload;
   const session::MessageRef second(view);
   for (const session::MessageRef& message : {first, second}) {
-    from_.bodies.pool.SetFirstTag(7);
+    from_.bodies.pool->SetFirstTag(7);
     Deliver(1, message);
     Settle();
   }
@@ -363,7 +363,7 @@ TEST_F(TwoShardsBodies, AllCachesTogetherKeepToTheNodesBudget_G9) {
   Settle();
   ASSERT_EQ(events_.messages.size(), 40U);
   EXPECT_EQ(to_.bodies.counters.incoming_bytes.Value(), kBudget / 5);
-  EXPECT_LE(to_.bodies.pool.CountBytes(), std::size_t{kBudget / 5 + kBudget / 10});
+  EXPECT_LE(to_.bodies.pool->CountBytes(), std::size_t{kBudget / 5 + kBudget / 10});
 }
 
 // A proxy and the receiving end of its leader.

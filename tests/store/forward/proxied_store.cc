@@ -74,7 +74,7 @@ class ProxiedStore::Link final : public ShardProxy::Transport {
   EventHandler<Link, &Link::Accept> decoded_{*this};
 };
 
-// Chooses the shard of each request of one node, as RequestRouter does. It reads no floors.
+// Chooses the shard of each request of one node, as ShardChooser does. It reads no floors.
 class ProxiedStore::Router final : public RequestSink {
  public:
   Router(ProxiedStore& owner, NodeNumber node, std::function<void(Event&&)> deliver)
@@ -218,9 +218,11 @@ int ProxiedStore::Lead() {
   leader_tickets_.clear();
   replicas_.clear();
   knows_routes_ = false;
-  node_.reset(new NodeContext{environment_.index, settings, outbox_, environment_.counters, map_,
-                              LeaderOptions(), LiveNodes(kLeaderNode, /*is_standalone=*/false),
-                              format_});
+  node_.reset();
+  shared_.emplace(map_.shards);
+  node_.reset(new NodeContext{*shared_, environment_.index, settings, outbox_,
+                              environment_.counters, map_, LeaderOptions(),
+                              LiveNodes(kLeaderNode, /*is_standalone=*/false), format_});
   node_->nodes.Add(kLeaderNode, {"leader", Incarnation(++term_)});
   node_->nodes.Add(kClientNode, {"clients", client_incarnation_});
   leader_router_ = std::make_unique<Router>(*this, kLeaderNode,

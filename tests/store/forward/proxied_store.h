@@ -104,6 +104,7 @@ class ProxiedStore final : public TestedStore {
   mutable std::optional<StoreCounters> counter_sums_;
 
   // These die with the leaders' node.
+  std::optional<SharedByLeaders> shared_;
   std::unique_ptr<NodeContext> node_;
   std::vector<std::unique_ptr<Replica>> replicas_;
   std::unique_ptr<Router> leader_router_;

@@ -128,8 +128,11 @@ TEST_F(LeaderBodiesTest, ARepeatThatOutlivesItsNodeIsNotQueuedAgain_G2) {
   publish();
   Checkpoint();
   publish();
-  led().node_store().shards()[ShardOf("c", LedStore::kShards)]->leader().LoseNode(NodeNumber(3),
-                                                                                  kSender);
+  led()
+      .node_store()
+      .shard(ShardOf("c", LedStore::kShards))
+      .leader()
+      .LoseNode(NodeNumber(3), kSender);
   Checkpoint();
   EXPECT_THAT(rig().Drain(Connect("c")), testing::ElementsAre(large_));
   ExpectNoBodies();

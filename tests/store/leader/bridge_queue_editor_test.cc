@@ -129,7 +129,7 @@ TEST_F(BridgeQueueEditing, ARestoreTakesTheSessionOverAndKeepsIt) {
   EXPECT_FALSE(rig_.taken_over(restore));
 
   // Packet identifiers are kept beyond mqtt.max_queued_messages.
-  SessionImport import = GetStore().node_store().ImportFor(restore).value();
+  SessionImport import = GetStore().ImportFor(restore).value();
   for (std::uint16_t id = 5; id < 10; ++id) import.QueueReceived(id);
   EXPECT_EQ(rig_.queued(), 5);
 }

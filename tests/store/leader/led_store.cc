@@ -1,5 +1,6 @@
 #include "tests/store/leader/led_store.h"
 
+#include <functional>
 #include <variant>
 
 namespace tern::replica {
@@ -23,8 +24,11 @@ void LedStore::Start() {
   options.leader.wall_offset_ms = storage_.wall_offset_ms;
   options.leader.bodies = storage_.bodies;
   if (!storage_.batches) options.leader.batch_bytes = 0;
-  store_.emplace(Store::Environment{environment_.index, environment_.settings, outbox_,
-                                    environment_.counters, events_, host_, membership_},
+  store_.reset();
+  shared_.emplace(environment_.index, ShardMap{storage_.shards});
+  chooser_.emplace(shared_->map, /*has_peers=*/false);
+  store_.emplace(Store::Environment{*shared_, environment_.settings, outbox_, environment_.counters,
+                                    events_, host_, membership_},
                  options);
   Advance(now_ms_);
   store_->AddGroups();
@@ -34,7 +38,7 @@ void LedStore::Start() {
 
 void LedStore::Submit(Request&& request) {
   const bool is_scan = std::holds_alternative<request::ScanRetained>(request);
-  store_->requests().Submit(std::move(request));
+  chooser_->Route(std::move(request), std::bind_front(&RequestRouter::Submit, &store_->router()));
   if (is_scan) Flush();
 }
 
@@ -48,6 +52,10 @@ void LedStore::PublishUnmatched(const mqtt::MessageView& message, const session:
   }
 }
 
+std::optional<SessionImport> LedStore::ImportFor(net::ConnectionHandle connection) {
+  return store_->shard(chooser_->FindHome(connection)).leader().Edit().ImportFor(connection);
+}
+
 const StoreCounters& LedStore::store_counters() const {
   SumCounters();
   return sums_;
@@ -59,11 +67,11 @@ void LedStore::SumCounters() const {
        {&C::sessions, &C::subscriptions, &C::queued, &C::claims_queued, &C::claims_behind_wills,
         &C::claims_behind_events, &C::retained, &C::presence_retained, &C::retained_bytes,
         &C::retained_deferred, &C::queue_memory, &C::bodies, &C::body_pending_bytes}) {
-    (sums_.*gauge).Set(view().Sum(gauge));
+    (sums_.*gauge).Set(shared_->Sum(gauge));
   }
   for (const auto counter : {&C::pages, &C::wills_published, &C::presence_events,
                              &C::presence_not_retained, &C::sessions_expired}) {
-    (sums_.*counter).Add(view().Sum(counter) - (sums_.*counter).Value());  // Wraps at a restart.
+    (sums_.*counter).Add(shared_->Sum(counter) - (sums_.*counter).Value());  // Wraps at a restart.
   }
 }
 
@@ -83,6 +91,7 @@ void LedStore::Flush() {
   do {
     store_->RequestSweep();
     store_->Run(static_cast<std::uint64_t>(now_ms_));
+    store_->Flush();
   } while (store_->is_busy());
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/store/membership/standalone_membership.h"
+#include "broker/store/shard_chooser.h"
 #include "broker/store/store.h"
 #include "tests/store/contract/tested_store.h"
 #include "tests/store/instant_hosting.h"
@@ -67,6 +68,7 @@ class LedStore final : public TestedStore {
   std::optional<std::int64_t> NextDeadline() const override;
   void Settle() override;
 
+  void Submit(Request&& request);
   // Runs turns until the store waits for its logs. Applies no entry.
   void Flush();
   // Applies so many entries of what is under way and of what comes of it, and no more.
@@ -81,6 +83,8 @@ class LedStore final : public TestedStore {
   void PublishUnmatched(const mqtt::MessageView& message, const session::Origin& origin,
                         const RequestNumber& number = {});
 
+  [[nodiscard]] std::optional<SessionImport> ImportFor(net::ConnectionHandle connection);
+  [[nodiscard]] ShardChooser& chooser() { return *chooser_; }
   [[nodiscard]] Store& node_store() { return *store_; }
   [[nodiscard]] const StoreView& view() const { return store_->view(); }
   [[nodiscard]] TestMembership& membership() { return membership_; }
@@ -88,7 +92,6 @@ class LedStore final : public TestedStore {
 
  private:
   void Start();
-  void Submit(Request&& request);
   void SumCounters() const;
 
   const Environment environment_;
@@ -98,6 +101,8 @@ class LedStore final : public TestedStore {
   session::Outbox outbox_;
   InstantHosting host_;
   TestMembership membership_;
+  std::optional<SharedState> shared_;
+  std::optional<ShardChooser> chooser_;
   std::optional<Store> store_;
   mutable StoreCounters sums_;
   std::int64_t now_ms_ = 0;

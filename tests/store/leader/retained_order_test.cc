@@ -43,10 +43,9 @@ class RetainedOrder : public testing::Test {
   RetainedVersion StoreValue(std::string_view payload, QoS qos = QoS::k1,
                              RequestNumber number = {}) {
     rig_.retained_versions.clear();
-    led().node_store().requests().Submit(
-        request::SetRetained{session::MessageRef(MakeRetainedWrite(payload, qos)),
-                             {ConnectionHandle(0, 0, 1), 1},
-                             number});
+    led().Submit(request::SetRetained{session::MessageRef(MakeRetainedWrite(payload, qos)),
+                                      {ConnectionHandle(0, 0, 1), 1},
+                                      number});
     led().Settle();
     return rig_.retained_versions.at(1);
   }

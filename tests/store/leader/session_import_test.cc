@@ -38,9 +38,7 @@ class SessionImports : public testing::TestWithParam<std::uint32_t> {
     settings.max_queued_messages = messages;
     return settings;
   }
-  SessionImport Import() {
-    return *static_cast<LedStore&>(rig_.tested()).node_store().ImportFor(importer_);
-  }
+  SessionImport Import() { return *static_cast<LedStore&>(rig_.tested()).ImportFor(importer_); }
   std::vector<Delivered> Resume(std::uint64_t sent_up_to) {
     rig_.TakeDeliveries(importer_);
     rig_.End(importer_, false, std::nullopt, sent_up_to);

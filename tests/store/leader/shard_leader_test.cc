@@ -83,13 +83,10 @@ class ShardLeaderTest : public testing::Test {
   routing::Index index_{epochs_};
   session::Outbox outbox_;
   session::Counters counters_;
-  NodeContext node_{index_,
-                    settings_,
-                    outbox_,
-                    counters_,
-                    {},
-                    {},
-                    LiveNodes(NodeNumber(0), /*is_standalone=*/false)};
+  SharedByLeaders shared_{1};
+  NodeContext node_{
+      shared_,   index_, settings_, outbox_,
+      counters_, {},     {},        LiveNodes(NodeNumber(0), /*is_standalone=*/false)};
   LoneLeader lone_{node_, 0};
 };
 

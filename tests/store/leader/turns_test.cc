@@ -41,7 +41,9 @@ TEST(StoreTurns, APublishOfThePreviousIncarnationIsDropped_G4) {
   rig.Subscribe(rig.Claim("c", {.expiry_s = 100}), "t", QoS::k1);
   const net::ConnectionHandle orphan = rig.Claim("publisher", {});
   Store& store = Led(rig).node_store();
-  store.RemoveNode({}, [] {});
+  store.RemoveNode({});
+  store.BeginGeneration(1);
+  Led(rig).chooser().OrphanAll();
   store.AddNode({}, {{}, Incarnation(2), 2});
   store.SetNodeUp({});
   Led(rig).Settle();

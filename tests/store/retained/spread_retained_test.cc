@@ -202,7 +202,7 @@ class ReportingNodes {
   explicit ReportingNodes(RetainedLimits limits) {
     for (std::uint32_t shard = 0; shard < kLayout.shards; ++shard) {
       RetainedBudget& budget = budgets.emplace_back();
-      exchanges.emplace_back(budget);
+      exchanges.emplace_back(budget, life::ShardRange(kLayout.shards));
       budget.Configure(kLayout, limits);
       views.emplace_back(limits).ShareBudget(budget, shard);
       views.back().SetLed(true);

@@ -65,6 +65,7 @@ struct Node {
   Node(peer::SimulatedNet& net, std::uint32_t number, std::uint32_t shards)
       : name("tern-" + std::to_string(number)),
         index(epochs),
+        table(index, shards, kSlice),
         reactor_loop(number * kReactorsPerNode, "reactor", {}),
         publisher(LedHere(), index, routing::SharedStrategy::kRoundRobin, 1, outbox, counters) {
     outbox.AddReactor(reactor_loop, reactors);
@@ -78,6 +79,7 @@ struct Node {
         NodeNumber(number),
         port.get(),
         index,
+        table,
         publisher,
         frames,
         counters,
@@ -85,7 +87,6 @@ struct Node {
         delivered,
         [this](const session::Ticket& ticket) { answers.OnPublished(ticket, true); },
         {},
-        shards,
         kSlice});
     neighbours->Begin(1);
   }
@@ -102,10 +103,15 @@ struct Node {
     Read();
     neighbours->ReleaseWaiters(now_ms);
     neighbours->Flush(now_ms);
+    delivered.Flush();
     port->Flush();
-    outbox.Flush();
     reactor_loop.RunTurn(0);
   }
+  void BecomeLeader(std::uint32_t shard, std::uint64_t term) {
+    EXPECT_TRUE(table.BecomeLeader(shard, term, 1));
+    neighbours->BecomeLeader(shard, term, table.CountStepDowns(shard));
+  }
+  [[nodiscard]] bool KnowsAllShards() const { return !table.has_catch_all(); }
   void Subscribe(std::string_view filter) {
     index.Apply(Change::Add(filter, Destination::Reactor(reactor_loop.id())));
     neighbours->RouteChanged({}, filter);
@@ -148,13 +154,15 @@ struct Node {
   const std::string name;
   routing::EpochDomain epochs;
   routing::Index index;
+  RouteTable table;
   net::WorkerLoop reactor_loop;
   Reactors reactors;
   Answers answers;
   session::Counters counters;
   BodyEnvironment bodies{{.chunk_bytes = 4096, .window_bytes = 8192}, {}};
-  DeliveredItems delivered;
   session::Outbox outbox;
+  DeliveredItems::Table delivered_table{1};
+  DeliveredItems delivered{delivered_table, outbox};
   mqtt::FrameBuilder frames;
   session::Publisher publisher;
   std::deque<std::function<void()>> tasks;
@@ -277,14 +285,11 @@ TEST_F(RouteExchangeTest, NobodyIsAnsweredOrEndsBeforeTheNodeHasTheMessage_G3_G4
   b_.neighbours->AwaitMessagesOf(other, [&] { other_ended = true; });
   for (int i = 0; i < 10; ++i) Steps();
   EXPECT_TRUE(other_ended) << "who has published nothing waits for nobody";
-  bool next_ended = false;
-  b_.neighbours->AwaitMessagesOf({32, 1, 2}, [&] { next_ended = ended; });
-  EXPECT_FALSE(next_ended) << "it has the place of the first one on its reactor";
   EXPECT_FALSE(ended);
   EXPECT_TRUE(b_.answers.published.empty());
   net_.Heal(b_.name, a_.name);
   Steps();
-  EXPECT_TRUE(next_ended);
+  EXPECT_TRUE(ended);
   EXPECT_EQ(b_.answers.published, std::vector<std::uint64_t>{9});
   EXPECT_EQ(a_.reactors.topics.size(), 2U);
 }
@@ -453,23 +458,23 @@ TEST_F(RouteExchangeTest, AMessageForAGroupReachesItsMembersOnly) {
 TEST_F(RouteExchangeTest, UntilTheStoreHasToldItsFiltersEverythingIsForIt_G1) {
   Meet();
   EXPECT_TRUE(b_.Match("anything").contains(kCatchAll));
-  EXPECT_FALSE(b_.neighbours->KnowsAllShards()) << "its outboxes wait (G2)";
+  EXPECT_FALSE(b_.KnowsAllShards()) << "its outboxes wait (G2)";
   a_.index.Apply(Change::Add("durable", LedHere()));
-  a_.neighbours->BecomeLeader(0, 5);
+  a_.BecomeLeader(0, 5);
   EXPECT_FALSE(a_.Match("anything").contains(kCatchAll));
   Steps();
   EXPECT_TRUE(b_.Match("anything").empty());
-  EXPECT_TRUE(b_.neighbours->KnowsAllShards());
+  EXPECT_TRUE(b_.KnowsAllShards());
   EXPECT_TRUE(b_.Match("durable").contains(LedElsewhere()));
 
   // Another node leads: what the first one wanted goes, and never is there a moment without both.
-  a_.neighbours->StepDown(0);
-  a_.neighbours->KeepOwnRoute(0, {}, "durable");
+  a_.table.StepDown(0);
+  a_.table.KeepOwnRoute(0, {}, "durable");
   a_.index.Apply(Change::Remove("durable", LedHere()));
   EXPECT_TRUE(a_.Match("durable").contains(LedElsewhere()));
   EXPECT_TRUE(a_.Match("anything").empty());
   b_.index.Apply(Change::Add("other", LedHere()));
-  b_.neighbours->BecomeLeader(0, 6);
+  b_.BecomeLeader(0, 6);
   b_.Turn(now_ms_);
   EXPECT_TRUE(b_.Match("durable").empty());
   Steps();
@@ -481,7 +486,7 @@ TEST_F(RouteExchangeTest, UntilTheStoreHasToldItsFiltersEverythingIsForIt_G1) {
 TEST_F(RouteExchangeTest, TheCatchAllCoversTheStateTopicsOfBridges_G1) {
   Meet();
   EXPECT_TRUE(b_.Match("$SYS/broker/connection/edge/state").contains(kCatchAll));
-  a_.neighbours->BecomeLeader(0, 5);
+  a_.BecomeLeader(0, 5);
   Steps();
   EXPECT_TRUE(b_.Match("$SYS/broker/connection/edge/state").empty());
 }
@@ -492,7 +497,7 @@ TEST_F(RouteExchangeTest, TheCatchAllCoversEveryDollarTopic_G1) {
   for (const char* topic : topics) {
     EXPECT_TRUE(b_.Match(topic).contains(kCatchAll)) << topic;
   }
-  a_.neighbours->BecomeLeader(0, 5);
+  a_.BecomeLeader(0, 5);
   Steps();
   for (const char* topic : topics) EXPECT_TRUE(b_.Match(topic).empty()) << topic;
 }
@@ -519,13 +524,50 @@ TEST_F(RouteExchangeTest, ANodeIsHeardWhenItsLastSliceIsThere_G3) {
 TEST_F(RouteExchangeTest, AnOfficeThatEndsBeforeAllIsToldLeavesTheCatchAll_G3) {
   Meet();
   a_.AddMany(LedHere());
-  a_.neighbours->BecomeLeader(0, 5);
+  a_.BecomeLeader(0, 5);
   a_.Turn(now_ms_);
-  a_.neighbours->StepDown(0);
+  a_.table.StepDown(0);
   Steps();
   EXPECT_GT(b_.CountMany(LedElsewhere()), 0);
   EXPECT_LT(b_.CountMany(LedElsewhere()), kMany);
   EXPECT_TRUE(b_.Match("anything").contains(kCatchAll));
+}
+
+// In these three, the table has what a shard's own thread has done, and the exchange hears late.
+TEST_F(RouteExchangeTest, AChangeThatIsLookedUpAfterAStepDownWithdrawsNoRoute_G3) {
+  Meet();
+  a_.index.Apply(Change::Add("durable", LedHere()));
+  a_.BecomeLeader(0, 5);
+  Steps();
+  a_.table.StepDown(0);
+  a_.index.Apply(Change::Remove("durable", LedHere()));
+  a_.neighbours->StoreRouteChanged(0, {}, "durable");
+  Steps();
+  EXPECT_TRUE(b_.Match("durable").contains(LedElsewhere()));
+}
+
+TEST_F(RouteExchangeTest, ALeadershipThatHasEndedAlreadyIsNotAdvertised_G3) {
+  Meet();
+  ASSERT_TRUE(a_.table.BecomeLeader(0, 5, 1));
+  a_.table.StepDown(0);
+  a_.neighbours->BecomeLeader(0, 5, /*step_downs=*/0);
+  Steps();
+  EXPECT_FALSE(b_.KnowsAllShards());
+}
+
+TEST_F(RouteExchangeTest, AFullSetDoesNotContinueIntoTheNextLeadership_G3) {
+  Meet();
+  a_.AddMany(LedHere());
+  a_.BecomeLeader(0, 5);
+  a_.Turn(now_ms_);
+  a_.table.StepDown(0);
+  ASSERT_TRUE(a_.table.BecomeLeader(0, 7, 1));
+  Steps();
+  EXPECT_FALSE(b_.KnowsAllShards());
+  a_.neighbours->BecomeLeader(0, 7, /*step_downs=*/1);
+  Steps();
+  EXPECT_TRUE(b_.KnowsAllShards());
+  EXPECT_EQ(b_.CountMany(LedElsewhere()), kMany);
 }
 
 TEST_F(RouteExchangeTest, TheSweepOfANodesRoutesSparesThoseOfItsNextLife_G3) {
@@ -565,12 +607,12 @@ TEST_F(ManyShardsTest, TheyShareOneScanOfTheIndex) {
   Meet();
   for (std::uint32_t shard = 0; shard < kShards; ++shard) {
     a_.index.Apply(Change::Add(std::to_string(shard), LedHere(shard)));
-    a_.neighbours->BecomeLeader(shard, 1);
+    a_.BecomeLeader(shard, 1);
     if (shard == kShards / 2) Steps(20);  // The others join in the middle of a lap.
   }
   // A lap is about 100 slices, each a round trip of a few steps.
-  for (int step = 0; step < 3000 && !b_.neighbours->KnowsAllShards(); ++step) Steps(1);
-  ASSERT_TRUE(b_.neighbours->KnowsAllShards());
+  for (int step = 0; step < 3000 && !b_.KnowsAllShards(); ++step) Steps(1);
+  ASSERT_TRUE(b_.KnowsAllShards());
   for (std::uint32_t shard = 0; shard < kShards; ++shard) {
     ASSERT_EQ(b_.Match(std::to_string(shard)), std::set{LedElsewhere(shard)});
   }
@@ -580,12 +622,12 @@ TEST_F(ManyShardsTest, TheyShareOneScanOfTheIndex) {
 TEST_F(RouteExchangeTest, AnOfficeThatEndsLateTakesNothingFromTheNextOne_G1) {
   Meet();
   a_.index.Apply(Change::Add("durable", LedHere()));
-  a_.neighbours->BecomeLeader(0, 5);
+  a_.BecomeLeader(0, 5);
   Steps();
   b_.index.Apply(Change::Add("durable", LedHere()));
-  b_.neighbours->BecomeLeader(0, 6);
+  b_.BecomeLeader(0, 6);
   Steps();
-  a_.neighbours->StepDown(0);
+  a_.table.StepDown(0);
   a_.index.Apply(Change::Remove("durable", LedHere()));
   Steps();
   EXPECT_TRUE(a_.Match("durable").contains(LedElsewhere()));

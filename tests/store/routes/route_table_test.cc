@@ -39,7 +39,7 @@ class RouteTableTest : public testing::Test {
     table_.ReceiveRoute(node, kShard, {{}, filter, 0, 0});
   }
   void End(NodeNumber node) {
-    table_.ReceiveEnd(node, kShard);
+    table_.ReceiveEnd(node, 0);
     Settle();
   }
   void Settle() {
@@ -85,7 +85,7 @@ TEST_F(RouteTableTest, TakesOnlyAdditionsFromADeposedLeader_G3) {
   Add(kFirst, "unsubscribed");
   table_.ReceiveRoute(kSecond, kShard, {"g", "t", 1, 2});
   table_.ReceiveRoute(kFirst, kShard, {"g", "t", 7, 7});
-  table_.ReceiveEnd(kFirst, kShard);
+  table_.ReceiveEnd(kFirst, 0);
   End(kSecond);
   Add(kFirst, "too late");
   EXPECT_EQ(Count("late") + Count("unsubscribed") + Count("too late"), 0U);
@@ -95,7 +95,7 @@ TEST_F(RouteTableTest, TakesOnlyAdditionsFromADeposedLeader_G3) {
 TEST_F(RouteTableTest, TheNextLeaderStopsTheSweep_G3) {
   Begin(kSecond, 6);
   for (int i = 0; i < kFilters; ++i) Add(kSecond, std::to_string(i));
-  table_.ReceiveEnd(kSecond, kShard);
+  table_.ReceiveEnd(kSecond, 0);
   table_.Sweep();
   ASSERT_TRUE(table_.busy());
   Begin(kFirst, 7);
@@ -106,7 +106,7 @@ TEST_F(RouteTableTest, TheNextLeaderStopsTheSweep_G3) {
 TEST_F(RouteTableTest, ALeaderThatStepsDownKeepsItsSubscriptionsAsRoutes_G3) {
   index_.Apply(routing::Change::Add("own", kLedHere));
   index_.Apply(routing::Change::Shared("g", "t", kLedHere, 1, 3));
-  table_.BecomeLeader(0, 6);
+  ASSERT_TRUE(table_.BecomeLeader(0, 6, 0));
   table_.KeepOwnRoute(0, {}, "unsubscribed");
   table_.StepDown(0);
   table_.KeepOwnRoute(0, {}, "own");
@@ -131,8 +131,18 @@ TEST_F(RouteTableTest, DistrustsRoutesThatASubackMayHaveSkipped_G3) {
   table_.RemovePeer(kSecond);
   Begin(kFirst, 7);
   EXPECT_FALSE(table_.has_catch_all());
-  table_.BeginIncarnation();
+  table_.BeginIncarnation(1);
   EXPECT_TRUE(table_.has_catch_all());
+}
+
+// A shard's thread may be behind the first one, or ahead of it.
+TEST_F(RouteTableTest, RefusesALeaderOfAnotherIncarnation_G3) {
+  table_.BeginIncarnation(2);
+  EXPECT_FALSE(table_.BecomeLeader(0, 9, 1));
+  EXPECT_FALSE(table_.BecomeLeader(0, 9, 3));
+  EXPECT_TRUE(table_.has_catch_all());
+  EXPECT_TRUE(table_.BecomeLeader(0, 6, 2));
+  EXPECT_FALSE(table_.has_catch_all());
 }
 
 TEST(PeerRecords, RoutesHaveTheBytesOfFormat9) {
