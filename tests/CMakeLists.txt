@@ -84,6 +84,13 @@ function(tern_test name)
   endif()
 endfunction()
 
+# These run with three shard threads. The others keep the default, which is one on a small node.
+set(TERN_TESTS_WITH_WORKERS
+  accounts.tenants accounts.users definitions.nodes
+  integration.admin_api integration.bridge_queue integration.cluster_admin integration.feed
+  integration.search integration.sys integration.tenant_quotas sink.http
+  ternctl.backup ternctl.bridge ternctl.explain ternctl.sinks ternctl.stream_backup ternctl.streams)
+
 # tern_python_test(NAME FILE TIMEOUT seconds LABELS ... [ENVIRONMENT NAME=value ...] [PROPERTIES ...])
 #
 # One file of unittest cases, which find the broker in TERNMQ. Each case is a ctest of its own, named
@@ -92,6 +99,9 @@ endfunction()
 function(tern_python_test name file)
   cmake_parse_arguments(PARSE_ARGV 2 arg "" "TIMEOUT" "LABELS;ENVIRONMENT;PROPERTIES")
   list(APPEND arg_ENVIRONMENT TERNMQ=$<TARGET_FILE:ternmq> PYTHONDONTWRITEBYTECODE=1)
+  if(name IN_LIST TERN_TESTS_WITH_WORKERS)
+    list(APPEND arg_ENVIRONMENT TERNMQ_TEST_WORKERS=3)
+  endif()
   list(TRANSFORM arg_PROPERTIES REPLACE ".+" "[=[\\0]=]")
   list(JOIN arg_PROPERTIES " " properties)
   set(stem ${CMAKE_CURRENT_BINARY_DIR}/${name})

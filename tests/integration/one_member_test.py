@@ -18,7 +18,7 @@ class OneMember(unittest.TestCase):
 
     def test_it_uses_workers_survives_a_crash_and_grows_without_a_restart(self):
         [settings] = cluster_settings(1)
-        first = self.enterContext(BrokerProcess({**settings, "node.workers": 2, "node.worker_batch": 0}))
+        first = self.enterContext(BrokerProcess({**settings, "node.workers": 2}))
         reader = self.connect(first, client_id="reader", props=DURABLE)
         reader.subscribe("t", qos=1)
         reader.disconnect()

@@ -1,4 +1,4 @@
-"""A single node groups its shards by store worker, which clients must not notice."""
+"""A single node groups its shards by thread, which clients must not notice."""
 
 import unittest
 
@@ -27,7 +27,7 @@ class SingleNodeWorkers(unittest.TestCase):
         self.assertEqual(node.metric("ternmq_store_workers"), workers)
 
     def test_large_messages_stay_apart_when_the_number_of_workers_changes(self):
-        node = self.enterContext(BrokerProcess({"node.worker_batch": 0, "mqtt.max_packet_size": "2MiB"}))
+        node = self.enterContext(BrokerProcess({"mqtt.max_packet_size": "2MiB"}))
         for number in range(READERS):
             reader = self.connect(node, client_id=f"reader-{number}", props=DURABLE)
             reader.subscribe(f"t/{number}", qos=1)
@@ -44,7 +44,7 @@ class SingleNodeWorkers(unittest.TestCase):
                 reader.expect_publish(make_payload(workers, number))
 
     def test_retained_messages_of_all_sets_come_in_the_order_of_their_topics(self):
-        node = self.enterContext(BrokerProcess({"node.workers": 4, "node.worker_batch": 0}))
+        node = self.enterContext(BrokerProcess({"node.workers": 4}))
         names = [f"{number:03}" for number in range(300)]
         publisher = self.connect(node)
         for name in reversed(names):

@@ -42,9 +42,9 @@ STOP_DEADLINE_S = 5.0
 
 # Sanitizer builds run five to fifteen times slower; ctest sets this for them.
 SLOWNESS = float(os.environ.get("TERNMQ_TEST_SLOWNESS", "1"))
-# Runs any test with this many store workers, which fork for the least work.
+# Runs any test with this many shard threads.
 WORKERS = int(os.environ.get("TERNMQ_TEST_WORKERS", "0"))
-WORKER_SETTINGS = {"node.workers": WORKERS, "node.worker_batch": 0} if WORKERS else {}
+WORKER_SETTINGS = {"node.workers": WORKERS} if WORKERS else {}
 
 
 def broker_program():

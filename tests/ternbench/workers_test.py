@@ -1,4 +1,4 @@
-"""Store workers under real load, and the floor program. ternbench verifies every message."""
+"""Shard threads under real load, and the floor program. ternbench verifies every message."""
 
 import os
 import subprocess
@@ -16,7 +16,6 @@ from tools.benchmarks.harness.floor import run_floor  # noqa: E402
 from tools.benchmarks.harness.process import count_store_threads  # noqa: E402
 
 TERNBENCH = Path(os.environ["TERNBENCH"])
-FORKS = "ternmq_store_parallel_turns_total"
 DEADLINE_S = 60
 
 
@@ -32,21 +31,13 @@ class Workers(LoadTest):
         wait_for(lambda: are_leaders_spread(nodes), "a leader for each shard", DEADLINE_S)
 
     def test_three_nodes_deliver_everything_once_and_in_order(self):
-        with Cluster(3, {"node.workers": 3, "node.worker_batch": 0}) as nodes:
+        with Cluster(3, {"node.workers": 3}) as nodes:
             self.await_leaders(nodes)
             self.run_load(nodes, "one-to-one -c 48 -w 16 --qos 1 --durable --cross")
             self.run_load(nodes, "one-to-one -c 48 -w 4 --qos 2 --durable --cross --payload 5000")
             self.run_load(nodes, "connect -c 50 --durable --subscribe")
             for node in nodes:
-                self.assertGreater(node.metric(FORKS), 0)
-
-    def test_only_a_heavy_load_wakes_the_workers(self):
-        with Cluster(2, {"node.workers": 2}) as nodes:
-            self.await_leaders(nodes)
-            self.run_load(nodes, "one-to-one -c 2 -w 1 --qos 1 --durable")
-            self.assertEqual(nodes[0].metric(FORKS), 0)
-            self.run_load(nodes, "one-to-one -c 100 -w 64 --qos 1 --durable")
-            self.assertGreater(nodes[0].metric(FORKS), 0)
+                self.assertEqual(count_store_threads(node.process.pid), 3)
 
     def test_the_number_follows_the_reactors_and_ends_at_the_shards(self):
         cases = (({"node.threads": 2}, 1), ({"node.threads": 12}, 3), ({"node.workers": 9, "cluster.shards": 2}, 2))
@@ -54,13 +45,13 @@ class Workers(LoadTest):
             with self.subTest(settings), Cluster(2, settings) as nodes:
                 self.assertEqual(nodes[0].metric("ternmq_store_workers"), expected)
                 self.assertEqual(count_store_threads(nodes[0].process.pid), expected)
+                self.assertEqual(nodes[0].metric("ternmq_store_parallel_turns_total") > 0, expected > 1)
 
     def test_a_single_node_delivers_everything_once_and_in_order(self):
         with BrokerProcess({"node.threads": 12}) as node:
             self.assertEqual(count_store_threads(node.process.pid), 3)
             self.run_load([node], "one-to-one -c 100 -w 64 --qos 1 --durable")
             self.run_load([node], "one-to-one -c 48 -w 16 --qos 2 --durable --payload 5000")
-            self.assertGreater(node.metric(FORKS), 0)
 
 
 class Floor(LoadTest):
