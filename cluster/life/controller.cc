@@ -57,6 +57,11 @@ void Controller::Turn(std::uint64_t now_ms) {
   has_changed_ = false;
 }
 
+bool Controller::IsSteady() const {
+  return !leadership_ && lease_until_ms_ > now_ms_ + options_.lease.lease_ms / 2 &&
+         stalls_.silent_ms() < StallDetector::kStalledMs / 2;
+}
+
 void Controller::MergeReports() {
   store_ = loops_.front().last;
   stalls_ = {};

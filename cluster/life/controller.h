@@ -43,8 +43,9 @@ class Controller final : private DirectoryMachine::Owner {
   [[nodiscard]] std::unique_ptr<group::Machine> MakeMachine();
   void Attach(group::Host& host);
 
-  // Some twenty times a second, after the host has received.
+  // After the host has received: twenty times a second, or with the host's ticks while IsSteady().
   void Turn(std::uint64_t now_ms);
+  [[nodiscard]] bool IsSteady() const;
   void Receive(const std::string& node, const SharedBytes& bytes, std::uint64_t now_ms);
 
   // May be lost.

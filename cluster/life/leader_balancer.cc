@@ -15,6 +15,8 @@ constexpr std::uint64_t kHeadStartMs = 50;
 constexpr std::uint64_t kLinkRecheckMs = 100;
 // Committed entries that a replica may lack when it is made the leader.
 constexpr std::uint64_t kTransferLagMax = 256;
+// Older nodes would become quiet and never notice that their leader has stalled.
+constexpr directory::FormatVersion kWatchesQuietGroups(12);
 
 }  // namespace
 
@@ -29,12 +31,20 @@ void LeaderBalancer::UpdatePlacement() {
   candidates_ = directory::ListPreferredLeaders(member_.directory());
 }
 
-void LeaderBalancer::RankNodes() {
-  if (follows_directory()) return;
+bool LeaderBalancer::RankNodes() {
+  if (follows_directory()) return false;
+  failed_before_.swap(failed_);
+  failed_.clear();
   ranks_.fill(Rank::kIneligible);
   for (const auto& [id, node] : member_.directory().nodes().all()) {
-    if (!node.Gone()) ranks_.at(directory::PlaceOf(id)) = RankNode(node);
+    if (node.Gone()) continue;
+    const Rank rank = RankNode(node);
+    ranks_.at(directory::PlaceOf(id)) = rank;
+    if (rank == Rank::kIneligible || (rank != Rank::kEligible && member_.IsDemoted(id))) {
+      failed_.push_back(id);
+    }
   }
+  return failed_ != failed_before_;
 }
 
 LeaderBalancer::Rank LeaderBalancer::RankNode(const directory::Node& node) const {
@@ -93,9 +103,26 @@ NodeId LeaderBalancer::ChooseByRank(std::uint32_t shard) const {
   return best;
 }
 
-void LeaderBalancer::Balance(std::uint64_t now_ms) {
+void LeaderBalancer::Balance(std::uint64_t now_ms, bool is_stopping) {
   RecheckLinks(now_ms);
-  for (std::uint32_t shard = range_.first; shard < range_.end; ++shard) BalanceShard(shard, now_ms);
+  const bool allows_quiet = failed_.empty() && !is_stopping && !follows_directory() &&
+                            member_.directory().GetFormat() >= kWatchesQuietGroups;
+  for (std::uint32_t shard = range_.first; shard < range_.end; ++shard) {
+    WatchQuietGroup(raft::GroupId(shard + 1ULL), allows_quiet);
+    BalanceShard(shard, now_ms);
+  }
+}
+
+void LeaderBalancer::WatchQuietGroup(raft::GroupId group, bool allows_quiet) {
+  raft::Core& core = host_->Find(group)->core();
+  if (core.Quiet() && !allows_quiet) host_->Touch(group);
+  core.AllowQuiet(allows_quiet);
+  if (!core.IsLeaderQuiet()) return;
+  // Noticing the failure has taken the place of the election timeout.
+  for (const NodeId node : failed_) {
+    const raft::ReplicaId replica = FindReplica(node, group);
+    if (replica != raft::kNoReplica) host_->PeerDown(replica, group);
+  }
 }
 
 void LeaderBalancer::BalanceShard(std::uint32_t shard, std::uint64_t now_ms) {

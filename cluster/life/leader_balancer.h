@@ -3,6 +3,7 @@
 // Every shard thread runs one and acts on its own replicas only: the preferred leader campaigns,
 // and any other leader transfers to it. The only shard of a cluster follows the directory's leader,
 // as nodes of release 0.7 expect. A broken link starts elections without waiting for a timeout.
+// It also watches the leaders of quiet groups, which send no heartbeats (README.md).
 //
 // Home: the thread of the host.
 #pragma once
@@ -38,10 +39,11 @@ class LeaderBalancer {
 
   // Nodes or replicas have changed in the directory.
   void UpdatePlacement();
-  // In every turn, before GetPreferredLeader() and Balance().
-  void RankNodes();
-  // Campaigns and transfers; some twenty times a second.
-  void Balance(std::uint64_t now_ms);
+  // In every turn, before GetPreferredLeader() and Balance(). True if a node has failed or
+  // recovered, so that Balance() is due.
+  [[nodiscard]] bool RankNodes();
+  // Campaigns and transfers; up to twenty times a second.
+  void Balance(std::uint64_t now_ms, bool is_stopping);
   void OnLinkDown(const std::string& name, std::uint64_t now_ms);
   // The directory has a leader in a new term, which the only shard follows.
   void OnDirectoryLeader(NodeId leader);
@@ -69,6 +71,7 @@ class LeaderBalancer {
   // This node leads the shard, and `preferred` lacks too much of its log to take over at once.
   [[nodiscard]] bool AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const;
   void BalanceShard(std::uint32_t shard, std::uint64_t now_ms);
+  void WatchQuietGroup(raft::GroupId group, bool allows_quiet);
   void RecheckLinks(std::uint64_t now_ms);
   void Suspect(const directory::Node& node, bool led_directory);
   // In the shards that `node` leads.
@@ -81,6 +84,8 @@ class LeaderBalancer {
   // By shard, in order of preference; empty until the directory is known.
   std::vector<std::vector<NodeId>> candidates_;
   std::array<Rank, directory::kNodesMax> ranks_{};  // by directory::PlaceOf()
+  std::vector<NodeId> failed_;                      // ineligible or demoted
+  std::vector<NodeId> failed_before_;
   // By shard: since when it has had no leader; 0 if it has one.
   std::vector<std::uint64_t> leaderless_since_ms_;
   std::vector<bool> leads_;  // by shard: the last result of DecideToLead()

@@ -219,6 +219,11 @@ void Core::Wake() {
   if (role_ == Role::kLeader) BroadcastHeartbeat(false);
 }
 
+void Core::AllowQuiet(bool allows) {
+  allows_quiet_ = allows;
+  if (!allows) Wake();
+}
+
 void Core::PeerDown(ReplicaId peer) {
   if (halt_) return;
   Wake();

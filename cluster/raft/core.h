@@ -125,11 +125,15 @@ class Core {
   void PeerDown(ReplicaId peer);
   // Ends quietness; ticks are needed again.
   void Wake();
+  // While one member disallows it, the group does not stay quiet. Allowed at first.
+  void AllowQuiet(bool allows);
   // Stands for election now (pre-vote first), if it may.
   void Campaign();
 
   // True while Tick() is not needed.
   [[nodiscard]] bool Quiet() const { return quiet_; }
+  // The leader's last message made this follower quiet, so its timer has missed some silence.
+  [[nodiscard]] bool IsLeaderQuiet() const { return is_leader_quiet_; }
   [[nodiscard]] bool HasReady() const;
   [[nodiscard]] Ready TakeReady();
 
@@ -257,6 +261,8 @@ class Core {
   bool replicate_ = false;    // some member may be owed an append
 
   bool quiet_ = false;
+  bool allows_quiet_ = true;
+  bool is_leader_quiet_ = false;
 
   // Towards the host.
   HardState stored_;  // as handed out last

@@ -22,6 +22,7 @@ Refusal Core::FollowLeader(ReplicaId leader) {
   if (leader_ != kNoReplica && leader_ != leader) return Refusal::kSecondLeader;
   if (role_ != Role::kFollower) BecomeFollower(term_, leader);
   leader_ = leader;
+  is_leader_quiet_ = false;
   timer_.Restart();
   return Refusal::kNone;
 }
@@ -71,9 +72,9 @@ void Core::OnHeartbeat(const Message& message) {
   if (message.commit > log_.Last()) return Stop(Halt::kLogLost);
   log_.CommitTo(message.commit);
   const bool has_all = log_.Last() == message.commit && log_.Stable() == log_.Last();
-  if (message.quiet && has_all) {
+  if (message.quiet && has_all && allows_quiet_) {
     if (!quiet_) ++counters_.times_quiet;
-    quiet_ = true;
+    quiet_ = is_leader_quiet_ = true;
     log_.DropCache();
     return;
   }

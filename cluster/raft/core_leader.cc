@@ -29,7 +29,7 @@ void Core::TickLeader() {
 }
 
 bool Core::MaybeGoQuiet() {
-  if (config_.quiet_ticks == 0) return false;
+  if (config_.quiet_ticks == 0 || !allows_quiet_) return false;
   const LogIndex last = log_.Last();
   const auto has_all = [&](const Progress& member) { return member.match() == last; };
   const bool idle = TermOpen() && log_.Applied() == last && !transfer_ && reads_.pending() == 0 &&

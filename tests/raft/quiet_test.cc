@@ -210,6 +210,34 @@ TEST(RaftQuiet, OneThatIsNotReadySaysSoAndTheLeaderStaysAwakeForIt) {
   EXPECT_TRUE(group.net().front().refused) << "not quiet";
 }
 
+TEST(RaftQuiet, OneMemberKeepsTheGroupAwakeWithoutAnElection) {
+  for (const std::uint64_t id : {1U, 2U}) {
+    Harness group = QuietGroup(3);
+    const Term term = Of(group, 1).term;
+    group.core(id).AllowQuiet(false);
+    for (int tick = 0; tick < 50; ++tick) {
+      group.Run(1);
+      ASSERT_FALSE(group.core(1).Quiet() || group.core(2).Quiet()) << id;
+    }
+    group.core(id).AllowQuiet(true);
+    group.Run(kQuietTicks);
+    EXPECT_TRUE(AllQuiet(group));
+    EXPECT_EQ(Of(group, 1).term, term);
+    group.core(id).AllowQuiet(false);
+    EXPECT_FALSE(group.core(id).Quiet());
+  }
+}
+
+TEST(RaftQuiet, AWokenFollowerRemembersTheSilenceUntilItHearsTheLeader) {
+  Harness group = QuietGroup(3);
+  group.Run(kQuietTicks);
+  group.core(2).Wake();
+  EXPECT_TRUE(group.core(2).IsLeaderQuiet());
+  group.core(1).Wake();
+  group.Settle();
+  EXPECT_FALSE(group.core(2).IsLeaderQuiet());
+}
+
 TEST(RaftQuiet, AGroupOfOneIsQuietToo) {
   Harness group = QuietGroup(1);
   group.Run(kQuietTicks);

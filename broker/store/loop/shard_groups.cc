@@ -14,10 +14,13 @@ namespace {
 
 // Where the I/O pool has no place for a page, it is asked again after this.
 constexpr std::uint64_t kPageAgainMs = 20;
-// The groups of a standalone node have no followers, so they stop ticking when they are idle.
-constexpr std::uint32_t kStandaloneQuietTicks = 10;
+// An idle shard stops ticking. In a cluster, life::LeaderBalancer must allow it.
+constexpr std::uint32_t kQuietTicks = 10;
 // The loop still turns this often, for what its other users poll.
 constexpr std::uint64_t kIdleTurnMs = 1000;
+constexpr std::uint64_t kClusterIdleTurnMs = life::StallDetector::kStalledMs / 5;
+// Lease renewals cause further heartbeats.
+constexpr std::uint32_t kDirectoryHeartbeatTicks = 2;
 
 }  // namespace
 
@@ -69,7 +72,11 @@ void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> 
   setup.config.limits = backing_.limits;
   // Records between nodes wait for the directory's entries, so those must not be delayed.
   setup.config.piggybacks_commit = peers_ && group != directory::kGroup;
-  if (!peers_) setup.config.quiet_ticks = kStandaloneQuietTicks;
+  if (peers_ && group == directory::kGroup) {
+    setup.config.heartbeat_ticks = kDirectoryHeartbeatTicks;
+  } else {
+    setup.config.quiet_ticks = kQuietTicks;
+  }
   if (!peers_ || peers_->record.OfFounders()) {
     std::vector<raft::ReplicaId> founders;
     const std::size_t count = peers_ ? peers_->record.founders.size() : 1;
@@ -87,7 +94,8 @@ void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> 
 
 void ShardGroups::Submit() {
   host_.Submit();
-  const std::uint64_t wait_ms = pages_.Begin() ? kIdleTurnMs : kPageAgainMs;
+  const std::uint64_t idle_ms = peers_ ? kClusterIdleTurnMs : kIdleTurnMs;
+  const std::uint64_t wait_ms = pages_.Begin() ? idle_ms : kPageAgainMs;
   loop_.timers().Arm(timer_,
                      std::min(host_.NextTurn().value_or(UINT64_MAX), loop_.now_ms() + wait_ms));
 }

@@ -193,7 +193,7 @@ void ClusterMembership::Poll() {
   member_.Turn(polled_ms_);
   transfers_->Turn(polled_ms_);
   port_.SetDirectoryIndex(member_.view().applied.raw());
-  balancer_.RankNodes();
+  if (balancer_.RankNodes()) balanced_ms_ = 0;
   if (balancer_.follows_directory()) FollowDirectoryLeader();
   if (polled_ms_ < balanced_ms_ + kBalanceMs) return;
   balanced_ms_ = polled_ms_;
@@ -277,7 +277,7 @@ void ClusterMembership::BalanceLeaders() {
   } else if (duty_ == directory::Node::Duty::kLeaving && member_.MayGo()) {
     environment_.on_left();
   }
-  balancer_.Balance(balanced_ms_);
+  balancer_.Balance(balanced_ms_, departure_.has_begun());
 }
 
 // ---- Nodes ------------------------------------------------------------------------------------
@@ -312,6 +312,7 @@ void ClusterMembership::OnNodes() {
   if (!directory.founded()) return;
   balanced_ms_ = 0;  // Who is to lead what may have changed.
   balancer_.UpdatePlacement();
+  links_.clear();
   store_->SetFormat(directory.GetFormat(), GetRequiredSeal(directory));
   store_->node().compares_replicas = directory.nodes().Up().size() > 1;
   const auto& nodes = directory.nodes().all();
@@ -357,13 +358,17 @@ std::string ClusterMembership::Ask(std::string_view name, directory::Node::Duty 
 }
 
 bool ClusterMembership::IsLinked(directory::NodeId node) const {
-  const std::shared_ptr<peer::Link> link = environment_.channel.Find(member_.NameOf(node));
+  std::shared_ptr<peer::Link>& link = links_[node];
+  // The channel may have replaced a link that is down.
+  if (!link || !link->Up(kLane)) {
+    link = environment_.channel.Find(member_.NameOf(node));
+    if (!link || !link->Up(kLane)) return false;
+  }
   // In both directions, or a node would be marked up and then down, because its peers lack its
   // routes. A node that is down exchanges none, and stays down while one of its threads hangs. The
   // other threads must still transfer their shards.
-  return link && link->Up(kLane) &&
-         (member_.incarnation().raw() == 0 ||
-          store_->shard_environment().peers.IsSynced(NumberOf(node)));
+  return member_.incarnation().raw() == 0 ||
+         store_->shard_environment().peers.IsSynced(NumberOf(node));
 }
 
 void ClusterMembership::AwaitRoutes(net::ConnectionHandle connection) {

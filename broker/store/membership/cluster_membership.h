@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -92,7 +93,10 @@ class ClusterMembership final : public Membership, private life::Member::Listene
   // All groups have been added, and have had no turn.
   void Open();
   // Transfers the leaderships and deregisters. Turns must go on until Gone().
-  void Leave() { departure_.Begin(); }
+  void Leave() {
+    departure_.Begin();
+    balanced_ms_ = 0;
+  }
   [[nodiscard]] bool Gone() const { return departure_.IsComplete(); }
 
   // The next five are for the first thread's.
@@ -166,6 +170,7 @@ class ClusterMembership final : public Membership, private life::Member::Listene
   std::uint64_t followed_term_ = 0;                            // of the directory
   std::uint64_t balanced_ms_ = 0;
   std::uint64_t polled_ms_ = 0;
+  mutable std::map<directory::NodeId, std::shared_ptr<peer::Link>> links_;  // a cache
   Gauge leads_;
 };
 

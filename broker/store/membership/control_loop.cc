@@ -80,7 +80,7 @@ bool ControlLoop::OnTurn(std::uint64_t now_ms) {
   transfers_->Turn(lease_ms);
   hosting_->Submit();
   transport_.Flush();
-  loop_.ArmAfter(timer_, kControlTurnMs);
+  if (!controller_.IsSteady()) loop_.ArmAfter(timer_, kControlTurnMs);
   return false;
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -507,6 +508,44 @@ TEST(ClusterLeaders, AShardIsServedWhileItsPreferredLeaderCatchesUp_G8) {
   s.Release();
   EXPECT_TRUE(s.Comes([&] { return s.LeadsSessionOf(preferred, *name); }));
   EXPECT_TRUE(s.Finish().empty());
+}
+
+// Shards of three nodes become quiet, `fail` hits the leader of one, and another node takes over.
+void ExpectQuietShardToFailOver(const std::function<void(Scene&)>& fail, Micros within) {
+  log::SetLevel(log::Level::kError);
+  Nodes::Options options;
+  options.count = options.shards = 3;
+  options.step_max = 2 * kMillisecond;
+  options.each.loops_min = options.each.loops_max = 2;
+  int shard_messages = 0;
+  Scene s(options, 1, false);
+  s.Run(5 * kSecond);
+  s.LoseRaftMessages([&](Scene::Place, const raft::Message& message) {
+    if (message.group != directory::kGroup) ++shard_messages;
+    return false;
+  });
+  s.Run(kSecond);
+  EXPECT_EQ(shard_messages, 0);
+  fail(s);
+  EXPECT_TRUE(s.Comes([&] { return s.LeadsSubject(s.other(0)); }, within));
+  EXPECT_TRUE(s.Finish().empty());
+}
+
+TEST(ClusterQuietShards, FailOverAtOnceAfterACrash) {
+  ExpectQuietShardToFailOver([](Scene& s) { s.Kill(s.leader()); }, 500 * kMillisecond);
+}
+
+TEST(ClusterQuietShards, FailOverAsSoonAsAStallIsAnnounced) {
+  ExpectQuietShardToFailOver([](Scene& s) { s.StallStore(s.leader(), 2 * kSecond); },
+                             1500 * kMillisecond);
+}
+
+TEST(ClusterQuietShards, FailOverAsSoonAsTheLinksBreak) {
+  const auto isolate = [](Scene& s) {
+    s.Cut(s.leader(), s.other(0));
+    s.Cut(s.leader(), s.other(1));
+  };
+  ExpectQuietShardToFailOver(isolate, 2500 * kMillisecond);
 }
 
 }  // namespace
