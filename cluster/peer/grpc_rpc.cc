@@ -317,9 +317,13 @@ class GrpcRpc : public Rpc {
                                Milliseconds(options_.handshake_max));
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 100);
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
-    AskWhenSilent([&](const char* name, int value) { builder.AddChannelArgument(name, value); });
+    // The dialler's ping comes first, and tells both ends that the connection is alive.
+    const auto ping_after =
+        options_.silence_ask + (options_.silence_end - options_.silence_ask) / 10;
+    SetCommonArguments(
+        ping_after, [&](const char* name, int value) { builder.AddChannelArgument(name, value); });
     events_.Set(builder.AddCompletionQueue());
-    Status bound = listener_.Bind(options_.listen, options_.silence_end - options_.silence_ask,
+    Status bound = listener_.Bind(options_.listen, options_.silence_end - ping_after,
                                   credentials_.Server(), builder);
     if (bound.ok()) server_ = builder.BuildAndStart();
     if (!server_) {
@@ -358,7 +362,9 @@ class GrpcRpc : public Rpc {
     arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, Milliseconds(options_.dial_max));
     arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
     arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-    AskWhenSilent([&](const char* name, int value) { arguments.SetInt(name, value); });
+    arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
+    SetCommonArguments(options_.silence_ask,
+                       [&](const char* name, int value) { arguments.SetInt(name, value); });
     return std::make_shared<GrpcLine>(
         events_, HasTls() ? &pacer_ : nullptr, [this, address, arguments] {
           return grpc::CreateCustomChannel(address, credentials_.Client(), arguments);
@@ -384,10 +390,14 @@ class GrpcRpc : public Rpc {
     return static_cast<int>(options_.limits.batch_bytes + options_.limits.frame_bytes + 1024);
   }
   template <typename Set>
-  void AskWhenSilent(Set set) const {
-    set(GRPC_ARG_KEEPALIVE_TIME_MS, Milliseconds(options_.silence_ask));
-    set(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, Milliseconds(options_.silence_end - options_.silence_ask) *
-                                           (HasTls() ? kTlsPingTimeoutFactor : 1));
+  void SetCommonArguments(std::chrono::milliseconds ping_after, Set set) const {
+    // Every read and write would pass filters for features that are not used.
+    set(GRPC_ARG_MINIMAL_STACK, 1);
+    set(GRPC_ARG_ENABLE_CHANNELZ, 0);
+    set(GRPC_ARG_KEEPALIVE_TIME_MS, Milliseconds(ping_after));
+    const auto timeout =
+        (options_.silence_end - options_.silence_ask) * (HasTls() ? kTlsPingTimeoutFactor : 1);
+    set(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, Milliseconds(options_.silence_ask + timeout - ping_after));
     set(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   }
 

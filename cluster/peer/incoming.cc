@@ -169,6 +169,7 @@ void Incoming::Receive(const SharedBytes& message) {
     if (window_->Take(*frames)) {
       totals_.frames += frames->size();
       ++totals_.batches;
+      reading_ = true;
       for (const Frame& frame : *frames) totals_.bytes += frame.bytes.size();
     } else {
       frames.reset();
@@ -177,9 +178,9 @@ void Incoming::Receive(const SharedBytes& message) {
   if (!frames) return Broken("it exceeded its flow-control credit");
   Batch batch(peer_, lane_, *std::move(frames), shared_from_this());
   if (Owner* owner = board_->OwnerOf(lane_)) owner->OnFrames(std::move(batch));
-  // Last, because gRPC sends a window update for it, which the owner need not wait for.
-  const std::scoped_lock lock(mutex_);
-  StartRead();
+  // Last, because gRPC sends a window update for it, which the owner need not wait for. Without
+  // the mutex, which the owner takes when it drops the batch; only this thread replaces call_.
+  call_->Read(read_event_.Arm(shared_from_this()));
 }
 
 void Incoming::Broken(const char* why) {

@@ -279,10 +279,11 @@ void StreamPort::Pump(Node& node) {
       outgoing.sender.Sent();
     }
   }
-  node.link->Flush(lane_);
+  if (std::exchange(node.needs_flush, false)) node.link->Flush(lane_);
 }
 
 bool StreamPort::Send(Node& node, const Frame& frame) {
+  node.needs_flush = true;
   return node.link->Send(lane_, kStreamFrame, stream::Encode(frame)) == peer::SendResult::kQueued;
 }
 

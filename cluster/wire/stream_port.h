@@ -105,6 +105,7 @@ class StreamPort : public peer::Owner {
     bool up_to = false;
     bool up_from = false;
     bool may_answer = false;  // false: no incoming stream has anything to send
+    bool needs_flush = false;
     std::map<stream::StreamId, Outgoing> outgoing;
     std::map<stream::StreamId, Incoming> incoming;
     std::deque<stream::Frame> resigned;  // refusals by nobody in particular; bounded

@@ -269,6 +269,17 @@ TEST_F(GrpcChannelTest, AMemberThatBreaksTheRulesIsCutOff) {
   EXPECT_TRUE(Talks(b_, "tern-1", a_, "still here"));
 }
 
+TEST_F(GrpcChannelTest, AnOversizedMessageEndsItsStreamUnread) {
+  options_.limits.batch_bytes = options_.limits.frame_bytes = 1000;
+  Open(a_, "tern-1");
+  Open(b_, "tern-2");
+  Meet();
+  RawCaller member(a_.address);
+  member.Say({HelloOf("tern-3", "tern-1"), Text(std::string(10'000, 'x'))});
+  EXPECT_TRUE(network_.Eventually([&] { return a_.recorder.Has("down from tern-3 append 0"); }));
+  EXPECT_EQ(a_.channel->Report().broken, 0U) << "its frames were parsed";
+}
+
 TEST_F(GrpcChannelTest, WhoSaysNothingIsCutOffAndNoMoreThanSomeWait) {
   options_.handshake_max = std::chrono::milliseconds(200);
   options_.handshakes_max = 2;
