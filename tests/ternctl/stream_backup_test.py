@@ -207,7 +207,13 @@ class Recovery(StreamCase):
         self.ctl(self.start_node(queue=JOBS)[0], "backup")
         pinned, free = cluster_settings(2)
         single = {"cluster.formats": 11}
-        nodes = [self.start({**SMALL, **own}, ready=False) for own in ({**pinned, **single}, free, single)]
+        # A founder without the limit that registered first would raise the format and lock the other out.
+        nodes = [self.start({**SMALL, **own, **single}, ready=False) for own in (pinned, free, {})]
+        for node in nodes:
+            node.await_ready(DEADLINE_S)
+        nodes[1].kill()
+        del nodes[1].settings["cluster.formats"]
+        nodes[1].start(ready=False).await_ready(DEADLINE_S)
         for node in nodes:
             self.assertIn("format 12", self.ctl(node.await_ready(DEADLINE_S), "restore", code=1))
             self.assertEqual(ask(node, "POST", "/streams", {"name": "log", "filters": ["a"]})[0], 409)
