@@ -20,6 +20,11 @@ namespace {
 
 constexpr std::size_t kRecordBytes = SSL3_RT_MAX_PLAIN_LENGTH;
 
+// ERR_clear_error() resets every slot of the queue, even if it is empty.
+void ClearErrorQueue() {
+  if (ERR_peek_error() != 0) ERR_clear_error();
+}
+
 IoResult Broken(IoStatus status) {
   IoResult result;
   result.status = status;
@@ -210,7 +215,7 @@ std::unique_ptr<TlsPipe> TlsPipe::MakeClient(std::unique_ptr<net::Pipe> below,
 
 TlsPipe::TlsPipe(std::unique_ptr<net::Pipe> below, SslPtr ssl, std::unique_ptr<Opening> opening)
     : below_(std::move(below)), ssl_(std::move(ssl)), opening_(std::move(opening)) {
-  ERR_clear_error();
+  ClearErrorQueue();
 }
 
 bool TlsPipe::AttachBio() {
@@ -246,7 +251,7 @@ IoResult TlsPipe::Open() {
 }
 
 IoResult TlsPipe::Connect() {
-  ERR_clear_error();
+  ClearErrorQueue();
   below_empty_ = false;
   const Connector& connector = *opening_->connector;
   const int returned = SSL_do_handshake(ssl_.get());
@@ -259,12 +264,12 @@ IoResult TlsPipe::Connect() {
   if (result.status == IoStatus::kWouldBlock) return result;
   state_ = State::kFailed;
   trouble_ = std::make_unique<std::string>(connector.ExplainFailure(ssl_.get(), error));
-  ERR_clear_error();
+  ClearErrorQueue();
   return result;
 }
 
 IoResult TlsPipe::Accept() {
-  ERR_clear_error();
+  ClearErrorQueue();
   below_empty_ = false;
   const int returned = SSL_do_handshake(ssl_.get());
   if (returned == 1) {
@@ -299,7 +304,7 @@ IoResult TlsPipe::FailHandshake(HandshakeResult result, unsigned long error) {
   trouble_ =
       std::make_unique<std::string>(Explain(result, error, SSL_get_verify_result(ssl_.get())));
   opening_->observer->OnHandshake(result);
-  ERR_clear_error();
+  ClearErrorQueue();
   return Broken(IoStatus::kError);
 }
 
@@ -363,7 +368,7 @@ IoResult TlsPipe::Read(std::span<std::uint8_t> into) {
   if (state_ != State::kOpen) return Broken(IoStatus::kError);
   // A layer above reads its own handshake before the connection is described.
   if (opening_ != nullptr && (opening_->described || is_client())) opening_.reset();
-  ERR_clear_error();
+  ClearErrorQueue();
   below_empty_ = false;
   IoResult result;
   while (result.bytes < into.size()) {
@@ -404,7 +409,7 @@ void TlsPipe::RecordReadFailure(IoStatus status, unsigned long error) {
 
 IoResult TlsPipe::Write(std::span<const iovec> entries) {
   if (state_ != State::kOpen) return Broken(IoStatus::kError);
-  ERR_clear_error();
+  ClearErrorQueue();
   Gather gather(entries);
   IoResult result;
   for (;;) {
@@ -427,11 +432,11 @@ IoResult TlsPipe::Write(std::span<const iovec> entries) {
 
 void TlsPipe::ShutdownWrite(net::CloseCause cause) {
   if (state_ == State::kOpen) {
-    ERR_clear_error();
+    ClearErrorQueue();
     // One close_notify; a socket that is full at this point takes none, which costs nothing but the
     // peer's certainty that nothing is missing.
     SSL_shutdown(ssl_.get());
-    ERR_clear_error();
+    ClearErrorQueue();
   }
   below_->ShutdownWrite(cause);
 }
