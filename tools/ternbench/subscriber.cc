@@ -111,15 +111,20 @@ void Subscriber::OnPublish(const Packet& packet) {
 void Subscriber::Check(const Stamp& stamp) {
   const std::size_t index = stamp.stream - first_stream_;
   SequenceCheck& check = shared_checks_ == nullptr ? checks_[index] : (*shared_checks_)[index];
+  // Members of a group overtake each other, so a gap is a message that the broker still holds.
+  const bool awaits_gaps = shared_checks_ != nullptr &&
+                           std::min(scene_.settings.qos, scene_.settings.subscriber_qos) > 0;
   switch (check.Arrived(stamp.sequence)) {
     case SequenceCheck::Verdict::kInOrder:
       flow_.Delivered(index, 1);
       break;
     case SequenceCheck::Verdict::kAfterGap:
-      // What was jumped over will not come, or late: either way it holds no place in the window.
-      flow_.Delivered(index, 1 + check.Skipped());
+      // Otherwise skipped messages may never come, and must not block the window.
+      flow_.Delivered(index, awaits_gaps ? 1 : 1 + check.Skipped());
       break;
     case SequenceCheck::Verdict::kLate:
+      if (awaits_gaps) flow_.Delivered(index, 1);
+      break;
     case SequenceCheck::Verdict::kRepeated:
       break;
   }
