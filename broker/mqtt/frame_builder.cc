@@ -89,7 +89,7 @@ std::size_t FrameBuilder::Size(const Variant& variant) const noexcept {
   return LayoutOf(message_, variant).head + message_.payload.size();
 }
 
-void FrameBuilder::MakeCommon(unsigned which) {
+[[gnu::flatten]] void FrameBuilder::MakeCommon(unsigned which) {
   const Version version = (which & 2) != 0 ? Version::k5 : Version::k311;
   const QoS qos = (which & 1) != 0 ? QoS::k1 : QoS::k0;
   Make(CommonVariant(message_, version, qos), &scratch_[which], &common_[which]);

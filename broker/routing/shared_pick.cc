@@ -39,8 +39,9 @@ Candidates CandidatesOf(std::span<const SharedDestination> group) noexcept {
 }
 
 // The candidate number `index`, counted over the destinations in order.
-PickedMember CandidateAt(std::span<const SharedDestination> group, bool connected,
-                         std::uint64_t index) noexcept {
+[[gnu::always_inline]] inline PickedMember CandidateAt(std::span<const SharedDestination> group,
+                                                       bool connected,
+                                                       std::uint64_t index) noexcept {
   for (const SharedDestination& entry : group) {
     const std::uint32_t count = CountAt(entry, connected);
     if (index < count) return {entry.destination, static_cast<std::uint32_t>(index), connected};
@@ -108,7 +109,12 @@ PickedMember SharedPicker::Pick(Slot slot, std::span<const SharedDestination> gr
   const Candidates candidates = CandidatesOf(group);
   TERN_CHECK(candidates.count != 0, "a group in the index has members");
   const auto at = [&](std::uint64_t number) {
-    return CandidateAt(group, candidates.connected, number % candidates.count);
+    // A 32-bit division is several times as fast on older CPUs.
+    const bool is_narrow = (number | candidates.count) <= UINT32_MAX;
+    return CandidateAt(group, candidates.connected,
+                       is_narrow ? static_cast<std::uint32_t>(number) %
+                                       static_cast<std::uint32_t>(candidates.count)
+                                 : number % candidates.count);
   };
   switch (strategy_) {
     case SharedStrategy::kRandom:

@@ -44,7 +44,7 @@ void Fanout::DeliverOne(Publication& publication, const Subscriber& subscriber,
   Grant grant;
   grant.qos = std::min(message.qos, subscriber.qos());
   grant.retain = message.retain && subscriber.retain_as_published();
-  grant.group = group;
+  if (group) grant.group = *group;
   if (subscriber.identifier != 0) grant.subscription_identifiers = {&subscriber.identifier, 1};
   client.Deliver(publication, grant);
 }

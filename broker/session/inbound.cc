@@ -434,7 +434,7 @@ void Inbound::AnswerDone() {
     if (entry.qos != QoS::k0) Answer(entry);
     unanswered()->PopFront();
   }
-  LimitReading();
+  if (kept_->paused || sessions().ExceedsPublishBytes()) LimitReading();
 }
 
 void Inbound::Answer(const UnansweredPublish& entry) {
@@ -506,7 +506,7 @@ void Inbound::Refuse(const mqtt::Publish& publish, std::string_view topic, Reaso
   AnswerInOrder(std::move(entry));
 }
 
-std::uint64_t Inbound::Remember(UnansweredPublish entry) {
+std::uint64_t Inbound::Remember(UnansweredPublish&& entry) {
   if (kept().unanswered == nullptr) {
     kept_->unanswered = std::make_unique<Unanswered>(sessions().unanswered_bytes());
   }

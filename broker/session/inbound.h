@@ -170,7 +170,7 @@ class Inbound {
   void Trace(TraceStep step, const mqtt::Publish& publish, std::string_view topic,
              std::string_view reason = {});
   // Appends the entry and returns its number.
-  std::uint64_t Remember(UnansweredPublish entry);
+  std::uint64_t Remember(UnansweredPublish&& entry);
   [[nodiscard]] std::uint64_t NextNumber() const;
   void LimitReading();
   // Publishes of QoS > 0 that count against the receive maximum [MQTT-3.3.4-9].

@@ -19,10 +19,11 @@ namespace tern::session {
 // lower half, deliveries that are numbered per connection the upper half.
 struct PacketIdRange {
   std::uint16_t first;
-  std::uint16_t count;
+  // A constant, so that no remainder takes a division.
+  static constexpr std::uint16_t count = 32767;
 };
-inline constexpr PacketIdRange kQueueNumbered{1, 32767};
-inline constexpr PacketIdRange kConnectionNumbered{32768, 32767};
+inline constexpr PacketIdRange kQueueNumbered{1};
+inline constexpr PacketIdRange kConnectionNumbered{32768};
 
 class Inflight {
  public:

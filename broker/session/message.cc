@@ -1,6 +1,7 @@
 #include "broker/session/message.h"
 
 #include <cstring>
+#include <memory>
 #include <new>
 
 #include "broker/mqtt/frame_builder.h"
@@ -12,8 +13,8 @@ StoredMessage* StoredMessage::Make(const mqtt::MessageView& view,
   const bool inline_payload = view.payload.size() <= mqtt::kInlinePayloadMax;
   const std::size_t size = sizeof(StoredMessage) + view.topic.size() + view.properties.size() +
                            view.publisher.size() + (inline_payload ? view.payload.size() : 0);
-  auto* message = new (::operator new(size)) StoredMessage();
-  message->view_ = view;
+  void* const memory = std::allocator<std::byte>().allocate(size);
+  auto* message = new (memory) StoredMessage(view, static_cast<std::uint32_t>(size));
 
   auto* to = reinterpret_cast<std::uint8_t*>(message + 1);
   const auto place = [&to](const void* bytes, std::size_t n) {
@@ -40,8 +41,9 @@ StoredMessage* StoredMessage::Make(const mqtt::MessageView& view,
 }
 
 void StoredMessage::Destroy() noexcept {
+  const std::size_t size = size_;
   this->~StoredMessage();
-  ::operator delete(this);
+  std::allocator<std::byte>().deallocate(reinterpret_cast<std::byte*>(this), size);
 }
 
 }  // namespace tern::session

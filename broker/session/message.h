@@ -35,13 +35,15 @@ class StoredMessage {
  private:
   friend class MessageRef;
 
-  StoredMessage() = default;
+  StoredMessage(const mqtt::MessageView& view, std::uint32_t size)
+      : view_{{}, {}, {}, {}, view.expiry_s, view.qos, view.retain}, size_(size) {}
   ~StoredMessage() = default;
   void Destroy() noexcept;
 
   mqtt::MessageView view_;
   SharedBytes shared_payload_;
   std::uint32_t holders_ = 1;
+  std::uint32_t size_ = 0;  // of the allocation, which saves the allocator a lookup
 };
 
 // A holder of a StoredMessage.
@@ -69,6 +71,10 @@ class MessageRef {
 
   // Covers the content of a small message too.
   void Prefetch() const noexcept { tern::Prefetch(message_, sizeof(StoredMessage) + 128); }
+  // Covers only what the destructor reads.
+  void PrefetchRelease() const noexcept {
+    if (message_ != nullptr) tern::Prefetch(&message_->holders_, sizeof(message_->holders_));
+  }
 
   [[nodiscard]] bool is_unique() const noexcept { return message_->holders_ == 1; }
   [[nodiscard]] const StoredMessage* operator->() const noexcept { return message_; }

@@ -9,6 +9,7 @@
 #include "broker/session/send.h"
 #include "broker/session/sessions.h"
 #include "storage/base/check.h"
+#include "storage/base/prefetch.h"
 
 namespace tern::session {
 
@@ -170,9 +171,9 @@ void Outbound::Resume(const Delivery& delivery) {
                delivery.subscription_identifiers);
 }
 
-void Outbound::WriteDurable(Publication& publication, std::uint64_t sequence, QoS qos,
-                            bool duplicate, bool retain,
-                            std::span<const std::uint32_t> identifiers) {
+[[gnu::always_inline]] inline void Outbound::WriteDurable(
+    Publication& publication, std::uint64_t sequence, QoS qos, bool duplicate, bool retain,
+    std::span<const std::uint32_t> identifiers) {
   mqtt::PacketId packet_id = 0;
   if (qos != QoS::k0) {
     packet_id = state().inflight.Add(sequence, AwaitedBy(qos));
@@ -337,7 +338,7 @@ bool Outbound::Fits(Publication& publication, QoS qos, std::span<const std::uint
 
 void Outbound::Send(Publication& publication, QoS qos, bool retain,
                     std::span<const std::uint32_t> identifiers,
-                    std::optional<routing::Slot> group) {
+                    const std::optional<routing::Slot>& group) {
   mqtt::PacketId packet_id = 0;
   if (qos != QoS::k0) {
     State& state = this->state();
@@ -354,9 +355,11 @@ void Outbound::Send(Publication& publication, QoS qos, bool retain,
       if (outstanding() > window_) state.replay_backlog = true;
     }
     if (group) {
-      state.owed.push_back({sequence,
-                            {publication.stored(), *group},
-                            GetExpiryTime(publication.message(), sessions_.now_ms())});
+      PrefetchAppend(state.owed);
+      InflightOwed& sent = state.owed.emplace_back();
+      sent.sequence = sequence;
+      sent.owed = {publication.stored(), *group};
+      sent.expires_at_ms = GetExpiryTime(publication.message(), sessions_.now_ms());
     }
   }
   Write(publication, qos, false, retain, packet_id, identifiers);
@@ -369,6 +372,7 @@ void Outbound::SendQueued(Queued& queued) {
   }
   Publication publication(view, queued.message->shared_payload(), {{}, queued.publisher},
                           sessions_.queue_frames());
+  if (queued.expires_at_ms == UINT64_MAX) publication.UseStored(queued.message);
   if (!durable_) {
     Send(publication, queued.qos, queued.retain, queued.subscription_identifiers, queued.group);
     return;
@@ -539,6 +543,7 @@ Outbound::Queued Outbound::Pop(std::size_t position) {
   }
   if (state_->queue->empty()) state_->queue.reset();
   if (state_->held > this->queued()) --state_->held;  // dropped as the oldest
+  if (this->queued() > 3) (*state_->queue)[3].message.Prefetch();
   Uncount(queued);
   return queued;
 }
@@ -597,8 +602,16 @@ bool Outbound::MakeRoom(std::size_t cost) {
 // Entries are erased in bulk, so that an acknowledgement does not move the whole window.
 void Outbound::ForgetOwed(std::uint64_t sequence) {
   constexpr std::size_t kKeptOwedMax = 256;
+  constexpr std::ptrdiff_t kAhead = 6;
   std::vector<InflightOwed>& owed = state_->owed;
-  const auto at = std::ranges::lower_bound(owed, sequence, {}, &InflightOwed::sequence);
+  if (owed.empty()) return;
+  const std::uint64_t later = owed.back().sequence - sequence;  // if there are no gaps
+  auto at = owed.end() - 1 - static_cast<std::ptrdiff_t>(later < owed.size() ? later : 0);
+  if (at->sequence != sequence) {
+    at = std::ranges::lower_bound(owed, sequence, {}, &InflightOwed::sequence);
+  }
+  if (owed.end() - at > kAhead) at[kAhead].owed.message.PrefetchRelease();
+  if (owed.end() - at > 3 * kAhead) Prefetch(&at[3 * kAhead], sizeof(InflightOwed));
   if (at != owed.end() && at->sequence == sequence) at->owed.message = {};
   if (owed.size() <= std::size_t{2} * state_->inflight.outstanding()) return;
   std::erase_if(owed, [](const InflightOwed& each) { return !each.owed.message; });
@@ -623,7 +636,7 @@ void Outbound::Finish(std::uint64_t sequence, Reason reason) {
     state_->window.OnFinished(sequence, sessions_.now_ms());
     ForgetOwed(sequence);
   }
-  Pump();
+  if (!idle()) Pump();
 }
 
 }  // namespace tern::session

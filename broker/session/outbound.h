@@ -224,7 +224,7 @@ class Outbound {
   [[nodiscard]] bool Fits(Publication& publication, mqtt::QoS qos,
                           std::span<const std::uint32_t> identifiers);
   void Send(Publication& publication, mqtt::QoS qos, bool retain,
-            std::span<const std::uint32_t> identifiers, std::optional<routing::Slot> group);
+            std::span<const std::uint32_t> identifiers, const std::optional<routing::Slot>& group);
   void WriteRelease(std::uint64_t sequence);
   void SendQueued(Queued& queued);
   void WriteDurable(Publication& publication, std::uint64_t sequence, mqtt::QoS qos, bool duplicate,

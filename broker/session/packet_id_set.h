@@ -27,7 +27,8 @@ class PacketIdSet {
 
   // False when the identifier was not there.
   bool Erase(std::uint16_t id) {
-    const auto at = std::lower_bound(ids_.begin(), ids_.end(), id);
+    const bool is_first = ids_.empty() || ids_.front() == id;
+    const auto at = is_first ? ids_.begin() : std::lower_bound(ids_.begin(), ids_.end(), id);
     if (at == ids_.end() || *at != id) return false;
     ids_.erase(at);
     return true;

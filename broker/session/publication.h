@@ -18,8 +18,8 @@ namespace tern::session {
 class Publication {
  public:
   // `shared_payload` may be empty; if not, it holds the same bytes as `message.payload`.
-  Publication(const mqtt::MessageView& message, const SharedBytes& shared_payload, Origin origin,
-              mqtt::FrameBuilder& frames)
+  Publication(const mqtt::MessageView& message, const SharedBytes& shared_payload,
+              const Origin& origin, mqtt::FrameBuilder& frames)
       : message_(message), shared_payload_(shared_payload), origin_(origin), frames_(frames) {}
 
   [[nodiscard]] const mqtt::MessageView& message() const noexcept { return message_; }
@@ -40,6 +40,9 @@ class Publication {
     if (!shared_payload_) shared_payload_ = SharedBytes::Copy(message_.payload);
     return shared_payload_;
   }
+
+  // `message` equals this one, so stored() need not copy it.
+  void UseStored(const MessageRef& message) { stored_ = message; }
 
   // The message in a form that may be kept on this loop.
   [[nodiscard]] const MessageRef& stored() {

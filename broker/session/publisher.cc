@@ -17,6 +17,11 @@ SlotPick Picked(routing::Slot slot, const routing::PickedMember& member) {
   return {slot, member.connected ? member.ordinal : member.ordinal | SlotPick::kOffline};
 }
 
+std::string_view GetClientKey(const Publication& publication) {
+  const std::uint32_t& hash = publication.origin().client_hash;
+  return {reinterpret_cast<const char*>(&hash), sizeof(hash)};
+}
+
 // The store's way is for what is answered.
 bool IsHandedOff(routing::Destination to, mqtt::QoS qos, const Ticket& ticket) {
   using Kind = routing::Destination::Kind;
@@ -243,13 +248,12 @@ std::optional<routing::PickedMember> Publisher::PickMember(routing::SharedPicker
                                                            const routing::MatchedSlot& matched,
                                                            const Publication& publication,
                                                            const Counts& counts) {
+  const std::string_view topic = publication.message().topic;
   members_.clear();
   for (const Readers readers : {Readers::kActive, Readers::kLockedOutToo}) {
     for (const routing::SharedDestination& member : matched.group()) {
       if (!counts(member.destination)) continue;
-      members_.push_back(member.scopes.empty()
-                             ? member
-                             : CountReaders(member, publication.message().topic, readers));
+      members_.push_back(member.scopes.empty() ? member : CountReaders(member, topic, readers));
       if (members_.back().total == 0) members_.pop_back();
     }
     if (!members_.empty()) break;
@@ -259,14 +263,21 @@ std::optional<routing::PickedMember> Publisher::PickMember(routing::SharedPicker
                          &routing::SharedDestination::destination);
   }
   if (members_.empty()) return std::nullopt;
-  const std::uint32_t hash = publication.origin().client_hash;
-  const std::string_view client(reinterpret_cast<const char*>(&hash), sizeof(hash));
-  return picker.Pick(matched.slot(), members_, publication.message().topic, client, self_);
+  return picker.Pick(matched.slot(), members_, topic, GetClientKey(publication), self_);
 }
 
 template <typename Counts>
 void Publisher::CollectMember(const routing::MatchedSlot& matched, const Publication& publication,
                               const Counts& counts) {
+  const auto is_unrestricted = [&counts](const routing::SharedDestination& member) {
+    return member.scopes.empty() && member.total != 0 && counts(member.destination);
+  };
+  if (!matched.group().empty() && std::ranges::all_of(matched.group(), is_unrestricted)) {
+    const routing::PickedMember any =
+        picker_.Pick(matched.slot(), matched.group(), publication.message().topic,
+                     GetClientKey(publication), self_);
+    return Add(any.destination, Picked(matched.slot(), any));
+  }
   const auto member = PickMember(picker_, matched, publication, counts);
   if (member) Add(member->destination, Picked(matched.slot(), *member));
 }

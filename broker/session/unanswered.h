@@ -8,12 +8,12 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <utility>
 
 #include "broker/mqtt/protocol.h"
 #include "broker/session/message.h"
 #include "broker/session/retained_version.h"
+#include "storage/base/block_queue.h"
 
 namespace tern::session {
 
@@ -55,14 +55,13 @@ class Unanswered {
     return first_number_ + entries_.size();
   }
 
-  UnansweredPublish& Push(UnansweredPublish entry) {
+  UnansweredPublish& Push(UnansweredPublish&& entry) {
     if (entry.message) deferred_bytes_ += entry.message->cost();
     if (WaitsForMatch(entry)) ++unmatched_;
     payload_bytes_ += entry.payload_bytes;
     total_bytes_ += entry.payload_bytes;
     entry.transfer_ms = static_cast<std::uint32_t>(payload_bytes_ / kTransferBytesPerMs);
-    entries_.push_back(std::move(entry));
-    return entries_.back();
+    return entries_.emplace_back(std::move(entry));
   }
 
   // The entry with this number, or null when it has been answered.
@@ -113,7 +112,7 @@ class Unanswered {
   }
 
   std::uint64_t& total_bytes_;
-  std::deque<UnansweredPublish> entries_;
+  BlockQueue<UnansweredPublish, 8> entries_;
   std::size_t match_at_ = 0;  // no entry before it is deferred
   std::uint64_t deferred_bytes_ = 0;
   std::uint64_t payload_bytes_ = 0;

@@ -47,8 +47,9 @@ void RequestRouter::SubmitFromLeader(std::uint32_t shard, Request&& request) {
   const auto address = [this, shard]<typename Kind>(Kind& kind) {
     if constexpr (requires { kind.ticket; }) {
       if (kind.ticket.number != 0) {
-        const session::Ticket own = std::exchange(kind.ticket, MakeTicket(++last_ticket_));
-        leader_tickets_[kind.ticket.number] = {shard, own.number};
+        const session::Ticket own =
+            std::exchange(kind.ticket, MakeTicket(leader_tickets_.next_number()));
+        leader_tickets_.Add(LeaderTicket{shard, own.number});
       }
     }
     if constexpr (std::is_same_v<Kind, request::ScanRetained>) kind.connection = self_;
@@ -90,7 +91,7 @@ void RequestRouter::DropRequests() {
   held_ends_.clear();
   successors_.clear();
   fences_.clear();
-  leader_tickets_.clear();
+  leader_tickets_.Clear();
   scanner_.Clear();
   floors_.Clear();
   partition_flags_.Clear();
@@ -231,11 +232,13 @@ template <typename Body>
 bool RequestRouter::Intercept(Event& event, Body& body) {
   if constexpr (requires { body.ticket; }) {
     if (event.connection != self_) return false;
-    if (const auto asked = leader_tickets_.extract(body.ticket)) {
-      body.ticket = asked.mapped().number;
-      store_.shard(asked.mapped().shard).Receive(event);
-    } else {
-      ForwardEvent(body.ticket % range_.loops, event);
+    // A division takes longer than the rest.
+    const std::uint64_t number = range_.loops == 1 ? body.ticket : body.ticket / range_.loops;
+    if (ForwardEvent(body.ticket - number * range_.loops, event)) return true;
+    if (const LeaderTicket* const asked = leader_tickets_.Find(number)) {
+      body.ticket = asked->number;
+      store_.shard(asked->shard).Receive(event);
+      leader_tickets_.Erase(number);
     }
     return true;
   } else {

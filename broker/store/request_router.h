@@ -18,6 +18,7 @@
 #include "broker/store/partition_flags.h"
 #include "broker/store/protocol/connection_map.h"
 #include "broker/store/protocol/event.h"
+#include "broker/store/protocol/numbered_queue.h"
 #include "broker/store/protocol/request.h"
 #include "broker/store/retained/floor_reader.h"
 #include "broker/store/retained/retained_scanner.h"
@@ -113,8 +114,7 @@ class RequestRouter {
   ConnectionMap<std::vector<RoutedRequest>> successors_;
   ConnectionMap<OpenFences> fences_;  // in the shards of this thread
   // A local leader's request carries a ticket of this node instead of its own.
-  absl::flat_hash_map<std::uint64_t, LeaderTicket> leader_tickets_;
-  std::uint64_t last_ticket_ = 0;
+  NumberedQueue<LeaderTicket> leader_tickets_;
 };
 
 }  // namespace tern::replica

@@ -53,14 +53,8 @@ class ShardChooser {
     std::uint64_t used : kUsedBits;  // the first shards that it has written to; see `high_used_`
   };
 
-  // Requests come in runs of one connection.
   [[nodiscard]] Client* Find(net::ConnectionHandle connection) {
-    if (last_ == nullptr || last_->first != connection) {
-      const auto found = clients_.find(connection);
-      if (found == clients_.end()) return nullptr;
-      last_ = &*found;
-    }
-    return &last_->second;
+    return FindCached(clients_, last_, connection);
   }
 
   [[nodiscard]] std::uint32_t NoteWrite(net::ConnectionHandle connection, std::uint32_t shard) {

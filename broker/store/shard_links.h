@@ -37,8 +37,10 @@ class ShardLinks {
 
   [[nodiscard]] const life::ShardRange& range() const { return range_; }
 
-  // For another loop. The request is the only holder of its message.
+  // For another loop.
   void Submit(std::uint32_t loop, std::uint32_t shard, Request&& request) {
+    session::MessageRef* const message = FindMessage(request);
+    if (message != nullptr && !message->is_unique()) *message = message->Clone();
     batches_[loop].requests.emplace_back(shard, std::move(request));
   }
   void Deliver(std::uint32_t loop, Event&& event);

@@ -5,10 +5,13 @@
 #include "broker/store/shard_replica.h"
 #include "broker/store/state/batch.h"
 #include "storage/base/damage.h"
+#include "storage/base/prefetch.h"
 
 namespace tern::replica {
 
 namespace {
+
+constexpr std::size_t kSmallEntryBytes = 192;
 
 void LoadInto(Shard& shard, const table::Engine& engine, table::ShardId id,
               const table::ShardState& state) {
@@ -46,14 +49,17 @@ void ShardMachine::Apply(const raft::Entry& command, group::Tag tag) {
   if (batch.size() == 0)
     ExitOnError(ExitCode::kFailure, "cannot apply a shard log entry; exiting", batch.status());
   for (std::size_t i = 0; i < batch.size(); ++i) {
-    ApplyEntry(command, batch[i]);
+    if (i + 2 < batch.size()) Prefetch(batch[i + 2].data(), kSmallEntryBytes);
+    ApplyEntry(command, batch[i], tag);
     replica_.leader().Apply(tag, applied_, /*ends_batch=*/i + 1 == batch.size());
   }
   replica_.MarkDue();
 }
 
-void ShardMachine::ApplyEntry(const raft::Entry& command, std::span<const std::uint8_t> entry) {
-  if (const Status status = shard_->Apply(command.data, entry, applied_); !status.ok()) {
+void ShardMachine::ApplyEntry(const raft::Entry& command, std::span<const std::uint8_t> entry,
+                              group::Tag tag) {
+  const session::MessageRef* const message = replica_.leader().FindProposedMessage(tag);
+  if (const Status status = shard_->Apply(command.data, entry, applied_, message); !status.ok()) {
     // Going on would make this replica another one than the others are.
     ExitOnError(ExitCode::kFailure, "cannot apply a shard log entry; exiting", status);
   }

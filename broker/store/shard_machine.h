@@ -35,7 +35,7 @@ class ShardMachine final : public group::Machine {
   [[nodiscard]] const Shard& shard() const { return *shard_; }
 
  private:
-  void ApplyEntry(const raft::Entry& command, std::span<const std::uint8_t> entry);
+  void ApplyEntry(const raft::Entry& command, std::span<const std::uint8_t> entry, group::Tag tag);
 
   const ShardLimits limits_;
   std::unique_ptr<Shard> shard_;

@@ -17,4 +17,15 @@ namespace tern {
   asm volatile("");  // g++ drops calls of a function that only prefetches.
 }
 
+// Starts loading the memory that a vector is about to grow into.
+template <typename Vector>
+[[gnu::always_inline]] inline void PrefetchAppend(const Vector& items) noexcept {
+  constexpr std::size_t kAhead = 4;
+  const auto* const end = items.data() + items.size();
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): as above
+  Prefetch(
+      reinterpret_cast<const void*>(reinterpret_cast<std::uintptr_t>(end) + kAhead * sizeof(*end)),
+      sizeof(*end));
+}
+
 }  // namespace tern

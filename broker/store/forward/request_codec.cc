@@ -385,7 +385,17 @@ void DecodeRequest(RequestKind kind, FieldDecoder& in, RequestHandler handle) {
 
 void EncodeRequest(OperationWriter& out, const Request& request) {
   FieldEncoder encoder(out);
-  std::visit([&encoder](const auto& kind) { VisitFields(encoder, kind); }, request);
+  const auto encode = [&encoder]<typename Kind>(const Kind& kind) {
+    if constexpr (requires { kind.sequence; }) {
+      for (std::uint32_t i = 0; i < kind.count; ++i) {
+        const Kind single{kind.connection, kind.sequence + i};
+        VisitFields(encoder, single);
+      }
+    } else {
+      VisitFields(encoder, kind);
+    }
+  };
+  std::visit(encode, request);
 }
 
 bool DecodeRequests(std::span<const std::uint8_t> bytes, RequestHandler handle,

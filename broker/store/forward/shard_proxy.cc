@@ -14,8 +14,6 @@ namespace {
 // Unacknowledged bytes at which the next slice waits, so that the leader's turns stay short too.
 constexpr std::size_t kResumeBacklogMax = std::size_t{256} << 10;
 
-constexpr std::size_t kSpareNodesMax = 256;
-
 // Null unless the request takes effect once only by its number.
 RequestNumber* FindNumber(Request& request) {
   if (auto* const publish = std::get_if<request::Publish>(&request)) return &publish->number;
@@ -66,6 +64,7 @@ struct ShardProxy::RequestObserver {
   Awaited operator()(const request::Claim& r) const {
     const session::ClaimRequest& claim = *r.claim;
     Connection& connection = proxy.connections_[claim.connection] = {};
+    proxy.last_connection_ = nullptr;
     connection.client_id = claim.client_id;
     connection.window = claim.window;
     connection.has_presence = claim.presence.has_value();
@@ -109,24 +108,21 @@ struct ShardProxy::RequestObserver {
   }
 
   Awaited operator()(const request::Finished& r) const {
-    return Acknowledge(r.connection, r.sequence, true);
+    return Acknowledge(r.connection, r.sequence, r.count, true);
   }
   Awaited operator()(const request::Received& r) const {
-    return Acknowledge(r.connection, r.sequence, false);
+    return Acknowledge(r.connection, r.sequence, r.count, false);
   }
 
   // A new leader learns of it from the connection's Resume.
-  [[nodiscard]] Awaited Acknowledge(net::ConnectionHandle handle, std::uint64_t sequence,
-                                    bool is_finished) const {
+  [[nodiscard]] Awaited Acknowledge(net::ConnectionHandle handle, std::uint64_t first,
+                                    std::uint32_t count, bool is_finished) const {
     Connection* const from = proxy.Find(handle);
     if (from == nullptr) return {.connection = {}, .is_dropped = true};
     auto& unfinished = from->EditDetails().unfinished;
-    auto at = unfinished.begin();
-    if (at != unfinished.end() && at->sequence != sequence) {
-      at = std::ranges::lower_bound(unfinished, sequence, {},
-                                    &request::Resume::Unfinished::sequence);
-    }
-    if (at != unfinished.end() && at->sequence == sequence) {
+    for (std::uint64_t sequence = first; sequence - first < count; ++sequence) {
+      const auto at = from->details->LowerBound(sequence);
+      if (at == unfinished.end() || at->sequence != sequence) continue;
       at->received = true;
       if (is_finished) unfinished.Erase(at);
     }
@@ -158,23 +154,24 @@ void ShardProxy::Send(Request&& request, const Awaited& awaited) {
   if (awaited.response != Response::kPublished && awaited.response != Response::kAppended) {
     Complete(awaited);
   }
-  const std::uint64_t order = ++last_order_;
+  const std::uint64_t order = pending_.next_number();
   if (RequestNumber* const number = FindNumber(request); number != nullptr && number->number == 0) {
-    *number = {order, pending_.empty() ? order : pending_.front().order};
+    *number = {order, pending_.oldest_number()};
   }
-  if (spare_.empty()) {
-    pending_.push_back({std::move(request), awaited, order});
-  } else {
-    pending_.splice(pending_.end(), spare_, spare_.begin());
-    Pending& pending = pending_.back();
-    pending.request = std::move(request);
-    pending.awaited = awaited;
-    pending.order = order;
+  PendingRefs* refs = FindPending(awaited.connection);
+  if (refs == nullptr) {
+    last_pending_ = &*by_connection_.try_emplace(awaited.connection).first;
+    refs = &last_pending_->second;
   }
-  by_connection_[awaited.connection].PushBack(
-      {std::prev(pending_.end()), awaited.number, awaited.response});
+  if (awaited.response == Response::kReleased) {
+    refs->release_max = std::max(refs->releases.empty() ? 0 : refs->release_max, awaited.number);
+  }
+  PendingRef& ref = refs->GetQueue(awaited.response).Append();
+  ref.order = order;
+  ref.number = awaited.number;
+  ref.response = awaited.response;
   unanswered_.Add(1);
-  Pass(pending_.back().request);
+  Pass(pending_.Add(std::move(request), awaited).request);
 }
 
 void ShardProxy::Pass(const Request& request) {
@@ -182,31 +179,29 @@ void ShardProxy::Pass(const Request& request) {
 }
 
 bool ShardProxy::Complete(const Awaited& awaited) {
-  const auto found = by_connection_.find(awaited.connection);
-  if (found == by_connection_.end()) return false;
-  auto& requests = found->second;
+  PendingRefs* const refs = FindPending(awaited.connection);
+  if (refs == nullptr) return false;
+  if (awaited.response == Response::kReleased && awaited.number > refs->release_max) return false;
+  PendingRefs::Queue& requests = refs->GetQueue(awaited.response);
   const auto at = std::ranges::find_if(requests, [&awaited](const PendingRef& each) {
     return each.number == awaited.number && each.response == awaited.response;
   });
   if (at == requests.end()) return false;
-  Forget(at->pending);
+  Forget(at->order);
   requests.Erase(at);
-  if (requests.empty()) by_connection_.erase(found);
+  if (refs->others.empty() && refs->releases.empty()) {
+    by_connection_.erase(awaited.connection);
+    last_pending_ = nullptr;
+  }
   return true;
 }
 
-void ShardProxy::Forget(PendingList::iterator pending) {
+void ShardProxy::Forget(std::uint64_t order) {
   unanswered_.Add(-1);
-  if (spare_.size() < kSpareNodesMax) {
-    pending->request.emplace<request::Resumed>();
-    spare_.splice(spare_.begin(), pending_, pending);
-  } else {
-    pending_.erase(pending);
-  }
+  pending_.Erase(order);
 }
 
 void ShardProxy::ShrinkToFit() {
-  spare_.clear();
   if (by_connection_.empty()) by_connection_.rehash(0);
 }
 
@@ -240,7 +235,7 @@ void ShardProxy::SetLeader(Transport* leader) {
   std::ranges::reverse(unresumed_);  // They are taken from the back.
   ends_.Pause();
   for (request::StreamCall& call : stream_calls_.TakeRepeats()) Pass(std::move(call));
-  for (const Pending& pending : pending_) Pass(pending.request);
+  for (const std::uint64_t order : pending_.ListNumbers()) Pass(pending_.Get(order).request);
   // Last, because a request also tells that its connection is there.
   Pass(request::Resumed{self_});
   SendResumeSlice();
@@ -250,12 +245,13 @@ void ShardProxy::SetLeader(Transport* leader) {
 // messages of this one. Repeated, they would come behind those of the next (G4).
 void ShardProxy::GiveUpMessagesOfEnded() {
   std::vector<Awaited> given_up;
-  for (const Pending& end : pending_) {
+  for (const std::uint64_t order : pending_.ListNumbers()) {
+    const Pending& end = pending_.Get(order);
     if (end.awaited.response != Response::kEnded) continue;
-    for (const PendingRef& each : by_connection_.at(end.awaited.connection)) {
-      const Request& request = each.pending->request;
+    for (const PendingRef& each : by_connection_.at(end.awaited.connection).others) {
+      const Request& request = pending_.Get(each.order).request;
       if (FindMessage(request) != nullptr && !IsUnrepeatableWrite(request))
-        given_up.push_back(each.pending->awaited);
+        given_up.push_back(pending_.Get(each.order).awaited);
     }
   }
   for (const Awaited& awaited : given_up) Complete(awaited);
@@ -263,8 +259,8 @@ void ShardProxy::GiveUpMessagesOfEnded() {
 }
 
 void ShardProxy::GiveUpUnrepeatableWrites() {
-  for (auto next = pending_.begin(); next != pending_.end();) {
-    const Pending& pending = *next++;
+  for (const std::uint64_t order : pending_.ListNumbers()) {
+    const Pending& pending = pending_.Get(order);
     if (!IsUnrepeatableWrite(pending.request)) continue;
     const Awaited awaited = pending.awaited;
     RefuseRetainedWrite({awaited.connection, awaited.number});
@@ -306,8 +302,10 @@ void ShardProxy::Clear() {
   stream_calls_.Clear();
   connections_.clear();
   unresumed_.clear();
-  pending_.clear();
+  pending_.Clear();
   by_connection_.clear();
+  last_connection_ = nullptr;
+  last_pending_ = nullptr;
   ends_.Reset();
   unanswered_.Set(0);
 }
@@ -315,8 +313,11 @@ void ShardProxy::Clear() {
 // ---- Lookups ----------------------------------------------------------------------------------
 
 ShardProxy::Connection* ShardProxy::Find(net::ConnectionHandle connection) {
-  const auto found = connections_.find(connection);
-  return found == connections_.end() ? nullptr : &found->second;
+  return FindCached(connections_, last_connection_, connection);
+}
+
+ShardProxy::PendingRefs* ShardProxy::FindPending(net::ConnectionHandle connection) {
+  return FindCached(by_connection_, last_pending_, connection);
 }
 
 net::ConnectionHandle ShardProxy::ConnectionOf(std::string_view client_id) const {
@@ -327,8 +328,8 @@ net::ConnectionHandle ShardProxy::ConnectionOf(std::string_view client_id) const
 }
 
 SharedBytes ShardProxy::FindUnansweredPayload(std::size_t size) const {
-  for (const Pending& pending : pending_) {
-    const session::MessageRef* const message = FindMessage(pending.request);
+  for (const std::uint64_t order : pending_.ListNumbers()) {
+    const session::MessageRef* const message = FindMessage(pending_.Get(order).request);
     if (message != nullptr && (*message)->shared_payload().size() == size)
       return (*message)->shared_payload();
   }

@@ -14,9 +14,9 @@
 #include <absl/container/inlined_vector.h>
 #include <absl/functional/any_invocable.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <list>
 #include <memory>
 #include <string_view>
 #include <vector>
@@ -28,6 +28,7 @@
 #include "broker/store/protocol/backlog.h"
 #include "broker/store/protocol/connection_map.h"
 #include "broker/store/protocol/event.h"
+#include "broker/store/protocol/numbered_queue.h"
 #include "broker/store/protocol/request.h"
 
 namespace tern::replica {
@@ -115,22 +116,49 @@ class ShardProxy {
     bool is_dropped = false;   // The request is not sent at all.
   };
   struct Pending {
+    Pending(Request&& moved, const Awaited& response)
+        : request(std::move(moved)),
+          awaited{response.connection, response.response, response.number} {}
+
     Request request;
     Awaited awaited;
-    std::uint64_t order = 0;
   };
-  using PendingList = std::list<Pending>;
-  // Repeats what its request waits for, so that a search reads none of the list's nodes.
+  // Repeats what its request waits for, so that a search reads no request.
   struct PendingRef {
-    PendingList::iterator pending;
+    std::uint64_t order = 0;  // in `pending_`
     std::uint64_t number = 0;
     Response response = Response::kNone;
+  };
+  // The unanswered requests of a connection. Releases overtake publishes, so they have a queue of
+  // their own, and the next response is for the first item of either.
+  struct PendingRefs {
+    using Queue = ShortQueue<absl::InlinedVector<PendingRef, 1>>;
+
+    [[nodiscard]] Queue& GetQueue(Response response) {
+      return response == Response::kReleased ? releases : others;
+    }
+
+    Queue others;
+    Queue releases;
+    std::uint64_t release_max = 0;  // No number in `releases` is higher.
   };
   // What most connections never have.
   struct Details {
     std::uint64_t user = 0;  // see request::Resume
     std::uint64_t sent_up_to = 0;
     ShortQueue<std::vector<request::Resume::Unfinished>> unfinished;  // by sequence
+
+    [[nodiscard]] std::vector<request::Resume::Unfinished>::iterator LowerBound(
+        std::uint64_t sequence) {
+      const auto first = unfinished.begin();
+      if (unfinished.empty() || sequence <= first->sequence) return first;
+      const auto without_gaps = static_cast<std::ptrdiff_t>(sequence - first->sequence);
+      if (without_gaps < unfinished.end() - first && first[without_gaps].sequence == sequence) {
+        return first + without_gaps;
+      }
+      return std::ranges::lower_bound(unfinished, sequence, {},
+                                      &request::Resume::Unfinished::sequence);
+    }
   };
   // One whose client is of this shard.
   struct Connection {
@@ -156,7 +184,8 @@ class ShardProxy {
   [[nodiscard]] bool IsBacklogFull(const SharedBytes& payload) const;
   // Forgets the request that waits for this response. False if there is none.
   bool Complete(const Awaited& awaited);
-  void Forget(PendingList::iterator pending);
+  void Forget(std::uint64_t order);
+  [[nodiscard]] PendingRefs* FindPending(net::ConnectionHandle connection);
   void RefuseRetainedWrite(const session::Ticket& ticket);
   void GiveUpMessagesOfEnded();
   void GiveUpUnrepeatableWrites();
@@ -173,10 +202,11 @@ class ShardProxy {
   EndWindow ends_;
   OpenCalls stream_calls_;
   ConnectionTree<Connection> connections_;
-  PendingList pending_;  // in the order of the requests
-  PendingList spare_;    // empty nodes, so that keeping a request allocates nothing
-  ConnectionMap<ShortQueue<absl::InlinedVector<PendingRef, 1>>> by_connection_;
-  std::uint64_t last_order_ = 0;
+  NumberedQueue<Pending> pending_;
+  ConnectionMap<PendingRefs> by_connection_;
+  // The entries that were found last; null after their table has changed.
+  ConnectionTree<Connection>::value_type* last_connection_ = nullptr;
+  ConnectionMap<PendingRefs>::value_type* last_pending_ = nullptr;
   Gauge unanswered_;
 };
 

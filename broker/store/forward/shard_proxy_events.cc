@@ -63,8 +63,11 @@ struct ShardProxy::EventFilter {
     proxy.ends_.OnEnded([this](const Request& request) { proxy.leader_->Send(request); });
     if (!Complete(Response::kEnded)) return false;
     proxy.connections_.erase(handle);
+    proxy.last_connection_ = nullptr;
+    proxy.last_pending_ = nullptr;
     if (auto left = proxy.by_connection_.extract(handle)) {
-      for (const PendingRef& each : left.mapped()) proxy.Forget(each.pending);
+      for (const PendingRef& each : left.mapped().others) proxy.Forget(each.order);
+      for (const PendingRef& each : left.mapped().releases) proxy.Forget(each.order);
     }
     return true;
   }
@@ -73,7 +76,7 @@ struct ShardProxy::EventFilter {
     Connection* const to = proxy.Find(handle);
     if (to != nullptr && e.delivery.sequence != 0) {
       Details& details = to->EditDetails();
-      details.unfinished.PushBack({e.delivery.sequence, false});
+      details.unfinished.Append().sequence = e.delivery.sequence;
       details.sent_up_to = e.delivery.sequence;
     }
     return to != nullptr;
@@ -83,13 +86,12 @@ struct ShardProxy::EventFilter {
     Connection* const to = proxy.Find(handle);
     if (to == nullptr) return false;
     Details& details = to->EditDetails();
-    const auto at = std::ranges::lower_bound(details.unfinished, e.sequence, {},
-                                             &request::Resume::Unfinished::sequence);
+    const auto at = details.LowerBound(e.sequence);
     if (at != details.unfinished.end() && at->sequence == e.sequence) return true;
     // The client has completed it meanwhile, with the previous leader.
     if (e.sequence <= details.sent_up_to) return false;
     // The message was delivered on an earlier connection.
-    details.unfinished.PushBack({e.sequence, true});
+    details.unfinished.Append() = {e.sequence, true};
     details.sent_up_to = e.sequence;
     return true;
   }

@@ -17,21 +17,25 @@ class ShortQueue {
   [[nodiscard]] Iterator end() { return items_.end(); }
   [[nodiscard]] bool empty() const { return items_.empty(); }
 
-  void PushBack(const Item& item) { items_.push_back(item); }
+  // The caller fills it in: copying a temporary that was just written stalls the CPU.
+  [[nodiscard]] Item& Append() { return items_.emplace_back(); }
   void Erase(Iterator at) {
     if (at == begin()) {
       ++first_;
     } else {
       items_.erase(at);
     }
-    if (2 * std::size_t{first_} < items_.size()) return;
-    items_.erase(items_.begin(), begin());
-    first_ = 0;
-    if (items_.empty() && items_.capacity() > kKeptItemsMax) items_.shrink_to_fit();
+    if (2 * std::size_t{first_} >= items_.size()) Compact();
   }
 
  private:
   static constexpr std::size_t kKeptItemsMax = 64;
+
+  [[gnu::noinline]] void Compact() {
+    items_.erase(items_.begin(), begin());
+    first_ = 0;
+    if (items_.empty() && items_.capacity() > kKeptItemsMax) items_.shrink_to_fit();
+  }
 
   Vector items_;
   std::uint32_t first_ = 0;  // Those before it have been removed.

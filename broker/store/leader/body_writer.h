@@ -76,10 +76,12 @@ class BodyWriter {
   // payloads get the same body. All its chunks are proposed at once, so no entry has to wait.
   [[nodiscard]] BodyId AddImported(const ImportedPayload& payload);
   // Proposes the entry when `body` (0: none) is in the log, and after the held ones with its keys.
-  template <typename Fields>
-  void Propose(const Fields& entry, BodyId body, std::span<const OrderKey> keys, Proposal proposal,
+  template <typename Fields, typename Kind>
+  void Propose(const Fields& entry, BodyId body, std::span<const OrderKey> keys, Kind&& proposal,
                Urgency urgency = Urgency::kNow) {
-    if (!MustWait({&body, 1}, keys)) return proposals_.Add(entry, std::move(proposal), urgency);
+    if ((body == 0 && !is_holding()) || !MustWait({&body, 1}, keys)) {
+      return proposals_.Add(entry, std::forward<Kind>(proposal), urgency);
+    }
     SourceId source;
     if constexpr (requires { entry.source; }) {
       Defer(entry.source, std::is_same_v<Fields, RetainEntry>);
@@ -88,7 +90,7 @@ class BodyWriter {
     Hold({{body},
           {keys.begin(), keys.end()},
           proposals_.Encode(entry),
-          std::move(proposal),
+          std::forward<Kind>(proposal),
           {},
           source});
   }

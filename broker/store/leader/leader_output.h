@@ -10,6 +10,7 @@
 #include "broker/store/protocol/event.h"
 #include "broker/store/protocol/request.h"
 #include "broker/store/state/message_page.h"
+#include "storage/base/prefetch.h"
 
 namespace tern::replica {
 
@@ -58,14 +59,25 @@ class OutputEvents final : public EventSink {
  public:
   explicit OutputEvents(LeaderOutput& output) : output_(output) {}
   void Submit(Event&& event) override { output_.events.push_back(std::move(event)); }
-  // These two come with every message, so they are made in place.
+  // These come with every message, so they are made in place.
   void OnPublished(session::Ticket ticket, bool matched) override {
-    output_.events.emplace_back(ticket.connection, event::Published{ticket.number, matched});
+    Append<event::Published>(ticket.connection) = {ticket.number, matched};
   }
   void OnDelivery(net::ConnectionHandle connection, const session::Delivery& delivery) override {
-    const std::span<const std::uint32_t> identifiers = delivery.subscription_identifiers;
-    output_.events.emplace_back(
-        connection, event::Delivery{delivery, {identifiers.begin(), identifiers.end()}});
+    AppendDelivery(connection, delivery.subscription_identifiers) = delivery;
+  }
+  [[nodiscard]] session::Delivery& AppendDelivery(net::ConnectionHandle connection,
+                                                  std::span<const std::uint32_t> identifiers) {
+    auto& sent = Append<event::Delivery>(connection);
+    if (!identifiers.empty()) {
+      sent.subscription_identifiers.assign(identifiers.begin(), identifiers.end());
+    }
+    return sent.delivery;
+  }
+  template <typename Body>
+  [[nodiscard]] Body& Append(net::ConnectionHandle connection) {
+    PrefetchAppend(output_.events);
+    return std::get<Body>(output_.events.emplace_back(connection, std::in_place_type<Body>).body);
   }
 
  private:

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/store/upgrade/shard_upgrade.h"
+#include "storage/base/prefetch.h"
 
 namespace tern::replica {
 
@@ -63,6 +64,7 @@ void OutboxPublisher::PublishFor(std::uint32_t waiter, const Source& source,
                                  std::string_view group,
                                  std::span<const ShardOutbox::Item::Pick> picks) {
   publishes_.Begin(waiter, source, client_id);
+  publication_ = &publication;
   const std::vector<routing::Slot> had = FindPickedSlots(source, picks);
   const session::Ticket ticket = context_.TicketOf(waiter);
   session::Publisher::Outcome outcome;
@@ -81,6 +83,7 @@ void OutboxPublisher::PublishFor(std::uint32_t waiter, const Source& source,
   }
   for (; outcome.awaited > 0; --outcome.awaited) context_.waiters.Await(waiter);
   publishes_.End();
+  publication_ = nullptr;
   context_.CountArrival(waiter);
 }
 
@@ -110,7 +113,8 @@ bool OutboxPublisher::PublishToPick(const ShardOutbox::Item::Pick& pick,
 }
 
 // This shard takes the outbox's numbers in order, so its own appends must not take a detour.
-void OutboxPublisher::SubmitAppend(request::Append&& append) {
+void OutboxPublisher::Submit(Request&& request) {
+  auto& append = std::get<request::Append>(request);
   const auto number = static_cast<std::uint32_t>(append.ticket.number);
   const Waiter& waiter = context_.waiters.Get(number);
   const Source source = waiter.outbox->SourceOf(waiter.item);
@@ -119,11 +123,19 @@ void OutboxPublisher::SubmitAppend(request::Append&& append) {
   context_.output.requests.emplace_back(std::move(append));
 }
 
-void OutboxPublisher::Submit(Request&& request) {
-  if (auto* const append = std::get_if<request::Append>(&request)) {
-    return SubmitAppend(std::move(*append));
-  }
-  auto& publish = std::get<request::Publish>(request);
+void OutboxPublisher::Publish(routing::Destination to, const mqtt::MessageView& message,
+                              const SharedBytes& shared_payload, const session::Origin& origin,
+                              std::span<const session::SlotPick> slots, routing::Stamp stamp,
+                              session::Ticket ticket) {
+  const bool is_item = publication_ != nullptr && &publication_->message() == &message;
+  PrefetchAppend(context_.output.requests);
+  request::Publish publish{
+      to,
+      stamp,
+      is_item ? publication_->stored() : session::MessageRef(message, shared_payload),
+      origin,
+      {slots.begin(), slots.end()},
+      ticket};
   const Waiter waiter =
       publish.ticket.number == 0
           ? Waiter()
@@ -141,7 +153,7 @@ void OutboxPublisher::Submit(Request&& request) {
       publish.recipients = std::make_shared<const Recipients>(std::move(recipients));
     }
   }
-  context_.output.requests.push_back(std::move(request));
+  context_.output.requests.emplace_back(std::move(publish));
 }
 
 void OutboxPublisher::Complete(std::uint64_t ticket, const session::RetainedVersion& version) {

@@ -24,6 +24,11 @@ class OutboxPublisher final : public RequestSink {
         appender_(appender) {}
 
   // From the shard's Publisher: a message for another shard or node.
+  void Publish(routing::Destination to, const mqtt::MessageView& message,
+               const SharedBytes& shared_payload, const session::Origin& origin,
+               std::span<const session::SlotPick> slots, routing::Stamp stamp,
+               session::Ticket ticket) override;
+  // From the same: an append to a stream.
   void Submit(Request&& request) override;
   [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
     return &context_.node.shared.catalog_source;
@@ -50,7 +55,6 @@ class OutboxPublisher final : public RequestSink {
                   std::span<const ShardOutbox::Item::Pick> picks);
 
  private:
-  void SubmitAppend(request::Append&& append);
   [[nodiscard]] std::vector<routing::Slot> FindPickedSlots(
       const Source& source, std::span<const ShardOutbox::Item::Pick> picks);
   // False if the picked node has ended, and its members with it.
@@ -61,6 +65,7 @@ class OutboxPublisher final : public RequestSink {
   PublishHandler& publishes_;
   RetainedWriter& retained_writer_;
   StreamAppender& appender_;
+  session::Publication* publication_ = nullptr;  // during PublishFor()
 };
 
 }  // namespace tern::replica

@@ -33,7 +33,7 @@ bool IsPresenceEvent(const ShardOutbox::Item& item) {
 
 void OutboxSender::AnswerWhenSent(std::uint64_t number, const session::Ticket& ticket,
                                   const session::Origin& origin) {
-  for (; last_number_ < number; ++last_number_) sending_.push_back({last_number_ + 1});
+  for (; last_number_ < number; ++last_number_) sending_.emplace_back(last_number_ + 1);
   const auto trimming = std::ranges::find(trimming_, number, &Sending::number);
   Sending* const sending = trimming == trimming_.end() ? Find(number) : &*trimming;
   if (sending != nullptr && (sending->step != Step::kDone || sending->retains)) {
@@ -75,7 +75,7 @@ void OutboxSender::Abandon() {
 
 void OutboxSender::Flush() {
   for (; last_number_ < context_.state->outbox().last_number(); ++last_number_) {
-    sending_.push_back({last_number_ + 1});
+    sending_.emplace_back(last_number_ + 1);
   }
   while (next_ < sending_.size() && Advance(sending_[next_])) ++next_;
   Trim();
@@ -228,6 +228,9 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
         static_cast<std::uint32_t>(std::min<std::uint64_t>(live.expiry_s, (left_ms + 999) / 1000));
   }
   session::Publication publication(live, message->shared_payload(), origin, context_.node.frames);
+  if (live.expiry_s == message->view().expiry_s && message->view().publisher.empty()) {
+    publication.UseStored(message);
+  }
   const Source source = SourceOf(sending.number);
   const auto picks =
       publisher_.PickFor(source, publication, item.group, item.picks, sending.picked);

@@ -20,6 +20,7 @@
 #include "broker/store/leader/leader_context.h"
 #include "broker/store/leader/proposals.h"
 #include "broker/store/leader/queue_pager.h"
+#include "storage/base/block_queue.h"
 
 namespace tern::replica {
 
@@ -62,6 +63,8 @@ class OutboxSender {
  private:
   enum class Step : std::uint8_t { kNew, kRetaining, kRetained, kPicking, kPublishing, kDone };
   struct Sending {
+    explicit Sending(std::uint64_t item) : number(item) {}
+
     std::uint64_t number;
     Step step = Step::kNew;
     bool picked = false;
@@ -97,7 +100,7 @@ class OutboxSender {
   QueuePager& pager_;
   OutboxPublisher& publisher_;
   const SourceId id_;
-  std::deque<Sending> sending_;      // by number, without gaps; what is not trimmed
+  BlockQueue<Sending> sending_;      // by number, without gaps; what is not trimmed
   std::deque<Sending> trimming_;     // with RETAIN, until their trim is applied
   std::uint64_t last_number_ = 0;    // that is in sending_
   std::uint64_t trimmed_up_to_ = 0;  // proposed

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "storage/base/check.h"
+#include "storage/base/prefetch.h"
 
 namespace tern::replica {
 
@@ -15,14 +16,33 @@ constexpr std::size_t kProposalCommands = 1024;
 // In one entry.
 constexpr std::size_t kAcknowledgements = 4096;
 
+const session::MessageRef* FindProposedMessage(const Proposal& proposal) {
+  const session::MessageRef* message = nullptr;
+  if (const auto* const enqueue = std::get_if<EnqueueProposal>(&proposal))
+    message = &enqueue->message;
+  if (const auto* const take = std::get_if<TakeQos2Proposal>(&proposal)) message = &take->message;
+  return message != nullptr && *message ? message : nullptr;
+}
+
 }  // namespace
 
 void Proposals::Acknowledge(LedClient& client, SessionId session, net::ConnectionHandle connection,
                             std::uint64_t sequence, AcknowledgeEntry::What what) {
   const bool received = what == AcknowledgeEntry::What::kReceived;
-  acknowledged_.items.push_back({session, sequence, what});
-  acknowledgers_.items.push_back({&client, connection, sequence, received});
-  ++client.in_log;
+  PrefetchAppend(acknowledged_.items);
+  // Field by field: copying a temporary that was just written stalls the CPU.
+  AcknowledgeEntry::Item& item = acknowledged_.items.emplace_back();
+  item.session = session;
+  item.sequence = sequence;
+  item.what = what;
+  auto* const run = acknowledgers_.items.empty() ? nullptr : &acknowledgers_.items.back();
+  if (run != nullptr && run->client == &client && run->connection == connection &&
+      run->received == received && run->sequence + run->count == sequence) {
+    ++run->count;
+  } else {
+    acknowledgers_.items.push_back({&client, connection, sequence, received});
+    ++client.in_log;
+  }
   if (received) acknowledge_urgency_ = Urgency::kNow;
   if (acknowledged_.items.size() >= kAcknowledgements) FlushAcknowledgements();
 }
@@ -31,7 +51,7 @@ void Proposals::AddEncoded(SharedBytes command, Proposal proposal) {
   FlushAcknowledgements();
   SealCommands();
   AddCommand(std::move(command), 1);
-  waiting_.push_back(std::move(proposal));
+  waiting_.emplace_back(std::move(proposal));
   urgency_ = Urgency::kNow;
 }
 
@@ -53,7 +73,7 @@ SharedBytes Proposals::TakeEncoded() {
 
 void Proposals::SealCommands() {
   if (encoded_ends_.empty()) return;
-  if (encoded_ends_.size() > 1 && encoded_ends_.back() < 2 * batch_bytes_) {
+  if (encoded_ends_.size() > 1 && encoded_ends_.back() < 8 * batch_bytes_) {
     WriteBatchTrailer(encoded_, encoded_ends_);
     AddCommand(TakeEncoded(), encoded_ends_.size());
   } else {
@@ -97,15 +117,26 @@ void Proposals::Flush(Append append) {
   if (commands_.empty()) urgency_ = Urgency::kLazy;
 }
 
-Proposal Proposals::Take(group::Tag tag) {
+const session::MessageRef* Proposals::FindMessage(group::Tag tag) const {
+  if (!Knows(tag)) return nullptr;
+  constexpr std::size_t kAhead = 3;
+  const auto* const later =
+      waiting_.size() > kAhead ? FindProposedMessage(waiting_[kAhead]) : nullptr;
+  if (later != nullptr) later->Prefetch();
+  return FindProposedMessage(GetNext(tag));
+}
+
+const Proposal& Proposals::GetNext(group::Tag tag) const {
   TERN_CHECK(!waiting_.empty() && tag.raw() == first_tag_, "entries come back in their order");
-  Proposal proposal = std::move(waiting_.front());
+  return waiting_.front();
+}
+
+void Proposals::Pop() {
   waiting_.pop_front();
   if (--batch_sizes_.front() == 0) {
     batch_sizes_.pop_front();
     ++first_tag_;
   }
-  return proposal;
 }
 
 std::size_t Proposals::Clear() {

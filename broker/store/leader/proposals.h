@@ -1,6 +1,6 @@
 // What the leader of one shard has put into the shard's log, or is about to, and who waits for it.
 //
-//   Add, Acknowledge -> the turn's commands --Flush--> the log --Take--> the answer
+//   Add, Acknowledge -> the turn's commands --Flush--> the log --Pop--> the answer
 //
 // All commands of a turn are one proposal. Acknowledgements of a turn are gathered into one entry,
 // which goes before the turn's other commands: what is decided later sees them applied. A turn that
@@ -22,6 +22,7 @@
 #include <variant>
 #include <vector>
 
+#include "broker/mqtt/frame_builder.h"
 #include "broker/mqtt/protocol.h"
 #include "broker/store/leader/led_session.h"
 #include "broker/store/leader/waiters.h"
@@ -29,6 +30,7 @@
 #include "broker/store/state/entry.h"
 #include "cluster/group/hosted_group.h"
 #include "cluster/raft/ready.h"
+#include "storage/base/block_queue.h"
 #include "storage/base/fields.h"
 #include "storage/base/shared_bytes.h"
 
@@ -72,6 +74,7 @@ struct EnqueueProposal {
   SessionId first;                       // whom it is for
   std::vector<SessionId> more;           // besides
   std::unique_ptr<const Traced> traced;  // null while nobody traces messages
+  session::MessageRef message;           // see Proposals::FindMessage()
 };
 struct AppendProposal {
   session::Ticket ticket;
@@ -82,13 +85,15 @@ struct AcknowledgeProposal {
     LedClient* client;
     net::ConnectionHandle connection;
     std::uint64_t sequence;
-    bool received;  // else it is out of the queue
+    bool received;            // else it is out of the queue
+    std::uint32_t count = 1;  // of consecutive sequence numbers
   };
   std::vector<Item> items;
 };
 struct TakeQos2Proposal {
   session::Ticket ticket;
   session::Origin origin;
+  session::MessageRef message = {};  // see Proposals::FindMessage()
 };
 struct ReleaseQos2Proposal {
   net::ConnectionHandle connection;
@@ -134,17 +139,18 @@ class Proposals {
   using Append = absl::FunctionRef<raft::Refusal(std::span<const SharedBytes> commands,
                                                  group::Tag first_tag, Urgency urgency)>;
 
-  // Entries share a Raft entry until it has `batch_bytes`.
+  // Entries share a Raft entry until it has `batch_bytes`, or nearly four times as much if
+  // none of them can keep its buffer alive.
   explicit Proposals(std::size_t batch_bytes) : batch_bytes_(batch_bytes) {}
 
   // Shard time of what is added from now on.
   void SetTime(std::uint64_t now_ms) { now_ms_ = now_ms; }
 
-  template <typename Fields>
-  void Add(const Fields& fields, Proposal&& proposal, Urgency urgency = Urgency::kNow) {
+  template <typename Fields, typename Kind>
+  void Add(const Fields& fields, Kind&& proposal, Urgency urgency = Urgency::kNow) {
     // What clients have acknowledged before is out of their queues before.
-    FlushAcknowledgements();
-    Put(fields, std::move(proposal));
+    if (!acknowledged_.items.empty()) FlushAcknowledgements();
+    Put(fields, std::forward<Kind>(proposal));
     if (urgency == Urgency::kNow) urgency_ = Urgency::kNow;
   }
   // Add() in two steps, for an entry that is held back.
@@ -165,8 +171,12 @@ class Proposals {
   [[nodiscard]] bool is_idle() const {
     return encoded_ends_.empty() && commands_.empty() && acknowledged_.items.empty();
   }
-  // What the entry with this tag was proposed for; each entry once, in their order.
-  [[nodiscard]] Proposal Take(group::Tag tag);
+  // What the next entry, which has this tag, was proposed for. Valid until Pop().
+  [[nodiscard]] const Proposal& GetNext(group::Tag tag) const;
+  void Pop();
+  // The message that the next entry was encoded from, which saves the state a copy. Null if the
+  // entry with this tag has none, or is another leader's.
+  [[nodiscard]] const session::MessageRef* FindMessage(group::Tag tag) const;
   // False: it was proposed before Clear().
   [[nodiscard]] bool Knows(group::Tag tag) const { return tag.raw() >= first_tag_; }
   // Forgets all proposals. Returns the number of Raft entries that were proposed and will still be
@@ -180,13 +190,25 @@ class Proposals {
   static constexpr std::size_t kBacklogBytes = std::size_t{32} << 20U;
   static constexpr std::size_t kKeptBufferBytes = std::size_t{128} << 10U;  // by each shard
 
+  // The state keeps a large payload as a slice of its Raft entry.
   template <typename Fields>
-  void Put(const Fields& fields, Proposal&& proposal) {
+  [[nodiscard]] static bool MayKeepBuffer(const Fields& fields) {
+    if constexpr (requires { fields.message; }) {
+      return fields.message.payload.size() > mqtt::kInlinePayloadMax;
+    }
+    return !std::is_same_v<Fields, AcknowledgeEntry> && !std::is_same_v<Fields, ReleaseQos2Entry> &&
+           !std::is_same_v<Fields, TrimOutboxEntry>;
+  }
+  template <typename Fields, typename Kind>
+  void Put(const Fields& fields, Kind&& proposal) {
+    // The margin lets a full batch fit into an allocation of a power of two.
+    const std::size_t bytes_max = MayKeepBuffer(fields) ? batch_bytes_ : batch_bytes_ * 7 / 2;
+    if (encoded_.text().size() >= bytes_max) SealCommands();
     if (encoded_ends_.empty()) WriteBatchHeader(encoded_);
     EncodeFields(now_ms_, fields, encoded_);
     encoded_ends_.push_back(encoded_.text().size());
-    waiting_.push_back(std::move(proposal));
-    if (encoded_ends_.back() >= batch_bytes_) SealCommands();
+    waiting_.emplace_back(std::forward<Kind>(proposal));
+    if (encoded_ends_.back() >= bytes_max) SealCommands();
   }
   // Moves the encoded commands to commands_. They share one allocation.
   void SealCommands();
@@ -200,7 +222,7 @@ class Proposals {
   std::vector<std::size_t> encoded_ends_;  // of its commands, which follow commands_
   std::vector<SharedBytes> commands_;      // the last ones of batch_sizes_
   std::size_t command_bytes_ = 0;
-  std::deque<Proposal> waiting_;
+  BlockQueue<Proposal> waiting_;
   std::deque<std::size_t> batch_sizes_;  // by Raft entry: how many of waiting_ it has
   std::uint64_t first_tag_ = 1;          // of the first of those
   Urgency urgency_ = Urgency::kLazy;

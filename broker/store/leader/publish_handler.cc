@@ -37,6 +37,7 @@ bool IsDeletionForOfflineBridge(const mqtt::MessageView& message, const LedSessi
 void PublishHandler::Publish(const request::Publish& request, const Source& source) {
   session::Publication publication(request.message->view(), request.message->shared_payload(),
                                    request.origin, context_.node.frames);
+  publication.UseStored(request.message);
   const session::Ticket& ticket = request.ticket;
   const std::uint32_t waiter =
       ticket.number == 0 ? Waiters::kNobody : context_.waiters.Begin(ticket);
@@ -282,6 +283,7 @@ void PublishHandler::Propose(session::Publication& publication) {
   // Each entry of a numbered message has a number of its own.
   entry.source = source_;
   entry.source.number *= kEntriesOfMessageMax;
+  if (targets_.size() == 1) entry.targets.swap(targets_);
   std::size_t bytes = 0;
   for (EnqueueEntry::Target& target : targets_) {
     bytes += kTargetBytes + target.group.size() + 4 * target.identifiers.size();
@@ -294,13 +296,18 @@ void PublishHandler::Propose(session::Publication& publication) {
   }
   if (!entry.targets.empty()) ProposePart(entry, publication);
   targets_.clear();
-  left_over_.clear();
+  if (!left_over_.empty()) left_over_.clear();
 }
 
 void PublishHandler::ProposePart(const EnqueueEntry& entry, session::Publication& publication) {
   EnqueueProposal proposal;
   proposal.counted = context_.settings.queue_qos0;
   proposal.waiter = waiter_;
+  // The publisher's window bounds these; nothing bounds QoS 0.
+  if (waiter_ != Waiters::kNobody && entry.body == 0 &&
+      entry.message.payload.size() <= mqtt::kInlinePayloadMax) {
+    proposal.message = publication.stored();
+  }
   proposal.first = entry.targets.front().session;
   for (std::size_t i = 1; i < entry.targets.size(); ++i) {
     proposal.more.push_back(entry.targets[i].session);

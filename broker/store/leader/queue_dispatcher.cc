@@ -53,7 +53,9 @@ std::uint64_t GetBacklogShare(const NodeContext& node) {
 // Twice the window makes no room in a full queue, so growth leaves most of the queue outside it.
 void TimeDelivery(const LeaderContext& context, Feed& feed, const SessionRecord& record,
                   const QueuedMessage& sent) {
-  if (!feed.window_grows || sent.received || sent.qos == mqtt::QoS::k0) return;
+  if (!feed.window_grows || sent.qos == mqtt::QoS::k0) return;
+  // A first PUBREL gives the base time: with a backlog, the window may never be empty again.
+  if (sent.received && feed.inflight.outstanding() > 1) return;
   const QueueLimits queue = context.state->GetQueueLimits(record);
   session::SendWindow::Limits limits;
   limits.messages =
@@ -180,14 +182,16 @@ void QueueDispatcher::OnApplied(const AcknowledgeProposal::Item& item) {
   if (item.received) {
     // Whatever the queue says by now: the client has the message and waits for PUBREL.
     if (client.open && client.owner == item.connection) {
-      context_.events.OnRelease(item.connection, item.sequence);
+      for (std::uint32_t i = 0; i < item.count; ++i) {
+        context_.events.Append<event::Release>(item.connection).sequence = item.sequence + i;
+      }
     }
     return;
   }
   // The session is still the one that it was: what ends it stands later in the log.
   if (client.session == nullptr) return;
   const bool waits = client.session->feed.open && !HasRoom(*client.session);
-  --client.session->finished_in_log;
+  client.session->finished_in_log -= item.count;
   // A message that was not sent may have been removed before, and then was subtracted twice.
   if (waits || !item.connection) Touch(*client.session);
 }
@@ -298,6 +302,7 @@ void QueueDispatcher::SendNext(LedSession& session, const SessionRecord& record)
       return;
     }
     feed.cursor = at->sequence + 1;
+    at.PrefetchAhead();
     feed.inflight.Add(at->sequence, AwaitedBy(*at));
     TimeDelivery(context_, feed, record, *at);
     Send(session, record, *at);
@@ -384,7 +389,7 @@ void QueueDispatcher::Send(LedSession& session, const SessionRecord& record,
     context_.events.OnRelease(owner, queued.sequence);
     return;
   }
-  session::Delivery delivery;
+  session::Delivery& delivery = context_.events.AppendDelivery(owner, queued.identifiers());
   delivery.sequence = queued.sequence;
   delivery.qos = queued.qos;
   // [MQTT-3.3.1-2]
@@ -396,9 +401,7 @@ void QueueDispatcher::Send(LedSession& session, const SessionRecord& record,
         std::max(queued.expires_at_ms, context_.message_ms + 1) - context_.message_ms;
     delivery.expiry_s = static_cast<std::uint32_t>((left_ms + 999) / 1000);
   }
-  delivery.subscription_identifiers = queued.identifiers();
   delivery.message = queued.body == 0 ? queued.message : AttachBody(session, queued);
-  context_.events.OnDelivery(owner, delivery);
 }
 
 // A page at a time, while the client takes what there is: a slow one costs one page.

@@ -56,6 +56,10 @@ class ShardLeader {
   // The access rules or the cluster format have changed.
   void RefreshAccess() { context_.lists.RefreshScopes(); }
 
+  // See Proposals::FindMessage().
+  [[nodiscard]] const session::MessageRef* FindProposedMessage(group::Tag tag) const {
+    return proposals_.FindMessage(tag);
+  }
   // An entry has been applied to the state. Tag 0: another leader has proposed it.
   void Apply(group::Tag tag, const Applied& applied, bool ends_batch);
   // A proposed command will not be applied.

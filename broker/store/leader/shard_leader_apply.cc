@@ -2,6 +2,7 @@
 #include <variant>
 
 #include "broker/store/leader/shard_leader.h"
+#include "broker/store/protocol/visit.h"
 
 namespace tern::replica {
 namespace {
@@ -22,23 +23,25 @@ void ShardLeader::Apply(group::Tag tag, const Applied& applied, bool ends_batch)
     if (ends_batch) --stale_commands_;
     return;
   }
-  CountDrops(applied);
-  owners_.OnEnded(applied);
-  std::vector<BodyId>& freed = context_.bodies.freed;
-  freed.insert(freed.end(), applied.freed.begin(), applied.freed.end());
-  const Proposal proposal = proposals_.Take(tag);
+  if (applied.has_losses()) [[unlikely]] {
+    CountDrops(applied);
+    owners_.OnEnded(applied);
+  }
+  for (const BodyId body : applied.freed) context_.bodies.freed.push_back(body);
+  const Proposal& proposal = proposals_.GetNext(tag);
   if (MayChangeState(proposal, applied)) comparer_.Changed();
   const auto complete = [this, &applied](const auto& kind) {
     this->Complete(kind, applied);
     if constexpr (requires { kind.client; }) owners_.LeaveLog(*kind.client);
   };
-  std::visit(complete, proposal);
+  Visit(complete, proposal);
+  proposals_.Pop();
 }
 
 void ShardLeader::Drop(group::Tag tag) {
   if (!proposals_.Knows(tag)) --stale_commands_;
   // Otherwise leadership is lost, and StepDown() follows.
-  while (proposals_.Knows(tag)) static_cast<void>(proposals_.Take(tag));
+  for (; proposals_.Knows(tag); proposals_.Pop()) static_cast<void>(proposals_.GetNext(tag));
 }
 
 void ShardLeader::CountDrops(const Applied& applied) {
@@ -114,7 +117,8 @@ void ShardLeader::Complete(const TakeQos2Proposal& proposal, const Applied& appl
 
 void ShardLeader::Complete(const ReleaseQos2Proposal& proposal, const Applied& applied) {
   if (applied.outcome == Applied::Outcome::kStale) return;
-  context_.events.OnQos2Released(proposal.connection, proposal.packet_id, applied.codes.front());
+  context_.events.Append<event::Qos2Released>(proposal.connection) = {proposal.packet_id,
+                                                                      applied.codes.front()};
 }
 
 void ShardLeader::Complete(const RetainProposal& proposal, const Applied& applied) {

@@ -41,7 +41,8 @@ void ShardLeader::Handle(const request::ReceiveQos2& request) {
   }
   const OrderKey key(OrderBy::kQos2Session, session->id.raw());
   body_writer_.Propose(entry, entry.body, {&key, 1},
-                       TakeQos2Proposal{request.ticket, request.origin});
+                       TakeQos2Proposal{request.ticket, request.origin,
+                                        entry.body == 0 ? request.message : session::MessageRef()});
 }
 
 void ShardLeader::Handle(const request::ReleaseQos2& request) {
@@ -55,12 +56,16 @@ void ShardLeader::Handle(const request::ReleaseQos2& request) {
 
 void ShardLeader::Handle(const request::Finished& request) {
   LedSession* const session = gate_.FindSession(request.connection);
-  if (session != nullptr) dispatcher_.Finished(*session, request.sequence);
+  for (std::uint32_t i = 0; session != nullptr && i < request.count; ++i) {
+    dispatcher_.Finished(*session, request.sequence + i);
+  }
 }
 
 void ShardLeader::Handle(const request::Received& request) {
   LedSession* const session = gate_.FindSession(request.connection);
-  if (session != nullptr) dispatcher_.Received(*session, request.sequence);
+  for (std::uint32_t i = 0; session != nullptr && i < request.count; ++i) {
+    dispatcher_.Received(*session, request.sequence + i);
+  }
 }
 
 void ShardLeader::Handle(const request::ReadPicks& request) {

@@ -12,6 +12,7 @@
 
 #include "broker/session/store.h"
 #include "storage/base/check.h"
+#include "storage/base/prefetch.h"
 
 namespace tern::replica {
 
@@ -37,6 +38,7 @@ class Waiters {
     } else {
       number = free_.back();
       free_.pop_back();
+      if (free_.size() >= kAhead) Prefetch(&slots_[free_[free_.size() - kAhead]], sizeof(Slot));
     }
     // Field by field: copying a temporary that was just written stalls the CPU.
     Slot& slot = slots_[number];
@@ -61,12 +63,17 @@ class Waiters {
     Slot& slot = slots_[number];
     TERN_CHECK(slot.awaited > 0, "no more answers come than were asked for");
     if (--slot.awaited > 0) return false;
+    // Adjacent numbers mostly complete together, in either direction.
+    if (number >= kAhead) Prefetch(&slot - kAhead, sizeof(Slot));
+    if (number + kAhead < slots_.size()) Prefetch(&slot + kAhead, sizeof(Slot));
     waiter = slot.waiter;
     free_.push_back(number);
     return true;
   }
 
  private:
+  static constexpr std::size_t kAhead = 3;  // of prefetching
+
   struct Slot {
     Waiter waiter;
     std::uint32_t awaited = 0;

@@ -26,29 +26,12 @@ std::unique_ptr<net::Task> MakeTask(Function function) {
   return std::make_unique<net::CallTask<Function>>(std::move(function));
 }
 
-// The next batch is likely as large as this one, so it starts with that capacity.
+// The next batch is likely about as large as this one, and growing would move all of its items.
 template <typename Item>
 std::vector<Item> TakeBatch(std::vector<Item>& open) {
   std::vector<Item> batch = std::exchange(open, {});
-  open.reserve(std::min(batch.size(), kReservedItemsMax));
+  open.reserve(std::min(2 * batch.size(), kReservedItemsMax));
   return batch;
-}
-
-// Before the events move to another thread, because a message's holders are counted by one thread.
-// Deliveries in a row share one copy.
-inline void UnshareMessages(std::vector<Event>& events) {
-  session::MessageRef original;
-  session::MessageRef copy;
-  for (Event& event : events) {
-    if (auto* const page = std::get_if<event::RetainedPage>(&event.body)) page->UnshareMessages();
-    auto* const sent = std::get_if<event::Delivery>(&event.body);
-    if (sent == nullptr || sent->delivery.message.is_unique()) continue;
-    if (original.get() != sent->delivery.message.get()) {
-      original = sent->delivery.message;
-      copy = original.Clone();
-    }
-    sent->delivery.message = copy;
-  }
 }
 
 inline void PrefetchMessage(const RoutedRequest& routed) {

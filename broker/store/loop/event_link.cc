@@ -5,6 +5,30 @@
 #include "broker/store/loop/batches.h"
 
 namespace tern::replica {
+namespace {
+
+bool Continues(const event::Published& run, const event::Published& next) {
+  return next.ticket == run.ticket + run.count && next.matched == run.matched;
+}
+
+bool Continues(const event::Qos2Released& run, const event::Qos2Released& next) {
+  return next.packet_id == run.packet_id + run.count && next.reason == run.reason;
+}
+
+bool Continues(const event::Release& run, const event::Release& next) {
+  return next.sequence == run.sequence + run.count;
+}
+
+template <typename Body>
+bool ExtendRun(Event& last, const Event& event) {
+  auto* const run = std::get_if<Body>(&last.body);
+  const auto* const next = std::get_if<Body>(&event.body);
+  if (next == nullptr || run == nullptr || !Continues(*run, *next)) return false;
+  run->count += next->count;
+  return true;
+}
+
+}  // namespace
 
 void EventLink::AddReactor(net::Loop& loop, session::StoreEvents& events) {
   if (peers_.empty()) first_ = loop.id();
@@ -14,7 +38,7 @@ void EventLink::AddReactor(net::Loop& loop, session::StoreEvents& events) {
 void EventLink::Flush() {
   for (Peer& peer : peers_) {
     if (peer.batch.empty()) continue;
-    UnshareMessages(peer.batch);
+    peer.original = peer.copy = {};
     peer.loop->PostCall([events = peer.events, batch = TakeBatch(peer.batch)]() mutable {
       VisitBatch(batch, [events](Event& event) { DispatchEvent(event, *events); });
     });
@@ -26,7 +50,31 @@ void EventLink::WakeReactors() {
 }
 
 void EventLink::Submit(Event&& event) {
-  PeerOf(event.connection).batch.push_back(std::move(event));
+  Peer& peer = PeerOf(event.connection);
+  std::vector<Event>& batch = peer.batch;
+  if (auto* const sent = std::get_if<event::Delivery>(&event.body)) {
+    PrefetchAppend(batch);
+    peer.Unshare(sent->delivery.message);
+    batch.emplace_back(event.connection, std::move(*sent));
+    return;
+  }
+  if (!batch.empty() && batch.back().connection == event.connection &&
+      (ExtendRun<event::Published>(batch.back(), event) ||
+       ExtendRun<event::Release>(batch.back(), event) ||
+       ExtendRun<event::Qos2Released>(batch.back(), event))) {
+    return;
+  }
+  if (auto* const page = std::get_if<event::RetainedPage>(&event.body)) page->UnshareMessages();
+  batch.push_back(std::move(event));
+}
+
+void EventLink::Peer::Unshare(session::MessageRef& message) {
+  if (message.is_unique()) return;
+  if (original.get() != message.get()) {
+    copy = message.Clone();
+    original = std::move(message);
+  }
+  message = copy;
 }
 
 }  // namespace tern::replica

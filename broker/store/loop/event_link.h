@@ -1,5 +1,6 @@
 // Carries events from a shard thread to the reactors: one batch per reactor and turn. A message
-// that several events of a batch carry is copied once.
+// that several events of a batch carry is copied once, and consecutive acknowledgements for one
+// connection travel as one event.
 #pragma once
 
 #include <cstdint>
@@ -24,9 +25,14 @@ class EventLink final : public EventSink {
 
  private:
   struct Peer {
+    // A message's holders are counted by one thread. Deliveries in a row share one copy.
+    void Unshare(session::MessageRef& message);
+
     net::Loop* loop;
     session::StoreEvents* events;
     std::vector<Event> batch;
+    session::MessageRef original = {};  // of the last copy in the batch
+    session::MessageRef copy = {};
   };
 
   [[nodiscard]] Peer& PeerOf(net::ConnectionHandle connection) {

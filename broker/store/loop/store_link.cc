@@ -9,6 +9,8 @@ namespace {
 
 // Nothing wakes a reactor when the routes that its gate waits for arrive.
 constexpr std::uint64_t kGatePollMs = 2;
+// Acknowledgements in one request. A remote leader gets all of them in one record.
+constexpr std::uint32_t kRunMax = 128;
 
 }  // namespace
 
@@ -28,16 +30,35 @@ void StoreLink::UseGroupCommit() {
   acknowledgement_filter_.emplace(store_.first().group_commit().options());
 }
 
-void StoreLink::FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
-                                  std::uint32_t slack) {
+template <typename Kind>
+StoreLink::OpenBatch& StoreLink::Acknowledge(net::ConnectionHandle connection,
+                                             std::uint64_t sequence) {
   const std::uint32_t shard = chooser_.FindHome(connection);
   OpenBatch& batch = batches_[range_.LoopOf(shard)];
+  Kind* const run =
+      batch.requests.empty() ? nullptr : std::get_if<Kind>(&batch.requests.back().request);
+  if (run != nullptr && run->connection == connection && run->sequence + run->count == sequence &&
+      run->count < kRunMax) {
+    ++run->count;
+    ++batch.merged;
+  } else {
+    batch.requests.emplace_back(shard, Kind{connection, sequence});
+  }
+  ++unposted_;
+  return batch;
+}
+
+void StoreLink::Received(net::ConnectionHandle connection, std::uint64_t sequence) {
+  Acknowledge<request::Received>(connection, sequence);
+}
+
+void StoreLink::FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
+                                  std::uint32_t slack) {
+  OpenBatch& batch = Acknowledge<request::Finished>(connection, sequence);
   if (acknowledgement_filter_ &&
       acknowledgement_filter_->MayWait(connection, slack, reactor_.now_ns())) {
     ++batch.delayable.acknowledgements;
   }
-  batch.requests.emplace_back(shard, request::Finished{connection, sequence});
-  ++unposted_;
 }
 
 void StoreLink::Submit(Request&& request) {
@@ -74,6 +95,7 @@ void StoreLink::Add(std::uint32_t shard, Request&& request) {
                                                         message.payload.size());
     }
   }
+  PrefetchAppend(batch.requests);
   batch.requests.emplace_back(shard, std::move(request));
   ++unposted_;
 }
@@ -106,13 +128,14 @@ void StoreLink::Post() {
 void StoreLink::PostBatch(ShardLoop& to, OpenBatch& open, bool is_brief) {
   if (open.requests.empty() && open.dropped == 0) return;
   GroupCommit::Delayable delayable = std::exchange(open.delayable, {});
-  if (delayable.total() != open.requests.size()) delayable = {};
+  if (delayable.total() != open.requests.size() + std::exchange(open.merged, 0)) delayable = {};
   const std::int64_t bytes = std::exchange(open.retained_bytes, 0);
   if (bytes != 0) pressure_->AddRetainedInTransit(bytes);
   RequestBatch batch{generation_, TakeBatch(open.requests), std::exchange(open.dropped, 0)};
   // The batch may outlive this link.
   auto task = MakeTask([&to, pressure = pressure_, bytes, own = std::move(batch)]() mutable {
     to.Receive(own);
+    own.requests.clear();  // Here, because the shards now share its messages.
     if (bytes != 0) pressure->AddRetainedInTransit(-bytes);
   });
   to.group_commit().Post(std::move(task), delayable, is_brief);

@@ -26,6 +26,7 @@ class StoreLink : public RequestSink, private net::TurnHook, private net::TimerO
   void Submit(Request&& request) override;
   void FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
                          std::uint32_t slack) override;
+  void Received(net::ConnectionHandle connection, std::uint64_t sequence) override;
   [[nodiscard]] bool NeedsRetainedFloor() const override { return shared_.NeedsRetainedFloor(); }
   [[nodiscard]] tenancy::Ledger* GetLedger() const override { return &shared_.ledger; }
   [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
@@ -35,6 +36,7 @@ class StoreLink : public RequestSink, private net::TurnHook, private net::TimerO
  private:
   struct OpenBatch {
     std::vector<RoutedRequest> requests;
+    std::size_t merged = 0;  // acknowledgements that have extended the request before them
     std::uint64_t dropped = 0;
     std::int64_t retained_bytes = 0;  // of writes for whose answer nobody waits
     GroupCommit::Delayable delayable;
@@ -44,6 +46,8 @@ class StoreLink : public RequestSink, private net::TurnHook, private net::TimerO
   bool OnTurn(std::uint64_t now_ms) override;
   void OnTimer(net::Timer& /*timer*/, std::uint64_t /*now_ms*/) override {}
 
+  template <typename Kind>
+  OpenBatch& Acknowledge(net::ConnectionHandle connection, std::uint64_t sequence);
   void Route(Request&& request);
   void Add(std::uint32_t shard, Request&& request);
   [[nodiscard]] bool IsSporadic(std::uint32_t shard, const Request& request);

@@ -38,4 +38,17 @@ struct ConnectionLess {
 template <typename Value>
 using ConnectionTree = absl::btree_map<net::ConnectionHandle, Value, ConnectionLess>;
 
+// Null if there is no entry. Requests come in runs of one connection, so `last` remembers the entry
+// that was found. The caller resets it whenever it adds or erases one.
+template <typename Table, typename Entry>
+[[nodiscard]] auto FindCached(Table& table, Entry*& last, net::ConnectionHandle connection)
+    -> decltype(&last->second) {
+  if (last == nullptr || last->first != connection) {
+    const auto found = table.find(connection);
+    if (found == table.end()) return nullptr;
+    last = &*found;
+  }
+  return &last->second;
+}
+
 }  // namespace tern::replica

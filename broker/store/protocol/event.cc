@@ -13,7 +13,9 @@ struct EventDispatcher {
   void operator()(event::Subscribed& e) const { events.OnSubscribed(connection, e.codes); }
   void operator()(event::Unsubscribed& e) const { events.OnUnsubscribed(connection, e.codes); }
   void operator()(event::Published& e) const {
-    events.OnPublished({connection, e.ticket}, e.matched);
+    for (std::uint32_t i = 0; i < e.count; ++i) {
+      events.OnPublished({connection, e.ticket + i}, e.matched);
+    }
   }
   void operator()(event::Appended& e) const { events.OnPublished({connection, e.ticket}, true); }
   void operator()(event::StreamReply& e) const { events.OnStreamReply(connection, e.reply); }
@@ -27,13 +29,17 @@ struct EventDispatcher {
     events.OnRetainedFloor({connection, e.ticket}, e.floor);
   }
   void operator()(event::Qos2Released& e) const {
-    events.OnQos2Released(connection, e.packet_id, e.reason);
+    for (std::uint32_t i = 0; i < e.count; ++i) {
+      events.OnQos2Released(connection, static_cast<std::uint16_t>(e.packet_id + i), e.reason);
+    }
   }
   void operator()(event::Delivery& e) const {
     e.delivery.subscription_identifiers = e.subscription_identifiers;
     events.OnDelivery(connection, e.delivery);
   }
-  void operator()(event::Release& e) const { events.OnRelease(connection, e.sequence); }
+  void operator()(event::Release& e) const {
+    for (std::uint32_t i = 0; i < e.count; ++i) events.OnRelease(connection, e.sequence + i);
+  }
   void operator()(event::RetainedPage& e) const {
     events.OnRetainedPage(connection, e.scan, e.messages, e.next);
   }

@@ -33,6 +33,7 @@ struct Unsubscribed {
 struct Published {
   std::uint64_t ticket = 0;
   bool matched = false;
+  std::uint32_t count = 1;  // of consecutive numbers; more than 1 only behind an EventLink
 };
 // Becomes OnPublished() too. A message may have both requests in one shard, with the same ticket.
 struct Appended {
@@ -62,6 +63,7 @@ struct Picks {
 struct Qos2Released {
   std::uint16_t packet_id = 0;
   mqtt::Reason reason = mqtt::Reason::kSuccess;
+  std::uint32_t count = 1;  // as in Published
 };
 struct Delivery {
   session::Delivery delivery;  // Its span of subscription identifiers is set when it is dispatched.
@@ -69,6 +71,7 @@ struct Delivery {
 };
 struct Release {
   std::uint64_t sequence = 0;
+  std::uint32_t count = 1;  // as in Published
 };
 struct RetainedPage {
   std::uint32_t scan = 0;

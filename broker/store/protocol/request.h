@@ -83,11 +83,13 @@ struct Finished {
   static constexpr bool kMayOvertake = true;
   net::ConnectionHandle connection;
   std::uint64_t sequence = 0;
+  std::uint32_t count = 1;  // of consecutive sequence numbers; always 1 on the wire
 };
 struct Received {
   static constexpr bool kMayOvertake = true;
   net::ConnectionHandle connection;
   std::uint64_t sequence = 0;
+  std::uint32_t count = 1;  // as in Finished
 };
 struct SetRetained {
   session::MessageRef message;

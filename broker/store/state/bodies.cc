@@ -157,6 +157,7 @@ void Bodies::BorrowPayload(BodyId id, const SharedBytes& guess) {
 }
 
 void Bodies::TakeFreed(std::vector<BodyId>& freed) {
+  if (freed_.empty()) return;
   freed.insert(freed.end(), freed_.begin(), freed_.end());
   freed_.clear();
 }

@@ -1,6 +1,7 @@
 #include "broker/store/state/entry.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -545,16 +546,26 @@ void Read(FieldReader& in, ClockEntry& clock) {
   in.Demand(clock.wall_ms <= kWallTimeMsMax && clock.downtime_ms <= kDowntimeMsMax);
 }
 
-// Calls `read` with the fields of this kind out of `kinds`; false when there is no such kind.
-template <std::size_t kAt = 0, typename Tuple, typename ReadFields>
-bool ReadKind(Tuple& kinds, std::uint8_t kind, const ReadFields& read) {
-  if constexpr (kAt < std::tuple_size_v<Tuple>) {
-    if (kind != kAt + 1) return ReadKind<kAt + 1>(kinds, kind, read);
-    read(std::get<kAt>(kinds));
-    return true;
-  } else {
-    return false;
-  }
+// Flattened, so that the reader stays in registers. False if the entry is corrupted.
+template <typename OfKind, typename Tuple>
+[[gnu::flatten]] bool ReadKind(std::span<const std::uint8_t> bytes, std::uint8_t version,
+                               Tuple& kinds, EntryDecoder::Fields& fields) {
+  FieldReader in(bytes);
+  auto& of_kind = std::get<OfKind>(kinds);
+  ReadSource(in, version, of_kind);
+  if constexpr (HasWallTime<OfKind>) ReadPresenceFields(in, version, of_kind);
+  Read(in, of_kind);
+  ReadBodyIds(in, version, of_kind);
+  ReadOrderFields(in, version, of_kind);
+  fields = &of_kind;
+  return in.Complete() && version == VersionOf(of_kind);
+}
+
+// By kind, less one.
+template <typename... Kinds>
+const auto& GetReaders(const std::tuple<Kinds...>& /*kinds*/) {
+  static constexpr std::array kReaders = {&ReadKind<Kinds, std::tuple<Kinds...>>...};
+  return kReaders;
 }
 
 template <typename Fields, std::size_t kAt = 0>
@@ -625,22 +636,14 @@ Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& 
   if (!in.ok() || version == 0 || kind == 0) {
     return {Status::Kind::kCorrupt, "a shard log entry has a truncated header"};
   }
-  const auto read = [&]<typename OfKind>(OfKind& of_kind) {
-    ReadSource(in, version, of_kind);
-    if constexpr (HasWallTime<OfKind>) ReadPresenceFields(in, version, of_kind);
-    Read(in, of_kind);
-    ReadBodyIds(in, version, of_kind);
-    ReadOrderFields(in, version, of_kind);
-    in.Demand(version == VersionOf(of_kind));
-    fields = &of_kind;
-  };
-  if (version > kEntryVersion || !ReadKind(kinds_, kind, read)) {
+  const auto& readers = GetReaders(kinds_);
+  if (version > kEntryVersion || kind > readers.size()) {
     return {Status::Kind::kNotSupported,
             "a shard log entry has version " + std::to_string(version) + " and kind " +
                 std::to_string(kind) +
                 ", which this version of TernMQ does not support; upgrade it"};
   }
-  if (!in.Complete()) {
+  if (!readers[kind - 1](bytes.last(in.left()), version, kinds_, fields)) {
     return {Status::Kind::kCorrupt,
             "a shard log entry of kind " + std::to_string(kind) + " is corrupted"};
   }

@@ -26,6 +26,7 @@
 #include "broker/session/message.h"
 #include "broker/store/state/body_id.h"
 #include "broker/store/state/shard_time.h"
+#include "storage/base/prefetch.h"
 
 namespace tern::replica {
 
@@ -89,6 +90,10 @@ class MessageList {
       return *this;
     }
     void operator++(int) { ++*this; }
+    // For a reader of the messages.
+    void PrefetchAhead() const {
+      if (end_ - at_ > 3) at_[3].message.Prefetch();
+    }
     explicit operator bool() const { return at_ != end_; }
     bool operator==(std::default_sentinel_t) const { return at_ == end_; }
 
@@ -150,6 +155,7 @@ class MessageList {
   void Append(QueuedMessage&& message) {
     if (rest_ != nullptr) return rest_->back.push_back(std::move(message));
     if (first_ > 0 && messages_.size() == messages_.capacity() && first_ >= size()) Close();
+    PrefetchAppend(messages_);
     messages_.push_back(std::move(message));
   }
   // `message` is from Edit().
@@ -159,7 +165,8 @@ class MessageList {
     const auto after = static_cast<std::size_t>(messages_.end() - gone) - 1;
     // Acknowledgements come in order, and long after a follower has last touched their messages.
     constexpr std::size_t kAhead = 6;
-    if (after >= kAhead) gone[kAhead].message.Prefetch();
+    if (after >= kAhead) gone[kAhead].message.PrefetchRelease();
+    if (after >= 2 * kAhead) Prefetch(&gone[2 * kAhead], sizeof(message));
     if (static_cast<std::size_t>(gone - begin) <= after) {
       std::move_backward(begin, gone, gone + 1);
       *begin = {};

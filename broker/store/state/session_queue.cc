@@ -72,6 +72,10 @@ bool SessionQueue::Finish(std::uint64_t sequence) {
 bool SessionQueue::Receive(std::uint64_t sequence) {
   QueuedMessage* const message = messages_.Edit(sequence);
   if (message == nullptr || message->received || message->qos != mqtt::QoS::k2) return false;
+  constexpr std::ptrdiff_t kAhead = 6;
+  if (&messages_.unpacked().front().back() - message >= kAhead) {
+    message[kAhead].message.PrefetchRelease();
+  }
   Uncount(*message);
   Forget(*message);
   message->received = true;

@@ -260,8 +260,10 @@ std::uint32_t SessionRecords::PassTime(std::uint64_t now_ms, std::uint32_t at_mo
 }
 
 SessionRecord* SessionRecords::Find(SessionId id) const {
+  if (last_found_ != nullptr && last_found_->id == id) return last_found_;
   const auto found = by_id_.find(id);
-  return found != by_id_.end() ? found->second : nullptr;
+  last_found_ = found != by_id_.end() ? found->second : nullptr;
+  return last_found_;
 }
 
 SessionRecord* SessionRecords::FindSession(SessionId id) const {
@@ -365,6 +367,7 @@ bool SessionRecords::LetOldestGo() {
 
 void SessionRecords::Number(SessionRecord& record) {
   by_id_.erase(record.id);
+  last_found_ = nullptr;
   record.id = SessionId(++last_id_);
   by_id_[record.id] = &record;
   if (record.changed != 0) changed_.push_back(record.id);
@@ -384,6 +387,7 @@ void SessionRecords::EraseIfIdle(SessionRecord& record) {
   if (record.connected() || record.durable || record.will != nullptr) return;
   if (record.row.in_tables()) young_.Delete(table::Table::kSessions, record.client_id);
   by_id_.erase(record.id);
+  last_found_ = nullptr;
   by_client_.erase(by_client_.find(record.client_id));
 }
 

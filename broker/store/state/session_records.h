@@ -210,6 +210,7 @@ class SessionRecords {
   ByClient by_client_;
   // Asked for every message, never walked over.
   std::unordered_map<SessionId, SessionRecord*> by_id_;
+  mutable SessionRecord* last_found_ = nullptr;  // Entries come in runs of one session.
   std::set<std::pair<std::uint64_t, SessionId>> deadlines_;
   std::set<std::pair<Incarnation, SessionId>> connected_;
   std::uint64_t last_id_ = 0;

@@ -58,11 +58,13 @@ Status Shard::Apply(std::span<const std::uint8_t> entry, Applied& applied) {
   return {};
 }
 
-Status Shard::Apply(const SharedBytes& batch, std::span<const std::uint8_t> entry,
-                    Applied& applied) {
+Status Shard::Apply(const SharedBytes& batch, std::span<const std::uint8_t> entry, Applied& applied,
+                    const session::MessageRef* message) {
   entry_ = &batch;
+  message_ = message;
   Status status = Apply(entry, applied);
   entry_ = nullptr;
+  message_ = nullptr;
   return status;
 }
 
@@ -397,7 +399,10 @@ void Shard::Do(const TakeQos2Entry& take) {
 void Shard::Do(const ReleaseQos2Entry& release) {
   SessionRecord* record = Session(release.session);
   if (record == nullptr) return;
-  const auto found = record->received.find(release.packet_id);
+  auto found = record->received.begin();
+  if (found != record->received.end() && found->first != release.packet_id) {
+    found = record->received.find(release.packet_id);
+  }
   const bool known = found != record->received.end();
   if (known) {
     if (found->second.row.in_tables()) {
@@ -529,7 +534,7 @@ bool Shard::Take(std::uint64_t& last, std::set<std::uint64_t>& deferred, std::ui
 
 session::MessageRef Shard::Keep(const mqtt::MessageView& message) const {
   if (entry_ == nullptr || message.payload.size() <= mqtt::kInlinePayloadMax) {
-    return session::MessageRef(message);
+    return message_ != nullptr ? *message_ : session::MessageRef(message);
   }
   return session::MessageRef(message, ShareBytes(message.payload));
 }

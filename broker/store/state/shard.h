@@ -98,6 +98,10 @@ struct Applied {
   std::string slice;
 
   void Clear();
+  // Messages were dropped, or sessions have ended.
+  [[nodiscard]] bool has_losses() const {
+    return (queue_full | session_ended | expired) != 0 || !ended.empty();
+  }
 };
 
 class Shard {
@@ -113,8 +117,10 @@ class Shard {
   Status Apply(const SharedBytes& entry, Applied& applied) {
     return Apply(entry, entry.bytes(), applied);
   }
-  // The same for an entry that is a part of `batch`.
-  Status Apply(const SharedBytes& batch, std::span<const std::uint8_t> entry, Applied& applied);
+  // The same for an entry that is a part of `batch`. `message`: if not null, it equals the entry's
+  // only message, and is kept instead of a copy.
+  Status Apply(const SharedBytes& batch, std::span<const std::uint8_t> entry, Applied& applied,
+               const session::MessageRef* message = nullptr);
 
   // The rows that the tables do not have yet into `batch`, with the deletions of what is gone. They
   // are given again by the next call if CheckpointDone() says that they did not become durable;
@@ -259,6 +265,7 @@ class Shard {
   // While an entry is being applied:
   Applied* applied_ = nullptr;
   const SharedBytes* entry_ = nullptr;  // null: large payloads are copied
+  const session::MessageRef* message_ = nullptr;
 };
 
 }  // namespace tern::replica

@@ -9,7 +9,6 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <span>
@@ -24,6 +23,7 @@
 #include "broker/store/state/row_mark.h"
 #include "broker/store/state/state_hash.h"
 #include "broker/store/state/young_rows.h"
+#include "storage/base/block_queue.h"
 #include "storage/base/fields.h"
 #include "storage/base/status.h"
 #include "storage/table/engine.h"
@@ -84,6 +84,7 @@ class ShardOutbox {
   }
   void Trim(std::uint64_t up_to) {
     while (!items_.empty() && items_.front().number <= up_to) {
+      if (items_.size() > 3) items_[3].message.Prefetch();
       Forget(items_.front());
       items_.pop_front();
     }
@@ -104,7 +105,7 @@ class ShardOutbox {
   [[nodiscard]] std::uint64_t last_number() const { return last_number_; }
   [[nodiscard]] std::uint64_t trimmed_up_to() const { return last_number_ - items_.size(); }
   // By rising number.
-  [[nodiscard]] const std::deque<Item>& items() const { return items_; }
+  [[nodiscard]] const BlockQueue<Item>& items() const { return items_; }
 
   // The row of a queue that an item waits for; does nothing if none does.
   Status Bring(const Item::Place& place, std::string_view value);
@@ -158,12 +159,12 @@ class ShardOutbox {
   }
   void Append(Item&& item) {
     if (item.away()) away_.emplace(item.from, item.number);
-    items_.push_back(std::move(item));
+    items_.emplace_back(std::move(item));
   }
   void Forget(const Item& item);
 
   YoungRows& young_;
-  std::deque<Item> items_;                     // without gaps
+  BlockQueue<Item> items_;                     // without gaps
   std::map<Item::Place, std::uint64_t> away_;  // their numbers
   std::uint64_t last_number_ = 0;
 };

@@ -149,11 +149,13 @@ std::optional<ShardOutbox::AwayItems> ShardOutbox::NextAway(std::uint64_t from,
                                                             std::size_t messages_max) const {
   if (away_.empty()) return std::nullopt;
   const std::uint64_t front = items_.front().number;
-  auto at = items_.begin() + static_cast<std::ptrdiff_t>(std::max(from, front) - front);
-  at = std::find_if(at, items_.end(), [](const Item& item) { return item.away(); });
-  if (at == items_.end()) return std::nullopt;
+  std::size_t index = std::max(from, front) - front;
+  while (index < items_.size() && !items_[index].away()) ++index;
+  if (index >= items_.size()) return std::nullopt;
+  const Item* at = &items_[index];
   AwayItems rows{at->from.session, at->from.sequence, at->from.sequence};
-  for (std::size_t more = 1; more < messages_max && ++at != items_.end(); ++more) {
+  for (std::size_t more = 1; more < messages_max && index + more < items_.size(); ++more) {
+    at = &items_[index + more];
     if (!at->away() || at->from <= Item::Place{rows.session, rows.last} ||
         at->from.session != rows.session) {
       break;

@@ -131,6 +131,9 @@ TEST_F(RequestCodec, Acknowledgements) {
   ExpectFields(request::ReleaseQos2{kFrom, 5}, "1:7 8:70 2:5");
   ExpectFields(request::Finished{kFrom, 5}, "1:8 8:70 8:5");
   ExpectFields(request::Received{kFrom, 5}, "1:9 8:70 8:5");
+  OperationWriter run;
+  EncodeRequest(run, request::Finished{kFrom, 5, 2});
+  EXPECT_EQ(run.Take(), AssembleFields("1:8 8:70 8:5 1:8 8:70 8:6"));
 }
 
 TEST_F(RequestCodec, RetainedMessages) {
