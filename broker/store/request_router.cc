@@ -13,8 +13,8 @@
 namespace tern::replica {
 namespace {
 
-net::ConnectionHandle GetSlot(net::ConnectionHandle connection) {
-  return {connection.reactor(), connection.slot(), 0};
+net::ConnectionHandle GetSlot(std::uint32_t shard, net::ConnectionHandle connection) {
+  return {connection.reactor(), connection.slot(), shard};
 }
 
 bool IsForEverybody(const session::SlotPick& pick) {
@@ -99,14 +99,15 @@ void RequestRouter::DropRequests() {
 
 // ---- Connections ------------------------------------------------------------------------------
 
-std::vector<RoutedRequest>* RequestRouter::FindSuccessors(net::ConnectionHandle connection) {
+std::vector<RoutedRequest>* RequestRouter::FindSuccessors(std::uint32_t shard,
+                                                          net::ConnectionHandle connection) {
   if (successors_.empty()) return nullptr;
-  const auto found = successors_.find(GetSlot(connection));
+  const auto found = successors_.find(GetSlot(shard, connection));
   return found == successors_.end() ? nullptr : &found->second;
 }
 
 bool RequestRouter::Prepare(std::uint32_t shard, request::Claim& request) {
-  auto* const successors = FindSuccessors(request.claim->connection);
+  auto* const successors = FindSuccessors(shard, request.claim->connection);
   if (successors != nullptr) successors->emplace_back(shard, std::move(request));
   return successors == nullptr;
 }
@@ -115,14 +116,15 @@ bool RequestRouter::Prepare(std::uint32_t shard, request::Claim& request) {
 bool RequestRouter::Prepare(std::uint32_t shard, request::End& request) {
   const net::ConnectionHandle connection = request.end.connection;
   if (shard != request.home) return PrepareFence(shard, connection, request.home);
-  if (auto* const successors = FindSuccessors(connection)) {
+  if (auto* const successors = FindSuccessors(shard, connection)) {
     successors->emplace_back(shard, request);
     return false;
   }
   scanner_.Cancel(connection);
   floors_.FinishNow(connection);
   if (request.fences == 0) return true;
-  if (node_.format == directory::kOldestWrittenFormat) successors_.try_emplace(GetSlot(connection));
+  if (node_.format == directory::kOldestWrittenFormat)
+    successors_.try_emplace(GetSlot(shard, connection));
   held_ends_[connection].request = request;
   MaybeReleaseEnd(connection);
   return false;
@@ -156,7 +158,7 @@ void RequestRouter::MaybeReleaseEnd(net::ConnectionHandle connection) {
   if (!request || passed < request->fences) return;
   held_ends_.erase(connection);
   SubmitTo(request->home, *request);
-  if (auto waiting = successors_.extract(GetSlot(connection))) {
+  if (auto waiting = successors_.extract(GetSlot(request->home, connection))) {
     for (RoutedRequest& next : waiting.mapped()) Submit(next.shard, std::move(next.request));
   }
 }

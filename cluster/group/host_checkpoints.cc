@@ -62,8 +62,8 @@ void Host::RunCheckpoints() {
   if (checkpoints_.Running()) {
     ContinueRound();
   } else if (stopping_ ? Settled() && !last_round_
-                       : FindNewestRound() > rounds_begun_.Value() ||
-                             (!is_in_round_ && IsCheckpointDue())) {
+                       : !is_in_round_ &&
+                             (FindNewestRound() > rounds_begun_.Value() || IsCheckpointDue())) {
     last_round_ = stopping_;
     BeginRound();
   }
@@ -77,7 +77,7 @@ void Host::RunCheckpoints() {
       hosts_, [round](const Host* host) { return host->rounds_ended_.Value() < round; });
   if (is_in_round_) return;
   policy_.SetLogBaseline(Sum(&Host::log_bytes_));
-  if (policy_.EndStall()) Wake();
+  if (policy_.EndStall() || FindNewestRound() > round) Wake();
 }
 
 void Host::ContinueRound() {
