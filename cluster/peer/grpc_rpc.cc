@@ -391,8 +391,6 @@ class GrpcRpc : public Rpc {
   }
   template <typename Set>
   void SetCommonArguments(std::chrono::milliseconds ping_after, Set set) const {
-    // Every read and write would pass filters for features that are not used.
-    set(GRPC_ARG_MINIMAL_STACK, 1);
     set(GRPC_ARG_ENABLE_CHANNELZ, 0);
     set(GRPC_ARG_KEEPALIVE_TIME_MS, Milliseconds(ping_after));
     const auto timeout =
