@@ -1,7 +1,7 @@
 // A FIFO queue for items that wait for a commit, by which time they have left the CPU's cache.
 //
 // As in std::deque, items keep their addresses. Unlike it, this prefetches at both ends, has blocks
-// of a chosen size, and frees the last block when it becomes empty.
+// of a chosen size, and allocates nothing before the first item.
 #pragma once
 
 #include <cstddef>
@@ -29,7 +29,10 @@ class BlockQueue {
   BlockQueue() = default;
   BlockQueue(const BlockQueue&) = delete;
   BlockQueue& operator=(const BlockQueue&) = delete;
-  ~BlockQueue() { clear(); }
+  ~BlockQueue() {
+    clear();
+    if (!blocks_.empty()) std::allocator<Item>().deallocate(blocks_.front(), kBlockItems);
+  }
 
   [[nodiscard]] bool empty() const { return size_ == 0; }
   [[nodiscard]] std::size_t size() const { return size_; }
@@ -45,7 +48,7 @@ class BlockQueue {
   template <typename... Arguments>
   Item& emplace_back(Arguments&&... arguments) {
     const std::size_t position = first_ + size_;
-    if (position % kBlockItems == 0) AddBlock();
+    if (position == blocks_.size() * kBlockItems) AddBlock();
     Item* const item = Locate(position);
     if (position % kBlockItems + 2 < kBlockItems) Prefetch(item + 2, sizeof(Item));
     std::construct_at(item, std::forward<Arguments>(arguments)...);
@@ -57,7 +60,7 @@ class BlockQueue {
     constexpr std::size_t kAhead = 6;
     if (size_ > kAhead) Prefetch(Locate(first_ + kAhead), sizeof(Item));
     std::destroy_at(Locate(first_++));
-    if (--size_ == 0 || first_ % kBlockItems == 0) FreeBlock();
+    if (--size_ == 0 || first_ % kBlockItems == 0) LeaveBlock();
   }
 
   void clear() {
@@ -74,10 +77,13 @@ class BlockQueue {
     Prefetch(blocks_.back(), 2 * sizeof(Item));
   }
 
-  [[gnu::noinline]] void FreeBlock() {
-    const std::size_t freed = (first_ - 1) / kBlockItems + 1;
-    std::allocator<Item>().deallocate(blocks_[freed - 1], kBlockItems);
-    if (2 * freed < blocks_.size()) return;
+  [[gnu::noinline]] void LeaveBlock() {
+    // An empty queue begins again in its last block.
+    const std::size_t freed = empty() ? blocks_.size() - 1 : first_ / kBlockItems;
+    if (!empty()) {
+      std::allocator<Item>().deallocate(blocks_[freed - 1], kBlockItems);
+      if (2 * freed < blocks_.size()) return;
+    }
     blocks_.erase(blocks_.begin(), blocks_.begin() + static_cast<std::ptrdiff_t>(freed));
     first_ = 0;
   }

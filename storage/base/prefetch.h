@@ -21,11 +21,10 @@ namespace tern {
 template <typename Vector>
 [[gnu::always_inline]] inline void PrefetchAppend(const Vector& items) noexcept {
   constexpr std::size_t kAhead = 4;
-  const auto* const end = items.data() + items.size();
+  constexpr std::size_t kBytes = sizeof(typename Vector::value_type);
+  const auto end = reinterpret_cast<std::uintptr_t>(items.data() + items.size());
   // NOLINTNEXTLINE(performance-no-int-to-ptr): as above
-  Prefetch(
-      reinterpret_cast<const void*>(reinterpret_cast<std::uintptr_t>(end) + kAhead * sizeof(*end)),
-      sizeof(*end));
+  Prefetch(reinterpret_cast<const void*>(end + kAhead * kBytes), kBytes);
 }
 
 }  // namespace tern

@@ -46,6 +46,8 @@ TEST(NumberedQueue, KeepsAnItemThatThousandsHaveOvertaken) {
   EXPECT_EQ(queue.ListNumbers(), (std::vector<std::uint64_t>{1, 3000}));
   EXPECT_EQ(queue.oldest_number(), 1U);
   EXPECT_EQ(queue.Get(1), 7);
+  EXPECT_EQ(queue.FindIf([](int item) { return item > 0; }), &queue.Get(1));
+  EXPECT_EQ(queue.FindIf([](int item) { return item != 7; }), &queue.Get(3000));
   queue.Erase(1);
   EXPECT_EQ(queue.oldest_number(), 3000U);
 }

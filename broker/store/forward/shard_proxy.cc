@@ -328,12 +328,11 @@ net::ConnectionHandle ShardProxy::ConnectionOf(std::string_view client_id) const
 }
 
 SharedBytes ShardProxy::FindUnansweredPayload(std::size_t size) const {
-  for (const std::uint64_t order : pending_.ListNumbers()) {
-    const session::MessageRef* const message = FindMessage(pending_.Get(order).request);
-    if (message != nullptr && (*message)->shared_payload().size() == size)
-      return (*message)->shared_payload();
-  }
-  return {};
+  const Pending* const found = pending_.FindIf([size](const Pending& pending) {
+    const session::MessageRef* const message = FindMessage(pending.request);
+    return message != nullptr && (*message)->shared_payload().size() == size;
+  });
+  return found == nullptr ? SharedBytes() : (*FindMessage(found->request))->shared_payload();
 }
 
 }  // namespace tern::replica

@@ -57,6 +57,18 @@ class NumberedQueue {
     }
   }
 
+  // The oldest one that matches, or null.
+  template <typename Predicate>
+  [[nodiscard]] const Item* FindIf(const Predicate& matches) const {
+    for (const auto& entry : overdue_) {
+      if (matches(entry.second)) return &entry.second;
+    }
+    for (const std::optional<Item>& item : recent_) {
+      if (item && matches(*item)) return &*item;
+    }
+    return nullptr;
+  }
+
   // In rising order.
   [[nodiscard]] std::vector<std::uint64_t> ListNumbers() const {
     std::vector<std::uint64_t> numbers;
