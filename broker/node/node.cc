@@ -271,7 +271,14 @@ void Node::LogResourceLimits() const {
                                 {"memory_bytes", limits.memory_bytes},
                                 {"memory_budget_bytes", memory_watch_->budget_bytes()},
                                 {"open_files", file_budget_.limit},
-                                {"reserved_files", file_budget_.reserve}});
+                                {"reserved_files", file_budget_.reserve},
+                                {"shard_threads", store_.all().size()}});
+  if (store_.all().size() > 4 * limits.cpus) {
+    log::Warn(
+        "there are many more shard threads than CPUs, which slows this node and can cost it its "
+        "serving lease; lower node.workers",
+        {{"shard_threads", store_.all().size()}, {"cpus", limits.cpus}});
+  }
   if (memory_watch_->budget_bytes() > limits.memory_bytes) {
     log::Warn(
         "node.memory exceeds the memory that this process may use, so it can be killed before "
