@@ -153,7 +153,8 @@ class ShardProxy {
       const auto first = unfinished.begin();
       if (unfinished.empty() || sequence <= first->sequence) return first;
       const auto without_gaps = static_cast<std::ptrdiff_t>(sequence - first->sequence);
-      if (without_gaps < unfinished.end() - first && first[without_gaps].sequence == sequence) {
+      if (without_gaps > 0 && without_gaps < unfinished.end() - first &&
+          first[without_gaps].sequence == sequence) {
         return first + without_gaps;
       }
       return std::ranges::lower_bound(unfinished, sequence, {},
