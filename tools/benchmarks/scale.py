@@ -30,7 +30,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
-from .harness.errors import RunFailed, UsageError
+from .harness.errors import TARGET_MISSED, RunFailed, UsageError
 from .harness.floor import run_floor
 from .harness.nodes import MIB, Node, await_balance, list_pids, list_shards, measure_peak, run_cluster, sum_metric
 from .harness.options import add_programs, add_seconds, add_settings, build_old_release, require_programs
@@ -297,4 +297,6 @@ def run(arguments: argparse.Namespace) -> int:
     parts = [(name, arguments.deadline, measure) for name, measure in list_runs(options, arguments)]
     if not parts:
         raise UsageError("nothing to run; these parts need --nodes 1 or 3")
-    return run_parts(parts)
+    if run_parts(parts):
+        raise RunFailed(TARGET_MISSED + "see the rows that say MISSED")
+    return 0
