@@ -1,5 +1,6 @@
 #include "cluster/peer/grpc_listener.h"
 
+#include <fcntl.h>
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/server_builder.h>
 #include <netdb.h>
@@ -30,6 +31,15 @@ bool SetSocketOption(int fd, int level, int name, int value) {
 in_port_t& GetPortField(sockaddr* address) {
   return address->sa_family == AF_INET6 ? reinterpret_cast<sockaddr_in6*>(address)->sin6_port
                                         : reinterpret_cast<sockaddr_in*>(address)->sin_port;
+}
+
+int QueryPort(int fd, int (*query)(int, sockaddr*, socklen_t*)) {
+  sockaddr_storage storage{};
+  auto* const address = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t size = sizeof storage;
+  if (query(fd, address, &size) != 0) return 0;
+  const bool has_port = storage.ss_family == AF_INET || storage.ss_family == AF_INET6;
+  return has_port ? ntohs(GetPortField(address)) : 0;
 }
 
 bool HasHungUp(int fd) {
@@ -115,6 +125,7 @@ void GrpcListener::AcceptConnections() {
       if (connection.fd >= 0) {
         failing = false;
         if (AwaitTurn(connection.fd)) {
+          RecordSocket(connection.fd);
           acceptor_->HandleNewConnection(&connection);
         } else {
           ::close(connection.fd);
@@ -141,6 +152,33 @@ bool GrpcListener::AwaitTurn(int fd) const {
     if (closing_) return false;
   }
   return !HasHungUp(fd);
+}
+
+int GrpcListener::GetRemotePort(int fd) const {
+  return QueryPort(fd, ::getsockname) == port_ ? QueryPort(fd, ::getpeername) : 0;
+}
+
+void GrpcListener::RecordSocket(int fd) {
+  const int port = GetRemotePort(fd);
+  if (port == 0) return;
+  const std::scoped_lock lock(mutex_);
+  int& known = accepted_.try_emplace(port, fd).first->second;
+  known = known != fd && GetRemotePort(known) == port ? -1 : fd;
+}
+
+int GrpcListener::DuplicateSocket(int remote_port) {
+  const std::scoped_lock lock(mutex_);
+  const auto found = accepted_.find(remote_port);
+  if (found == accepted_.end()) return -1;
+  if (GetRemotePort(found->second) != remote_port) {
+    accepted_.erase(found);
+    return -1;
+  }
+  const int copy = ::fcntl(found->second, F_DUPFD_CLOEXEC, 0);
+  // Another thread may have closed the socket and reused its number in between.
+  if (copy < 0 || GetRemotePort(copy) == remote_port) return copy;
+  ::close(copy);
+  return -1;
 }
 
 void GrpcListener::Close() {

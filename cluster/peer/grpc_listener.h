@@ -10,7 +10,9 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
@@ -52,6 +54,9 @@ class GrpcListener {
   void Close();
 
   [[nodiscard]] int port() const { return port_; }
+  // Any thread: a new descriptor of the connection from this remote port, or -1 unless there is
+  // exactly one.
+  [[nodiscard]] int DuplicateSocket(int remote_port);
 
  private:
   // Returns 0 or an errno value.
@@ -59,11 +64,16 @@ class GrpcListener {
   void AcceptConnections();
   // False if the connection or the listener was closed first.
   [[nodiscard]] bool AwaitTurn(int fd) const;
+  // 0 unless `fd` is a connection of this listener.
+  [[nodiscard]] int GetRemotePort(int fd) const;
+  void RecordSocket(int fd);
 
   std::vector<int> sockets_;  // one for each address of the host
   int port_ = 0;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   Pacer pacer_;
+  std::mutex mutex_;
+  std::map<int, int> accepted_;  // by remote port; gRPC may have closed them since
   std::atomic<bool> closing_{false};
   std::thread thread_;
 };

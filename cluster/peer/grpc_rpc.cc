@@ -10,14 +10,17 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
+#include <charconv>
 #include <cstring>
 #include <optional>
+#include <set>
 
 #include "cluster/peer/grpc_credentials.h"
 #include "cluster/peer/grpc_listener.h"
 #include "cluster/peer/grpc_setup.h"
 #include "cluster/peer/handshake_pacer.h"
 #include "cluster/peer/rpc.h"
+#include "cluster/peer/socket_cork.h"
 #include "storage/base/check.h"
 
 namespace tern::peer {
@@ -32,6 +35,11 @@ constexpr int kTlsPingTimeoutFactor = 5;
 
 int Milliseconds(std::chrono::milliseconds value) {
   return static_cast<int>(value.count());
+}
+
+gpr_timespec GetDeadline(std::chrono::milliseconds delay) {
+  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                      gpr_time_from_millis(delay.count(), GPR_TIMESPAN));
 }
 
 SharedBytes ToBytes(const grpc::ByteBuffer& buffer) {
@@ -113,11 +121,17 @@ class EventQueue {
     if (!queue_) return;
     void* tag = nullptr;
     bool ok = false;
-    while (queue_->Next(&tag, &ok)) {
+    while (AwaitEvent(tag, ok)) {
       // Tasks come from other threads; see Holder.
       static_cast<void>(posted_.load(std::memory_order_acquire));
       static_cast<Event*>(tag)->Run(ok);
     }
+  }
+
+  // Peer thread.
+  void ScheduleRelease(std::shared_ptr<SocketCork> cork) {
+    if (corks_.empty()) release_at_ = GetDeadline(SocketCork::kHoldMax);
+    corks_.insert(std::move(cork));
   }
 
   // Any thread.
@@ -151,7 +165,20 @@ class EventQueue {
   }
 
  private:
+  // An alarm for the corks would wake gRPC's timer threads as well.
+  bool AwaitEvent(void*& tag, bool& ok) {
+    if (!corks_.empty() && gpr_time_cmp(gpr_now(GPR_CLOCK_MONOTONIC), release_at_) < 0 &&
+        queue_->AsyncNext(&tag, &ok, release_at_) == grpc::CompletionQueue::GOT_EVENT) {
+      return true;
+    }
+    for (const auto& cork : corks_) cork->Release(/*continues=*/true);
+    corks_.clear();
+    return queue_->Next(&tag, &ok);
+  }
+
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
+  std::set<std::shared_ptr<SocketCork>> corks_;
+  gpr_timespec release_at_{};
   std::atomic<bool> quit_{false};
   std::atomic<std::uint64_t> posted_{0};
 };
@@ -220,12 +247,28 @@ class OutgoingCall : public GrpcCall<grpc::GenericClientAsyncReaderWriter> {
 
 class IncomingCall : public GrpcCall<grpc::GenericServerAsyncReaderWriter> {
  public:
-  IncomingCall(EventQueue& events, grpc::AsyncGenericService& service, Event& arrived)
-      : GrpcCall(events) {
+  IncomingCall(EventQueue& events, grpc::AsyncGenericService& service, GrpcListener& listener,
+               Event& arrived)
+      : GrpcCall(events), cork_(std::make_shared<SocketCork>([this, &listener] {
+          return listener.DuplicateSocket(GetRemotePort());
+        })) {
     stream_ = std::make_unique<grpc::GenericServerAsyncReaderWriter>(&context_);
     service.RequestCall(&context_, stream_.get(), events.get(), events.get(), &arrived);
   }
-  void Cancel() override { context_.TryCancel(); }
+  bool Write(std::vector<SharedBytes> pieces, Event& done) override {
+    cork_->Release();
+    return GrpcCall::Write(std::move(pieces), done);
+  }
+  SharedBytes TakeMessage() override {
+    SharedBytes bytes = GrpcCall::TakeMessage();
+    if (cork_->RecordMessage(bytes.size(), SocketCork::Clock::now()))
+      events_.ScheduleRelease(cork_);
+    return bytes;
+  }
+  void Cancel() override {
+    cork_->Release();
+    context_.TryCancel();
+  }
   void Finish(Event& done) override {
     if (events_.quit()) return;
     const bool ours = GetPurpose() != Purpose::kOther;
@@ -238,7 +281,15 @@ class IncomingCall : public GrpcCall<grpc::GenericServerAsyncReaderWriter> {
   }
 
  private:
+  [[nodiscard]] int GetRemotePort() const {
+    const std::string uri = context_.peer();
+    int port = 0;
+    std::from_chars(uri.data() + (uri.rfind(':') + 1), uri.data() + uri.size(), port);
+    return port;
+  }
+
   grpc::GenericServerContext context_;
+  const std::shared_ptr<SocketCork> cork_;
 };
 
 class GrpcTimer : public Timer {
@@ -247,8 +298,7 @@ class GrpcTimer : public Timer {
   void After(std::chrono::milliseconds delay, Event& done) override {
     if (events_.quit()) return;
     alarm_.emplace();
-    const gpr_timespec span = gpr_time_from_millis(delay.count(), GPR_TIMESPAN);
-    alarm_->Set(events_.get(), gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), span), &done);
+    alarm_->Set(events_.get(), GetDeadline(delay), &done);
   }
   void Cancel() override {
     if (alarm_) alarm_->Cancel();
@@ -346,7 +396,7 @@ class GrpcRpc : public Rpc {
 
   std::unique_ptr<Call> Listen(Event& arrived) override {
     if (events_.quit()) return nullptr;
-    return std::make_unique<IncomingCall>(events_, service_, arrived);
+    return std::make_unique<IncomingCall>(events_, service_, listener_, arrived);
   }
 
   Purpose PurposeOf(const Call& call) const override {
