@@ -62,7 +62,7 @@ void AddGroupHost(Metrics& metrics, const group::Host& host) {
                      {}, host.write_stalls());
   metrics.AddGauge(
       "ternmq_log_bytes",
-      "Bytes of Raft log entries since the last checkpoints, held in memory and in the journal.",
+      "Bytes of Raft log entries since the last checkpoints. A cluster node holds them in memory.",
       {}, host.log_bytes());
 }
 

@@ -332,6 +332,7 @@ void Host::PumpOne(Slot& slot) {
   if (!group.halted().empty()) {
     return Fail({Status::Kind::kCorrupt, NameOf(group.id()) + ": " + group.halted()});
   }
+  if (options_.is_standalone) group.ReleaseAppliedCommands();
   Measure(slot);
   ScheduleAnnouncement(slot);
   if (!slot.ticking && !group.Quiet() && (!stopping_ || group.Leads())) {

@@ -44,6 +44,8 @@
 namespace tern::group {
 
 struct HostOptions {
+  // No group will get another member, so applied commands need not stay in memory.
+  bool is_standalone = false;
   // One tick of every group that is not quiet.
   std::uint64_t tick_ms = 100;
   // What was proposed as lazy is submitted after this time at the latest.

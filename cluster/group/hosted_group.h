@@ -129,6 +129,7 @@ class HostedGroup {
   // The same for a group that has no news since its last checkpoint. False if nothing was written.
   bool CompactAgain(std::size_t keep_bytes);
   [[nodiscard]] std::size_t LogBytes() const { return log_.Bytes(); }
+  void ReleaseAppliedCommands() { log_.ReleaseCommands(core_->GetStatus().applied); }
   // What the tables have for certain.
   [[nodiscard]] raft::LogIndex Checkpointed() const {
     const auto snapshot = log_.Snapshot();

@@ -136,6 +136,10 @@ void JournalLog::Compact(const raft::SnapshotMeta& snapshot, raft::LogIndex thro
   log_.Compact(ToJournal(snapshot), ToJournal(through), *out_);
 }
 
+void JournalLog::ReleaseCommands(raft::LogIndex through) {
+  log_.ReleaseData(ToJournal(through), static_cast<std::uint8_t>(raft::EntryKind::kCommand));
+}
+
 raft::LogIndex JournalLog::LeastWithin(raft::LogIndex from, raft::LogIndex to,
                                        std::size_t bytes) const {
   raft::LogIndex least = to;

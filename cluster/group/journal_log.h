@@ -52,6 +52,9 @@ class JournalLog : public raft::LogStore {
   // Submissions up to `ticket` are durable. True if Durable() rose.
   bool ReportDurable(journal::Ticket ticket);
 
+  // See journal::GroupLog::ReleaseData(). Memberships stay, because a new core reads them.
+  void ReleaseCommands(raft::LogIndex through);
+
   // Memory and journal held by entries since the last compaction.
   [[nodiscard]] std::size_t Bytes() const { return log_.Bytes(); }
   // The first place at or after `from` with no more than `bytes` of entries between it and `to`.

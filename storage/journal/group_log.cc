@@ -61,6 +61,7 @@ void GroupLog::Restore(const SnapshotMark& mark, Submission& out) {
   state_.through = mark.index;
   state_.through_term = mark.term;
   entries_.clear();
+  released_bytes_.clear();
   bytes_ = 0;
   out.Restore(group_, mark);
 }
@@ -82,9 +83,21 @@ void GroupLog::DropThrough(Index through, Term term) {
   while (state_.through < through) {
     bytes_ -= Charge(entries_.front());
     entries_.pop_front();
+    if (!released_bytes_.empty()) {
+      bytes_ -= released_bytes_.front();
+      released_bytes_.pop_front();
+    }
     ++state_.through;
   }
   state_.through_term = term;
+}
+
+void GroupLog::ReleaseData(Index through, std::uint8_t kind) {
+  while (First().raw() + released_bytes_.size() <= through.raw()) {
+    Entry& entry = entries_.at(released_bytes_.size());
+    const std::size_t bytes = entry.kind == kind ? std::exchange(entry.data, {}).size() : 0;
+    released_bytes_.push_back(static_cast<std::uint32_t>(bytes));
+  }
 }
 
 void GroupLog::SetPeerBoots(const std::vector<PeerBoot>& boots, Submission& out) {

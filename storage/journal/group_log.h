@@ -52,6 +52,9 @@ class GroupLog {
   // more. What would go back changes nothing.
   void Compact(const SnapshotMark& mark, Index through, Submission& out);
   void SetPeerBoots(const std::vector<PeerBoot>& boots, Submission& out);
+  // Frees the data of the entries of this kind up to `through`, which must be committed and never
+  // be read again. Bytes() still counts it, because the journal has it.
+  void ReleaseData(Index through, std::uint8_t kind);
 
  private:
   void DropThrough(Index through, Term term);
@@ -59,6 +62,7 @@ class GroupLog {
   GroupId group_;
   GroupState state_;
   std::deque<Entry> entries_;
+  std::deque<std::uint32_t> released_bytes_;  // of the first entries
   std::size_t bytes_ = 0;
 };
 

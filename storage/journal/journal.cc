@@ -99,7 +99,7 @@ bool Journal::TrySubmit(Owner& owner, Submission& submission) {
     if (inbox_.empty()) inbox_since_ = Clock::now();
     inbox_bytes_ += bytes;
     const bool urgent = !submission.lazy;
-    wake = sleeping_ && ((urgent && !inbox_urgent_) || inbox_.empty());
+    wake = sleeping_ && ((urgent && !inbox_urgent_) || (inbox_.empty() && !wakes_for_lazy_));
     inbox_urgent_ = inbox_urgent_ || urgent;
     inbox_.push_back({&owner, std::move(submission)});
     if (spent_.empty()) {
@@ -146,12 +146,13 @@ void Journal::Run() {
 // False when all is done and the end was asked for.
 bool Journal::WaitForWork() {
   std::unique_lock lock(mutex_);
-  while (true) {
+  // A lazy submission with the commit index follows most writes, and should wake nobody.
+  for (wakes_for_lazy_ = true;; wakes_for_lazy_ = false) {
     if (inbox_urgent_ || (stop_ && !inbox_.empty())) return true;
     if (stop_) return false;
     std::optional<Clock::time_point> until = sync_due_;
-    if (!inbox_.empty()) {
-      const Clock::time_point lazy_due = inbox_since_ + kLazyMax;
+    if (!inbox_.empty() || wakes_for_lazy_) {
+      const Clock::time_point lazy_due = (inbox_.empty() ? Clock::now() : inbox_since_) + kLazyMax;
       until = until ? std::min(*until, lazy_due) : lazy_due;
     }
     if (until && Clock::now() >= *until) return true;

@@ -182,6 +182,7 @@ class Journal {
   std::size_t spent_bytes_ = 0;
   bool stop_ = false;
   bool sleeping_ = false;
+  bool wakes_for_lazy_ = false;  // by itself, within kLazyMax
 
   // The journal's thread alone.
   std::vector<Item> taken_;

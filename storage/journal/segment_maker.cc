@@ -8,8 +8,9 @@
 namespace tern::journal {
 namespace {
 
-constexpr std::size_t kZeroesAtOnce = 256 * 1024;
-constexpr std::uint64_t kWriteBackBytes = 4 * kZeroesAtOnce;
+// The page cache keeps each write as one folio, and a later write or sync visits all of its blocks.
+constexpr std::size_t kZeroesAtOnce = 32 * 1024;
+constexpr std::uint64_t kWriteBackBytes = 32 * kZeroesAtOnce;
 constexpr std::uint64_t kSegmentBlockBytes = 4096;
 
 }  // namespace

@@ -236,6 +236,29 @@ TEST(Journal, AFullInboxPushesBackAndTellsWhenThereIsRoom) {
   EXPECT_GT(group.refusals, 0u);
 }
 
+TEST(GroupLog, ReleasedDataCountsUntilItIsCompacted) {
+  Submission out;
+  GroupLog log = GroupLog::Create(GroupId(1), {1}, out);
+  const SharedBytes data = SharedBytes::Copy(std::vector<std::uint8_t>(100));
+  const std::size_t charge = data.size() + GroupLog::kEntryOverheadBytes;
+  const std::vector<Entry> entries = {{Term(1), Index(1), 2, data},
+                                      {Term(1), Index(2), 3, data},
+                                      {Term(1), Index(3), 2, data},
+                                      {Term(1), Index(4), 2, data}};
+  log.Append(entries, out);
+  log.ReleaseData(Index(2), 2);
+  EXPECT_EQ(log.At(Index(1)).data.size(), 0U);
+  EXPECT_EQ(log.At(Index(2)).data.size(), data.size());
+  EXPECT_EQ(log.Bytes(), 4 * charge);
+  log.Compact({Index(1), Term(1), {1}}, Index(1), out);
+  log.ReleaseData(Index(3), 2);
+  EXPECT_EQ(log.At(Index(3)).data.size(), 0U);
+  EXPECT_EQ(log.At(Index(4)).data.size(), data.size());
+  EXPECT_EQ(log.Bytes(), 3 * charge);
+  log.Compact({Index(4), Term(1), {1}}, Index(4), out);
+  EXPECT_EQ(log.Bytes(), 0U);
+}
+
 TEST(Journal, LazySubmissionsGoWithTheNextOne) {
   MemoryFiles files;
   Recovery recovery;

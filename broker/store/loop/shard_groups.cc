@@ -37,6 +37,9 @@ ShardGroups::ShardGroups(net::Loop& loop, const Backing& backing,
 group::HostOptions ShardGroups::OptionsFor() {
   group::HostOptions options;
   options.checkpoints = backing_.checkpoints;
+  options.is_standalone = !peers_;
+  // Its log takes little memory, so an early checkpoint mainly frees segments for reuse.
+  if (options.is_standalone) options.checkpoints.early_log_bytes *= 4;
   options.logs_slow_writes = backing_.logs_slow_writes && loop_.id() == 0;
   options.wake = [this] { loop_.PostCall([] {}); };
   options.run_io = [this](disk::IoPool::Task task) { return backing_.io.TryRun(task); };
