@@ -85,7 +85,7 @@ bool Connection::Succeeded(const IoResult& result) {
     case IoStatus::kWouldBlock:
       if (result.wait == Readiness::kWritable) {
         state_ |= kReadNeedsWrite;
-        WatchWritability();  // A layered pipe that was adopted without facts is not watched yet.
+        WatchWritability();
       }
       // The layer has used up what came; there may be more behind it, and no event tells.
       if (result.more) state_ |= kReadable;

@@ -53,6 +53,7 @@ class Handshaker::Opening final : private TimerOwner {
   const PeerAddress peer;
   ListenerTicket ticket;
   bool is_polled = false;
+  bool polls_writes = false;
   bool lingers = false;  // Counted and logged already; waits for the peer to go.
 
  private:
@@ -89,14 +90,17 @@ void Handshaker::Begin(int fd, const PeerAddress& peer, ListenerTicket ticket) {
   Opening& opening = *owned;
   openings_.emplace(key, std::move(owned));
   // A PROXY header or an upgrade request that has already arrived needs no epoll registration.
-  if (steps_in_turn_ < options_.loop.events_per_turn) Advance(opening);
-  if (openings_.contains(key)) StartPolling(opening);
+  if (steps_in_turn_ < options_.loop.events_per_turn) return Advance(opening);
+  Await(opening, Readiness::kReadable);
 }
 
-// The socket is writable, so its first event comes at once.
-void Handshaker::StartPolling(Opening& opening) {
-  opening.is_polled = poller().Add(opening.pipe->fd(), opening.key);
-  if (opening.is_polled) return;
+void Handshaker::Await(Opening& opening, Readiness readiness) {
+  const int fd = opening.pipe->fd();
+  bool is_watched = std::exchange(opening.is_polled, true) || poller().AddReading(fd, opening.key);
+  if (readiness == Readiness::kWritable && !std::exchange(opening.polls_writes, true)) {
+    is_watched = poller().AddWriting(fd, opening.key);
+  }
+  if (is_watched) return;
   if (opening.lingers) return EndLingering(opening);
   End(opening, HandshakeEnd::kRefused);
 }
@@ -128,7 +132,7 @@ void Handshaker::Advance(Opening& opening) {
   } while (result.status == IoStatus::kWouldBlock && result.more);
   switch (result.status) {
     case IoStatus::kWouldBlock:
-      return;
+      return Await(opening, result.wait);
     case IoStatus::kOk:
       Opened(opening);
       return;
@@ -180,7 +184,8 @@ void Handshaker::Linger(Opening& opening) {
   std::array<char, 16384> discarded;
   const ssize_t n = ::recv(opening.pipe->fd(), discarded.data(), discarded.size(), 0);
   const bool more_comes = n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
-  if (!more_comes || n == static_cast<ssize_t>(discarded.size())) EndLingering(opening);
+  if (!more_comes || n == static_cast<ssize_t>(discarded.size())) return EndLingering(opening);
+  Await(opening, Readiness::kReadable);
 }
 
 void Handshaker::EndLingering(Opening& opening) {

@@ -69,7 +69,7 @@ class Handshaker final : public Loop {
  private:
   class Opening;
 
-  void StartPolling(Opening& opening);
+  void Await(Opening& opening, Readiness readiness);
   void Advance(Opening& opening);
   void Opened(Opening& opening);
   [[nodiscard]] bool Admits(const Opening& opening, const PeerAddress& client);

@@ -76,15 +76,11 @@ Connection* Reactor::AdoptPlaced(std::unique_ptr<Pipe> pipe, const PeerAddress& 
   }
   const std::uint32_t slot = TakeSlot();
   const ConnectionHandle handle(id(), slot, slots_[slot].generation);
-  const bool plain = facts == nullptr;
   slots_[slot].connection = std::make_unique<Connection>(*this, handle, std::move(pipe), peer,
                                                          std::move(ticket), std::move(facts));
   Connection& connection = *slots_[slot].connection;
   counters_.connections.Add(1);
-  const int fd = connection.pipe_->fd();
-  const bool watched =
-      plain ? poller().AddReading(fd, handle.raw()) : poller().Add(fd, handle.raw());
-  if (!plain) connection.state_ |= Connection::kTellsRoom;
+  const bool watched = poller().AddReading(connection.pipe_->fd(), handle.raw());
   if (watched) connection.handler_ = factory.MakeHandler(connection);
   if (connection.handler_ == nullptr) {
     counters_.refused.Add();
@@ -153,7 +149,8 @@ void Reactor::AfterTimers() {
 }
 
 void Reactor::DeliverResumed() {
-  if (frozen_) return;
+  // There may be a whole buffer to parse, so a guest leaves that to the home thread.
+  if (frozen_ || has_guest()) return;
   work_.swap(resumed_);
   for (const ConnectionHandle handle : work_) {
     Connection* connection = FindAny(handle);

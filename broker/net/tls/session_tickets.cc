@@ -37,6 +37,18 @@ std::optional<DerivedKey> DeriveKey(std::span<const char> secret, const void* la
   return key;
 }
 
+// `name` identifies the root key and the day. Nearly every handshake needs the key of the last one.
+std::optional<DerivedKey> DeriveDayKey(std::span<const char> root, const unsigned char* name) {
+  constexpr std::size_t kPartBytes = 8;
+  thread_local std::array<unsigned char, 2 * kPartBytes> last_name;
+  thread_local std::optional<DerivedKey> last_key;
+  if (!last_key || std::memcmp(last_name.data(), name, last_name.size()) != 0) {
+    std::memcpy(last_name.data(), name, last_name.size());
+    last_key = DeriveKey(root, name + kPartBytes, kPartBytes);
+  }
+  return last_key;
+}
+
 // Sorted, because nodes list a CA directory in different orders.
 template <typename Pointer, typename Encode>
 bool AppendSortedDer(std::span<const Pointer> objects, Encode encode, std::string& out) {
@@ -193,7 +205,7 @@ int SessionTickets::SelectKey(SSL* ssl, unsigned char* name, unsigned char* iv,
     // Another node's clock may have passed midnight already.
     if (root == roots.end() || day < today - kTicketDays || day > today + 1) return 0;
   }
-  const std::optional<DerivedKey> key = DeriveKey(root->key, day_bytes, sizeof(today));
+  const std::optional<DerivedKey> key = DeriveDayKey(root->key, name);
   if (!key) return -1;
   char digest[] = "SHA256";
   const OSSL_PARAM parameters[] = {

@@ -377,6 +377,7 @@ IoResult TlsPipe::Read(std::span<std::uint8_t> into) {
         SSL_read_ex(ssl_.get(), into.data() + result.bytes, into.size() - result.bytes, &n);
     if (returned == 1) {
       result.bytes += n;
+      if (below_empty_ && SSL_has_pending(ssl_.get()) == 0) return result;
       continue;
     }
     const unsigned long error = ERR_peek_error();
