@@ -1,9 +1,11 @@
 #include "broker/admission/memory_watch.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
+#include <cstdlib>
+#include <cstring>
 #include <utility>
 
 #include "broker/admission/allocator.h"
@@ -36,10 +38,10 @@ constexpr std::uint64_t kGrowthBytesPerMsMax = std::uint64_t{4} << 20U;
 
 // The second number of /proc/self/statm, in pages.
 std::uint64_t ResidentBytes() {
-  std::ifstream in("/proc/self/statm");
-  std::uint64_t all = 0;
-  std::uint64_t resident = 0;
-  in >> all >> resident;
+  static const int fd = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  char text[64] = {};
+  if (::pread(fd, text, sizeof text - 1, 0) <= 0) return 0;
+  const std::uint64_t resident = std::strtoull(text + std::strcspn(text, " "), nullptr, 10);
   return resident * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 

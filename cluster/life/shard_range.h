@@ -1,7 +1,4 @@
-// The shards that one of a node's shard loops owns.
-//
-// They are consecutive, because the leaders of consecutive shards are on different nodes: each loop
-// then leads its share, whatever the size of the cluster.
+// The shards that one of a node's shard loops owns. They are consecutive.
 #pragma once
 
 #include <cstdint>

@@ -11,6 +11,7 @@ std::optional<Number> Sender::Push(SharedBytes bytes) {
   if (kept_.size() >= limits_.records || kept_bytes_ >= limits_.bytes) return std::nullopt;
   kept_bytes_ += bytes.size();
   kept_.push_back(std::move(bytes));
+  if (push_flag_ != nullptr) *push_flag_ = true;
   return Last();
 }
 

@@ -41,6 +41,8 @@ class Sender {
   // The record's number; nothing, and it is not kept, if too much waits for answers, or the stream
   // is dead.
   std::optional<Number> Push(SharedBytes bytes);
+  // Each Push() sets `flag`, so that an owner of many senders need not poll them.
+  void ReportPushes(bool& flag) { push_flag_ = &flag; }
   // For records that go stale once a receiver has acted on them. A receiver that has none of those
   // sent may be a new one, so that is a gap even if none was answered.
   void ForbidFullRepeat() { may_repeat_all_ = false; }
@@ -86,6 +88,7 @@ class Sender {
   Writer writer_;
   const SenderLimits limits_;
 
+  bool* push_flag_ = nullptr;
   State state_ = State::kIdle;
   Term term_;
   Term refused_term_;

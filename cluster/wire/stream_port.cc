@@ -32,6 +32,7 @@ stream::Sender& StreamPort::OpenSender(const std::string& node, stream::StreamId
       stream, Outgoing{stream::Sender(stream, writer, limits), stream::Term(0)});
   TERN_CHECK(is_new, "a node has one stream of a name to another");
   made->second.sender.SetDirectoryIndex(directory_index_);
+  made->second.sender.ReportPushes(nodes_[node].may_send);
   return made->second.sender;
 }
 
@@ -154,6 +155,7 @@ void StreamPort::Changed(const std::string& name, peer::Direction direction, boo
 void StreamPort::Connect(Node& node, Outgoing& outgoing) {
   if (!node.up_to || !node.up_from || outgoing.term == stream::Term(0)) return;
   outgoing.sender.Connected(outgoing.term);
+  node.may_send = true;
 }
 
 void StreamPort::Received(const std::shared_ptr<peer::Batch>& batch) {
@@ -253,6 +255,7 @@ void StreamPort::TakeAnswer(Node& node, const Answer& answer) {
     counters_.broken.Add();
     sender.Disconnected();
   } else if (sender.state() != before) {
+    node.may_send = true;
     (sender.state() == stream::Sender::State::kOpen ? counters_.opened : counters_.refused).Add();
   }
 }
@@ -268,17 +271,24 @@ void StreamPort::SendAnswers(Node& node) {
   }
 }
 
+void StreamPort::SendRecords(Node& node) {
+  for (auto& [stream, outgoing] : node.outgoing) {
+    while (const auto frame = outgoing.sender.Next()) {
+      if (!Send(node, *frame)) {
+        node.may_send = true;
+        break;
+      }
+      outgoing.sender.Sent();
+    }
+  }
+}
+
 // Answers first: they free what others hold for us.
 void StreamPort::Pump(Node& node) {
   if (!node.up_to || !node.link) return;
   while (!node.resigned.empty() && Send(node, node.resigned.front())) node.resigned.pop_front();
   if (std::exchange(node.may_answer, false)) SendAnswers(node);
-  for (auto& [stream, outgoing] : node.outgoing) {
-    while (const auto frame = outgoing.sender.Next()) {
-      if (!Send(node, *frame)) break;
-      outgoing.sender.Sent();
-    }
-  }
+  if (std::exchange(node.may_send, false)) SendRecords(node);
   if (std::exchange(node.needs_flush, false)) node.link->Flush(lane_);
 }
 

@@ -105,6 +105,7 @@ class StreamPort : public peer::Owner {
     bool up_to = false;
     bool up_from = false;
     bool may_answer = false;  // false: no incoming stream has anything to send
+    bool may_send = false;    // likewise for the outgoing ones
     bool needs_flush = false;
     std::map<stream::StreamId, Outgoing> outgoing;
     std::map<stream::StreamId, Incoming> incoming;
@@ -127,6 +128,7 @@ class StreamPort : public peer::Owner {
   void Connect(Node& node, Outgoing& outgoing);
   void Pump(Node& node);
   void SendAnswers(Node& node);
+  void SendRecords(Node& node);
   [[nodiscard]] bool Send(Node& node, const stream::Frame& frame);
 
   peer::Channel& channel_;

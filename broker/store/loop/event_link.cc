@@ -7,6 +7,9 @@
 namespace tern::replica {
 namespace {
 
+// So many events of a turn the shard thread writes to the clients itself, if their reactors sleep.
+constexpr std::size_t kBriefEvents = 12;
+
 bool Continues(const event::Published& run, const event::Published& next) {
   return next.ticket == run.ticket + run.count && next.matched == run.matched;
 }
@@ -36,12 +39,19 @@ void EventLink::AddReactor(net::Loop& loop, session::StoreEvents& events) {
 }
 
 void EventLink::Flush() {
+  if (unposted_ == 0) return;
+  const bool is_brief = std::exchange(unposted_, 0) <= kBriefEvents;
   for (Peer& peer : peers_) {
     if (peer.batch.empty()) continue;
     peer.original = peer.copy = {};
-    peer.loop->PostCall([events = peer.events, batch = TakeBatch(peer.batch)]() mutable {
+    auto task = MakeTask([events = peer.events, batch = TakeBatch(peer.batch)]() mutable {
       VisitBatch(batch, [events](Event& event) { DispatchEvent(event, *events); });
     });
+    if (is_brief) {
+      peer.loop->PostBrief(std::move(task));
+    } else {
+      peer.loop->Post(std::move(task));
+    }
   }
 }
 
@@ -50,6 +60,7 @@ void EventLink::WakeReactors() {
 }
 
 void EventLink::Submit(Event&& event) {
+  ++unposted_;
   Peer& peer = PeerOf(event.connection);
   std::vector<Event>& batch = peer.batch;
   if (auto* const sent = std::get_if<event::Delivery>(&event.body)) {
@@ -64,7 +75,10 @@ void EventLink::Submit(Event&& event) {
        ExtendRun<event::Qos2Released>(batch.back(), event))) {
     return;
   }
-  if (auto* const page = std::get_if<event::RetainedPage>(&event.body)) page->UnshareMessages();
+  auto* const page = std::get_if<event::RetainedPage>(&event.body);
+  if (page != nullptr) page->UnshareMessages();
+  if (page != nullptr || std::holds_alternative<event::StreamReply>(event.body))
+    unposted_ += kBriefEvents;
   batch.push_back(std::move(event));
 }
 

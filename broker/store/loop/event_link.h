@@ -41,6 +41,7 @@ class EventLink final : public EventSink {
 
   std::uint32_t first_ = 0;  // the number of the first reactor
   std::vector<Peer> peers_;
+  std::size_t unposted_ = 0;
 };
 
 }  // namespace tern::replica

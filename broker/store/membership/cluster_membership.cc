@@ -16,6 +16,8 @@ constexpr peer::Lane kLane{peer::LaneClass::kMessages};
 
 // How often this node looks whether groups are led where they should be.
 constexpr std::uint64_t kBalanceMs = 50;
+// And whether a node has failed, unless a link or the directory has changed.
+constexpr std::uint64_t kRankMs = 5;
 
 }  // namespace
 
@@ -193,7 +195,10 @@ void ClusterMembership::Poll() {
   member_.Turn(polled_ms_);
   transfers_->Turn(polled_ms_);
   port_.SetDirectoryIndex(member_.view().applied.raw());
-  if (balancer_.RankNodes()) balanced_ms_ = 0;
+  if (polled_ms_ >= std::min(ranked_ms_ + kRankMs, balanced_ms_ + kBalanceMs)) {
+    ranked_ms_ = polled_ms_;
+    if (balancer_.RankNodes()) balanced_ms_ = 0;
+  }
   if (balancer_.follows_directory()) FollowDirectoryLeader();
   if (polled_ms_ < balanced_ms_ + kBalanceMs) return;
   balanced_ms_ = polled_ms_;

@@ -168,6 +168,7 @@ class ClusterMembership final : public Membership, private life::Member::Listene
   std::vector<std::unique_ptr<Messages>> messages_;  // by number, whether there is a node or not
   directory::Node::Duty duty_ = directory::Node::Duty::kFull;  // as last reported
   std::uint64_t followed_term_ = 0;                            // of the directory
+  std::uint64_t ranked_ms_ = 0;
   std::uint64_t balanced_ms_ = 0;
   std::uint64_t polled_ms_ = 0;
   mutable std::map<directory::NodeId, std::shared_ptr<peer::Link>> links_;  // a cache
