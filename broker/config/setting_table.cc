@@ -120,7 +120,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"mqtt.max_inflight", [](S& s) -> Field { return &s.mqtt.max_inflight; }, kPlain, {1, 65'535}, kRestart,
    "Maximum unacknowledged QoS 1 and 2 messages sent to a client that sets no Receive Maximum. If not set, the window grows from 32 up to 1024 while the client acknowledges promptly and has a backlog."},
   {"mqtt.receive_maximum", [](S& s) -> Field { return &s.mqtt.receive_maximum; }, kPlain, {1, 65'535}, kRestart,
-   "The broker's Receive Maximum: unacknowledged QoS 1 and 2 publishes accepted from one client. If set, as many may wait for the store before reading pauses; otherwise 64."},
+   "The broker's Receive Maximum: unacknowledged QoS 1 and 2 publishes accepted from one client. If set, as many may wait for the store before reading pauses; otherwise 64 to 256."},
   {"mqtt.max_queued_messages", [](S& s) -> Field { return &s.mqtt.max_queued_messages; }, kPlain, {1, 100'000'000}, kRestart,
    "Maximum messages in one session's queue. The default applies to ephemeral sessions only; see mqtt.durable_queue_messages."},
   {"mqtt.max_queued_bytes", [](S& s) -> Field { return &s.mqtt.max_queued_bytes; }, kBytes, {kKiB, kTiB}, kRestart,

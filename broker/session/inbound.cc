@@ -31,6 +31,25 @@ bool AwaitsVersion(const UnansweredPublish& entry) {
   return entry.state == State::kStoring && entry.message->view().qos == QoS::k0;
 }
 
+// A pause splits a burst into several reads, commits and writes, so a few clients may exceed their
+// window. The limits keep one publisher below what a subscriber's growing window can take.
+bool MayExceedWindow(const Unanswered& waiting, Sessions& sessions) {
+  constexpr std::uint16_t kClientPublishesMax = 256;
+  constexpr std::uint64_t kClientBytesMax = std::uint64_t{128} << 10;
+  constexpr std::uint64_t kReactorPublishesMax = 2048;
+  constexpr std::uint32_t kQueueShare = 32;
+  const config::Mqtt& settings = sessions.settings();
+  const auto fits = [](std::uint64_t used, std::uint64_t queue, std::uint64_t durable_queue) {
+    return used * kQueueShare < (durable_queue == 0 ? queue : std::min(queue, durable_queue));
+  };
+  return waiting.size() < std::min({kClientPublishesMax, settings.receive_maximum,
+                                    settings.max_grown_inflight}) &&
+         waiting.payload_bytes() < kClientBytesMax && !waiting.unmatched() &&
+         sessions.unanswered().publishes < kReactorPublishesMax &&
+         fits(waiting.size(), settings.max_queued_messages, settings.durable_queue_messages) &&
+         fits(waiting.payload_bytes(), settings.max_queued_bytes, settings.durable_queue_bytes);
+}
+
 }  // namespace
 
 void Inbound::Begin(const Terms& terms, const ClaimAnswer& claim, std::uint8_t max_qos,
@@ -508,7 +527,7 @@ void Inbound::Refuse(const mqtt::Publish& publish, std::string_view topic, Reaso
 
 std::uint64_t Inbound::Remember(UnansweredPublish&& entry) {
   if (kept().unanswered == nullptr) {
-    kept_->unanswered = std::make_unique<Unanswered>(sessions().unanswered_bytes());
+    kept_->unanswered = std::make_unique<Unanswered>(sessions().unanswered());
   }
   const std::uint64_t number = unanswered()->next_number();
   if (entry.qos == QoS::k1) ++kept_->open_qos1;
@@ -550,9 +569,10 @@ void Inbound::LimitReading() {
       waiting != nullptr && waiting->size() > 1 &&
       (waiting->payload_bytes() > kUnansweredBytesMax || sessions().ExceedsPublishBytes());
   kept_->awaits_idle = kept_->awaits_idle && !idle();
-  const bool full = too_large || kept_->awaits_idle ||
-                    (waiting != nullptr && (waiting->size() >= window ||
-                                            waiting->deferred_bytes() > kDeferredBytesMax)) ||
+  const bool too_many = waiting != nullptr && waiting->size() >= window &&
+                        (serves_bridge() || !MayExceedWindow(*waiting, sessions()));
+  const bool full = too_large || too_many || kept_->awaits_idle ||
+                    (waiting != nullptr && waiting->deferred_bytes() > kDeferredBytesMax) ||
                     (kept_->held != nullptr && HeldPausesReading(window));
   if (full && !kept_->paused) {
     connection().PauseReading(net::PauseCause::kUnanswered);

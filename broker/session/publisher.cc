@@ -186,6 +186,11 @@ Publisher::Outcome Publisher::PublishToGroup(Publication& publication, routing::
   return HandOver(publication, ticket);
 }
 
+bool Publisher::MatchesGroup(std::string_view topic) {
+  Match(topic);
+  return std::ranges::any_of(found_.slots(), &routing::MatchedSlot::shared);
+}
+
 bool Publisher::HasReader(routing::Slot group, std::string_view topic) {
   Match(topic);
   for (const routing::MatchedSlot& matched : found_.slots()) {

@@ -113,6 +113,8 @@ class Publisher {
 
   // Whether the group has a member, anywhere, that may read the topic.
   [[nodiscard]] bool HasReader(routing::Slot group, std::string_view topic);
+  // Whether any shared group subscribes to the topic.
+  [[nodiscard]] bool MatchesGroup(std::string_view topic);
 
  private:
   struct Target {

@@ -42,6 +42,7 @@
 #include "broker/session/store.h"
 #include "broker/session/tenant_meter.h"
 #include "broker/session/trace.h"
+#include "broker/session/unanswered.h"
 #include "storage/base/line_limit.h"
 
 namespace tern::hook {
@@ -289,9 +290,9 @@ class Sessions final : public net::HandlerFactory,
   void PauseForOverload(net::Connection& connection);
 
   // Memory (sessions_memory.cc).
-  [[nodiscard]] std::uint64_t& unanswered_bytes() noexcept { return unanswered_bytes_; }
+  [[nodiscard]] Unanswered::Totals& unanswered() noexcept { return unanswered_; }
   [[nodiscard]] bool ExceedsPublishBytes() const noexcept {
-    return unanswered_bytes_ > environment_.publish_bytes_max;
+    return unanswered_.payload_bytes > environment_.publish_bytes_max;
   }
   // Applies backpressure after a PUBLISH with RETAIN, in place of overloaded().
   void ThrottleRetained(net::Connection& connection, mqtt::QoS qos, bool deletes);
@@ -341,7 +342,7 @@ class Sessions final : public net::HandlerFactory,
   tenancy::Ledger* ledger_ = nullptr;
   tenancy::FullTenants full_tenants_;
   TenantMeter::Table meters_;
-  std::uint64_t unanswered_bytes_ = 0;  // outlives the clients
+  Unanswered::Totals unanswered_;  // outlives the clients
   routing::EpochDomain::Reader reader_;
   std::unique_ptr<hook::Link> hooks_;                          // outlives the clients
   std::vector<std::unique_ptr<Client>> clients_;               // by the slot of their handle

@@ -44,9 +44,18 @@ class Unanswered {
   // The slowest replication that is waited for: 2 MiB a second.
   static constexpr std::uint64_t kTransferBytesPerMs = 2097;
 
-  // `total_bytes` sums up payload_bytes() of all clients of a reactor, and outlives this.
-  explicit Unanswered(std::uint64_t& total_bytes) : total_bytes_(total_bytes) {}
-  ~Unanswered() { total_bytes_ -= payload_bytes_; }
+  // Of all clients of a reactor.
+  struct Totals {
+    std::uint64_t publishes = 0;
+    std::uint64_t payload_bytes = 0;
+  };
+
+  // `totals` outlives this.
+  explicit Unanswered(Totals& totals) : totals_(totals) {}
+  ~Unanswered() {
+    totals_.publishes -= entries_.size();
+    totals_.payload_bytes -= payload_bytes_;
+  }
   Unanswered(const Unanswered&) = delete;
   Unanswered& operator=(const Unanswered&) = delete;
 
@@ -59,7 +68,8 @@ class Unanswered {
     if (entry.message) deferred_bytes_ += entry.message->cost();
     if (WaitsForMatch(entry)) ++unmatched_;
     payload_bytes_ += entry.payload_bytes;
-    total_bytes_ += entry.payload_bytes;
+    ++totals_.publishes;
+    totals_.payload_bytes += entry.payload_bytes;
     entry.transfer_ms = static_cast<std::uint32_t>(payload_bytes_ / kTransferBytesPerMs);
     return entries_.emplace_back(std::move(entry));
   }
@@ -99,7 +109,8 @@ class Unanswered {
   [[nodiscard]] const UnansweredPublish& front() const { return entries_.front(); }
   void PopFront() {
     payload_bytes_ -= entries_.front().payload_bytes;
-    total_bytes_ -= entries_.front().payload_bytes;
+    --totals_.publishes;
+    totals_.payload_bytes -= entries_.front().payload_bytes;
     entries_.pop_front();
     ++first_number_;
     if (match_at_ > 0) --match_at_;
@@ -111,7 +122,7 @@ class Unanswered {
            entry.state == UnansweredPublish::State::kDeferred;
   }
 
-  std::uint64_t& total_bytes_;
+  Totals& totals_;
   BlockQueue<UnansweredPublish, 8> entries_;
   std::size_t match_at_ = 0;  // no entry before it is deferred
   std::uint64_t deferred_bytes_ = 0;
