@@ -25,19 +25,16 @@ namespace tern {
 // A message is a dozen fields: each is a comparison and a move, whatever a vector would do to grow.
 class FieldWriter {
  public:
-  template <std::unsigned_integral Number>
-  void Put(Number value) {
-    PutLittle(Next(sizeof(Number)), value);
+  template <std::unsigned_integral... Numbers>
+  void Put(Numbers... values) {
+    std::uint8_t* to = Next((sizeof(Numbers) + ...));
+    ((to = PutLittle(to, values)), ...);
   }
   void PutText(std::string_view text) {
     TERN_CHECK(text.size() <= UINT16_MAX, "a text of an entry has at most 65,535 bytes");
-    Put(static_cast<std::uint16_t>(text.size()));
-    Append(AsBytes(text));
+    PutCounted<std::uint16_t>(AsBytes(text));
   }
-  void PutBytes(std::span<const std::uint8_t> bytes) {
-    Put(static_cast<std::uint32_t>(bytes.size()));
-    Append(bytes);
-  }
+  void PutBytes(std::span<const std::uint8_t> bytes) { PutCounted<std::uint32_t>(bytes); }
   // As they are, without a length.
   void Append(std::span<const std::uint8_t> bytes) {
     std::uint8_t* const to = Next(bytes.size());
@@ -55,6 +52,12 @@ class FieldWriter {
   void Clear() { size_ = 0; }
 
  private:
+  template <std::unsigned_integral Length>
+  void PutCounted(std::span<const std::uint8_t> bytes) {
+    std::uint8_t* const to =
+        PutLittle(Next(sizeof(Length) + bytes.size()), static_cast<Length>(bytes.size()));
+    if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());
+  }
   [[gnu::noinline]] void Grow(std::size_t bytes) {
     room_.resize(std::max(size_ + bytes, 2 * room_.size() + 64));
   }

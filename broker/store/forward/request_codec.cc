@@ -391,6 +391,11 @@ void EncodeRequest(OperationWriter& out, const Request& request) {
         const Kind single{kind.connection, kind.sequence + i};
         VisitFields(encoder, single);
       }
+    } else if constexpr (std::is_same_v<Kind, request::ReleaseQos2>) {
+      for (std::uint32_t i = 0; i < kind.count; ++i) {
+        const Kind single = kind.GetSingle(i);
+        VisitFields(encoder, single);
+      }
     } else {
       VisitFields(encoder, kind);
     }

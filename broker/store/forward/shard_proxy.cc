@@ -150,24 +150,40 @@ void ShardProxy::Submit(Request&& request) {
 
 void ShardProxy::Send(Request&& request, const Awaited& awaited) {
   if (awaited.response == Response::kNone) return Pass(request);
-  // A repeated request, such as a PUBREL, replaces the first one. A publish is never repeated.
+  if (const auto* const release = std::get_if<request::ReleaseQos2>(&request))
+    return SendRelease(*release);
+  // A repeated request replaces the first one. A publish is never repeated.
   if (awaited.response != Response::kPublished && awaited.response != Response::kAppended) {
     Complete(awaited);
   }
-  const std::uint64_t order = pending_.next_number();
   if (RequestNumber* const number = FindNumber(request); number != nullptr && number->number == 0) {
-    *number = {order, pending_.oldest_number()};
+    *number = {pending_.next_number(), pending_.oldest_number()};
   }
-  PendingRefs* refs = FindPending(awaited.connection);
-  if (refs == nullptr) {
-    last_pending_ = &*by_connection_.try_emplace(awaited.connection).first;
-    refs = &last_pending_->second;
+  Track(std::move(request), awaited, EditPending(awaited.connection).others.Append());
+}
+
+// A repeated PUBREL is not kept. After the first PUBCOMP the client may reuse the identifier, and a
+// new leader would then release the wrong message (G2).
+void ShardProxy::SendRelease(const request::ReleaseQos2& release) {
+  PendingRefs& refs = EditPending(release.connection);
+  const std::uint64_t last = release.packet_id + release.count - 1U;
+  const auto overlaps = [&](const PendingRef& each) {
+    return each.number <= last && release.packet_id < each.number + each.count;
+  };
+  if (release.packet_id <= refs.release_max && std::ranges::any_of(refs.releases, overlaps)) {
+    if (release.count == 1) return Pass(release);
+    for (std::uint32_t i = 0; i < release.count; ++i) SendRelease(release.GetSingle(i));
+    return;
   }
-  if (awaited.response == Response::kReleased) {
-    refs->release_max = std::max(refs->releases.empty() ? 0 : refs->release_max, awaited.number);
-  }
-  PendingRef& ref = refs->GetQueue(awaited.response).Append();
-  ref.order = order;
+  refs.release_max = std::max(refs.releases.empty() ? 0 : refs.release_max, last);
+  PendingRef& ref = refs.releases.Append();
+  ref.count = release.count;
+  Track(release, {release.connection, Response::kReleased, release.packet_id}, ref);
+}
+
+[[gnu::always_inline]] inline void ShardProxy::Track(Request&& request, const Awaited& awaited,
+                                                     PendingRef& ref) {
+  ref.order = pending_.next_number();
   ref.number = awaited.number;
   ref.response = awaited.response;
   unanswered_.Add(1);
@@ -181,19 +197,51 @@ void ShardProxy::Pass(const Request& request) {
 bool ShardProxy::Complete(const Awaited& awaited) {
   PendingRefs* const refs = FindPending(awaited.connection);
   if (refs == nullptr) return false;
-  if (awaited.response == Response::kReleased && awaited.number > refs->release_max) return false;
-  PendingRefs::Queue& requests = refs->GetQueue(awaited.response);
+  PendingRefs::Queue& requests = refs->others;
   const auto at = std::ranges::find_if(requests, [&awaited](const PendingRef& each) {
     return each.number == awaited.number && each.response == awaited.response;
   });
   if (at == requests.end()) return false;
   Forget(at->order);
   requests.Erase(at);
-  if (refs->others.empty() && refs->releases.empty()) {
-    by_connection_.erase(awaited.connection);
-    last_pending_ = nullptr;
-  }
+  EraseIfEmpty(awaited.connection, *refs);
   return true;
+}
+
+// A leader answers the identifiers of a request in order. Its response to a repeat may have
+// completed the first ones.
+bool ShardProxy::CompleteRelease(net::ConnectionHandle connection,
+                                 const event::Qos2Released& released) {
+  PendingRefs* const refs = FindPending(connection);
+  if (refs == nullptr) return false;
+  const std::uint64_t end = released.packet_id + released.count;
+  const auto at = std::ranges::find_if(refs->releases, [&](const PendingRef& each) {
+    return released.packet_id <= each.number && each.number < end;
+  });
+  if (at == refs->releases.end()) return false;
+  if (end < at->number + at->count) {
+    at->count = static_cast<std::uint16_t>(at->number + at->count - end);
+    at->number = end;
+    std::get<request::ReleaseQos2>(pending_.Edit(at->order).request) = {
+        connection, static_cast<std::uint16_t>(at->number), at->count};
+    return true;
+  }
+  Forget(at->order);
+  refs->releases.Erase(at);
+  EraseIfEmpty(connection, *refs);
+  return true;
+}
+
+ShardProxy::PendingRefs& ShardProxy::EditPending(net::ConnectionHandle connection) {
+  if (PendingRefs* const refs = FindPending(connection)) return *refs;
+  last_pending_ = &*by_connection_.try_emplace(connection).first;
+  return last_pending_->second;
+}
+
+void ShardProxy::EraseIfEmpty(net::ConnectionHandle connection, const PendingRefs& refs) {
+  if (!refs.others.empty() || !refs.releases.empty()) return;
+  by_connection_.erase(connection);
+  last_pending_ = nullptr;
 }
 
 void ShardProxy::Forget(std::uint64_t order) {

@@ -128,15 +128,12 @@ class ShardProxy {
     std::uint64_t order = 0;  // in `pending_`
     std::uint64_t number = 0;
     Response response = Response::kNone;
+    std::uint16_t count = 1;  // of the identifiers that a release has left, from `number` on
   };
   // The unanswered requests of a connection. Releases overtake publishes, so they have a queue of
   // their own, and the next response is for the first item of either.
   struct PendingRefs {
     using Queue = ShortQueue<absl::InlinedVector<PendingRef, 1>>;
-
-    [[nodiscard]] Queue& GetQueue(Response response) {
-      return response == Response::kReleased ? releases : others;
-    }
 
     Queue others;
     Queue releases;
@@ -181,11 +178,17 @@ class ShardProxy {
   struct EventFilter;
 
   void Send(Request&& request, const Awaited& awaited);
+  void SendRelease(const request::ReleaseQos2& release);
+  void Track(Request&& request, const Awaited& awaited, PendingRef& ref);
   void Pass(const Request& request);
   [[nodiscard]] bool IsBacklogFull(const SharedBytes& payload) const;
   // Forgets the request that waits for this response. False if there is none.
   bool Complete(const Awaited& awaited);
+  [[nodiscard]] bool CompleteRelease(net::ConnectionHandle connection,
+                                     const event::Qos2Released& released);
   void Forget(std::uint64_t order);
+  [[nodiscard]] PendingRefs& EditPending(net::ConnectionHandle connection);
+  void EraseIfEmpty(net::ConnectionHandle connection, const PendingRefs& refs);
   [[nodiscard]] PendingRefs* FindPending(net::ConnectionHandle connection);
   void RefuseRetainedWrite(const session::Ticket& ticket);
   void GiveUpMessagesOfEnded();

@@ -38,9 +38,7 @@ struct ShardProxy::EventFilter {
   }
   bool operator()(const event::RetainedPage& e) const { return Complete(Response::kPage, e.scan); }
   bool operator()(const event::Picks& e) const { return Complete(Response::kPicks, e.ticket); }
-  bool operator()(const event::Qos2Released& e) const {
-    return Complete(Response::kReleased, e.packet_id);
-  }
+  bool operator()(const event::Qos2Released& e) const { return proxy.CompleteRelease(handle, e); }
 
   bool operator()(const event::Claimed& e) const {
     Connection* const connection = proxy.Find(handle);

@@ -35,6 +35,7 @@ std::vector<routing::Slot> OutboxPublisher::FindPickedSlots(
 std::vector<ShardOutbox::Item::Pick> OutboxPublisher::PickFor(
     const Source& source, const session::Publication& publication, std::string_view group,
     std::span<const ShardOutbox::Item::Pick> before, bool again) {
+  if (!context_.publisher.MatchesGroup(publication.message().topic)) return {};
   std::optional<routing::Slot> only;
   if (!group.empty()) only = context_.lists.SlotOf(group);
   std::vector<session::Publisher::Elsewhere> chosen;

@@ -117,8 +117,16 @@ void ShardLeader::Complete(const TakeQos2Proposal& proposal, const Applied& appl
 
 void ShardLeader::Complete(const ReleaseQos2Proposal& proposal, const Applied& applied) {
   if (applied.outcome == Applied::Outcome::kStale) return;
-  context_.events.Append<event::Qos2Released>(proposal.connection) = {proposal.packet_id,
-                                                                      applied.codes.front()};
+  event::Qos2Released* run = nullptr;
+  std::uint16_t packet_id = proposal.packet_id;
+  for (const mqtt::Reason code : applied.codes) {
+    if (run == nullptr || run->reason != code) {
+      run = &context_.events.Append<event::Qos2Released>(proposal.connection);
+      *run = {packet_id, code, 0};
+    }
+    ++run->count;
+    ++packet_id;
+  }
 }
 
 void ShardLeader::Complete(const RetainProposal& proposal, const Applied& applied) {

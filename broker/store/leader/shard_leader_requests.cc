@@ -46,12 +46,16 @@ void ShardLeader::Handle(const request::ReceiveQos2& request) {
 }
 
 void ShardLeader::Handle(const request::ReleaseQos2& request) {
+  if (request.count > 1 && context_.node.format < life::kKnowsClientRights) {
+    for (std::uint32_t i = 0; i < request.count; ++i) Handle(request.GetSingle(i));
+    return;
+  }
   const LedSession* const session = gate_.FindSession(request.connection);
   if (session == nullptr) return;
   // It must not overtake a repeat of its message, which would then count as a new one (G2).
   const OrderKey key(OrderBy::kQos2Session, session->id.raw());
-  body_writer_.Propose(ReleaseQos2Entry{session->id, request.packet_id}, 0, {&key, 1},
-                       ReleaseQos2Proposal{request.connection, request.packet_id});
+  body_writer_.Propose(ReleaseQos2Entry{session->id, request.packet_id, request.count}, 0,
+                       {&key, 1}, ReleaseQos2Proposal{request.connection, request.packet_id});
 }
 
 void ShardLeader::Handle(const request::Finished& request) {

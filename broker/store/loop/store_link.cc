@@ -52,6 +52,18 @@ void StoreLink::Received(net::ConnectionHandle connection, std::uint64_t sequenc
   Acknowledge<request::Received>(connection, sequence);
 }
 
+void StoreLink::ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) {
+  auto& requests = batches_[range_.LoopOf(chooser_.FindHome(connection))].requests;
+  auto* const run =
+      requests.empty() ? nullptr : std::get_if<request::ReleaseQos2>(&requests.back().request);
+  if (run == nullptr || run->connection != connection || run->packet_id + run->count != packet_id ||
+      run->count == kRunMax || !gate_.empty()) {
+    return RequestSink::ReleaseQos2(connection, packet_id);
+  }
+  ++run->count;
+  ++unposted_;
+}
+
 void StoreLink::FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
                                   std::uint32_t slack) {
   OpenBatch& batch = Acknowledge<request::Finished>(connection, sequence);

@@ -26,6 +26,7 @@ class StoreLink : public RequestSink, private net::TurnHook, private net::TimerO
   void Submit(Request&& request) override;
   void FinishedWithSlack(net::ConnectionHandle connection, std::uint64_t sequence,
                          std::uint32_t slack) override;
+  void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override;
   void Received(net::ConnectionHandle connection, std::uint64_t sequence) override;
   [[nodiscard]] bool NeedsRetainedFloor() const override { return shared_.NeedsRetainedFloor(); }
   [[nodiscard]] tenancy::Ledger* GetLedger() const override { return &shared_.ledger; }

@@ -63,7 +63,7 @@ struct Picks {
 struct Qos2Released {
   std::uint16_t packet_id = 0;
   mqtt::Reason reason = mqtt::Reason::kSuccess;
-  std::uint32_t count = 1;  // as in Published
+  std::uint32_t count = 1;  // of consecutive identifiers; always 1 on the wire
 };
 struct Delivery {
   session::Delivery delivery;  // Its span of subscription identifiers is set when it is dispatched.

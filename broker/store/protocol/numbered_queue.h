@@ -44,6 +44,7 @@ class NumberedQueue {
     TERN_CHECK(item != nullptr, "the request is unanswered");
     return *item;
   }
+  [[nodiscard]] Item& Edit(std::uint64_t number) { return const_cast<Item&>(Get(number)); }
 
   // The item must exist.
   void Erase(std::uint64_t number) {

@@ -78,6 +78,11 @@ struct ReceiveQos2 {
 struct ReleaseQos2 {
   net::ConnectionHandle connection;
   std::uint16_t packet_id = 0;
+  std::uint16_t count = 1;  // of consecutive identifiers; always 1 on the wire
+
+  [[nodiscard]] ReleaseQos2 GetSingle(std::uint32_t index) const {
+    return {connection, static_cast<std::uint16_t>(packet_id + index)};
+  }
 };
 struct Finished {
   static constexpr bool kMayOvertake = true;

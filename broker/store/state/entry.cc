@@ -43,6 +43,8 @@ constexpr std::uint8_t kOrderEntryVersion = 6;
 constexpr std::uint8_t kIdentityEntryVersion = 8;
 // Of an acknowledge entry that resizes a window.
 constexpr std::uint8_t kResizeEntryVersion = 8;
+// Of a release of several packet identifiers.
+constexpr std::uint8_t kRangeEntryVersion = 8;
 
 // An entry begins with its source, its bridge or its wall time. Only that differs between versions.
 template <typename Fields>
@@ -93,6 +95,8 @@ std::uint8_t VersionOf(const Fields& fields) {
         std::ranges::count(fields.items, Fields::What::kResized, &Fields::Item::what);
     return resizes != 0 ? kResizeEntryVersion : 1;
   }
+  if constexpr (std::is_same_v<Fields, ReleaseQos2Entry>)
+    return fields.count > 1 ? kRangeEntryVersion : 1;
   if constexpr (HasSource<Fields>) return fields.source.oldest != 0 ? 2 : 1;
   if constexpr (std::is_same_v<Fields, OpenEntry>) {
     if (fields.bridge) return kBridgeEntryVersion;
@@ -139,13 +143,10 @@ void WriteSource(FieldWriter& out, std::uint8_t version, const Fields& fields) {
   if constexpr (HasSource<Fields>) {
     const Source& source = fields.source;
     if (version == 1) {
-      out.Put(static_cast<std::uint32_t>(source.id.raw()));
-      out.Put(source.number);
+      out.Put(static_cast<std::uint32_t>(source.id.raw()), source.number);
       return;
     }
-    out.Put(source.id.raw());
-    out.Put(source.number);
-    out.Put(source.oldest);
+    out.Put(source.id.raw(), source.number, source.oldest);
   } else if constexpr (std::is_same_v<Fields, OpenEntry>) {
     if (fields.bridge) Write(out, *fields.bridge);
   }
@@ -321,8 +322,7 @@ void Write(FieldWriter& out, const EnqueueEntry& enqueue) {
   Write(out, enqueue.message);
   out.Put(static_cast<std::uint32_t>(enqueue.targets.size()));
   for (const EnqueueEntry::Target& target : enqueue.targets) {
-    out.Put(target.session.raw());
-    out.Put(PackQosAndRetain(target.qos, target.retain));
+    out.Put(target.session.raw(), PackQosAndRetain(target.qos, target.retain));
     out.PutText(target.group);
     out.Put(static_cast<std::uint32_t>(target.identifiers.size()));
     for (const std::uint32_t identifier : target.identifiers) out.Put(identifier);
@@ -344,9 +344,7 @@ void Read(FieldReader& in, EnqueueEntry& enqueue) {
 void Write(FieldWriter& out, const AcknowledgeEntry& acknowledge) {
   out.Put(static_cast<std::uint32_t>(acknowledge.items.size()));
   for (const AcknowledgeEntry::Item& item : acknowledge.items) {
-    out.Put(item.session.raw());
-    out.Put(item.sequence);
-    out.Put(static_cast<std::uint8_t>(item.what));
+    out.Put(item.session.raw(), item.sequence, static_cast<std::uint8_t>(item.what));
   }
 }
 
@@ -362,8 +360,7 @@ void Read(FieldReader& in, AcknowledgeEntry& acknowledge) {
 }
 
 void Write(FieldWriter& out, const TakeQos2Entry& take) {
-  out.Put(take.session.raw());
-  out.Put(take.packet_id);
+  out.Put(take.session.raw(), take.packet_id);
   Write(out, take.message);
 }
 
@@ -376,11 +373,16 @@ void Read(FieldReader& in, TakeQos2Entry& take) {
 void Write(FieldWriter& out, const ReleaseQos2Entry& release) {
   out.Put(release.session.raw());
   out.Put(release.packet_id);
+  if (release.count > 1) out.Put(release.count);
 }
 
 void Read(FieldReader& in, ReleaseQos2Entry& release) {
   release.session = SessionId(in.Get<std::uint64_t>());
   release.packet_id = in.Get<std::uint16_t>();
+  release.count = 1;
+  if (in.left() == 0) return;
+  release.count = in.Get<std::uint16_t>();
+  in.Demand(release.count > 1 && release.packet_id + release.count - 1 <= UINT16_MAX);
 }
 
 void Write(FieldWriter& out, const RetainEntry& retain) {
@@ -588,9 +590,7 @@ std::vector<std::uint8_t> EncodeEntry(const ShardEntry& entry) {
 template <typename Fields>
 void EncodeFields(std::uint64_t time_ms, const Fields& fields, FieldWriter& out) {
   const std::uint8_t version = VersionOf(fields);
-  out.Put(version);
-  out.Put(KindOf<Fields>());
-  out.Put(time_ms);
+  out.Put(version, KindOf<Fields>(), time_ms);
   WriteSource(out, version, fields);
   if constexpr (HasWallTime<Fields>) WritePresenceFields(out, version, fields);
   Write(out, fields);

@@ -118,6 +118,7 @@ struct TakeQos2Entry {
 struct ReleaseQos2Entry {
   SessionId session;
   std::uint16_t packet_id = 0;
+  std::uint16_t count = 1;  // of consecutive identifiers
 };
 
 struct RetainEntry {

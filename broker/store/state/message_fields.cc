@@ -33,8 +33,8 @@ void ReadQosAndRetain(FieldReader& in, QoS& qos, bool& retain) {
 [[gnu::flatten]] void Write(FieldWriter& out, const mqtt::MessageView& message) {
   const bool named = !message.publisher.empty();
   out.Put(static_cast<std::uint8_t>(PackQosAndRetain(message.qos, message.retain) |
-                                    (named ? kPublisherFlag : 0U)));
-  out.Put(message.expiry_s);
+                                    (named ? kPublisherFlag : 0U)),
+          message.expiry_s);
   out.PutText(message.topic);
   out.PutBytes(message.properties);
   out.PutBytes(message.payload);

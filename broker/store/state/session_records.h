@@ -11,6 +11,8 @@
 // caller's Publish.
 #pragma once
 
+#include <absl/container/btree_map.h>
+
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -97,8 +99,8 @@ struct SessionRecord {
   std::unique_ptr<std::string> identity;             // of a session's last client; see OpenEntry
   KeptSubscriptions subscriptions;
   SessionQueue queue;
-  std::map<std::uint16_t, ReceivedQos2> received;  // by packet identifier
-  std::vector<KeptReplay> replays;                 // in the order of their subscriptions
+  absl::btree_map<std::uint16_t, ReceivedQos2> received;  // by packet identifier
+  std::vector<KeptReplay> replays;                        // in the order of their subscriptions
   std::uint64_t last_replay = 0;
   // Of the tables: what has changed since the last checkpoint and what that one was given, as sets
   // of Part.

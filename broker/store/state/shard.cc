@@ -399,19 +399,16 @@ void Shard::Do(const TakeQos2Entry& take) {
 void Shard::Do(const ReleaseQos2Entry& release) {
   SessionRecord* record = Session(release.session);
   if (record == nullptr) return;
-  auto found = record->received.begin();
-  if (found != record->received.end() && found->first != release.packet_id) {
-    found = record->received.find(release.packet_id);
+  applied_->codes.assign(release.count, Reason::kPacketIdentifierNotFound);
+  const auto first = record->received.lower_bound(release.packet_id);
+  auto at = first;
+  for (; at != record->received.end() && at->first - release.packet_id < release.count; ++at) {
+    applied_->codes[at->first - release.packet_id] = Reason::kSuccess;
+    if (!at->second.row.in_tables()) continue;
+    young_.Delete(table::Table::kReceived,
+                  table::ReceivedKey(table::SessionNumber(record->id.raw()), at->first));
   }
-  const bool known = found != record->received.end();
-  if (known) {
-    if (found->second.row.in_tables()) {
-      young_.Delete(table::Table::kReceived,
-                    table::ReceivedKey(table::SessionNumber(record->id.raw()), release.packet_id));
-    }
-    record->received.erase(found);
-  }
-  applied_->codes.push_back(known ? Reason::kSuccess : Reason::kPacketIdentifierNotFound);
+  record->received.erase(first, at);
 }
 
 // ---- Retained messages and the outbox ---------------------------------------------------------

@@ -151,6 +151,49 @@ class ShardProxyTest : public testing::Test {
   EventHandler<ShardProxyTest, &ShardProxyTest::Accept> responses_{*this};
 };
 
+// The identifiers that a new leader is asked to release.
+std::vector<int> ListRepeatedReleases(ShardProxy& proxy, Leader& leader) {
+  leader.bytes.clear();
+  proxy.SetLeader(&leader);
+  std::vector<int> identifiers;
+  EXPECT_TRUE(DecodeRequests(leader.bytes, [&](Request&& request) {
+    if (const auto* release = std::get_if<request::ReleaseQos2>(&request))
+      identifiers.push_back(release->packet_id);
+  }));
+  return identifiers;
+}
+
+TEST_F(ShardProxyTest, ANewLeaderGetsOnlyTheUnansweredPartOfARangeOfReleases_G2) {
+  Claim();
+  proxy_.Submit(request::ReleaseQos2{kClient, 65'531, 5});
+  proxy_.Submit(request::ReleaseQos2{kClient, 1});
+  EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{65'531}}));
+  EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{65'532, mqtt::Reason::kSuccess, 2}}));
+  EXPECT_THAT(ListRepeatedReleases(proxy_, leader_), ElementsAre(65'534, 65'535, 1));
+  EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{65'534, mqtt::Reason::kSuccess, 2}}));
+  EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{1}}));
+  EXPECT_EQ(proxy_.unanswered().Value(), 0);
+  EXPECT_TRUE(proxy_.HasSentAll(kClient));
+}
+
+TEST_F(ShardProxyTest, ARepeatedReleaseEndsWithItsFirstResponse_G2) {
+  Claim();
+  proxy_.Submit(request::ReleaseQos2{kClient, 2, 2});
+  proxy_.Submit(request::ReleaseQos2{kClient, 1, 4});
+  EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{2, mqtt::Reason::kSuccess, 2}}));
+  EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{1}}));
+  EXPECT_FALSE(proxy_.Accept({kClient, event::Qos2Released{2}}));
+  EXPECT_THAT(ListRepeatedReleases(proxy_, leader_), ElementsAre(4));
+}
+
+TEST_F(ShardProxyTest, ALateResponseToARepeatDoesNotStrandARangeOfReleases) {
+  Claim();
+  proxy_.Submit(request::ReleaseQos2{kClient, 2, 2});
+  EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{2}}));
+  EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{2, mqtt::Reason::kSuccess, 2}}));
+  EXPECT_TRUE(proxy_.HasSentAll(kClient));
+}
+
 TEST_F(ShardProxyTest, ShrinkingKeepsUnansweredRequests) {
   Claim();
   proxy_.ShrinkToFit();

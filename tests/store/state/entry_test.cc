@@ -21,6 +21,19 @@ TEST(Entry, IsEncodedAsTheExampleOfTheFormatSays) {
                                        0x05, 0,    0,    0,    0, 0, 0, 0, 0x02, 0x01}));
 }
 
+TEST(Entry, ThatReleasesARangeHasVersion8AndEndsWithinTheIdentifiers) {
+  Bytes bytes = EncodeEntry({2, ReleaseQos2Entry{SessionId(5), 65'534, 2}});
+  EXPECT_EQ(bytes, (Bytes{8, 8, 2, 0, 0, 0, 0, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 0xFE, 0xFF, 2, 0}));
+  ShardEntry entry;
+  for (std::uint8_t count = 0; count < 4; ++count) {
+    bytes[20] = count;
+    for (const std::uint8_t version : Bytes{1, 8}) {
+      bytes[0] = version;
+      EXPECT_EQ(DecodeEntry(bytes, entry).ok(), version == 8 && count == 2);
+    }
+  }
+}
+
 TEST(Entry, WithAllFieldsOfAMessageIsEncodedAsTheFormatSays) {
   const std::uint8_t payload[] = {0xAA, 0xBB};
   const std::uint8_t properties[] = {0x01, 0x01};

@@ -251,9 +251,13 @@ class Comparison {
   void TakeOrReleaseQos2(Client& client) {
     const auto packet_id = static_cast<std::uint16_t>(1 + Below(3));
     if (Below(2) == 0) {
-      rig_.store().ReleaseQos2(client.connection, packet_id);
-      const Applied applied = Apply(ReleaseQos2Entry{client.session, packet_id});
-      ASSERT_EQ(applied.codes, std::vector<mqtt::Reason>{rig_.released_reason});
+      const auto count = static_cast<std::uint16_t>(1 + published_ % 3);
+      std::vector<mqtt::Reason> expected;
+      for (std::uint16_t each = packet_id; each < packet_id + count; ++each) {
+        rig_.store().ReleaseQos2(client.connection, each);
+        expected.push_back(rig_.released_reason);
+      }
+      ASSERT_EQ(Apply(ReleaseQos2Entry{client.session, packet_id, count}).codes, expected);
       return;
     }
     const std::string topic = AnyTopic();
