@@ -66,7 +66,10 @@ class Bench(unittest.TestCase):
 
     def test_a_speed_row_is_met_by_its_ratio_or_near_its_floor(self):
         for new, floor, met in ((7, None, True), (9, None, False), (7, 1, True), (9, 7, True), (9, 6, False)):
-            self.assertEqual(scale.judge_ratio("", [new, 10], 0.8, floor).met, met, (new, floor))
+            self.assertEqual(scale.judge_ratio("", new / 10, 0.8, floor and new / floor).met, met, (new, floor))
+
+    def test_a_machine_that_slows_down_within_a_round_does_not_change_the_ratio(self):
+        self.assertEqual(scale.compute_ratio([1, 1, 3], [2, 6, 6]), 0.5)
 
     def test_the_manual_quotes_the_tables_of_the_page(self):
         tables, quoted = (TOP / page.PAGE).read_text(), set()

@@ -59,10 +59,10 @@ RUNS = {
 }
 # These others do not fit into the default time limit, and run only with --only.
 EXTRA_RUNS = {
-    "speed": Run("scale --only speed", 270),
+    "speed": Run("scale --only speed --seconds 1 --rounds 7", 330),
     "share": Run("scale --only share", 220),
-    "tls": Run("compare --only mqtts-connect --only rsa --only resumed --seconds 1.5 --warmup 0.2 "
-               "--floor build/release/bin/ternfloor-tls", 65),
+    "tls": Run("compare --only mqtts-connect --only rsa --only resumed --seconds 0.8 --warmup 0.2 --repetitions 7 "
+               "--floor build/release/bin/ternfloor-tls", 100),
     "sinks": Run("sinks", 200),
 }
 KNOWN_RUNS = {**RUNS, **EXTRA_RUNS}

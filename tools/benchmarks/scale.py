@@ -2,8 +2,8 @@
 
     tools/bench scale [--only PART...] [--nodes 3 9] [--set KEY=VALUE]...
 
-  share      the busiest store thread's share of store CPU time, for durable publishes, retained writes and CONNECT + SUBSCRIBE;
-             the target is 1.5 / min(nodes x store threads, shards). It needs no older program.
+  share      the busiest shard thread's share of store CPU time, for durable publishes, retained writes and CONNECT + SUBSCRIBE;
+             the target is 1.5 / min(nodes x shard threads, shards). It needs no older program.
   speed      all of these parts:
     qos1, shared                CPU time per QoS 1 message without sessions: pairs, and a shared group
     durable-qos1, durable-qos2  the same with durable sessions
@@ -44,6 +44,7 @@ PARTS = ("share", "speed", *SPEED_PARTS, "ephemeral", "failover")
 
 NO_WORSE_RATIO_MAX = 1.05  # allows for the noise between two runs of one program
 FLOOR_RATIO_MAX = 1.3
+FLOOR_EVERY = 3  # rounds
 WARMUP_S = 0.5
 
 WORKERS_KEY = "node.workers"
@@ -197,35 +198,44 @@ def format_pair(values: list[float]) -> str:
     return " / ".join(map(format_number, values))
 
 
-def judge_ratio(figure: str, values: list[float], ratio_max: float, floor: float | None = None) -> Row:
-    new, old = values
-    row = at_most(figure, new / old, ratio_max, digits=2)
-    if floor is None:
+def compute_ratio(values: list[float], references: list[float]) -> float:
+    """Compares within each round, because the speed of a shared machine drifts."""
+    return statistics.median(value / reference for value, reference in zip(values, references, strict=True))
+
+
+def judge_ratio(figure: str, ratio: float, ratio_max: float, floor_ratio: float | None = None) -> Row:
+    row = at_most(figure, ratio, ratio_max, digits=2)
+    if floor_ratio is None:
         return row
-    return Row(figure, f"{row.measured}; {new / floor:.2f} x floor", f"{row.target}, or {FLOOR_RATIO_MAX} x floor",
-               row.met or new <= FLOOR_RATIO_MAX * floor)
+    return Row(figure, f"{row.measured}; {floor_ratio:.2f} x floor", f"{row.target}, or {FLOOR_RATIO_MAX} x floor",
+               row.met or floor_ratio <= FLOOR_RATIO_MAX)
 
 
 def measure_load(options: Options, report: Report, load: Load) -> None:
     """The programs take turns, so that all see the same noise. Reports the medians."""
     rounds, floors = [], []
     with run_both(options, load.nodes) as clusters:
-        for _ in range(options.rounds):
+        for number in range(options.rounds):
             rounds.append([run_load(options, nodes, load.workload) for nodes in clusters])
-            if load.has_floor:
+            if load.has_floor and number % FLOOR_EVERY == 0:
                 floors.append(sample_floor(options, load))
         peak_mib = measure_peak(clusters[0]) / MIB
 
+    def take_series(section: str, key: str) -> list[list[float]]:
+        return [[result[section][key] for result in results] for results in zip(*rounds)]
+
     def take_medians(section: str, key: str) -> list[float]:
-        return [statistics.median(result[section][key] for result in results) for results in zip(*rounds)]
+        return [statistics.median(series) for series in take_series(section, key)]
 
     if load.part == "lone":
-        values = take_medians("latency_us", "p50")
-        figure = f"p50 {format_pair(values)} us"
+        judged = "latency_us", "p50"
+        figure = f"p50 {format_pair(take_medians(*judged))} us"
     else:
-        values = take_medians("broker", "cpu_us_per_work")
-        figure = f"CPU {format_pair(values)} us, at {format_pair(take_medians('work', 'per_second'))} per s"
-    report(judge_ratio(f"{load.name}: {figure}", values, load.ratio_max, statistics.median(floors) if floors else None))
+        judged = "broker", "cpu_us_per_work"
+        figure = f"CPU {format_pair(take_medians(*judged))} us, at {format_pair(take_medians('work', 'per_second'))} per s"
+    new, old = take_series(*judged)
+    floor_ratio = compute_ratio(new[::FLOOR_EVERY], floors) if floors else None
+    report(judge_ratio(f"{load.name}: {figure}", compute_ratio(new, old), load.ratio_max, floor_ratio))
     for quantile, limit in load.latency_ms_max.items():
         report(at_most(f"latency {quantile}", take_medians("latency_us", quantile)[0] / 1000, limit, "ms", 1))
     if load.peak_mib_max is not None:
@@ -245,7 +255,7 @@ def measure_idle(options: Options, report: Report, count: int) -> None:
                   for own in pids]
         wakeups = [sum(count_wakeups(pid) - wakeups_before[pid] for pid in own) / count / seconds for own in pids]
     figure = f"per node and second: CPU {format_pair(cpu_us)} us, {format_pair(wakeups)} wake-ups"
-    report(judge_ratio(figure, cpu_us, IDLE_RATIO_MAX) if count > 1
+    report(judge_ratio(figure, cpu_us[0] / cpu_us[1], IDLE_RATIO_MAX) if count > 1
            else at_most(figure, wakeups[0], IDLE_WAKEUPS_MAX, "wake-ups", 1))
 
 

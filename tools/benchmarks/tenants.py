@@ -41,7 +41,7 @@ OFFLINE_PER_TENANT = 9
 RATE_QUOTAS = {"publish_rate": 10**9, "publish_bytes_rate": 1 << 40}  # enforced, but never reached
 QUOTAS = {**RATE_QUOTAS, "max_connections": 10**6, "max_sessions": 10**7, "max_subscriptions": 10**7, "max_stored_bytes": 1 << 40}
 PAIRS = "one-to-one -c 32 -w 64 -b 64 --warmup 0.2 -s 1"
-LOOPS = {"a reactor": "ternmq_turn_seconds", "the store thread": "ternmq_store_turn_seconds"}
+LOOPS = {"a reactor": "ternmq_turn_seconds", "the shard thread": "ternmq_store_turn_seconds"}
 
 
 def import_rows(node: Node, path: str, field: str, count: int, make_row: Callable[[int], Any]) -> None:
