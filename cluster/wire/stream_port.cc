@@ -94,7 +94,9 @@ void StreamPort::ReleaseDelayedAnswers(std::uint64_t now_ms) {
   for (auto& [name, node] : nodes_) {
     if (node.delayed_bytes == 0) continue;
     if (node.answer_due_ms == 0) node.answer_due_ms = now_ms + kAnswerDelayMs;
-    if (node.delayed_bytes < kDelayedBytesMax && now_ms < node.answer_due_ms) continue;
+    // Beside records they need no write of their own.
+    const std::uint64_t due_ms = node.answer_due_ms - (node.may_send ? kAnswerDelayMs / 5 : 0);
+    if (node.delayed_bytes < kDelayedBytesMax && now_ms < due_ms) continue;
     node.may_answer = true;
     node.delayed_bytes = node.answer_due_ms = 0;
     for (auto& [stream, incoming] : node.incoming) {
