@@ -1,5 +1,6 @@
 """A single node groups its shards by thread, which clients must not notice."""
 
+import os
 import unittest
 
 from harness import main, ternmq_only
@@ -25,6 +26,13 @@ class SingleNodeWorkers(unittest.TestCase):
         node.settings["node.workers"] = workers
         node.start()
         self.assertEqual(node.metric("ternmq_store_workers"), workers)
+
+    def test_more_than_four_threads_per_cpu_cause_a_warning(self):
+        one_cpu = {min(os.sched_getaffinity(0))}
+        for workers in (4, 5):
+            with BrokerProcess({"node.workers": workers}, preexec=lambda: os.sched_setaffinity(0, one_cpu)) as node:
+                node.stop()
+                self.assertEqual("lower node.workers" in node.log(), workers == 5)
 
     def test_large_messages_stay_apart_when_the_number_of_workers_changes(self):
         node = self.enterContext(BrokerProcess({"mqtt.max_packet_size": "2MiB"}))

@@ -531,6 +531,23 @@ void ExpectQuietShardToFailOver(const std::function<void(Scene&)>& fail, Micros 
   EXPECT_TRUE(s.Finish().empty());
 }
 
+TEST(ClusterQuietShards, KeepTheirHeartbeatsAtFormat11) {
+  log::SetLevel(log::Level::kError);
+  Nodes::Options options;
+  options.count = options.shards = 3;
+  options.step_max = 2 * kMillisecond;
+  options.each.formats = directory::FormatVersion(11);
+  std::vector<int> messages(options.shards + 1U);
+  Scene s(options, 1, false);
+  s.Run(5 * kSecond);
+  s.LoseRaftMessages([&](Scene::Place, const raft::Message& message) {
+    ++messages.at(message.group.raw());
+    return false;
+  });
+  s.Run(kSecond);
+  for (const int count : messages) EXPECT_GE(count, 10);
+}
+
 TEST(ClusterQuietShards, FailOverAtOnceAfterACrash) {
   ExpectQuietShardToFailOver([](Scene& s) { s.Kill(s.leader()); }, 500 * kMillisecond);
 }

@@ -157,6 +157,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   replica::ClusterEnvironment environment =
       Lacks(Fault::kOutboxWithoutLease) ? ReplaceLease(cluster_->environment(), endless_lease_)
                                         : cluster_->environment();
+  environment.formats = options_.formats;
   environment.body_limits = options_.body_limits;
   if (Lacks(Fault::kClientsKept)) environment.on_end = [] {};
   environment.on_duty = [this, on_duty = environment.on_duty](directory::Node::Duty duty) {

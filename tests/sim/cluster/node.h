@@ -80,6 +80,7 @@ struct NodeOptions {
   replica::PacingOptions pacing;
   std::uint32_t loops_min = 1;  // shard loops; their number is drawn at each start
   std::uint32_t loops_max = 1;
+  directory::FormatVersion formats = life::kUnderstood;
   bool has_threads = false;  // their turns run concurrently, also with the reactors'
   replica::BodyLimits body_limits;
   replica::BodyOptions stored_bodies;
