@@ -73,6 +73,7 @@ class GroupCommit(unittest.TestCase):
                 node.kill()
                 writer = self.connect(node.start(), client_id="writer", props=DURABLE, clean=False)
                 self.assertEqual(release(writer, range(1, 403)), [0, *[0x92] * 400, 0])
+                self.assertEqual(release(writer, [1, 1, 2, 1, 2]), [0x92] * 5, "each repeat is answered")
 
     def test_on_three_nodes(self):
         with Cluster(3, GROUPED) as nodes:

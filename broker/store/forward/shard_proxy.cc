@@ -171,7 +171,11 @@ void ShardProxy::SendRelease(const request::ReleaseQos2& release) {
     return each.number <= last && release.packet_id < each.number + each.count;
   };
   if (release.packet_id <= refs.release_max && std::ranges::any_of(refs.releases, overlaps)) {
-    if (release.count == 1) return Pass(release);
+    if (release.count == 1) {
+      if (Connection* const from = Find(release.connection))
+        ++from->EditDetails().repeated_releases;
+      return Pass(release);
+    }
     for (std::uint32_t i = 0; i < release.count; ++i) SendRelease(release.GetSingle(i));
     return;
   }
@@ -278,6 +282,7 @@ void ShardProxy::SetLeader(Transport* leader) {
   unresumed_.clear();
   for (auto& [handle, connection] : connections_) {
     connection.is_resumed = false;
+    if (connection.details != nullptr) connection.details->repeated_releases = 0;
     if (connection.is_granted) unresumed_.push_back(handle);
   }
   std::ranges::reverse(unresumed_);  // They are taken from the back.

@@ -143,6 +143,7 @@ class ShardProxy {
   struct Details {
     std::uint64_t user = 0;  // see request::Resume
     std::uint64_t sent_up_to = 0;
+    std::uint64_t repeated_releases = 0;  // that the current leader has not answered
     ShortQueue<std::vector<request::Resume::Unfinished>> unfinished;  // by sequence
 
     [[nodiscard]] std::vector<request::Resume::Unfinished>::iterator LowerBound(

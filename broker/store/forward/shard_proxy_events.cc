@@ -38,7 +38,14 @@ struct ShardProxy::EventFilter {
   }
   bool operator()(const event::RetainedPage& e) const { return Complete(Response::kPage, e.scan); }
   bool operator()(const event::Picks& e) const { return Complete(Response::kPicks, e.ticket); }
-  bool operator()(const event::Qos2Released& e) const { return proxy.CompleteRelease(handle, e); }
+  bool operator()(const event::Qos2Released& e) const {
+    if (proxy.CompleteRelease(handle, e)) return true;
+    // Every PUBREL gets a PUBCOMP [MQTT-4.3.3-11].
+    Connection* const to = proxy.Find(handle);
+    if (to == nullptr || to->EditDetails().repeated_releases < e.count) return false;
+    to->details->repeated_releases -= e.count;
+    return true;
+  }
 
   bool operator()(const event::Claimed& e) const {
     Connection* const connection = proxy.Find(handle);

@@ -176,14 +176,15 @@ TEST_F(ShardProxyTest, ANewLeaderGetsOnlyTheUnansweredPartOfARangeOfReleases_G2)
   EXPECT_TRUE(proxy_.HasSentAll(kClient));
 }
 
-TEST_F(ShardProxyTest, ARepeatedReleaseEndsWithItsFirstResponse_G2) {
+TEST_F(ShardProxyTest, ARepeatedReleaseIsAnsweredButNotSentToANewLeader_G2) {
   Claim();
   proxy_.Submit(request::ReleaseQos2{kClient, 2, 2});
   proxy_.Submit(request::ReleaseQos2{kClient, 1, 4});
   EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{2, mqtt::Reason::kSuccess, 2}}));
   EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{1}}));
-  EXPECT_FALSE(proxy_.Accept({kClient, event::Qos2Released{2}}));
+  EXPECT_TRUE(proxy_.Accept({kClient, event::Qos2Released{2}}));
   EXPECT_THAT(ListRepeatedReleases(proxy_, leader_), ElementsAre(4));
+  EXPECT_FALSE(proxy_.Accept({kClient, event::Qos2Released{3}}));
 }
 
 TEST_F(ShardProxyTest, ALateResponseToARepeatDoesNotStrandARangeOfReleases) {
