@@ -32,7 +32,8 @@ bool AwaitsVersion(const UnansweredPublish& entry) {
 }
 
 // A pause splits a burst into several reads, commits and writes, so a few clients may exceed their
-// window. The limits keep one publisher below what a subscriber's growing window can take.
+// window. The limits keep one publisher below what a subscriber's growing window can take. The
+// short queue of an ephemeral subscriber would still overflow sooner.
 bool MayExceedWindow(const Unanswered& waiting, Sessions& sessions) {
   constexpr std::uint16_t kClientPublishesMax = 256;
   constexpr std::uint64_t kClientBytesMax = std::uint64_t{128} << 10;
@@ -40,12 +41,12 @@ bool MayExceedWindow(const Unanswered& waiting, Sessions& sessions) {
   constexpr std::uint32_t kQueueShare = 32;
   const config::Mqtt& settings = sessions.settings();
   const auto fits = [](std::uint64_t used, std::uint64_t queue, std::uint64_t durable_queue) {
-    return used * kQueueShare < (durable_queue == 0 ? queue : std::min(queue, durable_queue));
+    return used * kQueueShare < (durable_queue == 0 ? queue : durable_queue);
   };
   return waiting.size() < std::min({kClientPublishesMax, settings.receive_maximum,
                                     settings.max_grown_inflight}) &&
          waiting.payload_bytes() < kClientBytesMax && !waiting.unmatched() &&
-         sessions.unanswered().publishes < kReactorPublishesMax &&
+         !waiting.feeds_ephemeral() && sessions.unanswered().publishes < kReactorPublishesMax &&
          fits(waiting.size(), settings.max_queued_messages, settings.durable_queue_messages) &&
          fits(waiting.payload_bytes(), settings.max_queued_bytes, settings.durable_queue_bytes);
 }
@@ -249,6 +250,9 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
   const SharedBytes shared_payload = publish.payload.size() > mqtt::kInlinePayloadMax
                                          ? connection().ShareInput(publish.payload)
                                          : SharedBytes();
+  if (unanswered() != nullptr && unanswered()->size() + 1 >= sessions().settings().publish_window) {
+    unanswered()->set_feeds_ephemeral(sessions().publisher().MatchesEphemeral(message.topic));
+  }
   mqtt::MessageView retained = message;  // for the store that retains it
   if (publish.retain) retained.publisher = sessions().gate().PublisherOf(subject);
   UnansweredPublish entry;

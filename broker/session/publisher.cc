@@ -191,6 +191,18 @@ bool Publisher::MatchesGroup(std::string_view topic) {
   return std::ranges::any_of(found_.slots(), &routing::MatchedSlot::shared);
 }
 
+bool Publisher::MatchesEphemeral(std::string_view topic) {
+  const auto is_ephemeral = [](routing::Destination destination) {
+    return destination.kind() != routing::Destination::Kind::kShard;
+  };
+  Match(topic);
+  return std::ranges::any_of(found_.slots(), [&](const routing::MatchedSlot& matched) {
+    return matched.shared() ? std::ranges::any_of(matched.group(), is_ephemeral,
+                                                  &routing::SharedDestination::destination)
+                            : std::ranges::any_of(matched.destinations(), is_ephemeral);
+  });
+}
+
 bool Publisher::HasReader(routing::Slot group, std::string_view topic) {
   Match(topic);
   for (const routing::MatchedSlot& matched : found_.slots()) {

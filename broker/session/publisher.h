@@ -115,6 +115,8 @@ class Publisher {
   [[nodiscard]] bool HasReader(routing::Slot group, std::string_view topic);
   // Whether any shared group subscribes to the topic.
   [[nodiscard]] bool MatchesGroup(std::string_view topic);
+  // Or any ephemeral session, of any node.
+  [[nodiscard]] bool MatchesEphemeral(std::string_view topic);
 
  private:
   struct Target {

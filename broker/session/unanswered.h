@@ -116,6 +116,10 @@ class Unanswered {
     if (match_at_ > 0) --match_at_;
   }
 
+  // The last publish that filled the client's window had an ephemeral subscriber.
+  [[nodiscard]] bool feeds_ephemeral() const noexcept { return feeds_ephemeral_; }
+  void set_feeds_ephemeral(bool value) noexcept { feeds_ephemeral_ = value; }
+
  private:
   static bool WaitsForMatch(const UnansweredPublish& entry) noexcept {
     return entry.state == UnansweredPublish::State::kStoring ||
@@ -129,6 +133,7 @@ class Unanswered {
   std::uint64_t payload_bytes_ = 0;
   std::uint64_t first_number_ = 1;
   std::uint32_t unmatched_ = 0;
+  bool feeds_ephemeral_ = false;
 };
 
 }  // namespace tern::session

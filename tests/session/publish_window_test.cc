@@ -60,6 +60,19 @@ TEST(PublishWindow, IsKeptWhereASubscribersWindowCouldNotFollow) {
   for (const config::Mqtt& each : settings) EXPECT_EQ(CountWaitingPublishes(each), 64U);
 }
 
+TEST(PublishWindow, IsKeptForATopicWithAnEphemeralSubscriber) {
+  for (const char* filter : {"t", "$share/group/t", "other"}) {
+    Rig rig;
+    rig.Connect("reader").Subscribe(filter, mqtt::QoS::k1);
+    Peer& writer = rig.Connect("writer", mqtt::Version::k5, false, 100);
+    rig.HoldStore();
+    SendPublishBurst(writer, 100, mqtt::QoS::k2);
+    EXPECT_EQ(rig.counters().received[2].Value(), std::string_view(filter) == "other" ? 100U : 64U);
+    rig.GoOn();
+    EXPECT_EQ(rig.counters().received[2].Value(), 100U);
+  }
+}
+
 TEST(PublishWindow, EachPubrelOfABurstGetsItsOwnReason_G2) {
   Rig rig;
   Peer& writer = rig.Connect("writer", mqtt::Version::k5, false, 100);
