@@ -107,9 +107,12 @@ class GroupCommit(unittest.TestCase):
         with BrokerProcess({**GROUPED, "storage.checkpoint_interval": "1d"}) as node:
             reader, publisher = self.connect(node, client_id="reader", props=DURABLE), self.connect(node)
             reader.subscribe("fleet/#", qos=1)
-            for _ in range(400):
+            before = node.rss_bytes()
+            for sent in range(1400):  # A single node checkpoints early at 64 MiB.
                 publisher.publish_acked("fleet/fast", bytes(50_000), qos=1)
                 reader.ack(PUBACK, reader.expect(PUBLISH).packet_id)
+                if sent == 1200:
+                    self.assertLess(node.rss_bytes() - before, 25_000_000, "applied entries leave the memory at once")
             self.assertEqual(count_delayed([node]), 0)
             wait_for(lambda: node.metric("ternmq_log_bytes") < 10_000_000, "an early checkpoint", DEADLINE_S)
 

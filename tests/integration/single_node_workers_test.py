@@ -3,7 +3,7 @@
 import os
 import unittest
 
-from harness import main, ternmq_only
+from harness import main, ternmq_only, wait_for
 from raw_client import RawClient
 from support.broker_process import BrokerProcess
 
@@ -31,7 +31,7 @@ class SingleNodeWorkers(unittest.TestCase):
         one_cpu = {min(os.sched_getaffinity(0))}
         for workers in (4, 5):
             with BrokerProcess({"node.workers": workers}, preexec=lambda: os.sched_setaffinity(0, one_cpu)) as node:
-                node.stop()
+                wait_for(lambda: " serving node=" in node.log(), "the end of the startup log", 60)
                 self.assertEqual("lower node.workers" in node.log(), workers == 5)
 
     def test_large_messages_stay_apart_when_the_number_of_workers_changes(self):
