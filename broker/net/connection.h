@@ -132,6 +132,9 @@ class Connection {
   [[nodiscard]] std::span<const std::uint8_t> undelivered_input() const noexcept {
     return partial_ == nullptr ? std::span<const std::uint8_t>() : partial_->bytes();
   }
+  // Polls the socket and reads once, ahead of the next turn. A task from another thread can
+  // overtake input that arrived before it. Not for calls from the handler's OnBytes().
+  void ReadArrivedInput();
   // The peer has ended its direction, so the input that is still unread is finite.
   [[nodiscard]] bool peer_hung_up() const noexcept { return (state_ & kHangUp) != 0; }
   // Whatever is appended from now on is dropped.

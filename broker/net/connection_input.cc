@@ -43,6 +43,12 @@ void Connection::OnEvent(std::uint32_t events) {
   WantRead();
 }
 
+void Connection::ReadArrivedInput() {
+  if (closing()) return;
+  OnEvent(Poller::PollInput(pipe_->fd()));
+  if (reactor_.MayServe()) ReadOnce();
+}
+
 // A broken connection is read in spite of a pause until input waits. So one that has nothing left
 // ends at once.
 bool Connection::MayRead() const noexcept {

@@ -1,5 +1,6 @@
 #include "broker/net/poller.h"
 
+#include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -62,6 +63,13 @@ bool Poller::AddListener(int fd, std::uint64_t key) noexcept {
 
 void Poller::Remove(int fd) noexcept {
   ::epoll_ctl(epoll_fd_, EPOLL_CTL_DEL, fd, nullptr);
+}
+
+std::uint32_t Poller::PollInput(int fd) noexcept {
+  static_assert(POLLIN == EPOLLIN && POLLRDHUP == EPOLLRDHUP && POLLHUP == EPOLLHUP &&
+                POLLERR == EPOLLERR);
+  pollfd request{fd, POLLIN | POLLRDHUP, 0};
+  return ::poll(&request, 1, 0) == 1 ? static_cast<std::uint32_t>(request.revents) : 0;
 }
 
 void Poller::Wake() noexcept {

@@ -37,6 +37,8 @@ class Poller {
   // Any thread may do it and take it back.
   [[nodiscard]] bool AddListener(int fd, std::uint64_t key) noexcept;
   void Remove(int fd) noexcept;
+  // The input events that hold for `fd` now, whether or not Wait() has reported them.
+  [[nodiscard]] static std::uint32_t PollInput(int fd) noexcept;
 
   // Any thread: ends the current or the next Wait().
   void Wake() noexcept;

@@ -314,6 +314,10 @@ Client::Ending& Client::EndsBecause(Reason reason, std::string_view why, const c
 }
 
 void Client::Close(Reason reason, std::string_view why, net::CloseCause cause, const char* rule) {
+  // What the client sent before it connected again counts, its DISCONNECT included.
+  if (cause == net::CloseCause::kTakenOver && state_ == State::kConnected) {
+    connection_.ReadArrivedInput();
+  }
   if (state_ == State::kClosed || state_ == State::kEnding) return;
   if (!connection_.closing()) {
     EndsBecause(reason, why, rule);

@@ -131,6 +131,18 @@ TEST_F(ConnectionEnd, ADisconnectThatWaitsBehindAPauseCancelsTheWill_G6) {
   EXPECT_EQ(Watched(), burst.payloads());
 }
 
+TEST_F(ConnectionEnd, ATakeoverDoesNotOvertakeInputThatHasArrived_G4_G6) {
+  for (const bool closes : {true, false}) {
+    Peer& script = ConnectScript(false, true);
+    Burst burst = Burst::OfManyRetained();
+    script.SendUnread(burst.Add(mqtt::Disconnect{}).bytes());
+    if (closes) script.Close();
+    rig_.sessions().OnTakenOver(FindScript()->handle());
+    rig_.Settle();
+    EXPECT_EQ(Watched(), burst.payloads()) << closes;
+  }
+}
+
 TEST_F(ConnectionEnd, TheWillComesAfterTheClientsLastMessages) {
   Peer& script = ConnectScript(false, true);
   rig_.HoldStore();

@@ -73,6 +73,11 @@ void Peer::SendBytes(std::string_view bytes) {
   }
 }
 
+void Peer::SendUnread(std::string_view bytes) const {
+  EXPECT_EQ(::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT),
+            std::ssize(bytes));
+}
+
 void Peer::ReadAvailable() {
   std::array<std::uint8_t, 65536> bytes;
   while (reading_ && fd_ >= 0 && !closed_) {

@@ -57,6 +57,8 @@ class Peer {
   template <typename Packet>
   void Send(const Packet& packet);
   void SendBytes(std::string_view bytes);
+  // The broker gets no turn, so the bytes stay in its socket.
+  void SendUnread(std::string_view bytes) const;
 
   // What the broker sent and nobody has taken yet, packet by packet.
   [[nodiscard]] std::optional<mqtt::PacketType> NextType();

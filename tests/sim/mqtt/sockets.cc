@@ -163,6 +163,11 @@ void Poller::Remove(int fd) noexcept {
   sockets::ends[fd].poller = -1;
 }
 
+std::uint32_t Poller::PollInput(int fd) noexcept {
+  if (sockets::ends[fd].finished) return EPOLLIN | EPOLLRDHUP;
+  return sockets::ends[fd].unread.empty() ? 0U : EPOLLIN;
+}
+
 void Poller::CreateAlarm() {}
 void Poller::SetAlarm(std::uint64_t) noexcept {}
 void Poller::Wake() noexcept {}
