@@ -46,9 +46,9 @@ class PeerLink : public Link {
     found->second->Flush();
   }
 
-  bool Up(Lane lane) const override {
+  std::optional<Boot> FindPeerBoot(Lane lane) const override {
     const auto found = lanes_.find(lane);
-    return found != lanes_.end() && found->second->Up();
+    return found == lanes_.end() ? std::nullopt : found->second->FindPeerBoot();
   }
 
   // Peer thread.

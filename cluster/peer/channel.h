@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -63,7 +64,9 @@ class Link {
   // Once at the end of a turn that has sent something.
   virtual void Flush(Lane lane) = 0;
   // The lane is open, and the peer's stream of that lane has not broken since.
-  [[nodiscard]] virtual bool Up(Lane lane) const = 0;
+  [[nodiscard]] bool Up(Lane lane) const { return FindPeerBoot(lane).has_value(); }
+  // The process at the other end, while the lane is up.
+  [[nodiscard]] virtual std::optional<Boot> FindPeerBoot(Lane lane) const = 0;
 };
 
 // Since the channel was opened.

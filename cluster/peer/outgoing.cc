@@ -50,9 +50,10 @@ void Outgoing::Flush() {
   }
 }
 
-bool Outgoing::Up() const {
+std::optional<Boot> Outgoing::FindPeerBoot() const {
   const std::scoped_lock lock(mutex_);
-  return queue_.open() && !reverse_broken_;
+  if (!queue_.open() || reverse_broken_) return std::nullopt;
+  return peer_.boot;
 }
 
 void Outgoing::SetReverseBroken(bool broken) {
@@ -234,9 +235,9 @@ void Outgoing::GoUp(const Welcome& welcome) {
   failures_ = 0;
   last_complaint_.clear();
   deadline_timer_->Cancel();
-  peer_ = welcome.from;
   {
     const std::scoped_lock lock(mutex_);
+    peer_ = welcome.from;
     if (state_ != State::kGreeting) return;
     state_ = State::kUp;
     reverse_broken_ = false;

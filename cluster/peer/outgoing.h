@@ -11,6 +11,7 @@
 
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -29,7 +30,7 @@ class Outgoing : public std::enable_shared_from_this<Outgoing> {
   // The peer has been heard of: a pause ends now, and the next ones are short again. Peer thread.
   void Hurry();
   // Whether the peer's stream of this lane has broken. With TLS that is the first sign of a broken
-  // network, so Up() is false until either stream is opened again. Peer thread.
+  // network, so Link::Up() is false until either stream is opened again. Peer thread.
   void SetReverseBroken(bool broken);
   // Ends for good. Peer thread.
   void Close();
@@ -39,7 +40,7 @@ class Outgoing : public std::enable_shared_from_this<Outgoing> {
   // Any thread.
   SendResult Send(FrameKind kind, SharedBytes bytes);
   void Flush();
-  [[nodiscard]] bool Up() const;
+  [[nodiscard]] std::optional<Boot> FindPeerBoot() const;
   [[nodiscard]] bool Closed() const;
   [[nodiscard]] LaneReport Report() const;
 
@@ -91,7 +92,7 @@ class Outgoing : public std::enable_shared_from_this<Outgoing> {
   std::shared_ptr<Line> line_;
   std::unique_ptr<Timer> timer_;
   std::unique_ptr<Timer> deadline_timer_;
-  Identity peer_;  // while up
+  Identity peer_;  // while up; written under mutex_
   bool told_up_ = false;
   bool told_why_ = false;  // this stream's end is explained
   std::uint32_t failures_ = 0;

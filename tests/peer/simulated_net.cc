@@ -48,7 +48,7 @@ class SimulatedLink : public Link {
   const std::string& node() const override { return node_; }
   SendResult Send(Lane lane, FrameKind kind, SharedBytes bytes) override;
   void Flush(Lane) override {}
-  bool Up(Lane lane) const override;
+  std::optional<Boot> FindPeerBoot(Lane lane) const override;
 
   std::map<Lane, std::shared_ptr<SimulatedLane>> lanes;
 
@@ -112,6 +112,7 @@ class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
   [[nodiscard]] const std::string& from_node() const { return from_node_; }
   [[nodiscard]] const std::string& to_node() const { return to_node_; }
   [[nodiscard]] Lane lane() const { return lane_; }
+  [[nodiscard]] Boot peer_boot() const { return to_->options.self.boot; }
   [[nodiscard]] bool Touches(const SimulatedChannel* channel) const {
     return from_ == channel || to_ == channel;
   }
@@ -291,10 +292,11 @@ SendResult SimulatedLink::Send(Lane lane, FrameKind kind, SharedBytes bytes) {
   return result;
 }
 
-bool SimulatedLink::Up(Lane lane) const {
+std::optional<Boot> SimulatedLink::FindPeerBoot(Lane lane) const {
   const std::scoped_lock lock(sender_mutex);
   const auto found = lanes.find(lane);
-  return found != lanes.end() && found->second->queue.open();
+  if (found == lanes.end() || !found->second->queue.open()) return std::nullopt;
+  return found->second->peer_boot();
 }
 
 void SimulatedChannel::SetPeers(std::vector<Peer> peers) {

@@ -365,15 +365,19 @@ std::string ClusterMembership::Ask(std::string_view name, directory::Node::Duty 
 bool ClusterMembership::IsLinked(directory::NodeId node) const {
   std::shared_ptr<peer::Link>& link = links_[node];
   // The channel may have replaced a link that is down.
-  if (!link || !link->Up(kLane)) {
-    link = environment_.channel.Find(member_.NameOf(node));
-    if (!link || !link->Up(kLane)) return false;
-  }
-  // In both directions, or a node would be marked up and then down, because its peers lack its
-  // routes. A node that is down exchanges none, and stays down while one of its threads hangs. The
+  if (!link || !link->Up(kLane)) link = environment_.channel.Find(member_.NameOf(node));
+  const std::optional<peer::Boot> boot = link ? link->FindPeerBoot(kLane) : std::nullopt;
+  if (!boot) return false;
+  // A node that is down exchanges no routes, and stays down while one of its threads hangs. The
   // other threads must still transfer their shards.
-  return member_.incarnation().raw() == 0 ||
-         store_->shard_environment().peers.IsSynced(NumberOf(node));
+  if (member_.incarnation().raw() == 0) return true;
+  // A node that restarts quickly is still listed as up, and cannot serve until it has registered.
+  const directory::Node* const listed = member_.directory().nodes().Find(node);
+  if (listed == nullptr || listed->boot != directory::BootId{boot->number, boot->nonce})
+    return false;
+  // In both directions, or a node would be marked up and then down, because its peers lack its
+  // routes.
+  return store_->shard_environment().peers.IsSynced(NumberOf(node));
 }
 
 void ClusterMembership::AwaitRoutes(net::ConnectionHandle connection) {

@@ -273,6 +273,27 @@ TEST(OnceFound, TwoNodesThatEndDoNotHandTheLeadToAndFro) {
   });
 }
 
+// It would hold the shard without serving it, and then trust its wall clock for message expiry.
+TEST(OnceFound, ANodeThatRestartsQuicklyGetsNoShardBeforeItHasRegistered) {
+  ExpectHarmless([](Scene& s) {
+    const Scene::Place node = s.other(0);
+    const std::string client = s.FindNameLedBy(node, "client");
+    const auto count_incarnations = [&s] {
+      std::uint64_t count = 0;
+      for (const auto& [id, each] : s.GetDirectory().nodes().all()) count += each.incarnation.raw();
+      return count;
+    };
+    const auto has_stand_in = [&] {
+      return s.LeadsSessionOf(s.leader(), client) || s.LeadsSessionOf(s.other(1), client);
+    };
+    const std::uint64_t before = count_incarnations();
+    s.Kill(node, 300 * kMillisecond);
+    s.Until("another node leads its shard", has_stand_in);
+    s.Until("that node gives the shard up", [&] { return !has_stand_in(); });
+    EXPECT_GT(count_incarnations(), before);
+  });
+}
+
 TEST(OnceFound, ADenialOfTheProcessBeforeAlarmsNobody) {
   log::Shutdown();  // From here on lines are written at once.
   testing::internal::CaptureStderr();
