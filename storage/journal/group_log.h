@@ -1,7 +1,7 @@
 // One group's log as its owner sees it: everything written and still needed, in memory.
 //
 //      First() = through + 1                        Last()
-//        |  entries, all in memory                    |
+//        |  entries, in memory until ReleaseData()    |
 //        +--------------------------------------------+
 //
 // Writing puts records into a submission and changes the memory at once; what is durable the owner
