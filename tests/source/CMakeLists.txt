@@ -11,11 +11,13 @@ foreach(subject banned folders format markers packages pages scripts seeds tools
 endforeach()
 
 foreach(linter clang-tidy eslint flake8 mypy shellcheck)
-  add_test(NAME lint.${linter} COMMAND ${PROJECT_SOURCE_DIR}/tools/lint --build ${PROJECT_BINARY_DIR} ${linter})
+  add_test(NAME lint.${linter} COMMAND ${PROJECT_SOURCE_DIR}/tools/lint --no-analyzer --build ${PROJECT_BINARY_DIR} ${linter})
   set_tests_properties(lint.${linter} PROPERTIES LABELS lint TIMEOUT 300)
 endforeach()
 # It takes minutes when nothing is cached. It comes last, because tools/test fills the cache while the other tests run.
 set_tests_properties(lint.clang-tidy PROPERTIES TIMEOUT 1800 COST -1)
+add_test(NAME lint.analyzer COMMAND ${PROJECT_SOURCE_DIR}/tools/lint --build ${PROJECT_BINARY_DIR} clang-tidy)
+set_tests_properties(lint.analyzer PROPERTIES LABELS "lint;slow;long" TIMEOUT 1800 DEPENDS lint.clang-tidy)
 
 foreach(tool bench lint soak)
   add_test(NAME source.${tool} COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${tool}_test.py)

@@ -72,6 +72,11 @@ class Lint(unittest.TestCase):
         self.assertRegex(output, r"tests/c_test.cc:1:\d+: error: .*readability-identifier-naming")
         self.assertNotIn("broker/a.cc:", output)
 
+    def test_a_clean_result_without_the_analyzer_does_not_hide_its_findings(self):
+        self.add_target("a", {"broker/a.cc": "int Read() { int* p = nullptr; return *p; }\n"})
+        self.lint(0, "clang-tidy", "--no-analyzer")
+        self.assertIn("clang-analyzer-core.NullDereference", self.lint(1, "clang-tidy"))
+
     def test_only_a_deep_analysis_follows_a_call_into_a_larger_function(self):
         branches = "".join(f"  if (n == {number}) return {number};\n" for number in range(1, 9))
         source = f"int Get(int n) {{\n{branches}  return 0;\n}}\nint Use() {{ return 1 / Get(0); }}\n"
