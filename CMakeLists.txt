@@ -43,6 +43,11 @@ endif()
 if(TERN_SANITIZE)
   add_compile_options(-fsanitize=${TERN_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${TERN_SANITIZE})
+  # These check every member access, which doubles unoptimised code. AddressSanitizer still reports
+  # an access through a null or dangling pointer.
+  if(TERN_SHORT_SUITES)
+    add_compile_options(-fno-sanitize=null,alignment,vptr)
+  endif()
   # Instrumented code takes 2.5 times as long to compile at -O1 as at -O0. Only the fuzz preset, and the
   # targets in which tests spend their time (tern_optimise_under_sanitizers), gain that back by running faster.
   if(TERN_FUZZ)
