@@ -97,14 +97,19 @@ void Proposals::Flush(Append append) {
   FlushAcknowledgements();
   SealCommands();
   std::size_t done = 0;
+  std::size_t commands_max = kProposalCommands;
   while (done < commands_.size()) {
     std::size_t end = done;
     std::size_t bytes = 0;
-    while (end < commands_.size() && end - done < kProposalCommands && bytes < kProposalBytes) {
+    while (end < commands_.size() && end - done < commands_max && bytes < kProposalBytes) {
       bytes += commands_[end++].size();
     }
     const group::Tag first(first_tag_ + batch_sizes_.size() - (commands_.size() - done));
     const auto refusal = append(std::span(commands_).subspan(done, end - done), first, urgency_);
+    if (refusal == raft::Refusal::kTooLarge && end - done > 1) {
+      commands_max = (end - done) / 2;
+      continue;
+    }
     if (refusal != raft::Refusal::kNone) {
       TERN_CHECK(refusal != raft::Refusal::kTooLarge, "the limits of a group admit every message");
       urgency_ = Urgency::kNow;  // A publish among them may miss its group commit.

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/store/leader/proposals.h"
 #include "tests/store/contract/store_rig.h"
 #include "tests/store/leader/led_store.h"
 
@@ -108,6 +109,24 @@ TEST_F(BatchedEntries, OfAnEarlierLeadershipAreAppliedBeforeTheNextBegins) {
   store_.Settle();
   EXPECT_EQ(rig_.published.size(), sent_.size());
   EXPECT_EQ(rig_.Drain(client_), sent_);
+}
+
+TEST(Proposals, AreSplitUntilTheLogAcceptsThem) {
+  Proposals proposals(0);
+  for (const char* const command : {"a", "b", "c", "d", "e", "f", "g"}) {
+    proposals.AddEncoded(SharedBytes::Copy(AsBytes(command)), {});
+  }
+  std::string log;
+  std::uint64_t next_tag = 0;
+  proposals.Flush([&](std::span<const SharedBytes> commands, group::Tag tag, group::Urgency) {
+    if (commands.size() > 2) return raft::Refusal::kTooLarge;
+    EXPECT_TRUE(log.empty() || tag.raw() == next_tag);
+    next_tag = tag.raw() + commands.size();
+    for (const SharedBytes& command : commands) log += AsText(command.bytes());
+    return raft::Refusal::kNone;
+  });
+  EXPECT_EQ(log, "abcdefg");
+  EXPECT_TRUE(proposals.is_idle());
 }
 
 }  // namespace
