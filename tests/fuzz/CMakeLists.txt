@@ -54,8 +54,9 @@ function(tern_fuzz name)
     list(JOIN inputs "," inputs)
     set(stem ${CMAKE_CURRENT_BINARY_DIR}/${name})
     file(WRITE ${stem}.inputs "${inputs}")
+    # The entropic schedule would take most of so short a run: at first every feature is rare, and it searches them linearly.
     add_test(NAME fuzz.${name} COMMAND ${name}_fuzz
-      -seed=1 -runs=${arg_RUNS} -use_cmp=0 -timeout=20 -artifact_prefix=${stem}- -seed_inputs=@${stem}.inputs)
+      -seed=1 -runs=${arg_RUNS} -use_cmp=0 -entropic=0 -timeout=20 -artifact_prefix=${stem}- -seed_inputs=@${stem}.inputs)
     set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz TIMEOUT 600)
     add_dependencies(fuzz_tests ${name}_fuzz)
   elseif(NOT TERN_SANITIZE AND NOT TERN_BUILD_ONCE)

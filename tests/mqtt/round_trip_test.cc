@@ -116,7 +116,7 @@ TEST(RoundTrip, EveryBitFlipIsDecodedWithinItsBytesAndAcceptedPacketsAreStable) 
       const Outcome again = DecodeAny(outcome.encoded, version, sender);
       ASSERT_TRUE(again.accepted) << Hex(flipped) << "\n" << again.error.rule;
       ASSERT_EQ(Printed(again.fields), Printed(outcome.fields)) << Hex(flipped);
-      ASSERT_EQ(Hex(again.encoded), Hex(outcome.encoded)) << Hex(flipped);
+      ASSERT_EQ(again.encoded, outcome.encoded) << Hex(flipped);
     }
   });
   EXPECT_GT(accepted, 10'000U);
