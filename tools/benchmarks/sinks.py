@@ -36,7 +36,7 @@ from .harness.ternbench import run_ternbench
 from .harness.traffic import open_client
 from .streams import APPEND, PAYLOAD_BYTES, SETTINGS, WINDOW, Cost, Options, await_tables, measure_cost, run_load, scale
 
-DEADLINE_S = 180
+DEADLINE_S = 400
 DEFAULT_TABLE = "time timestamptz, topic text, client_id text, payload bytea"
 JSON_TABLE = "time timestamptz, device text, n int, celsius float8, raw jsonb"
 JSON_COLUMNS = {"time": "{time}", "device": "{2}", "n": "{payload/n}", "celsius": "{payload/temp}", "raw": "{payload}"}
