@@ -79,9 +79,18 @@ void PublishHandler::MatchAndDeliver(session::Publication& publication,
   for (const std::string& name : recipients.groups) {
     std::string text = "$share/" + name;
     const routing::Slot group = lists.SlotOf(text);
-    if (lists.HasMembers(group)) {
+    if (std::ranges::count(earlier.NamesOf(source_), name) != 0) {
+      if (!is_from_outbox) continue;
+      // The first request's entry may still be held or uncommitted, and be lost with this
+      // leadership. So the response waits for an entry behind it (G1).
+      const OrderKey key = MakeOrderKey(OrderBy::kTopic, publication.message().topic);
+      context_.waiters.Await(waiter_);
+      body_writer_.Propose(
+          AcknowledgeEntry{}, 0, {&key, 1},
+          BarrierProposal{[this, waiter = waiter_] { context_.CountArrival(waiter); }});
+    } else if (lists.HasMembers(group)) {
       groups.push_back(group);
-    } else if (std::ranges::count(earlier.NamesOf(source_), name) == 0) {
+    } else {
       LeaveOver(publication, std::move(text));
     }
   }

@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/store/contract/store_rig.h"
@@ -136,6 +137,32 @@ TEST_F(LeaderBodiesTest, ARepeatThatOutlivesItsNodeIsNotQueuedAgain_G2) {
   Checkpoint();
   EXPECT_THAT(rig().Drain(Connect("c")), testing::ElementsAre(large_));
   ExpectNoBodies();
+}
+
+// The next leader of another shard repeats its outbox, and trims it when it has the response.
+TEST_F(LeaderBodiesTest, ARepeatForASharedGroupIsAnsweredOnlyAfterTheCommit_G1) {
+  constexpr SourceId kOutbox(9);
+  AddOffline("c", "$share/g/t");
+  const std::vector<std::string> payloads = {"small", large_};
+  for (std::uint64_t item = 1; item <= payloads.size(); ++item) {
+    mqtt::MessageView message;
+    message.topic = "t";
+    message.payload = AsBytes(payloads[item - 1]);
+    message.qos = mqtt::QoS::k2;
+    for (const std::uint64_t ticket : {2 * item - 1, 2 * item}) {
+      request::Publish publish = MakeUnmatchedPublish(ShardOf("c", LedStore::kShards), message,
+                                                      {ConnectionHandle(0, 0, 1), ticket});
+      publish.number = {item, 1, kOutbox};
+      publish.recipients =
+          std::make_shared<const Recipients>(Recipients{.groups = {"g/t"}, .plain = false});
+      led().Submit(std::move(publish));
+    }
+  }
+  led().ApplyOnly(0);
+  EXPECT_THAT(rig().published, testing::IsEmpty());
+  led().Settle();
+  EXPECT_THAT(rig().published, testing::ElementsAre(1, 2, 3, 4));
+  EXPECT_EQ(rig().Drain(Connect("c")), payloads);
 }
 
 TEST_F(LeaderBodiesTest, TheNextLeaderCollectsAnUnfinishedBody) {
