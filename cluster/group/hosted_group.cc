@@ -76,6 +76,7 @@ raft::Refusal HostedGroup::Hold(std::span<const SharedBytes> commands, Tag first
     if (command.size() > limits.proposal_bytes) return raft::Refusal::kTooLarge;
     bytes += command.size() + raft::Entry::kOverheadBytes;
   }
+  if (bytes > limits.proposed_bytes) return raft::Refusal::kTooLarge;
   if (lazy_.bytes + bytes > std::min(kLazyBytesMax, limits.proposed_bytes / 4)) {
     if (const raft::Refusal refusal = FlushLazy(); refusal != raft::Refusal::kNone) return refusal;
   }

@@ -550,6 +550,18 @@ TEST_F(ClusterOfOne, ManyLazyOnesAreNotHeldBack) {
   ASSERT_TRUE(WaitForAnswers(1, 3));
 }
 
+TEST_F(ClusterOfOne, AnOversizedLazyProposalIsRefusedAndBlocksNoOther) {
+  Begin(1);
+  ASSERT_TRUE(WaitForLeadership(1));
+  thread_->Post([this](Host& host) {
+    const std::vector<SharedBytes> commands(4, Text(std::string(proposed_bytes_ / 3, 'x')));
+    EXPECT_EQ(host.Propose(GroupId(1), commands, Tag(1), Urgency::kLazy), raft::Refusal::kTooLarge);
+  });
+  Propose(1, 1);
+  ASSERT_TRUE(WaitForAnswers(1, 1));
+  EXPECT_EQ(Applied(1), Numbers(1, 1));
+}
+
 TEST_F(ClusterOfOne, ACheckpointComesByTimeAlone) {
   options_.checkpoints.interval_ms = 50;
   Begin(1);
