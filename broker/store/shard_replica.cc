@@ -87,8 +87,10 @@ void ShardReplica::Tick(std::int64_t now_ms) {
 }
 
 void ShardReplica::Run(bool has_lease) {
-  may_lead_ = environment_.membership.MayLead(shard_);
+  may_lead_ =
+      environment_.membership.MayLead(shard_) && (is_elected_ || MayBeginLeading(has_lease));
   UpdateRole();
+  ConnectProxy();
   const bool leads = leader_.GetStatus().leads;
   if (leads) ServeNodes();
   proxy_.ContinueResume();
@@ -97,7 +99,7 @@ void ShardReplica::Run(bool has_lease) {
     leader_.FinishFailover();
   }
   // Without a lease this node may have been declared down, and SUBACKs no longer wait for it to
-  // learn their routes. It can still lead shards, so their outboxes must wait (G1).
+  // learn their routes. It still leads its shards, so their outboxes must wait (G1).
   leader_.SetConditions({leads && has_lease && KnowsAllRoutes(), queue_memory_});
   DrainOutput();
 
@@ -125,7 +127,7 @@ void ShardReplica::FlushStreams(std::uint64_t now_ms) {
   if (remote_ == nullptr || !remote_->is_broken()) return;
   proxy_.SetLeader(nullptr);
   remote_->Reconnect();
-  proxy_.SetLeader(remote_.get());
+  ConnectProxy();
   MarkDue();
 }
 
@@ -206,6 +208,15 @@ void ShardReplica::SetRaftTerm(std::optional<raft::Term> term) {
   if (!term) UpdateRole();
 }
 
+// A node that was declared down can win the group before it hears of that. It would take its own
+// incarnation for alive (G2), and newer ones for dead (G6). A node with a lease is up, and no other
+// is marked up before this one knows it.
+bool ShardReplica::MayBeginLeading(bool has_lease) const {
+  // Only the directory's leader may lead a cluster's only shard, and joining can take it minutes.
+  // It has had no clients yet, and has the newest directory.
+  return has_lease || (environment_.node.map.shards == 1 && !nodes_.all().at(nodes_.self()).is_up);
+}
+
 void ShardReplica::UpdateRole() {
   const bool should_lead = may_lead_ && raft_term_.has_value();
   if (std::exchange(is_elected_, should_lead) == should_lead) return;
@@ -272,9 +283,17 @@ void ShardReplica::Follow(const std::string& node, std::uint64_t term) {
   if (environment_.node.map.shards > 1) leader_.NoteRemoteLeader();
   is_local_ = false;
   remote_ = std::make_unique<RemoteLeader>(streams_, node, term);
-  proxy_.SetLeader(remote_.get());
+  ConnectProxy();
   MarkDue();
   LogLeadership("following a new store leader", shard_, node, term);
+}
+
+// A shard forgets the request numbers of an incarnation that has ended, and its next leader may not
+// have heard of that end. So requests are repeated only under a lease (G2).
+void ShardReplica::ConnectProxy() {
+  if (remote_ == nullptr || proxy_.has_leader()) return;
+  if (proxy_.unanswered().Value() == 0 || environment_.membership.HasLease())
+    proxy_.SetLeader(remote_.get());
 }
 
 void ShardReplica::LeaveRemoteLeader() {

@@ -118,10 +118,13 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
   void ReadRecord(const std::string& node, const stream::Record& record);
   void AcceptRemoteEvent(Event&& event);
 
+  [[nodiscard]] bool MayBeginLeading(bool has_lease) const;
   void UpdateRole();
   void Announce();
   void ServeNodes();
   void Resign();
+  // To the remote leader, if there is one.
+  void ConnectProxy();
   void LeaveRemoteLeader();
   [[nodiscard]] bool KnowsAllRoutes() const;
   [[nodiscard]] bool HaveAllNodesResumed() const;

@@ -106,6 +106,8 @@ void Store::Run(std::uint64_t now_ms) {
     if (range().is_first()) usage_.UpdateStreams();
     for (const auto& each : shards_) each->MarkDue();
   }
+  const bool had_lease = std::exchange(has_lease_, membership_.HasLease());
+  if (has_lease_ && !had_lease) RequestSweep();
   scheduler_.BeginTurn(now_ms);
   if (scheduler_.is_sweep()) ShareQueueMemory();
   RunShards(now_ms);
@@ -120,7 +122,6 @@ void Store::Run(std::uint64_t now_ms) {
 }
 
 void Store::RunShards(std::uint64_t now_ms) {
-  const bool has_lease = membership_.HasLease();
   is_unsettled_ = true;
   for (int round = 0; round < kRoundsMax && is_unsettled_; ++round) {
     if (knows_all_shards_ == shared_.routes.has_catch_all()) {
@@ -131,7 +132,7 @@ void Store::RunShards(std::uint64_t now_ms) {
     if (range().is_first()) routes_.ReleaseWaiters(now_ms);
     router_.Flush(now_ms);
     is_unsettled_ = scheduler_.has_due();
-    for (const std::uint32_t number : scheduler_.TakeDue()) shard(number).Run(has_lease);
+    for (const std::uint32_t number : scheduler_.TakeDue()) shard(number).Run(has_lease_);
   }
 }
 

@@ -144,6 +144,7 @@ class Store {
   RetainedUsageExchange retained_usage_{shared_.retained_budget, range()};
   std::uint64_t generation_ = 0;
   std::uint64_t ticked_ms_ = 0;
+  bool has_lease_ = false;  // in this turn
   bool knows_all_shards_ = false;
   bool is_unsettled_ = false;
 };

@@ -170,8 +170,13 @@ void Controller::UpdateLease() {
   // A joining node has a lease too, but serves nobody yet.
   const bool may_serve = store_.is_up && store_.incarnation == incarnation_ && !is_deregistering_;
   const std::uint64_t until_ms = may_serve && lease_.ValidAt(now_ms_) ? lease_.UntilMs() : 0;
-  if (std::exchange(lease_until_ms_, until_ms) == until_ms) return;
+  const std::uint64_t previous_ms = std::exchange(lease_until_ms_, until_ms);
+  if (previous_ms == until_ms) return;
   environment_.on_lease(until_ms);
+  if (until_ms != 0 && previous_ms <= now_ms_) {
+    // Failovers wait for the lease.
+    for (std::uint32_t loop = 0; loop < loops_.size(); ++loop) environment_.wake_store(loop);
+  }
   if (until_ms != 0 || !may_serve) return;
   metrics_.leases_lost.Add();
   log::Warn("serving lease expired; clients are paused until it is renewed");

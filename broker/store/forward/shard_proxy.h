@@ -90,6 +90,7 @@ class ShardProxy {
   [[nodiscard]] SharedBytes FindUnansweredPayload(std::size_t size) const;
   // Null if the client is not connected to this node. Looks at every client.
   [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const;
+  [[nodiscard]] bool has_leader() const { return leader_ != nullptr; }
   // Any thread.
   [[nodiscard]] const Gauge& unanswered() const { return unanswered_; }
 

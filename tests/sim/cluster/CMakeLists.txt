@@ -11,7 +11,8 @@ target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node
 add_executable(cluster_sim cluster_sim.cc memory_tables.cc)
 target_link_libraries(cluster_sim PRIVATE cluster_sim_lib)
 
-tern_test(cluster_sim LIBS cluster_sim_lib SOURCES found_test.cc runs_test.cc scenario_test.cc streams_test.cc tenants_test.cc)
+tern_test(cluster_sim LIBS cluster_sim_lib
+  SOURCES found_test.cc runs_test.cc scenario_test.cc stale_directory_test.cc streams_test.cc tenants_test.cc)
 # Its runs do not repeat exactly, so they are left to the full sanitizer suites.
 tern_test(store_workers LIBS cluster_sim_lib SOURCES workers_test.cc LABELS tsan long)
 
