@@ -1,4 +1,5 @@
 // Routes through a leader change: no node ever lacks the route of an acknowledged subscription.
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -166,7 +167,10 @@ void PlayElectionWithStaleRoutes(Scene& s) {
   s.Run(200 * kMillisecond);
 
   // The stale node gets the shard's entries but not the directory's, and wins the next election.
-  s.LoseRaftMessages([third](Place from, const raft::Message& message) {
+  const auto raft_leader = std::make_shared<Place>(interim);
+  s.LoseRaftMessages([&s, third, raft_leader](Place from, const raft::Message& message) {
+    if (message.group == s.subject_group() && message.type == raft::MessageType::kHeartbeat)
+      *raft_leader = from;
     return message.group == directory::kGroup ||
            (from == third && message.type == raft::MessageType::kPreVote);
   });
@@ -174,7 +178,7 @@ void PlayElectionWithStaleRoutes(Scene& s) {
   s.Until("it knows of the next leader", [&] { return !s.LeadsSubject(stale); });
   s.Run(kSecond);
   s.Kill(interim, 10 * kSecond);
-  s.Until("the stale node leads again", [&] { return s.LeadsSubject(stale); });
+  s.Until("the stale node wins the group", [&] { return *raft_leader == stale; });
   s.Run(500 * kMillisecond);
   s.Expect(subscriber.got() == 0 && !s.Serves(stale), "only its outbox has the message");
   s.net().SetTamper(nullptr);

@@ -22,6 +22,8 @@ class StaleDirectory : public testing::Test {
  protected:
   explicit StaleDirectory(std::uint32_t nodes = 3) : s_(MakeOptions(nodes), 1, false) {
     s_.LoseRaftMessages([this](Scene::Place from, const raft::Message& message) {
+      if (message.group == s_.subject_group() && message.type == raft::MessageType::kHeartbeat)
+        raft_leader_ = from;
       if (message.group != directory::kGroup) {
         return message.type == raft::MessageType::kPreVote && from != s_.other(0);
       }
@@ -45,6 +47,7 @@ class StaleDirectory : public testing::Test {
   void FailOverAndJudge() {
     s_.Kill(s_.leader(), 3 * kSecond);
     s_.Run(2 * kSecond);
+    EXPECT_EQ(raft_leader_, s_.other(0));
     s_.net().SetTamper(nullptr);
     for (const mqtt::Verdict& verdict : s_.Finish()) ADD_FAILURE() << verdict.text;
   }
@@ -63,6 +66,7 @@ class StaleDirectory : public testing::Test {
 
   std::set<Scene::Place> unaware_;  // These get no messages of the directory.
   std::set<Scene::Place> misses_next_entry_;
+  Scene::Place raft_leader_ = SIZE_MAX;  // of the subject shard
   Scene s_;
 };
 
