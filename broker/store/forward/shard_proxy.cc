@@ -74,6 +74,10 @@ struct ShardProxy::RequestObserver {
 
   Awaited operator()(const request::Publish& r) const {
     if (r.ticket.number != 0) return Await(r.ticket, Response::kPublished);
+    if (proxy.leader_ == nullptr) {
+      proxy.counters_.Drop(session::DropReason::kLeaderChanged);
+      return {.connection = {}, .is_dropped = true};
+    }
     const bool is_dropped =
         r.message->view().qos == mqtt::QoS::k0 && proxy.IsBacklogFull(r.message->shared_payload());
     if (is_dropped) proxy.counters_.Drop(session::DropReason::kHandoffFull);

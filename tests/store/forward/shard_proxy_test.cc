@@ -337,6 +337,14 @@ TEST_F(ShardProxyTest, TheNextLeaderIsAskedWhatTheLastOneOwed_G1) {
   EXPECT_THAT(DeliverEvents(), ElementsAre("claimed", "retained"));
 }
 
+TEST_F(ShardProxyTest, CountsQos0ThatFindsNoLeader_G3) {
+  proxy_.SetLeader(nullptr);
+  Publish(mqtt::QoS::k0, 0);
+  Publish(mqtt::QoS::k1, 1);
+  EXPECT_EQ(Dropped(session::DropReason::kLeaderChanged), 1U);
+  EXPECT_EQ(proxy_.unanswered().Value(), 1);
+}
+
 TEST_F(ShardProxyTest, TheNextLeaderIsNotAskedForMessagesOfAnEndThatTheLastOneWasTold_G4) {
   Claim();
   Publish(mqtt::QoS::k1, 1);
