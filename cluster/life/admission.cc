@@ -111,8 +111,8 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
   const directory::Node* const namesake = nodes.FindName(newcomer.self.name);
   if (namesake != nullptr && namesake->life != directory::Node::Life::kDown) {
     return refuse(Text(*namesake) +
-                  " has the same name and is not down; stop that node to replace it, or set a "
-                  "unique node.name");
+                  " has the same name and is not down yet; if it has stopped, wait a few seconds. "
+                  "Otherwise stop it to replace it, or set a unique node.name");
   }
   return {};
 }

@@ -61,7 +61,7 @@ std::string WhyNot(const directory::Directory& directory, directory::NodeId id, 
       return "node " + node->name + " is the last node of the cluster";
     }
     return "node " + node->name + " is needed: without it the cluster would lose quorum (" +
-           rest.down + " is down)";
+           rest.down + (rest.keepers - rest.up > 1 ? " are down)" : " is down)");
   }
   return {};
 }
