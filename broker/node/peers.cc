@@ -122,7 +122,7 @@ class ClusterPeers final : public Peers {
     nodes_ = nodes.get();
     sources.overview.AddPublicCalls(nodes_, calls);
     admin::AddClusterWideCalls(*nodes_, calls);
-    admin::AddClusterWideDrain(sources.node, *nodes_, calls);
+    admin::AddClusterWideDrain(*nodes_, calls);
     admin::AddClusterWideAccountCalls(sources.accounts, *nodes_, calls);
     admin::AddClusterWideFileCalls(*nodes_, calls);
     admin::AddSearchCalls(sources.node, nodes_, calls);

@@ -163,7 +163,6 @@ class ClusterProblems : public ::testing::Test {
     Row(node).clear_report();
     if (state != "up") return;
     Row(node).mutable_report()->set_serving(true);
-    Row(node).mutable_report()->mutable_findings();
   }
   void Report(int node, const ProblemKind& kind, const std::string& subject) {
     *Row(node).mutable_report()->mutable_findings()->add_items() =
@@ -268,12 +267,6 @@ TEST_F(ClusterProblems, TransientStatesCountOnlyIfTheyLast) {
   EXPECT_THAT(CheckAfter(ProblemDetector::kTransientSeconds),
               ElementsAre("critical node_cut_off c", "critical node_unreachable b",
                           "critical shards_without_leader "));
-}
-
-TEST_F(ClusterProblems, AnOlderNodeIsNoProblem) {
-  Row(1).mutable_report()->clear_findings();
-  CheckAfter(0);
-  EXPECT_THAT(CheckAfter(3600), IsEmpty());
 }
 
 TEST_F(ClusterProblems, TheProblemsOfADownNodeStayUntilItLeaves) {

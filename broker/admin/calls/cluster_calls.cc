@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "broker/admin/calls/ask.h"
-#include "broker/admin/calls/cluster_calls.h"
 #include "broker/admin/calls/node_calls.h"
 #include "cluster/life/duties.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -104,8 +103,6 @@ void AddChange(NodeCalls& node, CallTable& table, const char* name, Duty duty) {
   });
 }
 
-}  // namespace
-
 Outcome RefuseLastServingNode(NodeCalls& node, const std::string& name) {
   const replica::ClusterMembership* const cluster = node.store().first().cluster();
   if (cluster == nullptr) return Alone();
@@ -115,6 +112,8 @@ Outcome RefuseLastServingNode(NodeCalls& node, const std::string& name) {
   if (!is_last) return TooSlow();
   return *is_last ? Outcome(Outcome::Kind::kConflict, DescribeLastServingNode(name)) : Outcome();
 }
+
+}  // namespace
 
 void AddClusterCalls(NodeCalls& node, CallTable& table) {
   table.Add<v1::DrainMemberRequest, v1::DrainMemberResponse>(

@@ -27,20 +27,6 @@ std::chrono::seconds ChooseSampleInterval(bool is_clustered, std::chrono::second
   return std::min(sys_interval, kClusterSampleInterval);
 }
 
-// A node of an earlier release rejects GetOverview, but its status shows that it is up.
-void CollectOlderVersions(Nodes& nodes, const std::vector<v1::OverviewNode*>& rows,
-                          std::chrono::seconds patience) {
-  std::vector<Nodes::Errand<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>> calls;
-  calls.reserve(rows.size());
-  for (const v1::OverviewNode* const row : rows) calls.push_back({row->node(), {}});
-  nodes.Run("GetClusterStatus", calls, patience);
-  for (std::size_t i = 0; i < calls.size(); ++i) {
-    if (!calls[i].outcome.done() || calls[i].answer.nodes().empty()) continue;
-    rows[i]->set_state("up");
-    rows[i]->set_version(calls[i].answer.nodes(0).version());
-  }
-}
-
 }  // namespace
 
 OverviewService::OverviewService(NodeReporter reporter, const QuorumWatch* quorum,
@@ -112,13 +98,11 @@ void OverviewService::CollectReports(std::chrono::seconds patience, Overview& ov
     rows.push_back(&row);
   }
   nodes_->Run("GetOverview", calls, patience);
-  std::vector<v1::OverviewNode*> rejected;
   for (std::size_t i = 0; i < calls.size(); ++i) {
     v1::OverviewNode& row = *rows[i];
     if (!calls[i].outcome.done() || calls[i].answer.nodes().empty()) {
       row.set_state("unreachable");
       AddMissing(row.node(), calls[i].outcome, overview);
-      if (calls[i].outcome.kind() == Outcome::Kind::kUnavailable) rejected.push_back(&row);
       continue;
     }
     row.MergeFrom(calls[i].answer.nodes(0));
@@ -127,7 +111,6 @@ void OverviewService::CollectReports(std::chrono::seconds patience, Overview& ov
                  overview);
     }
   }
-  CollectOlderVersions(*nodes_, rejected, patience);
 }
 
 void OverviewService::ReadOwnHistory(std::uint32_t duration_s,

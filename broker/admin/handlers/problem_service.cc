@@ -23,10 +23,9 @@ void ProblemService::AddCall(CallTable& table) const {
 void ProblemService::CheckSample(const v1::GetOverviewResponse& overview) {
   Response header;
   for (const v1::OverviewNode& row : overview.nodes()) {
-    if (row.state() == "down" || row.report().has_findings()) continue;
-    const char* const reason = row.has_report() ? "the node runs an older version"
-                                                : "the node is starting or does not respond";
-    AddMissing(row.node(), {Outcome::Kind::kUnavailable, reason}, header);
+    if (row.state() == "down" || row.has_report()) continue;
+    AddMissing(row.node(),
+               {Outcome::Kind::kUnavailable, "the node is starting or does not respond"}, header);
   }
   RecordCheck(detector_.CheckCluster(overview, reporter_.CountUnderReplicatedShards()),
               std::move(header));

@@ -160,12 +160,7 @@ Outcome ListShards(Nodes& nodes, v1::ListShardsResponse& answer) {
         added.clear_queued();
         added.clear_retained();
       }
-      if (shard.leader() != errand.node) continue;
-      // An earlier release omits a count of 0.
-      v1::Shard& led = *answer.mutable_shards(i) = shard;
-      led.set_sessions(shard.sessions());
-      led.set_queued(shard.queued());
-      led.set_retained(shard.retained());
+      if (shard.leader() == errand.node) *answer.mutable_shards(i) = shard;
     }
   }
   return answer.shards_size() == 0 ? errands.front().outcome : Outcome();

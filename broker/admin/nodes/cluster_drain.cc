@@ -5,24 +5,21 @@
 #include <algorithm>
 
 #include "broker/admin/calls/ask.h"
-#include "broker/admin/calls/cluster_calls.h"
 
 namespace tern::admin {
 
-void AddClusterWideDrain(NodeCalls& node, Nodes& nodes, CallTable& table) {
+void AddClusterWideDrain(Nodes& nodes, CallTable& table) {
   namespace v1 = ternmq::admin::v1;
   constexpr char kMethod[] = "DrainMember";
   table.Add<v1::DrainMemberRequest, v1::DrainMemberResponse>(
       kMethod,
-      [&node, &nodes, drain_here = table.FindMethod(kMethod)->run](
+      [&nodes, drain_here = table.FindMethod(kMethod)->run](
           v1::DrainMemberRequest request, v1::DrainMemberResponse& response) -> Outcome {
         const auto members = nodes.Up();
         if (!members) return TooSlow();
         const auto leader = std::ranges::find_if(*members, &Nodes::Place::leads);
         if (request.force() || leader == members->end()) return drain_here(request, response);
-        // A leader before 0.8.0 does not check.
-        Outcome outcome = RefuseLastServingNode(node, request.name());
-        if (outcome.done()) outcome = nodes.RunOn(leader->name, "DrainMember", request, response);
+        Outcome outcome = nodes.RunOn(leader->name, "DrainMember", request, response);
         if (outcome.kind() == Outcome::Kind::kConflict) return outcome;
         // Returns when this node's directory has it too. If the leader has failed, this node checks
         // by itself and waits for the next one.

@@ -6,6 +6,6 @@
 namespace tern::admin {
 
 // `table` has the node's own DrainMember.
-void AddClusterWideDrain(NodeCalls& node, Nodes& nodes, CallTable& table);
+void AddClusterWideDrain(Nodes& nodes, CallTable& table);
 
 }  // namespace tern::admin

@@ -94,14 +94,6 @@ Outcome ReadPart(Nodes& nodes, const Part& part, v1::ListSubscriptionsRequest& r
   return outcome;
 }
 
-bool IsRefusedByOlderNode(const v1::ListClientsRequest& /*request*/, const Outcome& /*outcome*/) {
-  return false;
-}
-bool IsRefusedByOlderNode(const v1::ListSubscriptionsRequest& request, const Outcome& outcome) {
-  return request.filter() == "$share/#" && outcome.kind() == Kind::kInvalid &&
-         outcome.sentence().starts_with("filter:");
-}
-
 template <typename Request, typename Answer>
 Outcome ListParts(Nodes& nodes, Request request, const std::vector<Part>& parts, Answer& answer) {
   auto place = ParseListPosition(request.cursor());
@@ -121,9 +113,6 @@ Outcome ListParts(Nodes& nodes, Request request, const std::vector<Part>& parts,
     Answer rows;
     std::string node;
     Outcome outcome = ReadPart(nodes, *part, request, rows, node);
-    if (IsRefusedByOlderNode(request, outcome)) {
-      outcome = {Kind::kUnavailable, "the node runs an older version, which lacks this filter"};
-    }
     if (outcome.kind() == Kind::kInvalid || node.empty()) return outcome;
     if (outcome.kind() == Kind::kNotFound) {
       nothing = std::move(outcome);

@@ -87,7 +87,7 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
     AddNodeFindings(row.report().findings(), check);
     // It is meant to go, whether or not it still runs.
     if (row.duty() == "leaving") continue;
-    if (!row.report().has_findings()) silent.insert(row.node());
+    if (!row.has_report()) silent.insert(row.node());
     CheckMember(row, overview.node(), has_run, check);
     // A crash and a quick start may both fall between two samples.
     const auto uptime = uptimes_before.find(row.node());

@@ -37,7 +37,6 @@ export function watchCluster (loginSignal) {
 export function describeNodeState (node, overview) {
   const missing = overview.missing.find((each) => each.node === node.node)?.reason
   if (node.state !== 'up') return { label: node.state, tone: node.state === 'joining' ? 'warn' : 'bad', reason: missing }
-  if (!node.report) return { label: 'no report', tone: 'warn', reason: missing }
   if (node.duty === 'draining' && node.report.share?.connections === '0') return { label: 'drained', tone: 'warn' }
   if (node.duty && node.duty !== 'full') return { label: node.duty, tone: 'warn' }
   if (node.report.not_ready) return { label: 'not ready', tone: 'bad', reason: node.report.not_ready }

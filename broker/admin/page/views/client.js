@@ -2,7 +2,7 @@
 import { find, get, getRows, isConfined, path, remove } from '../lib/api.js'
 import { confirmAction } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
-import { UNKNOWN, formatBytes, formatCount, formatDateTime, formatDuration, formatExpiry, pluralize } from '../lib/format.js'
+import { formatBytes, formatCount, formatDateTime, formatDuration, formatExpiry, pluralize } from '../lib/format.js'
 import { livePanel } from '../lib/panel.js'
 import { linkTo } from '../lib/route.js'
 import { table } from '../lib/table.js'
@@ -44,11 +44,9 @@ function renderHistory ({ client, missing }) {
 
 const renderUser = (user) => user ? h('a', { href: linkTo('clients', { user }) }, name(user)) : muted('anonymous')
 
-const describeTraffic = (messages, bytes) =>
-  messages === undefined ? UNKNOWN : `${pluralize(messages, 'message')}, ${formatBytes(bytes)}`
+const describeTraffic = (messages, bytes) => `${pluralize(messages, 'message')}, ${formatBytes(bytes)}`
 
-// `counters` is the connection as the explanation has it. A node of 0.7 is absent there, whereas `client` would say 0.
-function renderConnection (client, counters = {}) {
+function renderConnection (client) {
   return facts([
     ['Node', client.node],
     ['Address', client.address],
@@ -58,8 +56,8 @@ function renderConnection (client, counters = {}) {
     ['Connected since', formatDateTime(client.connected_at)],
     ['Last activity', `${formatDuration(client.idle_s)} ago`],
     ['Keep alive', client.keep_alive_s ? formatDuration(client.keep_alive_s) : 'none'],
-    ['Received from it', describeTraffic(counters.messages_received, counters.payload_bytes_received)],
-    ['Sent to it', describeTraffic(counters.messages_sent, counters.payload_bytes_sent)],
+    ['Received from it', describeTraffic(client.messages_received, client.payload_bytes_received)],
+    ['Sent to it', describeTraffic(client.messages_sent, client.payload_bytes_sent)],
     ['In flight', formatCount(client.inflight)],
     !client.durable && ['Queued', formatCount(client.queued)],
     !client.durable && ['Dropped, queue full', formatCount(client.dropped)],
@@ -126,8 +124,7 @@ function renderState ({ connection, session }, stale) {
 }
 
 function renderColumns (connection, session, history) {
-  const left = renderCard('Connection', connection,
-    (client) => renderConnection(client, isConfined() ? client : history.value?.client.connection))
+  const left = renderCard('Connection', connection, renderConnection)
   const others = [renderCard('Durable session', session, renderSession), renderCard('History', history, renderHistory)]
   return h('div', { class: 'columns' }, left ? [left, h('div', { class: 'stack' }, others)] : others)
 }
