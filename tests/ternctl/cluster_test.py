@@ -105,13 +105,6 @@ class Failover(unittest.TestCase):
                          (1, "", "ternctl: unknown path\n"))
         self.assertEqual(second.requests, [])
 
-    def test_an_older_node_knows_neither_problems_nor_force(self):
-        node = FakeNode(self, {"/livez": (200, {"live": True}), "/readyz": (200, {"ready": True}),
-                               "/cluster/members/a/drain": [(400, {"message": "invalid JSON body: force"}), (200, {})]})
-        self.assertEqual(ternctl("--endpoint", node.endpoint, "health"), (0, "CHECK  STATE  REASON\nlive   ok\nready  ok\n", ""))
-        self.assertIn("older than 0.8.0", ternctl("--endpoint", node.endpoint, "--output", "json", "health")[1])
-        self.assertEqual(ternctl("--endpoint", node.endpoint, "cluster", "drain", "a", "--force"), (0, "draining a\n", ""))
-
     def test_a_url_may_have_a_path(self):
         node = FakeNode(self, {"/broker/api/v1/clients/c": (200, {})})
         self.assertEqual(ternctl("--endpoint", f"http://{node.endpoint}/broker/", "clients", "kick", "c")[0], 0)

@@ -1,10 +1,8 @@
 """The admin API and ternctl behind a reverse proxy that rewrites paths."""
 
-import http.server
 import json
 import os
 import sys
-import threading
 import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -54,26 +52,6 @@ class BehindNginx(OwnBrokerTest):
             with nginx.Nginx(broker, f"proxy_set_header X-Forwarded-For {address};") as proxy:
                 code, _, err = ternctl("--endpoint", proxy.url, "clients", "list")
             self.assertEqual((code, "admin.token_file is not set" in err), (expected, bool(expected)), err)
-
-
-class EarlierNode(unittest.TestCase):
-    def test_a_node_without_the_id_parameter_gets_the_name_in_the_path(self):
-        targets = []
-        refusals = [b'{"message":"unknown parameter id"}', b'{"message":"there is no parameter id"}']  # 0.7.7, 0.1.0
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_DELETE(self):
-                targets.append(self.path)
-                self.send_response_only(400 if "?" in self.path else 200)
-                self.end_headers()
-                self.wfile.write(refusals.pop() if "?" in self.path else b"{}")
-
-        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Handler))
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.shutdown)
-        for _ in range(2):
-            self.assertEqual(ternctl("--endpoint", f"127.0.0.1:{server.server_port}", "retained", "delete", "a/b")[0], 0)
-        self.assertEqual(targets, ["/api/v1/retained/-?id=a%2Fb", "/api/v1/retained/a%2Fb"] * 2)
 
 
 if __name__ == "__main__":

@@ -8,7 +8,6 @@
 namespace tern::ctl {
 namespace {
 
-constexpr long kHttpNotFound = 404;
 constexpr std::size_t kAccountBatchBytes = std::size_t{1} << 20U;
 
 template <typename Take>
@@ -29,28 +28,19 @@ bool IsAccountRecord(std::string_view kind) {
 }
 
 bool HasAccounts(const AskWithRetry& ask) {
-  try {
-    const Json status = ask("GET", "/accounts", {}, nullptr);
-    return status.at("users") != 0 || status.at("roles") != 0 || status.at("bans") != 0;
-  } catch (const Refusal& refusal) {
-    if (refusal.status() != kHttpNotFound) throw;
-    return false;
-  }
+  const Json status = ask("GET", "/accounts", {}, nullptr);
+  return status.at("users") != 0 || status.at("roles") != 0 || status.at("bans") != 0;
 }
 
 std::optional<std::vector<Json>> ExportTenants(const AskWithRetry& ask) {
   std::optional<std::vector<Json>> records;
-  try {
-    ForEachAccountRow(ask, "/tenants", "tenants", [&](const Json& tenant) {
-      if (!records) records.emplace();
-      if (tenant.at("state") == "deleting") return;
-      Json record = {{"name", tenant.at("name")}, {"disabled", tenant.at("state") == "disabled"}};
-      for (const auto& quota : accounts::kQuotaFields) record[quota.name] = tenant.at(quota.name);
-      records->push_back(std::move(record));
-    });
-  } catch (const Refusal& refusal) {
-    if (refusal.status() != kHttpNotFound) throw;
-  }
+  ForEachAccountRow(ask, "/tenants", "tenants", [&](const Json& tenant) {
+    if (!records) records.emplace();
+    if (tenant.at("state") == "deleting") return;
+    Json record = {{"name", tenant.at("name")}, {"disabled", tenant.at("state") == "disabled"}};
+    for (const auto& quota : accounts::kQuotaFields) record[quota.name] = tenant.at(quota.name);
+    records->push_back(std::move(record));
+  });
   return records;
 }
 

@@ -20,7 +20,6 @@ using AskWithRetry = std::function<Json(const char* verb, const char* path,
 
 [[nodiscard]] bool IsAccountRecord(std::string_view kind);
 
-// False also for a broker that is too old to have them.
 [[nodiscard]] bool HasAccounts(const AskWithRetry& ask);
 
 // Omits those that are being deleted. Returns nothing if the broker has none at all.

@@ -20,9 +20,9 @@ bool IsPlainSegment(const std::string& value) {
              "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-") == value.npos;
 }
 
-// The path with its fields, and the others behind it. With `use_id`, a field of the path that is
-// not plain becomes the parameter `id`.
-std::string Target(std::string_view path, const AdminPort::Fields& fields, bool use_id) {
+// The path with its fields, and the others behind it. A field of the path that is not plain becomes
+// the parameter `id`.
+std::string Target(std::string_view path, const AdminPort::Fields& fields) {
   std::string target(path);
   std::string query;
   const auto add_parameter = [&query](const std::string& name, const std::string& value) {
@@ -32,7 +32,7 @@ std::string Target(std::string_view path, const AdminPort::Fields& fields, bool 
     const std::size_t at = target.find("{" + name + "}");
     if (at == std::string::npos) {
       if (!value.empty()) add_parameter(name, value);
-    } else if (use_id && !IsPlainSegment(value)) {
+    } else if (!IsPlainSegment(value)) {
       target.replace(at, name.size() + 2, "-");
       add_parameter("id", value);
     } else {
@@ -67,17 +67,6 @@ std::string DescribeFailure(const HttpResult& result, const char* field) {
   return text.empty() ? "HTTP status " + std::to_string(result.status) : text;
 }
 
-// Nodes before 0.8.0 refuse the parameter `id` without running the call.
-bool IsIdUnsupported(const HttpResult& result) {
-  if (result.status != 400) return false;
-  const std::string message = GetResponseText(result, "message");
-  // Of 0.7.7, then of 0.1.0.
-  return message.starts_with("unknown parameter id") ||
-         message.starts_with("send parameters as JSON in the body") ||
-         message.starts_with("there is no parameter id") ||
-         message.starts_with("parameters belong into the body");
-}
-
 // Another node may do better.
 bool IsNodeFailure(const HttpResult& result) {
   return !result.error.empty() || (result.status >= 502 && result.status <= 504);
@@ -96,13 +85,8 @@ Json AdminPort::Ask(const std::string& verb, std::string_view path, const Fields
   Fields scoped = fields;
   // An import reads the configuration, which belongs to no tenant.
   if (!tenant_.empty() && path != "/config") scoped.emplace_back("tenant", tenant_);
-  const auto send = [&](bool use_id) {
-    return Send({verb, "/api/v1" + Target(path, scoped, use_id), kRequestTimeout, token_,
-                 body.is_null() ? "" : body.dump()});
-  };
-  auto response = send(true);
-  if (IsIdUnsupported(response.second)) response = send(false);
-  const auto& [endpoint, result] = response;
+  const auto [endpoint, result] = Send({verb, "/api/v1" + Target(path, scoped), kRequestTimeout,
+                                        token_, body.is_null() ? "" : body.dump()});
   if (result.status == 200) {
     Json json = Json::parse(result.body, nullptr, false);
     if (json.is_object()) return json;

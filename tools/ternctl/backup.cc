@@ -36,7 +36,6 @@ namespace {
 constexpr const char* kExportRows = "1000";
 constexpr std::size_t kSessionsMax = 500;  // of one request
 constexpr std::uint32_t kShortExpirySeconds = 3600;
-constexpr long kBadRequest = 400;
 constexpr long kNotFound = 404;
 constexpr long kTooLarge = 413;
 constexpr long kUnavailable = 503;
@@ -203,18 +202,13 @@ struct BridgeTraces {
 BridgeTraces ReadBridgeTraces(const AdminPort& port) {
   BridgeTraces traces;
   if (!port.tenant().empty()) return traces;
-  try {
-    const Json answer = AskUntilItIsDone(port, "GET", "/bridges", {});
-    for (const Json& bridge : answer.at("bridges")) {
-      if (bridge.at("state") == "unconfigured") continue;
-      traces.state_topics.insert(bridge.value("state_topic", ""));
-      if (!bridge.contains("queue") || bridge["queue"].at("messages") != 0) continue;
-      traces.empty_sessions.insert(std::string(session::kBridgeSessionPrefix) +
-                                   bridge.value("name", ""));
-    }
-  } catch (const Refusal& refusal) {
-    // Versions without bridges do not know the path.
-    if (refusal.status() != kNotFound) throw;
+  const Json answer = AskUntilItIsDone(port, "GET", "/bridges", {});
+  for (const Json& bridge : answer.at("bridges")) {
+    if (bridge.at("state") == "unconfigured") continue;
+    traces.state_topics.insert(bridge.value("state_topic", ""));
+    if (!bridge.contains("queue") || bridge["queue"].at("messages") != 0) continue;
+    traces.empty_sessions.insert(std::string(session::kBridgeSessionPrefix) +
+                                 bridge.value("name", ""));
   }
   return traces;
 }
@@ -252,14 +246,12 @@ class Importer {
       : port_(port), elapsed_s_(elapsed_s), state_topics_(std::move(state_topics)), ends_(ends) {}
 
   void Take(const std::string& kind, Json& content) {
-    if (content.contains("group") && IsBefore08()) content.erase("group");
     if (kind == "session") {
       SendRetained(retained_.Take());  // A will that a replaced session publishes is newer.
       EndSession();
       session_ = std::move(content);
       ++counts_.sessions;
     } else if (kind == "connection") {
-      if (IsBefore08()) return;
       connections_.Add(std::move(content));
       if (connections_.size() == kSessionsMax || connections_.full()) SendWills();
     } else if (kind == "will") {
@@ -295,18 +287,6 @@ class Importer {
   [[nodiscard]] const std::string& problems() const { return problems_; }
 
  private:
-  // Such a broker refuses a request with `connections` or `group`.
-  bool IsBefore08() {
-    if (is_before_08_) return *is_before_08_;
-    try {
-      AskUntilItIsDone(port_, "POST", "/import/wills", {}, {{"connections", Json::array()}});
-      return is_before_08_.emplace(false);
-    } catch (const Refusal& refusal) {
-      if (refusal.status() != kBadRequest) throw;
-      return is_before_08_.emplace(true);
-    }
-  }
-
   // False: its time is over.
   bool Age(Json& message) const {
     if (!message.contains("expires_in_s")) return true;
@@ -428,7 +408,6 @@ class Importer {
   const std::int64_t elapsed_s_;
   const std::set<std::string> state_topics_;  // of running bridges: their saved values are stale
   ConnectionEnds& ends_;
-  std::optional<bool> is_before_08_;
   Load retained_;
   Json session_;        // that the next messages are for; null: none
   Load queued_;         // for it

@@ -165,7 +165,7 @@ HttpResult HttpClient::Send(const Endpoint& endpoint, const HttpCall& call) {
   }
   url += endpoint.base_path + call.target;
   headers.Add("Content-Type: application/json");
-  headers.Add("Expect:");  // older nodes do not answer it
+  headers.Add("Expect:");  // saves a round trip before a large body
   if (!call.token.empty()) headers.Add("Authorization: Bearer " + call.token);
 
   HttpResult result;

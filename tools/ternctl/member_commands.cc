@@ -25,20 +25,7 @@ std::string ChangeNodeMode(const AdminPort& port, const std::string& node, const
   return (output == Output::kJson ? answer.dump() : confirmation + Printable(node)) + "\n";
 }
 
-// Nodes before 0.8.0 refuse the field `force`, and drain any node without it.
-std::string StartDrain(const AdminPort& port, const MemberArguments& arguments, Output output) {
-  constexpr long kInvalidStatus = 400;
-  try {
-    if (arguments.force) {
-      return ChangeNodeMode(port, arguments.node, "drain", "draining ", output, {{"force", true}});
-    }
-  } catch (const Refusal& refusal) {
-    if (refusal.status() != kInvalidStatus) throw;
-  }
-  return ChangeNodeMode(port, arguments.node, "drain", "draining ", output);
-}
-
-// The factor in force may differ from the configured one. Nodes before 0.4.0 have no such metric.
+// The factor in force may differ from the configured one. A proxy may not expose /metrics.
 std::size_t GetReplicationFactor(const AdminPort& port) {
   const double in_force = port.ReadMetric("ternmq_replication_factor").value_or(0);
   if (in_force >= 1) return static_cast<std::size_t>(in_force);
@@ -123,7 +110,9 @@ Json ListMembers(const AdminPort& port) {
 }
 
 Answer DrainMember(const AdminPort& port, const MemberArguments& arguments, Output output) {
-  std::cout << StartDrain(port, arguments, output) << std::flush;
+  const Json body = arguments.force ? Json{{"force", true}} : Json();
+  std::cout << ChangeNodeMode(port, arguments.node, "drain", "draining ", output, body)
+            << std::flush;
   if (!arguments.wait.value_or(Progress::IsTerminal())) return {};
   const std::string left = AwaitDrain(port, arguments);
   const std::string name = Printable(arguments.node);

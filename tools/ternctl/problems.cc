@@ -36,7 +36,6 @@ Json RequestProblems(const ConnectionOptions& options, HttpClient& client,
   const HttpResult result =
       client.Send(endpoint, {"GET", "/api/v1/problems", kProblemsTimeout, token});
   if (!result.error.empty()) throw std::runtime_error(result.error);
-  if (result.status == 404) throw std::runtime_error("the node is older than 0.8.0");
   Json response = Json::parse(result.body, nullptr, false);
   if (result.status == 200 && response.contains("problems")) return response;
   const std::string message = GetProblemText(response, "message");

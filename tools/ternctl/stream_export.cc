@@ -11,8 +11,8 @@
 namespace tern::ctl {
 namespace {
 
-// Null if there is no such path, or the stream was deleted meanwhile.
-Json GetIfExists(const AdminPort& port, const char* path, const AdminPort::Fields& fields = {}) {
+// Null if the stream was deleted meanwhile.
+Json GetIfExists(const AdminPort& port, const char* path, const AdminPort::Fields& fields) {
   constexpr long kStatusNotFound = 404;
   try {
     return AskUntilItIsDone(port, "GET", path, fields);
@@ -131,8 +131,8 @@ std::string StreamDefinitions::GetKind(const std::string& name) const {
 
 StreamDefinitions ReadStreamDefinitions(const AdminPort& port) {
   StreamDefinitions found;
-  const Json streams = GetIfExists(port, "/streams");
-  if (streams.is_null() || streams.at("streams").empty()) return found;
+  const Json streams = AskUntilItIsDone(port, "GET", "/streams", {});
+  if (streams.at("streams").empty()) return found;
   std::map<std::string, Json> partitions;
   for (const Json& stream : streams.at("streams")) {
     const Json& definition = stream.at("definition");

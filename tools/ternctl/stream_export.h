@@ -20,7 +20,6 @@ struct StreamDefinitions {
   [[nodiscard]] std::string GetKind(const std::string& name) const;
 };
 
-// Empty also for a broker that is too old to have streams.
 [[nodiscard]] StreamDefinitions ReadStreamDefinitions(const AdminPort& port);
 
 // Without `history`, the only records are dead letters and those that a queue or sink needs.

@@ -55,16 +55,12 @@ class NodeSettings {
 void ReadLimits(const NodeSettings& settings, Target& target) {
   target.max_packet_size = settings.GetNumber("mqtt.max_packet_size");
   target.max_topic_levels = settings.GetNumber("mqtt.max_topic_levels");
-  target.max_queued_messages = settings.GetNumber("mqtt.max_queued_messages");
-  target.max_queued_bytes = settings.GetNumber("mqtt.max_queued_bytes");
-  if (settings.Has("mqtt.durable_queue_messages")) {
-    const std::uint64_t messages = settings.GetNumber("mqtt.durable_queue_messages");
-    const std::uint64_t bytes = settings.GetNumber("mqtt.durable_queue_bytes");
-    target.has_own_message_limit = messages != target.max_queued_messages;
-    target.has_own_byte_limit = bytes != target.max_queued_bytes;
-    target.max_queued_messages = messages;
-    target.max_queued_bytes = bytes;
-  }
+  target.max_queued_messages = settings.GetNumber("mqtt.durable_queue_messages");
+  target.max_queued_bytes = settings.GetNumber("mqtt.durable_queue_bytes");
+  target.has_own_message_limit =
+      target.max_queued_messages != settings.GetNumber("mqtt.max_queued_messages");
+  target.has_own_byte_limit =
+      target.max_queued_bytes != settings.GetNumber("mqtt.max_queued_bytes");
   target.max_subscriptions = settings.GetNumber("mqtt.max_subscriptions");
   target.max_session_expiry_s = settings.GetSeconds("mqtt.max_session_expiry");
   target.retain_max_messages = settings.GetNumber("mqtt.retain_max_messages");
@@ -133,15 +129,9 @@ void VisitRows(const AdminPort& port, const char* path, const char* rows, const 
 }
 
 void ReadUserNames(const AdminPort& port, Target& target) {
-  constexpr long kStatusNotFound = 404;
-  try {
-    VisitRows(port, "/users", "users", "", [&target](const Json& row) {
-      if (row.value("has_password", false)) target.user_names.insert(row.value("name", ""));
-    });
-  } catch (const Refusal& refusal) {
-    // Versions without run-time users do not know the path.
-    if (refusal.status() != kStatusNotFound) throw;
-  }
+  VisitRows(port, "/users", "users", "", [&target](const Json& row) {
+    if (row.value("has_password", false)) target.user_names.insert(row.value("name", ""));
+  });
 }
 
 // "#" does not match topics that begin with $, so each such first level needs its own filter.
