@@ -149,9 +149,9 @@ void Client::Admit(const auth::Verdict& verdict) {
       // Bridges name this will by default, and work without it.
       connecting_->will.reset();
       has_will_ = false;
-      sessions_.limit_log().RecordDeniedStateWill(client_id(), sessions_.now_ms());
+      sessions_.limit_log().RecordDeniedStateWill(GetNames(), sessions_.now_ms());
     } else if (sessions_.drops_denied_wills()) {
-      sessions_.limit_log().RecordDeniedWill(client_id(), will.message->view().topic,
+      sessions_.limit_log().RecordDeniedWill(GetNames(), will.message->view().topic,
                                              sessions_.now_ms());
       connecting_->will.reset();
       has_will_ = false;

@@ -30,7 +30,7 @@ std::optional<Refusal> Client::CheckStreamTarget(const streams::Target& target,
     refusal = {Reason::kQuotaExceeded, "a client may subscribe to at most 16 streams and queues"};
   }
   if (refusal) {
-    sessions_.limit_log().RecordRefusedStream(client_id(), text, refusal->why, sessions_.now_ms());
+    sessions_.limit_log().RecordRefusedStream(GetNames(), text, refusal->why, sessions_.now_ms());
   }
   return refusal;
 }

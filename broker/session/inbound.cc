@@ -496,7 +496,7 @@ void Inbound::LogDenial(std::string_view topic) {
                                                         auth::Action::kPublish, topic);
     return decision.allowed ? "denied by a hook" : std::move(decision.detail);
   };
-  sessions().limit_log().RecordDeniedPublish(client->client_id(), topic, std::cref(explain),
+  sessions().limit_log().RecordDeniedPublish(client->GetNames(), topic, std::cref(explain),
                                              sessions().now_ms());
 }
 

@@ -100,43 +100,50 @@ void LimitLog::RecordRefusedSubscription(std::string_view client_id, std::uint64
       {{"client", client_id}, {"suppressed", admitted->suppressed}});
 }
 
-void LimitLog::RecordRefusedStream(std::string_view client_id, std::string_view filter,
+void LimitLog::RecordRefusedStream(const auth::Names& names, std::string_view filter,
                                    std::string_view why, std::uint64_t now_ms) {
   const auto admitted = other_lines_.Admit(std::chrono::milliseconds(now_ms));
   if (!admitted) return;
-  log::Warn("subscription to a stream or queue refused", {{"client", client_id},
+  log::Warn("subscription to a stream or queue refused", {{"client", names.client_id},
+                                                          {"user", names.user_name},
                                                           {"filter", filter},
                                                           {"why", why},
                                                           {"suppressed", admitted->suppressed}});
 }
 
-void LimitLog::RecordDeniedPublish(std::string_view client_id, std::string_view topic,
+void LimitLog::RecordDeniedPublish(const auth::Names& names, std::string_view topic,
                                    const std::function<std::string()>& explain,
                                    std::uint64_t now_ms) {
   if (!log::Enabled(log::Level::kInfo)) return;
   const auto admitted = denial_lines_.Admit(std::chrono::milliseconds(now_ms));
   if (!admitted) return;
-  log::Info("publish denied", {{"client", client_id},
+  log::Info("publish denied", {{"client", names.client_id},
+                               {"user", names.user_name},
                                {"topic", topic},
                                {"rule", explain()},
                                {"suppressed", admitted->suppressed}});
 }
 
-void LimitLog::RecordDeniedStateWill(std::string_view client_id, std::uint64_t now_ms) {
+void LimitLog::RecordDeniedStateWill(const auth::Names& names, std::uint64_t now_ms) {
   const auto admitted = other_lines_.Admit(std::chrono::milliseconds(now_ms));
   if (!admitted) return;
   log::Warn(
       "bridge state is not published: the access rules deny the client's state topic; allow it "
       "with 'pattern write $SYS/broker/connection/%c/state'",
-      {{"client", client_id}, {"suppressed", admitted->suppressed}});
+      {{"client", names.client_id},
+       {"user", names.user_name},
+       {"suppressed", admitted->suppressed}});
 }
 
-void LimitLog::RecordDeniedWill(std::string_view client_id, std::string_view topic,
+void LimitLog::RecordDeniedWill(const auth::Names& names, std::string_view topic,
                                 std::uint64_t now_ms) {
   const auto admitted = other_lines_.Admit(std::chrono::milliseconds(now_ms));
   if (!admitted) return;
   log::Warn("will ignored: the client may not publish to its topic; allow it in the ACL file",
-            {{"client", client_id}, {"topic", topic}, {"suppressed", admitted->suppressed}});
+            {{"client", names.client_id},
+             {"user", names.user_name},
+             {"topic", topic},
+             {"suppressed", admitted->suppressed}});
 }
 
 void LimitLog::RecordReplacedSession(std::string_view client_id, std::string_view old_user,

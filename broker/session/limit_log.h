@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/auth/access_rule.h"
 #include "broker/session/counters.h"
 #include "storage/base/line_limit.h"
 
@@ -39,13 +40,13 @@ class LimitLog {
   void RecordDrop(std::unique_ptr<SubscriberDrops>& drops, DropReason reason, std::uint64_t count,
                   std::string_view client_id, std::uint64_t now_ms);
   void RecordRefusedSubscription(std::string_view client_id, std::uint64_t now_ms);
-  void RecordRefusedStream(std::string_view client_id, std::string_view filter,
-                           std::string_view why, std::uint64_t now_ms);
+  void RecordRefusedStream(const auth::Names& names, std::string_view filter, std::string_view why,
+                           std::uint64_t now_ms);
   // `explain` names the rule. It is called only if a line is written.
-  void RecordDeniedPublish(std::string_view client_id, std::string_view topic,
+  void RecordDeniedPublish(const auth::Names& names, std::string_view topic,
                            const std::function<std::string()>& explain, std::uint64_t now_ms);
-  void RecordDeniedStateWill(std::string_view client_id, std::uint64_t now_ms);
-  void RecordDeniedWill(std::string_view client_id, std::string_view topic, std::uint64_t now_ms);
+  void RecordDeniedStateWill(const auth::Names& names, std::uint64_t now_ms);
+  void RecordDeniedWill(const auth::Names& names, std::string_view topic, std::uint64_t now_ms);
   // A client of `new_user` has ended the durable session of `old_user`, with its `lost` messages.
   void RecordReplacedSession(std::string_view client_id, std::string_view old_user,
                              std::string_view new_user, std::uint64_t lost, std::uint64_t now_ms);

@@ -84,7 +84,7 @@ class Identity(OwnBrokerTest):
                 self.assertIn("RC:135", text)
             own.wait_line(f"dev/{user}/x")
             self.assertNotIn("dev/carol/x", own.lines())
-        for line in self.broker.await_lines(f"connected client={client_id} ", 6):
+        for line in self.broker.await_lines(f"client={client_id} ", 6):
             self.assertIn(f"user={user} ", line)
 
     def test_each_part_of_a_certificate(self):

@@ -237,7 +237,8 @@ class ExplainCases:
         self.assertEqual(list_drops(self.await_client("ann", bool)),
                          {("from_client", "no_subscriber", self.name("x"), 1),
                           ("from_client", "not_authorized", self.name("secret"), 1)})
-        line = f"publish denied client={self.name('ann')} topic={self.name('secret')} rule=\"denied by the rule 'deny +/secret'"
+        line = (f"publish denied client={self.name('ann')} user=ann topic={self.name('secret')} "
+                "rule=\"denied by the rule 'deny +/secret'")
         wait_for(lambda: any(line in node.log() for node in self.nodes), "the log line")
 
         # A client that has left is judged as its last user, and any other as the user that is named.
