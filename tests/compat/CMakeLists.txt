@@ -2,6 +2,6 @@
 if(TARGET ternmq AND TARGET ternctl)
   tern_python_test(compat releases_test.py TIMEOUT 240 LABELS integration ENVIRONMENT TERNCTL=$<TARGET_FILE:ternctl>)
   # ctest caches the list of cases until a Python file changes, but a new release only adds a folder.
-  file(GLOB releases CONFIGURE_DEPENDS releases/* killed/* streams/* tenants/*)
+  file(GLOB releases CONFIGURE_DEPENDS releases/* killed/*)
   file(REMOVE ${CMAKE_CURRENT_BINARY_DIR}/compat.cases)
 endif()

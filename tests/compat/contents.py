@@ -198,13 +198,13 @@ class Checker(Contents):
         super().__init__(nodes)
         self._test = test
 
-    def check_all(self, manifest, restored=False):
+    def check_all(self, manifest, restored=False, other_sessions=(), other_topics=()):
         bridges = [stage for stage in STAGES if manifest[stage].get("bridge")]
         format_8 = all(manifest[stage].get("format_8") for stage in STAGES)
         if format_8 and not restored:
             self._check_presence()
         format_9 = all(manifest[stage].get("format_9") for stage in STAGES)
-        self._check_lists(bridges, format_8, format_9)
+        self._check_lists(bridges, format_8, format_9, other_sessions)
         for stage in STAGES if format_9 else ():
             self._check_bodies(stage, CHUNKED_BODY[:manifest[stage].get("chunked_bytes")],
                                manifest[stage].get("chunked_is_queued", True))
@@ -214,7 +214,7 @@ class Checker(Contents):
                 self._check_message(client.expect_publish(qos=0), f"qos0/{stage}")
         for stage in bridges:
             self._check_bridge(stage, restored)
-        self._check_retained()
+        self._check_retained(other_topics)
         for stage in STAGES:
             self._check_unreleased(stage)
             self._check_in_flight(stage, manifest[stage]["in_flight_packet_ids"], restored)
@@ -266,12 +266,12 @@ class Checker(Contents):
             client.subscribe(f"bodies/{stage}/#", qos=1)
             client.expect_publish(chunked, topic=f"bodies/{stage}/chunked", retain=True)
 
-    def _check_lists(self, bridges, format_8, format_9):
+    def _check_lists(self, bridges, format_8, format_9, other_sessions):
         names = [*range(COPIES), "v311", "worker", "sender", "receiver", "will", *(["qos0"] if format_8 else []),
                  *(f"bodies-{number}" for number in range(COPIES) if format_9)]
         self._test.assertCountEqual([session["client_id"] for session in self.get("/sessions")["sessions"]],
                                     [f"{stage}-{name}" for stage in STAGES for name in names] +
-                                    [f"$bridge/{stage}" for stage in bridges])
+                                    [f"$bridge/{stage}" for stage in bridges] + list(other_sessions))
         for stage, number in itertools.product(STAGES, range(COPIES)):
             self._test.assertEqual(self.get(f"/sessions/{stage}-{number}")["session_expiry_s"], CENTURY_S)
             found = self.get(f"/export/sessions/{stage}-{number}")["session"]["subscriptions"]
@@ -289,11 +289,11 @@ class Checker(Contents):
         session = self.get(get_bridge_path(stage))
         self._test.assertEqual((session["queued"], int(session["dropped"])), (BRIDGE_QUEUE, 1))
 
-    def _check_retained(self):
+    def _check_retained(self, other_topics):
         wanted = {f"retained/{stage}/{number}": number % 2 + 1 for stage in STAGES for number in range(COPIES)}
         # No will is among them: each is still waiting for its delay.
         topics = [message["topic"] for message in self.get("/retained")["topics"]]
-        self._test.assertCountEqual([topic for topic in topics if not topic.startswith(OWN_TOPICS)], wanted)
+        self._test.assertCountEqual([topic for topic in topics if not topic.startswith(OWN_TOPICS)], [*wanted, *other_topics])
         with self.connect("reader") as client:
             client.subscribe("retained/#", qos=2)
             while wanted:

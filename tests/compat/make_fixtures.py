@@ -1,21 +1,13 @@
 #!/usr/bin/python3
-"""Writes the fixtures of a release to tests/compat/releases/VERSION. Run it once, when the release is made.
+"""Adds the fixtures of a release, or of a new stored format, to tests/compat.
 
-Usage: make_fixtures.py CHECKOUT [FOLDER]
-  CHECKOUT  a checkout of the release, with ternmq and ternctl in build/release/bin
-  FOLDER    instead of VERSION, for a new stored format under an unchanged version
-       make_fixtures.py --killed TERNMQ
-  writes data directories of nodes that were killed under load to tests/compat/killed/VERSION
-       make_fixtures.py --streams TERNMQ
-  writes data directories and a backup with streams, queues and sinks to tests/compat/streams/VERSION; ternctl is beside TERNMQ
-       make_fixtures.py --tenants TERNMQ
-  the same with tenants, to tests/compat/tenants/VERSION
-
-  NAME.tar.xz    the data directory of each node, and manifest.json with their settings
-  backup.tar.xz  backup.jsonl from `ternctl backup`, and manifest.json
-  interface.txt  configuration keys, flags, routes, JSON fields, metrics, chart values and alerts
+  releases/NAME/LAYOUT.tar.xz  the data directories of killed nodes, and manifest.json with their settings
+  releases/NAME/backup.tar.xz  backup.jsonl from `ternctl backup`, and manifest.json
+  killed/NAME/LAYOUT.tar.xz    the data directories of nodes that were killed under load
+  interface.txt                gains the new keys, flags, routes, JSON fields, metrics, chart values and alerts
 """
 
+import argparse
 import contextlib
 import json
 import pathlib
@@ -36,31 +28,21 @@ from support.http_service import HttpService  # noqa: E402
 from tenant_contents import TenantContents  # noqa: E402
 from under_load import Load  # noqa: E402
 
-# name: (nodes, store leaders)
-LAYOUTS = {"one-node": (1, 1), "three-nodes-one-leader": (3, 1), "three-nodes-three-leaders": (3, 3),
-           "three-nodes-leader-per-shard": (3, 16)}
+LAYOUTS = {"one-node": 1, "three-nodes": 3}
 # The data directories record these. No other test uses them, and they are outside the range of free_port().
 PEER_ADDRESSES = [f"127.1.0.{number}:17883" for number in (1, 2, 3)]
 
 
-def make_settings(count, leaders):
+def make_settings(count):
     if count == 1:
         return [{**SETTINGS, "node.name": "tern-0"}]
     return [{**SETTINGS, "node.name": f"tern-{number}", "cluster.listen": address, "cluster.advertise": address,
-             "cluster.seeds": PEER_ADDRESSES, "cluster.expect": count, "cluster.store_leaders": leaders}
+             "cluster.seeds": PEER_ADDRESSES, "cluster.expect": count}
             for number, address in enumerate(PEER_ADDRESSES)]
 
 
-def read_version(ternmq):
-    return read_output(ternmq, "--version").split()[1]
-
-
-def has_leader_per_shard(ternmq):
-    return tuple(map(int, read_version(ternmq).split("."))) >= (0, 5)
-
-
 def make_writer_settings(stage, service):
-    return {**WRITER_SETTINGS, "bridges": [make_bridge(stage, free_port())], **(make_sinks(service, [stage]) if service else {})}
+    return {**WRITER_SETTINGS, "bridges": [make_bridge(stage, free_port())], **make_sinks(service, [stage])}
 
 
 @contextlib.contextmanager
@@ -75,7 +57,7 @@ def run_nodes(ternmq, folder, settings, checkpoint_interval, extra_settings=()):
         for node in nodes:
             node.await_ready(DEADLINE_S)
         if len(nodes) > 1:
-            await_leaders(nodes, 16 if has_leader_per_shard(ternmq) else settings[0]["cluster.store_leaders"])
+            await_leaders(nodes, 16)
         yield nodes
 
 
@@ -102,28 +84,32 @@ def write_archive(folder, manifest, path):
             archive.add(child, child.name, filter=remove_owner)
 
 
-def write_layout(name, ternmq, ternctl, scratch, output, make_writer=Writer, service=None):
-    """`service` is the HTTP service for the sinks of SinkContents."""
-    def write_stage(writer, stage):
-        return {**writer.write_stage(stage), **({"sink": writer.write_sink(stage, service)} if service else {})}
+def write_stage(writer, nodes, stage, service):
+    return {**writer.write_stage(stage),
+            "streams": SinkContents(nodes).write_stage(f"{stage}-stream"),
+            "sink": SinkContents(nodes).write_sink(stage, service),
+            "tenants": TenantContents(nodes).write_stage(f"{stage}-tenant")}
 
+
+def write_layout(name, ternmq, ternctl, scratch, output, service):
+    """`service` is the HTTP service that the sinks write to."""
     folder = scratch / name
-    manifest = {"nodes": make_settings(*LAYOUTS[name])}
+    manifest = {"nodes": make_settings(LAYOUTS[name])}
     with run_nodes(ternmq, folder, manifest["nodes"], "1s", make_writer_settings("tables", service)) as nodes:
-        writer = make_writer(nodes)
-        manifest["tables"] = write_stage(writer, "tables")
+        writer = Writer(nodes)
+        manifest["tables"] = write_stage(writer, nodes, "tables", service)
         await_replication(nodes)
         wait_for(lambda: all(count_checkpoints(node) and not node.metric("ternmq_log_bytes") for node in nodes),
                  "a checkpoint of everything", DEADLINE_S)
     with run_nodes(ternmq, folder, manifest["nodes"], "1d", make_writer_settings("journal", service)) as nodes:
         before = list(map(count_checkpoints, nodes))
-        writer = make_writer(nodes)
-        manifest["journal"] = write_stage(writer, "journal")
+        writer = Writer(nodes)
+        manifest["journal"] = write_stage(writer, nodes, "journal", service)
         await_replication(nodes)
         if len(nodes) == 1:
             (scratch / "backup").mkdir()
             read_output(ternctl, "--endpoint", f"127.0.0.1:{nodes[0].admin_port}", "backup", scratch / "backup/backup.jsonl",
-                        *(["--history"] if service else []))
+                        "--history")
             write_archive(scratch / "backup", manifest, output / "backup.tar.xz")
         if before != list(map(count_checkpoints, nodes)):
             sys.exit(f"{name}: a checkpoint ran during the second stage, so its data is not only in the journal")
@@ -133,7 +119,7 @@ def write_layout(name, ternmq, ternctl, scratch, output, make_writer=Writer, ser
 def write_killed(name, ternmq, scratch, output):
     for attempt in range(20):
         folder = scratch / f"{name}-{attempt}"
-        settings = make_settings(*LAYOUTS[name])
+        settings = make_settings(LAYOUTS[name])
         with run_nodes(ternmq, folder, settings, "1s") as nodes:
             received = Load(nodes).run_and_kill()
         if received:
@@ -145,7 +131,7 @@ def write_killed(name, ternmq, scratch, output):
 def write_folder(path):
     """Yields a scratch folder, and one that is copied to `path` if all goes well."""
     if path.exists():
-        sys.exit(f"{path} exists, and the fixtures of a release never change; give the new release its own version")
+        sys.exit(f"{path} exists, and the fixtures of a release never change; choose another --name")
     with tempfile.TemporaryDirectory() as scratch:
         output = pathlib.Path(scratch, "output")
         output.mkdir()
@@ -154,41 +140,26 @@ def write_folder(path):
     print(f"wrote {path}")
 
 
-def write_all_killed(ternmq):
-    layouts = ["three-nodes-leader-per-shard"] if has_leader_per_shard(ternmq) else [
-        "three-nodes-one-leader", "three-nodes-three-leaders"]
-    with write_folder(HERE / "killed" / read_version(ternmq)) as (scratch, output):
-        for name in ("one-node", *layouts):
-            write_killed(name, ternmq, scratch, output)
-
-
-def write_all_streams(ternmq):
-    with write_folder(HERE / "streams" / read_version(ternmq)) as (scratch, output), HttpService() as service:
-        for name in ("one-node", "three-nodes-leader-per-shard"):
-            write_layout(name, str(ternmq), ternmq.with_name("ternctl"), scratch, output, SinkContents, service)
-
-
-def write_all_tenants(ternmq):
-    with write_folder(HERE / "tenants" / read_version(ternmq)) as (scratch, output):
-        for name in ("one-node", "three-nodes-leader-per-shard"):
-            write_layout(name, str(ternmq), ternmq.with_name("ternctl"), scratch, output, TenantContents)
+def extend_interface(names):
+    path = HERE / "interface.txt"
+    path.write_text("".join(f"{line}\n" for line in sorted({*path.read_text().splitlines(), *names})))
 
 
 def main():
-    if len(sys.argv) == 3 and sys.argv[1] == "--tenants":
-        return write_all_tenants(pathlib.Path(sys.argv[2]).resolve())
-    if len(sys.argv) == 3 and sys.argv[1] == "--streams":
-        return write_all_streams(pathlib.Path(sys.argv[2]).resolve())
-    if len(sys.argv) == 3 and sys.argv[1] == "--killed":
-        return write_all_killed(str(pathlib.Path(sys.argv[2]).resolve()))
-    if len(sys.argv) not in (2, 3) or not pathlib.Path(sys.argv[1], "build/release/bin/ternctl").exists():
-        sys.exit(__doc__)
-    checkout = pathlib.Path(sys.argv[1]).resolve()
-    ternmq, ternctl = (str(checkout / "build/release/bin" / name) for name in ("ternmq", "ternctl"))
-    with write_folder(HERE / "releases" / (sys.argv[2] if len(sys.argv) == 3 else read_version(ternmq))) as (scratch, output):
-        for name in LAYOUTS:
-            write_layout(name, ternmq, ternctl, scratch, output)
-        (output / "interface.txt").write_text("".join(f"{line}\n" for line in list_interface(ternmq, ternctl, checkout)))
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("ternmq", type=pathlib.Path, help="the broker; its ternctl is beside it")
+    parser.add_argument("--name", help="such as 0.9.0-format13, for a build that is no release (default: its version)")
+    parser.add_argument("--source", type=pathlib.Path, default=HERE.parents[1], metavar="CHECKOUT",
+                        help="the broker's source, for the Helm chart (default: this checkout)")
+    options = parser.parse_args()
+    ternmq, ternctl = str(options.ternmq.resolve()), str(options.ternmq.resolve().with_name("ternctl"))
+    name = options.name or read_output(ternmq, "--version").split()[1]
+    with write_folder(HERE / "releases" / name) as release, write_folder(HERE / "killed" / name) as killed:
+        for layout in LAYOUTS:
+            with HttpService() as service:
+                write_layout(layout, ternmq, ternctl, *release, service)
+            write_killed(layout, ternmq, *killed)
+        extend_interface(list_interface(ternmq, ternctl, options.source))
 
 
 if __name__ == "__main__":

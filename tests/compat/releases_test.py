@@ -1,7 +1,6 @@
 """Every release in releases/ stays usable: what it stored opens whole, and the names that it offered still exist.
 
-Each folder there becomes one test class, such as Release_0_1_0, and so does each archive in killed/ and folder in streams/
-and tenants/.
+Each archive there and in killed/ becomes one test class, such as Release_0_1_0_one_node.
 """
 
 import json
@@ -19,16 +18,20 @@ from harness import OwnBrokerTest, broker_program, free_port, main, run  # noqa:
 from contents import DEADLINE_S, SETTINGS, STAGES, Checker, await_leaders  # noqa: E402
 from interface import list_interface  # noqa: E402
 from sink_contents import SinkContents, make_sinks  # noqa: E402
+from support.broker_process import wait_for  # noqa: E402
+from support.formats import read_newest_format  # noqa: E402
 from support.http_service import HttpService  # noqa: E402
 from tenant_contents import TenantContents  # noqa: E402
 from under_load import LoadChecker  # noqa: E402
 
 TOP = HERE.parents[1]
 TERNCTL = os.environ.get("TERNCTL", str(TOP / "build/release/bin/ternctl"))
+OLDEST_WRITTEN_FORMAT = 12
 
 
 class Fixture:
     release = None  # its folder
+    layout = None  # the name of its archive
     extra_settings = {}
 
     def unpack(self, name):
@@ -59,100 +62,82 @@ class Fixture:
             self.addCleanup(nodes[-1].kill)
         return [node.await_ready(DEADLINE_S) if ready else node for node in nodes]
 
-    def restore_backup(self):
-        self.unpack("backup")
-        node = self.start(SETTINGS | self.extra_settings)
-        run([TERNCTL, "--endpoint", f"127.0.0.1:{node.admin_port}", "restore", str(self.folder / "backup.jsonl")], DEADLINE_S)
-        return node
+    def await_upgrade(self, nodes):
+        """Every cluster changes to the newest format, and to one leader per shard."""
+        newest = read_newest_format(broker_program())
+        wait_for(lambda: all(node.metric("ternmq_formats") == newest for node in nodes), f"format {newest}", DEADLINE_S)
+        await_leaders(nodes, 16)
 
 
-class ReleaseCases(Fixture):
-    def check_cluster(self, name):
-        self.unpack(name)
+class Release(Fixture):
+    def setUp(self):
+        super().setUp()
+        self.unpack(self.layout)
+        # Releases before 0.8.0 have no streams, sinks or tenants.
+        self.stream_stages = [stage for stage in STAGES if "streams" in self.manifest[stage]]
+        if self.stream_stages:
+            self.service = self.enterContext(HttpService())
+            self.extra_settings = make_sinks(self.service, STAGES)
+
+    def check(self, nodes, restored=False):
+        sessions = [name for stage in self.stream_stages
+                    for name in (f"{stage}-stream-reader", f"$tenant/{stage}-tenant/reader", f"$tenant/{stage}-tenant/writer")]
+        topics = [f"$tenant/{stage}-tenant/status" for stage in self.stream_stages]
+        Checker(self, nodes).check_all(self.manifest, restored, sessions, topics)
+        for stage in self.stream_stages:
+            SinkContents(nodes).check(self, f"{stage}-stream", self.manifest[stage]["streams"], has_new_id=restored)
+            SinkContents(nodes).check_sink(self, stage, self.manifest[stage]["sink"], self.service)
+            TenantContents(nodes).check(self, f"{stage}-tenant")
+
+
+class OneNodeCases(Release):
+    def test_opens_whole(self):
+        self.check(self.start_nodes())
+
+    def test_is_whole_after_this_version_has_rewritten_it(self):
+        self.start_nodes()[0].stop(deadline_s=DEADLINE_S)
+        self.check(self.start_nodes())
+
+
+class ClusterCases(Release):
+    def test_opens_whole(self):
         nodes = self.start_nodes()
-        await_leaders(nodes, 16)  # Every layout changes to one leader per shard.
-        Checker(self, nodes).check_all(self.manifest)
+        self.await_upgrade(nodes)
+        self.check(nodes)
         self.assertEqual([node.metric("ternmq_replicas_differ_total") for node in nodes], [0, 0, 0])
 
-    def test_one_node_opens_whole(self):
-        self.unpack("one-node")
-        Checker(self, self.start_nodes()).check_all(self.manifest)
 
-    def test_one_node_is_whole_after_this_version_has_rewritten_it(self):
-        self.unpack("one-node")
-        self.start_nodes()[0].stop(deadline_s=DEADLINE_S)
-        Checker(self, self.start_nodes()).check_all(self.manifest)
-
-    def test_three_nodes_with_one_store_leader_open_whole(self):
-        self.check_cluster("three-nodes-one-leader")
-
-    def test_three_nodes_with_three_store_leaders_open_whole(self):
-        self.check_cluster("three-nodes-three-leaders")
-
-    def test_the_backup_restores_whole(self):
-        Checker(self, [self.restore_backup()]).check_all(self.manifest, restored=True)
-
-
-class LeaderPerShardCases(ReleaseCases):
-    def test_three_nodes_with_one_leader_per_shard_open_whole(self):
-        self.check_cluster("three-nodes-leader-per-shard")
+class BackupCases(Release):
+    def test_restores_whole(self):
+        node = self.start(SETTINGS | self.extra_settings)
+        run([TERNCTL, "--endpoint", f"127.0.0.1:{node.admin_port}", "restore", str(self.folder / "backup.jsonl")], DEADLINE_S)
+        self.check([node], restored=True)
 
 
 class KilledCases(Fixture):
-    layout = None
-
     def test_interrupted_messages_and_wills_arrive_once(self):
         self.unpack(self.layout)
         nodes = self.start_nodes()
         if len(nodes) > 1:
-            await_leaders(nodes, 16)
+            self.await_upgrade(nodes)
         LoadChecker(self, nodes).check_all(self.manifest["received"])
         self.assertFalse([node for node in nodes if node.metric("ternmq_replicas_differ_total")])
 
 
-class FeatureCases(Fixture):
-    def test_one_node_opens_whole(self):
-        self.unpack("one-node")
-        self.check(self.start_nodes())
-
-    def test_three_nodes_open_whole(self):
-        self.unpack("three-nodes-leader-per-shard")
-        nodes = self.start_nodes()
-        await_leaders(nodes, 16)
-        self.check(nodes)
-
-    def test_the_backup_restores_whole(self):
-        self.check([self.restore_backup()], has_new_id=True)
-
-
-class StreamCases(FeatureCases):
-    def setUp(self):
-        super().setUp()
-        self.service = self.enterContext(HttpService())
-        self.extra_settings = make_sinks(self.service, STAGES)
-
-    def check(self, nodes, has_new_id=False):
-        for stage in STAGES:
-            SinkContents(nodes).check(self, stage, self.manifest[stage], has_new_id)
-            SinkContents(nodes).check_sink(self, stage, self.manifest[stage]["sink"], self.service)
-
-
-class TenantCases(FeatureCases):
-    def check(self, nodes, has_new_id=False):
-        for stage in STAGES:
-            TenantContents(nodes).check(self, stage)
-
-
 class Conversion(Fixture, OwnBrokerTest):
-    release = HERE / "killed/0.1.0"
+    def test_format_5_keeps_a_copy_that_opens_whole(self):
+        self.check_copy("0.1.0", "three-nodes-one-leader", 5)
 
-    def test_a_held_format_keeps_a_copy_that_opens_whole(self):
-        self.unpack("three-nodes-one-leader")
-        for settings in self.manifest["nodes"]:
-            settings["cluster.formats"] = 5
+    def test_format_11_keeps_a_copy_that_opens_whole(self):
+        self.check_copy("0.7.7", "three-nodes-leader-per-shard", 11)
+
+    def check_copy(self, version, layout, held_format):
+        self.release = HERE / "killed" / version
+        self.unpack(layout)
+        self.extra_settings = {"cluster.formats": held_format}
         nodes = self.start_nodes()
         LoadChecker(self, nodes).check_all(self.manifest["received"])
-        self.assertEqual([node.metric("ternmq_formats") for node in nodes], [11] * 3)
+        self.assertEqual([node.metric("ternmq_formats") for node in nodes], [OLDEST_WRITTEN_FORMAT] * 3)
         for node in nodes:
             self.assertIn("kept a copy of the data from before the upgrade", node.log())
             node.kill()
@@ -167,13 +152,10 @@ class Conversion(Fixture, OwnBrokerTest):
 class Interface(OwnBrokerTest):
     def test_keys_flags_routes_fields_metrics_and_chart_values_still_exist(self):
         current = set(list_interface(broker_program(), TERNCTL, TOP))
-        for release in sorted((HERE / "releases").iterdir()):
-            with self.subTest(release.name):
-                released = set((release / "interface.txt").read_text().splitlines())
-                self.assertLessEqual({"config", "flag", "route", "response", "metric", "chart"},
-                                     {line.split()[0] for line in released})
-                if missing := sorted(released - current):
-                    self.fail("\n".join([f"release {release.name} has these, so they must stay:", *missing]))
+        released = set((HERE / "interface.txt").read_text().splitlines())
+        self.assertLessEqual({"config", "flag", "route", "response", "metric", "chart"}, {line.split()[0] for line in released})
+        if missing := sorted(released - current):
+            self.fail("\n".join(["a release has these, so they must stay:", *missing]))
 
 
 def add_class(name, cases, **attributes):
@@ -181,13 +163,10 @@ def add_class(name, cases, **attributes):
     globals()[name] = type(name, (cases, OwnBrokerTest), attributes)
 
 
-for folder in sorted((HERE / "releases").iterdir()):
-    cases = LeaderPerShardCases if (folder / "three-nodes-leader-per-shard.tar.xz").exists() else ReleaseCases
-    add_class(f"Release_{folder.name}", cases, release=folder)
-for folder in sorted(HERE.glob("streams/*")):
-    add_class(f"Streams_{folder.name}", StreamCases, release=folder)
-for folder in sorted(HERE.glob("tenants/*")):
-    add_class(f"Tenants_{folder.name}", TenantCases, release=folder)
+for path in sorted(HERE.glob("releases/*/*.tar.xz")):
+    layout = path.name.removesuffix(".tar.xz")
+    cases = {"one-node": OneNodeCases, "backup": BackupCases}.get(layout, ClusterCases)
+    add_class(f"Release_{path.parent.name}_{layout}", cases, release=path.parent, layout=layout)
 for path in sorted(HERE.glob("killed/*/*.tar.xz")):
     layout = path.name.removesuffix(".tar.xz")
     add_class(f"Killed_{path.parent.name}_{layout}", KilledCases, release=path.parent, layout=layout)
