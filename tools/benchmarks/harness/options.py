@@ -51,8 +51,8 @@ def require_mosquitto() -> None:
 
 
 def build_old_release() -> str:
-    """Returns the path of the ternmq that rolling upgrades start from. It is built only once."""
-    built = subprocess.run([TOP / "tools/build-old"], stdout=subprocess.PIPE, text=True, check=False)
+    """Returns the path of ternmq 0.7.7, to which the targets are ratios. It is built only once."""
+    built = subprocess.run([TOP / "tools/build-old", "5b1fde3"], stdout=subprocess.PIPE, text=True, check=False)
     if built.returncode:
         raise UsageError("tools/build-old failed; name the older ternmq with --old")
     return built.stdout.strip()
