@@ -6,9 +6,9 @@ format changes, or if the cluster does not end in the newest format and with one
 
 from actors import Publisher, Subscriber
 from faults import POLL_S, Faults
+from support.formats import read_newest_format
 from world import Link
 
-FORMAT = 12
 STAGE_S = 3.0  # of undisturbed load, with each mix of versions and afterwards
 
 
@@ -51,6 +51,7 @@ class Upgrade(Faults):
     def __init__(self, world, cluster, program):
         super().__init__(world, cluster, kinds=("upgrade",), pace_s=0.1, overlap=0)
         self.program = program
+        self.format = read_newest_format(program)
         self.restarting = None
         self.stage = "the start"
         self._pinned = [client.pin(node, self) for node in cluster.nodes for client in self._make_clients(node)]
@@ -76,7 +77,7 @@ class Upgrade(Faults):
             yield from self._until_ready()
             self.restarting, self.stage = None, f"the time after the restart of {node.name}"
         self.stage = "the change of format"
-        yield from self._until(lambda: min(self._read_metric("ternmq_formats")) >= FORMAT, "the newest format", 5 * POLL_S)
+        yield from self._until(lambda: min(self._read_metric("ternmq_formats")) == self.format, "the newest format", 5 * POLL_S)
         yield from self._await_leaders(shards)
         yield from self._run_load()
 

@@ -6,6 +6,7 @@ The programs that it starts here are shell scripts in a temporary build director
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -26,8 +27,8 @@ class Soak(unittest.TestCase):
         path.chmod(0o755)
         return path
 
-    def soak(self, exit_code, *arguments):
-        result = subprocess.run([TOP / "tools/soak", "--build", self.build, "--minutes", "0.000001", *arguments],
+    def soak(self, exit_code, *arguments, top=TOP):
+        result = subprocess.run([top / "tools/soak", "--build", self.build, "--minutes", "0.000001", *arguments],
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         self.assertEqual(result.returncode, exit_code, result.stdout)
         return result.stdout
@@ -48,10 +49,31 @@ class Soak(unittest.TestCase):
         self.add_program("mqtt_sim", "")
         output = self.soak(1, "seeded", "mqtt")
         self.assertIn("mqtt: 1 runs passed", output)
+        program.unlink()
         again = subprocess.run(re.search(r"reproduce: (.*)", output).group(1), shell=True, capture_output=True, text=True,
                                check=False)
         self.assertRegex(again.stdout, r"^broken by \d+ on\n")
         self.assertEqual(pathlib.Path(re.search(r"log: +(.*)", output).group(1)).read_text(), again.stdout)
+
+    def test_edits_and_builds_do_not_disturb_a_run(self):
+        top = self.build / "checkout"
+        for folder in ("checkout/tools", "checkout/tests/nemesis", "checkout/tests/fuzz/corpus/a", "tests/nemesis"):
+            (self.build / folder).mkdir(parents=True)
+        shutil.copy(TOP / "tools/soak", top / "tools")
+        ternmq, library = self.add_program("ternmq", ""), self.add_program("../tests/nemesis/libfaulty_disk.so", "")
+        use_all = '"$TERNMQ" && "${TERNMQ%/*}/ternctl" && "${TERN_FAULTY_DISK:-$6}"'  # $6 is the older program
+        script, old = self.add_program("../checkout/tests/a_test.py", f"{use_all} # support.seed"), self.add_program("old", "")
+        listing = self.build / "CTestTestfile.cmake"
+        files = [ternmq, library, script, old, listing, self.add_program("ternctl", ""),
+                 self.add_program("a_fuzz", 'touch "$5/input"'),
+                 self.add_program("../checkout/tests/nemesis/nemesis.py", use_all)]
+        listing.write_text(f"add_test(a /bin/sh {script})\n"
+                           f'set_tests_properties(a PROPERTIES ENVIRONMENT "TERNMQ={ternmq};TERN_FAULTY_DISK={library}")\n')
+        self.add_program("raft_sim", "\n".join(f"echo 'exit 1' >{path}" for path in files))
+        self.soak(0, "raft", "seeded", "nemesis", "upgrade", "fuzz", "--old", old, top=top)
+        self.assertEqual({path.read_text() for path in files}, {"exit 1\n"})
+        self.assertEqual(os.listdir(self.build / "soak"), [], "a clean run removes its copy")
+        self.assertEqual(os.listdir(self.build / "found/a"), ["input"])
 
     def test_the_wanted_number_of_seeds_runs_however_long_it_takes(self):
         self.add_program("cluster_sim", "")
