@@ -268,7 +268,9 @@ void Node::AddReactor(std::uint32_t number) {
     bridge_link = link.get();
     links_.push_back(std::move(link));
   } else {
-    links_.push_back(std::make_unique<replica::StoreLink>(reactor, *store_));
+    auto link = std::make_unique<RetainedWatchLink>(reactor, *store_);
+    watch_links_.push_back(link.get());
+    links_.push_back(std::move(link));
   }
   links_.back()->UseGroupCommit();
   route_links_.push_back(std::make_unique<replica::RouteLink>(reactor, store_->first().loop(),
@@ -288,6 +290,11 @@ void Node::AddReactor(std::uint32_t number) {
   if (!hasty_.empty()) hasty_.back()->Serve(*sessions_.back());
   if (hasty_link != nullptr) hasty_link->Serve(*sessions_.back());
   if (bridge_link != nullptr) bridge_link->Serve(*sessions_.back());
+  if (!watch_links_.empty()) {
+    watch_links_.back()->Watch(*sessions_.back(), [this](const RetainedWrite& write) {
+      if (!gone_) options_.on_unconfirmed(write, stops_);
+    });
+  }
 }
 
 // What whoever asks why a cluster hangs wants to know first.
@@ -339,6 +346,7 @@ void Node::Turn() {
   }
   const std::uint64_t requests_before = replica::requests_executed;
   TurnLoopsAndReactors();
+  for (RetainedWatchLink* const link : watch_links_) link->ForgetAnswered();
   requests_executed_ += replica::requests_executed - requests_before;
   if (!leaves_) lives_ended_ = store_->shared().generation;
   turn_began_ms = of_another;

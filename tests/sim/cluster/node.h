@@ -36,6 +36,7 @@
 #include "tests/peer/simulated_net.h"
 #include "tests/sim/cluster/bridge_rig.h"
 #include "tests/sim/cluster/fault.h"
+#include "tests/sim/cluster/retained_watch_link.h"
 #include "tests/sim/cluster/rewritten_log.h"
 #include "tests/sim/cluster/unrepaired.h"
 #include "tests/sim/plan.h"
@@ -91,6 +92,8 @@ struct NodeOptions {
   Fault fault = Fault::kNone;
   OldRelease old_release;       // set by Nodes
   BridgeRig* bridge = nullptr;  // null: no bridge is configured
+  // Set by Nodes. Not called with a bridge, or with a fault that replaces the link to the store.
+  std::function<void(const RetainedWrite&, bool stopping)> on_unconfirmed;
 };
 
 class Node {
@@ -215,6 +218,7 @@ class Node {
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<session::Sessions>> sessions_;
   std::vector<std::unique_ptr<replica::StoreLink>> links_;
+  std::vector<RetainedWatchLink*> watch_links_;  // among links_
   std::vector<std::unique_ptr<replica::RouteLink>> route_links_;
   std::vector<std::unique_ptr<HastyRoutes>> hasty_;  // in their place where SUBACK does not wait
   std::unique_ptr<SimulatedDialer> dialer_;

@@ -196,6 +196,7 @@ void Nodes::Start(std::size_t place) {
   NodeOptions options = options_.each;
   options.bridge = bridge_.get();
   options.old_release = old_release_;
+  options.on_unconfirmed = std::bind_front(&Nodes::RecordUnconfirmed, this, place);
   if (!old_release_.last_terms.empty()) options.checkpoint_ms = 3000;
   if (host.settings) options.settings = *host.settings;
   if (options.replication_factor == 0) {
@@ -210,6 +211,26 @@ void Nodes::Start(std::size_t place) {
   host.end_by = UINT64_MAX;
   host.lives_ended = 0;
   host.led_sets = 0;
+}
+
+// A deletion has no payload and is left out: the checker takes no copy of one for a proof.
+void Nodes::RecordUnconfirmed(std::size_t place, const RetainedWrite& write, bool stopping) {
+  const auto send = std::ranges::find_if(story.events(), [&](const mqtt::Event& event) {
+    return event.kind == Kind::kSend && event.retain && homes_[event.conn] == place &&
+           write.topic.ends_with(event.message->topic) &&
+           write.payload == mqtt::PayloadOf(*event.message);
+  });
+  if (send == story.events().end()) return;
+  mqtt::Event event;
+  event.at = now_;
+  event.kind = Kind::kUnconfirmed;
+  event.client = send->client;
+  event.message = send->message;
+  event.filter = NameOf(place);
+  // The reactor's timers count whole milliseconds.
+  event.delay_s = static_cast<std::uint32_t>((now_ - write.since + kMillisecond) / kSecond);
+  event.stopping = stopping;
+  story.Tell(std::move(event));
 }
 
 void Nodes::End(std::size_t place) {

@@ -138,6 +138,7 @@ class Nodes : public mqtt::Play {
   void Silent(std::size_t place);
   void Start(std::size_t place);
   void End(std::size_t place);
+  void RecordUnconfirmed(std::size_t place, const RetainedWrite& write, bool stopping);
   // What a node that lives says to this host.
   [[nodiscard]] life::Admission Ask(std::size_t place);
   [[nodiscard]] life::Admission Ask(std::size_t place, std::size_t asked);

@@ -355,12 +355,27 @@ class Court {
     const std::vector<Read> reads = Reads();
     for (const Read& read : reads) {
       if (!read.value || !writes.contains(*read.value)) continue;
+      if (IsUnconfirmedCopy(read.done)) continue;
       // Who sends a write again may let it take effect again.
       Write& write = writes[*read.value];
       if (ledger_.sent.at(*read.value).sends.back() > read.done) continue;
       write.past = write.past ? std::min(*write.past, read.done) : read.done;
     }
     for (const Read& read : reads) JudgeRead(read, writes);
+  }
+
+  // A live copy proves that its value is stored, unless a node had given up that write at one of
+  // the bounds in promises.md, "Two writers of one retained topic".
+  [[nodiscard]] bool IsUnconfirmedCopy(Place got) const {
+    constexpr std::uint32_t kWaitSeconds = 10;
+    constexpr std::uint32_t kShutdownWaitSeconds = 2;
+    if (story_[got].retain) return false;
+    for (Place place = ledger_.sent.at(*story_[got].message).first; place < got; ++place) {
+      const Event& event = story_[place];
+      if (event.kind != Kind::kUnconfirmed || event.message != story_[got].message) continue;
+      if (event.delay_s >= (event.stopping ? kShutdownWaitSeconds : kWaitSeconds)) return true;
+    }
+    return false;
   }
 
   struct Read {

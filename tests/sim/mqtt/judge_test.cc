@@ -367,6 +367,103 @@ TEST_F(JudgeRetained, AWriteUnderWayMayBeSeenOrNotButNotGoBack) {
   EXPECT_EQ(t_.Found(), Kinds{"stale retained"});
 }
 
+// Value 1 is acknowledged, and value 2 is sent.
+class JudgeUnconfirmed : public JudgeRetained {
+ protected:
+  JudgeUnconfirmed() {
+    Sets(1);
+    Sends(2);
+  }
+  void Sends(std::uint32_t number) { t_.Tell(Kind::kSend, "w", w_, R(number)).retain = true; }
+  Event& GivesUp(std::uint32_t number, std::uint32_t waited_s) {
+    Event& event = t_.Tell(Kind::kUnconfirmed, "w", 0, R(number));
+    event.delay_s = waited_s;
+    return event;
+  }
+  void ReadsLive(std::uint32_t number) {
+    const std::uint32_t live = t_.Opens("live", false);
+    t_.Subscribes("live", live, "r/1");
+    t_.Gets("live", live, R(number));
+    t_.Tell(Kind::kRead, "live", live).filter = "r/1";
+    t_.Gone("live", live, false);
+  }
+};
+
+TEST_F(JudgeUnconfirmed, AWriteGivenUpAfterTenSecondsMayNotBeStored) {
+  GivesUp(2, 10);
+  ReadsLive(2);
+  Reads({1});
+  EXPECT_EQ(t_.Found(), Kinds());
+}
+
+TEST_F(JudgeUnconfirmed, AWriteGivenUpAtShutdownMayNotBeStored) {
+  GivesUp(2, 2).stopping = true;
+  ReadsLive(2);
+  Reads({1});
+  EXPECT_EQ(t_.Found(), Kinds());
+}
+
+TEST_F(JudgeUnconfirmed, AStopAndAStallAloneExcuseNothing) {
+  t_.Tell(Kind::kTrouble, "node");
+  t_.Tell(Kind::kCrash, "node is stopped");
+  t_.skipped = 10 * kSecond;
+  t_.Gone("w", w_);
+  ReadsLive(2);
+  Reads({1});
+  EXPECT_EQ(t_.Found(), Kinds{"stale retained"});
+}
+
+TEST_F(JudgeUnconfirmed, GivingUpEarlyIsNoExcuse) {
+  GivesUp(2, 9);
+  ReadsLive(2);
+  Reads({1});
+  EXPECT_EQ(t_.Found(), Kinds{"stale retained"});
+}
+
+TEST_F(JudgeUnconfirmed, GivingUpEarlyAtShutdownIsNoExcuse) {
+  GivesUp(2, 1).stopping = true;
+  ReadsLive(2);
+  Reads({1});
+  EXPECT_EQ(t_.Found(), Kinds{"stale retained"});
+}
+
+TEST_F(JudgeUnconfirmed, GivingUpAnotherWriteIsNoExcuse) {
+  Sends(3);
+  GivesUp(3, 10);
+  ReadsLive(2);
+  Reads({1});
+  EXPECT_EQ(t_.Found(), Kinds{"stale retained"});
+}
+
+TEST_F(JudgeUnconfirmed, GivingUpAfterTheDeliveryIsNoExcuse) {
+  ReadsLive(2);
+  GivesUp(2, 10);
+  Reads({1});
+  EXPECT_EQ(t_.Found(), Kinds{"stale retained"});
+}
+
+TEST_F(JudgeUnconfirmed, ACopyFromTheStoreStillProvesStorage) {
+  GivesUp(2, 10);
+  Reads({2});
+  Reads({1});
+  EXPECT_EQ(t_.Found(), Kinds{"stale retained"});
+}
+
+TEST_F(JudgeUnconfirmed, AnAcknowledgementStillProvesStorage) {
+  GivesUp(2, 10);
+  ReadsLive(2);
+  Sets(2);
+  Reads({1});
+  EXPECT_EQ(t_.Found(), Kinds{"stale retained"});
+}
+
+TEST_F(JudgeUnconfirmed, ThePreviousValueIsStillOwed) {
+  GivesUp(2, 10);
+  ReadsLive(2);
+  Reads({});
+  EXPECT_EQ(t_.Found(), Kinds{"stale retained"});
+}
+
 TEST(JudgeFilters, Match) {
   EXPECT_TRUE(Matches("a/b", "a/b"));
   EXPECT_FALSE(Matches("a/b", "a/b/c"));

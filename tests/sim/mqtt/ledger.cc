@@ -66,6 +66,7 @@ Ledger::Ledger(const Story& told) : story(told) {
       case Kind::kFinished:
       case Kind::kOverheard:
       case Kind::kRead:
+      case Kind::kUnconfirmed:
       case Kind::kRecord:
       case Kind::kConsumer:
       case Kind::kTrouble:

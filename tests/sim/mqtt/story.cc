@@ -37,6 +37,8 @@ std::string_view Name(Kind kind) {
       return "overheard";
     case Kind::kRead:
       return "read";
+    case Kind::kUnconfirmed:
+      return "delivered unconfirmed";
     case Kind::kRecord:
       return "record";
     case Kind::kConsumer:
@@ -93,6 +95,8 @@ std::string Event::Text() const {
   const auto flag = [&](bool set, const char* name) {
     if (set) text += std::string(" ") + name;
   };
+  if (kind == Kind::kUnconfirmed) text += " after " + std::to_string(delay_s) + " s";
+  flag(stopping, "stopping");
   flag(clean, "clean");
   flag(durable, "durable");
   flag(present, "present");

@@ -49,6 +49,7 @@ enum class Kind : std::uint8_t {
   kGot,          // a PUBLISH that the application is given
   kOverheard,    // a PUBLISH on a connection that its client has given up for a newer one
   kRead,         // a reader of the retained value of `filter` has finished
+  kUnconfirmed,  // node `filter` delivers a retained write that has waited `delay_s` for the store
   kRecord,       // a PUBLISH from a stream or queue; `filter` has its properties
   kConsumer,     // any other step of its consumer, in words: `filter`
   kCrash,        // of the broker
@@ -70,6 +71,7 @@ struct Event {
   bool clean = false, durable = false, present = false, by_broker = false;
   bool dup = false, retain = false, empty = false;
   bool unanswered = false;  // of kSend: its client leaves without waiting and never resends it
+  bool stopping = false;    // of kUnconfirmed: the node is shutting down
 
   [[nodiscard]] std::string Text() const;
 };
