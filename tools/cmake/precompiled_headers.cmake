@@ -8,8 +8,8 @@ set(tern_standard_headers
   <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional>
   <future> <map> <memory> <mutex> <optional> <random> <set> <span> <string> <string_view> <thread> <unordered_map>
   <utility> <variant> <vector>)
-set(tern_admin_api_users tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_admin_overview
-  tern_admin_search tern_admin_handlers tern_metrics tern_node)
+tern_find_targets(tern_admin_api_users "broker/(admin/.*|metrics|node)")
+list(REMOVE_ITEM tern_admin_api_users tern_admin_http tern_admin_page)
 
 # Makes `target` compile the headers, for itself and for others.
 function(tern_own_precompiled_header target)
@@ -50,16 +50,14 @@ function(tern_get_level target result)
   set(${result} "${level}" PARENT_SCOPE)
 endfunction()
 
-# Applies them to the targets of a directory and its subdirectories.
-function(tern_use_precompiled_headers directory)
+function(tern_use_precompiled_headers)
   tern_get_level(tern_proto proto_level)
-  get_property(targets DIRECTORY ${directory} PROPERTY BUILDSYSTEM_TARGETS)
+  tern_find_targets(targets ".*")
   foreach(target IN LISTS targets)
     get_property(type TARGET ${target} PROPERTY TYPE)
     get_property(sources TARGET ${target} PROPERTY SOURCES)
     get_property(libraries TARGET ${target} PROPERTY LINK_LIBRARIES)
-    if(NOT type MATCHES "^(EXECUTABLE|STATIC_LIBRARY)$" OR sources MATCHES "\\.c(;|$)"
-       OR target MATCHES "^(precompiled_.*|tern_proto|tern_commit)$")
+    if(sources MATCHES "\\.c(;|$)" OR target MATCHES "^(tern_proto|tern_commit)$")
       continue()
     endif()
     tern_get_level(${target} level)
@@ -83,11 +81,7 @@ function(tern_use_precompiled_headers directory)
       target_compile_options(${target} PRIVATE -fPIC)
     endif()
   endforeach()
-  get_property(children DIRECTORY ${directory} PROPERTY SUBDIRECTORIES)
-  foreach(child IN LISTS children)
-    tern_use_precompiled_headers(${child})
-  endforeach()
 endfunction()
 
 tern_own_precompiled_header(tern_proto <ternmq/admin/v1/admin.pb.h>)
-tern_use_precompiled_headers(${PROJECT_SOURCE_DIR})
+tern_use_precompiled_headers()
