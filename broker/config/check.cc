@@ -282,8 +282,8 @@ class Checker {
     }
     if (settings_.cluster.AsksForOldFormat()) {
       loaded_.warnings.emplace_back(
-          "cluster.formats is below 11, which this version no longer writes. It converts the data "
-          "to format 11, and for a rollback keeps a copy in the folder before-upgrade of "
+          "cluster.formats is below 12, which this version no longer writes. It converts the data "
+          "to format 12, and for a rollback keeps a copy in the folder before-upgrade of "
           "node.data_dir");
     }
     if (settings_.auth.jwt.user_claim.empty()) {
@@ -341,10 +341,6 @@ class Checker {
       loaded_.warnings.emplace_back(
           "cluster.store_leaders does not set the number of leaders: every shard has its own. It "
           "only gives a new cluster exactly cluster.replication_factor replicas");
-    }
-    if (settings_.auth.protect_sessions && cluster.formats != 0 && cluster.formats < 12) {
-      loaded_.warnings.emplace_back(
-          "auth.protect_sessions has no effect in a cluster while cluster.formats is below 12");
     }
     const ClusterTls& tls = cluster.tls;
     const bool all = !tls.ca.empty() && !tls.cert.empty() && !tls.key.empty();

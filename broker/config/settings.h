@@ -272,7 +272,7 @@ struct Cluster {
   ClusterTls tls;
 
   // A format that this version converts, and no longer writes.
-  [[nodiscard]] bool AsksForOldFormat() const { return formats != 0 && formats < 11; }
+  [[nodiscard]] bool AsksForOldFormat() const { return formats != 0 && formats < 12; }
 };
 
 // When an entry of the journal is on disk: before it is acknowledged (interval 0), or at most this

@@ -39,11 +39,10 @@ void SysPublisher::Publish(std::string_view topic, std::string_view text) {
     home_.publisher().Publish(publication, {});
     return;
   }
-  // Of several nodes each tells only its own clients, and no store keeps one's for all. An older
-  // store leader would deliver to the clients of every node.
+  // Of several nodes each tells only its own clients, and no store keeps one's for all.
   const replica::NodeNumber node(home_.reactor().id() / replica::kReactorsPerNode);
   session::Publication publication(message, {}, {replica::StatisticsOf(node)}, home_.frames());
-  const session::Publisher::Reached others{.nodes = true, .shards = !home_.SharesClientRights()};
+  const session::Publisher::Reached others{.nodes = true};
   home_.publisher().Publish(publication, {}, &others);
 }
 

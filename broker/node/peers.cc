@@ -90,7 +90,6 @@ class ClusterPeers final : public Peers {
                                                      membership);
     environment.routes = link.get();
     environment.is_drained = [this] { return is_drained(); };
-    environment.cluster_format = &membership.member().gauges().formats;
     return link;
   }
 

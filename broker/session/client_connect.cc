@@ -259,14 +259,12 @@ void Client::Claim() {
   request.will = std::move(connecting_->will);
   request.window = terms_.send_window;
   request.user_name = Who().identity().names().user_name;
-  if (sessions_.SharesClientRights()) {
-    if (terms_.send_window_grows) request.window |= ClaimRequest::kWindowGrows;
-    request.protects_sessions = sessions_.protects_sessions();
-    // Without a clean start it may resume a durable session.
-    const bool may_be_durable = terms_.session_expiry_s > 0 || !terms_.clean_start;
-    if (may_be_durable && !sessions_.gate().DecidesByName()) {
-      request.identity = Who().shared_identity();
-    }
+  if (terms_.send_window_grows) request.window |= ClaimRequest::kWindowGrows;
+  request.protects_sessions = sessions_.protects_sessions();
+  // Without a clean start it may resume a durable session.
+  const bool may_be_durable = terms_.session_expiry_s > 0 || !terms_.clean_start;
+  if (may_be_durable && !sessions_.gate().DecidesByName()) {
+    request.identity = Who().shared_identity();
   }
   const config::Presence* presence = sessions_.presence();
   if (presence != nullptr && MatchesAnyPattern(presence->clients, local_client_id())) {

@@ -161,7 +161,7 @@ Reason Client::CheckSubscription(const mqtt::Subscription& wanted) {
 
 std::string Client::MakeScope(std::string_view filter) {
   const auth::Gate& gate = sessions_.gate();
-  if (!IsWatched() || !sessions_.SharesClientRights()) return {};
+  if (!IsWatched()) return {};
   return EncodeScope(
       auth::ListReadRules(*gate.access(), gate.accounts(), Who().identity(), filter));
 }

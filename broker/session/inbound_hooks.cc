@@ -5,7 +5,6 @@
 #include <list>
 #include <utility>
 
-#include "broker/hook/footprint.h"
 #include "broker/hook/message_view.h"
 #include "broker/hook/publish_queue.h"
 #include "broker/mqtt/decoder.h"
@@ -208,11 +207,6 @@ std::optional<Refusal> Inbound::Release(const hook::HeldPublish& item,
       kept_->held->rejections.pop_front();
       return Reject(publish, publish.topic, rejection);
     }
-  }
-  // The hook's answer was validated against the size that applies after an upgrade.
-  if (item.replaced && hook::CountBytes(item.message) > sessions().settings().max_packet_size) {
-    return RejectUnacknowledged(publish, {mqtt::Reason::kUnspecifiedError, DropReason::kHookFailed,
-                                          "a hook made a message too large for older nodes"});
   }
   if (item.needs_rules && !sessions().gate().HasRules(subject.identity())) return deny();
   // The topic may be another, and so may the rules and the state of the disk.

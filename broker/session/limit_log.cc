@@ -153,7 +153,7 @@ void LimitLog::RecordReplacedSession(std::string_view client_id, std::string_vie
   if (!admitted) return;
   log::Warn(
       "session discarded: another user connected with its client identifier; to refuse that, set "
-      "auth.protect_sessions (a cluster needs format 12 for it), or bind the identifier to its "
+      "auth.protect_sessions, or bind the identifier to its "
       "user",
       {{"client", client_id},
        {"old_user", old_user},

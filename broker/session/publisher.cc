@@ -32,7 +32,7 @@ bool IsHandedOff(routing::Destination to, mqtt::QoS qos, const Ticket& ticket) {
 bool IsReached(const Publisher::Reached& reached, routing::Destination destination) {
   using Kind = routing::Destination::Kind;
   if (destination.kind() == Kind::kReactor) return reached.reactors;
-  return destination.kind() == Kind::kNode ? reached.nodes : reached.shards;
+  return destination.kind() == Kind::kNode && reached.nodes;
 }
 
 }  // namespace

@@ -75,7 +75,6 @@ class Publisher {
     bool sections = false;                       // whoever PickElsewhere() has named
     bool ephemeral = false;                      // that includes ephemeral members
     bool nodes = false;                          // the other nodes' subscribers that share nothing
-    bool shards = false;                         // the durable subscribers that share nothing
   };
   // `ticket.number` 0: no answer is wanted, and none is awaited. `reached` null: nobody has it.
   Outcome Publish(Publication& publication, Ticket ticket, const Reached* reached = nullptr);

@@ -91,7 +91,6 @@ class Sessions final : public net::HandlerFactory,
     const config::Presence* presence = nullptr;           // null: off
     RouteFeed* routes = nullptr;                          // null: there is no other node
     hook::Hooks* hooks = nullptr;                         // null: none
-    const Gauge* cluster_format = nullptr;                // null on a single node
     bool drop_denied_wills = false;                       // instead of refusing the connection
     net::Door* door = nullptr;  // counts and logs clients that are rejected for memory
     std::uint64_t publish_bytes_max = UINT64_MAX;  // of publishes that wait for the store
@@ -138,12 +137,6 @@ class Sessions final : public net::HandlerFactory,
     return environment_.expects_tenants || gate_.has_tenants();
   }
   [[nodiscard]] const auto& tenant_creator() const noexcept { return environment_.create_tenant; }
-  // Whether every node supports life::kKnowsClientRights.
-  [[nodiscard]] bool SharesClientRights() const noexcept {
-    constexpr std::int64_t kFormat = 12;
-    const Gauge* const format = environment_.cluster_format;
-    return format == nullptr || format->Value() >= kFormat;
-  }
 
   // StoreEvents: each goes to the client of the connection, if it is still there.
   void OnClaimed(net::ConnectionHandle connection, const ClaimAnswer& answer) override;

@@ -94,7 +94,7 @@ struct Will {
 };
 
 struct ClaimRequest {
-  // Set in `window` if the store may enlarge it. From cluster format 12 on.
+  // Set in `window` if the store may enlarge it.
   static constexpr std::uint32_t kWindowGrows = 1U << 16U;
 
   net::ConnectionHandle connection;
@@ -106,7 +106,6 @@ struct ClaimRequest {
   std::string user_name;     // verified; a session is resumed by the user who began it only
   std::optional<BridgeClaim> bridge = {};
   std::optional<PresenceClaim> presence = {};
-  // These two only where every node supports life::kKnowsClientRights.
   bool protects_sessions = false;  // refused if the client identifier is another user's
   // Set where the user name does not tell what the client may read (Gate::DecidesByName).
   std::shared_ptr<const auth::Identity> identity = {};

@@ -13,10 +13,6 @@
 namespace tern::replica {
 namespace {
 
-net::ConnectionHandle GetSlot(std::uint32_t shard, net::ConnectionHandle connection) {
-  return {connection.reactor(), connection.slot(), shard};
-}
-
 bool IsForEverybody(const session::SlotPick& pick) {
   return pick.member == session::SlotPick::kEverybody;
 }
@@ -89,7 +85,6 @@ void RequestRouter::Flush(std::uint64_t now_ms) {
 
 void RequestRouter::DropRequests() {
   held_ends_.clear();
-  successors_.clear();
   fences_.clear();
   leader_tickets_.Clear();
   scanner_.Clear();
@@ -99,32 +94,13 @@ void RequestRouter::DropRequests() {
 
 // ---- Connections ------------------------------------------------------------------------------
 
-std::vector<RoutedRequest>* RequestRouter::FindSuccessors(std::uint32_t shard,
-                                                          net::ConnectionHandle connection) {
-  if (successors_.empty()) return nullptr;
-  const auto found = successors_.find(GetSlot(shard, connection));
-  return found == successors_.end() ? nullptr : &found->second;
-}
-
-bool RequestRouter::Prepare(std::uint32_t shard, request::Claim& request) {
-  auto* const successors = FindSuccessors(shard, request.claim->connection);
-  if (successors != nullptr) successors->emplace_back(shard, std::move(request));
-  return successors == nullptr;
-}
-
 // Neither the will nor the client's next connection, on any node, may overtake its messages (G4).
 bool RequestRouter::Prepare(std::uint32_t shard, request::End& request) {
   const net::ConnectionHandle connection = request.end.connection;
   if (shard != request.home) return PrepareFence(shard, connection, request.home);
-  if (auto* const successors = FindSuccessors(shard, connection)) {
-    successors->emplace_back(shard, request);
-    return false;
-  }
   scanner_.Cancel(connection);
   floors_.FinishNow(connection);
   if (request.fences == 0) return true;
-  if (node_.format == directory::kOldestWrittenFormat)
-    successors_.try_emplace(GetSlot(shard, connection));
   held_ends_[connection].request = request;
   MaybeReleaseEnd(connection);
   return false;
@@ -158,9 +134,6 @@ void RequestRouter::MaybeReleaseEnd(net::ConnectionHandle connection) {
   if (!request || passed < request->fences) return;
   held_ends_.erase(connection);
   SubmitTo(request->home, *request);
-  if (auto waiting = successors_.extract(GetSlot(request->home, connection))) {
-    for (RoutedRequest& next : waiting.mapped()) Submit(next.shard, std::move(next.request));
-  }
 }
 
 // ---- Subscriptions ----------------------------------------------------------------------------

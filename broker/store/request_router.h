@@ -65,7 +65,6 @@ class RequestRouter {
   };
 
   // True if the request goes to the shard now.
-  bool Prepare(std::uint32_t shard, request::Claim& request);
   bool Prepare(std::uint32_t shard, request::End& request);
   bool Prepare(std::uint32_t shard, request::Subscribe& request);
   bool Prepare(std::uint32_t shard, request::Unsubscribe& request);
@@ -78,9 +77,6 @@ class RequestRouter {
   }
 
   bool PrepareFence(std::uint32_t shard, net::ConnectionHandle connection, std::uint32_t home);
-  // Null unless an earlier connection of the same reactor slot has to end first.
-  [[nodiscard]] std::vector<RoutedRequest>* FindSuccessors(std::uint32_t shard,
-                                                           net::ConnectionHandle connection);
   void ReportFence(net::ConnectionHandle connection, std::uint32_t home);
   void MaybeReleaseEnd(net::ConnectionHandle connection);
   void NameRecipients(request::Publish& publish) const;
@@ -110,9 +106,6 @@ class RequestRouter {
   FloorReader floors_;
   PartitionFlags partition_flags_;
   ConnectionMap<HeldEnd> held_ends_;
-  // By shard and slot, while its End is held. A leader of release 0.7 keeps one owner per slot, so
-  // it needs their claims and ends in order.
-  ConnectionMap<std::vector<RoutedRequest>> successors_;
   ConnectionMap<OpenFences> fences_;  // in the shards of this thread
   // A local leader's request carries a ticket of this node instead of its own.
   NumberedQueue<LeaderTicket> leader_tickets_;

@@ -212,9 +212,18 @@ void ShardReplica::SetRaftTerm(std::optional<raft::Term> term) {
 // incarnation for alive (G2), and newer ones for dead (G6). A node with a lease is up, and no other
 // is marked up before this one knows it.
 bool ShardReplica::MayBeginLeading(bool has_lease) const {
-  // Only the directory's leader may lead a cluster's only shard, and joining can take it minutes.
-  // It has had no clients yet, and has the newest directory.
-  return has_lease || (environment_.node.map.shards == 1 && !nodes_.all().at(nodes_.self()).is_up);
+  if (has_lease) return true;
+  // No other node may lead a shard that follows the directory's leader, and joining can take that
+  // one minutes. It has had no clients yet, and has the newest directory.
+  const NodeContext& node = environment_.node;
+  return life::ShardFollowsDirectory(node.map.shards, node.format) &&
+         !nodes_.all().at(nodes_.self()).is_up;
+}
+
+void ShardReplica::EndLeadership() {
+  may_lead_ = false;
+  UpdateRole();
+  MarkDue();
 }
 
 void ShardReplica::UpdateRole() {
@@ -279,8 +288,8 @@ void ShardReplica::Follow(const std::string& node, std::uint64_t term) {
   DispatchEvents();
   LeaveRemoteLeader();
   term_ = term;
-  // A cluster's only shard follows the directory's leader, which may not have the shard yet.
-  if (environment_.node.map.shards > 1) leader_.NoteRemoteLeader();
+  // Other terms are those of the directory, whose leader may not have the shard yet.
+  if ((term & kOwnElectionsTermBit) != 0) leader_.NoteRemoteLeader();
   is_local_ = false;
   remote_ = std::make_unique<RemoteLeader>(streams_, node, term);
   ConnectProxy();
@@ -333,8 +342,7 @@ void ShardReplica::OnNodeRemoved(NodeNumber node, Incarnation incarnation) {
   server_.Close(node);
   MarkDue();
   if (node != nodes_.self()) return;
-  may_lead_ = false;
-  UpdateRole();
+  EndLeadership();
   // The router must see the accepted events before it forgets the connections.
   DrainOutput();
 }

@@ -82,6 +82,8 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
   void OnNodeRemoved(NodeNumber node, Incarnation incarnation);
   // After OnNodeRemoved() for this node: it has no connections, and knows no leader.
   void ForgetClients();
+  // If this node may still lead, the next Run() begins a new leadership.
+  void EndLeadership();
 
   // For the ShardMachine. SetRaftTerm() is empty while this node does not lead the group.
   void SetRaftTerm(std::optional<raft::Term> term);

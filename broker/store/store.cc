@@ -60,8 +60,6 @@ RouteExchange::Environment Store::MakeRouteEnvironment() {
     router_.Deliver({ticket.connection, event::Published{ticket.number, true}});
   };
   const auto on_leader = [this](std::uint32_t shard, const std::string& node, std::uint64_t term) {
-    // The membership reports the leader of a cluster's only shard.
-    if (node_.map.shards == 1) return;
     CallShard(shard, [node, term](ShardReplica& replica) { replica.Follow(node, term); });
   };
   return {setup_.self,    setup_.port, node_.index,
@@ -222,7 +220,11 @@ void Store::BeginGeneration(std::uint64_t generation) {
 
 void Store::SetFormat(directory::FormatVersion format, std::uint32_t required_seal) {
   node_.required_seal = required_seal;
-  if (std::exchange(node_.format, format) != format) RefreshAccess();
+  const bool followed =
+      life::ShardFollowsDirectory(node_.map.shards, std::exchange(node_.format, format));
+  // A node that learns of the format later may first follow a newer leader of the directory. The
+  // terms of the shard's own elections are above all of those, so it needs to hear of one.
+  if (followed && !life::ShardFollowsDirectory(node_.map.shards, format)) shard(0).EndLeadership();
 }
 
 void Store::SetAccess(const auth::Gate& gate) {

@@ -44,11 +44,8 @@ class Voter {
     return persisted_;
   }
   Meeting::Bytes Answer(const Meeting::Bytes& question) {
-    const auto other = life::DecodeCard(question);
-    if (other) ReceiveCard(*other);
-    life::Card answer = GetCard();
-    if (other && !other->vote) answer.vote.reset();  // An older release reads only version 1.
-    return life::EncodeCard(answer);
+    if (const auto other = life::DecodeCard(question)) ReceiveCard(*other);
+    return life::EncodeCard(GetCard());
   }
   void ReceiveCard(const life::Card& other) {
     const std::scoped_lock lock(mutex_);
@@ -195,7 +192,8 @@ std::optional<Membership> JoinRunningCluster(disk::Files& files, Meeting& meetin
                                              life::Card card, directory::FormatVersion formats,
                                              std::string& refusal) {
   for (const Meeting::Place& place : members) {
-    const auto admission = RequestAdmission(meeting, place, {card.self, card.shards, formats, {}});
+    const auto admission =
+        RequestFirstAdmission(meeting, place, {card.self, card.shards, formats, {}});
     if (!admission) continue;
     voter.LogError(place, admission->refusal);
     if (!admission->refusal.empty()) refusal = admission->refusal;

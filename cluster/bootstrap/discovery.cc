@@ -58,6 +58,24 @@ std::optional<life::Admission> RequestAdmission(Meeting& meeting, const Meeting:
                          life::Loss::kNone, std::nullopt};
 }
 
+std::optional<life::Admission> RequestFirstAdmission(Meeting& meeting, const Meeting::Place& place,
+                                                     const life::Newcomer& newcomer) {
+  // Released versions name their format only when they refuse a node that lacks it. They keep one
+  // response per disk, so the probe has another.
+  life::Newcomer probe = newcomer;
+  probe.version = directory::FormatVersion(0);
+  probe.self.disk.front() ^= 1U;
+  std::optional<life::Admission> response = RequestAdmission(meeting, place, probe);
+  const auto format = response ? life::FindWrittenFormat(response->refusal) : std::nullopt;
+  if (!format) return response;
+  if (*format >= directory::kOldestWrittenFormat) return RequestAdmission(meeting, place, newcomer);
+  response->refusal = Text(newcomer.self) + " cannot join: the cluster writes data format " +
+                      std::to_string(format->raw()) + ", but this release needs " +
+                      std::to_string(directory::kOldestWrittenFormat.raw()) +
+                      "; upgrade the cluster first (upgrade.md in the manual)";
+  return response;
+}
+
 std::optional<life::SurveyReport> RequestSurvey(Meeting& meeting, const Meeting::Place& place,
                                                 const life::SurveyRequest& request) {
   return life::DecodeSurveyReport(

@@ -29,6 +29,11 @@ inline constexpr auto kLogInterval = std::chrono::seconds(5);
                                                               const peer::Meeting::Place& place,
                                                               const life::Newcomer& newcomer);
 
+// The same for a node that is no member yet. A cluster of an older format would admit it, although
+// it could never serve there, so that cluster is not asked and the result is a refusal.
+[[nodiscard]] std::optional<life::Admission> RequestFirstAdmission(
+    peer::Meeting& meeting, const peer::Meeting::Place& place, const life::Newcomer& newcomer);
+
 // Nothing if the node is unreachable, or has not evaluated `request` yet.
 [[nodiscard]] std::optional<life::SurveyReport> RequestSurvey(peer::Meeting& meeting,
                                                               const peer::Meeting::Place& place,

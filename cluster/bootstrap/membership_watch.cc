@@ -49,7 +49,6 @@ void MembershipWatch::CloseIdleConnections() {
 }
 
 void MembershipWatch::ExitIfRolledBack(Meeting& meeting, const Meeting::Place& place) const {
-  if (options_.formats < life::kAnswersSurveys) return;
   const std::optional<life::SurveyReport> report = RequestSurvey(
       meeting, place, {membership_.record.cluster, membership_.self.disk, boot_.nonce});
   if (!report || !life::ProvesRollback(*report, boot_)) return;

@@ -81,9 +81,7 @@ class QuorumSurvey {
   std::mt19937_64 random_{std::random_device()()};
 };
 
-std::string ExplainWhyMoveIsRefused(const Options& options, disk::Files& files,
-                                    const life::Card& card) {
-  if (options.formats < life::kAnswersSurveys) return "cluster.formats is below 12";
+std::string ExplainWhyMoveIsRefused(disk::Files& files, const life::Card& card) {
   std::size_t copies = 0;
   const Status status = home::CountDamagedCopies(files, card.self.disk, copies);
   if (!status.ok()) return status.sentence();
@@ -98,7 +96,7 @@ std::string ReplaceDamagedData(const Options& options, disk::Files& files,
                                const DamagedMember& member, const std::function<bool()>& stopped,
                                const ReportPhase& report) {
   using Clock = std::chrono::steady_clock;
-  std::string obstacle = ExplainWhyMoveIsRefused(options, files, member.card);
+  std::string obstacle = ExplainWhyMoveIsRefused(files, member.card);
   if (!obstacle.empty()) return obstacle;
   log::Error(member.problem + ". The node rejoins empty once the other nodes hold everything");
   report("waiting to replace damaged data");

@@ -91,7 +91,7 @@ using Entry = std::variant<FoundEntry, RegisterEntry, UpEntry, DownEntry, DrainE
 // proposed only when every node understands that one (Nodes::CommonVersion).
 inline constexpr std::uint8_t kEntryVersion = 10;
 // Older cluster formats are read and converted, but never written.
-inline constexpr FormatVersion kOldestWrittenFormat(11);
+inline constexpr FormatVersion kOldestWrittenFormat(12);
 [[nodiscard]] std::uint8_t VersionOf(const Entry& entry);
 
 [[nodiscard]] std::vector<std::uint8_t> EncodeEntry(const Entry& entry);

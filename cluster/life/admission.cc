@@ -1,6 +1,7 @@
 #include "cluster/life/admission.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "storage/base/fields.h"
@@ -9,6 +10,8 @@ namespace tern::life {
 namespace {
 
 constexpr std::uint8_t kAdmissionVersion = 1;
+// Part of the protocol: a joining node reads the number that follows.
+constexpr std::string_view kWrittenFormatText = "the cluster writes ";
 
 std::string Text(const directory::Node& node) {
   return life::Text({node.name, node.disk, node.address, node.id});
@@ -79,6 +82,15 @@ std::optional<Admission> DecodeAdmission(std::span<const std::uint8_t> bytes) {
   return admission;
 }
 
+std::optional<directory::FormatVersion> FindWrittenFormat(std::string_view refusal) {
+  const std::size_t found = refusal.find(kWrittenFormatText);
+  if (found == std::string_view::npos) return std::nullopt;
+  refusal.remove_prefix(found + kWrittenFormatText.size());
+  std::uint16_t format = 0;
+  std::from_chars(refusal.data(), refusal.data() + refusal.size(), format);
+  return directory::FormatVersion(format);
+}
+
 Admission Receive(const directory::Directory& directory, std::uint16_t sections,
                   const Newcomer& newcomer, bool spreads_retained) {
   const directory::Nodes& nodes = directory.nodes();
@@ -99,7 +111,7 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
   const directory::FormatVersion written = directory.GetFormat();
   if (newcomer.version < written) {
     return refuse("it supports data formats up to " + std::to_string(newcomer.version.raw()) +
-                  ", but the cluster writes " + std::to_string(written.raw()) +
+                  ", but " + std::string(kWrittenFormatText) + std::to_string(written.raw()) +
                   "; upgrade the node");
   }
   if (known != nullptr) return {{}, Loss::kNone, RecordOf(directory, sections, spreads_retained)};

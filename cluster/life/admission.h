@@ -12,6 +12,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/directory/directory.h"
@@ -22,16 +23,15 @@ namespace tern::life {
 
 // The newest cluster format that this program supports. A feature below is used once all nodes
 // support its format.
-inline constexpr directory::FormatVersion kUnderstood(12);
-// Claims, sessions and routes carry what a client may read and whose session it is; shards deliver
-// a node's statistics to that node's clients only.
-inline constexpr directory::FormatVersion kKnowsClientRights(12);
-// Shards keep streams and queues, and group 0 their definitions.
-inline constexpr directory::FormatVersion kKeepsStreams(12);
-// Nodes tell a member with doubtful data whether they can do without it (survey.h).
-inline constexpr directory::FormatVersion kAnswersSurveys(12);
-// Message expiry counts downtime, and expired messages make room in a full queue.
-inline constexpr directory::FormatVersion kLogsClock(12);
+inline constexpr directory::FormatVersion kUnderstood(13);
+// A cluster's only shard elects its leader like any other shard.
+inline constexpr directory::FormatVersion kOnlyShardElects(13);
+
+// Whether the directory's leader leads the cluster's only shard, as nodes of release 0.8 expect.
+[[nodiscard]] inline bool ShardFollowsDirectory(std::uint32_t shards,
+                                                directory::FormatVersion format) {
+  return shards == 1 && format < kOnlyShardElects;
+}
 
 // Who would like to be a node, or asks whether it still is one, and what it takes the cluster to
 // be.
@@ -64,6 +64,9 @@ struct Admission {
 [[nodiscard]] std::optional<Newcomer> DecodeNewcomer(std::span<const std::uint8_t> bytes);
 [[nodiscard]] std::vector<std::uint8_t> EncodeAdmission(const Admission& admission);
 [[nodiscard]] std::optional<Admission> DecodeAdmission(std::span<const std::uint8_t> bytes);
+
+// The cluster's format, if `refusal` says that the newcomer does not support it.
+[[nodiscard]] std::optional<directory::FormatVersion> FindWrittenFormat(std::string_view refusal);
 
 // What a member whose directory is this one says. `sections`: of the store, as the founders agreed,
 // and so is `spreads_retained`.

@@ -5,6 +5,7 @@
 
 #include "cluster/directory/leaders.h"
 #include "cluster/directory/placement.h"
+#include "cluster/life/admission.h"
 
 namespace tern::life {
 namespace {
@@ -15,8 +16,6 @@ constexpr std::uint64_t kHeadStartMs = 50;
 constexpr std::uint64_t kLinkRecheckMs = 100;
 // Committed entries that a replica may lack when it is made the leader.
 constexpr std::uint64_t kTransferLagMax = 256;
-// Older nodes would become quiet and never notice that their leader has stalled.
-constexpr directory::FormatVersion kWatchesQuietGroups(12);
 
 }  // namespace
 
@@ -28,7 +27,12 @@ LeaderBalancer::LeaderBalancer(Environment environment)
       leads_(range_.shards) {}
 
 void LeaderBalancer::UpdatePlacement() {
+  format_ = member_.directory().GetFormat();
   candidates_ = directory::ListPreferredLeaders(member_.directory());
+}
+
+bool LeaderBalancer::follows_directory() const {
+  return ShardFollowsDirectory(range_.shards, format_);
 }
 
 bool LeaderBalancer::RankNodes() {
@@ -105,8 +109,7 @@ NodeId LeaderBalancer::ChooseByRank(std::uint32_t shard) const {
 
 void LeaderBalancer::Balance(std::uint64_t now_ms, bool is_stopping) {
   RecheckLinks(now_ms);
-  const bool allows_quiet = failed_.empty() && !is_stopping && !follows_directory() &&
-                            member_.directory().GetFormat() >= kWatchesQuietGroups;
+  const bool allows_quiet = failed_.empty() && !is_stopping && !follows_directory();
   for (std::uint32_t shard = range_.first; shard < range_.end; ++shard) {
     WatchQuietGroup(raft::GroupId(shard + 1ULL), allows_quiet);
     BalanceShard(shard, now_ms);

@@ -1,8 +1,8 @@
 // Moves the leadership of each shard to its preferred leader.
 //
 // Every shard thread runs one and acts on its own replicas only: the preferred leader campaigns,
-// and any other leader transfers to it. The only shard of a cluster follows the directory's leader,
-// as nodes of release 0.7 expect. A broken link starts elections without waiting for a timeout.
+// and any other leader transfers to it. At format 12, the only shard of a cluster follows the
+// directory's leader. A broken link starts elections without waiting for a timeout.
 // It also watches the leaders of quiet groups, which send no heartbeats (README.md).
 //
 // Home: the thread of the host.
@@ -48,7 +48,7 @@ class LeaderBalancer {
   // The directory has a leader in a new term, which the only shard follows.
   void OnDirectoryLeader(NodeId leader);
 
-  [[nodiscard]] bool follows_directory() const { return range_.shards == 1; }
+  [[nodiscard]] bool follows_directory() const;
   // 0 if none is known.
   [[nodiscard]] NodeId GetPreferredLeader(std::uint32_t shard) const;
   // Whether this node is to serve the shard: as its preferred leader, or while that one catches up.
@@ -81,6 +81,7 @@ class LeaderBalancer {
   Member& member_;
   const ShardRange range_;
   group::Host* host_ = nullptr;
+  directory::FormatVersion format_ = directory::kOldestWrittenFormat;
   // By shard, in order of preference; empty until the directory is known.
   std::vector<std::vector<NodeId>> candidates_;
   std::array<Rank, directory::kNodesMax> ranks_{};  // by directory::PlaceOf()

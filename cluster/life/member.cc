@@ -188,8 +188,7 @@ void Member::AddNodesTo(StoreReport& report) const {
 std::optional<SurveyReport> Member::MakeSurveyReport(const SurveyRequest& request) const {
   const directory::Nodes& nodes = directory_.nodes();
   const directory::Node* const asker = nodes.FindDisk(request.disk);
-  if (asker == nullptr || asker->Gone() || request.cluster != directory_.cluster() ||
-      nodes.CommonVersion() < kAnswersSurveys) {
+  if (asker == nullptr || asker->Gone() || request.cluster != directory_.cluster()) {
     return std::nullopt;
   }
   SurveyReport report{asker->boot, !asker->Alive(), {}};

@@ -71,8 +71,9 @@ Refusal Doorkeeper::Refuse(RefusalReason reason, std::string_view node,
 
 Answer Doorkeeper::Judge(const Hello& hello) {
   const std::string& node = hello.from.node;
-  if (hello.version_min > kVersionMax || hello.version_max < kVersionMin ||
-      hello.version_min > hello.version_max) {
+  if (hello.version_max < kVersionMin)
+    return Refuse(RefusalReason::kVersion, node, kOlderReleaseAdvice);
+  if (hello.version_min > kVersionMax || hello.version_min > hello.version_max) {
     return Refuse(RefusalReason::kVersion, node,
                   "it supports link protocol versions " + std::to_string(hello.version_min) +
                       " to " + std::to_string(hello.version_max) + ", but this node supports " +

@@ -14,9 +14,9 @@
 namespace tern::peer {
 
 // Versions of what is said on a stream after the handshake: the ones that this program speaks.
-inline constexpr std::uint32_t kVersionMin = 1;
-// The same bytes as version 1. It tells release 0.8.0 and later from the earlier ones.
-inline constexpr std::uint32_t kVersionMax = 2;
+// All have the same bytes. Release 0.8 speaks up to version 2, and earlier ones only version 1.
+inline constexpr std::uint32_t kVersionMin = 2;
+inline constexpr std::uint32_t kVersionMax = 3;
 
 // A larger first message is no introduction.
 inline constexpr std::size_t kHelloBytesMax = 4096;

@@ -26,11 +26,11 @@ inline constexpr std::size_t kRefusalReasons = 10;
 using RefusalCounts = std::array<std::uint64_t, kRefusalReasons + 1>;  // by RefusalReason
 [[nodiscard]] std::string_view Name(RefusalReason reason);
 
-// For a peer below Peer::version_min.
+// For a peer below kVersionMin or Peer::version_min.
 inline constexpr std::string_view kOlderReleaseAdvice =
-    "it runs a release before 0.8.0, which cannot work with this cluster's data. Start all nodes "
-    "with this release. Only an old cluster that no quorum of this release has converted can "
-    "instead be upgraded one by one to 0.7.7 first, without cluster.formats (upgrade.md in the "
+    "it runs an older release, and a rolling upgrade needs 0.8 with data format 12 on every node. "
+    "Start all nodes with this release. Or, if no quorum has run it yet, go back to the previous "
+    "release and finish the upgrade to 0.8.0 first, without cluster.formats (upgrade.md in the "
     "manual)";
 
 struct Refusal {

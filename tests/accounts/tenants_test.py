@@ -170,12 +170,6 @@ class OneNode(TenantsCase):
         self.ctl(target, "tenant", "enable", "acme2")
         self.assert_whole(target, "acme2")
 
-    def test_an_older_format_refuses_tenants(self):
-        node = self.start({**SETTINGS, "cluster.formats": 11, "tenancy.auto_create": True}, listener={"tenant": "acme"})
-        self.assertIn("need data format 12", self.ctl(node, "tenant", "add", "acme", code=1))
-        self.assertEqual(read_connack(node.port), NOT_AUTHORIZED)
-        self.assertEqual(node.metric("ternmq_accounts_revision"), 0)
-
 
 class ThreeNodes(TenantsCase):
     def test_the_first_tenant_needs_a_free_prefix_and_equal_files(self):

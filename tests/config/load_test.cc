@@ -55,15 +55,15 @@ TEST_F(ConfigLoad, AcceptsTheKeysOfOlderLayoutsWithAWarning) {
   EXPECT_THAT(loaded.warnings, Contains(HasSubstr("every shard has its own")));
 }
 
-TEST_F(ConfigLoad, WarnsIfAHeldFormatLeavesSessionsUnprotected) {
-  const auto get_warnings = [](const std::string& formats) {
-    return Load({.sets = {"cluster.listen=127.0.0.1:7883", "cluster.seeds=[127.0.0.1:7883]",
-                          "cluster.expect=1", "auth.protect_sessions=true",
-                          "cluster.formats=" + formats}})
-        .warnings;
-  };
-  EXPECT_THAT(get_warnings("11"), Contains(HasSubstr("protect_sessions has no effect")));
-  EXPECT_THAT(get_warnings("12"), testing::Each(testing::Not(HasSubstr("protect_sessions"))));
+TEST_F(ConfigLoad, AcceptsEveryFormatAndWarnsOfThoseThatAreNoLongerWritten) {
+  for (int format = 0; format <= 13; ++format) {
+    const Loaded loaded = Load({.sets = {"cluster.formats=" + std::to_string(format)}});
+    EXPECT_THAT(loaded.problems, IsEmpty()) << format;
+    EXPECT_EQ(
+        testing::Value(loaded.warnings, Contains(HasSubstr("converts the data to format 12"))),
+        format >= 1 && format <= 11)
+        << format;
+  }
 }
 
 TEST_F(ConfigLoad, ReadsEverySectionOfAFile) {

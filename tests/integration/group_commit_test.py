@@ -55,25 +55,24 @@ class GroupCommit(unittest.TestCase):
         with BrokerProcess(GROUPED) as node:
             self.check_fleet_survives_a_crash([node])
 
-    def test_consecutive_pubrels_share_a_log_entry_from_format_12_and_survive_a_crash(self):
+    def test_consecutive_pubrels_share_a_log_entry_and_survive_a_crash(self):
         def release(client, identifiers):
             client.send(b"".join(packet(PUBREL, 2, each.to_bytes(2, "big")) for each in identifiers))
             return [client.expect(PUBCOMP, packet_id=each).reason for each in identifiers]
 
         single_entry_bytes = 20
-        for formats in (11, 12):
-            with self.subTest(formats), BrokerProcess({"cluster.formats": formats}) as node:
-                writer = self.connect(node, client_id="writer", props=DURABLE)
-                for identifier in [writer.publish("t", "x", qos=2, packet_id=each) for each in range(1, 403)]:
-                    writer.expect(PUBREC, packet_id=identifier)
-                before = node.metric("ternmq_journal_written_bytes_total")
-                self.assertEqual(release(writer, range(2, 402)), [0] * 400)
-                written = node.metric("ternmq_journal_written_bytes_total") - before
-                self.assertEqual(written >= 400 * single_entry_bytes, formats == 11, written)
-                node.kill()
-                writer = self.connect(node.start(), client_id="writer", props=DURABLE, clean=False)
-                self.assertEqual(release(writer, range(1, 403)), [0, *[0x92] * 400, 0])
-                self.assertEqual(release(writer, [1, 1, 2, 1, 2]), [0x92] * 5, "each repeat is answered")
+        with BrokerProcess() as node:
+            writer = self.connect(node, client_id="writer", props=DURABLE)
+            for identifier in [writer.publish("t", "x", qos=2, packet_id=each) for each in range(1, 403)]:
+                writer.expect(PUBREC, packet_id=identifier)
+            before = node.metric("ternmq_journal_written_bytes_total")
+            self.assertEqual(release(writer, range(2, 402)), [0] * 400)
+            written = node.metric("ternmq_journal_written_bytes_total") - before
+            self.assertLess(written, 400 * single_entry_bytes)
+            node.kill()
+            writer = self.connect(node.start(), client_id="writer", props=DURABLE, clean=False)
+            self.assertEqual(release(writer, range(1, 403)), [0, *[0x92] * 400, 0])
+            self.assertEqual(release(writer, [1, 1, 2, 1, 2]), [0x92] * 5, "each repeat is answered")
 
     def test_on_three_nodes(self):
         with Cluster(3, GROUPED) as nodes:

@@ -112,7 +112,7 @@ class Newcomers(StrangerTest):
 
     def test_an_older_version(self):
         newest = int(self.nodes[0].metric("ternmq_formats"))
-        self.assert_stays_outside({"cluster.formats": 11}, "formats up to 11", f"writes {newest}")
+        self.assert_stays_outside({"cluster.formats": 12}, "formats up to 12", f"writes {newest}")
 
     def test_another_authority(self):
         self.assert_stays_outside(self.tls("other", self.theirs), address(self.nodes[0]), "cluster.tls")

@@ -8,7 +8,7 @@ from failover_test import Connected
 from harness import main, ternmq_only, wait_for
 from support.cluster import Cluster
 
-OLDER, NEWER = 11, 12
+OLDER, NEWER = 12, 13
 
 
 def formats(nodes):
@@ -58,7 +58,13 @@ class Load:
 @ternmq_only
 class UpgradeTest(unittest.TestCase):
     def test_nodes_are_upgraded_one_by_one_under_load(self):
-        with Cluster(3, settings={"cluster.formats": OLDER}) as nodes:
+        self.upgrade(shards=16)
+
+    def test_a_cluster_with_one_shard_is_upgraded_under_load(self):
+        self.upgrade(shards=1)
+
+    def upgrade(self, shards):
+        with Cluster(3, settings={"cluster.formats": OLDER, "cluster.shards": shards}) as nodes:
             self.assertEqual(formats(nodes), {OLDER})
             load = Load(nodes)
             for node in nodes:

@@ -78,7 +78,7 @@ TEST_F(Admitting, AClusterThatSpreadsRetainedMessagesSaysSoAndRefusesOlderNodes)
   EXPECT_EQ(DecodeAdmission(EncodeAdmission(admission)), admission);
   newcomer.version = FormatVersion(9);
   EXPECT_THAT(Receive(directory, kSectionsHere, newcomer, true).refusal,
-              HasSubstr("up to 9, but the cluster writes 11"));
+              HasSubstr("up to 9, but the cluster writes 12"));
   newcomer.version = kUnderstood;
   EXPECT_EQ(Receive(directory, kSectionsHere, newcomer).record->retained_stride(), kSectionsHere);
 }
@@ -119,7 +119,9 @@ TEST_F(Admitting, WhatDoesNotFitIsNamed) {
   newcomer = Coming("d", 4);
   newcomer.version = FormatVersion(1);
   EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal,
-              HasSubstr("formats up to 1, but the cluster writes 12; upgrade the node"));
+              HasSubstr("formats up to 1, but the cluster writes 13; upgrade the node"));
+  EXPECT_EQ(FindWrittenFormat(Receive(directory, 1, newcomer).refusal), kUnderstood);
+  EXPECT_EQ(FindWrittenFormat("the cluster has no quorum"), std::nullopt);
 }
 
 TEST_F(Admitting, OnlyMembersOfAReplacedClusterAreFenced) {

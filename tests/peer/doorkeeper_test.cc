@@ -78,10 +78,12 @@ TEST_F(DoorkeeperTest, RefusalsNameBothSides) {
 
 TEST_F(DoorkeeperTest, AnOlderReleaseLosesItsLinkWhenANewerOneIsRequired) {
   Hello older = From(NodeNamed("tern-2"));
-  older.version_max = 1;
+  older.version_min = older.version_max = 1;
+  EXPECT_TRUE(Said(older).ends_with(kOlderReleaseAdvice));
+  older.version_max = 2;
   EXPECT_EQ(Said(older), "");
   EXPECT_TRUE(door_.StillWelcome(older.from));
-  door_.SetPeers(std::vector<Peer>{{"tern-2", "h:1", Incarnation(4), std::nullopt, 2}});
+  door_.SetPeers(std::vector<Peer>{{"tern-2", "h:1", Incarnation(4), std::nullopt, 3}});
   EXPECT_FALSE(door_.StillWelcome(older.from));
   EXPECT_TRUE(Said(older).ends_with(kOlderReleaseAdvice));
   EXPECT_EQ(Said(From(NodeNamed("tern-2"))), "");
@@ -89,17 +91,17 @@ TEST_F(DoorkeeperTest, AnOlderReleaseLosesItsLinkWhenANewerOneIsRequired) {
 
 TEST_F(DoorkeeperTest, VersionsMustMeet) {
   Hello hello = From(NodeNamed("tern-2"));
-  hello.version_min = 3;
-  hello.version_max = 4;
+  hello.version_min = 4;
+  hello.version_max = 5;
   EXPECT_EQ(Said(hello),
-            "node tern-1 of cluster a refused tern-2: it supports link protocol versions 3 to 4, "
-            "but this node supports 1 to 2");
+            "node tern-1 of cluster a refused tern-2: it supports link protocol versions 4 to 5, "
+            "but this node supports 2 to 3");
   hello.version_min = 1;
   EXPECT_EQ(Said(hello), "");
   hello.version_min = hello.version_max = 0;
   EXPECT_NE(Said(hello), "");
-  hello.version_min = 9;
-  hello.version_max = 1;
+  hello.version_min = 3;
+  hello.version_max = 2;
   EXPECT_NE(Said(hello), "");
 }
 

@@ -73,26 +73,6 @@ TEST_F(SlowShardLoop, TheWillAndTheNextConnectionWaitForTheLastMessage_G4) {
   EXPECT_THAT(TakePayloads(other), ElementsAre("next"));
 }
 
-// A leader of release 0.7 knows one connection per slot.
-TEST_F(SlowShardLoop, InTheOldestFormatTheConnectionsOfOneSlotStayInOrder_G5) {
-  replica::Store& home = rig.store().OfShard(1).store();
-  home.node().format = directory::kOldestWrittenFormat;
-  Peer& publisher = Connect("first", 1);
-  rig.HoldShard(kSlow);
-  publisher.Publish(NameInShard("r", kSlow), "last", QoS::k1, true);
-  rig.sessions().DropAll("test");
-  rig.Settle();
-  EXPECT_FALSE(SendConnectWithWill(0).TakeConnack());
-  rig.sessions().DropAll("test");
-  rig.Settle();
-  Peer& third = SendConnectWithWill(0);
-  EXPECT_FALSE(third.TakeConnack());
-  Connect("another slot", 1);
-  rig.GoOn();
-  EXPECT_TRUE(third.TakeConnack());
-  EXPECT_EQ(rig.store().CountUnanswered(), 0);
-}
-
 // A reactor posts to one loop after the other, and the first may be done before the second post.
 TEST_F(SlowShardLoop, AFenceMayPassBeforeItsEndArrives_G6) {
   Peer& subscriber = Connect("s", 0);

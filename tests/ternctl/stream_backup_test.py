@@ -203,22 +203,6 @@ class Recovery(StreamCase):
         founder = self.start({**SMALL, **cluster_settings(1)[0]}, data_dir=node.data_dir)
         StreamContents([founder]).check(self, "log", manifest)
 
-    def test_format_11_refuses_definitions(self):
-        self.ctl(self.start_node(queue=JOBS)[0], "backup")
-        pinned, free = cluster_settings(2)
-        single = {"cluster.formats": 11}
-        # A founder without the limit that registered first would raise the format and lock the other out.
-        nodes = [self.start({**SMALL, **own, **single}, ready=False) for own in (pinned, free, {})]
-        for node in nodes:
-            node.await_ready(DEADLINE_S)
-        nodes[1].kill()
-        del nodes[1].settings["cluster.formats"]
-        nodes[1].start(ready=False).await_ready(DEADLINE_S)
-        for node in nodes:
-            self.assertIn("format 12", self.ctl(node.await_ready(DEADLINE_S), "restore", code=1))
-            self.assertEqual(ask(node, "POST", "/streams", {"name": "log", "filters": ["a"]})[0], 409)
-            self.assertEqual(ask(node, "GET", "/streams")[1]["streams"], [])
-
 
 if __name__ == "__main__":
     main()

@@ -45,7 +45,7 @@ class AccountService {
 
   // Fails on a node whose accounts may be stale.
   Outcome CheckLease() const;
-  // Fails if a user cannot have this tenant. An older node would ignore it, or fail to apply it.
+  // Fails if a user cannot have this tenant.
   Outcome CheckTenant(const std::string& tenant) const;
   // Commits a validated change. kUnavailable: nothing was proposed, because another node leads.
   Outcome Commit(const accounts::Change& change, std::uint64_t& revision);

@@ -10,7 +10,6 @@
 #include "broker/admin/streams/definition_warnings.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/streams/definitions/encoding.h"
-#include "cluster/life/admission.h"
 #include "storage/base/fields.h"
 #include "storage/base/log.h"
 #include "ternmq/admin/v1/definitions.pb.h"
@@ -115,22 +114,11 @@ Outcome DefinitionService::ReadFiles(std::chrono::seconds patience, Files& files
   return Change(read, patience, changed);
 }
 
-Outcome DefinitionService::CheckFormat() const {
-  replica::ShardLoop& store = node_.store().first();
-  const auto format = Ask(store.loop(), [&store] { return store.store().node().format; });
-  if (!format) return TooSlow();
-  if (*format >= life::kKeepsStreams) return {};
-  return {Outcome::Kind::kConflict,
-          "tenants, streams and queues need data format 12, but the cluster writes format " +
-              std::to_string(format->raw()) + "; upgrade every node and remove cluster.formats"};
-}
-
 Outcome DefinitionService::TryCommit(const Edit& edit, const streams::Catalog& before,
                                      streams::Definitions& after) {
   if (!accounts_.CheckLease().done()) {
     return {Outcome::Kind::kUnavailable, "nothing was changed: this node has no serving lease"};
   }
-  if (Outcome outcome = CheckFormat(); !outcome.done()) return outcome;
   std::random_device random;
   streams::Editor::Environment environment{before.shards(),
                                            std::uint64_t{random()} << 32U | random()};
@@ -217,7 +205,6 @@ Outcome DefinitionService::CommitHere(const v1::DefinitionEntry& request) {
       !status.ok()) {
     return {Outcome::Kind::kInvalid, status.sentence()};
   }
-  if (Outcome outcome = CheckFormat(); !outcome.done()) return outcome;
   if (Outcome outcome = accounts_.MaybeAddGroup(); !outcome.done()) return outcome;
   return accounts_.CommitEntry(AsBytes(request.entry()), next.revision);
 }

@@ -56,7 +56,6 @@ class DefinitionService {
   // Deletes its streams, queues and sinks, once it is marked as being deleted. May be repeated.
   Outcome DeleteTenant(const std::string& tenant);
 
-  Outcome CheckFormat() const;
   // Returns the file entries of all live nodes, with the same patience as Change().
   Outcome ReadFiles(std::chrono::seconds patience, Files& files);
 

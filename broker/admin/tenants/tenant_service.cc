@@ -103,7 +103,6 @@ bool TenantService::LeadsDirectory() const {
 Outcome TenantService::CheckFirstTenant() {
   if (GetAccounts()->reserves_tenant_prefix) return {};
   Outcome outcome = accounts_.CheckLease();
-  if (outcome.done()) outcome = definitions_.CheckFormat();
   if (outcome.done()) outcome = accounts_.MaybeAddGroup();
   if (outcome.done()) outcome = CheckPrefixIsFree(*this);
   // What the check found may belong to a tenant that another call has just created.

@@ -9,7 +9,7 @@
 
 namespace tern::replica {
 
-// Set in the terms of a shard's streams, unless it is the cluster's only shard.
+// Set in the terms of a shard's streams, unless life::ShardFollowsDirectory().
 inline constexpr std::uint64_t kOwnElectionsTermBit = std::uint64_t{1} << 62U;
 
 struct ShardStreams {

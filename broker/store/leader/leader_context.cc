@@ -83,8 +83,7 @@ void LeaderContext::RecordDisconnect(std::string_view client_id, session::Discon
 
 std::string LeaderContext::MakeScope(const LedSession& session, std::string_view filter) const {
   const auth::Gate* const gate = node.gate;
-  const bool may_be_misread = !node.nodes.is_standalone() && node.format < life::kKnowsClientRights;
-  if (gate == nullptr || may_be_misread) return {};
+  if (gate == nullptr) return {};
   const SessionRecord* record = state->sessions().FindSession(session.id);
   if (record == nullptr || record->bridge != nullptr) return {};
   std::string scope = EncodeReadRules(*gate, *record, filter);

@@ -83,7 +83,6 @@ void MessageClock::CountDowntime() {
 }
 
 void MessageClock::Update(std::uint64_t shard_ms) {
-  if (!IsEnabled()) return;
   const bool is_first = !has_proposed_ && !context_.state->clock();
   if (!is_first && !is_entry_due_ && context_.now_ms < next_check_ms_) return;
   next_check_ms_ = context_.now_ms + kClockCheckMs;
@@ -108,8 +107,7 @@ void MessageClock::Update(std::uint64_t shard_ms) {
 
 std::int64_t MessageClock::GetNextDeadline() const {
   // A jump that is not logged before a crash would count as downtime.
-  const bool watches =
-      context_.node.options.wall_offset_ms != nullptr && IsEnabled() && HasExpiringMessages();
+  const bool watches = context_.node.options.wall_offset_ms != nullptr && HasExpiringMessages();
   return watches ? next_check_ms_ : INT64_MAX;
 }
 
@@ -119,11 +117,6 @@ std::uint64_t MessageClock::ReadWallClock() const {
   const bool is_set =
       wall_ms >= kWallClockSetMs && wall_ms <= static_cast<std::int64_t>(kWallTimeMsMax);
   return is_set ? static_cast<std::uint64_t>(wall_ms) : 0;
-}
-
-bool MessageClock::IsEnabled() const {
-  // An earlier ClockEntry proves support, even if this node's directory has not caught up yet.
-  return context_.node.format >= life::kLogsClock || context_.state->clock().has_value();
 }
 
 bool MessageClock::HasExpiringMessages() const {

@@ -38,7 +38,6 @@ class MessageClock {
  private:
   // 0 if the clock is not set.
   [[nodiscard]] std::uint64_t ReadWallClock() const;
-  [[nodiscard]] bool IsEnabled() const;
   [[nodiscard]] bool HasExpiringMessages() const;
 
   LeaderContext& context_;

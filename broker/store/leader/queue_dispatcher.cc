@@ -249,7 +249,7 @@ bool QueueDispatcher::HasUnsent(const LedSession& session) const {
 // larger window is used once it is applied, and a smaller one is proposed once the deliveries fit.
 void QueueDispatcher::ResizeWindow(LedSession& session, const SessionRecord& record) {
   Feed& feed = session.feed;
-  if (!feed.window_grows || context_.node.format < life::kKnowsClientRights) return;
+  if (!feed.window_grows) return;
   const std::uint16_t wanted = feed.wanted_window.size();
   if (feed.proposed_window == record.window) feed.proposed_window = 0;
   if (feed.proposed_window == 0 && wanted != record.window &&

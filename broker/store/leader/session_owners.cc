@@ -124,9 +124,6 @@ void SessionOwners::Begin(LedClient& client, session::ClaimRequest request) {
   if (std::exchange(client.user, user) != user) LogReplacedSession(client, request.user_name);
   client.owner = request.connection;
   context_.owners.Set(request.connection, client);
-  // In a cluster the client's node has checked the format, and its directory may be newer.
-  if (context_.node.format < life::kKnowsClientRights && context_.node.nodes.is_standalone())
-    request.identity.reset();
   client.recorded = request.expiry_s > 0 || request.will || request.presence ||
                     client.session != nullptr || client.in_log > 0 ||
                     context_.state->sessions().FindClient(client.id) != nullptr ||
@@ -179,7 +176,7 @@ void SessionOwners::OnApplied(const OpenProposal& proposal, const Applied& appli
       for (const auto& [text, kept] : record->subscriptions) {
         opened.answer.filters.push_back({std::string(text), kept.options.qos});
       }
-    } else if (context_.node.format >= life::kKeepsStreams) {
+    } else {
       opened.answer.streams = ListStreamSubscriptions(*context_.state, *record);
     }
   }

@@ -46,10 +46,6 @@ void ShardLeader::Handle(const request::ReceiveQos2& request) {
 }
 
 void ShardLeader::Handle(const request::ReleaseQos2& request) {
-  if (request.count > 1 && context_.node.format < life::kKnowsClientRights) {
-    for (std::uint32_t i = 0; i < request.count; ++i) Handle(request.GetSingle(i));
-    return;
-  }
   const LedSession* const session = gate_.FindSession(request.connection);
   if (session == nullptr) return;
   // It must not overtake a repeat of its message, which would then count as a new one (G2).

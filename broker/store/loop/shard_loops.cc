@@ -131,7 +131,7 @@ void ShardLoops::RunTurns() {
 }
 
 // No other node could take over the ends that wait in the proxies. The outboxes are emptied too,
-// because a release before 0.8.0 cannot read their picks on a standalone node.
+// so that retained wills and presence events are in place when the node is ready again.
 void ShardLoops::FinishRequests() {
   constexpr std::uint64_t kStallMs = 1000;  // The disk may be full.
   std::size_t before = 0;
@@ -150,9 +150,8 @@ void ShardLoops::FinishRequests() {
                     ? 0
                     : waited_ms + std::max<std::uint64_t>(first().loop().now_ms() - began_ms, 1);
   }
-  log::Warn(
-      "stopping with unsent wills or QoS 2 messages; this version sends them at its next start",
-      {{"unfinished", before}});
+  log::Warn("stopping with unsent wills or QoS 2 messages; they are sent at the next start",
+            {{"unfinished", before}});
 }
 
 // Each loop gets a turn even if its host has failed, and so stops at once. That turn ends the

@@ -206,7 +206,7 @@ void ClusterMembership::Poll() {
   store_->RequestSweep();
 }
 
-// A cluster's only shard is led by the directory's leader, in the directory's term.
+// At format 12, a cluster's only shard is led by the directory's leader, in the directory's term.
 void ClusterMembership::FollowDirectoryLeader() {
   ShardReplica& shard = store_->shard(0);
   shard.MarkDue();  // MayLead() may be false for one turn only.

@@ -8,13 +8,12 @@
 namespace tern::replica {
 namespace {
 
-// Both settings are specified in cluster/directory/FORMAT.md.
-constexpr std::string_view kConvertedKey = "converted";
+// The setting is specified in cluster/directory/FORMAT.md.
 constexpr std::string_view kLayoutKey = "layout";
 constexpr std::string_view kPerShardPrefix = "per-shard ";
 
-// The link protocol version that no release before 0.8.0 speaks.
-constexpr std::uint32_t kConvertingLinkVersion = 2;
+// The link protocol version that no release before 0.9.0 speaks.
+constexpr std::uint32_t kConvertingLinkVersion = 3;
 
 std::string_view GetLayoutSetting(const directory::Directory& directory) {
   const auto found = directory.settings().find(kLayoutKey);
@@ -50,21 +49,12 @@ bool HasNode(const directory::Directory& directory, bool (*matches)(const direct
                              [matches](const auto& entry) { return matches(entry.second); });
 }
 
-bool IsConverted(const directory::Directory& directory) {
-  return directory.settings().contains(kConvertedKey);
-}
-
 }  // namespace
 
 std::optional<life::DirectorySetting> GetDirectoryUpgradeStep(
     const directory::Directory& directory) {
-  const bool has_final_layout = HasFinalLayout(directory);
-  const bool is_old =
-      HasNode(directory, HasOldFormat) || (!has_final_layout && HasNode(directory, HasRegistered));
-  if (is_old && !IsConverted(directory)) {
-    return {{kConvertedKey, std::to_string(directory::kOldestWrittenFormat.raw())}};
-  }
-  if (has_final_layout) return std::nullopt;
+  if (HasFinalLayout(directory)) return std::nullopt;
+  const bool is_old = HasNode(directory, HasOldFormat) || HasNode(directory, HasRegistered);
   // Above the seals of aborted attempts, and above ShardUpgrade's provisional one.
   const std::uint32_t seal = is_old ? std::max(GetLayoutAttempt(directory), 1U) + 1 : 1;
   return {{kLayoutKey, std::string(kPerShardPrefix) + std::to_string(seal)}};
@@ -76,16 +66,10 @@ std::uint32_t GetRequiredSeal(const directory::Directory& directory) {
 
 void RestrictPeers(const directory::Directory& directory, const life::Record& record,
                    directory::NodeId self, std::span<peer::Peer> peers) {
-  // A node that joins reads the directory's history first, from whichever release leads it.
+  // A node that joins reads the directory's history first, old formats included.
   const bool is_joining = !record.OfFounders() && directory.nodes().Find(self) == nullptr;
-  const bool is_compatible = directory.founded() && !GetDirectoryUpgradeStep(directory);
-  for (peer::Peer& peer : peers) {
-    const directory::Node* const node = directory.nodes().FindName(peer.node);
-    const bool may_be_older = node != nullptr && node->version < directory::kOldestWrittenFormat;
-    if (IsConverted(directory) || (!is_joining && (!is_compatible || may_be_older))) {
-      peer.version_min = kConvertingLinkVersion;
-    }
-  }
+  if (is_joining || !HasNode(directory, HasOldFormat)) return;
+  for (peer::Peer& peer : peers) peer.version_min = kConvertingLinkVersion;
 }
 
 }  // namespace tern::replica

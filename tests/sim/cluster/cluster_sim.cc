@@ -17,6 +17,7 @@
 //   --tenants: the same clients in two tenants and globally; not with --streams or --upgrading
 //   --few-shards: at most 4 shards, which makes a wide run faster
 //   --upgrading: in mid-run all nodes are killed, and convert the data of an older release
+//   --rolling: one node after the other restarts with the newest format
 //   --workers: 1 to 4 shard loops, which runs pause separately; --threads: in runs, on real threads
 //   --slow-disks: longer brief runs with disks that are slow or hang for a while
 //   --skip-unreached: with "all", a scenario that does not reach its setup is no failure
@@ -48,12 +49,14 @@ bool wide = false;
 bool has_streams = false;
 bool has_tenants = false;
 bool has_few_shards = false;
+bool is_rolling = false;
 bool skips_unreached = false;
 
 Plan PlanOf(std::uint64_t seed, Fault fault) {
   Plan plan = fault >= kFirstBridgeFault ? Plan::DrawBridged(seed) : draw(seed);
   if (wide) plan = Widen(plan);
   if (has_few_shards) plan = LimitShards(plan);
+  if (is_rolling) plan = AddRollingUpgrade(plan);
   plan.fault = fault;
   if (workers) plan = AddWorkers(plan, threads);
   if (has_streams || IsStreamFault(fault)) return AddStreams(plan);
@@ -138,6 +141,8 @@ int Main(int argc, char** argv) {
       has_streams = true;
     } else if (word == "--tenants") {
       has_tenants = true;
+    } else if (word == "--rolling") {
+      is_rolling = true;
     } else if (word == "--few-shards") {
       has_few_shards = true;
     } else if (word == "--skip-unreached") {

@@ -532,10 +532,11 @@ TEST(ClusterLeaders, AShardIsServedWhileItsPreferredLeaderCatchesUp_G8) {
 }
 
 // Shards of three nodes become quiet, `fail` hits the leader of one, and another node takes over.
-void ExpectQuietShardToFailOver(const std::function<void(Scene&)>& fail, Micros within) {
+void ExpectQuietShardToFailOver(const std::function<void(Scene&)>& fail, Micros within,
+                                std::uint16_t shards = 3) {
   log::SetLevel(log::Level::kError);
   Nodes::Options options;
-  options.count = options.shards = 3;
+  options.shards = shards;
   options.step_max = 2 * kMillisecond;
   options.each.loops_min = options.each.loops_max = 2;
   int shard_messages = 0;
@@ -552,12 +553,12 @@ void ExpectQuietShardToFailOver(const std::function<void(Scene&)>& fail, Micros 
   EXPECT_TRUE(s.Finish().empty());
 }
 
-TEST(ClusterQuietShards, KeepTheirHeartbeatsAtFormat11) {
+TEST(ClusterQuietShards, TheOnlyShardKeepsItsHeartbeatsAtFormat12) {
   log::SetLevel(log::Level::kError);
   Nodes::Options options;
-  options.count = options.shards = 3;
+  options.shards = 1;
   options.step_max = 2 * kMillisecond;
-  options.each.formats = directory::FormatVersion(11);
+  options.each.formats = directory::FormatVersion(12);
   std::vector<int> messages(options.shards + 1U);
   Scene s(options, 1, false);
   s.Run(5 * kSecond);
@@ -567,6 +568,11 @@ TEST(ClusterQuietShards, KeepTheirHeartbeatsAtFormat11) {
   });
   s.Run(kSecond);
   for (const int count : messages) EXPECT_GE(count, 10);
+}
+
+TEST(ClusterQuietShards, TheOnlyShardHoldsItsOwnElections) {
+  ExpectQuietShardToFailOver([](Scene& s) { s.Kill(s.leader()); }, 500 * kMillisecond,
+                             /*shards=*/1);
 }
 
 TEST(ClusterQuietShards, FailOverAtOnceAfterACrash) {

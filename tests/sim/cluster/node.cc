@@ -456,8 +456,7 @@ void Node::TurnLoop(replica::ShardLoop& loop) {
 
 UpgradeStep Node::GetUpgradeStep() const {
   const directory::Directory& directory = member().directory();
-  if (!directory.settings().contains("converted")) return UpgradeStep::kOld;
-  if (replica::GetDirectoryUpgradeStep(directory)) return UpgradeStep::kDirectoryMarked;
+  if (replica::GetDirectoryUpgradeStep(directory)) return UpgradeStep::kOld;
   std::vector<std::uint32_t> seals;
   for (std::uint32_t shard = 0; shard < store_->shards(); ++shard) {
     seals.push_back(store_->OfShard(shard).view().shard(shard).sealed_attempt());

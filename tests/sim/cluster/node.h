@@ -62,7 +62,6 @@ struct Disk {
 // How far a node's replicas are in the conversion of an older release's data.
 enum class UpgradeStep : std::uint8_t {
   kOld,
-  kDirectoryMarked,
   kDirectoryConverted,
   kOneShardBegun,
   kOneShardSealed,

@@ -199,6 +199,7 @@ void Nodes::Start(std::size_t place) {
   options.on_unconfirmed = std::bind_front(&Nodes::RecordUnconfirmed, this, place);
   if (!old_release_.last_terms.empty()) options.checkpoint_ms = 3000;
   if (host.settings) options.settings = *host.settings;
+  if (host.is_upgraded) options.formats = life::kUnderstood;
   if (options.replication_factor == 0) {
     options.replication_factor = static_cast<std::uint8_t>(options_.count);
   }

@@ -67,6 +67,7 @@ class Nodes : public mqtt::Play {
   [[nodiscard]] Node* At(std::size_t place) const { return hosts_[place]->node.get(); }
   // It does not belong to the cluster, or has not come yet.
   [[nodiscard]] bool IsOutside(std::size_t place) const { return hosts_[place]->outside; }
+  [[nodiscard]] bool IsPaused(std::size_t place) const { return hosts_[place]->still_until != 0; }
 
   // It starts again after so long.
   void Kill(std::size_t place, Micros away);
@@ -78,6 +79,8 @@ class Nodes : public mqtt::Play {
   void Configure(std::size_t place, const config::Mqtt& settings) {
     hosts_[place]->settings = settings;
   }
+  // From its next start on, the node supports the newest format.
+  void Upgrade(std::size_t place) { hosts_[place]->is_upgraded = true; }
   void Pause(std::size_t place, Micros length);
   void Resume(std::size_t place);
   // Pauses only that shard loop, or all of them.
@@ -116,6 +119,7 @@ class Nodes : public mqtt::Play {
     std::unique_ptr<Disk> disk;
     std::optional<life::Record> record;    // of those who were there when it came; nothing: it asks
     std::optional<config::Mqtt> settings;  // nothing: those of Options::each
+    bool is_upgraded = false;
     bool outside = false;
     std::unique_ptr<Node> node;
     Micros start_at = 0;         // while there is no node

@@ -47,6 +47,7 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.checkpoint_ms = plan.checkpoint_ms;
   options.each.disk_turns = plan.disk_turns;
   options.each.fault = plan.fault;
+  if (plan.is_rolling) options.each.formats = directory::kOldestWrittenFormat;
   // So small that windows grow and shrink. Readers of streams would stay that slow.
   if (plan.seed % 13 >= 8 && plan.fault == Fault::kNone && plan.streams.revision == 0) {
     options.each.settings.max_inflight = 4;
@@ -83,13 +84,14 @@ class World final : public Nodes {
   }
 
   void Run() {
-    while (now_ < plan_.length) {
+    while (now_ < plan_.length || IsUpgradeDue()) {
       Step();
       if (bridge_traffic_) bridge_traffic_->Turn();
       if (now_ >= upgrade_at_) {
         upgrade_at_ = UINT64_MAX;
         RestartWithOldData(1 + static_cast<std::uint32_t>(plan_.seed % plan_.sections));
       }
+      while (IsUpgradeDue()) UpgradeNode();
       if (now_ >= next_trouble_) MakeTrouble();
       if (plan_.has_workers) PauseLoops();
       if (now_ >= next_change_) ChangeMembers();
@@ -113,6 +115,10 @@ class World final : public Nodes {
         verdicts.push_back({"G8", "node does not serve", NameOf(place) + ", after the last fault"});
       }
       if (At(place) == nullptr) continue;
+      if (plan_.is_rolling &&
+          At(place)->store().first().store().node().format != life::kUnderstood) {
+        verdicts.push_back({"upgrade", "unfinished", NameOf(place) + " writes the old format"});
+      }
       if (!At(place)->HasCounted(&snapshot::ComparisonCounters::wrong) &&
           !At(place)->HasCounted(&snapshot::ComparisonCounters::undecided))
         continue;
@@ -172,6 +178,18 @@ class World final : public Nodes {
         statuses_.push_back(At(place)->DescribeStreams(shard));
       }
     }
+  }
+
+  [[nodiscard]] bool IsUpgradeDue() const {
+    return plan_.is_rolling && upgraded_ < count() &&
+           now_ >= plan_.length * (upgraded_ + 1) / (count() + 2);
+  }
+
+  void UpgradeNode() {
+    const std::size_t place = (plan_.seed + upgraded_++) % count();
+    Upgrade(place);
+    if (IsPaused(place) || chance_.Chance(0.3)) return Kill(place, chance_.Below(kSecond));
+    Stop(place, chance_.Below(kSecond));
   }
 
   // One joins, or one of all that are there leaves if more are than at the start.
@@ -276,6 +294,7 @@ class World final : public Nodes {
   StreamHistory stream_history_;
   std::vector<streams::Reply> statuses_;  // by shard, at the end
   Micros upgrade_at_ = plan_.upgrade_at.value_or(UINT64_MAX);
+  std::size_t upgraded_ = 0;  // nodes
   Micros next_trouble_ = 0;
   std::vector<Micros> next_loop_pause_ = std::vector<Micros>(count());  // by node
   Micros next_slow_disk_ = 2 * kSecond;
@@ -401,6 +420,14 @@ Plan AddUpgrade(Plan plan) {
   return plan;
 }
 
+Plan AddRollingUpgrade(Plan plan) {
+  plan.is_rolling = true;
+  plan.length += 4 * kSecond;
+  plan.joiners = plan.later = plan.replication_factor = 0;
+  if (plan.seed % 4 != 0) plan.shards = plan.sections = 1;
+  return plan;
+}
+
 Plan AddWorkers(Plan plan, bool has_threads) {
   plan.has_workers = true;
   plan.has_threads = has_threads;
@@ -427,6 +454,7 @@ std::string Describe(const Plan& plan) {
   if (plan.has_workers) out += " loop-pauses";
   if (plan.slow_disks) out += " slow-disks";
   if (plan.has_tenants) out += ", tenants";
+  if (plan.is_rolling) out += ", rolling upgrade";
   if (plan.replication_factor != 0) out += ", replicas: " + std::to_string(plan.replication_factor);
   if (plan.sections > 1 && !plan.spreads_retained) out += ", retained messages in the first set";
   if (plan.upgrade_at)

@@ -54,6 +54,7 @@ struct Plan {
   std::uint16_t shards = 4;
   std::uint16_t sections = 1;
   std::optional<Micros> upgrade_at;  // see Nodes::RestartWithOldData()
+  bool is_rolling = false;           // see AddRollingUpgrade()
   bool spreads_retained = true;      // see Nodes::Options
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
@@ -86,6 +87,10 @@ struct Plan {
   // A brief run in which every client has presence.
   static Plan DrawWithPresence(std::uint64_t seed);
 };
+
+// The same run, mostly with one shard. It begins at the oldest format that is written, and amid its
+// faults one node after the other restarts with the newest.
+[[nodiscard]] Plan AddRollingUpgrade(Plan plan);
 
 // The same run, in whose first half all nodes are killed, and start with an older release's data.
 // No node joins, because that needs a checkpoint.

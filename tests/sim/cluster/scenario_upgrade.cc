@@ -14,7 +14,7 @@ constexpr std::size_t kUpgradeNodes = 3;
 // The seed chooses the step and the node that dies; seeds 1 to kUpgradeCutPoints cover all.
 void PlayUpgradeCutPoint(Scene& scene, std::uint32_t old_sets) {
   const std::size_t choice = (scene.seed() - 1) % kUpgradeCutPoints;
-  const auto step = static_cast<UpgradeStep>(1 + choice / kUpgradeNodes);
+  const auto step = static_cast<UpgradeStep>(choice / kUpgradeNodes);
   const Scene::Place victim = choice % kUpgradeNodes;
 
   std::vector<Actor*> actors;

@@ -23,7 +23,7 @@ Scene::Scene(const Options& options, std::uint64_t seed, bool trace)
   }
   Until("all nodes serve", [this] { return AllServe(); });
   std::vector<Place> order;
-  if (options.shards > 1) {
+  if (!life::ShardFollowsDirectory(options.shards, options.each.formats)) {
     Run(kSecond);  // Leaderships spread.
     order = ChooseSubject(options.bridge.has_value());
     Until("the preferred leader leads", [&] { return LeadsSubject(order.front()); });

@@ -110,6 +110,7 @@ TEST_F(StaleDirectoryOfFiveNodes, FollowerThatWasDeclaredDownRepeatsNoPublish_G2
 TEST(OnlyShard, IsLedByADirectoryLeaderThatIsStillJoining) {
   Nodes::Options options = MakeOptions(3);
   options.shards = 1;
+  options.each.formats = directory::FormatVersion(12);
   Scene s(options, 1, false);
   s.Kill(0, 100 * kMillisecond);
   s.Kill(1, 100 * kMillisecond);

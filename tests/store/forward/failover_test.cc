@@ -72,9 +72,6 @@ TEST_F(Failover, AGrowingWindowKeepsItsSizeAndRepeatsNothing) {
       }
       return deliveries.size();
     };
-    for (int round = 0; round < 4; ++round) ASSERT_EQ(finish_window(), 2U) << "in format 11";
-    proxied().UseFormat(life::kUnderstood);
-    FailOverAfter(0);
     for (const std::size_t size : {2, 2, 4, 8}) ASSERT_EQ(finish_window(), size);
     FailOverAfter(entries);
     EXPECT_THAT(finish_window(), testing::AnyOf(8U, 16U));

@@ -222,7 +222,7 @@ int ProxiedStore::Lead() {
   shared_.emplace(map_.shards);
   node_.reset(new NodeContext{*shared_, environment_.index, settings, outbox_,
                               environment_.counters, map_, LeaderOptions(),
-                              LiveNodes(kLeaderNode, /*is_standalone=*/false), format_});
+                              LiveNodes(kLeaderNode, /*is_standalone=*/false)});
   node_->nodes.Add(kLeaderNode, {"leader", Incarnation(++term_)});
   node_->nodes.Add(kClientNode, {"clients", client_incarnation_});
   leader_router_ = std::make_unique<Router>(*this, kLeaderNode,

@@ -49,8 +49,6 @@ class ProxiedStore final : public TestedStore {
   // The leader dies; answers that it had not sent are lost. The next one has what is committed and
   // is told the rest. Returns the turns that this took after the first.
   int FailOver();
-  // From the next leader on.
-  void UseFormat(directory::FormatVersion format) { format_ = format; }
   // The next leader is told of no connection.
   void ForgetClients();
   // The clients' node dies instead.
@@ -91,7 +89,6 @@ class ProxiedStore final : public TestedStore {
 
   const Environment environment_;
   const ShardMap map_;
-  directory::FormatVersion format_ = directory::kOldestWrittenFormat;
   session::Outbox outbox_;
   std::vector<Command> committed_;
   std::uint64_t term_ = 0;

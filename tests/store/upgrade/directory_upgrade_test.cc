@@ -55,7 +55,7 @@ class DirectoryUpgradeTest : public testing::Test {
     std::vector<peer::Peer> peers = {{"b", "h:1", {}}, {"c", "h:1", {}}};
     RestrictPeers(directory_, record_, self, peers);
     std::string names;
-    for (const peer::Peer& peer : peers) names += peer.version_min > 1 ? peer.node : "";
+    for (const peer::Peer& peer : peers) names += peer.version_min > 2 ? peer.node : "";
     return names;
   }
 
@@ -65,22 +65,24 @@ class DirectoryUpgradeTest : public testing::Test {
   std::uint64_t boots_ = 0;
 };
 
-TEST_F(DirectoryUpgradeTest, ANewClusterStartsWithOneLeaderPerShardAndWithoutOlderNodes) {
+TEST_F(DirectoryUpgradeTest, ANewClusterStartsWithOneLeaderPerShard) {
   Bootstrap();
-  EXPECT_EQ(ListRestricted(), "bc");
   EXPECT_THAT(Upgrade(), ElementsAre("layout=per-shard 1"));
   EXPECT_EQ(GetRequiredSeal(directory_), 1U);
-  EXPECT_EQ(ListRestricted(), "bc");
-  RegisterAll(11);
-  EXPECT_EQ(ListRestricted(), "") << "a rollback to format 11 is possible";
+  Register(0, 12);
+  EXPECT_EQ(ListRestricted(), "") << "a founder that has not registered is not old";
 }
 
-TEST_F(DirectoryUpgradeTest, AClusterOfFormat11IsLeftAlone) {
+TEST_F(DirectoryUpgradeTest, OlderReleasesAreRefusedUntilTheLastNodeHasFormat12) {
   Bootstrap();
   RegisterAll(11);
   Commit(directory::SettingEntry{"layout", "per-shard 3"});
   EXPECT_THAT(Upgrade(), IsEmpty());
   EXPECT_EQ(GetRequiredSeal(directory_), 3U);
+  for (std::uint64_t node = 0; node < 3; ++node) {
+    EXPECT_EQ(ListRestricted(), "bc");
+    Register(node, 12);
+  }
   EXPECT_EQ(ListRestricted(), "");
 }
 
@@ -88,18 +90,19 @@ TEST_F(DirectoryUpgradeTest, AnOldClusterIsConvertedAndAbsentNodesDoNotHoldItsFo
   Bootstrap();
   RegisterAll(5);
   EXPECT_EQ(ListRestricted(), "bc");
-  EXPECT_THAT(Upgrade(), ElementsAre("converted=11", "layout=per-shard 2"));
-  EXPECT_EQ(directory_.GetFormat(), FormatVersion(11));
-  RegisterAll(12);
+  EXPECT_THAT(Upgrade(), ElementsAre("layout=per-shard 2"));
+  EXPECT_EQ(directory_.GetFormat(), FormatVersion(12));
+  EXPECT_EQ(ListRestricted(), "bc");
+  RegisterAll(13);
   EXPECT_THAT(Upgrade(), IsEmpty());
-  EXPECT_EQ(ListRestricted(), "bc") << "older releases cannot read the corrected picks";
+  EXPECT_EQ(directory_.GetFormat(), FormatVersion(13));
 }
 
 TEST_F(DirectoryUpgradeTest, TheSealOfAnAbortedAttemptDoesNotCount) {
   Bootstrap();
   RegisterAll(11);
   Commit(directory::SettingEntry{"layout", "aborted 4"});
-  EXPECT_THAT(Upgrade(), ElementsAre("converted=11", "layout=per-shard 5"));
+  EXPECT_THAT(Upgrade(), ElementsAre("layout=per-shard 5"));
   EXPECT_EQ(GetRequiredSeal(directory_), 5U);
 }
 
@@ -108,11 +111,12 @@ TEST_F(DirectoryUpgradeTest, ASingleShardNeedsNoNewLayout) {
   RegisterAll(11);
   EXPECT_THAT(Upgrade(), IsEmpty());
   EXPECT_EQ(GetRequiredSeal(directory_), 0U);
-  EXPECT_EQ(ListRestricted(), "");
+  EXPECT_EQ(ListRestricted(), "bc");
 }
 
 TEST_F(DirectoryUpgradeTest, ANewNodeReadsTheHistoryFromAnyRelease) {
   Bootstrap();
+  RegisterAll(11);
   record_.founders.front().id = NodeId(1);
   EXPECT_EQ(ListRestricted(NodeId(4)), "");
 }
