@@ -112,7 +112,7 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
   if (newcomer.version < written) {
     return refuse("it supports data formats up to " + std::to_string(newcomer.version.raw()) +
                   ", but " + std::string(kWrittenFormatText) + std::to_string(written.raw()) +
-                  "; upgrade the node");
+                  "; upgrade the node, and remove its cluster.formats");
   }
   if (known != nullptr) return {{}, Loss::kNone, RecordOf(directory, sections, spreads_retained)};
   const std::size_t shards = directory.placement().shards().size();

@@ -142,7 +142,7 @@ class Conversion(Fixture, OwnBrokerTest):
             self.assertIn("kept a copy of the data from before the upgrade", node.log())
             node.kill()
             data = pathlib.Path(node.data_dir)
-            self.assertEqual((data / "UPGRADED").read_text(), "", "no later start may replace the copy")
+            self.assertEqual((data / "UPGRADED-12").read_text(), "", "no later start may replace the copy")
             (data.rename(data.with_suffix(".converted")) / "before-upgrade").rename(data)
         for node in nodes:
             node.start(ready=False)

@@ -1,12 +1,15 @@
 """Nodes that know different formats, as during a rolling upgrade, work together and lose nothing (G1); the
 newer formats come into use when the last node knows them, and an older node is told that it comes too late."""
 
+import concurrent.futures
 import threading
 import unittest
 
+import grpc
+
 from failover_test import Connected
-from harness import main, ternmq_only, wait_for
-from support.cluster import Cluster
+from harness import BrokerProcess, main, ternmq_only, wait_for
+from support.cluster import Cluster, cluster_settings
 
 OLDER, NEWER = 12, 13
 
@@ -63,6 +66,26 @@ class UpgradeTest(unittest.TestCase):
     def test_a_cluster_with_one_shard_is_upgraded_under_load(self):
         self.upgrade(shards=1)
 
+    def test_an_empty_node_does_not_ask_an_older_cluster_for_admission(self):
+        versions = set()
+
+        def refuse(question, _context):  # cluster/life/FORMAT.md
+            versions.add(int.from_bytes(question[-18:-16], "little"))
+            text = b"cannot join: it supports data formats up to 0, but the cluster writes 11; upgrade the node"
+            return b"\1" + len(text).to_bytes(2, "little") + text + b"\0\0"
+
+        old, new = cluster_settings(2)
+        service = grpc.method_handlers_generic_handler(
+            "ternmq.link.v1.Link", {"Join": grpc.unary_unary_rpc_method_handler(refuse)})
+        node = BrokerProcess(new).start(ready=False)
+        self.addCleanup(node.cleanup)
+        server = grpc.server(concurrent.futures.ThreadPoolExecutor(1), [service])
+        server.add_insecure_port(old["cluster.listen"])
+        server.start()
+        self.addCleanup(server.stop, 0)
+        wait_for(lambda: "the cluster writes data format 11, but this release needs 12" in node.log(), "the refusal", 60)
+        self.assertEqual(versions, {0})
+
     def upgrade(self, shards):
         with Cluster(3, settings={"cluster.formats": OLDER, "cluster.shards": shards}) as nodes:
             self.assertEqual(formats(nodes), {OLDER})
@@ -83,6 +106,7 @@ class UpgradeTest(unittest.TestCase):
             late.start_again()
             reason = f"it supports data formats up to {OLDER}, but the cluster writes {NEWER}; upgrade the node"
             wait_for(lambda: reason in late.log_tail(), "the reason why the node waits", 60)
+            wait_for(lambda: reason in late.get("/readyz")[1], "the same reason in /readyz", 60)
             self.assertTrue(late.alive())
 
 

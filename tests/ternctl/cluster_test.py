@@ -102,7 +102,8 @@ class Failover(unittest.TestCase):
     def test_a_refusal_is_final(self):
         first, second = FakeNode(self, {}), FakeNode(self, {})
         self.assertEqual(ternctl("--endpoint", f"{first.endpoint},{second.endpoint}", "clients", "show", "c"),
-                         (1, "", "ternctl: unknown path\n"))
+                         (1, "", "ternctl: the broker lacks this call; if it is older than ternctl, "
+                                 "use the ternctl of its release\n"))
         self.assertEqual(second.requests, [])
 
     def test_a_url_may_have_a_path(self):

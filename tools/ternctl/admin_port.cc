@@ -91,7 +91,11 @@ Json AdminPort::Ask(const std::string& verb, std::string_view path, const Fields
     Json json = Json::parse(result.body, nullptr, false);
     if (json.is_object()) return json;
   }
-  const std::string message = GetResponseText(result, "message");
+  std::string message = GetResponseText(result, "message");
+  if (result.status == 404 && message.starts_with("unknown path")) {
+    message =
+        "the broker lacks this call; if it is older than ternctl, use the ternctl of its release";
+  }
   if (!message.empty()) throw Refusal(result.status, message);
   throw std::runtime_error(endpoint->name + " " + DescribeForeignResponse(result.status));
 }

@@ -181,6 +181,8 @@ std::string QuorumWatch::ExplainMissingLease() const {
   if (status.lost) return status.problem;
   std::string text = "an election or this node's registration is pending";
   if (!status.unreachable.empty()) text += "; unreachable: " + JoinNodeNames(status.unreachable);
+  const std::scoped_lock lock(mutex_);
+  if (!rejection_.empty()) return text + ". The last refusal: " + rejection_;
   return text + ". If this persists, see the node's log";
 }
 

@@ -17,8 +17,10 @@ namespace {
 constexpr char kUnfinishedCopyFolder[] = "before-upgrade.tmp";
 // Holds the last boot number of this release, so a higher one is an older release's; empty once
 // the copy is final. Outlasts the copy, so that a later start does not take converted data for the
-// original.
-constexpr char kUpgradedFile[] = "UPGRADED";
+// original. Release 0.8 has a marker with another name, which it empties when it runs at format 11.
+constexpr char kUpgradedFile[] = "UPGRADED-12";
+constexpr char kEarlierUpgradedFile[] = "UPGRADED";
+constexpr char kEarlierCopyFolder[] = "before-upgrade-to-0.8";
 constexpr std::uint64_t kUpgradedFileBytesMax = 32;
 // A start opens the directory at most so often.
 constexpr std::uint64_t kBootsPerStartMax = 2;
@@ -37,8 +39,19 @@ Status CopyFiles(disk::Files& files, const std::filesystem::path& folder, const 
   return status.ok() ? files.SyncFolder(to) : status;
 }
 
+// The copy that release 0.8 has kept is the only way back to the release before it.
+Status SetAsideEarlierCopy(disk::Files& files, const std::filesystem::path& folder) {
+  const auto exists = [&folder](const char* name) {
+    std::error_code ignored;
+    return std::filesystem::exists(folder / name, ignored);
+  };
+  const bool is_earlier = exists(kDataCopyFolder) && exists(kEarlierUpgradedFile) &&
+                          !exists(kUpgradedFile) && !exists(kEarlierCopyFolder);
+  return is_earlier ? files.Rename(kDataCopyFolder, kEarlierCopyFolder) : Status();
+}
+
 Status CopyData(disk::Files& files, const std::filesystem::path& folder) {
-  Status status;
+  Status status = SetAsideEarlierCopy(files, folder);
   std::error_code ignored;
   std::filesystem::remove_all(folder / kUnfinishedCopyFolder, ignored);
   for (const char* part : {"", "journal/", "tables/"}) {

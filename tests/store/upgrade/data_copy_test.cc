@@ -70,6 +70,19 @@ TEST_F(DataCopyTest, TheCopyIsReplacedIfTheOldReleaseHasRunAgain) {
   EXPECT_EQ(ReadCopy("journal/1.seg"), "old again");
 }
 
+TEST_F(DataCopyTest, TheCopyAndMarkerOfAnEarlierUpgradeNeitherPreventACopyNorGetLost) {
+  WriteData();
+  Write("before-upgrade/journal/1.seg", "oldest");
+  Write("UPGRADED", "");
+  for (const std::uint64_t boot : {10, 20}) {
+    WriteIdentity(boot);
+    Write("journal/1.seg", " again");
+    ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
+  }
+  EXPECT_EQ(ReadCopy("journal/1.seg"), "old again again");
+  EXPECT_EQ(ReadCopy("../before-upgrade-to-0.8/journal/1.seg"), "oldest");
+}
+
 TEST_F(DataCopyTest, StartsOfThisReleaseAreNotTakenForTheOldOne) {
   WriteData();
   ASSERT_TRUE(KeepDataCopy(files_, folder_).ok());
