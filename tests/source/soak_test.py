@@ -57,7 +57,8 @@ class Soak(unittest.TestCase):
 
     def test_edits_and_builds_do_not_disturb_a_run(self):
         top = self.build / "checkout"
-        for folder in ("checkout/tools", "checkout/tests/nemesis", "checkout/tests/fuzz/corpus/a", "tests/nemesis"):
+        for folder in ("checkout/tools", "checkout/tests/nemesis", "checkout/tests/fuzz/corpus/a", "tests/nemesis",
+                       "checkout/tests/compat"):
             (self.build / folder).mkdir(parents=True)
         shutil.copy(TOP / "tools/soak", top / "tools")
         ternmq, library = self.add_program("ternmq", ""), self.add_program("../tests/nemesis/libfaulty_disk.so", "")
@@ -66,6 +67,7 @@ class Soak(unittest.TestCase):
         listing = self.build / "CTestTestfile.cmake"
         files = [ternmq, library, script, old, listing, self.add_program("ternctl", ""),
                  self.add_program("a_fuzz", 'touch "$5/input"'),
+                 self.add_program("../checkout/tests/compat/older_peers.py", '"$TERNMQ" && "$TERNMQ_OLD"'),
                  self.add_program("../checkout/tests/nemesis/nemesis.py", use_all)]
         listing.write_text(f"add_test(a /bin/sh {script})\n"
                            f'set_tests_properties(a PROPERTIES ENVIRONMENT "TERNMQ={ternmq};TERN_FAULTY_DISK={library}")\n')
