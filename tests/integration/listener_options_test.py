@@ -14,7 +14,7 @@ import unittest
 from harness import BrokerProcess, free_port, main, run, ternmq_only, wait_for
 from raw_client import CONNACK, PUBACK, PUBLISH, RawClient, connect_packet, unique
 from support.broker_process import nested
-from support.cluster import cluster_settings, leading
+from support.cluster import cluster_settings
 
 NOT_AUTHORIZED, BAD_PASSWORD = 0x87, 0x86
 DAY = {"session_expiry_interval": 86400}
@@ -180,8 +180,8 @@ class FilesInACluster(FilesCase):
             node.start(ready=False)
         for node in nodes:
             node.await_ready()
-        leader = wait_for(lambda: leading(nodes), "a store leader", 60)
-        other = next(node for node in nodes if node is not leader)
+        leader, other, _ = nodes
+        wait_for(lambda: leader.metric("ternmq_store_leader"), "the shard's preferred leader to lead", 60)
         watcher = self.login(leader, "free")
         watcher.subscribe("both/will/#")
         anns = {name: self.login(other, name, will={"topic": f"both/will/{name}"}) for name in "ab"}

@@ -10,7 +10,7 @@ import unittest
 from harness import BrokerProcess, main, ternmq_only, wait_for
 from members_test import LONG, members
 from raw_client import PUBLISH, RawClient
-from support.cluster import Cluster, cluster_settings, leading
+from support.cluster import Cluster, cluster_settings
 
 LIMIT = "mqtt.max_queued_messages"
 
@@ -98,13 +98,7 @@ class ReplicatedLimits(unittest.TestCase):
         cluster = Cluster(3, settings={LIMIT: 5, "cluster.shards": 1})
         cluster[0].settings[LIMIT] = 20
         with cluster as nodes:
-            def move_leadership():
-                leader = leading(nodes)
-                if leader not in (None, nodes[0]):
-                    self.restart(leader, 5)
-                return leader is nodes[0]
-
-            wait_for(move_leadership, "the node with the higher limit to lead", 120)
+            wait_for(lambda: nodes[0].metric("ternmq_store_leader"), "the node with the higher limit to lead", 120)
             create_offline_session(nodes[1])
             publish_numbers(nodes[1], range(25))
             self.assertEqual(get_queue_counts(nodes[1]), (20, 5))

@@ -36,7 +36,7 @@ class DoorkeeperTest : public testing::Test {
 TEST_F(DoorkeeperTest, APeerIsWelcomeAndToldItsCredit) {
   const Answer answer = door_.Judge(From(NodeNamed("tern-2")));
   const auto& welcome = std::get<Welcome>(answer);
-  EXPECT_EQ(welcome.version, 2u);
+  EXPECT_EQ(welcome.version, 3u);
   EXPECT_EQ(welcome.from, NodeNamed("tern-1"));
   EXPECT_EQ(welcome.credit.frames, limits_.Of(LaneClass::kAppend).window_frames);
   EXPECT_EQ(welcome.frame_bytes_max, limits_.frame_bytes);
@@ -157,9 +157,9 @@ TEST_F(DoorkeeperTest, TheAnswerIsJudgedToo) {
   welcome.from = NodeNamed("tern-2");
   EXPECT_FALSE(door_.JudgeWelcome("tern-2", welcome));
   EXPECT_EQ(door_.JudgeWelcome("tern-3", welcome)->reason, RefusalReason::kWrongNode);
-  welcome.version = 3;
+  welcome.version = 4;
   EXPECT_EQ(door_.JudgeWelcome("tern-2", welcome)->reason, RefusalReason::kVersion);
-  welcome.version = 1;
+  welcome.version = 2;
   welcome.from.cluster = "b";
   EXPECT_EQ(door_.JudgeWelcome("tern-2", welcome)->reason, RefusalReason::kCluster);
 }
