@@ -20,7 +20,7 @@ option(TERN_WERROR "Treat compiler warnings as errors" OFF)
 option(TERN_COVERAGE "Instrument for gcov" OFF)
 option(TERN_PRECOMPILE_HEADERS "Use precompiled headers" OFF)
 option(TERN_SHORT_SUITES "Under sanitizers, build and run only the unit tests that CI has time for" OFF)
-option(TERN_BUILD_ONCE "Leave to the asan suite the test programs that it builds too, and omit the benchmarks" OFF)
+option(TERN_BUILD_ONCE "Leave to the asan suite the test programs that it builds too, and omit benchmarks and long tests" OFF)
 option(TERN_SUITES "Have the sanitizer and fuzzing suites as tests of this build" OFF)
 
 # Where a preset asks for a unity build, a target is one translation unit: headers are read and
@@ -34,10 +34,10 @@ if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
 endif()
-# The broker needs jemalloc anyway, and the compiler runs 3 % faster on it.
+# The broker needs jemalloc anyway, and the compiler runs faster on it: g++ by 3 %, and clang with huge pages by more.
 find_library(COMPILER_ALLOCATOR libjemalloc.so.2)
 if(COMPILER_ALLOCATOR AND NOT CMAKE_CROSSCOMPILING)
-  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${COMPILER_ALLOCATOR})
+  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${COMPILER_ALLOCATOR} MALLOC_CONF=thp:always)
 endif()
 
 if(TERN_SANITIZE)
@@ -160,6 +160,9 @@ add_subdirectory(deploy/package)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT TERN_SANITIZE)
   include(tools/cmake/optimisation.cmake)
+endif()
+if(CMAKE_UNITY_BUILD)
+  include(tools/cmake/unity.cmake)
 endif()
 
 if(BUILD_TESTING)
