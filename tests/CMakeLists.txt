@@ -20,7 +20,8 @@ endfunction()
 # The test programs that run under sanitizers with TERN_SHORT_SUITES: those of code that reads what clients and hook
 # services send, holds their messages, or provides threads to the rest.
 set(TERN_SHORT_SUITE_TESTS
-  admission auth base bridge config io_pool journal leader log mqtt net routing_threads session shard tls websocket)
+  admission auth base bridge config io_pool journal leader log mqtt net quotas routing_threads session shard sink store tls
+  websocket)
 # Those of them that thread sanitizer repeats.
 set(TERN_SHORT_TSAN_TESTS io_pool journal log net routing_threads)
 
@@ -63,7 +64,7 @@ function(tern_test name)
   else()
     target_compile_options(${name}_test PRIVATE -O0)
   endif()
-  if(TERN_BUILD_ONCE AND name IN_LIST TERN_SHORT_SUITE_TESTS)
+  if(TERN_BUILD_ONCE AND (name IN_LIST TERN_SHORT_SUITE_TESTS OR "long" IN_LIST arg_LABELS))
     set_target_properties(${name}_test PROPERTIES EXCLUDE_FROM_ALL ON)
     return()
   endif()
@@ -98,7 +99,7 @@ set(TERN_TESTS_WITH_WORKERS
 # what setUpClass() starts are one, NAME.Class. They are listed when ctest starts.
 function(tern_python_test name file)
   cmake_parse_arguments(PARSE_ARGV 2 arg "" "TIMEOUT" "LABELS;ENVIRONMENT;PROPERTIES")
-  list(APPEND arg_ENVIRONMENT TERNMQ=$<TARGET_FILE:ternmq> PYTHONDONTWRITEBYTECODE=1)
+  list(APPEND arg_ENVIRONMENT TERNMQ=$<TARGET_FILE:ternmq>)
   if(name IN_LIST TERN_TESTS_WITH_WORKERS)
     list(APPEND arg_ENVIRONMENT TERNMQ_TEST_WORKERS=3)
   endif()
@@ -184,12 +185,12 @@ foreach(fixture fake_calls group_testing instant_hosting led_store model_store p
 endforeach()
 
 if(TERN_BUILD_ONCE)
-  set_target_properties(packet_seeds tern_mqtt_testing PROPERTIES EXCLUDE_FROM_ALL ON)
+  set_target_properties(packet_seeds tern_mqtt_testing ternfloor ternfloor-tls PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()
 
 # The simulators spend their time in the broker's libraries, so their own code gains little from -O2.
 if(NOT TERN_SANITIZE AND NOT TERN_COVERAGE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
-  foreach(simulator cluster_sim cluster_sim_lib mqtt_sim_lib)
+  foreach(simulator cluster_sim cluster_sim_lib mqtt_sim_lib raft_sim_lib)
     target_compile_options(${simulator} PRIVATE -O1)
   endforeach()
 endif()

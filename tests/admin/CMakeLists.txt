@@ -30,5 +30,5 @@ if(TARGET ternmq)
   add_test(NAME admin.docs
     COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/docs_test.py ${PROJECT_SOURCE_DIR} $<TARGET_FILE:ternmq>)
   set_tests_properties(admin.docs PROPERTIES
-    LABELS source TIMEOUT 60 ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1")
+    LABELS source TIMEOUT 60)
 endif()

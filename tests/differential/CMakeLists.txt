@@ -1,12 +1,12 @@
 # TernMQ beside Mosquitto, with fixed seeds. tools/soak runs new ones.
 add_test(NAME differential.judge COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/judge_test.py)
-set_tests_properties(differential.judge PROPERTIES ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1" LABELS "unit" TIMEOUT 60)
+set_tests_properties(differential.judge PROPERTIES LABELS "unit" TIMEOUT 60)
 
 function(tern_differential_test name)
   add_test(NAME differential.${name}
     COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/differential.py --no-shrink ${ARGN})
   set_tests_properties(differential.${name} PROPERTIES
-    ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;PYTHONDONTWRITEBYTECODE=1" LABELS "integration" TIMEOUT 300
+    ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>" LABELS "integration" TIMEOUT 300
     SKIP_RETURN_CODE 77)
 endfunction()
 

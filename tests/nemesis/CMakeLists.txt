@@ -4,7 +4,7 @@ add_test(NAME nemesis.bridge_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOUR
 add_test(NAME nemesis.stream_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_streams_test.py)
 add_test(NAME nemesis.tenant_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_tenants_test.py)
 set_tests_properties(nemesis.checker nemesis.bridge_checker nemesis.stream_checker nemesis.tenant_checker PROPERTIES
-  ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1" LABELS "unit" TIMEOUT 60)
+  LABELS "unit" TIMEOUT 60)
 
 # Preloaded into the broker, it is the disk beneath it. Not below a sanitizer, which wants to be first.
 add_library(faulty_disk SHARED disk/faulty_disk.cc)
@@ -14,13 +14,13 @@ target_link_libraries(jumping_clock PRIVATE tern_options ${CMAKE_DL_LIBS})
 if(NOT TERN_SANITIZE)
   add_test(NAME nemesis.power_loss COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/power_loss_test.py)
   set_tests_properties(nemesis.power_loss PROPERTIES
-    ENVIRONMENT "TERN_FAULTY_DISK=$<TARGET_FILE:faulty_disk>;PYTHONDONTWRITEBYTECODE=1" LABELS "unit" TIMEOUT 120)
+    ENVIRONMENT "TERN_FAULTY_DISK=$<TARGET_FILE:faulty_disk>" LABELS "unit" TIMEOUT 120)
 endif()
 
 function(tern_nemesis_test name)
   add_test(NAME nemesis.${name} COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/nemesis.py ${ARGN})
   set_tests_properties(nemesis.${name} PROPERTIES
-    ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;TERN_FAULTY_DISK=$<TARGET_FILE:faulty_disk>;PYTHONDONTWRITEBYTECODE=1"
+    ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;TERN_FAULTY_DISK=$<TARGET_FILE:faulty_disk>"
     LABELS "integration" TIMEOUT 300)
 endfunction()
 
@@ -32,7 +32,7 @@ if(TARGET ternmq)
   add_test(NAME nemesis.sinks COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sink_nemesis.py --faults 5 --seed 1)
   add_test(NAME nemesis.tenants COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/tenant_nemesis.py --faults 3 --seed 1)
   set_tests_properties(nemesis.bridge nemesis.streams nemesis.sinks nemesis.tenants PROPERTIES
-    ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>;PYTHONDONTWRITEBYTECODE=1" LABELS "integration" TIMEOUT 300)
+    ENVIRONMENT "TERNMQ=$<TARGET_FILE:ternmq>" LABELS "integration" TIMEOUT 300)
   tern_nemesis_test(cluster --cluster 3 --load 0.3 --fault kill,leader,pause,join,leave --kills 15 --seconds 40 --seed 1)
   # A minute where there is a free core.
   set_tests_properties(nemesis.cluster PROPERTIES TIMEOUT 900)

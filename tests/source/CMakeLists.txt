@@ -19,14 +19,15 @@ set_tests_properties(lint.clang-tidy PROPERTIES TIMEOUT 1800 COST -1)
 add_test(NAME lint.analyzer COMMAND ${PROJECT_SOURCE_DIR}/tools/lint --build ${PROJECT_BINARY_DIR} clang-tidy)
 set_tests_properties(lint.analyzer PROPERTIES LABELS "lint;slow;long" TIMEOUT 1800 DEPENDS lint.clang-tidy)
 
-foreach(tool bench lint soak)
+foreach(tool bench lint soak times)
   add_test(NAME source.${tool} COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${tool}_test.py)
   set_tests_properties(source.${tool} PROPERTIES LABELS source TIMEOUT 300)
 endforeach()
+set_tests_properties(source.bench PROPERTIES LABELS "source;long")
 
 if(TARGET ternmq)
   add_test(NAME source.reference
     COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py ${PROJECT_SOURCE_DIR} $<TARGET_FILE:ternmq>)
   set_tests_properties(source.reference PROPERTIES
-    LABELS source TIMEOUT 60 ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1")
+    LABELS source TIMEOUT 60)
 endif()

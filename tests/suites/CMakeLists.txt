@@ -4,10 +4,8 @@
 if(NOT TERN_SUITES)
   return()
 endif()
-cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
-math(EXPR all_slots "${cores} + 1")
 foreach(suite asan tsan fuzz)
   add_test(NAME suite.${suite} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${suite})
   set_tests_properties(suite.${suite} PROPERTIES
-    LABELS "slow;${suite}" TIMEOUT 3600 COST -1 PROCESSORS ${all_slots})
+    LABELS "slow;${suite}" TIMEOUT 3600 COST -2 RUN_SERIAL ON)
 endforeach()

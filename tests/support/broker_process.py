@@ -60,14 +60,16 @@ ternmq_only = unittest.skipUnless(is_ternmq(), "shows what only TernMQ has; the 
 
 def wait_for(condition, what, deadline_s=10.0, poll_s=0.01):
     """Polls until condition() is true and returns its value; raises with `what` after the deadline."""
-    end = time.monotonic() + deadline_s * SLOWNESS
+    begin = time.monotonic()
+    end = begin + deadline_s * SLOWNESS
     while True:
         value = condition()
         if value:
             return value
         if time.monotonic() > end:
             raise AssertionError(f"waited {deadline_s * SLOWNESS:.1f} s in vain for: {what}")
-        time.sleep(poll_s)
+        # A long wait polls less often, so that it leaves the CPU to other tests.
+        time.sleep(max(poll_s, min((time.monotonic() - begin) / 10, 10 * poll_s, 0.1)))
 
 
 _claims = collections.deque(maxlen=100)
@@ -109,11 +111,11 @@ def nested(settings):
     return tree
 
 
-def parse_metrics(text):
-    """Prometheus text as a list of (name, labels, value)."""
+def parse_metrics(text, prefix=""):
+    """Prometheus text as a list of (name, labels, value), for the names that begin with `prefix`."""
     series = []
     for line in text.splitlines():
-        if not line or line.startswith("#"):
+        if not line.startswith(prefix) or not line or line.startswith("#"):
             continue
         head, _, value = line.rpartition(" ")
         name, brace, rest = head.partition("{")
@@ -294,15 +296,15 @@ class BrokerProcess:
             with error:
                 return error.code, error.read().decode()
 
-    def metrics(self):
+    def metrics(self, prefix=""):
         status, body = self.get("/metrics")
         if status != 200:
             raise AssertionError(f"/metrics answered {status}: {body[:200]}")
-        return parse_metrics(body)
+        return parse_metrics(body, prefix)
 
     def metric(self, name, **labels):
         """Sum of the series of this name that carry these labels; None when there is none."""
-        values = [value for found, have, value in self.metrics()
+        values = [value for found, have, value in self.metrics(name)
                   if found == name and all(have.get(key) == want for key, want in labels.items())]
         return sum(values) if values else None
 
