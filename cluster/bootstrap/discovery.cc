@@ -61,10 +61,10 @@ std::optional<life::Admission> RequestAdmission(Meeting& meeting, const Meeting:
 std::optional<life::Admission> RequestFirstAdmission(Meeting& meeting, const Meeting::Place& place,
                                                      const life::Newcomer& newcomer) {
   // Released versions name their format only when they refuse a node that lacks it. They keep one
-  // response per disk, so the probe has another.
+  // response per disk, for 32 disks at most, so the probes of all nodes share one.
   life::Newcomer probe = newcomer;
   probe.version = directory::FormatVersion(0);
-  probe.self.disk.front() ^= 1U;
+  probe.self.disk = {};
   std::optional<life::Admission> response = RequestAdmission(meeting, place, probe);
   const auto format = response ? life::FindWrittenFormat(response->refusal) : std::nullopt;
   if (!format) return response;
