@@ -98,6 +98,9 @@ set(TERN_TESTS_WITH_WORKERS
 # NAME.Class.test_case, so that ctest's summary says which one failed; the cases of a class that share
 # what setUpClass() starts are one, NAME.Class. They are listed when ctest starts.
 function(tern_python_test name file)
+  if(TERN_SHORT_SUITES)  # They do not run there, and listing them takes time.
+    return()
+  endif()
   cmake_parse_arguments(PARSE_ARGV 2 arg "" "TIMEOUT" "LABELS;ENVIRONMENT;PROPERTIES")
   list(APPEND arg_ENVIRONMENT TERNMQ=$<TARGET_FILE:ternmq>)
   if(name IN_LIST TERN_TESTS_WITH_WORKERS)
