@@ -196,7 +196,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"cluster.auto_rejoin", [](S& s) -> Field { return &s.cluster.auto_rejoin; }, kPlain, {}, kRestart,
    "If this node's data is stale or corrupt, move it aside and rejoin empty, once a quorum of the other nodes holds everything. Off: exit with code 3."},
   {"cluster.formats", [](S& s) -> Field { return &s.cluster.formats; }, kPlain, {0, 13}, kRestart,
-   "Highest data format this node accepts. The cluster writes the highest that all nodes support. 0: the highest this version supports. To keep a rollback possible during an upgrade, set it to the old version's ternmq_formats value. Below 12 the node writes 12, and keeps a copy of the old data."},
+   "Highest data format this node accepts. The cluster writes the highest that all nodes support. 0: the highest this version supports. To keep a rollback possible during an upgrade, set it to the format that the old version writes: 12 for 0.8, 11 for 0.7. Below 12 the node writes 12, and keeps a copy of the old data."},
   {"cluster.tls.cert", [](S& s) -> Field { return &s.cluster.tls.cert; }, kPath, {}, kRestart,
    "This node's certificate (PEM) for mutual TLS between nodes."},
   {"cluster.tls.key", [](S& s) -> Field { return &s.cluster.tls.key; }, kPath, {}, kRestart,

@@ -29,9 +29,9 @@ using RefusalCounts = std::array<std::uint64_t, kRefusalReasons + 1>;  // by Ref
 // For a peer below kVersionMin or Peer::version_min.
 inline constexpr std::string_view kOlderReleaseAdvice =
     "it runs an older release, and a rolling upgrade needs 0.8 with data format 12 on every node. "
-    "Start all nodes with this release. Or, if no quorum has run it yet, go back to the previous "
-    "release and finish the upgrade to 0.8.0 first, without cluster.formats (upgrade.md in the "
-    "manual)";
+    "Prepare a rollback, and start all nodes with this release. Or, if no quorum has run it yet, "
+    "go back to the previous release and finish the upgrade to 0.8.0 first, without "
+    "cluster.formats (upgrade.md in the manual)";
 
 struct Refusal {
   RefusalReason reason = RefusalReason::kMalformed;

@@ -72,6 +72,7 @@ class OlderPeers(unittest.TestCase):
         for node in self.nodes:
             node.kill()
             run(["sh", "-c", f'cd "$0" && {command}', node.data_dir])
+            run(["sh", "-c", f'cd "$0" && {command}', node.data_dir], expect=2)  # Without a copy it moves nothing.
         self.start_all(self.old, 11)
         self.assertEqual(self.subscribe("-C", "3"), ["before", "meanwhile", "after"])
 

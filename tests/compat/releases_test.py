@@ -139,7 +139,7 @@ class Conversion(Fixture, OwnBrokerTest):
         LoadChecker(self, nodes).check_all(self.manifest["received"])
         self.assertEqual([node.metric("ternmq_formats") for node in nodes], [OLDEST_WRITTEN_FORMAT] * 3)
         for node in nodes:
-            self.assertIn("kept a copy of the data from before the upgrade", node.log())
+            self.assertIn("kept a copy of the data. If cluster.formats was set before", node.log())
             node.kill()
             data = pathlib.Path(node.data_dir)
             self.assertEqual((data / "UPGRADED-12").read_text(), "", "no later start may replace the copy")

@@ -80,9 +80,9 @@ Status KeepDataCopy(disk::Files& files, const std::filesystem::path& folder) {
   std::error_code ignored;
   if (status.ok() && std::filesystem::exists(folder / kDataCopyFolder, ignored)) {
     log::Warn(
-        "kept a copy of the data from before the upgrade. To roll back, stop all nodes and start "
-        "the old release on that copy; later writes are then lost. Otherwise delete the copy and "
-        "remove cluster.formats",
+        "kept a copy of the data. If cluster.formats was set before this release first started, "
+        "you can roll back: stop all nodes and start the old release on that copy; later writes "
+        "are then lost. Otherwise delete the copy and remove cluster.formats",
         {{"copy", files.Describe(kDataCopyFolder)}});
   }
   return status;
