@@ -12,11 +12,11 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 TESTS = f"""
 include({TOP}/tests/support/environment.cmake)
 add_test(busy sh -c "{sys.executable} -c 'import time\\nwhile time.process_time() < 1: pass'; true")
-add_test(idle sleep 1)
+add_test([[idle 100%e\\n]] sleep 1)
 add_test(suite sh -c "echo '0% tests passed, 7 tests failed out of 7'; kill -SEGV $$")
 add_test(skipped sh -c "exit 77")
 set_tests_properties(busy PROPERTIES LABELS "both;computes")
-set_tests_properties(idle PROPERTIES LABELS "both;waits")
+set_tests_properties([[idle 100%e\\n]] PROPERTIES LABELS "both;waits")
 set_tests_properties(skipped PROPERTIES SKIP_RETURN_CODE 77)
 """
 

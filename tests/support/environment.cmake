@@ -8,7 +8,8 @@ if(DEFINED ENV{TERN_TEST_TIMES})
   unset(ENV{TERN_TEST_TIMES})  # A suite, which has a ctest of its own, counts as one test.
   function(add_test name)
     cmake_parse_arguments(PARSE_ARGV 1 command "" "" "")
-    _add_test("${name}" /usr/bin/time --quiet --append "--output=${times_folder}/tests" "--format=%e %U %S ${name}"
+    string(REGEX REPLACE [=[[%\]]=] [=[\0\0]=] escaped "${name}")
+    _add_test("${name}" /usr/bin/time --quiet --append "--output=${times_folder}/tests" "--format=%e %U %S ${escaped}"
       ${command_UNPARSED_ARGUMENTS})
   endfunction()
 endif()
