@@ -239,6 +239,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
                                               std::move(handshakers));
   admission::MemoryWatch::Memory memory = admission::MemoryWatch::OfProcess();
   memory.give_back = [this, trim_heap = memory.give_back] {
+    // Otherwise only the next change frees removed filters, and rejected clients make none.
+    index_.Reclaim();
     storage_.data().tables().ReleaseCache();
     trim_heap();
   };

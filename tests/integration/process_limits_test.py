@@ -63,6 +63,15 @@ class Resources(LimitTest):
         self.start({"node.memory": 1 << 49})
         self.broker.await_lines("node.memory exceeds")
 
+    def test_removed_subscriptions_return_their_memory_while_clients_are_rejected(self):
+        idle = self.start().anonymous_bytes()
+        client = self.client()
+        for number in range(400):  # 24 MB of filters
+            client.subscribe(f"{number:060000}")
+        self.reload({"node.memory": "1MiB"})
+        client.close()
+        wait_for(lambda: self.broker.anonymous_bytes() < idle + (16 << 20), "the memory to be returned", 30)
+
 
 @ternmq_only
 class Pause(LimitTest):
