@@ -347,7 +347,8 @@ void Client::SendAway(Reason reason, std::string_view why) {
 void Client::SayWhy(Reason reason, std::string_view why) {
   if (!accepted_ || terms_.version != mqtt::Version::k5 || state_ != State::kConnected) return;
   mqtt::Disconnect disconnect;
-  disconnect.reason = reason;
+  // Only CONNACK may say "server unavailable" [MQTT-3.14.2-1].
+  disconnect.reason = reason == Reason::kServerUnavailable ? Reason::kServerBusy : reason;
   if (terms_.request_problem_information) disconnect.properties.reason_string = why;
   Send(connection_, terms_, disconnect);
 }

@@ -190,7 +190,7 @@ TEST(Limits, APublisherThatTheStoreKeptWaitingIsServedAfterReconnecting) {
   rig.Pass(seconds(9));
   EXPECT_FALSE(publisher.closed());
   rig.Pass(seconds(2));
-  EXPECT_EQ(publisher.TakeDisconnect(), Reason::kServerUnavailable);
+  EXPECT_EQ(publisher.TakeDisconnect(), Reason::kServerBusy);
   rig.GoOn();
   Peer& again = rig.Connect("p", Version::k5, false, 100);
   again.Publish("t", "second", QoS::k1, true);
