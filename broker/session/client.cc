@@ -463,7 +463,7 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
   if (state_ != State::kConnected) return false;
 
   if (replay_ != nullptr && now_ms >= replay_->hold_deadline_ms()) StopHoldingLive();
-  if (subject_ != nullptr && now_ms >= subject_->expires_at_ms()) {
+  if (subject_ != nullptr && now_ms >= sessions_.WatchExpiry(*subject_)) {
     Close(Reason::kNotAuthorized, "the credentials have expired", net::CloseCause::kTimeout,
           "auth");
     return true;
@@ -520,7 +520,7 @@ void Client::ArmTimer(std::uint64_t now_ms) {
   }
   if (inbound_.waiting_since_ms())
     due = std::min(due, *inbound_.waiting_since_ms() + kUnansweredMsMax);
-  if (subject_ != nullptr) due = std::min(due, subject_->expires_at_ms());
+  if (subject_ != nullptr) due = std::min(due, sessions_.WatchExpiry(*subject_));
   if (replay_ != nullptr) due = std::min(due, replay_->hold_deadline_ms());
   const std::uint64_t soonest =
       now_ms + (connection_.reactor().input_suspended() ? kSuspendedRecheckMs : 1);
