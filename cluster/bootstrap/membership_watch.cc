@@ -45,6 +45,7 @@ void MembershipWatch::RequireNotFenced(const std::vector<std::string>& addresses
 }
 
 void MembershipWatch::CloseIdleConnections() {
+  has_polled_ = false;
   if (std::chrono::steady_clock::now() > next_ + Meeting::kIdleMax) meeting_.reset();
 }
 
@@ -68,8 +69,15 @@ std::vector<life::Record> MembershipWatch::Poll() {
   for (const life::Founder& other : record.founders) places.push_back(MakePlace(other.address));
   std::vector<life::Record> records;
   rejection_.clear();
+  has_polled_ = true;
   for (const Meeting::Place& place : places) {
-    const std::optional<life::Admission> admission = RequestAdmission(*meeting_, place, self);
+    bool handshake_failed = false;
+    const auto admission = RequestAdmission(*meeting_, place, self, &handshake_failed);
+    if (uses_tls() && handshake_failed && rejection_.empty()) {
+      rejection_ = "the TLS handshake with " + place.address +
+                   " fails; check the clocks of the nodes, the certificates' validity dates and "
+                   "names, and cluster.tls.ca";
+    }
     if (!admission) continue;
     if (admission->loss != life::Loss::kNone) {
       throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);

@@ -76,7 +76,7 @@ QuorumWatch::Members QuorumWatch::ReadMembers() const {
   return members;
 }
 
-void QuorumWatch::Poll(const std::string& rejection) {
+void QuorumWatch::Poll(const std::string& rejection, bool is_tls_unchecked) {
   const Clock::time_point now = Clock::now();
   if (now < next_poll_) return;
   next_poll_ = now + kQuorumPollInterval;
@@ -89,6 +89,7 @@ void QuorumWatch::Poll(const std::string& rejection) {
     if (rejection_.empty() && has_older_peer) {
       rejection_ = "a peer is refused: " + std::string(peer::kOlderReleaseAdvice);
     }
+    is_tls_unchecked_ = is_tls_unchecked;
     refresh = !std::exchange(refreshing_, true);
   }
   if (refresh) {
@@ -150,6 +151,7 @@ QuorumStatus QuorumWatch::GetStatus() const {
   std::unique_lock lock(mutex_);
   const Members members = members_;
   const std::string rejection = rejection_;
+  const bool is_tls_unchecked = is_tls_unchecked_;
   lock.unlock();
   QuorumStatus status;
   for (const Members::Peer& other : members.peers) {
@@ -168,6 +170,7 @@ QuorumStatus QuorumWatch::GetStatus() const {
     status.problem = "quorum is lost";
     if (!status.lost) status.problem += " for shard " + std::to_string(group - 1);
     status.problem += ": " + missing;
+    if (!has_lease && is_tls_unchecked) break;
     // The others are not gone then, and a recovery here would split the cluster.
     status.problem += has_lease || rejection.empty() ? kQuorumAdvice : ". Cause: " + rejection;
     break;

@@ -35,8 +35,9 @@ class QuorumWatch {
       : cluster_(cluster), store_(store) {}
 
   // Call at least once a second while the store runs: refreshes the membership and logs changes.
-  // `rejection` is why another node rejects this one, if any does.
-  void Poll(const std::string& rejection);
+  // `rejection` is why another node rejects this one, if any does. While `is_tls_unchecked`, a
+  // node without a lease gives no advice.
+  void Poll(const std::string& rejection, bool is_tls_unchecked);
 
   [[nodiscard]] QuorumStatus GetStatus() const;
   // For a node without a serving lease.
@@ -77,6 +78,7 @@ class QuorumWatch {
   mutable std::mutex mutex_;
   Members members_;
   std::string rejection_;
+  bool is_tls_unchecked_ = false;
   bool refreshing_ = false;
 
   // The main thread's.
