@@ -1,6 +1,7 @@
 #include "broker/admin/overview/node_problems.h"
 
 #include <google/protobuf/util/time_util.h>
+#include <algorithm>
 #include <utility>
 
 #include "broker/admin/overview/problem_kinds.h"
@@ -132,6 +133,7 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
   const auto has_grown = [&](const std::string& name, std::uint64_t count) {
     Seen seen = before[name];
     if (count > std::exchange(seen.count, count)) seen.until_s = facts.now_s + kListedSeconds;
+    seen.until_s = std::min(seen.until_s, facts.now_s + kListedSeconds);  // after a step back
     seen_[name] = seen;
     return facts.now_s < seen.until_s;
   };
